@@ -212,7 +212,7 @@ static bool is_denied(struct consume *consume, const struct streams_fact *fact)
 	id_table_put(&source->denying, &fact->peer, source);
 	if (!node_producers_are_among(consume_node(consume), fact->consumer, &source->denying))
 		return false;
-	refusal_report_denied(node_access(consume_node(consume)), consume->worker.is_on ? ACCESS_WORK : ACCESS_READ, &target);
+	refusal_report_denied(node_access(consume_node(consume)), settings_permission(&consume->settings), &target);
 	return true;
 }
 
@@ -238,12 +238,12 @@ static void on_lost(struct consume *consume, const struct streams_fact *fact, co
 {
 	bool was_active = readings_lose(&consume->readings, fact->link);
 
-	if (fact->reason == ERROR_OLDER_RELEASE && consume->settings.to.kind != LIMIT_NONE) {
+	if (fact->reason == ERROR_OLDER_RELEASE && (consume->settings.peek || consume->settings.to.kind != LIMIT_NONE)) {
 		/* The capabilities of a producer that has left the catalog are unknown. */
 		if (catalog_find(node_catalog(consume_node(consume)), &fact->peer) == NULL)
 			return;
-		report("older-release", NULL, "producer %s runs an older version, which does not support --to: upgrade it",
-			peer);
+		report("older-release", NULL, "producer %s runs an older version, which does not support %s: upgrade it", peer,
+			consume->settings.peek ? "--peek" : "--to");
 		consume_finish(consume, EXIT_PROTOCOL);
 		return;
 	}

@@ -513,7 +513,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	rule_add_rtt(&consume->rule, settings->max_rtt);
 	rule_add_tickets(&consume->rule, &settings->tickets);
 	for (int i = 0; i < count; i++)
-		refusal_require(&settings->common, options.room > 0 ? ACCESS_WORK : ACCESS_READ,
+		refusal_require(&settings->common, settings_permission(settings),
 			&(struct access_target){"stream", stream[i]});
 	options.producers = rule_of(&consume->rule);
 	options.criteria = buffer_bytes(&consume->criteria);

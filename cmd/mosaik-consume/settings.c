@@ -15,6 +15,7 @@
 static const struct option_row rows[] = {
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit with status 0 after N records"},
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records in the consumer group NAME"},
+	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", NULL},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end, an offset, -10m or a time"},
 	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, or before OFFSET"},
@@ -48,6 +49,8 @@ static void check(const void *of)
 		usage_error("--reply must reply to every record, so it cannot be used with --prefix or --where");
 	if (settings->to_text && (settings->as || settings->reply))
 		usage_error("--to is for plain consumers: it cannot be used with --as or --reply");
+	if (settings->peek && (settings->as || settings->reply))
+		usage_error("--peek acknowledges nothing, so it cannot be used with --as or --reply");
 	if (settings->parallel > 1 && settings->common.behind == 0)
 		usage_error("-P needs a command after '--'");
 }
@@ -73,10 +76,15 @@ void settings_read(struct consume_settings *settings)
 	settings->end = true;
 }
 
+enum access_verb settings_permission(const struct consume_settings *settings)
+{
+	return settings->peek ? ACCESS_PEEK : settings->as || settings->reply ? ACCESS_WORK : ACCESS_READ;
+}
+
 struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command)
 {
 	struct consumer_options options = {.record_max = settings->max_record, .from = settings->from, .to = settings->to,
-		.wants_stamps = has_command || settings->common.framing == FRAMING_JSON, .runs_commands = has_command};
+		.wants_stamps = has_command || settings->common.framing == FRAMING_JSON, .runs_commands = has_command, .peeks = settings->peek};
 
 	if (!settings->as && !settings->reply)
 		return options;

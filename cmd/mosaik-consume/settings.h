@@ -29,6 +29,7 @@ struct consume_settings {
 	uint64_t parallel;             /* commands at a time */
 	uint64_t max_record;
 	bool strict;
+	bool peek;
 };
 
 extern const struct consume_settings settings_defaults;
@@ -36,6 +37,8 @@ extern const struct command command;
 
 /* To be called after the options are parsed: interprets --from and --to. Exits with 64 if one is invalid. */
 void settings_read(struct consume_settings *settings);
+
+enum access_verb settings_permission(const struct consume_settings *settings);   /* needed for each stream */
 
 /* Returns the options for node_consume, except the rule and the criteria. */
 struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command);

@@ -146,10 +146,12 @@ void messages_on_fact(struct messages *messages, msec now, const struct streams_
 		warn("consumer group '%s' has a new filter: of its %" PRIu64
 		     " waiting records, those that do not match are skipped permanently",
 			group_name(fact, now, name), fact->untaken);
-	else if (fact->kind == PRODUCER_LAGGARD_ABSENT)
-		warn("a plain consumer did not reconnect after the restart: %" PRIu64
-		     " records that it had not acknowledged are no longer held for it; a consumer with --as keeps its backlog",
+	else if (fact->kind == PRODUCER_BACKLOG_RELEASED)
+		warn("a storage limit is reached: %" PRIu64 " records are no longer held for absent plain consumers",
 			fact->untaken);
+	else if (fact->kind == PRODUCER_UNANSWERED)
+		warn("%" PRIu64 " running consumers have not connected and may miss records; --min-consumers waits for them",
+			fact->count);
 }
 
 void messages_on_journal(const struct journal_notice *notice)
@@ -249,6 +251,9 @@ static void warn_exempt(const struct messages *messages, msec now, const struct 
 		if (group.records > 0 && !id_is_zero(&group.name))
 			warn("consumer group '%s' has a backlog of %" PRIu64 " records%s", name_of(&group, name), group.records,
 				data ? "; they stay until the group acknowledges them or is deleted" : "");
+	if (outcome->held_for_absent > 0)
+		warn("up to %" PRIu64 " records are held for an absent plain consumer, or the next one with its filter",
+			outcome->held_for_absent);
 	if (outcome->expired > 0)
 		warn("retention deleted %" PRIu64 " records that no consumer had acknowledged", outcome->expired);
 	if (outcome->left_by_choice > 0 && settings_keep(messages->settings))

@@ -14,8 +14,11 @@ struct permission {
 	bool is_prefix;
 };
 
-static const char *const verbs[] = {
-	[ACCESS_READ] = "read", [ACCESS_WRITE] = "write", [ACCESS_WORK] = "work", [ACCESS_SERVE] = "serve"};
+static const char *const verbs[] = {[ACCESS_READ] = "read",
+	[ACCESS_WRITE] = "write",
+	[ACCESS_WORK] = "work",
+	[ACCESS_SERVE] = "serve",
+	[ACCESS_PEEK] = "peek"};
 static const char *const kinds[] = {"*", "stream", "group", "locks", "map", "vec", "set", "cell", "once", "pqueue"};
 
 static bool is_word(struct bytes text, const char *word)
@@ -93,13 +96,15 @@ static const char *parse(struct bytes text, struct permission *out)
 	if (!split(&text, ':', &verb) || !split(&text, '/', &out->kind))
 		return "a permission is VERB:KIND/NAME, such as read:map/conf, or all";
 	if (!find_word(verb, verbs, sizeof verbs / sizeof verbs[0], &index))
-		return "the verb is read, write, work or serve";
+		return "the verb is peek, read, write, work or serve";
 	out->verb = (enum access_verb)index;
 	if (!find_word(out->kind, kinds, sizeof kinds / sizeof kinds[0], &index))
 		return "the kind is stream, map, vec, set, cell, once, pqueue, group, locks or *";
 	bool is_stream = is_word(out->kind, "stream");
 	if (out->verb == ACCESS_WORK && !is_stream && !is_word(out->kind, "*"))
 		return "work applies only to streams; a queue's worker needs write";
+	if (out->verb == ACCESS_PEEK && !is_stream && !is_word(out->kind, "*"))
+		return "peek applies only to streams; a query needs read";
 	if (out->verb == ACCESS_SERVE && is_stream)
 		return "serve does not apply to streams; a producer needs write";
 	return parse_name(text, out);
@@ -121,7 +126,7 @@ static bool verb_includes(enum access_verb held, enum access_verb wanted, bool i
 	if (held == wanted)
 		return true;
 	if (is_stream)
-		return held == ACCESS_WORK && wanted == ACCESS_READ;
+		return (held == ACCESS_WORK || held == ACCESS_READ) && (wanted == ACCESS_READ || wanted == ACCESS_PEEK);
 	return (held == ACCESS_SERVE && wanted != ACCESS_WORK) || (held == ACCESS_WRITE && wanted == ACCESS_READ);
 }
 

@@ -3,7 +3,7 @@
  *
  * KIND may be `*`, and NAME may end in `*`. There are no deny rules. An unknown permission grants nothing.
  *
- *     streams:            work includes read; write includes nothing
+ *     streams:            work includes read, which includes peek; write includes nothing
  *     stores and groups:  serve includes write, which includes read
  */
 #ifndef ACCESS_PERMISSION_H
@@ -14,7 +14,7 @@
 #define PERMISSION_MAX 255                        /* bytes */
 #define PERMISSION_TEXT_SIZE (PERMISSION_MAX + 1)
 
-enum access_verb { ACCESS_READ, ACCESS_WRITE, ACCESS_WORK, ACCESS_SERVE };
+enum access_verb { ACCESS_READ, ACCESS_WRITE, ACCESS_WORK, ACCESS_SERVE, ACCESS_PEEK };
 
 /* A stream, store or group. The strings are borrowed, and must come from this process's configuration, never from a peer. */
 struct access_target {

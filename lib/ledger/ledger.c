@@ -141,6 +141,8 @@ static void limit(struct ranges *set)
 void ledger_add_done(struct ledger *ledger, const struct account *account)
 {
 	account_add_done(account, &ledger->finished);
+	if (account->criteria != NULL)
+		account_add_done(account, &ledger->filtered);
 	if (account_has_all(account))
 		account_add_done(account, &ledger->acknowledged);
 	if (account->is_group)
@@ -151,9 +153,22 @@ void ledger_add_done(struct ledger *ledger, const struct account *account)
 		succession_add(&ledger->succession, account->criteria, (struct range){account->first, account->cursor});
 }
 
+static void serve_absent(struct ledger *ledger, const struct account *account)
+{
+	struct ranges done = {.range = NULL};
+
+	if (ledger->absent.count == 0)
+		return;
+	account_add_done(account, &done);
+	absent_readers_serve(&ledger->absent, account->criteria, &done);
+	ranges_fini(&done);
+}
+
 void ledger_close_account(struct ledger *ledger, struct account *account)
 {
 	ledger_add_done(ledger, account);
+	serve_absent(ledger, account);
+	limit(&ledger->filtered);
 	limit(&ledger->finished);
 	free_account(account);
 }
@@ -171,6 +186,10 @@ void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offs
 	ASSERT(account->is_group && offset <= ledger->next);
 	account_add_done(account, &ledger->finished);
 	ranges_add(&ledger->finished, account->first, offset);
+	if (account->criteria != NULL)
+		account_add_done(account, &ledger->filtered);
+	else
+		ranges_remove(&ledger->filtered, account->first, offset);
 	limit(&ledger->finished);
 	finish_all(account);
 	raise_to(&account->exposed, account->cursor);
@@ -232,6 +251,9 @@ void ledger_expire(struct ledger *ledger, uint64_t first)
 	ranges_fini(&unfinished);
 	ranges_remove(&ledger->finished, 0, first);
 	ranges_remove(&ledger->acknowledged, 0, first);
+	ranges_remove(&ledger->filtered, 0, first);
+	ranges_remove(&ledger->stranded, 0, first);
+	absent_readers_expire(&ledger->absent, first);
 	succession_expire(&ledger->succession, first);
 	ledger->first = first;
 }
@@ -304,6 +326,55 @@ void ledger_only_copies(const struct ledger *ledger, enum presence presence, str
 	ranges_fini(&done);
 }
 
+/* Returns the first retained record of the set that no reader with these criteria, or with none, has acknowledged or will
+ * get. Frees the set. */
+static uint64_t first_uncovered(const struct ledger *ledger, const struct criteria *criteria, struct ranges *set)
+{
+	LIST_EACH (node, &ledger->accounts) {
+		const struct account *account = account_of(node);
+
+		if (account->criteria == NULL || criteria_equal(account->criteria, criteria))
+			ranges_remove(set, account->first,
+				account->presence == PRESENCE_CONNECTED ? UINT64_MAX : account_offset(account));
+	}
+	ranges_subtract(set, &ledger->acknowledged);
+	if (criteria_equal(ledger->succession.criteria, criteria))
+		ranges_subtract(set, &ledger->succession.done);
+	ranges_remove(set, 0, ledger->first);
+	uint64_t first = ranges_lowest(set, ledger->next);
+	ranges_fini(set);
+	return first;
+}
+
+uint64_t ledger_first_unclaimed(const struct ledger *ledger, const struct criteria *criteria)
+{
+	struct ranges filtered = {.range = NULL};
+
+	ranges_unite(&filtered, &ledger->filtered);
+	LIST_EACH (node, &ledger->accounts)
+		if (account_of(node)->criteria != NULL)
+			ranges_add(&filtered, account_of(node)->first, ledger->next);
+	return first_uncovered(ledger, criteria, &filtered);
+}
+
+uint64_t ledger_first_unserved(const struct ledger *ledger, const struct criteria *criteria)
+{
+	struct ranges unserved = {.range = NULL};
+
+	for (size_t i = 0; i < ledger->absent.count; i++)
+		if (criteria_equal(ledger->absent.reader[i].criteria, criteria))
+			ranges_unite(&unserved, &ledger->absent.reader[i].unserved);
+	return first_uncovered(ledger, criteria, &unserved);
+}
+
+void ledger_serve_absent(struct ledger *ledger)
+{
+	absent_readers_serve(&ledger->absent, NULL, &ledger->acknowledged);
+	absent_readers_serve(&ledger->absent, ledger->succession.criteria, &ledger->succession.done);
+	LIST_EACH (node, &ledger->accounts)
+		serve_absent(ledger, account_of(node));
+}
+
 uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence)
 {
 	uint64_t lowest = UINT64_MAX;
@@ -329,7 +400,7 @@ void ledger_mark_all(struct ledger *ledger)
 void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next)
 {
 	ASSERT(first <= next);
-	*ledger = (struct ledger){.first = first, .next = next};
+	*ledger = (struct ledger){.first = first, .next = next, .interrupted = UINT64_MAX};
 	list_init(&ledger->accounts);
 }
 
@@ -340,7 +411,9 @@ void ledger_fini(struct ledger *ledger)
 	ranges_fini(&ledger->acknowledged);
 	ranges_fini(&ledger->finished);
 	succession_fini(&ledger->succession);
-	laggards_fini(&ledger->laggards);
+	absent_readers_fini(&ledger->absent);
+	ranges_fini(&ledger->filtered);
+	ranges_fini(&ledger->stranded);
 	ranges_fini(&ledger->owed);
 	ranges_fini(&ledger->owed_excused);
 }
@@ -366,6 +439,8 @@ void ledger_check(const struct ledger *ledger)
 	ASSERT(ledger->first <= ledger->next && ledger->exposed <= ledger->next && ledger->consumed <= ledger->next);
 	ranges_check(&ledger->acknowledged);
 	ranges_check(&ledger->finished);
+	ranges_check(&ledger->filtered);
+	ranges_check(&ledger->stranded);
 	ranges_check(&ledger->succession.done);
 	ranges_check(&ledger->succession.skips);
 	ranges_check(&ledger->owed);

@@ -14,7 +14,8 @@
  * When an account is closed, the ledger keeps what it finished in sets of offsets. A record is
  *
  *      acknowledged   if a reader without a filter is done with it; this makes it safe to drop for an absent group
- *      finished       if any reader is done with it or filtered it out, or if it is damaged; a spool may delete it
+ *      finished       if any reader is done with it or filtered it out, or if it is damaged; it does not delay the exit
+ *      unclaimed      if only readers with a filter have passed it; a spool holds it for a new group while there is room
  *
  * The ledger is only data: it has no links, no timers and no records except the copies in open records.
  */
@@ -23,7 +24,7 @@
 
 #include "base/list.h"
 #include "records/criteria.h"
-#include "ledger/laggards.h"
+#include "ledger/absent_readers.h"
 #include "ledger/ranges.h"
 #include "ledger/succession.h"
 #include "wire/stamp.h"
@@ -63,6 +64,7 @@ struct account {
 	uint64_t cursor;
 	bool has_gaps; /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
 	bool has_successors; /* a plain consumer that counts in ledger.succession */
+	uint64_t key; /* of a plain consumer that is stored (absent_readers.h); 0: it is not stored */
 	/* Groups only. */
 	bool is_group;
 	struct id name;
@@ -93,15 +95,18 @@ struct ledger {
 	/* Of closed accounts. */
 	struct ranges acknowledged;
 	struct ranges finished;
+	struct ranges filtered; /* a subset: finished by readers with a filter */
 	uint64_t exposed; /* a consumer that is gone may have seen unacknowledged records before this offset */
 	uint64_t consumed; /* plain consumers acknowledged no record from this offset on */
 	uint64_t excused; /* a plain consumer chose to leave the records before this offset */
 	struct succession succession; /* only with retention */
-	struct laggards laggards;
+	struct absent_readers absent; /* only with a journal */
+	uint64_t interrupted; /* the lowest offset of the backlogs that the last stop interrupted; UINT64_MAX: none */
 	/* Records that closed plain accounts left unacknowledged, and that other readers may acknowledge (dead_letter.c). Not
 	 * stored. */
 	struct ranges owed;
 	struct ranges owed_excused; /* a subset: left by choice */
+	struct ranges stranded; /* with a journal: owed records that other readers only filtered out */
 	uint64_t expired; /* records that retention dropped before any reader finished them */
 };
 
@@ -145,16 +150,21 @@ uint64_t ledger_first_unfinished(const struct ledger *ledger); /* `next` if ther
 /* Sets *out, which must be empty, to the retained backlogs of the groups whose presence is `presence` or worse, without
  * the records that a reader with no filter, or with the group's filter, has acknowledged. */
 void ledger_only_copies(const struct ledger *ledger, enum presence presence, struct ranges *out);
+/* The first unclaimed record that is not left to another reader with these criteria; `next` if there is none. */
+uint64_t ledger_first_unclaimed(const struct ledger *ledger, const struct criteria *criteria);
+/* The first record that absent readers with these criteria left and no connected reader gets; `next` if there is none. */
+uint64_t ledger_first_unserved(const struct ledger *ledger, const struct criteria *criteria);
+void ledger_serve_absent(struct ledger *ledger); /* applies the progress of all accounts to the absent readers */
 /* The lowest offset of the accounts whose presence is `presence` or better; UINT64_MAX if there is none. */
 uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence);
 
 /* ---- stored form: ledger_stored.c ---- */
 
-/* Appends what the next start needs. Accounts of plain consumers are stored as if they were closed. */
+/* Appends what the next start needs. Accounts of plain consumers are stored as closed, and as awaited readers. */
 void ledger_encode(const struct ledger *ledger, struct buffer *out);
 /* Whether that output fits into `limit` bytes with one more group, and with a reserve for the progress of all groups. */
 bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria, size_t limit);
-/* Reads either stored format into a newly initialised ledger; empty input is a new ledger. Offsets above `next` are clamped.
+/* Reads any stored format into a newly initialised ledger; empty input is a new ledger. Offsets above `next` are clamped.
  * Groups are PRESENCE_AWAITED. Returns false if the input is malformed; the ledger then holds the part before the error. */
 bool ledger_decode(struct ledger *ledger, struct bytes stored);
 /* After a crash: every unfinished record may have been delivered. */

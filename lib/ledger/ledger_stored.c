@@ -1,9 +1,13 @@
 /*
- * ledger_stored.c - the ledger as it is stored in the file `places`. Both formats are CBOR arrays.
+ * ledger_stored.c - the ledger as it is stored in the file `places`. All formats are CBOR arrays.
+ *
+ * Format 3   [3, the seven other fields of format 2, filtered, [reader, ...]]; written only if one of the two has content
+ *   reader   [key, criteria, first, end, unserved, awaited?], see absent_readers.h
  *
  * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain, laggards]
  *   plain    [criteria, done, successor, skips], see succession.h; left out if both sets are empty and nothing follows
- *   laggards [offset, key, offset, key, ...]; left out if there are none
+ *   laggards [offset, key, offset, key, ...]; left out if there are none. Key 0 has ledger.interrupted. Other keys are
+ *            awaited readers, and are only read
  *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
@@ -21,8 +25,10 @@
 #include "records/picking.h"
 #include "wire/cbor.h"
 
-#define FORMAT 2
 #define FIELDS 6 /* without `plain` and `laggards` */
+#define FORMAT_3_FIELDS 10
+#define READER_FIELDS 6
+#define LAGGARDS_MAX 1026
 #define GROUP_FIELDS 10
 #define SUCCESSION_FIELDS 4
 #define FORMAT_1_FIELDS 2
@@ -105,34 +111,69 @@ static void put_succession(struct buffer *out, const struct succession *successi
 	put_ranges(out, &succession->skips);
 }
 
-static void put_laggards(struct buffer *out, const struct laggards *set)
+static void put_interrupted(struct buffer *out, uint64_t offset)
 {
-	cbor_put_array(out, 2 * set->count);
-	for (size_t i = 0; i < set->count; i++) {
-		cbor_put_uint(out, set->laggard[i].offset);
-		cbor_put_uint(out, set->laggard[i].key);
+	cbor_put_array(out, offset != UINT64_MAX ? 2 : 0);
+	if (offset == UINT64_MAX)
+		return;
+	cbor_put_uint(out, offset);
+	cbor_put_uint(out, 0);
+}
+
+static void put_reader(struct buffer *out, const struct absent_reader *reader)
+{
+	cbor_put_array(out, READER_FIELDS);
+	cbor_put_uint(out, reader->key);
+	cbor_put_bytes(out, criteria_bytes(reader->criteria));
+	cbor_put_uint(out, reader->backlog.first);
+	cbor_put_uint(out, reader->backlog.end);
+	put_ranges(out, &reader->unserved);
+	cbor_put_bool(out, reader->is_awaited);
+}
+
+/* The backlog of an open account has no end, because more records may be synced before a crash. */
+static void put_readers(struct buffer *out, const struct ledger *ledger, size_t count)
+{
+	cbor_put_array(out, count);
+	for (size_t i = 0; i < ledger->absent.count; i++)
+		put_reader(out, &ledger->absent.reader[i]);
+	LIST_EACH (node, &ledger->accounts) {
+		const struct account *account = account_of(node);
+		struct absent_reader reader = {account->key, account->criteria, {account->cursor, UINT64_MAX},
+			.is_awaited = true};
+
+		if (account->key != 0)
+			put_reader(out, &reader);
 	}
 }
 
 void ledger_encode(const struct ledger *ledger, struct buffer *out)
 {
 	struct ledger closed; /* as if the plain accounts were closed */
-	size_t groups = 0;
-	bool has_laggard = ledger->laggards.count > 0, has_succession;
+	size_t groups = 0, readers = ledger->absent.count, fields = FIELDS;
 
 	ledger_init(&closed, ledger->first, ledger->next);
 	closed.succession = succession_copy(&ledger->succession);
 	closed.consumed = ledger->consumed;
 	ranges_unite(&closed.finished, &ledger->finished);
+	ranges_unite(&closed.filtered, &ledger->filtered);
 	ranges_unite(&closed.acknowledged, &ledger->acknowledged);
-	LIST_EACH (node, &ledger->accounts)
+	LIST_EACH (node, &ledger->accounts) {
+		readers += account_of(node)->key != 0;
 		if (account_of(node)->is_group)
 			groups++;
 		else
 			ledger_add_done(&closed, account_of(node));
-	has_succession = has_laggard || closed.succession.done.count > 0 || closed.succession.skips.count > 0;
-	cbor_put_array(out, FIELDS + (size_t)has_succession + (size_t)has_laggard);
-	cbor_put_uint(out, FORMAT);
+	}
+	ranges_subtract(&closed.filtered, &closed.acknowledged);
+	if (readers > 0 || closed.filtered.count > 0)
+		fields = FORMAT_3_FIELDS;
+	else if (ledger->interrupted != UINT64_MAX)
+		fields = FIELDS + 2;
+	else if (closed.succession.done.count > 0 || closed.succession.skips.count > 0)
+		fields = FIELDS + 1;
+	cbor_put_array(out, fields);
+	cbor_put_uint(out, fields == FORMAT_3_FIELDS ? 3 : 2);
 	cbor_put_uint(out, ledger->exposed);
 	cbor_put_uint(out, closed.consumed);
 	put_ranges(out, &closed.finished);
@@ -141,10 +182,14 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	LIST_EACH (node, &ledger->accounts)
 		if (account_of(node)->is_group)
 			put_group(out, account_of(node));
-	if (has_succession)
+	if (fields > FIELDS)
 		put_succession(out, &closed.succession);
-	if (has_laggard)
-		put_laggards(out, &ledger->laggards);
+	if (fields > FIELDS + 1)
+		put_interrupted(out, ledger->interrupted);
+	if (fields == FORMAT_3_FIELDS) {
+		put_ranges(out, &closed.filtered);
+		put_readers(out, ledger, readers);
+	}
 	ledger_fini(&closed);
 }
 
@@ -258,9 +303,9 @@ static void get_group(struct cbor *in, struct ledger *ledger)
 	get_open(in, group);
 }
 
-static void get_format_2(struct cbor *in, struct ledger *ledger)
+static void get_required_fields(struct cbor *in, struct ledger *ledger, uint64_t format)
 {
-	if (cbor_uint(in) != FORMAT)
+	if (cbor_uint(in) != format)
 		cbor_fail(in);
 	ledger->exposed = get_offset(in, ledger);
 	ledger->consumed = get_offset(in, ledger);
@@ -286,16 +331,34 @@ static void get_succession(struct cbor *in, struct ledger *ledger)
 
 static void get_laggards(struct cbor *in, struct ledger *ledger)
 {
-	size_t items = cbor_array(in, (size_t)2 * (LAGGARDS_MAX + 2));
+	size_t items = cbor_array(in, (size_t)2 * LAGGARDS_MAX);
 
 	if (items % 2 != 0)
 		cbor_fail(in);
 	for (; items > 0 && !in->failed; items -= 2) {
 		uint64_t offset = get_offset(in, ledger), key = cbor_uint(in);
 
-		if (!in->failed)
-			laggards_add(&ledger->laggards, (struct laggard){offset, key});
+		if (in->failed)
+			return;
+		ledger->interrupted = u64_min(ledger->interrupted, offset);
+		if (key != 0)
+			absent_readers_add(&ledger->absent, key, NULL, (struct range){offset, ledger->next})->is_awaited = true;
 	}
+}
+
+static void get_reader(struct cbor *in, struct ledger *ledger)
+{
+	struct absent_reader *reader = absent_readers_add(&ledger->absent, 0, NULL, (struct range){0, 0});
+
+	cbor_array_of(in, READER_FIELDS);
+	reader->key = cbor_uint(in);
+	struct bytes criteria = cbor_bytes(in);
+	if (criteria.size > 0 && criteria_new(criteria, &reader->criteria) != OK)
+		cbor_fail(in);
+	reader->backlog.first = get_offset(in, ledger);
+	reader->backlog.end = get_offset(in, ledger);
+	get_ranges(in, ledger, &reader->unserved);
+	reader->is_awaited = cbor_bool(in);
 }
 
 static void get_format_1_group(struct cbor *in, struct ledger *ledger)
@@ -343,9 +406,9 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 	if (stored.size == 0)
 		return true;
 	cbor_init(&in, stored);
-	fields = cbor_array(&in, FIELDS + 2);
-	if (fields >= FIELDS)
-		get_format_2(&in, ledger);
+	fields = cbor_array(&in, FORMAT_3_FIELDS);
+	if (fields >= FIELDS && fields != FORMAT_3_FIELDS - 1)
+		get_required_fields(&in, ledger, fields == FORMAT_3_FIELDS ? 3 : 2);
 	else if (fields == FORMAT_1_FIELDS)
 		get_format_1(&in, ledger);
 	else
@@ -354,5 +417,10 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 		get_succession(&in, ledger);
 	if (fields > FIELDS + 1)
 		get_laggards(&in, ledger);
+	if (fields == FORMAT_3_FIELDS) {
+		get_ranges(&in, ledger, &ledger->filtered);
+		for (size_t count = cbor_array(&in, SIZE_MAX); count > 0 && !in.failed; count--)
+			get_reader(&in, ledger);
+	}
 	return cbor_end(&in) == OK;
 }

@@ -3,7 +3,9 @@
  */
 #include "base/check.h"
 #include "base/memory.h"
+#include "node/node_card.h"
 #include "node/node_internal.h"
+#include "streams/roll_call.h"
 #include "node/node_refusal.h"
 
 struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options)
@@ -98,6 +100,17 @@ void node_stop_producing(struct node *node, msec now, struct producer *producer)
 	node_card_remove(node, now, &announce_card(node->announce)->streams, &stream);
 }
 
+/* Announces a consumer to future producers. options: NULL withdraws it. */
+static void announce_consumer(struct node *node, msec now, const struct id *stream, const struct consumer_options *options)
+{
+	struct id note = roll_call_note_id(stream);
+	char text[ROLL_CALL_NOTE_SIZE];
+
+	if (options)
+		roll_call_note_text(options, text);
+	node_note_set(node, now, &note, options ? text : NULL);
+}
+
 struct consumer *node_consume(struct node *node, msec now, const char *stream, const struct consumer_options *options)
 {
 	struct node_consumer *consumer = memory_new(sizeof *consumer);
@@ -110,6 +123,8 @@ struct consumer *node_consume(struct node *node, msec now, const char *stream, c
 	consumer->consumer = consumer_new(node->streams, now, &own);
 	consumer->next = node->consumers;
 	node->consumers = consumer;
+	if (!own.peeks)
+		announce_consumer(node, now, &own.stream, &own);
 	node_introduce(node, now, consumer);
 	return consumer->consumer;
 }
@@ -175,7 +190,7 @@ void node_stop_consuming(struct node *node, msec now, struct consumer *consumer)
 	struct node_consumer **place = place_of(node, consumer);
 	struct node_consumer *gone = *place;
 
-	(void)now;
+	announce_consumer(node, now, &gone->stream, NULL);
 	*place = gone->next;
 	consumer_free(node->streams, consumer, node_outbox(node, PROTOCOL_STREAMS));
 	node_consumer_free(gone);

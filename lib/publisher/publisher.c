@@ -146,6 +146,20 @@ static bool has_consumers(const struct publisher *publisher, msec now)
 	return producer_subscribers_of(publisher->spool.producer, now, &publisher->options.counted, needed) == needed;
 }
 
+/* The wait leaves at least half of the time before the deadline for the records. */
+static void call_roll(struct publisher *publisher, msec now)
+{
+	msec latest = publisher->waiting_since + (publisher->options.deadline - publisher->waiting_since) / 2;
+
+	publisher->roll_call_until = producer_call_roll(publisher->spool.producer, now, publisher->is_stopping ? now : latest);
+}
+
+/* Without a journal, a consumer that connects after the first record could miss it. */
+static bool awaits_roll_call(const struct publisher *publisher)
+{
+	return publisher->phase == PUBLISHER_WAITING && !publisher->spool.journal && publisher->roll_call_until != 0;
+}
+
 static void wait_for_consumers(struct publisher *publisher, msec now)
 {
 	const struct publisher_options *options = &publisher->options;
@@ -224,12 +238,13 @@ bool publisher_turn(struct publisher *publisher, msec now)
 		publisher->cause = PUBLISHER_TIMED_OUT;
 		return false;
 	}
+	call_roll(publisher, now);
 	if (publisher->phase == PUBLISHER_ENDING || publisher->phase == PUBLISHER_BROKEN)
 		return linger(publisher, now);
-	if (has_consumers(publisher, now) || is_urgent(publisher))
-		run(publisher, now);
-	else
+	if (!has_consumers(publisher, now) && !is_urgent(publisher))
 		wait_for_consumers(publisher, now);
+	else if (!awaits_roll_call(publisher))
+		run(publisher, now);
 	return true;
 }
 
@@ -246,7 +261,9 @@ msec publisher_deadline(const struct publisher *publisher, msec now)
 {
 	msec due = msec_min(publisher->options.deadline, spool_due(&publisher->spool));
 
-	if (publisher->phase == PUBLISHER_WAITING)
+	if (publisher->roll_call_until != 0)
+		due = msec_min(due, publisher->roll_call_until);
+	if (publisher->phase == PUBLISHER_WAITING && !(awaits_roll_call(publisher) && has_consumers(publisher, now)))
 		due = msec_min(due, msec_after(publisher->waiting_since, publisher->options.wait));
 	if (publisher->phase == PUBLISHER_ENDING || publisher->phase == PUBLISHER_BROKEN)
 		due = msec_min(due, closes_at(publisher));

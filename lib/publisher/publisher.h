@@ -91,6 +91,7 @@ struct publisher {
 	uint64_t records, bytes; /* written so far; imports count only as records */
 	struct pace pace;
 	msec waiting_since;
+	msec roll_call_until; /* see producer_call_roll */
 	msec drained_at; /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is missing */
 	msec pause_at; /* when delivery pauses */
 	msec warn_at; /* when PUBLISHER_LINGERS is due */

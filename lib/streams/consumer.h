@@ -76,6 +76,7 @@ struct consumer_options {
 	/* The following need SKILL_ACCOUNTING at the producer. */
 	struct stream_limit to;            /* not with a group. An older producer is left with ERROR_OLDER_RELEASE */
 	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
+	bool peeks;                        /* acknowledgements have no effect. As `to`, but it needs SKILL_PEEKING */
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */

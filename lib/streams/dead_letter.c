@@ -4,7 +4,8 @@
  * Without retention, a plain consumer that is gone leaves its unacknowledged records in ledger.owed. Another reader may still
  * acknowledge them. They are written off when every remaining account has passed them, just before the window drops them.
  *
- * On disk they stay until a reader has finished them. They are written off only if that reader's filter skipped them.
+ * On disk they stay until a reader has finished them. If that reader's filter skipped them, they become dead letters
+ * where that is possible, and otherwise stay for a successor.
  */
 #include "streams/streams_internal.h"
 
@@ -140,6 +141,7 @@ void write_off_account(struct producer *producer, const struct account *account,
 		ranges_subtract(&ledger->owed_excused, &left);
 	ranges_fini(&left);
 	ranges_fini(&ledger->finished); /* needed only with retention */
+	ranges_fini(&ledger->filtered);
 	if (ledger->acknowledged.count > ACKNOWLEDGED_RANGES_MAX)
 		ranges_remove(&ledger->acknowledged, 0, first_in_memory(producer));
 	if (account->criteria != NULL)
@@ -220,7 +222,13 @@ void write_off_skipped(struct producer *producer)
 	ranges_subtract(&ledger->owed, &due);
 	if (due.count > 0)
 		remove_handled(producer, &due);
-	write_off(producer, &due, (struct cause){.is_excused = false});
+	ranges_unite(&ledger->stranded, &due);
+	ranges_remove(&due, 0, first_in_memory(producer));
+	if (producer->options.tell_undelivered && due.count > 0) {
+		emit_dead_letters(producer, &due);
+		ranges_add(&due, due.range[0].first, due.range[due.count - 1].end);
+		absent_readers_serve(&ledger->absent, NULL, &due);
+	}
 	ranges_fini(&due);
 	ranges_fini(&unfinished);
 }

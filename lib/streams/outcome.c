@@ -3,6 +3,8 @@
 
 #include "streams/streams_internal.h"
 
+#define PEEK_GRACE 1000 /* msec after the end in which peeking consumers can still receive it */
+
 void outcome_count_departure(const struct subscription *gone, const struct departure *how)
 {
 	struct producer *producer = gone->producer;
@@ -65,6 +67,26 @@ static struct leftovers leftovers_of(const struct producer *producer)
 	return left;
 }
 
+/* Counts the finished records that wait for the successor of a plain consumer. Only the run that stopped waiting for the
+ * consumer counts them as unprocessed, because a successor may never come. Returns that number. */
+static uint64_t count_stranded(const struct ledger *ledger, uint64_t *held)
+{
+	struct ranges unserved = {.range = NULL}, counted = {.range = NULL};
+
+	absent_readers_unserved(&ledger->absent, &unserved);
+	ledger_unfinished(ledger, &counted);
+	ranges_subtract(&unserved, &counted);
+	ranges_fini(&counted);
+	ledger_only_copies(ledger, PRESENCE_CONNECTED, &counted);
+	ranges_subtract(&unserved, &counted);
+	*held = ranges_size(&unserved);
+	ranges_subtract(&unserved, &ledger->stranded);
+	uint64_t stranded = *held - ranges_size(&unserved);
+	ranges_fini(&unserved);
+	ranges_fini(&counted);
+	return stranded;
+}
+
 struct stream_outcome producer_outcome(const struct producer *producer, struct unwritten unwritten)
 {
 	const struct delivery_counts *counts = &producer->counts;
@@ -77,17 +99,18 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 		.lacks_acknowledgement = is_unacknowledged && counts->vanished > 0 && counts->complete_at != producer->next,
 		.left_by_choice = counts->lost_excused + left.excused,
 		.expired = producer->ledger.expired};
+	uint64_t stranded = count_stranded(&producer->ledger, &outcome.held_for_absent);
 
-	outcome.is_only_unsent = unwritten.retained > 0 && left.all == 0 && !outcome.lacks_acknowledgement;
+	outcome.is_only_unsent = unwritten.retained > 0 && left.all + stranded == 0 && !outcome.lacks_acknowledgement;
 	if (producer->past != NULL)
-		outcome.unprocessed += left.all;
+		outcome.unprocessed += left.all + stranded;
 	else
 		outcome.lost += left.all + counts->dead_letters - counts->dead_letters_stored;
 	if (outcome.missed_consumers > 0 || outcome.damaged > 0 || unwritten.has_damage)
 		outcome.verdict = VERDICT_INCOMPLETE;
 	else if (outcome.lacks_acknowledgement || (is_unacknowledged && left.all > 0))
 		outcome.verdict = VERDICT_NO_CONSUMER;
-	else if (outcome.lost > 0 || left.all > left.of_groups)
+	else if (outcome.lost > 0 || left.all > left.of_groups || stranded > 0)
 		outcome.verdict = VERDICT_INCOMPLETE;
 	else
 		outcome.verdict = outcome.unprocessed > 0 ? VERDICT_NO_CONSUMER : VERDICT_COMPLETE;
@@ -98,14 +121,13 @@ msec producer_finishes_at(const struct producer *producer)
 {
 	msec lingers_until = msec_after(producer->ended_at, producer->options.linger);
 
-	if (!producer->ended || producer->subscriptions.count > 0 || producer_away(producer) > 0 ||
+	if (!producer->ended || producer->subscriptions.count > 0 || readers_delay_exit(producer) || crews_away(producer) > 0 ||
 		producer->counts.dead_letters_stored < producer->counts.dead_letters)
 		return MSEC_NEVER;
 	if (leftovers_of(producer).all > 0)
 		return lingers_until;
-	if (laggards_lowest_expected(&producer->ledger.laggards) != UINT64_MAX)
-		return msec_min(lingers_until, producer->started_at + LAGGARD_WAIT);
-	return 0;
+	return msec_min(lingers_until,
+		msec_max(producer->roll_call.until, producer->peekers.count > 0 ? producer->ended_at + PEEK_GRACE : 0));
 }
 
 bool producer_was_left(const struct producer *producer)

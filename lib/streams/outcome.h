@@ -30,6 +30,7 @@ struct stream_outcome {
 	bool is_only_unsent;          /* only records that arrived after the end are unprocessed, so no consumer was missing */
 	/* These do not affect the verdict. */
 	uint64_t left_by_choice;      /* by plain consumers that stopped voluntarily; retained if the producer has retention */
+	uint64_t held_for_absent;     /* left by absent plain consumers, and only filtered out by other readers */
 	uint64_t expired;             /* dropped by retention before any reader finished them */
 };
 

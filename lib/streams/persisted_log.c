@@ -17,38 +17,31 @@ uint64_t producer_first(const struct producer *producer)
 	return producer->past != NULL ? producer->ledger.first : backlog_first(&producer->backlog, producer->next);
 }
 
-/*
- * Stops holding the laggards' records. Reports those that other readers have finished, because they can now be deleted. A spool
- * counts the records that no reader acknowledges as lost. A laggard's filter is not stored, so all of its backlog counts.
- */
-static void release_laggards(struct producer *producer)
+/* Reports the records before `first` that absent readers needed. A spool loses those that no other reader acknowledged. */
+static void report_deleted_backlog(struct producer *producer, uint64_t first)
 {
-	const struct known_past *past = producer->past;
-	uint64_t first = laggards_lowest_plain(&producer->ledger.laggards);
-	struct ranges unheld = {.range = NULL}, unfinished = {.range = NULL};
+	struct ranges held = {.range = NULL}, unserved = {.range = NULL};
 
-	if (past != NULL && first != UINT64_MAX) {
-		ranges_add(&unheld, first, past->run[past->runs - 1].first);
-		if (past->is_spool)
-			ranges_unite(&producer->ledger.owed, &unheld);
-		ledger_unfinished(&producer->ledger, &unfinished);
-		ranges_subtract(&unheld, &unfinished);
-	}
-	if (ranges_size(&unheld) > 0)
-		producer_put_fact(producer, PRODUCER_LAGGARD_ABSENT)->untaken = ranges_size(&unheld);
-	ranges_fini(&unheld);
-	ranges_fini(&unfinished);
-	laggards_fini(&producer->ledger.laggards);
+	absent_readers_held(&producer->ledger.absent, &held);
+	absent_readers_unserved(&producer->ledger.absent, &unserved);
+	ranges_remove(&held, first, UINT64_MAX);
+	ranges_remove(&unserved, first, UINT64_MAX);
+	if (held.count > 0)
+		producer_put_fact(producer, PRODUCER_BACKLOG_RELEASED)->untaken = ranges_size(&held);
+	if (producer->past->is_spool)
+		producer->counts.lost += ranges_size(&unserved);
+	ranges_fini(&held);
+	ranges_fini(&unserved);
 }
 
 void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
-	if (now - producer->started_at >= LAGGARD_WAIT)
-		release_laggards(producer);
+	ledger_serve_absent(&producer->ledger);
 	write_off_skipped(producer);
 	if (first <= producer->ledger.first)
 		return;
+	report_deleted_backlog(producer, first);
 	ledger_expire(&producer->ledger, first);
 	crews_expire(producer);
 	crews_feed(producer, now, out);
@@ -81,22 +74,36 @@ static uint64_t needed_by_accounts(const struct producer *producer)
 	return needed;
 }
 
+/* Returns the first offset that a spool retains while it has room. */
+static uint64_t wanted_by_readers(const struct ledger *ledger)
+{
+	struct ranges held = {.range = NULL};
+
+	absent_readers_held(&ledger->absent, &held);
+	uint64_t wanted = u64_min(ranges_lowest(&held, UINT64_MAX), ledger_lowest(ledger, PRESENCE_ABSENT));
+	ranges_fini(&held);
+	return u64_min(wanted, ledger_first_unclaimed(ledger, NULL));
+}
+
 struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule)
 {
 	const struct ledger *ledger = &producer->ledger;
-	uint64_t held = producer->options.on_slow == SLOW_BLOCK ? laggards_lowest(&ledger->laggards) : UINT64_MAX;
-	uint64_t needed = UINT64_MAX;
+	bool is_starting = now - producer->started_at < STREAM_STARTUP;
+	uint64_t needed;
 
-	if (rule != DELETE_FINISHED) {
-		if (producer->options.on_slow == SLOW_BLOCK)
-			needed = ledger_lowest(ledger, rule == DELETE_BY_AGE ? PRESENCE_CONNECTED : PRESENCE_AWAITED);
-		return (struct deletion_limits){u64_min(needed, held), u64_min(needed, held)};
+	if (rule == DELETE_FINISHED) {
+		needed = u64_min(ledger_first_unfinished(ledger), needed_by_accounts(producer));
+		return (struct deletion_limits){needed,
+			u64_min(needed, is_starting || producer->is_gathering ? ledger->first : wanted_by_readers(ledger))};
 	}
-	needed = u64_min(ledger_first_unfinished(ledger), held);
-	needed = u64_min(needed, needed_by_accounts(producer));
-	if (now - producer->started_at < STREAM_STARTUP || producer->is_gathering)
-		return (struct deletion_limits){needed, u64_min(needed, ledger->first)};
-	return (struct deletion_limits){needed, u64_min(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};
+	if (producer->options.on_slow != SLOW_BLOCK)
+		return (struct deletion_limits){UINT64_MAX, UINT64_MAX};
+	needed = ledger_lowest(ledger, PRESENCE_AWAITED);
+	/* Expiry waits for a disconnected reader only if the producer's own restart disconnected it. */
+	if (rule == DELETE_BY_AGE)
+		needed = u64_min(ledger_lowest(ledger, PRESENCE_CONNECTED),
+			is_starting ? u64_max(needed, ledger->interrupted) : UINT64_MAX);
+	return (struct deletion_limits){needed, needed};
 }
 
 /* ---- runs ---- */
@@ -118,6 +125,7 @@ void past_begin(struct producer *producer, const struct past *from)
 	producer->start_offset = ledger_first_unfinished(&producer->ledger);
 	producer->start_succession = succession_copy(&producer->ledger.succession);
 	crews_restore(producer, producer->started_at);
+	readers_restore(producer);
 	crews_expire(producer);
 }
 
@@ -170,8 +178,8 @@ static void supply_subscription(struct subscription *subscription, const struct 
 /* Serves every reader that waits for one of these records. */
 static void serve(struct producer *producer, msec now, const struct record_cursor *part, struct range range, struct outbox *out)
 {
-	for (size_t i = 0; i < producer->subscriptions.count; i++) {
-		struct subscription *subscription = subscription_at(producer, i);
+	for (size_t i = 0; i < receiver_count(producer); i++) {
+		struct subscription *subscription = receiver_at(producer, i);
 
 		if (!subscription->asks || subscription->unsent < range.first || subscription->unsent >= range.end)
 			continue;
@@ -263,8 +271,8 @@ void producer_sought(struct streams *streams, msec now, link_id id, uint64_t seq
 void producer_reach_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL);
-	for (size_t i = 0; i < producer->subscriptions.count; i++) {
-		struct subscription *subscription = subscription_at(producer, i);
+	for (size_t i = 0; i < receiver_count(producer); i++) {
+		struct subscription *subscription = receiver_at(producer, i);
 
 		if (!subscription->stops_at_end || subscription->ended || subscription->limit <= producer->next)
 			continue;
@@ -282,29 +290,19 @@ void producer_stop_seeking(struct stream_link *link)
 
 /* ---- state stored for the next start ---- */
 
-void past_note_laggards(struct producer *producer)
+void past_note_stop(struct producer *producer)
 {
-	bool has_groups = producer->past != NULL && (!list_is_empty(&producer->crews) || producer->absent_count > 0);
-	struct laggards laggards = {.laggard = NULL};
+	uint64_t lowest = ledger_lowest(&producer->ledger, PRESENCE_CONNECTED);
 
-	for (size_t i = 0; producer->past != NULL && i < producer->subscriptions.count; i++) {
-		const struct subscription *subscription = subscription_at(producer, i);
-		uint64_t offset = account_offset(subscription->account);
-		uint64_t key = subscription->crew != NULL ? LAGGARD_GROUPS : subscription->key;
-
-		if ((subscription->reader != NULL || subscription->crew != NULL) && offset < producer->next)
-			laggards_add(&laggards, (struct laggard){offset, key});
+	LIST_EACH_SAFE (node, after, &producer->readers) {
+		if (reader_is_restored(reader_of(node)))
+			reader_forget(reader_of(node));
+		else
+			lowest = u64_min(lowest, reader_of(node)->account->cursor);
 	}
-	/* Without a group, nothing can finish the records of an awaited consumer, so they stay anyway. */
-	LIST_EACH (node, &producer->readers) {
-		const struct known_reader *reader = reader_of(node);
-		uint64_t key = reader->may_return ? reader->key : LAGGARD_STOPPED;
-
-		if (has_groups && reader->subscription == NULL && reader->account->cursor < producer->next)
-			laggards_add(&laggards, (struct laggard){reader->account->cursor, key});
-	}
-	release_laggards(producer);
-	producer->ledger.laggards = laggards;
+	producer->ledger.interrupted = lowest < producer->next ? lowest : UINT64_MAX;
+	write_off_skipped(producer);
+	producer->past->is_closing = true;
 }
 
 void producer_encode_offsets(const struct producer *producer, struct buffer *out)

@@ -13,6 +13,9 @@
  * Without retention, the records of a closed account are written off (dead_letter.c), and the wait has no limit while nothing
  * is written. With retention they stay for later consumers.
  *
+ * With a journal, a closed account that has a backlog becomes an absent reader (ledger/absent_readers.h). Consumers that were
+ * connected or away when the producer stopped or crashed are restored as away.
+ *
  * A subscriber that sent SUBSCRIBE has an account but no reader. It is never awaited, and unless it reports an offset, the
  * records that reached its host count as acknowledged.
  */
@@ -20,6 +23,8 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
+#include "wire/limits.h"
 
 #define AWAY_MAX 30000 /* msec; the longest that an away consumer blocks others, even if max_stall is longer */
 
@@ -50,6 +55,23 @@ static void close_account(struct producer *producer, struct account *account, bo
 	ledger_close_account(&producer->ledger, account);
 }
 
+/* The account is about to be closed, and its consumer did not choose to leave its backlog. */
+static void store_backlog(struct producer *producer, const struct account *account)
+{
+	struct absent_readers *absent = &producer->ledger.absent;
+	struct range backlog = {u64_max(account->cursor, producer->ledger.first), producer->next};
+
+	if (producer->past == NULL || backlog.first == backlog.end)
+		return;
+	absent_readers_add(absent, account->key != 0 ? account->key : READER_KEY_STOPPED, account->criteria, backlog)
+		->is_awaited = producer->past->is_closing;
+	if (absent->count <= STREAM_NAMES_MAX || producer->past->is_closing)
+		return;
+	backlog = absent->reader[0].backlog;
+	producer_put_fact(producer, PRODUCER_BACKLOG_RELEASED)->untaken = backlog.end - backlog.first;
+	absent_readers_remove(absent, 0);
+}
+
 /* ---- away ---- */
 
 msec readers_patience(const struct producer *producer)
@@ -64,9 +86,13 @@ msec readers_patience(const struct producer *producer)
 static void arm(struct known_reader *reader, msec now)
 {
 	struct producer *producer = reader->producer;
+	msec due = msec_after(now, readers_patience(producer));
 
 	ASSERT(reader->subscription == NULL);
-	stream_timer_set(producer->streams, &reader->timer, msec_after(now, readers_patience(producer)));
+	/* The consumer may have exited while the producer was down, so an unlimited linger must not apply. */
+	if (reader_is_restored(reader))
+		due = msec_min(due, producer->started_at + AWAY_MAX);
+	stream_timer_set(producer->streams, &reader->timer, due);
 }
 
 void readers_arm(struct producer *producer, msec now)
@@ -105,9 +131,10 @@ void reader_forget(struct known_reader *reader)
 
 	ASSERT(reader->subscription == NULL);
 	producer_put_fact(producer, PRODUCER_FORGOT)->peer = reader->peer;
-	free_reader(reader);
-	if (producer->past != NULL)
+	if (producer->past != NULL && (producer->past->is_spool || !reader_is_restored(reader)))
 		write_off_note_left(producer, account);
+	free_reader(reader);
+	store_backlog(producer, account);
 	close_account(producer, account, false);
 	window_update(producer);
 	producer->counts.vanished += producer->ended && producer->counts.lost > lost;
@@ -121,6 +148,14 @@ void readers_relieve(struct producer *producer, const struct criteria *criteria)
 		if (reader->subscription == NULL && !reader->may_return && criteria_equal(reader->account->criteria, criteria))
 			reader_forget(reader);
 	}
+}
+
+bool readers_delay_exit(const struct producer *producer)
+{
+	LIST_EACH (node, &producer->readers)
+		if (reader_of(node)->may_return || !reader_is_restored(reader_of(node)))
+			return true;
+	return false;
 }
 
 /* ---- leaving ---- */
@@ -187,6 +222,8 @@ void reader_leave(struct subscription *gone, msec now, const struct departure *h
 	outcome_count_departure(gone, how);
 	if (reader != NULL)
 		reader->may_return = !how->has_parted && how->reason != ERROR_REFUSED && how->reason != ERROR_READER_STOPPED;
+	if (reader != NULL && !reader->may_return)
+		account->key = READER_KEY_STOPPED;
 	fact->untaken = producer->next - account->cursor;
 	fact->is_awaited = reader != NULL && is_awaited(gone, how->reason);
 	if (fact->is_awaited) {
@@ -202,6 +239,8 @@ void reader_leave(struct subscription *gone, msec now, const struct departure *h
 	/* A consumer that was too slow is reported as such, and may resume. */
 	if (producer->past != NULL && !left_by_choice(gone, how) && how->reason != ERROR_TOO_SLOW)
 		write_off_note_left(producer, account);
+	if (!left_by_choice(gone, how))
+		store_backlog(producer, account);
 	close_account(producer, account, left_by_choice(gone, how));
 }
 
@@ -215,18 +254,66 @@ static struct known_reader *find_reader(const struct producer *producer, const s
 	return NULL;
 }
 
-static struct known_reader *reader_new(struct subscription *subscription, const struct wish *wish, struct beginning begin)
+static struct known_reader *add_reader(struct producer *producer, uint64_t key, uint64_t first, const struct criteria *criteria)
 {
-	struct producer *producer = subscription->producer;
 	struct known_reader *reader = memory_new(sizeof *reader);
 
 	reader->producer = producer;
-	reader->peer = subscription->link->peer;
-	reader->key = wish->reader.key;
-	reader->account = ledger_open_account(&producer->ledger, begin.next, subscription->criteria);
-	reader->account->has_successors = producer->options.keep > 0 && wish->from.kind == ORIGIN_USUAL;
+	reader->account = ledger_open_account(&producer->ledger, first, criteria);
+	reader->key = reader->account->key = key;
 	reader->timer.kind = TIMER_READER;
 	list_append(&producer->readers, &reader->place);
+	return reader;
+}
+
+void readers_restore(struct producer *producer)
+{
+	struct ledger *ledger = &producer->ledger;
+
+	absent_readers_expire(&ledger->absent, ledger->first);
+	for (size_t i = ledger->absent.count; i-- > 0;) {
+		const struct absent_reader *stored = &ledger->absent.reader[i];
+
+		if (!stored->is_awaited)
+			continue;
+		struct known_reader *reader = add_reader(producer, stored->key, stored->backlog.first, stored->criteria);
+		reader->account->presence = PRESENCE_AWAITED;
+		reader->may_return = stored->key != READER_KEY_STOPPED;
+		ledger->interrupted = u64_min(ledger->interrupted, stored->backlog.first);
+		producer->away++;
+		arm(reader, producer->started_at);
+		absent_readers_remove(&ledger->absent, i);
+	}
+}
+
+/* Removes what is stored under the key of a connected consumer. Also stops waiting for restored consumers whose backlog it
+ * receives, from the offset `inherited` on. */
+static void replace_stored(struct producer *producer, uint64_t key, uint64_t inherited)
+{
+	struct absent_readers *absent = &producer->ledger.absent;
+
+	LIST_EACH_SAFE (node, after, &producer->readers) {
+		struct known_reader *reader = reader_of(node);
+		struct account *account = reader->account;
+
+		if (!reader_is_restored(reader) || (reader->key != key && account->cursor < inherited))
+			continue;
+		free_reader(reader);
+		store_backlog(producer, account);
+		close_account(producer, account, false);
+	}
+	for (size_t i = absent->count; key != READER_KEY_STOPPED && i-- > 0;)
+		if (absent->reader[i].key == key)
+			absent_readers_remove(absent, i);
+}
+
+static struct known_reader *reader_new(struct subscription *subscription, const struct wish *wish, struct beginning begin)
+{
+	struct producer *producer = subscription->producer;
+	struct known_reader *reader = add_reader(producer, wish->reader.key, begin.next, subscription->criteria);
+
+	reader->peer = subscription->link->peer;
+	reader->account->has_successors = producer->options.keep > 0 && wish->from.kind == ORIGIN_USUAL;
 	/* The producer has restarted, or stopped waiting. The consumer will still acknowledge records received earlier. */
 	if (begin.resumes && wish->has_intro && wish->intro.run == wish->reader.run && wish->intro.acknowledged <= begin.next &&
 		producer->options.keep > 0) {
@@ -240,6 +327,7 @@ static void reconnect(struct known_reader *reader, const struct criteria *criter
 {
 	reader->producer->away--;
 	reader->account->presence = PRESENCE_CONNECTED;
+	reader->account->key = reader->key;
 	account_set_criteria(reader->account, criteria);
 	stream_timer_set(reader->producer->streams, &reader->timer, MSEC_NEVER);
 }
@@ -262,9 +350,8 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 		begin.again = reader->again;
 	else if (producer_ran_without(producer, claim))
 		begin.again = start_offset_seen(producer);
-	laggards_remove(&producer->ledger.laggards, claim->key);
-	if (!has_begun && wish->from.kind == ORIGIN_USUAL)
-		laggards_take_over(&producer->ledger.laggards, begin.next);
+	if (producer->past != NULL)
+		replace_stored(producer, claim->key, !has_begun && wish->from.kind == ORIGIN_USUAL ? begin.next : UINT64_MAX);
 	if (is_back && next >= first)
 		outcome_count_return(producer, claim->key);
 	if (reader != NULL)

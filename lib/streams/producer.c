@@ -17,6 +17,7 @@
 #include "wire/limits.h"
 
 #define HOLD_MAX 10000   /* msec; a consumer whose link is closed then tries again */
+#define PROBE_POLL 10    /* msec */
 
 static void log_peer(const struct producer *producer, msec now, const char *event, const struct stream_link *link,
 	enum error reason)
@@ -87,6 +88,7 @@ static void refuse(struct producer *producer, msec now, struct stream_link *link
 	struct streams_fact *fact;
 	struct peer_lack lack;
 
+	roll_call_answer(&producer->roll_call, &link->peer, NULL);
 	log_peer(producer, now, "subscriber-refused", link, why.reason);
 	fact = put_fact(producer, PRODUCER_REFUSED, link);
 	fact->reason = why.reason;
@@ -143,6 +145,7 @@ static void enqueue(struct producer *producer, msec now, struct stream_link *lin
 	link->wish = *wish;
 	list_append(&producer->waiting, &link->place);
 	producer->waiting_count++;
+	roll_call_answer(&producer->roll_call, &link->peer, NULL);
 	log_peer(producer, now, "subscriber-queued", link, OK);
 	put_fact(producer, PRODUCER_QUEUED, link);
 	queued = stream_wire_queued();
@@ -150,12 +153,35 @@ static void enqueue(struct producer *producer, msec now, struct stream_link *lin
 	outbox_send(out, link->id, queued);
 }
 
-static void send_session(struct subscription *subscription, msec now, const struct wish *wish, struct outbox *out)
+static void send_answer(struct subscription *subscription, msec now, const struct wish *wish, struct beginning begin,
+	struct outbox *out)
 {
-	struct stream_session session = {.epoch = subscription->account->epoch, .limit = subscription->limit,
-		.is_restored = start_offset_is_restored(subscription->producer, wish)};
+	const struct producer *producer = subscription->producer;
+	struct stream_session session = {.epoch = wish->peeks ? 0 : subscription->account->epoch, .limit = subscription->limit,
+		.is_restored = start_offset_is_restored(producer, wish)};
 
-	subscription_send(subscription, now, stream_wire_session(&session), out);
+	if (wish->has_intro)
+		subscription_send(subscription, now, stream_wire_session(&session), out);
+	subscription_send(subscription, now, wish->remembers ?
+		stream_wire_placed(begin.next - begin.missed, producer->run, begin.again) : stream_wire_started(begin.next), out);
+	if (begin.missed > 0)
+		subscription_send(subscription, now, stream_wire_next(begin.next, 0), out);
+}
+
+static void start_peeking(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish, struct outbox *out)
+{
+	if (producer->peekers.count == PEEKERS_MAX) {
+		criteria_free(wish->criteria);
+		streams_close_link(producer->streams, link, ERROR_NO_CAPACITY, out);
+		return;
+	}
+	struct subscription *peeker = subscription_new(producer, now, link, wish);
+	struct beginning begin = peek_begin(peeker, now, wish);
+
+	number_table_put(&producer->peekers, link->id, peeker);
+	log_peer(producer, now, "peek-started", link, OK);
+	send_answer(peeker, now, wish, begin, out);
+	producer_catch_up(peeker, now, begin.next, out);
 }
 
 /* Data follows with the next write, or from the backlog at once: the answer is always ahead of it on the link. */
@@ -184,12 +210,9 @@ static void start(struct producer *producer, msec now, struct stream_link *link,
 	fact->sequence = begin.next;
 	fact->again = begin.again;
 	fact->resumes = begin.resumes;
-	if (wish->has_intro)
-		send_session(subscription, now, wish, out);
-	subscription_send(subscription, now, wish->remembers ?
-		stream_wire_placed(begin.next - begin.missed, producer->run, begin.again) : stream_wire_started(begin.next), out);
-	if (begin.missed > 0)
-		subscription_send(subscription, now, stream_wire_next(begin.next, 0), out);
+	roll_call_open(&producer->roll_call, now);
+	roll_call_answer(&producer->roll_call, &link->peer, wish->room > 0 ? &wish->name : NULL);
+	send_answer(subscription, now, wish, begin, out);
 	if (subscription->crew != NULL)
 		crew_feed(subscription->crew, now, out);
 	else
@@ -219,8 +242,8 @@ void producer_free(struct streams *streams, struct producer *producer, struct ou
 	if (producer == NULL)
 		return;
 	ASSERT(producer->streams == streams);
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		streams_close_link(streams, subscription_at(producer, i)->link, ERROR_GRACEFUL, out);
+	for (size_t i = 0; i < receiver_count(producer); i++)
+		streams_close_link(streams, receiver_at(producer, i)->link, ERROR_GRACEFUL, out);
 	dismiss_line(producer, ERROR_GRACEFUL, out);
 	facts_forget(&streams->facts, producer, NULL);
 	id_table_remove(&streams->producers, &producer->options.stream);
@@ -230,11 +253,13 @@ void producer_free(struct streams *streams, struct producer *producer, struct ou
 void producer_drop(struct producer *producer)
 {
 	readers_fini(producer);        /* while the subscriptions that they point to are there */
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		subscription_drop(subscription_at(producer, i));
+	for (size_t i = 0; i < receiver_count(producer); i++)
+		subscription_drop(receiver_at(producer, i));
 	while (producer->waiting_count > 0)
 		producer_unqueue(first_in_line(producer));
 	number_table_fini(&producer->subscriptions);
+	number_table_fini(&producer->peekers);
+	roll_call_fini(&producer->roll_call);
 	number_table_fini(&producer->counts.cut_off);
 	picking_fini(&producer->picking);
 	buffer_fini(&producer->delivered);
@@ -300,7 +325,7 @@ size_t producer_behind(const struct producer *producer)
 	LIST_EACH(node, &producer->lagging) {
 		const struct subscription *subscription = LIST_OF(node, struct subscription, lagging_place);
 
-		if (!subscription->ended && subscription->unsent < unsent)
+		if (!subscription->ended && subscription->unsent < unsent && !subscription_peeks(subscription))
 			unsent = subscription->unsent;
 	}
 	return backlog_bytes_from(&producer->backlog, unsent);
@@ -339,6 +364,15 @@ void producer_gather(struct producer *producer, bool is_gathering)
 	producer->is_gathering = is_gathering;
 }
 
+msec producer_call_roll(struct producer *producer, msec now, msec latest)
+{
+	size_t missing = roll_call_update(&producer->roll_call, now, producer->streams->catalog, &producer->options.stream, latest);
+
+	if (missing > 0)
+		producer_put_fact(producer, PRODUCER_UNANSWERED)->count = missing;
+	return producer->roll_call.until;
+}
+
 void producer_pause(struct producer *producer)
 {
 	producer->is_paused = true;
@@ -348,16 +382,17 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 {
 	ASSERT(producer->streams == streams);
 	producer->is_paused = true;
-	past_note_laggards(producer);
-	write_off_skipped(producer);
+	if (producer->past != NULL)
+		past_note_stop(producer);
 	dismiss_line(producer, ERROR_GRACEFUL, out);
-	while (producer->subscriptions.count > 0)
-		subscription_close(subscription_at(producer, producer->subscriptions.count - 1), now,
+	while (receiver_count(producer) > 0)
+		subscription_close(receiver_at(producer, receiver_count(producer) - 1), now,
 			(struct departure){.reason = ERROR_GRACEFUL, .is_ours = true}, out);
 	while (!list_is_empty(&producer->readers))
 		reader_forget(LIST_OF(producer->readers.next, struct known_reader, place));
 	if (producer->past != NULL)
-		ranges_fini(&producer->ledger.owed);   /* the next run holds them for the laggards */
+		ranges_fini(&producer->ledger.owed);   /* the next run waits for their consumers */
+	ledger_serve_absent(&producer->ledger);
 	crews_give_up(producer);
 	crews_report_expired(producer);
 }
@@ -381,6 +416,7 @@ void producer_end(struct streams *streams, msec now, struct producer *producer, 
 			subscription_end(subscription, now, out);
 	}
 	crews_feed(producer, now, out);
+	peekers_feed(producer, now, out);
 	readers_arm(producer, now);
 	/* Nothing would ever come for those in line. */
 	dismiss_line(producer, ERROR_NO_CAPACITY, out);
@@ -408,20 +444,30 @@ static bool has_links_of(const struct producer *producer, const struct id *peer)
 	LIST_EACH(node, &producer->waiting)
 		if (id_equal(&LIST_OF(node, struct stream_link, place)->peer, peer))
 			return true;
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		if (id_equal(&subscription_at(producer, i)->link->peer, peer))
+	for (size_t i = 0; i < receiver_count(producer); i++)
+		if (id_equal(&receiver_at(producer, i)->link->peer, peer))
 			return true;
 	return false;
 }
 
-/* Delays the answer to a new subscriber until its ticket has been validated. The criteria are taken. */
-static void hold(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
+/* Delays the answer to a new subscriber for a validator or a probe. The criteria are taken. */
+static void hold(struct producer *producer, msec until, struct stream_link *link, const struct wish *wish)
 {
 	link->is_held = true;
 	link->held_for = producer->options.stream;
 	link->wish = *wish;
 	producer->has_held = true;
-	stream_timer_set(producer->streams, &link->timer, now + HOLD_MAX);
+	stream_timer_set(producer->streams, &link->timer, until);
+}
+
+void producer_resume(struct producer *producer, msec now, struct stream_link *link, struct outbox *out)
+{
+	struct wish wish = link->wish;
+
+	link->is_held = false;
+	link->wish.criteria = NULL;
+	stream_timer_set(producer->streams, &link->timer, MSEC_NEVER);
+	producer_accept(producer, now, link, &wish, out);
 }
 
 static void judge_held(struct producer *producer, msec now, const struct id *peer, struct outbox *out)
@@ -430,16 +476,11 @@ static void judge_held(struct producer *producer, msec now, const struct id *pee
 
 	for (size_t i = 0; producer->has_held && i < streams->links.count; i++) {
 		struct stream_link *link = streams->links.slot[i].value;
-		struct wish wish;
 
 		if (!link->is_held || !id_equal(&link->peer, peer) || !id_equal(&link->held_for, &producer->options.stream) ||
 			peer_rule_judge(&producer->options.accept, now, streams->catalog, peer).is_pending)
 			continue;
-		wish = link->wish;
-		link->is_held = false;
-		link->wish.criteria = NULL;
-		stream_timer_set(streams, &link->timer, MSEC_NEVER);
-		producer_accept(producer, now, link, &wish, out);
+		producer_resume(producer, now, link, out);
 	}
 }
 
@@ -460,8 +501,8 @@ void producer_judge(struct streams *streams, msec now, struct producer *producer
 			judge_link(producer, now, link, &verdict, out);
 	}
 	/* From the back, where a removal moves no subscription that is still to be judged. */
-	for (size_t i = producer->subscriptions.count; i-- > 0;) {
-		struct stream_link *link = subscription_at(producer, i)->link;
+	for (size_t i = receiver_count(producer); i-- > 0;) {
+		struct stream_link *link = receiver_at(producer, i)->link;
 
 		if (id_equal(&link->peer, peer))
 			judge_link(producer, now, link, &verdict, out);
@@ -481,9 +522,9 @@ bool producer_subscription(const struct producer *producer, size_t n, struct sub
 {
 	const struct subscription *subscription;
 
-	if (n >= producer->subscriptions.count)
+	if (n >= receiver_count(producer))
 		return false;
-	subscription = subscription_at(producer, n);
+	subscription = receiver_at(producer, n);
 	*stats = (struct subscription_stats){
 		.peer = subscription->link->peer,
 		.link = subscription->link->id,
@@ -517,14 +558,25 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 {
 	struct peer_verdict verdict = peer_rule_judge(&producer->options.accept, now, producer->streams->catalog, &link->peer);
 	enum error refusal = OK;
+	struct wish probed = *wish;
 
 	ASSERT(link->role == LINK_GUEST);
 	if (verdict.is_pending) {
-		hold(producer, now, link, wish);
+		probed.probe = 0;
+		hold(producer, now + HOLD_MAX, link, &probed);
 		return;
 	}
 	if (verdict.allowed && producer_seek(producer, now, link, wish))
 		return;
+	if (verdict.allowed && wish->peeks) {
+		stream_timer_set(producer->streams, &link->timer, verdict.until);
+		start_peeking(producer, now, link, wish, out);
+		return;
+	}
+	if (verdict.allowed && takeover_is_undecided(producer, now, link, &probed, out)) {
+		hold(producer, now + PROBE_POLL, link, &probed);
+		return;
+	}
 	if (verdict.allowed && crew_accepts(producer, wish) && !crew_can_be_stored(producer, wish)) {
 		criteria_free(wish->criteria);
 		refuse_new_group(producer, now, link, out);
@@ -554,9 +606,13 @@ void producer_depart(struct producer *producer, msec now, struct subscription *s
 	struct stream_link *link = subscription->link;
 	size_t facts = producer->streams->facts.count - producer->streams->facts.first;
 	struct streams_fact fact = {.kind = PRODUCER_UNSUBSCRIBED, .producer = producer, .peer = link->peer, .link = link->id};
-	void *removed = number_table_remove(&producer->subscriptions, link->id);
+	void *removed = number_table_remove(subscription_peeks(subscription) ? &producer->peekers : &producer->subscriptions, link->id);
 
 	ASSERT(removed == subscription);
+	if (subscription_peeks(subscription)) {
+		subscription_drop(subscription);
+		return;
+	}
 	log_peer(producer, now, how.acknowledged ? "subscriber-done" : "subscriber-lost", link, how.reason);
 	producer->filtering -= subscription->criteria != NULL || subscription->crew != NULL;
 	/* A consumer that is stopped while it subscribes closes the link without PARTED. It has not chosen to leave any record. */

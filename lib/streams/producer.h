@@ -113,6 +113,12 @@ void producer_end(struct streams *streams, msec now, struct producer *producer, 
 /* While the owner waits for more consumers, each new one gets the backlog that the producer started with. */
 void producer_gather(struct producer *producer, bool is_gathering);
 
+/*
+ * Call it in every turn. Returns until when consumers that were already running are expected (roll_call.h), which is `latest` at
+ * most; 0: none is. producer_finishes_at includes that wait.
+ */
+msec producer_call_roll(struct producer *producer, msec now, msec latest);
+
 /* Before a stop: delivers no more of any backlog, so that the records in flight can be acknowledged. */
 void producer_pause(struct producer *producer);
 
@@ -188,7 +194,7 @@ struct subscription_stats {
 	bool ended;                        /* END sent */
 };
 
-/* The n-th subscriber in link order. false: there are not so many. */
+/* The n-th subscriber in link order, followed by the peeking consumers. false: there are not so many. */
 bool producer_subscription(const struct producer *producer, size_t n, struct subscription_stats *stats);
 
 #endif

@@ -75,7 +75,8 @@ static void skip_oversized(struct subscription *subscription, size_t size)
 	subscription_queue(subscription, stream_wire_next(offset + 1, 0));
 	subscription->skipped = 0;
 	subscription->dropped++;
-	subscription->account->has_gaps = subscription->producer->past != NULL;
+	if (!subscription_peeks(subscription))
+		subscription->account->has_gaps = subscription->producer->past != NULL;
 	record_cursor_advance(&subscription->excerpt, 1);
 }
 
@@ -134,7 +135,7 @@ static bool skip_expired(struct subscription *subscription)
 
 	if (subscription->unsent >= first)
 		return true;
-	if (producer->options.on_slow == SLOW_DISCONNECT) {
+	if (producer->options.on_slow == SLOW_DISCONNECT && !subscription_peeks(subscription)) {
 		stream_timer_set(producer->streams, &subscription->timer, 0);
 		return false;
 	}

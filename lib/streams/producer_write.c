@@ -128,5 +128,6 @@ void producer_write(struct streams *streams, msec now, struct producer *producer
 	for (size_t i = 0; i < producer->subscriptions.count; i++)
 		if (subscription_at(producer, i)->lags)
 			producer_catch_up(subscription_at(producer, i), now, subscription_at(producer, i)->unsent, out);
+	peekers_feed(producer, now, out);
 	producer_admit(producer, now, out);
 }

@@ -394,7 +394,8 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 		give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
-	if (source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) {
+	if ((source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) ||
+		(source->consumer->options.peeks && !(source->skills & SKILL_PEEKING))) {
 		give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
@@ -696,6 +697,8 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_STATUS:
 	case STREAM_TAKEN:
 	case STREAM_PARTED:
+	case STREAM_PEEK:
+	case STREAM_OTHERS:
 	case STREAM_INTRO:
 	case STREAM_EXPOSED:
 		break;

@@ -71,6 +71,7 @@ struct source {
 	bool has_session;                /* SESSION was received on this link */
 	uint64_t again;                  /* records before this offset may have been delivered to another consumer */
 	link_id before;                  /* of the last subscription that started */
+	uint64_t skills;                 /* of the peer */
 	bool remembers;                  /* the peer supports ATTACH, JOIN, SINCE and their related messages */
 	bool has_accounting;             /* the peer supports INTRO */
 	struct blob *refusal;            /* the REFUSED message received on this link; NULL: none */

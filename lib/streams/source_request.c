@@ -56,11 +56,27 @@ static struct blob *make_intro(const struct source *source, msec now)
 	return stream_wire_intro(&intro);
 }
 
+static void send_others(const struct source *source, struct outbox *out)
+{
+	const struct consumer *consumer = source->consumer;
+	struct buffer list = {0};
+
+	if (consumer->streams->catalog != NULL)
+		roll_call_list(consumer->streams->catalog, &consumer->options, &list);
+	if (list.size > 0)
+		outbox_send(out, source->link->id, stream_wire_others(&consumer->options.stream, buffer_bytes(&list)));
+	buffer_fini(&list);
+}
+
 void source_send_request(const struct source *source, msec now, struct outbox *out)
 {
 	if (source->has_accounting)
 		outbox_send(out, source->link->id, make_intro(source, now));
 	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
 		outbox_send(out, source->link->id, make_since(source->consumer, now));
+	if (source->consumer->options.peeks)
+		outbox_send(out, source->link->id, stream_wire_peek());
+	else if (source->skills & SKILL_ROLL_CALL)
+		send_others(source, out);
 	outbox_send(out, source->link->id, make_request(source));
 }

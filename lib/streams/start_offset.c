@@ -6,9 +6,15 @@
  *      a plain consumer, and only groups are connected       where an awaited predecessor stopped
  *      it was already running when the producer started      at the backlog of that time, if that is earlier
  *      the owner still waits for more consumers              the same
+ *      with a journal: a group                               at the first unclaimed record, if that is earlier
+ *      with a journal: a plain consumer                      at the unserved backlog of absent readers, if that is earlier
  *      otherwise                                             at the end
+ *
+ * Plain consumers that do not answer a probe (takeover.c) count as awaited.
  */
 #include "streams/streams_internal.h"
+
+#include "base/minmax.h"
 
 bool start_offset_is_sole(const struct subscription *subscription)
 {
@@ -31,8 +37,9 @@ bool start_offset_is_restored(const struct producer *producer, const struct wish
 		!producer_was_read_by(producer, &claim);
 }
 
-/* The first record that plain consumers with these criteria left unacknowledged, if one of them is awaited; else `next`. */
-static uint64_t left_by_predecessors(const struct producer *producer, const struct criteria *criteria)
+/* The first record that plain consumers with these criteria left unacknowledged, or `next`. Only those count whose presence
+ * is `presence` or worse. */
+static uint64_t left_by_predecessors(const struct producer *producer, const struct criteria *criteria, enum presence presence)
 {
 	struct ranges acknowledged = {.range = NULL};
 	uint64_t next = producer->next;
@@ -40,7 +47,7 @@ static uint64_t left_by_predecessors(const struct producer *producer, const stru
 	LIST_EACH (node, &producer->ledger.accounts) {
 		const struct account *account = account_of(node);
 
-		if (account->is_group || account->presence != PRESENCE_AWAITED || !criteria_equal(account->criteria, criteria))
+		if (account->is_group || account->presence < presence || !criteria_equal(account->criteria, criteria))
 			continue;
 		next = account->cursor < next ? account->cursor : next;
 		account_add_done(account, &acknowledged);
@@ -82,33 +89,49 @@ static struct beginning requested_start(const struct producer *producer, msec no
 	return (struct beginning){.next = first, .missed = from.kind == ORIGIN_RECORD ? first - next : 0};
 }
 
-static bool was_running_first(const struct producer *producer, msec now, const struct wish *wish)
+bool start_offset_was_waiting(const struct producer *producer, msec now, const struct stream_link *link,
+	const struct wish *wish)
 {
-	return producer->options.keep > 0 && wish->has_intro && wish->started_at < producer->started_at &&
-		now - producer->started_at <= STREAM_STARTUP;
+	if (!wish->has_intro || wish->started_at >= producer->started_at)
+		return false;
+	return !roll_call_has_seen(&producer->roll_call, &link->peer) ||
+		(producer->options.keep > 0 && now - producer->started_at <= STREAM_STARTUP);
+}
+
+/* The records of this run before `next`. An owner that writes without consumers and without retention drops them by choice. */
+static uint64_t missed_since_start(const struct producer *producer, uint64_t next)
+{
+	uint64_t first = producer->past != NULL ? producer->past->run[producer->past->runs - 1].first : 0;
+
+	return next > first && (producer->options.keep > 0 || producer->options.needs_consumer) ? next - first : 0;
 }
 
 static struct beginning default_start(const struct subscription *subscription, msec now, const struct wish *wish)
 {
 	const struct producer *producer = subscription->producer;
-	uint64_t stopped_at = laggards_lowest_stopped(&producer->ledger.laggards);
+	const struct ledger *ledger = &producer->ledger;
+	const struct criteria *criteria = subscription->criteria;
 	struct beginning begin = {.next = producer->next, .again = start_offset_seen(producer)};
-	bool is_alone = producer->subscriptions.count == 1;
-	uint64_t first = producer_first(producer);
+	size_t silent = takeover_silent(producer, wish, subscription);
+	bool is_alone = producer->subscriptions.count == 1 + silent;
+	bool was_waiting = start_offset_was_waiting(producer, now, subscription->link, wish);
 
-	if (is_alone || (wish->room == 0 && start_offset_is_sole(subscription)))
-		begin.next = left_by_predecessors(producer, subscription->criteria);
-	if (wish->room == 0 && start_offset_is_sole(subscription) && stopped_at < begin.next)
-		begin.next = stopped_at;
-	if (is_alone && producer->options.keep > 0) {
-		uint64_t unfinished = ledger_first_unfinished(&producer->ledger);
-
-		begin.next = unfinished < begin.next ? unfinished : begin.next;
+	if (silent > 0) {
+		begin.next = left_by_predecessors(producer, criteria, PRESENCE_CONNECTED);
+		begin.again = producer->next;
+	} else if (is_alone || (wish->room == 0 && start_offset_is_sole(subscription))) {
+		begin.next = left_by_predecessors(producer, criteria, PRESENCE_AWAITED);
 	}
-	begin.is_early = was_running_first(producer, now, wish) || (producer->is_gathering && (wish->room > 0 || !is_alone));
-	if (begin.is_early && producer->start_offset < begin.next)
-		begin.next = producer->start_offset;
-	begin.next = begin.next < first ? first : begin.next;
+	if (is_alone && producer->options.keep > 0)
+		begin.next = u64_min(begin.next, ledger_first_unfinished(ledger));
+	if (producer->past != NULL)
+		begin.next = u64_min(begin.next,
+			wish->room > 0 ? ledger_first_unclaimed(ledger, criteria) : ledger_first_unserved(ledger, criteria));
+	begin.is_early = (was_waiting && producer->options.keep > 0) ||
+		(producer->is_gathering && (wish->room > 0 || !is_alone));
+	if (begin.is_early)
+		begin.next = u64_min(begin.next, producer->start_offset);
+	begin.next = u64_max(begin.next, producer_first(producer));
 	return begin;
 }
 
@@ -120,6 +143,10 @@ struct beginning start_offset_choose(const struct subscription *subscription, ms
 					      : default_start(subscription, now, wish);
 	uint64_t first = producer_first(producer);
 
+	if ((!is_requested || (wish->from.kind == ORIGIN_OLDEST && producer->options.keep == 0)) &&
+		start_offset_was_waiting(producer, now, subscription->link, wish) &&
+		!roll_call_has_seen(&producer->roll_call, &subscription->link->peer))
+		begin.missed = missed_since_start(producer, begin.next);
 	/* The offsets after the end of a restored copy are used again, for records that this consumer has not seen. */
 	if (start_offset_is_restored(producer, wish) && producer->start_offset < begin.next && begin.missed == 0)
 		begin.next = producer->start_offset > first ? producer->start_offset : first;

@@ -10,6 +10,7 @@
 #include "streams/stream_wire.h"
 
 #include "base/check.h"
+#include "streams/roll_call.h"
 #include "wire/cbor.h"
 
 #include <string.h>
@@ -46,6 +47,8 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_STAMP] = 4,
 		[STREAM_OVERSIZED] = 3,
 		[STREAM_EXPOSED] = 2,
+		[STREAM_PEEK] = 1,
+		[STREAM_OTHERS] = 3,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -224,6 +227,24 @@ struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
 struct blob *stream_wire_exposed(uint64_t position)
 {
 	return of_numbers(STREAM_EXPOSED, (uint64_t[]){position});
+}
+
+struct blob *stream_wire_peek(void)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_PEEK);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_others(const struct id *stream, struct bytes list)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_OTHERS);
+	cbor_put_id(&out, stream);
+	cbor_put_bytes(&out, list);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_started(uint64_t sequence)
@@ -507,6 +528,29 @@ static void decode_next(struct cbor *in, struct stream_message *message)
 		cbor_fail(in);
 }
 
+static void decode_others(struct cbor *in, struct stream_message *message)
+{
+	message->stream = cbor_id(in);
+	message->others = cbor_bytes(in);
+	if (message->others.size % ROLL_CALL_ITEM_SIZE != 0 || message->others.size / ROLL_CALL_ITEM_SIZE > ROLL_CALL_LIST_MAX)
+		cbor_fail(in);
+}
+
+static void decode_batch(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->span = message->count = cbor_uint(in);
+	message->records = cbor_bytes(in);
+	check_numbers(in, message);
+}
+
+static void decode_sum(struct cbor *in, struct stream_sum *sum)
+{
+	sum->count = cbor_uint(in);
+	sum->bytes = cbor_uint(in);
+	sum->hash = cbor_id(in);
+}
+
 static void decode_fields(struct cbor *in, struct stream_message *message)
 {
 	switch (message->kind) {
@@ -519,10 +563,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		message->sequence = cbor_uint(in);
 		break;
 	case STREAM_BATCH:
-		message->sequence = cbor_uint(in);
-		message->span = message->count = cbor_uint(in);
-		message->records = cbor_bytes(in);
-		check_numbers(in, message);
+		decode_batch(in, message);
 		break;
 	case STREAM_PICKED:
 		decode_picked(in, message);
@@ -534,6 +575,10 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_ANSWER:
 		decode_of_crew(in, message);
 		break;
+	case STREAM_OTHERS:
+		decode_others(in, message);
+		break;
+	case STREAM_PEEK:
 	case STREAM_ASK:
 	case STREAM_QUEUED:
 		break;
@@ -545,9 +590,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		decode_next(in, message);
 		break;
 	case STREAM_END:
-		message->sum.count = cbor_uint(in);
-		message->sum.bytes = cbor_uint(in);
-		message->sum.hash = cbor_id(in);
+		decode_sum(in, &message->sum);
 		break;
 	case STREAM_REFUSED:
 		decode_refused(in, &message->lack);

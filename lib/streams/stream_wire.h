@@ -36,7 +36,9 @@ enum stream_message_kind {
 	STREAM_SESSION = 23,
 	STREAM_STAMP = 24,
 	STREAM_OVERSIZED = 25,
-	STREAM_EXPOSED = 26
+	STREAM_EXPOSED = 26,
+	STREAM_PEEK = 27,
+	STREAM_OTHERS = 28
 };
 
 /* How a consumer that remembers introduces itself. */
@@ -107,6 +109,7 @@ struct stream_message {
 	struct bytes origin;       /* STAMP: stamp_origin_is_valid; borrowed */
 	bool is_marked;            /* STAMP: `again` of struct stamp */
 	uint64_t size;             /* OVERSIZED: bytes of the record at `sequence` */
+	struct bytes others;       /* OTHERS, which also has `stream`: whole items of roll_call_list; borrowed */
 	uint64_t position;         /* EXPOSED: an offset, or from a group member a count as in TAKEN */
 };
 
@@ -123,6 +126,8 @@ struct blob *stream_wire_session(const struct stream_session *session);
 struct blob *stream_wire_stamp(const struct stamp *stamp);
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
 struct blob *stream_wire_exposed(uint64_t position);
+struct blob *stream_wire_peek(void);
+struct blob *stream_wire_others(const struct id *stream, struct bytes list);
 struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteria);
 struct blob *stream_wire_attach(const struct id *stream, struct bytes criteria, const struct reader_claim *reader);
 struct blob *stream_wire_started(uint64_t sequence);

@@ -139,6 +139,11 @@ static bool may(const struct stream_link *link, enum access_verb verb, const cha
 	return host_may(link->certificate, verb, &(struct access_target){"stream", name ? name : ""});
 }
 
+static enum access_verb verb_of(const struct wish *wish)
+{
+	return wish->peeks ? ACCESS_PEEK : wish->room > 0 ? ACCESS_WORK : ACCESS_READ;
+}
+
 static enum error receive_from_guest(struct streams *streams, msec now, struct stream_link *link,
 	const struct stream_message *message, struct outbox *out)
 {
@@ -161,15 +166,28 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 		take_intro(&link->wish, now, &message->intro);
 		return OK;
 	}
+	if (message->kind == STREAM_PEEK && wish.has_intro && !wish.peeks) {
+		link->wish.peeks = true;
+		return OK;
+	}
+	if (wish.peeks && message->kind != STREAM_ATTACH)
+		return ERROR_MALFORMED;
+	if (message->kind == STREAM_OTHERS) {
+		if (producer != NULL && may(link, ACCESS_READ, producer->options.name))
+			roll_call_expect(&producer->roll_call, message->others);
+		return OK;
+	}
 	if ((message->kind != STREAM_SUBSCRIBE || wish.has_intro) && !wish.remembers)
 		return ERROR_MALFORMED;
 	stream_timer_set(streams, &link->timer, MSEC_NEVER);
 	if (producer == NULL)
 		refusal.reason = ERROR_STREAM_NOT_FOUND;
-	else if (!may(link, message->kind == STREAM_JOIN ? ACCESS_WORK : ACCESS_READ, producer->options.name))
+	else if (!may(link, verb_of(&wish), producer->options.name))
 		refusal.reason = ERROR_NO_PERMISSION;
 	else if (message->criteria.size > 0 && criteria_new(message->criteria, &wish.criteria) != OK)
 		refusal.reason = ERROR_NOT_ALLOWED;
+	if (refusal.reason != OK && producer != NULL)
+		roll_call_answer(&producer->roll_call, &link->peer, NULL);
 	if (refusal.reason != OK)
 		refuse(streams, now, link, &refusal, out);
 	else
@@ -186,6 +204,7 @@ static void learn_skills(struct source *source, const struct link *opened)
 
 	if (source->read->run != 0 && catalog != NULL && catalog_find(catalog, &opened->peer) == NULL)
 		return;
+	source->skills = opened->skills;
 	source->remembers = (opened->skills & SKILL_RESUMING) != 0;   /* every release with it has SHARING and KEEPING too */
 	source->has_accounting = (opened->skills & SKILL_ACCOUNTING) != 0;
 }
@@ -280,12 +299,16 @@ static void sent(void *self, link_id id, size_t bytes, struct outbox *out)
 static void tick_one(struct streams *streams, msec now, struct stream_timer *timer, struct outbox *out)
 {
 	struct subscription *subscription;
+	struct producer *prober;
 	struct stream_link *link;
 
 	switch (timer->kind) {
 	case TIMER_LINK:
 		link = LIST_OF(timer, struct stream_link, timer);
-		if (link->role == LINK_GUEST)
+		prober = link->is_held && link->wish.probe != 0 ? id_table_get(&streams->producers, &link->held_for) : NULL;
+		if (prober != NULL)
+			producer_resume(prober, now, link, out);
+		else if (link->role == LINK_GUEST)
 			streams_close_link(streams, link, ERROR_TOO_SLOW, out);
 		else if (link->role == LINK_REFUSED)
 			streams_close_link(streams, link, ERROR_NOT_ALLOWED, out);

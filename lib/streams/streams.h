@@ -49,6 +49,11 @@
  *     C -> P  EXPOSED   [26, position]             before PARTED: the redelivery of records before this position must be marked
  *     C -> P  DONE      with the outcome TASK_INTERRUPTED
  *
+ * With SKILL_PEEKING and SKILL_ROLL_CALL, one of these may follow INTRO:
+ *
+ *     C -> P  PEEK      [27]                       the ATTACH that follows acknowledges nothing; see peek.c
+ *     C -> P  OTHERS    [28, stream, list]         other consumers of the stream; see roll_call.h
+ *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is
  * BLAKE3(C(records of batch 1) || C(records of batch 2) || ...): a batch is hashed once, however many read it. C is XXH3
  * (checksum.h): TLS has authenticated every byte already, and BLAKE3 of all of them was a fifth of the work at either end.
@@ -116,7 +121,8 @@ enum streams_fact_kind {
 	PRODUCER_WANTED,           /* producer, sequence: answered with producer_supply; this and the next only with options.past */
 	PRODUCER_SOUGHT,           /* producer, peer, link, age: answered with producer_sought */
 	PRODUCER_END_SOUGHT,       /* producer, peer, link: answered with producer_sought */
-	PRODUCER_LAGGARD_ABSENT,   /* producer, untaken: the records of a plain consumer are no longer held for it after a restart */
+	PRODUCER_BACKLOG_RELEASED, /* producer, untaken: a limit ended the hold on these records of absent plain consumers */
+	PRODUCER_UNANSWERED,       /* producer, count: consumers that were already running did not connect in time */
 	PRODUCER_FILTER_CHANGED,   /* producer, group, untaken: a new filter applies to this backlog */
 	CONSUMER_SUBSCRIBED,       /* consumer, peer, link, sequence (0 for one of a crew), again, resumes, before */
 	CONSUMER_QUEUED,           /* consumer, peer, link: that producer has no place, we are in line for one */

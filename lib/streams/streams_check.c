@@ -96,6 +96,12 @@ static void check_producer(const struct producer *producer, const struct id *key
 		full += subscription_holds_up(subscription);
 		filtering += subscription->criteria != NULL || subscription->crew != NULL;
 	}
+	for (size_t i = 0; i < producer->peekers.count; i++) {
+		const struct subscription *peeker = producer->peekers.slot[i].value;
+
+		ASSERT(subscription_peeks(peeker) && peeker->link->subscription == peeker && !stream_timer_is_set(&peeker->timer));
+		check_queue(peeker);
+	}
 	/* The counts that producer_has_room relies on must be what a search would find. */
 	ASSERT(producer->full == full + producer->is_crowded);
 	ASSERT(producer->choked == (producer->full > 0));

@@ -25,6 +25,7 @@
 #include "streams/stream_tally.h"
 #include "streams/stream_wire.h"
 #include "streams/inflight.h"
+#include "streams/roll_call.h"
 #include "streams/streams.h"
 
 /* ---- timers ---- */
@@ -63,6 +64,9 @@ struct wish {
 	struct stream_intro intro;             /* without its label, */
 	char label[ENTRY_NAME_MAX + 1];        /* which is here */
 	msec started_at;                       /* with intro: when the consumer started, on our clock */
+	bool peeks;                            /* PEEK */
+	uint64_t probe;                        /* its number in producer.probes; 0: none was sent for it */
+	msec probe_until;
 	bool has_end;                          /* LIMIT_END: the owner was asked for `end` */
 	uint64_t end;                          /* the offset after the records that the owner has accepted */
 };
@@ -77,7 +81,7 @@ struct stream_link {
 	struct list place;                     /* WAITING: in waits_for->waiting */
 	struct wish wish;                      /* WAITING; GUEST: what SINCE and INTRO said, or all while it */
 	struct producer *seeks;                /* GUEST: waits until the owner of this one has found where it begins */
-	bool is_held;                          /* GUEST: its wish waits for a validator of the producer of `held_for` */
+	bool is_held;                          /* GUEST: its wish waits for a validator or a probe of the producer of `held_for` */
 	struct id held_for;
 	size_t early;                          /* bytes sent while WAITING or REFUSED, and not acknowledged: no subscription's */
 	struct subscription *subscription;     /* SUBSCRIBER */
@@ -147,6 +151,9 @@ struct producer {
 	struct streams *streams;
 	struct producer_options options;
 	struct number_table subscriptions;     /* struct subscription, by link */
+	struct number_table peekers;           /* the same for peeking consumers; see peek.c */
+	struct roll_call roll_call;
+	uint64_t probes;                       /* sent so far; see takeover.c */
 	struct list waiting;                   /* struct stream_link, the longest waiting first */
 	size_t waiting_count;
 	bool has_held;                         /* a link has waited for a validator */
@@ -190,6 +197,20 @@ static inline struct subscription *subscription_at(const struct producer *produc
 	return producer->subscriptions.slot[n].value;
 }
 
+/* The subscriptions, followed by those of peeking consumers. */
+static inline size_t receiver_count(const struct producer *producer)
+{
+	return producer->subscriptions.count + producer->peekers.count;
+}
+
+static inline struct subscription *receiver_at(const struct producer *producer, size_t n)
+{
+	size_t subscribers = producer->subscriptions.count;
+
+	ASSERT(n < receiver_count(producer));
+	return n < subscribers ? subscription_at(producer, n) : producer->peekers.slot[n - subscribers].value;
+}
+
 /* Appends a fact about this producer; see facts_put. */
 struct streams_fact *producer_put_fact(struct producer *producer, enum streams_fact_kind kind);
 
@@ -204,7 +225,8 @@ struct subscription {
 	struct stream_link *link;
 	struct known_reader *reader;           /* NULL: it does not remember, or has a crew */
 	uint64_t key;                          /* of a subscriber that remembers: see struct reader_claim */
-	struct account *account;               /* its own, or its group's */
+	struct account *account;               /* its own, or its group's; NULL: it peeks */
+	uint64_t answered_probe;               /* producer.probes at its last sign of life */
 	struct crew *crew;                     /* NULL: it shares with nobody */
 	struct list member_place;              /* in crew.members */
 	struct list held;                      /* crew: struct open_record, as they were given */
@@ -252,6 +274,8 @@ struct subscription {
 
 /* A guest says what it wants (its criteria are taken): its link becomes a subscription, waits in line, or is closed. */
 void producer_accept(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish, struct outbox *out);
+/* Repeats producer_accept for a link that is held. */
+void producer_resume(struct producer *producer, msec now, struct stream_link *link, struct outbox *out);
 /* Sends a subscriber what was written from `next` on, as far as its link and the rate allow. */
 void producer_catch_up(struct subscription *subscription, msec now, uint64_t next, struct outbox *out);
 /* The same for one that lags, without a clock: its link has moved. */
@@ -297,13 +321,12 @@ void producer_drop(struct producer *producer);   /* frees it and its subscriptio
 
 struct known_past {
 	bool is_spool;
+	bool is_closing;                       /* after past_note_stop */
 	size_t runs;
 	struct stream_run run[STREAM_RUNS_MAX];
 };
 
-#define LAGGARD_WAIT 10000 /* msec after the start; see ledger/laggards.h */
-
-void past_note_laggards(struct producer *producer); /* before the subscribers are disconnected at a stop */
+void past_note_stop(struct producer *producer); /* before the subscribers are disconnected at a stop */
 void past_begin(struct producer *producer, const struct past *from);
 uint64_t producer_first(const struct producer *producer);      /* the first record that is kept; `next`: there is none */
 void producer_want(struct producer *producer, uint64_t sequence);
@@ -335,6 +358,12 @@ static inline struct known_reader *reader_of(struct list *node)
 	return LIST_OF(node, struct known_reader, place);
 }
 
+/* It comes from the stored ledger, which has no peer ids. */
+static inline bool reader_is_restored(const struct known_reader *reader)
+{
+	return id_is_zero(&reader->peer);
+}
+
 /* Where a subscriber begins. */
 struct beginning {
 	uint64_t next;
@@ -354,12 +383,14 @@ void readers_arm(struct producer *producer, msec now);         /* how long we wa
 msec readers_patience(const struct producer *producer);        /* how long we wait for somebody who is away; or MSEC_NEVER */
 /* Forgets the consumers with these criteria that cannot return: a new one takes over from them. */
 void readers_relieve(struct producer *producer, const struct criteria *criteria);
+void readers_restore(struct producer *producer);               /* awaits the consumers that the last run served or awaited */
+bool readers_delay_exit(const struct producer *producer);
 void readers_fini(struct producer *producer);
 void readers_check(const struct producer *producer);
 
 /* ---- where a new reader begins: start_offset.c ---- */
 
-#define STREAM_STARTUP 30000 /* msec after the producer's start in which consumers that were already running get its backlog */
+#define STREAM_STARTUP 30000 /* msec after the producer's start in which it holds its backlog for running consumers */
 
 /* The subscription is in the producer's table. */
 struct beginning start_offset_choose(const struct subscription *subscription, msec now, const struct wish *wish);
@@ -367,6 +398,31 @@ bool start_offset_is_sole(const struct subscription *subscription); /* of plain 
 uint64_t start_offset_seen(const struct producer *producer); /* plain consumers may have seen the records before this offset */
 /* Has the consumer read further than this copy of the data reaches? */
 bool start_offset_is_restored(const struct producer *producer, const struct wish *wish);
+
+/* Is the consumer owed the first record, because it was running before the producer? */
+bool start_offset_was_waiting(const struct producer *producer, msec now, const struct stream_link *link, const struct wish *wish);
+
+/* ---- successors of crashed consumers: takeover.c ---- */
+
+/* Starts a probe if the wish needs one, and notes it there. true: call again a little later. */
+bool takeover_is_undecided(struct producer *producer, msec now, struct stream_link *link, struct wish *wish, struct outbox *out);
+/* The number of connected plain consumers other than `own`, if none has answered the probe of the wish; otherwise 0. */
+size_t takeover_silent(const struct producer *producer, const struct wish *wish, const struct subscription *own);
+
+/* ---- peeking consumers: peek.c ---- */
+
+#define PEEKERS_MAX 64
+
+static inline bool subscription_peeks(const struct subscription *subscription)
+{
+	return subscription->account == NULL;
+}
+
+struct beginning peek_begin(const struct subscription *peeker, msec now, const struct wish *wish);
+enum error peek_receive(struct subscription *peeker, msec now, const struct stream_message *message, struct outbox *out);
+/* Those that are up to date take a reference to the newest batch of the backlog, before the window can drop it. */
+void peekers_take_batch(struct producer *producer, uint64_t sequence);
+void peekers_feed(struct producer *producer, msec now, struct outbox *out);
 
 /* ---- which records stay in memory: window.c ---- */
 
@@ -382,7 +438,7 @@ void write_off_account(struct producer *producer, const struct account *account,
 void write_off_due(struct producer *producer);  /* dead-letters or counts what closed accounts left and others have passed */
 /* With a disk: the plain account is about to be closed, and its consumer did not choose to leave its backlog. */
 void write_off_note_left(struct producer *producer, const struct account *account);
-/* With a disk: dead-letters or counts those records once they are finished, unless a reader acknowledged them. */
+/* With a disk: dead-letters or strands those records once they are finished, unless a reader acknowledged them. */
 void write_off_skipped(struct producer *producer);
 /* Dead-letters or counts the group's whole backlog, and finishes it. */
 void write_off_group(struct producer *producer, struct account *group);

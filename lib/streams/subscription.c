@@ -39,7 +39,7 @@ static void arm(struct subscription *subscription, msec now)
 	msec limit = patience(subscription);
 	msec due = MSEC_NEVER;
 
-	if (limit != MSEC_NEVER) {
+	if (limit != MSEC_NEVER && !subscription_peeks(subscription)) {
 		msec slice = limit / PATIENCE_SLICES > 0 ? limit / PATIENCE_SLICES : 1;
 
 		due = msec_min(msec_after(now, slice), msec_after(subscription->quiet_since, limit));
@@ -66,7 +66,8 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 		subscription->limit = wish->end > producer->next ? wish->end : producer->next;
 	else if (wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_OFFSET)
 		subscription->limit = wish->intro.to.offset;
-	subscription->pace = pace_new(producer->options.rate, now);
+	subscription->pace = pace_new(wish->peeks ? (struct rate){0} : producer->options.rate, now);
+	subscription->answered_probe = producer->probes;
 	subscription->pace_timer.kind = TIMER_PACE;
 	subscription->since = subscription->quiet_since = now;
 	subscription->timer.kind = TIMER_SUBSCRIPTION;
@@ -115,7 +116,7 @@ bool subscription_is_full(const struct subscription *subscription)
 
 bool subscription_holds_up(const struct subscription *subscription)
 {
-	return subscription_is_full(subscription) && subscription->producer->options.keep == 0;
+	return subscription_is_full(subscription) && subscription->producer->options.keep == 0 && !subscription_peeks(subscription);
 }
 
 /* records: how many are in the message. */
@@ -251,13 +252,14 @@ void subscription_sent(struct subscription *subscription, size_t bytes, struct o
 
 	ASSERT(bytes <= subscription->outstanding);
 	subscription->outstanding -= bytes;
+	subscription->answered_probe = subscription->producer->probes;
 	subscription->progressed = true;
 	subscription_push(subscription, out);
 	if (subscription->lags)
 		producer_follow_up(subscription, out);
 	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
 	/* From here on the other patience counts, and the timer may be far away: it has to look at the clock now. */
-	if (subscription->outstanding == 0 && subscription->ended)
+	if (subscription->outstanding == 0 && subscription->ended && !subscription_peeks(subscription))
 		stream_timer_set(subscription->producer->streams, &subscription->timer, 0);
 }
 
@@ -346,6 +348,9 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	/* It may still be at work on records of an earlier link, from before those that it was to get on this one. */
 	bool is_position = message->sequence <= producer->next;
 
+	if (subscription_peeks(subscription))
+		return peek_receive(subscription, now, message, out);
+	subscription->answered_probe = producer->probes;
 	if (message->kind == STREAM_EXPOSED && subscription->has_intro) {
 		subscription->exposed = message->position;
 		return OK;

@@ -112,10 +112,11 @@ void window_update(struct producer *producer)
 
 void window_add(struct producer *producer, msec now, const struct backlog_batch *batch)
 {
-	if (producer->options.keep == 0 && producer->slowest == UINT64_MAX)
+	if (producer->options.keep == 0 && producer->slowest == UINT64_MAX && producer->peekers.count == 0)
 		return;
 	backlog_index_time(&producer->backlog, now, batch->sequence);
 	backlog_add(&producer->backlog, batch, &producer->stamp);
+	peekers_take_batch(producer, batch->sequence);
 	for (size_t i = 0; producer->filtering > 0 && i < producer->subscriptions.count; i++)
 		if (subscription_at(producer, i)->reader != NULL && subscription_at(producer, i)->skipped > 0)
 			reader_take(subscription_at(producer, i)->reader, subscription_at(producer, i)->account->cursor);

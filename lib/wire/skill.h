@@ -12,6 +12,8 @@ enum skill {
 	SKILL_SHARING = 1 << 1,           /* the messages from JOIN on */
 	SKILL_KEEPING = 1 << 2,           /* SINCE and STATUS */
 	SKILL_ACCOUNTING = 1 << 3,        /* the messages from INTRO on */
+	SKILL_PEEKING = 1 << 4,           /* PEEK */
+	SKILL_ROLL_CALL = 1 << 5,         /* OTHERS */
 	SKILL_REPORTING = 1 << 8,         /* node/report.h: the whole protocol */
 	SKILL_TRANSACTIONS = 1 << 9,      /* collections/map_wire.h: map_transaction */
 	SKILL_HOLDING = 1 << 10,          /* collections/lease.h */

@@ -53,6 +53,7 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 	lacks write:locks/all mosaik-group lock g -- touch d
 	lacks write:stream/other mosaik-produce other --data d
 	lacks work:stream/in mosaik-produce logs --collect in --data d
+	lacks peek:stream/logs mosaik-consume logs --peek
 	lacks read:stream/logs mosaik-consume logs
 	lacks work:stream/logs mosaik-consume logs --as workers
 	[ ! -e d ]

@@ -476,19 +476,23 @@ restart_before_slow_reader() {
 	restart_before_slow_reader --keep 1M
 }
 
-@test "a restarted spool reports the backlog of a plain consumer that does not reconnect" {
+@test "a spool holds the backlog of a plain consumer through runs without it" {
 	stop_before_slow_reader
-	run mosaik-produce --data d --linger 0.2 s </dev/null
+	run -0 mosaik-produce --data d --linger 0.2 s </dev/null
+	run -0 mosaik-produce --data d --linger 0.2 s </dev/null
+	serve --data d
 	kill -CONT "$slow"
-	[[ $output == *'a plain consumer did not reconnect after the restart: '* ]]
+	open_gate
+	eventually has_lines 20000 out
+	cmp out input
 }
 
-@test "a restarted spool counts that backlog as lost if the other consumer filtered it out" {
+@test "a restarted spool counts that backlog as unprocessed if the other consumer filtered it out" {
 	fast_prefix=$(wide 20000 20000) stop_before_slow_reader
 	run mosaik-produce -q --data d --linger 0.2 s </dev/null
 	kill -CONT "$slow"
 	[ "$status" = 65 ]
-	[[ $output == *' records were lost; '* ]]
+	[[ $output == *' records are unprocessed; '* ]]
 }
 
 @test "beside a group, the successor of a stopped plain consumer takes over after a restart" {
@@ -526,13 +530,15 @@ stop_beside_filter() {
 	stop "$plain"
 }
 
-@test "records of a stopped plain consumer are lost, not finished, if a group's filter only skipped them" {
+@test "records of a stopped plain consumer stay for its successor if a group's filter only skipped them" {
 	stop_beside_filter '--as alerts'
 	eventually grep -q '5 records' producer.err
 	end_input
 	status_of "$producer"
 	[ "$exit_status" != 0 ]
-	grep -q ' 4 records were lost' producer.err
+	grep -q ' 4 records are unprocessed' producer.err
+	serve --data d
+	is <(mosaik-consume -c 5 s) "$(seq 5)"
 }
 
 @test "they go to --undelivered, also if the filter is another plain consumer's" {

@@ -290,6 +290,15 @@ class Checker:
             elif not count(MISSED, path.runs) and not any(run.killed or run.running for run in path.runs):
                 self.violate(2, f"{process.name} missed {names(gap)}, and {path.last.name} reported no error")
 
+    def check_first_record(self, path: Path) -> None:
+        """Guarantee 1: a reader that ran before the producer gets its first record, or reports a gap."""
+        first = next(history for history in self.seen.histories if history.server is path.history.server)
+        if path.history is not first or path.reader not in self.seen.early or first.server.preloaded or not path.deliveries:
+            return
+        has_reported = path.reader.quiet or any("missed" in text for process in path.consumers for text in process.messages)
+        if first.records[0] not in path.deliveries and not has_reported and path.reader not in self.seen.retired:
+            self.violate(1, f"{path.name}: the reader was waiting, and silently missed {first.records[0].token}")
+
     def check_repeats(self, path):
         """Guarantees 3 and 5: an acknowledged record is not repeated. Guarantee 4: every repetition is marked."""
         repeated, unmarked = [], []
@@ -370,3 +379,4 @@ class Checker:
                     self.check_gaps(path)
                 if self.seen.drained:
                     self.check_accounting(path)
+                    self.check_first_record(path)

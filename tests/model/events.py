@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from observations import SLACK, Fault
-from world import SOURCE
+from world import SOURCE, Server
 
 SMALL_DISK = "4m"
 LARGE_DISK = "128m"
@@ -224,6 +224,15 @@ class Round:
         kinds = [kind for kind in self.kinds() if kind[0] != "big"] + [("ok", True)]
         self.system.use_inbox(server, ["--enqueue"], kinds)
 
+    def peek(self) -> bool:
+        """Replace the peeking consumer. The checks give it no credit, so a record that it takes counts as missing."""
+        if "--peek" not in self.available:
+            return False
+        self.system.stop(self.system.live((self.world.onlooker, 0)))
+        limit = self.rng.choice([[], ["--count", "2"], ["--to", "end"], ["--from", "begin"], ["--where", "class=a"]])
+        self.system.start_consumer(self.world.onlooker, 0, ["--peek"] + limit)
+        return True
+
     def rewind_group(self):
         server, reader = self.pick([(server, reader) for server in self.world.servers for reader in self.system.readers
                                     if server.data and server.keep and reader.group and reader.stream == server.stream]
@@ -385,9 +394,17 @@ class Round:
     # The weights of the events.
     ORDINARY = {idle: 6, start_one: 22, stop_consumer: 10, stop_server: 6, restart_some: 14, limit_consumer: 10,
                 limit_server: 2, end_input: 4, stall_output: 5, break_output: 4, miss_command: 3, add_reader: 10,
-                flood: 6, enqueue: 6, rewind_group: 6, delete_group: 3}
+                flood: 6, enqueue: 6, rewind_group: 6, delete_group: 3, peek: 6}
     VIOLENT = {kill_consumer: 8, kill_server: 6, pause: 3, cut_link: 3, restore_copy: 3, start_on_full_disk: 3,
                overflow_spool: 3}
+
+    def search_spool(self, server: Server) -> None:
+        """A plain consumer filters out the whole backlog before any group exists. The groups must still receive it."""
+        system = self.system
+        process = system.start_server(server, purpose="search")
+        search = system.start_consumer(self.world.onlooker, 0, ["--prefix", "no match", "--to", "end"])
+        system.expect(2, f"{search.name} does not reach the end", lambda: not search.running)
+        system.stop(process)
 
     def begin(self):
         system = self.system
@@ -403,12 +420,15 @@ class Round:
                 system.offer(process, self.kinds(20))
                 process.input.closing = True
                 system.expect(2, f"{process.name} does not exit after --linger", lambda: not process.running)
+            if server.preloaded and len(self.world.readers) == 1 and self.world.readers[0].group:
+                self.search_spool(server)
         if any(server.preloaded for server in self.world.producers) or self.rng.random() < 0.5:
             self.start_readers()
             system.seen.early = {reader for reader in system.readers if reader.stream == SOURCE}
             system.wait(0.3)
         for server in self.world.producers:
             self.start(server)
+            system.offer(system.live(server), [("ok", True)])
         self.heal()
         self.joined = system.now()
 
@@ -452,7 +472,7 @@ class Round:
             for process in [self.drain_server(server) for server in servers]:
                 self.serve_gap(process)
                 system.expect(2, f"{process.name} does not exit after the end of its input", lambda: not process.running)
-        system.stop(*self.consumers())
+        system.stop(*self.consumers(), system.live((self.world.onlooker, 0)))
         system.seen.drained = True
 
     def run(self):

@@ -61,7 +61,7 @@ class Observations:
     processes: list = field(default_factory=list)
     faults: list = field(default_factory=list)
     retired: set = field(default_factory=set)           # groups that were deleted
-    early: set = field(default_factory=set)             # readers that ran before the preloaded producers started
+    early: set = field(default_factory=set)             # readers that ran before the first producers started
     violations: list = field(default_factory=list)      # (guarantee, text)
     drained: bool = False
 

@@ -107,7 +107,7 @@ class Process:
         self.input = None           # Input, for a producer
         self.output = None          # Lines, for a consumer: its output, or the log of its commands
         self.history = None
-        self.purpose = "run"        # or: preload, enqueue, control, drain
+        self.purpose = "run"        # or: preload, search, enqueue, control, drain
         self.ready = False
         self.stalled = False        # the test does not read the output pipe
         self.signal = self.signalled = None

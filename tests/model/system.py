@@ -25,7 +25,7 @@ class Hang(Exception):
 class System:
     def __init__(self, world, bin_dir, isolated):
         self.world, self.bin_dir, self.isolated = world, bin_dir, isolated
-        self.seen = Observations(deliveries={reader: {} for reader in world.readers})
+        self.seen = Observations(deliveries={reader: {} for reader in world.readers + [world.onlooker]})
         self.current = {}       # server, or (reader, slot) -> its latest Process
         self.readers = [reader for reader in world.readers if not reader.late]
         self.epoch = time.monotonic()
@@ -174,7 +174,7 @@ class System:
         process.purpose, process.limited, process.history = purpose, bool(extra), self.history_of(server)
         process.history.runs.append(process)
         arguments = server.options + list(extra) + (server.run_options if purpose == "run" else [])
-        arguments += ["--linger", {"run": server.linger, "preload": "100ms", "drain": "inf"}[purpose]]
+        arguments += ["--linger", {"run": server.linger, "preload": "100ms", "search": "100ms", "drain": "inf"}[purpose]]
         arguments += ["--data", f"{server.name}.disk/data"] if server.data else []
         arguments += ["--undelivered", f"{server.name}.undelivered"] if server.undelivered else []
         if server is self.world.collector and purpose == "run":

@@ -55,6 +55,7 @@ class World:
     readers: list
     violent: bool               # kill -9, SIGSTOP and other faults may occur
     steps: int
+    onlooker: Reader = field(default_factory=lambda: Reader("onlooker", SOURCE, False, options=["--json", "--tag", "model"]))
 
     @property
     def servers(self):

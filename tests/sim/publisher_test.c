@@ -24,7 +24,7 @@
 #define STOP_WITHIN 2000 /* msec */
 #define SETTLE_WITHIN 300000 /* msec */
 
-enum place { SOURCE, BOOTSTRAP, READER, SECOND_READER, PLACES };
+enum place { SOURCE, BOOTSTRAP, READER, SECOND_READER, ONLOOKER, PLACES };
 
 /* The first counters are indexed by enum publisher_cause. */
 enum counter { CRASHES = PUBLISHER_REFUSED + 1, FULL_DISKS, LOSSES, RESTS, DEAD_LETTERS, REDELIVERIES, IMPORTS, COUNTERS };
@@ -66,6 +66,9 @@ struct world {
 	struct sim_journal journal;
 	uint64_t checked_synced, checked_first; /* offsets that the oracle has seen */
 	struct fate fate[SIM_JOURNAL_RECORDS];
+	uint64_t received[PLACES], missed[PLACES]; /* records */
+	uint64_t filtered; /* records that only a filter has passed; they must stay, but do not affect the outcome */
+	bool is_fan_out; /* several readers get each record, so a repetition is no redelivery */
 	struct run *run; /* NULL: none */
 	struct sim_event wake, disk;
 	bool is_disk_busy;
@@ -121,7 +124,7 @@ static void check_delivery(struct world *world, uint64_t offset, uint32_t number
 	struct id name = group;
 
 	world->count[REDELIVERIES] += fate->is_processed;
-	expect(world, !fate->is_processed || is_marked, "a redelivery is not marked", number);
+	expect(world, !fate->is_processed || is_marked || world->is_fan_out, "a redelivery is not marked", number);
 	if (!world->is_durable)
 		return;
 	expect(world, fate->is_synced && world->journal.number[offset] == number, "an unsynced record is delivered", number);
@@ -164,7 +167,7 @@ static void check_close(struct world *world, const struct publisher_closed *clos
 	world->count[LOSSES] += gone > 0;
 	expect(world, world->sim->now <= run->close_by, "the publisher closes after its deadline", 0);
 	expect(world, gone <= outcome.lost, "lost records are not reported", gone);
-	expect(world, unfinished <= outcome.unprocessed, "unprocessed records are not reported", unfinished);
+	expect(world, unfinished <= outcome.unprocessed + world->filtered, "unprocessed records are not reported", unfinished);
 	if (world->is_durable) {
 		expect(world, gone == outcome.lost, "stored records are reported as lost", outcome.lost);
 		expect(world, gone == 0 || run->may_lose, "a stop loses records although the disk works", gone);
@@ -465,6 +468,13 @@ static void consume(struct world *world, struct node *node, const struct streams
 		node_taken(node, fact->link, fact->sequence + fact->count);
 }
 
+/* The onlooker acknowledges everything, but the oracle does not count its records as processed. */
+static void look(struct node *node, const struct streams_fact *fact)
+{
+	node_consumed(node, fact->link, blob_size(fact->message));
+	node_taken(node, fact->link, fact->sequence + fact->span);
+}
+
 static bool turn(struct sim *sim, struct sim_node *node)
 {
 	struct world *world = sim->observer;
@@ -475,7 +485,11 @@ static bool turn(struct sim *sim, struct sim_node *node)
 	while (node_next_fact(node->node, &fact)) {
 		if (fact.kind != NODE_STREAM)
 			continue;
-		if (fact.stream.kind == CONSUMER_BATCH)
+		world->received[node->place] += fact.stream.kind == CONSUMER_BATCH ? fact.stream.count : 0;
+		world->missed[node->place] += fact.stream.kind == CONSUMER_GAP ? fact.stream.count : 0;
+		if (fact.stream.kind == CONSUMER_BATCH && node->place == ONLOOKER)
+			look(node->node, &fact.stream);
+		else if (fact.stream.kind == CONSUMER_BATCH)
 			consume(world, node->node, &fact.stream);
 		if (fact.stream.kind == CONSUMER_ENDED)
 			node_acknowledge(node->node, fact.stream.link);
@@ -513,6 +527,22 @@ static void start(struct world *world, enum place place)
 	sim_bootstrap(sim, place, BOOTSTRAP);
 }
 
+static void start_plain(struct world *world, enum place place, struct consumer_options options)
+{
+	options.record_max = RECORD_MAX;
+	sim_start(world->sim, place, false);
+	(void)node_consume(world->sim->node[place].node, world->sim->now, STREAM, &options);
+	sim_bootstrap(world->sim, place, BOOTSTRAP);
+}
+
+static void crash(struct world *world)
+{
+	world->count[CRASHES]++;
+	(void)write_off(world);
+	end_run(world);
+	sim_crash(world->sim, SOURCE, false);
+}
+
 static void stop(struct world *world)
 {
 	struct run *run = world->run;
@@ -531,10 +561,7 @@ static void inject_fault(struct world *world)
 	if (draw < 4) {
 		stop(world);
 	} else if (draw < 6) {
-		world->count[CRASHES]++;
-		(void)write_off(world);
-		end_run(world);
-		sim_crash(world->sim, SOURCE, false);
+		crash(world);
 	} else if (draw < 10) {
 		sim_crash(world->sim, READER + below(world, 2), false);
 	} else if (draw == 10) {
@@ -585,12 +612,7 @@ static void settle(struct world *world)
 	world->available = PIPED;
 	world->journal.capacity = world->capacity;
 	sim_turn(sim, &sim->node[SOURCE]);
-	for (int round = 1; !world->is_complete && !world->failure && sim->now < until; round++) {
-		/* A plain consumer that overlaps its predecessor starts at the end. Only a new one reads what it skipped. */
-		if (!world->is_group && round % 120 == 0) {
-			sim_crash(sim, READER, false);
-			sim_run_until(sim, sim->now + sim->options.idle);
-		}
+	while (!world->is_complete && !world->failure && sim->now < until) {
 		start(world, READER);
 		start(world, SOURCE);
 		sim_run_until(sim, sim->now + 500);
@@ -598,36 +620,50 @@ static void settle(struct world *world)
 	expect(world, world->is_complete, "the stream does not complete after the faults", count_unfinished(world));
 }
 
-static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
+static void open_world(struct world *world, uint64_t seed)
 {
-	struct world world = {.is_verbose = is_verbose, .journal = {.inbox_first = PIPED, .inbox_end = PIPED}};
 	struct sim_options options = sim_defaults;
 
 	options.seed = seed;
 	options.places = PLACES;
 	options.check_every = 16;
-	rng_init(&world.rng, seed);
+	rng_init(&world->rng, seed);
+	world->journal.inbox_first = world->journal.inbox_end = PIPED;
+	world->wake = (struct sim_event){.happen = on_wake};
+	world->disk = (struct sim_event){.happen = on_disk, .subject = world};
+	world->sim = sim_new(&options);
+	world->sim->program = turn;
+	world->sim->observer = world;
+	sim_start(world->sim, BOOTSTRAP, false);
+}
+
+static const char *close_world(struct world *world)
+{
+	if (world->run)
+		end_run(world);
+	sim_free(world->sim);
+	sim_journal_fini(&world->journal);
+	return world->failure;
+}
+
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
+{
+	struct world world = {.is_verbose = is_verbose};
+
+	open_world(&world, seed);
 	world.count = count;
 	world.is_durable = below(&world, 4) > 0;
 	world.is_group = below(&world, 3) > 0;
 	world.keeps_letters = below(&world, 2) == 0;
 	world.journal.capacity = world.capacity = below(&world, 3) == 0 ? 1u << 30 : 40000 + below(&world, 40000);
-	world.wake = (struct sim_event){.happen = on_wake};
-	world.disk = (struct sim_event){.happen = on_disk, .subject = &world};
-	world.sim = sim_new(&options);
-	world.sim->program = turn;
-	world.sim->observer = &world;
 	trace(&world, "journal", world.is_durable);
 	trace(&world, "consumer group", world.is_group);
 	trace(&world, "dead-letter file", world.keeps_letters);
-	sim_start(world.sim, BOOTSTRAP, false);
+	if (seed % 4 == 1)
+		start_plain(&world, ONLOOKER, (struct consumer_options){.peeks = true});
 	run_faults(&world);
 	settle(&world);
-	if (world.run)
-		end_run(&world);
-	sim_free(world.sim);
-	sim_journal_fini(&world.journal);
-	return world.failure;
+	return close_world(&world);
 }
 
 static const struct seed_runner runner = {run_seed, 120, counter_name, COUNTERS};
@@ -648,9 +684,148 @@ static void a_redelivery_stays_marked_after_a_reconnection(void **state)
 	assert_null(run_seed(234, false, count));
 }
 
+/* ---- scenarios with several readers ---- */
+
+/* Adds records to the pipe, and lets time pass. */
+static void advance(struct world *world, uint64_t records, msec span)
+{
+	world->available += records;
+	if (world->run)
+		sim_turn(world->sim, &world->sim->node[SOURCE]);
+	sim_run_until(world->sim, world->sim->now + span);
+}
+
+static void restart(struct world *world)
+{
+	if (below(world, 2) == 0)
+		crash(world);
+	else
+		stop(world);
+	advance(world, 0, STOP_WITHIN + 1);
+	start(world, SOURCE);
+}
+
+static void isolate(struct world *world, enum place place)
+{
+	sim_cut(world->sim, SOURCE, place, true);
+	sim_cut(world->sim, place, SOURCE, true);
+}
+
+static void start_two_readers(struct world *world)
+{
+	world->is_fan_out = true;
+	start_plain(world, READER, (struct consumer_options){0});
+	start_plain(world, SECOND_READER, (struct consumer_options){0});
+	advance(world, 0, 3000);
+}
+
+static void filtered_records_wait_for_a_later_group(struct world *world)
+{
+	struct criterion seventh = {.kind = CRITERION_PREFIX, .value = bytes_of("\0\0\0\7", 4)};
+	struct buffer criteria = {0};
+
+	assert_int_equal(criteria_encode(&seventh, 1, &criteria), OK);
+	world->is_group = true;
+	start(world, SOURCE);
+	start_plain(world, ONLOOKER, (struct consumer_options){.criteria = buffer_bytes(&criteria)});
+	advance(world, 100, 40000);
+	assert_int_equal(world->received[ONLOOKER], 1);
+	world->filtered = 100;
+	restart(world);
+	advance(world, 0, 40000);
+	start(world, READER);
+	advance(world, 0, 10000);
+	assert_int_equal(world->received[READER], 100);
+	sim_crash(world->sim, ONLOOKER, false);
+	buffer_fini(&criteria);
+}
+
+static void a_backlog_outlasts_any_number_of_restarts(struct world *world)
+{
+	start_two_readers(world);
+	start(world, SOURCE);
+	advance(world, 20, 5000);
+	isolate(world, SECOND_READER);
+	for (int run = 0; run < 3; run++) {
+		advance(world, 50, below(world, 2) == 0 ? 6000 : 70000);
+		restart(world);
+	}
+	sim_heal(world->sim);
+	advance(world, 0, 90000);
+	assert_int_equal(world->received[SECOND_READER], 170);
+	assert_int_equal(world->journal.deletable, 170);
+}
+
+static void a_successor_takes_over_before_the_crash_is_noticed(struct world *world)
+{
+	start(world, SOURCE);
+	start(world, READER);
+	advance(world, 20, 5000);
+	sim_crash(world->sim, READER, true);
+	advance(world, 20, 2000);
+	assert_int_equal(producer_subscribers(world->run->publisher.spool.producer), 1);
+	start_plain(world, SECOND_READER, (struct consumer_options){0});
+	advance(world, 0, 8000);
+	assert_int_equal(world->received[SECOND_READER], 20);
+}
+
+static void waiting_consumers_get_the_first_record(struct world *world)
+{
+	world->is_durable = below(world, 2) == 0;
+	start_two_readers(world);
+	sim_pause(world->sim, SECOND_READER, 1000);
+	start(world, SOURCE);
+	advance(world, PIPED, 90000);
+	assert_true(world->is_complete);
+	assert_int_equal(world->received[READER], PIPED);
+	assert_int_equal(world->received[SECOND_READER], PIPED);
+}
+
+static void a_waiting_consumer_that_connects_too_late_reports_the_gap(struct world *world)
+{
+	world->is_durable = false;
+	start_two_readers(world);
+	isolate(world, SECOND_READER);
+	start(world, SOURCE);
+	advance(world, 20, 6000);
+	assert_int_equal(world->received[READER], 20);
+	sim_heal(world->sim);
+	advance(world, 0, 30000);
+	assert_int_equal(world->missed[SECOND_READER], 20);
+}
+
+struct scenario {
+	void (*play)(struct world *world);
+};
+
+static void play_scenario(void **state)
+{
+	for (uint64_t seed = 1; seed <= 8; seed++) {
+		uint64_t count[COUNTERS] = {0};
+		struct world world = {.count = count, .is_calm = true, .is_durable = true};
+
+		open_world(&world, seed);
+		world.journal.capacity = world.capacity = 1u << 30;
+		((const struct scenario *)*state)->play(&world);
+		if (close_world(&world))
+			fail_msg("seed %" PRIu64 ": %s", seed, world.failure);
+	}
+}
+
+#define SCENARIO(play) \
+	{ \
+		.name = #play, .test_func = play_scenario, .initial_state = &(struct scenario) \
+		{ \
+			play \
+		} \
+	}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
+		SCENARIO(filtered_records_wait_for_a_later_group), SCENARIO(a_backlog_outlasts_any_number_of_restarts),
+		SCENARIO(a_successor_takes_over_before_the_crash_is_noticed), SCENARIO(waiting_consumers_get_the_first_record),
+		SCENARIO(a_waiting_consumer_that_connects_too_late_reports_the_gap),
 		cmocka_unit_test(a_redelivery_stays_marked_after_a_reconnection)};
 
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);

@@ -90,7 +90,8 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	case PRODUCER_WANTED:
 	case PRODUCER_SOUGHT:
 	case PRODUCER_END_SOUGHT:
-	case PRODUCER_LAGGARD_ABSENT:
+	case PRODUCER_BACKLOG_RELEASED:
+	case PRODUCER_UNANSWERED:
 	case PRODUCER_FILTER_CHANGED:
 	case PRODUCER_FORGOT:
 	case PRODUCER_LOST:

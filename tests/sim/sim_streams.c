@@ -552,7 +552,8 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case PRODUCER_EXPIRED:
 	case PRODUCER_EVICTED:
 	case PRODUCER_END_SOUGHT:
-	case PRODUCER_LAGGARD_ABSENT:
+	case PRODUCER_BACKLOG_RELEASED:
+	case PRODUCER_UNANSWERED:
 	case PRODUCER_FILTER_CHANGED:
 	case PRODUCER_ANSWER:
 	case PRODUCER_ANSWERED:

@@ -283,18 +283,15 @@ static void a_stored_list_of_laggards_is_read(void **state)
 {
 	static const uint8_t stored[] = {0x88, 2, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 0, 0x40, 0x86, 3, 0, 5, 9, 8, 0x1b,
 		0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-	struct buffer again = {0};
 	struct ledger ledger;
 
 	(void)state;
 	ledger_init(&ledger, 0, 100);
 	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
-	assert_int_equal(laggards_lowest(&ledger.laggards), 3);
-	assert_int_equal(laggards_lowest_expected(&ledger.laggards), 5);
-	assert_int_equal(laggards_lowest_stopped(&ledger.laggards), 8);
-	ledger_encode(&ledger, &again);
-	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored)));
-	buffer_fini(&again);
+	assert_true(ledger.interrupted == 3 && ledger.absent.count == 2);
+	const struct absent_reader *reader = ledger.absent.reader;
+	assert_true(reader[0].key == 9 && reader[0].backlog.first == 5 && reader[0].backlog.end == 100 && reader[0].is_awaited);
+	assert_true(reader[1].key == READER_KEY_STOPPED && reader[1].backlog.first == 8 && reader[1].is_awaited);
 	ledger_fini(&ledger);
 }
 
@@ -302,15 +299,29 @@ static void a_stored_succession_and_laggard_are_read(void **state)
 {
 	static const uint8_t stored[] = {0x88, 2, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 7, 0x50, 0, 0, 0, 0, 0, 0, 0, 10, 0,
 		0, 0, 0, 0, 0, 0, 20, 0x82, 5, 9};
-	struct buffer again = {0};
 	struct ledger ledger;
 
 	(void)state;
 	ledger_init(&ledger, 0, 100);
 	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
 	assert_int_equal(succession_next_skip(&ledger.succession, 7, 0).end, 20);
-	assert_true(
-		ledger.laggards.count == 1 && ledger.laggards.laggard[0].offset == 5 && ledger.laggards.laggard[0].key == 9);
+	assert_true(ledger.absent.count == 1 && ledger.absent.reader[0].backlog.first == 5 && ledger.absent.reader[0].key == 9);
+	ledger_fini(&ledger);
+}
+
+static void format_3_keeps_absent_readers_and_unclaimed_records(void **state)
+{
+	static const uint8_t stored[] = {0x8a, 3, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 0, 0x40, 0x82, 3, 0, 0x50, 0, 0, 0,
+		0, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 20, 0x81, 0x86, 9, 0x40, 5, 20, 0x50, 0, 0, 0, 0, 0, 0, 0, 10, 0, 0, 0, 0,
+		0, 0, 0, 20, 0xf4};
+	struct buffer again = {0};
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
+	assert_int_equal(ledger_first_unclaimed(&ledger, NULL), 4);
+	assert_int_equal(ledger_first_unserved(&ledger, NULL), 10);
 	ledger_encode(&ledger, &again);
 	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored)));
 	buffer_fini(&again);
@@ -357,6 +368,7 @@ int main(void)
 		cmocka_unit_test(a_successor_skips_what_was_done_before_it_started_also_after_a_restart),
 		cmocka_unit_test(a_stored_list_of_laggards_is_read),
 		cmocka_unit_test(a_stored_succession_and_laggard_are_read),
+		cmocka_unit_test(format_3_keeps_absent_readers_and_unclaimed_records),
 		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
 	};
 

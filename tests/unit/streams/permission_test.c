@@ -53,6 +53,7 @@ static void each_role_needs_its_verb(void **state)
 		const char *permission;
 		bool reads, works, writes;
 	} hosts[] = {
+		{"peek:stream/logs", false, false, false},
 		{"read:stream/logs", true, false, false},
 		{"work:stream/lo*", true, true, false},
 		{"write:stream/logs", false, false, true},

@@ -238,7 +238,7 @@ static void an_absent_group_repeats_its_disk_read(void **state)
 }
 
 /* A plain consumer left offsets 2 to 19. Other readers finished all 20 records, but acknowledged only some of them. */
-static void a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost(void **state)
+static void the_filtered_backlog_of_an_absent_consumer_is_unprocessed_until_it_is_deleted(void **state)
 {
 	static const struct {
 		bool is_spool, stops_early;
@@ -254,22 +254,26 @@ static void a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost(vo
 		struct ledger ledger;
 
 		ledger_init(&ledger, 0, 20);
-		laggards_add(&ledger.laggards, (struct laggard){.offset = 2, .key = 9});
+		absent_readers_add(&ledger.absent, 9, NULL, (struct range){2, 20})->is_awaited = true;
 		ranges_add(&ledger.finished, 0, 20);
 		ranges_add(&ledger.acknowledged, 0, row[i].acknowledged);
 		ledger_encode(&ledger, &disk.offsets);
 		ledger_fini(&ledger);
 		start(&scene, &disk);
-		producer_retained_from(node->streams, scene.mesh->now + 9999, scene.producer, 0, &node->out);
-		drain_producer(&scene);
-		assert_int_equal(scene.lost, 0);
+		assert_int_equal(producer_deletion_limits(scene.producer, scene.mesh->now, DELETE_BY_AGE).needed, 2);
 		if (row[i].stops_early)
-			producer_shut_down(node->streams, scene.mesh->now + 9999, scene.producer, &node->out);
-		else
-			producer_retained_from(node->streams, scene.mesh->now + 10000, scene.producer, 0, &node->out);
-		drain_producer(&scene);
+			producer_shut_down(node->streams, scene.mesh->now, scene.producer, &node->out);
+		mesh_sleep(scene.mesh, 30000);
+		producer_retained_from(node->streams, scene.mesh->now, scene.producer, 0, &node->out);
+		struct deletion_limits limits = producer_deletion_limits(scene.producer, scene.mesh->now, DELETE_FINISHED);
+		assert_true(limits.needed == 20 && limits.wanted == 2);
 		outcome = producer_outcome(scene.producer, (struct unwritten){.lost = 0});
-		assert_int_equal(scene.lost, row[i].lost);
+		assert_true(outcome.lost == 0 && outcome.unprocessed == row[i].lost);
+		drain_producer(&scene);
+		producer_retained_from(node->streams, scene.mesh->now, scene.producer, 20, &node->out);
+		assert_int_equal(mesh_expect(scene.mesh, 0, PRODUCER_BACKLOG_RELEASED).untaken, 18);
+		outcome = producer_outcome(scene.producer, (struct unwritten){.lost = 0});
+		assert_int_equal(outcome.unprocessed, 0);
 		assert_int_equal(outcome.lost, row[i].lost);
 		assert_int_equal(outcome.verdict, row[i].lost > 0 ? VERDICT_INCOMPLETE : VERDICT_COMPLETE);
 		buffer_fini(&disk.offsets);
@@ -300,21 +304,35 @@ static void a_stop_stores_every_lagging_consumer_not_only_the_slowest(void **sta
 
 		ledger_init(&ledger, 0, 20);
 		assert_true(ledger_decode(&ledger, buffer_bytes(&disk.offsets)));
-		assert_int_equal(ledger.laggards.count, 2);
-		assert_int_equal(laggards_lowest(&ledger.laggards), 0);
-		if (!is_group) {
-			const struct laggard *both = ledger.laggards.laggard;
-
-			laggards_remove(&ledger.laggards, both[both[0].offset == 0 ? 0 : 1].key); /* the slower one is back */
-		}
-		assert_int_equal(laggards_lowest_expected(&ledger.laggards), 10);
-		laggards_take_over(&ledger.laggards, 11);
-		assert_int_equal(laggards_lowest_plain(&ledger.laggards), 10);
-		laggards_take_over(&ledger.laggards, 0);
-		assert_int_equal(laggards_lowest_plain(&ledger.laggards), UINT64_MAX);
-		assert_int_equal(ledger.laggards.count, is_group);
+		assert_int_equal(ledger.interrupted, 0);
+		assert_int_equal(ledger.absent.count, 2 - is_group);
+		assert_int_equal(ledger.absent.reader[1 - is_group].backlog.first, 10);
 		ledger_fini(&ledger);
 		buffer_fini(&disk.offsets);
+		scene_free(&scene);
+	}
+}
+
+static void a_new_consumer_starts_at_the_end_beside_one_that_answers(void **state)
+{
+	(void)state;
+	for (int is_silent = 0; is_silent <= 1; is_silent++) {
+		struct disk disk = {.is_spool = true};
+		struct scene scene = {.mesh = mesh_new(3, 7)};
+
+		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
+		start(&scene, &disk);
+		subscribe(&scene, 1, bytes_of(NULL, 0));
+		produce(&scene, 20, 20);
+		run_with(&scene, &disk);
+		acknowledge(&scene, 1, 5);
+		scene.mesh->hold_acks = is_silent;
+		subscribe(&scene, 2, bytes_of(NULL, 0));
+		mesh_sleep(scene.mesh, is_silent ? 1000 : 10);
+		run_with(&scene, &disk);
+		assert_int_equal(scene.first[2], is_silent ? 5 : 20);
+		assert_int_equal(scene.again[2], is_silent ? 15 : 0);
+		assert_true(scene.missed[1] == 0 && scene.mesh->errors == 0);
 		scene_free(&scene);
 	}
 }
@@ -326,7 +344,8 @@ int main(void)
 		cmocka_unit_test(a_consumer_resumes_across_restarts_and_detects_a_restore),
 		cmocka_unit_test(a_group_resumes_with_its_unfinished_records),
 		cmocka_unit_test(an_absent_group_repeats_its_disk_read),
-		cmocka_unit_test(a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost),
+		cmocka_unit_test(the_filtered_backlog_of_an_absent_consumer_is_unprocessed_until_it_is_deleted),
+		cmocka_unit_test(a_new_consumer_starts_at_the_end_beside_one_that_answers),
 		cmocka_unit_test(a_stop_stores_every_lagging_consumer_not_only_the_slowest),
 	};
 

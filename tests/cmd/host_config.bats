@@ -107,7 +107,7 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 }
 
 @test "a command that is a lock server does not bootstrap the lock group of a configured host" {
-	run -124 mosaik-group lock backup --expect 1 -b "$other" -W 6 -- true
+	run -124 mosaik-group lock backup --expect 1 -b "$other" -W 9 -- true # a new lock group would grant after 6 s
 	start_service
 	mosaik-group lock backup --expect 1 -b "$other" -W "$(scaled 60)" -- true
 }

@@ -18,7 +18,6 @@
 #include "cmd/options/rules.h"
 #include "cmd/options/timing.h"
 #include "cmd/session/refusal.h"
-#include "node/known_stores.h"
 #include "os/needs.h"
 
 #define READY_AGAIN 100                /* msec until the group is asked again whether we have everything */
@@ -166,7 +165,6 @@ static void print_stats(struct serve *serve)
 static void turn(void *self, msec now)
 {
 	struct serve *serve = self;
-	struct node *node = runtime_node(serve->session.runtime);
 
 	pull_facts(serve, now);
 	if (!serve->session.leaving && session_is_late(&serve->session, now)) {
@@ -176,7 +174,6 @@ static void turn(void *self, msec now)
 	if (serve->lines)
 		turn_lines(serve, now);
 	lock_service_turn(serve->locks, now);
-	known_stores_observe(node_known_stores(node), now, node_catalog(node));
 	for (size_t i = 0; i < serve->count; i++) {
 		ask_if_ready(&serve->replica[i], now);
 		participant_turn(&serve->replica[i].participant, now);

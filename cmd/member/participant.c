@@ -25,6 +25,7 @@
 #include "cmd/options/shared_key.h"
 #include "groups/group_role.h"
 #include "locks/lock_state.h"
+#include "node/known_stores.h"
 #include "os/async_job.h"
 #include "store/store.h"
 
@@ -436,6 +437,7 @@ void participant_turn(struct participant *participant, msec now)
 	participant_faults_turn(participant, now);
 	participant_log_turn(participant->log, now);
 	look_for_others(participant);
+	known_stores_observe(node_known_stores(node_of(participant)), now, node_catalog(node_of(participant)));
 	if (participant->group && participant->is_leaving && participant->options.on_stop == STOP_KEEPS_VOTE &&
 		participant_handover_turn(participant, now)) {
 		quit(participant, now);

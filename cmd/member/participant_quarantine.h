@@ -1,8 +1,8 @@
 /*
  * participant_quarantine.h - a member whose data directory has a quarantined copy of its store.
  *
- * That copy may be the only one. So the member joins a history but bootstraps none (async_open.c), and reports a fault until the
- * operator has moved every such copy away. The lock group is exempt, because it holds only leases.
+ * That copy may be the only one. So the member joins a history but bootstraps none (async_open.c), and reports a fault until
+ * the operator has moved every such copy away. The lock group is exempt, because it holds only leases.
  */
 #ifndef CMD_PARTICIPANT_QUARANTINE_H
 #define CMD_PARTICIPANT_QUARANTINE_H

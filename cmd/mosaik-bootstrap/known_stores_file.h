@@ -1,5 +1,5 @@
 /*
- * known_stores_file.h - fills the daemon's table of known stores (node/known_stores.h), and keeps it in the file `known-stores`.
+ * known_stores_file.h - fills the daemon's table of known stores (node/known_stores.h), and keeps it on disk.
  */
 #ifndef BOOTSTRAP_KNOWN_STORES_FILE_H
 #define BOOTSTRAP_KNOWN_STORES_FILE_H

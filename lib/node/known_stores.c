@@ -17,9 +17,9 @@ struct known_stores *node_known_stores(struct node *node)
 	return &node->known_stores;
 }
 
-static struct known_store *add(struct known_stores *known, const struct id *group, struct bytes listed)
+static struct seen_store *add(struct known_stores *known, const struct id *group, struct bytes listed)
 {
-	struct known_store *store = memory_new(sizeof *store + listed.size + 1);
+	struct seen_store *store = memory_new(sizeof *store + listed.size + 1);
 
 	memcpy(store->listed, listed.data, listed.size);
 	id_table_put(&known->stores, group, store);
@@ -30,7 +30,7 @@ static struct known_store *add(struct known_stores *known, const struct id *grou
 /* Only a collection is listed with types. */
 static void observe_group(struct known_stores *known, const struct card *card, const struct id *group)
 {
-	struct known_store *store = id_table_get(&known->stores, group);
+	struct seen_store *store = id_table_get(&known->stores, group);
 
 	if (!store) {
 		const char *listed = card_name(card, group);
@@ -72,7 +72,7 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 		for (size_t i = 0; i < peer->entry->card.groups.count; i++)
 			observe_group(known, &peer->entry->card, &peer->entry->card.groups.id[i]);
 	for (size_t i = 0; i < known->stores.count; i++) {
-		struct known_store *store = known->stores.slot[i].value;
+		struct seen_store *store = known->stores.slot[i].value;
 
 		if (store->revision == known->revision || store->absent_since != 0)
 			continue;
@@ -81,7 +81,7 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	}
 }
 
-msec known_stores_age(const struct known_store *store, msec wall)
+msec known_stores_age(const struct seen_store *store, msec wall)
 {
 	return store->absent_since == 0 || wall < store->absent_since ? 0
 								      : msec_min(wall - store->absent_since, KNOWN_STORES_SPAN);
@@ -101,7 +101,7 @@ void known_stores_encode(const struct known_stores *known, const struct id *netw
 	cbor_put_id(out, &ours);
 	cbor_put_array(out, known->stores.count);
 	for (size_t i = 0; i < known->stores.count; i++) {
-		const struct known_store *store = known->stores.slot[i].value;
+		const struct seen_store *store = known->stores.slot[i].value;
 
 		cbor_put_array(out, 3);
 		cbor_put_id(out, &known->stores.slot[i].key);

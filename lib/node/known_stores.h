@@ -15,7 +15,7 @@
 
 struct node;
 
-struct known_store {
+struct seen_store {
 	msec absent_since; /* wall clock; 0: a node lists it */
 	uint64_t revision; /* of the last catalog that listed it */
 	char listed[];     /* see discovery/group_name.h */
@@ -23,7 +23,7 @@ struct known_store {
 
 /* Zero-initialised: empty. */
 struct known_stores {
-	struct id_table stores; /* struct known_store by group id */
+	struct id_table stores; /* struct seen_store by group id */
 	uint64_t changes;       /* grows whenever the stored form changes */
 	uint64_t revision;      /* of the catalog at the last scan */
 	msec scan_at;
@@ -35,7 +35,7 @@ struct known_stores *node_known_stores(struct node *node);
 /* Call it in every turn. It scans a changed catalog, at an average of at most one peer per millisecond. */
 void known_stores_observe(struct known_stores *known, msec now, const struct catalog *catalog);
 /* Returns the msec since a node last listed the store, at most KNOWN_STORES_SPAN. */
-msec known_stores_age(const struct known_store *store, msec wall);
+msec known_stores_age(const struct seen_store *store, msec wall);
 
 void known_stores_encode(const struct known_stores *known, const struct id *network, struct buffer *out);
 /* `out` must be empty, and stays empty on failure. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK. */

@@ -287,7 +287,7 @@ static void add_known_stores(struct builder *builder)
 	msec wall = catalog_wall(&builder->node->catalog, builder->now);
 
 	for (size_t i = 0; i < stores->count; i++) {
-		const struct known_store *store = stores->slot[i].value;
+		const struct seen_store *store = stores->slot[i].value;
 
 		add_item(builder,
 			&(struct report_item){.kind = REPORT_KNOWN_STORE,

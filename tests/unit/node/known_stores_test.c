@@ -25,7 +25,7 @@ static void observe(struct known_stores *known, struct catalog *catalog, const c
 	known_stores_observe(known, known->scan_at + span, catalog);
 }
 
-static const struct known_store *find(const struct known_stores *known, const char *listed)
+static const struct seen_store *find(const struct known_stores *known, const char *listed)
 {
 	struct id group = id_hash(bytes_of_text(listed));
 

@@ -20,7 +20,8 @@ static bool unescape(struct bytes field, struct buffer *out)
 			buffer_append(out, bytes_of(field.data + i, 1));
 			continue;
 		}
-		if (++i == field.size || field.data[i] == '\0' || !(found = strchr(letter, field.data[i])))
+		i++;
+		if (i == field.size || field.data[i] == '\0' || !(found = strchr(letter, field.data[i])))
 			return false;
 		buffer_append(out, bytes_of(meant + (found - letter), 1));
 	}

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "cmd/member/lock_recover.h"
 #include "cmd/mosaik-group/settings.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/exit.h"
@@ -53,6 +54,14 @@ static const struct group_route *route_of(const char *name)
 	while (strcmp(route->name, name) != 0)
 		route++;   /* the name is there: options_subcommand has found it in a table with the same names */
 	return route;
+}
+
+static int lock_recover_run(const struct group_settings *settings)
+{
+	if (settings->new_key)
+		usage_error("recover --locks: --new-key does not apply, because the lock history starts empty");
+	return lock_recover(&(struct lock_recover_options){.common = &settings->common, .data = settings->data,
+		.grace = settings->has_grace ? &settings->grace : NULL, .from_survivors = settings->from_survivors});
 }
 
 static int run(struct group_settings *settings, int count, char **operand)

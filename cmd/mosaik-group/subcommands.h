@@ -36,6 +36,5 @@ subcommand_run drop_run;
 subcommand_run resolve_run;
 int dump_run(const struct group_settings *settings, int operands);   /* it takes no group */
 int locks_run(const struct group_settings *settings, int operands);  /* likewise */
-int lock_recover_run(const struct group_settings *settings);         /* recover --locks */
 
 #endif

@@ -1,10 +1,12 @@
 /*
- * mosaik-node - retires a host: drains its daemon, or removes it after it has died.
+ * mosaik-node - acts on all stores of a host: drains its daemon, removes it after it has died, or recovers its data.
  */
 #include <string.h>
 
 #include "cmd/client/remove.h"
 #include "cmd/mosaik-node/drain.h"
+#include "cmd/mosaik-node/recover.h"
+#include "cmd/options/printed.h"
 
 static int run(const struct node_settings *settings, int count, char **operand)
 {
@@ -14,6 +16,8 @@ static int run(const struct node_settings *settings, int count, char **operand)
 	if (count > wanted)
 		usage_error("unexpected operand '%s'%s", operand[wanted],
 			wanted == 1 ? ": run this command on the host of the daemon" : "");
+	if (strcmp(name, "recover") == 0)
+		return recover_run(settings);
 	if (wanted == 1)
 		return strcmp(name, "drain") == 0 ? drain_run(settings) : resume_run(settings);
 	if (count < wanted)
@@ -29,5 +33,5 @@ int main(int argc, char **argv)
 	int status = run(&settings, argc - first, argv + first);
 
 	options_free(&command, &settings);
-	return status;
+	return printed_end(status);
 }

@@ -11,15 +11,17 @@ const struct node_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOU
 static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "address the daemon that uses DIR"},
 	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "drain even if a store is left with one voter"},
+	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL, "recover, although writes may be lost"},
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", "MOSAIK_GROUP_KEY",
 		"try the store key in FILE; repeatable"},
 	{.name = NULL}};
 
 static const struct subcommand subcommands[] = {{"drain", "[--force]", "make this host's daemon leave every store"},
-	{"resume", "", "undo a drain"}, {"remove", "PEER", "remove a dead host from every store"}, {.name = NULL}};
+	{"resume", "", "undo a drain"}, {"remove", "PEER", "remove a dead host from every store"},
+	{"recover", "", "make this host the only voter, after quorum loss"}, {.name = NULL}};
 
-static const struct scope scopes[] = {{"data", "drain resume"}, {"force", "drain"},
-	{"key ticket raw-ticket require-ticket", "remove"}, {.options = NULL}};
+static const struct scope scopes[] = {{"data", "drain resume recover"}, {"from-survivors json columns", "recover"},
+	{"force", "drain"}, {"key ticket raw-ticket require-ticket", "remove"}, {.options = NULL}};
 
 static const char *const examples[] = {"mosaik-node drain", "mosaik-node remove web3", NULL};
 
@@ -30,5 +32,5 @@ const struct command command = {.name = "mosaik-node",
 	.subcommands = subcommands,
 	.scopes = scopes,
 	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover timeout wait "
-		  "quiet verbose",
+		  "json columns quiet verbose",
 	.network_optional = true};

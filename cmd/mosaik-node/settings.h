@@ -10,7 +10,7 @@ struct node_settings {
 	struct common common;
 	const char *data; /* NULL: that of the host's service, or the default */
 	struct texts keys;
-	bool force;
+	bool force, from_survivors;
 };
 
 extern const struct node_settings settings_defaults;

@@ -33,6 +33,15 @@ bool state_directory_of(const struct id *network, char out[STATE_PATH_SIZE])
 	return directory_of(&derived, out);
 }
 
+void state_directory_of_service(const struct id *network, char out[STATE_PATH_SIZE])
+{
+	struct id derived = id_derive(network, bytes_of_text("state"));
+	char hex[ID_TEXT_SIZE];
+
+	id_format(&derived, hex);
+	snprintf(out, STATE_PATH_SIZE, "/var/lib/mosaik/%s", hex);
+}
+
 /* The network id is a credential, and paths appear in messages and backups, so the directory has a derived name. Older versions
  * used the id itself: such a directory is renamed, or used unchanged if the rename fails. */
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE])

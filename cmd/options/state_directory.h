@@ -15,6 +15,7 @@
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE]);
 /* The network's directory, without a look at the disk. Only for reading: state_path may still have to rename an older one. */
 bool state_directory_of(const struct id *network, char out[STATE_PATH_SIZE]);
+void state_directory_of_service(const struct id *network, char out[STATE_PATH_SIZE]); /* that of the packaged unit */
 
 /* Creates a directory and its parents, and locks it until the returned descriptor is closed. Returns -1 if it cannot be
  * created, or if another process holds the lock (errno is EWOULDBLOCK). */

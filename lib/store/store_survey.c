@@ -99,6 +99,27 @@ bool store_survey_check(const char *directory, const struct id *group, const str
 	return rival->kind == STORE_NO_RIVAL || rival->kind == STORE_OTHER_NETWORK;
 }
 
+int store_survey_list(const char *directory, void (*each)(void *self, const struct id *group, const struct store_label *label),
+	void *self)
+{
+	DIR *listing = opendir(directory);
+	struct id group;
+
+	if (!listing)
+		return errno;
+	while (next_id(listing, &group)) {
+		char data[STORE_PATH_MAX];
+		struct store_label label;
+
+		if (read_label(directory, &group, &label))
+			each(self, &group, &label);
+		else if (path_of(directory, &group, "/data.mdb", data) && (access(data, F_OK) == 0 || errno == EACCES))
+			each(self, &group, &(struct store_label){0});
+	}
+	closedir(listing);
+	return 0;
+}
+
 size_t store_survey_unlabelled(const char *directory, struct id *example)
 {
 	DIR *listing = opendir(directory);

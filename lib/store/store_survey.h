@@ -31,6 +31,10 @@ bool store_survey_may_have_history(const char *directory, const struct id *group
 bool store_survey_check(const char *directory, const struct id *group, const struct store_label *label,
 	struct store_rival *rival);
 
+/* Calls `each` for every store. The label is empty if the store has none. Returns 0 or errno. */
+int store_survey_list(const char *directory, void (*each)(void *self, const struct id *group, const struct store_label *label),
+	void *self);
+
 /* Returns the number of stores without a label, and sets *example to the group of one of them. */
 size_t store_survey_unlabelled(const char *directory, struct id *example);
 

@@ -1,6 +1,8 @@
 /*
- * lock_admin.c - recover --locks: starts a new lock history in the directory of a surviving lock server.
+ * lock_recover.c - see lock_recover.h.
  */
+#include "cmd/member/lock_recover.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -12,7 +14,6 @@
 #include "cmd/member/lock_service.h"
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/participant_data.h"
-#include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/key_file.h"
 #include "keys/key.h"
 #include "locks/lock_clock.h"
@@ -82,7 +83,7 @@ static void refuse_former(const struct common *common, const char *directory)
 			directory, strrchr(current, '/') + 1);
 }
 
-static void find_directory(const struct group_settings *settings, char out[STATE_PATH_SIZE])
+static void find_directory(const struct lock_recover_options *settings, char out[STATE_PATH_SIZE])
 {
 	static const char *const hints[] = {"--data DIR names the data directory of the lock server",
 		"if an older version wrote it, start and stop the server once with this version", NULL};
@@ -90,10 +91,10 @@ static void find_directory(const struct group_settings *settings, char out[STATE
 	const char *above = settings->data ? settings->data : home;
 	size_t count;
 
-	if (!settings->data && !state_path(&settings->common.network, NULL, home))
+	if (!settings->data && !state_path(&settings->common->network, NULL, home))
 		usage_error("recover --locks: there is no home directory; use --data DIR");
 	if (snprintf(out, STATE_PATH_SIZE, "%s", above) < STATE_PATH_SIZE && has_record(out)) {
-		refuse_former(&settings->common, out);
+		refuse_former(settings->common, out);
 		return;
 	}
 	count = find_below(above, out);
@@ -101,12 +102,12 @@ static void find_directory(const struct group_settings *settings, char out[STATE
 		fail(EXIT_CONFIG, "no-data", hints, "'%s' contains no lock state", above);
 	if (count == 1)
 		return;
-	if (!find_current(&settings->common, above, current))
+	if (!find_current(settings->common, above, current))
 		usage_error("'%s' contains %zu lock servers; give the server's key with -i, or choose one, such as --data '%s'",
 			above, count, out);
 	memcpy(out, current, sizeof current);
 	warn("'%s' contains %zu lock servers: using the one that belongs to %s", above, count,
-		settings->common.identity_path ? "the key of -i" : "its bootstrap.key");
+		settings->common->identity_path ? "the key of -i" : "its bootstrap.key");
 }
 
 /* ---- recover ---- */
@@ -185,7 +186,14 @@ static int announce(const char *directory, const struct lock_record *record)
 	return EXIT_YES;
 }
 
-int lock_recover_run(const struct group_settings *settings)
+bool lock_recover_finds_server(const char *above)
+{
+	char directory[STATE_PATH_SIZE];
+
+	return find_below(above, directory) > 0;
+}
+
+int lock_recover(const struct lock_recover_options *settings)
 {
 	char directory[STATE_PATH_SIZE];
 	struct lock_store store = {.about = {.kind = "lock server", .name = LOCK_GROUP_NAME, .data = directory}};
@@ -194,21 +202,19 @@ int lock_recover_run(const struct group_settings *settings)
 	struct persist *request;
 	int error, status;
 
-	if (settings->has_grace && (uint64_t)settings->grace >= LOCK_ENDLESS)
+	if (settings->grace && (uint64_t)*settings->grace >= LOCK_ENDLESS)
 		usage_error("recover --locks: --grace must be finite");
-	if (settings->new_key)
-		usage_error("recover --locks: --new-key does not apply, because the lock history starts empty");
 	find_directory(settings, directory);
 	error = lock_directory_read(directory, &record);
 	if (error != 0)
 		fail(error == EBADMSG ? EXIT_DATA : EXIT_IO, "storage", NULL, "cannot read '%s/" LOCK_DIRECTORY_RECORD "': %s",
 			directory,
 			error == EBADMSG ? "it is damaged; start and stop the server to rebuild it" : strerror(error));
-	open_store(&store, &settings->common, &record.peer, &image);
+	open_store(&store, settings->common, &record.peer, &image);
 	request = lock_recovery_plan(&image, participant_random(), &record);
 	image_fini(&image);
-	if (settings->has_grace)
-		record.owed.grace = (uint64_t)settings->grace;
+	if (settings->grace)
+		record.owed.grace = (uint64_t)*settings->grace;
 	error = settings->from_survivors ? lock_directory_write(directory, &record) : 0;
 	if (settings->from_survivors && error == 0) {
 		error = write_store(&store, request);

@@ -1,0 +1,38 @@
+#!/usr/bin/env bats
+# mosaik-node recover. service.bats runs it after the loss of two hosts.
+# tests/run: sanitized
+load helper
+
+daemon() {
+	ready mosaik-bootstrap --data data --serve 'map a b --lan --expect 1 -T str:u64' \
+		--serve 'set keyed --lan --expect 1 -k key' --serve 'group log --lan --expect 1 --sm-id mine' >/dev/null 2>daemon.err
+}
+
+@test "every store is recovered without its options, and a damaged one stops no other" {
+	mosaik-key gen key
+	daemon
+	for name in a b; do mosaik-map put $name k 7 -w "$(scaled 30)"; done
+	mosaik-set add keyed x -k key -w "$(scaled 30)"
+	mosaik-group propose log x -w "$(scaled 30)"
+	run -78 mosaik-node recover --data data --from-survivors
+	[[ $output == *'error[in-use]'* ]]
+	kill "$pid"
+	status_of "$pid"
+	run -64 --separate-stderr mosaik-node recover --data data -o state,version
+	[ "$(uniq -c <<<"$output" | xargs)" = '4 recoverable 1' ]
+	label=$(grep -lx 'name a' data/*/label)
+	yes | head -c 65536 >"${label%/*}/data.mdb"
+	run -65 --separate-stderr mosaik-node recover --data data --from-survivors -o name,state
+	[ "$(xargs <<<"$output")" = 'log recovered a failed b recovered keyed recovered' ]
+	daemon
+	[ "$(mosaik-map get b k -w "$(scaled 30)")" = 7 ]
+	mosaik-set has keyed x -k key -w "$(scaled 30)"
+}
+
+@test "a directory without data is an error" {
+	mkdir empty
+	for directory in empty missing; do
+		run -78 mosaik-node recover --data $directory --from-survivors
+		[[ $output == *"error[no-data]"*"'$directory'"* ]]
+	done
+}

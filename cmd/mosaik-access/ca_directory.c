@@ -17,6 +17,7 @@
 
 #include "access/host_file.h"
 #include "base/memory.h"
+#include "cmd/mosaik-access/ca_log.h"
 #include "cmd/options/exit.h"
 #include "keys/key.h"
 #include "node/node.h"
@@ -246,7 +247,7 @@ static enum error sign(const struct ca_request *request, struct host_certificate
 	return host_certificate_sign(certificate, &(struct access_signer){&crypto_ed25519, key}, out);
 }
 
-void ca_request_check(const struct ca_request *request)
+void ca_request_check(const struct ca_request *request, const char *option)
 {
 	const struct texts *permissions = request->permissions;
 	struct buffer trial = {0};
@@ -259,17 +260,17 @@ void ca_request_check(const struct ca_request *request)
 	if (permissions->count == 0)
 		usage_error("--allow is required; use --allow all to grant everything");
 	if (permissions->count > HOST_PERMISSIONS_MAX)
-		usage_error("--allow: a certificate holds at most %d permissions; end a name in '*' to cover several",
+		usage_error("%s: a certificate holds at most %d permissions; end a name in '*' to cover several", option,
 			HOST_PERMISSIONS_MAX);
 	for (size_t i = 0; i < permissions->count; i++) {
 		const char *problem = permission_problem(bytes_of_text(permissions->text[i]));
 
 		if (problem)
-			usage_error("--allow '%s': %s", permissions->text[i], problem);
+			usage_error("%s '%s': %s", option, permissions->text[i], problem);
 	}
 	key_random(&key);
 	if (sign(request, &(struct host_certificate){.serial = HOST_SERIAL_MAX}, &key, &trial) != OK)
-		usage_error("--allow: the permissions exceed a certificate's %d bytes; end a name in '*' to cover several",
+		usage_error("%s: the permissions exceed a certificate's %d bytes; end a name in '*' to cover several", option,
 			HOST_CERTIFICATE_MAX);
 	buffer_fini(&trial);
 }
@@ -294,6 +295,11 @@ uint32_t ca_directory_issue(struct ca_directory *ca, const struct ca_request *re
 	ASSERT(error == OK);
 	(void)ca_records_add(&ca->records, bytes_of(certificate->data + start, certificate->size - start));
 	ca_directory_save_records(ca);
+	ca_log(ca->path,
+		&(struct ca_event){.action = "issue",
+			.name = request->name,
+			.serial = fields.serial,
+			.permissions = request->permissions});
 	return fields.serial;
 }
 

@@ -34,7 +34,7 @@ void ca_directory_read(struct ca_directory *ca, const char *path, const struct c
 void ca_directory_close(struct ca_directory *ca); /* wipes the key */
 
 /* Exits with status 64 unless the name and the permissions fit into a certificate. The key is not used. */
-void ca_request_check(const struct ca_request *request);
+void ca_request_check(const struct ca_request *request, const char *option); /* option: gave the permissions */
 /* Returns the number that the next certificate gets; exits if none is left. */
 uint32_t ca_directory_next_serial(const struct ca_directory *ca);
 /* Signs and records a certificate for a checked request, and appends it to *certificate. Returns its serial number. */

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "base/near.h"
+#include "cmd/mosaik-access/ca_log.h"
 #include "cmd/mosaik-access/inquiry.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/printed.h"
@@ -291,6 +292,29 @@ static void warn_of_quorums(const struct ca_inquiry *inquiry)
 	id_table_fini(&groups);
 }
 
+static void warn_of_second_names(const struct ca_inquiry *inquiry)
+{
+	const char *name = inquiry->census.goal.name;
+	struct census_serials related;
+	struct ca_directory ca;
+
+	if (!name)
+		return;
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
+	census_related_serials(&inquiry->census, &ca.records, name, &related);
+	for (size_t i = 0, count = 0; i < ca.records.count && count < NAMES_MAX; i++) {
+		const struct ca_record *record = &ca.records.record[i];
+
+		if (!related.has[record->serial] || access_policy_revokes(&ca.policy, record->serial))
+			continue;
+		count++;
+		warn("'%s' (serial %" PRIu32 ") is still valid, and its name or address suggests "
+		     "that '%s' has it; if so, revoke it too",
+			record->name, record->serial, name);
+	}
+	ca_directory_close(&ca);
+}
+
 static void warn_of_other_ways_in(const struct ca_inquiry *inquiry)
 {
 	if (has_second_ca(&inquiry->census, false))
@@ -362,8 +386,14 @@ int revoke_run(const struct access_settings *settings, char **operand)
 	inquiry_decide(&inquiry);
 	if (inquiry.decision.matches == 0)
 		return inquiry_close(&inquiry, report_shared_serial(&inquiry) ? EXIT_DATA : report_unknown_name(&inquiry));
+	ca_log(inquiry.path,
+		&(struct ca_event){.action = "revoke",
+			.name = goal.name,
+			.serial = goal.serial,
+			.policy = inquiry.policy.version});
 	inquiry_deliver(&inquiry);
 	print_revoked(&inquiry, &before);
+	warn_of_second_names(&inquiry);
 	warn_of_quorums(&inquiry);
 	warn_of_other_ways_in(&inquiry);
 	int status = report_delivery(&inquiry);
@@ -450,6 +480,8 @@ int enforce_run(const struct access_settings *settings, char **operand)
 		return inquiry_close(&inquiry, EXIT_TEMPORARY);
 	}
 	inquiry_decide(&inquiry);
+	const char *action = settings->undo ? "enforce --undo" : settings->force ? "enforce --force" : "enforce";
+	ca_log(inquiry.path, &(struct ca_event){.action = action, .policy = inquiry.policy.version});
 	if (is_checked && inquiry_failure(&inquiry))
 		warn("peers without a certificate could not be looked for; --undo withdraws the change");
 	inquiry_deliver(&inquiry);

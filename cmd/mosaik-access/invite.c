@@ -10,11 +10,13 @@
 #include "access/invitation.h"
 #include "base/memory.h"
 #include "cmd/mosaik-access/ca_directory.h"
+#include "cmd/mosaik-access/ca_log.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/exit.h"
+#include "cmd/options/host_config.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/notice.h"
-#include "cmd/options/printed.h"
+#include "cmd/options/secret_output.h"
 #include "keys/key.h"
 #include "locate/resolve.h"
 #include "os/host.h"
@@ -27,13 +29,13 @@
 struct invite {
 	const struct common *common;
 	const char *ca_path;
-	struct ca_request request;
+	struct ca_request request, users;
 	struct bare_links *links;
 	struct inviter inviter;
 	struct invitation_message grant;
 	char local_peer[INVITATION_ADDRESSES_SIZE];
-	struct buffer certificate, policy;
-	uint32_t serial;
+	struct buffer certificate, users_certificate, policy;
+	uint32_t serial, users_serial;
 	struct access_policy first_policy; /* the CA's, when the invitation was made */
 };
 
@@ -56,7 +58,19 @@ static void format_addresses(const struct dial *dial, char out[INVITATION_ADDRES
 	}
 }
 
-/* The new host gets our own -p peers, and the daemon of this host. */
+static void add_configured_peers(struct invitation_message *grant, const struct texts *contacts)
+{
+	for (size_t i = 0; i < contacts->count && grant->peer_count < INVITATION_PEERS_MAX; i++) {
+		struct bytes peer = bytes_of_text(contacts->text[i]);
+		struct address address;
+
+		if (invitation_accepts_peer(peer) &&
+			(address_parse(contacts->text[i], &address) != OK || !address_is_loopback(&address)))
+			grant->peer[grant->peer_count++] = peer;
+	}
+}
+
+/* The new host gets our own -p peers, or else those of this host's service, or else the daemon of this host. */
 static void choose_peers(struct invite *invite)
 {
 	const struct common *common = invite->common;
@@ -72,6 +86,8 @@ static void choose_peers(struct invite *invite)
 		else
 			warn("the peer '%s' is not passed on, because it is not HOST:PORT", common->peers.text[i]);
 	}
+	if (grant->peer_count == 0 && common->host_config)
+		add_configured_peers(grant, &common->host_config->contacts);
 	if (grant->peer_count > 0)
 		return;
 	if (!common->no_local &&
@@ -108,10 +124,10 @@ static int print_invitation(const struct invitation *invitation)
 	struct buffer text = {0};
 
 	invitation_format(invitation, &text);
-	(void)fwrite(text.data, 1, text.size, stdout);
+	int status = secret_output_print(buffer_bytes(&text), SECRET_AMONG_TEXT);
 	memory_wipe(text.data, text.size);
 	buffer_fini(&text);
-	int status = printed(EXIT_YES), null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	if (null >= 0) {
 		(void)dup2(null, STDOUT_FILENO);
 		close(null);
@@ -119,7 +135,7 @@ static int print_invitation(const struct invitation *invitation)
 	return status;
 }
 
-static void issue(struct invite *invite, const struct bare_event *event)
+static void issue(struct invite *invite, const struct bare_event *event, const struct id *users_key)
 {
 	char key[ID_TEXT_SIZE], from[ADDRESS_TEXT_SIZE];
 	struct ca_directory ca;
@@ -135,13 +151,19 @@ static void issue(struct invite *invite, const struct bare_event *event)
 			invite->request.name);
 	}
 	invite->serial = ca_directory_issue(&ca, &invite->request, &invite->certificate);
+	invite->users.key = *users_key;
+	if (invite->inviter.has_users)
+		invite->users_serial = ca_directory_issue(&ca, &invite->users, &invite->users_certificate);
 	buffer_append(&invite->policy, buffer_bytes(&ca.encoded_policy));
 	ca_directory_close(&ca);
 	invite->grant.certificate = buffer_bytes(&invite->certificate);
+	invite->grant.users_certificate = buffer_bytes(&invite->users_certificate);
 	invite->grant.policy = buffer_bytes(&invite->policy);
 	id_format(&event->peer, key);
 	address_format(&event->from, from);
 	notice("issued serial %" PRIu32 " to '%s' at %s, for the key %s", invite->serial, invite->request.name, from, key);
+	if (invite->inviter.has_users)
+		notice("issued serial %" PRIu32 " to its users", invite->users_serial);
 }
 
 static void refuse(struct invite *invite, const struct bare_event *event, enum invitation_refusal refusal)
@@ -166,7 +188,7 @@ static bool answer(struct invite *invite, const struct bare_event *event)
 	if (invitation_decode(blob_bytes(event->message), &message) == OK)
 		step = inviter_receive(&invite->inviter, &event->peer, &message);
 	if (step == INVITER_ISSUE)
-		issue(invite, event);
+		issue(invite, event, &message.users_key);
 	if (step == INVITER_ISSUE || step == INVITER_REPEAT)
 		bare_links_send(invite->links, event->link, invitation_encode(&invite->grant));
 	else if (step == INVITER_REFUSE_USED || step == INVITER_REFUSE_NETWORK)
@@ -197,6 +219,8 @@ static int wait_for_guest(struct invite *invite)
 		report("invitation", NULL,
 			"'%s' did not confirm its certificate; if its join failed, revoke it with --serial %" PRIu32,
 			invite->request.name, invite->serial);
+	if (invite->users_serial != 0)
+		report("invitation", NULL, "the certificate of its users has serial %" PRIu32, invite->users_serial);
 	return EXIT_DEADLINE;
 }
 
@@ -205,13 +229,17 @@ int invite_run(const struct access_settings *settings, char **operand)
 	struct invite invite = {.common = &settings->common,
 		.ca_path = operand[0],
 		.request = {.name = operand[1], .permissions = &settings->permissions},
+		.users = {.name = operand[1], .permissions = &settings->users},
+		.inviter.has_users = settings->users.count > 0,
 		.grant = {.kind = INVITATION_GRANT, .network = settings->common.network}};
-	struct invitation invitation;
+	struct invitation invitation = {.has_users = invite.inviter.has_users};
 	struct keypair identity;
 	struct ca_directory ca;
 
 	options_require_network(&settings->common);
-	ca_request_check(&invite.request);
+	ca_request_check(&invite.request, "--allow");
+	if (invitation.has_users)
+		ca_request_check(&invite.users, "--users");
 	if (settings->advertise &&
 		(strlen(settings->advertise) >= INVITATION_ADDRESSES_SIZE || strchr(settings->advertise, '@') ||
 			!invitation_accepts_peer(bytes_of_text(settings->advertise)) || !resolve_accepts(settings->advertise)))
@@ -226,15 +254,21 @@ int invite_run(const struct access_settings *settings, char **operand)
 	listen_for_guest(&invite, &identity, &invitation);
 	if (settings->advertise)
 		(void)snprintf(invitation.addresses, sizeof invitation.addresses, "%s", settings->advertise);
+	ca_log(invite.ca_path,
+		&(struct ca_event){.action = "invite",
+			.name = operand[1],
+			.permissions = &settings->permissions,
+			.users = &settings->users});
 	notice_enable();
 	int status = print_invitation(&invitation);
 	if (status == EXIT_YES) {
-		notice("waiting at %s; on '%s', run 'mosaik access join FILE' and paste the invitation", invitation.addresses,
-			invite.request.name);
+		notice("waiting at %s; on '%s', run 'mosaik access join %s' and paste the invitation", invitation.addresses,
+			invite.request.name, invitation.has_users ? "--service" : "FILE");
 		status = wait_for_guest(&invite);
 	}
 	bare_links_close(invite.links, FLUSH_TIMEOUT);
 	buffer_fini(&invite.certificate);
+	buffer_fini(&invite.users_certificate);
 	buffer_fini(&invite.policy);
 	return status;
 }

@@ -1,8 +1,6 @@
 /*
  * issue.c - init and issue, which use only the CA directory.
  */
-#include <errno.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "access/host_file.h"
@@ -10,27 +8,14 @@
 #include "cmd/mosaik-access/ca_directory.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/exit.h"
-#include "cmd/options/printed.h"
+#include "cmd/options/secret_output.h"
 #include "keys/key.h"
-#include "os/file.h"
 
 int init_run(const struct access_settings *settings, char **operand)
 {
 	options_require_network(&settings->common);
 	ca_directory_create(operand[0], &settings->common, settings->enforce);
 	return EXIT_YES;
-}
-
-/* The shell creates a file with the user's umask, which usually lets others read it. */
-static void protect_output(void)
-{
-	struct stat about;
-
-	if (isatty(STDOUT_FILENO))
-		usage_error("a host file holds a secret key, so it is not printed to a terminal; redirect it to a file");
-	if (fstat(STDOUT_FILENO, &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & 0077) != 0 &&
-		fchmod(STDOUT_FILENO, about.st_mode & 0700) != 0)
-		warn("cannot restrict the output file to mode 0600: %s", strerror(errno));
 }
 
 int issue_run(const struct access_settings *settings, char **operand)
@@ -40,8 +25,9 @@ int issue_run(const struct access_settings *settings, char **operand)
 	struct ca_directory ca;
 	struct keypair key;
 
-	ca_request_check(&request);
-	protect_output();
+	ca_request_check(&request, "--allow");
+	if (isatty(STDOUT_FILENO))
+		usage_error("a host file holds a secret key, so it is not printed to a terminal; redirect it to a file");
 	key_random(&key);
 	request.key = key.public_key;
 	ca_directory_open(&ca, operand[0], &settings->common);
@@ -49,10 +35,10 @@ int issue_run(const struct access_settings *settings, char **operand)
 	host_file_put(&text, &key, buffer_bytes(&certificate), buffer_bytes(&ca.encoded_policy));
 	ca_directory_close(&ca);
 
-	int error = file_write(STDOUT_FILENO, buffer_bytes(&text));
+	int status = secret_output_print(buffer_bytes(&text), SECRET_FILE);
 	memory_wipe(text.data, text.size);
 	memory_wipe(&key, sizeof key);
 	buffer_fini(&text);
 	buffer_fini(&certificate);
-	return error == 0 ? printed_whole(EXIT_YES) : printed_not(error);
+	return status;
 }

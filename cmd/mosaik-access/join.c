@@ -1,5 +1,5 @@
 /*
- * join.c - uses an invitation, and writes the network file, the peers file and the host file.
+ * join.c - uses an invitation, and writes the files of join_files.h.
  *
  * The new key is stored before it is used, and the host file is written last. An interrupted join can therefore be repeated,
  * and an existing host file means that it has finished.
@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -16,32 +15,28 @@
 
 #include "access/host_file.h"
 #include "access/invitation.h"
-#include "base/check.h"
 #include "base/memory.h"
+#include "cmd/mosaik-access/join_files.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/exit.h"
-#include "cmd/options/network_file.h"
 #include "cmd/options/notice.h"
 #include "cmd/options/key_file.h"
 #include "keys/key.h"
 #include "local/local.h"
 #include "locate/resolve.h"
 #include "node/node.h"
-#include "os/file.h"
 #include "os/host.h"
 #include "runtime/bare_links.h"
 
 #define INPUT_MAX 8192
 #define ANSWER_TIMEOUT 4000   /* msec */
 #define FLUSH_TIMEOUT 2000    /* msec */
-#define SUFFIX_MAX 32
 
 struct join_state {
 	const struct common *common;
-	const char *path;       /* of the network file */
-	char key_path[PATH_MAX];
-	struct id network;      /* the public id of an existing network file; zero: there is none */
-	struct keypair key;
+	struct join_files files;
+	char key_path[PATH_MAX + JOIN_SUFFIX_MAX];
+	struct keypair key, users_key;
 	int key_lock;
 	bool keeps_key;         /* an inviter may have recorded it */
 	struct invitation invitation;
@@ -83,10 +78,9 @@ static void read_invitation(struct invitation *invitation)
 
 static void refuse_existing_host_file(const struct join_state *join)
 {
-	char path[PATH_MAX];
+	const char *path = join->files.host.path;
 	struct stat about;
 
-	(void)snprintf(path, sizeof path, "%s.host", join->path);
 	if (lstat(path, &about) == 0)
 		fail(EXIT_CONFIG, "invitation", NULL,
 			"'%s' exists; to replace it, move it away first. The invitation was not used", path);
@@ -95,7 +89,7 @@ static void refuse_existing_host_file(const struct join_state *join)
 /* Also shows that the directory is writable, before the invitation is used. */
 static void take_key(struct join_state *join)
 {
-	(void)snprintf(join->key_path, sizeof join->key_path, "%s.joining", join->path);
+	(void)snprintf(join->key_path, sizeof join->key_path, "%s.joining", join->files.network.path);
 	key_random(&join->key);
 	if (key_save(join->key_path, &join->key) != OK) {
 		if (errno != EEXIST)
@@ -108,30 +102,22 @@ static void take_key(struct join_state *join)
 		fail(EXIT_IO, "storage", NULL, "cannot lock '%s' on its file system: %s; the invitation was not used",
 			join->key_path, strerror(errno));
 	if (join->key_lock < 0)
-		fail(EXIT_TEMPORARY, "invitation", NULL, "another join is writing '%s'", join->path);
+		fail(EXIT_TEMPORARY, "invitation", NULL, "another join is writing '%s'", join->files.network.path);
 	if (key_load(join->key_path, &join->key) != OK)
 		fail(EXIT_CONFIG, "invitation", NULL, "'%s' of an earlier join is damaged or not private; delete it",
 			join->key_path);
 }
 
-static void write_file(const struct join_state *join, const char *suffix, struct bytes content)
+/* A repeated join needs the same key, and the users must not learn the daemon's key from theirs. */
+static void derive_users_key(struct join_state *join)
 {
-	char directory[PATH_MAX], base[PATH_MAX], name[PATH_MAX + SUFFIX_MAX], temporary[PATH_MAX + SUFFIX_MAX];
+	struct id seed;
 
-	(void)snprintf(directory, sizeof directory, "%s", join->path);
-	(void)snprintf(base, sizeof base, "%s", join->path);
-	const char *stem = basename(base);
-	(void)snprintf(name, sizeof name, "%s%s", stem, suffix);
-	(void)snprintf(temporary, sizeof temporary, "%s.joining.tmp", stem);
-	int error = file_replace(dirname(directory),
-		&(struct file_replacement){.name = name,
-			.temporary = temporary,
-			.mode = 0600,
-			.is_synced = true,
-			.content = content});
-	if (error != 0)
-		fail(EXIT_IO, "storage", NULL, "cannot write '%s%s': %s; repeat this command while invite is still waiting",
-			join->path, suffix, strerror(error));
+	memcpy(seed.byte, join->key.seed, SEED_SIZE);
+	seed = id_derive(&seed, bytes_of_text("users' host key"));
+	memcpy(join->users_key.seed, seed.byte, SEED_SIZE);
+	crypto_ed25519.derive(&join->users_key);
+	memory_wipe(&seed, sizeof seed);
 }
 
 /* For the inviter, a loopback address means its own host. */
@@ -162,7 +148,7 @@ static bool is_valid_grant(const struct join_state *join, const struct invitatio
 	struct host_file file = {0};
 	bool is_valid = host_file_parse(&crypto_ed25519, host_text, &file, &problem) == OK &&
 		host_certificate_decode(grant->certificate, &certificate) == OK && id_equal(&certificate.network, &network) &&
-		(id_is_zero(&join->network) || id_equal(&join->network, &network));
+		(id_is_zero(&join->files.existing) || id_equal(&join->files.existing, &network));
 
 	host_file_fini(&file);
 	return is_valid;
@@ -170,22 +156,27 @@ static bool is_valid_grant(const struct join_state *join, const struct invitatio
 
 static void store(const struct join_state *join, const struct invitation_message *grant, const struct address *inviter)
 {
-	struct buffer host = {0}, peers = {0};
+	struct buffer host = {0}, users = {0}, peers = {0};
 	char secret[ID_TEXT_SIZE];
 
 	host_file_put(&host, &join->key, grant->certificate, grant->policy);
-	if (!is_valid_grant(join, grant, buffer_bytes(&host)))
+	if (grant->users_certificate.size > 0)
+		host_file_put(&users, &join->users_key, grant->users_certificate, grant->policy);
+	if (!is_valid_grant(join, grant, buffer_bytes(&host)) || (users.size > 0) != join->invitation.has_users ||
+		(users.size > 0 && !is_valid_grant(join, grant, buffer_bytes(&users))))
 		fail(EXIT_PROTOCOL, "invitation", NULL, "the inviter sent an invalid certificate; nothing was stored");
 	id_format(&grant->network, secret);
 	secret[ID_TEXT_SIZE - 1] = '\n';
-	if (id_is_zero(&join->network))
-		write_file(join, "", bytes_of(secret, sizeof secret));
-	buffer_append(&peers, bytes_of_text(PEERS_FILE_HEADER));
 	for (size_t i = 0; i < grant->peer_count; i++)
 		put_peer(&peers, grant->peer[i], inviter);
-	if (grant->peer_count > 0)
-		write_file(join, PEERS_FILE_SUFFIX, buffer_bytes(&peers));
-	write_file(join, ".host", buffer_bytes(&host));
+	join_files_write(&join->files,
+		&(struct join_content){.secret = bytes_of(secret, sizeof secret),
+			.host = buffer_bytes(&host),
+			.users = buffer_bytes(&users),
+			.peers = buffer_bytes(&peers)});
+	if (users.size > 0)
+		memory_wipe(users.data, users.size);
+	buffer_fini(&users);
 	memory_wipe(secret, sizeof secret);
 	memory_wipe(host.data, host.size);
 	buffer_fini(&host);
@@ -200,8 +191,13 @@ static void announce(const struct join_state *join, const struct invitation_mess
 	id_format(&join->key.public_key, key);
 	if (host_certificate_decode(grant->certificate, &certificate) == OK)
 		notice("joined as '%s', serial %" PRIu32 ", with the key %s", certificate.name, certificate.serial, key);
-	notice("to use the network, give --network-file '%s' or set MOSAIK_NETWORK_FILE%s", join->path,
-		grant->peer_count > 0 ? "" : ", and name a peer with -p");
+	if (grant->users_certificate.size > 0)
+		notice("the users' host file is '%s'", join->files.users.path);
+	if (join->files.is_service)
+		notice("'%s' is ready; run: systemctl enable --now mosaik", join->files.peers.path);
+	else
+		notice("to use the network, give --network-file '%s' or set MOSAIK_NETWORK_FILE%s", join->files.network.path,
+			grant->peer_count > 0 ? "" : ", and name a peer with -p");
 }
 
 static int take_answer(struct join_state *join, const struct bare_event *event)
@@ -214,8 +210,8 @@ static int take_answer(struct join_state *join, const struct bare_event *event)
 		return EXIT_PROTOCOL;
 	}
 	if (answer.kind == INVITATION_REFUSAL && answer.refusal == INVITATION_OTHER_NETWORK) {
-		report("invitation", NULL,
-			"'%s' has the secret of another network; name a new file. The invitation is still valid", join->path);
+		report("invitation", NULL, "'%s' has the secret of another network; %s. The invitation is still valid",
+			join->files.network.path, join->files.is_service ? "remove that secret" : "name a new file");
 		return EXIT_CONFIG;
 	}
 	if (answer.kind == INVITATION_REFUSAL) {
@@ -231,7 +227,9 @@ static int take_answer(struct join_state *join, const struct bare_event *event)
 
 static int request_grant(struct join_state *join, const struct dial *inviter, msec deadline)
 {
-	const struct invitation_message request = {.kind = INVITATION_REQUEST, .network = join->network};
+	const struct invitation_message request = {.kind = INVITATION_REQUEST,
+		.network = join->files.existing,
+		.users_key = join->users_key.public_key};
 	bool kept_key = join->keeps_key;
 
 	(void)bare_links_connect(join->links, inviter);
@@ -280,28 +278,27 @@ static int contact_inviter(struct join_state *join)
 int join_run(const struct access_settings *settings, char **operand)
 {
 	struct join_state join = {.common = &settings->common,
-		.path = operand[0],
 		.timeout = settings->common.has_timeout ? settings->common.timeout : ANSWER_TIMEOUT};
-	bool is_word;
 
-	ASSERT(join.path != NULL);
 	for (char **word = operand; *word; word++) {
 		if (strstr(*word, INVITATION_PREFIX) || word > operand) {
 			options_hide(*word);
 			usage_error("give the invitation on stdin, where others cannot see it; the operand is a new file");
 		}
 	}
-	if (strlen(join.path) >= PATH_MAX - SUFFIX_MAX || join.path[strlen(join.path) - 1] == '/')
-		usage_error("'%s' is not the path of a file", join.path);
+	if (settings->service == (operand[0] != NULL))
+		usage_error("'join' needs either the path of a new network file or --service");
+	if (operand[0])
+		join_files_beside(operand[0], &join.files);
+	else
+		join_files_of_service(&join.files);
 	refuse_existing_host_file(&join);
-	if (access(join.path, F_OK) == 0) {
-		struct id secret = network_file_read(join.path, &is_word);
-
-		join.network = node_public_network(&secret);
-	}
 	notice_enable();
 	read_invitation(&join.invitation);
+	join_files_check(&join.files, join.invitation.has_users);
 	take_key(&join);
+	if (join.invitation.has_users)
+		derive_users_key(&join);
 	refuse_existing_host_file(&join);   /* another join may have finished while we read */
 	int status = contact_inviter(&join);
 	if (!join.keeps_key)

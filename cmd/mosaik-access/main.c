@@ -19,7 +19,7 @@ static const struct access_route {
 	{"issue", issue_run, 2, 2, "a CA directory and a host name"},
 	{"invite", invite_run, 2, 2, "a CA directory and a host name"},
 	/* join refuses further operands itself, without printing them. */
-	{"join", join_run, 1, INT_MAX, "the path of a new network file"},
+	{"join", join_run, 0, INT_MAX, "the path of a new network file"},
 	{"hosts", hosts_run, 1, 1, "a CA directory"},
 	{"enforce", enforce_run, 1, 1, "a CA directory"},
 	{"revoke", revoke_run, 1, 2, "a CA directory"},

@@ -10,6 +10,8 @@ const struct access_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC
 static const struct option_row rows[] = {
 	{0, "enforce", OPTION_FLAG, FIELD(enforce, bool), NULL, NULL, "start in enforcing mode, for a new network"},
 	{0, "allow", OPTION_TEXTS, FIELD(permissions, struct texts), "PERM", NULL, "grant VERB:KIND/NAME, or all; repeatable"},
+	{0, "users", OPTION_TEXTS, FIELD(users, struct texts), "PERM", NULL, "grant PERM to the host's users; repeatable"},
+	{0, "service", OPTION_FLAG, FIELD(service, bool), NULL, NULL, "set up the packaged service, instead of FILE"},
 	{0, "advertise", OPTION_TEXT, FIELD(advertise, const char *), "ADDR", NULL, "the HOST:PORT to put into the invitation"},
 	{0, "undo", OPTION_FLAG, FIELD(undo, bool), NULL, NULL, "return to permissive mode"},
 	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "enforce even if that locks out known peers"},
@@ -21,7 +23,7 @@ static const struct subcommand subcommands[] = {
 	{"init", "CA", "create a certificate authority in the directory CA"},
 	{"issue", "CA NAME", "print a host file with a new key and certificate"},
 	{"invite", "CA NAME", "print an invitation, and wait for the new host"},
-	{"join", "FILE", "use the invitation on stdin; write a network file"},
+	{"join", "[FILE]", "use the invitation on stdin; write a network file"},
 	{"hosts", "CA", "list certificates, and peers that have none"},
 	{"enforce", "CA", "refuse peers that have no certificate"},
 	{"revoke", "CA [NAME]", "revoke all certificates of a host, or --serial N"},
@@ -31,7 +33,8 @@ static const struct subcommand subcommands[] = {
 static const struct scope scopes[] = {
 	{"enforce", "init"},
 	{"allow", "issue invite"},
-	{"advertise", "invite"},
+	{"advertise users", "invite"},
+	{"service", "join"},
 	{"undo force", "enforce"},
 	{"serial", "revoke"},
 	{"json columns", "hosts"},

@@ -9,9 +9,10 @@
 struct access_settings {
 	struct common common;
 	struct texts permissions; /* --allow */
+	struct texts users;
 	const char *advertise;
 	uint64_t serial; /* 0: not given */
-	bool enforce, undo, force;
+	bool enforce, undo, force, service;
 };
 
 extern const struct access_settings settings_defaults;

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -21,6 +20,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/printed.h"
+#include "cmd/options/secret_output.h"
 #include "tickets/jwt.h"
 #include "keys/key.h"
 
@@ -42,20 +42,6 @@ static void print_peer_id(const struct keypair *pair)
 	print_line(text);
 }
 
-/*
- * The shell has made the file behind ">FILE", and with most umasks everybody can read it. A file that already holds
- * something is left as it is.
- */
-static void keep_stdout_private(void)
-{
-	struct stat about;
-
-	if (fstat(STDOUT_FILENO, &about) != 0 || !S_ISREG(about.st_mode) || about.st_size != 0 || (about.st_mode & 077) == 0)
-		return;
-	if (fchmod(STDOUT_FILENO, 0600) != 0)
-		warn("other users can read the secret in the output file, and its mode cannot be changed: %s", strerror(errno));
-}
-
 static void print_secret(const struct keypair *pair)
 {
 	struct id seed;   /* used only to format hex digits */
@@ -64,10 +50,12 @@ static void print_secret(const struct keypair *pair)
 	static_assert(sizeof seed.byte == sizeof pair->seed, "a seed has the size of an id");
 	memcpy(seed.byte, pair->seed, sizeof seed.byte);
 	id_format(&seed, text);
-	keep_stdout_private();
-	print_line(text);
+	text[sizeof text - 1] = '\n';
+	int status = secret_output_print(bytes_of(text, sizeof text), SECRET_AMONG_TEXT);
 	memory_wipe(&seed, sizeof seed);
 	memory_wipe(text, sizeof text);
+	if (status != EXIT_YES)
+		exit(printed_end(status));
 }
 
 /*

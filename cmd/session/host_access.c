@@ -329,12 +329,28 @@ void host_access_check(const struct common *common, const char *data)
 	host_file_fini(&source.file);
 }
 
+static void warn_of_second_name(const struct common *common, const char *path, const struct host_file *shared)
+{
+	struct host_certificate ours, theirs;
+
+	load_own(common);
+	for (size_t i = 0; i < own.file.part_count; i++)
+		for (size_t j = 0; j < shared->part_count; j++)
+			if (host_certificate_decode(buffer_bytes(&own.file.part[i].certificate), &ours) == OK &&
+				host_certificate_decode(buffer_bytes(&shared->part[j].certificate), &theirs) == OK &&
+				id_equal(&ours.ca, &theirs.ca) && strcmp(ours.name, theirs.name) != 0)
+				warn("the users' host file '%s' has the name '%s', so revoking '%s' leaves it valid; "
+				     "issue both certificates under one name",
+					path, theirs.name, ours.name);
+}
+
 void host_access_read_shared(const struct common *common, const char *path, struct buffer *out)
 {
 	struct host_file file = {0};
 
 	read_text(path, true, out);
 	parse_text(common, path, buffer_bytes(out), &file);
+	warn_of_second_name(common, path, &file);
 	host_file_fini(&file);
 	*buffer_extend(out, 1) = '\0';
 }

@@ -107,6 +107,12 @@ const struct ca_record *census_record_of(const struct census *census, const stru
 struct census_serials {
 	bool has[HOST_SERIAL_MAX + 1];
 };
+/*
+ * Finds the certificates that the host `name` may also have: those seen at its address or inside it, and those named like
+ * NAME-users. Untrusted reports count too, so the result is only for a warning.
+ */
+void census_related_serials(const struct census *census, const struct ca_records *records, const char *name,
+	struct census_serials *out);
 /* Finds the serial numbers that the records or trusted nodes know under several names. A restored CA issues such numbers. */
 void census_shared_serials(const struct census *census, const struct ca_records *records, struct census_serials *out);
 

@@ -12,6 +12,7 @@
 #define TOKEN_SIZE (2 * ID_SIZE + CHECKSUM_SIZE)
 #define TOKEN_TEXT_SIZE (TOKEN_SIZE / 3 * 4)
 #define GRANT_ITEMS 5
+#define USERS_MARK "users."
 
 _Static_assert(TOKEN_SIZE % 3 == 0, "the token has no partial base64 group");
 
@@ -29,6 +30,8 @@ void invitation_format(const struct invitation *invitation, struct buffer *out)
 
 	make_token(invitation, token);
 	buffer_append(out, bytes_of_text(INVITATION_PREFIX));
+	if (invitation->has_users)
+		buffer_append(out, bytes_of_text(USERS_MARK));
 	base64url_encode(out, bytes_of(token, sizeof token));
 	buffer_append(out, bytes_of_text("@"));
 	buffer_append(out, bytes_of_text(invitation->addresses));
@@ -53,19 +56,22 @@ bool invitation_accepts_peer(struct bytes peer)
 
 static const char *parse_word(struct bytes word, struct invitation *out)
 {
-	const size_t prefix = strlen(INVITATION_PREFIX), head = prefix + TOKEN_TEXT_SIZE + 1;
+	const struct bytes marked = bytes_of_text(INVITATION_PREFIX USERS_MARK);
+	const bool has_users = word.size >= marked.size && memcmp(word.data, marked.data, marked.size) == 0;
+	const size_t prefix = has_users ? marked.size : strlen(INVITATION_PREFIX), head = prefix + TOKEN_TEXT_SIZE + 1;
 	uint8_t token[BASE64URL_DECODED_MAX(TOKEN_TEXT_SIZE)], expected[TOKEN_SIZE];
 	size_t size;
 
 	if (word.size == 0)
 		return "the input is empty";
-	if (word.size < prefix || memcmp(word.data, INVITATION_PREFIX, prefix) != 0)
+	if (word.size < prefix || memcmp(word.data, marked.data, prefix) != 0)
 		return "the input does not start with " INVITATION_PREFIX;
 	if (word.size <= head || word.data[head - 1] != '@' ||
 		!base64url_decode(bytes_of(word.data + prefix, TOKEN_TEXT_SIZE), token, &size))
 		return "it is incomplete or mistyped";
 	memcpy(out->secret.byte, token, ID_SIZE);
 	memcpy(out->inviter.byte, token + ID_SIZE, ID_SIZE);
+	out->has_users = has_users;
 	make_token(out, expected);
 	if (memcmp(token, expected, TOKEN_SIZE) != 0)
 		return "it is mistyped: the checksum does not match";
@@ -95,9 +101,12 @@ const char *invitation_parse(struct bytes text, struct invitation *out)
 struct blob *invitation_encode(const struct invitation_message *message)
 {
 	enum invitation_kind kind = message->kind;
+	bool has_key = kind == INVITATION_REQUEST && !id_is_zero(&message->users_key);
+	bool has_certificate = kind == INVITATION_GRANT && message->users_certificate.size > 0;
+	size_t items = kind == INVITATION_GRANT ? GRANT_ITEMS : 1 + (kind != INVITATION_STORED);
 	struct buffer out = {0};
 
-	cbor_put_array(&out, kind == INVITATION_GRANT ? GRANT_ITEMS : 1 + (kind != INVITATION_STORED));
+	cbor_put_array(&out, items + (has_key || has_certificate));
 	cbor_put_uint(&out, kind);
 	if (kind == INVITATION_REFUSAL)
 		cbor_put_uint(&out, message->refusal);
@@ -113,10 +122,14 @@ struct blob *invitation_encode(const struct invitation_message *message)
 		cbor_put_bytes(&out, message->certificate);
 		cbor_put_bytes(&out, message->policy);
 	}
+	if (has_key)
+		cbor_put_id(&out, &message->users_key);
+	if (has_certificate)
+		cbor_put_bytes(&out, message->users_certificate);
 	return blob_from_buffer(&out);
 }
 
-static void read_grant(struct cbor *in, struct invitation_message *out)
+static void read_grant(struct cbor *in, size_t items, struct invitation_message *out)
 {
 	struct host_certificate certificate;
 	struct access_policy policy;
@@ -132,6 +145,11 @@ static void read_grant(struct cbor *in, struct invitation_message *out)
 	out->policy = cbor_bytes(in);
 	if (host_certificate_decode(out->certificate, &certificate) != OK || access_policy_decode(out->policy, &policy) != OK)
 		cbor_fail(in);
+	if (items <= GRANT_ITEMS)
+		return;
+	out->users_certificate = cbor_bytes(in);
+	if (host_certificate_decode(out->users_certificate, &certificate) != OK)
+		cbor_fail(in);
 }
 
 enum error invitation_decode(struct bytes encoded, struct invitation_message *out)
@@ -139,7 +157,7 @@ enum error invitation_decode(struct bytes encoded, struct invitation_message *ou
 	struct cbor in;
 
 	cbor_init(&in, encoded);
-	(void)cbor_array(&in, GRANT_ITEMS);
+	size_t items = cbor_array(&in, GRANT_ITEMS + 1);
 	*out = (struct invitation_message){.kind = (enum invitation_kind)cbor_uint_up_to(&in, INVITATION_STORED)};
 	switch (out->kind) {
 	case INVITATION_REQUEST:
@@ -147,9 +165,13 @@ enum error invitation_decode(struct bytes encoded, struct invitation_message *ou
 			cbor_null(&in);
 		else
 			out->network = cbor_id(&in);
+		if (items > 2)
+			out->users_key = cbor_id(&in);
+		if (items > 2 && id_is_zero(&out->users_key))
+			cbor_fail(&in);
 		break;
 	case INVITATION_GRANT:
-		read_grant(&in, out);
+		read_grant(&in, items, out);
 		break;
 	case INVITATION_REFUSAL:
 		out->refusal = (enum invitation_refusal)cbor_uint_up_to(&in, INVITATION_OTHER_NETWORK);
@@ -168,7 +190,7 @@ enum inviter_step inviter_receive(struct inviter *inviter, const struct id *key,
 
 	if (message->kind == INVITATION_STORED && is_guest)
 		return INVITER_FINISH;
-	if (message->kind != INVITATION_REQUEST)
+	if (message->kind != INVITATION_REQUEST || inviter->has_users == id_is_zero(&message->users_key))
 		return INVITER_DISCONNECT;
 	if (is_used && !is_guest)
 		return INVITER_REFUSE_USED;

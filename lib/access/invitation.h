@@ -11,6 +11,9 @@
  *
  * The two meet in a network of their own, whose secret is in the invitation. The guest's peer id is its new host key, so the
  * connection proves that it has the key. REQUEST names the network that the guest is already in, if any.
+ *
+ * An invitation with the users' mark grants a second certificate. REQUEST then ends with its key, and GRANT with the
+ * certificate. A version without this feature rejects the mark, so it cannot use up the invitation.
  */
 #ifndef ACCESS_INVITATION_H
 #define ACCESS_INVITATION_H
@@ -25,10 +28,11 @@
 
 struct invitation {
 	struct id secret, inviter;
+	bool has_users;
 	char addresses[INVITATION_ADDRESSES_SIZE];   /* HOST:PORT[,HOST:PORT...]; not covered by the checksum */
 };
 
-/* Appends one line: the prefix, base64url of the secret, the peer id and a checksum, `@` and the addresses. */
+/* Appends one line: the prefix, the users' mark if any, base64url of secret, peer id and checksum, `@` and the addresses. */
 void invitation_format(const struct invitation *invitation, struct buffer *out);
 /* Ignores white space and a byte order mark. Returns NULL, or a static text that says what is wrong. */
 const char *invitation_parse(struct bytes text, struct invitation *out);
@@ -45,6 +49,8 @@ struct invitation_message {
 	struct bytes peer[INVITATION_PEERS_MAX];
 	size_t peer_count;
 	struct bytes certificate, policy;   /* well-formed, but not verified */
+	struct id users_key; /* REQUEST; zero: none */
+	struct bytes users_certificate; /* GRANT; empty: none */
 	enum invitation_refusal refusal;
 };
 
@@ -53,6 +59,7 @@ MUST_CHECK enum error invitation_decode(struct bytes encoded, struct invitation_
 
 struct inviter {
 	struct id network;   /* public id */
+	bool has_users;
 	struct id guest;     /* the key that has used the invitation; zero: none yet */
 };
 

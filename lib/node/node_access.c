@@ -28,3 +28,16 @@ void node_set_stored_policy(struct node *node, size_t ca, uint64_t version)
 	ASSERT(ca < ACCESS_CAS_MAX);
 	node->stored_policy[ca] = version;
 }
+
+void node_update_policy_wait(const struct node *node, const struct policy_answer *answer, struct policy_wait *wait)
+{
+	for (size_t i = 0; i < node->bootstraps; i++) {
+		const struct node_seed *seed = &node->seed[i];
+
+		if (answer)
+			policy_wait_answer(wait, i, &seed->dial, answer);
+		/* With more addresses than one of each family, a failure may concern only one of several hosts. */
+		if (id_equal(&seed->dial.peer, &node->catalog.self) || (seed->failure != OK && seed->dial.count <= 2))
+			policy_wait_skip(wait, i);
+	}
+}

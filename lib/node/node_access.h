@@ -4,6 +4,7 @@
 #ifndef NODE_NODE_ACCESS_H
 #define NODE_NODE_ACCESS_H
 
+#include "access/policy_wait.h"
 #include "node/node.h"
 #include "node/sightings.h"
 
@@ -13,5 +14,7 @@ void node_saw_peer(struct node *node, const struct sighting *sighting);
 void node_count_refusal(struct node *node, bool is_by_peer);
 /* The version of this CA's policy that is on disk; 0: none. ca: an index into node_access. */
 void node_set_stored_policy(struct node *node, size_t ca, uint64_t version);
+/* Updates the wait from the node's bootstrap peers. answer: the hello of a node that has just arrived, or NULL. */
+void node_update_policy_wait(const struct node *node, const struct policy_answer *answer, struct policy_wait *wait);
 
 #endif

@@ -89,7 +89,8 @@ static void on_linked(void *self, enum protocol protocol, const struct link *lin
 	struct runtime *runtime = self;
 
 	runtime->events++;
-	node_linked(runtime->node, runtime_now(runtime), protocol, link);
+	if (!runtime_hold_link(runtime, protocol, link))
+		node_linked(runtime->node, runtime_now(runtime), protocol, link);
 }
 
 static void on_unlinked(void *self, enum protocol protocol, link_id link, enum error reason)
@@ -100,7 +101,10 @@ static void on_unlinked(void *self, enum protocol protocol, link_id link, enum e
 	if (protocol == PROTOCOL_REPORT)
 		relays_on_unlinked(runtime, runtime_now(runtime), link, reason);
 	runtime_note_refusal(runtime, reason);
-	node_unlinked(runtime->node, runtime_now(runtime), protocol, link, reason);
+	if (runtime_is_held(runtime, link))
+		runtime_drop_held(runtime, link);
+	else
+		node_unlinked(runtime->node, runtime_now(runtime), protocol, link, reason);
 }
 
 static void prepare_report(struct runtime *runtime)
@@ -125,6 +129,8 @@ static enum error on_received(void *self, enum protocol protocol, link_id link, 
 	runtime->events++;
 	if (protocol == PROTOCOL_REPORT)
 		prepare_report(runtime);
+	if (runtime_is_held(runtime, link))
+		return runtime_hold_message(runtime, link, message);
 	return node_received(runtime->node, runtime_now(runtime), protocol, link, message);
 }
 
@@ -338,6 +344,8 @@ static void arm(struct runtime *runtime, msec now)
 		due = msec_min(due, runtime->housekeeping_due);
 	if (runtime->options.bearer || issuer_keys_any())
 		due = msec_min(due, runtime->tickets_due);
+	if (runtime->access.held.count > 0)
+		due = msec_min(due, runtime->access.wait.until);
 	due = msec_min(due, validators_deadline(now));
 	due = msec_min(due, msec_min(runtime_ask_deadline(runtime), runtime_policies_deadline(runtime)));
 	if (runtime->leaving)
@@ -397,6 +405,7 @@ static bool take_round(struct runtime *runtime, msec now)
 	bool any;
 
 	runtime_follow_policies(runtime, now);
+	runtime_release_held(runtime, now);
 	runtime_ask_more(runtime, now);
 	if (runtime->node_due <= now)
 		node_tick(runtime->node, now);
@@ -580,6 +589,7 @@ enum error runtime_open(const struct runtime_options *options, struct runtime **
 	id_format_short(&options->identity->public_key, runtime->log.node);
 	open_loop(runtime);
 	open_node(runtime);
+	runtime_open_access(runtime);
 	error = open_links(runtime, what);
 	if (error == OK) {
 		runtime_open_addresses(runtime);
@@ -645,6 +655,7 @@ void runtime_close(struct runtime *runtime)
 	uv_run(&runtime->loop, UV_RUN_DEFAULT);
 	left = uv_loop_close(&runtime->loop);
 	ASSERT(left == 0);
+	runtime_close_access(runtime);
 	relays_close(&runtime->relays);
 	node_free(runtime->node);
 	arbiter_close(runtime->arbiter);

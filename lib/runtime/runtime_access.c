@@ -1,5 +1,5 @@
 /*
- * runtime_access.c - applies and stores new access policies, and counts and logs refusals.
+ * runtime_access.c - applies and stores new access policies, and logs admissions and refusals.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include "runtime/policy_store.h"
 #include "runtime/runtime_internal.h"
 
-#define REFUSAL_LOG_INTERVAL 10000 /* msec between lines, in each direction */
+#define REFUSAL_LOG_INTERVAL 10000 /* msec between lines about peers that refuse us */
 #define REFUSAL_LASTS 30000         /* msec; longer than the pause between two dials of a peer of -p */
 #define SIGHTINGS_INTERVAL 60000    /* msec */
 #define TEXT_SIZE 256
@@ -19,6 +19,23 @@
 struct access *runtime_access(struct runtime *runtime)
 {
 	return runtime->options.access;
+}
+
+void runtime_open_access(struct runtime *runtime)
+{
+	if (runtime->options.access && !runtime->options.guest)
+		runtime->access.wait = (struct policy_wait){.until = runtime_now(runtime) + POLICY_WAIT_MAX,
+			.named = runtime->options.peer_count,
+			.own = access_self(runtime->options.access)};
+}
+
+void runtime_close_access(struct runtime *runtime)
+{
+	while (runtime->access.held.count > 0)
+		runtime_drop_held(runtime, runtime->access.held.slot[0].key);
+	number_table_fini(&runtime->access.held);
+	policy_wait_fini(&runtime->access.wait);
+	trail_fini(&runtime->access.trail);
 }
 
 /* ---- refusals ---- */
@@ -47,11 +64,15 @@ static const struct host_certificate *certificate_of(const struct access_peer *p
 	return certificate;
 }
 
-static void log_refused_peer(struct runtime *runtime, const struct peer_check *check)
+static void log_check(struct runtime *runtime, const struct peer_check *check)
 {
 	const struct host_certificate *certificate = certificate_of(check->proven);
-	char text[TEXT_SIZE], who[TEXT_SIZE / 2], address[ADDRESS_TEXT_SIZE] = "the Unix socket", peer[ID_SHORT_SIZE];
+	enum trail_verdict verdict = trail_add(&runtime->access.trail, runtime_now(runtime), certificate, &check->from,
+		check->outcome);
+	char who[TEXT_SIZE / 2], address[ADDRESS_TEXT_SIZE] = "the Unix socket", peer[ID_SHORT_SIZE];
 
+	if (verdict == TRAIL_SKIP)
+		return;
 	id_format_short(&check->peer, peer);
 	if (check->from.port != 0 || check->from.detour != 0)
 		address_format(&check->from, address);
@@ -59,14 +80,26 @@ static void log_refused_peer(struct runtime *runtime, const struct peer_check *c
 		snprintf(who, sizeof who, "host '%s' (serial %" PRIu32 ")", certificate->name, certificate->serial);
 	else
 		snprintf(who, sizeof who, "%s %s", check->is_client ? "client" : "node", peer);
-	snprintf(text, sizeof text, "refused %s at %s: %s", who, address, error_name(check->outcome));
-	log_refusal(runtime, &runtime->access.refused_peers, text);
+	log_event(&runtime->log, LOG_INFO, runtime_now(runtime), "access", "checked %s address=%s outcome=%s", who, address,
+		error_name(check->outcome));
+	if (!runtime->options.notice)
+		return;
+	if (check->outcome == OK)
+		runtime->options.notice("admitted %s at %s", who, address);
+	else
+		runtime->options.notice("refused %s at %s: %s", who, address, error_name(check->outcome));
+	if (verdict == TRAIL_LOG_LAST)
+		runtime->options.notice("%d addresses were logged for %s; further ones are not logged today",
+			TRAIL_ADDRESSES_MAX, certificate ? who : "peers without a certificate");
 }
 
 void runtime_on_peer_check(void *self, const struct peer_check *check)
 {
 	struct runtime *runtime = self;
 
+	if (!check->is_client && !policy_wait_is_over(&runtime->access.wait, runtime_now(runtime)))
+		node_update_policy_wait(runtime->node,
+			&(struct policy_answer){check->peer, check->from, check->proven->certificate}, &runtime->access.wait);
 	/* A forged certificate says nothing about who was seen. */
 	if (check->outcome != ERROR_BAD_CERTIFICATE)
 		node_saw_peer(runtime->node,
@@ -75,11 +108,13 @@ void runtime_on_peer_check(void *self, const struct peer_check *check)
 				.address = check->from,
 				.is_client = check->is_client,
 				.at = runtime_now(runtime)});
-	if (check->outcome == OK || check->outcome == ERROR_STALE)
+	if (check->outcome == ERROR_STALE)
 		return;
-	node_count_refusal(runtime->node, false);
-	if (runtime->options.notice)
-		log_refused_peer(runtime, check);
+	if (check->outcome != OK)
+		node_count_refusal(runtime->node, false);
+	if (runtime->options.access && !runtime->options.guest &&
+		!id_equal(&check->peer, &runtime->options.identity->public_key))
+		log_check(runtime, check);
 }
 
 /* Otherwise a client that has been connected for more than a day would be missing from our reports. */

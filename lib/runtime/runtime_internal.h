@@ -4,6 +4,7 @@
  *     runtime.c          the loop, the turn, signals, opening and closing
  *     runtime_locate.c   peer discovery and our own addresses
  *     runtime_access.c   access policies and refusals
+ *     runtime_hold.c     links that wait for the policy at the start
  */
 #ifndef RUNTIME_RUNTIME_INTERNAL_H
 #define RUNTIME_RUNTIME_INTERNAL_H
@@ -11,6 +12,8 @@
 #include <uv.h>
 
 #include "access/access.h"
+#include "access/policy_wait.h"
+#include "access/trail.h"
 #include "os/allocator.h"
 #include "runtime/relays.h"
 #include "runtime/runtime.h"
@@ -35,7 +38,10 @@ struct runtime_access {
 	bool has_fault;
 	enum error refusal;        /* why a peer last refused us; OK: none has */
 	msec refused_at;
-	struct refusal_log refused_peers, refused_us;
+	struct refusal_log refused_us;
+	struct trail trail;
+	struct policy_wait wait;
+	struct number_table held;  /* link_id -> struct held_link */
 };
 
 struct runtime {
@@ -111,7 +117,16 @@ bool runtime_is_listed(const struct runtime *runtime, const struct address *at);
 msec runtime_ask_deadline(const struct runtime *runtime); /* clients: next query round, or end of discovery */
 void runtime_ask_more(struct runtime *runtime, msec now);
 
+/* runtime_hold.c */
+bool runtime_hold_link(struct runtime *runtime, enum protocol protocol, const struct link *link); /* false: it need not wait */
+bool runtime_is_held(const struct runtime *runtime, link_id link);
+MUST_CHECK enum error runtime_hold_message(struct runtime *runtime, link_id link, struct blob *message); /* kept; ERROR_BUSY */
+void runtime_drop_held(struct runtime *runtime, link_id link);
+void runtime_release_held(struct runtime *runtime, msec now); /* after runtime_follow_policies, which ends refused links */
+
 /* runtime_access.c */
+void runtime_open_access(struct runtime *runtime);
+void runtime_close_access(struct runtime *runtime);
 void runtime_on_peer_check(void *self, const struct peer_check *check);
 void runtime_note_refusal(struct runtime *runtime, enum error reason); /* reason: why a link ended */
 void runtime_report_refusal(struct runtime *runtime); /* as a fault, before a report */

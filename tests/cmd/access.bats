@@ -203,7 +203,9 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	start solo -p "${address[a]}" --serve 'map conf --expect 1 --lan'
 	eventually on a mosaik-map len conf -p "${address[a]}"
 	eventually lists a 3
+	kill -STOP "${process[solo]}" "${process[plain]}" # a running daemon could create its directory again
 	for name in solo plain; do mv "$name.state" "$name.kept" && touch "$name.state"; done # they cannot store the policy
+	kill -CONT "${process[solo]}" "${process[plain]}"
 	has_seen_both() {
 		run via a revoke laptop -W "$(scaled 1)"
 		[[ $status == 69 && $output == *solo* && $output == *plain* ]]

@@ -118,7 +118,7 @@ revoke_offline() { run -69 on offline mosaik-access revoke "${2:-ca}" "$1"; }
 	[[ $output == *$'FAIL\taccess\t'*revoked* ]]
 	run -1 on stranger mosaik-catalog doctor -p "$address"
 	[[ $output == *$'FAIL\taccess\t'*no-certificate* ]]
-	[ "$(grep -c 'notice: refused' daemon.err)" -le $((1 + SECONDS / 10)) ]
+	[ "$(grep -c "notice: refused host 'laptop'" daemon.err)" = 1 ]
 }
 
 @test "a revocation applies although it cannot be stored, and status shows that until it can" {

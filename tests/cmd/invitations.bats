@@ -51,6 +51,21 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	run ! compgen -G 'again*'
 }
 
+@test "--users grants a second certificate with the same name and its own key, also in a repeated join" {
+	run -64 mosaik-access invite ca laptop --allow all --users nonsense --network-file net
+	[[ $output == *"--users 'nonsense'"* ]]
+	invite --users read:map/conf
+	run -64 mosaik-access join --service guest/net <invitation
+	mkdir guest/net.users.host
+	run -74 mosaik-access join guest/net <invitation
+	rmdir guest/net.users.host
+	mosaik-access join guest/net <invitation
+	grep 'of laptop, serial 2' guest/net.users.host
+	[ "$(grep ^key guest/net.host)" != "$(grep ^key guest/net.users.host)" ]
+	run -69 --separate-stderr mosaik-access hosts ca --network-file net -o name,permissions
+	[ "$(xargs <<<"$output")" = 'laptop write:map/conf laptop read:map/conf' ]
+}
+
 @test "of simultaneous joins, exactly one succeeds" {
 	invite
 	local joiners=() winners=0

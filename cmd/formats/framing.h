@@ -89,6 +89,8 @@ struct record_origin {
 	const unsigned *status;      /* the record is what a command answered that ended with this; NULL: it is none */
 	const struct id *origin;     /* the producer that first read the record; NULL: not printed */
 	const char *origin_host;     /* its host name; NULL: unknown */
+	const char *certified_host;  /* the name in the certificate of `from`; NULL: none */
+	const char *certified_source;   /* see wire/stamp.h; NULL: none */
 	msec produced;               /* when it was first read, msec since 1970; 0: unknown */
 };
 

@@ -216,6 +216,14 @@ static void put_stamp(struct buffer *out, const struct record_origin *origin)
 		buffer_append(out, bytes_of_text(",\"origin_host\":"));
 		jsontext_quote(out, bytes_of_text(origin->origin_host));
 	}
+	if (origin->certified_host) {
+		buffer_append(out, bytes_of_text(",\"certified_host\":"));
+		jsontext_quote(out, bytes_of_text(origin->certified_host));
+	}
+	if (origin->certified_source) {
+		buffer_append(out, bytes_of_text(",\"certified_source\":"));
+		jsontext_quote(out, bytes_of_text(origin->certified_source));
+	}
 	if (origin->produced > 0) {
 		snprintf(produced, sizeof produced, ",\"produced\":%lld", (long long)origin->produced);
 		buffer_append(out, bytes_of_text(produced));

@@ -24,6 +24,7 @@
 #include "cmd/session/session_stats.h"
 #include "cmd/options/shared_key.h"
 #include "groups/group_role.h"
+#include "locks/lock_list.h"
 #include "locks/lock_state.h"
 #include "node/known_stores.h"
 #include "os/async_job.h"
@@ -144,7 +145,8 @@ static int take_part(struct participant *participant, msec now, const struct asy
 		store_attach(participant->store, runtime_loop(participant->session->runtime));
 	if (error == OK)
 		error = node_group_adopt(node_of(participant), now, &(struct node_group){.name = wanted->listed,
-			.permit = {target_of(wanted), wanted->is_lock_group ? lock_command_is_of_server : NULL},
+			.permit = {target_of(wanted), wanted->is_lock_group ? lock_command_is_of_server : NULL,
+				wanted->is_lock_group ? lock_list_encode_note : NULL},
 			.checks_name = wanted->key_path != NULL, .policy = wanted->policy,
 			.is_common = wanted->is_lock_group, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {

@@ -12,6 +12,6 @@ int list_run(const struct catalog_settings *settings, int count, char **operand)
 
 	print_check(settings, what);
 	subcommand_connect(&guest);
-	status = print_catalog(settings, what, peer, catalog_client_catalog(&guest), catalog_client_now(&guest));
+	status = print_catalog(settings, what, peer, &guest);
 	return catalog_client_close_or_fail(&guest, status);
 }

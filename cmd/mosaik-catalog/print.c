@@ -9,13 +9,18 @@
 
 #include "base/memory.h"
 #include "base/table.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/reachability.h"
 #include "client/peer_name.h"
 #include "cmd/options/group_name.h"
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"
+#include "cmd/options/secret_output.h"
 
-enum { PEER_ID, PEER_ADDR, PEER_TAGS, PEER_STREAMS, PEER_GROUPS, PEER_RTT, PEER_AGE, PEER_HOST, PEER_ADDRS, PEER_TICKETS, PEER_VERSION };
+#define CERTIFICATE_WAIT 2000   /* msec */
+
+enum { PEER_ID, PEER_ADDR, PEER_TAGS, PEER_STREAMS, PEER_GROUPS, PEER_RTT, PEER_AGE, PEER_HOST, PEER_ADDRS, PEER_TICKETS, PEER_VERSION,
+	PEER_CERTIFIED };
 
 static const struct column peer_columns[] = {
 	[PEER_ID] = {"id", COLUMN_ID},
@@ -29,6 +34,7 @@ static const struct column peer_columns[] = {
 	[PEER_ADDRS] = {"addrs", COLUMN_DETAIL_TEXTS},
 	[PEER_TICKETS] = {"tickets", COLUMN_DETAIL_TEXTS},
 	[PEER_VERSION] = {"version", COLUMN_DETAIL_TEXT},
+	[PEER_CERTIFIED] = {"certified_host", COLUMN_DETAIL_TEXT},
 	{.name = NULL}
 };
 
@@ -135,9 +141,10 @@ static void print_details(struct listing *listing, const struct card *card)
 	listing_text(listing, PEER_VERSION, bytes_of_text(version));
 }
 
-static void print_peer(struct listing *listing, const struct catalog_peer *peer, msec now)
+static void print_peer(struct listing *listing, const struct catalog_peer *peer, const struct survey *survey, msec now)
 {
 	const struct card *card = &peer->entry->card;
+	const struct survey_report *report = survey_find(survey, &card->peer);
 
 	listing_id(listing, PEER_ID, &card->peer);
 	print_card(listing, PEER_ADDR, card);
@@ -146,6 +153,8 @@ static void print_peer(struct listing *listing, const struct catalog_peer *peer,
 	listing_real(listing, PEER_AGE, (double)(now - peer->heard_at) / 1000);
 	if (card->host)
 		listing_text(listing, PEER_HOST, bytes_of_text(card->host));
+	if (report && report->certificate)
+		listing_text(listing, PEER_CERTIFIED, bytes_of_text(report->certificate->name));
 	print_details(listing, card);
 	listing_end_row(listing);
 }
@@ -166,16 +175,33 @@ static bool peer_matches(const struct catalog_settings *settings, const struct p
 		(!settings->group || group_name_in(card, settings->group));
 }
 
-static int print_peers(const struct catalog_settings *settings, const char *peer, const struct catalog *catalog, msec now)
+/* A catalog entry proves no name, so the certificates come from a connection to each peer. */
+static int print_peers(const struct catalog_settings *settings, const char *peer, struct catalog_client *client)
 {
+	const struct catalog *catalog = catalog_client_catalog(client);
 	const struct peer_name name = peer_name_in(catalog, peer ? peer : "");
-	struct listing *listing = listing_open(&settings->common, peer_columns);
+	struct survey *survey = survey_new(client->node, REPORT_OF_NODE);
+	struct column columns[sizeof peer_columns / sizeof *peer_columns];
+	msec until = catalog_client_now(client) + CERTIFICATE_WAIT;
 	const struct catalog_peer *one;
-	size_t at = 0;
 
-	while ((one = catalog_next(catalog, &at)) != NULL)
+	memcpy(columns, peer_columns, sizeof columns);
+	if (node_access(client->node))
+		columns[PEER_CERTIFIED].kind = COLUMN_EXTRA_TEXT;
+	struct listing *listing = listing_open(&settings->common, columns);
+	if (node_access(client->node) && listing_shows(listing, PEER_CERTIFIED)) {
+		for (size_t at = 0; (one = catalog_next(catalog, &at)) != NULL;)
+			if (peer_matches(settings, &name, &one->entry->card))
+				(void)survey_want(survey, &one->entry->card.peer);
+		/* A silent peer must not make the listing fail at -W. */
+		until = msec_min(until, catalog_client_now(client) / 2 + client->session.deadline / 2);
+		while (view_poll(client, survey) || view_wait(client, survey, until))
+			continue;
+	}
+	for (size_t at = 0; (one = catalog_next(catalog, &at)) != NULL;)
 		if (peer_matches(settings, &name, &one->entry->card))
-			print_peer(listing, one, now);
+			print_peer(listing, one, survey, catalog_client_now(client));
+	survey_free(survey);
 	return print_close(listing);
 }
 
@@ -227,12 +253,11 @@ static int print_things(const struct catalog_settings *settings, const char *wha
 	return print_close(listing);
 }
 
-int print_catalog(const struct catalog_settings *settings, const char *what, const char *peer, const struct catalog *catalog,
-	msec now)
+int print_catalog(const struct catalog_settings *settings, const char *what, const char *peer, struct catalog_client *client)
 {
 	if (strcmp(what, "peers") == 0)
-		return print_peers(settings, peer, catalog, now);
-	return print_things(settings, what, catalog);
+		return print_peers(settings, peer, client);
+	return print_things(settings, what, catalog_client_catalog(client));
 }
 
 static void print_outside(struct listing *listing, const struct common *common)
@@ -256,6 +281,8 @@ int print_self(const struct catalog_settings *settings, struct dial token)
 	bool is_table = listing_form_for(stdout, common->json) == LISTING_TABLE;   /* people may look over a shoulder, or copy it */
 	const char *name = common->network_name && !is_table ? common->network_name : common->network_text;
 
+	if (name == common->network_name && listing_shows(listing, SELF_NETWORK))
+		secret_output_protect(SECRET_AMONG_TEXT);
 	listing_id(listing, SELF_ID, &token.peer);
 	listing_name(listing, SELF_NETWORK, &common->network, bytes_of_text(name));
 	for (size_t i = 0; i < token.count; i++) {

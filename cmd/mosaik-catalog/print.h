@@ -4,6 +4,7 @@
 #ifndef CATALOG_PRINT_H
 #define CATALOG_PRINT_H
 
+#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
 #include "cmd/options/exit.h"
 #include "cmd/io/listing.h"
@@ -15,8 +16,7 @@ void print_check(const struct catalog_settings *settings, const char *what);
  * what: peers, tags or streams. peer: the beginning of an id, or NULL. Returns the exit status, which is 1
  * for an empty list.
  */
-int print_catalog(const struct catalog_settings *settings, const char *what, const char *peer, const struct catalog *catalog,
-	msec now);
+int print_catalog(const struct catalog_settings *settings, const char *what, const char *peer, struct catalog_client *client);
 
 /* Returns the first name that a peer publishes for the id, borrowed from the catalog; empty if there is none. */
 struct bytes print_name_of(const struct catalog *catalog, const struct id *id);

@@ -6,7 +6,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "access/host_certificate.h"
 #include "base/memory.h"
+
+/* A source counts only if the collector that reports it has a certificate. */
+static void add_certified_names(struct provenance *provenance, const struct streams_fact *batch)
+{
+	struct bytes source = stamp_origin_source(batch->stamp.origin ? blob_bytes(batch->stamp.origin) : bytes_of(NULL, 0));
+
+	if (batch->certificate == NULL)
+		return;
+	memcpy(provenance->certified_host, batch->certificate->name, strlen(batch->certificate->name));
+	memcpy(provenance->certified_source, source.data, source.size);
+	provenance->record.certified_host = provenance->certified_host;
+	provenance->record.certified_source = source.size > 0 ? provenance->certified_source : NULL;
+}
 
 struct provenance *provenance_new(const struct session *session, const struct streams_fact *batch, const char *stream)
 {
@@ -30,6 +44,7 @@ struct provenance *provenance_new(const struct session *session, const struct st
 		.origin = &provenance->origin,
 		.origin_host = provenance->origin_host[0] != '\0' ? provenance->origin_host : NULL,
 		.produced = batch->stamp.produced};
+	add_certified_names(provenance, batch);
 	return provenance;
 }
 
@@ -57,5 +72,7 @@ void provenance_export(const struct provenance *provenance, uint64_t offset)
 	set_variable("MOSAIK_AGAIN", offset < record->again ? "1" : NULL);
 	set_variable("MOSAIK_ORIGIN", origin);
 	set_variable("MOSAIK_ORIGIN_HOST", record->origin_host);
+	set_variable("MOSAIK_CERTIFIED_HOST", record->certified_host);
+	set_variable("MOSAIK_CERTIFIED_SOURCE", record->certified_source);
 	set_variable("MOSAIK_PRODUCED", record->produced > 0 ? produced : NULL);
 }

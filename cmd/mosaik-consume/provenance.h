@@ -13,6 +13,8 @@ struct provenance {
 	struct id origin;
 	char host[ENTRY_HOST_MAX + 1];
 	char origin_host[ENTRY_HOST_MAX + 1];
+	char certified_host[ENTRY_HOST_MAX + 1];
+	char certified_source[ENTRY_HOST_MAX + 1];
 };
 
 /* stream: borrowed. Release the result with memory_free. */

@@ -10,10 +10,10 @@
 #include "cmd/options/printed.h"
 #include "locks/lock_list.h"
 
-enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS };
+enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS, LOCKS_CERTIFIED };
 
 static const struct column columns[] = {{"name", COLUMN_NAME}, {"host", COLUMN_TEXT}, {"token", COLUMN_NUMBER},
-	{"waiters", COLUMN_NUMBER}, {.name = NULL}};
+	{"waiters", COLUMN_NUMBER}, {"certified_host", COLUMN_DETAIL_TEXT}, {.name = NULL}};
 
 static void print_lock(void *self, const struct lock_listed *lock)
 {
@@ -29,15 +29,21 @@ static void print_lock(void *self, const struct lock_listed *lock)
 		listing_text(listing, LOCKS_HOST, host);
 	listing_number(listing, LOCKS_TOKEN, lock->token);
 	listing_number(listing, LOCKS_WAITERS, lock->waiters);
+	if (lock->certified.size > 0)
+		listing_text(listing, LOCKS_CERTIFIED, lock->certified);
 	listing_end_row(listing);
 }
 
 static int print_locks(const struct common *common, struct bytes answer)
 {
-	struct listing *listing = listing_open(common, columns);
+	struct column shown[sizeof columns / sizeof *columns];
 	size_t rows;
 	int status = EXIT_YES;
 
+	memcpy(shown, columns, sizeof shown);
+	if (host_access_peek(common))
+		shown[LOCKS_CERTIFIED].kind = COLUMN_EXTRA_TEXT;
+	struct listing *listing = listing_open(common, shown);
 	if (lock_list_decode(answer, print_lock, listing) != OK)
 		status = remote_malformed();
 	else if (listing_finish(listing, &rows) != OK)
@@ -57,7 +63,12 @@ static int list(const struct common *common, struct remote *remote)
 		report("older-member", NULL, "all lock servers run an older version, which cannot list locks: upgrade one");
 		return EXIT_PROTOCOL;
 	}
-	lock_list_encode_query(&query);
+	if (host_access_peek(common) && remote_member_has(remote, SKILL_CERTIFIED_NAMES)) {
+		remote_require(remote, SKILL_LOCK_LIST | SKILL_CERTIFIED_NAMES);
+		lock_list_encode_certified_query(&query);
+	} else {
+		lock_list_encode_query(&query);
+	}
 	error = remote_ask(remote,
 		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)}, &answer);
 	buffer_fini(&query);

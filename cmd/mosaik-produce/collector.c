@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "access/host_certificate.h"
 #include "base/memory.h"
 #include "client/backlogs.h"
 
@@ -60,28 +61,34 @@ static void put(struct queue *queue, struct collector_batch batch)
 	*(struct collector_batch *)queue_put(queue, sizeof batch) = batch;
 }
 
+static struct blob *with_source(struct blob *origin, const struct streams_fact *fact)
+{
+	return stamp_origin_with_source(origin, bytes_of_text(fact->certificate ? fact->certificate->name : ""));
+}
+
 static void take_batch(struct collector *collector, struct collector_link *link, const struct streams_fact *fact)
 {
 	struct collector_batch batch = {.link = fact->link,
 		.records = blob_new(BATCH_HEADROOM, fact->records.size),
 		.count = fact->count,
-		.stamp = stamp_keep(&fact->stamp),
+		.stamp = fact->stamp,
 		.credit = blob_size(fact->message),
 		.received = link->received += fact->count};
 
 	memcpy(batch.records->data + batch.records->end, fact->records.data, fact->records.size);
 	batch.records->end += fact->records.size;
 	batch.stamp.again = fact->again > fact->sequence;
-	if (!batch.stamp.origin)
-		batch.stamp.origin = blob_keep(link->origin);
+	batch.stamp.origin = with_source(fact->stamp.origin ? fact->stamp.origin : link->origin, fact);
 	put(&collector->arrived, batch);
 }
 
 static void open_link(struct collector *collector, const struct streams_fact *fact)
 {
 	struct collector_link *link = memory_new(sizeof *link);
+	struct blob *claim = stamp_origin_new(&fact->peer, session_host_of(collector->session, &fact->peer));
 
-	link->origin = stamp_origin_new(&fact->peer, session_host_of(collector->session, &fact->peer));
+	link->origin = with_source(claim, fact);
+	blob_drop(claim);
 	number_table_put(&collector->links, fact->link, link);
 }
 

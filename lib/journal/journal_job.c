@@ -31,7 +31,7 @@ static int prepare_tail(struct journal_job *job)
 
 	if (tail->fd < 0) {
 		journal_segment_name(tail->first, name);
-		tail->fd = openat(job->directory, name, O_WRONLY | O_CLOEXEC | (tail->size == 0 ? O_CREAT : 0), 0600);
+		tail->fd = openat(job->directory, name, O_RDWR | O_CLOEXEC | (tail->size == 0 ? O_CREAT : 0), 0600);
 		if (tail->fd < 0)
 			return errno;
 	}
@@ -64,7 +64,7 @@ static void put_marker(struct journal_job *job)
 	if (job->marker == job->first)
 		return;
 	journal_job_marker_name(job->first, name);
-	fd = openat(job->directory, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	fd = openat(job->directory, name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return;
 	close(fd);

@@ -260,7 +260,7 @@ static int recover_last(struct journal_recovery *recovery, bool *is_reusable)
 		return scan.error; /* bytes that could not be read are not known to be a torn tail */
 	journal->state.next = good.sequence;
 	/* A damaged segment is sealed, so that later starts do not report the same loss again. */
-	*is_reusable = scan.format == 2 && !scan.has_bad_header && last->size >= JOURNAL_SEGMENT_HEAD &&
+	*is_reusable = scan.format >= 2 && !scan.has_bad_header && last->size >= JOURNAL_SEGMENT_HEAD &&
 		journal->damaged.count == damaged_before;
 	return cut_and_sync(journal, good.position);
 }

@@ -25,7 +25,8 @@ void journal_segment_header(const struct journal_file *file, int format, uint8_t
 {
 	struct checksum sum;
 
-	memcpy(out, format == 1 ? "mosaik stream 1\n" : "mosaik stream 2\n", FORMAT_SIZE);
+	memcpy(out, "mosaik stream ?\n", FORMAT_SIZE);
+	out[FORMAT_SIZE - 2] = (uint8_t)('0' + format);
 	memcpy(out + FORMAT_SIZE, file->stream.byte, ID_SIZE);
 	bytes_put_be64(out + FORMAT_SIZE + ID_SIZE, file->first);
 	sum = checksum_of(bytes_of(out, JOURNAL_SEGMENT_HEAD - CHECKSUM_SIZE));
@@ -189,9 +190,23 @@ static int append_some(struct journal_file *file, const struct journal_batch *ba
 	return error;
 }
 
+/* An older version would take a batch with a source for damage. Format 3 makes it refuse the segment instead. */
+static int raise_format(const struct journal_file *file, const struct journal_batch *batch, size_t count)
+{
+	uint8_t header[JOURNAL_SEGMENT_HEAD], digit;
+	bool has_source = false;
+
+	for (size_t i = 0; i < count && !has_source; i++)
+		has_source = batch[i].stamp.origin && stamp_origin_source(blob_bytes(batch[i].stamp.origin)).size > 0;
+	if (!has_source || (pread(file->fd, &digit, 1, FORMAT_SIZE - 2) == 1 && digit == '3'))
+		return 0;
+	journal_segment_header(file, 3, header);
+	return write_parts(file->fd, &(struct iovec){header, sizeof header}, 1, &(uint64_t){0});
+}
+
 int journal_segment_append(struct journal_file *file, const struct journal_batch *batch, size_t count, size_t *written)
 {
-	int error = 0;
+	int error = raise_format(file, batch, count);
 
 	ASSERT(file->size >= JOURNAL_SEGMENT_HEAD);
 	*written = 0;

@@ -9,6 +9,8 @@
  * segment's first offset and the batch's position in the file. A header that is embedded in a record is therefore invalid. An
  * empty file is a segment without records; a full disk may have no room for its header.
  *
+ * Format 3 also allows origins with a source (wire/stamp.h). A segment gets that number with its first such batch.
+ *
  * Format 1 is only read. Its batches have no stamp, and one checksum covers header and records:
  *
  *      batch      bytes of records [4], records [4], first offset [8], written [8], checksum [16], records

@@ -43,19 +43,41 @@ void lock_list_encode_label(const struct id *lock, const struct id *owner, const
 	buffer_fini(&name);
 }
 
+void lock_list_encode_note(struct bytes command, const char *name, struct buffer *out)
+{
+	struct lock_command read;
+	struct buffer joined = {0};
+
+	if (lock_command_decode(command, &read) != OK || read.verb > LOCK_RENEW || read.name.size != ID_SIZE)
+		return;
+	buffer_append(&joined, read.name);
+	buffer_append(&joined, bytes_of_text(name));
+	lock_command_encode(&(struct lock_command){.verb = LOCK_EXPIRE, .name = buffer_bytes(&joined), .owner = read.owner},
+		out);
+	buffer_fini(&joined);
+}
+
 void lock_list_encode_query(struct buffer *out)
 {
 	cbor_put_array(out, 0);
 }
 
+void lock_list_encode_certified_query(struct buffer *out)
+{
+	cbor_put_array(out, 1);
+	cbor_put_bool(out, true);
+}
+
 void lock_list_put(const struct lock_listed *lock, struct buffer *out)
 {
-	cbor_put_array(out, 5);
+	cbor_put_array(out, lock->certified.size > 0 ? 6 : 5);
 	cbor_put_bytes(out, lock->name);
 	cbor_put_bytes(out, lock->label);
 	cbor_put_id(out, &lock->holder);
 	cbor_put_uint(out, lock->token);
 	cbor_put_uint(out, lock->waiters);
+	if (lock->certified.size > 0)
+		cbor_put_bytes(out, lock->certified);
 }
 
 static enum error walk(struct bytes answer, void (*each)(void *self, const struct lock_listed *lock), void *self)
@@ -65,12 +87,16 @@ static enum error walk(struct bytes answer, void (*each)(void *self, const struc
 
 	cbor_init(&in, answer);
 	for (size_t left = cbor_array(&in, LOCK_QUEUE_MAX); left > 0; left--) {
-		cbor_array_of(&in, 5);
+		size_t count = cbor_array(&in, 6);
+
+		if (count < 5)
+			cbor_fail(&in);
 		lock.name = cbor_bytes(&in);
 		lock.label = cbor_bytes(&in);
 		lock.holder = cbor_id(&in);
 		lock.token = cbor_uint(&in);
 		lock.waiters = cbor_uint(&in);
+		lock.certified = count == 6 ? cbor_bytes(&in) : bytes_of(NULL, 0);
 		if (each)
 			each(self, &lock);
 	}

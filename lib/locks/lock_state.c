@@ -12,6 +12,7 @@
 #include "locks/lock_carryover.h"
 #include "locks/lock_list.h"
 #include "wire/cbor.h"
+#include "wire/limits.h"
 #include "wire/skill.h"
 
 #define WAIT_MARGIN 500          /* msec that the leader adds to a wait, */
@@ -21,6 +22,7 @@
 struct owner {
 	struct id id;
 	uint64_t grace;
+	char note[ENTRY_HOST_MAX];       /* see lock_list.h; not part of the content */
 };
 
 struct lock {
@@ -144,7 +146,7 @@ static bool enqueue(struct lock *lock, const struct lock_command *command)
 	if (lock->count == LOCK_QUEUE_MAX || queue_place(lock, &command->owner) < lock->count)
 		return false;
 	lock->queue = memory_grow(lock->queue, &lock->capacity, lock->count + 1, sizeof *lock->queue);
-	lock->queue[lock->count++] = (struct owner){command->owner, command->grace};
+	lock->queue[lock->count++] = (struct owner){.id = command->owner, .grace = command->grace};
 	return true;
 }
 
@@ -238,6 +240,17 @@ static void set_label(struct locks *locks, struct bytes name)
 	buffer_append(&lock->label, bytes_of(name.data + ID_SIZE, name.size - ID_SIZE));
 }
 
+static void set_note(struct locks *locks, const struct lock_command *command)
+{
+	struct lock *lock = find(locks, bytes_of(command->name.data, ID_SIZE));
+	size_t at = lock ? queue_place(lock, &command->owner) : 0, size = command->name.size - ID_SIZE;
+
+	if (!lock || at == lock->count || size >= sizeof lock->queue[at].note)
+		return;
+	memcpy(lock->queue[at].note, command->name.data + ID_SIZE, size);
+	lock->queue[at].note[size] = '\0';
+}
+
 static void carry_out(struct locks *locks, uint64_t position, const struct lock_command *command)
 {
 	struct lock *lock = lock_of(locks, command);
@@ -251,6 +264,8 @@ static void carry_out(struct locks *locks, uint64_t position, const struct lock_
 		end_pause(locks, command->renewals);
 	else if (command->verb == LOCK_RELEASE && command->name.size > ID_SIZE)
 		set_label(locks, command->name);
+	else if (command->verb == LOCK_EXPIRE && command->name.size > ID_SIZE)
+		set_note(locks, command);
 	if (!lock)
 		return;
 	at = queue_place(lock, &command->owner);
@@ -443,7 +458,7 @@ static void idle(void *self)
 
 /* ---- queries and snapshots ---- */
 
-static void encode_list(const struct locks *locks, struct buffer *out)
+static void encode_list(const struct locks *locks, bool has_notes, struct buffer *out)
 {
 	size_t held = 0;
 
@@ -455,7 +470,8 @@ static void encode_list(const struct locks *locks, struct buffer *out)
 
 		if (lock->count > 0)
 			lock_list_put(&(struct lock_listed){buffer_bytes(&lock->name), buffer_bytes(&lock->label),
-				lock->queue[0].id, lock->token, lock->count - 1}, out);
+				lock->queue[0].id, lock->token, lock->count - 1,
+				bytes_of_text(has_notes ? lock->queue[0].note : "")}, out);
 	}
 }
 
@@ -466,8 +482,9 @@ static enum error query(const void *self, struct bytes query, struct buffer *ans
 	struct cbor in;
 
 	cbor_init(&in, query);
-	if (cbor_array(&in, 0) == 0 && cbor_end(&in) == OK) {
-		encode_list(self, answer);
+	bool has_notes = cbor_array(&in, 1) == 1 && cbor_bool(&in);
+	if (cbor_end(&in) == OK) {
+		encode_list(self, has_notes, answer);
 		return OK;
 	}
 	cbor_init(&in, query);

@@ -87,6 +87,7 @@ void permit_set(struct groups *groups, const struct id *group, const struct grou
 	hosted->target_kind = memory_copy_text(permit->target.kind);
 	hosted->target_name = memory_copy_text(permit->target.name);
 	hosted->is_member_command = permit->is_member_command;
+	hosted->note_sender = permit->note_sender;
 }
 
 bool permit_is_barred(const struct groups *groups, const struct id *group, const struct id *peer)

@@ -15,6 +15,7 @@
  */
 #include "service/groups_internal.h"
 
+#include "access/host_certificate.h"
 #include "base/check.h"
 #include "base/memory.h"
 #include "groups/group_role.h"
@@ -105,6 +106,25 @@ static void disown(struct request *request)
 	list_remove(&request->place);
 }
 
+/* See group_permit.note_sender. A group without room gets no note. */
+static void note_sender(struct served *served, msec now, struct bytes command)
+{
+	const struct host_certificate *certificate = served->link->link.certificate;
+	struct hosted *hosted = served->hosted;
+	struct buffer note = {0};
+
+	if (!hosted->note_sender || !certificate || !group_has_room(hosted->group))
+		return;
+	hosted->note_sender(command, certificate->name, &note);
+	if (note.size > 0) {
+		struct request *request = request_new(served, &(struct client_request){.kind = REQUEST_PROPOSE});
+
+		group_propose(hosted->group, now, number_request(request), buffer_bytes(&note));
+		disown(request);
+	}
+	buffer_fini(&note);
+}
+
 static void propose(struct request *request, msec now, struct bytes command, struct outbox *out)
 {
 	if (request->is_chained && request->served->chain_refusal != OK) {
@@ -113,6 +133,7 @@ static void propose(struct request *request, msec now, struct bytes command, str
 		return;
 	}
 	group_propose(request->hosted->group, now, number_request(request), command);
+	note_sender(request->served, now, command);
 	groups_touch(request->hosted);
 	if (!request->feed)
 		return;

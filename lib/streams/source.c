@@ -51,6 +51,7 @@ struct streams_fact *source_put_fact(struct source *source, enum streams_fact_ki
 	fact->consumer = source->consumer;
 	fact->peer = source->peer;
 	fact->link = source->link->id;
+	fact->certificate = source->link->certificate;
 	return fact;
 }
 

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "streams/roll_call.h"
 #include "wire/cbor.h"
+#include "wire/skill.h"
 
 #include <string.h>
 
@@ -208,14 +209,15 @@ struct blob *stream_wire_session(const struct stream_session *session)
 	return blob_from_buffer(&out);
 }
 
-struct blob *stream_wire_stamp(const struct stamp *stamp)
+struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills)
 {
+	struct bytes origin = stamp->origin != NULL ? blob_bytes(stamp->origin) : bytes_of(NULL, 0);
 	struct buffer out = {0};
 
 	put_kind(&out, STREAM_STAMP);
 	cbor_put_uint(&out, stamp->produced > 0 ? (uint64_t)stamp->produced : 0);
 	cbor_put_bool(&out, stamp->again);
-	cbor_put_bytes(&out, stamp->origin != NULL ? blob_bytes(stamp->origin) : bytes_of(NULL, 0));
+	cbor_put_bytes(&out, (skills & SKILL_CERTIFIED_NAMES) != 0 ? origin : stamp_origin_claim(origin));
 	return blob_from_buffer(&out);
 }
 

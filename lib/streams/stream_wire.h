@@ -123,7 +123,7 @@ struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes
 struct blob *stream_wire_since(struct origin from);
 struct blob *stream_wire_intro(const struct stream_intro *intro);
 struct blob *stream_wire_session(const struct stream_session *session);
-struct blob *stream_wire_stamp(const struct stamp *stamp);
+struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills); /* skills: of the receiver */
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
 struct blob *stream_wire_exposed(uint64_t position);
 struct blob *stream_wire_peek(void);

@@ -218,6 +218,7 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 		ASSERT(opened->id % 2 == 1);
 		link = streams_add_link(streams, opened->id, &opened->peer, LINK_GUEST);
 		link->certificate = opened->certificate;
+		link->skills = opened->skills;
 		stream_timer_set(streams, &link->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 	} else if (link->role != LINK_CLOSED) {   /* else the consumer changed its mind during the dial */
 		ASSERT(link->role == LINK_SOURCE && id_equal(&link->peer, &opened->peer));

@@ -145,6 +145,7 @@ struct streams_fact {
 	struct consumer *consumer;
 	struct id peer;
 	link_id link;
+	const struct host_certificate *certificate;   /* in facts of a consumer: the producer's, as in struct link */
 	enum error reason;
 	bool acknowledged;         /* UNSUBSCRIBED: END was acknowledged */
 	bool verified;             /* what was received matches END; UNSUBSCRIBED: according to the subscriber */

@@ -75,6 +75,7 @@ struct stream_link {
 	link_id id;
 	struct id peer;
 	const struct host_certificate *certificate;   /* of the peer; see struct link */
+	uint64_t skills;                       /* of a peer that opened the link */
 	enum link_role role;
 	struct stream_timer timer;             /* GUEST: has to speak; REFUSED: has to hear; WAITING, SUBSCRIBER: is allowed */
 	struct producer *waits_for;            /* WAITING */

@@ -211,9 +211,9 @@ bool subscription_offer(struct subscription *subscription, msec now, const struc
 		stamp_drop(&subscription->stamp);
 		subscription->stamp = stamp_keep(offer->stamp);
 		if (waits)
-			subscription_queue(subscription, stream_wire_stamp(offer->stamp));
+			subscription_queue(subscription, stream_wire_stamp(offer->stamp, subscription->link->skills));
 		else
-			subscription_send(subscription, now, stream_wire_stamp(offer->stamp), out);
+			subscription_send(subscription, now, stream_wire_stamp(offer->stamp, subscription->link->skills), out);
 	}
 	if (waits)
 		enqueue(subscription, &(struct queued){blob_keep(offer->message), offer->records, offer->is_late});

@@ -2,6 +2,9 @@
  * stamp.h - metadata of consecutive records: where and when they were produced, and whether a collector received them twice.
  *
  * A stamp is stored in the journal and sent to consumers that request it (STAMP in streams/streams.h).
+ *
+ * An origin may end with a zero byte and a SOURCE: the name in the certificate of the peer that gave the records to the last
+ * collector. Each collector replaces the source, so a producer cannot choose it. It needs SKILL_CERTIFIED_NAMES.
  */
 #ifndef WIRE_STAMP_H
 #define WIRE_STAMP_H
@@ -11,7 +14,7 @@
 #include "base/time.h"
 #include "wire/limits.h"
 
-#define STAMP_ORIGIN_MAX (ID_SIZE + ENTRY_HOST_MAX) /* bytes */
+#define STAMP_ORIGIN_MAX (ID_SIZE + ENTRY_HOST_MAX + 1 + ENTRY_HOST_MAX) /* bytes */
 
 /* Zero-initialised is valid: nothing is known. A stamp owns one reference to `origin`. */
 struct stamp {
@@ -32,9 +35,14 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
 /* Returns a new value for `origin`. host: at most ENTRY_HOST_MAX bytes; NULL: unknown. */
 struct blob *stamp_origin_new(const struct id *peer, const char *host);
-/* Checks an origin from a peer or a file: empty, or a peer id and a host name in UTF-8 without control characters. */
+/* Checks an origin from a peer or a file: empty, or a peer id and names in UTF-8 without control characters. */
 bool stamp_origin_is_valid(struct bytes origin);
 /* Decodes a valid, non-empty origin. `host` is empty if it is unknown. */
 void stamp_origin_read(const struct blob *origin, struct id *peer, char host[ENTRY_HOST_MAX + 1]);
+/* These split a valid origin, and borrow from it. The source is empty if there is none. */
+struct bytes stamp_origin_claim(struct bytes origin);
+struct bytes stamp_origin_source(struct bytes origin);
+/* Returns a new reference to the origin with its source replaced. source: at most ENTRY_HOST_MAX bytes; empty: none. */
+struct blob *stamp_origin_with_source(struct blob *origin, struct bytes source);
 
 #endif

@@ -21,7 +21,7 @@ static void check(struct journal_scan *scan)
 
 		ASSERT(head.position >= before.position && head.sequence >= before.sequence);
 		ASSERT(stamp_origin_is_valid(bytes_of(head.origin, head.origin_size)));
-		ASSERT(journal_scan_load(scan, &head, NULL) || scan->format == 2);
+		ASSERT(journal_scan_load(scan, &head, NULL) || scan->format >= 2);
 		journal_scan_skip(scan, &head);
 		ASSERT(scan->at.position <= scan->file.size && scan->at.sequence > before.sequence);
 		ASSERT(scan->at.sequence <= scan->end && scan->error == 0);

@@ -28,6 +28,24 @@ static void run(const struct state *locks, enum lock_verb verb, const struct id 
 	apply(locks, &command);
 }
 
+static void copy_note(void *self, const struct lock_listed *lock)
+{
+	buffer_append(self, lock->certified);
+}
+
+static void assert_note(const struct state *locks, void (*encode)(struct buffer *out), const char *expected)
+{
+	struct buffer query = {0}, answer = {0}, note = {0};
+
+	encode(&query);
+	assert_int_equal(locks->ops->query(locks->self, buffer_bytes(&query), &answer), OK);
+	assert_int_equal(lock_list_decode(buffer_bytes(&answer), copy_note, &note), OK);
+	assert_true(bytes_equal(buffer_bytes(&note), bytes_of_text(expected)));
+	buffer_fini(&query);
+	buffer_fini(&answer);
+	buffer_fini(&note);
+}
+
 static void check_lock(void *self, const struct lock_listed *lock)
 {
 	++*(int *)self;
@@ -35,6 +53,32 @@ static void check_lock(void *self, const struct lock_listed *lock)
 	assert_true(bytes_equal(lock_list_host(&lock->holder), bytes_of_text("1234567890123")));
 	assert_int_equal(lock->token, 7);
 	assert_int_equal(lock->waiters, 1);
+}
+
+static void a_note_follows_its_owner_and_is_not_part_of_the_content(void **state)
+{
+	struct state locks = lock_state_new();
+	struct id lock = {{1}}, holder = {{3}}, waiter = {{4}}, before, after;
+	struct buffer command = {0}, note = {0};
+
+	(void)state;
+	run(&locks, LOCK_OPEN, &lock, &holder);
+	run(&locks, LOCK_ACQUIRE, &lock, &holder);
+	run(&locks, LOCK_ACQUIRE, &lock, &waiter);
+	before = locks.ops->hash(locks.self);
+	lock_command_encode(&(struct lock_command){.verb = LOCK_ACQUIRE, .name = bytes_of(lock.byte, ID_SIZE), .owner = waiter},
+		&command);
+	lock_list_encode_note(buffer_bytes(&command), "web1", &note);
+	assert_true(lock_command_is_of_server(buffer_bytes(&note)));
+	apply(&locks, &note);
+	after = locks.ops->hash(locks.self);
+	assert_true(id_equal(&before, &after));
+	assert_note(&locks, lock_list_encode_certified_query, "");
+	run(&locks, LOCK_RELEASE, &lock, &holder);
+	assert_note(&locks, lock_list_encode_certified_query, "web1");
+	assert_note(&locks, lock_list_encode_query, "");
+	buffer_fini(&command);
+	locks.ops->free(locks.self);
 }
 
 static void a_label_is_listed_but_is_not_part_of_the_content(void **state)
@@ -94,13 +138,14 @@ static void the_encodings_of_version_0_3_stay(void **state)
 	assert_encoded(&encoded, query, sizeof query - 1);
 	lock_list_encode_label(&lock, &owner, "x/y", &encoded);
 	assert_encoded(&encoded, label, sizeof label - 1);
-	lock_list_put(&(struct lock_listed){bytes_of(lock.byte, ID_SIZE), bytes_of_text("x/y"), owner, 7, 2}, &encoded);
+	lock_list_put(&(struct lock_listed){bytes_of(lock.byte, ID_SIZE), bytes_of_text("x/y"), owner, 7, 2, {0}}, &encoded);
 	assert_encoded(&encoded, item, sizeof item - 1);
 }
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_label_is_listed_but_is_not_part_of_the_content),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_note_follows_its_owner_and_is_not_part_of_the_content),
+		cmocka_unit_test(a_label_is_listed_but_is_not_part_of_the_content),
 		cmocka_unit_test(the_encodings_of_version_0_3_stay)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -149,7 +149,7 @@ static void an_older_producer_gets_and_sends_no_new_message(void **state)
 	(void)state;
 	assign(&a, link, (struct range){0, 2}, 0);
 	expect_batch(&a, 0, 2);
-	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 1})), ERROR_MALFORMED);
+	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 1}, 0)), ERROR_MALFORMED);
 	assert_int_equal(give(&a, link, stream_wire_oversized(3, 2000)), ERROR_MALFORMED);
 	consumer_done(a.streams, link, 0, TASK_INTERRUPTED, &a.out);
 	sent_done(&a, link, 0, TASK_NOT_STARTED);
@@ -231,10 +231,10 @@ static void a_stamp_applies_until_the_next_one(void **state)
 	struct stamp stamp = {.produced = 1234, .origin = stamp_origin_new(&a.peer, "web1"), .again = true};
 
 	(void)state;
-	assert_int_equal(give(&a, link, stream_wire_stamp(&stamp)), OK);
+	assert_int_equal(give(&a, link, stream_wire_stamp(&stamp, 0)), OK);
 	assert_int_equal(give(&a, link, batch(0, 1, 10)), OK);
 	assert_int_equal(give(&a, link, batch(1, 1, 10)), OK);
-	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 5678})), OK);
+	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 5678}, 0)), OK);
 	assert_int_equal(give(&a, link, batch(2, 1, 10)), OK);
 	assert_int_equal(give(&a, link, batch(3, 1, 10)), OK); /* freed with the machine */
 	for (int i = 0; i < 3; i++) {

@@ -31,6 +31,25 @@ static void an_origin_is_read_back(void **state)
 	}
 }
 
+static void a_source_is_replaced_and_leaves_the_claim(void **state)
+{
+	struct blob *claim = stamp_origin_new(&peer, "db1"), *first = stamp_origin_with_source(claim, bytes_of_text("forged"));
+	struct blob *second = stamp_origin_with_source(first, bytes_of_text("web1")),
+		    *none = stamp_origin_with_source(first, bytes_of_text(""));
+	struct bytes encoded = blob_bytes(second);
+
+	(void)state;
+	assert_true(bytes_equal(bytes_of(encoded.data + ID_SIZE, encoded.size - ID_SIZE), bytes_of("db1\0web1", 8)));
+	assert_true(stamp_origin_is_valid(encoded));
+	assert_false(stamp_origin_is_valid(bytes_of(encoded.data, ID_SIZE + 4)));
+	assert_true(bytes_equal(stamp_origin_claim(encoded), blob_bytes(claim)));
+	assert_true(bytes_equal(blob_bytes(none), blob_bytes(claim)));
+	blob_drop(claim);
+	blob_drop(first);
+	blob_drop(second);
+	blob_drop(none);
+}
+
 static void an_invalid_origin_is_rejected(void **state)
 {
 	static const char *const hosts[] = {"a\nb", "\x7f", "\xc2\x9b", "\xc2", "\xff"};
@@ -83,6 +102,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_origin_is_read_back),
+		cmocka_unit_test(a_source_is_replaced_and_leaves_the_claim),
 		cmocka_unit_test(an_invalid_origin_is_rejected),
 		cmocka_unit_test(stamps_are_compared_by_value),
 		cmocka_unit_test(a_copy_outlives_the_original),

@@ -1,7 +1,7 @@
 /*
  * roll_call.h - lets a new producer wait for the consumers that were already running.
  *
- * A consumer announces its streams with notes in its catalog entry. A new producer has no complete catalog yet, and fetching one
+ * A consumer announces its streams with notes in its catalog entry. A new producer has no full catalog yet, and fetching one
  * takes longer than sending a message. So each consumer that subscribes lists the other consumers in its own catalog (OTHERS).
  * A sole consumer therefore causes no wait. One member answers for its whole group.
  */

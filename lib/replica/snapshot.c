@@ -7,8 +7,8 @@
  *      prefix (head, sessions) | item 1 | item 2      | item 3 | ...
  *                ^ chunk 0              :  ^ chunk 1: the cursor in front of item 2, and how much of item 2 to skip
  *
- * An item that lies across an edge is asked for again. To make that rare, items are asked for in runs that end well
- * before the edge, and then one by one.
+ * The first pass encodes each item once, because it keeps the run of items that crosses an edge. A chunk that is made again
+ * encodes that run again. To keep it short, items are requested in runs that end well before the edge, and then one by one.
  */
 #include "replica/snapshot.h"
 
@@ -24,6 +24,7 @@ struct place {
 	size_t prefix;           /* bytes of the prefix before it */
 	uint64_t cursor;
 	size_t skip;             /* bytes of the items after the cursor */
+	uint64_t run_end;        /* if skip > 0: the cursor after the items in the scratch buffer */
 };
 
 struct snapshot {
@@ -93,7 +94,7 @@ static void fill(struct blob *chunk, struct bytes from)
 	chunk->end += from.size;
 }
 
-/* Fills the chunk with items from `place` on, and moves `place`. */
+/* Fills the chunk with items from `place` on, and moves `place`. scratch: empty, or as the previous chunk left it. */
 static void fill_with_items(const struct snapshot *snapshot, struct place *place, struct buffer *scratch,
 	struct blob *chunk)
 {
@@ -101,18 +102,21 @@ static void fill_with_items(const struct snapshot *snapshot, struct place *place
 
 	while ((room = SNAPSHOT_CHUNK_SIZE - blob_size(chunk)) > 0) {
 		uint64_t cursor = place->cursor;
+		size_t enough = place->skip > 0 || room <= NEAR_EDGE ? place->skip + 1 : room - NEAR_EDGE;
 		size_t take;
 
-		buffer_clear(scratch);
-		if (!snapshot->ops->items(snapshot->frozen, &cursor, place->skip + (room > NEAR_EDGE ? room - NEAR_EDGE : 1),
-			scratch))
-			return;
+		if (place->skip == 0 || scratch->size == 0) {
+			buffer_clear(scratch);
+			if (!snapshot->ops->items(snapshot->frozen, &cursor, enough, scratch))
+				return;
+			place->run_end = cursor;
+		}
 		ASSERT(scratch->size > place->skip);
 		take = scratch->size - place->skip < room ? scratch->size - place->skip : room;
 		fill(chunk, bytes_of(scratch->data + place->skip, take));
 		place->skip += take;
 		if (place->skip == scratch->size)
-			*place = (struct place){.prefix = place->prefix, .cursor = cursor};
+			*place = (struct place){.prefix = place->prefix, .cursor = place->run_end};
 	}
 }
 

@@ -252,6 +252,12 @@ int remote_outcome(const struct remote *remote, enum error reason)
 	return remote->catalog.over != 0 ? remote->catalog.over : report_outcome(remote, reason);
 }
 
+/* Whether a write was sent to a member that is lost, and no other member has reported its outcome. */
+static bool has_stranded_write(const struct remote *remote)
+{
+	return remote->client.session.pending > 0 && remote->client.moves > 0;
+}
+
 static int report_refusal(const struct remote *remote)
 {
 	static const char *const hints[] = {"give a valid ticket with --ticket FILE, and the key that it names with -i FILE",
@@ -263,7 +269,8 @@ static int report_refusal(const struct remote *remote)
 		report("ticket-refused", hints, "%s '%s' refused this client: %s", kind, name, refusal->words);
 	else
 		report("ticket-refused", NULL, "no member of %s '%s' was accepted: %s", kind, name, refusal->words);
-	return remote->client.has_unknown_write ? report_outcome(remote, ERROR_INDETERMINATE) : EXIT_REFUSED;
+	return remote->client.has_unknown_write || has_stranded_write(remote) ? report_outcome(remote, ERROR_INDETERMINATE)
+									      : EXIT_REFUSED;
 }
 
 /* A write that a member may have applied before the refusal keeps its own status. */
@@ -274,7 +281,7 @@ static int refused_status(const struct remote *remote)
 
 	if (remote->catalog.supervises || strcmp(remote->wanted.kind, "locks") == 0)
 		return EXIT_REFUSED;   /* the write concerned a lease, which expires */
-	if (client->has_unknown_write || (is_pending && client->denial != ERROR_NO_PERMISSION))
+	if (client->has_unknown_write || has_stranded_write(remote) || (is_pending && client->denial != ERROR_NO_PERMISSION))
 		return report_outcome(remote, ERROR_INDETERMINATE);
 	return EXIT_REFUSED;
 }
@@ -296,6 +303,12 @@ static int report_denial(struct remote *remote)
 	return refused_status(remote);
 }
 
+static bool has_reached_member(const struct group_client *client)
+{
+	return client->connections > 0 || client->leader != LEADER_EXPECTED || client->state == MEMBER_PROBING ||
+		client->state == MEMBER_VETTING;
+}
+
 static void report_timeout(const struct remote *remote)
 {
 	const char *cause = catalog_client_path_cause(&remote->catalog, &remote->client.member, remote->client.failure);
@@ -307,6 +320,9 @@ static void report_timeout(const struct remote *remote)
 		report("deadline", NULL,
 			remote->client.writes ? "the command did not finish within the timeout; no write is pending"
 					      : "the condition was not met within the timeout");
+	else if (remote->client.in_flight == 0 && has_reached_member(&remote->client))
+		report("deadline", NULL, "%s '%s' had no confirmed leader within the timeout%s", remote->wanted.kind,
+			remote->wanted.name, remote->client.writes ? "; nothing was changed" : "");
 	else if (remote->client.in_flight == 0)
 		report("deadline", NULL, "no member of %s '%s' was found within the timeout%s%s", remote->wanted.kind,
 			remote->wanted.name, *cause ? "; " : "", cause);
@@ -349,7 +365,7 @@ static void report_cancelled(struct remote *remote)
 	if (catalog->over == EXIT_UNAVAILABLE && remote->client.kind == REQUEST_PROPOSE && remote->client.in_flight > 0 &&
 		remote->client.delivery == DELIVERY_PINNED)
 		catalog->over = report_outcome(remote, ERROR_INDETERMINATE);
-	if (catalog->over == EXIT_DEADLINE && remote->client.writes && remote->client.delivery == DELIVERY_NONE) {
+	if (catalog->over == EXIT_DEADLINE && remote->client.writes && !has_reached_member(&remote->client)) {
 		catalog->over = EXIT_UNAVAILABLE;   /* nothing was written */
 		catalog->fetch.failure = ERROR_NO_ANSWER;
 	}
@@ -372,7 +388,8 @@ static void tell_full(struct remote *remote, bool is_final)
 	}
 	report("full", (const char *const[]){"add a replica, or use -w 1m to wait for room", NULL}, "%s", text);
 	remote->has_reported = true;
-	catalog_client_cancel(&remote->catalog, EXIT_TEMPORARY);
+	catalog_client_cancel(&remote->catalog,
+		has_stranded_write(remote) ? report_outcome(remote, ERROR_INDETERMINATE) : EXIT_TEMPORARY);
 }
 
 static void run_action(struct remote *remote)
@@ -402,7 +419,8 @@ static void run_action(struct remote *remote)
 		if (status != EXIT_REFUSED || !remote->has_more_keys)
 			report_missing(remote, status);
 		remote->has_reported = true;
-		catalog_client_cancel(&remote->catalog, status);
+		catalog_client_cancel(&remote->catalog,
+			has_stranded_write(remote) ? report_outcome(remote, ERROR_INDETERMINATE) : status);
 	}
 }
 
@@ -670,6 +688,7 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		.has_deadline = common->has_timeout || common->timeout != MSEC_NEVER,
 		.warns = wanted->missing,
 		.awaits_key = awaits_key,
+		.has_session = wanted->permission == ACCESS_WRITE && strcmp(wanted->kind, "locks") != 0,
 		.writes = wanted->permission != ACCESS_READ};
 
 	if (wanted->id && wanted->id[strspn(wanted->id, "0123456789abcdef")] != '\0')

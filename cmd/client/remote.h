@@ -118,8 +118,9 @@ void remote_follow(struct remote *remote, enum follow_what what, uint64_t from, 
 void remote_unfollow(struct remote *remote);
 
 /* Returns the next fact: CLIENT_EVENT, the CLIENT_RESULT of a remote_send, CLIENT_ROOM, or CLIENT_UP. CLIENT_UP means a
- * failover: unanswered requests will get no response. *fact is borrowed until the next call. remote_take does not block;
- * remote_next blocks until `until`. Both return false if there is no fact or the client is cancelled. */
+ * failover: unanswered requests will get no response, unless they are resendable. *fact is borrowed until the next call.
+ * remote_take does not block; remote_next blocks until `until`.
+ * Both return false if there is no fact or the client is cancelled. */
 bool remote_take(struct remote *remote, struct client_fact *fact);
 bool remote_next(struct remote *remote, msec until, struct client_fact *fact);
 /* Blocks until there may be an event, here or on a descriptor of the runtime's loop, or until `until`. With `wakes_on_fact`, an

@@ -12,6 +12,7 @@
 #include "cmd/io/command.h"
 #include "cmd/machine/coprocess.h"
 #include "replica/log_state.h"
+#include "replica/reply_cache.h"
 #include "replica/reply_timer.h"
 
 #define PENDING_MAX (1024 * 1024)      /* bytes waiting for stdout or CMD above which it gets no more */
@@ -42,6 +43,7 @@ struct applier {
 	struct coprocess *machine; /* NULL: CMD is not running */
 	struct queue expected;     /* struct expected, in the order of the log */
 	struct reply_timer timer;
+	struct reply_cache replies;
 	struct questions questions;
 	bool awaits_snapshot;      /* a snapshot was requested, and CMD has not answered */
 	bool no_snapshots;         /* CMD refused a snapshot */
@@ -64,10 +66,15 @@ static void answer(struct applier *applier, uint64_t ticket, enum error outcome,
 		group_answer(applier->options.participant->group, runtime_now(runtime_of(applier)), ticket, outcome, text);
 }
 
+/* The command of a GROUP_REPEATED may be older than others in the queue. */
 static void expect(struct applier *applier, msec now, const struct group_fact *fact)
 {
-	*(struct expected *)queue_put(&applier->expected, sizeof(struct expected)) = (struct expected){fact->position,
-		fact->ticket, now};
+	struct expected *slot = queue_put(&applier->expected, sizeof *slot);
+	const struct expected *first = queue_first(&applier->expected, sizeof *slot);
+
+	for (; slot != first && slot[-1].position > fact->position; slot--)
+		slot[0] = slot[-1];
+	*slot = (struct expected){fact->position, fact->ticket, now};
 }
 
 static struct expected *first_expected(const struct applier *applier)
@@ -120,18 +127,18 @@ static void replied(struct applier *applier, msec now, const struct coprocess_re
 		take_snapshot(applier, now, reply);
 		return;
 	}
+	if (reply->id <= applier->applied)
+		reply_cache_put(&applier->replies, reply->id, reply->ok ? OK : ERROR_BAD_TEXT, reply->text);
 	while ((next = first_expected(applier)) != NULL && next->position < reply->id) {
 		queue_take(&applier->expected, &one, sizeof one);
 		reply_timer_on_skip(&applier->timer);
 		answer(applier, one.ticket, OK, (struct bytes){0});
 	}
-	if (!next || next->position != reply->id) {
-		reply_timer_on_reply(&applier->timer, now, reply->id, now);
-		return;
+	reply_timer_on_reply(&applier->timer, now, reply->id, next && next->position == reply->id ? next->since : now);
+	while ((next = first_expected(applier)) != NULL && next->position == reply->id) {
+		queue_take(&applier->expected, &one, sizeof one);
+		answer(applier, one.ticket, reply->ok ? OK : ERROR_BAD_TEXT, reply->text);
 	}
-	queue_take(&applier->expected, &one, sizeof one);
-	reply_timer_on_reply(&applier->timer, now, reply->id, one.since);
-	answer(applier, one.ticket, reply->ok ? OK : ERROR_BAD_TEXT, reply->text);
 }
 
 /* Returns whether enough commands have come since the last snapshot, and whether they are at least as large as it is. */
@@ -192,6 +199,24 @@ static void on_applied(struct applier *applier, msec now, const struct group_fac
 		answer(applier, fact->ticket, applier->options.argv ? ERROR_INDETERMINATE : OK, (struct bytes){0});
 }
 
+/* CMD does not see the commands in a base that it is about to get. */
+static void on_repeated(struct applier *applier, msec now, const struct group_fact *fact)
+{
+	const struct group *group = applier->options.participant->group;
+	uint64_t base = group ? log_state_base(group_state(group))->position : 0;
+	struct bytes text = {0};
+
+	if (!applier->machine || (fact->position > applier->applied && fact->position <= base)) {
+		answer(applier, fact->ticket, applier->options.argv ? ERROR_INDETERMINATE : OK, text);
+	} else if (fact->position > applier->replies.newest) {
+		expect(applier, now, fact);
+	} else {
+		enum error outcome = reply_cache_get(&applier->replies, fact->position, &text);
+
+		answer(applier, fact->ticket, outcome, text);
+	}
+}
+
 /* Passes on the base: what the first commands amounted to, instead of the commands. */
 static void put_base(struct applier *applier, const struct log_base *base)
 {
@@ -205,6 +230,7 @@ static void put_base(struct applier *applier, const struct log_base *base)
 			coprocess_restore_part(applier->machine, log_base_part(base, i).bytes);
 	}
 	applier->applied = base->position;
+	reply_cache_reset(&applier->replies, base->position);
 }
 
 /* Passes on the next commands from the state, as many as fit into one answer. */
@@ -280,6 +306,7 @@ int applier_start(struct applier *applier)
 	applier->applied = 0;
 	applier->behind = true;
 	applier->told_broken = false;
+	reply_cache_reset(&applier->replies, 0);
 	applier_set_environment(applier->options.participant);
 	if (coprocess_start(runtime_loop(runtime_of(applier)), applier->options.argv, &applier->machine) != OK)
 		return command_failed(applier->options.argv[0]);
@@ -363,6 +390,9 @@ void applier_on_fact(struct applier *applier, msec now, const struct group_fact 
 	case GROUP_APPLIED:
 		on_applied(applier, now, fact);
 		break;
+	case GROUP_REPEATED:
+		on_repeated(applier, now, fact);
+		break;
 	case GROUP_RESTORED:
 		applier->behind = true;
 		break;
@@ -395,6 +425,7 @@ void applier_free(struct applier *applier)
 		return;
 	coprocess_free(applier->machine);
 	queue_fini(&applier->expected);
+	reply_cache_reset(&applier->replies, 0);
 	forget_late(&applier->questions, MSEC_NEVER);
 	memory_free(applier->questions.one);
 	memory_free(applier);

@@ -41,6 +41,12 @@ struct propose {
 
 /* ---- commands ---- */
 
+/* Otherwise a confirmation means only that the member has received the command. */
+static bool awaits_commits(const struct group_settings *settings)
+{
+	return !settings->feed || settings->print_index || settings->common.has_wait;
+}
+
 static void enqueue(struct propose *propose, struct bytes data)
 {
 	propose->records++;
@@ -67,7 +73,7 @@ static bool send_queued(struct propose *propose)
 	uint64_t ticket;
 
 	while (write_pipeline_next(&propose->pipeline, &request)) {
-		request.feed = propose->settings->feed && !propose->settings->print_index;
+		request.feed = !awaits_commits(propose->settings);
 		ticket = remote_send(propose->remote, &request);
 		if (ticket == 0)
 			break;
@@ -182,10 +188,9 @@ static bool has_confirmed(const struct propose *propose)
 	return write_pipeline_last(&propose->pipeline, WRITE_STORED) > 0;
 }
 
-/* With --feed, a confirmation means only that the member has received the command. */
 static const char *outcome_of_unit(const struct propose *propose)
 {
-	if (has_confirmed(propose) && (!propose->settings->feed || propose->settings->print_index))
+	if (has_confirmed(propose) && awaits_commits(propose->settings))
 		return "all commands are in the log, but not all results were received";
 	if (has_confirmed(propose) || write_pipeline_last(&propose->pipeline, WRITE_UNKNOWN) > 0)
 		return "either all commands are in the log, or none";

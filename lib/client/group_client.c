@@ -107,7 +107,8 @@ void group_client_disconnect(struct group_client *client)
 	group_client_close(client, &client->link);
 	client->state = MEMBER_SEARCHING;
 	client->health = HEALTH_RESPONSIVE;
-	client->in_flight = 0;
+	write_session_attach(&client->session, NULL);
+	client->in_flight = client->session.pending;
 	client->standby_until = 0;
 	group_client_recall(client);
 	if (client->follow.state != FOLLOW_OFF)
@@ -125,6 +126,11 @@ static void replace_link(struct group_client *client, msec now, struct client *l
 	client->link = link;
 	client->state = MEMBER_DIALLING;
 	client->check_at = now + DIAL_TIMEOUT;
+}
+
+void group_client_redial(struct group_client *client, msec now)
+{
+	replace_link(client, now, group_client_open(client, now, &client->group, &client->member));
 }
 
 /* Replaces the link by one to an untried member. Returns false, and changes nothing, if there is none. */
@@ -421,8 +427,10 @@ static void on_down(struct group_client *client, msec now, enum error reason)
 	client->failure = reason;
 	note_refusal(client, client->link, &client->member, reason);
 	client->follow.was_accepted |= client->follow.state == FOLLOW_ACTIVE && reason != ERROR_NO_CAPACITY;
-	if (client->state == MEMBER_CONNECTED)
+	if (client->state == MEMBER_CONNECTED) {
 		client->fetch->grace_until = now + GRACE;
+		group_client_session_on_move(client, now);
+	}
 	if (client->state == MEMBER_CONNECTED && client->is_refused && client->refusal.is_of_client)
 		client->waits_from = now; /* the wait for a new ticket begins */
 	exclude_member(client);
@@ -489,6 +497,12 @@ static void send_scout(struct group_client *client, msec now)
 	client->fetch->ask_at = now;
 }
 
+static void give_up_writes(struct group_client *client)
+{
+	write_session_abandon(&client->session);
+	node_client_hang_up(client->node, client->link); /* the results and CLIENT_DOWN follow */
+}
+
 static void on_health(struct group_client *client, msec now, const struct client_fact *fact)
 {
 	const struct group_client_options *options = &client->options;
@@ -509,7 +523,7 @@ static void on_health(struct group_client *client, msec now, const struct client
 		fail(client, GROUP_CLIENT_NO_LEADER);
 	else if (has_pinned_write(client) && options->waiting == WAITS_WHILE_RESPONSIVE && !options->has_deadline &&
 		now - client->leaderless_since - OUTAGE_MAX >= options->wait)
-		node_client_hang_up(client->node, client->link); /* the results and CLIENT_DOWN follow */
+		give_up_writes(client);
 	else
 		send_scout(client, now);
 }
@@ -524,7 +538,7 @@ static msec check_due_at(const struct group_client *client)
 
 msec group_client_deadline(const struct group_client *client)
 {
-	msec due = msec_min(check_due_at(client), client->calls_due);
+	msec due = client->session.is_due ? 0 : msec_min(check_due_at(client), client->calls_due);
 
 	return client->state == MEMBER_CONNECTED ? msec_min(due, client->roster.check_at) : due;
 }
@@ -532,6 +546,8 @@ msec group_client_deadline(const struct group_client *client)
 void group_client_tick(struct group_client *client, msec now)
 {
 	group_client_expire_calls(client, now);
+	if (client->session.is_due)
+		write_session_flush(&client->session);
 	if (client->state == MEMBER_CONNECTED && client->fetch)
 		roster_tick(&client->roster, now, client->fetch, client->link);
 	if (now < check_due_at(client))
@@ -558,8 +574,8 @@ void group_client_tick(struct group_client *client, msec now)
 	client->silence += CHECK_INTERVAL;
 	if (has_pinned_write(client) && client->options.waiting == WAITS_WHILE_RESPONSIVE &&
 		client->silence - SILENCE_MAX >= client->options.wait)
-		node_client_hang_up(client->node, client->link); /* the results and CLIENT_DOWN follow */
-	else if (client->health == HEALTH_SUSPECT && can_move(client))
+		give_up_writes(client);
+	else if (client->health == HEALTH_SUSPECT && (can_move(client) || group_client_session_may_move(client)))
 		send_scout(client, now);
 	else if (client->health == HEALTH_RESPONSIVE)
 		request_health(client, client->link);
@@ -588,6 +604,7 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	postpone_check(client, now);
 	if (client->follow.state == FOLLOW_PENDING)
 		group_client_start_follow(client);
+	group_client_session_on_connected(client);
 	fact->kind = CLIENT_UP;
 	return true;
 }
@@ -622,10 +639,13 @@ static bool on_scout(struct group_client *client, msec now, struct client_fact *
 {
 	struct client *scout = client->scout;
 	bool is_revisit = client->state == MEMBER_DIALLING;
+	bool takes_over = is_revisit || can_move(client) ||
+		(group_client_session_may_move(client) && client_has_session(scout));
 
 	if (fact->kind == CLIENT_UP) {
 		request_health(client, scout);
-	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && (is_revisit || can_move(client))) {
+	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && takes_over) {
+		group_client_session_on_move(client, now);
 		client->scout = NULL;
 		group_client_disconnect(client);
 		client->link = scout;
@@ -675,8 +695,13 @@ static bool on_denial(struct group_client *client, const struct client_fact *fac
 
 static bool on_message(struct group_client *client, msec now, struct client_fact *fact)
 {
+	enum write_verdict verdict = group_client_session_on_fact(client, now, fact);
 	bool is_result = fact->kind == CLIENT_RESULT;
 
+	if (verdict == VERDICT_MOVE)
+		on_down(client, now, fact->reason);
+	if (verdict != VERDICT_DELIVER)
+		return false;
 	if (is_result && fact->ticket == client->follow.ticket && fact->reason == ERROR_BUSY)
 		return on_follow_busy(client, now);
 	if (client->follow.state == FOLLOW_ACTIVE && (fact->kind == CLIENT_EVENT || fact->ticket == TICKET_HEALTH))
@@ -702,7 +727,7 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	if (fact->reason == OK) {
 		client->has_unknown_write = false;
 		client->waits_from = now;
-		client->reroutes = 0;
+		client->reroutes = client->moves = 0;
 	}
 	return true;
 }
@@ -735,6 +760,10 @@ static bool dispatch(struct group_client *client, msec now, const struct client 
 	if (client->state == MEMBER_PROBING)
 		return fact->kind == CLIENT_RESULT && on_probe(client, now, fact);
 	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
+	if (client->session.pending > 0 && !client_has_session(client->link)) {
+		on_down(client, now, ERROR_OLDER_MEMBER); /* it was downgraded since it was listed */
+		return false;
+	}
 	close_slow(client);
 	group_client_close(client, &client->scout);
 	if (client->probe == PROBE_NONE)
@@ -778,7 +807,7 @@ void group_client_note_request(struct group_client *client, const struct client_
 {
 	bool is_linearizable_read = request->kind == REQUEST_QUERY && request->level == QUERY_STRONG;
 
-	if (!list_is_empty(&client->calls[CALL_PINNED]))
+	if (!list_is_empty(&client->calls[CALL_PINNED]) || client->session.pending > 0)
 		return;
 	if (request->kind != REQUEST_HISTORIES)
 		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
@@ -795,8 +824,15 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 		return 0;
 	sent.ticket = client->ticket + 1;
 	prefetched = group_client_claim_prefetch(client, &sent);
-	if (prefetched == 0 && node_client_ask(client->node, client->link, &sent) != OK)
+	if (group_client_session_takes(client, &sent)) {
+		if (!group_client_session_add(client, now, &sent))
+			return 0;
+		client->writes = true;
+		client->kind = REQUEST_PROPOSE;
+		client->delivery = DELIVERY_PINNED;
+	} else if (prefetched == 0 && node_client_ask(client->node, client->link, &sent) != OK) {
 		return 0;
+	}
 	group_client_note_request(client, request);
 	if (request->is_idempotent || (request->kind == REQUEST_PROPOSE && client->in_flight == 0))
 		postpone_check(client, now); /* the member had no reason to send anything */
@@ -837,13 +873,21 @@ static bool reroute(struct group_client *client, msec now)
 	exclude_member(client);
 	if (now < client->standby_until) {
 		client->member = client->standby;
-		replace_link(client, now, group_client_open(client, now, &client->group, &client->member));
+		group_client_redial(client, now);
 	} else if (may_wait(client, now) || now >= client->sent_at + CHECK_INTERVAL || !dial_next(client, now)) {
 		return false;
 	}
 	client->reroutes++;
 	client->delivery = DELIVERY_NONE;
 	return true;
+}
+
+/* Whether a request of a writer had no effect only because its member or its session has ended. */
+static bool has_lost_member(const struct group_client *client, enum error reason)
+{
+	return client->session.link && group_client_is_retryable(reason) &&
+		(reason == ERROR_GRACEFUL ||
+			(client_link(client->link) == 0 && client->session.state != WRITE_SESSION_ABANDONED));
 }
 
 bool group_client_retry(struct group_client *client, msec now, enum error reason)
@@ -854,6 +898,12 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 		return group_client_move(client, now); /* this member is read-only */
 	if ((reason == ERROR_BOND_NOT_ALLOWED || error_refuses_us(reason) || error_refuses_peer(reason)) && client->link) {
 		on_down(client, now, reason); /* another member may have other keys, a valid ticket or a valid certificate */
+		return true;
+	}
+	if (has_lost_member(client, reason) && client->reroutes < REROUTES_MAX) {
+		client->reroutes++;
+		client->delivery = DELIVERY_NONE;
+		on_down(client, now, reason);
 		return true;
 	}
 	if (reason == ERROR_NOT_LEADER && reroute(client, now))
@@ -889,6 +939,7 @@ static void init(struct group_client *client, struct node *node, const struct gr
 		.calls_due = MSEC_NEVER};
 	for (size_t state = 0; state < CALL_STATES; state++)
 		list_init(&client->calls[state]);
+	write_session_init(&client->session, node);
 }
 
 void group_client_init(struct group_client *client, struct catalog_fetch *fetch, const struct group_client_options *options)
@@ -913,6 +964,7 @@ void group_client_fini(struct group_client *client)
 		return;
 	group_client_disconnect(client);
 	group_client_close(client, &client->early.link);
+	write_session_fini(&client->session);
 	buffer_fini(&client->follow.filter);
 	id_table_fini(&client->tried);
 	id_table_fini(&client->with_leader);

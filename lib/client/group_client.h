@@ -29,6 +29,9 @@
  * leader takes over, unless a request is in flight that must not be repeated. Such a write stays with its member.
  * If the member then refuses it for lack of a leader, it goes to the member that the scout found (the standby).
  *
+ * With options.has_session, calls and resendable writes go through write_session.h if the member supports that. They stay in
+ * flight when the link ends or the scout takes over, and the next member delivers their results.
+ *
  * Two shortcuts save a round trip each. Neither changes which member is selected or what the caller sees:
  *
  *      early link   If the hello of a seed lists the group, the proof travels with the catalog request. The link's facts are
@@ -44,6 +47,7 @@
 #include "client/find.h"
 #include "client/resume.h"
 #include "client/roster.h"
+#include "client/write_session.h"
 #include "service/client_limits.h"
 
 #define GROUP_CLIENT_SLOW_MAX 8
@@ -88,6 +92,7 @@ struct group_client_options {
 	bool warns;                /* GROUP_CLIENT_WARN is wanted */
 	bool awaits_key;           /* while `wait` lasts, a group with another key does not end the search */
 	bool writes;               /* the first request will be a write */
+	bool has_session;          /* request a session on each link */
 
 	/* Only for TARGET_LEADER and TARGET_PEER. The pointers are borrowed. */
 	struct id group;
@@ -97,7 +102,7 @@ struct group_client_options {
 	struct id_table *silent;        /* peers that did not answer, which are tried last; updated; may be NULL */
 };
 
-/* PINNED: a write that must not be repeated is in flight. SENT: any other request is. */
+/* PINNED: a write is in flight that only the session may repeat. SENT: any other request is. */
 enum group_call_state { CALL_WAITING, CALL_SENT, CALL_PINNED, CALL_REFUSED, CALL_DONE, CALL_STATES };
 
 struct group_call {
@@ -200,7 +205,9 @@ struct group_client {                  /* the driver may read every field */
 
 	/* Requests. While a call is PINNED, it counts as the last request. */
 	uint64_t ticket;               /* the last one used */
-	size_t in_flight;
+	size_t in_flight;              /* includes the pending writes of the session, also without a link */
+	struct write_session session;
+	unsigned moves;                /* of those writes, since the last success */
 	bool writes;                   /* the last request is a write */
 	bool has_unknown_write;        /* a write was indeterminate, and no request has succeeded since */
 	enum client_request_kind kind; /* of the last request */

@@ -71,6 +71,7 @@ void group_client_advance_calls(struct group_client *client, msec now)
 void group_client_call(struct group_client *client, msec now, struct group_call *call)
 {
 	*call = (struct group_call){.request = call->request, .deadline = call->deadline};
+	call->request.is_resendable = true;
 	list_append(&client->calls[CALL_WAITING], &call->place);
 	client->calls_due = msec_min(client->calls_due, call->deadline);
 	send_waiting(client, now);
@@ -110,7 +111,10 @@ void group_client_recall(struct group_client *client)
 {
 	struct group_call *call;
 
-	while ((call = first_in(client, CALL_PINNED)) != NULL) {
+	LIST_EACH_SAFE (place, after, &client->calls[CALL_PINNED]) {
+		call = LIST_OF(place, struct group_call, place);
+		if (write_session_has(&client->session, call->ticket))
+			continue;
 		abandon(client, call);
 		client->delivery = DELIVERY_PINNED;
 	}

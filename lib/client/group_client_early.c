@@ -31,6 +31,7 @@ struct client *group_client_open(struct group_client *client, msec now, const st
 	struct client_options options = {.key = client->options.key,
 		.target = {client->options.query.kind, client->options.query.name},
 		.is_key_public = client->options.is_key_public,
+		.wants_session = client->options.has_session,
 		.access = client->options.access,
 		.policy = client->policy,
 		.group = *group};
@@ -131,6 +132,8 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 
 	if (client->connections > 0)
 		query.types = client->types;
+	if (client->session.pending > 0)
+		query.skills |= SKILL_SESSIONS;
 	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
 	query.tried = &client->tried;
 	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;

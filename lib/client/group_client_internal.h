@@ -7,6 +7,7 @@
 #include "client/group_client.h"
 
 void group_client_disconnect(struct group_client *client);
+void group_client_redial(struct group_client *client, msec now);   /* replaces the link by one to client->member */
 /* Returns the ticket. */
 uint64_t group_client_ask(struct group_client *client, struct client *link, struct client_request request);
 bool group_client_read_status(const struct client_fact *fact, struct group_status *out);
@@ -19,6 +20,15 @@ bool group_client_on_call_result(struct group_client *client, const struct clien
 void group_client_advance_calls(struct group_client *client, msec now);   /* retries and sends those that can proceed */
 void group_client_expire_calls(struct group_client *client, msec now);
 void group_client_recall(struct group_client *client);   /* the calls in flight will get no result */
+
+/* group_client_session.c */
+bool group_client_session_takes(const struct group_client *client, const struct client_request *request);
+/* Returns false if the write has to wait for room or for a new link. */
+bool group_client_session_add(struct group_client *client, msec now, const struct client_request *request);
+void group_client_session_on_connected(struct group_client *client);
+void group_client_session_on_move(struct group_client *client, msec now);   /* the connected member is given up */
+bool group_client_session_may_move(const struct group_client *client);      /* to a member that the scout has found */
+enum write_verdict group_client_session_on_fact(struct group_client *client, msec now, struct client_fact *fact);
 
 /* group_client_direct.c */
 void group_client_direct_search(struct group_client *client, msec now);

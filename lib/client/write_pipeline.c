@@ -66,6 +66,7 @@ const struct pipeline_write *write_pipeline_next(const struct write_pipeline *pi
 	write = write_of(pipeline->unsent);
 	*request = (struct client_request){.kind = REQUEST_PROPOSE,
 		.is_chained = pipeline->mode == PIPELINE_CHAIN,
+		.is_resendable = true,
 		.bytes = bytes_of(write->command, write->size)};
 	if (pipeline->mode == PIPELINE_UNIT)
 		request->unit = unit_position(write->range.last, write_of(pipeline->writes.prev)->range.last);
@@ -101,7 +102,7 @@ void write_pipeline_on_result(struct write_pipeline *pipeline, uint64_t ticket, 
 	pipeline->in_flight--;
 	write->range.outcome = reason == OK ? WRITE_STORED : is_unknown ? WRITE_UNKNOWN : WRITE_REFUSED;
 	pipeline->is_rejected |= reason == ERROR_BAD_TEXT;
-	if (pipeline->reason == OK || is_unknown)
+	if (pipeline->reason == OK || is_unknown || (pipeline->reason == ERROR_GRACEFUL && reason == ERROR_OLDER_MEMBER))
 		pipeline->reason = reason;
 	settle(pipeline);
 }

@@ -4,8 +4,8 @@
  *      sending -- a write fails --> draining -- nothing is in flight --> stopped -- write_pipeline_rewind --> sending
  *
  * Each write carries a range of the input, such as line numbers. Nothing is sent after a failure, because the log must not
- * contain a later write without an earlier one. A write whose outcome is unknown is never resent, even if it is idempotent: a
- * frozen member could apply its copy later, over newer values.
+ * contain a later write without an earlier one. Only the client's session (write_session.h) resends a write whose outcome
+ * is unknown, even if it is idempotent: otherwise a frozen member could apply its copy later, over newer values.
  */
 #ifndef CLIENT_WRITE_PIPELINE_H
 #define CLIENT_WRITE_PIPELINE_H

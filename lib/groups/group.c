@@ -86,6 +86,7 @@ static struct group *group_alone(const struct group_options *options, msec now)
 	lineage_init(&group->lineage, options->always_merges || (options->lacks & SKILL_HISTORIES) != 0);
 	handle_init(&group->handle, log_origins_nonce(&options->peer, rng_next(&group->rng)),
 		2 * options->terms.timing.election_timeout);
+	group_forward_init(group);
 	return group;
 }
 
@@ -144,6 +145,7 @@ void group_free(struct group *group)
 	sync_fini(&group->sync);
 	restore_fini(&group->restore);
 	genesis_fini(&group->genesis);
+	group_forward_fini(group);
 	handle_fini(&group->handle);
 	replica_fini(&group->replica);
 	group_idle_fini(group);

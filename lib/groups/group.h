@@ -251,6 +251,7 @@ enum group_fact_kind {
 	GROUP_DISSOLVED,
 	GROUP_DIVERGED,          /* our state is not the others' at position, or is an older copy: this member starts anew */
 	GROUP_EXCLUDED,          /* peer: it runs a version that cannot apply our log, and takes no part until it is upgraded */
+	GROUP_REPEATED,          /* external groups: ticket, position: a client has resent this applied command; call group_answer */
 	GROUP_LEFT,
 	GROUP_HALTED             /* reason: storage failed; the group cannot be used any more */
 };

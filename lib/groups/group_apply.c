@@ -40,6 +40,7 @@ static void tell_commands(struct group *group, const struct log_entry *entry, co
 	struct bytes changes)
 {
 	const uint64_t *tickets = handle_tickets(&group->handle, applied);
+	uint64_t forwarded = group->options.external ? group_forward_ticket(group, applied) : 0;
 	struct state_moment moment = {entry->head.position, entry->head.term};
 	struct bytes commands = applied->command.commands, command, change;
 
@@ -50,7 +51,7 @@ static void tell_commands(struct group *group, const struct log_entry *entry, co
 
 		moment.position++;
 		if (group->options.tell_applied || group->options.external)
-			tell_command(group, &moment, command, is_awaited ? tickets[i] : 0);
+			tell_command(group, &moment, command, is_awaited ? tickets[i] : forwarded != 0 ? forwarded + i : 0);
 		if (group->options.tell_changes && session_command_next(&changes, &change))
 			tell_changes(group, moment.position, change);
 	}
@@ -61,8 +62,11 @@ static void after_commands(struct group *group, const struct log_entry *entry, c
 {
 	if (!applied->has_commands)
 		return;
-	if (!applied->refused && applied->verdict == SESSION_NEW)
+	if (!applied->refused && applied->verdict == SESSION_NEW) {
 		tell_commands(group, entry, applied, changes);
+		group_forward_applied(group, applied, entry->head.position);
+	}
+	group_intake_applied(group, applied->command.session);
 	handle_applied(&group->handle, group->now, applied, entry->head.position);
 }
 
@@ -85,6 +89,8 @@ static bool after_entry(struct group *group, const struct log_entry *entry, cons
 		after_commands(group, entry, applied, changes);
 	else if (entry->head.kind == ENTRY_SESSION_OPEN)
 		handle_opened(&group->handle, entry->head.index, blob_bytes(entry->payload));
+	if (entry->head.kind == ENTRY_SESSION_OPEN)
+		group_spares_opened(group, entry);
 	if (entry->head.kind == ENTRY_SESSION_OPEN || entry->head.kind == ENTRY_SESSION_EXPIRE)
 		handle_sessions_changed(&group->handle, &group->replica.sessions);
 	if (entry->head.kind == ENTRY_SNAPSHOT_MARK)
@@ -102,7 +108,7 @@ static bool after_entry(struct group *group, const struct log_entry *entry, cons
 	if (applied->was_frozen_now)
 		group_meeting_soon(group);
 	if (applied->was_frozen_now && !group->replica.frozen)
-		handle_again(&group->handle);
+		group_resend(group);
 	after_checkpoint(group);
 	return true;
 }

@@ -74,6 +74,8 @@ static void start_next_life(struct group *group)
 	}
 	handle_reborn(&group->handle, ending.is_complete);
 	group_reborn(group, &ending.next);
+	if (!ending.is_complete)
+		group_forward_skipped(group);
 }
 
 static void request_archive(struct group *group, msec retry_span)

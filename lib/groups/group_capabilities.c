@@ -145,16 +145,26 @@ static uint64_t sendable(const struct group *group)
 	return (group->required | group_capabilities(group)) & of_leader;
 }
 
+bool group_can_send(const struct group *group, struct bytes command)
+{
+	return (command_needs(group, command) & ~sendable(group)) == 0;
+}
+
+bool group_can_send_entry(const struct group *group, struct bytes payload)
+{
+	uint64_t needs = entry_needs(group, ENTRY_COMMANDS, payload);
+
+	return needs == 0 || (needs & ~sendable(group)) == 0;
+}
+
 static bool is_unsendable(const void *context, struct bytes command)
 {
-	return (command_needs(context, command) & ~sendable(context)) != 0;
+	return !group_can_send(context, command);
 }
 
 bool group_withholds(struct group *group, const struct sending *sending)
 {
-	uint64_t needs = entry_needs(group, sending->kind, blob_bytes(sending->payload));
-
-	if (needs == 0 || (needs & ~sendable(group)) == 0)
+	if (sending->kind != ENTRY_COMMANDS || group_can_send_entry(group, blob_bytes(sending->payload)))
 		return false;
 	handle_withhold(&group->handle, is_unsendable, group);
 	handle_again(&group->handle);

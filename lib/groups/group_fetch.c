@@ -74,6 +74,7 @@ static void fetched(struct group *group)
 	raft_applied(group->raft, meta.index);
 	handle_restored(&group->handle, &group->replica.sessions);
 	group_tell(group, GROUP_RESTORED)->position = meta.position;
+	group_forward_skipped(group);
 }
 
 static bool take_chunks(struct group *group)

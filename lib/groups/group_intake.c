@@ -30,6 +30,14 @@ void group_intake_leads(struct group *group)
 	group->lead_index = raft_last(group->raft);
 }
 
+void group_intake_applied(struct group *group, uint64_t session)
+{
+	const struct appended *appended = number_table_get(&group->appended, session);
+
+	if (appended != NULL && appended->index <= group->replica.index)
+		memory_free(number_table_remove(&group->appended, session));
+}
+
 /* The latest sequence number of a session that was carried out or still may be. */
 static uint64_t newest(const struct group *group, uint64_t session)
 {

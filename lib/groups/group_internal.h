@@ -4,6 +4,8 @@
  *      group.c            creation, requests, time, queues of effects and facts
  *      group_turn.c       what follows from an input: raft's outputs, proposals, outcomes, until nothing moves
  *      group_intake.c     what a leader takes into the log
+ *      group_forward.c    entries of the sessions that clients own
+ *      group_spares.c     sessions that are opened in advance for clients
  *      group_apply.c      committed entries into the replica
  *      group_peers.c      the others: hellos, messages
  *      group_capabilities.c  members of different versions
@@ -198,6 +200,24 @@ struct ending {
 	msec retry_at, retry_span;       /* of GROUP_ARCHIVE */
 };
 
+struct forwarding {
+	struct number_table by_session;  /* struct list *, never empty */
+	struct list unsent, sent;        /* with respect to the current leader */
+	size_t sent_size;                /* bytes */
+	msec timeout_at;                 /* of the oldest entry in flight */
+	msec again_at;                   /* when to resend after a refusal; MSEC_NEVER: there was none */
+};
+
+struct spare_sessions {
+	uint64_t nonce;
+	struct queue ready;              /* uint64_t: sessions that were never granted; some may have expired */
+	uint64_t newest;                 /* the last that was added */
+	size_t opening;                  /* SESSION_OPEN entries in flight */
+	size_t demand;                   /* waiting clients */
+	msec demand_since;               /* see client_sessions_set_demand */
+	uint64_t seen;                   /* applied SESSION_OPEN entries of any member */
+};
+
 struct group {
 	struct group_options options;
 	unsigned reluctance;             /* see group_role_set_reluctance; 0: the default */
@@ -208,6 +228,8 @@ struct group {
 	struct raft *raft;
 	struct replica replica;
 	struct handle handle;
+	struct forwarding forwarding;
+	struct spare_sessions spares;
 	struct genesis genesis;
 	struct lineage lineage;
 	struct sync sync;
@@ -313,6 +335,11 @@ void group_turn(struct group *group);
  */
 void group_turn_appended(struct group *group);
 void group_tell_outcomes(struct group *group);           /* of commands, in our present history */
+bool group_may_propose(const struct group *group);
+/* Passes a proposal to the leader, and takes its payload. false: we lead and cannot append it now; a resend is scheduled. */
+bool group_submit(struct group *group, const struct sending *sending);
+void group_resend(struct group *group);                  /* all proposals in flight */
+void group_resend_at(struct group *group, msec at);
 bool group_has_lineage(const struct group *group);
 bool group_is_operational(const struct group *group);    /* it leads and may propose */
 /* The configuration in force at an index; empty before the first one. */
@@ -329,6 +356,7 @@ enum intake {
 };
 enum intake group_intake(struct group *group, const struct sending *sending);
 void group_intake_leads(struct group *group);            /* this member begins or ceases to lead */
+void group_intake_applied(struct group *group, uint64_t session);   /* an entry of this session */
 void group_intake_fini(struct group *group);
 
 /* ---- group_apply.c ---- */
@@ -343,8 +371,33 @@ void group_peers_forget(struct group *group);            /* there is a new raft 
 void group_peers_fini(struct group *group);
 void group_note_dead(struct group *group);               /* tells raft which voters' lives are over */
 
+/* ---- group_forward.c ---- */
+
+void group_forward_init(struct group *group);            /* after handle_init */
+void group_forward_fini(struct group *group);
+bool group_forward_send(struct group *group);            /* returns whether it did anything */
+void group_forward_again(struct group *group);           /* due at group_forward_deadline */
+msec group_forward_deadline(const struct group *group);
+/* For an entry with the verdict SESSION_NEW. The ticket is that of its first command, or 0. position: commands before it. */
+uint64_t group_forward_ticket(const struct group *group, const struct applied *applied);
+void group_forward_applied(struct group *group, const struct applied *applied, uint64_t position);
+void group_forward_skipped(struct group *group);         /* entries may have been committed that we will not apply */
+/* As handle_refuse and handle_waiting_since. */
+void group_forward_refuse(struct group *group, msec before, enum error reason);
+msec group_forward_waiting_since(const struct group *group);
+
+/* ---- group_spares.c ---- */
+
+void group_spares_opened(struct group *group, const struct log_entry *entry);   /* a SESSION_OPEN was applied */
+/* Opens sessions if clients wait, or if few are left and an entry was just sent. Returns whether it did. */
+bool group_spares_send(struct group *group, bool follows_entry);
+void group_spares_clear(struct group *group);
+
 /* ---- group_capabilities.c ---- */
 
+/* Whether the members and the leader support a command, or all commands of an entry. */
+bool group_can_send(const struct group *group, struct bytes command);
+bool group_can_send_entry(const struct group *group, struct bytes payload);
 bool group_peer_has(const struct group *group, const struct id *peer, uint64_t skills);   /* false if not recorded */
 bool group_excludes(const struct group *group, const struct id *peer);   /* it is known to lack a required capability */
 bool group_accepts(const struct group *group, struct bytes command);
@@ -428,6 +481,8 @@ void group_fold_fini(struct group *group);
 void group_raft_start(struct group *group, const struct image *image);
 bool group_life_turn(struct group *group);
 void group_idle_fini(struct group *group);           /* forgets how long sessions were idle */
+void group_expire_session(struct group *group, uint64_t session, uint64_t used);   /* unless it is used after that index */
+enum error group_late_refusal(const struct group *group, msec waited);   /* of an unsent command; OK: it may wait longer */
 void group_life_tick(struct group *group);
 msec group_life_deadline(const struct group *group);
 void group_life_receive(struct group *group, struct group_peer *peer, const struct group_message *message);

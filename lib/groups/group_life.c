@@ -177,7 +177,8 @@ void group_reborn(struct group *group, const struct id *lineage)
 	store_rebirth(group, &kept);
 	group_raft_start(group, NULL);
 	forget_leader(group);
-	handle_again(&group->handle);
+	group_resend(group);
+	group_spares_clear(group);
 	log_event(group->options.log, LOG_WARN, group->now, "group", "reborn incarnation=%016llx",
 		(unsigned long long)group->self.incarnation);
 	adopt(group, &kept);
@@ -346,7 +347,7 @@ void group_idle_fini(struct group *group)
 	number_table_free_all(&group->idle);
 }
 
-static void propose_expiry(struct group *group, uint64_t session, uint64_t used)
+void group_expire_session(struct group *group, uint64_t session, uint64_t used)
 {
 	struct proposal proposal = {.kind = ENTRY_SESSION_EXPIRE};
 	struct buffer payload = {0};
@@ -370,7 +371,7 @@ static void look_at_session(struct group *group, uint64_t session)
 	} else if (idle->used != used) {
 		*idle = (struct idle){used, group->now};
 	} else if (group->now >= idle->since + GROUP_SESSION_IDLE) {
-		propose_expiry(group, session, used);
+		group_expire_session(group, session, used);
 		idle->since = group->now;
 	}
 }
@@ -417,12 +418,21 @@ static bool is_stuck(const struct group *group)
 	return !group->online || group->replica.frozen || group->halted;
 }
 
+enum error group_late_refusal(const struct group *group, msec waited)
+{
+	if (!is_stuck(group) || waited < patience(group))
+		return OK;
+	return group->replica.frozen || group->ending.is_archiving ? ERROR_FROZEN : ERROR_NOT_LEADER;
+}
+
 static void refuse_late(struct group *group)
 {
-	enum error reason = group->replica.frozen || group->ending.is_archiving ? ERROR_FROZEN : ERROR_NOT_LEADER;
+	enum error reason = group_late_refusal(group, patience(group));
 
-	if (is_stuck(group))
-		handle_refuse(&group->handle, group->now - patience(group) + 1, reason);
+	if (reason == OK)
+		return;
+	handle_refuse(&group->handle, group->now - patience(group) + 1, reason);
+	group_forward_refuse(group, group->now - patience(group) + 1, reason);
 }
 
 void group_life_tick(struct group *group)
@@ -430,6 +440,8 @@ void group_life_tick(struct group *group)
 	if (group->is_named)
 		genesis_tick(&group->genesis, group->now);
 	handle_tick(&group->handle, group->now);
+	if (group->now >= group_forward_deadline(group))
+		group_forward_again(group);
 	refuse_late(group);
 	expire_sessions(group);
 	if (group->now >= group->note_dead_at) {
@@ -461,8 +473,9 @@ msec group_life_deadline(const struct group *group)
 {
 	msec at = msec_min(group->is_named ? genesis_deadline(&group->genesis) : MSEC_NEVER,
 		handle_deadline(&group->handle));
-	msec waiting = handle_waiting_since(&group->handle);
+	msec waiting = msec_min(handle_waiting_since(&group->handle), group_forward_waiting_since(group));
 
+	at = msec_min(at, group_forward_deadline(group));
 	at = msec_min(at, msec_min(group->idle_at, group->note_dead_at));
 	if (group->leaving && !group->left)
 		at = msec_min(at, group->leave_by);

@@ -234,7 +234,7 @@ void group_peer_up(struct group *group, msec now, const struct id *id, const str
 		group_meeting_peer_moved(group, &before);
 	group_meeting_soon(group);
 	if (id_equal(id, &group->leader))
-		handle_again(&group->handle);   /* what was sent over the old bond may be lost */
+		group_resend(group);   /* what was sent over the old bond may be lost */
 	group_turn(group);
 }
 
@@ -303,7 +303,7 @@ static enum error receive_propose(struct group *group, struct group_peer *peer, 
 static void receive_refused(struct group *group, const struct group_message *message)
 {
 	if (id_equal(&message->lineage, raft_lineage(group->raft)))
-		handle_again_at(&group->handle, group->now + group->options.terms.timing.heartbeat / 4 + 1);
+		group_resend_at(group, group->now + group->options.terms.timing.heartbeat / 4 + 1);
 }
 
 static enum error receive_ours(struct group *group, struct group_peer *peer, struct bytes bytes)

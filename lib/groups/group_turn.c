@@ -48,7 +48,7 @@ static void leader_changed(struct group *group, const struct raft_output *output
 {
 	struct group_fact *fact;
 
-	handle_again(&group->handle);
+	group_resend(group);
 	group->step_index = 0;
 	if (id_equal(&group->leader, &output->to.peer) && group->leader_term == output->term)
 		return;
@@ -140,7 +140,7 @@ static bool take_outputs(struct group *group)
 
 /* ---- proposals ---- */
 
-static bool may_propose(const struct group *group)
+bool group_may_propose(const struct group *group)
 {
 	return group->online && !group->replica.frozen && !group->replica.dissolved && !group->halted;
 }
@@ -154,24 +154,43 @@ static void hand_to_leader(struct group *group, const struct sending *sending)
 	blob_drop(sending->payload);
 }
 
+void group_resend(struct group *group)
+{
+	handle_again(&group->handle);
+	group_forward_again(group);
+}
+
+void group_resend_at(struct group *group, msec at)
+{
+	handle_again_at(&group->handle, at);
+	if (group_forward_deadline(group) != MSEC_NEVER)
+		group->forwarding.again_at = msec_min(group->forwarding.again_at, at);
+}
+
+bool group_submit(struct group *group, const struct sending *sending)
+{
+	if (!group_is_operational(group)) {
+		hand_to_leader(group, sending);
+	} else if (group_intake(group, sending) != INTAKE_TAKEN) {
+		group_resend_at(group, group->now + group->options.terms.timing.heartbeat / 8 + 1);
+		return false;
+	}
+	return true;
+}
+
 static bool send_proposals(struct group *group)
 {
 	struct sending sending;
 	bool moved = false;
 
-	while (may_propose(group) && handle_next(&group->handle, group->now, &sending)) {
+	while (group_may_propose(group) && handle_next(&group->handle, group->now, &sending)) {
 		moved = true;
-		if (group_withholds(group, &sending)) {
+		if (group_withholds(group, &sending))
 			blob_drop(sending.payload);
-		} else if (!group_is_operational(group)) {
-			hand_to_leader(group, &sending);
-		} else if (group_intake(group, &sending) != INTAKE_TAKEN) {
-			/* The proposals after this one would leave a gap, so all are tried again. */
-			handle_again_at(&group->handle, group->now + group->options.terms.timing.heartbeat / 8 + 1);
-			break;
-		}
+		else if (!group_submit(group, &sending))
+			break;   /* the proposals after this one would leave a gap */
 	}
-	return moved;
+	return group_forward_send(group) || moved;
 }
 
 static void tell_outcome(struct group *group, const struct handle_outcome *outcome)

@@ -14,6 +14,7 @@
 
 struct log_origin_note {
 	uint64_t key;
+	uint64_t nonce; /* of a session, with LOG_NONCE_FOR_CLIENTS set */
 	struct log_origin origin;
 };
 
@@ -43,7 +44,7 @@ static struct log_origin find(const struct log_origin_list *list, uint64_t key)
 static void append(struct log_origin_list *list, uint64_t key, const struct log_origin *origin)
 {
 	list->note = memory_grow(list->note, &list->capacity, list->count + 1, sizeof *list->note);
-	list->note[list->count++] = (struct log_origin_note){key, *origin};
+	list->note[list->count++] = (struct log_origin_note){.key = key, .origin = *origin};
 }
 
 static void drop_first(struct log_origin_list *list, size_t count)
@@ -77,26 +78,34 @@ void log_origins_fini(struct log_origins *origins)
 void log_origins_note_session(struct log_origins *origins, uint64_t session, struct bytes payload)
 {
 	struct log_origin origin = {.session = session, .has_proposer = true};
+	struct log_origin_list *list = &origins->sessions;
+	size_t same = list->count;
+	uint64_t nonce;
 
 	if (payload.size != NONCE_SIZE || payload.data[0] != NONCE_HEAD)
 		return;
 	memcpy(origin.proposer, payload.data + 1, LOG_PROPOSER_SIZE);
-	if (origins->sessions.count == (size_t)2 * SESSIONS_MAX)
-		drop_first(&origins->sessions, SESSIONS_MAX);
-	append(&origins->sessions, session, &origin);
+	nonce = bytes_get_be64(payload.data + 1) | LOG_NONCE_FOR_CLIENTS;
+	while (same > 0 && list->note[same - 1].nonce != nonce)
+		same--;
+	if (same > 0)
+		origin = list->note[same - 1].origin;
+	if (list->count == (size_t)2 * SESSIONS_MAX)
+		drop_first(list, SESSIONS_MAX);
+	append(list, session, &origin);
+	list->note[list->count - 1].nonce = nonce;
 }
 
 void log_origins_note_commands(struct log_origins *origins, uint64_t position, uint64_t session)
 {
 	const struct log_origin_list *runs = &origins->runs;
-	struct log_origin origin;
+	size_t count = count_up_to(&origins->sessions, session);
+	struct log_origin origin = {.session = session};
 
-	if (runs->count > 0 && runs->note[runs->count - 1].origin.session == session)
-		return;
-	origin = find(&origins->sessions, session);
-	if (origin.session != session)
-		origin = (struct log_origin){.session = session};
-	append(&origins->runs, position, &origin);
+	if (count > 0 && origins->sessions.note[count - 1].key == session)
+		origin = origins->sessions.note[count - 1].origin;
+	if (runs->count == 0 || runs->note[runs->count - 1].origin.session != origin.session)
+		append(&origins->runs, position, &origin);
 }
 
 void log_origins_drop(struct log_origins *origins, uint64_t position)

@@ -13,9 +13,11 @@
 #include "replica/state.h"
 
 #define LOG_PROPOSER_SIZE 3 /* bytes; leaves 40 random bits to tell the sessions of one peer apart */
+/* Flipped in the nonce of the sessions that a member opens for clients. They have one origin with the member's own session. */
+#define LOG_NONCE_FOR_CLIENTS (UINT64_C(1) << 39)
 
 struct log_origin {
-	uint64_t session; /* the Raft index at which it was opened; 0: unknown */
+	uint64_t session; /* the Raft index at which the first session with its nonce was opened; 0: unknown */
 	bool has_proposer;
 	uint8_t proposer[LOG_PROPOSER_SIZE];
 };

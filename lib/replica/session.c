@@ -187,6 +187,11 @@ uint64_t sessions_used(const struct sessions *sessions, uint64_t id)
 	return session != NULL ? session->used : 0;
 }
 
+size_t sessions_size_at(const struct sessions *sessions, size_t slot)
+{
+	return ((const struct client_session *)sessions->by_id.slot[slot].value)->size;
+}
+
 /* ---- canonical form: one byte string for each session, ascending by id ---- */
 
 static void encode_session(const struct client_session *session, struct buffer *out)

@@ -67,6 +67,8 @@ enum session_verdict sessions_look(const struct sessions *sessions, uint64_t ses
 uint64_t sessions_last(const struct sessions *sessions, uint64_t session);
 /* Index of the newest entry that named the session; 0: there is no such session. */
 uint64_t sessions_used(const struct sessions *sessions, uint64_t session);
+/* Bytes of the results that the session in this slot of by_id retains. */
+size_t sessions_size_at(const struct sessions *sessions, size_t slot);
 
 /* The encoding is canonical: equal tables give equal bytes. ERROR_MALFORMED: the table is left empty. */
 void sessions_encode(const struct sessions *sessions, struct buffer *out);

@@ -61,6 +61,8 @@ struct client {
 	bool must_review;
 	msec wall_ahead;                 /* the wall clock minus `now` */
 	struct client_refusal refusal;
+	bool has_session;                /* the handshake of the last link has requested one */
+	struct session_grant grant;
 };
 
 /* ---- facts ---- */
@@ -178,6 +180,11 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 	struct blob *message;
 	struct client_ask *ask;
 
+	if (request->kind == REQUEST_SEAL) {
+		ASSERT(client->state == CLIENT_IS_UP);
+		send_now(client, client_wire_request(request), out);
+		return OK;
+	}
 	ASSERT(request->ticket != 0 && !number_table_get(&client->asks, request->ticket));
 	ASSERT(request->bytes.size <= GROUP_COMMAND_MAX);
 	if (needs_room && !has_room(client)) {
@@ -255,6 +262,16 @@ link_id client_link(const struct client *client)
 	return client->link.id;
 }
 
+bool client_has_session(const struct client *client)
+{
+	return client->has_session;
+}
+
+struct session_grant client_grant(const struct client *client)
+{
+	return client->grant;
+}
+
 /* false: a link that was given up, whose last event is still to come. */
 static bool is_ours(const struct client *client, link_id link)
 {
@@ -266,6 +283,7 @@ static struct id proof_of(const struct client *client, const struct prover *prov
 	handshake->group = client->options.group;
 	handshake->role = BOND_CLIENT;
 	handshake->number = client->options.access != 0 ? client->options.access : client->number;
+	handshake->number |= client->has_session ? CLIENT_WANTS_SESSION : 0;
 	return bond_wire_proof(&client->proof_key, prover, handshake);
 }
 
@@ -290,6 +308,8 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 		return;
 	}
 	client->link = *link;
+	client->has_session = client->options.wants_session && client->options.access == 0 && (link->skills & SKILL_SESSIONS) != 0;
+	client->grant.session = 0;
 	client->state = CLIENT_PROVING;
 	client->due = now + BOND_HANDSHAKE_MAX;
 	handshake.proof = proof_of(client, &prover, &handshake);
@@ -382,6 +402,12 @@ static void hear(struct client *client, const struct client_reply *reply, struct
 	struct client_ask *ask = number_table_get(&client->asks, reply->ticket);
 	struct client_fact *fact;
 
+	if (reply->ticket == 0 && client->has_session && reply->bytes.size == ID_SIZE) {
+		client->grant.session = reply->position;
+		memcpy(client->grant.history.byte, reply->bytes.data, ID_SIZE);
+		if (client->state == CLIENT_IS_UP)
+			put_fact(client, CLIENT_ROOM);
+	}
 	if (!ask) {
 		outbox_consumed(out, client->link.id, blob_size(message));   /* the answer to a query whose time was up */
 		return;
@@ -411,7 +437,7 @@ static enum error receive(void *self, msec now, link_id link, struct blob *messa
 		outbox_consumed(out, link, blob_size(message));
 		return hear_of_tickets(client, now, blob_bytes(message), out);
 	}
-	if (client->state != CLIENT_IS_UP) {
+	if (!client->is_proven) {
 		outbox_consumed(out, link, blob_size(message));
 		error = judge(client, blob_bytes(message));
 		client->is_proven = error == OK;
@@ -421,7 +447,7 @@ static enum error receive(void *self, msec now, link_id link, struct blob *messa
 			hang_up(client, error, out);
 		return OK;
 	}
-	if (client_wire_decode_reply(blob_bytes(message), &reply) != OK)
+	if (client_wire_decode_reply(blob_bytes(message), &reply) != OK || (client->state != CLIENT_IS_UP && reply.ticket != 0))
 		return ERROR_MALFORMED;
 	hear(client, &reply, message, out);
 	return OK;

@@ -14,6 +14,8 @@
  *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`
  *     C -> M  HISTORIES [7, ticket]                            result: [profile ...], see group_histories
  *     C -> M  HEALTH  [8, ticket]                              as STATUS, with health, conditions and host names
+ *     C -> M  STAGE   [11, ticket, command]                    a PROPOSE that waits for a SEAL
+ *     C -> M  SEAL    [12, ticket, history, session, sequence, floor, is repeat]     see client/write_session.h
  *     M -> C  RESULT  [1, ticket, outcome, position, result]   to everything but FOLLOW; to FOLLOW only if it is refused
  *     M -> C  EVENT   [2, ticket, kind, position, term, bytes] for FOLLOW, without end. kind: 0 record, 1 change, 2 reset,
  *                                                              3 status
@@ -21,6 +23,9 @@
  * HISTORIES and the verb 3 need SKILL_HISTORIES at the member, and `snapshot` needs SKILL_SNAPSHOT_READS.
  * HEALTH needs SKILL_HEALTH. A FOLLOW of the status with a filter that is not empty requests events in the form of HEALTH;
  * older members ignore the filter.
+ *
+ * With SKILL_SESSIONS, CLIENT_WANTS_SESSION in the number of the handshake requests a session. The member grants it with
+ * RESULT [1, 0, 0, session, history]. A SEAL covers the staged commands up to its ticket, and has no result of its own.
  *
  * A member whose history does not serve clients (group_redirects) refuses the handshake with 30409, and closes the links that it
  * has. Clients of every version then try the next member. The number in the handshake can override that: see `access` below.
@@ -50,11 +55,13 @@
 
 #include "access/permission.h"
 #include "base/machine.h"
+#include "groups/client_sessions.h"
 #include "groups/group.h"
 #include "tickets/policy.h"
 
 struct client;
 
+#define CLIENT_WANTS_SESSION (UINT64_C(1) << 61)
 #define CLIENT_ANY_HISTORY (UINT64_C(1) << 62)
 uint64_t client_one_history(const struct id *lineage);   /* only its first 5 bytes count */
 
@@ -66,6 +73,7 @@ struct client_options {
 	struct id key;                       /* the group's secret */
 	struct access_target target;         /* borrowed: the member needs `serve` on it; zero: on every kind and name */
 	bool is_key_public;                  /* every node can derive the key, so reads need not wait for the member's proof */
+	bool wants_session;                  /* ignored unless `access` is 0 */
 	const struct ticket_policy *policy;  /* borrowed: a member must satisfy it before it gets a request; NULL: none */
 	const struct log *log;               /* borrowed; NULL: silent */
 };
@@ -77,6 +85,9 @@ extern const struct machine_ops client_ops;
 /* To be called when there is no link: at first, and after CLIENT_DOWN. */
 void client_dial(struct client *client, msec now, const struct dial *dial, struct outbox *out);
 link_id client_link(const struct client *client);   /* 0: none */
+/* After CLIENT_UP: whether the member accepts staged commands, and the session that it has granted. CLIENT_ROOM announces it. */
+bool client_has_session(const struct client *client);
+struct session_grant client_grant(const struct client *client);
 
 /* Our tickets, which are copied. A change is sent at the next tick. */
 void client_set_tickets(struct client *client, const struct card *own);
@@ -103,7 +114,8 @@ enum client_request_kind {
 	REQUEST_LEAVE = 5,                   /* refused */
 	REQUEST_ADMIN = 6,
 	REQUEST_HISTORIES = 7,
-	REQUEST_HEALTH = 8
+	REQUEST_HEALTH = 8,
+	REQUEST_SEAL = 12
 };
 enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD };   /* TRANSFER and ADOPT are refused */
 /* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */
@@ -123,6 +135,9 @@ struct client_request {
 	bool feed;                           /* PROPOSE: answered when the member has begun with the command, which may still be lost */
 	bool is_chained;                     /* PROPOSE outside a unit: refused if an earlier chained one on the link was */
 	bool is_idempotent;                  /* it may be executed twice; only for the client's own retries, and not sent */
+	bool is_resendable;                  /* PROPOSE: the caller awaits the result across failovers; not sent */
+	bool is_staged;                      /* PROPOSE: sent as STAGE, which has no other fields */
+	struct session_seal seal;            /* SEAL; all zero: the staged commands are withdrawn */
 	uint64_t position;                   /* QUERY: awaited. FOLLOW: the first one; 0: from now on */
 	uint64_t unit;                       /* PROPOSE: unit_position (unit.h); 0: a command of its own */
 	uint64_t wait;                       /* QUERY: msec until ERROR_TIMEOUT; 0: the longest that the member allows */
@@ -164,7 +179,7 @@ struct client_fact {
 		 */
 		CLIENT_RESULT,
 		CLIENT_EVENT,                /* ticket, event, position, term, bytes */
-		CLIENT_ROOM                  /* there is room again after ERROR_FULL */
+		CLIENT_ROOM                  /* there is room again after ERROR_FULL, or a session */
 	} kind;
 	enum client_event event;
 	struct id peer;

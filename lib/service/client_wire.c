@@ -11,6 +11,7 @@
 #include "wire/cbor.h"
 
 #define FIELDS_MAX 7
+#define WIRE_STAGE 11
 #define STATUS_ITEMS 16
 #define MEMBER_ITEMS 7
 #define MEMBERS_MAX 4096
@@ -18,7 +19,7 @@
 /* Outcomes by their number on the wire, which never changes. */
 static const enum error outcomes[] = {
 	OK, ERROR_BUSY, ERROR_NOT_LEADER, ERROR_FROZEN, ERROR_TIMEOUT, ERROR_INDETERMINATE, ERROR_MALFORMED, ERROR_NOT_ALLOWED,
-	ERROR_BAD_TEXT, ERROR_STREAM_NOT_FOUND, ERROR_OLDER_MEMBER, ERROR_NO_PERMISSION,
+	ERROR_BAD_TEXT, ERROR_STREAM_NOT_FOUND, ERROR_OLDER_MEMBER, ERROR_NO_PERMISSION, ERROR_GRACEFUL,
 };
 #define OUTCOME_INDETERMINATE 5
 #define OUTCOMES (sizeof outcomes / sizeof *outcomes)
@@ -44,9 +45,22 @@ static size_t request_fields(uint64_t kind)
 		[REQUEST_ADMIN] = 4,
 		[REQUEST_HISTORIES] = 2,
 		[REQUEST_HEALTH] = 2,
+		[WIRE_STAGE] = 3,
+		[REQUEST_SEAL] = 7,
 	};
 
 	return kind < sizeof fields ? fields[kind] : 0;
+}
+
+static struct blob *encode_stage(const struct client_request *request)
+{
+	struct buffer out = {0};
+
+	cbor_put_array(&out, request_fields(WIRE_STAGE));
+	cbor_put_uint(&out, WIRE_STAGE);
+	cbor_put_uint(&out, request->ticket);
+	cbor_put_bytes(&out, request->bytes);
+	return blob_from_buffer(&out);
 }
 
 struct blob *client_wire_request(const struct client_request *request)
@@ -56,6 +70,8 @@ struct blob *client_wire_request(const struct client_request *request)
 	bool is_chained = request->kind == REQUEST_PROPOSE && request->is_chained && !has_unit;
 	struct buffer out = {0};
 
+	if (request->is_staged)
+		return encode_stage(request);
 	cbor_put_array(&out, request_fields(request->kind) + has_snapshot + is_chained + (has_unit ? 2 : 0));
 	cbor_put_uint(&out, request->kind);
 	cbor_put_uint(&out, request->ticket);
@@ -87,6 +103,13 @@ struct blob *client_wire_request(const struct client_request *request)
 		cbor_put_uint(&out, request->verb);
 		cbor_put_id(&out, &request->peer);
 		break;
+	case REQUEST_SEAL:
+		cbor_put_id(&out, &request->seal.grant.history);
+		cbor_put_uint(&out, request->seal.grant.session);
+		cbor_put_uint(&out, request->seal.sequence);
+		cbor_put_uint(&out, request->seal.floor);
+		cbor_put_bool(&out, request->seal.is_repeat);
+		break;
 	case REQUEST_STATUS:
 	case REQUEST_LEAVE:
 	case REQUEST_HISTORIES:
@@ -101,7 +124,7 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 	switch (request->kind) {
 	case REQUEST_PROPOSE:
 		request->bytes = cbor_bytes(in);
-		request->feed = cbor_bool(in);
+		request->feed = !request->is_staged && cbor_bool(in);
 		break;
 	case REQUEST_QUERY:
 		request->level = (enum query_level)cbor_uint_up_to(in, QUERY_STRONG);
@@ -117,6 +140,15 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 	case REQUEST_ADMIN:
 		request->verb = (enum client_verb)cbor_uint_up_to(in, VERB_DISCARD);
 		request->peer = cbor_id(in);
+		break;
+	case REQUEST_SEAL:
+		request->seal.grant.history = cbor_id(in);
+		request->seal.grant.session = cbor_uint(in);
+		request->seal.sequence = cbor_uint(in);
+		request->seal.floor = cbor_uint(in);
+		request->seal.is_repeat = cbor_bool(in);
+		if (request->seal.grant.session != 0 && request->seal.floor >= request->seal.sequence)
+			cbor_fail(in);
 		break;
 	case REQUEST_STATUS:
 	case REQUEST_LEAVE:
@@ -151,7 +183,8 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 	bool is_chained = kind == REQUEST_PROPOSE && fields == request_fields(kind) + 1;
 	if (fields == 0 || fields != request_fields(kind) + has_snapshot + is_chained + (has_unit ? 2 : 0))
 		return ERROR_MALFORMED;
-	read.kind = (enum client_request_kind)kind;
+	read.is_staged = kind == WIRE_STAGE;
+	read.kind = read.is_staged ? REQUEST_PROPOSE : (enum client_request_kind)kind;
 	read.ticket = cbor_uint(&in);
 	if (read.ticket == 0)
 		cbor_fail(&in);

@@ -135,6 +135,7 @@ static void note_fact(struct hosted *hosted, msec now, const struct group_fact *
 	case GROUP_RESULT:
 	case GROUP_ANSWER:
 	case GROUP_QUESTION:
+	case GROUP_REPEATED:
 	case GROUP_ROOM:
 	case GROUP_ARCHIVE:
 		return;
@@ -203,6 +204,7 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 		hosted->touched = false;
 		tell_hello(hosted, out);
 		served_feed(hosted, now, out);
+		served_session_grant(hosted, now, out);
 	} while (hosted->touched);   /* feeding may have led to more */
 	follow_pump_all(hosted, now, out);
 	served_sweep(hosted, now, out);
@@ -488,6 +490,7 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 		.hello_version = group_hello_version(group), .history.floor = status.position, .timer.kind = TIMER_GROUP};
 	list_init(&hosted->clients);
 	list_init(&hosted->feeding);
+	list_init(&hosted->ungranted);
 	list_init(&hosted->follows);
 	id_table_put(&groups->hosted, id, hosted);
 	/* What the group wants to say from the start goes out at the next tick, which is due at once. */

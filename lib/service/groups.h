@@ -51,7 +51,7 @@ extern const struct machine_ops groups_ops;
 /*
  * The group is taken: `groups` drives and frees it. ERROR_STALE: this node is in that group already; the new one is
  * freed. The owner's tickets for the group must be below GROUPS_TICKET. Those above belong to clients. The owner sees
- * them only in GROUP_QUESTION and GROUP_APPLIED, and answers them with group_answer like its own.
+ * them only in GROUP_QUESTION, GROUP_APPLIED and GROUP_REPEATED, and answers them with group_answer like its own.
  */
 #define GROUPS_TICKET (1ull << 63)
 MUST_CHECK enum error groups_add(struct groups *groups, msec now, struct group *group, const struct id *key);

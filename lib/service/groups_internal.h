@@ -123,6 +123,7 @@ struct hosted {
 	struct list clients;                 /* struct served */
 	size_t client_count;
 	size_t pinned_count;                 /* clients that address one history */
+	struct list ungranted;               /* struct served: those that wait for a session */
 	struct list feeding;                 /* struct served: those with commands that wait for room */
 	bool has_drowned;                    /* a client has drowned since the last sweep */
 	struct history history;
@@ -236,6 +237,14 @@ struct served {
 	size_t waiting_bytes;
 	struct list feeding_place;           /* in hosted->feeding while `waiting` is not empty */
 	struct unit unit;                    /* commands that wait for the rest of their unit */
+	struct {
+		struct list place;           /* in hosted->ungranted */
+		struct list staged;          /* requests that wait for a SEAL */
+		msec since;                  /* when the first was staged; MSEC_NEVER: none yet */
+		size_t size;                 /* bytes of unanswered commands, sealed or not */
+		uint64_t id;                 /* of the first SEAL; 0: none yet */
+		enum error refusal;          /* of all further commands; OK: none */
+	} session;
 	struct follow follow[FOLLOWS_MAX];
 	size_t follow_count;
 	uint64_t access;                     /* the number of its handshake: see client.h */
@@ -254,7 +263,7 @@ struct request {
 	struct request_node node;            /* our ticket; 0: none yet */
 	uint64_t theirs;
 	bool feed;                           /* PROPOSE: answered when the group has it */
-	bool is_chained;                     /* PROPOSE: see struct client_request */
+	bool is_chained, is_staged;          /* PROPOSE: see struct client_request */
 	struct blob *message;                /* holds the command while that waits */
 	struct bytes command;
 };
@@ -267,6 +276,22 @@ void served_answer(struct groups *groups, const struct group_fact *fact, struct 
 void served_feed(struct hosted *hosted, msec now, struct outbox *out);             /* proposes commands that waited for room */
 void served_sweep(struct hosted *hosted, msec now, struct outbox *out);      /* drops the clients that do not read, or are redirected */
 void served_forget(struct hosted *hosted);                  /* drops the requests of a group that is being removed */
+void served_reply(struct served *served, const struct client_reply *reply, struct outbox *out);
+struct request *served_request_new(struct served *served, const struct client_request *asked);
+uint64_t served_request_number(struct request *request);    /* assigns the next ticket, and returns it */
+void served_request_free(struct request *request);
+
+/* serve_session.c */
+bool served_has_session(const struct served *served);       /* its handshake has requested one */
+void served_session_begin(struct served *served);
+void served_session_end(struct served *served);
+void served_session_grant(struct hosted *hosted, msec now, struct outbox *out);   /* to the clients that wait */
+void served_session_stage(struct served *served, msec now, const struct client_request *asked, struct blob *message,
+	struct outbox *out);
+MUST_CHECK enum error served_session_seal(struct served *served, msec now, const struct client_request *asked,
+	struct outbox *out);
+/* Refuses the commands that are staged, and all that follow. The first reason stays. */
+void served_session_refuse(struct served *served, enum error reason, struct outbox *out);
 
 /* admit.c */
 bool admit_allows_bond(const struct hosted *hosted, const struct id *peer);

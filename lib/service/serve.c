@@ -28,7 +28,7 @@
 
 /* ---- answering ---- */
 
-static void reply(struct served *served, const struct client_reply *reply, struct outbox *out)
+void served_reply(struct served *served, const struct client_reply *reply, struct outbox *out)
 {
 	if (served->drowned)
 		return;
@@ -42,7 +42,7 @@ static void reply(struct served *served, const struct client_reply *reply, struc
 
 static void answer(struct served *served, uint64_t ticket, enum error outcome, struct outbox *out)
 {
-	reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .outcome = outcome}, out);
+	served_reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .outcome = outcome}, out);
 }
 
 /* Takes the outcome of a chained command. Only an outcome after which the client may retry breaks the chain. */
@@ -57,6 +57,8 @@ static void track_chain(struct served *served, enum error outcome)
 
 static void refuse(struct served *served, const struct client_request *asked, enum error reason, struct outbox *out)
 {
+	if (asked->is_staged)
+		served_session_refuse(served, reason, out);
 	if (asked->is_chained)
 		track_chain(served, reason);
 	answer(served, asked->ticket, reason, out);
@@ -64,7 +66,7 @@ static void refuse(struct served *served, const struct client_request *asked, en
 
 /* ---- requests ---- */
 
-static struct request *request_new(struct served *served, const struct client_request *asked)
+struct request *served_request_new(struct served *served, const struct client_request *asked)
 {
 	struct request *request = memory_new(sizeof *request);
 
@@ -75,7 +77,7 @@ static struct request *request_new(struct served *served, const struct client_re
 	return request;
 }
 
-static uint64_t number_request(struct request *request)
+uint64_t served_request_number(struct request *request)
 {
 	struct groups *groups = request->hosted->groups;
 
@@ -84,13 +86,15 @@ static uint64_t number_request(struct request *request)
 	return request->node.ticket;
 }
 
-static void request_free(struct request *request)
+void served_request_free(struct request *request)
 {
 	if (request->node.ticket != 0)
 		request_table_remove(&request->hosted->groups->requests, &request->node);
 	if (request->served)
 		request->served->request_count--;
-	if (list_is_linked(&request->waiting_place))
+	if (request->served && request->is_staged)
+		request->served->session.size -= request->command.size;
+	else if (list_is_linked(&request->waiting_place))
 		request->served->waiting_bytes -= request->command.size;
 	list_remove(&request->place);
 	list_remove(&request->waiting_place);
@@ -117,9 +121,9 @@ static void note_sender(struct served *served, msec now, struct bytes command)
 		return;
 	hosted->note_sender(command, certificate->name, &note);
 	if (note.size > 0) {
-		struct request *request = request_new(served, &(struct client_request){.kind = REQUEST_PROPOSE});
+		struct request *request = served_request_new(served, &(struct client_request){.kind = REQUEST_PROPOSE});
 
-		group_propose(hosted->group, now, number_request(request), buffer_bytes(&note));
+		group_propose(hosted->group, now, served_request_number(request), buffer_bytes(&note));
 		disown(request);
 	}
 	buffer_fini(&note);
@@ -129,10 +133,10 @@ static void propose(struct request *request, msec now, struct bytes command, str
 {
 	if (request->is_chained && request->served->chain_refusal != OK) {
 		answer(request->served, request->theirs, request->served->chain_refusal, out);
-		request_free(request);
+		served_request_free(request);
 		return;
 	}
-	group_propose(request->hosted->group, now, number_request(request), command);
+	group_propose(request->hosted->group, now, served_request_number(request), command);
 	note_sender(request->served, now, command);
 	groups_touch(request->hosted);
 	if (!request->feed)
@@ -144,7 +148,7 @@ static void propose(struct request *request, msec now, struct bytes command, str
 static void ask_to_propose(struct served *served, msec now, const struct client_request *asked, struct blob *message,
 	struct outbox *out)
 {
-	struct request *request = request_new(served, asked);
+	struct request *request = served_request_new(served, asked);
 
 	request->feed = asked->feed;
 	request->is_chained = asked->is_chained;
@@ -169,7 +173,7 @@ static void ask_to_query(struct served *served, msec now, const struct client_re
 
 	if (query.takes_snapshot)
 		group_view_fini(&served->view);
-	query.ticket = number_request(request_new(served, asked));
+	query.ticket = served_request_number(served_request_new(served, asked));
 	group_query(served->hosted->group, now, &query);
 	groups_touch(served->hosted);
 }
@@ -182,7 +186,7 @@ static void read_snapshot(struct served *served, const struct client_request *as
 
 	page.outcome = group_view_read(&served->view, asked->bytes, &bytes);
 	page.bytes = buffer_bytes(&bytes);
-	reply(served, &page, out);
+	served_reply(served, &page, out);
 	buffer_fini(&bytes);
 }
 
@@ -191,7 +195,7 @@ static void tell_status(struct served *served, uint64_t ticket, bool with_health
 	struct buffer status = {0};
 
 	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, with_health, &status);
-	reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .bytes = buffer_bytes(&status)}, out);
+	served_reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .bytes = buffer_bytes(&status)}, out);
 	buffer_fini(&status);
 }
 
@@ -200,7 +204,7 @@ static void tell_histories(struct served *served, uint64_t ticket, struct outbox
 	struct buffer list = {0};
 
 	client_wire_histories(served->hosted->group, &list);
-	reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .bytes = buffer_bytes(&list)}, out);
+	served_reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .bytes = buffer_bytes(&list)}, out);
 	buffer_fini(&list);
 }
 
@@ -264,6 +268,8 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 
 	if (client_wire_decode_request(blob_bytes(message), &asked) != OK)
 		return ERROR_MALFORMED;
+	if (asked.kind == REQUEST_SEAL)   /* the permission was checked for each command */
+		return served_session_seal(served, now, &asked, out);
 	if (!permit_allows_request(served, &asked)) {
 		refuse(served, &asked, ERROR_NO_PERMISSION, out);
 		return OK;
@@ -280,12 +286,15 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		return OK;
 	}
 	if ((served->hosted->groups->refuses_clients || turns_away(served->hosted, served->access)) && (asked.kind == REQUEST_PROPOSE || asked.kind == REQUEST_QUERY)) {
-		refuse(served, &asked, ERROR_NOT_LEADER, out);
+		refuse(served, &asked, served_has_session(served) ? ERROR_GRACEFUL : ERROR_NOT_LEADER, out);
 		return OK;
 	}
 	switch (asked.kind) {
 	case REQUEST_PROPOSE:
-		ask_to_propose(served, now, &asked, message, out);
+		if (asked.is_staged)
+			served_session_stage(served, now, &asked, message, out);
+		else
+			ask_to_propose(served, now, &asked, message, out);
 		break;
 	case REQUEST_QUERY:
 		if (asked.snapshot == SNAPSHOT_CONTINUE && served->view.self != NULL)
@@ -304,6 +313,7 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		if (!follow_begin(served, &asked, out))
 			answer(served, asked.ticket, ERROR_BUSY, out);
 		break;
+	case REQUEST_SEAL:
 	case REQUEST_LEAVE:
 		answer(served, asked.ticket, ERROR_NOT_ALLOWED, out);
 		break;
@@ -327,10 +337,10 @@ void served_answer(struct groups *groups, const struct group_fact *fact, struct 
 	if (request->served && request->is_chained)
 		track_chain(request->served, fact->reason);
 	if (request->served)
-		reply(request->served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = request->theirs,
+		served_reply(request->served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = request->theirs,
 			.outcome = fact->reason, .position = fact->position,
 			.bytes = fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0)}, out);
-	request_free(request);
+	served_request_free(request);
 }
 
 /* Proposes the client's oldest waiting command. If it has more, it goes to the end of the line. */
@@ -399,6 +409,7 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 	link->served = served;
 	bond_prove(hosted, link, &answered, BOND_ACCEPTOR);
 	groups_send(link, bond_wire_handshake(&answered), out);
+	served_session_begin(served);
 }
 
 void served_drop(struct served *served)
@@ -407,7 +418,7 @@ void served_drop(struct served *served)
 		struct request *request = LIST_OF(place, struct request, place);
 
 		if (request->node.ticket == 0)
-			request_free(request);
+			served_request_free(request);
 		else
 		disown(request);
 	}
@@ -418,6 +429,7 @@ void served_drop(struct served *served)
 	}
 	group_view_fini(&served->view);
 	unit_fini(&served->unit);
+	served_session_end(served);
 	served->hosted->watchers -= served->follow_count > 0;
 	served->hosted->groups->watchers -= served->follow_count > 0;
 	served->link->served = NULL;
@@ -460,7 +472,7 @@ void served_forget(struct hosted *hosted)
 
 			next = node->next;
 			if (request->hosted == hosted)
-				request_free(request);
+				served_request_free(request);
 		}
 	}
 }

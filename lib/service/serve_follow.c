@@ -151,6 +151,7 @@ void follow_note(struct hosted *hosted, const struct group_fact *fact)
 	case GROUP_RESULT:
 	case GROUP_ANSWER:
 	case GROUP_QUESTION:
+	case GROUP_REPEATED:
 	case GROUP_ROOM:
 	case GROUP_ARCHIVE:
 		break;

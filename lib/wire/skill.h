@@ -30,6 +30,7 @@ enum skill {
 	SKILL_TICKETS = 1 << 20,          /* service/client.h: the TICKETS message */
 	SKILL_CALM = 1 << 21,             /* discovery/announce_wire.h: the messages REFRESH and RELAX */
 	SKILL_CHAINS = 1 << 22,           /* service/client.h: chained commands */
+	SKILL_SESSIONS = 1 << 23,         /* service/client.h: sessions that clients own */
 };
 
 /* Capabilities for groups that every version with host certificates has. Never add to this list. */

@@ -95,7 +95,7 @@ load tickets
 	mkfifo feed && exec 8<>feed
 	issue writer issuer --expires "$(scaled 3)s"
 	expiry=$(($(date +%s) + $(scaled 3)))
-	background mosaik-group propose log - -i writer.key --ticket writer.jwt -w "$(scaled 20)" <feed >confirmed 2>writer.err
+	background mosaik-group propose log - -i writer.key --ticket writer.jwt -w "$(scaled 2)" <feed >confirmed 2>writer.err
 	echo second >&8
 	eventually test -s confirmed
 	kill -STOP "$replica"

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "replica/log_state.h"
 #include "service/bond_wire.h"
+#include "service/client_wire.h"
 #include "service/groups.h"
 #include "wire/limits.h"
 
@@ -183,6 +184,8 @@ static void shake_hands(struct rig *rig, struct slot *slot)
 	struct id key = bond_wire_key(&rig->key);
 
 	handshake.lane = handshake.role == BOND_MEMBER ? what / 2 % LANES : 0;
+	if (handshake.role == BOND_CLIENT && what >= 128)
+		handshake.number |= CLIENT_WANTS_SESSION;
 	if (answers) {
 		handshake = slot->said;
 		handshake.group = *group_id(rig->group);
@@ -243,6 +246,18 @@ static void acknowledge(struct rig *rig, struct slot *slot)
 		groups_ops.sent(rig->groups, slot->link.id, bytes, &rig->out);
 }
 
+/* A fuzzer cannot guess the id of the history, so it replaces a zero id in a SEAL. */
+static struct blob *with_history(struct rig *rig, struct bytes message)
+{
+	struct client_request request;
+
+	if (client_wire_decode_request(message, &request) != OK || request.kind != REQUEST_SEAL ||
+		!id_is_zero(&request.seal.grant.history))
+		return blob_copy(message);
+	request.seal.grant.history = hello_of(rig, 0).lineage;
+	return client_wire_request(&request);
+}
+
 static void call(struct rig *rig)
 {
 	uint8_t choice = take(rig);
@@ -260,7 +275,7 @@ static void call(struct rig *rig)
 		break;
 	case 3:
 	case 4:
-		hear(rig, slot, blob_copy(take_bytes(rig)));
+		hear(rig, slot, with_history(rig, take_bytes(rig)));
 		break;
 	case 5:
 		rig->now += take(rig) * 20;

@@ -9,6 +9,7 @@
 #include "service/bond_wire.h"
 #include "service/client.h"
 #include "wire/limits.h"
+#include "wire/skill.h"
 
 #include <string.h>
 
@@ -111,6 +112,7 @@ static void link_up(struct rig *rig)
 	if (rig->is_linked || rig->is_over)
 		return;
 	memset(rig->link.binding.byte, take(rig), ID_SIZE);
+	rig->link.skills = rig->link.binding.byte[0] >= 128 ? SKILL_SESSIONS : 0;
 	rig->is_linked = true;
 	client_ops.linked(rig->client, rig->now, &rig->link, &rig->out);
 }
@@ -177,7 +179,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct rig rig = {.input = bytes_of(data, size), .now = 1000, .is_over = true, .key = id_hash(bytes_of_text("key")),
 		.group = id_hash(bytes_of_text("group")), .member = id_hash(bytes_of_text("member"))};
 
-	rig.client = client_new(&(struct client_options){.self = id_hash(bytes_of_text("self")), .group = rig.group, .key = rig.key});
+	rig.client = client_new(&(struct client_options){.self = id_hash(bytes_of_text("self")), .group = rig.group, .key = rig.key,
+		.wants_session = true});
 	for (int i = 0; i < CALLS_MAX && rig.input.size > 0; i++)
 		call(&rig);
 	client_free(rig.client);

@@ -188,6 +188,7 @@ static void begin(struct world *world, struct command command)
 			.wait = command.wait,
 			.target = command.wait > 0 ? TARGET_QUORUM : TARGET_ANY,
 			.writes = command.request->kind == REQUEST_PROPOSE,
+			.has_session = command.request->kind == REQUEST_PROPOSE,
 			.predict = predict,
 			.predict_self = &world->command});
 	sim_at(sim, &world->timer, sim->now);

@@ -164,6 +164,7 @@ static void start_user(struct user *user)
 		.key = log_cluster_key(),
 		.is_key_public = draw(run, 4) > 0,
 		.connects_early = draw(run, 4) > 0,
+		.has_session = !user->pipelines && draw(run, 2) == 0,
 		.predict = predict_read,
 		.wait = wait,
 		.target = wait > 0 ? TARGET_QUORUM : TARGET_ANY,
@@ -236,6 +237,11 @@ static void end_call(struct user *user, msec now, struct user_call *own)
 	run->count[RESENDS] += own->call.sends > 1;
 	run->count[EXPIRED_CALLS] += now == own->call.deadline;
 	expect(run, now <= own->call.deadline, "a call outlived its deadline");
+	/* These users also give up at a warning, which an injected refusal can cause. */
+	if (own->write != 0 && user->client.options.has_session && user->client.options.wait == MSEC_NEVER &&
+		user->client.warnings == 0)
+		expect(run, result.reason == OK || now == own->call.deadline,
+			"a write with a session failed before its deadline");
 	blob_drop(result.message);
 	if (--user->open == 0)
 		user->state = result.reason == OK && own->called_at >= FAULTS_UNTIL ? USER_DONE : USER_IDLE;

@@ -291,6 +291,10 @@ static void say_clients(void)
 		say("request", kind, client_wire_request(&request), read_request);
 	}
 	say_choices();
+	say("stage", 11, client_wire_request(&(struct client_request){.kind = REQUEST_PROPOSE, .ticket = 300, .is_staged = true,
+		.bytes = bytes_of_text("bytes")}), read_request);
+	say("seal", REQUEST_SEAL, client_wire_request(&(struct client_request){.kind = REQUEST_SEAL, .ticket = 300,
+		.seal = {{named("history"), 40}, 3, 1, true}}), read_request);
 	say("reply", REPLY_RESULT, client_wire_reply(&(struct client_reply){.kind = REPLY_RESULT, .ticket = 300,
 		.outcome = ERROR_BUSY, .position = 250, .bytes = bytes_of_text("bytes")}), read_reply);
 	say("reply", REPLY_EVENT, client_wire_reply(&(struct client_reply){.kind = REPLY_EVENT, .ticket = 300,

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/client_sessions.h"
 #include "groups/group.h"
 #include "groups/group_admission.h"
 #include "groups/group_role.h"
@@ -184,6 +185,36 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 	group->ticket[group->commands] = ticket;
 	group->command[group->commands++] = blob_copy(command);
 	group->room--;
+}
+
+/* This group grants no sessions. tests/sim/session_test.c covers them with real groups. */
+enum error client_sessions_refusal(const struct group *group, msec waited)
+{
+	(void)group, (void)waited;
+	return ERROR_NOT_ALLOWED;
+}
+
+bool client_sessions_take(struct group *group, struct session_grant *out)
+{
+	(void)group, (void)out;
+	return false;
+}
+
+bool client_sessions_set_demand(struct group *group, msec now, size_t clients, msec since)
+{
+	(void)group, (void)now, (void)clients, (void)since;
+	return false;
+}
+
+void client_sessions_propose(struct group *group, msec now, const struct client_entry *entry)
+{
+	(void)group, (void)now, (void)entry;
+	fail();
+}
+
+void client_sessions_cancel(struct group *group, uint64_t session, uint64_t owner)
+{
+	(void)group, (void)session, (void)owner;
 }
 
 bool group_has_room(const struct group *group)

@@ -161,7 +161,7 @@ static void check_frame(const char *label, struct blob *message)
 	check_opening(label, NO_PROTOCOL, message);
 }
 
-/* The public id and the capabilities come from a real node. */
+/* The public id comes from a real node, which must have the capabilities of the example. */
 static struct entry *producer_entry(void)
 {
 	struct node_options options = {.network = network,
@@ -178,6 +178,7 @@ static struct entry *producer_entry(void)
 	card_copy(&card, &entry->card);
 	entry_drop(entry);
 	node_free(node);
+	card.skills &= 0x6ff70f;
 	card.version = (struct version){STARTED_AT, STARTED_AT + 20};
 	card_set_addresses(&card, &address, 1);
 	id_set_add(&card.streams, &stream);

@@ -1,0 +1,106 @@
+#!/usr/bin/env bats
+# Writes while one replica at a time is restarted or killed.
+# ROLLING_SEED and ROLLING_ROUNDS select other runs. ROLLING_WAIT=0 omits the -w that a loaded machine needs.
+load helper
+
+# Replies with the command, so a result that belongs to another command is detected.
+echo_machine=(sed -un 's/^apply\t\([0-9]*\)\t[0-9]*\t/ok\t\1\t/p')
+
+start_host() { # NUMBER
+	local options=(s -q --lan --expect 3)
+	background mosaik-vec serve "${options[@]}" --data "vec$1" <>silence
+	host[$1]=$pid
+	background mosaik-map serve "${options[@]}" --data "map$1" <>silence
+	host[$1]+=" $pid"
+	background mosaik-group join "${options[@]}" --data "group$1" -- "${echo_machine[@]}" <>silence
+	host[$1]+=" $pid"
+}
+
+is_whole() { [ "$("mosaik-$1" status s -o voters_up,crashes_tolerated)" = $'3\t1' ]; }
+await_voters() { for kind in vec map group; do eventually is_whole "$kind"; done; }
+
+numbers() { # FILE: gets a copy
+	for ((n = 0; n < 10000000; n += 5)); do
+		[ ! -e enough ] || break
+		printf '%s\n' $((n + 1)) $((n + 2)) $((n + 3)) $((n + 4)) $((n + 5))
+		poll_interval
+	done | tee "$1"
+}
+
+loader() { numbers loaded | mosaik-vec load s "${wait[@]}"; }
+proposer() { numbers proposed | mosaik-group propose s - "${wait[@]}" >results; }
+counter() {
+	until [ -e enough ]; do
+		mosaik-map incr s count "${wait[@]}" >>counts || return
+		poll_interval
+	done
+}
+
+has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
+
+# A frozen host collects writes whose outcome the clients cannot know.
+stop_host() { # NUMBER TERM|KILL|STOP
+	local victims
+	read -ra victims <<<"${host[$1]}"
+	kill "-$2" "${victims[@]}"
+	if [ "$2" = STOP ]; then
+		eventually has_lines proposed $(($(wc -l <proposed) + 15))
+		kill -KILL "${victims[@]}"
+	fi
+	for victim in "${victims[@]}"; do status_of "$victim"; done
+}
+
+@test "load, propose and incr apply each write once while replicas restart" {
+	local signals=(TERM KILL STOP) writers=() plan=()
+	wait=(-w "$(scaled 30)")
+	[ "${ROLLING_WAIT:-}" != 0 ] || wait=()
+	RANDOM=${ROLLING_SEED:-1}
+	for ((round = 0; round < ${ROLLING_ROUNDS:-3}; round++)); do
+		((round % 3 > 0)) || { first_host=$RANDOM first_signal=$RANDOM; }
+		plan+=("$(((first_host + round) % 3)) ${signals[(first_signal + round) % 3]}")
+	done
+	mkfifo silence
+	touch results counts
+	for number in 0 1 2; do start_host "$number"; done
+	await_voters
+	for writer in loader proposer counter; do
+		background "$writer"
+		writers+=("$pid")
+	done
+	for step in "${plan[@]}"; do
+		for file in results counts; do eventually has_lines "$file" $(($(wc -l <"$file") + 1)); done
+		echo "host and signal: $step"
+		stop_host "${step% *}" "${step#* }"
+		start_host "${step% *}"
+		await_voters
+	done
+	touch enough
+	for writer in "${writers[@]}"; do
+		status_of "$writer"
+		[ "$exit_status" = 0 ]
+	done
+	mosaik-vec ls s -w "$(scaled 30)" | cmp - loaded
+	awk '{ print NR "\t" $0 }' proposed | cmp - results
+	[ "$(mosaik-group propose s last -w "$(scaled 30)" | cut -f 1)" = $(($(wc -l <proposed) + 1)) ]
+	seq "$(mosaik-map get s count -w "$(scaled 30)")" | cmp - counts
+}
+
+@test "--feed with -w waits for the outcome of each command" {
+	mkfifo silence
+	background mosaik-group -q join s --lan --expect 1 -- sed -un 's/^apply\t\([0-9]*\)\t.*/err\t\1\tno/p' <>silence
+	run -65 mosaik-group propose s one --feed -w "$(scaled 30)"
+	run -0 mosaik-group propose s two --feed -W "$(scaled 30)"
+}
+
+@test "a deadline while the input is open does not report the group as unavailable" {
+	mkfifo silence
+	background mosaik-group -q join s --lan --expect 1 <>silence >/dev/null
+	mosaik-group propose s first -w "$(scaled 30)"
+	run -124 mosaik-group propose s - --atomic -W "$(scaled 2)" <>silence
+	[[ $output == *"no write is pending"* ]]
+}
+
+teardown() {
+	touch enough
+	teardown_network
+}

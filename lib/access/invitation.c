@@ -56,15 +56,15 @@ bool invitation_accepts_peer(struct bytes peer)
 
 static const char *parse_word(struct bytes word, struct invitation *out)
 {
-	const struct bytes marked = bytes_of_text(INVITATION_PREFIX USERS_MARK);
-	const bool has_users = word.size >= marked.size && memcmp(word.data, marked.data, marked.size) == 0;
-	const size_t prefix = has_users ? marked.size : strlen(INVITATION_PREFIX), head = prefix + TOKEN_TEXT_SIZE + 1;
+	static const char marked[] = INVITATION_PREFIX USERS_MARK;
+	const bool has_users = word.size >= sizeof marked - 1 && memcmp(word.data, marked, sizeof marked - 1) == 0;
+	const size_t prefix = has_users ? sizeof marked - 1 : strlen(INVITATION_PREFIX), head = prefix + TOKEN_TEXT_SIZE + 1;
 	uint8_t token[BASE64URL_DECODED_MAX(TOKEN_TEXT_SIZE)], expected[TOKEN_SIZE];
 	size_t size;
 
 	if (word.size == 0)
 		return "the input is empty";
-	if (word.size < prefix || memcmp(word.data, marked.data, prefix) != 0)
+	if (word.size < prefix || memcmp(word.data, marked, prefix) != 0)
 		return "the input does not start with " INVITATION_PREFIX;
 	if (word.size <= head || word.data[head - 1] != '@' ||
 		!base64url_decode(bytes_of(word.data + prefix, TOKEN_TEXT_SIZE), token, &size))

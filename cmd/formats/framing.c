@@ -185,6 +185,11 @@ bool record_reader_is_empty(const struct record_reader *reader)
 		(!reader->text || (text_in_is_empty(reader->text) && !reader->is_decoded));
 }
 
+bool record_reader_is_at_boundary(const struct record_reader *reader)
+{
+	return record_reader_is_empty(reader) && (reader->rest == 0 || reader->ended);
+}
+
 const char *record_reader_where(const struct record_reader *reader)
 {
 	return reader->where;

@@ -55,6 +55,7 @@ void record_reader_filled(struct record_reader *reader, size_t size);
 void record_reader_limit(struct record_reader *reader, uint64_t most);
 void record_reader_end(struct record_reader *reader);   /* end of input */
 bool record_reader_is_empty(const struct record_reader *reader);   /* everything that was filled in has been returned */
+bool record_reader_is_at_boundary(const struct record_reader *reader);   /* it is empty, and not dropping a long record */
 
 /*
  * Returns in *batch the next batch of whole records from the input so far: about 64 KiB of them, or one larger

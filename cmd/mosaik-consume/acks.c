@@ -94,15 +94,30 @@ static bool send_completed(struct acks *acks, const struct acks_target *to)
 	return mark.ack.link != 0;
 }
 
+/* A slow reader can need longer for one batch than the producer waits for progress. Group members have no such limit. */
+static void send_partial(struct acks *acks, const struct acks_target *to)
+{
+	const struct ack_mark *mark = queue_first(&acks->marks, sizeof *mark);
+
+	if (mark == NULL || to->readings->is_shared || acks->processed <= start_of(mark) || acks->processed == acks->checked)
+		return;
+	struct boundary reached = locate(mark, acks->processed).before;
+	acks->checked = acks->processed;
+	if (reached.bytes > 0)
+		readings_reach(to->readings, to->node, mark->ack.link, reached.position);
+}
+
 void acks_send(struct acks *acks, msec now, const struct acks_target *to, uint64_t left)
 {
 	acks->processed = all_but(acks, left);
-	if (send_completed(acks, to))
+	if (send_completed(acks, to)) {
 		acks->backoff = acks->backoff_min;
-	else if (now >= acks->due)
+	} else if (now >= acks->due) {
+		send_partial(acks, to);
 		acks->backoff = backoff_next(&poll_backoff, acks->backoff);
-	else
+	} else {
 		return;
+	}
 	acks->due = queue_is_empty(&acks->marks) ? MSEC_NEVER : now + acks->backoff;
 }
 

@@ -15,6 +15,7 @@ struct acks {
 	struct queue marks;   /* struct ack_mark, in delivery order */
 	uint64_t delivered;   /* total amount */
 	uint64_t processed;   /* amount that was processed at the last acks_send */
+	uint64_t checked;     /* the same at the last acks_send that looked inside a batch */
 	msec due;             /* of the next acks_send; MSEC_NEVER: everything is acknowledged */
 	msec backoff;         /* between two calls; it grows while there is no progress */
 	msec backoff_min;

@@ -19,6 +19,7 @@
 struct consume_source {
 	const char *name;
 	struct consumer *consumer;
+	bool has_producer;         /* a producer has accepted a subscription */
 	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */
 };
 

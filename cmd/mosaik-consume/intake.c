@@ -2,6 +2,7 @@
 #include "cmd/mosaik-consume/intake.h"
 
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "cmd/session/refusal.h"
 #include "node/node_refusal.h"
 
@@ -16,10 +17,12 @@ static struct consume_source *source_of(struct consume *consume, const struct co
 	return NULL;
 }
 
-static void forget_denial(struct consume_source *source, const struct id *peer)
+static void note_producer(struct consume_source *source, const struct id *peer)
 {
-	if (source)
-		id_table_remove(&source->denying, peer);
+	if (source == NULL)
+		return;
+	source->has_producer = true;
+	id_table_remove(&source->denying, peer);
 }
 
 static struct provenance *provenance_of(struct consume *consume, const struct streams_fact *fact)
@@ -81,9 +84,12 @@ static void on_batch(struct consume *consume, const struct streams_fact *fact)
 	uint64_t wanted = consume->settings.count > 0 ? consume->settings.count - consume->records : UINT64_MAX;
 	uint64_t count = fact->count < wanted ? fact->count : wanted;
 
-	if (consume->worker.is_on && consume->runner != NULL && runner_is_full(consume->runner)) {
-		worker_refuse(&consume->worker, consume_node(consume), fact);
-		return;
+	if (consume->worker.is_on && consume->runner != NULL) {
+		count = u64_min(count, runner_room(consume->runner));
+		if (!solo_admit(&consume->worker.solo, fact, runner_is_idle(consume->runner)) || count == 0) {
+			worker_refuse(&consume->worker, consume_node(consume), fact);
+			return;
+		}
 	}
 	consume->records += count;
 	consume->bytes += fact->records.size;
@@ -144,6 +150,12 @@ static void on_ended(struct consume *consume, const struct streams_fact *fact, c
 	consume->ends++;
 	if (fact->verified)
 		return;
+	if (fact->missed > 0) {
+		consume->gaps += fact->missed;
+		warn("%llu records were damaged in the inbox of producer %s", (unsigned long long)fact->missed, peer);
+		note_data_error(consume, "records were damaged");
+		return;
+	}
 	warn("the data of producer %s does not match the hash in its end marker", peer);
 	note_data_error(consume, "the received data does not match the hash in the end marker");
 }
@@ -177,7 +189,7 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 	if (consume->lost.count == 0)
 		consume->awaits_lost_until = 0;
 	refusals_forget(&consume->refusals, &fact->peer);
-	forget_denial(source_of(consume, fact->consumer), &fact->peer);
+	note_producer(source_of(consume, fact->consumer), &fact->peer);
 	if (fact->is_older) {
 		consume->data_error = "a producer was restored from an older copy of its data";
 		/* Its later records are gone, and their offsets will be reused. */

@@ -274,6 +274,40 @@ static void no_producer(struct consume *consume)
 	consume_finish(consume, unserved.not_allowed ? EXIT_REFUSED : session_found_nobody(&consume->session));
 }
 
+/* When -w expires; MSEC_NEVER: it has no limit. */
+static msec wait_ends_at(const struct consume *consume)
+{
+	const struct common *common = &consume->settings.common;
+
+	return common_waits_bounded(common) ? consume->session.started_at + common->wait : MSEC_NEVER;
+}
+
+/* Every known producer has ended. A stream without any is an error after -w, and gets a warning without that option. */
+static void conclude(struct consume *consume, msec now)
+{
+	bool is_unserved = false;
+
+	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
+		const struct consume_source *source = &consume->source[i];
+
+		if (source->has_producer || consume->lost.count > 0)
+			continue;
+		if (wait_ends_at(consume) == MSEC_NEVER) {
+			warn("stream '%s' was not read, because no producer served it; -w DUR waits for one, and then fails", source->name);
+			continue;
+		}
+		if (now < wait_ends_at(consume))
+			return;
+		is_unserved = true;
+		unserved_report(&(struct unserved){.common = &consume->settings.common, .catalog = node_catalog(consume_node(consume)),
+			.now = now, .rule = &consume->rule, .stream = source->name, .streams = 1,
+			.listed = node_producers_listed(consume_node(consume), source->consumer)});
+	}
+	intake_conclude(consume);
+	if (is_unserved && consume->status == EXIT_YES)
+		consume->status = EXIT_UNAVAILABLE;
+}
+
 /* Drops the records whose commands were not started. A group member returns them at once. */
 static void start_no_more(struct consume *consume)
 {
@@ -313,6 +347,8 @@ static bool holds_records(const struct consume *consume)
 {
 	if (!consume->worker.is_on)
 		return false;
+	if (consume->worker.solo.state == SOLO_REQUESTING)
+		return true;
 	return consume->runner ? !runner_is_idle(consume->runner) : !queue_is_empty(&consume->acks.marks);
 }
 
@@ -334,7 +370,7 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 	} else if (is_given(settings->run_for) && now - consume->session.started_at >= settings->run_for) {
 		consume_finish(consume, consume->records > 0 ? EXIT_YES : EXIT_NO);
 		start_no_more(consume);
-	} else if (!was_served(consume) && common_waits_bounded(&consume->settings.common) && now - consume->session.started_at >= settings->common.wait) {
+	} else if (!was_served(consume) && now >= wait_ends_at(consume)) {
 		no_producer(consume);
 	} else if (!was_served(consume) && !consume->done) {
 		awaited_turn(&consume->session, now, &(struct awaited){AWAITED_PRODUCER, .thing = "stream", .name = consume->source[0].name});
@@ -373,7 +409,8 @@ static bool run_commands(struct consume *consume)
 		readings_cut(&consume->readings);
 		finish_with_error(consume, status);
 	}
-	if (!consume->done && !runner_is_full(consume->runner))
+	solo_turn(&consume->worker.solo, runtime_now(consume->session.runtime), runner_is_idle(consume->runner));
+	if (!consume->done && runner_room(consume->runner) > 0)
 		worker_request(&consume->worker, consume_node(consume));
 	return had_job && !runner_has_job(consume->runner);
 }
@@ -436,7 +473,7 @@ static void turn(void *self, msec now)
 	if (consume->session.leaving)
 		return;
 	if (consume->settings.end && all_ended(consume) && now >= awaits_lost_until(consume) && knows_all_producers(consume, now))
-		intake_conclude(consume);
+		conclude(consume, now);
 	if (!consume->done || !is_used_up(consume))
 		return;
 	if (settle(consume))
@@ -455,6 +492,7 @@ static msec deadline(void *self)
 	/* A deadline about which turn() would do nothing must be left out: the loop would run again and again without sleeping. */
 	if (consume->done)
 		return due;
+	due = msec_min(due, solo_deadline(&consume->worker.solo));
 	if (is_given(settings->idle) && !is_busy(consume))
 		due = msec_min(due, consume->last_record_at + settings->idle);
 	if (consume->catalog_due > runtime_now(consume->session.runtime))
@@ -463,8 +501,8 @@ static msec deadline(void *self)
 		due = msec_min(due, awaits_lost_until(consume));
 	if (is_given(settings->run_for))
 		due = msec_min(due, consume->session.started_at + settings->run_for);
-	if (common_waits_bounded(&consume->settings.common) && !was_served(consume))
-		due = msec_min(due, consume->session.started_at + settings->common.wait);
+	if (!was_served(consume) || wait_ends_at(consume) > runtime_now(consume->session.runtime))
+		due = msec_min(due, wait_ends_at(consume));
 	return due;
 }
 

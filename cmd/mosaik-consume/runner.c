@@ -224,9 +224,9 @@ bool runner_next_outcome(struct runner *runner, struct runner_outcome *outcome)
 	return queue_take(&runner->outcomes, outcome, sizeof *outcome);
 }
 
-bool runner_is_full(const struct runner *runner)
+size_t runner_room(const struct runner *runner)
 {
-	return runner->running == runner->parallel;
+	return runner->parallel - runner->running;
 }
 
 void runner_interrupt(struct runner *runner, int signal_number)

@@ -31,9 +31,15 @@ void worker_fail(struct node *node, link_id link, uint64_t offset, int status)
 
 void worker_request(struct worker *worker, struct node *node)
 {
-	while (worker->refused.count > 0) {
-		node_request(node, worker->refused.slot[0].key);
-		number_table_remove(&worker->refused, worker->refused.slot[0].key);
+	for (size_t i = 0; i < worker->refused.count;) {
+		link_id link = worker->refused.slot[i].key;
+
+		if (!solo_may_request(&worker->solo, link)) {
+			i++;
+			continue;
+		}
+		node_request(node, link);
+		number_table_remove(&worker->refused, link);
 	}
 }
 

@@ -13,6 +13,7 @@ struct worker {
 	bool is_on;
 	bool answers;                /* --reply: the output of each command is sent to the producer */
 	struct number_table refused; /* set of links to which records were returned; the values are unused */
+	struct solo solo;
 };
 
 void worker_free(struct worker *worker);

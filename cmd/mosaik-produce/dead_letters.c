@@ -10,6 +10,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
 #include "node/node.h"
+#include "os/directory.h"
 #include "os/file.h"
 
 #define PENDING_MAX (512 * 1024)
@@ -30,10 +31,11 @@ static void close_file(struct dead_letters *letters)
 /* Replaces the open file, if there is one. Returns 0 or errno. */
 static int open_file(struct dead_letters *letters)
 {
-	int fd = open(letters->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+	int fd = open(letters->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		return errno;
+	(void)directory_sync_parent(letters->path); /* fails for devices, and in a directory that is not readable */
 	if (letters->output)
 		close_file(letters);
 	letters->fd = fd;

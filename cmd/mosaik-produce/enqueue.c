@@ -86,7 +86,7 @@ static int check_storage(const struct enqueue *enqueue, int error)
 {
 	if (error == 0)
 		return 0;
-	report("storage", NULL, "cannot write to '%s': %s; " NOTHING, enqueue->settings->data, strerror(error));
+	report("storage", NULL, "cannot write to '%s': %s; " NOTHING, enqueue->settings->data, spool_inbox_reason(error));
 	return EXIT_IO;
 }
 
@@ -137,12 +137,41 @@ static int store_batches(struct enqueue *enqueue)
 	return status;
 }
 
-static int store_all(struct enqueue *enqueue, const struct id *stream)
+static int check_network(const struct journal_label *label, const char *stream)
 {
-	int status = check_storage(enqueue, inbox_writer_open(enqueue->settings->data, stream, &enqueue->writer));
+	static const char *const hints[] = {"give the network secret of the producer",
+		"to use the directory for both networks, first run a producer on this one", NULL};
+
+	switch (network_match_of(journal_label_find_uses(label))) {
+	case NETWORK_MISMATCHES:
+		report("other-network", hints, "the producer of stream '%s' in '%s' uses another network; " NOTHING, stream,
+			label->directory);
+		return EXIT_CONFIG;
+	case NETWORK_DOUBTFUL:
+		warn("'%s' also has stream '%s' for another network; these records wait for a producer on this one",
+			label->directory, stream);
+		break;
+	case NETWORK_UNVERIFIED:
+		warn("stream '%s' is new in '%s' for this network; if it should exist, check the network secret", stream,
+			label->directory);
+		break;
+	case NETWORK_MATCHES:
+		break;
+	}
+	return 0;
+}
+
+static int store_all(struct enqueue *enqueue, const char *stream)
+{
+	struct journal_label label = spool_label(enqueue->settings, stream);
+	int status = check_network(&label, stream);
 
 	if (status == 0)
-		spool_create_identity(enqueue->settings, stream);
+		status = check_storage(enqueue, inbox_writer_open(label.directory, &label.journal, &enqueue->writer));
+	if (status == 0) {
+		spool_create_identity(enqueue->settings, &label.journal);
+		journal_label_write(&label);
+	}
 	while (status == 0 && !enqueue->has_ended) {
 		status = fill(enqueue);
 		if (status == 0)
@@ -156,7 +185,7 @@ static int store_all(struct enqueue *enqueue, const struct id *stream)
 	return status != 0 ? status : check_storage(enqueue, inbox_writer_commit(enqueue->writer));
 }
 
-int enqueue_run(const struct produce_settings *settings, const struct id *stream)
+int enqueue_run(const struct produce_settings *settings, const char *stream)
 {
 	struct enqueue enqueue = {.settings = settings, .message = settings->message, .signals = watch_signals()};
 	msec timeout = settings->common.timeout;

@@ -8,8 +8,8 @@
 
 /*
  * Reads stdin or -m to its end, and returns the exit status. Either all records are enqueued or none. Joins no network. After
- * SIGINT, SIGTERM or SIGHUP it prints a message and ends the process with that signal. stream: the id of the journal.
+ * SIGINT, SIGTERM or SIGHUP it prints a message and ends the process with that signal.
  */
-int enqueue_run(const struct produce_settings *settings, const struct id *stream);
+int enqueue_run(const struct produce_settings *settings, const char *stream);
 
 #endif

@@ -8,8 +8,7 @@
 #include "base/one_line.h"
 #include "cmd/mosaik-produce/too_long.h"
 
-#define FINISH_WITHIN 1000              /* msec for the rest of a record after a stop */
-#define FINISH_BYTES_MAX (256 * 1024)   /* limit for the rest of a record at the exit, which does not wait */
+#define FINISH_BYTES_MAX ((size_t)256 * 1024)   /* of the rest of a record, in one call of intake_take_rest */
 #define BYTE_READ_COST 256              /* a one-byte read counts as this many bytes of work */
 
 static void on_input(void *self)
@@ -92,8 +91,19 @@ size_t intake_queued(const struct record_intake *intake)
 	return intake->queue.size - intake->queue_at;
 }
 
+/* A router ends its queues only between two records. */
+static bool may_complete_record(const struct record_intake *intake)
+{
+	if (intake->is_routed)
+		return intake->queue_end == STDIO_AGAIN;
+	return intake->input && !record_reader_is_at_boundary(intake->reader) &&
+		intake->settings->common.framing != FRAMING_WHOLE;
+}
+
 enum publisher_input intake_state(const struct record_intake *intake)
 {
+	if (may_complete_record(intake))
+		return PUBLISHER_INPUT_INCOMPLETE;
 	if (!record_reader_is_empty(intake->reader))
 		return PUBLISHER_INPUT_BUFFERED;
 	return intake->queue_end == STDIO_FAILED && intake_queued(intake) == 0 ? PUBLISHER_INPUT_FAILED : PUBLISHER_INPUT_EMPTY;
@@ -159,7 +169,7 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 
 	if (intake->is_routed)
 		return read_queue(intake, most, work);
-	if (is_stopping && (record_reader_is_empty(intake->reader) || now >= intake->stop_by))
+	if (is_stopping && (record_reader_is_at_boundary(intake->reader) || (now >= intake->stop_by && !intake->is_readable)))
 		stop_here(intake);
 	if (intake->has_ended)
 		return STDIO_END;
@@ -176,6 +186,8 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 		*work += is_stopping ? BYTE_READ_COST : size;
 	} else if (status == STDIO_AGAIN) {
 		intake->is_readable = false;
+		if (now >= intake->stop_by)
+			return STDIO_OK; /* the next call ends the input */
 	} else if (status == STDIO_FAILED) {
 		report("stdin", NULL, "cannot read stdin: %s", strerror(errno));
 	} else if (is_stopping) {
@@ -194,14 +206,14 @@ static bool read_next_byte(struct record_intake *intake)
 
 	if (intake->is_routed)
 		return read_queue(intake, SIZE_MAX, &work) == STDIO_OK;
-	if (!intake->input || record_reader_is_empty(intake->reader) || intake->settings->common.framing == FRAMING_WHOLE)
+	if (!may_complete_record(intake))
 		return false;
 	intake->stop_by = MSEC_NEVER - 1;
 	intake->is_readable = true;
-	if (intake->read_at_exit++ < FINISH_BYTES_MAX && intake_read(intake, 0, 1, &work) == STDIO_OK)
-		return true;
-	intake_warn_of_cut(intake);
-	return false;
+	enum stdio_status status = intake_read(intake, 0, 1, &work);
+	if (status == STDIO_FAILED)
+		intake_close(intake);
+	return status == STDIO_OK;
 }
 
 struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count)
@@ -209,16 +221,20 @@ struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count)
 	struct blob *batch = NULL;
 
 	record_reader_limit(intake->reader, UINT64_MAX);
-	do
-		if (record_reader_batch(intake->reader, &batch, count) != OK)
+	for (size_t reads = 0;; reads++) {
+		if (record_reader_batch(intake->reader, &batch, count) != OK) {
+			intake_close(intake);
 			return NULL;
-	while (!batch && read_next_byte(intake));
+		}
+		if (batch || reads == FINISH_BYTES_MAX || !read_next_byte(intake))
+			break;
+	}
 	return batch;
 }
 
 void intake_warn_of_cut(const struct record_intake *intake)
 {
-	if (!record_reader_is_empty(intake->reader))
+	if (!record_reader_is_at_boundary(intake->reader))
 		report("unfinished", NULL,
 			"stopped inside a record: the part that was read is not sent, and the rest stays in the input");
 }
@@ -238,9 +254,9 @@ void intake_stop(struct record_intake *intake, msec now)
 {
 	enum framing framing = intake->settings->common.framing;
 
-	if (intake->is_routed) {
-		intake_put_end(intake, true);
-	} else if (!intake->input) {
+	if (intake->is_routed)
+		return;
+	if (!intake->input) {
 		intake->has_ended = true;
 	} else if (input_is_at_end(intake->input)) {
 		reach_end(intake);
@@ -248,6 +264,6 @@ void intake_stop(struct record_intake *intake, msec now)
 		intake->is_cut = true;
 		stop_here(intake);
 	} else {
-		intake->stop_by = now + FINISH_WITHIN;
+		intake->stop_by = now + PUBLISHER_FINISH_WITHIN;
 	}
 }

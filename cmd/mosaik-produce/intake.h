@@ -20,7 +20,6 @@ struct record_intake {
 	bool has_read;
 	bool is_cut;            /* stopped before the end of a byte stream, which is incomplete without it */
 	msec stop_by;           /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
-	size_t read_at_exit;    /* bytes */
 	bool is_routed;         /* the input is `queue` instead of stdin */
 	struct buffer queue;    /* records in FRAMING_U32, of which `queue_at` bytes were read */
 	size_t queue_at;
@@ -45,7 +44,7 @@ void intake_free(struct record_intake *intake);
  * if the input is invalid; the error is printed. */
 MUST_CHECK bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count);
 /* Like intake_take, for use at the exit; errors are ignored. Completes the last record from input that is already available.
- * Returns NULL if no whole record is left. */
+ * Returns NULL if no whole record is left now. If `is_readable` is still set, more input is available. */
 struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count);
 void intake_warn_of_cut(const struct record_intake *intake); /* if a part of a record was read */
 

@@ -192,6 +192,8 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	progress_end(&produce->progress);
 	produce->messages.is_closing = true;
 	struct publisher_closed closed = publisher_close(&produce->publisher, now, cause);
+	if (produce->publisher.has_accepted && cause != PUBLISHER_BAD_INPUT)
+		intake_warn_of_cut(&produce->intake);
 	if (produce->key_lock >= 0)
 		close(produce->key_lock);
 	intake_close(&produce->intake);
@@ -333,14 +335,12 @@ static void notify(void *self, msec now, enum publisher_event event)
 				producer_subscribers_of(produce->producer, now, &produce->publisher.options.counted, SIZE_MAX));
 		produce->status = session_found_nobody(produce->session);
 		break;
-	case PUBLISHER_WROTE_ALL:
-		intake_warn_of_cut(&produce->intake);
-		break;
 	case PUBLISHER_LINGERS:
 		messages_warn_lingering(produce->producer);
 		break;
 	case PUBLISHER_BROKE:
-		intake_close(&produce->intake);
+		if (produce->publisher.cause != PUBLISHER_NO_CONSUMER)
+			intake_close(&produce->intake);
 		collector_stop(&produce->hub);
 		break;
 	}
@@ -364,6 +364,8 @@ static void turn(void *self, msec now)
 		produce->publisher.bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
 	if (!publisher_turn(&produce->publisher, now))
 		leave(produce, now, produce->publisher.cause);
+	else if (produce->publisher.phase == PUBLISHER_FINISHING && produce->intake.is_readable)
+		runtime_again(produce->session->runtime);
 	/* Records just written may have had no consumer, and records just read must be passed on. */
 	if (produce->producer)
 		(void)serve_outputs(produce, now);
@@ -373,7 +375,7 @@ static msec deadline(void *self)
 {
 	const struct produce *produce = self;
 	msec now = runtime_now(produce->session->runtime);
-	msec due = msec_min(session_deadline(produce->session), publisher_deadline(&produce->publisher, now));
+	msec due = msec_min(produce->session->stats_due, publisher_deadline(&produce->publisher, now));
 
 	if (produce->intake.stop_by > now)
 		due = msec_min(due, produce->intake.stop_by);
@@ -423,6 +425,7 @@ static void open_producer(struct produce *produce)
 	struct producer_options options = {.subscribers_max = settings->max_consumers, .waiting_max = settings->max_waiting,
 		.on_slow = settings->on_slow, .buffer = settings->buffer, .tell_undelivered = settings->undelivered != NULL,
 		.max_stall = settings->max_stall, .linger = settings->linger, .tries_max = settings->retry,
+		.is_linger_default = settings->is_linger_default,
 		.wants_answers = settings->replies, .needs_consumer = settings->min_consumers > 0, .rate = settings->rate};
 
 	rule_add_tags(&produce->accept, &settings->accept_tags);
@@ -495,7 +498,7 @@ static int write_to_inbox(const struct produce_settings *settings, const char *s
 	if (settings->keep_text)
 		warn("--keep has no effect here; give it to the producer that serves '%s'", settings->data);
 	spool_become_owner(settings, &journal);
-	return settings->enqueue ? enqueue_run(settings, &journal) : group_command_run(settings, stream, &journal);
+	return settings->enqueue ? enqueue_run(settings, stream) : group_command_run(settings, stream, &journal);
 }
 
 static void require_permissions(const struct produce_settings *settings, const char *stream)

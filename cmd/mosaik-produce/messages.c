@@ -55,6 +55,9 @@ static void warn_too_slow(const struct messages *messages, const char *peer, con
 
 	if (!id_is_zero(&fact->group))
 		result = "its records return to its group";
+	else if (fact->has_lingered && messages->settings->is_linger_default)
+		result = "it received everything, but acknowledged nothing within --max-stall; "
+			 "raise --max-stall for slow commands or readers";
 	else if (fact->has_lingered)
 		result = "it received everything, but acknowledged nothing within --linger; "
 			 "raise --linger for slow commands or readers";
@@ -75,7 +78,7 @@ static void warn_departure(const struct messages *messages, const struct streams
 			fact->missed, stall_cause(messages, fact));
 	if (fact->returns || fact->is_ours)
 		return;
-	if (fact->acknowledged && !fact->verified) {
+	if (fact->acknowledged && !fact->verified && fact->missed == 0) {
 		warn("consumer %s did not receive exactly what was sent", peer);
 	} else if (fact->reason == ERROR_TOO_SLOW) {
 		warn_too_slow(messages, peer, fact);
@@ -167,7 +170,12 @@ void messages_on_journal(const struct journal_notice *notice)
 			notice->bytes, notice->file);
 		break;
 	case JOURNAL_DAMAGED:
-		if (notice->count == 0)
+		if (notice->error != 0)
+			report("damaged",
+				(const char *const[]){"to import it, make it readable and change its suffix to .records", NULL},
+				"cannot read '%s': %s; it is quarantined with %" PRIu64 " records", notice->file,
+				strerror(notice->error), notice->count);
+		else if (notice->count == 0)
 			report("damaged", NULL, "'%s' is damaged, but no record in it is known to be lost", notice->file);
 		else if (notice->first == UINT64_MAX)
 			report("damaged", NULL, "'%s' is damaged: %" PRIu64 " records cannot be imported", notice->file,
@@ -196,7 +204,8 @@ void messages_on_spool(void *self, struct spool_notice notice)
 	struct messages *messages = self;
 	const char *data = messages->settings->data;
 	const char *hint = "; acknowledged records stay until the retention ends, so free space or lower --keep";
-	char name[ID_TEXT_SIZE];
+	const struct group_backlog group = {.name = notice.group, .label = notice.label};
+	char name[GROUP_TEXT_SIZE];
 
 	if (notice.kind == SPOOL_NOTICE_FULL) {
 		warn("the disk of '%s' is full: the input waits until there is room%s", data,
@@ -210,6 +219,11 @@ void messages_on_spool(void *self, struct spool_notice notice)
 	} else if (notice.kind == SPOOL_NOTICE_UNKNOWN_GROUP) {
 		id_format(&notice.group, name);
 		warn("a command in the inbox is ignored: there is no consumer group %s", name);
+	} else if (notice.kind == SPOOL_NOTICE_PAST_END) {
+		warn("--rewind of consumer group '%s' is ignored: its offset is past the end", name_of(&group, name));
+	} else if (notice.kind == SPOOL_NOTICE_SKIPPED) {
+		warn("--rewind has skipped %" PRIu64 " unfinished records of consumer group '%s'", notice.records,
+			name_of(&group, name));
 	} else if (notice.kind == SPOOL_NOTICE_NOT_IMPORTED && !messages->is_inbox_quiet) {
 		warn("records were enqueued after the input ended; they wait for the next start "
 		     "(--follow imports them at once)");

@@ -19,6 +19,7 @@
 #define STREAMS_MAX 64
 #define QUEUE_MAX (1u << 20)               /* bytes for one stream, above which stdin is not read */
 #define READS_PER_TURN 8
+#define FINISH_READS_PER_TURN (QUEUE_MAX / 4)
 #define KEY_NAME "mosaik-produce: routing" /* with --data, the node key is stored like that of a stream with this name */
 
 struct lane {
@@ -36,6 +37,7 @@ struct router {
 	bool is_fixed;            /* the operands name all streams */
 	struct input *input;      /* NULL: reading has stopped */
 	bool is_readable;
+	msec finish_by;           /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
 	struct record_reader *reader;
 	struct buffer names;      /* see framing_streams.h */
 	uint64_t records;
@@ -80,6 +82,8 @@ static struct lane *open_lane(struct router *router, const char *name, const str
 		.key_lock = -1,
 		.stream = lane->name};
 	produce_open(&lane->produce);
+	if (router->session.died_of != 0)
+		produce_program.signal(&lane->produce, router->session.died_of);
 	return lane;
 }
 
@@ -196,6 +200,8 @@ static size_t may_read(struct router *router)
 
 	if (!router->input || !router->is_readable)
 		return 0;
+	if (router->finish_by != MSEC_NEVER)
+		return 1;
 	for (size_t i = 0; i < router->count; i++) {
 		const struct produce *produce = &router->lane[i]->produce;
 		size_t queued = intake_queued(&produce->intake);
@@ -230,20 +236,36 @@ static bool read_once(struct router *router, size_t most)
 	} else if (!route_all(router)) {
 		fail_input(router, router->is_denied ? EXIT_REFUSED : EXIT_DATA);
 	} else if (status == STDIO_END) {
-		stop_reading(router, true);
+		stop_reading(router, !router->cause);
 	}
 	return status == STDIO_OK;
 }
 
-/* Completes the current record from input that is available now, so that a later reader of stdin starts with a whole one. */
-static void finish_record(struct router *router)
+/* From now on, only the rest of the current record is read, so that a later reader of stdin starts with a whole one. */
+static void begin_stop(struct router *router, msec now)
 {
-	for (size_t i = 0; router->input && i < QUEUE_MAX / 4 && !record_reader_is_empty(router->reader); i++)
+	if (router->finish_by != MSEC_NEVER)
+		return;
+	router->finish_by = now + PUBLISHER_FINISH_WITHIN;
+	runtime_again(router->session.runtime);
+}
+
+/* The producers wait for the end of their queues at least as long, so the last record still reaches its stream. */
+static void finish_record(struct router *router, msec now)
+{
+	for (size_t i = 0; router->input && i < FINISH_READS_PER_TURN && !record_reader_is_at_boundary(router->reader); i++)
 		if (!read_once(router, 1))
 			break;
-	if (router->input && !record_reader_is_empty(router->reader))
+	if (!router->input || (!record_reader_is_at_boundary(router->reader) && now < router->finish_by))
+		return;
+	if (!record_reader_is_at_boundary(router->reader))
 		report("unfinished", NULL,
 			"stopped inside a record: the part that was read is not sent, and the rest stays in the input");
+	if (router->count == 0 && router->session.died_of == 0) {
+		report("deadline", NULL, "the timeout (-W) expired");
+		router->status = EXIT_DEADLINE;
+	}
+	stop_reading(router, router->session.died_of != 0 && !router->cause);
 }
 
 static void read_input(struct router *router)
@@ -275,7 +297,7 @@ static bool turn_lanes(struct router *router, msec now)
 		if (produce->producer)
 			produce_program.turn(produce, now);
 		if (!router->cause &&
-			(produce->producer ? produce->publisher.phase == PUBLISHER_BROKEN : produce->status != EXIT_YES))
+			(produce->producer ? produce->publisher.cause != PUBLISHER_DONE : produce->status != EXIT_YES))
 			router->cause = router->lane[i];
 		runs |= produce->producer != NULL;
 	}
@@ -290,15 +312,16 @@ static void turn(void *self, msec now)
 
 	if (!router_pull_facts(router))
 		fail_input(router, EXIT_REFUSED);
-	if (router->count == 0 && router->input && session_is_late(&router->session, now)) {
-		report("deadline", NULL, "the timeout (-W) expired");
-		fail_input(router, EXIT_DEADLINE);
-	}
-	read_input(router);
+	if (session_is_late(&router->session, now))
+		begin_stop(router, now);
+	if (router->finish_by == MSEC_NEVER)
+		read_input(router);
+	else
+		finish_record(router, now);
 	runs = turn_lanes(router, now);
-	if (router->cause && router->input) {
+	if (router->cause && router->input && router->finish_by == MSEC_NEVER) {
 		warn("%s has failed, so the rest of the input is not read", router->cause->place);
-		stop_reading(router, false);
+		begin_stop(router, now);
 	}
 	if (session_stats_due(&router->session, now))
 		print_stats(router, now);
@@ -312,8 +335,10 @@ static void turn(void *self, msec now)
 static msec deadline(void *self)
 {
 	const struct router *router = self;
-	msec due = session_deadline(&router->session);
+	msec due = router->session.stats_due;
 
+	if (router->input)
+		due = msec_min(due, router->finish_by != MSEC_NEVER ? router->finish_by : router->session.deadline);
 	for (size_t i = 0; i < router->count; i++)
 		if (router->lane[i]->produce.producer)
 			due = msec_min(due, produce_program.deadline(&router->lane[i]->produce));
@@ -325,8 +350,7 @@ static void on_signal(void *self, int number)
 	struct router *router = self;
 
 	if (number != SIGUSR1) {
-		finish_record(router);
-		stop_reading(router, true);
+		begin_stop(router, runtime_now(router->session.runtime));
 		router->session.died_of = number;
 	}
 	for (size_t i = 0; i < router->count; i++) {
@@ -363,7 +387,7 @@ static void check(const struct produce_settings *settings, char *const *stream, 
 int router_run(struct produce_settings *settings, char *const *stream, size_t count)
 {
 	static const struct program program = {turn, deadline, on_signal};
-	struct router router = {.settings = settings, .is_fixed = count > 0, .is_readable = true};
+	struct router router = {.settings = settings, .is_fixed = count > 0, .is_readable = true, .finish_by = MSEC_NEVER};
 	struct keypair own;
 	struct id id;
 	int status, key_lock;

@@ -17,6 +17,7 @@
 #define BUFFER_DEFAULT 1024
 #define MAX_STALL_DEFAULT (30 * 1000)
 #define LINGER_DEFAULT (5 * 1000)
+#define LINGER_UNSET (-1)
 #define RETRY_DEFAULT 5
 #define RATE_MAX 1000000000        /* records per span: far more than can be sent, and small enough that no product overflows */
 
@@ -122,6 +123,9 @@ void settings_read(struct produce_settings *settings)
 	read_keep(settings);
 	read_choices(settings);
 	read_rate(settings);
+	settings->is_linger_default = settings->linger == LINGER_UNSET;
+	if (settings->is_linger_default)
+		settings->linger = LINGER_DEFAULT;
 	/* What is kept is there for the first consumer, too. */
 	if (settings->min_consumers == MIN_CONSUMERS_UNSAID)
 		settings->min_consumers = settings_keep(settings) ? 0 : MIN_CONSUMERS_DEFAULT;
@@ -211,7 +215,7 @@ const struct produce_settings settings_defaults = {
 	.buffer = BUFFER_DEFAULT,
 	.max_stall = MAX_STALL_DEFAULT,
 	.retry = RETRY_DEFAULT,
-	.linger = LINGER_DEFAULT,
+	.linger = LINGER_UNSET,
 	.max_record = RECORD_SIZE_MAX,
 	.on_long_text = "fail",
 };

@@ -39,6 +39,7 @@ struct produce_settings {
 	bool replies;                  /* print what consumers answer */
 	uint64_t retry;                /* tries of a record that consumers with --as fail at */
 	msec linger;
+	bool is_linger_default;
 	uint64_t max_record;
 	const char *on_long_text;
 	enum long_action on_long;      /* from it */

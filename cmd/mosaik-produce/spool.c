@@ -52,6 +52,11 @@ struct id spool_journal_id(const struct produce_settings *settings, const char *
 	return id_hash(bytes_of(both, sizeof both));
 }
 
+struct journal_label spool_label(const struct produce_settings *settings, const char *stream)
+{
+	return (struct journal_label){settings->data, spool_journal_id(settings, stream), options_id("stream", stream)};
+}
+
 static void key_path(const struct produce_settings *settings, const struct id *stream, char path[STORE_PATH_MAX])
 {
 	char id[ID_TEXT_SIZE];
@@ -120,6 +125,8 @@ static struct journal_found open_journal(const struct produce_settings *settings
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
 			settings->data);
+	struct journal_label label = spool_label(settings, stream);
+	journal_label_write(&label);
 	*files = (struct journal_spool){.directory = settings->data,
 		.journal = journal,
 		.inbox = inbox_open(settings->data, &options.stream, journal),
@@ -161,6 +168,11 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 	}
 	spool.producer = node_produce(spool.node, runtime_now(runtime), stream, &options);
 	return spool;
+}
+
+const char *spool_inbox_reason(int error)
+{
+	return error == EACCES ? "Permission denied (run this command as the user who owns the directory)" : strerror(error);
 }
 
 void spool_become_owner(const struct produce_settings *settings, const struct id *stream)

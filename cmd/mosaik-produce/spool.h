@@ -6,11 +6,13 @@
 
 #include "cmd/mosaik-produce/messages.h"
 #include "cmd/session/session.h"
+#include "journal/journal_label.h"
 #include "journal/journal_spool.h"
 #include "publisher/spool.h"
 
 /* Identifies a stream and its network in a data directory. The name must have passed options_id. */
 struct id spool_journal_id(const struct produce_settings *settings, const char *stream);
+struct journal_label spool_label(const struct produce_settings *settings, const char *stream);
 
 /* Creates the producer's key if it is missing, for --enqueue. The first start then needs no free space, and a backup from
  * before that start has the identity by which consumers recognise it. */
@@ -29,5 +31,6 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
  * Exits with status 74 if that fails. stream: the id of the journal.
  */
 void spool_become_owner(const struct produce_settings *settings, const struct id *stream);
+const char *spool_inbox_reason(int error); /* the text for the errno of a writer of the inbox */
 
 #endif

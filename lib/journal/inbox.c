@@ -45,12 +45,14 @@ struct inbox {
 	bool is_claimed;        /* the name of the current file maps its next record to the journal's next offset */
 	bool is_blocked;        /* the disk was too full for a claim; the next scan retries */
 	struct inbox_file current;
+	int open_error;         /* errno if the current file is unreadable; 0 otherwise */
 	struct journal_scan scan;
 };
 
 struct inbox_loss {
 	struct inbox_name name;
 	uint64_t count;
+	int error;
 };
 
 static void put_file(struct queue *files, struct inbox_file file)
@@ -181,8 +183,9 @@ static bool open_next(struct inbox *inbox)
 	inbox->has_current = true;
 	inbox->is_claimed = false;
 	inbox->scan.end = file->name.count;
-	if (error == EINVAL)
-		inbox->scan.file.size = 0;   /* it belongs to another stream: all of its records count as damaged */
+	inbox->open_error = error == EACCES || error == EPERM || error == EIO || error == ELOOP || error == ENXIO ? error : 0;
+	if (error == EINVAL || inbox->open_error != 0)
+		inbox->scan.file.size = 0;   /* it is unreadable or of another stream: all of its records count as damaged */
 	else if (error != 0 && inbox->error == 0)
 		inbox->error = error;
 	return true;
@@ -228,7 +231,7 @@ static bool advance_to(struct inbox *inbox, uint64_t index)
 		return false;
 	if (index > file->done)
 		*(struct inbox_loss *)queue_put(&inbox->notices, sizeof(struct inbox_loss)) = (struct inbox_loss){file->name,
-			index - file->done};
+			index - file->done, inbox->open_error};
 	file->done = index;
 	return true;
 }
@@ -397,7 +400,7 @@ bool inbox_next_notice(struct inbox *inbox, struct journal_notice *out)
 
 	if (!queue_take(&inbox->notices, &loss, sizeof loss))
 		return false;
-	*out = (struct journal_notice){.kind = JOURNAL_DAMAGED, .first = UINT64_MAX, .count = loss.count};
+	*out = (struct journal_notice){.kind = JOURNAL_DAMAGED, .first = UINT64_MAX, .count = loss.count, .error = loss.error};
 	quarantined_name(loss.name, name);
 	snprintf(out->file, sizeof out->file, "%.*s/%s", STORE_PATH_MAX - INBOX_NAME_SIZE - 1, inbox->path, name);
 	return true;

@@ -22,7 +22,7 @@ struct inbox_command {
 	uint64_t value; /* an offset, or msec since 1970 */
 };
 
-/* ---- writers: they create the directories if needed ---- */
+/* ---- writers: they create the directories if needed. EACCES also if the inbox belongs to another user ---- */
 
 struct inbox_writer;
 

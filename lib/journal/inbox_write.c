@@ -67,6 +67,16 @@ static int create_temporary(struct inbox_writer *writer)
 	return EBUSY;
 }
 
+/* Only its owner and root can read the file. The owners are compared on disk, because a file system may map user ids. */
+static int check_owner(const struct inbox_writer *writer)
+{
+	struct stat file, directory;
+
+	if (fstat(writer->file.fd, &file) != 0 || fstat(writer->directory, &directory) != 0)
+		return errno;
+	return file.st_uid == directory.st_uid || directory.st_uid == 0 ? 0 : EACCES;
+}
+
 /* Orders the file after all others, even if the clock was set back. This also removes the files of killed writers. */
 static int choose_order(struct inbox_writer *writer)
 {
@@ -116,6 +126,8 @@ int inbox_writer_open(const char *directory, const struct id *stream, struct inb
 		error = choose_order(writer); /* frees the space of leftovers before it is needed */
 	if (error == 0)
 		error = create_temporary(writer);
+	if (error == 0)
+		error = check_owner(writer);
 	if (error != 0)
 		inbox_writer_close(writer);
 	else

@@ -14,8 +14,6 @@
 #include "journal/journal_internal.h"
 #include "store/store_directory.h"
 
-#define CLEAN_NAME "clean"
-
 /* ---- notices ---- */
 
 void journal_notify(struct journal *journal, struct journal_event event)
@@ -223,7 +221,7 @@ static int load(struct journal *journal, bool *was_clean)
 		journal_notify(journal, (struct journal_event){.kind = JOURNAL_OFFSETS_LOST});
 	if (journal->options.replaces_retention)
 		state->retention = journal->options.retention;
-	had_file = unlinkat(journal->directory, CLEAN_NAME, 0) == 0;
+	had_file = unlinkat(journal->directory, JOURNAL_CLEAN_NAME, 0) == 0;
 	if ((!had_file && errno != ENOENT) || fsync(journal->directory) != 0)
 		return errno;
 	/* Records after the recorded end mean that the offsets file and `clean` were restored from an older copy. */
@@ -302,7 +300,7 @@ static void on_timer_closed(uv_handle_t *handle)
 /* Failure loses nothing: the next start only marks more records as redelivered. */
 static void mark_clean(const struct journal *journal)
 {
-	int fd = openat(journal->directory, CLEAN_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	int fd = openat(journal->directory, JOURNAL_CLEAN_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		return;
@@ -321,6 +319,22 @@ static void store_offsets_anyway(struct journal *journal)
 	buffer_fini(&file);
 }
 
+/* The next start would not find the records of a segment that was deleted or renamed after its last write. */
+static bool has_lost_segment(const struct journal *journal)
+{
+	for (size_t n = 0; n < journal_table_count(journal); n++) {
+		const struct journal_segment *segment = journal_table_at(journal, n);
+		struct journal_range records = unreported(journal,
+			(struct journal_range){segment->first, journal_table_end(journal, n)});
+		char name[JOURNAL_NAME_SIZE];
+
+		journal_segment_name(segment->first, name);
+		if (records.first < records.end && faccessat(journal->directory, name, F_OK, 0) != 0 && errno == ENOENT)
+			return true;
+	}
+	return false;
+}
+
 struct journal_closed journal_close(struct journal *journal)
 {
 	struct journal_closed closed = {.has_offsets = true};
@@ -333,6 +347,8 @@ struct journal_closed journal_close(struct journal *journal)
 	finish_job(journal);
 	journal->is_urgent = journal->is_urgent || (journal->is_dirty && queue_is_empty(&journal->waiting));
 	journal_write_now(journal);
+	if (journal->error == 0 && has_lost_segment(journal))
+		journal->error = ENOENT;
 	if (journal->error != 0)
 		store_offsets_anyway(journal);
 	closed.error = journal->error != 0   ? journal->error

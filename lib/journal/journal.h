@@ -9,6 +9,7 @@
  *      00000000000000000000       segments (journal_segment.h), each named by the offset of its first record
  *      00000000000000093812
  *      00000000000000093812.first empty; earlier records were deleted while the disk had no room for `places`
+ *      stream.STREAM              see journal_label.h
  *      inbox/                     see inbox.h
  *
  * A thread writes and syncs batches; those that arrive meanwhile share the next sync (group commit). No record may be sent
@@ -162,6 +163,7 @@ struct journal_notice {
 	enum journal_notice_kind kind;
 	char file[STORE_PATH_MAX];
 	uint64_t first, count, bytes;
+	int error; /* errno if a file of the inbox cannot be opened; 0 otherwise */
 };
 
 bool journal_next_notice(struct journal *journal, struct journal_notice *out);

@@ -23,6 +23,7 @@
 
 #define JOURNAL_CURSORS 16       /* cached read positions, so that sequential reads need no search */
 #define JOURNAL_AGE_PARTS 8      /* a segment spans at most this fraction of the retention */
+#define JOURNAL_CLEAN_NAME "clean"
 #define JOURNAL_MARKER ".first"  /* suffix of the file that records a deletion if `places` cannot be written */
 #define JOURNAL_MARKER_SIZE (JOURNAL_NAME_SIZE + sizeof JOURNAL_MARKER)
 

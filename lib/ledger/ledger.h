@@ -14,7 +14,7 @@
  * When an account is closed, the ledger keeps what it finished in sets of offsets. A record is
  *
  *      acknowledged   if a reader without a filter is done with it; this makes it safe to drop for an absent group
- *      finished       if any reader is done with it or filtered it out, or if it is damaged; it does not delay the exit
+ *      finished       if any reader is done with it or filtered it out; it does not delay the exit
  *      unclaimed      if only readers with a filter have passed it; a spool holds it for a new group while there is room
  *
  * The ledger is only data: it has no links, no timers and no records except the copies in open records.
@@ -38,6 +38,7 @@ struct open_record {
 	uint32_t attempts;      /* failed attempts */
 	uint8_t status;         /* exit status of the last attempt; 0: unknown */
 	bool is_marked;         /* a member may have seen it, so it is marked as redelivered */
+	bool is_suspect;        /* it may have crashed its last member, so it is retried alone. Implies is_marked */
 	/* The rest is not stored. */
 	bool is_held;
 	struct list queue;      /* in one of the lists of its group or member */

@@ -11,6 +11,7 @@
  *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
+ *   marked   0: no, 1: yes, 2: yes, and it is retried alone
  *
  * Format 1   [first unfinished record, [group, ...]]
  *   group    [name, first, first unfinished record, missed, exposed, done]
@@ -36,6 +37,7 @@
 #define GROUPS_MAX SIZE_MAX /* connected and absent groups have limits, but awaited ones have none */
 #define RANGE_SIZE 16
 #define RUN_SIZE 26
+#define MARKED_SUSPECT 2
 #define NEW_GROUP_SIZE 80            /* bytes, at most, without the label and the criteria */
 #define GROUP_GROWTH (RUN_SIZE + 16) /* bytes: one run of open records, and longer numbers */
 
@@ -58,7 +60,8 @@ static void put_ranges(struct buffer *out, const struct ranges *set)
 static bool continues(const struct open_record *last, const struct open_record *record)
 {
 	return last != NULL && record->offset == last->offset + 1 && record->holder == last->holder &&
-		record->attempts == last->attempts && record->status == last->status && record->is_marked == last->is_marked;
+		record->attempts == last->attempts && record->status == last->status && record->is_marked == last->is_marked &&
+		record->is_suspect == last->is_suspect;
 }
 
 static void put_open(struct buffer *out, const struct account *group)
@@ -79,7 +82,7 @@ static void put_open(struct buffer *out, const struct account *group)
 			bytes_put_be32(run + 16, 1);
 			bytes_put_be32(run + 20, record->attempts);
 			run[24] = record->status;
-			run[25] = record->is_marked;
+			run[25] = record->is_suspect ? MARKED_SUSPECT : record->is_marked;
 		}
 		last = record;
 	}
@@ -270,6 +273,7 @@ static void get_open(struct cbor *in, struct account *group)
 			record->attempts = bytes_get_be32(run + 20);
 			record->status = run[24];
 			record->is_marked = run[25] != 0;
+			record->is_suspect = run[25] == MARKED_SUSPECT;
 		}
 	}
 }

@@ -27,12 +27,17 @@ void publisher_init(struct publisher *publisher, msec now, const struct publishe
 	*publisher = (struct publisher){.options = *options, .spool = spool, .waiting_since = now};
 	publisher->pace = pace_new(options->rate, now);
 	publisher->has_accepted = options->is_read_ahead;
-	publisher->drained_at = publisher->pause_at = publisher->warn_at = MSEC_NEVER;
+	publisher->drained_at = publisher->pause_at = publisher->warn_at = publisher->finish_by = MSEC_NEVER;
 	producer_gather(spool.producer, spool.journal && options->consumers_min > 1);
 }
 
 void publisher_fini(struct publisher *publisher)
 {
+	struct spool_batch batch;
+
+	while (queue_take(&publisher->rest, &batch, sizeof batch))
+		blob_drop(batch.records);
+	queue_fini(&publisher->rest);
 	spool_fini(&publisher->spool);
 }
 
@@ -74,7 +79,7 @@ void publisher_on_fact(struct publisher *publisher, msec now, const struct strea
 void publisher_fail(struct publisher *publisher, msec now, enum publisher_cause cause)
 {
 	ASSERT(publisher->phase != PUBLISHER_CLOSED && cause != PUBLISHER_DONE);
-	if (publisher->phase == PUBLISHER_BROKEN)
+	if (publisher->phase >= PUBLISHER_BROKEN)
 		return;
 	publisher->phase = PUBLISHER_BROKEN;
 	publisher->cause = cause;
@@ -106,7 +111,6 @@ static bool try_end(struct publisher *publisher, msec now, enum publisher_fed fe
 	}
 	if (!spool_is_done(spool))
 		return false; /* a turn follows the next sync */
-	notify(publisher, now, PUBLISHER_WROTE_ALL);
 	if (fed == PUBLISHER_FED_CUT) {
 		publisher_fail(publisher, now, PUBLISHER_STOPPED);
 		return true;
@@ -132,7 +136,8 @@ static void run(struct publisher *publisher, msec now)
 	enum publisher_fed fed = publisher->options.ops->feed(publisher->options.self, now);
 	if (fed != PUBLISHER_FED_SOME && publisher->phase == PUBLISHER_RUNNING)
 		(void)try_end(publisher, now, fed);
-	else if (publisher->is_stopping && !input_is(publisher, PUBLISHER_INPUT_BUFFERED))
+	else if (publisher->is_stopping && !input_is(publisher, PUBLISHER_INPUT_BUFFERED) &&
+		!input_is(publisher, PUBLISHER_INPUT_INCOMPLETE))
 		spool_stop_importing(&publisher->spool);
 }
 
@@ -197,7 +202,9 @@ static msec closes_at(const struct publisher *publisher)
 	if (publisher->phase == PUBLISHER_BROKEN && publisher->drained_at == MSEC_NEVER)
 		return MSEC_NEVER;
 	if (publisher->phase == PUBLISHER_BROKEN)
-		return producer_is_acknowledged(producer) ? 0 : msec_after(publisher->drained_at, options->linger);
+		return producer_is_acknowledged(producer)
+			? 0
+			: msec_after(publisher->drained_at, producer_final_patience(producer));
 	/* At a stop, records in the journal need not wait for a later consumer. */
 	if (is_urgent(publisher) &&
 		(producer_subscribers(producer) == 0 || (publisher->is_paused && producer_is_acknowledged(producer))))
@@ -215,17 +222,43 @@ static bool linger(struct publisher *publisher, msec now)
 		if (spool->rule == DELETE_FINISHED)
 			notify(publisher, now, PUBLISHER_LINGERS);
 	}
-	if (publisher->phase == PUBLISHER_BROKEN && publisher->drained_at == MSEC_NEVER &&
-		(publisher->is_paused || (spool_is_done(spool) && producer_is_drained(spool->producer))))
-		publisher->drained_at = now;
+	if (publisher->phase == PUBLISHER_BROKEN &&
+		(publisher->is_paused || (spool_is_done(spool) && producer_is_drained(spool->producer)))) {
+		uint64_t unacknowledged = producer_backlog(spool->producer, now).records;
+
+		if (publisher->drained_at == MSEC_NEVER || unacknowledged < publisher->unacknowledged)
+			publisher->drained_at = now;
+		publisher->unacknowledged = unacknowledged;
+	}
 	if (publisher->phase == PUBLISHER_ENDING && now >= closes_at(publisher))
 		spool_maintain(spool, now); /* a command in the inbox may have rewound a group */
 	return now < closes_at(publisher);
 }
 
+static void collect_rest(struct publisher *publisher)
+{
+	struct spool_batch batch;
+
+	while (publisher->has_accepted && publisher->options.ops->take_rest(publisher->options.self, &batch))
+		*(struct spool_batch *)queue_put(&publisher->rest, sizeof batch) = batch;
+}
+
+/* Returns whether to wait for the rest of a record, which the next reader of the input would get otherwise. */
+static bool finish(struct publisher *publisher, msec now)
+{
+	publisher->phase = PUBLISHER_FINISHING;
+	publisher->finish_by = msec_min(publisher->finish_by, now + PUBLISHER_FINISH_WITHIN);
+	producer_pause(publisher->spool.producer);
+	if (input_is(publisher, PUBLISHER_INPUT_INCOMPLETE))
+		collect_rest(publisher);
+	return now < publisher->finish_by && input_is(publisher, PUBLISHER_INPUT_INCOMPLETE);
+}
+
 bool publisher_turn(struct publisher *publisher, msec now)
 {
 	ASSERT(publisher->phase != PUBLISHER_CLOSED);
+	if (publisher->phase == PUBLISHER_FINISHING)
+		return finish(publisher, now);
 	spool_turn(&publisher->spool, now);
 	if (publisher->spool.phase == SPOOL_FAILED)
 		publisher_fail_storage(publisher, now);
@@ -236,11 +269,11 @@ bool publisher_turn(struct publisher *publisher, msec now)
 	}
 	if (now >= publisher->options.deadline) {
 		publisher->cause = PUBLISHER_TIMED_OUT;
-		return false;
+		return finish(publisher, now);
 	}
 	call_roll(publisher, now);
 	if (publisher->phase == PUBLISHER_ENDING || publisher->phase == PUBLISHER_BROKEN)
-		return linger(publisher, now);
+		return linger(publisher, now) || finish(publisher, now);
 	if (!has_consumers(publisher, now) && !is_urgent(publisher))
 		wait_for_consumers(publisher, now);
 	else if (!awaits_roll_call(publisher))
@@ -251,16 +284,20 @@ bool publisher_turn(struct publisher *publisher, msec now)
 bool publisher_stop(struct publisher *publisher, msec now, msec deadline)
 {
 	publisher->is_stopping = true;
+	publisher->finish_by = msec_min(publisher->finish_by, now + PUBLISHER_FINISH_WITHIN);
 	publisher->options.deadline = msec_min(publisher->options.deadline, deadline);
 	if (publisher->spool.journal)
 		publisher->pause_at = msec_min(publisher->pause_at, now + PAUSE_AFTER);
-	return publisher->phase != PUBLISHER_WAITING || (publisher->has_accepted && publisher->spool.journal);
+	return publisher->phase != PUBLISHER_WAITING || (publisher->has_accepted && publisher->spool.journal) ||
+		finish(publisher, now);
 }
 
 msec publisher_deadline(const struct publisher *publisher, msec now)
 {
 	msec due = msec_min(publisher->options.deadline, spool_due(&publisher->spool));
 
+	if (publisher->phase == PUBLISHER_FINISHING)
+		return publisher->finish_by;
 	if (publisher->roll_call_until != 0)
 		due = msec_min(due, publisher->roll_call_until);
 	if (publisher->phase == PUBLISHER_WAITING && !(awaits_roll_call(publisher) && has_consumers(publisher, now)))
@@ -285,7 +322,8 @@ static bool store_rest(struct publisher *publisher, msec now, uint64_t *lost)
 	uint64_t unsent = 0, dropped = 0, ticket;
 	struct spool_batch batch;
 
-	while (publisher->has_accepted && options->ops->take_rest(options->self, &batch)) {
+	collect_rest(publisher);
+	while (queue_take(&publisher->rest, &batch, sizeof batch)) {
 		if (spool->journal && spool->phase != SPOOL_FAILED && spool_has_room(spool, true)) {
 			spool_write(spool, now, batch);
 			continue;

@@ -1,7 +1,7 @@
 /*
  * publisher.h - the lifetime of a stream at its source: when input is admitted, when the stream ends, and what a stop stores.
  *
- *      WAITING <--> RUNNING --> ENDING --> CLOSED
+ *      WAITING <--> RUNNING --> ENDING --> FINISHING --> CLOSED
  *         |            |          |          ^
  *         +------------+----------+--> BROKEN
  *
@@ -11,13 +11,17 @@
 #ifndef PUBLISHER_PUBLISHER_H
 #define PUBLISHER_PUBLISHER_H
 
+#include "base/queue.h"
 #include "publisher/spool.h"
+
+#define PUBLISHER_FINISH_WITHIN 1000 /* msec for the rest of the current record at a stop */
 
 enum publisher_phase {
 	PUBLISHER_WAITING, /* for consumers; the input is not read */
 	PUBLISHER_RUNNING,
 	PUBLISHER_ENDING, /* the end record is sent, and consumers acknowledge */
 	PUBLISHER_BROKEN, /* consumers still get what was written, but no end record, because the stream is incomplete */
+	PUBLISHER_FINISHING, /* reads only the rest of the current record; reachable from every earlier phase */
 	PUBLISHER_CLOSED /* reachable from every phase */
 };
 
@@ -35,6 +39,7 @@ enum publisher_cause {
 enum publisher_input {
 	PUBLISHER_INPUT_EMPTY, /* everything that was read is written */
 	PUBLISHER_INPUT_BUFFERED, /* records, or a part of one, were read and not written */
+	PUBLISHER_INPUT_INCOMPLETE, /* the same, and more input may complete a record; a turn follows when it arrives */
 	PUBLISHER_INPUT_FAILED /* empty, and the rest cannot be read */
 };
 
@@ -49,7 +54,6 @@ enum publisher_event {
 	PUBLISHER_AWAITS_CONSUMERS, /* in every turn that waits */
 	PUBLISHER_LOST_CONSUMERS,
 	PUBLISHER_WAIT_EXPIRED,
-	PUBLISHER_WROTE_ALL, /* every whole record of the input */
 	PUBLISHER_LINGERS, /* long after the end, without a consumer */
 	PUBLISHER_BROKE /* the owner must stop reading */
 };
@@ -61,9 +65,9 @@ struct publisher_ops {
 	bool (*is_exhausted)(void *self); /* the input is empty and at its end; consumes no record */
 	bool (*is_flushed)(void *self); /* the owner's output is written; if not, a turn follows */
 	void (*notify)(void *self, msec now, enum publisher_event event);
-	/* Only publisher_close calls the following. */
+	/* The following are called only from PUBLISHER_FINISHING on. */
 	void (*pull_facts)(void *self); /* handles the node's facts, including dead letters */
-	bool (*take_rest)(void *self, struct spool_batch *out); /* records that were read and not written; false: no more */
+	bool (*take_rest)(void *self, struct spool_batch *out); /* records that were read and not written; false: none now */
 	bool (*dead_letter)(void *self, struct spool_batch batch, uint64_t offset); /* borrowed; false: none are kept */
 	bool (*sync_dead_letters)(void *self, uint64_t *ticket); /* sets the last synced ticket; false: some are not stored */
 };
@@ -93,6 +97,9 @@ struct publisher {
 	msec waiting_since;
 	msec roll_call_until; /* see producer_call_roll */
 	msec drained_at; /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is missing */
+	uint64_t unacknowledged; /* BROKEN: records, at that time */
+	msec finish_by; /* deadline for the rest of the current record; MSEC_NEVER: no stop has begun */
+	struct queue rest; /* struct spool_batch: from take_rest */
 	msec pause_at; /* when delivery pauses */
 	msec warn_at; /* when PUBLISHER_LINGERS is due */
 	bool has_accepted; /* input may have been read, so a stop has to account for it */

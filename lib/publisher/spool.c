@@ -2,6 +2,7 @@
 #include "publisher/spool.h"
 
 #include "base/check.h"
+#include "streams/rewind.h"
 
 #define MAINTAIN_EVERY 500          /* msec; a crash must lose at most a second of acknowledgements, including the sync */
 #define MAINTAIN_SOON 50            /* msec; the interval while the input waits for a deletion */
@@ -227,14 +228,31 @@ void spool_measure(struct spool *spool, msec now)
 
 /* ---- the inbox ---- */
 
+static void change_group(struct spool *spool, msec now, const struct group_change *change)
+{
+	struct rewind_effect effect = rewind_check(spool->producer, spool_written(spool), change);
+	struct spool_notice notice = {SPOOL_NOTICE_SKIPPED, .group = change->name, .records = effect.skipped};
+	struct group_backlog group = {.crew = NULL};
+
+	if (effect.is_past_end)
+		notice.kind = SPOOL_NOTICE_PAST_END;
+	else if (!node_change_group(spool->node, now, spool->producer, change))
+		notice.kind = SPOOL_NOTICE_UNKNOWN_GROUP;
+	else if (effect.skipped == 0)
+		return;
+	while (producer_next_backlog(spool->producer, now, &group))
+		if (id_equal(&group.name, &change->name))
+			notice.label = group.label;
+	spool->notify(spool->listener, notice);
+}
+
 static void read_inbox(struct spool *spool, msec now)
 {
 	struct group_change change;
 
 	spool->ops->scan(spool->journal);
 	while (spool->ops->next_command(spool->journal, &change)) {
-		if (!node_change_group(spool->node, now, spool->producer, &change))
-			spool->notify(spool->listener, (struct spool_notice){SPOOL_NOTICE_UNKNOWN_GROUP, .group = change.name});
+		change_group(spool, now, &change);
 		store_ledger(spool, true);
 	}
 	if (!imports(spool) && state_of(spool).is_importing)
@@ -245,7 +263,9 @@ uint64_t spool_import(struct spool *spool)
 {
 	if (!spool->journal || !imports(spool) || waits_for_consumers(spool) || !state_of(spool).is_importing)
 		return 0;
-	return spool->ops->import(spool->journal);
+	uint64_t count = spool->ops->import(spool->journal);
+	note_damage(spool); /* the stream may end in this turn */
+	return count;
 }
 
 void spool_end_input(struct spool *spool)

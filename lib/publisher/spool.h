@@ -24,10 +24,14 @@ struct spool_notice {
 		SPOOL_NOTICE_STALE_OFFSETS, /* the final offsets did not fit */
 		SPOOL_NOTICE_FAILED, /* `error`; sent once */
 		SPOOL_NOTICE_UNKNOWN_GROUP, /* a command for `group` is ignored */
+		SPOOL_NOTICE_PAST_END, /* a move of `group` is ignored, because its offset does not exist */
+		SPOOL_NOTICE_SKIPPED, /* a move of `group` has skipped `records` unfinished records */
 		SPOOL_NOTICE_NOT_IMPORTED /* records in the inbox wait for the next start; sent after every scan */
 	} kind;
 	int error;
 	struct id group;
+	const char *label; /* of `group`; borrowed; NULL: unknown */
+	uint64_t records;
 };
 
 /* Counts of the consumer groups that this run has created, in the stages of being stored. */

@@ -7,9 +7,10 @@
  *                     | returned           v
  *                     +--------------- resting (backoff), or dead (retry limit) ---> finished, once its dead letter is stored
  *
- * A member holds a record until it reports a result or its link ends. A lost link counts as a failed attempt only if the member
- * runs commands, because then the record may have crashed it. A member that reconnects gets its own records back first: it may
- * still be processing them, or have their results.
+ * A member holds a record until it reports a result or its link ends. If a member that runs commands loses its link, any of
+ * its records may have crashed it. They become suspects, and each is retried alone. A crash counts as an attempt only for a
+ * record that ran alone. A member that reconnects gets its own records back first: it may still be processing them, or have
+ * their results.
  */
 #include "streams/streams_internal.h"
 
@@ -51,15 +52,15 @@ static bool is_exhausted(const struct crew *crew, const struct open_record *reco
 
 void crew_make_ready(struct crew *crew, struct open_record *record)
 {
-	struct list *before;
+	struct list *queue = record->is_suspect ? &crew->suspects : &crew->ready, *before;
 
 	list_remove(&record->queue);
 	if (is_exhausted(crew, record)) {
 		dead_letter(crew, record);
 		return;
 	}
-	before = crew->ready.prev;
-	while (before != &crew->ready && crew_record_of(before)->offset > record->offset)
+	before = queue->prev;
+	while (before != queue && crew_record_of(before)->offset > record->offset)
 		before = before->prev;
 	list_append(before->next, &record->queue);
 }
@@ -91,6 +92,8 @@ static void fail(struct crew *crew, msec now, struct open_record *record)
 /* The field `tries` of GIVEN. Unless it is 0, the member marks the records as redelivered. */
 static uint64_t tries_of(const struct open_record *record)
 {
+	if (record->is_suspect)
+		return STREAM_TRIES_ALONE | record->attempts;
 	return record->attempts > 0 ? record->attempts : record->is_marked || record->stamp.again;
 }
 
@@ -109,6 +112,8 @@ static bool is_oversized(const struct subscription *worker, const struct open_re
 
 static bool has_room(const struct subscription *worker)
 {
+	if (worker->held_count == 1 && crew_record_of(worker->held.next)->is_suspect)
+		return false;
 	return worker->held_count < worker->room && (worker->runs_commands || worker->held_bytes < HELD_BYTES_MAX);
 }
 
@@ -178,11 +183,10 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	fail(crew, now, record);
 }
 
-/* Assigns up to `max` consecutive records, starting with the first ready one. */
-static void assign(struct subscription *worker, msec now, uint64_t max, struct outbox *out)
+/* Assigns up to `max` consecutive records, starting with `record`. */
+static void assign(struct subscription *worker, msec now, struct open_record *record, uint64_t max, struct outbox *out)
 {
 	struct crew *crew = worker->crew;
-	struct open_record *record = crew_record_of(crew->ready.next);
 	struct assignment assignment = {.first = NULL};
 
 	if (is_oversized(worker, record)) {
@@ -207,6 +211,7 @@ static void reassign_held(struct subscription *worker, msec now, struct outbox *
 
 		if (record->holder != worker->key || worker->key == 0 || record->is_held || is_oversized(worker, record))
 			continue;
+		record->is_suspect = false; /* the member has survived */
 		if (assignment.count > 0 && !fits(worker, &assignment, record))
 			send_given(worker, now, &assignment, out);
 		hold(worker, &assignment, record);
@@ -215,27 +220,33 @@ static void reassign_held(struct subscription *worker, msec now, struct outbox *
 		send_given(worker, now, &assignment, out);
 }
 
+static bool has_holder(const struct list *queue)
+{
+	LIST_EACH (node, queue)
+		if (crew_record_of(node)->holder != 0)
+			return true;
+	return false;
+}
+
 /* After a restart, delivery waits for members that held records. Otherwise other members would get those records, or later ones
  * out of order. */
 static bool awaits_holders(struct crew *crew, msec now)
 {
-	if (now < crew->reclaim_until)
-		LIST_EACH (node, &crew->ready)
-			if (crew_record_of(node)->holder != 0)
-				return true;
+	if (now < crew->reclaim_until && (has_holder(&crew->ready) || has_holder(&crew->suspects)))
+		return true;
 	crew->reclaim_until = 0;
 	return false;
 }
 
-/* Picks the member with the fewest records in flight; ties are broken round-robin. */
-static struct subscription *next_worker(const struct crew *crew)
+/* Picks the member with the fewest records in flight; ties are broken round-robin. except: may be NULL. */
+static struct subscription *next_worker(const struct crew *crew, const struct subscription *except)
 {
 	struct subscription *best = NULL;
 
 	LIST_EACH (node, &crew->members) {
 		struct subscription *worker = crew_member_of(node);
 
-		if (worker->ended || worker->is_busy || !has_room(worker))
+		if (worker == except || worker->ended || worker->is_busy || !has_room(worker))
 			continue;
 		if (best == NULL || worker->held_count < best->held_count ||
 			(worker->held_count == best->held_count && worker->turn < best->turn))
@@ -247,7 +258,7 @@ static struct subscription *next_worker(const struct crew *crew)
 /* Returns when delivery can continue without another event, or MSEC_NEVER. */
 static msec deliver(struct crew *crew, msec now, struct outbox *out)
 {
-	struct subscription *worker;
+	struct subscription *worker, *draining = NULL;
 
 	if (crew->producer->is_paused || crew->number > crew->producer->groups_stored || !crew_load(crew))
 		return MSEC_NEVER;
@@ -258,12 +269,22 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 	}
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
-	while ((worker = next_worker(crew)) != NULL && crew_next_record(crew, now) != NULL) {
-		uint64_t max = pace_allows(&crew->pace, now);
+	while ((worker = next_worker(crew, draining)) != NULL) {
+		bool is_suspect_next = draining == NULL && !list_is_empty(&crew->suspects);
 
+		/* The least busy member gets nothing until it is idle, while the others continue with the backlog. */
+		if (is_suspect_next && worker->held_count > 0) {
+			draining = worker;
+			continue;
+		}
+		struct open_record *record = is_suspect_next ? crew_record_of(crew->suspects.next)
+							     : crew_next_record(crew, now);
+		if (record == NULL)
+			break;
+		uint64_t max = pace_allows(&crew->pace, now);
 		if (max == 0)
 			return pace_due(&crew->pace);
-		assign(worker, now, max, out);
+		assign(worker, now, record, max, out);
 	}
 	return MSEC_NEVER;
 }
@@ -363,6 +384,7 @@ bool crew_hear(struct subscription *worker, msec now, const struct stream_messag
 	release(worker, record);
 	worker->is_busy = done->outcome == TASK_NOT_STARTED || done->outcome == TASK_INTERRUPTED;
 	record->is_marked |= done->outcome == TASK_INTERRUPTED;
+	record->is_suspect &= done->outcome != TASK_FAILED;
 	if (done->outcome == TASK_DONE && worker->producer->options.wants_answers)
 		producer_put_fact(worker->producer, PRODUCER_ANSWERED)->sequence = done->sequence;
 	if (done->outcome == TASK_DONE)
@@ -391,8 +413,16 @@ static bool has_crashed(const struct departure *how)
 		how->reason != ERROR_TOO_SLOW && how->reason != ERROR_NOT_ALLOWED;
 }
 
+/* Other producers may use the spare capacity of a member, except beside a suspect. */
+static bool runs_one_record(const struct subscription *worker)
+{
+	return worker->held_count == 1 && (worker->room == 1 || crew_record_of(worker->held.next)->is_suspect);
+}
+
 void crew_take_back(struct subscription *worker, msec now, const struct departure *how)
 {
+	bool is_crash = worker->runs_commands && has_crashed(how), is_attempt = is_crash && runs_one_record(worker);
+
 	while (!list_is_empty(&worker->held)) {
 		struct open_record *record = crew_record_of(worker->held.next);
 
@@ -400,8 +430,11 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 		record->is_marked |= !how->has_parted || record->turn < worker->exposed;
 		if (worker->has_intro && !how->has_parted && how->reason != ERROR_REFUSED)
 			record->holder = worker->key;
-		if (worker->runs_commands && has_crashed(how))
+		record->is_suspect |= is_crash;
+		if (is_attempt)
 			fail(worker->crew, now, record);
+		else if (is_crash)
+			schedule_retry(worker->crew, record, now + retry_backoff.min);
 		else
 			crew_make_ready(worker->crew, record);
 	}

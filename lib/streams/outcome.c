@@ -58,6 +58,7 @@ static struct leftovers leftovers_of(const struct producer *producer)
 			left.of_groups += account_backlog(account_of(node), producer->next);
 	ledger_unfinished(ledger, &unfinished);
 	ranges_subtract(&unfinished, &of_groups);
+	ranges_subtract(&unfinished, &producer->counts.damaged_offsets);
 	left.excused = ranges_size(&unfinished);
 	ranges_remove(&unfinished, 0, ledger->excused);
 	left.excused -= ranges_size(&unfinished);

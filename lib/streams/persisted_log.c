@@ -53,7 +53,8 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 	uint64_t end = first < producer->next && count < producer->next - first ? first + count : producer->next;
 
 	producer->counts.damaged += count;
-	ranges_add(&producer->ledger.finished, first, end);
+	producer->counts.unnumbered += first == UINT64_MAX ? count : 0;
+	ranges_add(&producer->counts.damaged_offsets, first, end);
 }
 
 /* Returns the first offset that a spool must retain for its accounts. */

@@ -61,7 +61,8 @@ struct deletion_limits {
 /* now: MSEC_NEVER when the producer is about to stop, so that no consumer can still arrive. */
 struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule);
 void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out);
-/* These records cannot be read. They count as lost; report each range once. */
+/* These records cannot be read. They count as lost; report each range once. They stay unfinished until a consumer has
+ * seen the gap. first: UINT64_MAX if they never got offsets. */
 void producer_note_damage(struct producer *producer, uint64_t first, uint64_t count);
 
 /* Answers PRODUCER_WANTED with a batch that contains the requested record. */

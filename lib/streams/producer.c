@@ -261,6 +261,7 @@ void producer_drop(struct producer *producer)
 	number_table_fini(&producer->peekers);
 	roll_call_fini(&producer->roll_call);
 	number_table_fini(&producer->counts.cut_off);
+	ranges_fini(&producer->counts.damaged_offsets);
 	picking_fini(&producer->picking);
 	buffer_fini(&producer->delivered);
 	crews_fini(producer);

@@ -60,6 +60,7 @@ struct producer_options {
 	 * with ERROR_TOO_SLOW, too, and reported as unacknowledged. One that is away, or its successor, has as long to come.
 	 */
 	msec linger;
+	bool is_linger_default;            /* a connected plain consumer has max_stall instead, if that is longer */
 };
 
 /* A node has one producer for a stream id: ASSERTs that there is none yet. */
@@ -81,6 +82,9 @@ size_t producer_subscribers_of(const struct producer *producer, msec now, const 
 bool producer_is_drained(const struct producer *producer);
 /* Every connected consumer has acknowledged what it was sent. */
 bool producer_is_acknowledged(const struct producer *producer);
+
+/* How long a connected consumer with unacknowledged records may make no progress after the end of the input. */
+msec producer_final_patience(const struct producer *producer);
 
 /* producer_write ASSERTs this. PRODUCER_ROOM tells when it becomes true again. */
 bool producer_has_room(const struct producer *producer);

@@ -641,6 +641,8 @@ static enum error take_end(struct source *source, msec now, const struct stream_
 	fact = source_put_fact(source, CONSUMER_ENDED);
 	fact->verified = source->verified;
 	fact->count = source->tally.count;
+	if (message->sum.bytes == source->tally.bytes && message->sum.count > source->tally.count)
+		fact->missed = message->sum.count - source->tally.count;
 	return OK;
 }
 

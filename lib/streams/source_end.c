@@ -77,7 +77,7 @@ enum error source_end_receive(struct source *source, const struct stream_message
 			outbox_send(out, source->link->id, stream_wire_taken(source->read->acknowledged));
 	} else if (message->kind == STREAM_END) {
 		/* END_ACK covers every record of the link, and the owner has seen none of them. */
-		if (source->end.step != END_PLACED || message->sum.count > 0)
+		if (source->end.step != END_PLACED || message->sum.bytes > 0)
 			return ERROR_MALFORMED;
 		source->end.step = END_RECEIVED;
 		send_if_ready(source, out);

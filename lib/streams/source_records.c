@@ -69,6 +69,7 @@ static void put_slice(struct delivery *delivery, const struct slice *slice)
 	fact->span = slice->offsets.end - slice->offsets.first;
 	fact->count = slice->count;
 	fact->again = marked_end(source, message);
+	fact->tries = message->kind == STREAM_GIVEN ? message->tries : 0;
 	fact->stamp = stamp_keep(&source->stamp);
 	if (fact->span == message->span) {
 		fact->message = blob_keep(delivery->arrival->blob);

@@ -41,6 +41,8 @@ enum stream_message_kind {
 	STREAM_OTHERS = 28
 };
 
+#define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
+
 /* How a consumer that remembers introduces itself. */
 struct reader_claim {
 	uint64_t key;              /* drawn by the consumer: tells it from others of its peer */

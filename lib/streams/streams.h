@@ -76,6 +76,8 @@
 #include "streams/persisted_log.h"
 #include "records/picking.h"
 #include "streams/producer.h"
+#include "streams/rewind.h"
+#include "streams/solo.h"
 #include "ledger/ranges.h"
 #include "records/records.h"
 #include "wire/stamp.h"
@@ -130,7 +132,7 @@ enum streams_fact_kind {
 	CONSUMER_GAP,              /* consumer, peer, link, sequence, count: this many records are missing from there on */
 	/* consumer, peer, link, sequence, size: the record exceeds record_max. A plain consumer also gets CONSUMER_GAP for it */
 	CONSUMER_OVERSIZED,
-	CONSUMER_ENDED,            /* consumer, peer, link, verified, count: the owner answers with consumer_acknowledge */
+	CONSUMER_ENDED,            /* consumer, peer, link, verified, count, missed: the owner answers with consumer_acknowledge */
 	/*
 	 * consumer, peer, link, reason, retry_failed: no end was seen. The consumer tries again by itself, except after
 	 * ERROR_GRACEFUL (the producer left without an end) and ERROR_CANCELLED (consumer_producer_gone). If the producer said
@@ -156,9 +158,10 @@ struct streams_fact {
 	uint64_t span;             /* BATCH: numbers that it covers; more than count, if criteria left out some */
 	uint64_t size;             /* OVERSIZED: bytes of the record */
 	uint64_t sent;             /* UNSUBSCRIBED: records */
-	uint64_t missed;           /* UNSUBSCRIBED, EXPIRED: records that this reader was not sent */
+	uint64_t missed;           /* UNSUBSCRIBED, EXPIRED, ENDED: records that this reader was not sent */
 	struct id group;           /* the consumer group; zero: the fact is about plain consumers */
 	uint64_t attempts;         /* GAVE_UP */
+	uint64_t tries;            /* BATCH for a group member: as in GIVEN; see solo.h */
 	uint64_t ticket;           /* UNDELIVERED, GAVE_UP: for producer_dead_letters_stored */
 	uint64_t answer_offset;    /* ANSWER: bytes of the answer before this part */
 	struct bytes answer;       /* ANSWER: inside message */
@@ -173,7 +176,7 @@ struct streams_fact {
 	bool returns;              /* UNSUBSCRIBED: its SUBSCRIBED on another link follows at once */
 	bool is_ours;              /* UNSUBSCRIBED: the producer stops, or has moved or deleted the group */
 	bool lacks_space;          /* REFUSED: its new group could not be stored; see producer_limit_offsets */
-	bool has_lingered;         /* UNSUBSCRIBED: it had received the end, and acknowledged nothing for options.linger */
+	bool has_lingered;         /* UNSUBSCRIBED: it had received the end, and acknowledged nothing in time */
 	uint64_t lost;             /* LOST: records. Of a subscriber that does not acknowledge, those that did not reach its host */
 	bool is_excused;           /* LOST: a plain consumer chose to leave them, so the outcome is not affected */
 	struct bytes picked;       /* BATCH, UNDELIVERED; empty: all. Bit i, the lowest first, stands for record sequence + i */

@@ -144,6 +144,9 @@ struct delivery_counts {
 	uint64_t lost;
 	uint64_t lost_excused;
 	uint64_t damaged;
+	struct ranges damaged_offsets;
+	uint64_t unnumbered;                   /* of `damaged`: records that never got an offset */
+	uint64_t unnumbered_reported;          /* of these: a consumer has acknowledged an END that counted them */
 	uint64_t dead_letters;                 /* records handed to the owner; also the last ticket */
 	uint64_t dead_letters_stored;
 };
@@ -251,6 +254,7 @@ struct subscription {
 	struct criteria *criteria;             /* NULL: everything */
 	uint64_t skipped;                      /* records before `producer->next` that it did not ask for or skips, since its last message */
 	uint64_t dropped;
+	struct range unnumbered;               /* the part of counts.unnumbered that its END reports */
 	struct queue queue;                    /* struct queued: messages that wait for the link; none with SLOW_BLOCK */
 	uint64_t queued_records;
 	size_t queued_bytes;
@@ -457,6 +461,7 @@ struct crew {
 	/* Each open record of the account is held by a member, or is in one of these lists: */
 	struct list unloaded;                  /* after a restart: to be read from the disk, by offset */
 	struct list ready;                     /* to be given, by offset */
+	struct list suspects;                  /* the same, but each to a member that holds nothing else */
 	struct list resting;                   /* failed, by the time of the next attempt */
 	struct list dead;                      /* failed for good; the owner has not stored the dead letter yet. By ticket */
 	struct record_cursor fresh;                  /* empty, or the records from the account's cursor on */

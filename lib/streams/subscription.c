@@ -5,7 +5,7 @@
  *           \_____________\___________\______ LEFT, link lost, or nothing acknowledged for too long: departed
  *
  * Patience. While bytes are outstanding, the subscriber has max_stall from one acknowledgement of the transport to the next.
- * When everything is acknowledged and END was sent, it has linger from one TAKEN to the next, and to END_ACK.
+ * When everything is acknowledged and END was sent, it has producer_final_patience between TAKENs, and until END_ACK.
  * Acknowledgements come without a time
  * (machine.h: sent), so they only leave a mark, and a timer that fires every quarter of the patience gives the mark its time. A
  * stall is therefore never noticed early, and at most a quarter late.
@@ -24,6 +24,13 @@
 
 #define PATIENCE_SLICES 4
 
+msec producer_final_patience(const struct producer *producer)
+{
+	const struct producer_options *options = &producer->options;
+
+	return options->is_linger_default ? msec_max(options->linger, options->max_stall) : options->linger;
+}
+
 static msec patience(const struct subscription *subscription)
 {
 	const struct producer_options *options = &subscription->producer->options;
@@ -31,7 +38,10 @@ static msec patience(const struct subscription *subscription)
 	if (subscription->outstanding > 0)
 		return options->max_stall;
 	/* A subscriber with a limit can get END while the input goes on. Nothing waits for it then. */
-	return subscription->ended && subscription->producer->ended ? options->linger : MSEC_NEVER;
+	if (!subscription->ended || !subscription->producer->ended)
+		return MSEC_NEVER;
+	/* A group member gets END only when it holds no record. */
+	return subscription->crew != NULL ? options->linger : producer_final_patience(subscription->producer);
 }
 
 static void arm(struct subscription *subscription, msec now)
@@ -66,6 +76,7 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 		subscription->limit = wish->end > producer->next ? wish->end : producer->next;
 	else if (wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_OFFSET)
 		subscription->limit = wish->intro.to.offset;
+	subscription->unnumbered = (struct range){producer->counts.unnumbered_reported, producer->counts.unnumbered_reported};
 	subscription->pace = pace_new(wish->peeks ? (struct rate){0} : producer->options.rate, now);
 	subscription->answered_probe = producer->probes;
 	subscription->pace_timer.kind = TIMER_PACE;
@@ -230,6 +241,10 @@ void subscription_queue_end(struct subscription *subscription)
 	if (subscription->dropped > 0)
 		enqueue(subscription,
 			&(struct queued){.message = stream_wire_next(subscription_reach(subscription), subscription->skipped)});
+	/* Damaged records without an offset leave no gap, so they are reported as a count that does not match. */
+	if (subscription->stops_at_end || subscription->limit == UINT64_MAX)
+		subscription->unnumbered.end = subscription->producer->counts.unnumbered;
+	sum.count += subscription->unnumbered.end - subscription->unnumbered.first;
 	enqueue(subscription, &(struct queued){.message = stream_wire_end(&sum)});
 	subscription->ended = true;
 }
@@ -368,6 +383,9 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	}
 	if (message->kind != STREAM_END_ACK || !subscription->ended)
 		return ERROR_MALFORMED;
+	subscription->dropped += subscription->unnumbered.end - subscription->unnumbered.first;
+	if (subscription->unnumbered.end > producer->counts.unnumbered_reported)
+		producer->counts.unnumbered_reported = subscription->unnumbered.end;
 	subscription_close(subscription, now, (struct departure){.reason = OK, .acknowledged = true, .verified = message->verified}, out);
 	producer_admit(producer, now, out);
 	return OK;

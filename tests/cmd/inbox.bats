@@ -350,13 +350,14 @@ hole_then_acknowledged() {
 	is out "$(seq 9)"
 }
 
-@test "--to end does not wait for enqueued records that are damaged" {
+@test "--to end reports damaged records of the inbox once, and does not wait for them" {
 	seq 5 | enqueue
 	wide 6 9 | enqueue
 	truncate -s -100 "$(find d -path '*/inbox/*' -size +2)"
 	serve --data d --keep 1h --min-consumers 1
-	mosaik-consume --from begin --to end s >out
-	is out "$(seq 5)"
+	run -65 --separate-stderr mosaik-consume --from begin --to end s
+	[[ $output == "$(seq 5)" && $stderr == *'4 records were damaged in the inbox'* ]]
+	mosaik-consume --from begin --to end s >/dev/null
 	grep -q 'error\[damaged\].* 4 records cannot be imported' producer.err
 }
 

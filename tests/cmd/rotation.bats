@@ -88,3 +88,13 @@ fail_first() {
 	exits 74 "$producer"
 	grep -q 'error\[output\]' producer.err
 }
+
+@test "a producer fails at its exit if a segment was deleted after the last write" {
+	serve --data d --linger 0
+	echo first >&8
+	eventually counter_is backlog 1
+	rm "$(segments)"
+	end_input
+	exits 74 "$producer"
+	grep -q 'error\[storage\]' producer.err
+}

@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 
+import mishaps
 from observations import SLACK, Fault
 from world import SOURCE, Server
 
@@ -436,7 +437,7 @@ class Round:
         self.rng = random.Random(f"{self.seed} {number}")
         self.feed()
         self.system.wait(self.rng.choice([0, 0, 0.03, 0.1, 0.3]))
-        weights = {**self.ORDINARY, **(self.VIOLENT if self.world.violent else {})}
+        weights = {**self.ORDINARY, **mishaps.WEIGHTS, **(self.VIOLENT if self.world.violent else {})}
         while True:
             event = self.rng.choices(list(weights), list(weights.values()))[0]
             self.system.heading = event.__name__.replace("_", " ")

@@ -63,6 +63,7 @@ class Observations:
     retired: set = field(default_factory=set)           # groups that were deleted
     early: set = field(default_factory=set)             # readers that ran before the first producers started
     violations: list = field(default_factory=list)      # (guarantee, text)
+    rotated: dict = field(default_factory=dict)         # server -> when its --undelivered file was renamed
     drained: bool = False
 
     def violate(self, guarantee, text):

@@ -39,6 +39,7 @@ class Input:
         self.ends = []          # (record, position of its end in bytes)
         self.written = 0
         self.closing = False
+        self.withheld = 0       # bytes at the end of the next record that are not written yet
 
     def offer(self, record, data):
         self.waiting.append(data)
@@ -46,8 +47,8 @@ class Input:
 
     def pump(self):
         try:
-            while self.waiting:
-                size = os.write(self.write_end, self.waiting[0])
+            while self.waiting and len(self.waiting[0]) > self.withheld:
+                size = os.write(self.write_end, self.waiting[0][:-self.withheld or None])
                 self.written += size
                 rest = self.waiting.popleft()[size:]
                 if rest:

@@ -1,4 +1,5 @@
 """The running programs of one round: start, feed and stop them, and record what they do. Paths are relative to the round."""
+import glob
 import json
 import os
 import shlex
@@ -85,6 +86,15 @@ class System:
             else:
                 self.read_output_line(process, line)
 
+    def read_dead_letters(self, process: Process) -> None:
+        for path in glob.glob(f"{process.role.name}.undelivered*"):
+            with open(path, errors="replace") as file:
+                tokens = set(TOKEN.findall(file.read()))
+            process.undelivered |= tokens
+            if path.endswith(".1") and any(self.seen.records[token].offered > self.seen.rotated[process.role]
+                                           for token in tokens):
+                self.seen.violate(1, f"{process.name} wrote dead letters to a rotated file")
+
     def finish(self, process, status):
         process.status, process.exited = status, self.now()
         self.note(f"  {process.name} exited with status {status}")
@@ -93,9 +103,8 @@ class System:
                 if not (record.kind == "big" and process.role.skips_big):
                     failed = process.killed or (process.purpose == "enqueue" and status != 0)
                     record.state = "unsure" if failed else "accepted"
-        if process.history and process.role.undelivered and os.path.exists(f"{process.role.name}.undelivered"):
-            with open(f"{process.role.name}.undelivered", errors="replace") as file:
-                process.undelivered = set(TOKEN.findall(file.read()))
+        if process.history and process.role.undelivered:
+            self.read_dead_letters(process)
         # The commands of a killed consumer keep running, so their log stays open.
         if process.output and not process.role.command:
             process.output.close()

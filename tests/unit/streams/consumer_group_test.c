@@ -176,8 +176,29 @@ static void records_of_a_crashed_member_are_redelivered_marked(void **state)
 	subscribe(scene, 2, 10);
 	mesh_sleep(scene->mesh, 1100); /* backoff: the record may have crashed the worker */
 	run(scene);
-	assert_true(scene->held[2] == 4);
+	assert_int_equal(scene->held[2], 2); /* the suspects wait until it is idle */
+	report(scene, 2, 0, TASK_DONE);
+	for (uint64_t suspect = 1; suspect <= 2; suspect++) {
+		report(scene, 2, 0, TASK_DONE);
+		assert_true(scene->held[2] == 1 && scene->holds[2][0] == suspect);
+	}
 	assert_true(scene->given[0] == 1 && scene->given[1] == 2 && scene->marked[1] == 1 && scene->marked[4] == 0);
+	scene_free(scene);
+}
+
+static void only_one_member_drains_for_a_suspect(void **state)
+{
+	struct scene *scene = scene_new(4, defaults);
+
+	(void)state;
+	for (size_t n = 1; n <= 3; n++)
+		subscribe(scene, n, 2);
+	produce(scene, 20);
+	cut_link(scene, 1, ERROR_REFUSED);
+	mesh_sleep(scene->mesh, 1100);
+	report(scene, 2, 0, TASK_DONE);
+	report(scene, 3, 0, TASK_DONE);
+	assert_int_equal(scene->held[2] + scene->held[3], 3);
 	scene_free(scene);
 }
 
@@ -358,6 +379,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(three_members_process_each_job_once),
 		cmocka_unit_test(records_of_a_crashed_member_are_redelivered_marked),
+		cmocka_unit_test(only_one_member_drains_for_a_suspect),
 		cmocka_unit_test(a_failing_record_backs_off_and_is_dead_lettered),
 		cmocka_unit_test(an_unstarted_record_is_reassigned_immediately),
 		cmocka_unit_test(a_group_keeps_its_offset),

@@ -1,0 +1,79 @@
+/* journal_label.c - see journal_label.h. */
+#include "journal/journal_label.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "journal/journal_internal.h"
+#include "os/directory.h"
+
+#define PREFIX "stream."
+#define PREFIX_LENGTH (sizeof PREFIX - 1)
+
+void journal_label_write(const struct journal_label *label)
+{
+	char journal[ID_TEXT_SIZE], stream[ID_TEXT_SIZE], path[PATH_MAX];
+
+	id_format(&label->journal, journal);
+	id_format(&label->stream, stream);
+	if (snprintf(path, sizeof path, "%s/%s/" PREFIX "%s", label->directory, journal, stream) >= PATH_MAX)
+		return;
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd >= 0)
+		close(fd);
+}
+
+static enum journal_use use_of(DIR *journal)
+{
+	if (faccessat(dirfd(journal), JOURNAL_OFFSETS_NAME, F_OK, 0) != 0)
+		return JOURNAL_USE_ENQUEUED;
+	return faccessat(dirfd(journal), JOURNAL_CLEAN_NAME, F_OK, 0) == 0 ? JOURNAL_USE_STOPPED : JOURNAL_USE_RUNNING;
+}
+
+static bool read_label(DIR *journal, struct id *stream)
+{
+	const struct dirent *entry;
+
+	while ((entry = readdir(journal)) != NULL)
+		if (strncmp(entry->d_name, PREFIX, PREFIX_LENGTH) == 0 &&
+			id_from_hex(entry->d_name + PREFIX_LENGTH, stream) == OK)
+			return true;
+	return false;
+}
+
+static void add_use(const struct journal_label *label, const char *name, struct journal_uses *uses)
+{
+	char path[PATH_MAX];
+	struct id id, stream;
+
+	if (id_from_hex(name, &id) != OK || directory_join(label->directory, name, path) != 0)
+		return;
+	DIR *journal = opendir(path);
+	if (journal == NULL)
+		return;
+	enum journal_use use = use_of(journal);
+	if (id_equal(&id, &label->journal))
+		uses->own = use;
+	else if (!read_label(journal, &stream))
+		uses->unlabelled = use > uses->unlabelled ? use : uses->unlabelled;
+	else if (id_equal(&stream, &label->stream) && use > uses->other)
+		uses->other = use;
+	closedir(journal);
+}
+
+struct journal_uses journal_label_find_uses(const struct journal_label *label)
+{
+	struct journal_uses uses = {.own = JOURNAL_USE_NONE};
+	DIR *directory = opendir(label->directory);
+	const struct dirent *entry;
+
+	if (directory == NULL)
+		return uses;
+	while ((entry = readdir(directory)) != NULL)
+		add_use(label, entry->d_name, &uses);
+	closedir(directory);
+	return uses;
+}

@@ -1,0 +1,21 @@
+/*
+ * journal_label.h - the empty file DIR/ID/stream.STREAM, which shows the journals of one stream whatever their network is.
+ *
+ * Both functions block. They ignore errors, because a missing label only disables a check.
+ */
+#ifndef JOURNAL_JOURNAL_LABEL_H
+#define JOURNAL_JOURNAL_LABEL_H
+
+#include "base/id.h"
+#include "publisher/network_match.h"
+
+struct journal_label {
+	const char *directory; /* borrowed */
+	struct id journal;     /* depends on the network */
+	struct id stream;      /* does not */
+};
+
+void journal_label_write(const struct journal_label *label); /* DIR/ID must exist */
+struct journal_uses journal_label_find_uses(const struct journal_label *label);
+
+#endif

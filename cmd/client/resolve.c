@@ -5,7 +5,9 @@
  */
 #include "cmd/client/resolve.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "cmd/options/history_text.h"
 
@@ -129,10 +131,21 @@ static int run(struct resolution *resolution)
 	return status;
 }
 
-int resolve_discard(struct remote_wanted wanted, const char *discard)
+/* The members refuse new jobs meanwhile, so the wait only spares the next command that refusal. */
+static void wait_for_workers(msec span)
+{
+	struct timespec rest = {.tv_sec = span / 1000, .tv_nsec = span % 1000 * 1000000};
+
+	warn("waiting %.1f s until the workers of the discarded history have stopped their jobs", (double)span / 1000);
+	while (nanosleep(&rest, &rest) != 0 && errno == EINTR)
+		continue;
+}
+
+int resolve_discard(struct remote_wanted wanted, const char *discard, msec linger)
 {
 	struct resolution resolution = {.wanted = &wanted, .discard = discard};
 	struct common common = *wanted.common;
+	int status;
 
 	if (discard == NULL)
 		usage_error("resolve needs --discard HISTORY; status lists the histories");
@@ -148,5 +161,11 @@ int resolve_discard(struct remote_wanted wanted, const char *discard)
 	if (!remote_member_has(resolution.remote, SKILL_HISTORIES))
 		return remote_free(resolution.remote, remote_outcome(resolution.remote, ERROR_OLDER_MEMBER));
 	remote_require(resolution.remote, SKILL_HISTORIES);
-	return remote_free(resolution.remote, run(&resolution));
+	status = run(&resolution);
+	if (common.has_timeout)
+		linger = msec_min(linger, common.timeout - (remote_now(resolution.remote) - remote_started(resolution.remote)));
+	status = remote_free(resolution.remote, status);
+	if (status == EXIT_YES && resolution.target.position > 0 && linger > 0)
+		wait_for_workers(linger);
+	return status;
 }

@@ -49,7 +49,8 @@ static struct remote_wanted store_of(const struct collection_invocation *invocat
 
 int collection_resolve_run(const struct collection_invocation *invocation)
 {
-	return resolve_discard(store_of(invocation), invocation->settings->discard);
+	return resolve_discard(store_of(invocation), invocation->settings->discard,
+		invocation->kind == COLLECTION_PQUEUE ? LEASE_DURATION + GROUP_RIVAL_MARGIN : 0);
 }
 
 int collection_declare_dead_run(const struct collection_invocation *invocation)

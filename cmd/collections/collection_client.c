@@ -112,6 +112,7 @@ struct verb_options collection_verb_options(const struct collection_settings *se
 		.value = settings->value,
 		.ttl = settings->ttl,
 		.delay = settings->delay,
+		.push = settings->push,
 		.highest = settings->highest,
 		.descending = settings->descending,
 		.columns = settings->columns,
@@ -164,6 +165,11 @@ int collection_read_page(struct remote *remote, const struct collection_settings
 	error = fetch_page(remote, settings, pages, &text, &answer);
 	if (error == ERROR_MALFORMED && pages->with_states && !remote_member_has(remote, SKILL_SNAPSHOT_READS)) {
 		pages->with_states = false;
+		pages_ask_again(pages, &text);
+		error = fetch_page(remote, settings, pages, &text, &answer);
+	}
+	if (error == ERROR_MALFORMED && pages->with_failures && !remote_member_has(remote, SKILL_JOB_STAMPS)) {
+		pages->with_failures = false;
 		pages_ask_again(pages, &text);
 		error = fetch_page(remote, settings, pages, &text, &answer);
 	}

@@ -77,6 +77,12 @@ static bool takes_records(const struct collection_invocation *invocation)
 	return true;
 }
 
+static bool adds_lines(const struct collection_invocation *invocation)
+{
+	return invocation->kind == COLLECTION_PQUEUE && strcmp(invocation->verb, "add") == 0 && invocation->count == 2 &&
+		strcmp(invocation->operand[1], "-") == 0;
+}
+
 struct words {
 	char **operand;
 	int count;
@@ -139,10 +145,14 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		usage_error("--ttl needs a finite duration and exactly one entry, and cannot be combined with --while");
 	if (settings->delay > 0 && (settings->delay > (msec)LEASE_TTL_MAX || takes_records(&invocation)))
 		usage_error("--delay needs a finite duration and exactly one job");
+	if (settings->job_timeout > 0 && !invocation.command)
+		usage_error("--job-timeout needs -- CMD");
 	if (settings->prefix && collection_takes_keys(&invocation))
 		return collection_delete_prefix_run(&invocation);
-	if (((route && route->endless) || settings->follow) && !settings->common.has_timeout)
+	if (((route && route->endless) || settings->follow || adds_lines(&invocation)) && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;
+	if (adds_lines(&invocation))
+		return collection_add_run(&invocation);
 	if (takes_records(&invocation)) {
 		invocation.count = 0;
 		if (!settings->common.has_timeout)

@@ -53,6 +53,10 @@ const struct help_note collection_help_notes[] = {
 
 	{"pqueue", "push", NULL, "Add a job, or replace the one with this KEY. A VALUE of - is read from stdin.\n"
 		"Example: mosaik-pqueue push jobs 5 build v17"},
+	{"pqueue", "add", "STORE PRIO VALUE|-",
+		"Add a job under a new key, and print the key. Jobs of equal priority run in\n"
+		"the order of their arrival. With -, add a job for each line of stdin.\n"
+		"Example: ls *.wav | mosaik-pqueue add jobs 5 -"},
 	{"pqueue", "take", "STORE [-- CMD...]",
 		"Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
 		"value on stdin, and return the job to the queue if CMD fails.\n"

@@ -49,32 +49,37 @@ static msec renew(void *self)
 	struct job_worker *worker = self;
 	const struct job_pool *pool = &worker->claim.pool;
 	struct client_fact fact;
-	msec stop_at;
+	msec stop_at, now;
 
 	while (job_claim_receive(&worker->claim, &fact))
 		continue;
 	stop_at = job_pool_stop_at(pool, pool->slot);
 	lease_supervisor_renew(&worker->command, stop_at);
-	if (guardian_clock() >= stop_at)
+	now = guardian_clock();
+	if (now >= stop_at && !job_pool_has_timed_out(pool, now, pool->slot))
 		report_loss(worker);
 	job_claim_send(&worker->claim);
-	return msec_min(job_pool_deadline(pool), worker->is_lost ? MSEC_NEVER : stop_at);
+	return msec_min(job_pool_deadline(pool), worker->is_lost || now >= stop_at ? MSEC_NEVER : stop_at);
 }
 
 static enum job_exit run_command(struct job_worker *worker)
 {
 	const struct guardian_end *end = &worker->command.end;
 	char *const *argv = worker->invocation->command;
+	enum job_exit how;
 
 	job_command_start(&worker->command, &worker->claim, worker->claim.pool.slot, argv);
 	lease_supervisor_run(&worker->command, worker->remote, renew, worker);
-	if (end->lease_was_over)
+	how = job_command_exit(&worker->claim.pool, worker->claim.pool.slot, end);
+	if (how == JOB_EXIT_TIMEOUT)
+		report("deadline", NULL, "'%s' exceeded --job-timeout and was stopped", argv[0]);
+	else if (end->lease_was_over)
 		report_loss(worker);
 	if (end->unknown)
 		report("command", NULL, "the process that supervised '%s' has died, so the job was killed", argv[0]);
 	if (worker->command.forwarded != 0)
 		job_pool_abort(&worker->claim.pool, guardian_clock());
-	return job_command_exit(end);
+	return how;
 }
 
 /* Acknowledges or returns the job. Returns the exit status of that request; EXIT_LOST: the lease had been lost. */
@@ -84,7 +89,7 @@ static int settle(struct job_worker *worker, enum job_exit how)
 	int status;
 
 	remote_deadline(worker->remote, msec_after(remote_now(worker->remote), worker->invocation->settings->common.timeout));
-	job_pool_on_exit(&worker->claim.pool, guardian_clock(), slot, how);
+	job_pool_on_exit(&worker->claim.pool, guardian_clock(), slot, how, worker->command.end.status);
 	status = slot->state == JOB_ACKNOWLEDGING ? job_claim_ask(&worker->claim, true) : EXIT_YES;
 	(void)lease_supervisor_dismiss(&worker->command, status == EXIT_YES && slot->verdict == JOB_DONE);
 	lease_supervisor_close(&worker->command);
@@ -96,30 +101,40 @@ static int settle(struct job_worker *worker, enum job_exit how)
 			(void)job_claim_ask(&worker->claim, true);   /* if this fails, the revoked claim expires */
 		return EXIT_LOST;
 	}
-	status = job_claim_ask(&worker->claim, true);
+	worker->claim.pool.can_report_status = remote_has_capabilities(worker->remote, SKILL_JOB_STAMPS);
+	do
+		status = job_claim_ask(&worker->claim, true);
+	while (status == EXIT_YES && slot->state == JOB_RETURNING);   /* an older member has refused the exit status */
 	return status == EXIT_YES && slot->outcome != OUTCOME_DONE ? EXIT_LOST : status;
 }
 
 static int work(struct job_worker *worker, msec until)
 {
 	int status = remote_check_capability(worker->remote, SKILL_HOLDING) ? await_job(worker, until) : EXIT_PROTOCOL;
+	enum job_exit how;
 
 	if (status != EXIT_YES)
 		return status;
-	status = settle(worker, run_command(worker));
+	how = run_command(worker);
+	status = settle(worker, how);
 	if (worker->is_lost)
 		return EXIT_LOST;
 	if (status == EXIT_LOST)
 		report("lost", NULL, "'%s' has ended, but the job had been changed or removed, or its lease had expired",
 			worker->invocation->command[0]);
-	return status == EXIT_YES ? worker->command.end.status : status;
+	if (status != EXIT_YES)
+		return status;
+	return how == JOB_EXIT_TIMEOUT ? JOB_TIMEOUT_STATUS : worker->command.end.status;
 }
 
 int collection_job_run(const struct collection_invocation *invocation)
 {
 	struct common common = invocation->settings->common;
 	struct job_worker worker = {.invocation = invocation};
-	struct job_pool_options options = {.slots = 1, .jobs_max = 1, .take = job_command_take(invocation->settings)};
+	struct job_pool_options options = {.slots = 1,
+		.jobs_max = 1,
+		.timeout = invocation->settings->job_timeout,
+		.take = job_command_take(invocation->settings)};
 	msec until = 0;
 	int status;
 

@@ -6,6 +6,7 @@
 
 #include "cmd/collections/subcommands.h"
 #include "cmd/collections/collection_pages.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/values/values.h"
 #include "collections/lease.h"
 
@@ -24,6 +25,18 @@ static void put_field(struct job_list *list, enum type type, struct bytes value,
 	buffer_append(&list->output, bytes_of(has_nul ? "" : separator, 1));
 }
 
+static void put_failure(struct lease_failure failure, struct buffer *output)
+{
+	if (failure.status != LEASE_NO_STATUS)
+		json_put_number(output, "status", (uint64_t)failure.status);
+	else
+		json_put_null(output, "status");
+	if (failure.wall != 0)
+		json_put_number(output, "failed_at", (uint64_t)failure.wall);
+	else
+		json_put_null(output, "failed_at");
+}
+
 static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	struct job_list *list = self;
@@ -40,6 +53,8 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 		values_member("host", TYPE_BYTES, list->pages.host, output);
 		buffer_append(output, bytes_of_text(","));
 		values_member("try", TYPE_U64, list->pages.tries, output);
+		if (list->pages.list == PAGES_FAILED)
+			put_failure(lease_failure_unpack(list->pages.failure), output);
 		buffer_append(output, bytes_of_text("}\n"));
 		return;
 	}
@@ -65,6 +80,7 @@ int collection_held_run(const struct collection_invocation *invocation)
 		.pages = {.shape = &list.shape,
 			.list = which,
 			.last_list = which,
+			.with_failures = settings->failed && settings->common.json && !counts,
 			.entry = counts ? skip_job : show_job,
 			.self = &list}};
 	struct remote *remote;

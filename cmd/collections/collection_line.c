@@ -10,7 +10,10 @@
 
 #include "cmd/options/options.h"
 
-enum line_option { LINE_FROM, LINE_TO, LINE_PREFIX, LINE_MAX_FIRST, LINE_DESC, LINE_ABSENT, LINE_DELETE, LINE_OPERAND };
+enum line_option {
+	LINE_FROM, LINE_TO, LINE_PREFIX, LINE_MAX_FIRST, LINE_DESC, LINE_ABSENT, LINE_DELETE, LINE_IF_ABSENT, LINE_NO_EVICT,
+	LINE_OPERAND
+};
 
 static const struct {
 	const char *name;
@@ -24,6 +27,8 @@ static const struct {
 	[LINE_DESC] = {"--desc", "ls", PARTS},
 	[LINE_ABSENT] = {"--absent", "cas", PARTS},
 	[LINE_DELETE] = {"--delete", "cas", PARTS},
+	[LINE_IF_ABSENT] = {"--if-absent", "push", PARTS},
+	[LINE_NO_EVICT] = {"--no-evict", "push add", PARTS},
 };
 
 static enum line_option option_at(const struct line_words *words, size_t n)
@@ -38,6 +43,8 @@ static enum line_option option_at(const struct line_words *words, size_t n)
 static bool applies(enum line_option option, enum collection_kind kind, const struct verb *verb)
 {
 	if (option == LINE_PREFIX && kind != COLLECTION_MAP && kind != COLLECTION_SET)
+		return false;
+	if ((option == LINE_IF_ABSENT || option == LINE_NO_EVICT) && kind != COLLECTION_PQUEUE)
 		return false;
 	return (option != LINE_DESC || kind == COLLECTION_PQUEUE) && options_has_word(line_options[option].verbs, verb->name);
 }
@@ -119,7 +126,8 @@ bool collection_line_read(struct line_words *words, struct bytes record, struct 
 	for (size_t i = 0; i < line->count; i++)
 		line->operand[i] = text_at(line, operand[i]);
 	line->options = (struct verb_options){.from = text_at(line, given[LINE_FROM]), .to = text_at(line, given[LINE_TO]),
-		.prefix = text_at(line, given[LINE_PREFIX]), .highest = given[LINE_MAX_FIRST] > 0, .descending = given[LINE_DESC] > 0};
+		.prefix = text_at(line, given[LINE_PREFIX]), .highest = given[LINE_MAX_FIRST] > 0, .descending = given[LINE_DESC] > 0,
+		.push = {.if_absent = given[LINE_IF_ABSENT] > 0, .no_evict = given[LINE_NO_EVICT] > 0}};
 	return true;
 }
 

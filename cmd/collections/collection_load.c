@@ -15,12 +15,14 @@
 #include <string.h>
 
 #include "client/write_pipeline.h"
+#include "cmd/collections/job_report.h"
 #include "cmd/collections/subcommands.h"
 #include "cmd/values/collection_input.h"
 #include "collections/cell_wire.h"
 #include "collections/lease.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
+#include "collections/pqueue_intake.h"
 #include "collections/pqueue_wire.h"
 #include "collections/sequence.h"
 #include "collections/set_wire.h"
@@ -53,6 +55,8 @@ struct loader {
 	batch_encoder *encode;
 	struct write_pipeline pipeline;
 	uint64_t refused;            /* entries that a full queue rejected */
+	unsigned conditions;         /* enum pqueue_condition */
+	bool has_unnamed_evictions;  /* possibly */
 	uint64_t leased;             /* keys that were skipped */
 	enum { JOB_STATES_UNTRIED, JOB_STATES_KEPT, JOB_STATES_DROPPED } job_states;
 	struct entry_state state;    /* of the entry in `part` */
@@ -88,6 +92,15 @@ static bool send_queued(struct loader *loader)
 	return write_pipeline_wants_input(&loader->pipeline);
 }
 
+static void add_conditions(struct loader *loader)
+{
+	struct buffer push = loader->command;
+
+	loader->command = (struct buffer){0};
+	pqueue_push_with(&loader->command, loader->conditions, buffer_bytes(&push));
+	buffer_fini(&push);
+}
+
 /* Ends the batch that is being filled. Returns the result of send_queued. */
 static bool send_batch(struct loader *loader)
 {
@@ -95,6 +108,8 @@ static bool send_batch(struct loader *loader)
 		if (loader->command.size == 0) /* a key with a TTL is already encoded */
 			loader->encode(&loader->command,
 				buffer_bytes(is_single(loader) ? &loader->part[PART_VALUE] : &loader->sequence));
+		if (loader->conditions != 0)
+			add_conditions(loader);
 		write_pipeline_add(&loader->pipeline, loader->first_line, loader->last_line, loader->entries,
 			buffer_bytes(&loader->command));
 		buffer_clear(&loader->sequence);
@@ -226,7 +241,8 @@ static bool batch_entry(struct loader *loader)
 	if (loader->ended)
 		return false;
 	add_entry(loader);
-	if (is_single(loader) || has_ttl(loader) || loader->sequence.size >= BATCH_BYTES)
+	if (is_single(loader) || has_ttl(loader) || loader->sequence.size >= BATCH_BYTES ||
+		(loader->shape.capacity > 0 && loader->entries == PQUEUE_NAMED_MAX))
 		return send_batch(loader);
 	return true;
 }
@@ -264,6 +280,19 @@ static void read_entries(struct loader *loader)
 
 /* ---- results ---- */
 
+static void count_jobs(struct loader *loader, uint64_t sent, const struct result *result)
+{
+	struct pqueue_report pushed = {.stored = result->count};
+
+	(void)pqueue_report_read(result, &pushed);
+	if (pushed.stored + pushed.skipped < sent)
+		loader->refused += sent - pushed.stored - pushed.skipped;
+	if (!job_report_evictions(&loader->shape, result) && !loader->has_unnamed_evictions) {
+		loader->has_unnamed_evictions = true;
+		job_report_unknown_evictions();
+	}
+}
+
 /* Checks the store's result for a committed batch. Returns the reason for write_pipeline_on_result. */
 static enum error check_result(struct loader *loader, const struct client_fact *fact)
 {
@@ -288,8 +317,8 @@ static enum error check_result(struct loader *loader, const struct client_fact *
 		stop_reading(loader, EXIT_DATA);
 		return ERROR_BAD_TEXT;
 	}
-	if (pushes && result.count < batch->entries)
-		loader->refused += batch->entries - result.count;
+	if (pushes)
+		count_jobs(loader, batch->entries, &result);
 	return OK;
 }
 
@@ -374,6 +403,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	struct input_format format = input_format_parse(settings->format, settings->separator, settings->header);
+	struct verb_options options = collection_verb_options(settings);
 	struct loader loader = {.invocation = invocation, .has_keys = collection_takes_keys(invocation)};
 	int status;
 
@@ -385,6 +415,9 @@ int collection_load_run(const struct collection_invocation *invocation)
 	loader.removes = loader.has_keys && strcmp(invocation->verb, "add") != 0;
 	loader.remote = collection_find(invocation,
 		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &loader.shape);
+	loader.conditions = verb_conditions(&options);
+	if (loader.conditions != 0 && !remote_check_capability(loader.remote, SKILL_JOB_STAMPS))
+		return remote_free(loader.remote, EXIT_PROTOCOL);
 	status = await_leader(loader.remote);
 	if (status == EXIT_YES) {
 		loader.input = collection_input_open(
@@ -398,9 +431,8 @@ int collection_load_run(const struct collection_invocation *invocation)
 			warn("skipped %" PRIu64 " key%s written with --while: a lease cannot be loaded", loader.leased,
 				loader.leased == 1 ? "" : "s");
 		if (loader.refused > 0)
-			report("full", NULL,
-				"%" PRIu64 " entries were not stored: the queue is full, and their priorities are too low",
-				loader.refused);
+			report("full", NULL, "%" PRIu64 " entries were not stored: the queue is full%s", loader.refused,
+				settings->push.no_evict ? "" : ", and their priorities are too low");
 		if (status != EXIT_YES) {
 			report_progress(&loader);
 		} else if (loader.refused > 0) {

@@ -18,7 +18,9 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 	struct bytes after = buffer_bytes(&pages->after_key);
 
 	if (pages->list != PAGES_READY) {
-		if (pages->resumes && after.size == 0)
+		if (pages->with_failures)
+			lease_list_failures(query, pages->resumes ? &after : NULL);
+		else if (pages->resumes && after.size == 0)
 			lease_list_after_empty(query, pages->list == PAGES_FAILED);
 		else
 			lease_list(query, pages->list == PAGES_FAILED, pages->resumes ? after : bytes_of(NULL, 0));
@@ -92,7 +94,14 @@ static bool next_entry(const struct collection_pages *pages, struct bytes *rest,
 
 static bool next_lease(struct collection_pages *pages, struct bytes *rest)
 {
-	return sequence_next(rest, &pages->host) && sequence_next(rest, &pages->tries) && type_holds(TYPE_U64, pages->tries);
+	struct bytes failure = {0};
+
+	if (!sequence_next(rest, &pages->host) || !sequence_next(rest, &pages->tries) || !type_holds(TYPE_U64, pages->tries))
+		return false;
+	if (pages->with_failures && (!sequence_next(rest, &failure) || !type_holds(TYPE_U64, failure)))
+		return false;
+	pages->failure = pages->with_failures ? type_get_u64(failure.data) : 0;
+	return true;
 }
 
 static bool next_state(struct collection_pages *pages, struct bytes *states)

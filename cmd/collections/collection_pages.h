@@ -26,6 +26,7 @@ struct collection_pages {
 	bool is_live;                    /* collection_read_page reads each page from the current state, not from a snapshot */
 	enum pages_list list, last_list; /* pqueue: the first and the last list to read; `list` advances */
 	bool with_states;                /* map, set, pqueue: request `state`; only for snapshot reads */
+	bool with_failures;              /* request `failure`; only for PAGES_FAILED alone, and without with_states */
 	/* Called for each entry, with the parts that the shape has. index: for a vec. */
 	void (*entry)(void *self, uint64_t index, const struct bytes part[PARTS]);
 	void *self;
@@ -35,6 +36,7 @@ struct collection_pages {
 	uint64_t index;                  /* of the next entry */
 	struct buffer after_priority, after_key;
 	struct bytes host, tries;        /* during `entry`, of a taken or failed job: its last host, and its attempts as a u64 */
+	uint64_t failure;                /* during `entry`, for lease_failure_unpack (collections/lease.h) */
 	struct entry_state state;        /* during `entry`. Without with_states, only that of a taken or failed job */
 	uint64_t first, last;            /* versions of the first and the last page */
 };

@@ -11,7 +11,7 @@
 #include "cmd/options/vote_settings.h"
 
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
-#define COLLECTION_ROWS_MAX 48
+#define COLLECTION_ROWS_MAX 56
 
 struct collection_settings {
 	struct common common;
@@ -60,6 +60,8 @@ struct collection_settings {
 	bool all;                      /* retry: every failed job */
 	uint64_t parallel;             /* work: -P; 0: not given */
 	msec delay;                    /* push; 0: not given */
+	struct push_conditions push;
+	msec job_timeout;              /* work, take; 0: not given */
 	bool outcomes;                 /* watch: also report how jobs end */
 	bool holds;                    /* put, add: --while */
 	msec ttl;                      /* put, add, cas, txn; 0: not given */

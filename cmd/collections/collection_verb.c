@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "cmd/collections/job_report.h"
 #include "cmd/collections/subcommands.h"
 #include "cmd/lease/job_claim.h"
 #include "cmd/values/values.h"
@@ -103,6 +104,12 @@ static int take_large(struct remote *remote, const struct collection_settings *s
 	return status;
 }
 
+/* Whether the request is one of collections/pqueue_intake.h. */
+static bool uses_intake(const struct verb_call *call)
+{
+	return call->verb->shown == SHOWN_NEW_KEY || verb_conditions(call->options) != 0;
+}
+
 /* Like show_answer, but follows up the two refusals of a pqueue that need further requests. */
 static int handle_answer(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
 	const struct client_fact *answer, struct buffer *output)
@@ -114,6 +121,9 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 	if (is_queue && result.outcome == OUTCOME_LARGE && strcmp(call->verb->name, "take") == 0)
 		return take_large(remote, settings, call, output);
 	status = show_answer(settings, call, answer->bytes, answer->position, output);
+	job_report_answer(call, answer->bytes);
+	if (is_queue && result.outcome == OUTCOME_FULL && uses_intake(call))
+		report("full", NULL, "the queue is full, so the job was not stored");
 	if (is_queue && result.outcome == OUTCOME_FULL)
 		collection_explain_full(remote, settings, call->shape);
 	if (status != EXIT_YES || output->size < PRINT_AT)
@@ -245,6 +255,8 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	if (settings->ttl > 0 && !remote_check_capability(remote, is_swap ? SKILL_JOBS : SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	if ((settings->delay > 0 || verb->shown == SHOWN_TTL) && !remote_check_capability(remote, SKILL_RESTORE))
+		return remote_free(remote, EXIT_PROTOCOL);
+	if (uses_intake(&call) && !remote_check_capability(remote, SKILL_JOB_STAMPS))
 		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);

@@ -58,24 +58,27 @@ static void on_reader_gone(void *self)
 
 /* ---- commands ---- */
 
-static void log_failure(const struct work *work, const struct job_slot *slot, int status)
+static void log_failure(const struct work *work, const struct job_slot *slot, enum job_exit how)
 {
 	uint32_t tries_max = work->claim.pool.options.take.tries_max;
-	char event[96];
+	char cause[32] = "exceeded --job-timeout", event[96];
 
+	if (how != JOB_EXIT_TIMEOUT)
+		snprintf(cause, sizeof cause, "exit status %d", slot->status);
 	if (tries_max > 0 && slot->attempt >= tries_max)
-		snprintf(event, sizeof event, "exit status %d; marking it as failed", status);
+		snprintf(event, sizeof event, "%s; marking it as failed", cause);
 	else
-		snprintf(event, sizeof event, "exit status %d; retrying in %" PRIu32 " s", status,
-			job_backoff(slot->attempt) / 1000);
+		snprintf(event, sizeof event, "%s; retrying in %" PRIu32 " s", cause, job_backoff(slot->attempt) / 1000);
 	log_job(work, slot, event);
 }
 
 static void on_exit_of(struct work *work, struct job_slot *slot, const struct guardian_end *end)
 {
-	enum job_exit how = end->status != 0 && end->lease_was_over ? JOB_EXIT_LEASE_OVER : job_command_exit(end);
+	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
 
-	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how);
+	if (how != JOB_EXIT_TIMEOUT && end->status != 0 && end->lease_was_over)
+		how = JOB_EXIT_LEASE_OVER;
+	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how, end->status);
 	if (how == JOB_EXIT_NOT_STARTED && end->status != EXIT_WRAPPER) {
 		work->status = end->status;   /* CMD is missing or not executable, so no other job could run either */
 		job_pool_drain(&work->claim.pool);
@@ -86,8 +89,8 @@ static void on_exit_of(struct work *work, struct job_slot *slot, const struct gu
 	} else if (how == JOB_EXIT_NO_READER) {
 		log_job(work, slot, "failed after the reader of the output had exited; the attempt does not count");
 		stop_without_reader(work);
-	} else if (how == JOB_EXIT_FAILURE && slot->verdict == JOB_FAILED) {
-		log_failure(work, slot, end->status);
+	} else if (how != JOB_EXIT_SUCCESS && slot->verdict == JOB_FAILED) {
+		log_failure(work, slot, how);
 	}
 }
 
@@ -124,6 +127,8 @@ static void check_members(struct work *work)
 {
 	work->claim.pool.can_claim = remote_members_have(work->remote, SKILL_JOBS) &&
 		remote_member_has(work->remote, SKILL_JOBS);
+	work->claim.pool.can_report_status = remote_member_has(work->remote, SKILL_JOB_STAMPS) &&
+		remote_has_capabilities(work->remote, SKILL_JOB_STAMPS);
 }
 
 static void receive(struct work *work)
@@ -207,6 +212,7 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	struct job_pool_options options = {.shape = *shape,
 		.slots = settings->parallel > 0 ? settings->parallel : 1,
 		.jobs_max = settings->count,
+		.timeout = settings->job_timeout,
 		.take = job_command_take(settings)};
 	struct reader_watch *reader;
 	int status;

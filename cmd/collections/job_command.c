@@ -63,8 +63,10 @@ struct lease_take job_command_take(const struct collection_settings *settings)
 		.tries_max = settings->retries == HOOK_RETRY_NEVER ? 0 : tries};
 }
 
-enum job_exit job_command_exit(const struct guardian_end *end)
+enum job_exit job_command_exit(const struct job_pool *pool, const struct job_slot *slot, const struct guardian_end *end)
 {
+	if (end->lease_was_over && job_pool_has_timed_out(pool, guardian_clock(), slot))
+		return JOB_EXIT_TIMEOUT;
 	if (end->was_not_started)
 		return JOB_EXIT_NOT_STARTED;
 	if (end->status == 0)

@@ -14,6 +14,6 @@ void job_command_start(struct lease_supervisor *command, const struct job_claim 
 /* Returns the claim that --max and --retry ask for. */
 struct lease_take job_command_take(const struct collection_settings *settings);
 /* Classifies the end of a job's command, regardless of its lease. */
-enum job_exit job_command_exit(const struct guardian_end *end);
+enum job_exit job_command_exit(const struct job_pool *pool, const struct job_slot *slot, const struct guardian_end *end);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "cmd/collections/collection_line.h"
+#include "cmd/collections/job_report.h"
 #include "cmd/options/printed.h"
 #include "cmd/io/text_feed.h"
 #include "os/stdio.h"
@@ -236,6 +237,10 @@ void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now
 
 	if (line && fact->reason == OK)
 		status = verb_answer(&line->call, fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0), &line->shown);
+	if (status == EXIT_YES)
+		job_report_answer(&line->call, blob_bytes(fact->bytes));
+	else if (status == EXIT_NO && line && fact->reason == OK && verb_is_push(line->text.verb))
+		complain(line, "the queue is full, so the job was not stored");
 	if (status == EXIT_YES)
 		status = read_rest(line, &view);
 	if (view)

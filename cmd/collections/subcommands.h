@@ -25,6 +25,7 @@ collection_run collection_txn_run;             /* map */
 collection_run collection_while_run;           /* map, set: put and add --while */
 collection_run collection_job_run;             /* pqueue: take -- CMD */
 collection_run collection_work_run;            /* pqueue */
+collection_run collection_add_run;             /* pqueue: add with - */
 collection_run collection_retry_run;           /* pqueue */
 collection_run collection_held_run;            /* pqueue: ls and len with --taken or --failed */
 collection_run collection_delete_prefix_run;   /* map, set: del and rm with --prefix */

@@ -14,6 +14,7 @@
 #include "collections/lease.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
+#include "collections/pqueue_intake.h"
 #include "collections/sequence.h"
 #include "collections/set_wire.h"
 #include "collections/vec_wire.h"
@@ -41,7 +42,7 @@ static void insert(const struct verb_call *call, struct buffer *out)
 	vec_insert(out, call->number[0], buffer_bytes(&call->part[PART_VALUE]));
 }
 
-static void push(const struct verb_call *call, struct buffer *out)
+static void plain_push(const struct verb_call *call, struct buffer *out)
 {
 	struct pqueue_entry entry = {buffer_bytes(&call->part[PART_PRIORITY]), buffer_bytes(&call->part[PART_KEY]),
 		buffer_bytes(&call->part[PART_VALUE])};
@@ -54,6 +55,32 @@ static void push(const struct verb_call *call, struct buffer *out)
 	pqueue_job_put(&jobs, &entry, &(struct pqueue_job_state){.delay = (uint64_t)call->options->delay});
 	pqueue_push_jobs(out, buffer_bytes(&jobs));
 	buffer_fini(&jobs);
+}
+
+unsigned verb_conditions(const struct verb_options *options)
+{
+	return (options->push.if_absent ? PQUEUE_IF_ABSENT : 0u) | (options->push.no_evict ? PQUEUE_NO_EVICT : 0u);
+}
+
+static void push(const struct verb_call *call, struct buffer *out)
+{
+	unsigned conditions = verb_conditions(call->options);
+	struct buffer plain = {0};
+
+	plain_push(call, conditions != 0 ? &plain : out);
+	if (conditions != 0)
+		pqueue_push_with(out, conditions, buffer_bytes(&plain));
+	buffer_fini(&plain);
+}
+
+static void add_job(const struct verb_call *call, struct buffer *out)
+{
+	struct buffer values = {0};
+
+	sequence_put(&values, buffer_bytes(&call->part[PART_VALUE]));
+	pqueue_add(out, &(struct pqueue_addition){.conditions = verb_conditions(call->options), .values = buffer_bytes(&values),
+		.priority = buffer_bytes(&call->part[PART_PRIORITY]), .delay = (uint64_t)call->options->delay});
+	buffer_fini(&values);
 }
 
 static void take(const struct verb_call *call, struct buffer *out)
@@ -176,7 +203,7 @@ static const struct verb once_verbs[] = {
 };
 
 static const struct verb pqueue_verbs[] = {
-	{"push", "PRIORITY KEY VALUE|-", "pkv", false, true, true, SHOWN_NOTHING, .other = push},
+	{"push", "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = push},
 	{"get", "KEY...", "k", true, false, true, SHOWN_ENTRIES, .part = pqueue_get},
 	{"min", "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_min},
 	{"max", "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_max},
@@ -189,6 +216,7 @@ static const struct verb pqueue_verbs[] = {
 	{"rm", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = pqueue_remove_many},
 	{"rm-range", "LOW..HIGH", "r", false, true, false, SHOWN_NOTHING, .other = remove_range},
 	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_clear},
+	{"add", "PRIORITY VALUE|-", "pv", false, true, true, SHOWN_NEW_KEY, .other = add_job},
 	{0},
 };
 
@@ -222,6 +250,11 @@ const struct verb *verb_find(enum collection_kind kind, const char *name)
 bool verb_is_list(const struct verb *verb)
 {
 	return verb->other == list;
+}
+
+bool verb_is_push(const struct verb *verb)
+{
+	return verb->other == push || verb->other == add_job;
 }
 
 bool verb_takes(const struct verb *verb, size_t count)
@@ -307,6 +340,10 @@ static bool read_operands(struct verb_call *call)
 			sequence_put(&call->many, buffer_bytes(&call->part[which]));
 		else if (at < 2)
 			call->given[at] = which;
+	}
+	if (verb->other == add_job && call->shape->type[PART_KEY] == TYPE_BOOL) {
+		snprintf(call->problem, sizeof call->problem, VERB_NO_NEW_KEYS);
+		return false;
 	}
 	if (verb->other == swap && call->shape->kind == COLLECTION_PQUEUE && !options->from)
 		return complain(call, "--absent", "valid for a queue: a new entry needs a priority");

@@ -38,12 +38,18 @@ struct row_field {
 /* Appends one row of an entry or a change. The columns are indices into `field`. */
 void verb_put_row(enum verb_form form, const struct columns *columns, const struct row_field *field, struct buffer *out);
 
+/* For push, add and load of a pqueue. */
+struct push_conditions {
+	bool if_absent, no_evict;
+};
+
 struct verb_options {
 	const char *from, *to;       /* cas; NULL: not given */
 	const char *prefix;          /* of keys; NULL: all */
 	const char *value;           /* what else the verb needs to know; NULL: not given */
 	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
 	msec delay;                  /* push to a pqueue: until the job is ready; 0: none */
+	struct push_conditions push;
 	bool highest;                /* take the highest, not the lowest */
 	bool descending;
 	const struct bytes *input;   /* what `-` as the last operand stands for; NULL: `-` itself */
@@ -56,6 +62,7 @@ enum verb_shown {                    /* what to print of a positive answer */
 	SHOWN_VALUE,
 	SHOWN_COUNT,
 	SHOWN_TTL,
+	SHOWN_NEW_KEY,               /* of a job that was added */
 	SHOWN_ENTRIES,               /* for a pqueue or a list */
 	SHOWN_STANDING               /* for a once: the value that is set, also if somebody else set it */
 };
@@ -92,6 +99,7 @@ const struct verb *verb_find(enum collection_kind kind, const char *name);
 const struct verb *verb_list(enum collection_kind kind, size_t n);
 
 #define VERB_OPERANDS_MAX 3
+#define VERB_NO_NEW_KEYS "add cannot generate keys of type bool; use push"
 
 struct verb_call {
 	/* Filled in by the caller; borrowed. */
@@ -120,6 +128,10 @@ struct verb_call {
 
 /* Returns whether the verb reads page by page. */
 bool verb_is_list(const struct verb *verb);
+/* Returns whether the verb pushes or adds a job to a pqueue. */
+bool verb_is_push(const struct verb *verb);
+/* Returns the conditions for that: enum pqueue_condition (collections/pqueue_intake.h). */
+unsigned verb_conditions(const struct verb_options *options);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);
 
@@ -134,6 +146,8 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output);
 /* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
+/* Appends a key as `add` prints it. Only call->shape and call->options are used. */
+void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buffer *output);
 /* Appends a number as `len` prints it. Only call->options is used. */
 void verb_show_count(const struct verb_call *call, uint64_t count, struct buffer *output);
 void verb_fini(struct verb_call *call);

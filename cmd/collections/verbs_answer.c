@@ -10,6 +10,8 @@
 #include "cmd/formats/json_put.h"
 #include "cmd/values/values.h"
 #include "cmd/options/exit.h"
+#include "collections/pqueue_intake.h"
+#include "collections/pqueue_stamp.h"
 
 #define MASK(part) (1u << (part))
 
@@ -136,6 +138,15 @@ void verb_show_entry(const struct verb_call *call, uint64_t index, const struct 
 	show(call, &shown, output);
 }
 
+void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buffer *output)
+{
+	struct buffer key = {0};
+
+	pqueue_serial_key(call->shape->type[PART_KEY], serial, &key);
+	show(call, &(struct shown){.mask = MASK(PART_KEY), .part = {[PART_KEY] = buffer_bytes(&key)}}, output);
+	buffer_fini(&key);
+}
+
 /* name: of the member in JSON. number: NULL if there is none. */
 static void show_number(const struct verb_call *call, const char *name, const uint64_t *number, struct buffer *out)
 {
@@ -254,6 +265,7 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output)
 {
 	struct result result;
+	struct pqueue_report added;
 	bool is_value, is_list, is_shown = true;
 
 	call->problem[0] = '\0';
@@ -271,6 +283,11 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 		break;
 	case SHOWN_TTL:
 		show_ttl(call, result.count, output);
+		break;
+	case SHOWN_NEW_KEY:
+		is_shown = pqueue_report_read(&result, &added);
+		if (is_shown)
+			verb_show_new_key(call, added.first_serial, output);
 		break;
 	case SHOWN_VALUE:
 		is_shown = is_value;

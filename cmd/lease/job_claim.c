@@ -100,6 +100,12 @@ int job_claim_take(struct job_claim *claim)
 	return status;
 }
 
+/* Whether the pool has an older form of the slot's request. */
+static bool has_fallback(const struct job_slot *slot)
+{
+	return slot->state == JOB_CLAIMING ? slot->is_claim : slot->state == JOB_RETURNING && slot->status != LEASE_NO_STATUS;
+}
+
 int job_claim_ask(struct job_claim *claim, bool is_idempotent)
 {
 	struct job_slot *slot = claim->pool.slot;
@@ -113,8 +119,12 @@ int job_claim_ask(struct job_claim *claim, bool is_idempotent)
 	remote_set_idempotent(claim->remote, is_idempotent);
 	error = remote_ask(claim->remote, &request, &answer);
 	buffer_fini(&text);
-	/* If an older member refuses a claim, the pool falls back to lease_take. */
-	if (error != OK && !(error == ERROR_OLDER_MEMBER && slot->state == JOB_CLAIMING && slot->is_claim))
+	if (error == ERROR_BUSY && slot->state == JOB_CLAIMING) {
+		report("busy", NULL,
+			"the queue is overloaded, or waits for the workers of another history to stop; no job was taken");
+		return EXIT_TEMPORARY;
+	}
+	if (error != OK && !(error == ERROR_OLDER_MEMBER && has_fallback(slot)))
 		return remote_outcome(claim->remote, error);
 	answer.ticket = UINT64_MAX;   /* the remote has already matched the answer to the request */
 	job_pool_sent(&claim->pool, guardian_clock(), slot, answer.ticket);
@@ -135,7 +145,7 @@ int job_claim_remove(struct job_claim *claim, bool highest, struct buffer *resul
 
 		if (status != EXIT_YES)
 			return status;
-		job_pool_on_exit(&claim->pool, guardian_clock(), slot, JOB_EXIT_SUCCESS);
+		job_pool_on_exit(&claim->pool, guardian_clock(), slot, JOB_EXIT_SUCCESS, 0);
 		status = job_claim_ask(claim, false);
 		if (status != EXIT_YES)
 			return status;

@@ -10,6 +10,7 @@
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/options/exit.h"
+#include "collections/pqueue_stamp.h"
 #include "keys/key.h"
 
 #define STALL_MAX 30000 /* msec to wait for one reply, without -W */
@@ -154,10 +155,14 @@ static int report_refusal(const struct backup_restore *restore, const char *kind
 	}
 }
 
+static void limit_stall(const struct common *common, struct remote *remote)
+{
+	if (!common->has_timeout && (!common->has_wait || common_waits_bounded(common)))
+		remote_deadline(remote, remote_now(remote) + msec_max(STALL_MAX, common->has_wait ? common->wait : 0));
+}
+
 static void send_all(const struct common *common, struct remote *remote, struct backup_restore *restore)
 {
-	bool limits_stalls = !common->has_timeout && (!common->has_wait || common_waits_bounded(common));
-
 	remote_set_idempotent(remote, true);
 	while (restore->step != RESTORE_STEP_FINISHED && restore->step != RESTORE_STEP_END) {
 		struct client_request request = {.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&restore->command)};
@@ -165,8 +170,7 @@ static void send_all(const struct common *common, struct remote *remote, struct 
 		struct restore_reply reply;
 		msec send_at;
 
-		if (limits_stalls)
-			remote_deadline(remote, remote_now(remote) + msec_max(STALL_MAX, common->has_wait ? common->wait : 0));
+		limit_stall(common, remote);
 		reply.reason = remote_ask(remote, &request, &answer);
 		reply.result = answer.bytes;
 		reply.position = answer.position;
@@ -191,15 +195,30 @@ static void send_end(struct remote *remote, const struct backup_restore *restore
 		;
 }
 
-/* Versions and tokens are positions in the store's log, which a restore cannot move. */
+/* Keeps tokens and new keys above the saved ones even if the replicas' clocks are behind. Returns the error of remote_ask. */
+static enum error raise_tokens(const struct common *common, struct remote *remote, const struct backup_store *saved)
+{
+	struct buffer stamp = {0};
+	struct client_fact answer;
+	enum error error;
+
+	if (!remote_has_capabilities(remote, SKILL_JOB_STAMPS))
+		return ERROR_OLDER_MEMBER;
+	pqueue_stamp(&stamp, (msec)(saved->saved_at + 1), bytes_of(NULL, 0));
+	remote_set_idempotent(remote, true);
+	limit_stall(common, remote);
+	error = remote_ask(remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&stamp)}, &answer);
+	buffer_fini(&stamp);
+	return error;
+}
+
+/* Versions are positions in the store's log, which a restore cannot move. */
 static void warn_of_lower_version(const struct backup_store *saved, uint64_t version)
 {
 	if (version <= saved->version)
-		warn("%s '%s' was saved at version %" PRIu64 " and continues from version %" PRIu64 ", so %s",
-			collection_kind_name(saved->shape.kind), saved->name, saved->version, version,
-			saved->shape.kind == COLLECTION_PQUEUE
-				? "fencing tokens repeat; reset the highest token wherever MOSAIK_TOKEN is checked"
-				: "versions repeat; discard those that clients have kept");
+		warn("%s '%s' was saved at version %" PRIu64 " and continues from version %" PRIu64
+		     ", so versions repeat; discard those that clients have kept",
+			collection_kind_name(saved->shape.kind), saved->name, saved->version, version);
 }
 
 /* Returns the exit status of a restore that has had no effect. */
@@ -219,6 +238,7 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 	const char *kind = collection_kind_name(saved->shape.kind);
 	struct backup_restore restore;
 	struct keypair random;
+	enum error raised = saved->shape.kind == COLLECTION_PQUEUE ? raise_tokens(common, remote, saved) : OK;
 	int status = EXIT_YES;
 
 	key_random(&random);
@@ -227,6 +247,10 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 	if (restore.effect == RESTORE_REPLACED) {
 		*version = restore.version;
 		warn_of_lower_version(saved, restore.version);
+		if (raised == ERROR_OLDER_MEMBER)
+			warn("a replica of %s '%s' runs an older version, so fencing tokens may repeat; "
+			     "reset the highest token wherever MOSAIK_TOKEN is checked",
+				kind, saved->name);
 		send_end(remote, &restore);
 	} else if (restore.effect == RESTORE_UNKNOWN) {
 		report("indeterminate", (const char *const[]){"check the store, or restore it again", NULL},

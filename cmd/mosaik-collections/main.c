@@ -146,7 +146,8 @@ static const char *const once_examples[] = {
 static const struct subcommand pqueue_verbs[] = {
 	{"serve", "STORE... [-T P:K:V] [-]", "run a replica; --data DIR stores it on disk"},
 	COLLECTION_HELP_REPAIR,
-	{"push", "STORE PRIO KEY VALUE|-", "add a job (- is stdin); --delay DUR defers it"},
+	{"push", "STORE PRIO KEY VALUE|-", NULL},
+	{"add", "STORE PRIO [KEY] VALUE|-", "enqueue a job; add generates its KEY"},
 	{"take", "STORE [--max] [-- CMD]", "take the lowest (--max: highest) job; run CMD"},
 	{"work", "STORE [-P N] -- CMD", "run CMD for every job, N at a time"},
 	{"retry", "STORE KEY...|--all", "requeue failed jobs"},
@@ -206,7 +207,8 @@ static const struct collection_program programs[] = {
 		.name = "mosaik-pqueue",
 		.examples = pqueue_examples,
 		.subcommands = pqueue_verbs,
-		.options = COLLECTION_OPTIONS " capacity to delete max desc prefix taken failed outcomes all delay parallel"},
+		.options = COLLECTION_OPTIONS " capacity to delete max desc prefix taken failed outcomes all delay parallel"
+					      " if-absent no-evict job-timeout"},
 };
 
 /* The name may have a prefix or a suffix, as in mosaik-map.old. Returns NULL if it is not that of a program. */

@@ -29,7 +29,7 @@ static struct remote_wanted group_of(const struct invocation *invocation)
 
 int resolve_run(const struct invocation *invocation)
 {
-	return resolve_discard(group_of(invocation), invocation->settings->discard);
+	return resolve_discard(group_of(invocation), invocation->settings->discard, 0);
 }
 
 int declare_dead_run(const struct invocation *invocation)

@@ -378,7 +378,7 @@ static void take_option(struct parse *parse, int code)
 		strcmp(((struct common *)parse->settings)->bind_text, optarg) != 0)
 		parse->first_bind = ((struct common *)parse->settings)->bind_text;
 	parse->given[i] = BY_LINE;
-	((struct common *)parse->settings)->said |= UINT64_C(1) << i;
+	((struct common *)parse->settings)->said[i / 64] |= UINT64_C(1) << i % 64;
 	if (optarg) {
 		snprintf(source, sizeof source, "--%s", row->name);
 		options_assign(row, parse->settings, source, optarg);

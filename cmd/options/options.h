@@ -92,7 +92,7 @@ struct common {
 	msec stats;                  /* period; MSEC_NEVER: off */
 	bool has_network, has_timeout, has_wait;   /* given by option or environment */
 	int behind;                  /* how many of the last operands came after "--" */
-	uint64_t said;               /* one bit for each option on the command line, for options_subcommand */
+	uint64_t said[2];            /* one bit for each option on the command line, for options_subcommand */
 };
 
 /* Returns whether -w was given and is not "inf". */

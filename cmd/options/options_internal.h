@@ -7,7 +7,7 @@
 
 #include "cmd/options/options.h"
 
-#define OPTIONS_ROWS_MAX 64
+#define OPTIONS_ROWS_MAX 128
 #define OPTIONS_STATS_PERIOD 1000   /* msec; for --stats without a value */
 #define OPTIONS_HELP_LINES_MAX 24   /* so that -h fits the smallest terminal */
 

@@ -61,7 +61,7 @@ static void refuse_out_of_scope(const struct command *command, const struct comm
 	for (size_t i = 0; i < rows.count; i++) {
 		const struct scope *scope = options_scope(command, rows.row[i]->name);
 
-		if ((common->said >> i & 1) != 0 && scope && !options_has_word(scope->subcommands, name))
+		if ((common->said[i / 64] >> i % 64 & 1) != 0 && scope && !options_has_word(scope->subcommands, name))
 			usage_error("'%s' does not accept --%s", word, rows.row[i]->name);
 	}
 }

@@ -287,17 +287,26 @@ struct bytes call_optional(struct cbor *in, bool *present)
 	return bytes_of(NULL, 0);
 }
 
+uint64_t command_open(struct cbor *in, struct bytes command)
+{
+	uint64_t op;
+
+	cbor_init(in, command);
+	cbor_array(in, SIZE_MAX);
+	op = cbor_uint(in);
+	return in->failed ? UINT64_MAX : op;
+}
+
 static uint64_t needs(const void *self, struct bytes command)
 {
 	const struct collection *collection = self;
 	struct cbor in;
-	uint64_t op;
+	uint64_t op = command_open(&in, command);
 
-	cbor_init(&in, command);
-	cbor_array(&in, SIZE_MAX);
-	op = cbor_uint(&in);
 	if (in.failed)
 		return 0;
+	if (op >= JOB_STAMP)
+		return JOB_OPS_NEED;
 	if (op > HOLD_LIFETIME)
 		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
 	if (op >= HOLD_PUT)
@@ -305,11 +314,12 @@ static uint64_t needs(const void *self, struct bytes command)
 	return collection->kind->needs == NULL ? 0 : collection->kind->needs(op);
 }
 
-/* NULL: the kind has no such command. */
-static command_function *command_of(const struct kind *kind, uint64_t op)
+command_function *command_of(const struct kind *kind, uint64_t op)
 {
 	if (op < kind->command_count)
 		return kind->commands[op];
+	if (op >= JOB_STAMP)
+		return kind == &pqueue_kind ? pqueue_job_command(op) : NULL;
 	if (op >= STAGING_BEGIN)
 		return staging_command(op);
 	return kind->hold_commands != NULL && op >= HOLD_PUT && op < HOLD_OPS_END ? kind->hold_commands[op - HOLD_PUT] : NULL;
@@ -428,6 +438,7 @@ static void *freeze(const void *self)
 	frozen->holds = tree_snapshot(&collection->holds);
 	frozen->due = tree_snapshot(&collection->due);
 	frozen->age = collection->age;
+	frozen->serial = collection->serial;
 	frozen->staging = staging_freeze(collection->staging);
 	return frozen;
 }
@@ -521,6 +532,7 @@ static void clear(void *self)
 	tree_fini(&collection->holds);
 	expiry_clear(collection);
 	staging_discard(collection);
+	collection->serial = 0;
 	hold_idle(collection);
 }
 
@@ -638,29 +650,28 @@ static uint64_t count(const void *self)
 		staging_count(collection->staging);
 }
 
+#define COMMON_OPS \
+	.signature = signature, .needs = needs, .due = staging_due, .due_at = staging_due_at, .set_time = expiry_set_time, \
+	.idle = staging_idle, .apply = apply, .query = query, .read = export_read, .read_end = export_read_end, .freeze = freeze, \
+	.forget = forget, .thaw = free_collection, .defragment = staging_defragment, .clear = clear, .count = count, \
+	.figures = collection_figures, .free = free_collection
+
 static const struct state_ops ops = {
-	.signature = signature,
-	.needs = needs,
+	COMMON_OPS,
 	.content_needs = staging_content_needs,
-	.due = staging_due,
-	.due_at = staging_due_at,
-	.set_time = expiry_set_time,
-	.idle = staging_idle,
-	.apply = apply,
-	.query = query,
-	.read = export_read,
-	.read_end = export_read_end,
-	.freeze = freeze,
 	.items = staging_items,
-	.forget = forget,
-	.thaw = free_collection,
-	.defragment = staging_defragment,
-	.clear = clear,
 	.restore = staging_add_item,
 	.hash = staging_hash,
-	.count = count,
-	.figures = collection_figures,
-	.free = free_collection,
+};
+
+static const struct state_ops queue_ops = {
+	COMMON_OPS,
+	.prepare = pqueue_prepare,
+	.take_token = pqueue_take_token,
+	.content_needs = serial_content_needs,
+	.items = serial_items,
+	.restore = serial_add_item,
+	.hash = serial_hash,
 };
 
 struct state collection_new(const struct collection_shape *shape)
@@ -671,7 +682,7 @@ struct state collection_new(const struct collection_shape *shape)
 	ASSERT(shape->kind == COLLECTION_PQUEUE || shape->capacity == 0);
 	self->kind = kinds[shape->kind];
 	self->shape = *shape;
-	return (struct state){.ops = &ops, .self = self};
+	return (struct state){.ops = shape->kind == COLLECTION_PQUEUE ? &queue_ops : &ops, .self = self};
 }
 
 void collection_check(const struct state *state)
@@ -680,7 +691,7 @@ void collection_check(const struct state *state)
 	struct tree_cursor cursor = tree_seek(&self->tree, 0);
 	const struct tree_entry *entry;
 
-	ASSERT(state->ops == &ops);
+	ASSERT(state->ops == &ops || state->ops == &queue_ops);
 	tree_check(&self->tree);
 	if (self->kind->mask & WITH_KEY)
 		tree_check_order(&self->tree);

@@ -28,6 +28,8 @@ enum hold_op {
 	HOLD_OPS_END
 };
 enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END };  /* staging.h; of all kinds */
+enum job_op { JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL };                   /* of pqueue */
+#define JOB_OPS_NEED (SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS)
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
 	VEC_CLEAR
@@ -40,7 +42,9 @@ enum pqueue_op {
 	PQUEUE_PUSH, PQUEUE_PUSH_MANY, PQUEUE_SET_PRIORITY, PQUEUE_SET_VALUE, PQUEUE_CAS, PQUEUE_REMOVE, PQUEUE_REMOVE_MANY,
 	PQUEUE_REMOVE_RANGE, PQUEUE_TAKE_MIN, PQUEUE_TAKE_MAX, PQUEUE_CLEAR
 };
-enum pqueue_query { PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_QUERIES };
+enum pqueue_query {
+	PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_FAILURES, PQUEUE_QUERIES
+};
 
 /* What the leader has seen of holds, and since when: see collection_expiry.c. */
 struct hold_clock {
@@ -61,6 +65,7 @@ struct collection {
 	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
+	uint64_t serial;             /* pqueue: the counter of pqueue_stamp.h; 0: it has none */
 	struct staging *staging;     /* the restore in progress (staging.h), or NULL */
 	struct hold_clock clock;     /* not part of the content; nor is this: */
 	uint64_t passed;             /* how often time has passed here */
@@ -75,6 +80,7 @@ struct call {
 	struct buffer *changes;      /* NULL: nobody watches */
 	bool keeps_lifetime;         /* set by lease_with_lifetime: keys that are written keep their TTL or lease, */
 	uint64_t ttl;                /* or get this TTL in msec; 0: none */
+	msec wall;                   /* set by pqueue_stamp; 0: the command has no stamp */
 };
 
 /* Some of the parts of an entry. Borrowed. */
@@ -112,6 +118,8 @@ void command_optional(struct buffer *out, bool present, struct bytes value);
 
 /* --- for commands --- */
 
+uint64_t command_open(struct cbor *in, struct bytes command);   /* reads up to the arguments; returns the op, or UINT64_MAX */
+command_function *command_of(const struct kind *kind, uint64_t op);   /* NULL: the kind has no such command */
 /* Returns whether the parts have the right types and are not too large. If not, it has answered the call. */
 bool call_accepts(struct call *call, const struct parts *parts);
 void call_answer(struct call *call, const struct result *result);
@@ -177,6 +185,15 @@ msec staging_due_at(const void *self);
 void staging_idle(void *self);
 bool staging_defragment(void *self);
 
+/* In pqueue_stamp.c: operations of state.h. The last four add a queue's counter to those of staging.c. */
+MUST_CHECK enum error pqueue_prepare(const void *self, const struct state_proposer *proposer, struct bytes command,
+	struct buffer *out);
+uint64_t pqueue_take_token(struct bytes *result);
+bool serial_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
+MUST_CHECK enum error serial_add_item(void *self, struct bytes item);
+struct id serial_hash(const void *self);
+uint64_t serial_content_needs(const void *self);
+
 /* In lease.c. */
 struct lease;
 /* The first byte of a value in `holds` is an enum lease_state, or one of these. */
@@ -228,6 +245,7 @@ struct parts pqueue_parts(const struct tree_entry *entry);
 void pqueue_enter(struct collection *self, const struct parts *parts);   /* into self->order */
 void pqueue_leave(struct collection *self, const struct parts *parts);   /* which it is in */
 void pqueue_delay_ends(struct call *call, struct bytes key);             /* in pqueue_lease.c */
+command_function *pqueue_job_command(uint64_t op);                       /* NULL: not one of enum job_op */
 void pqueue_check(const struct collection *self);
 
 #endif

@@ -14,6 +14,9 @@
 #include <string.h>
 
 #define PACKED_MIN (1 + 3 * 4 + 8 + ID_SIZE)
+/* A packed failure has this bit, which no count of renewals reaches, then the status + 1, and then the time. */
+#define FAILURE_MARK (UINT64_C(1) << 63)
+#define FAILURE_WALL_BITS 48
 
 /* ---- commands and queries on the wire ---- */
 
@@ -119,6 +122,15 @@ void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder
 	cbor_put_bool(out, undone);
 }
 
+void lease_fail(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, uint8_t status)
+{
+	command_head(out, JOB_FAIL, 4);
+	cbor_put_bytes(out, key);
+	cbor_put_id(out, holder);
+	cbor_put_uint(out, delay);
+	cbor_put_uint(out, status);
+}
+
 void lease_list(struct buffer *out, bool failed, struct bytes after)
 {
 	command_head(out, PQUEUE_HELD, 2);
@@ -133,7 +145,27 @@ void lease_list_after_empty(struct buffer *out, bool failed)
 	cbor_put_null(out);
 }
 
+void lease_list_failures(struct buffer *out, const struct bytes *after)
+{
+	command_head(out, PQUEUE_FAILURES, 1);
+	command_optional(out, after != NULL, after != NULL ? *after : bytes_of(NULL, 0));
+}
+
 /* ---- in the state ---- */
+
+uint64_t lease_failure_pack(struct lease_failure failure)
+{
+	ASSERT(failure.wall >> FAILURE_WALL_BITS == 0 && failure.status >= LEASE_NO_STATUS && failure.status <= UINT8_MAX);
+	return FAILURE_MARK | (uint64_t)(failure.status + 1) << FAILURE_WALL_BITS | (uint64_t)failure.wall;
+}
+
+struct lease_failure lease_failure_unpack(uint64_t renewals)
+{
+	uint64_t packed = renewals & FAILURE_MARK ? renewals & ~FAILURE_MARK : 0;
+
+	return (struct lease_failure){.wall = (msec)(packed & ((UINT64_C(1) << FAILURE_WALL_BITS) - 1)),
+		.status = (int)(packed >> FAILURE_WALL_BITS) - 1};
+}
 
 static void pack(const struct lease *lease, struct buffer *out)
 {

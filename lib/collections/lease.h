@@ -20,6 +20,7 @@
 #define COLLECTIONS_LEASE_H
 
 #include "base/id.h"
+#include "base/time.h"
 #include "wire/skill.h"
 
 #define LEASE_DURATION 10500                /* msec until a lease expires without a renewal */
@@ -45,13 +46,23 @@ enum lease_form {
 struct lease {
 	enum lease_state state;
 	struct id holder;     /* random, and unique to this lease */
-	uint64_t renewals;
+	uint64_t renewals;    /* LEASE_FAILED: may hold lease_failure_pack instead */
 	uint32_t span;        /* msec until it expires without a renewal */
 	uint32_t tries;       /* attempts of a job that have started */
 	uint32_t tries_max;   /* 0: no limit */
 	struct bytes host;    /* borrowed */
 	enum lease_form form;
 };
+
+/* How the last attempt of a failed job ended. */
+#define LEASE_NO_STATUS (-1)
+struct lease_failure {
+	msec wall;    /* since 1970; 0: unknown */
+	int status;   /* 0 to 255, or LEASE_NO_STATUS */
+};
+/* A failed job needs no count of renewals, so its failure is stored there. Older versions can then still read backups. */
+uint64_t lease_failure_pack(struct lease_failure failure);
+struct lease_failure lease_failure_unpack(uint64_t renewals);
 
 /* Commands are answered with a result (result.h). NOTHING: the holder has no lease on this key. */
 
@@ -101,6 +112,8 @@ void lease_get_claimed(struct buffer *out, const struct id *holder);
  * It has ended now, and the changed job, if there is one, is in the queue. If the holder's claim has expired and the job has
  * failed for that reason, `undone` queues it again; the outcome is still NOTHING. */
 void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, bool undone);
+/* Like lease_requeue for an attempt that counts. If the job fails, it keeps the exit status. Needs SKILL_JOB_STAMPS. */
+void lease_fail(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, uint8_t status);
 
 /* pqueue, a query: lists the ACTIVE, BACKOFF and delayed jobs, or the FAILED ones. after: the previous page's last key;
  * empty: from the start. DONE with one value, a sequence (sequence.h) with five items per job: priority, key, value, host, and
@@ -108,5 +121,8 @@ void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder
 void lease_list(struct buffer *out, bool failed, struct bytes after);
 /* Like lease_list, but continues after the empty key. Needs SKILL_JOBS. */
 void lease_list_after_empty(struct buffer *out, bool failed);
+/* Like lease_list for FAILED jobs, with a sixth item: a u64 for lease_failure_unpack. after: NULL for the first page. The
+ * member needs SKILL_JOB_STAMPS. */
+void lease_list_failures(struct buffer *out, const struct bytes *after);
 
 #endif

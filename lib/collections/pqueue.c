@@ -204,13 +204,7 @@ struct result pqueue_found(const struct tree_entry *entry, uint64_t count)
 	};
 }
 
-enum pushed { PUSHED_NEW, PUSHED_OVER, PUSHED_NOT };
-
-/*
- * Pushes one entry. If the queue is full, a new key evicts the lowest entry, unless the new entry would itself be the
- * lowest. *out: the entry that was replaced or evicted, which the caller must drop, or NULL.
- */
-static enum pushed push_one(struct call *call, const struct parts *parts, const struct pqueue_job_state *state,
+enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const struct pqueue_job_state *state,
 	struct tree_entry **out)
 {
 	struct collection *self = call->self;
@@ -251,7 +245,7 @@ static void push(struct call *call)
 
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
 		return;
-	pushed = push_one(call, &parts, &new_job, &out);
+	pushed = pqueue_push_one(call, &parts, &new_job, &out);
 	if (out != NULL) {
 		result = pqueue_found(out, pushed == PUSHED_NEW);
 		call_answer(call, &result);
@@ -272,7 +266,7 @@ static void push_many(struct call *call)
 	if (!call_reads_many(call, call->self->kind->mask, &walk))
 		return;
 	while (walk_next(&walk, &parts)) {
-		put_in += push_one(call, &parts, &new_job, &out) != PUSHED_NOT;
+		put_in += pqueue_push_one(call, &parts, &new_job, &out) != PUSHED_NOT;
 		tree_entry_drop(out);
 		any = true;
 	}
@@ -282,8 +276,7 @@ static void push_many(struct call *call)
 		call_outcome(call, any ? OUTCOME_FULL : OUTCOME_NOTHING, 0);
 }
 
-/* Reads a job of pqueue_job_put. Returns false at the end, or if the rest is malformed; walk->broken tells which. */
-static bool walk_job(struct walk *walk, struct parts *parts, struct pqueue_job_state *state)
+bool pqueue_walk_job(struct walk *walk, struct parts *parts, struct pqueue_job_state *state)
 {
 	struct bytes encoded = {0};
 	struct cbor in;
@@ -310,15 +303,15 @@ void pqueue_pushes_jobs(struct call *call)
 
 	if (cbor_end(&call->in) != OK)
 		return;
-	for (; walk_job(&check, &parts, &state); count++)
+	for (; pqueue_walk_job(&check, &parts, &state); count++)
 		if (!call_accepts(call, &parts))
 			return;
 	if (check.broken) {
 		cbor_fail(&call->in);
 		return;
 	}
-	while (walk_job(&jobs, &parts, &state)) {
-		put_in += push_one(call, &parts, &state, &out) != PUSHED_NOT;
+	while (pqueue_walk_job(&jobs, &parts, &state)) {
+		put_in += pqueue_push_one(call, &parts, &state, &out) != PUSHED_NOT;
 		tree_entry_drop(out);
 	}
 	call_outcome(call, put_in > 0 ? OUTCOME_DONE : count > 0 ? OUTCOME_FULL : OUTCOME_NOTHING, put_in);
@@ -498,6 +491,13 @@ static command_function *const commands[] = {
 	[PQUEUE_CLEAR] = call_clear,
 };
 
+command_function *pqueue_job_command(uint64_t op)
+{
+	static command_function *const job_commands[] = {pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails};
+
+	return op >= JOB_STAMP && op <= JOB_FAIL ? job_commands[op - JOB_STAMP] : NULL;
+}
+
 /* ---- queries ---- */
 
 /* --- ranges of priorities --- */
@@ -632,6 +632,7 @@ static query_function *const pqueue_queries[PQUEUE_QUERIES] = {
 	[PQUEUE_LIST] = query_list,
 	[PQUEUE_HELD] = pqueue_query_held,
 	[PQUEUE_CLAIMED] = pqueue_query_claimed,
+	[PQUEUE_FAILURES] = pqueue_query_failures,
 };
 
 void pqueue_check(const struct collection *self)

@@ -1,5 +1,5 @@
 /*
- * pqueue_internal.h - shared by pqueue.c and pqueue_lease.c.
+ * pqueue_internal.h - shared by the files of the pqueue.
  */
 #ifndef COLLECTIONS_PQUEUE_INTERNAL_H
 #define COLLECTIONS_PQUEUE_INTERNAL_H
@@ -11,6 +11,21 @@ extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];   
 void pqueue_pushes_jobs(struct call *call);                                            /* the complete command */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer);
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
+query_function pqueue_query_failures;
+command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
+
+uint64_t pqueue_next_serial(struct collection *self);   /* advances the counter of pqueue_stamp.h */
+bool pqueue_is_push(uint64_t op);                       /* whether pqueue_push_with can wrap it */
+/* Reads a job of pqueue_job_put. Returns false at the end, or if the rest is malformed; walk->broken tells which. */
+bool pqueue_walk_job(struct walk *walk, struct parts *parts, struct pqueue_job_state *state);
+
+enum pushed { PUSHED_NEW, PUSHED_OVER, PUSHED_NOT };
+/*
+ * Pushes one entry. If the queue is full, a new key evicts the lowest entry, unless the new entry would itself be the
+ * lowest. *out: the entry that was replaced or evicted, which the caller must drop, or NULL.
+ */
+enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const struct pqueue_job_state *state,
+	struct tree_entry **out);
 
 /* The result DONE with all parts of an entry; borrowed. */
 struct result pqueue_found(const struct tree_entry *entry, uint64_t count);

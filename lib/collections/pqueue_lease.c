@@ -70,6 +70,8 @@ static void begin_lease(struct call *call, enum lease_form form)
 		call_outcome(call, OUTCOME_LARGE, 0);
 		return;
 	}
+	if (call->self->serial != 0)   /* the token fits, because result_fits assumes the longest head for each value */
+		cbor_put_uint(call->result, pqueue_next_serial(call->self));
 	call_answer(call, &result);
 	pqueue_leave(call->self, &parts);
 	hold_set(call->self, parts.part[PART_KEY], &lease);
@@ -132,7 +134,7 @@ static bool is_last_attempt(const struct lease *lease)
 }
 
 /* Ends a job's lease or backoff. Depending on its attempts and `delay`, the job fails, backs off or is queued. */
-static void requeue(struct call *call, struct bytes key, struct lease *lease, uint32_t delay)
+static void requeue(struct call *call, struct bytes key, struct lease *lease, uint32_t delay, int status)
 {
 	const struct tree_entry *entry = tree_get(&call->self->tree, key);
 	struct parts parts;
@@ -153,6 +155,8 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 		lease->state = LEASE_FAILED;
 	else
 		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
+	if (lease->state == LEASE_FAILED && call->wall != 0)
+		lease->renewals = lease_failure_pack((struct lease_failure){call->wall, status});
 	if (lease->state == LEASE_QUEUED && lease->tries == 0)
 		hold_remove(call->self, key);
 	else
@@ -193,7 +197,18 @@ static void give_back(struct call *call)
 	if (!check_holder(call, key, &holder, &lease) && !(undone && has_failed_under(call->self, key, &holder, &lease)))
 		return;
 	lease.tries -= undone;
-	requeue(call, key, &lease, (uint32_t)delay);
+	requeue(call, key, &lease, (uint32_t)delay, LEASE_NO_STATUS);
+}
+
+void pqueue_fails(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	uint64_t delay = cbor_uint_up_to(&call->in, UINT32_MAX), status = cbor_uint_up_to(&call->in, UINT8_MAX);
+	struct lease lease;
+
+	if (check_holder(call, key, &holder, &lease))
+		requeue(call, key, &lease, (uint32_t)delay, (int)status);
 }
 
 static void release(struct call *call)
@@ -213,7 +228,8 @@ static void release(struct call *call)
 		return;
 	if (lease.form == LEASE_CLAIMED && lease.tries_max > 0 && lease.renewals == 0 && lease.tries > 0)
 		lease.tries--;     /* the job has not started; see lease_claim */
-	requeue(call, key, &lease, lease.form == LEASE_CLAIMED && is_last_attempt(&lease) ? SPAN_CLAIM_EXPIRED : 0);
+	requeue(call, key, &lease, lease.form == LEASE_CLAIMED && is_last_attempt(&lease) ? SPAN_CLAIM_EXPIRED : 0,
+		LEASE_NO_STATUS);
 }
 
 static void retry(struct call *call)
@@ -231,7 +247,7 @@ static void retry(struct call *call)
 		if (!hold_find(call->self, key, &lease) || lease.state != LEASE_FAILED)
 			continue;
 		lease.tries = 0;
-		requeue(call, key, &lease, 0);
+		requeue(call, key, &lease, 0, LEASE_NO_STATUS);
 		count++;
 	}
 	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
@@ -249,12 +265,14 @@ command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_RETRY - HOLD_PUT] = retry,
 };
 
+enum held_list { LIST_TAKEN, LIST_FAILED, LIST_FAILURES };
+
 /* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without its host. */
-static bool list_job(const struct parts *parts, const struct lease *lease, struct buffer *found)
+static bool list_job(enum held_list list, const struct parts *parts, const struct lease *lease, struct buffer *found)
 {
-	uint8_t tries[TYPE_NUMBER_SIZE];
+	uint8_t tries[TYPE_NUMBER_SIZE], failure[TYPE_NUMBER_SIZE];
 	struct bytes host = lease->host;
-	size_t size = found->size + sequence_size(bytes_of(tries, sizeof tries));
+	size_t size = found->size + (list == LIST_FAILURES ? 2 : 1) * sequence_size(bytes_of(tries, sizeof tries));
 
 	type_put_u64(lease->tries, tries);
 	for (unsigned part = 0; part < PARTS; part++)
@@ -268,6 +286,10 @@ static bool list_job(const struct parts *parts, const struct lease *lease, struc
 		sequence_put(found, parts->part[part]);
 	sequence_put(found, host);
 	sequence_put(found, bytes_of(tries, sizeof tries));
+	if (list == LIST_FAILURES) {
+		type_put_u64(lease->renewals, failure);
+		sequence_put(found, bytes_of(failure, sizeof failure));
+	}
 	return true;
 }
 
@@ -297,18 +319,16 @@ static bool next_held(struct held_keys *keys, struct bytes *out)
 	return true;
 }
 
-/* [failed, the last key that was listed]; the empty key means the start, and null means the empty key. */
-void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer)
+/* after: the last key that was listed; NULL: none. */
+static void list_held(const struct collection *self, enum held_list list, const struct bytes *after, struct buffer *answer)
 {
-	bool failed = cbor_bool(in), has_after, has_more = false;
-	struct bytes after = call_optional(in, &has_after), key;
+	bool failed = list != LIST_TAKEN, has_more = false;
 	struct held_keys keys = {.tree = {&self->holds, failed ? NULL : &self->due}};
 	struct buffer found = {0};
+	struct bytes key;
 
-	if (cbor_end(in) != OK)
-		return;
-	for (size_t i = 0; i < 2 && keys.tree[i] != NULL && (after.size > 0 || !has_after); i++)
-		keys.at[i] = tree_rank(keys.tree[i], after) + (tree_get(keys.tree[i], after) != NULL);
+	for (size_t i = 0; i < 2 && keys.tree[i] != NULL && after != NULL; i++)
+		keys.at[i] = tree_rank(keys.tree[i], *after) + (tree_get(keys.tree[i], *after) != NULL);
 	while (!has_more && next_held(&keys, &key)) {
 		const struct tree_entry *entry = tree_get(&self->tree, key);
 		struct lease lease = {.state = LEASE_QUEUED};
@@ -318,11 +338,31 @@ void pqueue_query_held(const struct collection *self, struct cbor *in, struct bu
 		if (entry == NULL || !hold_takes_out(self, key) || (lease.state == LEASE_FAILED) != failed)
 			continue;
 		parts = pqueue_parts(entry);
-		has_more = found.size > COLLECTION_ENTRY_MAX / 2 || !list_job(&parts, &lease, &found);
+		has_more = found.size > COLLECTION_ENTRY_MAX / 2 || !list_job(list, &parts, &lease, &found);
 	}
 	answer_put(answer,
 		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1});
 	buffer_fini(&found);
+}
+
+/* [failed, the last key that was listed]; the empty key means the start, and null means the empty key. */
+void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	bool failed = cbor_bool(in), has_after;
+	struct bytes after = call_optional(in, &has_after);
+
+	if (cbor_end(in) == OK)
+		list_held(self, failed ? LIST_FAILED : LIST_TAKEN, after.size > 0 || !has_after ? &after : NULL, answer);
+}
+
+/* [the last key that was listed, or null] */
+void pqueue_query_failures(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	bool has_after;
+	struct bytes after = call_optional(in, &has_after);
+
+	if (cbor_end(in) == OK)
+		list_held(self, LIST_FAILURES, has_after ? &after : NULL, answer);
 }
 
 /* [holder]. The key cannot select the job, because it may itself be too long for the result of the claim. */

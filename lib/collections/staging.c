@@ -237,6 +237,7 @@ static void replace_content(struct collection *self)
 	expiry_restart(hidden);
 	*self = *hidden;
 	self->shape = old.shape;
+	self->serial = old.serial;
 	self->staging = staging;
 	old.shape = hidden->shape;
 	old.staging = NULL;

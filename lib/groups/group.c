@@ -164,9 +164,14 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 	group->now = now;
 	if (known && !only_reads && !group_redirects(group) && !group->halted && !group->left && command.size <= GROUP_COMMAND_MAX
 		&& handle_has_room(&group->handle)) {
-		handle_propose(&group->handle, now, ticket, command);
-		group->dirty = true;
-		return;
+		struct buffer prepared = {0};
+
+		if (group_prepare(group, &command, &prepared) == OK) {
+			handle_propose(&group->handle, now, ticket, command);
+			buffer_fini(&prepared);
+			group->dirty = true;
+			return;
+		}
 	}
 	fact = group_tell(group, GROUP_RESULT);
 	fact->ticket = ticket;

@@ -23,6 +23,7 @@
 #include "wire/limits.h"
 
 #define GROUP_COMPACT_ENTRIES 20000
+#define GROUP_RIVAL_MARGIN 1000          /* msec for which another history is assumed to serve after its last profile */
 #define GROUP_COMMAND_MAX (1u << 20)       /* bytes in one command, one query or one result */
 
 /* What all members must agree on. It is part of the group's id. */
@@ -57,7 +58,7 @@ struct group_options {
 	 */
 	bool observers_read;
 	bool always_merges;              /* of two histories the weaker one gives way, whatever it holds, and is not archived */
-	msec wall_ahead;                 /* wall clock minus `now`, for the creation time of a history; 0: not known */
+	msec wall_ahead;                 /* wall clock minus `now`, for new histories and state_proposer; 0: not known */
 	uint64_t lacks;                  /* enum skill: behave like a version without these; for tests of mixed versions */
 	uint32_t compact_entries;        /* of the log, from one compaction to the next; 0: GROUP_COMPACT_ENTRIES */
 	const struct arbiter *arbiter;   /* borrowed; only for members without storage; NULL: none */
@@ -143,6 +144,7 @@ bool group_has_room(const struct group *group);
  * the log or the state already needs.
  */
 uint64_t group_capabilities(const struct group *group);
+void group_set_wall(struct group *group, msec now, msec wall);   /* updates group_options.wall_ahead */
 
 enum query_level {
 	QUERY_LOCAL,                     /* what this member has now, once it has `position` */
@@ -217,6 +219,7 @@ enum group_fact_kind {
 	/*
 	 * ticket, reason, position, lineage, bytes. OK: committed and applied at that position of that history; bytes
 	 * is the result. The history may still lose to another later, or in this very turn (GROUP_DISSOLVED).
+	 * If the result has a fencing token (take_token in replica/state.h), position is that token.
 	 * ERROR_BUSY, ERROR_NOT_LEADER, ERROR_FROZEN, ERROR_FULL (too large a command), ERROR_NOT_ALLOWED
 	 * (observers_read), ERROR_OLDER_MEMBER (group_capabilities): certainly not applied, and never will be. ERROR_INDETERMINATE: nobody can tell.
 	 */

@@ -458,6 +458,8 @@ static void on_profile(struct group *group, const struct profile *other, unsigne
 
 	if (!group_has_lineage(group) || id_equal(&other->lineage, raft_lineage(group->raft)))
 		return;
+	if (other->position > 0 && (known == NULL || (other->has_leader && !other->redirects && !(source & LINEAGE_ESTIMATED))))
+		group_note_rival(group);
 	hash_log_if_forked(group, &other->lineage);
 	if (leave_dead_history(group, other))
 		return;

@@ -11,15 +11,19 @@ static bool runs_expiry(const struct group *group)
 void group_due(struct group *group)
 {
 	const struct state *state = &group->replica.state;
-	struct buffer command = {0};
+	struct buffer command = {0}, prepared = {0};
 
 	if (runs_expiry(group))
 		while (handle_has_room(&group->handle) && state->ops->due(state->self, group->now, &command)) {
-			handle_propose(&group->handle, group->now, GROUP_DUE_TICKET, buffer_bytes(&command));
+			struct bytes due = buffer_bytes(&command);
+
+			if (group_prepare(group, &due, &prepared) == OK)
+				handle_propose(&group->handle, group->now, GROUP_DUE_TICKET, due);
 			buffer_clear(&command);
 			group->dirty = true;
 		}
 	buffer_fini(&command);
+	buffer_fini(&prepared);
 }
 
 void group_set_time(struct group *group)

@@ -103,6 +103,7 @@ static void succeed(struct group *group, struct forwarded *one, struct session_r
 			group_ask(group, ticket, &(struct asked){.position = fact->position});
 		} else if (result.size > 0) {
 			fact->bytes = blob_copy(result);
+			group_move_token(group, fact);
 		}
 	}
 	forget(group, one);
@@ -129,10 +130,14 @@ static bool resolve(struct group *group, struct forwarded *one)
 	return verdict != SESSION_NEW;
 }
 
-static bool is_copy(const struct forwarded *one, const struct applied *applied)
+/* Another member may have prepared an earlier copy differently. */
+static bool is_copy(const struct group *group, const struct forwarded *one, const struct applied *applied)
 {
+	bool may_differ = one->entry.seal.is_repeat && group->replica.state.ops->prepare != NULL;
+
 	return one->entry.seal.sequence == applied->command.sequence &&
-		bytes_equal(one->entry.commands, applied->command.commands);
+		(may_differ ? one->entry.count == applied->command.count
+			    : bytes_equal(one->entry.commands, applied->command.commands));
 }
 
 uint64_t group_forward_ticket(const struct group *group, const struct applied *applied)
@@ -140,7 +145,7 @@ uint64_t group_forward_ticket(const struct group *group, const struct applied *a
 	const struct forwarded *one = NULL;
 
 	while ((one = next_of(group, applied->command.session, one)) != NULL)
-		if (is_copy(one, applied))
+		if (is_copy(group, one, applied))
 			return one->entry.first_ticket;
 	return 0;
 }
@@ -156,7 +161,7 @@ void group_forward_applied(struct group *group, const struct applied *applied, u
 			continue;
 		if (&one->place == forwarding->sent.next)
 			forwarding->timeout_at = group->now + group->handle.retry;
-		if (is_copy(one, applied))
+		if (is_copy(group, one, applied))
 			succeed(group, one, (struct session_results){applied->results, position});
 		else
 			fail(group, one, ERROR_INDETERMINATE);
@@ -334,16 +339,21 @@ void client_sessions_propose(struct group *group, msec now, const struct client_
 {
 	enum error refusal = group_has_lineage(group) ? client_sessions_refusal(group, 0) : ERROR_NOT_LEADER;
 	struct forwarded *one;
+	struct client_entry prepared = *entry;
+	struct buffer room = {0};
+	enum error objection;
 
 	ASSERT(entry->count > 0 && entry->count <= HANDLE_BATCH_COMMANDS);
 	ASSERT(entry->seal.grant.session != 0 && entry->seal.floor < entry->seal.sequence);
 	group->now = now;
 	group->dirty = true;
-	one = add(group, entry);
+	objection = group_prepare_all(group, &prepared.commands, &room);
+	one = add(group, &prepared);
+	buffer_fini(&room);
 	if (refusal != OK)
 		fail(group, one, refusal);
-	else if (!resolve(group, one) && !has_predecessor(group, entry))
-		fail(group, one, ERROR_GRACEFUL);
+	else if (!resolve(group, one) && (objection != OK || !has_predecessor(group, entry)))
+		fail(group, one, objection != OK ? objection : ERROR_GRACEFUL);
 }
 
 void client_sessions_cancel(struct group *group, uint64_t session, uint64_t owner)

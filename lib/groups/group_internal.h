@@ -3,6 +3,7 @@
  *
  *      group.c            creation, requests, time, queues of effects and facts
  *      group_turn.c       what follows from an input: raft's outputs, proposals, outcomes, until nothing moves
+ *      group_prepare.c    commands that the state amends or refuses before they are proposed
  *      group_intake.c     what a leader takes into the log
  *      group_forward.c    entries of the sessions that clients own
  *      group_spares.c     sessions that are opened in advance for clients
@@ -302,6 +303,7 @@ struct group {
 	msec offline_since;
 	size_t conflicts;                /* as last reported */
 	bool redirects;
+	msec rival_served_until;         /* another history may have served clients until then; 0: none has */
 	struct chain hashed_chain;       /* of the entry after which group_hash_at_log_end returned hashed_state */
 	struct id hashed_state;
 	struct ending ending;
@@ -410,6 +412,15 @@ void group_require_content(struct group *group);
  */
 bool group_withholds(struct group *group, const struct sending *sending);
 void group_capabilities_fini(struct group *group);
+
+/* ---- group_prepare.c ---- */
+
+/* Calls `prepare` of state.h. Afterwards, *command may borrow from `room`, which the caller frees. */
+MUST_CHECK enum error group_prepare(const struct group *group, struct bytes *command, struct buffer *room);
+/* The same for a CBOR sequence of commands, which is refused as a whole. */
+MUST_CHECK enum error group_prepare_all(const struct group *group, struct bytes *commands, struct buffer *room);
+void group_note_rival(struct group *group);   /* another history may be serving clients now */
+void group_move_token(const struct group *group, struct group_fact *fact);   /* applies `take_token` to a GROUP_RESULT */
 
 /* ---- group_health.c ---- */
 

@@ -156,6 +156,11 @@ void group_reborn(struct group *group, const struct id *lineage)
 
 	group_tell_outcomes(group);
 	group->was_known = group_is_known(group) && id_equal(&kept, raft_lineage(group->raft));
+	if (!id_equal(&kept, raft_lineage(group->raft))) {
+		group->rival_served_until = 0;   /* the history that we leave is the rival now */
+		if (group->replica.position > 0)
+			group_note_rival(group);
+	}
 	raft_free(group->raft);
 	group->raft = NULL;
 	group_silence(group);

@@ -214,6 +214,7 @@ static void tell_outcome(struct group *group, const struct handle_outcome *outco
 	fact->position = outcome->position;
 	fact->lineage = *raft_lineage(group->raft);
 	fact->bytes = reason == OK ? outcome->result : NULL;
+	group_move_token(group, fact);
 }
 
 void group_tell_outcomes(struct group *group)

@@ -84,6 +84,18 @@ static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, 
 		lease_take(out, &take);
 }
 
+static void put_return(const struct job_pool *pool, const struct job_slot *slot, struct buffer *out)
+{
+	struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
+
+	if (slot->verdict != JOB_FAILED)
+		lease_requeue(out, key, &slot->holder, 0, true);
+	else if (pool->can_report_status && slot->status != LEASE_NO_STATUS)
+		lease_fail(out, key, &slot->holder, job_backoff(slot->attempt), (uint8_t)slot->status);
+	else
+		lease_requeue(out, key, &slot->holder, job_backoff(slot->attempt), false);
+}
+
 enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
 {
 	struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
@@ -111,8 +123,7 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 		lease_end(out, key, &slot->holder);
 		return JOB_REQUEST_COMMAND;
 	case JOB_RETURNING:
-		lease_requeue(out, key, &slot->holder, slot->verdict == JOB_FAILED ? job_backoff(slot->attempt) : 0,
-			slot->verdict != JOB_FAILED);
+		put_return(pool, slot, out);
 		return JOB_REQUEST_COMMAND;
 	case JOB_CLAIMING:
 	case JOB_SWEEPING:
@@ -233,6 +244,9 @@ void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer
 		on_unknown(pool, now, slot);
 	} else if (answer->reason == ERROR_MALFORMED && slot->state == JOB_FETCHING) {
 		enter(slot, JOB_FREE);   /* the failover was to an older member; the claim expires */
+	} else if (answer->reason == ERROR_OLDER_MEMBER && slot->state == JOB_RETURNING && slot->status != LEASE_NO_STATUS) {
+		slot->status = LEASE_NO_STATUS;
+		slot->ticket = 0;
 	} else if (answer->reason != OK) {
 		on_no_effect(pool, now, slot);
 		if (answer->reason == ERROR_OLDER_MEMBER && slot->is_claim)
@@ -281,6 +295,7 @@ bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
 		!lease_client_may_begin(&slot->timing, now) || has_running_twin(pool, slot))
 		return false;
 	slot->state = JOB_RUNNING;
+	slot->timeout_at = pool->options.timeout > 0 ? msec_after(now, pool->options.timeout) : MSEC_NEVER;
 	if (++pool->started == pool->options.jobs_max)
 		job_pool_drain(pool);
 	return true;
@@ -288,14 +303,20 @@ bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
 
 msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot)
 {
-	return msec_min(lease_client_stop_at(&slot->timing), pool->aborted_at);
+	return msec_min(lease_client_stop_at(&slot->timing), msec_min(pool->aborted_at, slot->timeout_at));
 }
 
-void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how)
+bool job_pool_has_timed_out(const struct job_pool *pool, msec now, const struct job_slot *slot)
 {
-	bool counts = how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING;
+	return now >= slot->timeout_at && job_pool_stop_at(pool, slot) == slot->timeout_at;
+}
+
+void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status)
+{
+	bool counts = how == JOB_EXIT_TIMEOUT || (how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING);
 
 	ASSERT(slot->state == JOB_RUNNING);
+	slot->status = how == JOB_EXIT_TIMEOUT ? JOB_TIMEOUT_STATUS : status;
 	if (how == JOB_EXIT_NOT_STARTED)
 		pool->claim_at = now + START_PAUSE;
 	if (how == JOB_EXIT_NO_READER)

@@ -19,6 +19,7 @@
 #include "collections/result.h"
 
 #define JOB_POOL_PATIENCE 5000   /* msec that a stopping pool waits for answers after its last command has ended */
+#define JOB_TIMEOUT_STATUS 124   /* of an attempt that has timed out, as in timeout(1) */
 
 enum job_state {
 	JOB_FREE,
@@ -44,7 +45,9 @@ struct job_slot {      /* the driver may read every field */
 	struct lease_client timing;
 	struct buffer part[PARTS];   /* from WAITING on; in stored form */
 	uint64_t attempt;            /* from 1 */
-	uint64_t version;            /* of the claim, which is the fencing token; 0: the claim was not answered */
+	uint64_t version;            /* of the claim's answer, which is the fencing token; 0: the claim was not answered */
+	msec timeout_at;             /* from RUNNING on; MSEC_NEVER: the attempt has no limit */
+	int status;                  /* to report with JOB_FAILED; or LEASE_NO_STATUS */
 	enum job_verdict verdict;    /* from SWEEPING on */
 	enum outcome outcome;        /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
 	uint64_t answer_version;     /* of the store at the last answer */
@@ -58,6 +61,7 @@ struct job_pool_options {
 	struct collection_shape shape;
 	size_t slots;
 	uint64_t jobs_max;           /* the pool drains after it has started this many; 0: no limit */
+	msec timeout;                /* of each attempt; 0 or MSEC_NEVER: none */
 	struct lease_take take;      /* `holder` is a random seed; `host` is borrowed */
 	bool last_key;               /* see lease_claim */
 };
@@ -66,6 +70,7 @@ struct job_pool {      /* the driver may read every field */
 	struct job_pool_options options;
 	struct job_slot *slot;
 	bool can_claim;              /* every member has SKILL_JOBS; the driver may set it at any time */
+	bool can_report_status;      /* the same for SKILL_JOB_STAMPS */
 	bool was_refused;            /* the last claim was refused because of an older member */
 	bool may_have_jobs;
 	msec claim_at;
@@ -103,15 +108,19 @@ void job_pool_on_change(struct job_pool *pool, struct bytes change);
 bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot);
 /* Returns when the slot's command must get SIGTERM. SIGKILL must follow within LEASE_CLIENT_GRACE. */
 msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot);
+/* Returns whether that time has come, and is the timeout of the attempt. */
+bool job_pool_has_timed_out(const struct job_pool *pool, msec now, const struct job_slot *slot);
 
 enum job_exit {
 	JOB_EXIT_SUCCESS,
 	JOB_EXIT_FAILURE,
+	JOB_EXIT_TIMEOUT,    /* it was stopped at its timeout. That is a failure, whatever its status */
 	JOB_EXIT_LEASE_OVER, /* it failed, or was not started, because of that deadline */
 	JOB_EXIT_NO_READER,  /* it failed after the reader of its output had exited; the pool drains */
 	JOB_EXIT_NOT_STARTED /* the pool pauses before its next claim */
 };
-void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how);
+/* status: the exit status of the command, from 0 to 255. */
+void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status);
 /* In SWEEPING: the command's child processes have ended or, with JOB_DONE, were spared. */
 void job_pool_on_swept(struct job_slot *slot);
 /* Returns the msec for which a job backs off after this attempt has failed. */

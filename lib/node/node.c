@@ -55,7 +55,7 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 		.crypto = options->crypto, .log = options->log, .seed = rng_next(&rng), .guest = options->guest}, now, wall);
 	announce_card(node->announce)->skills |= SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING |
 		SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE |
-		SKILL_SNAPSHOT_READS;
+		SKILL_SNAPSHOT_READS | SKILL_JOB_STAMPS;
 	announce_card(node->announce)->skills |= SKILL_PEEKING | SKILL_ROLL_CALL;
 	node->exchange = exchange_new(&(struct exchange_options){.catalog = &node->catalog, .log = options->log,
 		.seed = rng_next(&rng), .guest = options->guest}, now);

@@ -27,6 +27,13 @@ struct state_moment {
 	uint64_t term;
 };
 
+/* What the member that accepts a command knows at that time. */
+struct state_proposer {
+	msec wall;                       /* since 1970 */
+	uint64_t skills;                 /* the capabilities that commands may use */
+	msec since_rival;                /* since another history of the group may have served clients; MSEC_NEVER: none has */
+};
+
 struct state;
 
 /* What a state contains, for reports. A figure that does not apply to the state is STATE_FIGURE_NONE. */
@@ -45,6 +52,14 @@ struct state_ops {
 	uint64_t (*needs)(const void *self, struct bytes command);
 	/* The capabilities that a member needs to restore a snapshot of the present content. NULL: none. */
 	uint64_t (*content_needs)(const void *self);
+
+	/*
+	 * Runs only at the member that accepts a command. Appends the command to propose in its place, or nothing. ERROR_BUSY:
+	 * the client must try again later. May be NULL.
+	 */
+	enum error (*prepare)(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out);
+	/* Removes a fencing token from a result; 0: it has none. The client receives it instead of the position. May be NULL. */
+	uint64_t (*take_token)(struct bytes *result);
 
 	/*
 	 * Carries out one command. Appends its result to *result, and to *changes one CBOR item for each change (NULL:

@@ -324,7 +324,11 @@ void groups_set_tickets(struct groups *groups, const struct card *own)
 
 void groups_set_wall(struct groups *groups, msec now, msec wall)
 {
+	if (groups->wall_ahead == wall - now)
+		return;
 	groups->wall_ahead = wall - now;
+	for (size_t i = 0; i < groups->hosted.count; i++)
+		group_set_wall(((struct hosted *)groups->hosted.slot[i].value)->group, now, wall);
 }
 
 void groups_rules_changed(struct groups *groups)

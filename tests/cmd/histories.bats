@@ -149,6 +149,7 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	eventually has_conflict group g
 	before=$(mosaik-pqueue dump conf --history "$(cat b.history)")
 	mosaik-pqueue resolve conf --discard "$(cat b.history)"
+	mosaik-pqueue take conf -- true
 	mosaik-group resolve g --discard "$history"
 	archive=$(ls b/archive-*.snapshot)
 	[[ "$before" == *second* ]]

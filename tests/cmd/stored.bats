@@ -199,6 +199,18 @@ groups_resume() {
 	run ! grep -q damaged err
 }
 
+@test "a snapshot, a log and a backup keep generated keys and the failures of jobs" {
+	opened stamped-1
+	member mosaik-pqueue -q serve mails --capacity 3
+	mosaik-pqueue ls mails -w "$(scaled 20)" | cmp - d/ready
+	mosaik-pqueue ls mails --failed -j | cmp - d/failed
+	[ "$(mosaik-pqueue take mails -- printenv MOSAIK_TOKEN)" -gt "$(cut -f2 d/ready)" ]
+	mosaik-pqueue clear mails
+	mosaik-backup restore d/backup mails
+	mosaik-pqueue ls mails --failed -j | cmp - d/failed
+	run ! grep -q damaged err
+}
+
 @test "a map that requires tickets opens only under its rule" {
 	opened protected-1
 	issuer=$(mosaik-key gen issuer.key)

@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "collections/change.h"
 #include "collections/collection.h"
+#include "collections/pqueue_intake.h"
 #include "collections/result.h"
 #include "collections/sequence.h"
 #include "wire/limits.h"
@@ -61,13 +62,17 @@ static void assert_alike(const struct rig *rig)
 static void command(struct rig *rig, struct bytes bytes)
 {
 	struct state_moment moment = {.position = ++rig->position, .term = 1};
+	struct bytes answer;
 	struct result result;
 
 	rig->state.ops->apply(rig->state.self, &moment, bytes, &rig->one, &rig->changes);
 	rig->twin.ops->apply(rig->twin.self, &moment, bytes, &rig->other, NULL);
 	ASSERT(bytes_equal(buffer_bytes(&rig->one), buffer_bytes(&rig->other)));
 	ASSERT(rig->one.size <= STATE_RESULT_MAX);
-	ASSERT(result_decode(buffer_bytes(&rig->one), &result) == OK);
+	answer = buffer_bytes(&rig->one);
+	if (rig->state.ops->take_token != NULL)
+		(void)rig->state.ops->take_token(&answer);
+	ASSERT(result_decode(answer, &result) == OK);
 	ASSERT(!outcome_is_refusal(result.outcome) || rig->changes.size == 0);
 	assert_alike(rig);
 }
@@ -117,6 +122,7 @@ static void decode(struct bytes bytes)
 	struct buffer again = {0};
 
 	if (result_decode(bytes, &result) == OK) {
+		(void)pqueue_report_read(&result, &(struct pqueue_report){0});
 		result_put(&again, &result, SIZE_MAX);
 		ASSERT(bytes_equal(buffer_bytes(&again), bytes));
 	}

@@ -16,6 +16,8 @@
 #include "base/memory.h"
 #include "base/rng.h"
 #include "collections/change.h"
+#include "collections/pqueue_intake.h"
+#include "collections/pqueue_stamp.h"
 #include "collections/pqueue_wire.h"
 #include "tests/sim/seed_runner.h"
 #include "wire/cbor.h"
@@ -29,10 +31,10 @@
 #define FAULTS_UNTIL 120000
 #define SETTLED_BY 600000     /* allows for the longest backoff */
 
-enum counter { COMPLETED, DEAD_LETTERED, FETCHED, STOPPED, LOST, FAILOVERS, CRASHES, EXITS, COUNTERS };
+enum counter { COMPLETED, DEAD_LETTERED, FETCHED, STOPPED, LOST, FAILOVERS, CRASHES, EXITS, TIMEOUTS, SKIPPED, COUNTERS };
 
 static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
-	"refused acknowledgements", "failovers", "crashes", "worker exits"};
+	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes"};
 
 struct queued_job {
 	uint64_t revision;    /* the number of pushes, which is also in the value */
@@ -45,7 +47,7 @@ struct job_attempt {   /* a command, its child processes and its guardian */
 	enum { ATTEMPT_GONE, ATTEMPT_RUNNING, ATTEMPT_CHILDREN_LEFT } phase;
 	uint8_t job;
 	uint64_t revision, token;
-	msec ends_at, stop_at;
+	msec began_at, ends_at, stop_at;
 	enum job_exit how;
 	bool was_acknowledged;
 };
@@ -72,7 +74,7 @@ struct pool_message {
 
 struct pool_world {
 	struct rng rng;
-	msec now, leaderless_until;
+	msec now, leaderless_until, upgraded_at;
 	struct state queue;
 	uint64_t position, last_id;
 	struct queued_job job[JOBS];
@@ -150,22 +152,35 @@ static void publish(struct pool_world *world, struct bytes encoded)
 			post(world, &world->worker[i], POOL_CHANGE, encoded);
 }
 
-/* Replaces the command by its result. */
-static void apply(struct pool_world *world, struct buffer *command)
+/* Replaces the command by its result. Returns the version of the answer. Members have different clocks. */
+static uint64_t apply(struct pool_world *world, struct buffer *command)
 {
 	struct state_moment moment = {.position = ++world->position, .term = 1};
-	struct buffer result = {0}, changes = {0};
+	struct buffer result = {0}, changes = {0}, stamped = {0};
+	struct state_proposer member = {.wall = PQUEUE_WALL_MIN + within(world, 60000),
+		.skills = world->now >= world->upgraded_at ? SKILL_JOB_STAMPS : 0,
+		.since_rival = MSEC_NEVER};
+	enum error error = world->queue.ops->prepare(world->queue.self, &member, buffer_bytes(command), &stamped);
+	struct bytes answer;
 	struct cbor in;
+	uint64_t token;
 
-	world->queue.ops->apply(world->queue.self, &moment, buffer_bytes(command), &result, &changes);
+	ASSERT(error == OK);
+	world->queue.ops->apply(world->queue.self, &moment, buffer_bytes(stamped.size > 0 ? &stamped : command), &result,
+		&changes);
 	cbor_init(&in, buffer_bytes(&changes));
 	for (size_t from = 0; from < changes.size; from = in.at) {
 		cbor_skip(&in);
 		publish(world, bytes_of(changes.data + from, in.at - from));
 	}
 	buffer_fini(&changes);
-	buffer_fini(command);
-	*command = result;
+	buffer_fini(&stamped);
+	answer = buffer_bytes(&result);
+	token = world->queue.ops->take_token(&answer);
+	buffer_clear(command);
+	buffer_append(command, answer);
+	buffer_fini(&result);
+	return token != 0 ? token : world->position;
 }
 
 static void push(struct pool_world *world, uint8_t job)
@@ -182,6 +197,22 @@ static void push(struct pool_world *world, uint8_t job)
 	memory_free(value);
 }
 
+/* Repeats the push of a job that has not succeeded yet. */
+static void push_if_absent(struct pool_world *world, uint8_t job)
+{
+	struct id before = world->queue.ops->hash(world->queue.self), after;
+	struct buffer plain = {0}, command = {0};
+
+	pqueue_push(&plain, &(struct pqueue_entry){.key = bytes_of(&job, 1)});
+	pqueue_push_with(&command, PQUEUE_IF_ABSENT, buffer_bytes(&plain));
+	apply(world, &command);
+	after = world->queue.ops->hash(world->queue.self);
+	require(world, id_equal(&before, &after), "a conditional push has changed an existing job");
+	world->count[SKIPPED]++;
+	buffer_fini(&plain);
+	buffer_fini(&command);
+}
+
 /* The leader expires leases, an operator pushes failed jobs again, and a client adds or changes jobs. */
 static void run_queue(struct pool_world *world)
 {
@@ -195,6 +226,8 @@ static void run_queue(struct pool_world *world)
 	for (uint8_t job = 0; job < JOBS; job++)
 		if (world->job[job].revision == 0 || world->job[job].has_failed || has_fault(world, 400))
 			push(world, job);
+		else if (world->job[job].succeeded != world->job[job].revision && has_fault(world, 800))
+			push_if_absent(world, job);
 }
 
 /* A request is executed even if its link has ended since. */
@@ -202,6 +235,7 @@ static void serve(struct pool_world *world, struct pool_message *request)
 {
 	struct job_answer answer = request->answer;
 
+	answer.version = world->position;
 	if (world->now < world->leaderless_until || has_fault(world, 30)) {
 		answer.reason = has_fault(world, 2) ? ERROR_INDETERMINATE : ERROR_NOT_LEADER;
 	} else if (request->kind == POOL_QUERY) {
@@ -211,11 +245,13 @@ static void serve(struct pool_world *world, struct pool_message *request)
 		buffer_fini(&request->bytes);
 		request->bytes = result;
 		world->count[FETCHED]++;
+	} else if (world->now < world->upgraded_at &&
+		(world->queue.ops->needs(world->queue.self, buffer_bytes(&request->bytes)) & SKILL_JOB_STAMPS)) {
+		answer.reason = ERROR_OLDER_MEMBER;
 	} else {
-		apply(world, &request->bytes);
+		answer.version = apply(world, &request->bytes);
 		answer.reason = has_fault(world, 30) ? ERROR_INDETERMINATE : OK;
 	}
-	answer.version = world->position;
 	if (request->link == request->worker->link)
 		post(world, request->worker, POOL_ANSWER, buffer_bytes(&request->bytes))->answer = answer;
 }
@@ -276,6 +312,7 @@ static void start_attempt(struct pool_world *world, struct pool_worker *worker, 
 		.job = job,
 		.revision = bytes_get_be64(slot->part[PART_VALUE].data),
 		.token = slot->version,
+		.began_at = world->now,
 		.ends_at = within(world, has_fault(world, 3) ? 30000 : 3000),
 		.stop_at = job_pool_stop_at(&worker->pool, slot),
 		.how = JOB_EXIT_LEASE_OVER};
@@ -308,8 +345,17 @@ static void run_guardian(struct pool_world *world, struct pool_worker *worker, s
 
 static void supervise(struct pool_world *world, struct job_pool *pool, struct job_slot *slot, struct job_attempt *attempt)
 {
-	if (slot->state == JOB_RUNNING && attempt->phase != ATTEMPT_RUNNING)
-		job_pool_on_exit(pool, world->now, slot, attempt->how);
+	if (slot->state == JOB_RUNNING && attempt->phase != ATTEMPT_RUNNING) {
+		bool timed_out = attempt->how == JOB_EXIT_LEASE_OVER && job_pool_has_timed_out(pool, world->now, slot);
+
+		job_pool_on_exit(pool, world->now, slot, timed_out ? JOB_EXIT_TIMEOUT : attempt->how,
+			attempt->how != JOB_EXIT_SUCCESS);
+		require(world, !timed_out || slot->verdict == JOB_FAILED, "a timeout did not count as an attempt");
+		world->count[TIMEOUTS] += timed_out;
+	}
+	if (slot->state == JOB_RUNNING && pool->options.timeout > 0)
+		require(world, attempt->stop_at <= attempt->began_at + pool->options.timeout,
+			"a command may outlast its timeout");
 	if (slot->state == JOB_RUNNING && world->now < attempt->stop_at)
 		attempt->stop_at = job_pool_stop_at(pool, slot);
 	if (slot->state != JOB_SWEEPING)
@@ -333,11 +379,12 @@ static void start_worker(struct pool_world *world, struct pool_worker *worker)
 	struct job_pool_options options = {.shape = shape, .jobs_max = rng_below(&world->rng, 3) == 0};
 
 	options.slots = options.jobs_max == 1 ? 1 : 1 + rng_below(&world->rng, SLOTS_MAX);
+	options.timeout = (msec)rng_below(&world->rng, 3) * 6000;
 	options.take.tries_max = (uint32_t)rng_below(&world->rng, 3);
 	bytes_put_be64(options.take.holder.byte, rng_next(&world->rng));
 	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
 	job_pool_init(&worker->pool, &options);
-	worker->pool.can_claim = true;
+	worker->pool.can_claim = worker->pool.can_report_status = true;
 	trace(world, worker, "starts; slots:", options.slots);
 }
 
@@ -458,6 +505,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	world->queue = collection_new(&shape);
 	world->workers = 2 + rng_below(&world->rng, WORKERS_MAX - 1);
 	world->count = count;
+	world->upgraded_at = within(world, FAULTS_UNTIL / 2);
 	world->is_verbose = is_verbose;
 	while (!world->failure && (world->now < FAULTS_UNTIL || !is_settled(world))) {
 		world->now += STEP;

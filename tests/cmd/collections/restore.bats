@@ -128,17 +128,19 @@ agree() {
 	[ "$(teams)" = "one one" ]
 }
 
-@test "a restore into a new network finds the store by its key, and warns that tokens repeat" {
+@test "a restore into a new network finds the store by its key, and its tokens exceed those issued after the backup" {
 	mosaik-key gen store.key >/dev/null
 	export MOSAIK_GROUP_KEY=store.key
 	replicas pqueue jobs a
 	for job in {1..12}; do mosaik-pqueue push jobs 1 "$job" x; done
 	mosaik-backup save all
+	token=$(mosaik-pqueue take jobs -- printenv MOSAIK_TOKEN)
 	export MOSAIK_NETWORK=$MOSAIK_NETWORK-new
 	replicas pqueue jobs b -- --capacity 20
 	run -0 mosaik-backup restore all jobs
-	[[ $output == *warning*"saved at version $(mosaik-backup list all -o version) "*"fencing tokens repeat"* ]]
+	[[ $output == *warning*"saved at version $(mosaik-backup list all -o version) "*"versions repeat"* ]]
 	[ "$(mosaik-pqueue len jobs)" = 12 ]
+	[ "$(mosaik-pqueue take jobs -- printenv MOSAIK_TOKEN)" -gt "$token" ]
 }
 
 @test "a restore that does not fit a replica's disk is refused, and the store stays writable" {

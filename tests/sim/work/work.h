@@ -5,6 +5,7 @@
  *      work_model.c      the content as a plain array, and the result of every operation on it
  *      work_hold.c       the same of holds and times to live (collections/lease.h), and what the leader makes of time
  *      work_restore.c    the same of restores (collections/staging.h)
+ *      work_job.c        the same of stamps and conditional pushes (collections/pqueue_stamp.h, pqueue_intake.h)
  *      work_history.c    what clients saw, key by key, for linear_check
  *      workload.c        the content after every position of every lineage; the state that members replicate
  *
@@ -72,6 +73,10 @@ struct work_op {
 	struct lease hold;                /* by whom, how often renewed, for how long, how many tries at most */
 	uint64_t span;                   /* msec: to live, to rest, or that have passed */
 	bool absent, highest, undone, failed;
+	msec wall;                       /* pqueue: of its stamp; 0: it has none */
+	uint8_t status;                  /* WORK_BACK: of the attempt; 0: none */
+	bool has_report;                 /* WORK_PUT_MANY: it is wrapped in pqueue_push_with, */
+	unsigned conditions;             /* with these */
 	uint64_t restore;                /* its id, which determines the backup; `index` is the number of a part */
 	bool is_timeout;                 /* the leader ends the restore */
 	int64_t sent_at;                 /* usec */
@@ -120,10 +125,12 @@ struct work_content {
 	struct work_item *item;          /* map, set: by key; vec: as it is; pqueue: by priority, then key */
 	size_t count, capacity;
 	uint64_t age;                    /* msec that have passed for entries with a time to live */
+	uint64_t serial;                 /* pqueue: the counter of fencing tokens */
 };
 
 struct work_result {
 	const char *early;               /* NULL, or what went before its time */
+	uint64_t token;                  /* 0: none */
 	enum outcome outcome;
 	uint64_t count;
 	size_t values;
@@ -137,6 +144,15 @@ void work_apply(const struct work_shape *shape, struct work_content *content, co
 	struct work_result *result);
 size_t work_find(const struct work_content *content, uint64_t key);   /* returns count if the key is not there */
 bool work_is_result(const struct work_result *expected, const struct result *result);
+
+/* ---- stamps and conditional pushes of a pqueue ---- */
+
+/* Sometimes adds a stamp or conditions to op. */
+void work_draw_job(const struct work_moment *moment, struct work_op *op);
+/* Like work_encode, with the stamp or the conditions. */
+void work_encode_job(const struct work_shape *shape, const struct work_op *op, struct buffer *out);
+uint64_t work_take_token(struct bytes *result);   /* 0: it has none */
+void work_restore_serial(uint64_t serial, const struct state *state);
 
 /* ---- restores ---- */
 

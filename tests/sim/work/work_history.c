@@ -201,7 +201,7 @@ static void put_many(struct view *view)
 			writes(view, op->item[i].value, 1);
 		return;
 	}
-	if (may_drive_out(view)) {       /* who was, of these and of the others, is not told */
+	if (may_drive_out(view) || op->conditions != 0) {   /* who was, of these and of the others, is not told */
 		struct work_seen unknown = *view->seen;
 
 		unknown.returned = LINEAR_PENDING;

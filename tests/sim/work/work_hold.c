@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "collections/map_wire.h"
 #include "collections/sequence.h"
 #include "wire/cbor.h"
@@ -212,7 +213,10 @@ void work_encode_hold(const struct work_shape *shape, const struct work_op *op, 
 		lease_end(out, buffer_bytes(&key), &op->hold.holder);
 		break;
 	case WORK_BACK:
-		lease_requeue(out, buffer_bytes(&key), &op->hold.holder, (uint32_t)op->span, op->undone);
+		if (op->status != 0)
+			lease_fail(out, buffer_bytes(&key), &op->hold.holder, (uint32_t)op->span, op->status);
+		else
+			lease_requeue(out, buffer_bytes(&key), &op->hold.holder, (uint32_t)op->span, op->undone);
 		break;
 	default:
 		lease_list(out, op->failed, bytes_of(NULL, 0));
@@ -320,6 +324,8 @@ static void do_take_held(struct step *step)
 	item->kept_at = 0;
 	extend_lifetime(item, step->op, LEASE_DURATION);
 	step_tell_entry(step, item);
+	if (step->content->serial != 0)
+		step->result->token = ++step->content->serial;
 	step_answer(step, OUTCOME_DONE, item->hold.tries);
 	work_content_fini(&free);
 }
@@ -334,6 +340,9 @@ static void requeue(struct work_item *item, const struct work_op *op, uint32_t d
 		lease->state = LEASE_FAILED;
 	else
 		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
+	if (lease->state == LEASE_FAILED && op->wall != 0)
+		lease->renewals = lease_failure_pack(
+			(struct lease_failure){op->wall, op->status != 0 ? op->status : LEASE_NO_STATUS});
 	item->is_held = lease->state != LEASE_QUEUED || lease->tries > 0;
 	item->kept_at = 0;
 	extend_lifetime(item, op, delay);
@@ -410,6 +419,7 @@ void work_apply_lease(struct step *step)
 {
 	bool queue = step->shape->shape.kind == COLLECTION_PQUEUE;
 
+	step->content->serial = u64_max(step->content->serial, (uint64_t)step->op->wall * 1000);
 	switch ((int)step->op->verb) {
 	case WORK_HOLD:
 	case WORK_PUT_FOR:

@@ -287,8 +287,7 @@ static void do_truncate(struct step *step)
 
 /* ---- pqueue ---- */
 
-/* false: refused. *out: replaced or driven out, if *tells. */
-static bool push_one(struct step *step, const struct work_item *item, struct work_item *out, bool *tells)
+bool step_push(struct step *step, const struct work_item *item, struct work_item *out, bool *tells)
 {
 	struct work_content *content = step->content;
 	size_t at = work_find(content, item->key);
@@ -314,7 +313,7 @@ static void do_push(struct step *step)
 	bool is_new = work_find(step->content, step->op->with.key) == step->content->count, tells;
 	struct work_item out;
 
-	if (!push_one(step, &step->op->with, &out, &tells)) {
+	if (!step_push(step, &step->op->with, &out, &tells)) {
 		step_answer(step, OUTCOME_FULL, 0);
 		return;
 	}
@@ -330,7 +329,7 @@ static void do_push_many(struct step *step)
 	bool tells;
 
 	for (size_t i = 0; i < step->op->many; i++)
-		pushed += push_one(step, &step->op->item[i], &out, &tells);
+		pushed += step_push(step, &step->op->item[i], &out, &tells);
 	step_answer(step, pushed > 0 ? OUTCOME_DONE : step->op->many > 0 ? OUTCOME_FULL : OUTCOME_NOTHING, pushed);
 }
 
@@ -595,6 +594,8 @@ void work_apply(const struct work_shape *shape, struct work_content *content, co
 
 	if (work_is_restore(op)) {
 		work_apply_restore(shape, content, op, result);
+	} else if (op->has_report) {
+		work_apply_push_with(&step);
 	} else if (op->verb < WORK_GET) {
 		apply_command(&step);
 	} else if (op->verb == WORK_HELD) {

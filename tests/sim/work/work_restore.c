@@ -221,10 +221,13 @@ static void do_commit(struct step *step)
 	} else if (running > 0 || (step->shape->shape.kind == COLLECTION_ONCE && step->content->count > 0)) {
 		step_answer(step, OUTCOME_MISMATCH, running);
 	} else {
+		uint64_t serial = step->content->serial;
+
 		work_content_fini(step->content);
 		*step->content = work_restored(step->shape, staging.restore);
 		for (size_t i = 0; i < step->content->count; i++)
 			step->content->item[i].kept_at = step->op->sent_at;
+		step->content->serial = serial;
 		step->content->staging = staging;
 		step->content->staging.is_committed = true;
 		step_answer(step, OUTCOME_DONE, 1);

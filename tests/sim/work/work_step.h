@@ -20,6 +20,12 @@ void content_take(struct work_content *content, size_t at);
 void step_answer(struct step *step, enum outcome outcome, uint64_t count);
 void step_tell_value(struct step *step, uint64_t value);
 void step_tell_entry(struct step *step, const struct work_item *item);
+/* Returns false if the queue refuses the item. *out: the item that was replaced or evicted, if *tells. */
+bool step_push(struct step *step, const struct work_item *item, struct work_item *out, bool *tells);
+
+/* ---- work_job.c ---- */
+
+void work_apply_push_with(struct step *step);
 
 /* ---- work_hold.c ---- */
 

@@ -16,7 +16,7 @@
 #define CHANCE_HOLDS 60                  /* of a hundred collections that can */
 
 struct version {
-	uint64_t position, age;
+	uint64_t position, age, serial;
 	struct work_staging staging;
 	size_t count;
 	struct work_item item[];
@@ -149,8 +149,10 @@ static struct work_content content_at(const struct workload *workload, size_t li
 	const struct version *version = lineage == SIZE_MAX ? NULL : version_at(workload, lineage, position);
 	struct work_content content = {0};
 
-	if (version)
+	if (version) {
 		content.staging = version->staging;
+		content.serial = version->serial;
+	}
 	if (!version || version->count == 0)
 		return content;
 	content.item = memory_copy(version->item, version->count * sizeof(version->item[0]));
@@ -176,6 +178,7 @@ static void add_version(struct versions *versions, uint64_t position, const stru
 	version->position = position;
 	version->count = content->count;
 	version->age = content->age;
+	version->serial = content->serial;
 	version->staging = content->staging;
 	for (size_t i = 0; i < content->count; i++)
 		version->item[i] = content->item[i];
@@ -212,10 +215,11 @@ bool workload_judge(const struct workload *workload, size_t lineage, uint64_t po
 	struct work_content content = content_at(workload, lineage, op->verb < WORK_GET ? position - 1 : position);
 	struct work_result expected = {0};
 	struct result decoded;
+	uint64_t token = work_take_token(&result);
 	bool fits = result_decode(result, &decoded) == OK;
 
 	work_apply(&workload->shape, &content, op, &expected);
-	fits = fits && work_is_result(&expected, &decoded);
+	fits = fits && token == expected.token && work_is_result(&expected, &decoded);
 	work_content_fini(&content);
 	work_result_fini(&expected);
 	return fits;
@@ -253,9 +257,11 @@ void workload_command(struct workload *workload, struct rng *rng, size_t lineage
 
 	if (workload->shape.restores)
 		work_draw_restore(rng, &seen, &(struct work_moment){name * WORK_MANY, time_of(workload)}, &op);
+	if (workload->shape.holds && workload->shape.shape.kind == COLLECTION_PQUEUE)
+		work_draw_job(&(struct work_moment){name * WORK_MANY, time_of(workload)}, &op);
 	remember(workload, name, &op);
 	put_name(name, out);
-	work_encode(&workload->shape, &op, out);
+	work_encode_job(&workload->shape, &op, out);
 	work_content_fini(&seen);
 }
 
@@ -449,6 +455,7 @@ struct state workload_state_at(struct workload *workload, size_t lineage, uint64
 	}
 	work_restore_holds(&workload->shape, &content, &state);
 	work_restore_staging(&workload->shape, &content.staging, &state);
+	work_restore_serial(content.serial, &state);
 	buffer_fini(&command);
 	buffer_fini(&result);
 	work_content_fini(&content);
@@ -490,9 +497,11 @@ struct work_ended workload_ended(const struct workload *workload)
 void workload_tell(struct workload *workload, uint64_t name, const struct work_told *told)
 {
 	struct work_seen seen = {workload->op[name - 1], told->client, told->invoked, told->returned};
+	struct bytes answer = told->result;
 	struct result result = {0};
 
-	if (told->returned == LINEAR_PENDING || result_decode(told->result, &result) == OK)
+	(void)work_take_token(&answer);
+	if (told->returned == LINEAR_PENDING || result_decode(answer, &result) == OK)
 		work_project(&workload->shape, &seen, &result, &workload->history);
 }
 

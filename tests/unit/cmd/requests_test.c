@@ -112,6 +112,8 @@ static void record_verb(enum collection_kind kind, const char *line)
 	options.to = option(word, &count, "--to", false);
 	options.prefix = option(word, &count, "--prefix", false);
 	options.delay = option(word, &count, "--delay", true) != NULL ? 60000 : 0;
+	options.push.if_absent = option(word, &count, "--if-absent", true) != NULL;
+	options.push.no_evict = option(word, &count, "--no-evict", true) != NULL;
 	options.highest = option(word, &count, "--max", true) != NULL;
 	options.descending = option(word, &count, "--desc", true) != NULL;
 	call.verb = verb_find(kind, word[0]);
@@ -198,6 +200,10 @@ static const struct {
 	{COLLECTION_MAP, "ttl a"},
 	{COLLECTION_SET, "ttl a"},
 	{COLLECTION_PQUEUE, "clear"},
+	{COLLECTION_PQUEUE, "push 5 a x --if-absent"},
+	{COLLECTION_PQUEUE, "push 5 a x --no-evict --delay"},
+	{COLLECTION_PQUEUE, "add 5 x"},
+	{COLLECTION_PQUEUE, "add 5 x --no-evict --delay"},
 };
 
 static bool is_covered(enum collection_kind kind, const char *verb)

@@ -40,6 +40,7 @@ struct replicas {
 	struct buffer answer;        /* of the last one; `result` borrows from it */
 	struct buffer changes;       /* of the last command */
 	struct result result;
+	uint64_t token;              /* that preceded the result of the last command; 0: none */
 };
 
 static inline struct bytes T(const char *text)
@@ -170,6 +171,7 @@ static inline enum outcome replicas_do(struct replicas *r)
 {
 	struct state_moment moment = {.position = ++r->position, .term = 1};
 	struct buffer twin = {0};
+	struct bytes answer;
 
 	buffer_clear(&r->answer);
 	buffer_clear(&r->changes);
@@ -177,7 +179,9 @@ static inline enum outcome replicas_do(struct replicas *r)
 	r->twin.ops->apply(r->twin.self, &moment, buffer_bytes(&r->command), &twin, NULL);
 	assert_true(bytes_equal(buffer_bytes(&r->answer), buffer_bytes(&twin)));
 	assert_true(twin.size <= STATE_RESULT_MAX);
-	assert_int_equal(result_decode(buffer_bytes(&r->answer), &r->result), OK);
+	answer = buffer_bytes(&r->answer);
+	r->token = r->state.ops->take_token != NULL ? r->state.ops->take_token(&answer) : 0;
+	assert_int_equal(result_decode(answer, &r->result), OK);
 	replicas_follow(r);
 	assert_same_hash(&r->state, &r->twin);
 	if (!r->holds)

@@ -6,9 +6,12 @@
  */
 #include "collections/cell_wire.h"
 #include "collections/change.h"
+#include "collections/collection.h"
 #include "collections/lease.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
+#include "collections/pqueue_intake.h"
+#include "collections/pqueue_stamp.h"
 #include "collections/pqueue_wire.h"
 #include "collections/result.h"
 #include "collections/sequence.h"
@@ -149,6 +152,52 @@ static void say_jobs(void)
 	buffer_fini(&jobs);
 }
 
+/* Also says the result of the command. */
+static void say_applied(const struct state *queue, const char *what)
+{
+	struct buffer result = {0};
+
+	queue->ops->apply(queue->self, &(struct state_moment){1, 1}, buffer_bytes(&said), &result, NULL);
+	say(what);
+	speech_say(&speech, what, 1, buffer_bytes(&result));
+	buffer_fini(&result);
+}
+
+static void stamp(void)
+{
+	struct buffer plain = said;
+
+	said = (struct buffer){0};
+	pqueue_stamp(&said, 1800000000000, buffer_bytes(&plain));
+	buffer_fini(&plain);
+}
+
+static void say_stamps_and_reports(struct bytes many)
+{
+	struct state queue = collection_new(&(struct collection_shape){.kind = COLLECTION_PQUEUE, .capacity = 6});
+	struct id holder = id_hash(KEY);
+	struct buffer push = {0}, answer = {0};
+
+	pqueue_push_many(&push, many);
+	pqueue_push_with(&said, PQUEUE_IF_ABSENT | PQUEUE_NO_EVICT, buffer_bytes(&push));
+	say_applied(&queue, "pqueue push with");
+	pqueue_add(&said, &(struct pqueue_addition){.priority = OTHER, .values = many});
+	say_applied(&queue, "pqueue add");
+	lease_claim(&said, &(struct lease_take){.holder = holder, .tries_max = 1}, false);
+	stamp();
+	say_applied(&queue, "stamped claim");
+	lease_fail(&said, bytes_of_text("1000000000000000"), &holder, 1000, 3);
+	stamp();
+	say_applied(&queue, "stamped failure");
+	lease_list_failures(&said, NULL);
+	assert_int_equal(queue.ops->query(queue.self, buffer_bytes(&said), &answer), OK);
+	say("list failures");
+	speech_say(&speech, "list failures", 1, buffer_bytes(&answer));
+	queue.ops->free(queue.self);
+	buffer_fini(&push);
+	buffer_fini(&answer);
+}
+
 static void say_set(struct bytes many)
 {
 	set_add(&said, KEY);
@@ -279,6 +328,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_results();
 	say_claims_and_lifetimes();
 	say_jobs();
+	say_stamps_and_reports(buffer_bytes(&many));
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

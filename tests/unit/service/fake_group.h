@@ -284,6 +284,13 @@ void group_peer_relay(struct group *group, const struct id *peer, const struct a
 	(void)group, (void)peer, (void)relay;
 }
 
+void group_set_wall(struct group *group, msec now, msec wall)
+{
+	(void)group;
+	(void)now;
+	(void)wall;
+}
+
 void group_peer_host(struct group *group, const struct id *peer, const char *host)
 {
 	(void)group;

@@ -1,0 +1,92 @@
+/*
+ * work_job.c - the workload and the model for stamps and conditional pushes; see work.h.
+ */
+#include "tests/sim/work/work_step.h"
+
+#include "base/check.h"
+#include "collections/pqueue_intake.h"
+#include "collections/pqueue_stamp.h"
+#include "collections/sequence.h"
+#include "wire/cbor.h"
+
+#define SKEW_MAX 5000   /* msec between the clocks of two stamps */
+
+void work_draw_job(const struct work_moment *moment, struct work_op *op)
+{
+	struct rng rng;
+
+	rng_init(&rng, moment->first ^ (uint64_t)moment->now);
+	if (rng_below(&rng, 2) == 0)
+		return;
+	if (op->verb == WORK_HOLD || op->verb == WORK_BACK)
+		op->wall = PQUEUE_WALL_MIN + moment->now / 1000 + (msec)rng_below(&rng, SKEW_MAX);
+	if (op->verb == WORK_BACK && !op->undone)
+		op->status = (uint8_t)rng_below(&rng, 4);
+	op->has_report = op->verb == WORK_PUT_MANY;
+	op->conditions = op->has_report ? (unsigned)rng_below(&rng, 4) : 0;
+}
+
+void work_encode_job(const struct work_shape *shape, const struct work_op *op, struct buffer *out)
+{
+	struct buffer plain = {0};
+
+	work_encode(shape, op, op->wall != 0 || op->has_report ? &plain : out);
+	if (op->wall != 0)
+		pqueue_stamp(out, op->wall, buffer_bytes(&plain));
+	else if (op->has_report)
+		pqueue_push_with(out, op->conditions, buffer_bytes(&plain));
+	buffer_fini(&plain);
+}
+
+uint64_t work_take_token(struct bytes *result)
+{
+	static const uint8_t head_of_u64 = 0x1b;
+	const uint8_t *data = result->data;
+
+	if (result->size < CBOR_HEAD_MAX || data[0] != head_of_u64)
+		return 0;
+	*result = bytes_of(data + CBOR_HEAD_MAX, result->size - CBOR_HEAD_MAX);
+	return bytes_get_be64(data + 1);
+}
+
+void work_restore_serial(uint64_t serial, const struct state *state)
+{
+	struct buffer item = {0};
+
+	cbor_put_array(&item, 2);
+	cbor_put_null(&item);
+	cbor_put_uint(&item, serial);
+	ASSERT(serial == 0 || state->ops->restore(state->self, buffer_bytes(&item)) == OK);
+	buffer_fini(&item);
+}
+
+void work_apply_push_with(struct step *step)
+{
+	const struct work_op *op = step->op;
+	uint64_t capacity = step->shape->shape.capacity, stored = 0, skipped = 0, evicted = 0;
+	struct buffer *value = step->result->value;
+
+	for (size_t i = 0; i < op->many; i++) {
+		bool exists = work_find(step->content, op->item[i].key) < step->content->count, has_old = false;
+		bool has_room = exists || capacity == 0 || step->content->count < capacity;
+		struct work_item old = {0};
+		struct buffer key = {0};
+
+		if (exists && (op->conditions & PQUEUE_IF_ABSENT))
+			skipped++;
+		else if (has_room || !(op->conditions & PQUEUE_NO_EVICT))
+			stored += step_push(step, &op->item[i], &old, &has_old);
+		if (exists || !has_old)
+			continue;
+		evicted++;
+		work_put_key(old.key, &key);
+		sequence_put(&value[0], buffer_bytes(&key));
+		buffer_fini(&key);
+	}
+	cbor_put_array(&value[1], 3);
+	cbor_put_uint(&value[1], skipped);
+	cbor_put_uint(&value[1], evicted);
+	cbor_put_uint(&value[1], 0);
+	step->result->values = 2;
+	step_answer(step, stored > 0 ? OUTCOME_DONE : skipped < op->many ? OUTCOME_FULL : OUTCOME_NOTHING, stored);
+}

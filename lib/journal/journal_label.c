@@ -28,9 +28,11 @@ void journal_label_write(const struct journal_label *label)
 
 static enum journal_use use_of(DIR *journal)
 {
-	if (faccessat(dirfd(journal), JOURNAL_OFFSETS_NAME, F_OK, 0) != 0)
+	int fd = dirfd(journal);
+
+	if (fd < 0 || faccessat(fd, JOURNAL_OFFSETS_NAME, F_OK, 0) != 0)
 		return JOURNAL_USE_ENQUEUED;
-	return faccessat(dirfd(journal), JOURNAL_CLEAN_NAME, F_OK, 0) == 0 ? JOURNAL_USE_STOPPED : JOURNAL_USE_RUNNING;
+	return faccessat(fd, JOURNAL_CLEAN_NAME, F_OK, 0) == 0 ? JOURNAL_USE_STOPPED : JOURNAL_USE_RUNNING;
 }
 
 static bool read_label(DIR *journal, struct id *stream)

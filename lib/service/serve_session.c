@@ -81,6 +81,7 @@ enum error served_session_seal(struct served *served, msec now, const struct cli
 	for (uint32_t i = 0; i < entry.count; i++) {
 		struct request *request = first_staged(served);
 
+		ASSERT(request != NULL);
 		cbor_put_bytes(&commands, request->command);
 		list_remove(&request->waiting_place);
 		blob_drop(request->message);

@@ -43,12 +43,13 @@ void lock_list_encode_label(const struct id *lock, const struct id *owner, const
 	buffer_fini(&name);
 }
 
-void lock_list_encode_note(struct bytes command, const char *name, struct buffer *out)
+void lock_list_encode_note(const struct state *state, struct bytes command, const char *name, struct buffer *out)
 {
 	struct lock_command read;
 	struct buffer joined = {0};
 
-	if (lock_command_decode(command, &read) != OK || read.verb > LOCK_RENEW || read.name.size != ID_SIZE)
+	if (lock_command_decode(command, &read) != OK || read.verb > LOCK_RENEW || read.name.size != ID_SIZE ||
+		!lock_state_needs_note(state, &read, name))
 		return;
 	buffer_append(&joined, read.name);
 	buffer_append(&joined, bytes_of_text(name));

@@ -22,8 +22,8 @@ void lock_list_mark_owner(struct id *owner, const char *host);   /* *owner: rand
 struct bytes lock_list_host(const struct id *owner);             /* borrowed from *owner; empty: it has no host */
 /* Appends the command that labels a lock. Text that does not fit is cut off. */
 void lock_list_encode_label(const struct id *lock, const struct id *owner, const char *text, struct buffer *out);
-/* Appends the note for a client's command that takes or renews a lock, and nothing for any other. name: a valid host name. */
-void lock_list_encode_note(struct bytes command, const char *name, struct buffer *out);
+/* Appends the note for a client's command that takes or renews a lock, if the state needs it. name: a valid host name. */
+void lock_list_encode_note(const struct state *state, struct bytes command, const char *name, struct buffer *out);
 
 struct lock_listed {
 	struct bytes name, label; /* borrowed; the label is empty if it is not known */

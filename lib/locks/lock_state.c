@@ -664,6 +664,16 @@ bool lock_state_is_open(const struct state *state)
 	return ((const struct locks *)state->self)->is_open;
 }
 
+bool lock_state_needs_note(const struct state *state, const struct lock_command *command, const char *note)
+{
+	const struct lock *lock = find(state->self, command->name);
+	size_t at = lock ? queue_place(lock, &command->owner) : 0;
+
+	if (!lock || at == lock->count || strcmp(lock->queue[at].note, note) != 0)
+		return true;
+	return at == 0 && (lock->renewals + 1) % LOCK_NOTE_REPEAT == 0;
+}
+
 struct lock_pause lock_state_pause(const struct state *state)
 {
 	return ((const struct locks *)state->self)->pause;

@@ -86,6 +86,10 @@ struct lock_holding {
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out);
 bool lock_state_is_open(const struct state *state);
 
+/* Returns whether the command's owner lacks this note (lock_list.h). Snapshots have no notes, so a holder's is also repeated. */
+#define LOCK_NOTE_REPEAT 30 /* renewals */
+bool lock_state_needs_note(const struct state *state, const struct lock_command *command, const char *note);
+
 struct lock_pause {
 	uint64_t number;           /* position of the latest LOCK_PAUSE; 0: not paused */
 	uint64_t grace;            /* msec, below LOCK_ENDLESS */

@@ -114,7 +114,7 @@ struct hosted {
 	const struct ticket_policy *policy;  /* NULL: no tickets are required */
 	char *target_kind, *target_name;     /* see struct group_permit; NULL: not set */
 	bool (*is_member_command)(struct bytes command);
-	void (*note_sender)(struct bytes command, const char *name, struct buffer *out);
+	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);
 	struct admission own;
 	struct id_table admissions;          /* struct admission, by member */
 	uint64_t hello_version;              /* of the hello that the bonds were told */

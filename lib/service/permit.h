@@ -17,7 +17,7 @@ struct group_permit {
 	struct access_target target;                        /* from our own configuration; copied */
 	bool (*is_member_command)(struct bytes command);    /* NULL: `write` allows every command */
 	/* May append a command that the member proposes after that of a client with this certified name. NULL: never. */
-	void (*note_sender)(struct bytes command, const char *name, struct buffer *out);
+	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);
 };
 
 /* Call it right after groups_add. Until then, a peer with a certificate needs a permission for every kind and name. */

@@ -119,7 +119,7 @@ static void note_sender(struct served *served, msec now, struct bytes command)
 
 	if (!hosted->note_sender || !certificate || !group_has_room(hosted->group))
 		return;
-	hosted->note_sender(command, certificate->name, &note);
+	hosted->note_sender(group_state(hosted->group), command, certificate->name, &note);
 	if (note.size > 0) {
 		struct request *request = served_request_new(served, &(struct client_request){.kind = REQUEST_PROPOSE});
 

@@ -68,7 +68,7 @@ static void a_note_follows_its_owner_and_is_not_part_of_the_content(void **state
 	before = locks.ops->hash(locks.self);
 	lock_command_encode(&(struct lock_command){.verb = LOCK_ACQUIRE, .name = bytes_of(lock.byte, ID_SIZE), .owner = waiter},
 		&command);
-	lock_list_encode_note(buffer_bytes(&command), "web1", &note);
+	lock_list_encode_note(&locks, buffer_bytes(&command), "web1", &note);
 	assert_true(lock_command_is_of_server(buffer_bytes(&note)));
 	apply(&locks, &note);
 	after = locks.ops->hash(locks.self);
@@ -77,6 +77,31 @@ static void a_note_follows_its_owner_and_is_not_part_of_the_content(void **state
 	run(&locks, LOCK_RELEASE, &lock, &holder);
 	assert_note(&locks, lock_list_encode_certified_query, "web1");
 	assert_note(&locks, lock_list_encode_query, "");
+	buffer_fini(&command);
+	locks.ops->free(locks.self);
+}
+
+static void a_renewal_adds_a_note_only_if_it_is_missing_or_due(void **state)
+{
+	struct state locks = lock_state_new();
+	struct id lock = {{1}}, holder = {{3}};
+	struct buffer command = {0};
+
+	(void)state;
+	run(&locks, LOCK_OPEN, &lock, &holder);
+	run(&locks, LOCK_ACQUIRE, &lock, &holder);
+	lock_command_encode(&(struct lock_command){.verb = LOCK_RENEW, .name = bytes_of(lock.byte, ID_SIZE), .owner = holder},
+		&command);
+	for (int renewal = 1; renewal < 2 * LOCK_NOTE_REPEAT; renewal++) {
+		struct buffer note = {0};
+
+		lock_list_encode_note(&locks, buffer_bytes(&command), "web1", &note);
+		assert_int_equal(note.size > 0, renewal == 1 || renewal == LOCK_NOTE_REPEAT);
+		run(&locks, LOCK_RENEW, &lock, &holder);
+		if (note.size > 0)
+			apply(&locks, &note);
+		assert_note(&locks, lock_list_encode_certified_query, "web1");
+	}
 	buffer_fini(&command);
 	locks.ops->free(locks.self);
 }
@@ -145,6 +170,7 @@ static void the_encodings_of_version_0_3_stay(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_note_follows_its_owner_and_is_not_part_of_the_content),
+		cmocka_unit_test(a_renewal_adds_a_note_only_if_it_is_missing_or_due),
 		cmocka_unit_test(a_label_is_listed_but_is_not_part_of_the_content),
 		cmocka_unit_test(the_encodings_of_version_0_3_stay)};
 

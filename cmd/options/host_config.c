@@ -22,6 +22,7 @@
 #include "os/host.h"
 
 #define PACKAGED_CONFIG "/etc/mosaik/mosaik.conf"
+#define PACKAGED_CONFIG_SIZE 1048 /* of cmd/package/mosaik.conf; tests/cmd/host_config.bats fails if they differ */
 #define PACKAGED_SECRET "/etc/mosaik/network"
 #define PACKAGED_STATE "/var/lib/mosaik"
 #define HASH_NAME ".network-hash"
@@ -203,6 +204,15 @@ static bool may_exist(const char *path)
 	return access(path, F_OK) == 0 || errno != ENOENT;
 }
 
+/* A package stores times in whole seconds, so even an edit that keeps the size shows. It installs neither of the other paths. */
+static bool is_fresh_install(void)
+{
+	struct stat about;
+
+	return stat(PACKAGED_CONFIG, &about) == 0 && about.st_size == PACKAGED_CONFIG_SIZE && about.st_mtim.tv_nsec == 0 &&
+		!may_exist(PACKAGED_SECRET) && !may_exist(PACKAGED_STATE);
+}
+
 enum host_membership host_config_membership(const struct id *network)
 {
 	const struct host_config *config = host_config_get();
@@ -217,8 +227,7 @@ enum host_membership host_config_membership(const struct id *network)
 		return HOST_HIDDEN_MEMBER;
 	if (recorded == RECORDED_OTHER || config->state == HOST_CONFIG_NO_NETWORK)
 		return HOST_OUTSIDE;
-	/* The package installs neither of these paths. */
-	if (config->state == HOST_CONFIG_NO_SECRET || !is_packaged || may_exist(PACKAGED_SECRET) || may_exist(PACKAGED_STATE))
+	if (config->state == HOST_CONFIG_NO_SECRET || !is_packaged || !is_fresh_install())
 		return HOST_HIDDEN_MEMBER;
 	return HOST_PROBABLY_OUTSIDE;
 }

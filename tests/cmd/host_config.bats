@@ -123,6 +123,12 @@ outsider() {
 	install -m 0 conf etc/mosaik/mosaik.conf
 	outsider true || skip "needs user and mount namespaces"
 	lock_in() { outsider mosaik-group -n "$1" lock backup -- true; }
+	touch -d 2026-01-01 etc/mosaik/mosaik.conf
+	run -69 lock_in another
+	install -m 0 "$BATS_TEST_DIRNAME/../../cmd/package/mosaik.conf" etc/mosaik
+	touch -d '2026-01-01 00:00:00.5' etc/mosaik/mosaik.conf # an edit that keeps the size
+	run -69 lock_in another
+	touch -d 2026-01-01 etc/mosaik/mosaik.conf
 	run -0 lock_in another
 	[[ $output == *"covers this host only: cannot read '/etc/mosaik/mosaik.conf'"* ]]
 	touch etc/mosaik/network

@@ -29,6 +29,31 @@ daemon() {
 	mosaik-set has keyed x -k key -w "$(scaled 30)"
 }
 
+@test "a queue is recovered only after the workers of its lost replicas have stopped" {
+	local began
+	queue() { ready mosaik-bootstrap --data data --serve 'pqueue jobs --lan --expect 1' >/dev/null 2>daemon.err; }
+	queue
+	server=$pid
+	mosaik-pqueue push jobs 1 first payload -w "$(scaled 30)"
+	background mosaik-pqueue work jobs -- sh -c 'echo $$ >job.pid; exec tail -f /dev/null' 2>worker.err
+	worker=$pid
+	eventually test -s job.pid
+	kill -KILL "$server"
+	status_of "$server"
+	run -64 mosaik-node recover --data data
+	[[ $output != *waiting* ]]
+	began=$SECONDS
+	run -0 mosaik-node recover --data data --from-survivors
+	[[ $output == *'waiting 10.5 s'* ]]
+	[ $((SECONDS - began)) -ge 10 ]
+	job_has_ended() { ! is_running "$(cat job.pid)"; }
+	eventually job_has_ended
+	kill -KILL "$worker" || true
+	queue
+	background mosaik-pqueue work jobs -w "$(scaled 30)" -- sh -c 'cat >result'
+	eventually grep payload result
+}
+
 @test "a directory without data is an error" {
 	mkdir empty
 	for directory in empty missing; do

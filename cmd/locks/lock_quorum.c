@@ -17,6 +17,7 @@
 struct named_server {
 	struct id key;               /* zero: unknown */
 	struct id listed;            /* the peer whose entry listed the address; kept after the entry expires */
+	bool is_replaced;            /* `key` is not the one in its token */
 	struct group_client probe;
 	msec probe_at;
 };
@@ -25,16 +26,19 @@ struct lock_quorum {
 	struct runtime *runtime;
 	const struct catalog *catalog;
 	const struct common *common;
+	enum lock_quorum_keys keys;
 	struct named_server server[];
 };
 
-struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catalog *catalog, const struct common *common)
+struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catalog *catalog, const struct common *common,
+	enum lock_quorum_keys keys)
 {
 	struct lock_quorum *quorum = memory_new(sizeof *quorum + common->peers.count * sizeof quorum->server[0]);
 
 	quorum->runtime = runtime;
 	quorum->catalog = catalog;
 	quorum->common = common;
+	quorum->keys = keys;
 	return quorum;
 }
 
@@ -101,6 +105,33 @@ static void identify(struct lock_quorum *quorum)
 	}
 }
 
+static bool has_learned_key(const struct lock_quorum *quorum, size_t number)
+{
+	struct dial dial;
+
+	return quorum->keys == LOCK_KEYS_LEARNED && local_parse_token(quorum->common->peers.text[number], &dial) == OK &&
+		!id_is_zero(&dial.peer) && dial.count > 0;
+}
+
+/*
+ * Only the first address counts, because the others include loopback and container bridges, which every host has. It must not be
+ * an address of another named server, and the server must not have moved away from it.
+ */
+static bool owns_first_address(const struct lock_quorum *quorum, size_t number)
+{
+	const struct dial own = runtime_named_peer(quorum->runtime, number);
+	const struct catalog_peer *peer = catalog_find(quorum->catalog, &own.peer);
+
+	for (size_t i = 0; i < quorum->common->peers.count; i++) {
+		const struct dial other = runtime_named_peer(quorum->runtime, i);
+
+		for (size_t j = 0; j < other.count && i != number; j++)
+			if (address_equal(&other.address[j], &own.address[0]))
+				return false;
+	}
+	return !peer || lists(&peer->entry->card, &own.address[0]);
+}
+
 /* The handshake reveals the key. The probe's own facts are ignored. */
 static void probe(struct lock_quorum *quorum, size_t number)
 {
@@ -113,6 +144,8 @@ static void probe(struct lock_quorum *quorum, size_t number)
 		return;
 	group_client_fini(&server->probe);
 	dial.peer = (struct id){{0}};   /* another server may have taken over the address */
+	if (has_learned_key(quorum, number))
+		dial.count = 1;
 	options = (struct group_client_options){.target = TARGET_PEER,
 		.query = {LOCK_GROUP_KIND, LOCK_GROUP_NAME},
 		.key = group_key(quorum->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL),
@@ -152,6 +185,20 @@ static bool is_listed(const struct client_status *status, const struct id *peer)
 	return false;
 }
 
+/* A member replaces at most one server, so the size of a majority stays the same. */
+static void follow_replacements(struct lock_quorum *quorum, const struct client_status *status)
+{
+	for (size_t i = 0; i < quorum->common->peers.count; i++) {
+		struct named_server *server = &quorum->server[i];
+		const struct id occupant = runtime_named_occupant(quorum->runtime, i);
+
+		server->is_replaced = !is_member(status, &server->key) && is_member(status, &occupant) &&
+			!is_taken(quorum, &occupant) && has_learned_key(quorum, i) && owns_first_address(quorum, i);
+		if (server->is_replaced)
+			server->key = occupant;
+	}
+}
+
 /* A server whose key is not known could be any member. */
 bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct client_status *status)
 {
@@ -161,6 +208,8 @@ bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct clie
 		const struct id *key = &quorum->server[i].key;
 		const struct catalog_peer *peer = catalog_find(catalog, key);
 
+		if (quorum->server[i].is_replaced)
+			return true;
 		if (!id_is_zero(key) && !is_listed(status, key) && !(peer && lock_notes_is_server(&peer->entry->card)))
 			return true;
 	}
@@ -205,6 +254,7 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 
 	identify(quorum);
 	clear_moved_votes(status, catalog);
+	follow_replacements(quorum, status);
 	for (size_t i = 0; i < named->count; i++) {
 		const struct id *key = &quorum->server[i].key;
 		const struct catalog_peer *peer = catalog_find(catalog, key);

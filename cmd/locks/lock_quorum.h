@@ -13,8 +13,14 @@
 
 struct lock_quorum;
 
+enum lock_quorum_keys {
+	LOCK_KEYS_PINNED, /* the user gave the tokens */
+	LOCK_KEYS_LEARNED /* a member that answers at a token's first address replaces a key that has left the group */
+};
+
 /* runtime: opened with common->peers. All are borrowed until lock_quorum_close, which must precede the runtime's close. */
-struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catalog *catalog, const struct common *common);
+struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catalog *catalog, const struct common *common,
+	enum lock_quorum_keys keys);
 void lock_quorum_close(struct lock_quorum *quorum);
 
 /* Returns whether more than half of the named servers are in the group that a member reports. Named nodes that are up but are

@@ -499,7 +499,8 @@ static void open_client(struct remote_lock *run)
 	run->remote = find_server(run->lock, !run->lock->settings->try, (struct client_request){.kind = REQUEST_STATUS});
 	remote_deadline(run->remote, MSEC_NEVER);
 	remote_capture_signals(run->remote, &run->lock->command.signal);
-	run->quorum = lock_quorum_open(remote_runtime(run->remote), remote_catalog(run->remote), &run->lock->common);
+	run->quorum = lock_quorum_open(remote_runtime(run->remote), remote_catalog(run->remote), &run->lock->common,
+		run->lock->settings->common.peers.count > 0 ? LOCK_KEYS_PINNED : LOCK_KEYS_LEARNED);
 	follow(run);
 	run_actions(run); /* claims the prefetched status before any fact is read */
 }

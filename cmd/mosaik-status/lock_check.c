@@ -14,7 +14,8 @@
 /* client: has the lock servers as its peers. */
 static void check_majority(struct network_view *view, struct catalog_client *client, const struct overview_store *locks)
 {
-	struct lock_quorum *quorum = lock_quorum_open(client->runtime, catalog_client_catalog(view->client), &client->common);
+	struct lock_quorum *quorum = lock_quorum_open(client->runtime, catalog_client_catalog(view->client), &client->common,
+		client == view->client ? LOCK_KEYS_PINNED : LOCK_KEYS_LEARNED);
 	struct client_status status = {.status = locks->status};
 	msec now = catalog_client_now(client);
 	msec until = now + msec_min(IDENTIFY_TIMEOUT, (view->client->session.deadline - now) / 2);

@@ -26,6 +26,7 @@ struct named_peer {
 	struct tunnel *tunnel;       /* NULL: not a command */
 	struct dial dial;            /* count 0: not resolved yet */
 	struct id proven_key;        /* the last key authenticated at one of its addresses */
+	struct id occupant;          /* the same, for its first address only */
 	size_t number;               /* index among the node's bootstrap peers */
 	size_t walked;               /* addresses of the last lookup that named_peers_take_rest has passed */
 	bool has_failed;
@@ -207,10 +208,21 @@ struct dial named_peers_take_rest(struct named_peers *named_peers)
 
 void named_peers_set_key(struct named_peers *named_peers, const struct id *key, const struct address *at)
 {
-	for (size_t i = 0; named_peers && i < named_peers->options.count; i++)
-		for (size_t j = 0; j < named_peers->peer[i].dial.count; j++)
-			if (address_equal(&named_peers->peer[i].dial.address[j], at))
-				named_peers->peer[i].proven_key = *key;
+	for (size_t i = 0; named_peers && i < named_peers->options.count; i++) {
+		struct named_peer *one = &named_peers->peer[i];
+
+		if (!is_in_dial(&one->dial, at))
+			continue;
+		one->proven_key = *key;
+		if (address_equal(&one->dial.address[0], at))
+			one->occupant = *key;
+	}
+}
+
+struct id named_peers_occupant(const struct named_peers *named_peers, size_t index)
+{
+	ASSERT(index < named_peers->options.count);
+	return named_peers->peer[index].occupant;
 }
 
 struct dial named_peers_get(const struct named_peers *named_peers, size_t index)

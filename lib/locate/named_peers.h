@@ -49,6 +49,7 @@ struct dial named_peers_take_rest(struct named_peers *named_peers);
 
 /* Records the key that a node authenticated with at this address. Accepts NULL. */
 void named_peers_set_key(struct named_peers *named_peers, const struct id *key, const struct address *at);
+struct id named_peers_occupant(const struct named_peers *named_peers, size_t index); /* see runtime_named_occupant */
 struct dial named_peers_get(const struct named_peers *named_peers, size_t index);   /* see runtime_named_peer */
 
 const struct dial *named_peers_dial(const struct named_peers *named_peers, size_t peer); /* NULL: not resolved yet */

@@ -129,6 +129,8 @@ void runtime_mind_reader(struct runtime *runtime);
  * its token, otherwise the last key that answered at one of its addresses, otherwise zero.
  */
 struct dial runtime_named_peer(const struct runtime *runtime, size_t index);
+/* The last key that answered at the first address of that peer, whichever key its token has; zero: none. */
+struct id runtime_named_occupant(const struct runtime *runtime, size_t index);
 /* Marks this node as a lock server in the rendezvous, so that lock clients of this host wait for it if it is silent. */
 void runtime_serve_locks(struct runtime *runtime);
 

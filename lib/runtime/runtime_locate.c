@@ -287,6 +287,11 @@ struct dial runtime_named_peer(const struct runtime *runtime, size_t index)
 	return named_peers_get(runtime->named_peers, index);
 }
 
+struct id runtime_named_occupant(const struct runtime *runtime, size_t index)
+{
+	return named_peers_occupant(runtime->named_peers, index);
+}
+
 msec runtime_recovers_until(const struct runtime *runtime)
 {
 	return named_peers_recover_until(runtime->named_peers);

@@ -89,7 +89,7 @@ lose_two_hosts() {
 	[ "$(as alice@a mosaik map get conf motd -w "$patience")" = hello ]
 	rm -r {b,c}/lib/mosaik
 	for name in b c; do start_service $name; done
-	[ "$(as alice@c mosaik group lock job --forget-keepers -W "$patience" -- printenv MOSAIK_LOCK_TOKEN)" -gt "$token" ]
+	[ "$(as alice@c mosaik group lock job -W "$patience" -- printenv MOSAIK_LOCK_TOKEN)" -gt "$token" ]
 	as alice@c mosaik map keys conf -w "$patience" | grep -vx motd | sort | diff - <(sort written)
 }
 

@@ -75,6 +75,23 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	[[ $output == *"error[no-answer]"* ]]
 }
 
+@test "a new key at a remembered address counts once, and only at the first address" {
+	local up down list one two
+	up=$(free_address) down=$(free_address) one=$(printf %064d 1) two=$(printf %064d 2)
+	ready mosaik-bootstrap -q -b "$up" >address
+	eventually mosaik-group lock job --try -- true
+	list=$(echo run/*/)keepers
+	for servers in "$one@$down,$up" "$one@$up $two@$up" "$(cut -d @ -f 1 address)@$down $one@$up"; do
+		tr ' ' '\n' <<<"$servers" >"$list"
+		eventually reports 1 '[.problems[].problem] == ["no-majority"]'
+	done
+	run -69 mosaik-group lock job --try -p "$one@$up" -- true
+	echo "$one@$up,$down" >"$list"
+	eventually reports 0 '.locks == 0'
+	mosaik-group lock job --try -w "$(scaled 30)" -- true
+	cmp address "$list"
+}
+
 @test "status applies the majority check of lock to named and to remembered servers" {
 	local up down
 	up=$(free_address) down=$(free_address)

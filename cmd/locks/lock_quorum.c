@@ -114,8 +114,8 @@ static bool has_learned_key(const struct lock_quorum *quorum, size_t number)
 }
 
 /*
- * Only the first address counts, because the others include loopback and container bridges, which every host has. It must not be
- * an address of another named server, and the server must not have moved away from it.
+ * Only the first address counts, because the others include loopback and container bridges, which every host has. It must not
+ * be an address of another named server, and the server must not have moved away from it.
  */
 static bool owns_first_address(const struct lock_quorum *quorum, size_t number)
 {

@@ -204,7 +204,7 @@ static bool may_exist(const char *path)
 	return access(path, F_OK) == 0 || errno != ENOENT;
 }
 
-/* A package stores times in whole seconds, so even an edit that keeps the size shows. It installs neither of the other paths. */
+/* A package stores times in whole seconds, so even an edit that keeps the size shows. It installs neither other path. */
 static bool is_fresh_install(void)
 {
 	struct stat about;

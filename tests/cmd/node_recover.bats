@@ -30,7 +30,6 @@ daemon() {
 }
 
 @test "a queue is recovered only after the workers of its lost replicas have stopped" {
-	local began
 	queue() { ready mosaik-bootstrap --data data --serve 'pqueue jobs --lan --expect 1' >/dev/null 2>daemon.err; }
 	queue
 	server=$pid
@@ -42,10 +41,12 @@ daemon() {
 	status_of "$server"
 	run -64 mosaik-node recover --data data
 	[[ $output != *waiting* ]]
-	began=$SECONDS
+	before=$output
+	run -124 timeout 3 mosaik-node recover --data data --from-survivors
+	run -64 mosaik-node recover --data data
+	[ "$output" = "$before" ]
 	run -0 mosaik-node recover --data data --from-survivors
 	[[ $output == *'waiting 10.5 s'* ]]
-	[ $((SECONDS - began)) -ge 10 ]
 	job_has_ended() { ! is_running "$(cat job.pid)"; }
 	eventually job_has_ended
 	kill -KILL "$worker" || true

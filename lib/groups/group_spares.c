@@ -1,6 +1,7 @@
 /*
  * group_spares.c - the sessions that a member opens in advance for its clients; see client_sessions.h.
  */
+#include "base/minmax.h"
 #include "groups/client_sessions.h"
 #include "groups/group_internal.h"
 #include "replica/log_origins.h"
@@ -8,6 +9,7 @@
 #define SPARES_LOW 2                /* more are opened when only this many are left */
 #define OPEN_MIN 8                  /* sessions that are opened together, and share a disk sync */
 #define OPEN_MAX 256
+#define RESERVE_MAX 64
 #define TRIM_EVERY 64               /* opened sessions between two checks of RESULTS_MAX */
 #define TRIM_IDLE 512               /* entries since the last use of a session that may be trimmed */
 #define RESULTS_MAX (16u << 20)     /* bytes of results in idle sessions, */
@@ -60,9 +62,9 @@ bool group_spares_send(struct group *group, bool follows_entry)
 	struct spare_sessions *spares = &group->spares;
 	size_t ready = spares->ready.count - spares->ready.first;
 
-	if (spares->opening > 0 || (spares->demand <= ready && !(follows_entry && ready <= SPARES_LOW)))
+	if (spares->opening > 0 || (spares->demand <= ready && !(follows_entry && ready <= SPARES_LOW + spares->reserve)))
 		return false;
-	spares->opening = spares->demand + OPEN_MIN < OPEN_MAX ? spares->demand + OPEN_MIN : OPEN_MAX;
+	spares->opening = (size_t)u64_min(spares->demand + OPEN_MIN + spares->reserve, OPEN_MAX);
 	for (size_t i = 0; i < spares->opening; i++)
 		if (!group_submit(group, &(struct sending){ENTRY_SESSION_OPEN, 0, opening(group)}))
 			break;
@@ -92,6 +94,9 @@ bool client_sessions_set_demand(struct group *group, msec now, size_t clients, m
 {
 	bool needs_turn = clients > 0 && group->spares.opening == 0 && group_may_propose(group);
 
+	/* A single client also finds no session after a start or an idle period, which is no reason to keep more. */
+	if (clients > 1 && clients > group->spares.demand)
+		group->spares.reserve = (size_t)u64_min(group->spares.reserve + clients, RESERVE_MAX);
 	group->spares.demand = clients;
 	group->spares.demand_since = since;
 	if (needs_turn) {

@@ -84,7 +84,8 @@ static void forget_least_used(struct sessions *sessions)
 {
 	struct client_session *least = sessions->by_id.slot[0].value;
 
-	for (size_t i = 1; i < sessions->by_id.count; i++) {
+	/* The ids ascend, and no session was used before it was opened, so the search usually ends after a few slots. */
+	for (size_t i = 1; i < sessions->by_id.count && sessions->by_id.slot[i].key < least->used; i++) {
 		struct client_session *session = sessions->by_id.slot[i].value;
 
 		if (session->used < least->used)

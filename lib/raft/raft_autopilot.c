@@ -245,7 +245,7 @@ static void grow(const struct raft *raft, struct plan *plan)
 
 /*
  * Which voter is dropped from an even number. The highest value goes first: ended, silent, not connected, reluctant,
- * any other. Of equals the last id goes. The leader itself stays.
+ * any other. Of equals the last id goes. The leader itself goes last.
  */
 static unsigned expendable(const struct raft *raft, const struct member *member)
 {
@@ -262,15 +262,42 @@ static unsigned expendable(const struct raft *raft, const struct member *member)
 	return peer && peer->preference == PREFER_RELUCTANT ? 2 : 1;
 }
 
+/*
+ * A drained voter waits as an observer until another voter has the data on disk (groups/group_drain.h). Returns the place of
+ * the only such voter in the target, which must then stay even at the leader's expense, or VOTERS_MAX.
+ */
+static size_t last_on_disk(const struct raft *raft, const struct plan *plan)
+{
+	size_t drained = 0, copies = 0, place = VOTERS_MAX;
+
+	for (size_t i = 0; i < plan->before.count; i++) {
+		const struct peer *peer = raft_find(raft, &plan->before.member[i]);
+
+		drained += raft_is_self(raft, &plan->before.member[i])
+			? raft->options.durable && raft->options.preference == PREFER_OBSERVER
+			: peer && peer->durable && peer->preference == PREFER_OBSERVER;
+	}
+	for (size_t i = 0; i < plan->count; i++) {
+		const struct member *member = &plan->target[i];
+		const struct peer *peer = raft_find(raft, member);
+
+		if (is_live(raft, member) && (raft_is_self(raft, member) ? raft->options.durable : peer && peer->durable)) {
+			copies++;
+			place = i;
+		}
+	}
+	return drained > 0 && copies == 1 ? place : VOTERS_MAX;
+}
+
 static void make_odd(const struct raft *raft, struct plan *plan)
 {
-	size_t worst = 0;
+	size_t stays = last_on_disk(raft, plan), worst = stays == 0;
 
 	if (plan->count % 2 != 0 || plan->count == 0 ||
 		(plan->count == 2 && may_be_two(raft, &plan->target[0], &plan->target[1])))
 		return;
 	for (size_t i = 1; i < plan->count; i++)
-		if (expendable(raft, &plan->target[i]) >= expendable(raft, &plan->target[worst]))
+		if (i != stays && expendable(raft, &plan->target[i]) >= expendable(raft, &plan->target[worst]))
 			worst = i;
 	plan->target[worst] = plan->target[--plan->count];
 }

@@ -72,11 +72,19 @@ static void one_member_remains_and_commits_if_all_are_removed(void **state)
 static void only_a_copy_on_disk_lets_a_member_leave(void **state)
 {
 	(void)state;
-	for (size_t on_disk = 1; on_disk <= 2; on_disk++) {
-		struct cluster *c = start(2, on_disk);
+	for (size_t count = 2; count <= MEMBERS_MAX; count++) {
+		for (size_t run = 0; run < 6; run++) {
+			size_t on_disk = 1 + run % 2;
+			struct cluster *c = start(count, on_disk);
 
-		assert_int_equal(remove_members(c, 1, 0), on_disk == 1);
-		finish(c);
+			for (size_t transfers = 0; transfers < run / 2; transfers++) {
+				group_transfer(c->node[cluster_leader(c)].group, c->now);
+				cluster_run(c, 500);
+			}
+			assert_int_equal(remove_members(c, 1, 0), on_disk == 1);
+			cluster_fill(c, 1, 1);
+			finish(c);
+		}
 	}
 }
 

@@ -7,6 +7,7 @@
 
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_data.h"
+#include "groups/group_role.h"
 
 /* The store was intact a moment ago, so a chunk that cannot be read is an I/O error and no reason to quarantine it. */
 static void check_stream(struct async_open *async_open)
@@ -33,10 +34,10 @@ void async_open_run(struct async_open *async_open)
 		state->ops->free(state->self);
 		return;
 	}
-	if (async_open->found.aside[0] && !async_open->options.always_merges)
-		async_open->options.join_only = true; /* see participant_quarantine.h */
 	async_open->error = group_new(&async_open->options, &image, async_open->now, &async_open->group);
 	image_fini(&image);
+	if (async_open->error == OK && async_open->found.aside[0] && !async_open->options.always_merges)
+		group_role_veto_bootstrap(async_open->group, async_open->now, true); /* see participant_quarantine.h */
 	if (async_open->error != OK && async_open->store)
 		check_stream(async_open);
 }

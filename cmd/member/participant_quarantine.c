@@ -36,9 +36,10 @@ void participant_quarantine_open(struct participant *participant, msec now, cons
 	report("damaged", NULL, "%s of %s '%s' in '%s' %s damaged and is quarantined in '%s'. %s",
 		is_new ? "the data" : "earlier data", options->kind, options->name, options->data, is_new ? "is" : "was",
 		found->aside,
-		options->is_lock_group ? "Check the disk, then remove that directory"
-				       : "This replica fetches the data from an intact one. It bootstraps no empty store until "
-					 "that directory is moved away; see 'A store is damaged' in mosaik-operations(7)");
+		options->is_lock_group
+			? "Check the disk, then remove that directory"
+			: "This replica fetches the data from an intact one. No empty store is bootstrapped until "
+			  "that directory is moved away; see 'A store is damaged' in mosaik-operations(7)");
 	if (options->is_lock_group)
 		return;
 	participant->quarantine.check_at = now + CHECK_EVERY;
@@ -49,6 +50,12 @@ void participant_quarantine_turn(struct participant *participant, msec now)
 {
 	char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX];
 
+	if (!participant->quarantine.has_warned && participant->quarantine.phase == QUARANTINE_NONE &&
+		group_role_is_vetoed(participant->group)) {
+		participant->quarantine.has_warned = true;
+		warn("%s '%s' is not bootstrapped, because another replica has damaged data; 'mosaik status' names it",
+			participant->options.kind, participant->options.name);
+	}
 	if (now < participant_quarantine_deadline(participant))
 		return;
 	participant->quarantine.check_at = now + CHECK_EVERY;
@@ -60,8 +67,7 @@ void participant_quarantine_turn(struct participant *participant, msec now)
 	} else if (errno == 0) {
 		participant->quarantine.phase = QUARANTINE_NONE;
 		participant_faults_set(participant, "quarantine", NULL);
-		if (!participant->options.join_only)
-			group_role_allow_bootstrap(participant->group, now);
+		group_role_veto_bootstrap(participant->group, now, false);
 	}
 }
 

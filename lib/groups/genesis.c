@@ -415,6 +415,14 @@ size_t genesis_obstacles(const struct genesis *genesis, msec now)
 	return genesis->missing + genesis->unadmitted.count;
 }
 
+bool genesis_is_vetoed(const struct genesis *genesis)
+{
+	for (size_t i = 0; genesis->state == GENESIS_WAITING && i < genesis->candidates.count; i++)
+		if (((const struct candidate *)genesis->candidates.slot[i].value)->expect == GENESIS_EXPECT_VETO)
+			return true;
+	return false;
+}
+
 /* When we propose unless something changes. Every rank below the best waits one delay longer. */
 static msec propose_at(const struct genesis *genesis, struct ranked *ranked, size_t *count)
 {
@@ -425,7 +433,7 @@ static msec propose_at(const struct genesis *genesis, struct ranked *ranked, siz
 	place = own_rank(genesis, ranked, *count);
 	if (place == *count || *count < expect || genesis->is_barred)
 		return MSEC_NEVER;
-	if (is_outnumbered(genesis, expect))
+	if (is_outnumbered(genesis, expect) || genesis_is_vetoed(genesis))
 		return MSEC_NEVER;
 	return settled_at(genesis) + (msec)place * genesis->options.delay;
 }

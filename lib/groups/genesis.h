@@ -34,6 +34,8 @@
 #include "groups/group_wire.h"
 
 #define GENESIS_PARTICIPANTS_MAX 255
+/* An `expect` that prevents a bootstrap. Members of every version wait for the largest one of the eligible candidates. */
+#define GENESIS_EXPECT_VETO UINT8_MAX
 #define GENESIS_REFUSED_MAX 16
 
 struct candidate {
@@ -99,6 +101,7 @@ void genesis_missing(struct genesis *genesis, msec now, size_t missing);
 void genesis_set_barred(struct genesis *genesis, msec now, bool is_barred);
 /* The number of peers that prevent a bootstrap, or 0. Peers that may only be slow to connect do not count at first. */
 size_t genesis_obstacles(const struct genesis *genesis, msec now);
+bool genesis_is_vetoed(const struct genesis *genesis);   /* by another member, even one that is not eligible */
 void genesis_receive(struct genesis *genesis, msec now, const struct id *peer, const struct group_message *message);
 /* An operator says that this participant will never speak again. */
 void genesis_declare_dead(struct genesis *genesis, msec now, const struct id *peer);

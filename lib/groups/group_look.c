@@ -32,12 +32,14 @@ uint64_t group_hello_version(const struct group *group)
 
 void group_hello(const struct group *group, struct group_hello *out)
 {
+	bool vetoes = !group_has_lineage(group) && group->genesis.options.self.expect == GENESIS_EXPECT_VETO;
+
 	*out = (struct group_hello){
 		.incarnation = group->self.incarnation,
 		.lineage = group->unborn ? (struct id){{0}} : *raft_lineage(group->raft),
 		.preference = group->options.preference,
 		.durable = group->options.durable,
-		.expect = group->options.expect,
+		.expect = vetoes ? GENESIS_EXPECT_VETO : group->options.expect,
 		.join_only = group->options.join_only,
 		.commit = raft_commit(group->raft),
 		.position = group->replica.position,

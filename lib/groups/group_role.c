@@ -28,10 +28,15 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 	group->dirty = true;
 }
 
-void group_role_allow_bootstrap(struct group *group, msec now)
+bool group_role_is_vetoed(const struct group *group)
+{
+	return genesis_is_vetoed(&group->genesis);
+}
+
+void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes)
 {
 	group->now = group->genesis.started_at = group->genesis.changed_at = now;
-	group->options.join_only = group->genesis.options.self.join_only = false;
+	group->genesis.options.self.expect = vetoes ? GENESIS_EXPECT_VETO : group->options.expect;
 	group->hello_version++;
 	group->dirty = true;
 }

@@ -21,8 +21,9 @@ struct group_role group_role(const struct group *group);   /* O(1), unlike group
 /* Changes the preference and announces it to the other members. The leader adjusts the voters. */
 void group_role_prefer(struct group *group, msec now, enum preference preference);
 
-/* Clears group_options.join_only, and announces that to the other members. */
-void group_role_allow_bootstrap(struct group *group, msec now);
+/* While it vetoes, this member joins a history, but neither it nor a member that is connected to it bootstraps one. */
+void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes);
+bool group_role_is_vetoed(const struct group *group);   /* by another member */
 
 /* Sets the factor by which this member multiplies its election timeout while it is reluctant: see raft/raft_tuning.h. */
 void group_role_set_reluctance(struct group *group, unsigned factor);

@@ -237,7 +237,7 @@ static void add_expect(struct builder *builder, const struct id *group)
 	struct group_hello hello;
 
 	group_hello(groups_find(builder->node->groups, group), &hello);
-	if (hello.expect > 1)
+	if (hello.expect > 1 && !id_is_zero(&hello.lineage))
 		add_item(builder, &(struct report_item){.kind = REPORT_EXPECT, .expect = {*group, hello.expect}});
 }
 

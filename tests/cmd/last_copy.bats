@@ -23,7 +23,10 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	eventually has_faults 2 'is not served: its damaged data'
 	mv a.d/damaged-* first
 	eventually has_faults 1 damaged
+	background mosaik-map serve m --lan --expect 2 --data c.d </dev/null 2>waits
+	eventually grep -q 'another replica has damaged data' waits
 	run ! mosaik-map len m -w 2
+	stop "$pid"
 	stop "$pid_b"
 	run -65 mosaik-map recover m --lan --data b.d --from-survivors
 	[[ $output = *'error[damaged]'* ]]

@@ -115,8 +115,10 @@ enum error group_new(const struct group_options *options, const struct image *im
 	ASSERT(group->self.incarnation != 0);
 	group_raft_start(group, remembers && !id_is_zero(&image->hard.lineage) ? image : NULL);
 	group_require_content(group);
-	for (size_t i = 0; remembers && i < image->count; i++)
+	for (size_t i = 0; remembers && i < image->count; i++) {
 		group_require_entry(group, image->entry[i].head.kind, blob_bytes(image->entry[i].payload));
+		group_read_rival_notice(group, &image->entry[i]);
+	}
 	start_genesis(group);
 	if (remembers && restore_promise(group, image) != OK) {
 		group_free(group);

@@ -99,6 +99,8 @@ static bool after_entry(struct group *group, const struct log_entry *entry, cons
 		group_tally_agreed(group, entry);
 	else if (entry->head.kind == ENTRY_FOLD)
 		group_folded(group, entry);
+	else if (entry->head.kind == ENTRY_SESSION_EXPIRE)
+		group_read_rival_notice(group, entry);
 	if (life == group->life && group->replica.dissolved) {
 		to = group->replica.to;
 		group_dissolved(group, &to, true);

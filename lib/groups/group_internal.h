@@ -305,6 +305,7 @@ struct group {
 	size_t conflicts;                /* as last reported */
 	bool redirects;
 	msec rival_served_until;         /* another history may have served clients until then; 0: none has */
+	msec rival_notice_at;            /* the leader appends no notice of that before this time */
 	struct chain hashed_chain;       /* of the entry after which group_hash_at_log_end returned hashed_state */
 	struct id hashed_state;
 	struct ending ending;
@@ -421,6 +422,8 @@ MUST_CHECK enum error group_prepare(const struct group *group, struct bytes *com
 /* The same for a CBOR sequence of commands, which is refused as a whole. */
 MUST_CHECK enum error group_prepare_all(const struct group *group, struct bytes *commands, struct buffer *room);
 void group_note_rival(struct group *group);   /* another history may be serving clients now */
+bool group_rival_turn(struct group *group);   /* returns whether it has appended a notice */
+void group_read_rival_notice(struct group *group, const struct log_entry *entry);   /* ignores other entries */
 void group_move_token(const struct group *group, struct group_fact *fact);   /* applies `take_token` to a GROUP_RESULT */
 
 /* ---- group_health.c ---- */

@@ -1,9 +1,17 @@
 /*
  * group_prepare.c - lets the state amend or refuse a command before it is proposed, with what only this member knows.
+ *
+ * A member that restarts or joins must learn that another history served clients a moment ago. So the leader appends notices:
+ * SESSION_EXPIRE entries for a session that cannot exist, with the wall time in place of the index. They change no replica of
+ * any version. Snapshots omit them, so they are repeated.
  */
 #include "groups/group_internal.h"
 
 #include "wire/cbor.h"
+
+#define NOTICE_SESSION 0
+#define NOTICE_EVERY 500 /* msec */
+#define NOTICE_FOR 11000 /* msec after rival_served_until; longer than a lease */
 
 _Static_assert(GROUP_RIVAL_MARGIN >= 2 * LINEAGE_PROFILE_EVERY, "the margin covers the time between two profiles");
 
@@ -15,6 +23,31 @@ void group_set_wall(struct group *group, msec now, msec wall)
 void group_note_rival(struct group *group)
 {
 	group->rival_served_until = group->now + GROUP_RIVAL_MARGIN;
+}
+
+bool group_rival_turn(struct group *group)
+{
+	if (group->rival_served_until == 0 || group->now >= group->rival_served_until + NOTICE_FOR ||
+		group->now < group->rival_notice_at || group->replica.state.ops->prepare == NULL ||
+		!group_is_operational(group) || !group_may_propose(group) || group->redirects)
+		return false;
+	group->rival_notice_at = group->now + NOTICE_EVERY;
+	group_expire_session(group, NOTICE_SESSION, (uint64_t)(group->rival_served_until + group->options.wall_ahead));
+	return true;
+}
+
+void group_read_rival_notice(struct group *group, const struct log_entry *entry)
+{
+	struct expiry notice;
+	msec until;
+
+	if (entry->head.kind != ENTRY_SESSION_EXPIRE || expiry_decode(blob_bytes(entry->payload), &notice) != OK ||
+		notice.session != NOTICE_SESSION || notice.if_idle_since > INT64_MAX / 2)
+		return;
+	/* The leader's clock may be ahead of ours. */
+	until = msec_min((msec)notice.if_idle_since - group->options.wall_ahead, group->now + GROUP_RIVAL_MARGIN);
+	if (group->rival_served_until == 0 || until > group->rival_served_until)
+		group->rival_served_until = until;
 }
 
 enum error group_prepare(const struct group *group, struct bytes *command, struct buffer *room)

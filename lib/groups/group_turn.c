@@ -291,6 +291,7 @@ static void turn(struct group *group, bool applies)
 			break;
 		moved = group_snapshots_turn(group) || moved;
 		moved = group_fold_turn(group) || moved;
+		moved = group_rival_turn(group) || moved;
 		moved = group_life_turn(group) || moved;
 	}
 	group->more = group->more || (moved && (!group->ending.is_archiving || group->online));

@@ -72,7 +72,7 @@ void expiry_encode(const struct expiry *expiry, struct buffer *out)
 	cbor_put_uint(out, expiry->if_idle_since);
 }
 
-static enum error expiry_decode(struct bytes payload, struct expiry *out)
+enum error expiry_decode(struct bytes payload, struct expiry *out)
 {
 	struct expiry read;
 	struct cbor in;

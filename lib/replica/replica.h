@@ -72,5 +72,6 @@ struct expiry {
 	uint64_t if_idle_since;          /* index */
 };
 void expiry_encode(const struct expiry *expiry, struct buffer *out);
+MUST_CHECK enum error expiry_decode(struct bytes payload, struct expiry *out);
 
 #endif

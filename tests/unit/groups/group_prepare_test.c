@@ -62,14 +62,14 @@ static bool are_together(const struct cluster *c)
 	return id_equal(&first.lineage, &second.lineage) && first.online && second.online;
 }
 
-static void no_member_grants_a_lease_until_those_of_a_discarded_history_have_ended(void **unused)
+/* restarts: the number of members that restart during the pause. */
+static void expect_pause_after_discard(size_t restarts)
 {
 	struct cluster c;
 	struct id discarded;
 	uint64_t token;
 	msec lease_ends;
 
-	(void)unused;
 	start_apart(&c);
 	push(&c, 0, "job");
 	push(&c, 1, "job");
@@ -84,6 +84,12 @@ static void no_member_grants_a_lease_until_those_of_a_discarded_history_have_end
 	discarded = cluster_status(&c, 0).lineage;
 	assert_int_equal(group_discard(c.node[1].group, c.now, &discarded), OK);
 	CLUSTER_UNTIL(&c, are_together(&c), 5000);
+	cluster_run(&c, 100);
+	for (size_t n = 0; n < restarts; n++)
+		cluster_stop(&c, n);
+	for (size_t n = 0; n < restarts; n++)
+		cluster_start(&c, n);
+	assert_int_equal(claim(&c, 0)->reason, ERROR_BUSY);
 	cluster_run(&c, lease_ends - 100 - c.now);
 	for (size_t n = 0; n < 2; n++)
 		assert_int_equal(claim(&c, n)->reason, ERROR_BUSY);
@@ -92,6 +98,13 @@ static void no_member_grants_a_lease_until_those_of_a_discarded_history_have_end
 	for (size_t n = 0; n < 2; n++)
 		assert_true(claim(&c, n)->position > token);
 	cluster_fini(&c);
+}
+
+static void no_member_grants_a_lease_until_those_of_a_discarded_history_have_ended(void **unused)
+{
+	(void)unused;
+	for (size_t restarts = 0; restarts <= 2; restarts++)
+		expect_pause_after_discard(restarts);
 }
 
 static void an_empty_history_delays_no_job(void **unused)

@@ -76,7 +76,7 @@ static const char *why_servers_may_exist(const struct common *common, enum lock_
 		return silent_keeper;
 	if (membership == HOST_HIDDEN_MEMBER)
 		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "this host may share its locks with others, but no lock server is known: %s; "
-			"name the servers with -p, or set MOSAIK_HOST_CONFIG=/dev/null for a lock on this host only", host_config_get()->problem);
+			"name the servers with -p, or set MOSAIK_HOST_CONFIG=/dev/null for a lock on this host only", host_config_why_hidden());
 	return NULL;
 }
 

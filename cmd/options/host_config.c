@@ -218,18 +218,23 @@ enum host_membership host_config_membership(const struct id *network)
 	const struct host_config *config = host_config_get();
 	bool is_packaged = strcmp(config->path, PACKAGED_CONFIG) == 0;
 
-	if (config->state == HOST_CONFIG_UNSET)
-		return HOST_OUTSIDE;
-	if (config->state == HOST_CONFIG_READ)
-		return id_equal(&config->network, network) ? HOST_MEMBER : HOST_OUTSIDE;
+	if (config->state == HOST_CONFIG_READ && id_equal(&config->network, network))
+		return HOST_MEMBER;
 	enum recorded_network recorded = is_packaged ? compare_recorded(PACKAGED_STATE "/" HASH_NAME, network) : RECORDED_NONE;
 	if (recorded == RECORDED_SAME)
 		return HOST_HIDDEN_MEMBER;
-	if (recorded == RECORDED_OTHER || config->state == HOST_CONFIG_NO_NETWORK)
+	if (recorded == RECORDED_OTHER || (config->state != HOST_CONFIG_NO_SECRET && config->state != HOST_CONFIG_UNREADABLE))
 		return HOST_OUTSIDE;
 	if (config->state == HOST_CONFIG_NO_SECRET || !is_packaged || !is_fresh_install())
 		return HOST_HIDDEN_MEMBER;
 	return HOST_PROBABLY_OUTSIDE;
+}
+
+const char *host_config_why_hidden(void)
+{
+	const char *problem = host_config_get()->problem;
+
+	return *problem ? problem : "'" PACKAGED_CONFIG "' no longer names the network in '" PACKAGED_STATE "/" HASH_NAME "'";
 }
 
 static int make_public(int fd, const void *context)

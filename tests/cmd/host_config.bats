@@ -146,4 +146,12 @@ outsider() {
 	run -69 lock_in sample
 	run -0 lock_in another
 	[ "$output" = "" ]
+	rm -f etc/mosaik/mosaik.conf
+	run -69 lock_in sample
+	for text in '' 'network "sample"'; do
+		printf %s "$text" >etc/mosaik/mosaik.conf
+		run -69 lock_in sample
+		[[ $output == *"no longer names the network"* ]]
+		lock_in another
+	done
 }

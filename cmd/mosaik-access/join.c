@@ -17,6 +17,7 @@
 #include "access/invitation.h"
 #include "base/memory.h"
 #include "cmd/mosaik-access/join_files.h"
+#include "cmd/mosaik-access/service_check.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/notice.h"
@@ -25,6 +26,7 @@
 #include "local/local.h"
 #include "locate/resolve.h"
 #include "node/node.h"
+#include "os/file.h"
 #include "os/host.h"
 #include "runtime/bare_links.h"
 
@@ -76,14 +78,43 @@ static void read_invitation(struct invitation *invitation)
 		fail(EXIT_DATA, "invitation", NULL, "no valid invitation on stdin: %s", problem);
 }
 
+static _Noreturn void fail_exists(const char *path)
+{
+	fail(EXIT_CONFIG, "invitation", NULL, "'%s' exists; to replace it, move it away first. The invitation was not used",
+		path);
+}
+
 static void refuse_existing_host_file(const struct join_state *join)
 {
-	const char *path = join->files.host.path;
 	struct stat about;
 
-	if (lstat(path, &about) == 0)
-		fail(EXIT_CONFIG, "invitation", NULL,
-			"'%s' exists; to replace it, move it away first. The invitation was not used", path);
+	if (lstat(join->files.host.path, &about) == 0)
+		fail_exists(join->files.host.path);
+}
+
+/* Only the file that an interrupted run of this join has written may be replaced. */
+static void refuse_existing_users_file(const struct join_state *join)
+{
+	const char *path = join->files.users.path;
+	struct host_file_problem problem;
+	struct host_file file = {0};
+	struct buffer text = {0};
+	struct stat about;
+
+	if (!join->invitation.has_users || lstat(path, &about) != 0)
+		return;
+	bool is_ours = S_ISREG(about.st_mode) && file_read_path(path, HOST_FILE_SIZE_MAX, &text) == 0 &&
+		host_file_parse(NULL, buffer_bytes(&text), &file, &problem) == OK &&
+		id_equal(&file.part[0].key.public_key, &join->users_key.public_key);
+	host_file_fini(&file);
+	if (text.size > 0)
+		memory_wipe(text.data, text.size);
+	buffer_fini(&text);
+	if (is_ours)
+		return;
+	if (!join->keeps_key)
+		(void)unlink(join->key_path);
+	fail_exists(path);
 }
 
 /* Also shows that the directory is writable, before the invitation is used. */
@@ -193,9 +224,7 @@ static void announce(const struct join_state *join, const struct invitation_mess
 		notice("joined as '%s', serial %" PRIu32 ", with the key %s", certificate.name, certificate.serial, key);
 	if (grant->users_certificate.size > 0)
 		notice("the users' host file is '%s'", join->files.users.path);
-	if (join->files.is_service)
-		notice("'%s' is ready; run: systemctl enable --now mosaik", join->files.peers.path);
-	else
+	if (!join->files.is_service)
 		notice("to use the network, give --network-file '%s' or set MOSAIK_NETWORK_FILE%s", join->files.network.path,
 			grant->peer_count > 0 ? "" : ", and name a peer with -p");
 }
@@ -300,10 +329,13 @@ int join_run(const struct access_settings *settings, char **operand)
 	if (join.invitation.has_users)
 		derive_users_key(&join);
 	refuse_existing_host_file(&join);   /* another join may have finished while we read */
+	refuse_existing_users_file(&join);
 	int status = contact_inviter(&join);
 	if (!join.keeps_key)
 		(void)unlink(join.key_path);
 	close(join.key_lock);
+	if (status == EXIT_YES && join.files.is_service)
+		service_check(&join.files);
 	memory_wipe(&join, sizeof join);
 	return status;
 }

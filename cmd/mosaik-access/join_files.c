@@ -21,7 +21,6 @@
 #include "node/node.h"
 #include "os/file.h"
 
-#define SERVICE_USER "mosaik"
 #define CONFIG_SIZE_MAX ((size_t)16 << 20)
 
 static void set_path(struct join_file *file, const char *start, const char *end)

@@ -9,6 +9,7 @@
 
 #include "base/id.h"
 
+#define SERVICE_USER "mosaik"
 #define JOIN_SUFFIX_MAX 32 /* bytes that every path leaves free */
 
 struct join_file {

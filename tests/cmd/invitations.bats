@@ -56,9 +56,14 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	[[ $output == *"--users 'nonsense'"* ]]
 	invite --users read:map/conf
 	run -64 mosaik-access join --service guest/net <invitation
-	mkdir guest/net.users.host
+	echo old >guest/net.users.host
+	run -78 mosaik-access join guest/net <invitation
+	[ "$(cat guest/net*)" = old ]
+	rm guest/net.users.host
+	mkdir guest/net.host.joining.tmp
 	run -74 mosaik-access join guest/net <invitation
-	rmdir guest/net.users.host
+	[ -s guest/net.users.host ]
+	rmdir guest/net.host.joining.tmp
 	mosaik-access join guest/net <invitation
 	grep 'of laptop, serial 2' guest/net.users.host
 	[ "$(grep ^key guest/net.host)" != "$(grep ^key guest/net.users.host)" ]

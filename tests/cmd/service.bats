@@ -23,7 +23,8 @@ deploy() {
 	as root@a sh -ec 'mosaik key network net; mosaik access init ca --enforce --network-file net'
 	for name in a b c; do
 		echo "$config" >$name/etc/mosaik/mosaik.conf
-		enrol $name --network-file net
+		enrol $name --network-file net 2>join.err
+		grep 'is ready' join.err
 	done
 	for name in a b c; do start_service $name; done
 	as alice@a mosaik map put conf motd hello -w "$patience"
@@ -36,7 +37,10 @@ has_written() { [ "$(wc -l <written)" -ge "$1" ]; }
 
 add_fourth_host() {
 	run -77 as alice@d mosaik access join --service </dev/null
-	enrol d
+	echo 'bogus 1' >>d/etc/mosaik/mosaik.conf
+	enrol d 2>join.err
+	grep 'will not start until you correct' join.err
+	as root@d sed -i /^bogus/d /etc/mosaik/mosaik.conf
 	start_service d
 	[ "$(as alice@d mosaik map get conf motd -w "$patience")" = hello ]
 	run -77 as alice@d mosaik set add other x

@@ -208,7 +208,8 @@ WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstric
 	-Wimplicit-fallthrough=5 -Wduplicated-cond -Wduplicated-branches -Wlogical-op)
 OPTIMISE ?= $(if $(SAN),-O1,-O2)
 # Line tables suffice for the stack traces of sanitizers, and are faster to link.
-CFLAGS ?= $(OPTIMISE) $(if $(SAN),-g1,-g)
+# Only sanitizers unwind at run time. Otherwise the unwind tables, an eighth of a program, go into the debug information.
+CFLAGS ?= $(OPTIMISE) $(if $(SAN),-g1,-g -fno-asynchronous-unwind-tables)
 HARDEN := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 # Calls go straight to their library, and a program has only the functions that it uses.
 LEAN := -fno-plt -ffunction-sections -fdata-sections

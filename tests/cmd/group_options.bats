@@ -120,7 +120,7 @@ is_gone() { ! kill -0 "$1"; }
 	rm broken
 	has_total() { [ "$(mosaik-group query g total)" = 6 ]; }
 	eventually has_total
-	member b --join-only
+	member b --join-only --data b.data
 	mosaik-group wait g --members 2 -W "$(scaled 20)"
 	echo 'verbose' >conf
 	kill -HUP "$daemon"

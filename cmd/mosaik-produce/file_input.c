@@ -54,6 +54,14 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		     " were not read",
 			notice->path, notice->offset);
 		break;
+	case FOLLOWER_UNMATCHED:
+		warn("'%s' looks like a rotated log, but is not read; to read it, add a --file pattern that matches it",
+			notice->path);
+		break;
+	case FOLLOWER_UNVERIFIED:
+		warn("the last rotation of '%s' left no readable copy: if it was rotated again since the last run, lines were not read",
+			notice->path);
+		break;
 	case FOLLOWER_LONG_LINE:
 		on_long_line(listener, notice);
 		break;
@@ -131,7 +139,11 @@ void file_input_open(struct file_input *input, const struct id *stream)
 		.patterns = settings->files.count,
 		.line_max = settings->max_record,
 		.on_long = on_long[settings->on_long],
-		.headroom = BATCH_HEADROOM};
+		.headroom = BATCH_HEADROOM,
+		.has_lost_positions = journal_has_lost_positions(input->journal)};
+	if (options.has_lost_positions)
+		warn("the file 'positions' in '%s' is empty or damaged; all files, including rotated ones, are read again",
+			settings->data);
 	input->follower = follower_new(&options, journal_recovered_positions(input->journal));
 	if (!input->follower)
 		fail(EXIT_DATA, "damaged", NULL,

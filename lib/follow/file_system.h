@@ -5,15 +5,19 @@
 #include "base/bytes.h"
 #include "base/queue.h"
 
+enum file_writers { WRITERS_NONE, WRITERS_SOME, WRITERS_UNKNOWN };
+
 struct file_facts {
 	uint64_t device, inode;
 	uint64_t born, modified; /* nanoseconds since 1970; born is 0 if the file system does not record it */
 	uint64_t size; /* bytes */
 	bool is_deleted;
+	enum file_writers writers; /* of a deleted file: processes that have it open for writing */
 };
 
 struct listed_file {
 	char *path; /* from memory_new; the receiver frees it */
+	char *real_path; /* the same; NULL: `path`. Rotated forms of a link's target are listed as those of the link */
 	struct file_facts facts;
 	int error; /* not 0: the facts are unknown */
 	bool is_directory; /* only with an error: the directory cannot be listed */

@@ -84,6 +84,25 @@ bool follower_is_rotated(const struct followed *file)
 	return file->role != NAME_MATCHED || strcmp(file->path, file->origin) != 0;
 }
 
+bool follower_is_sought(const struct followed *file)
+{
+	return file->state == FOLLOWED_MISSING || file->state == FOLLOWED_TRUNCATED;
+}
+
+const char *follower_real_path(const struct listed_file *listed)
+{
+	return listed->real_path ? listed->real_path : listed->path;
+}
+
+bool follower_has_waited(struct follower *follower, msec now, const struct followed *file, msec span)
+{
+	if (file->changed_at == MSEC_NEVER)
+		return false;
+	if (now < file->changed_at + span)
+		follower_scan_by(follower, file->changed_at + span);
+	return now >= file->changed_at + span;
+}
+
 void follower_scan_by(struct follower *follower, msec when)
 {
 	follower->scan_at = msec_min(follower->scan_at, when);

@@ -29,7 +29,9 @@ enum follower_notice_kind {
 	FOLLOWER_COMPRESSED, /* the file is not read */
 	FOLLOWER_VANISHED, /* anything after `offset` was not read */
 	FOLLOWER_TRUNCATED, /* the same, and no copy was found */
-	FOLLOWER_LONG_LINE /* at `offset` */
+	FOLLOWER_LONG_LINE, /* at `offset` */
+	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name has an unknown form, so it is not read */
+	FOLLOWER_UNVERIFIED /* a truncation since the last run would have left no trace */
 };
 
 struct follower_notice {
@@ -52,7 +54,10 @@ struct follower_options {
 	size_t line_max; /* bytes, without the line feed */
 	enum follower_long on_long;
 	size_t headroom; /* bytes in front of each batch */
+	bool has_lost_positions; /* the patterns may have been used before, so no rotated file is skipped */
 };
+
+bool follower_matches(const char *const *pattern, size_t count, const char *path);
 
 struct follower;
 

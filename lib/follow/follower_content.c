@@ -131,3 +131,21 @@ bool follower_is_prefix(struct follower *follower, const struct followed *part, 
 
 	return follower_continues(follower, whole->handle, &end);
 }
+
+/* Of random bytes, half are above 127, one in ten is a control character that text lacks, and most values occur. */
+bool follower_is_noise(struct follower *follower, int handle)
+{
+	struct bytes data = follower_load(follower, handle, 0, FOLLOWER_SAMPLE);
+	size_t high = 0, controls = 0, values = 0;
+	bool occurs[UINT8_MAX + 1] = {false};
+
+	for (size_t i = 0; i < data.size; i++) {
+		uint8_t byte = data.data[i];
+
+		high += byte > 127;
+		controls += byte != 0 && byte < ' ' && !strchr("\t\n\r\033", byte);
+		values += !occurs[byte];
+		occurs[byte] = true;
+	}
+	return high > data.size / 3 && controls > data.size / 25 && values > UINT8_MAX / 2;
+}

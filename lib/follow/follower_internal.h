@@ -5,6 +5,8 @@
  *      follower_content.c   compares files with positions and with each other
  *      follower_scan.c      matches the table with the directories
  *      follower_rotation.c  decides where a new file starts, and when an old one is given up
+ *      follower_repeat.c    recognises backups and unpacked archives
+ *      follower_missed.c    warns of lines that no position accounts for
  *      follower_read.c      turns lines into batches
  *      follower_stored.c    the stored form of the table
  */
@@ -33,7 +35,7 @@ enum followed_state {
 	FOLLOWED_OPEN,
 	FOLLOWED_MISSING, /* closed; sought by its inode and by its content */
 	FOLLOWED_TRUNCATED, /* closed; its inode has other content now, so only a copy is sought */
-	FOLLOWED_GONE, /* no longer sought, but recognised if it returns */
+	FOLLOWED_GONE, /* no longer sought, but recognised if it returns; with inode 0, only by its content */
 	FOLLOWED_DROPPED /* freed at the end of the scan */
 };
 
@@ -51,6 +53,7 @@ struct followed {
 	struct file_position position;
 	uint64_t searched; /* no line feed is between the position and this offset */
 	uint64_t end; /* where the last read without a result began; beyond the position only after a hole */
+	uint64_t archived; /* at offset 0: the time of its newest compressed form */
 	msec changed_at; /* when it last grew, or changed its name or state; MSEC_NEVER: at the next scan */
 	bool has_unread_copy; /* at the last scan; the position may then be too short to reveal the truncation */
 	bool is_ready; /* a read may find something */
@@ -79,8 +82,11 @@ struct followed *follower_add(struct follower *follower); /* new and closed, wit
 void follower_close(struct follower *follower, msec now, struct followed *file, enum followed_state state); /* stores that */
 void follower_sweep(struct follower *follower); /* frees dropped files */
 void follower_set_name(char **name, const char *text);
-bool follower_matches(const char *const *pattern, size_t count, const char *path);
 bool follower_is_rotated(const struct followed *file); /* or deleted */
+bool follower_is_sought(const struct followed *file);
+const char *follower_real_path(const struct listed_file *listed);
+/* Whether the file has not changed for `span`. If not, a scan follows when that time is over. */
+bool follower_has_waited(struct follower *follower, msec now, const struct followed *file, msec span);
 void follower_scan_by(struct follower *follower, msec when);
 /* Reports the condition once for as long as every scan finds it. */
 void follower_note_problem(struct follower *follower, msec now, struct follower_notice notice);
@@ -97,6 +103,15 @@ struct file_position follower_end_of(struct follower *follower, const struct fol
 bool follower_continues(struct follower *follower, int handle, const struct file_position *position);
 bool follower_is_short_copy(struct follower *follower, const struct followed *copy, const struct file_position *position);
 bool follower_is_prefix(struct follower *follower, const struct followed *part, const struct followed *whole);
+bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
+
+/* follower_repeat.c: moves *start past the lines of a new rotated file that are known. false: a later scan decides. */
+bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
+
+/* follower_missed.c */
+void follower_check_archive(struct follower *follower, const struct listed_file *archive, const char *origin);
+void follower_check_unmatched(const struct follower *follower, const struct listed_file *listed);
+void follower_check_unread(struct follower *follower, struct followed *file); /* after all archives of a scan */
 
 /* follower_scan.c: returns the number of files that it examined. */
 size_t follower_scan(struct follower *follower, msec now);

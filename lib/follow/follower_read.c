@@ -176,6 +176,8 @@ static void reach_end(struct follower *follower, msec now, const struct line_rea
 	if (file->position.offset == 0)
 		file->searched = 0; /* a truncation would go unnoticed */
 	if (is_finished != file->is_finished) {
+		if (is_finished)
+			file->position.modified = file->facts.modified;
 		file->is_finished = is_finished;
 		follower_store_offset(follower, file);
 	}

@@ -25,11 +25,6 @@ static bool is_wanted(const struct follower *follower, const char *path)
 	return follower_matches(follower->options.pattern, follower->options.patterns, path);
 }
 
-static bool is_sought(const struct followed *file)
-{
-	return file->state == FOLLOWED_MISSING || file->state == FOLLOWED_TRUNCATED;
-}
-
 static bool is_same_file(const struct file_facts *known, const struct file_facts *found)
 {
 	return known->inode == found->inode && known->born == found->born &&
@@ -95,7 +90,7 @@ static bool open_name(struct directory_scan *scan, struct scanned_name *name, in
 {
 	const struct follower_options *options = &scan->follower->options;
 	struct file_facts facts;
-	int error = options->ops->open(options->files, name->listed.path, handle);
+	int error = options->ops->open(options->files, follower_real_path(&name->listed), handle);
 
 	name->is_taken = true;
 	if (error == 0) {
@@ -138,7 +133,7 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 static void reopen(struct directory_scan *scan, struct followed *file)
 {
 	struct follower *follower = scan->follower;
-	struct scanned_name *name = find_name(scan, &file->facts);
+	struct scanned_name *name = file->facts.inode != 0 ? find_name(scan, &file->facts) : NULL;
 	bool was_gone = file->state == FOLLOWED_GONE;
 	int handle;
 
@@ -175,7 +170,7 @@ static bool may_hold(const struct scanned_name *name, const struct followed *fil
 {
 	const char *path = name->listed.path;
 
-	if (!is_sought(file))
+	if (!follower_is_sought(file))
 		return false;
 	if (name->listed.is_directory)
 		return strncmp(file->path, path, strlen(path)) == 0;
@@ -201,21 +196,17 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	follower_set_name(&file->origin, name->role == NAME_ROTATED ? name->origin : name->listed.path);
 }
 
-/* If nothing was read from a file, a compressed copy is the only sign that it was truncated since the last run. */
-static void note_compressed(const struct directory_scan *scan, const struct scanned_name *name)
+static void note_unread(const struct directory_scan *scan, const struct scanned_name *name)
 {
-	struct follower *follower = scan->follower;
-	bool is_missed = name->role == NAME_MATCHED;
-
-	for (size_t i = 0; follower->scans == 1 && name->origin && i < follower->files && !is_missed; i++) {
-		const struct followed *file = follower->file[i];
-
-		is_missed = file->state == FOLLOWED_OPEN && file->position.offset == 0 &&
-			strcmp(file->path, name->origin) == 0 && name->listed.facts.modified > file->position.modified;
+	if (!rotated_name_is_compressed(name->listed.path)) {
+		if (name->role == NAME_OTHER)
+			follower_check_unmatched(scan->follower, &name->listed);
+	} else if (name->role == NAME_MATCHED) {
+		follower_note_problem(scan->follower, scan->now,
+			(struct follower_notice){FOLLOWER_COMPRESSED, follower_real_path(&name->listed), 0, 0});
+	} else if (name->origin) {
+		follower_check_archive(scan->follower, &name->listed, name->origin);
 	}
-	if (is_missed)
-		follower_note_problem(follower, scan->now,
-			(struct follower_notice){FOLLOWER_COMPRESSED, name->listed.path, 0, 0});
 }
 
 /* The search for a file continues while it may be behind an error. */
@@ -226,7 +217,7 @@ static void note_unreadable(const struct directory_scan *scan, const struct scan
 	if (name->role == NAME_OTHER && !name->is_taken && !name->listed.is_directory)
 		return;
 	follower_note_problem(follower, scan->now,
-		(struct follower_notice){FOLLOWER_UNREADABLE, name->listed.path, 0, name->listed.error});
+		(struct follower_notice){FOLLOWER_UNREADABLE, follower_real_path(&name->listed), 0, name->listed.error});
 	for (size_t i = 0; i < follower->files; i++)
 		if (may_hold(name, follower->file[i]))
 			follower->file[i]->changed_at = MSEC_NEVER;
@@ -266,9 +257,8 @@ size_t follower_scan(struct follower *follower, msec now)
 		if (follower->file[i]->state == FOLLOWED_MISSING || follower->file[i]->state == FOLLOWED_GONE)
 			reopen(&scan, follower->file[i]);
 	for (struct scanned_name *name = scan.name; name < scan.name + scan.names; name++) {
-		if (rotated_name_is_compressed(name->listed.path))
-			note_compressed(&scan, name);
-		else if (!name->is_taken && name->listed.error == 0 && find_name(&scan, &name->listed.facts) == name)
+		if (!rotated_name_is_compressed(name->listed.path) && !name->is_taken && name->listed.error == 0 &&
+			find_name(&scan, &name->listed.facts) == name)
 			open_new(&scan, name);
 		if (name->listed.error != 0)
 			note_unreadable(&scan, name);
@@ -282,9 +272,13 @@ size_t follower_scan(struct follower *follower, msec now)
 			check_pattern(&scan, follower->options.pattern[i]);
 	}
 	for (size_t i = 0; i < scan.names; i++) {
+		note_unread(&scan, &scan.name[i]);
+		memory_free(scan.name[i].listed.real_path);
 		memory_free(scan.name[i].listed.path);
 		memory_free(scan.name[i].origin);
 	}
+	for (size_t i = 0; i < follower->files; i++)
+		follower_check_unread(follower, follower->file[i]);
 	memory_free(scan.name);
 	return scan.names;
 }

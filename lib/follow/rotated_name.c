@@ -18,7 +18,8 @@ static const char *file_name(const char *path)
 
 bool rotated_name_is_compressed(const char *path)
 {
-	static const char *const suffix[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z"};
+	static const char *const suffix[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z", ".lzma", ".lz", ".lzo", ".br",
+		".7z", ".zstd"};
 	const char *dot = strrchr(file_name(path), '.');
 
 	for (size_t i = 0; dot && i < sizeof suffix / sizeof suffix[0]; i++)
@@ -27,14 +28,28 @@ bool rotated_name_is_compressed(const char *path)
 	return false;
 }
 
+/* Returns the size of the month's name at the start of `text`, or 0. */
+static size_t month_size(const char *text)
+{
+	for (const char *month = "JanFebMarAprMayJunJulAugSepOctNovDec"; *month; month += 3)
+		if (strncmp(text, month, 3) == 0)
+			return 3;
+	return 0;
+}
+
 static bool is_number_or_date(const char *text, size_t size)
 {
 	size_t digits = 0;
 
-	if (size < 2 || !strchr(SEPARATORS, text[0]) || !strchr(DIGITS, text[1]) || strspn(text, DIGITS SEPARATORS "T:") < size)
+	if (size < 2 || !strchr(SEPARATORS, text[0]) || !(strchr(DIGITS, text[1]) || month_size(text + 1) > 0))
 		return false;
-	for (size_t i = 0; i < size; i++)
+	for (size_t i = 0; i < size; i++) {
+		if (month_size(text + i) > 0)
+			i += month_size(text + i) - 1;
+		else if (!strchr(DIGITS SEPARATORS "TZ:+", text[i]))
+			return false;
 		digits += strchr(DIGITS, text[i]) != NULL;
+	}
 	return digits >= DATE_DIGITS_MIN || (text[0] == '.' && digits == size - 1);
 }
 
@@ -45,8 +60,10 @@ char *rotated_name_origin(const char *path, size_t n)
 	if (rotated_name_is_compressed(name))
 		*strrchr(name, '.') = '\0';
 	char *end = name + strlen(name), *extension = strrchr(name, '.');
-	if (extension && !strchr(DIGITS, end[-1]))
+	if (extension && !strchr(DIGITS, end[-1]) && !(end[-1] == 'Z' && strchr(DIGITS, end[-2])))
 		end = extension;
+	if (strcmp(end, ".old") == 0 || strcmp(end, ".bak") == 0)
+		*end = '\0';
 	for (char *at = end; at > name; at--) {
 		if (is_number_or_date(at, (size_t)(end - at)) && n-- == 0) {
 			memmove(at, end, strlen(end) + 1);

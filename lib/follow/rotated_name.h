@@ -8,7 +8,8 @@
 /*
  * Returns the path before the rotation, which the caller frees, or NULL if the name is not that of a rotated file. Rotation
  * adds ".N" or a date, at the end or before the extension: app.log.1, app.log-20260131, app.1.log, app-2026-01-31.log. A
- * compression suffix is ignored. Removes the n-th shortest such part, from 0, because the original name may end in one too.
+ * compression suffix, ".old" and ".bak" are ignored.
+ * Removes the n-th shortest such part, from 0, because the original name may end in one too.
  */
 char *rotated_name_origin(const char *path, size_t n);
 /* Whether the file name is a rotated form of the origin's, or extends it as app.log.old does. Directories are ignored. */

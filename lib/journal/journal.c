@@ -192,6 +192,7 @@ static int load_positions(struct journal *journal)
 
 	journal->recovered_positions = found.changes;
 	journal->job.has_positions = found.end > found.first;
+	journal->has_lost_positions = found.exists && !journal->job.has_positions;
 	journal->snapshot_end = UINT64_MAX;
 	if (found.unreadable > 0)
 		journal_notify(journal, (struct journal_event){.kind = JOURNAL_POSITIONS_CUT, .bytes = found.unreadable});

@@ -97,6 +97,7 @@ struct journal_positions {
 void journal_put_positions(struct journal *journal, const struct journal_positions *positions);
 /* The changes that earlier runs stored, concatenated from the last snapshot on. Borrowed until journal_put_positions. */
 struct bytes journal_recovered_positions(const struct journal *journal);
+bool journal_has_lost_positions(const struct journal *journal); /* their file existed at the start, without a valid entry */
 void journal_sync(struct journal *journal); /* blocks until everything is stored, as far as it fits */
 
 /* ---- deleting ---- */

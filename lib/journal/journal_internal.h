@@ -111,6 +111,7 @@ struct journal {
 	bool is_deleting;
 	int offsets_full, batches_full;   /* ENOSPC or EDQUOT if the last attempt did not fit, else 0 */
 	bool may_retry;
+	bool has_lost_positions;
 	struct buffer recovered_positions;
 	struct buffer positions;          /* encoded entries that are not synced yet */
 	uint64_t snapshot_end;            /* of a snapshot of positions that awaits a compaction; UINT64_MAX: none */

@@ -86,6 +86,7 @@ int journal_positions_recover(int directory, struct positions_limit limit, struc
 	int error = file_read(fd, INT32_MAX, &file);
 	if (error == 0)
 		error = journal_positions_decode(buffer_bytes(&file), limit, out);
+	out->exists = true;
 	if (error == 0 && ((out->end < file.size && ftruncate(fd, (off_t)out->end) != 0) || fdatasync(fd) != 0))
 		error = errno;
 	close(fd);

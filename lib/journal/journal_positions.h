@@ -26,6 +26,7 @@ struct positions_found {
 	struct buffer changes; /* of the entries that count, from the last snapshot on; the caller frees it */
 	size_t first, end; /* the bytes of the file that hold those entries */
 	size_t unreadable; /* bytes after `end` that are torn or damaged */
+	bool exists; /* set by journal_positions_recover */
 };
 
 void journal_positions_encode(const struct journal_positions *entry, uint64_t run, struct buffer *out); /* appends */

@@ -277,6 +277,11 @@ void journal_put_positions(struct journal *journal, const struct journal_positio
 		journal_write_start(journal);
 }
 
+bool journal_has_lost_positions(const struct journal *journal)
+{
+	return journal->has_lost_positions;
+}
+
 struct bytes journal_recovered_positions(const struct journal *journal)
 {
 	return buffer_bytes(&journal->recovered_positions);

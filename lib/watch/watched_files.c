@@ -8,21 +8,21 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/inotify.h>
-#include <sys/resource.h>
-#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 #include <uv.h>
 
+#include "follow/rotated_name.h"
+#include "watch/descriptor_cache.h"
+
 #define FILE_EVENTS (IN_MODIFY | IN_ATTRIB | IN_MOVE_SELF)
 #define DIRECTORY_EVENTS (IN_CREATE | IN_DELETE | IN_MOVE | IN_ATTRIB | IN_MOVE_SELF | IN_ONLYDIR)
 #define EVENT_BYTES 16384 /* read in one turn */
-#define DESCRIPTORS_SHARE 4 /* one descriptor in this many is left for the journal and the consumers */
-#define NANOSECONDS 1000000000u
+#define LINKS_MAX 8 /* symbolic links in a chain */
 
 struct file_watch {
 	int id; /* of inotify; several entries may share it */
-	int fd; /* -1: a directory */
+	int handle; /* -1: a directory */
 	char *names; /* a pattern for the names that matter in a directory; NULL: all */
 	bool needs_polling;
 };
@@ -36,6 +36,7 @@ struct watched_files {
 	uv_poll_t poll;
 	int inotify; /* -1: not available */
 	struct follower *const *follower;
+	struct descriptor_cache descriptors;
 	struct queue open, directories; /* struct file_watch */
 	struct queue excluded; /* struct excluded_file */
 };
@@ -64,7 +65,7 @@ static bool is_remote(const char *path)
 
 static void watch_directory(struct watched_files *files, const char *path, const char *names)
 {
-	struct file_watch watch = {.fd = -1, .names = names ? memory_copy_text(names) : NULL};
+	struct file_watch watch = {.handle = -1, .names = names ? memory_copy_text(names) : NULL};
 
 	watch.id = inotify_add_watch(files->inotify, path, DIRECTORY_EVENTS);
 	watch.needs_polling = watch.id >= 0 ? is_remote(path)
@@ -90,7 +91,7 @@ static void dispatch(const struct watched_files *files, const struct inotify_eve
 
 	for (size_t i = 0; (event->mask & IN_MODIFY) && i < files->open.count; i++)
 		if (file[i].id == event->wd)
-			follower_on_write(*files->follower, file[i].fd);
+			follower_on_write(*files->follower, file[i].handle);
 	for (size_t i = 0; event->len > 0 && i < files->directories.count && !is_rename; i++)
 		is_rename = directory[i].id == event->wd &&
 			(!directory[i].names || fnmatch(directory[i].names, event->name, 0) == 0);
@@ -133,49 +134,25 @@ static bool needs_polling(void *self)
 
 /* ---- files ---- */
 
-static uint64_t nanoseconds_of(struct statx_timestamp time)
-{
-	return (uint64_t)time.tv_sec * NANOSECONDS + time.tv_nsec;
-}
-
-/* EISDIR: it is not a regular file, but *out is set. */
-static int describe_at(int fd, const char *path, struct file_facts *out)
-{
-	struct statx about;
-
-	if (statx(fd, path, AT_EMPTY_PATH | AT_NO_AUTOMOUNT, STATX_BASIC_STATS | STATX_BTIME, &about) != 0)
-		return errno;
-	*out = (struct file_facts){.device = (uint64_t)about.stx_dev_major << 32 | about.stx_dev_minor,
-		.inode = about.stx_ino,
-		.born = about.stx_mask & STATX_BTIME ? nanoseconds_of(about.stx_btime) : 0,
-		.modified = nanoseconds_of(about.stx_mtime),
-		.size = about.stx_size,
-		.is_deleted = about.stx_nlink == 0};
-	return S_ISREG(about.stx_mode) ? 0 : EISDIR;
-}
-
 static int describe(void *self, int handle, struct file_facts *out)
 {
-	(void)self;
-	return describe_at(handle, "", out);
+	struct watched_files *files = self;
+
+	return descriptor_cache_describe(&files->descriptors, handle, out);
 }
 
 static int open_file(void *self, const char *path, int *handle)
 {
 	struct watched_files *files = self;
-	struct rlimit limit;
 	char link[sizeof "/proc/self/fd/-2147483648"];
+	int fd = -1, error = descriptor_cache_open(&files->descriptors, path, handle, &fd);
 
-	if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && files->open.count >= limit.rlim_cur - limit.rlim_cur / DESCRIPTORS_SHARE)
-		return EMFILE;
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-	if (fd < 0)
-		return errno;
+	if (error != 0)
+		return error;
 	snprintf(link, sizeof link, "/proc/self/fd/%d", fd); /* `path` may already name another file */
 	int id = inotify_add_watch(files->inotify, link, FILE_EVENTS);
-	*(struct file_watch *)queue_put(&files->open, sizeof(struct file_watch)) = (struct file_watch){id, fd, NULL,
+	*(struct file_watch *)queue_put(&files->open, sizeof(struct file_watch)) = (struct file_watch){id, *handle, NULL,
 		id < 0 || is_remote(link)};
-	*handle = fd;
 	return 0;
 }
 
@@ -185,22 +162,26 @@ static void close_file(void *self, int handle)
 	struct file_watch *watch = files->open.item;
 	size_t at = 0;
 
-	while (at < files->open.count && watch[at].fd != handle)
+	while (at < files->open.count && watch[at].handle != handle)
 		at++;
 	ASSERT(at < files->open.count);
 	struct file_watch closed = watch[at];
 	watch[at] = watch[--files->open.count];
 	release_watch(files, closed, &files->open);
-	close(handle);
+	descriptor_cache_close(&files->descriptors, handle);
 }
 
 static int read_file(void *self, int handle, uint64_t offset, size_t size, struct buffer *out)
 {
-	(void)self;
+	struct watched_files *files = self;
+	int fd = -1, error = descriptor_cache_get(&files->descriptors, handle, &fd);
+
+	if (error != 0)
+		return error;
 	buffer_clear(out);
 	(void)buffer_extend(out, size);
 	for (out->size = 0; out->size < size;) {
-		ssize_t got = pread(handle, out->data + out->size, size - out->size, (off_t)(offset + out->size));
+		ssize_t got = pread(fd, out->data + out->size, size - out->size, (off_t)(offset + out->size));
 
 		if (got < 0 && errno == EINTR)
 			continue;
@@ -213,9 +194,10 @@ static int read_file(void *self, int handle, uint64_t offset, size_t size, struc
 
 static uint64_t hole_size(void *self, int handle)
 {
-	off_t data = lseek(handle, 0, SEEK_DATA);
+	struct watched_files *files = self;
+	int fd = -1;
+	off_t data = descriptor_cache_get(&files->descriptors, handle, &fd) == 0 ? lseek(fd, 0, SEEK_DATA) : 0;
 
-	(void)self;
 	return data > 0 ? (uint64_t)data : 0;
 }
 
@@ -240,15 +222,16 @@ static bool is_excluded(const struct watched_files *files, const struct file_fac
 	return false;
 }
 
-static void list_file(const struct watched_files *files, const char *directory, const char *name, struct queue *out)
+/* Takes the paths of `file`. */
+static void list_file(const struct watched_files *files, struct listed_file file, struct queue *out)
 {
-	struct listed_file file = {.path = join(directory, name, "")};
-
-	file.error = describe_at(AT_FDCWD, file.path, &file.facts);
-	if (file.error == EISDIR || is_excluded(files, &file.facts))
-		memory_free(file.path);
-	else
+	file.error = file_facts_at(AT_FDCWD, file.real_path ? file.real_path : file.path, &file.facts);
+	if (file.error != EISDIR && !is_excluded(files, &file.facts)) {
 		*(struct listed_file *)queue_put(out, sizeof file) = file;
+		return;
+	}
+	memory_free(file.path);
+	memory_free(file.real_path);
 }
 
 static void add_step(struct queue *steps, const char *directory, const char *name, const char *rest)
@@ -266,7 +249,7 @@ static int read_directory(const struct watched_files *files, struct pattern_step
 
 	if (!directory)
 		return errno == ENOENT || errno == ENOTDIR ? 0 : errno;
-	(void)describe_at(dirfd(directory), "", &facts);
+	(void)file_facts_at(dirfd(directory), "", &facts);
 	while (!is_excluded(files, &facts)) {
 		errno = 0;
 		const struct dirent *entry = readdir(directory);
@@ -277,7 +260,7 @@ static int read_directory(const struct watched_files *files, struct pattern_step
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
 		if (!names)
-			list_file(files, step.directory, entry->d_name, out);
+			list_file(files, (struct listed_file){.path = join(step.directory, entry->d_name, "")}, out);
 		else if (entry->d_type != DT_REG && fnmatch(names, entry->d_name, FNM_PERIOD) == 0)
 			add_step(out, step.directory, entry->d_name, step.rest + strlen(names) + 1);
 	}
@@ -305,6 +288,53 @@ static void visit(struct watched_files *files, struct pattern_step step, struct 
 	memory_free(names);
 }
 
+/* Returns the size of the directory in `target`, with its slash; 0: `path` is not a link to another directory. Unlike
+ * realpath(3), this works while the target is missing. */
+static size_t resolve_link(const char *path, char target[PATH_MAX])
+{
+	char text[PATH_MAX];
+	size_t directory = 0;
+
+	snprintf(target, PATH_MAX, "%s", path);
+	for (int links = 0; links < LINKS_MAX; links++) {
+		ssize_t size = readlink(target, text, sizeof text);
+
+		if (size <= 0)
+			break;
+		size_t kept = text[0] == '/' ? 0 : (size_t)(strrchr(target, '/') + 1 - target);
+		if (kept + (size_t)size >= PATH_MAX)
+			return 0;
+		memcpy(target + kept, text, (size_t)size);
+		target[kept + (size_t)size] = '\0';
+		directory = (size_t)(strrchr(target, '/') + 1 - target);
+	}
+	return strncmp(path, target, directory) == 0 && !strchr(path + directory, '/') ? 0 : directory;
+}
+
+/* If app.log is a link to pod/0.log, this lists pod/0.log.1 as app.log.1. */
+static void list_beside_target(struct watched_files *files, const char *link, struct queue *out)
+{
+	char target[PATH_MAX];
+	size_t size = resolve_link(link, target);
+
+	if (size == 0)
+		return;
+	const char *name = target + size;
+	char *path = memory_copy_text(target);
+	path[size] = '\0';
+	watch_directory(files, path, "*");
+	DIR *directory = opendir(path);
+	for (const struct dirent *entry; directory && (entry = readdir(directory));)
+		if (strncmp(entry->d_name, name, strlen(name)) == 0 && rotated_name_derives(entry->d_name, name))
+			list_file(files,
+				(struct listed_file){.path = join(link, entry->d_name + strlen(name), ""),
+					.real_path = join(path, entry->d_name, "")},
+				out);
+	if (directory)
+		closedir(directory);
+	memory_free(path);
+}
+
 /* Whether an earlier pattern differs from the n-th only in its file name, and so reaches the same directories. */
 static bool repeats_directories(const char *const *pattern, size_t n)
 {
@@ -326,7 +356,7 @@ static void list(void *self, const char *const *pattern, size_t count, struct qu
 
 	for (size_t i = 0; i < files->excluded.count; i++) {
 		excluded[i].facts.inode = 0;
-		(void)describe_at(AT_FDCWD, excluded[i].path, &excluded[i].facts);
+		(void)file_facts_at(AT_FDCWD, excluded[i].path, &excluded[i].facts);
 	}
 	files->directories = (struct queue){0};
 	for (size_t i = 0; i < count; i++) {
@@ -338,6 +368,13 @@ static void list(void *self, const char *const *pattern, size_t count, struct qu
 		visit(files, step, &steps, out);
 		memory_free(step.directory);
 	}
+	for (size_t i = 0, direct = out->count; i < direct; i++) {
+		const char *path = ((const struct listed_file *)out->item)[i].path;
+
+		if (follower_matches(pattern, count, path))
+			list_beside_target(files, path, out);
+	}
+	descriptor_cache_find_renamed(&files->descriptors, out->item, out->count);
 	while (queue_take(&before, &watch, sizeof watch))
 		release_watch(files, watch, &files->directories);
 	queue_fini(&before);
@@ -351,10 +388,8 @@ const struct file_system_ops watched_files_ops = {list, open_file, close_file, d
 struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const *follower)
 {
 	struct watched_files *files = memory_new(sizeof *files);
-	struct rlimit limit;
 
-	if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-		(void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
+	descriptor_cache_init(&files->descriptors);
 	files->follower = follower;
 	files->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 	if (files->inotify >= 0 && uv_poll_init(loop, &files->poll, files->inotify) != 0) {
@@ -396,6 +431,7 @@ void watched_files_close(struct watched_files *files)
 	queue_fini(&files->excluded);
 	queue_fini(&files->directories);
 	queue_fini(&files->open);
+	descriptor_cache_fini(&files->descriptors);
 	if (files->inotify >= 0)
 		uv_close((uv_handle_t *)&files->poll, on_closed);
 	else

@@ -83,6 +83,69 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually has one three
 }
 
+@test "the target of a link may be rotated while the producer is stopped" {
+	mkdir pod
+	echo 1 >pod/0.log
+	ln -s pod/0.log app.log
+	archive
+	start --file app.log
+	eventually has 1
+	stop TERM
+	echo 2 >>pod/0.log
+	mv pod/0.log pod/0.log.2
+	echo 3 >pod/0.log.1
+	echo 4 >pod/0.log
+	start --file app.log
+	eventually has 1 2 3 4
+}
+
+@test "more files than descriptors are followed and rotated" {
+	local n
+	has_numbers() { sort -n out | cmp - <(seq "$1"); }
+	mkdir log
+	for n in {1..100}; do echo "$n" >"log/$n.log"; done
+	archive
+	ready prlimit --nofile=80 mosaik-produce --data data --file 'log/*.log' logs
+	eventually has_numbers 100
+	mv log/1.log log/1.log.1
+	for n in {1..100}; do echo $((100 + n)) >>"log/$n.log"; done
+	echo 201 >>log/1.log.1
+	eventually has_numbers 201
+}
+
+@test "files are polled if no inotify instance or watch is left" {
+	local limit
+	unshare -r sh -c 'echo 0 >/proc/sys/user/max_inotify_watches' 2>/dev/null || skip "needs a user namespace"
+	archive
+	for limit in instances watches; do
+		echo 1 >"$limit"
+		ready_before unshare -r sh -c "echo 0 >/proc/sys/user/max_inotify_$limit
+			exec mosaik-produce --data data --file $limit logs"
+		producer=$pid
+		eventually has 1
+		echo 2 >>"$limit"
+		eventually has 1 2
+		mv "$limit" "$limit.1"
+		echo 3 >"$limit"
+		eventually has 1 2 3
+		stop TERM
+		: >out
+	done
+}
+
+@test "rotated files are read if the positions were lost" {
+	touch app.log
+	start --file app.log
+	stop TERM
+	echo 1 >app.log.1
+	echo 2 >app.log
+	truncate -s 0 data/*/positions
+	archive
+	start --file app.log
+	eventually has 1 2
+	grep 'is empty or damaged' producer.err
+}
+
 @test "a long line names its file, and --on-long continues there" {
 	printf '%s\n' one 'much too long' two >app.log
 	run -65 mosaik-produce --data data --file app.log --max-record 4 --linger 0 logs

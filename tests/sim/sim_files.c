@@ -81,7 +81,7 @@ static struct sim_files *begin_call(struct sim_files *files)
 static struct file_facts facts_of(const struct sim_files *files, const struct sim_file *file)
 {
 	return (struct file_facts){files->device + 1, (uint64_t)(file - files->file) + 1,
-		files->lacks_birth_times ? 0 : file->born, file->modified, file->content.size, !file->path[0]};
+		files->lacks_birth_times ? 0 : file->born, file->modified, file->content.size, !file->path[0], file->writers};
 }
 
 /* As with readdir(3) and stat(2), the names are older than the facts. Only /log is listed. */

@@ -12,6 +12,7 @@ struct sim_file {
 	struct buffer content;
 	uint64_t born, modified;
 	unsigned handles;
+	enum file_writers writers;
 	int open_error, read_error; /* errno; 0: none */
 	bool was_written; /* an event is pending */
 };

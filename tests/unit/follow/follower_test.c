@@ -26,7 +26,8 @@ static struct {
 
 static void on_notice(void *listener, const struct follower_notice *notice)
 {
-	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long"};
+	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long", "unmatched",
+		"unverified"};
 	char text[128];
 
 	(void)listener;
@@ -356,10 +357,180 @@ static void idle_files_cost_no_call(void **state)
 	assert_true(follower_deadline(scene.follower) == MSEC_NEVER);
 }
 
+static struct sim_file *copy_file(const char *from, const char *to)
+{
+	struct sim_file *copy = put(to, "");
+
+	sim_files_append(&scene.files, copy, buffer_bytes(&sim_files_find(&scene.files, from)->content));
+	return copy;
+}
+
+/* As gzip and gunzip do, it keeps the time and deletes the input. */
+static void convert(const char *from, const char *to)
+{
+	copy_file(from, to)->modified = sim_files_find(&scene.files, from)->modified;
+	move(from, "");
+}
+
+static void follow_one_rename(const char *name)
+{
+	put(LOG, "1\n");
+	EXPECT("1|");
+	move(LOG, name);
+	put(LOG, "2\n");
+	EXPECT("2|");
+}
+
+static void a_copy_of_a_temporary_name_continues(void **state)
+{
+	(void)state;
+	follow_one_rename(LOG ".tmp");
+	copy_file(LOG ".tmp", LOG ".1");
+	EXPECT("");
+	move(LOG ".tmp", "");
+	EXPECT_LATER("");
+}
+
+static void an_unpacked_archive_is_not_read_again(void **state)
+{
+	(void)state;
+	follow_one_rename(LOG ".1");
+	convert(LOG ".1", LOG ".1.gz");
+	EXPECT_LATER("");
+	stop();
+	EXPECT("");
+	convert(LOG ".1.gz", LOG ".1");
+	EXPECT_LATER("");
+}
+
+static void late_lines_in_an_archive_are_reported(void **state)
+{
+	for (int is_late = 0; is_late < 2; is_late++) {
+		follow_one_rename(LOG ".1");
+		stop();
+		if (is_late)
+			put(LOG ".1", "late\n");
+		convert(LOG ".1", LOG ".1.gz");
+		EXPECT_LATER(is_late ? "<compressed " LOG ".1.gz 0>" : "");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void an_archive_of_lines_that_a_pause_left_unread_is_reported_once(void **state)
+{
+	(void)state;
+	put(LOG, "");
+	EXPECT("");
+	put(LOG, "1\n");
+	copy_file(LOG, LOG ".1.gz");
+	resize(0);
+	EXPECT("<compressed " LOG ".1.gz 0>");
+	stop();
+	EXPECT_LATER("");
+}
+
+static void a_rotation_that_would_leave_no_trace_is_reported(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	resize(0);
+	EXPECT("<truncated " LOG " 2>");
+	stop();
+	EXPECT("");
+	stop();
+	put(LOG, "3\n");
+	EXPECT("<unverified " LOG " 0>3|");
+}
+
+static void backups_of_the_log_repeat_no_line(void **state)
+{
+	(void)state;
+	for (int i = 0; i < FOLLOWER_READ_MIN; i++)
+		put(LOG, "0\n");
+	(void)run_for(500);
+	put(LOG ".4", "0\n0");
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+	copy_file(LOG, LOG ".3");
+	put(LOG, "2\n");
+	copy_file(LOG, LOG ".2");
+	put(LOG, "3\n");
+	copy_file(LOG, LOG ".1");
+	resize(0);
+	EXPECT_LATER("2|3|");
+}
+
+static void equal_generations_of_a_truncated_log_are_all_read(void **state)
+{
+	(void)state;
+	put(LOG, "ok\n");
+	EXPECT("ok|");
+	stop();
+	for (int i = 0; i < 2; i++) {
+		copy_file(LOG, i == 0 ? LOG ".2" : LOG ".1");
+		resize(0);
+		put(LOG, "ok\n");
+	}
+	EXPECT_LATER("ok|ok|");
+}
+
+static void a_shredded_file_is_not_read(void **state)
+{
+	(void)state;
+	follow_one_rename(LOG ".1");
+	struct sim_file *file = put(LOG ".1", "");
+	sim_files_resize(&scene.files, file, FOLLOWER_READ_MIN);
+	for (size_t i = 0; i < file->content.size; i++)
+		file->content.data[i] = (uint8_t)(i * 37);
+	EXPECT_LATER("<compressed " LOG ".1 0>");
+}
+
+static void a_deleted_file_is_followed_while_it_has_a_writer(void **state)
+{
+	(void)state;
+	struct sim_file *file = put(LOG, "");
+	EXPECT("");
+	move(LOG, "");
+	put(LOG, "");
+	file->writers = WRITERS_SOME;
+	EXPECT_LATER("");
+	sim_files_append(&scene.files, file, bytes_of_text("1\n"));
+	file->writers = WRITERS_UNKNOWN;
+	EXPECT_LATER("1|<vanished " LOG " 2>");
+}
+
+static void generations_with_unknown_names_are_reported(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+	move(LOG, LOG ".Monday");
+	put(LOG ".Tuesday", "2\n");
+	put(LOG, "3\n");
+	EXPECT_LATER("<unmatched " LOG ".Tuesday 0>3|");
+}
+
+static void a_new_pattern_for_a_moved_log_skips_no_generation(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+	scene.pattern = "/log/new/app.log";
+	move(LOG, "/log/new/app.log.2");
+	put("/log/new/app.log.1", "2\n");
+	put(scene.pattern, "3\n");
+	EXPECT_LATER("2|3|");
+}
+
 static void rotated_names_have_a_number_or_a_date(void **state)
 {
 	static const char *const rotated[] = {"/a.log.1", "/a.log.12", "/a.log-20260131", "/a.log.2026-01-31", "/a.1.log",
-		"/a-2026-01-31.log", "/a_20260131.log"};
+		"/a-2026-01-31.log", "/a_20260131.log", "/a.log-31Jan2026", "/a.log.1.old", "/a.log.20260131T1300Z"};
 	static const char *const other[] = {"/a.log", "/a-2.log", "/a2.log", "/b.1/a", "/.1", "/.gz", "/"};
 
 	(void)state;
@@ -396,6 +567,17 @@ int main(void)
 		TEST(positions_survive_a_run_with_other_patterns),
 		TEST(long_lines_fail_or_are_cut_or_skipped),
 		TEST(idle_files_cost_no_call),
+		TEST(a_copy_of_a_temporary_name_continues),
+		TEST(an_unpacked_archive_is_not_read_again),
+		TEST(late_lines_in_an_archive_are_reported),
+		TEST(an_archive_of_lines_that_a_pause_left_unread_is_reported_once),
+		TEST(a_rotation_that_would_leave_no_trace_is_reported),
+		TEST(backups_of_the_log_repeat_no_line),
+		TEST(equal_generations_of_a_truncated_log_are_all_read),
+		TEST(a_shredded_file_is_not_read),
+		TEST(a_deleted_file_is_followed_while_it_has_a_writer),
+		TEST(generations_with_unknown_names_are_reported),
+		TEST(a_new_pattern_for_a_moved_log_skips_no_generation),
 		TEST(rotated_names_have_a_number_or_a_date),
 	};
 

@@ -1,0 +1,90 @@
+/* follower_missed.c - warns of lines that no position accounts for, from the times of the files that are not read. */
+#include "follow/follower_internal.h"
+#include "follow/rotated_name.h"
+
+#define EMPTY_GZIP_SIZE 20 /* bytes */
+
+static void notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
+{
+	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, path, 0, 0});
+}
+
+/* Whether the archive has the time of a known file, or the name of an open one. */
+static bool has_known_source(const struct follower *follower, const struct listed_file *archive, const char *origin)
+{
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (strcmp(file->origin, origin) != 0 || !follower_is_rotated(file))
+			continue;
+		if (archive->facts.modified == (file->handle >= 0 ? file->facts.modified : file->position.modified))
+			return true;
+		if (file->handle >= 0 && rotated_name_derives(archive->path, file->path))
+			return true;
+	}
+	return false;
+}
+
+/* No other warning covers a log from which nothing was read, or a finished file that grew while it was closed. */
+void follower_check_archive(struct follower *follower, const struct listed_file *archive, const char *origin)
+{
+	bool is_missed = false;
+
+	if (archive->facts.size == 0 || archive->facts.size == EMPTY_GZIP_SIZE)
+		return;
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *file = follower->file[i];
+		bool is_unread = file->state == FOLLOWED_OPEN && file->position.offset == 0 && !follower_is_rotated(file);
+		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
+
+		if (!(is_unread || was_closed) || archive->facts.modified <= file->position.modified ||
+			strcmp(file->origin, origin) != 0)
+			continue;
+		is_missed = is_missed || !has_known_source(follower, archive, origin);
+		if (is_unread && archive->facts.modified > file->archived)
+			file->archived = archive->facts.modified;
+	}
+	if (is_missed)
+		notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
+}
+
+/* If the log was renamed in an unknown style, such as app.log.Monday, newer files of that style are its later generations. */
+void follower_check_unmatched(const struct follower *follower, const struct listed_file *listed)
+{
+	for (size_t i = 0; follower->scans == 1 && listed->facts.size > 0 && i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (file->state == FOLLOWED_OPEN && file->role == NAME_OTHER && !file->is_finished &&
+			listed->facts.inode != file->facts.inode && listed->facts.modified >= file->facts.modified &&
+			rotated_name_derives(listed->path, file->origin)) {
+			notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+			return;
+		}
+	}
+}
+
+static bool was_truncated_without_copy(const struct follower *follower, const struct followed *file)
+{
+	const struct followed *last = NULL;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *other = follower->file[i];
+
+		if (other->id < file->id && (!last || other->id > last->id) && strcmp(other->origin, file->origin) == 0)
+			last = other;
+	}
+	return last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0;
+}
+
+void follower_check_unread(struct follower *follower, struct followed *file)
+{
+	if (file->state != FOLLOWED_OPEN || file->position.offset > 0)
+		return;
+	if (file->archived > file->position.modified) {
+		file->position.modified = file->archived;
+		follower_store_offset(follower, file);
+	} else if (follower->scans == 1 && file->facts.modified > file->position.modified &&
+		was_truncated_without_copy(follower, file)) {
+		notify(follower, FOLLOWER_UNVERIFIED, file->path);
+	}
+}

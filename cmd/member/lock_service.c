@@ -18,7 +18,9 @@
 #include "os/directory_move.h"
 #include "locks/lock_server.h"
 #include "cmd/options/host_config.h"
+#include "client/diagnosis.h"
 #include "groups/group_role.h"
+#include "node/node_refusal.h"
 #include "os/host.h"
 
 #define WRITE_RETRY 1000   /* msec after the record could not be written */
@@ -138,6 +140,32 @@ static void check_if_named(struct lock_service *lock_service)
 		if (id_set_has(&peer->entry->card.groups, &lock_service->participant.id) &&
 			lock_notes_names(&peer->entry->card, &catalog->self))
 			lock_server_named(&lock_service->server);
+}
+
+static bool misses_only_peer(const struct lock_service *lock_service)
+{
+	const struct runtime *runtime = lock_service->session->runtime;
+	const struct dial ours = runtime_token(runtime), peer = runtime_named_peer(runtime, 0);
+
+	if (peer.count == 0)
+		return true;
+	return node_is_cut_off(node_of(lock_service)) &&
+		!(peer.address[0].port == ours.address[0].port && diagnosis_is_this_host(&ours, &peer));
+}
+
+/*
+ * A daemon with one peer expects no second server, because that peer may be itself or run none. While the peer is silent,
+ * however, it may be in a lock group that has holders.
+ */
+static void adjust_expect(struct lock_service *lock_service, msec now)
+{
+	const struct session *session = lock_service->session;
+	struct group *group = lock_service->participant.group;
+
+	if (!session->is_daemon || session->common->peers.count != 1 || lock_service->expect != 1)
+		return;
+	const struct group_role role = group_role(group);
+	group_role_expect(group, now, id_is_zero(&role.lineage) && misses_only_peer(lock_service) ? 2 : 1);
 }
 
 /* ---- quorum loss ---- */
@@ -283,6 +311,7 @@ static void attach(struct lock_service *lock_service)
 	msec now = runtime_now(lock_service->session->runtime);
 
 	pause_if_copy(lock_service);
+	adjust_expect(lock_service, now);
 	lock_server_attach(&lock_service->server, now, lock_service->participant.group);
 	lock_service->server.is_changed = true;
 	lock_service->write_at = 0;
@@ -474,6 +503,7 @@ void lock_service_turn(struct lock_service *lock_service, msec now)
 	check_directory(lock_service, now);
 	publish_peers(lock_service, now);
 	check_if_named(lock_service);
+	adjust_expect(lock_service, now);
 	(void)lock_server_turn(&lock_service->server, now, lock_service->participant.group);
 	store_record(lock_service, now);
 	watch_quorum(lock_service, now);

@@ -41,6 +41,14 @@ void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes)
 	group->dirty = true;
 }
 
+void group_role_expect(struct group *group, msec now, uint8_t expect)
+{
+	if (expect == group->options.expect)
+		return;
+	group->options.expect = expect;
+	group_role_veto_bootstrap(group, now, group->genesis.options.self.expect == GENESIS_EXPECT_VETO);
+}
+
 void group_role_set_reluctance(struct group *group, unsigned factor)
 {
 	group->reluctance = factor;

@@ -21,6 +21,9 @@ struct group_role group_role(const struct group *group);   /* O(1), unlike group
 /* Changes the preference and announces it to the other members. The leader adjusts the voters. */
 void group_role_prefer(struct group *group, msec now, enum preference preference);
 
+/* Changes group_options.expect. The candidates must then settle again before a bootstrap. */
+void group_role_expect(struct group *group, msec now, uint8_t expect);
+
 /* While it vetoes, this member joins a history, but neither it nor a member that is connected to it bootstraps one. */
 void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes);
 bool group_role_is_vetoed(const struct group *group);   /* by another member */

@@ -35,6 +35,11 @@ enum error node_cut_off_reason(const struct catalog *catalog, const struct id *p
 	return text ? ERROR_UNREACHABLE : OK;
 }
 
+bool node_is_cut_off(const struct node *node)
+{
+	return announce_is_cut_off(node->announce);
+}
+
 static void count(struct node *node, msec now, enum error reason)
 {
 	if (error_refuses_us(reason) || !error_refuses_us(node->refusal)) {

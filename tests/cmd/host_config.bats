@@ -112,6 +112,20 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	mosaik-group lock backup --expect 1 -b "$other" -W "$(scaled 60)" -- true
 }
 
+@test "a daemon does not bootstrap the lock group while its only peer is silent" {
+	echo "peer $other" >>conf
+	start_service
+	run -124 mosaik-group lock backup -W 9 -- true
+	MOSAIK_RUNTIME_DIR=$PWD/other.run ready mosaik-consume -q -b "$other" -p "$own" logs # no lock server
+	mosaik-group lock backup -W "$(scaled 60)" -- true
+}
+
+@test "a daemon whose only peer is itself bootstraps the lock group" {
+	echo "peer localhost:${own#*:}" >>conf
+	start_service
+	mosaik-group lock backup -W "$(scaled 60)" -- true
+}
+
 # outsider COMMAND...: sees ./etc as /etc and ./state as /var/lib, and has no privilege that overrides a file's mode.
 outsider() {
 	unshare -rm sh -c 'mount --bind state /var/lib && mount --bind etc /etc &&

@@ -22,6 +22,7 @@
 #include "base/memory.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/printed.h"
+#include "cmd/options/secret_output.h"
 #include "os/file.h"
 
 #define FILE_MODE 0600
@@ -133,6 +134,8 @@ struct backup_output *backup_output_open(const char *path)
 		exit(report_failure(output));
 	if (output->fd < 0 && isatty(STDOUT_FILENO))
 		usage_error("a backup is binary data; redirect stdout, or name a file");
+	if (output->fd < 0)
+		secret_output_protect(SECRET_FILE);
 	status = output->fd >= 0 ? check_replaceable(output, &is_backup) : EXIT_YES;
 	if (status != EXIT_YES) {
 		backup_output_free(output);

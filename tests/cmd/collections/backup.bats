@@ -32,6 +32,9 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 		list vec bytes 0 0
 	END
 	[ "$(mosaik-backup save - jobs flag | mosaik-backup list - -j | jq -r .name | xargs)" = "flag jobs" ]
+	(umask 022 && mosaik-backup save - flag >redirected)
+	[ "$(stat -c %a redirected)" = 600 ]
+	rm redirected
 	saved=$(date -d "$(mosaik-backup list all -o saved | head -1)" +%s)
 	[ "$saved" -ge "$began" ]
 	[ "$saved" -le "$(date +%s)" ]

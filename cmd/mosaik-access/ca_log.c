@@ -39,6 +39,17 @@ static void put_options(struct buffer *line, const char *option, const struct te
 	}
 }
 
+static void put_revoked(struct buffer *line, const struct ca_event *event)
+{
+	size_t count = 0;
+
+	for (uint32_t serial = 1; serial <= HOST_SERIAL_MAX; serial++)
+		if (access_policy_revokes(event->after, serial) && !access_policy_revokes(event->before, serial))
+			put_number(line, count++ == 0 ? "serials " : "", serial);
+	if (count == 0)
+		put_word(line, "unchanged");
+}
+
 static void put_line(struct buffer *line, const struct ca_event *event)
 {
 	const struct passwd *user = getpwuid(getuid());
@@ -58,6 +69,8 @@ static void put_line(struct buffer *line, const struct ca_event *event)
 		put_number(line, "serial ", event->serial);
 	if (event->policy != 0)
 		put_number(line, "policy ", event->policy);
+	if (event->after)
+		put_revoked(line, event);
 	put_options(line, "--allow", event->permissions);
 	put_options(line, "--users", event->users);
 	buffer_append(line, bytes_of_text("\n"));

@@ -6,6 +6,7 @@
 #ifndef ACCESS_CA_LOG_H
 #define ACCESS_CA_LOG_H
 
+#include "access/access_policy.h"
 #include "cmd/options/options.h"
 
 struct ca_event {
@@ -13,6 +14,7 @@ struct ca_event {
 	const char *name; /* this and all others: NULL or 0 if it does not apply */
 	uint32_t serial;
 	uint64_t policy; /* version */
+	const struct access_policy *before, *after; /* of a revocation */
 	const struct texts *permissions, *users;
 };
 

@@ -340,7 +340,7 @@ static bool allows_serving(const struct ca_record *record)
 static void warn_of_absent_servers(const struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
-	struct census_serials answered = {0};
+	struct census_serials skipped = {0};
 	struct buffer names = {0};
 	struct ca_directory ca;
 	size_t count = 0;
@@ -349,15 +349,16 @@ static void warn_of_absent_servers(const struct ca_inquiry *inquiry)
 		const struct census_node *node = census->nodes.slot[i].value;
 
 		if (node->certificate)
-			answered.has[node->certificate->serial] = true;
+			skipped.has[node->certificate->serial] = true;
 	}
 	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < ca.records.count && count <= NAMES_MAX; i++) {
 		const struct ca_record *record = &ca.records.record[i];
 
-		if (answered.has[record->serial] || access_policy_revokes(&ca.policy, record->serial) ||
-			!allows_serving(record))
+		if (skipped.has[record->serial] || access_policy_revokes(&ca.policy, record->serial) || !allows_serving(record))
 			continue;
+		for (size_t j = i; j < ca.records.count; j++) /* each name is listed once */
+			skipped.has[ca.records.record[j].serial] |= strcmp(ca.records.record[j].name, record->name) == 0;
 		buffer_append(&names, bytes_of_text(count > 0 ? ", " : ""));
 		buffer_append(&names,
 			bytes_of_text(count++ < NAMES_MAX ? record->name : "and more (see 'mosaik access hosts')"));
@@ -390,7 +391,9 @@ int revoke_run(const struct access_settings *settings, char **operand)
 		&(struct ca_event){.action = "revoke",
 			.name = goal.name,
 			.serial = goal.serial,
-			.policy = inquiry.policy.version});
+			.policy = inquiry.policy.version,
+			.before = &before,
+			.after = &inquiry.policy});
 	inquiry_deliver(&inquiry);
 	print_revoked(&inquiry, &before);
 	warn_of_second_names(&inquiry);

@@ -22,6 +22,7 @@
 #include "cmd/mosaik-bootstrap/known_stores_file.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
+#include "cmd/mosaik-bootstrap/users_watch.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/key_file.h"
@@ -63,6 +64,7 @@ struct bootstrap {
 	int argc;                    /* as the program was called, without what the file says */
 	char **argv;
 	struct buffer users_host_file;   /* its text, until it is published */
+	struct users_watch users_watch;
 };
 
 static void tell_stats(struct bootstrap *bootstrap)
@@ -126,6 +128,7 @@ static void turn(void *self, msec now)
 	lock_service_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
 	config_watch_turn(bootstrap->config_watch, now);
+	users_watch_turn(&bootstrap->users_watch, runtime_node(bootstrap->session.runtime));
 	exporter_turn(bootstrap->metrics, now);
 	open_outpost(bootstrap, now);
 	tell_ready(bootstrap);
@@ -461,6 +464,7 @@ static void leave_for_users(struct bootstrap *bootstrap)
 {
 	struct dial token = runtime_token(bootstrap->session.runtime);
 
+	users_watch_init(&bootstrap->users_watch, (const char *)bootstrap->users_host_file.data);
 	host_service_publish_host_file((const char *)bootstrap->users_host_file.data);
 	memory_wipe(bootstrap->users_host_file.data, bootstrap->users_host_file.size);
 	buffer_fini(&bootstrap->users_host_file);

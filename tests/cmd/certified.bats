@@ -49,7 +49,7 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 	MOSAIK_PEERS=$(cat address)
 	export MOSAIK_PEERS
 	for host in web1 web1 hub; do on $host mosaik-catalog peers; done
-	for host in web1 hub; do mosaik-access revoke ca $host -W "$(scaled 20)"; done
+	for host in web1 hub hub; do mosaik-access revoke ca $host -W "$(scaled 20)"; done
 	for host in web1 web1 hub; do run -77 on $host mosaik-catalog peers; done
 	eventually grep "refused host 'hub' (serial 3) at 127.0.0.1" daemon.err
 	[ "$(grep -oE "\w+ host '(web1|hub)'" daemon.err | xargs)" = 'admitted host web1 admitted host hub refused host web1 refused host hub' ]
@@ -59,8 +59,9 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 	sed -nE 's/^[0-9-]{10}T[0-9:]{8}Z [^ ]+ //; 3,$p' ca/log >actions
 	diff - actions <<-END
 		issue hub serial 3 --allow all
-		revoke web1 policy 2
-		revoke hub policy 3
+		revoke web1 policy 2 serials 2
+		revoke hub policy 3 serials 3
+		revoke hub policy 3 unchanged
 		enforce --undo policy 4
 		invite new --allow all --users read:map/a
 	END
@@ -81,6 +82,17 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 	[[ $output == *"'db1-users', so revoking 'db1' leaves it valid"* ]]
 	run -69 mosaik-access revoke ca db1
 	[[ $output == *"'db1-users' (serial 4) is still valid"* && $output != *"'hub' (serial"* ]]
+}
+
+@test "a revoked users' certificate is a fault of the daemon" {
+	mosaik-access issue ca db1 --allow all >users.host
+	mosaik-access issue ca hub --allow all >second.host
+	ready mosaik-bootstrap --users-host-file users.host >/dev/null 2>daemon.err
+	eventually mosaik-status
+	run -0 mosaik-access revoke ca --serial 4 -W "$(scaled 20)"
+	[[ $output == *'answered: web1, hub. '* ]]
+	has_fault() { { mosaik-status || true; } | grep "users' host file is revoked"; }
+	eventually has_fault
 }
 
 @test "a node that has missed a revocation serves only the valid host after its start" {

@@ -18,9 +18,7 @@
 #include "os/directory_move.h"
 #include "locks/lock_server.h"
 #include "cmd/options/host_config.h"
-#include "client/diagnosis.h"
 #include "groups/group_role.h"
-#include "node/node_refusal.h"
 #include "os/host.h"
 
 #define WRITE_RETRY 1000   /* msec after the record could not be written */
@@ -142,17 +140,6 @@ static void check_if_named(struct lock_service *lock_service)
 			lock_server_named(&lock_service->server);
 }
 
-static bool misses_only_peer(const struct lock_service *lock_service)
-{
-	const struct runtime *runtime = lock_service->session->runtime;
-	const struct dial ours = runtime_token(runtime), peer = runtime_named_peer(runtime, 0);
-
-	if (peer.count == 0)
-		return true;
-	return node_is_cut_off(node_of(lock_service)) &&
-		!(peer.address[0].port == ours.address[0].port && diagnosis_is_this_host(&ours, &peer));
-}
-
 /*
  * A daemon with one peer expects no second server, because that peer may be itself or run none. While the peer is silent,
  * however, it may be in a lock group that has holders.
@@ -165,7 +152,7 @@ static void adjust_expect(struct lock_service *lock_service, msec now)
 	if (!session->is_daemon || session->common->peers.count != 1 || lock_service->expect != 1)
 		return;
 	const struct group_role role = group_role(group);
-	group_role_expect(group, now, id_is_zero(&role.lineage) && misses_only_peer(lock_service) ? 2 : 1);
+	group_role_expect(group, now, id_is_zero(&role.lineage) && session_misses_only_peer(session) ? 2 : 1);
 }
 
 /* ---- quorum loss ---- */

@@ -7,6 +7,7 @@
 #include "cmd/mosaik-node/drain.h"
 #include "cmd/mosaik-node/recover.h"
 #include "cmd/options/printed.h"
+#include "cmd/session/host_access.h"
 
 static int run(const struct node_settings *settings, int count, char **operand)
 {
@@ -30,6 +31,8 @@ int main(int argc, char **argv)
 {
 	struct node_settings settings = settings_defaults;
 	int first = options_parse(&command, argc, argv, &settings);
+
+	host_access_act_as_daemon(&settings.common);
 	int status = run(&settings, argc - first, argv + first);
 
 	options_free(&command, &settings);

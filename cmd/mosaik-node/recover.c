@@ -162,7 +162,11 @@ static void find_leaders(struct host_recovery *run)
 {
 	struct catalog_client client = {.common = run->settings->common, .is_silent = true};
 	struct report_group group;
+	struct stat key;
 
+	/* Root can read the daemon's key only after take_directory. */
+	if (client.common.identity_path && stat(client.common.identity_path, &key) == 0 && key.st_uid != geteuid())
+		client.common.identity_path = NULL;
 	catalog_client_open(&client);
 	if (catalog_client_fetch_until(&client, catalog_client_now(&client) + NETWORK_WAIT)) {
 		catalog_client_merge_all(&client);

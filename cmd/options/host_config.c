@@ -52,6 +52,16 @@ static char *copy_path(const struct word_list *lines, const char *name)
 	return memory_copy_text(path);
 }
 
+static char *copy_host_file(const struct word_list *lines, const char *network_file)
+{
+	char *named = copy_path(lines, "host-file"), path[PATH_MAX + sizeof ".host"];
+
+	if (named || !network_file)
+		return named;
+	snprintf(path, sizeof path, "%s.host", network_file);
+	return memory_copy_text(path);
+}
+
 static void add_contact(struct texts *contacts, const char *text)
 {
 	for (size_t i = 0; i < contacts->count; i++)
@@ -123,6 +133,7 @@ static void parse(struct host_config *config, struct bytes text)
 
 	config->network_file = copy_path(&lines, "network-file");
 	config->users_host_file = copy_path(&lines, "users-host-file");
+	config->host_file = copy_host_file(&lines, config->network_file);
 	config->data = copy_path(&lines, "data");
 	config->state = read_network(config, &lines, bad_line);
 	read_contacts(&lines, &config->contacts);

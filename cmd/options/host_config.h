@@ -26,6 +26,7 @@ struct host_config {
 	struct id network;
 	bool network_is_word;
 	char *network_file, *users_host_file, *data; /* absolute paths; NULL: no such line */
+	char *host_file; /* the daemon's, which need not exist: its line, or else the default; NULL: neither */
 	struct texts contacts; /* the valid peer lines other than exec: commands, and then the daemon's own address */
 	unsigned ways;         /* of the discover line: enum discover_way */
 };

@@ -107,6 +107,27 @@ static bool find_host_file(const struct common *common, char out[PATH_SIZE])
 	return users != NULL;
 }
 
+void host_access_act_as_daemon(struct common *common)
+{
+	const struct host_config *config = common->host_config;
+	const char *variable = getenv(VARIABLE);
+	char path[PATH_SIZE];
+
+	if (!config || !config->host_file || (variable && *variable) || access(config->host_file, R_OK) != 0)
+		return;
+	if (!find_beside_secret(common, path) || belongs_to_service(common, path))
+		common->host_file = config->host_file;
+}
+
+/* Root may use the daemon's file, which must still be private to its owner. */
+static bool is_lent_to_root(const struct common *common, const char *path)
+{
+	struct stat about;
+
+	return geteuid() == 0 && common->host_config && is_same_path(path, common->host_config->host_file) &&
+		stat(path, &about) == 0 && (about.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+}
+
 /* systemd and the host's daemon own the files that they provide, and grant access through an ACL or the group. */
 static bool is_provided(const struct common *common, const char *path)
 {
@@ -250,7 +271,7 @@ static void load_source(const struct common *common, struct host_source *out)
 	out->is_loaded = true;
 	if (!find_host_file(common, out->path))
 		return;
-	read_text(out->path, is_provided(common, out->path), &text);
+	read_text(out->path, is_provided(common, out->path) || is_lent_to_root(common, out->path), &text);
 	parse_text(common, out->path, buffer_bytes(&text), &out->file);
 	memory_wipe(text.data, text.size);
 	buffer_fini(&text);

@@ -24,6 +24,9 @@ const struct access *host_access_peek(const struct common *common);
 /* Reads the files again, and exits if host_access_open would. */
 void host_access_check(const struct common *common, const char *data);
 
+/* Selects the host file of the host's daemon, if this user can read it and has chosen no other. Call it before the others. */
+void host_access_act_as_daemon(struct common *common);
+
 /* Appends a host file and a NUL to `out`, for a daemon to publish. It may be group-readable. Exits like host_access_open. */
 void host_access_read_shared(const struct common *common, const char *path, struct buffer *out);
 

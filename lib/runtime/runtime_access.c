@@ -76,7 +76,9 @@ static void log_check(struct runtime *runtime, const struct peer_check *check)
 	id_format_short(&check->peer, peer);
 	if (check->from.port != 0 || check->from.detour != 0)
 		address_format(&check->from, address);
-	if (certificate)
+	if (certificate && certificate->serial == HOST_SERIAL_CA)
+		snprintf(who, sizeof who, "a command of the CA");
+	else if (certificate)
 		snprintf(who, sizeof who, "host '%s' (serial %" PRIu32 ")", certificate->name, certificate->serial);
 	else
 		snprintf(who, sizeof who, "%s %s", check->is_client ? "client" : "node", peer);

@@ -53,6 +53,7 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 	for host in web1 web1 hub; do run -77 on $host mosaik-catalog peers; done
 	eventually grep "refused host 'hub' (serial 3) at 127.0.0.1" daemon.err
 	[ "$(grep -oE "\w+ host '(web1|hub)'" daemon.err | xargs)" = 'admitted host web1 admitted host hub refused host web1 refused host hub' ]
+	grep 'admitted a command of the CA' daemon.err
 	mosaik-access enforce ca --undo -W "$(scaled 20)"
 	(umask 022 && mosaik-access invite ca new --allow all --users read:map/a -W 10ms >invitation) || [ $? = 124 ]
 	[ "$(stat -c %a invitation)" = 600 ]

@@ -88,6 +88,8 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	rm users.host
 	run -78 mosaik-status
 	[[ $output == *"cannot read host file '$PWD/users.host'"* ]]
+	run mosaik-node remove nobody # presents the daemon's file
+	[[ $status != 7[78] && $output == *"'nobody'"* ]]
 }
 
 @test "without peer lines, a lock waits for the daemon, but not in another network" {

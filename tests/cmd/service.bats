@@ -79,6 +79,8 @@ revoke_fourth_host() {
 	run -77 as alice@d mosaik map put conf motd stolen
 	stop_service d
 	run -77 as root@d mosaik map put conf motd stolen
+	run as root@a mosaik node remove d # which may have left every group already
+	[ "$status" != 77 ]
 }
 
 lose_two_hosts() {
@@ -86,7 +88,8 @@ lose_two_hosts() {
 	run -78 as root@a sh -c "$recover"
 	stop_service a
 	run -74 as alice@a sh -c "$recover"
-	run -64 as root@a mosaik node recover
+	run -64 as root@a sh -c 'mosaik node recover -i /var/lib/mosaik/*/bootstrap.key'
+	[[ $output == *recoverable* ]]
 	as root@a sh -c "$recover"
 	[ -z "$(find a/lib/mosaik ! -uid 900)" ]
 	start_service a

@@ -11,6 +11,7 @@
 
 #define VISITOR "lock server: visitor"
 #define HISTORY "lock server: history"
+#define PAUSE "lock server: pause"
 #define PEER "lock server: peer"
 
 static struct id note_of(const struct id *about, const char *subject)
@@ -41,6 +42,18 @@ void lock_notes_publish_peer(struct node *node, msec now, const struct id *peer)
 	struct id note = note_of(peer, PEER);
 
 	node_note_set(node, now, &note, "yes");
+}
+
+void lock_notes_publish_pause(struct node *node, msec now, bool is_paused)
+{
+	struct id note = note_of(&node_catalog(node)->self, PAUSE);
+
+	node_note_set(node, now, &note, is_paused ? "yes" : NULL);
+}
+
+bool lock_notes_is_paused(const struct card *card)
+{
+	return read_note(card, &card->peer, PAUSE) != NULL;
 }
 
 bool lock_notes_is_server(const struct card *card)

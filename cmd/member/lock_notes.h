@@ -11,7 +11,9 @@
 /* lineage: the server's history; zero: none yet. */
 void lock_notes_publish_role(struct node *node, msec now, bool is_permanent, const struct id *lineage);
 void lock_notes_publish_peer(struct node *node, msec now, const struct id *peer);   /* the server names this peer */
+void lock_notes_publish_pause(struct node *node, msec now, bool is_paused);
 
+bool lock_notes_is_paused(const struct card *card);
 bool lock_notes_is_server(const struct card *card);
 bool lock_notes_is_visitor(const struct card *card);   /* false for a server of an older version */
 bool lock_notes_names(const struct card *card, const struct id *peer);

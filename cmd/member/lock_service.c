@@ -43,6 +43,7 @@ struct lock_service {
 	uint64_t revision; /* of the catalog, when it was last searched for a server that names us */
 	struct id *published; /* for each peer of -p, the key published in our notes */
 	msec warn_at; /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
+	bool is_paused; /* as published in our notes */
 	bool is_stopping;
 	bool is_drained; /* it has left the group, or is leaving */
 };
@@ -97,6 +98,15 @@ static void pause_if_copy(struct lock_service *lock_service)
 	lock_carryover_add(owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
 	warn("'%s' is a copy and may lack the latest holders: no lock is granted for about %d s", lock_service->data,
 		(int)(lock_clock_pause(owed->grace) / 1000));
+}
+
+static void publish_pause(struct lock_service *lock_service, msec now)
+{
+	bool is_paused = lock_state_pause(group_state(lock_service->participant.group)).number != 0;
+
+	if (is_paused != lock_service->is_paused)
+		lock_notes_publish_pause(node_of(lock_service), now, is_paused);
+	lock_service->is_paused = is_paused;
 }
 
 /* A copy keeps its old stamp until the owed pause is stored in the record. */
@@ -493,6 +503,7 @@ void lock_service_turn(struct lock_service *lock_service, msec now)
 	adjust_expect(lock_service, now);
 	(void)lock_server_turn(&lock_service->server, now, lock_service->participant.group);
 	store_record(lock_service, now);
+	publish_pause(lock_service, now);
 	watch_quorum(lock_service, now);
 	participant_turn(&lock_service->participant, now);
 }
@@ -564,6 +575,8 @@ const char *lock_service_obstacle(const struct lock_service *lock_service)
 		return "the lock server cannot write to its disk";
 	if (status.health.level == HEALTH_DOWN)
 		return "the lock group has no quorum";
+	if (lock_service->is_paused)
+		return "the lock group is paused until earlier leases have ended";
 	return group_refuses_clients(lock_service->participant.group) ? "the lock server cannot reach its leader" : NULL;
 }
 

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "cmd/locks/lock_quorum.h"
 #include "cmd/locks/lock_server_list.h"
+#include "cmd/member/lock_notes.h"
 #include "cmd/member/lock_service.h"
 
 #define IDENTIFY_TIMEOUT 1000 /* msec for the handshakes that reveal the keys of the named servers */
@@ -49,6 +50,13 @@ static void check_remembered(struct network_view *view, struct texts servers, co
 	(void)catalog_client_close(&client, EXIT_YES);
 }
 
+static bool is_paused(const struct network_view *view, const struct overview_store *locks)
+{
+	const struct catalog_peer *leader = catalog_find(catalog_client_catalog(view->client), &locks->status.leader);
+
+	return leader && lock_notes_is_paused(&leader->entry->card);
+}
+
 void lock_check(struct network_view *view)
 {
 	const struct common *common = &view->client->common;
@@ -59,6 +67,8 @@ void lock_check(struct network_view *view)
 	/* These already have a problem that names the cause. */
 	if (view->overview.isolation || (locks && (!locks->source || locks->status.health.level == HEALTH_DOWN)))
 		return;
+	if (locks && is_paused(view, locks))
+		overview_add_lock_pause(&view->overview);
 	if (common->peers.count == 0 && !common->no_local)
 		lock_server_list_read(common, &remembered);
 	if (!locks && (common->host_config || remembered.count > 0))

@@ -74,6 +74,7 @@ static const struct problem_kind no_majority = {"no-majority", OVERVIEW_DEGRADED
 static const struct problem_kind no_remembered_majority = {"no-majority", OVERVIEW_DEGRADED,
 	"start those servers, or if they were retired, run 'mosaik group lock' once with --forget-keepers"};
 static const struct problem_kind no_lock_server = {"no-lock-server", OVERVIEW_HEALTHY, GUIDE("Lock servers")};
+static const struct problem_kind locks_paused = {"locks-paused", OVERVIEW_HEALTHY, GUIDE("Recover the lock group")};
 static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTHY,
 	"start more replicas, so that an odd number of them is running, or lower --expect"};
 static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
@@ -752,4 +753,9 @@ void overview_add_no_majority(struct overview *overview, const char *servers, bo
 void overview_add_no_lock_server(struct overview *overview)
 {
 	add_problem(overview, &no_lock_server, "this client gets no lock, because no lock server is running");
+}
+
+void overview_add_lock_pause(struct overview *overview)
+{
+	add_problem(overview, &locks_paused, "no new lock is granted until earlier leases have ended");
 }

@@ -118,6 +118,19 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	eventually eval 'health_is 1 200 ok && ! grep locks answer'
 }
 
+@test "status and /health show a pause of the lock group" {
+	addresses[1]=$(free_address)
+	server() { ready mosaik-bootstrap -q -b "${addresses[1]}" --metrics "${addresses[1]}" --data data >/dev/null; }
+	server
+	eventually reports 0 '.locks == 0 and .notes == []'
+	kill "$pid"
+	status_of "$pid"
+	mosaik-group recover --locks --data data --from-survivors --grace 1h
+	server
+	eventually reports 0 '[.notes[].note] == ["locks-paused"]'
+	eventually health_is 1 200 'locks: the lock group is paused until earlier leases have ended'
+}
+
 @test "status notes a store that has fewer voters than --expect" {
 	for _ in 1 2 3; do background mosaik-map -q serve conf --lan --expect 3; done
 	eventually reports 0 '.stores[0].voters == 3 and .notes == []'

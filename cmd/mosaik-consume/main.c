@@ -191,6 +191,9 @@ static bool flush(struct consume *consume)
 		return false;
 	switch (output_flush(consume->output)) {
 	case STDIO_OK:
+		if (output_take_rename(consume->output))
+			warn("the file of stdout was renamed and is still written; restart this consumer before the file is "
+			     "compressed or deleted, or records are lost");
 		return true;
 	case STDIO_AGAIN:
 		consume->writable = false;

@@ -362,6 +362,8 @@ static void turn(void *self, msec now)
 		produce_print_stats(produce, now);
 	progress_show(&produce->progress, now, &(struct progress_now){produce->publisher.records + produce->hub.records,
 		produce->publisher.bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
+	if (runtime_holds_links(produce->session->runtime))
+		producer_extend_roll_call(produce->producer, now);
 	if (!publisher_turn(&produce->publisher, now))
 		leave(produce, now, produce->publisher.cause);
 	else if (produce->publisher.phase == PUBLISHER_FINISHING && produce->intake.is_readable)

@@ -152,6 +152,9 @@ void messages_on_fact(struct messages *messages, msec now, const struct streams_
 	else if (fact->kind == PRODUCER_BACKLOG_RELEASED)
 		warn("a storage limit is reached: %" PRIu64 " records are no longer held for absent plain consumers",
 			fact->untaken);
+	else if (fact->kind == PRODUCER_FILTERED_RELEASED)
+		warn("a storage limit is reached: up to %" PRIu64 " records that all consumers filtered out were deleted",
+			fact->untaken);
 	else if (fact->kind == PRODUCER_UNANSWERED)
 		warn("%" PRIu64 " running consumers have not connected and may miss records; --min-consumers waits for them",
 			fact->count);

@@ -56,6 +56,7 @@ struct followed {
 	uint64_t archived; /* at offset 0: the time of its newest compressed form */
 	msec changed_at; /* when it last grew, or changed its name or state; MSEC_NEVER: at the next scan */
 	bool has_unread_copy; /* at the last scan; the position may then be too short to reveal the truncation */
+	bool has_archive; /* it appeared beside an older compressed file of its name, so it may be half unpacked */
 	bool is_ready; /* a read may find something */
 	bool is_finished; /* it was read to its end after its rotation, so its deletion is no loss */
 };

@@ -39,19 +39,10 @@ static bool is_unpacked(struct follower *follower, const struct followed *file, 
 		follower_continues(follower, file->handle, position);
 }
 
-static bool may_be_unpacking(struct follower *follower, const struct followed *file, const struct followed *gone)
-{
-	const struct file_position *position = &gone->position;
-
-	return follower->scans > 1 && file->facts.size <= position->offset &&
-		bytes_equal(follower_load(follower, file->handle, position->start, position->head_size),
-			bytes_of(position->head, position->head_size));
-}
-
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start)
 {
-	bool is_undecided = false;
-
+	if (file->has_archive && !follower_has_waited(follower, now, file, UNPACK_QUIET))
+		return false;
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *known = follower->file[i];
 
@@ -59,12 +50,9 @@ bool follower_skip_repeated(struct follower *follower, msec now, const struct fo
 			continue;
 		if (known->state == FOLLOWED_OPEN && known->facts.size > start->offset && extends_copy(follower, file, known))
 			*start = follower_end_of(follower, known);
-		if (known->state != FOLLOWED_GONE || known->position.offset <= start->offset)
-			continue;
-		if (is_unpacked(follower, file, known))
+		if (known->state == FOLLOWED_GONE && known->position.offset > start->offset &&
+			is_unpacked(follower, file, known))
 			*start = known->position;
-		else
-			is_undecided = is_undecided || may_be_unpacking(follower, file, known);
 	}
-	return !is_undecided || follower_has_waited(follower, now, file, UNPACK_QUIET);
+	return true;
 }

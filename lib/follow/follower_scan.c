@@ -177,6 +177,20 @@ static bool may_hold(const struct scanned_name *name, const struct followed *fil
 	return strcmp(path, file->path) == 0 || rotated_name_derives(path, file->origin);
 }
 
+static bool has_archive(const struct directory_scan *scan, const struct listed_file *file)
+{
+	size_t size = strlen(file->path);
+
+	for (size_t i = 0; i < scan->names; i++) {
+		const struct listed_file *other = &scan->name[i].listed;
+
+		if (strncmp(other->path, file->path, size) == 0 && strrchr(other->path, '.') == other->path + size &&
+			rotated_name_is_compressed(other->path) && other->facts.modified < file->facts.modified)
+			return true;
+	}
+	return false;
+}
+
 static void open_new(struct directory_scan *scan, struct scanned_name *name)
 {
 	struct follower *follower = scan->follower;
@@ -191,6 +205,7 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	file->handle = handle;
 	file->facts = name->listed.facts;
 	file->role = name->role;
+	file->has_archive = follower->scans > 1 && name->origin && has_archive(scan, &name->listed);
 	file->changed_at = scan->now;
 	follower_set_name(&file->path, name->listed.path);
 	follower_set_name(&file->origin, name->role == NAME_ROTATED ? name->origin : name->listed.path);

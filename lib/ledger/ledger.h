@@ -109,6 +109,8 @@ struct ledger {
 	struct ranges owed_excused; /* a subset: left by choice */
 	struct ranges stranded; /* with a journal: owed records that other readers only filtered out */
 	uint64_t expired; /* records that retention dropped before any reader finished them */
+	uint64_t unnumbered; /* records that were damaged before they got an offset */
+	uint64_t unnumbered_reported; /* of these: a consumer has acknowledged an END that reported them. The rest is stored */
 };
 
 void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next);

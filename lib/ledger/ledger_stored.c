@@ -1,7 +1,8 @@
 /*
  * ledger_stored.c - the ledger as it is stored in the file `places`. All formats are CBOR arrays.
  *
- * Format 3   [3, the seven other fields of format 2, filtered, [reader, ...]]; written only if one of the two has content
+ * Format 3   [3, the seven other fields of format 2, filtered, [reader, ...], damaged]; only if one of the three has content
+ *   damaged  the number of damaged records without an offset that no consumer has reported; left out if 0
  *   reader   [key, criteria, first, end, unserved, awaited?], see absent_readers.h
  *
  * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain, laggards]
@@ -154,6 +155,7 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 {
 	struct ledger closed; /* as if the plain accounts were closed */
 	size_t groups = 0, readers = ledger->absent.count, fields = FIELDS;
+	uint64_t damaged = ledger->unnumbered - ledger->unnumbered_reported;
 
 	ledger_init(&closed, ledger->first, ledger->next);
 	closed.succession = succession_copy(&ledger->succession);
@@ -169,13 +171,13 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 			ledger_add_done(&closed, account_of(node));
 	}
 	ranges_subtract(&closed.filtered, &closed.acknowledged);
-	if (readers > 0 || closed.filtered.count > 0)
+	if (readers > 0 || closed.filtered.count > 0 || damaged > 0)
 		fields = FORMAT_3_FIELDS;
 	else if (ledger->interrupted != UINT64_MAX)
 		fields = FIELDS + 2;
 	else if (closed.succession.done.count > 0 || closed.succession.skips.count > 0)
 		fields = FIELDS + 1;
-	cbor_put_array(out, fields);
+	cbor_put_array(out, fields + (damaged > 0));
 	cbor_put_uint(out, fields == FORMAT_3_FIELDS ? 3 : 2);
 	cbor_put_uint(out, ledger->exposed);
 	cbor_put_uint(out, closed.consumed);
@@ -193,6 +195,8 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 		put_ranges(out, &closed.filtered);
 		put_readers(out, ledger, readers);
 	}
+	if (damaged > 0)
+		cbor_put_uint(out, damaged);
 	ledger_fini(&closed);
 }
 
@@ -410,9 +414,9 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 	if (stored.size == 0)
 		return true;
 	cbor_init(&in, stored);
-	fields = cbor_array(&in, FORMAT_3_FIELDS);
+	fields = cbor_array(&in, FORMAT_3_FIELDS + 1);
 	if (fields >= FIELDS && fields != FORMAT_3_FIELDS - 1)
-		get_required_fields(&in, ledger, fields == FORMAT_3_FIELDS ? 3 : 2);
+		get_required_fields(&in, ledger, fields >= FORMAT_3_FIELDS ? 3 : 2);
 	else if (fields == FORMAT_1_FIELDS)
 		get_format_1(&in, ledger);
 	else
@@ -421,10 +425,12 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 		get_succession(&in, ledger);
 	if (fields > FIELDS + 1)
 		get_laggards(&in, ledger);
-	if (fields == FORMAT_3_FIELDS) {
+	if (fields >= FORMAT_3_FIELDS) {
 		get_ranges(&in, ledger, &ledger->filtered);
 		for (size_t count = cbor_array(&in, SIZE_MAX); count > 0 && !in.failed; count--)
 			get_reader(&in, ledger);
 	}
+	if (fields > FORMAT_3_FIELDS)
+		ledger->unnumbered = cbor_uint_up_to(&in, INT64_MAX);
 	return cbor_end(&in) == OK;
 }

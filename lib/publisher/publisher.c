@@ -123,16 +123,27 @@ static bool try_end(struct publisher *publisher, msec now, enum publisher_fed fe
 	return true;
 }
 
-static void run(struct publisher *publisher, msec now)
+static void import(struct publisher *publisher, msec now)
 {
 	uint64_t imported = spool_import(&publisher->spool);
 
-	publisher->phase = PUBLISHER_RUNNING;
-	publisher->has_accepted = true;
 	publisher->records += imported;
-	producer_gather(publisher->spool.producer, false);
 	if (imported > 0)
 		notify(publisher, now, PUBLISHER_NEEDS_TURN);
+}
+
+/* Whether all the awaited consumers will get the records that are imported before they connect. */
+static bool may_import_early(const struct publisher *publisher)
+{
+	return publisher->spool.rule == DELETE_FINISHED && (!publisher->has_accepted || publisher->options.consumers_min == 1);
+}
+
+static void run(struct publisher *publisher, msec now)
+{
+	publisher->phase = PUBLISHER_RUNNING;
+	publisher->has_accepted = true;
+	import(publisher, now);
+	producer_gather(publisher->spool.producer, false);
 	enum publisher_fed fed = publisher->options.ops->feed(publisher->options.self, now);
 	if (fed != PUBLISHER_FED_SOME && publisher->phase == PUBLISHER_RUNNING)
 		(void)try_end(publisher, now, fed);
@@ -169,8 +180,10 @@ static void wait_for_consumers(struct publisher *publisher, msec now)
 {
 	const struct publisher_options *options = &publisher->options;
 
+	if (may_import_early(publisher) && producer_owes_peekers(publisher->spool.producer))
+		import(publisher, now);
 	/* No input is left for a new consumer. Records that the last one did not acknowledge wait for the linger time. */
-	if (publisher->records > 0 && producer_was_left(publisher->spool.producer) &&
+	if (publisher->has_accepted && publisher->records > 0 && producer_was_left(publisher->spool.producer) &&
 		options->ops->is_exhausted(options->self) && try_end(publisher, now, PUBLISHER_FED_ALL))
 		return;
 	if (input_is(publisher, PUBLISHER_INPUT_FAILED)) {

@@ -96,6 +96,7 @@ void runtime_close(struct runtime *runtime);
 struct node *runtime_node(struct runtime *runtime);
 /* NULL without a host file. The caller may adopt a policy; the next turn applies, stores and forwards it. */
 struct access *runtime_access(struct runtime *runtime);
+bool runtime_holds_links(const struct runtime *runtime); /* inbound ones, while the node waits for the policy at its start */
 /* A static sentence if this host is revoked, or if its peers have been refusing it; otherwise NULL. */
 const char *runtime_refusal(struct runtime *runtime);
 void runtime_report(struct runtime *runtime, report_sink *told, void *self);       /* see node_report */

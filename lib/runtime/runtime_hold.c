@@ -60,6 +60,11 @@ bool runtime_hold_link(struct runtime *runtime, enum protocol protocol, const st
 	return true;
 }
 
+bool runtime_holds_links(const struct runtime *runtime)
+{
+	return runtime->access.held.count > 0;
+}
+
 bool runtime_is_held(const struct runtime *runtime, link_id link)
 {
 	return runtime->access.held.count > 0 && number_table_get(&runtime->access.held, link);

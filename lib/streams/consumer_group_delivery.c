@@ -413,10 +413,12 @@ static bool has_crashed(const struct departure *how)
 		how->reason != ERROR_TOO_SLOW && how->reason != ERROR_NOT_ALLOWED;
 }
 
-/* Other producers may use the spare capacity of a member, except beside a suspect. */
+/* Other producers may use the spare capacity of a member, except beside a suspect. A record that the transport has
+ * not acknowledged may have been sent after the crash; that excuses it once. */
 static bool runs_one_record(const struct subscription *worker)
 {
-	return worker->held_count == 1 && (worker->room == 1 || crew_record_of(worker->held.next)->is_suspect);
+	return worker->held_count == 1 &&
+		((worker->room == 1 && worker->outstanding == 0) || crew_record_of(worker->held.next)->is_suspect);
 }
 
 void crew_take_back(struct subscription *worker, msec now, const struct departure *how)

@@ -53,6 +53,17 @@ void peekers_take_batch(struct producer *producer, uint64_t sequence)
 	}
 }
 
+bool producer_owes_peekers(const struct producer *producer)
+{
+	for (size_t i = 0; i < producer->peekers.count; i++) {
+		const struct subscription *peeker = producer->peekers.slot[i].value;
+
+		if (peeker->stops_at_end && peeker->limit > producer->next)
+			return true;
+	}
+	return false;
+}
+
 void peekers_feed(struct producer *producer, msec now, struct outbox *out)
 {
 	for (size_t i = 0; i < producer->peekers.count; i++) {

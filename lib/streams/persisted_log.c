@@ -34,6 +34,16 @@ static void report_deleted_backlog(struct producer *producer, uint64_t first)
 	ranges_fini(&unserved);
 }
 
+/* A spool with only filtering readers stays at its limit, so the total is reported only when it reaches a new power of two. */
+static void report_deleted_unclaimed(struct producer *producer, uint64_t first)
+{
+	uint64_t before = producer->counts.unclaimed;
+
+	producer->counts.unclaimed += first - u64_min(first, ledger_first_unclaimed(&producer->ledger, NULL));
+	if ((producer->counts.unclaimed ^ before) > before)
+		producer_put_fact(producer, PRODUCER_FILTERED_RELEASED)->untaken = producer->counts.unclaimed;
+}
+
 void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
@@ -42,6 +52,8 @@ void producer_retained_from(struct streams *streams, msec now, struct producer *
 	if (first <= producer->ledger.first)
 		return;
 	report_deleted_backlog(producer, first);
+	if (producer->past->is_spool)
+		report_deleted_unclaimed(producer, first);
 	ledger_expire(&producer->ledger, first);
 	crews_expire(producer);
 	crews_feed(producer, now, out);
@@ -53,7 +65,7 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 	uint64_t end = first < producer->next && count < producer->next - first ? first + count : producer->next;
 
 	producer->counts.damaged += count;
-	producer->counts.unnumbered += first == UINT64_MAX ? count : 0;
+	producer->ledger.unnumbered += first == UINT64_MAX ? count : 0;
 	ranges_add(&producer->counts.damaged_offsets, first, end);
 }
 

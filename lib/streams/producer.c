@@ -365,6 +365,11 @@ void producer_gather(struct producer *producer, bool is_gathering)
 	producer->is_gathering = is_gathering;
 }
 
+void producer_extend_roll_call(struct producer *producer, msec now)
+{
+	producer->roll_call.opened_at = now;
+}
+
 msec producer_call_roll(struct producer *producer, msec now, msec latest)
 {
 	size_t missing = roll_call_update(&producer->roll_call, now, producer->streams->catalog, &producer->options.stream, latest);

@@ -122,6 +122,9 @@ void producer_gather(struct producer *producer, bool is_gathering);
  * most; 0: none is. producer_finishes_at includes that wait.
  */
 msec producer_call_roll(struct producer *producer, msec now, msec latest);
+void producer_extend_roll_call(struct producer *producer, msec now); /* restarts that wait, unless it is over */
+/* Whether a peeking consumer waits for enqueued records that are not written yet. */
+bool producer_owes_peekers(const struct producer *producer);
 
 /* Before a stop: delivers no more of any backlog, so that the records in flight can be acknowledged. */
 void producer_pause(struct producer *producer);

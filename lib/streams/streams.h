@@ -123,6 +123,7 @@ enum streams_fact_kind {
 	PRODUCER_WANTED,           /* producer, sequence: answered with producer_supply; this and the next only with options.past */
 	PRODUCER_SOUGHT,           /* producer, peer, link, age: answered with producer_sought */
 	PRODUCER_END_SOUGHT,       /* producer, peer, link: answered with producer_sought */
+	PRODUCER_FILTERED_RELEASED, /* producer, untaken: a limit has deleted up to this many filtered records in this run */
 	PRODUCER_BACKLOG_RELEASED, /* producer, untaken: a limit ended the hold on these records of absent plain consumers */
 	PRODUCER_UNANSWERED,       /* producer, count: consumers that were already running did not connect in time */
 	PRODUCER_FILTER_CHANGED,   /* producer, group, untaken: a new filter applies to this backlog */

@@ -145,8 +145,7 @@ struct delivery_counts {
 	uint64_t lost_excused;
 	uint64_t damaged;
 	struct ranges damaged_offsets;
-	uint64_t unnumbered;                   /* of `damaged`: records that never got an offset */
-	uint64_t unnumbered_reported;          /* of these: a consumer has acknowledged an END that counted them */
+	uint64_t unclaimed;                    /* filtered records that a spool deleted at its limit; an upper bound */
 	uint64_t dead_letters;                 /* records handed to the owner; also the last ticket */
 	uint64_t dead_letters_stored;
 };
@@ -254,7 +253,7 @@ struct subscription {
 	struct criteria *criteria;             /* NULL: everything */
 	uint64_t skipped;                      /* records before `producer->next` that it did not ask for or skips, since its last message */
 	uint64_t dropped;
-	struct range unnumbered;               /* the part of counts.unnumbered that its END reports */
+	struct range unnumbered;               /* the part of ledger.unnumbered that its END reports */
 	struct queue queue;                    /* struct queued: messages that wait for the link; none with SLOW_BLOCK */
 	uint64_t queued_records;
 	size_t queued_bytes;

@@ -76,7 +76,7 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 		subscription->limit = wish->end > producer->next ? wish->end : producer->next;
 	else if (wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_OFFSET)
 		subscription->limit = wish->intro.to.offset;
-	subscription->unnumbered = (struct range){producer->counts.unnumbered_reported, producer->counts.unnumbered_reported};
+	subscription->unnumbered = (struct range){producer->ledger.unnumbered_reported, producer->ledger.unnumbered_reported};
 	subscription->pace = pace_new(wish->peeks ? (struct rate){0} : producer->options.rate, now);
 	subscription->answered_probe = producer->probes;
 	subscription->pace_timer.kind = TIMER_PACE;
@@ -233,6 +233,15 @@ bool subscription_offer(struct subscription *subscription, msec now, const struc
 	return true;
 }
 
+/* Damaged records without an offset leave no gap, so they are reported by a sum that does not match. */
+static void report_unnumbered(const struct subscription *subscription, struct stream_sum *sum)
+{
+	if (subscription->link->skills & SKILL_DAMAGE_COUNT)
+		sum->count += subscription->unnumbered.end - subscription->unnumbered.first;
+	else
+		sum->hash.byte[0] ^= 1;
+}
+
 void subscription_queue_end(struct subscription *subscription)
 {
 	struct stream_sum sum = stream_tally_sum(&subscription->tally);
@@ -241,10 +250,10 @@ void subscription_queue_end(struct subscription *subscription)
 	if (subscription->dropped > 0)
 		enqueue(subscription,
 			&(struct queued){.message = stream_wire_next(subscription_reach(subscription), subscription->skipped)});
-	/* Damaged records without an offset leave no gap, so they are reported as a count that does not match. */
 	if (subscription->stops_at_end || subscription->limit == UINT64_MAX)
-		subscription->unnumbered.end = subscription->producer->counts.unnumbered;
-	sum.count += subscription->unnumbered.end - subscription->unnumbered.first;
+		subscription->unnumbered.end = subscription->producer->ledger.unnumbered;
+	if (subscription->unnumbered.end > subscription->unnumbered.first)
+		report_unnumbered(subscription, &sum);
 	enqueue(subscription, &(struct queued){.message = stream_wire_end(&sum)});
 	subscription->ended = true;
 }
@@ -384,8 +393,8 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	if (message->kind != STREAM_END_ACK || !subscription->ended)
 		return ERROR_MALFORMED;
 	subscription->dropped += subscription->unnumbered.end - subscription->unnumbered.first;
-	if (subscription->unnumbered.end > producer->counts.unnumbered_reported)
-		producer->counts.unnumbered_reported = subscription->unnumbered.end;
+	if (subscription->unnumbered.end > producer->ledger.unnumbered_reported)
+		producer->ledger.unnumbered_reported = subscription->unnumbered.end;
 	subscription_close(subscription, now, (struct departure){.reason = OK, .acknowledged = true, .verified = message->verified}, out);
 	producer_admit(producer, now, out);
 	return OK;

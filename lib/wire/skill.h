@@ -14,6 +14,7 @@ enum skill {
 	SKILL_ACCOUNTING = 1 << 3,        /* the messages from INTRO on */
 	SKILL_PEEKING = 1 << 4,           /* PEEK */
 	SKILL_ROLL_CALL = 1 << 5,         /* OTHERS */
+	SKILL_DAMAGE_COUNT = 1 << 6,      /* the count in END may include damaged records */
 	SKILL_CERTIFIED_NAMES = 1 << 7,   /* wire/stamp.h and locks/lock_list.h: names from host certificates */
 	SKILL_REPORTING = 1 << 8,         /* node/report.h: the whole protocol */
 	SKILL_TRANSACTIONS = 1 << 9,      /* collections/map_wire.h: map_transaction */

@@ -110,3 +110,14 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 	eventually grep secret web2.out
 	[ ! -s web1.out ]
 }
+
+@test "a consumer that waits for the producer's policy gets the first record" {
+	on hub ready mosaik-bootstrap --no-local >hub.address 2>hub.err
+	hub=$pid
+	kill -STOP "$hub"
+	for host in db1 web1; do on $host ready mosaik-consume -c 1 logs >$host.out; done
+	run -0 mosaik-produce -v -p "$(cat hub.address)" -m first logs
+	kill -CONT "$hub"
+	[[ $output == *'waiting for the policy host=web1'* ]]
+	[ "$(cat db1.out web1.out)" = $'first\nfirst' ]
+}

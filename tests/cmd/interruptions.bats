@@ -210,6 +210,23 @@ stopped_between_records() {
 	mosaik-consume --to end s
 }
 
+@test "--to end reports a damaged inbox file of an earlier run, and only once" {
+	enqueue -m broken
+	sed -i s/broken/BROKEN/ d/*/inbox/*.records
+	run -65 mosaik-produce --data d --linger 0 s </dev/null
+	serve --data d
+	run -65 mosaik-consume --to end s
+	mosaik-consume --to end s
+}
+
+@test "--peek --to end shows enqueued jobs while the producer waits for its workers" {
+	enqueue -m job
+	serve --data d --min-consumers 2
+	[ "$(mosaik-consume --peek --to end -W "$(scaled 30)" s)" = job ]
+	[ "$(mosaik-consume --as a -c 1 -W "$(scaled 30)" s)" = job ]
+	[ "$(mosaik-consume --as b -c 1 -W "$(scaled 30)" s)" = job ]
+}
+
 @test "--to end names a stream without a producer, and fails after -w" {
 	serve --keep 1M
 	run -0 mosaik-consume --to end s typo

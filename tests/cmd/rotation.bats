@@ -29,6 +29,26 @@ load delivery
 	[ "$(cat <&6)" = one ]
 }
 
+@test "a restarted consumer does not append to a deleted log" {
+	echo one | store
+	exec 5>>log
+	rm log
+	serve --data d
+	run -74 sh -c 'mosaik-consume -c 1 s >&5'
+	[ "$(mosaik-consume -c 1 s)" = one ]
+}
+
+@test "a consumer warns when it writes to a renamed file" {
+	serve --data d
+	ready mosaik-consume --as g s >>log 2>archive.err 8>&-
+	echo first >&8
+	eventually grep -qx first log
+	mv log log.1
+	echo second >&8
+	eventually grep 'was renamed' archive.err
+	is log.1 $'first\nsecond'
+}
+
 # fail_first: a running producer has dead-lettered the record "first" to letters/failed.
 fail_first() {
 	mkdir letters

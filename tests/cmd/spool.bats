@@ -47,6 +47,14 @@ load delivery
 	cmp <(cat out rest) <(wide 1 3000)
 }
 
+@test "filtered records do not block a full disk, and their deletion is counted" {
+	small_disk 1m
+	ready mosaik-consume --prefix none s
+	wide 1 3000 >input
+	run -0 mosaik-produce --data d -W "$(scaled 60)" s <input
+	[[ $output == *'records that all consumers filtered out were deleted'* ]]
+}
+
 @test "a record that does not fit on the disk is counted as lost at a stop" {
 	small_disk 1m
 	printf '%02000000d\n' 1 >input

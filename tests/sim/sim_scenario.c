@@ -90,6 +90,7 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	case PRODUCER_WANTED:
 	case PRODUCER_SOUGHT:
 	case PRODUCER_END_SOUGHT:
+	case PRODUCER_FILTERED_RELEASED:
 	case PRODUCER_BACKLOG_RELEASED:
 	case PRODUCER_UNANSWERED:
 	case PRODUCER_FILTER_CHANGED:

@@ -552,6 +552,7 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case PRODUCER_EXPIRED:
 	case PRODUCER_EVICTED:
 	case PRODUCER_END_SOUGHT:
+	case PRODUCER_FILTERED_RELEASED:
 	case PRODUCER_BACKLOG_RELEASED:
 	case PRODUCER_UNANSWERED:
 	case PRODUCER_FILTER_CHANGED:

@@ -365,7 +365,7 @@ static struct sim_file *copy_file(const char *from, const char *to)
 	return copy;
 }
 
-/* As gzip and gunzip do, it keeps the time and deletes the input. */
+/* As gzip does, it keeps the time and deletes the input. */
 static void convert(const char *from, const char *to)
 {
 	copy_file(from, to)->modified = sim_files_find(&scene.files, from)->modified;
@@ -399,7 +399,10 @@ static void an_unpacked_archive_is_not_read_again(void **state)
 	EXPECT_LATER("");
 	stop();
 	EXPECT("");
-	convert(LOG ".1.gz", LOG ".1");
+	put(LOG ".1", "1");
+	EXPECT("");
+	put(LOG ".1", "\n")->modified = sim_files_find(&scene.files, LOG ".1.gz")->modified;
+	move(LOG ".1.gz", "");
 	EXPECT_LATER("");
 }
 

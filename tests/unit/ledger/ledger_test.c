@@ -309,6 +309,22 @@ static void a_stored_succession_and_laggard_are_read(void **state)
 	ledger_fini(&ledger);
 }
 
+static void format_3_keeps_unreported_damage(void **state)
+{
+	static const uint8_t stored[] = {0x8b, 3, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 0, 0x40, 0x80, 0x40, 0x80, 7};
+	struct buffer again = {0};
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 0);
+	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
+	assert_int_equal(ledger.unnumbered, 7);
+	ledger_encode(&ledger, &again);
+	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored)));
+	buffer_fini(&again);
+	ledger_fini(&ledger);
+}
+
 static void format_3_keeps_absent_readers_and_unclaimed_records(void **state)
 {
 	static const uint8_t stored[] = {0x8a, 3, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 0, 0x40, 0x82, 3, 0, 0x50, 0, 0, 0,
@@ -368,6 +384,7 @@ int main(void)
 		cmocka_unit_test(a_successor_skips_what_was_done_before_it_started_also_after_a_restart),
 		cmocka_unit_test(a_stored_list_of_laggards_is_read),
 		cmocka_unit_test(a_stored_succession_and_laggard_are_read),
+		cmocka_unit_test(format_3_keeps_unreported_damage),
 		cmocka_unit_test(format_3_keeps_absent_readers_and_unclaimed_records),
 		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
 	};

@@ -186,6 +186,24 @@ static void records_of_a_crashed_member_are_redelivered_marked(void **state)
 	scene_free(scene);
 }
 
+static void a_crash_costs_an_attempt_only_if_the_record_has_arrived(void **state)
+{
+	struct producer_options options = defaults;
+
+	(void)state;
+	options.tries_max = 1;
+	for (int has_arrived = 0; has_arrived <= 1; has_arrived++) {
+		struct scene *scene = scene_new(2, options);
+
+		subscribe(scene, 1, 1);
+		scene->mesh->hold_acks = !has_arrived;
+		produce(scene, 1);
+		cut_link(scene, 1, ERROR_REFUSED);
+		assert_int_equal(scene->gave_up, has_arrived);
+		scene_free(scene);
+	}
+}
+
 static void only_one_member_drains_for_a_suspect(void **state)
 {
 	struct scene *scene = scene_new(4, defaults);
@@ -379,6 +397,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(three_members_process_each_job_once),
 		cmocka_unit_test(records_of_a_crashed_member_are_redelivered_marked),
+		cmocka_unit_test(a_crash_costs_an_attempt_only_if_the_record_has_arrived),
 		cmocka_unit_test(only_one_member_drains_for_a_suspect),
 		cmocka_unit_test(a_failing_record_backs_off_and_is_dead_lettered),
 		cmocka_unit_test(an_unstarted_record_is_reassigned_immediately),

@@ -47,6 +47,7 @@ static void report_deleted_unclaimed(struct producer *producer, uint64_t first)
 void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
+	window_pass_filtered(producer);
 	ledger_serve_absent(&producer->ledger);
 	write_off_skipped(producer);
 	if (first <= producer->ledger.first)

@@ -433,6 +433,7 @@ void peekers_feed(struct producer *producer, msec now, struct outbox *out);
 /* A batch was written and counted: it is kept if a reader may need it. */
 void window_add(struct producer *producer, msec now, const struct backlog_batch *batch);
 void window_update(struct producer *producer); /* an account has moved, was opened or was closed */
+void window_pass_filtered(struct producer *producer); /* plain consumers never acknowledge a tail that they were not sent */
 void window_check(const struct producer *producer);
 
 /* ---- records that no reader will acknowledge: dead_letter.c. Only without options.keep ---- */

@@ -110,6 +110,13 @@ void window_update(struct producer *producer)
 	producer_note_full(producer, was_crowded, producer->is_crowded);
 }
 
+void window_pass_filtered(struct producer *producer)
+{
+	for (size_t i = 0; producer->filtering > 0 && i < producer->subscriptions.count; i++)
+		if (subscription_at(producer, i)->reader != NULL && subscription_at(producer, i)->skipped > 0)
+			reader_take(subscription_at(producer, i)->reader, subscription_at(producer, i)->account->cursor);
+}
+
 void window_add(struct producer *producer, msec now, const struct backlog_batch *batch)
 {
 	if (producer->options.keep == 0 && producer->slowest == UINT64_MAX && producer->peekers.count == 0)
@@ -117,9 +124,7 @@ void window_add(struct producer *producer, msec now, const struct backlog_batch 
 	backlog_index_time(&producer->backlog, now, batch->sequence);
 	backlog_add(&producer->backlog, batch, &producer->stamp);
 	peekers_take_batch(producer, batch->sequence);
-	for (size_t i = 0; producer->filtering > 0 && i < producer->subscriptions.count; i++)
-		if (subscription_at(producer, i)->reader != NULL && subscription_at(producer, i)->skipped > 0)
-			reader_take(subscription_at(producer, i)->reader, subscription_at(producer, i)->account->cursor);
+	window_pass_filtered(producer);
 	if (producer->away > 0 && producer->subscriptions.count > 0 && producer->past == NULL &&
 		backlog_bytes_from(&producer->backlog, producer->slowest) >= capacity_of(producer))
 		forget_stopped(producer);

@@ -49,10 +49,13 @@ load delivery
 
 @test "filtered records do not block a full disk, and their deletion is counted" {
 	small_disk 1m
-	ready mosaik-consume --prefix none s
 	wide 1 3000 >input
-	run -0 mosaik-produce --data d -W "$(scaled 60)" s <input
-	[[ $output == *'records that all consumers filtered out were deleted'* ]]
+	background mosaik-produce --data d s <input 2>producer.err
+	producer=$pid
+	eventually grep -q full producer.err
+	ready mosaik-consume --prefix none s
+	exits 0 "$producer"
+	grep 'records that all consumers filtered out were deleted' producer.err
 }
 
 @test "a record that does not fit on the disk is counted as lost at a stop" {

@@ -32,6 +32,7 @@ struct remote {
 	struct blob *message;   /* of the fact that the caller has borrowed */
 	struct queue events;    /* struct client_fact: those that arrived during remote_ask */
 	struct group_call call; /* of the last remote_ask */
+	unsigned breaks;        /* of the session's trail that were reported */
 	bool is_idempotent;     /* see remote_set_idempotent */
 	bool has_more_keys;     /* a wrong key is no error yet */
 	bool has_reported;      /* the reason for the cancellation was printed */
@@ -424,6 +425,17 @@ static void run_action(struct remote *remote)
 	}
 }
 
+/* Only bulk writers depend on their earlier writes. They continue, because their input may never end. */
+static void report_breaks(struct remote *remote)
+{
+	if (remote->wanted.waiting != WAITS_WHILE_RESPONSIVE || remote->breaks == remote->client.session.trail.breaks)
+		return;
+	remote->breaks = remote->client.session.trail.breaks;
+	report("indeterminate", NULL,
+		"the history of %s '%s' was replaced, so the earlier writes of this command may be lost; it continues in the new one",
+		remote->wanted.kind, remote->wanted.name);
+}
+
 /* Feeds the machine until it returns a fact for the caller, or the call is done. */
 static bool take(struct remote *remote, struct client_fact *fact)
 {
@@ -461,6 +473,7 @@ bool remote_take(struct remote *remote, struct client_fact *fact)
 
 bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
 {
+	report_breaks(remote);
 	if (wakes_on_fact && !remote_is_cancelled(remote)) {
 		group_client_tick(&remote->client, remote_now(remote));
 		run_action(remote);
@@ -782,6 +795,9 @@ int remote_free(struct remote *remote, int status)
 {
 	struct client_fact fact;
 
+	report_breaks(remote);
+	if (status == EXIT_YES && remote->breaks > 0)
+		status = EXIT_DEADLINE;
 	group_client_fini(&remote->client);
 	while (queue_take(&remote->events, &fact, sizeof fact))
 		blob_drop(fact.message);

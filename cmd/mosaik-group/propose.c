@@ -290,7 +290,9 @@ int propose_run(const struct invocation *invocation)
 	status = run_loop(&propose);
 	if (settings->atomic && !write_pipeline_is_empty(&propose.pipeline))
 		warn("--atomic: %s", outcome_of_unit(&propose));
-	if (!is_text && !settings->atomic && (!write_pipeline_is_empty(&propose.pipeline) || status == EXIT_IO))
+	if (!is_text && !settings->atomic &&
+		(!write_pipeline_is_empty(&propose.pipeline) || status == EXIT_IO ||
+			(propose.feed && propose.records > 0 && remote_is_cancelled(propose.remote))))
 		report_unconfirmed(&propose.pipeline);
 	end_reading(&propose);
 	(void)output_flush(propose.output);    /* prints what was confirmed before a deadline or a signal */

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/lineage_id.h"
 #include "service/unit.h"
 
 #define ENTRY_SIZE (64u << 10) /* bytes at which an entry is full */
@@ -55,9 +56,12 @@ void write_session_init(struct write_session *session, struct node *node)
 
 void write_session_fini(struct write_session *session)
 {
+	struct write_trail trail = session->trail;
+
 	LIST_EACH_SAFE (place, after, &session->entries)
 		entry_free(entry_at(place));
 	write_session_init(session, session->node);
+	session->trail = trail;
 }
 
 void write_session_attach(struct write_session *session, struct client *link)
@@ -250,6 +254,13 @@ static enum write_verdict judge(struct write_session *session, const struct sess
 	return VERDICT_DELIVER;
 }
 
+static void extend_trail(struct write_trail *trail, const struct id *history, uint64_t position)
+{
+	trail->breaks += trail->position > 0 && !lineage_id_includes(history, &trail->history, trail->position);
+	trail->history = *history;
+	trail->position = position;
+}
+
 enum write_verdict write_session_on_result(struct write_session *session, struct client_fact *fact)
 {
 	struct session_entry *entry = NULL;
@@ -264,6 +275,8 @@ enum write_verdict write_session_on_result(struct write_session *session, struct
 		write->is_answered = true;
 		entry->answered++;
 		session->pending--;
+		if (is_applied(fact->reason))
+			extend_trail(&session->trail, &session->grant.history, fact->position);
 	}
 	if (entry->answered == entry->count && entry->returned == entry->count) {
 		if (is_applied(fact->reason) && &entry->place == session->entries.next)

@@ -29,6 +29,11 @@ struct write_session {
 	struct list entries;
 	size_t pending;             /* writes without a result */
 	bool is_due;                /* write_session_flush has work */
+	struct write_trail {        /* of all sessions so far */
+		struct id history;  /* of the last applied write */
+		uint64_t position;  /* of that write; 0: there is none */
+		unsigned breaks;    /* how often a write was applied in a history that lacks the one before it */
+	} trail;
 };
 
 void write_session_init(struct write_session *session, struct node *node);

@@ -90,6 +90,13 @@ bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64
 		get(fork, parent_field) == parent_hash(parent);
 }
 
+bool lineage_id_includes(const struct id *lineage, const struct id *other, uint64_t position)
+{
+	return id_equal(lineage, other) ||
+		(get(lineage, position_field) >= position &&
+			lineage_id_forked_at(lineage, other, get(lineage, position_field)));
+}
+
 bool lineage_id_forked_from(const struct id *fork, const struct lineage_point *parent)
 {
 	return !id_is_zero(&parent->state_hash) && lineage_id_forked_at(fork, &parent->lineage, parent->position) &&

@@ -33,6 +33,8 @@ struct id lineage_id_fork(const struct id *random, const struct lineage_point *p
 msec lineage_id_created(const struct id *lineage);
 /* Whether `fork` was forked from `parent` at `position`. */
 bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64_t position);
+/* Whether `lineage` is `other`, or was forked from it at `position` or later. */
+bool lineage_id_includes(const struct id *lineage, const struct id *other, uint64_t position);
 /* Like lineage_id_forked_at, but the parent's state hash must match too. */
 bool lineage_id_forked_from(const struct id *fork, const struct lineage_point *parent);
 

@@ -100,6 +100,44 @@ stop_host() { # NUMBER TERM|KILL|STOP
 	[[ $output == *"no write is pending"* ]]
 }
 
+@test "a load fails if it continues in a history that lacks its earlier lines" {
+	local server writer
+	for expected in 0 124; do
+		mkfifo "lines$expected"
+		background mosaik-vec serve s -q --lan --data d </dev/null
+		server=$pid
+		background bash -c "exec mosaik-vec load s -w $(scaled 30) <lines$expected" 2>said
+		writer=$pid
+		exec {in}>"lines$expected"
+		for line in first "$expected"; do
+			echo "$line" >&"$in"
+			eventually eval "[ \"\$(mosaik-vec ls s | tail -n 1)\" = $line ]"
+		done
+		kill "$server"
+		status_of "$server"
+		if [ "$expected" = 0 ]; then mosaik-vec recover s --lan --data d --from-survivors; else rm -r d; fi
+		background bash -c "exec mosaik-vec serve s -q --lan --data d $in>&-" </dev/null
+		echo last >&"$in"
+		exec {in}>&-
+		status_of "$writer"
+		[ "$exit_status" = "$expected" ]
+		kill "$pid"
+		status_of "$pid"
+	done
+	grep -qF 'error[indeterminate]' said
+}
+
+@test "propose names the first unconfirmed command when it is stopped between two lines" {
+	mkfifo silence lines
+	background mosaik-group -q join s --lan --expect 1 <>silence >/dev/null
+	background mosaik-group propose s - -w "$(scaled 30)" <>lines >results 2>said
+	seq 2 >lines
+	eventually has_lines results 2
+	kill "$pid"
+	status_of "$pid"
+	grep -q 'command 3 was not confirmed' said
+}
+
 teardown() {
 	touch enough
 	teardown_network

@@ -27,6 +27,7 @@ struct line {
 	uint64_t ticket;                   /* of the request under way */
 	struct collection_line text;
 	struct verb_call call;
+	struct buffer request;             /* under way */
 	struct buffer shown;
 	bool is_done;
 };
@@ -41,6 +42,7 @@ struct serve_lines {
 	uint64_t number;
 	uint64_t ticket;
 	unsigned warned;                   /* see field_warn */
+	bool awaits_leader;                /* that was reported, and no line has finished since */
 };
 
 struct serve_lines *serve_lines_open(const struct serve_lines_options *options)
@@ -59,6 +61,7 @@ static void line_free(struct line *line)
 {
 	verb_fini(&line->call);
 	collection_line_fini(&line->text);
+	buffer_fini(&line->request);
 	buffer_fini(&line->shown);
 	memory_free(line);
 }
@@ -73,6 +76,9 @@ void serve_lines_close(struct serve_lines *lines)
 {
 	if (!lines)
 		return;
+	if (!list_is_empty(&lines->lines))
+		report("stopped", NULL, "line %" PRIu64 " of stdin and the lines after it may not have been executed",
+			LIST_OF(lines->lines.next, struct line, place)->number);
 	LIST_EACH_SAFE(place, after, &lines->lines)
 		line_free(LIST_OF(place, struct line, place));
 	if (lines->next)
@@ -105,24 +111,22 @@ static void settle(struct serve_lines *lines)
 
 static void put_next(struct serve_lines *lines, struct line *line, struct group *group, msec now)
 {
-	struct buffer request = {0};
-
-	if (!verb_next(&line->call, &request)) {
+	buffer_clear(&line->request);
+	if (!verb_next(&line->call, &line->request)) {
 		if (line->call.problem[0] != '\0')
 			complain(line, line->call.problem);
 		line->is_done = true;
 	} else if (line->text.verb->writes) {
 		line->ticket = ++lines->ticket;
-		group_propose(group, now, line->ticket, buffer_bytes(&request));
+		group_propose(group, now, line->ticket, buffer_bytes(&line->request));
 	} else {
 		const struct collection_settings *settings = lines->options.invocation->settings;
 
 		line->ticket = ++lines->ticket;
 		group_query(group, now, &(struct group_query){.ticket = line->ticket, .deadline = MSEC_NEVER,
 			.level = settings->local ? QUERY_LOCAL : QUERY_STRONG, .position = settings->min_version,
-			.query = buffer_bytes(&request), .takes_snapshot = verb_is_list(line->text.verb)});
+			.query = buffer_bytes(&line->request), .takes_snapshot = verb_is_list(line->text.verb)});
 	}
-	buffer_fini(&request);
 }
 
 /* Parses a record into `next`. If it is invalid, reports that and skips it. */
@@ -161,6 +165,23 @@ static bool may_begin(const struct serve_lines *lines, const struct group *group
 	return first->text.verb->writes == lines->next->text.verb->writes;
 }
 
+/* Invalid text must not end the replica, which may hold the only copy. It is reported, and yields an empty record. */
+static enum feed_status next_record(struct serve_lines *lines, struct bytes *record)
+{
+	struct text_in *text = text_feed_text(lines->feed);
+	enum feed_status status;
+
+	*record = bytes_of_text("");
+	if (text_in_problem(text))
+		return text_feed_discard(lines->feed);
+	status = text_feed_next(lines->feed, record);
+	if (status != FEED_BAD)
+		return status;
+	if (!text_in_pass_long(text))
+		report("stopped", NULL, "the rest of stdin is ignored; the replica keeps running");
+	return FEED_RECORD;
+}
+
 int serve_lines_begin(struct serve_lines *lines, struct group *group, msec now)
 {
 	uint64_t last = lines->number + LINES_A_TURN;
@@ -181,7 +202,7 @@ int serve_lines_begin(struct serve_lines *lines, struct group *group, msec now)
 			settle(lines);
 			continue;
 		}
-		switch (text_feed_next(lines->feed, &record)) {
+		switch (next_record(lines, &record)) {
 		case FEED_RECORD:
 			read_line(lines, record);
 			break;
@@ -191,7 +212,6 @@ int serve_lines_begin(struct serve_lines *lines, struct group *group, msec now)
 			close_feed(lines);
 			break;
 		case FEED_BAD:
-			return EXIT_DATA;
 		case FEED_FAILED:
 			return EXIT_IO;
 		}
@@ -229,12 +249,27 @@ static int read_rest(struct line *line, void **view)
 	return status;
 }
 
+/* The group refuses all writes that it has not sent, together and in order, so they keep their order. */
+static void propose_again(struct serve_lines *lines, struct line *line, struct group *group, msec now)
+{
+	if (!lines->awaits_leader)
+		warn("line %" PRIu64 " of stdin is waiting for a leader", line->number);
+	lines->awaits_leader = true;
+	line->ticket = ++lines->ticket;
+	group_propose(group, now, line->ticket, buffer_bytes(&line->request));
+}
+
 void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now, const struct group_fact *fact)
 {
 	struct line *line = line_of(lines, fact->ticket);
 	void *view = fact->view;
 	int status = EXIT_NO;
 
+	if (line && group && fact->kind == GROUP_RESULT && fact->reason == ERROR_NOT_LEADER) {
+		propose_again(lines, line, group, now);
+		return;
+	}
+	lines->awaits_leader = false;
 	if (line && fact->reason == OK)
 		status = verb_answer(&line->call, fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0), &line->shown);
 	if (status == EXIT_YES)

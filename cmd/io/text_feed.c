@@ -68,6 +68,13 @@ enum feed_status text_feed_all(struct text_feed *feed, struct bytes *all)
 	return next(feed, text_in_all, all);
 }
 
+enum feed_status text_feed_discard(struct text_feed *feed)
+{
+	struct bytes chunk;
+
+	return feed_next(feed->feed, &chunk);
+}
+
 struct text_in *text_feed_text(struct text_feed *feed)
 {
 	return feed->text;

@@ -17,6 +17,9 @@ enum feed_status text_feed_next(struct text_feed *feed, struct bytes *record);
 /* See text_in_all: FEED_RECORD, and all that comes; it is not taken. */
 enum feed_status text_feed_all(struct text_feed *feed, struct bytes *all);
 
+/* After FEED_BAD: reads a piece of the input and drops it, so that its writer does not block. FEED_RECORD: there may be more. */
+enum feed_status text_feed_discard(struct text_feed *feed);
+
 struct text_in *text_feed_text(struct text_feed *feed); /* for text_in_line, text_in_again, text_in_join */
 
 #endif

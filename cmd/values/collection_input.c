@@ -251,6 +251,8 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips a first line");
 	if (has_key && has_value)
 		doubt_title(input, value);
+	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->count == 0 && is_word(line, "[]"))
+		tell(input, DOUBT_ARRAY, "looks like a JSON array, but is loaded as text; --format dump reads it as no entries");
 	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the whole input is not one: the line is read as text");
 	if (input->has_keys && has_key && looks_like_entry(line))

@@ -161,6 +161,21 @@ says() {
 	says 0 2 mosaik-map get m a
 }
 
+@test "serve -: writes wait for a leader in order, and unreadable lines do not end the replica" {
+	{ seq -f 'push %g' 600; printf 'push %1500000s\npush 601\nls\n' x; } >lines
+	background mosaik-vec serve v --lan --expect 2 - <lines >out 2>err
+	eventually grep -q 'line 1 of stdin is waiting for a leader' err
+	printf '\xff\xfel\0e\0n\0\n\0\0\xd8\n\0' >broken
+	background mosaik-vec serve v --lan --expect 2 - <broken >length 2>other
+	eventually eval 'seq 601 | cmp - out'
+	grep -q 'line 601: .* longer than' err
+	eventually test -s length
+	grep -q 'rest of stdin is ignored' other
+	kill "$pid"
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+}
+
 @test "serve -: thousands of lines are under way together, and come out as one after the other" {
 	serve 2 map m
 	mkfifo lines

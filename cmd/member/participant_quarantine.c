@@ -15,14 +15,16 @@
 
 static void report_fault(struct participant *participant, const char *path)
 {
-	bool has_joined = group_role(participant->group).has_entries;
+	struct group_role role = group_role(participant->group);
+	bool has_joined = role.has_entries;
+	const char *advice = id_is_zero(&role.lineage)
+		? ", and no intact replica is up. To start empty, move that directory away"
+		: ", and the intact replicas have no leader. Start more of them, or run recover on one";
 	char text[ENTRY_NAME_MAX];
 
 	participant->quarantine.phase = has_joined ? QUARANTINE_JOINED : QUARANTINE_WAITING;
 	snprintf(text, sizeof text, "%s: its damaged data is in '%.40s'%s", has_joined ? "restarted empty" : "is not served",
-		strrchr(path, '/') + 1,
-		has_joined ? ". Check the store's content, then remove that directory"
-			   : ", and no intact replica is up. To start empty, move that directory away");
+		strrchr(path, '/') + 1, has_joined ? ". Check the store's content, then remove that directory" : advice);
 	participant_faults_set(participant, "quarantine", text);
 }
 

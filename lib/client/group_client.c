@@ -900,6 +900,13 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 		on_down(client, now, reason); /* another member may have other keys, a valid ticket or a valid certificate */
 		return true;
 	}
+	if (reason == ERROR_NOT_LEADER && client->kind == REQUEST_QUERY && group_client_is_local(client)) {
+		/* This member has no copy of the data. Even a persistent client waits for one only as long as `wait`. */
+		if (group_client_move(client, now))
+			return true;
+		if (now - client->waits_from >= client->options.wait)
+			return false;
+	}
 	if (has_lost_member(client, reason) && client->reroutes < REROUTES_MAX) {
 		client->reroutes++;
 		client->delivery = DELIVERY_NONE;

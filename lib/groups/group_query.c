@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/group_role.h"
 
 void group_ask(struct group *group, uint64_t ticket, const struct asked *asked)
 {
@@ -64,6 +65,15 @@ static void fail(struct group *group, uint64_t ticket, enum error reason)
 	fact->position = group->replica.position;
 }
 
+/* Whether our empty state says nothing about the group: the data is damaged, or is at members that cannot send it now. */
+static bool lacks_copy(const struct group *group)
+{
+	if (group_role(group).has_entries)
+		return false;
+	return group->genesis.options.self.expect == GENESIS_EXPECT_VETO || genesis_is_vetoed(&group->genesis) ||
+		(group_has_lineage(group) && !group->online);
+}
+
 void group_query(struct group *group, msec now, const struct group_query *query)
 {
 	ASSERT(query->ticket != 0);
@@ -74,6 +84,10 @@ void group_query(struct group *group, msec now, const struct group_query *query)
 	}
 	if (group_redirects(group) && query->query.size > 0 && !query->any_history) {
 		fail(group, query->ticket, ERROR_FROZEN);
+		return;
+	}
+	if (query->level == QUERY_LOCAL && query->position == 0 && lacks_copy(group)) {
+		fail(group, query->ticket, ERROR_NOT_LEADER);
 		return;
 	}
 	add(group, &(struct pending_query){

@@ -26,6 +26,7 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	background mosaik-map serve m --lan --expect 2 --data c.d </dev/null 2>waits
 	eventually grep -q 'another replica has damaged data' waits
 	run ! mosaik-map len m -w 2
+	run -69 mosaik-map dump m -L
 	stop "$pid"
 	stop "$pid_b"
 	run -65 mosaik-map recover m --lan --data b.d --from-survivors
@@ -35,6 +36,22 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	mv b.d/damaged-* second
 	[ "$(mosaik-map len m -w "$(scaled 20)")" = 0 ]
 	eventually has_faults 0 damaged
+}
+
+@test "local reads skip damaged replicas, and their faults point to the intact one" {
+	local address
+	address=$(free_address)
+	replicas map m a b c -- --data %NAME.d
+	eventually replicas_vote a b c
+	mosaik-map put m k v
+	eventually eval 'request_stats "$pid_c"; grep -q " committed=1 " c.err'
+	crash a b
+	rm {a,b}.d/*/data.mdb
+	replica map m a --data a.d -b "$address"
+	replica map m b --data b.d
+	eventually has_faults 2 'run recover on one'
+	[ "$(mosaik-map get m k -L --no-local -p "$address")" = v ]
+	[ "$(mosaik-map ls m -L)" = $'k\tv' ]
 }
 
 @test "a replica with --keep-vote remains a voter, and fetches the data again if it returns damaged" {

@@ -502,22 +502,25 @@ bool store_file_is_damage(int error)
 	}
 }
 
+/* The first transaction creates all tables. If one is missing later, LMDB's header points to a wrong page. */
 static int open_tables(struct store_file *file)
 {
+	MDB_envinfo info;
+	unsigned create = mdb_env_info(file->env, &info) == 0 && info.me_last_txnid == 0 ? MDB_CREATE : 0;
 	MDB_txn *txn;
 	int error = mdb_txn_begin(file->env, NULL, 0, &txn);
 
 	if (error != 0)
 		return error;
-	error = mdb_dbi_open(txn, "log", MDB_CREATE | MDB_INTEGERKEY, &file->log);
+	error = mdb_dbi_open(txn, "log", create | MDB_INTEGERKEY, &file->log);
 	if (error == 0)
-		error = mdb_dbi_open(txn, "chunk", MDB_CREATE, &file->chunk);
+		error = mdb_dbi_open(txn, "chunk", create, &file->chunk);
 	if (error == 0)
-		error = mdb_dbi_open(txn, "state", MDB_CREATE, &file->state);
+		error = mdb_dbi_open(txn, "state", create, &file->state);
 	if (error == 0)
 		return mdb_txn_commit(txn);
 	mdb_txn_abort(txn);
-	return error;
+	return error == MDB_NOTFOUND ? MDB_CORRUPTED : error;
 }
 
 /* Opens the environment in `path`, which is a file. Returns 0, errno or an error of LMDB. */

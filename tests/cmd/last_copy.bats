@@ -38,6 +38,19 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	eventually has_faults 0 damaged
 }
 
+@test "a data file whose header points to no tables is quarantined" {
+	local file
+	replicas map m a -- --data a.d
+	mosaik-map put m k v
+	stop "$pid_a"
+	file=$(echo a.d/*/data.mdb)
+	for root in 128 $(($(getconf PAGESIZE) + 128)); do
+		printf '\xff%.0s' {1..8} | dd of="$file" bs=1 seek="$root" conv=notrunc status=none
+	done
+	replica map m a --data a.d
+	eventually has_faults 1 'is not served: its damaged data'
+}
+
 @test "local reads skip damaged replicas, and their faults point to the intact one" {
 	local address
 	address=$(free_address)

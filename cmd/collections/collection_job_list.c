@@ -88,6 +88,8 @@ int collection_held_run(const struct collection_invocation *invocation)
 
 	if (invocation->count != 0 || (settings->taken && settings->failed))
 		usage_error("%s takes STORE and at most one of --taken and --failed", invocation->verb);
+	if (settings->descending)
+		warn("--desc has no effect with --taken or --failed");
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
 	if (!remote_check_capability(remote, SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);

@@ -10,7 +10,8 @@
 void job_claim_init_pool(struct job_claim *claim, struct remote *remote, struct job_pool_options options)
 {
 	*claim = (struct job_claim){.remote = remote,
-		.fallback = {.consequence = "a job that is changed while it runs may start on a second worker at once"}};
+		.fallback = {.consequence = "a job that is changed while it runs may start on a second worker at once, "
+					    "and MOSAIK_TOKEN may be lower than in an earlier history"}};
 	lease_holder_init(&claim->holder, remote_session(remote)->common->host_name);
 	options.take.holder = claim->holder.id;
 	options.take.host = bytes_of_text(claim->holder.host);

@@ -432,7 +432,7 @@ static void report_breaks(struct remote *remote)
 		return;
 	remote->breaks = remote->client.session.trail.breaks;
 	report("indeterminate", NULL,
-		"the history of %s '%s' was replaced, so the earlier writes of this command may be lost; it continues in the new one",
+		"the history of %s '%s' was replaced, so the earlier writes of this command may be lost; continuing",
 		remote->wanted.kind, remote->wanted.name);
 }
 

@@ -395,10 +395,15 @@ static void keep_locks(struct bootstrap *bootstrap)
 
 static void serve(struct bootstrap *bootstrap)
 {
+	const struct common *common = &bootstrap->settings.common;
+
 	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
+	if (bootstrap->keeper && common->ways != 0 && common->peers.count == 0 && stores_expect_others(bootstrap->stores))
+		warn("--expect does not protect locks: a new daemon that discovers no other grants them alone; "
+		     "if you use locks, name the other daemons as peers");
 }
 
 /* ---- the token ---- */

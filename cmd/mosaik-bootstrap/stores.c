@@ -641,3 +641,11 @@ void stores_close(struct stores *stores)
 	}
 	memory_free(stores);
 }
+
+bool stores_expect_others(const struct stores *stores)
+{
+	for (const struct served_store *store = stores->first; store; store = store->next)
+		if (store->line.expect > 1)
+			return true;
+	return false;
+}

@@ -40,4 +40,6 @@ bool stores_can_serve(const struct stores *stores, struct buffer *obstacles);
 void stores_stats(struct stores *stores);
 void stores_close(struct stores *stores); /* for session_options.closing */
 
+bool stores_expect_others(const struct stores *stores); /* a store has an --expect above 1 */
+
 #endif

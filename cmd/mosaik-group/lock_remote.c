@@ -520,6 +520,7 @@ int lock_remote_run(struct lock_request *lock)
 		step(&run);
 	} while (run.lock_client.phase != LOCK_PHASE_OVER && remote_wait(run.remote, true, next_deadline(&run)));
 	if (is_running(&run) && remote_is_denied(run.remote)) {
+		report("lost", NULL, "the lock was lost: '%s' is stopped, because the servers refuse this host", lock->argv[0]);
 		lease_supervisor_run(&lock->command, run.remote, NULL, NULL); /* stops the command, which must not outlive us */
 		lock_close_command(lock);
 	}

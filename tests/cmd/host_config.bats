@@ -128,6 +128,11 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	mosaik-group lock backup -W "$(scaled 60)" -- true
 }
 
+@test "a daemon that relies on discovery warns that --expect does not protect locks" {
+	start_other --discover mdns --serve 'map conf --expect 3' # on loopback, mDNS sends nothing
+	eventually grep 'does not protect locks' other.err
+}
+
 # outsider COMMAND...: sees ./etc as /etc and ./state as /var/lib, and has no privilege that overrides a file's mode.
 outsider() {
 	unshare -rm sh -c 'mount --bind state /var/lib && mount --bind etc /etc &&

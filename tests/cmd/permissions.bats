@@ -196,6 +196,7 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 		status_of "$pid"
 		[ "$exit_status" = 77 ]
 	done
+	grep 'error\[lost\]' lock.err
 	for name in watch lease lock consume produce serve; do grep -F 'error[revoked]' "$name.err"; done
 	for name in leased locked busy; do run ! kill -0 "$(cat "$name")"; done
 	refused "error[revoked]" laptop mosaik-map get conf a

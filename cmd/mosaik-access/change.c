@@ -336,6 +336,12 @@ static bool allows_serving(const struct ca_record *record)
 	return false;
 }
 
+static void mark_name(const struct ca_records *records, const char *name, struct census_serials *serials)
+{
+	for (size_t i = 0; i < records->count; i++)
+		serials->has[records->record[i].serial] |= strcmp(records->record[i].name, name) == 0;
+}
+
 /* No node reports a store whose replicas are all down, so only the certificates show where one may be. */
 static void warn_of_absent_servers(const struct ca_inquiry *inquiry)
 {
@@ -345,20 +351,21 @@ static void warn_of_absent_servers(const struct ca_inquiry *inquiry)
 	struct ca_directory ca;
 	size_t count = 0;
 
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < census->nodes.count; i++) {
 		const struct census_node *node = census->nodes.slot[i].value;
 
 		if (node->certificate)
 			skipped.has[node->certificate->serial] = true;
+		if (node->certificate && !access_policy_revokes(&ca.policy, node->certificate->serial))
+			mark_name(&ca.records, node->certificate->name, &skipped);
 	}
-	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < ca.records.count && count <= NAMES_MAX; i++) {
 		const struct ca_record *record = &ca.records.record[i];
 
 		if (skipped.has[record->serial] || access_policy_revokes(&ca.policy, record->serial) || !allows_serving(record))
 			continue;
-		for (size_t j = i; j < ca.records.count; j++) /* each name is listed once */
-			skipped.has[ca.records.record[j].serial] |= strcmp(ca.records.record[j].name, record->name) == 0;
+		mark_name(&ca.records, record->name, &skipped);
 		buffer_append(&names, bytes_of_text(count > 0 ? ", " : ""));
 		buffer_append(&names,
 			bytes_of_text(count++ < NAMES_MAX ? record->name : "and more (see 'mosaik access hosts')"));

@@ -152,6 +152,11 @@ static void read_text(const char *path, bool is_shared, struct buffer *out)
 		fail(EXIT_REFUSED, "key-mode", NULL,
 			"host file '%s' is readable by other users, or belongs to another user; run chown and chmod 600 on it",
 			path);
+	if (error == ERROR_SYSTEM && errno == EACCES && is_shared)
+		fail(EXIT_CONFIG, "host-file", NULL,
+			"cannot read host file '%s': %s; a users-host-file needs the service's group and mode 640, "
+			"and other users must set " VARIABLE " to a host file of their own",
+			path, strerror(errno));
 	if (error == ERROR_SYSTEM)
 		fail(EXIT_CONFIG, "host-file", NULL, "cannot read host file '%s': %s; %s", path, strerror(errno),
 			errno == EACCES ? "set " VARIABLE " to a host file of this user"

@@ -88,6 +88,7 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 @test "a revoked users' certificate is a fault of the daemon" {
 	mosaik-access issue ca db1 --allow all >users.host
 	mosaik-access issue ca hub --allow all >second.host
+	mosaik-access issue ca db1 --allow all >third.host
 	ready mosaik-bootstrap --users-host-file users.host >/dev/null 2>daemon.err
 	eventually mosaik-status
 	run -0 mosaik-access revoke ca --serial 4 -W "$(scaled 20)"

@@ -215,7 +215,7 @@ struct spare_sessions {
 	uint64_t newest;                 /* the last that was added */
 	size_t opening;                  /* SESSION_OPEN entries in flight */
 	size_t demand;                   /* waiting clients */
-	size_t reserve;                  /* additional sessions that are kept ready, because concurrent clients had to wait */
+	size_t reserve;                  /* additional sessions that are kept ready; grows with the load */
 	msec demand_since;               /* see client_sessions_set_demand */
 	uint64_t seen;                   /* applied SESSION_OPEN entries of any member */
 };

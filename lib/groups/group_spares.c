@@ -64,6 +64,9 @@ bool group_spares_send(struct group *group, bool follows_entry)
 
 	if (spares->opening > 0 || (spares->demand <= ready && !(follows_entry && ready <= SPARES_LOW + spares->reserve)))
 		return false;
+	/* At a follower, each batch costs a sync of its own, so batches grow under steady use. */
+	if (spares->demand == 0)
+		spares->reserve = (size_t)u64_min(spares->reserve + OPEN_MIN, RESERVE_MAX);
 	spares->opening = (size_t)u64_min(spares->demand + OPEN_MIN + spares->reserve, OPEN_MAX);
 	for (size_t i = 0; i < spares->opening; i++)
 		if (!group_submit(group, &(struct sending){ENTRY_SESSION_OPEN, 0, opening(group)}))

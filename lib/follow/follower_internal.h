@@ -110,7 +110,7 @@ bool follower_is_noise(struct follower *follower, int handle); /* compressed, en
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
 
 /* follower_missed.c */
-void follower_check_archive(struct follower *follower, const struct listed_file *archive, const char *origin);
+void follower_check_archive(struct follower *follower, msec now, const struct listed_file *archive, const char *origin);
 void follower_check_unmatched(const struct follower *follower, const struct listed_file *listed);
 void follower_check_unread(struct follower *follower, struct followed *file); /* after all archives of a scan */
 

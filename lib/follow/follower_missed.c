@@ -25,8 +25,15 @@ static bool has_known_source(const struct follower *follower, const struct liste
 	return false;
 }
 
+/* If this scan finds the log deleted and no scan saw it renamed, later generations may have passed unseen too. */
+static bool was_overtaken(const struct followed *file, msec now, const struct listed_file *archive, const char *origin)
+{
+	return file->state == FOLLOWED_OPEN && file->facts.is_deleted && file->changed_at == now &&
+		archive->facts.modified > file->facts.modified && strcmp(file->path, origin) == 0;
+}
+
 /* No other warning covers a log from which nothing was read, or a finished file that grew while it was closed. */
-void follower_check_archive(struct follower *follower, const struct listed_file *archive, const char *origin)
+void follower_check_archive(struct follower *follower, msec now, const struct listed_file *archive, const char *origin)
 {
 	bool is_missed = false;
 
@@ -37,6 +44,7 @@ void follower_check_archive(struct follower *follower, const struct listed_file 
 		bool is_unread = file->state == FOLLOWED_OPEN && file->position.offset == 0 && !follower_is_rotated(file);
 		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
 
+		is_missed = is_missed || was_overtaken(file, now, archive, origin);
 		if (!(is_unread || was_closed) || archive->facts.modified <= file->position.modified ||
 			strcmp(file->origin, origin) != 0)
 			continue;

@@ -220,7 +220,7 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 		follower_note_problem(scan->follower, scan->now,
 			(struct follower_notice){FOLLOWER_COMPRESSED, follower_real_path(&name->listed), 0, 0});
 	} else if (name->origin) {
-		follower_check_archive(scan->follower, &name->listed, name->origin);
+		follower_check_archive(scan->follower, scan->now, &name->listed, name->origin);
 	}
 }
 

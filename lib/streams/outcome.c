@@ -23,7 +23,9 @@ void outcome_count_departure(const struct subscription *gone, const struct depar
 	counts->last_left_in_order = how->reason == OK || how->reason == ERROR_GRACEFUL || how->reason == ERROR_CANCELLED ||
 		how->reason == ERROR_READER_STOPPED || (gone->crew != NULL && how->reason == ERROR_READER_FAILED);
 	counts->last_said_goodbye = counts->last_left_in_order || how->reason == ERROR_READER_FAILED;
-	counts->vanished += producer->ended && !counts->last_left_in_order && !was_disconnected;
+	/* The journal accounts for the jobs of a member that crashed while it ran them. */
+	bool was_working = gone->crew != NULL && gone->runs_commands && !gone->ended && producer->past != NULL;
+	counts->vanished += producer->ended && !counts->last_left_in_order && !was_disconnected && !was_working;
 	counts->ends_acknowledged += how->acknowledged && how->verified && producer->ended && gone->limit >= producer->next;
 	if (counts->last_left_in_order && gone->tally.count > 0 && account_backlog(gone->account, producer->next) == 0)
 		counts->complete_at = producer->next;

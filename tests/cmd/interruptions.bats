@@ -171,6 +171,20 @@ stopped_between_records() {
 	[[ $output == *'check the network secret'* ]]
 }
 
+@test "a producer succeeds if its last job kills the last worker and is dead-lettered" {
+	enqueue -m poison
+	ready mosaik-produce --data d --linger inf --retry 1 --undelivered failed s </dev/null
+	producer=$pid
+	crash() {
+		mosaik-consume --as g -W "$(scaled 5)" s -- sh -c 'kill -KILL $PPID' &
+		wait $! || true
+		[ -s failed ]
+	}
+	eventually crash
+	exits 0 "$producer"
+	is failed poison
+}
+
 @test "--enqueue refuses to leave a file that the owner of the inbox cannot read" {
 	[ "$(id -u)" = 0 ] || skip "needs root"
 	enqueue </dev/null

@@ -480,6 +480,17 @@ static void equal_generations_of_a_truncated_log_are_all_read(void **state)
 	EXPECT_LATER("ok|ok|");
 }
 
+static void a_generation_that_was_compressed_between_two_scans_is_reported(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	convert(LOG, LOG ".2.gz");
+	put(LOG ".1.gz", "2\n");
+	put(LOG, "3\n");
+	EXPECT_LATER("<compressed " LOG ".1.gz 0>3|");
+}
+
 static void a_shredded_file_is_not_read(void **state)
 {
 	(void)state;
@@ -577,6 +588,7 @@ int main(void)
 		TEST(a_rotation_that_would_leave_no_trace_is_reported),
 		TEST(backups_of_the_log_repeat_no_line),
 		TEST(equal_generations_of_a_truncated_log_are_all_read),
+		TEST(a_generation_that_was_compressed_between_two_scans_is_reported),
 		TEST(a_shredded_file_is_not_read),
 		TEST(a_deleted_file_is_followed_while_it_has_a_writer),
 		TEST(generations_with_unknown_names_are_reported),

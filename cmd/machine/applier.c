@@ -72,6 +72,7 @@ static void expect(struct applier *applier, msec now, const struct group_fact *f
 	struct expected *slot = queue_put(&applier->expected, sizeof *slot);
 	const struct expected *first = queue_first(&applier->expected, sizeof *slot);
 
+	ASSERT(slot != NULL && first != NULL);
 	for (; slot != first && slot[-1].position > fact->position; slot--)
 		slot[0] = slot[-1];
 	*slot = (struct expected){fact->position, fact->ticket, now};

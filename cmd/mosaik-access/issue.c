@@ -8,6 +8,7 @@
 #include "cmd/mosaik-access/ca_directory.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/exit.h"
+#include "cmd/options/host_config.h"
 #include "cmd/options/secret_output.h"
 #include "keys/key.h"
 
@@ -22,6 +23,7 @@ int issue_run(const struct access_settings *settings, char **operand)
 {
 	struct ca_request request = {.name = operand[1], .permissions = &settings->permissions};
 	struct buffer certificate = {0}, text = {0};
+	struct common common = settings->common;
 	struct ca_directory ca;
 	struct keypair key;
 
@@ -30,7 +32,10 @@ int issue_run(const struct access_settings *settings, char **operand)
 		usage_error("a host file holds a secret key, so it is not printed to a terminal; redirect it to a file");
 	key_random(&key);
 	request.key = key.public_key;
-	ca_directory_open(&ca, operand[0], &settings->common);
+	/* This command needs no network, so the default from the configuration file must not restrict the CA. */
+	if (common.host_config && common.network_text == common.host_config->path)
+		common.has_network = false;
+	ca_directory_open(&ca, operand[0], &common);
 	(void)ca_directory_issue(&ca, &request, &certificate);
 	host_file_put(&text, &key, buffer_bytes(&certificate), buffer_bytes(&ca.encoded_policy));
 	ca_directory_close(&ca);

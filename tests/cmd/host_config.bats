@@ -176,3 +176,11 @@ outsider() {
 		lock_in another
 	done
 }
+
+@test "the file's network does not keep issue from using the CA of another network" {
+	mosaik-key network second >/dev/null
+	mosaik-access init ca --network-file second
+	mosaik-access issue ca web --allow all >web.host
+	[ -s web.host ]
+	run -78 mosaik-access issue ca db --allow all --network-file net
+}

@@ -701,7 +701,8 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		.has_deadline = common->has_timeout || common->timeout != MSEC_NEVER,
 		.warns = wanted->missing,
 		.awaits_key = awaits_key,
-		.has_session = wanted->permission == ACCESS_WRITE && strcmp(wanted->kind, "locks") != 0,
+		.has_session = wanted->permission == ACCESS_WRITE && strcmp(wanted->kind, "locks") != 0 &&
+			strcmp(wanted->kind, "stream") != 0,
 		.writes = wanted->permission != ACCESS_READ};
 
 	if (wanted->id && wanted->id[strspn(wanted->id, "0123456789abcdef")] != '\0')

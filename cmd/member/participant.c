@@ -131,6 +131,18 @@ static void prepare(struct participant *participant, msec now, struct async_open
 	data_label_of(wanted, &out->stored.label);
 }
 
+static struct group_permit permit_of(const struct participant_options *options)
+{
+	struct group_permit permit = options->permit ? *options->permit : (struct group_permit){.note_sender = NULL};
+
+	permit.target = target_of(options);
+	if (options->is_lock_group) {
+		permit.is_member_command = lock_command_is_of_server;
+		permit.note_sender = lock_list_encode_note;
+	}
+	return permit;
+}
+
 /* Takes part with what was opened. Returns EXIT_YES, or another exit status, and the user was told why. */
 static int take_part(struct participant *participant, msec now, const struct async_open *opening)
 {
@@ -143,10 +155,13 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	participant->store = opening->store;
 	if (participant->store)
 		store_attach(participant->store, runtime_loop(participant->session->runtime));
+	if (error == OK && wanted->attach && (status = wanted->attach(wanted->self, opening->group)) != EXIT_YES) {
+		group_free(opening->group);
+		return status;
+	}
 	if (error == OK)
 		error = node_group_adopt(node_of(participant), now, &(struct node_group){.name = wanted->listed,
-			.permit = {target_of(wanted), wanted->is_lock_group ? lock_command_is_of_server : NULL,
-				wanted->is_lock_group ? lock_list_encode_note : NULL},
+			.permit = permit_of(wanted),
 			.checks_name = wanted->key_path != NULL, .policy = wanted->policy,
 			.is_common = wanted->is_lock_group, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {

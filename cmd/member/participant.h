@@ -9,6 +9,7 @@
 #include "cmd/session/session.h"
 
 struct async_job;
+struct group_permit;
 struct participant_log;
 struct store;
 
@@ -28,7 +29,10 @@ struct participant_options {
 	void (*over)(void *self, int status);
 	/* For participant_try: the data was read. EXIT_YES; or the user was told why it cannot be used, and there is no participant. */
 	void (*opened)(void *self, int status);
-	void *self;                      /* first argument of all three */
+	/* The store is open, and the group has not run yet. Returns EXIT_YES, or prints an error and returns its status. May be NULL. */
+	int (*attach)(void *self, struct group *group);
+	void *self;                      /* first argument of all four */
+	const struct group_permit *permit;   /* its target is ignored; borrowed; NULL: the default */
 	bool has_machine;                /* as in node.h */
 	bool external;                   /* this and the next three as in group.h */
 	bool join_only;

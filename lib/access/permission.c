@@ -105,8 +105,6 @@ static const char *parse(struct bytes text, struct permission *out)
 		return "work applies only to streams; a queue's worker needs write";
 	if (out->verb == ACCESS_PEEK && !is_stream && !is_word(out->kind, "*"))
 		return "peek applies only to streams; a query needs read";
-	if (out->verb == ACCESS_SERVE && is_stream)
-		return "serve does not apply to streams; a producer needs write";
 	return parse_name(text, out);
 }
 

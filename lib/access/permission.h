@@ -3,7 +3,7 @@
  *
  * KIND may be `*`, and NAME may end in `*`. There are no deny rules. An unknown permission grants nothing.
  *
- *     streams:            work includes read, which includes peek; write includes nothing
+ *     streams:            work includes read, which includes peek; write and serve include nothing
  *     stores and groups:  serve includes write, which includes read
  */
 #ifndef ACCESS_PERMISSION_H

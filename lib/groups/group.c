@@ -160,6 +160,7 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 {
 	bool only_reads = group->options.observers_read && group->options.preference == PREFER_OBSERVER;
 	bool known = group_accepts(group, command);
+	enum error objection = ERROR_BUSY;
 	struct group_fact *fact;
 
 	ASSERT(ticket != 0);
@@ -168,7 +169,8 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 		&& handle_has_room(&group->handle)) {
 		struct buffer prepared = {0};
 
-		if (group_prepare(group, &command, &prepared) == OK) {
+		objection = group_prepare(group, &command, &prepared);
+		if (objection == OK) {
 			handle_propose(&group->handle, now, ticket, command);
 			buffer_fini(&prepared);
 			group->dirty = true;
@@ -177,7 +179,7 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 	}
 	fact = group_tell(group, GROUP_RESULT);
 	fact->ticket = ticket;
-	fact->reason = ERROR_BUSY;
+	fact->reason = objection;
 	if (only_reads)
 		fact->reason = ERROR_NOT_ALLOWED;
 	else if (!known)

@@ -105,11 +105,11 @@ enum member_condition group_own_condition(const struct group *group)
 {
 	uint64_t stored = group->last_token - (group->storing.count - group->storing.first);
 
-	if (group->health.disk.is_full)
+	if (group->health.disk.is_full || group->annex.status.condition == CONDITION_DISK_FULL)
 		return CONDITION_DISK_FULL;
 	if (group->halted || group->health.disk.is_missing || stored < group->health.sample[0].token)
 		return CONDITION_DISK_STALLED;
-	return group->needs_snapshot || group->ending.is_archiving ? CONDITION_LAGGING : CONDITION_OK;
+	return group->needs_snapshot || group->ending.is_archiving ? CONDITION_LAGGING : group->annex.status.condition;
 }
 
 /* A peer that has only just become obliged to send to us gets time for its first message. Until then the catalog decides. */

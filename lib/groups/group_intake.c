@@ -71,7 +71,7 @@ static enum intake append(struct group *group, const struct sending *sending)
 static bool is_open(const struct group *group)
 {
 	return group_is_operational(group) && !group->replica.frozen && !group->replica.dissolved && !group->restoring
-		&& group->replica.index >= group->lead_index;
+		&& group->replica.index >= group->lead_index && !group->annex.status.refuses_entries;
 }
 
 /* A session that the replica does not have will not come. Its handle learns that when its own replica gets there. */

@@ -20,6 +20,7 @@
  *      group_conflict.c    other histories: merges and conflicts
  *      group_archive.c    the archive that is written before a store is erased
  *      group_health.c     the condition of members, and the health of the group
+ *      group_annex.c      data that the owner stores outside the state
  *      group_look.c       status, members, invariants
  */
 #ifndef GROUPS_GROUP_INTERNAL_H
@@ -30,6 +31,7 @@
 #include "base/table.h"
 #include "groups/genesis.h"
 #include "groups/group.h"
+#include "groups/group_annex.h"
 #include "groups/group_wire.h"
 #include "groups/handle.h"
 #include "groups/lineage.h"
@@ -152,6 +154,7 @@ struct frozen_image {
 	struct snapshot *snapshot;
 	bool to_store;                   /* its chunks go to disk, and then the log is compacted */
 	uint64_t items;                  /* of the state */
+	uint64_t annex_end;              /* to_store: nothing is written until the annex is synced up to here */
 	uint64_t stored_at;              /* to_store, whole: token of the PERSIST with its meta; 0: none yet */
 	uint64_t log_first;              /* the log_first of that PERSIST */
 	msec until;
@@ -220,6 +223,14 @@ struct spare_sessions {
 	uint64_t seen;                   /* applied SESSION_OPEN entries of any member */
 };
 
+/* All zero: the group has none. */
+struct group_annex {
+	const struct annex_ops *ops;
+	void *self;
+	struct annex_status status;
+	uint64_t awaited;                /* its end at the latest snapshot */
+};
+
 struct group {
 	struct group_options options;
 	unsigned reluctance;             /* see group_role_set_reluctance; 0: the default */
@@ -238,6 +249,7 @@ struct group {
 	struct restore restore;
 	struct health_watch health;
 	struct drain_watch drain;
+	struct group_annex annex;
 	struct id_table peers;           /* struct group_peer * */
 	msec now;                        /* of the latest input */
 	struct id_table capabilities;    /* uint64_t *: enum skill, of peers and of voters that are down */
@@ -366,6 +378,13 @@ void group_intake_fini(struct group *group);
 /* ---- group_apply.c ---- */
 
 bool group_apply(struct group *group);                   /* true: something was applied */
+
+/* ---- group_annex.c ---- */
+
+void group_annex_commit(struct group *group, const struct applied *applied);
+uint64_t group_annex_await(struct group *group);         /* see on_snapshot; 0 without an annex */
+void group_annex_reset(struct group *group);
+MUST_CHECK enum error group_annex_receive(struct group *group, const struct group_peer *peer, const struct group_message *message);
 
 /* ---- group_peers.c ---- */
 

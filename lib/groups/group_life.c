@@ -180,6 +180,7 @@ void group_reborn(struct group *group, const struct id *lineage)
 		group->self.incarnation = rng_next(&group->rng);
 	while (group->self.incarnation == 0);
 	store_rebirth(group, &kept);
+	group_annex_reset(group);
 	group_raft_start(group, NULL);
 	forget_leader(group);
 	group_resend(group);

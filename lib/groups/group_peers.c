@@ -288,7 +288,7 @@ static enum error receive_propose(struct group *group, struct group_peer *peer, 
 		return ERROR_MALFORMED;
 	if (group->options.observers_read && peer->hello.preference == PREFER_OBSERVER)
 		return ERROR_NOT_ALLOWED;   /* its own group_propose would have refused it */
-	if (!id_equal(&message->lineage, raft_lineage(group->raft)) || peer->is_excluded) {
+	if (!id_equal(&message->lineage, raft_lineage(group->raft)) || peer->is_excluded || group->annex.status.refuses_forwarded) {
 		refuse(group, peer, &message->lineage);
 		return OK;
 	}
@@ -312,6 +312,8 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 
 	if (group_wire_decode(bytes, &message) != OK)
 		return ERROR_MALFORMED;
+	if (message.kind == MESSAGE_ANNEX)
+		return group_annex_receive(group, peer, &message);
 	if (message.kind == MESSAGE_HEALTH)
 		return group_health_receive(group, peer, &message);
 	if (message.kind >= MESSAGE_STATEMENT)
@@ -335,13 +337,14 @@ enum error group_receive(struct group *group, msec now, const struct id *id, enu
 	uint64_t last = raft_last(group->raft);
 	enum error error = OK;
 
-	(void)lane;
 	if (peer == NULL || !peer->up || group->halted || group->left)
 		return OK;
 	group->now = now;
 	group_health_heard(group, peer);
 	if (group_wire_is_ours(message))
 		error = receive_ours(group, peer, message);
+	else if (lane == LANE_APPEND && !group->leads && group->annex.status.refuses_entries)
+		return OK;   /* the leader detects the loss, and sends the entries again */
 	else if (peer->in_raft && !group->ending.is_archiving)
 		error = raft_receive(group->raft, now, &(struct member){peer->id, peer->hello.incarnation}, message);
 	if (!group->leads && raft_last(group->raft) > last)

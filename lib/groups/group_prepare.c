@@ -59,6 +59,7 @@ enum error group_prepare(const struct group *group, struct bytes *command, struc
 	if (state->ops->prepare == NULL)
 		return OK;
 	proposer = (struct state_proposer){.wall = group->now + group->options.wall_ahead,
+		.now = group->now,
 		.skills = group_capabilities(group),
 		.since_rival = group->rival_served_until != 0 ? group->now - group->rival_served_until : MSEC_NEVER};
 	buffer_clear(room);

@@ -148,7 +148,8 @@ static void answer(struct group *group, struct pending_query *query)
 		group_meeting_confirmed(group);
 		return;
 	}
-	if (group->options.external && query->bytes != NULL) {
+	if (query->bytes != NULL &&
+		(group->options.external || (group->annex.ops != NULL && group->annex.ops->answers(blob_bytes(query->bytes))))) {
 		group_ask(group, query->ticket, &(struct asked){.is_query = true, .deadline = query->deadline,
 			.position = group->replica.position});
 		fact = group_tell(group, GROUP_QUESTION);

@@ -89,6 +89,7 @@ static void freeze(struct group *group, bool to_store)
 	*image = (struct frozen_image){
 		.snapshot = snapshot_freeze(&group->replica, &meta),
 		.to_store = to_store,
+		.annex_end = to_store ? group_annex_await(group) : 0,
 		.until = group->now + GROUP_IMAGE_TTL,
 		.log_size = group->log_size,
 		.items = items_of(&group->replica),
@@ -462,7 +463,7 @@ bool group_snapshots_turn(struct group *group)
 	for (size_t i = 0; i < GROUP_IMAGES_MAX; i++) {
 		struct frozen_image *image = &group->image[i];
 
-		if (image->snapshot != NULL && !snapshot_is_whole(image->snapshot))
+		if (image->snapshot != NULL && !snapshot_is_whole(image->snapshot) && image->annex_end <= group->annex.status.synced)
 			moved = make_chunks(group, image) || moved;
 	}
 	moved = group_fetch_turn(group) || moved;

@@ -31,6 +31,7 @@ enum group_message_kind {
 	MESSAGE_DISCARD,             /* lineage, number: an operator orders that it be discarded */
 	/* Only to peers with SKILL_HEALTH; see group_health.c. number: the sender's term if it leads, otherwise 0. */
 	MESSAGE_HEALTH,              /* lineage, kind: the sender's condition, number, bytes: verdicts */
+	MESSAGE_ANNEX,               /* lineage, bytes. Only in a group with an annex (group_annex.h) */
 	MESSAGE_END
 };
 

@@ -32,6 +32,7 @@ struct state_proposer {
 	msec wall;                       /* since 1970 */
 	uint64_t skills;                 /* the capabilities that commands may use */
 	msec since_rival;                /* since another history of the group may have served clients; MSEC_NEVER: none has */
+	msec now;
 };
 
 struct state;
@@ -54,8 +55,8 @@ struct state_ops {
 	uint64_t (*content_needs)(const void *self);
 
 	/*
-	 * Runs only at the member that accepts a command. Appends the command to propose in its place, or nothing. ERROR_BUSY:
-	 * the client must try again later. May be NULL.
+	 * Runs only at the member that accepts a command. Appends the command to propose in its place, or nothing. ERROR_BUSY,
+	 * ERROR_NO_CAPACITY: the client must try again later. May be NULL.
 	 */
 	enum error (*prepare)(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out);
 	/* Removes a fencing token from a result; 0: it has none. The client receives it instead of the position. May be NULL. */

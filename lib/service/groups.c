@@ -289,7 +289,7 @@ static void receive_from_guest(struct groups *groups, msec now, struct groups_li
 	holds = bond_proof_holds(hosted ? &hosted->proof_key : &groups->decoy, link, &handshake, BOND_OPENER);
 	if (!hosted || !holds)
 		refuse(groups, now, link, hosted ? ERROR_BOND_PROOF : ERROR_GROUP_NOT_FOUND, out);
-	else if (!permit_allows(hosted, link, handshake.role == BOND_CLIENT ? ACCESS_READ : ACCESS_SERVE))
+	else if (handshake.role == BOND_CLIENT ? !permit_allows_client(hosted, link) : !permit_allows(hosted, link, ACCESS_SERVE))
 		refuse(groups, now, link, ERROR_NO_PERMISSION, out);
 	else if (handshake.role == BOND_CLIENT)
 		admit_client(hosted, now, link, &handshake, out);

@@ -113,6 +113,7 @@ struct hosted {
 	struct id name;                      /* hash of the name that members must have; zero: any */
 	const struct ticket_policy *policy;  /* NULL: no tickets are required */
 	char *target_kind, *target_name;     /* see struct group_permit; NULL: not set */
+	bool (*needs_read)(struct bytes query);
 	bool (*is_member_command)(struct bytes command);
 	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);
 	struct admission own;
@@ -307,6 +308,7 @@ void admit_forget_group(struct hosted *hosted);
 
 /* permit.c */
 bool permit_allows(const struct hosted *hosted, const struct groups_link *link, enum access_verb verb);
+bool permit_allows_client(const struct hosted *hosted, const struct groups_link *link);
 bool permit_allows_request(const struct served *served, const struct client_request *request);
 void permit_bar(struct bond *bond, msec now, enum error reason);   /* accepts NULL */
 void permit_unbar(struct bond *bond, msec now, uint64_t skills);

@@ -22,6 +22,12 @@ bool permit_allows(const struct hosted *hosted, const struct groups_link *link, 
 	return host_may(link->link.certificate, verb, &target);
 }
 
+bool permit_allows_client(const struct hosted *hosted, const struct groups_link *link)
+{
+	return permit_allows(hosted, link, ACCESS_READ) || permit_allows(hosted, link, ACCESS_WRITE) ||
+		permit_allows(hosted, link, ACCESS_SERVE);
+}
+
 bool admit_may_serve(const struct groups *groups, const struct id *group, const struct host_certificate *certificate)
 {
 	struct access_target target = target_of(id_table_get(&groups->hosted, group));
@@ -44,6 +50,8 @@ bool permit_allows_request(const struct served *served, const struct client_requ
 
 	if (served->may_serve)
 		return true;
+	if (request->kind == REQUEST_QUERY && served->hosted->needs_read && served->hosted->needs_read(request->bytes))
+		return permit_allows(served->hosted, served->link, ACCESS_READ);
 	verb = verb_of(served->hosted, request);
 	return verb == ACCESS_READ || (verb == ACCESS_WRITE && served->may_write);
 }
@@ -88,6 +96,7 @@ void permit_set(struct groups *groups, const struct id *group, const struct grou
 	hosted->target_name = memory_copy_text(permit->target.name);
 	hosted->is_member_command = permit->is_member_command;
 	hosted->note_sender = permit->note_sender;
+	hosted->needs_read = permit->needs_read;
 }
 
 bool permit_is_barred(const struct groups *groups, const struct id *group, const struct id *peer)

@@ -1,7 +1,8 @@
 /*
  * permit.h - the permissions that members and clients of a group need.
  *
- *     read    to connect as a client; QUERY, STATUS, HEALTH, HISTORIES and FOLLOW
+ *     any     to connect as a client; QUERY, STATUS, HEALTH, HISTORIES and FOLLOW
+ *     read    some queries of a stream, where `write` does not include `read`
  *     write   PROPOSE
  *     serve   to be a member; every other request; commands that only members may propose
  *
@@ -18,6 +19,7 @@ struct group_permit {
 	bool (*is_member_command)(struct bytes command);    /* NULL: `write` allows every command */
 	/* May append a command that the member proposes after that of a client with this certified name. NULL: never. */
 	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);
+	bool (*needs_read)(struct bytes query);             /* NULL: every client that can connect may send every query */
 };
 
 /* Call it right after groups_add. Until then, a peer with a certificate needs a permission for every kind and name. */

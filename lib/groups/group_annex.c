@@ -1,0 +1,99 @@
+/* group_annex.c - see group_annex.h. */
+#include "groups/group_annex.h"
+
+#include "groups/group_internal.h"
+
+void group_annex_attach(struct group *group, const struct annex_ops *ops, void *self)
+{
+	ASSERT(group->options.durable && group->replica.index == group->compacted_index);
+	group->annex = (struct group_annex){.ops = ops, .self = self};
+}
+
+void group_annex_set_status(struct group *group, msec now, const struct annex_status *status)
+{
+	struct group_annex *annex = &group->annex;
+
+	if (annex->status.synced < annex->awaited && status->synced != annex->status.synced) {
+		group->now = now;
+		group->dirty = true;
+	}
+	annex->status = *status;
+}
+
+void group_annex_send(struct group *group, const struct id *peer, enum raft_lane lane, struct bytes message)
+{
+	if (group_has_lineage(group))
+		group_say(group, peer, lane,
+			&(struct group_message){.kind = MESSAGE_ANNEX,
+				.lineage = *raft_lineage(group->raft),
+				.bytes = message});
+}
+
+struct annex_view group_annex_view(const struct group *group)
+{
+	const struct replica *replica = &group->replica;
+	bool leads = group_leads(group) && !group->restoring && !group->redirects && replica->term == raft_term(group->raft);
+
+	return (struct annex_view){.self = group->self,
+		.voters = group_latest_configuration(group),
+		.leader = group->leader,
+		.lead_term = leads ? replica->term : 0,
+		.needs_snapshot = group->needs_snapshot,
+		.is_ending = group->ending.is_archiving};
+}
+
+bool group_annex_next_peer(const struct group *group, size_t *cursor, struct member *out)
+{
+	while (*cursor < group->peers.count) {
+		const struct group_peer *peer = group->peers.slot[(*cursor)++].value;
+
+		if (peer->in_raft) {
+			*out = (struct member){peer->id, peer->hello.incarnation};
+			return true;
+		}
+	}
+	return false;
+}
+
+void group_annex_transfer(struct group *group, msec now, const struct id *to)
+{
+	group->now = now;
+	raft_transfer(group->raft, now, to);
+	group->dirty = true;
+}
+
+/* ---- for the other parts of the group ---- */
+
+void group_annex_commit(struct group *group, const struct applied *applied)
+{
+	struct bytes commands = applied->command.commands, results = applied->results, command, result;
+
+	while (group->annex.ops && session_command_next(&commands, &command) && session_command_next(&results, &result))
+		group->annex.ops->on_commit(group->annex.self, command, result);
+}
+
+uint64_t group_annex_await(struct group *group)
+{
+	struct group_annex *annex = &group->annex;
+
+	if (annex->ops)
+		annex->awaited = annex->ops->on_snapshot(annex->self);
+	return annex->awaited;
+}
+
+void group_annex_reset(struct group *group)
+{
+	if (!group->annex.ops)
+		return;
+	group->annex.status = (struct annex_status){.refuses_entries = true};
+	group->annex.ops->on_reset(group->annex.self);
+}
+
+enum error group_annex_receive(struct group *group, const struct group_peer *peer, const struct group_message *message)
+{
+	if (!group->annex.ops)
+		return ERROR_MALFORMED;
+	if (!peer->in_raft || !id_equal(&message->lineage, raft_lineage(group->raft)))
+		return OK;
+	return group->annex.ops->on_message(group->annex.self, group->now, &peer->id, message->bytes);
+}

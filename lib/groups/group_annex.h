@@ -1,0 +1,49 @@
+/*
+ * group_annex.h - data that a group's commands produce, but that the owner stores outside the state and its snapshots.
+ *
+ * The annex is a sequence that only grows. A snapshot replaces the commands that would produce it again, so the group stores
+ * or installs one only when the annex is synced up to the snapshot's end. The owners copy missing data between themselves.
+ */
+#ifndef GROUPS_GROUP_ANNEX_H
+#define GROUPS_GROUP_ANNEX_H
+
+#include "groups/group.h"
+
+/* These run inside the group's functions, and may only inspect the group. The bytes are borrowed. */
+struct annex_ops {
+	void (*on_commit)(void *self, struct bytes command, struct bytes result); /* only for committed commands */
+	/* The present state is to be stored or installed as a snapshot. Returns the end of the annex that belongs to it. */
+	uint64_t (*on_snapshot)(void *self);
+	void (*on_reset)(void *self); /* the member has a new incarnation and an empty log */
+	enum error (*on_message)(void *self, msec now, const struct id *peer, struct bytes message);
+	bool (*answers)(struct bytes query); /* the query becomes a GROUP_QUESTION */
+};
+
+struct annex_status {
+	uint64_t synced;
+	bool refuses_entries; /* from a leader, and as a leader */
+	bool refuses_forwarded; /* as a leader, it appends only its own proposals */
+	enum member_condition condition;
+};
+
+/* Call it before the group's first turn. ops and self are borrowed for as long as the group takes input. */
+void group_annex_attach(struct group *group, const struct annex_ops *ops, void *self);
+void group_annex_set_status(struct group *group, msec now, const struct annex_status *status);
+/* Only members of our history receive the message. It may be lost. */
+void group_annex_send(struct group *group, const struct id *peer, enum raft_lane lane, struct bytes message);
+
+struct annex_view {
+	struct member self;
+	const struct configuration *voters; /* the latest; borrowed until the next input */
+	struct id leader;
+	uint64_t lead_term; /* we lead in this term, and have applied all entries of earlier ones; otherwise 0 */
+	bool needs_snapshot;
+	bool is_ending; /* the state may include uncommitted commands */
+};
+
+struct annex_view group_annex_view(const struct group *group);
+/* Iterates over the connected members of our history. *cursor starts at 0. */
+bool group_annex_next_peer(const struct group *group, size_t *cursor, struct member *out);
+void group_annex_transfer(struct group *group, msec now, const struct id *to); /* hands leadership to this voter */
+
+#endif

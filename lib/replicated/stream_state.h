@@ -1,0 +1,45 @@
+/*
+ * stream_state.h - the replicated state machine of a stream. It assigns offsets to records, but does not hold them.
+ *
+ * Its items start with one byte for their type:
+ *
+ *      0  [history, backup, checksum, evicted, retention, runs, extents]
+ *      1  [publisher, next number, offset after its last record]             least recently used first
+ *      2  [name, version, checkpoint]                                         consumer groups, by name
+ */
+#ifndef REPLICATED_STREAM_STATE_H
+#define REPLICATED_STREAM_STATE_H
+
+#include "replica/state.h"
+#include "replicated/stream_extents.h"
+#include "replicated/stream_query.h"
+
+#define STREAM_KIND "stream" /* of the group, which is listed as "stream NAME" */
+
+/* The state without its publishers and consumer groups. */
+struct stream_summary {
+	struct id history; /* in which the current run started */
+	struct id backup; /* that is being restored; zero: none */
+	struct id checksum; /* of all batches so far */
+	uint64_t evicted; /* see stream_result */
+	struct stream_retention retention;
+	size_t runs;
+	struct stream_run run[STREAM_RUNS_MAX];
+	struct stream_extents extents;
+};
+
+/* What one replica knows when it accepts a batch. It is not replicated. */
+struct stream_gate {
+	enum stream_intake intake;
+	msec clock_ahead; /* the time for new records, minus `now` */
+};
+
+struct state stream_state_new(void);
+
+/* The results are borrowed until the next command. */
+const struct stream_summary *stream_state_summary(const struct state *state);
+bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */
+
+void stream_state_set_gate(const struct state *state, struct stream_gate gate);
+
+#endif

@@ -92,6 +92,7 @@ struct record_origin {
 	const char *origin_host;     /* its host name; NULL: unknown */
 	const char *certified_host;  /* the name in the certificate of `from`; NULL: none */
 	const char *certified_source;   /* see wire/stamp.h; NULL: none */
+	uint64_t run;                /* of a replicated stream; 0: not printed */
 	msec produced;               /* when it was first read, msec since 1970; 0: unknown */
 };
 

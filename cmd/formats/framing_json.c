@@ -224,6 +224,12 @@ static void put_stamp(struct buffer *out, const struct record_origin *origin)
 		buffer_append(out, bytes_of_text(",\"certified_source\":"));
 		jsontext_quote(out, bytes_of_text(origin->certified_source));
 	}
+	if (origin->run > 0) {
+		char run[32];
+
+		snprintf(run, sizeof run, ",\"run\":%llu", (unsigned long long)origin->run);
+		buffer_append(out, bytes_of_text(run));
+	}
 	if (origin->produced > 0) {
 		snprintf(produced, sizeof produced, ",\"produced\":%lld", (long long)origin->produced);
 		buffer_append(out, bytes_of_text(produced));

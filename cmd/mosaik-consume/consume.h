@@ -20,6 +20,10 @@ struct consume_source {
 	const char *name;
 	struct consumer *consumer;
 	bool has_producer;         /* a producer has accepted a subscription */
+	bool has_ignored;          /* the warning about a producer beside a replicated stream was printed */
+	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
+	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
+	msec leader_lost_at;
 	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */
 };
 

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "base/minmax.h"
+#include "cmd/mosaik-consume/replicated.h"
 #include "cmd/session/refusal.h"
 #include "node/node_refusal.h"
 
@@ -277,6 +278,8 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 {
 	char peer[ID_SHORT_SIZE];
 
+	if (replicated_on_fact(consume, source_of(consume, fact->consumer), fact))
+		return;
 	id_format_short(&fact->peer, peer);
 	if (fact->kind == CONSUMER_SUBSCRIBED)
 		on_subscribed(consume, fact, peer);

@@ -15,6 +15,7 @@
 
 #include "base/memory.h"
 #include "cmd/mosaik-consume/intake.h"
+#include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/unserved.h"
 #include "cmd/session/awaited.h"
 #include "cmd/session/refusal.h"
@@ -237,7 +238,7 @@ static bool all_ended(const struct consume *consume)
 	for (size_t i = 0; i < consume->source_count; i++)
 		if (consumer_unsettled(consume->source[i].consumer) > 0)
 			return false;
-	return true;
+	return !replicated_awaits_leader(consume);
 }
 
 /* Returns until when the lost producers may be alive behind a failed path or our own restarted tunnel, or 0. */
@@ -273,7 +274,10 @@ static void no_producer(struct consume *consume)
 		consume_finish(consume, EXIT_REFUSED);
 		return;
 	}
-	unserved_report(&unserved);
+	if (replicated_awaits_leader(consume) && !unserved.not_allowed)
+		report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", unserved.stream);
+	else
+		unserved_report(&unserved);
 	consume_finish(consume, unserved.not_allowed ? EXIT_REFUSED : session_found_nobody(&consume->session));
 }
 
@@ -342,6 +346,9 @@ static void interrupt(struct consume *consume, int signal_number, int status)
 
 static bool was_served(const struct consume *consume)
 {
+	for (size_t i = 0; i < consume->source_count; i++)
+		if (consume->source[i].has_producer && consume->source[i].leader != LEADER_UNKNOWN)
+			return true;
 	return consume->readings.running.count > 0 || consume->records > 0 || consume->ends > 0;
 }
 
@@ -358,7 +365,8 @@ static bool holds_records(const struct consume *consume)
 /* While stdout or a command is busy, nothing more is taken. Silence then says nothing about the producers. */
 static bool is_busy(const struct consume *consume)
 {
-	return !consume->writable || (consume->runner && runner_has_job(consume->runner)) || holds_records(consume);
+	return !consume->writable || (consume->runner && runner_has_job(consume->runner)) || holds_records(consume) ||
+		replicated_awaits_leader(consume);
 }
 
 /* is_dry: everything that has arrived was taken. */
@@ -375,7 +383,7 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 		start_no_more(consume);
 	} else if (!was_served(consume) && now >= wait_ends_at(consume)) {
 		no_producer(consume);
-	} else if (!was_served(consume) && !consume->done) {
+	} else if (!was_served(consume) && !consume->done && !replicated_awaits_leader(consume)) {
 		awaited_turn(&consume->session, now, &(struct awaited){AWAITED_PRODUCER, .thing = "stream", .name = consume->source[0].name});
 	}
 }
@@ -462,6 +470,7 @@ static void turn(void *self, msec now)
 	/* Who shares gets more only when it has taken what it has. */
 	if (acks_are_due(&consume->acks, now) || (consume->worker.is_on && is_written && !consume->done))
 		give_receipts(consume, now);
+	replicated_turn(consume, now);
 	look_at_clock(consume, now, !more);
 	if (!is_written && session_is_late(&consume->session, now)) {
 		is_written = flush(consume);   /* only the rest of one record is pending now */
@@ -495,6 +504,7 @@ static msec deadline(void *self)
 	/* A deadline about which turn() would do nothing must be left out: the loop would run again and again without sleeping. */
 	if (consume->done)
 		return due;
+	due = msec_min(due, replicated_deadline(consume));
 	due = msec_min(due, solo_deadline(&consume->worker.solo));
 	if (is_given(settings->idle) && !is_busy(consume))
 		due = msec_min(due, consume->last_record_at + settings->idle);

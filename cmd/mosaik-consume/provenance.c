@@ -9,7 +9,7 @@
 #include "access/host_certificate.h"
 #include "base/memory.h"
 
-/* A source counts only if the collector that reports it has a certificate. */
+/* A source counts only if the collector that reports it has a certificate. A replica does not check sources. */
 static void add_certified_names(struct provenance *provenance, const struct streams_fact *batch)
 {
 	struct bytes source = stamp_origin_source(batch->stamp.origin ? blob_bytes(batch->stamp.origin) : bytes_of(NULL, 0));
@@ -19,13 +19,14 @@ static void add_certified_names(struct provenance *provenance, const struct stre
 	memcpy(provenance->certified_host, batch->certificate->name, strlen(batch->certificate->name));
 	memcpy(provenance->certified_source, source.data, source.size);
 	provenance->record.certified_host = provenance->certified_host;
-	provenance->record.certified_source = source.size > 0 ? provenance->certified_source : NULL;
+	provenance->record.certified_source = source.size > 0 && id_is_zero(&batch->replica) ? provenance->certified_source
+											     : NULL;
 }
 
 struct provenance *provenance_new(const struct session *session, const struct streams_fact *batch, const char *stream)
 {
 	struct provenance *provenance = memory_new(sizeof *provenance);
-	const char *host = session_host_of(session, &batch->peer);
+	const char *host = session_host_of(session, id_is_zero(&batch->replica) ? &batch->peer : &batch->replica);
 
 	snprintf(provenance->host, sizeof provenance->host, "%s", host != NULL ? host : "");
 	if (batch->stamp.origin != NULL) {
@@ -38,6 +39,7 @@ struct provenance *provenance_new(const struct session *session, const struct st
 		.from = batch->peer,
 		.host = host != NULL ? provenance->host : NULL,
 		.sequence = batch->sequence,
+		.run = batch->run,
 		.picked = batch->picked,
 		.wall = runtime_wall(session->runtime),
 		.again = batch->again,

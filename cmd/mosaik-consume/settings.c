@@ -3,6 +3,7 @@
  */
 #include "cmd/mosaik-consume/settings.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/options/stream_offset.h"
@@ -66,10 +67,25 @@ static struct stream_limit limit_of(const char *text)
 	return (struct stream_limit){LIMIT_OFFSET, offset};
 }
 
+/* Returns the text of --from without a leading RUN:. */
+static const char *read_run(struct consume_settings *settings)
+{
+	const char *text = settings->from_text, *colon = text + strspn(text, "0123456789");
+
+	if (*colon != ':')
+		return text;
+	settings->from_run = strtoull(text, NULL, 10);
+	if (!stream_run_is_persistent(settings->from_run) || colon[1 + strspn(colon + 1, "0123456789")] != '\0')
+		usage_error("--from: '%s' is not RUN:OFFSET, with a run as -j prints it; a time needs a date", text);
+	if (settings->as || settings->reply)
+		usage_error("--from RUN:OFFSET is for plain consumers: it cannot be used with --as or --reply");
+	return colon + 1;
+}
+
 void settings_read(struct consume_settings *settings)
 {
 	if (settings->from_text)
-		settings->from = stream_offset_parse("--from", settings->from_text);
+		settings->from = stream_offset_parse("--from", read_run(settings));
 	if (!settings->to_text)
 		return;
 	settings->to = limit_of(settings->to_text);
@@ -86,6 +102,7 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	struct consumer_options options = {.record_max = settings->max_record, .from = settings->from, .to = settings->to,
 		.wants_stamps = has_command || settings->common.framing == FRAMING_JSON, .runs_commands = has_command, .peeks = settings->peek};
 
+	options.from_run = settings->from_run;
 	if (!settings->as && !settings->reply)
 		return options;
 	options.crew = options_id("--as", settings->as ? settings->as : "--reply");

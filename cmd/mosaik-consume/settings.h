@@ -13,6 +13,7 @@ struct consume_settings {
 	const char *as;                /* --as; NULL: we get every record */
 	bool reply;                    /* what the command prints goes back */
 	const char *from_text;         /* --from; NULL: where we were, or as usual */
+	uint64_t from_run;   /* of --from RUN:OFFSET; 0: none */
 	struct origin from;            /* from it */
 	const char *to_text;           /* --to; NULL: no limit */
 	struct stream_limit to;        /* parsed from to_text */

@@ -41,6 +41,7 @@ struct open_record {
 	bool is_suspect;        /* it may have crashed its last member, so it is retried alone. Implies is_marked */
 	/* The rest is not stored. */
 	bool is_held;
+	uint64_t member;        /* held: the key of its member */
 	struct list queue;      /* in one of the lists of its group or member */
 	uint64_t turn;          /* held: its position on the member's link. Dead-lettered: its ticket */
 	msec due;               /* of the next attempt */

@@ -56,7 +56,7 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	announce_card(node->announce)->skills |= SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING |
 		SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE |
 		SKILL_SNAPSHOT_READS | SKILL_JOB_STAMPS;
-	announce_card(node->announce)->skills |= SKILL_PEEKING | SKILL_ROLL_CALL | SKILL_DAMAGE_COUNT;
+	announce_card(node->announce)->skills |= SKILL_PEEKING | SKILL_ROLL_CALL | SKILL_DAMAGE_COUNT | SKILL_REPLICATED;
 	node->exchange = exchange_new(&(struct exchange_options){.catalog = &node->catalog, .log = options->log,
 		.seed = rng_next(&rng), .guest = options->guest}, now);
 	node->streams = streams_new(&(struct streams_options){.self = options->identity->public_key, .log = options->log,

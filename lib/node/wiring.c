@@ -23,6 +23,7 @@
 #include "base/memory.h"
 #include "node/node_internal.h"
 #include "node/node_refusal.h"
+#include "streams/replica_note.h"
 
 void node_fact_put(struct node *node, const struct node_fact *fact)
 {
@@ -134,6 +135,41 @@ static bool has_time_left(const struct node *node, msec now, struct node_consume
 	return true;
 }
 
+/* With a host file, an entry alone must not hide the producers: any host could list it. */
+static bool ignores_producers(const struct node *node, const struct node_consumer *consumer)
+{
+	return consumer_replication(consumer->consumer) >= (node->options.access ? REPLICATION_PERMITTED : REPLICATION_LISTED);
+}
+
+static void drop_ignored_producers(struct node *node, msec now, struct node_consumer *consumer)
+{
+	while (consumer->told.count > 0 && ignores_producers(node, consumer)) {
+		struct id peer = consumer->told.slot[0].key;
+
+		producer_gone(node, now, consumer, &peer);
+		consumer_report_ignored(consumer->consumer, &peer);
+	}
+}
+
+/* Returns false if the peer is to be handled as a producer that owns its stream. */
+static bool tell_of_replica(struct node *node, msec now, struct node_consumer *consumer, const struct card *card, bool is_allowed)
+{
+	struct replica_note note;
+
+	if (is_allowed && replica_note_read(card, &consumer->stream, &note)) {
+		if (id_table_get(&consumer->told, &card->peer))
+			producer_gone(node, now, consumer, &card->peer);
+		consumer_replica_found(consumer->consumer, now, &note, &node->outbox);
+		drop_ignored_producers(node, now, consumer);
+		return true;
+	}
+	consumer_replica_gone(consumer->consumer, now, &card->peer, &node->outbox);
+	if (!is_allowed || !ignores_producers(node, consumer))
+		return false;
+	consumer_report_ignored(consumer->consumer, &card->peer);
+	return true;
+}
+
 static void tell_consumer(struct node *node, msec now, struct node_consumer *consumer, const struct card *card, bool departed)
 {
 	struct peer_verdict verdict = {.allowed = false};
@@ -141,6 +177,8 @@ static void tell_consumer(struct node *node, msec now, struct node_consumer *con
 
 	if (!departed && id_set_has(&card->streams, &consumer->stream))
 		verdict = judge_producer(node, now, consumer, &card->peer);
+	if (tell_of_replica(node, now, consumer, card, verdict.allowed))
+		return;
 	told = id_table_get(&consumer->told, &card->peer);
 	/* While a renewed ticket is validated, the previous one counts until it expires. */
 	if (verdict.is_pending && told && told->start == card->version.start && has_time_left(node, now, consumer, told))
@@ -163,9 +201,13 @@ static void judge(struct node *node, msec now, const struct id *peer)
 
 void node_judge_producer(struct node *node, msec now, const struct id *peer)
 {
-	for (struct node_consumer *consumer = node->consumers; consumer; consumer = consumer->next)
+	for (struct node_consumer *consumer = node->consumers; consumer; consumer = consumer->next) {
 		if (id_table_get(&consumer->told, peer) && !judge_producer(node, now, consumer, peer).allowed)
 			producer_left(node, now, consumer, peer);
+		if (consumer_replication(consumer->consumer) != REPLICATION_NONE && !judge_producer(node, now, consumer, peer).allowed)
+			consumer_replica_gone(consumer->consumer, now, peer, &node->outbox);
+		drop_ignored_producers(node, now, consumer);
+	}
 }
 
 void node_introduce(struct node *node, msec now, struct node_consumer *consumer)

@@ -28,6 +28,7 @@
 
 struct streams;
 struct consumer;
+struct replica_note;
 
 /* Where a consumer begins that a producer does not know: it goes on where it was otherwise. */
 enum origin_kind {
@@ -73,6 +74,7 @@ struct consumer_options {
 	uint64_t room;
 	bool answers;                      /* each record gets an answer */
 	struct origin from;                /* an age counts from consumer_new on. Older releases keep nothing, and do not know it */
+	uint64_t from_run;                 /* of a replicated stream: the run in which `from` was read; 0: not checked */
 	/* The following need SKILL_ACCOUNTING at the producer. */
 	struct stream_limit to;            /* not with a group. An older producer is left with ERROR_OLDER_RELEASE */
 	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
@@ -129,6 +131,15 @@ void consumer_producer_forgotten(struct streams *streams, struct consumer *consu
  */
 void consumer_producer_gone(struct streams *streams, msec now, struct consumer *consumer, const struct id *peer,
 	struct outbox *out);
+
+/* The replicas of a replicated stream are one source, whose `peer` is derived from the id of their Raft group. */
+void consumer_replica_found(struct consumer *consumer, msec now, const struct replica_note *note, struct outbox *out);
+void consumer_replica_gone(struct consumer *consumer, msec now, const struct id *peer, struct outbox *out); /* any peer */
+void consumer_report_ignored(struct consumer *consumer, const struct id *peer); /* puts CONSUMER_IGNORED */
+
+/* The evidence so far that the stream is replicated. PERMITTED: a replica has shown the permission `serve`. */
+enum replication { REPLICATION_NONE, REPLICATION_LISTED, REPLICATION_PERMITTED };
+enum replication consumer_replication(const struct consumer *consumer);
 
 enum channel_state {
 	CHANNEL_CONNECTING,        /* dialled, or asked */

@@ -117,6 +117,8 @@ static void crew_free(struct crew *crew)
 	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
 	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
 	list_remove(&crew->place);
+	buffer_fini(&crew->commit.encoded);
+	checkpoint_records_fini(&crew->commit.failed);
 	record_cursor_fini(&crew->fresh);
 	memory_free(crew);
 }
@@ -171,25 +173,30 @@ static void stop_waiting(struct crew *crew)
 	crew_note_cursor(crew);
 	list_remove(&crew->place);
 	list_append(&producer->absent, &crew->place);
-	if (++producer->absent_count > STREAM_NAMES_MAX)
+	if (++producer->absent_count > STREAM_NAMES_MAX && !producer->options.is_leader)
 		evict_longest_absent(producer);
 	window_update(producer);
 }
 
+struct crew *crew_restore(struct producer *producer, msec now, struct account *account)
+{
+	struct crew *crew = crew_new(producer, now, account);
+
+	LIST_EACH (open, &account->open) {
+		struct open_record *record = open_record_of(open);
+
+		list_append(&crew->unloaded, &record->queue);
+		if (record->holder != 0)
+			crew->reclaim_until = now + RECLAIM_WITHIN;
+	}
+	await_members(crew, now);
+	return crew;
+}
+
 void crews_restore(struct producer *producer, msec now)
 {
-	LIST_EACH (node, &producer->ledger.accounts) {
-		struct crew *crew = crew_new(producer, now, account_of(node));
-
-		LIST_EACH (open, &crew->account->open) {
-			struct open_record *record = open_record_of(open);
-
-			list_append(&crew->unloaded, &record->queue);
-			if (record->holder != 0)
-				crew->reclaim_until = now + RECLAIM_WITHIN;
-		}
-		await_members(crew, now);
-	}
+	LIST_EACH (node, &producer->ledger.accounts)
+		(void)crew_restore(producer, now, account_of(node));
 }
 
 void crew_tick(struct crew *crew, msec now, struct outbox *out)
@@ -227,6 +234,8 @@ bool crew_accepts(const struct producer *producer, const struct wish *wish)
 
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish)
 {
+	if (producer->options.is_leader)
+		return crew_find(producer, &wish->name) != NULL || leader_has_room_for_group(producer);
 	return wish->room == 0 || producer->offsets_limit == 0 || crew_find(producer, &wish->name) != NULL ||
 		ledger_fits_new_group(&producer->ledger, wish->label, wish->criteria, producer->offsets_limit);
 }
@@ -234,7 +243,8 @@ bool crew_can_be_stored(const struct producer *producer, const struct wish *wish
 static struct crew *create_group(const struct subscription *worker, msec now, const struct wish *wish)
 {
 	struct producer *producer = worker->producer;
-	struct beginning begin = start_offset_choose(worker, now, wish);
+	struct beginning begin = producer->options.is_leader ? leader_start_offset(producer, wish)
+							     : start_offset_choose(worker, now, wish);
 	struct account *account = ledger_open_account(&producer->ledger, begin.next, worker->criteria);
 
 	account->is_group = true;
@@ -286,6 +296,7 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	crew->account->presence = PRESENCE_CONNECTED;
 	account_set_label(crew->account, bytes_of_text(wish->label));
 	crew->workers++;
+	crew->commit.has_new_members = true;
 	list_append(&crew->members, &worker->member_place);
 	crew_note_cursor(crew);
 	criteria_free(worker->criteria);

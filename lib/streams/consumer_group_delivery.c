@@ -56,7 +56,10 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 
 	list_remove(&record->queue);
 	if (is_exhausted(crew, record)) {
-		dead_letter(crew, record);
+		if (crew->producer->options.is_leader)
+			crew_note_failed(crew, record);
+		else
+			dead_letter(crew, record);
 		return;
 	}
 	before = queue->prev;
@@ -140,6 +143,7 @@ static void hold(struct subscription *worker, struct assignment *assignment, str
 	list_remove(&record->queue);
 	list_append(&worker->held, &record->queue);
 	record->is_held = true;
+	record->member = worker->key;
 	record->holder = 0;
 	record->turn = worker->given++;
 	worker->held_count++;
@@ -260,7 +264,8 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 {
 	struct subscription *worker, *draining = NULL;
 
-	if (crew->producer->is_paused || crew->number > crew->producer->groups_stored || !crew_load(crew))
+	if (crew->producer->is_paused || crew->number > crew->producer->groups_stored || !crew_is_committed(crew, now) ||
+		!crew_load(crew))
 		return MSEC_NEVER;
 	LIST_EACH (node, &crew->members) {
 		worker = crew_member_of(node);

@@ -61,7 +61,8 @@ struct open_record *crew_next_record(struct crew *crew, msec now)
 	while (list_is_empty(&crew->ready)) {
 		struct bytes encoded;
 
-		if (account->open_count == LEDGER_OPEN_MAX || account->open_bytes >= OPEN_BYTES_MAX || !fetch(crew))
+		if (account->open_count == LEDGER_OPEN_MAX || account->open_bytes >= OPEN_BYTES_MAX ||
+			!crew_may_advance(crew) || !fetch(crew))
 			return NULL;
 		if (criteria_match(crew->account->criteria, record_cursor_peek(&crew->fresh, &encoded))) {
 			struct open_record *open = account_open(account, account->cursor, encoded);

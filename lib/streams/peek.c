@@ -15,6 +15,8 @@ struct beginning peek_begin(const struct subscription *peeker, msec now, const s
 	const struct ledger *ledger = &producer->ledger;
 	uint64_t next = u64_min(ledger_lowest(ledger, PRESENCE_ABSENT), producer->next);
 
+	if (producer->options.is_leader)
+		return leader_start_offset(producer, wish);
 	if (producer_was_read_by(producer, &wish->reader))
 		return (struct beginning){.next = u64_max(wish->reader.next, producer_first(producer))};
 	if (wish->from.kind != ORIGIN_USUAL)

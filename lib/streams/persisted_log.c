@@ -237,8 +237,10 @@ static bool needs_start_lookup(const struct producer *producer, const struct wis
 	return wish->room > 0 ? crew_find(producer, &wish->name) == NULL : !producer_was_read_by(producer, &wish->reader);
 }
 
-static bool needs_end_lookup(const struct wish *wish)
+static bool needs_end_lookup(const struct producer *producer, const struct wish *wish)
 {
+	if (producer->options.is_leader)
+		return !wish->has_end;
 	return wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_END && wish->from.kind != ORIGIN_NEW &&
 		!wish->has_end;
 }
@@ -248,7 +250,7 @@ bool producer_seek(struct producer *producer, msec now, struct stream_link *link
 	bool is_start = needs_start_lookup(producer, wish);
 	struct streams_fact *fact;
 
-	if (producer->past == NULL || (!is_start && !needs_end_lookup(wish)))
+	if (producer->past == NULL || (!is_start && !needs_end_lookup(producer, wish)))
 		return false;
 	link->wish = *wish;
 	link->wish.has_end = !is_start;

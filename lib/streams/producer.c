@@ -170,7 +170,7 @@ static void send_answer(struct subscription *subscription, msec now, const struc
 
 static void start_peeking(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish, struct outbox *out)
 {
-	if (producer->peekers.count == PEEKERS_MAX) {
+	if (producer->peekers.count == (producer->options.is_leader ? STREAM_SUBSCRIBERS_MAX : PEEKERS_MAX)) {
 		criteria_free(wish->criteria);
 		streams_close_link(producer->streams, link, ERROR_NO_CAPACITY, out);
 		return;
@@ -178,6 +178,9 @@ static void start_peeking(struct producer *producer, msec now, struct stream_lin
 	struct subscription *peeker = subscription_new(producer, now, link, wish);
 	struct beginning begin = peek_begin(peeker, now, wish);
 
+	if (producer->options.is_leader && peeker->limit != UINT64_MAX && peeker->limit > producer->next &&
+		start_offset_is_restored(producer, wish))
+		peeker->limit = producer->next; /* the end that it was reading to is lost */
 	number_table_put(&producer->peekers, link->id, peeker);
 	log_peer(producer, now, "peek-started", link, OK);
 	send_answer(peeker, now, wish, begin, out);
@@ -259,6 +262,7 @@ void producer_drop(struct producer *producer)
 		producer_unqueue(first_in_line(producer));
 	number_table_fini(&producer->subscriptions);
 	number_table_fini(&producer->peekers);
+	queue_fini(&producer->write_times);
 	roll_call_fini(&producer->roll_call);
 	number_table_fini(&producer->counts.cut_off);
 	ranges_fini(&producer->counts.damaged_offsets);
@@ -579,7 +583,7 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 		start_peeking(producer, now, link, wish, out);
 		return;
 	}
-	if (verdict.allowed && takeover_is_undecided(producer, now, link, &probed, out)) {
+	if (verdict.allowed && !producer->options.is_leader && takeover_is_undecided(producer, now, link, &probed, out)) {
 		hold(producer, now + PROBE_POLL, link, &probed);
 		return;
 	}

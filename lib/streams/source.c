@@ -50,6 +50,8 @@ struct streams_fact *source_put_fact(struct source *source, enum streams_fact_ki
 	ASSERT(source->link != NULL);
 	fact->consumer = source->consumer;
 	fact->peer = source->peer;
+	fact->replica = source->leader;
+	fact->run = source->leaders != NULL ? source->read->run : 0;
 	fact->link = source->link->id;
 	fact->certificate = source->link->certificate;
 	return fact;
@@ -205,14 +207,16 @@ static void rest_after_end(struct source *source, msec now)
 
 static void after_loss(struct source *source, msec now, bool was_running, enum error reason)
 {
-	if (source->listing != LISTING_PRESENT)
+	if (source->leaders != NULL)
+		source_lose_leader(source, now, was_running, is_refusal(reason));
+	else if (source->listing != LISTING_PRESENT)
 		forget(source);
 	else
 		recover(source, now, was_running, reason);
 }
 
 /* We end the link because of what the peer did on it, or did not do. */
-static void give_up(struct source *source, msec now, enum error reason, struct outbox *out)
+void source_give_up(struct source *source, msec now, enum error reason, struct outbox *out)
 {
 	bool was_running = source->state == SOURCE_RUNNING;
 
@@ -247,6 +251,9 @@ void source_drop(struct source *source)
 	list_remove(&source->absent);
 	let_go(source);
 	read_state_release(&source->consumer->reads, source->read);
+	if (source->leaders != NULL)
+		id_table_free_all(source->leaders);
+	memory_free(source->leaders);
 	memory_free(source);
 }
 
@@ -257,9 +264,9 @@ static bool wants_records(const struct source *source)
 
 static void open_link(struct source *source, struct outbox *out)
 {
-	struct dial dial = {.peer = source->peer, .count = 0};   /* the driver knows the addresses */
+	struct dial dial = {.peer = source->leaders != NULL ? source->leader : source->peer};   /* the driver knows the addresses */
 
-	source->link = streams_add_link(streams_of(source), outbox_connect(out, &dial), &source->peer, LINK_SOURCE);
+	source->link = streams_add_link(streams_of(source), outbox_connect(out, &dial), &dial.peer, LINK_SOURCE);
 	source->link->source = source;
 }
 
@@ -277,6 +284,8 @@ void source_connect(struct source *source, msec now, struct outbox *out)
 		source->state = SOURCE_ENDED;
 		return;
 	}
+	if (source->leaders != NULL && !source_choose_leader(source, now))
+		return;
 	source->state = SOURCE_CONNECTING;
 	open_link(source, out);
 }
@@ -390,14 +399,16 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	}
 	ASSERT(source->state == SOURCE_CONNECTING);
 	source->state = SOURCE_SUBSCRIBING;
+	if (source->leaders != NULL)
+		source->consumer->replication = REPLICATION_PERMITTED;
 	/* It would send everything to each of the crew. */
 	if (source->consumer->options.room > 0 && !source->remembers) {
-		give_up(source, now, ERROR_OLDER_RELEASE, out);
+		source_give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
 	if ((source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) ||
 		(source->consumer->options.peeks && !(source->skills & SKILL_PEEKING))) {
-		give_up(source, now, ERROR_OLDER_RELEASE, out);
+		source_give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
 	source_send_request(source, now, out);
@@ -409,7 +420,7 @@ void source_refuse(struct source *source, msec now, struct outbox *out)
 	if (source_is_repeating_end(source))
 		abandon_end(source, now, out);
 	else
-		give_up(source, now, ERROR_NO_PERMISSION, out);
+		source_give_up(source, now, ERROR_NO_PERMISSION, out);
 }
 
 void source_unlinked(struct source *source, msec now, enum error reason)
@@ -449,7 +460,7 @@ void source_tick(struct source *source, msec now, struct outbox *out)
 	if (source->state != SOURCE_SUBSCRIBING)
 		source_connect(source, now, out);
 	else
-		give_up(source, now, ERROR_NO_ANSWER, out);
+		source_give_up(source, now, ERROR_NO_ANSWER, out);
 }
 
 void source_finish(struct source *source)
@@ -624,6 +635,16 @@ static enum error take_oversized(struct source *source, const struct stream_mess
 	return OK;
 }
 
+static enum error take_damaged(struct source *source, const struct stream_message *message)
+{
+	if (source->state != SOURCE_RUNNING || source->leaders == NULL)
+		return ERROR_MALFORMED;
+	struct streams_fact *fact = source_put_fact(source, CONSUMER_DAMAGED);
+	fact->sequence = message->sequence;
+	fact->count = message->count;
+	return OK;
+}
+
 static enum error take_end(struct source *source, msec now, const struct stream_message *message)
 {
 	struct streams_fact *fact;
@@ -686,6 +707,8 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 		return take_stamp(source, arrival->message);
 	case STREAM_OVERSIZED:
 		return take_oversized(source, arrival->message);
+	case STREAM_DAMAGED:
+		return take_damaged(source, arrival->message);
 	case STREAM_END:
 		return take_end(source, now, arrival->message);
 	case STREAM_SUBSCRIBE:

@@ -18,6 +18,7 @@ struct consumer {
 	msec since;                /* creation time */
 	bool is_stopped;           /* see consumer_stop */
 	struct read_states reads;
+	enum replication replication;
 };
 
 enum source_state {
@@ -54,6 +55,8 @@ struct source_end {
 struct source {
 	struct consumer *consumer;
 	struct id peer;
+	struct id_table *leaders;        /* of a replicated stream; see source_leaders.c. NULL: `peer` is the producer */
+	struct id leader;                /* the one that was dialled last */
 	enum source_state state;
 	struct stream_link *link;        /* NULL: none */
 	struct stream_timer timer;       /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
@@ -112,6 +115,12 @@ void source_put_oversized(struct source *source, uint64_t offset, uint64_t size)
 bool source_check_gap(struct source *source, msec now, const struct stream_message *message);
 void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
 void source_send_request(const struct source *source, msec now, struct outbox *out); /* source_request.c */
+
+void source_give_up(struct source *source, msec now, enum error reason, struct outbox *out); /* closes its link, and retries */
+
+/* source_leaders.c */
+bool source_choose_leader(struct source *source, msec now); /* false: none is listed, and the source waits */
+void source_lose_leader(struct source *source, msec now, bool was_running, bool is_refusal); /* schedules the next attempt */
 
 /* source_end.c */
 void source_end_begin(struct source *source); /* END has arrived for the first time */

@@ -26,7 +26,7 @@ static void send_if_ready(struct source *source, struct outbox *out)
 
 void source_end_begin(struct source *source)
 {
-	bool can_repeat = source->remembers && source->consumer->options.room == 0;
+	bool can_repeat = source->remembers && source->consumer->options.room == 0 && source->leaders == NULL;
 
 	source->end = (struct source_end){.step = can_repeat ? END_RECEIVED : END_CONFIRMED, .link = source->link->id};
 }

@@ -50,6 +50,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_EXPOSED] = 2,
 		[STREAM_PEEK] = 1,
 		[STREAM_OTHERS] = 3,
+		[STREAM_DAMAGED] = 3,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -219,6 +220,11 @@ struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills)
 	cbor_put_bool(&out, stamp->again);
 	cbor_put_bytes(&out, (skills & SKILL_CERTIFIED_NAMES) != 0 ? origin : stamp_origin_claim(origin));
 	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count)
+{
+	return of_numbers(STREAM_DAMAGED, (uint64_t[]){sequence, count});
 }
 
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
@@ -490,7 +496,7 @@ static void decode_intro(struct cbor *in, struct stream_intro *intro)
 		cbor_fail(in);
 }
 
-/* The messages of SKILL_ACCOUNTING. */
+/* The messages of SKILL_ACCOUNTING, and DAMAGED. */
 static void decode_accounting(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_INTRO) {
@@ -504,6 +510,11 @@ static void decode_accounting(struct cbor *in, struct stream_message *message)
 		message->is_marked = cbor_bool(in);
 		message->origin = cbor_bytes(in);
 		if (!stamp_origin_is_valid(message->origin))
+			cbor_fail(in);
+	} else if (message->kind == STREAM_DAMAGED) {
+		message->sequence = cbor_uint_up_to(in, INT64_MAX);
+		message->count = cbor_uint_up_to(in, INT64_MAX);
+		if (message->count == 0)
 			cbor_fail(in);
 	} else if (message->kind == STREAM_OVERSIZED) {
 		message->sequence = cbor_uint(in);
@@ -617,6 +628,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_STAMP:
 	case STREAM_OVERSIZED:
 	case STREAM_EXPOSED:
+	case STREAM_DAMAGED:
 		decode_accounting(in, message);
 		break;
 	}

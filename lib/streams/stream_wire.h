@@ -38,7 +38,8 @@ enum stream_message_kind {
 	STREAM_OVERSIZED = 25,
 	STREAM_EXPOSED = 26,
 	STREAM_PEEK = 27,
-	STREAM_OTHERS = 28
+	STREAM_OTHERS = 28,
+	STREAM_DAMAGED = 29
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -94,7 +95,7 @@ struct stream_message {
 	uint64_t offset;           /* ANSWER: of this part in the whole */
 	uint64_t run;              /* PLACED; not 0 */
 	uint64_t again;            /* PLACED: records before this one may have been seen by another reader */
-	uint64_t count;            /* BATCH, PICKED: records, at least 1 */
+	uint64_t count;            /* BATCH, PICKED, DAMAGED: records, at least 1 */
 	uint64_t span;             /* BATCH, PICKED: how many sequence numbers it covers; sequence + span does not overflow */
 	uint64_t skipped;          /* PICKED, NEXT: records before `sequence` that were not asked for; at most `sequence` */
 	struct bytes picked;       /* PICKED: bit i of `span`, the lowest first: record sequence + i is included; borrowed */
@@ -128,6 +129,7 @@ struct blob *stream_wire_session(const struct stream_session *session);
 struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills); /* skills: of the receiver */
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
 struct blob *stream_wire_exposed(uint64_t position);
+struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count);
 struct blob *stream_wire_peek(void);
 struct blob *stream_wire_others(const struct id *stream, struct bytes list);
 struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteria);

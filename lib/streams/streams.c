@@ -144,6 +144,20 @@ static enum access_verb verb_of(const struct wish *wish)
 	return wish->peeks ? ACCESS_PEEK : wish->room > 0 ? ACCESS_WORK : ACCESS_READ;
 }
 
+/* An older consumer prints a warning only for ERROR_NOT_ALLOWED. */
+static enum error check_capability(struct producer *producer, const struct stream_link *link, const struct wish *wish)
+{
+	enum error reason = producer->options.is_leader ? leader_refusal(link, wish) : OK;
+
+	if (reason != ERROR_OLDER_RELEASE)
+		return reason;
+	struct streams_fact *fact = producer_put_fact(producer, PRODUCER_REFUSED);
+	fact->peer = link->peer;
+	fact->link = link->id;
+	fact->reason = reason;
+	return ERROR_NOT_ALLOWED;
+}
+
 static enum error receive_from_guest(struct streams *streams, msec now, struct stream_link *link,
 	const struct stream_message *message, struct outbox *out)
 {
@@ -184,7 +198,10 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 		refusal.reason = ERROR_STREAM_NOT_FOUND;
 	else if (!may(link, verb_of(&wish), producer->options.name))
 		refusal.reason = ERROR_NO_PERMISSION;
-	else if (message->criteria.size > 0 && criteria_new(message->criteria, &wish.criteria) != OK)
+	else
+		refusal.reason = check_capability(producer, link, &wish);
+	wish.peeks |= producer != NULL && producer->options.is_leader && wish.room == 0;
+	if (refusal.reason == OK && message->criteria.size > 0 && criteria_new(message->criteria, &wish.criteria) != OK)
 		refusal.reason = ERROR_NOT_ALLOWED;
 	if (refusal.reason != OK && producer != NULL)
 		roll_call_answer(&producer->roll_call, &link->peer, NULL);
@@ -202,6 +219,11 @@ static void learn_skills(struct source *source, const struct link *opened)
 {
 	const struct catalog *catalog = source->consumer->streams->catalog;
 
+	if (source->leaders != NULL) {
+		source->skills = SKILL_PEEKING;
+		source->remembers = source->has_accounting = true;
+		return;
+	}
 	if (source->read->run != 0 && catalog != NULL && catalog_find(catalog, &opened->peer) == NULL)
 		return;
 	source->skills = opened->skills;
@@ -224,7 +246,7 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 		ASSERT(link->role == LINK_SOURCE && id_equal(&link->peer, &opened->peer));
 		learn_skills(link->source, opened);
 		link->certificate = opened->certificate;
-		if (may(link, ACCESS_WRITE, link->source->consumer->options.name))
+		if (may(link, link->source->leaders != NULL ? ACCESS_SERVE : ACCESS_WRITE, link->source->consumer->options.name))
 			source_linked(link->source, now, out);
 		else
 			source_refuse(link->source, now, out);

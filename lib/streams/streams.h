@@ -54,6 +54,10 @@
  *     C -> P  PEEK      [27]                       the ATTACH that follows acknowledges nothing; see peek.c
  *     C -> P  OTHERS    [28, stream, list]         other consumers of the stream; see roll_call.h
  *
+ * With SKILL_REPLICATED, from the leader of a replicated stream (leader.h):
+ *
+ *     P -> C  DAMAGED   [29, sequence, count]      the consumer needs these records next, and no replica has them
+ *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is
  * BLAKE3(C(records of batch 1) || C(records of batch 2) || ...): a batch is hashed once, however many read it. C is XXH3
  * (checksum.h): TLS has authenticated every byte already, and BLAKE3 of all of them was a fifth of the work at either end.
@@ -133,6 +137,8 @@ enum streams_fact_kind {
 	CONSUMER_GAP,              /* consumer, peer, link, sequence, count: this many records are missing from there on */
 	/* consumer, peer, link, sequence, size: the record exceeds record_max. A plain consumer also gets CONSUMER_GAP for it */
 	CONSUMER_OVERSIZED,
+	CONSUMER_DAMAGED,          /* consumer, peer, link, sequence, count: see DAMAGED */
+	CONSUMER_IGNORED,          /* consumer, peer: this producer is not read, because the stream is replicated */
 	CONSUMER_ENDED,            /* consumer, peer, link, verified, count, missed: the owner answers with consumer_acknowledge */
 	/*
 	 * consumer, peer, link, reason, retry_failed: no end was seen. The consumer tries again by itself, except after
@@ -148,6 +154,8 @@ struct streams_fact {
 	struct consumer *consumer;
 	struct id peer;
 	link_id link;
+	struct id replica;         /* in facts of a consumer: the leader of a replicated stream; zero: it is not replicated */
+	uint64_t run;              /* BATCH of a replicated stream: its current run */
 	const struct host_certificate *certificate;   /* in facts of a consumer: the producer's, as in struct link */
 	enum error reason;
 	bool acknowledged;         /* UNSUBSCRIBED: END was acknowledged */

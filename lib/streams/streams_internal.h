@@ -20,6 +20,7 @@
 #include "base/rng.h"
 #include "base/table.h"
 #include "streams/backlog.h"
+#include "ledger/checkpoint.h"
 #include "ledger/ledger.h"
 #include "records/picking.h"
 #include "streams/stream_tally.h"
@@ -156,6 +157,7 @@ struct producer {
 	struct number_table subscriptions;     /* struct subscription, by link */
 	struct number_table peekers;           /* the same for peeking consumers; see peek.c */
 	struct roll_call roll_call;
+	struct queue write_times;              /* see leader.c */
 	uint64_t probes;                       /* sent so far; see takeover.c */
 	struct list waiting;                   /* struct stream_link, the longest waiting first */
 	size_t waiting_count;
@@ -454,7 +456,22 @@ struct streams_fact *write_off_record(struct producer *producer, const struct op
 
 /* ---- consumer groups: consumer_group.c (members), consumer_group_records.c (reading), consumer_group_delivery.c (giving, results) ---- */
 
+/* The checkpoints of a group of a replicated stream; see leader_groups.c. */
+struct crew_commit {
+	uint64_t version, horizon;             /* committed; version 0: none is */
+	msec valid_until;                      /* delivery pauses then */
+	struct buffer encoded;                 /* the last checkpoint taken, which the next five describe */
+	msec encoded_at;
+	uint64_t next_version, next_horizon;
+	uint64_t cursor;
+	size_t members;
+	bool has_new_members;                  /* since then */
+	msec due;                              /* of the next checkpoint, or of resending the one in flight */
+	struct checkpoint_records failed;      /* they have used up their attempts, and are not open in the account */
+};
+
 struct crew {
+	struct crew_commit commit;             /* only with options.is_leader */
 	struct list place;                     /* in producer.crews or .absent */
 	struct producer *producer;
 	struct account *account;
@@ -499,6 +516,7 @@ static inline struct open_record *crew_record_of(struct list *node)
 }
 
 void crews_restore(struct producer *producer, msec now);       /* makes a crew of each group in the ledger */
+struct crew *crew_restore(struct producer *producer, msec now, struct account *account); /* of one group */
 struct crew *crew_find(const struct producer *producer, const struct id *name); /* NULL: unknown */
 bool crew_is_done(const struct crew *crew);
 void crew_note_cursor(struct crew *crew);                      /* its cursor or its presence has changed */
@@ -536,6 +554,16 @@ bool crew_answer(const struct subscription *worker, const struct stream_message 
 void crew_note_status(struct subscription *worker, const struct stream_message *status);
 void crew_take(struct subscription *worker, struct given_count given);         /* the first so many that it was given are done */
 void crew_take_back(struct subscription *worker, msec now, const struct departure *how); /* everything that it holds */
+
+/* ---- replicated streams: leader.c, leader_groups.c ---- */
+
+enum error leader_refusal(const struct stream_link *link, const struct wish *wish); /* OK: the consumer has the capability */
+struct beginning leader_start_offset(const struct producer *producer, const struct wish *wish);
+bool leader_has_room_for_group(const struct producer *producer);
+void crew_note_failed(struct crew *crew, struct open_record *record); /* frees it */
+/* These two are always true without options.is_leader. */
+bool crew_is_committed(const struct crew *crew, msec now);     /* recently enough to get records */
+bool crew_may_advance(const struct crew *crew);                /* its cursor */
 
 /* ---- outcome.c ---- */
 

@@ -33,6 +33,7 @@ enum skill {
 	SKILL_CHAINS = 1 << 22,           /* service/client.h: chained commands */
 	SKILL_SESSIONS = 1 << 23,         /* service/client.h: sessions that clients own */
 	SKILL_JOB_STAMPS = 1 << 24,       /* collections/pqueue_stamp.h, pqueue_intake.h, and the failures of lease.h */
+	SKILL_REPLICATED = 1 << 28,       /* streams/leader.h: replicated streams */
 };
 
 /* Capabilities for groups that every version with host certificates has. Never add to this list. */

@@ -102,6 +102,8 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	case PRODUCER_UNDELIVERED:
 	case CONSUMER_BATCH:
 	case CONSUMER_OVERSIZED:
+	case CONSUMER_DAMAGED:
+	case CONSUMER_IGNORED:
 		break;
 	}
 }

@@ -563,6 +563,8 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case PRODUCER_REFUSED:
 	case PRODUCER_UNDELIVERED:
 	case CONSUMER_OVERSIZED:
+	case CONSUMER_DAMAGED:
+	case CONSUMER_IGNORED:
 	case CONSUMER_LOST:
 		break;
 	}

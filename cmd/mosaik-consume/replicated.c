@@ -1,0 +1,139 @@
+/* replicated.c - see replicated.h. */
+#include "cmd/mosaik-consume/replicated.h"
+
+#include <inttypes.h>
+
+#include "cmd/session/refusal.h"
+
+#define ELECTION_WITHIN 5000 /* msec without a leader before the warning */
+
+static void refuse_option(struct consume *consume, const struct consume_source *source, const char *why)
+{
+	report("usage", NULL, "stream '%s' %s", source->name, why);
+	consume_finish(consume, EXIT_USAGE);
+}
+
+static void on_subscribed(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
+{
+	const struct consume_settings *settings = &consume->settings;
+
+	if (settings->end && settings->to.kind == LIMIT_NONE)
+		refuse_option(consume, source, "is replicated and never ends: use --to end or --idle DUR instead of -e");
+	if (!source->has_producer && !consume->worker.is_on && settings->from_run == 0 &&
+		settings->from.kind == ORIGIN_RECORD && fact->sequence < settings->from.value)
+		warn("stream '%s' ends before offset %" PRIu64 ": starting at %" PRIu64, source->name, settings->from.value,
+			fact->sequence);
+	consume->last_record_at = runtime_now(consume->session.runtime);
+	source->leader = LEADER_CONNECTED;
+}
+
+static void on_lost(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
+{
+	if (readings_lose(&consume->readings, fact->link)) {
+		source->leader = LEADER_LOST;
+		source->leader_lost_at = runtime_now(consume->session.runtime);
+	}
+	refusals_hear_access(&consume->refusals, fact, source->name);
+	if (fact->reason == ERROR_NO_PERMISSION && fact->was_there) {
+		refusal_report_denied(node_access(consume_node(consume)), settings_permission(&consume->settings),
+			&(struct access_target){"stream", source->name});
+		consume_finish(consume, EXIT_REFUSED);
+	} else if (fact->reason == ERROR_NOT_ALLOWED && consume->settings.reply) {
+		refuse_option(consume, source, "is replicated, so it accepts no replies (--reply)");
+	} else if (fact->reason != ERROR_STREAM_NOT_FOUND && fact->reason != ERROR_TOO_SLOW) { /* these mean: not the leader */
+		(void)refusals_hear(&consume->refusals, fact);
+	}
+	blob_drop(fact->message);
+}
+
+static void on_damaged(struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
+{
+	uint64_t end = fact->sequence + fact->count;
+
+	report("damaged", NULL,
+		"records %" PRIu64 " to %" PRIu64 " of stream '%s' are damaged on every replica; "
+		"'mosaik-stream trim %s %" PRIu64 "' deletes them and all earlier records",
+		fact->sequence, end - 1, source->name, source->name, end);
+	consume_finish(consume, EXIT_DATA);
+}
+
+static void on_ignored(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
+{
+	char peer[ID_SHORT_SIZE];
+
+	id_table_remove(&consume->lost, &fact->peer);
+	id_format_short(&fact->peer, peer);
+	if (!source->has_ignored)
+		warn("producer %s is ignored, because stream '%s' is replicated: start it with --replicated", peer,
+			source->name);
+	source->has_ignored = true;
+}
+
+bool replicated_on_fact(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
+{
+	bool is_replicated = !id_is_zero(&fact->replica);
+
+	if (fact->kind == CONSUMER_IGNORED)
+		on_ignored(consume, source, fact);
+	else if (fact->kind == CONSUMER_DAMAGED)
+		on_damaged(consume, source, fact);
+	else if (fact->kind == CONSUMER_SUBSCRIBED && is_replicated)
+		on_subscribed(consume, source, fact);
+	else if (fact->kind == CONSUMER_SUBSCRIBED && consume->settings.from_run != 0)
+		refuse_option(consume, source, "is not replicated, so --from cannot name a run");
+	if (fact->kind != CONSUMER_LOST || !is_replicated)
+		return false;
+	on_lost(consume, source, fact);
+	return true;
+}
+
+static msec fails_at(const struct consume *consume, const struct consume_source *source)
+{
+	const struct common *common = &consume->settings.common;
+
+	if (source->leader < LEADER_LOST || !common_waits_bounded(common))
+		return MSEC_NEVER;
+	return msec_after(source->leader_lost_at, msec_max(common->wait, ELECTION_WITHIN));
+}
+
+static msec warns_at(const struct consume_source *source)
+{
+	return source->leader == LEADER_LOST ? source->leader_lost_at + ELECTION_WITHIN : MSEC_NEVER;
+}
+
+void replicated_turn(struct consume *consume, msec now)
+{
+	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
+		struct consume_source *source = &consume->source[i];
+
+		if (source->leader == LEADER_UNKNOWN && consumer_replication(source->consumer) != REPLICATION_NONE &&
+			node_producers_listed(consume_node(consume), source->consumer) == 0) {
+			source->leader = LEADER_LOST;
+			source->leader_lost_at = now;
+		}
+		if (now >= fails_at(consume, source)) {
+			report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", source->name);
+			consume_finish(consume, EXIT_UNAVAILABLE);
+		} else if (now >= warns_at(source)) {
+			warn("stream '%s' has no reachable leader: waiting for one", source->name);
+			source->leader = LEADER_OVERDUE;
+		}
+	}
+}
+
+msec replicated_deadline(const struct consume *consume)
+{
+	msec due = MSEC_NEVER;
+
+	for (size_t i = 0; i < consume->source_count; i++)
+		due = msec_min(due, msec_min(fails_at(consume, &consume->source[i]), warns_at(&consume->source[i])));
+	return due;
+}
+
+bool replicated_awaits_leader(const struct consume *consume)
+{
+	for (size_t i = 0; i < consume->source_count; i++)
+		if (consume->source[i].leader >= LEADER_LOST)
+			return true;
+	return false;
+}

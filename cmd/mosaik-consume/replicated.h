@@ -1,0 +1,14 @@
+/* replicated.h - the messages and exit statuses that only a replicated stream causes. */
+#ifndef CONSUME_REPLICATED_H
+#define CONSUME_REPLICATED_H
+
+#include "cmd/mosaik-consume/consume.h"
+
+/* Sees every fact of the stream except batches. Returns true if the fact needs no further handling. */
+bool replicated_on_fact(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
+/* Warns about a stream that has lost its leader, and fails after -w. */
+void replicated_turn(struct consume *consume, msec now);
+msec replicated_deadline(const struct consume *consume);
+bool replicated_awaits_leader(const struct consume *consume);
+
+#endif

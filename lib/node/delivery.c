@@ -1,0 +1,234 @@
+/* delivery.c - see delivery.h. */
+#include "node/delivery.h"
+
+#include "base/memory.h"
+#include "base/minmax.h"
+#include "node/node_card.h"
+#include "node/node_internal.h"
+#include "streams/replica_note.h"
+
+#define CACHE_BYTES (4u * MIB) /* of the newest records */
+#define READ_TIMEOUT 2000 /* msec until a read without an answer is repeated */
+#define READ_RETRY 100 /* msec until a read that found no record is repeated */
+#define MEASURE_EVERY 1000 /* msec */
+#define WARN_EVERY 60000 /* msec */
+
+struct stream_delivery {
+	struct delivery_options options;
+	struct id stream;
+	struct producer *producer; /* NULL: this replica does not lead */
+	struct number_table reads; /* by offset: the time to repeat the read, as msec */
+	msec measure_at, warn_at, due;
+};
+
+static struct outbox *outbox_of(const struct stream_delivery *delivery)
+{
+	return node_outbox(delivery->options.node, PROTOCOL_STREAMS);
+}
+
+static void list(struct stream_delivery *delivery, msec now, uint64_t term)
+{
+	struct node *node = delivery->options.node;
+	struct id note = replica_note_id(&delivery->stream);
+	char text[REPLICA_NOTE_SIZE];
+
+	(void)node_card_insert(node, now, &announce_card(node->announce)->streams, delivery->options.name);
+	replica_note_text(&delivery->options.group, term, text);
+	node_note_set(node, now, &note, text);
+}
+
+static void unlist(struct stream_delivery *delivery, msec now)
+{
+	struct node *node = delivery->options.node;
+	struct id note = replica_note_id(&delivery->stream);
+
+	if (delivery->producer != NULL)
+		node_stop_producing(node, now, delivery->producer);
+	delivery->producer = NULL;
+	number_table_free_all(&delivery->reads);
+	node_card_remove(node, now, &announce_card(node->announce)->streams, &delivery->stream);
+	node_note_set(node, now, &note, NULL);
+}
+
+struct stream_delivery *delivery_new(const struct delivery_options *options, msec now)
+{
+	struct id stream = node_id_of(options->name);
+
+	if (id_set_has(&announce_card(options->node->announce)->streams, &stream))
+		return NULL;
+	struct stream_delivery *delivery = memory_new(sizeof *delivery);
+	delivery->options = *options;
+	delivery->stream = stream;
+	list(delivery, now, 0);
+	return delivery;
+}
+
+void delivery_free(struct stream_delivery *delivery, msec now)
+{
+	if (delivery == NULL)
+		return;
+	unlist(delivery, now);
+	memory_free(delivery);
+}
+
+void delivery_lead(struct stream_delivery *delivery, msec now, uint64_t term, const struct past *log)
+{
+	struct past past = {.first = log->first, .next = log->next, .run = log->run, .runs = log->runs, .was_clean = true};
+	struct producer_options options = {.accept = delivery->options.accept,
+		.tries_max = delivery->options.attempts_max,
+		.is_leader = true,
+		.keep = CACHE_BYTES,
+		.past = &past,
+		.max_stall = MSEC_NEVER,
+		.linger = MSEC_NEVER};
+
+	ASSERT(term > 0);
+	unlist(delivery, now);
+	delivery->producer = node_produce(delivery->options.node, now, delivery->options.name, &options);
+	delivery->due = now;
+	list(delivery, now, term);
+}
+
+void delivery_follow(struct stream_delivery *delivery, msec now)
+{
+	if (delivery->producer == NULL)
+		return;
+	unlist(delivery, now);
+	list(delivery, now, 0);
+}
+
+void delivery_on_batch(struct stream_delivery *delivery, msec now, struct bytes records, uint64_t count,
+	const struct stamp *stamp)
+{
+	if (delivery->producer == NULL || count == 0)
+		return;
+	producer_stamp(delivery->producer, stamp);
+	leader_write(delivery->producer, now, records, count, outbox_of(delivery));
+}
+
+void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first)
+{
+	if (delivery->producer != NULL)
+		leader_trim(delivery->producer, now, first, outbox_of(delivery));
+}
+
+void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group)
+{
+	char name[ID_SHORT_SIZE];
+
+	if (delivery->producer == NULL || leader_on_checkpoint(delivery->producer, now, group, outbox_of(delivery)))
+		return;
+	id_format_short(&group->name, name);
+	log_event(delivery->options.node->options.log, LOG_WARN, now, "streams",
+		"the checkpoint of consumer group %s of stream '%s' is malformed, so the group starts at the oldest record",
+		name, delivery->options.name);
+}
+
+void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part)
+{
+	for (size_t i = delivery->reads.count; i-- > 0;) {
+		struct number_table_slot read = delivery->reads.slot[i];
+
+		if (read.key < part.sequence || read.key - part.sequence >= u64_max(part.count, 1))
+			continue;
+		if (part.blob != NULL)
+			memory_free(number_table_remove(&delivery->reads, read.key));
+		else
+			*(msec *)read.value = msec_min(*(msec *)read.value, now + READ_RETRY);
+	}
+	if (delivery->producer != NULL && part.blob != NULL)
+		node_supply(delivery->options.node, now, delivery->producer, part);
+	else
+		blob_drop(part.blob);
+}
+
+void delivery_on_damage(struct stream_delivery *delivery, msec now, struct range lost)
+{
+	if (delivery->producer == NULL)
+		return;
+	leader_report_damage(delivery->producer, now, lost, outbox_of(delivery));
+	delivery_supply(delivery, now, (struct supply){.sequence = lost.first, .count = lost.end - lost.first});
+}
+
+void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t token)
+{
+	if (delivery->producer != NULL)
+		node_sought(delivery->options.node, now, token, producer_written(delivery->producer));
+}
+
+static void warn_older(struct stream_delivery *delivery, msec now, const struct id *peer)
+{
+	char name[ID_SHORT_SIZE];
+
+	if (now < delivery->warn_at)
+		return;
+	delivery->warn_at = now + WARN_EVERY;
+	id_format_short(peer, name);
+	log_event(delivery->options.node->options.log, LOG_WARN, now, "streams",
+		"consumer %s is refused: its version cannot read the replicated stream '%s', so upgrade it", name,
+		delivery->options.name);
+}
+
+bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact)
+{
+	const struct delivery_options *options = &delivery->options;
+
+	if (delivery->producer == NULL || fact->producer != delivery->producer)
+		return false;
+	if (fact->kind == PRODUCER_WANTED && number_table_get(&delivery->reads, fact->sequence) == NULL)
+		number_table_put(&delivery->reads, fact->sequence, memory_copy(&now, sizeof now));
+	else if (fact->kind == PRODUCER_SOUGHT)
+		node_sought(options->node, now, fact->link, options->ops->offset_at(options->self, fact->age));
+	else if (fact->kind == PRODUCER_END_SOUGHT)
+		options->ops->barrier(options->self, fact->link);
+	else if (fact->kind == PRODUCER_REFUSED && fact->reason == ERROR_OLDER_RELEASE)
+		warn_older(delivery, now, &fact->peer);
+	blob_drop(fact->message);
+	return true;
+}
+
+static void start_reads(struct stream_delivery *delivery, msec now)
+{
+	for (size_t i = delivery->reads.count; i-- > 0;) {
+		uint64_t offset = delivery->reads.slot[i].key;
+		msec *due = delivery->reads.slot[i].value;
+
+		if (now >= *due && !leader_awaits_record(delivery->producer, offset)) {
+			memory_free(number_table_remove(&delivery->reads, offset));
+			continue;
+		}
+		if (now >= *due) {
+			*due = now + READ_TIMEOUT;
+			delivery->options.ops->read(delivery->options.self, offset);
+		}
+		delivery->due = msec_min(delivery->due, *due);
+	}
+}
+
+static void measure_backlogs(struct stream_delivery *delivery, msec now)
+{
+	struct group_backlog group = {.crew = NULL};
+
+	while (producer_next_backlog(delivery->producer, now, &group))
+		producer_set_backlog_size(delivery->producer, &group,
+			delivery->options.ops->measure(delivery->options.self, now, group.offset));
+	delivery->measure_at = now + MEASURE_EVERY;
+}
+
+void delivery_turn(struct stream_delivery *delivery, msec now)
+{
+	if (delivery->producer == NULL)
+		return;
+	delivery->due = leader_put_checkpoints(delivery->producer, now, delivery->options.ops->put_group,
+		delivery->options.self, outbox_of(delivery));
+	start_reads(delivery, now);
+	if (now >= delivery->measure_at)
+		measure_backlogs(delivery, now);
+	if (streams_has_fact(delivery->options.node->streams))
+		delivery->due = now;
+}
+
+msec delivery_due(const struct stream_delivery *delivery)
+{
+	return delivery->producer != NULL ? msec_min(delivery->due, delivery->measure_at) : MSEC_NEVER;
+}

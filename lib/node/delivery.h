@@ -1,0 +1,63 @@
+/*
+ * delivery.h - serves the consumers of a replicated stream from one of its replicas.
+ *
+ * Every replica lists the stream in its catalog entry. While it leads, it also runs a producer (streams/leader.h). The replica
+ * reports what is committed, and carries out the requests of `delivery_ops`. Those functions must not call back. A request may
+ * be dropped: reads and checkpoints are repeated, and a consumer whose barrier fails connects again.
+ */
+#ifndef NODE_DELIVERY_H
+#define NODE_DELIVERY_H
+
+#include "node/node.h"
+#include "streams/leader.h"
+
+struct stream_delivery;
+
+struct delivery_ops {
+	void (*read)(void *self, uint64_t offset); /* answer with delivery_supply or delivery_on_damage */
+	void (*barrier)(void *self, uint64_t token); /* starts a linearizable read; answer with delivery_on_barrier */
+	/* Proposes the checkpoint, which applies only in this term and if the stored version is `expected` (0: there is none). */
+	void (*put_group)(void *self, const struct stored_group *group, uint64_t expected);
+	uint64_t (*offset_at)(void *self, msec age); /* see producer_sought */
+	struct backlog_size (*measure)(void *self, msec now, uint64_t offset);
+};
+
+struct delivery_options { /* the pointers are borrowed until delivery_free */
+	struct node *node;
+	const char *name;
+	struct id group; /* the id of the Raft group */
+	struct peer_rule accept; /* for consumers; zero: all */
+	uint64_t attempts_max; /* of a consumer group at one record; 0: no limit */
+	const struct delivery_ops *ops;
+	void *self;
+};
+
+struct stream_delivery *delivery_new(const struct delivery_options *options, msec now); /* NULL: the node has that stream */
+void delivery_free(struct stream_delivery *delivery, msec now); /* before the node is freed; accepts NULL */
+
+/*
+ * Call it when this replica leads and has applied an entry of its term, and again if the runs change. log: the committed
+ * `first`, `next` and runs; copied. Then call delivery_on_group for every stored consumer group.
+ */
+void delivery_lead(struct stream_delivery *delivery, msec now, uint64_t term, const struct past *log);
+void delivery_follow(struct stream_delivery *delivery, msec now); /* it does not lead; may be repeated */
+
+/* The rest does nothing unless this replica leads. Report the first three as they are applied, in log order. */
+
+/* records, stamp: borrowed. They need not be in the journal yet. */
+void delivery_on_batch(struct stream_delivery *delivery, msec now, struct bytes records, uint64_t count,
+	const struct stamp *stamp);
+void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first);
+void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
+
+/* Takes the blob. A part without one is ignored, so readers wait at records that are damaged or not synced yet. */
+void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part);
+void delivery_on_damage(struct stream_delivery *delivery, msec now, struct range lost); /* no voter has these records */
+void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t token); /* it has succeeded */
+
+/* Returns whether the fact was about this stream; its message is then dropped. */
+bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact);
+void delivery_turn(struct stream_delivery *delivery, msec now); /* in every turn, after the facts */
+msec delivery_due(const struct stream_delivery *delivery);
+
+#endif

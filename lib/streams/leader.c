@@ -1,0 +1,124 @@
+/* leader.c - start offsets and reads of a replicated stream; see leader.h. */
+#include "streams/leader.h"
+
+#include "base/minmax.h"
+#include "streams/streams_internal.h"
+
+#define WRITE_TIMES_MAX 16384 /* one for each millisecond with a write */
+
+struct write_time {
+	msec at;
+	uint64_t offset;
+};
+
+static void note_write_time(struct producer *producer, msec now)
+{
+	struct queue *times = &producer->write_times;
+	struct write_time oldest;
+
+	if (!queue_is_empty(times) && ((struct write_time *)times->item)[times->count - 1].at == now)
+		return;
+	if (times->count - times->first == WRITE_TIMES_MAX)
+		(void)queue_take(times, &oldest, sizeof oldest);
+	*(struct write_time *)queue_put(times, sizeof oldest) = (struct write_time){now, producer->next};
+}
+
+/* The end of the stream at an earlier time, as far as this term remembers it. */
+static uint64_t end_at(const struct producer *producer, msec at)
+{
+	const struct write_time *time = producer->write_times.item;
+	uint64_t end = producer->next;
+
+	for (size_t i = producer->write_times.count; i > producer->write_times.first && time[i - 1].at > at; i--)
+		end = time[i - 1].offset;
+	return end;
+}
+
+/* The first offset that may have another record than the consumer read there. */
+static uint64_t first_reused(const struct producer *producer, uint64_t run)
+{
+	const struct known_past *past = producer->past;
+	size_t i = 0;
+
+	if (run == producer->run)
+		return producer->next;
+	while (i + 1 < past->runs && (past->run[i].number >> 32 < run >> 32 || past->run[i].number == run))
+		i++;
+	return past->run[i].first;
+}
+
+struct beginning leader_start_offset(const struct producer *producer, const struct wish *wish)
+{
+	uint64_t first = producer_first(producer), next = first;
+
+	if (producer_was_read_by(producer, &wish->reader))
+		return (struct beginning){.next = u64_max(wish->reader.next, first)}; /* the consumer sees the gap */
+	if (wish->reader.run != 0)
+		next = u64_min(wish->reader.next, first_reused(producer, wish->reader.run));
+	else if (wish->from.kind == ORIGIN_RECORD)
+		next = u64_min(wish->from.value, producer->next);
+	else if (wish->from.kind == ORIGIN_NEW ||
+		(wish->from.kind == ORIGIN_USUAL && wish->room == 0 && wish->intro.to.kind == LIMIT_NONE))
+		next = end_at(producer, wish->started_at);
+	return (struct beginning){.next = u64_max(next, first), .missed = first - u64_min(next, first)};
+}
+
+enum error leader_refusal(const struct stream_link *link, const struct wish *wish)
+{
+	if (link->skills == 0 && wish->has_intro)
+		return ERROR_UNKNOWN_PEER; /* its catalog entry has not arrived */
+	return wish->has_intro && (link->skills & SKILL_REPLICATED) ? OK : ERROR_OLDER_RELEASE;
+}
+
+void leader_write(struct producer *producer, msec now, struct bytes records, uint64_t count, struct outbox *out)
+{
+	struct blob *blob = blob_new(BATCH_HEADROOM, records.size);
+
+	memcpy(blob->data + blob->end, records.data, records.size);
+	blob->end += records.size;
+	note_write_time(producer, now);
+	producer_write(producer->streams, now, producer, (struct batch){blob, count}, out);
+}
+
+void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out)
+{
+	if (first <= producer_first(producer))
+		return;
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		checkpoint_records_expire(&crew->commit.failed, first);
+		crew->account->failed = crew->commit.failed.count;
+	}
+	producer_retained_from(producer->streams, now, producer, first, out);
+	/* Ends the reads of deleted records. */
+	producer_supply(producer->streams, now, producer, (struct supply){.sequence = 0, .count = first}, out);
+}
+
+/* The offset whose read delays this consumer; UINT64_MAX: none. */
+static uint64_t awaited_by(const struct subscription *subscription)
+{
+	if (subscription->crew != NULL)
+		return subscription->crew->asks ? subscription->crew->wanted : UINT64_MAX;
+	return subscription->asks ? subscription->unsent : UINT64_MAX;
+}
+
+bool leader_awaits_record(const struct producer *producer, uint64_t offset)
+{
+	for (size_t i = 0; i < producer->peekers.count; i++)
+		if (awaited_by(producer->peekers.slot[i].value) == offset)
+			return true;
+	LIST_EACH (node, &producer->crews)
+		if (crew_of(node)->asks && crew_of(node)->wanted == offset)
+			return true;
+	return false;
+}
+
+void leader_report_damage(struct producer *producer, msec now, struct range lost, struct outbox *out)
+{
+	for (size_t i = 0; i < receiver_count(producer); i++) {
+		struct subscription *subscription = receiver_at(producer, i);
+		uint64_t offset = awaited_by(subscription);
+
+		if (offset >= lost.first && offset < lost.end && !subscription_is_full(subscription))
+			subscription_send(subscription, now, stream_wire_damaged(offset, lost.end - offset), out);
+	}
+}

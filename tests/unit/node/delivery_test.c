@@ -1,0 +1,401 @@
+/* delivery_test.c - consumers of a replicated stream. The nodes are real, and the test plays the Raft group and the journal. */
+#include "tests/unit/node/world.h"
+
+#include "ledger/checkpoint.h"
+#include "node/delivery.h"
+
+enum { FIRST, SECOND, READER, OTHER, NODES };
+
+#define RUN(count) ((uint64_t)(count) << 32 | 7)
+
+struct test_replica {
+	struct stream_delivery *delivery;
+	struct queue reads, barriers;
+	size_t facts;
+};
+
+static struct {
+	struct world *world;
+	struct test_replica replica[READER];
+	size_t leader;
+	uint64_t term;
+	struct stream_run run[2];
+	struct past log;
+	struct range unreadable;
+	bool has_no_quorum;
+	struct stored_group group;
+	struct buffer checkpoint;
+	enum task_outcome outcome; /* of each record that a group member gets */
+	size_t facts;
+	uint64_t marked;
+} rig;
+
+static void on_read(void *self, uint64_t offset)
+{
+	*(uint64_t *)queue_put(&((struct test_replica *)self)->reads, sizeof offset) = offset;
+}
+
+static void on_barrier(void *self, uint64_t token)
+{
+	*(uint64_t *)queue_put(&((struct test_replica *)self)->barriers, sizeof token) = token;
+}
+
+static void on_put_group(void *self, const struct stored_group *group, uint64_t expected)
+{
+	if (self != &rig.replica[rig.leader] || rig.has_no_quorum || expected != rig.group.version)
+		return;
+	buffer_clear(&rig.checkpoint);
+	buffer_append(&rig.checkpoint, group->checkpoint);
+	rig.group = (struct stored_group){group->name, group->version, buffer_bytes(&rig.checkpoint)};
+}
+
+static struct backlog_size measure(void *self, msec now, uint64_t offset)
+{
+	(void)self;
+	return (struct backlog_size){rig.log.next - offset, now};
+}
+
+static const struct delivery_ops ops = {.read = on_read, .barrier = on_barrier, .put_group = on_put_group, .measure = measure};
+
+static void turn_replica(size_t n)
+{
+	struct test_replica *replica = &rig.replica[n];
+	const struct world_node *own = &rig.world->node[n];
+	msec now = rig.world->now;
+	uint64_t number;
+
+	for (; replica->facts < own->fact_count; replica->facts++)
+		if (own->fact[replica->facts].kind == NODE_STREAM)
+			(void)delivery_on_fact(replica->delivery, now, &own->fact[replica->facts].stream);
+	delivery_turn(replica->delivery, now);
+	if (n != rig.leader)
+		return;
+	delivery_on_group(replica->delivery, now, &rig.group);
+	while (!rig.has_no_quorum && queue_take(&replica->barriers, &number, sizeof number))
+		delivery_on_barrier(replica->delivery, now, number);
+	while (queue_take(&replica->reads, &number, sizeof number)) {
+		bool is_readable = number < rig.unreadable.first || number >= rig.unreadable.end;
+
+		delivery_supply(replica->delivery, now,
+			(struct supply){is_readable ? world_batch((uint8_t)number, 1) : NULL, 1, number, NULL});
+	}
+}
+
+static void turn_reader(void)
+{
+	const struct world_node *own = &rig.world->node[READER];
+
+	for (; rig.facts < own->fact_count; rig.facts++) {
+		const struct streams_fact *fact = &own->fact[rig.facts].stream;
+
+		for (uint64_t i = 0;
+			own->fact[rig.facts].kind == NODE_STREAM && fact->kind == CONSUMER_BATCH && i < fact->count; i++) {
+			rig.marked += fact->sequence + i < fact->again;
+			node_done(own->node, fact->link, fact->sequence + i, rig.outcome);
+		}
+	}
+}
+
+static void run(msec span)
+{
+	for (; span > 0; span -= WORLD_LATENCY) {
+		world_run(rig.world, WORLD_LATENCY);
+		turn_replica(FIRST);
+		turn_replica(SECOND);
+		turn_reader();
+	}
+}
+
+/* The previous leader does not learn of the election. */
+static void elect(size_t n)
+{
+	rig.leader = n;
+	delivery_lead(rig.replica[n].delivery, rig.world->now, ++rig.term, &rig.log);
+	delivery_on_group(rig.replica[n].delivery, rig.world->now, &rig.group);
+}
+
+/* Each record is one byte with its offset. */
+static void commit(uint64_t count)
+{
+	struct blob *batch = world_batch((uint8_t)rig.log.next, count);
+
+	delivery_on_batch(rig.replica[rig.leader].delivery, rig.world->now, blob_bytes(batch), count, &(struct stamp){0});
+	rig.log.next += count;
+	blob_drop(batch);
+}
+
+static void trim(uint64_t first)
+{
+	rig.log.first = first;
+	delivery_on_trim(rig.replica[rig.leader].delivery, rig.world->now, first);
+}
+
+static struct consumer *consume(struct consumer_options options)
+{
+	options.record_max = 100;
+	options.crew.byte[0] = options.room > 0;
+	return node_consume(rig.world->node[READER].node, rig.world->now, "orders", &options);
+}
+
+/* Checks the records that have arrived since the last call. */
+static void expect(uint64_t first, uint64_t end)
+{
+	struct buffer *records = &rig.world->node[READER].records;
+
+	assert_int_equal(records->size, end - first);
+	for (size_t i = 0; i < records->size; i++)
+		assert_int_equal(records->data[i], (uint8_t)(first + i));
+	buffer_clear(records);
+}
+
+static struct checkpoint_summary summary(void)
+{
+	struct checkpoint checkpoint;
+
+	assert_int_equal(checkpoint_decode(rig.group.checkpoint, &checkpoint), OK);
+	struct checkpoint_summary result = checkpoint_summarize(&checkpoint, rig.log.first, rig.log.next);
+	checkpoint_records_fini(&checkpoint.records);
+	return result;
+}
+
+static void replace_group(struct checkpoint *checkpoint)
+{
+	struct buffer encoded = {0};
+
+	checkpoint_encode(checkpoint, &encoded);
+	on_put_group(&rig.replica[rig.leader], &(struct stored_group){rig.group.name, 2, buffer_bytes(&encoded)},
+		rig.group.version);
+	buffer_fini(&encoded);
+	checkpoint_records_fini(&checkpoint->records);
+}
+
+/* The stream starts with 10 records on disk. */
+static int set_up(void **state)
+{
+	(void)state;
+	memset(&rig, 0, sizeof rig);
+	rig.world = world_new(NODES);
+	rig.run[0].number = RUN(1);
+	rig.log = (struct past){.next = 10, .run = rig.run, .runs = 1};
+	for (size_t n = 0; n < NODES; n++) {
+		world_start(rig.world, n);
+		if (n != SECOND)
+			world_bootstrap(rig.world, n, SECOND);
+	}
+	for (size_t n = 0; n < READER; n++)
+		rig.replica[n].delivery = delivery_new(&(struct delivery_options){.node = rig.world->node[n].node,
+							       .name = "orders",
+							       .group = {{9}},
+							       .attempts_max = 2,
+							       .ops = &ops,
+							       .self = &rig.replica[n]},
+			0);
+	elect(FIRST);
+	run(500);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	assert_int_equal(rig.world->violations, 0);
+	for (size_t n = 0; n < READER; n++) {
+		delivery_free(rig.replica[n].delivery, rig.world->now);
+		queue_fini(&rig.replica[n].reads);
+		queue_fini(&rig.replica[n].barriers);
+	}
+	buffer_fini(&rig.checkpoint);
+	world_free(rig.world);
+	return 0;
+}
+
+static void a_plain_consumer_starts_at_the_end_and_follows_elections(void **state)
+{
+	(void)state;
+	commit(1);
+	consume((struct consumer_options){0});
+	run(10);
+	commit(4);
+	run(200);
+	expect(11, 15);
+	rig.log.next += 3;
+	elect(SECOND);
+	commit(2);
+	run(500);
+	expect(15, 20);
+	delivery_follow(rig.replica[SECOND].delivery, rig.world->now);
+	elect(FIRST);
+	commit(2);
+	run(500);
+	expect(20, 22);
+	assert_int_equal(rig.marked + world_stream_facts(rig.world, READER, CONSUMER_GAP), 0);
+}
+
+static void a_leader_without_a_quorum_does_not_decide_the_end(void **state)
+{
+	(void)state;
+	rig.has_no_quorum = true;
+	consume((struct consumer_options){.to.kind = LIMIT_END});
+	run(500);
+	expect(0, 0);
+	rig.has_no_quorum = false;
+	rig.log.next = 12;
+	elect(SECOND);
+	run(500);
+	expect(0, 12);
+	assert_true(world_last_stream(rig.world, READER, CONSUMER_ENDED).verified);
+}
+
+static void check_damage(struct consumer_options options)
+{
+	rig.unreadable = (struct range){3, 7};
+	consume(options);
+	run(500);
+	expect(0, 3);
+	rig.unreadable.first = 5;
+	run(500);
+	expect(3, 5);
+	assert_int_equal(world_stream_facts(rig.world, READER, CONSUMER_DAMAGED), 0);
+	delivery_on_damage(rig.replica[FIRST].delivery, rig.world->now, rig.unreadable);
+	run(100);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_DAMAGED).sequence, 5);
+	trim(7);
+	run(500);
+	expect(7, 10);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_GAP).count, 2);
+}
+
+static void a_plain_consumer_waits_at_damage_until_a_repair_or_a_trim(void **state)
+{
+	(void)state;
+	check_damage((struct consumer_options){.from.kind = ORIGIN_OLDEST});
+}
+
+static void a_group_waits_at_damage_until_a_repair_or_a_trim(void **state)
+{
+	(void)state;
+	check_damage((struct consumer_options){.room = 4});
+}
+
+static void a_consumer_that_read_lost_records_continues_at_the_new_run(void **state)
+{
+	(void)state;
+	consume((struct consumer_options){.from = {ORIGIN_RECORD, 4}, .from_run = RUN(1)});
+	run(500);
+	expect(4, 10);
+	assert_false(world_last_stream(rig.world, READER, CONSUMER_SUBSCRIBED).is_older);
+	rig.run[rig.log.runs++] = (struct stream_run){RUN(2), 8};
+	rig.log.next = 13;
+	elect(SECOND);
+	run(500);
+	expect(8, 13);
+	assert_true(world_last_stream(rig.world, READER, CONSUMER_SUBSCRIBED).is_older);
+}
+
+static void a_group_pauses_while_its_checkpoint_is_late(void **state)
+{
+	(void)state;
+	consume((struct consumer_options){.room = 4});
+	run(1000);
+	expect(0, 10);
+	rig.has_no_quorum = true;
+	commit(1);
+	run(CHECKPOINT_AGE_MAX + 20);
+	commit(1);
+	run(500);
+	expect(10, 11);
+	rig.has_no_quorum = false;
+	run(1500);
+	expect(11, 12);
+	assert_int_equal(summary().offset, 12);
+}
+
+static void an_election_marks_only_the_records_that_were_reserved(void **state)
+{
+	(void)state;
+	struct consumer *consumer = consume((struct consumer_options){.room = 100});
+	run(1000);
+	rig.has_no_quorum = true;
+	commit(200);
+	run(500);
+	expect(0, 74);
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, consumer);
+	rig.has_no_quorum = false;
+	elect(SECOND);
+	consume((struct consumer_options){.room = 100});
+	run(2000);
+	expect(10, 210);
+	assert_int_equal(rig.marked, 64);
+}
+
+static void failed_records_survive_an_election_until_a_retry_or_retention(void **state)
+{
+	struct checkpoint checkpoint;
+
+	(void)state;
+	rig.outcome = TASK_FAILED;
+	consume((struct consumer_options){.room = 4});
+	run(2000);
+	assert_int_equal(rig.world->node[READER].records.size, 20);
+	buffer_clear(&rig.world->node[READER].records);
+	rig.outcome = TASK_DONE;
+	elect(SECOND);
+	trim(2);
+	run(1000);
+	assert_int_equal(summary().failed, 8);
+	assert_int_equal(checkpoint_decode(rig.group.checkpoint, &checkpoint), OK);
+	assert_int_equal(checkpoint_retry(&checkpoint, 0, 5), 3);
+	replace_group(&checkpoint);
+	run(1000);
+	expect(2, 5);
+	assert_int_equal(summary().failed, 5);
+	assert_int_equal(summary().backlog, 0);
+}
+
+static void a_running_member_processes_records_again_after_a_rewind(void **state)
+{
+	struct checkpoint checkpoint;
+
+	(void)state;
+	consume((struct consumer_options){.room = 4});
+	run(1000);
+	expect(0, 10);
+	assert_int_equal(checkpoint_decode(rig.group.checkpoint, &checkpoint), OK);
+	checkpoint_rewind(&checkpoint, 6, 99);
+	replace_group(&checkpoint);
+	run(500);
+	expect(6, 10);
+	assert_int_equal(rig.marked, 4);
+}
+
+static void another_producer_of_the_name_is_ignored(void **state)
+{
+	(void)state;
+	struct producer *producer = node_produce(rig.world->node[OTHER].node, rig.world->now, "orders",
+		&(struct producer_options){.max_stall = MSEC_NEVER});
+	run(500);
+	consume((struct consumer_options){0});
+	run(500);
+	assert_int_equal(producer_subscribers(producer), 0);
+	assert_true(world_stream_facts(rig.world, READER, CONSUMER_IGNORED) > 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_plain_consumer_starts_at_the_end_and_follows_elections),
+		TEST(a_leader_without_a_quorum_does_not_decide_the_end),
+		TEST(a_plain_consumer_waits_at_damage_until_a_repair_or_a_trim),
+		TEST(a_group_waits_at_damage_until_a_repair_or_a_trim),
+		TEST(a_consumer_that_read_lost_records_continues_at_the_new_run),
+		TEST(a_group_pauses_while_its_checkpoint_is_late),
+		TEST(an_election_marks_only_the_records_that_were_reserved),
+		TEST(failed_records_survive_an_election_until_a_retry_or_retention),
+		TEST(a_running_member_processes_records_again_after_a_rewind),
+		TEST(another_producer_of_the_name_is_ignored),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -719,12 +719,11 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 	return options;
 }
 
-static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, bool awaits_key, int *status)
+static struct remote *start(struct remote_wanted *wanted, bool has_more_keys, bool awaits_key, int *status)
 {
 	struct group_client_options options = options_of(wanted, awaits_key);
 	const struct access_target target = {wanted->kind, wanted->name};
 	struct remote *remote = memory_new(sizeof *remote);
-	struct client_fact fact;
 
 	remote->wanted = *wanted;
 	remote->has_more_keys = has_more_keys;
@@ -746,6 +745,26 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 		catalog_fetch_widen(&remote->catalog.fetch, catalog_client_now(&remote->catalog));
 	group_client_init(&remote->client, &remote->catalog.fetch, &options);
 	memory_wipe(&options.key, sizeof options.key);
+	return remote;
+}
+
+struct remote *remote_start(struct remote_wanted *wanted)
+{
+	int status = EXIT_UNAVAILABLE;
+	struct remote *remote = start(wanted, false, wanted->common->has_wait, &status);
+
+	if (!remote)
+		exit(status);
+	return remote;
+}
+
+static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, bool awaits_key, int *status)
+{
+	struct remote *remote = start(wanted, has_more_keys, awaits_key, status);
+	struct client_fact fact;
+
+	if (!remote)
+		return NULL;
 	while (!take(remote, &fact)) { /* CLIENT_UP */
 		if (!remote_wait(remote, true, MSEC_NEVER)) {
 			wanted->is_ticket_refused = remote_is_denied(remote) ||

@@ -62,6 +62,8 @@ bool remote_predict_fixed(void *request, const char *types, struct client_reques
 /* Blocks until a member is connected. If there is none, prints an error and exits. Sets wanted->types to the types of the group
  * that was found, as its members list them; borrowed until remote_free. */
 struct remote *remote_find(struct remote_wanted *wanted);
+/* Like remote_find, but returns at once. remote_take delivers CLIENT_UP when a member is connected. */
+struct remote *remote_start(struct remote_wanted *wanted);
 /* Like remote_find, but tries each of these key files and then no key. If no member accepts the client, prints an error, sets
  * *status and returns NULL. It exits only if no node of the network answers. */
 struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys, int *status);

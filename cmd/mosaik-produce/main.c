@@ -13,12 +13,15 @@
 #include "cmd/mosaik-produce/enqueue.h"
 #include "cmd/mosaik-produce/group_command.h"
 #include "cmd/mosaik-produce/produce.h"
+#include "cmd/mosaik-produce/replicated.h"
 #include "cmd/mosaik-produce/router.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "cmd/session/awaited.h"
 #include "cmd/io/stats.h"
 #include "cmd/session/refusal.h"
+#include "node/delivery.h"
 
+#define NAME_CHECK_WITHIN 10000    /* msec after the start in which the catalog may still be arriving */
 #define TURN_BYTES (1024 * 1024)   /* bytes read in one turn, before the network gets its share */
 
 static struct node *node_of(struct produce *produce)
@@ -351,12 +354,36 @@ static const struct publisher_ops ops = {feed, input, is_exhausted, is_flushed, 
 
 /* ---- the program ---- */
 
+/*
+ * The consumers of a replicated stream ignore this producer. One that has been running only warns. So does one with a host file,
+ * because an entry does not prove the permission `serve`.
+ */
+static void check_name(struct produce *produce, msec now)
+{
+	const struct catalog *catalog = node_catalog(node_of(produce));
+	struct id stream = producer_stream(produce->producer);
+
+	if (produce->name_checked >= catalog->revision)
+		return;
+	produce->name_checked = replica_note_is_listed(catalog, &stream) ? UINT64_MAX : catalog->revision;
+	if (produce->name_checked != UINT64_MAX)
+		return;
+	if (node_access(node_of(produce)) || (produce->publisher.has_accepted && now - produce->session->started_at > NAME_CHECK_WITHIN)) {
+		warn("stream '%s' is listed as replicated, and its consumers ignore this producer: use --replicated", produce->stream);
+		return;
+	}
+	report("in-use", NULL, "stream '%s' is replicated: use --replicated, or another name", produce->stream);
+	produce->status = EXIT_CONFIG;
+	publisher_fail(&produce->publisher, now, PUBLISHER_NO_CONSUMER);
+}
+
 static void turn(void *self, msec now)
 {
 	struct produce *produce = self;
 
 	if (!serve_outputs(produce, now))
 		return;
+	check_name(produce, now);
 	file_input_turn(&produce->file_input, now);
 	if (!produce->router && session_stats_due(produce->session, now))
 		produce_print_stats(produce, now);
@@ -519,6 +546,8 @@ int main(int argc, char **argv)
 	int first = options_parse(&command, argc, argv, &produce.settings);
 	int status;
 
+	if (first != argc - 1 && produce.settings.replicated && produce.settings.files.count == 0)
+		usage_error("--replicated needs exactly one STREAM");
 	if (first != argc - 1 && produce.settings.common.framing == FRAMING_JSON) {
 		status = router_run(&produce.settings, argv + first, (size_t)(argc - first));
 		options_free(&command, &produce.settings);
@@ -536,6 +565,8 @@ int main(int argc, char **argv)
 	require_permissions(&produce.settings, produce.stream);
 	if (produce.settings.enqueue || produce.settings.rewind || produce.settings.delete_group) {
 		status = write_to_inbox(&produce.settings, produce.stream);
+	} else if (produce.settings.replicated) {
+		status = replicated_run(&produce.settings, produce.stream);
 	} else {
 		start(&produce);
 		status = session_run(&session);

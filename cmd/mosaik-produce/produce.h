@@ -19,6 +19,7 @@ struct produce {
 	struct produce_settings settings;
 	struct session *session;
 	struct router *router;       /* NULL: this is the only stream, and it reads stdin */
+	uint64_t name_checked; /* the catalog's revision at the last search for replicas of the stream; UINT64_MAX: found */
 	int status;                  /* the exit status, once `producer` is NULL or the wait for consumers has expired */
 	const char *stream;
 	struct producer *producer;

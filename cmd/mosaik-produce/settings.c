@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "replicated/stream_batch.h"
+
 #define FIELD(member, type) OPTION_FIELD(struct produce_settings, member, type)
 
 #define MIN_CONSUMERS_DEFAULT 1
@@ -24,10 +26,11 @@
 static const struct option_row rows[] = {
 	{'m', "message", OPTION_TEXT, FIELD(message, const char *), "TEXT", NULL,
 		"send TEXT as one record, and do not read stdin"},
+	{0, "replicated", OPTION_FLAG, FIELD(replicated, bool), NULL, NULL, "publish to the replicas of mosaik-stream"},
+	{0, "resend", OPTION_FLAG, FIELD(resend, bool), NULL, NULL, NULL},
 	{0, "min-consumers", OPTION_NUMBER, FIELD(min_consumers, uint64_t), "N", "MOSAIK_MIN_CONSUMERS",
 		"wait for N consumers (1; 0 with --keep or --data)"},
-	{0, "max-consumers", OPTION_POSITIVE, FIELD(max_consumers, uint64_t), "N", "MOSAIK_MAX_CONSUMERS",
-		"serve at most N consumers; further ones wait"},
+	{0, "max-consumers", OPTION_POSITIVE, FIELD(max_consumers, uint64_t), "N", "MOSAIK_MAX_CONSUMERS", NULL},
 	{0, "accept-tag", OPTION_TEXTS, FIELD(accept_tags, struct texts), "TAG", "MOSAIK_ACCEPT_TAGS", NULL},
 	{0, "on-slow", OPTION_TEXT, FIELD(on_slow_text, const char *), "POLICY", "MOSAIK_ON_SLOW",
 		"slow consumers: block (default), disconnect, drop"},
@@ -120,6 +123,8 @@ static void read_keep(struct produce_settings *settings)
 
 void settings_read(struct produce_settings *settings)
 {
+	if (settings->replicated && settings->max_record > STREAM_RECORD_MAX)
+		settings->max_record = STREAM_RECORD_MAX;
 	read_keep(settings);
 	read_choices(settings);
 	read_rate(settings);
@@ -179,10 +184,39 @@ static void check_consumers(const struct produce_settings *settings)
 		warn("--max-waiting: at most %d consumers can wait for a producer", STREAM_WAITING_MAX);
 }
 
+/* A publisher has no consumers, so the options about them would have no effect. */
+static void check_replicated(const struct produce_settings *settings)
+{
+	const struct {
+		const char *name;
+		bool is_given;
+	} options[] = {
+		{"keep", settings->keep_text}, {"collect", settings->collect}, {"rewind", settings->rewind},
+		{"delete-group", settings->delete_group}, {"tee", settings->tee}, {"replies", settings->replies},
+		{"undelivered", settings->undelivered}, {"min-consumers", settings->min_consumers != MIN_CONSUMERS_UNSAID},
+		{"max-consumers", settings->max_consumers > 0}, {"max-waiting", settings->max_waiting != MAX_WAITING_DEFAULT},
+		{"accept-tag", settings->accept_tags.count > 0}, {"consumer-tag", settings->consumer_tags.count > 0},
+		{"max-rtt", settings->max_rtt != MSEC_NEVER}, {"on-slow", strcmp(settings->on_slow_text, "block") != 0},
+		{"buffer", settings->buffer != BUFFER_DEFAULT}, {"max-stall", settings->max_stall != MAX_STALL_DEFAULT},
+		{"retry", settings->retry != RETRY_DEFAULT}, {"linger", settings->linger != LINGER_UNSET},
+	};
+
+	if (settings->resend && (!settings->replicated || !settings->data || settings->enqueue))
+		usage_error("--resend needs --replicated and --data DIR, and cannot be used with --enqueue");
+	if (!settings->replicated)
+		return;
+	for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+		if (options[i].is_given)
+			usage_error("--%s cannot be used with --replicated; see mosaik-stream(1)", options[i].name);
+	if (settings->max_record > STREAM_RECORD_MAX && settings->max_record != RECORD_SIZE_MAX)
+		usage_error("--max-record: a record of a replicated stream has at most 1023K");
+}
+
 static void check(const void *of)
 {
 	const struct produce_settings *settings = of;
 
+	check_replicated(settings);
 	check_inbox(settings);
 	check_files(settings);
 	check_consumers(settings);

@@ -35,6 +35,7 @@ struct produce_settings {
 	const char *undelivered;       /* file name; NULL: none */
 	const char *rate_text;         /* NULL: none */
 	struct rate rate;              /* from it */
+	bool replicated, resend;
 	bool tee;
 	bool replies;                  /* print what consumers answer */
 	uint64_t retry;                /* tries of a record that consumers with --as fail at */

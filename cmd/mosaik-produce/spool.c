@@ -13,6 +13,7 @@
 #include "os/directory.h"
 #include "cmd/options/key_file.h"
 #include "keys/key.h"
+#include "publisher/forwarder.h"
 #include "store/store_directory.h"
 
 #define CACHE_BYTES (4u << 20)      /* bytes of records that stay in memory as a cache */
@@ -106,7 +107,21 @@ static uint64_t needed_max(const struct produce_settings *settings)
 	return settings->keep > NEEDED_BYTES ? settings->keep : NEEDED_BYTES;
 }
 
-static struct journal_found open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
+/* Neither kind of spool can interpret the other's record of what was delivered. */
+static void check_kind(const struct produce_settings *settings, const struct id *stream)
+{
+	struct forwarder_state state;
+	struct buffer offsets = {0};
+
+	if (journal_peek_offsets(settings->data, stream, &offsets) == 0 && offsets.size > 0 &&
+		forwarder_state_decode(buffer_bytes(&offsets), &state) != settings->replicated)
+		fail(EXIT_CONFIG, "in-use", NULL, "'%s' has the data of this stream from a producer %s", settings->data,
+			settings->replicated ? "without --replicated; use another directory"
+					     : "with --replicated; add that option");
+	buffer_fini(&offsets);
+}
+
+struct journal_found spool_open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
 	struct journal_spool *files)
 {
 	struct journal_options options = {.directory = settings->data,
@@ -117,11 +132,14 @@ static struct journal_found open_journal(const struct produce_settings *settings
 		.needed_max = needed_max(settings)};
 	struct journal_found found;
 	struct journal *journal;
-	enum store_trouble trouble = journal_open(&options, &journal, &found);
+	struct forwarder_state state;
 
+	check_kind(settings, &options.stream);
+	options.replaces_retention |= settings->replicated;
+	enum store_trouble trouble = journal_open(&options, &journal, &found);
 	if (trouble != STORE_NO_TROUBLE)
 		refuse(settings->data, trouble);
-	if (!persisted_offsets_are_valid(found.offsets))
+	if (!persisted_offsets_are_valid(found.offsets) && !forwarder_state_decode(found.offsets, &state))
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
 			settings->data);
@@ -151,7 +169,7 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 		spool.rule = settings->keep_for != MSEC_NEVER ? DELETE_BY_AGE : DELETE_BY_SIZE;
 	options.keep = settings->keep > SIZE_MAX ? SIZE_MAX : (size_t)settings->keep;
 	if (settings->data) {
-		struct journal_found found = open_journal(settings, runtime, stream, files);
+		struct journal_found found = spool_open_journal(settings, runtime, stream, files);
 
 		for (; past.runs < found.runs; past.runs++)
 			run[past.runs] = (struct stream_run){found.run[past.runs].number, found.run[past.runs].first};

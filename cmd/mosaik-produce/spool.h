@@ -22,6 +22,9 @@ void spool_create_identity(const struct produce_settings *settings, const struct
  * *lock: a descriptor that locks the key, or -1. */
 const struct keypair *spool_identity(const struct produce_settings *settings, const char *stream, struct keypair *own,
 	int *lock);
+/* Opens the journal and the inbox of --data, or exits. */
+struct journal_found spool_open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
+	struct journal_spool *files);
 /* Opens the data of messages->settings, if any, or exits. Creates the producer. The result borrows `messages` and `files`. */
 struct spool spool_open(struct runtime *runtime, const char *stream, struct producer_options options, struct messages *messages,
 	struct journal_spool *files);

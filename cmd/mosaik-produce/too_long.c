@@ -4,7 +4,7 @@
 #include "cmd/options/options.h"
 
 const char *const too_long_hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
-	"--max-record raises the limit", NULL};
+	"--max-record raises the limit, with --replicated to at most 1023K", NULL};
 
 /* Warns about the 1st, 10th, 100th ... such record, because a log may be full of them. */
 static void warn_of_record(const struct record_reader *reader, uint64_t *warned)

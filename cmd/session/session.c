@@ -196,8 +196,7 @@ void session_check_host_name(const char *name)
 		usage_error("--name: the host name must be UTF-8 without control characters");
 }
 
-/* What others read in lists. Writes to out the host's own name if the user gives none. */
-static const char *name_host(const struct common *common, char out[ENTRY_HOST_MAX + 1])
+const char *session_host_name(const struct common *common, char out[ENTRY_HOST_MAX + 1])
 {
 	const char *name = common->host_name;
 
@@ -241,7 +240,7 @@ static void open_runtime(struct session *session, const struct session_options *
 		.has_store = options->has_store, .shares = options->shares, .brief = options->brief, .lan = common->ways & DISCOVER_MDNS,
 		.dht_routers = common->ways & DISCOVER_DHT ? discover_routers() : NULL, .no_names = common->no_names,
 		.timeout = common->has_timeout ? common->timeout : 0,
-		.host = options->guest ? NULL : name_host(common, host),
+		.host = options->guest ? NULL : session_host_name(common, host),
 		.record_max = options->record_max, .relay_rate = options->relay_rate, .purge_after = options->purge_after, .stays_on_hangup = options->stays_on_hangup, .log_level = options_log_level(common),
 		.access = common->ignores_host_file ? common->access : session->host.access, .policies = session->host.policies, .notice = notice,
 		.program_name = program_invocation_short_name, .warn = warn, .program = &around, .self = session};

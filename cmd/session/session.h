@@ -127,6 +127,8 @@ msec session_deadline(const struct session *session);
 /* These exit as session_open would if the tickets of --ticket, or the value of --name, are invalid. */
 struct bearer *session_check_tickets(const struct common *common); /* the caller closes the result; NULL: no tickets */
 void session_check_host_name(const char *name);
+/* The name that this process gives its host, which may be stored in `out`; NULL: none. */
+const char *session_host_name(const struct common *common, char out[ENTRY_HOST_MAX + 1]);
 
 /* For a node with exactly one -p: returns whether that peer is unresolved, or is another node that it has not reached. */
 bool session_misses_only_peer(const struct session *session);

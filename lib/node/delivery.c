@@ -5,7 +5,6 @@
 #include "base/minmax.h"
 #include "node/node_card.h"
 #include "node/node_internal.h"
-#include "streams/replica_note.h"
 
 #define CACHE_BYTES (4u * MIB) /* of the newest records */
 #define READ_TIMEOUT 2000 /* msec until a read without an answer is repeated */

@@ -10,6 +10,7 @@
 
 #include "node/node.h"
 #include "streams/leader.h"
+#include "streams/replica_note.h"
 
 struct stream_delivery;
 

@@ -1,0 +1,354 @@
+/* replicated.c - see replicated.h. */
+#include "cmd/mosaik-produce/replicated.h"
+
+#include <inttypes.h>
+
+#include "cmd/client/remote.h"
+#include "cmd/mosaik-produce/file_input.h"
+#include "cmd/mosaik-produce/intake.h"
+#include "cmd/mosaik-produce/spool.h"
+#include "cmd/mosaik-produce/too_long.h"
+#include "keys/key.h"
+#include "publisher/forwarder.h"
+
+#define TURN_BYTES ((size_t)MIB) /* read before the network is served again */
+#define OUTAGE_WARNING 5000 /* msec without progress; longer than an election */
+#define OUTAGE_MAX 30000 /* msec without progress, unless -w is given */
+#define FULL_WARNING_EVERY 60000 /* msec */
+
+struct publication {
+	const struct produce_settings *settings;
+	const char *stream;
+	struct common common; /* of the client */
+	struct remote *remote;
+	struct forwarder forwarder;
+	struct publisher admission; /* limits the input to the rate and to the room in the spool; it has no producer */
+	struct journal_spool files;
+	struct stream_run run[STREAM_RUNS_MAX];
+	struct blob *origin;
+	struct record_intake intake;
+	struct file_input file_input;
+	bool has_ended; /* the input */
+	int input_status;
+	int signal;
+	msec stop_at; /* from -W or a signal */
+	msec warned_of; /* the start of the last outage that got a warning */
+	msec full_quiet_until;
+	uint64_t losses; /* that were reported */
+};
+
+/* ---- input ---- */
+
+static void end_input(struct publication *self, int status)
+{
+	self->has_ended = true;
+	self->input_status = status;
+	intake_close(&self->intake);
+}
+
+static void on_admission_event(void *self, msec now, enum publisher_event event)
+{
+	(void)now;
+	if (event == PUBLISHER_BROKE) /* --file has found a line that is too long */
+		end_input(self, EXIT_DATA);
+}
+
+static const struct publisher_ops admission_ops = {.notify = on_admission_event};
+
+static void write_batch(struct publication *self, msec now, struct blob *records, uint64_t count)
+{
+	forwarder_write(&self->forwarder, now,
+		(struct spool_batch){records, count, {.produced = runtime_wall(remote_runtime(self->remote))}});
+}
+
+/* Returns whether all whole records that were read are written. At a stop, the rate does not apply. */
+static bool write_batches(struct publication *self, msec now)
+{
+	while (self->settings->data ? spool_has_room(&self->admission.spool, self->signal != 0)
+				    : appender_has_room(&self->forwarder.appender)) {
+		uint64_t most = self->signal != 0 ? UINT64_MAX : pace_allows(&self->admission.pace, now), count;
+		struct blob *records;
+
+		if (most == 0) {
+			self->admission.is_rate_limited = true;
+			return intake_is_exhausted(&self->intake);
+		}
+		if (!intake_take(&self->intake, most, &records, &count)) {
+			end_input(self, EXIT_DATA);
+			return false;
+		}
+		if (records == NULL)
+			return true;
+		pace_spend(&self->admission.pace, self->signal != 0 ? 0 : count);
+		write_batch(self, now, records, count);
+	}
+	return false;
+}
+
+static void read_input(struct publication *self, msec now)
+{
+	struct record_intake *intake = &self->intake;
+	enum stdio_status status = STDIO_OK;
+
+	file_input_turn(&self->file_input, now);
+	if (self->signal == 0)
+		file_input_feed(&self->file_input, now);
+	for (size_t work = 0; status == STDIO_OK && work < TURN_BYTES;) {
+		if (self->has_ended || !write_batches(self, now))
+			return;
+		size_t most = intake->has_ended || !intake->is_readable
+			? SIZE_MAX
+			: publisher_may_read(&self->admission, record_reader_is_empty(intake->reader));
+		status = most > 0 ? intake_read(intake, now, most, &work) : STDIO_AGAIN;
+	}
+	if (status == STDIO_OK)
+		runtime_again(remote_runtime(self->remote));
+	else if (status != STDIO_AGAIN)
+		end_input(self, status == STDIO_END ? EXIT_YES : EXIT_IO);
+}
+
+/* Records that were read from a pipe exist nowhere else. They can follow only a finished import. */
+static void spool_rest(struct publication *self, msec now)
+{
+	uint64_t count, lost = 0;
+	struct blob *records;
+
+	while ((records = intake_take_rest(&self->intake, &count)) != NULL) {
+		if (spool_has_room(&self->admission.spool, true)) {
+			write_batch(self, now, records, count);
+		} else {
+			lost += count;
+			blob_drop(records);
+		}
+	}
+	if (lost == 0)
+		return;
+	report("storage", NULL, "%" PRIu64 " records were read and are lost: the spool was importing its inbox", lost);
+	self->input_status = EXIT_IO;
+}
+
+/* ---- the loop ---- */
+
+static void print_warnings(struct publication *self, msec now)
+{
+	const struct appender *appender = &self->forwarder.appender;
+
+	if (self->losses < appender->losses)
+		report("indeterminate", NULL,
+			"stream '%s' was recovered or restored at offset %" PRIu64
+			", so records that were confirmed to this publisher may be lost; continuing",
+			self->stream, appender->run_first);
+	self->losses = appender->losses;
+	if ((appender->is_full || self->admission.spool.lacks_space) && now >= self->full_quiet_until) {
+		warn("stream '%s': %s; waiting for space", self->stream,
+			appender->is_full ? "the disks of its replicas are full" : "the disk of the spool is full");
+		self->full_quiet_until = now + FULL_WARNING_EVERY;
+	}
+	if (!appender_is_done(appender) && now >= appender->progress_at + OUTAGE_WARNING &&
+		self->warned_of != appender->progress_at) {
+		warn("stream '%s' has no reachable leader that accepts records: %s", self->stream,
+			self->settings->data ? "they wait in the spool" : "waiting for one");
+		self->warned_of = appender->progress_at;
+	}
+}
+
+static bool expects_input(const struct publication *self)
+{
+	return !self->has_ended || (self->settings->follow && self->signal == 0 && self->input_status == EXIT_YES);
+}
+
+/* A spool outlasts any outage while it has an input. */
+static msec gives_up_at(const struct publication *self)
+{
+	const struct appender *appender = &self->forwarder.appender;
+	msec wait = self->settings->common.has_wait ? self->settings->common.wait : OUTAGE_MAX;
+
+	if (appender_is_done(appender) || (self->settings->data && expects_input(self)))
+		return MSEC_NEVER;
+	if (!self->settings->data || appender->phase != APPENDER_STARTING)
+		wait = msec_max(wait, OUTAGE_WARNING);
+	return msec_after(appender->progress_at, wait);
+}
+
+static void turn(struct publication *self, msec now)
+{
+	struct appender *appender = &self->forwarder.appender;
+	struct client_request request;
+	struct client_fact fact;
+	uint64_t ticket;
+
+	while (remote_take(self->remote, &fact))
+		if (appender_on_fact(appender, now, &fact))
+			(void)remote_retry(self->remote, fact.reason);
+	if (self->signal != 0 && !self->admission.is_stopping) {
+		self->admission.is_stopping = true;
+		self->stop_at = msec_min(self->stop_at,
+			now + (appender->phase == APPENDER_STARTING ? PUBLISHER_FINISH_WITHIN : INTERRUPT_WITHIN));
+		intake_stop(&self->intake, now);
+	}
+	forwarder_turn(&self->forwarder, now);
+	self->admission.is_rate_limited = false;
+	if (!self->has_ended)
+		read_input(self, now);
+	while (appender_next(appender, now, &request) && (ticket = remote_send(self->remote, &request)) != 0)
+		appender_sent(appender, now, ticket);
+	print_warnings(self, now);
+}
+
+static msec deadline(const struct publication *self, msec now)
+{
+	const msec due[] = {self->intake.stop_by, self->forwarder.appender.progress_at + OUTAGE_WARNING, self->stop_at,
+		gives_up_at(self)};
+	msec first = forwarder_deadline(&self->forwarder, now);
+
+	for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)
+		first = msec_min(first, due[i] > now ? due[i] : MSEC_NEVER);
+	if (self->admission.is_rate_limited)
+		first = msec_min(first, pace_due(&self->admission.pace));
+	return self->has_ended ? first : msec_min(first, file_input_deadline(&self->file_input));
+}
+
+/* Prints the reason if it is an error. */
+static bool is_over(const struct publication *self, msec now)
+{
+	enum forwarder_fault fault = forwarder_fault(&self->forwarder);
+
+	if (fault == FORWARDER_NEEDS_RESEND)
+		report("indeterminate", NULL,
+			"stream '%s' may already have the next records, and can no longer recognise them%s", self->stream,
+			self->settings->data ? "; --resend sends them anyway" : "");
+	else if (fault == FORWARDER_TOO_LONG)
+		report("too-large", NULL, "the next spooled record is over the maximum of %u bytes; --on-long skip drops it",
+			STREAM_RECORD_MAX);
+	else if (fault == FORWARDER_REJECTED)
+		(void)remote_malformed();
+	if (fault != FORWARDER_OK || (!expects_input(self) && forwarder_is_done(&self->forwarder)))
+		return true;
+	if (now >= self->stop_at && self->signal == 0)
+		report("deadline", NULL, "the timeout (-W) expired");
+	else if (now >= gives_up_at(self))
+		report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", self->stream);
+	return now >= msec_min(self->stop_at, gives_up_at(self));
+}
+
+/* ---- opening and closing ---- */
+
+static void open_forwarder(struct publication *self, msec now)
+{
+	const struct produce_settings *settings = self->settings;
+	struct forwarder_options options = {.resends = settings->resend, .skips_long = settings->on_long == LONG_SKIP};
+	char host[ENTRY_HOST_MAX + 1];
+
+	self->origin = stamp_origin_new(&remote_session(self->remote)->identity.public_key,
+		session_host_name(&settings->common, host));
+	options.origin = blob_bytes(self->origin);
+	key_entropy(&options.random, sizeof options.random);
+	self->admission = (struct publisher){.options = {.ops = &admission_ops, .self = self},
+		.phase = PUBLISHER_RUNNING,
+		.pace = pace_new(settings->rate, now)};
+	if (settings->data) {
+		struct journal_found found = spool_open_journal(settings, remote_runtime(self->remote), self->stream,
+			&self->files);
+
+		for (size_t i = 0; i < found.runs; i++)
+			self->run[i] = (struct stream_run){found.run[i].number, found.run[i].first};
+		options.past = (struct past){.first = found.first,
+			.next = found.next,
+			.run = self->run,
+			.runs = found.runs,
+			.offsets = found.offsets};
+		self->admission.spool = (struct spool){.ops = &journal_spool_ops, .journal = &self->files};
+		options.spool = &self->admission.spool;
+	}
+	forwarder_init(&self->forwarder, now, &options);
+	if (settings->data)
+		journal_sync(self->files.journal);
+}
+
+static void open_input(struct publication *self)
+{
+	struct runtime *runtime = remote_runtime(self->remote);
+	struct id journal = spool_journal_id(self->settings, self->stream);
+
+	self->file_input = (struct file_input){.settings = self->settings,
+		.runtime = runtime,
+		.publisher = &self->admission,
+		.journal = self->files.journal};
+	if (self->settings->files.count > 0)
+		file_input_open(&self->file_input, &journal);
+	intake_open(&self->intake, runtime_loop(runtime), self->settings, NULL);
+}
+
+static void print_outcome(const struct publication *self, const struct forwarder_outcome *outcome)
+{
+	const char *data = self->settings->data;
+
+	if (outcome->verdict == FORWARDED_UNSTORED)
+		report("storage", NULL, "cannot write to '%s': %s; %" PRIu64 " records were read and are lost", data,
+			outcome->error != 0 ? strerror(outcome->error) : "the disk is full", outcome->lost);
+	if (data)
+		report("stopped", NULL, "%" PRIu64 " records were confirmed, and %" PRIu64 " stay in '%s' for the next start",
+			outcome->confirmed, outcome->spooled, data);
+	else
+		report("stopped", NULL,
+			"%" PRIu64 " records were confirmed, the next %" PRIu64
+			" have an unknown outcome, and no later one was published",
+			outcome->confirmed, outcome->unknown);
+}
+
+static int finish(struct publication *self, msec now)
+{
+	static const int status_of[] = {[FORWARDED_UNSTORED] = EXIT_IO,
+		[FORWARDED_MALFORMED] = EXIT_PROTOCOL,
+		[FORWARDED_BAD_DATA] = EXIT_DATA,
+		[FORWARDED_UNKNOWN] = EXIT_DEADLINE,
+		[FORWARDED_NOT_YET] = EXIT_TEMPORARY,
+		[FORWARDED_ALL] = EXIT_YES};
+	struct long_records too_long = self->settings->files.count > 0 ? self->file_input.long_lines
+								       : record_reader_long(self->intake.reader);
+
+	file_input_close(&self->file_input);
+	if (self->settings->data && self->input_status == EXIT_YES) {
+		spool_rest(self, now);
+		intake_warn_of_cut(&self->intake);
+	}
+	too_long.skipped += self->forwarder.skipped;
+	too_long_print_total(too_long);
+	struct forwarder_outcome outcome = forwarder_close(&self->forwarder, now, self->has_ended);
+	int status = self->input_status != EXIT_YES ? self->input_status : status_of[outcome.verdict];
+	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
+		print_outcome(self, &outcome);
+	intake_close(&self->intake);
+	intake_free(&self->intake);
+	publisher_fini(&self->admission);
+	blob_drop(self->origin);
+	remote_session(self->remote)->died_of = self->signal;
+	return status;
+}
+
+int replicated_run(const struct produce_settings *settings, const char *stream)
+{
+	struct publication self = {.settings = settings, .stream = stream, .common = settings->common, .warned_of = MSEC_NEVER};
+	struct remote_wanted wanted = {.common = &self.common,
+		.kind = "stream",
+		.name = stream,
+		.permission = ACCESS_WRITE,
+		.waiting = settings->data ? WAITS_FOR_GROUP : WAITS_FOR_FAILOVER,
+		.is_brief = settings->message && !settings->data};
+
+	self.common.rules = settings->tickets;
+	self.common.has_timeout = true; /* the loop below ends the wait for a leader */
+	self.remote = settings->data ? remote_start(&wanted) : remote_find(&wanted);
+	self.stop_at = remote_session(self.remote)->deadline;
+	remote_deadline(self.remote, MSEC_NEVER);
+	remote_capture_signals(self.remote, &self.signal);
+	msec now = remote_now(self.remote);
+	open_forwarder(&self, now);
+	open_input(&self);
+	session_ready(remote_session(self.remote));
+	do {
+		now = remote_now(self.remote);
+		turn(&self, now);
+	} while (!is_over(&self, now) && remote_wait(self.remote, true, deadline(&self, now)));
+	return remote_free(self.remote, finish(&self, now));
+}

@@ -1,0 +1,9 @@
+/* replicated.h - --replicated: connects the input, a forwarder (publisher/forwarder.h) and a client of the stream's replicas. */
+#ifndef PRODUCE_REPLICATED_H
+#define PRODUCE_REPLICATED_H
+
+#include "cmd/mosaik-produce/settings.h"
+
+int replicated_run(const struct produce_settings *settings, const char *stream); /* returns the exit status */
+
+#endif

@@ -494,10 +494,19 @@ void participant_leave(struct participant *participant, msec now, int status)
 	}
 }
 
+void participant_halt(struct participant *participant, int status)
+{
+	quit(participant, runtime_now(participant->session->runtime));
+	end(participant, status);
+	runtime_again(participant->session->runtime);
+}
+
 void participant_close(struct participant *participant)
 {
 	async_job_abandon(participant->errand);
 	quit(participant, runtime_now(participant->session->runtime));
+	if (participant->options.detach)
+		participant->options.detach(participant->options.self);
 	close_store(participant);
 	if (participant->key_lock >= 0)
 		close(participant->key_lock);

@@ -31,7 +31,8 @@ struct participant_options {
 	void (*opened)(void *self, int status);
 	/* The store is open, and the group has not run yet. Returns EXIT_YES, or prints an error and returns its status. May be NULL. */
 	int (*attach)(void *self, struct group *group);
-	void *self;                      /* first argument of all four */
+	void (*detach)(void *self);      /* called by participant_close, when the group is gone; may be NULL */
+	void *self;                      /* first argument of all these */
 	const struct group_permit *permit;   /* its target is ignored; borrowed; NULL: the default */
 	bool has_machine;                /* as in node.h */
 	bool external;                   /* this and the next three as in group.h */
@@ -66,6 +67,7 @@ struct participant {
 	bool is_online;
 	enum member_condition told_disk;        /* the disk fault that was last reported, or CONDITION_OK */
 	msec measure_at;                 /* when the disk is measured next */
+	uint64_t annex_bytes;            /* set by the owner: its own files, which count as used by the store */
 	uint64_t snapshots;              /* how often the whole content was fetched, the last time at snapshot_version */
 	uint64_t snapshot_version;
 	size_t refused_peers, obstacles; /* as last reported: see group_admission.h */
@@ -108,6 +110,8 @@ void participant_turn(struct participant *participant, msec now);
 msec participant_deadline(const struct participant *participant);
 /* Leaves the group in good order, or only stops: see on_stop. When that is done, the session is left with `status`. */
 void participant_leave(struct participant *participant, msec now, int status);
+/* Quits the group at once, as after a storage failure, and ends with this status. */
+void participant_halt(struct participant *participant, int status);
 /* For session_options.closing: closes whatever is still open. */
 void participant_close(struct participant *participant);
 

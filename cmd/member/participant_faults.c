@@ -215,6 +215,7 @@ static void check_disk(struct participant *participant, msec now)
 		/* The replica keeps running until a write fails, because its memory may hold the last copy. */
 		disk.is_missing = store_is_missing(participant->store);
 		disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
+		disk.used += disk.is_measured ? participant->annex_bytes : 0;
 		participant->measure_at = now + MEASURE_EVERY;
 		group_set_disk(participant->group, &disk);
 	}

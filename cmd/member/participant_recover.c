@@ -36,10 +36,13 @@ static _Noreturn void ask(const struct participant_options *options, const struc
 
 static int tell(const struct participant_options *options, const struct recovered *found)
 {
-	warn("%s '%s' continues from version %llu with this member as the only voter: "
+	bool is_stream = found->next_offset != STATE_FIGURE_NONE;
+	unsigned long long point = is_stream ? found->next_offset : found->position;
+
+	warn("%s '%s' continues from %s %llu with this member as the only voter: "
 		"acknowledged writes after that may be lost", options->kind, options->name,
-		(unsigned long long)found->position);
-	if (printf("%llu\n", (unsigned long long)found->position) < 0 || fflush(stdout) != 0)
+		is_stream ? "offset" : "version", point);
+	if (printf("%llu\n", point) < 0 || fflush(stdout) != 0)
 		fail(EXIT_IO, "stdout", NULL, "cannot write to stdout: %s", strerror(errno));
 	return EXIT_YES;
 }

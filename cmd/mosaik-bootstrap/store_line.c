@@ -14,6 +14,7 @@
 #include "cmd/options/rule_part.h"
 #include "cmd/options/rules.h"
 #include "cmd/options/timing.h"
+#include "cmd/replicated/retention_text.h"
 #include "replica/log_state.h"
 #include "keys/key.h"
 
@@ -23,7 +24,8 @@ struct store_words {
 	struct common common;
 	const char *types;
 	const char *key_path;
-	const char *keep;
+	struct texts keep;
+	uint64_t retry;
 	uint64_t expect;
 	uint64_t capacity;
 	const char *reluctant;
@@ -41,7 +43,8 @@ static const struct option_row rows[] = {
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap with N members (default 1)"},
 	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "pqueue: limit the queue to N entries"},
 	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "collections: replicate, but never vote"},
-	{0, "keep", OPTION_TEXT, FIELD(keep, const char *), "SIZE|N", NULL, "group: retain only the newest commands"},
+	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL, "group, stream: set the retention"},
+	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", NULL, "stream: fail a record after N attempts"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
 	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
 	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, "group: name the state machine"},
@@ -53,10 +56,13 @@ static const struct option_row rows[] = {
 
 static const struct subcommand kinds[] = {{"map", "STORE...", NULL}, {"vec", "STORE...", NULL}, {"set", "STORE...", NULL},
 	{"cell", "STORE...", NULL}, {"once", "STORE...", NULL}, {"pqueue", "STORE...", "run a replica of each collection"},
-	{"group", "GROUP...", "run a member of each replicated log"}, {.name = NULL}};
+	{"stream", "STREAM...", "run a replica of each stream"}, {"group", "GROUP...", "run a member of each replicated log"},
+	{.name = NULL}};
 
-static const struct scope scopes[] = {{"types reader", "map vec set cell once pqueue"}, {"capacity", "pqueue"},
-	{"keep observer reluctant join-only sm-id snapshot-every", "group"}, {.options = NULL}};
+static const struct scope scopes[] = {{"types", "map vec set cell once pqueue"},
+	{"reader", "map vec set cell once pqueue stream"}, {"key", "map vec set cell once pqueue group"},
+	{"keep", "group stream"}, {"retry", "stream"}, {"capacity", "pqueue"},
+	{"observer reluctant join-only sm-id snapshot-every", "group"}, {.options = NULL}};
 
 static const struct command command = {.name = "mosaik-bootstrap --serve",
 	.usage = "'KIND STORE... [options]'",
@@ -106,12 +112,15 @@ static char **copy_words(char *const *word)
 
 static struct store_line line_of(const char *kind, const char *name, const struct store_words *words)
 {
+	bool is_stream = strcmp(kind, STREAM_KIND) == 0;
 	struct store_line line = {.kind = memory_copy_text(kind),
 		.name = memory_copy_text(name),
-		.key_path = words->key_path ? memory_copy_text(words->key_path) : NULL,
+		.key_path = words->key_path && !is_stream ? memory_copy_text(words->key_path) : NULL,
 		.is_log = strcmp(kind, "group") == 0,
 		.expect = (uint8_t)words->expect,
-		.keep = log_retention_parse(words->keep),
+		.is_stream = is_stream,
+		.keep = log_retention_parse(
+			words->keep.count > 0 && !is_stream ? words->keep.text[words->keep.count - 1] : NULL),
 		.join_only = words->join_only || words->reader,
 		.lan = words->lan,
 		.wan = words->wan,
@@ -125,7 +134,11 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 							   : PREFER_NORMAL;
 	if (collection_kind_from_name(bytes_of_text(kind), &line.shape.kind) == OK)
 		line.shape = collection_shape_of(line.shape.kind, words->types, words->capacity);
-	line.listed = line.is_log ? memory_copy_text(name) : listed_name(&line.shape, name);
+	if (is_stream)
+		line.stream = (struct stream_member_options){retention_text_parse(&words->keep), words->retry};
+	line.listed = is_stream ? stream_member_listed(name)
+		: line.is_log   ? memory_copy_text(name)
+				: listed_name(&line.shape, name);
 	read_rules(&words->common.rules, &line);
 	return line;
 }
@@ -152,7 +165,7 @@ static int take_command(const char *kind, char **name, int count, struct store_w
 	if (strcmp(kind, "group") != 0)
 		usage_error("--serve cannot run the command '%s' for a %s; only a group has a state machine",
 			name[count - behind], kind);
-	if (words->keep)
+	if (words->keep.count > 0)
 		usage_error("--keep cannot be used with CMD, whose snapshots compact the log (--snapshot-every)");
 	words->argv = name + count - behind;
 	return count - behind;
@@ -168,7 +181,9 @@ static void refuse_rule_parts(const struct store_words *words, char *const *name
 
 void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
 {
-	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER), .snapshot_every = APPLIER_SNAPSHOT_EVERY};
+	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER),
+		.snapshot_every = APPLIER_SNAPSHOT_EVERY,
+		.retry = STREAM_ATTEMPTS_DEFAULT};
 	struct word_list words;
 	const char *kind;
 	int first, names;
@@ -218,9 +233,10 @@ bool store_line_equal(const struct store_line *a, const struct store_line *b)
 {
 	return strcmp(a->kind, b->kind) == 0 && strcmp(a->listed, b->listed) == 0 && texts_equal(a->key_path, b->key_path) &&
 		a->keep.commands == b->keep.commands && a->keep.bytes == b->keep.bytes && a->expect == b->expect &&
-		a->preference == b->preference && a->join_only == b->join_only && a->lan == b->lan && a->wan == b->wan &&
-		a->reluctance == b->reluctance && a->snapshot_every == b->snapshot_every &&
-		texts_equal(a->machine, b->machine) && commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules);
+		memcmp(&a->stream, &b->stream, sizeof a->stream) == 0 && a->preference == b->preference &&
+		a->join_only == b->join_only && a->lan == b->lan && a->wan == b->wan && a->reluctance == b->reluctance &&
+		a->snapshot_every == b->snapshot_every && texts_equal(a->machine, b->machine) &&
+		commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules);
 }
 
 void store_line_fini(struct store_line *line)
@@ -251,7 +267,7 @@ static struct state make_state(void *self)
 
 struct participant_options store_line_options(struct store_line *line)
 {
-	return (struct participant_options){.kind = line->kind,
+	struct participant_options options = {.kind = line->kind,
 		.name = line->name,
 		.listed = line->listed,
 		.key_path = line->key_path,
@@ -268,6 +284,10 @@ struct participant_options store_line_options(struct store_line *line)
 		.expect = line->expect,
 		.preference = line->preference,
 		.join_only = line->join_only};
+
+	if (line->is_stream)
+		stream_member_configure(&options);
+	return options;
 }
 
 bool store_line_group(struct store_line *line, const struct common *common, struct id *out)

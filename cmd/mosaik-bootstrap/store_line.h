@@ -7,6 +7,7 @@
 
 #include "cmd/member/log_retention.h"
 #include "cmd/member/participant.h"
+#include "cmd/replicated/stream_member.h"
 #include "collections/collection.h"
 
 /* The configuration of one store. It owns its strings. */
@@ -18,7 +19,9 @@ struct store_line {
 	struct ticket_policy *policy;    /* NULL: none */
 	char *rules;       /* their texts, one on each line; NULL: none */
 	bool is_log;       /* a plain group */
-	struct collection_shape shape;   /* only if !is_log */
+	bool is_stream;
+	struct stream_member_options stream;
+	struct collection_shape shape;   /* of a collection */
 	uint8_t expect;
 	struct log_retention keep;       /* retention; only if is_log */
 	enum preference preference;
@@ -27,7 +30,7 @@ struct store_line {
 	bool wan;
 	unsigned reluctance;             /* 0: not reluctant */
 	char *machine;                   /* --sm-id; NULL: none */
-	char **argv;		     /* the state machine, ending with NULL; NULL: none */
+	char **argv;       /* the state machine, ending with NULL; NULL: none */
 	uint64_t snapshot_every;
 };
 

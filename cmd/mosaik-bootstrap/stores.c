@@ -40,6 +40,7 @@ struct served_store {
 	struct participant participant;
 	struct takeover *takeover;   /* STORE_TAKEN_OVER */
 	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
+	struct stream_member *stream; /* NULL: the store is closed, or is no stream */
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
 	bool is_denied;              /* STORE_CLOSED: the last attempt to open it lacked a permission */
@@ -193,6 +194,21 @@ static void drain_store(struct served_store *store, msec now)
 
 static void opened(void *self, int status);
 
+static int attach_stream(void *self, struct group *group)
+{
+	struct served_store *store = self;
+
+	return stream_member_open(&store->participant, group, &store->line.stream, &store->stream);
+}
+
+static void detach_stream(void *self)
+{
+	struct served_store *store = self;
+
+	stream_member_close(store->stream);
+	store->stream = NULL;
+}
+
 static struct participant_options options_of(struct served_store *store)
 {
 	struct participant_options options = store_line_options(&store->line);
@@ -201,6 +217,8 @@ static struct participant_options options_of(struct served_store *store)
 	options.join_only |= store->must_join;
 	options.over = over;
 	options.opened = opened;
+	options.attach = store->line.is_stream ? attach_stream : NULL;
+	options.detach = detach_stream;
 	options.self = store;
 	return options;
 }
@@ -402,6 +420,8 @@ bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fac
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		if (store->takeover && takeover_on_fact(store->takeover, fact))
 			return true;
+		if (stream_member_fact(store->stream, now, fact))
+			return true;
 		if (!is_open(store) || !participant_fact(&store->participant, now, fact, &event))
 			continue;
 		supervisor_on_fact(store->machine, now, &event);
@@ -439,6 +459,7 @@ static void store_turn(struct served_store *store, msec now)
 		drain_store(store, now);
 	if (supervisor_turn(store->machine, now))
 		set_trouble(store);
+	stream_member_turn(store->stream, now);
 	if (is_open(store))
 		participant_turn(&store->participant, now);
 	if (is_open(store) && store->participant.is_online)
@@ -565,7 +586,7 @@ msec stores_deadline(const struct stores *stores)
 		else
 			due = msec_min(due, participant_deadline(&store->participant));
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		due = msec_min(due, supervisor_deadline(store->machine));
+		due = msec_min(due, msec_min(supervisor_deadline(store->machine), stream_member_deadline(store->stream)));
 	return due;
 }
 

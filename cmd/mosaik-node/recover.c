@@ -29,6 +29,7 @@
 #include "collections/lease.h"
 #include "os/directory.h"
 #include "replica/log_state.h"
+#include "replicated/stream_state.h"
 #include "store/store_recover.h"
 #include "store/store_survey.h"
 
@@ -197,6 +198,8 @@ static struct state empty_state(const struct store_label *label)
 
 	if (strcmp(kind, "group") == 0)
 		return log_state_named(*machine ? machine : NULL);
+	if (strcmp(kind, STREAM_KIND) == 0)
+		return stream_state_new();
 	snprintf(listed, sizeof listed, "%s any %s%s%s", kind, label->value[STORE_LABEL_TYPES], *capacity ? " " : "", capacity);
 	return values_read_listed(bytes_of_text(listed), &shape, &name) == OK ? collection_new(&shape) : (struct state){0};
 }
@@ -258,6 +261,9 @@ static void report_problems(struct host_recovery *run, const struct surviving_st
 		warn("%s '%s': using the quarantined store '%s'", about.kind, about.name, store->result.quarantined);
 	if (store->result.is_wal_lost)
 		warn("%s '%s': the write-ahead log is missing or damaged; prefer an intact survivor", about.kind, about.name);
+	if (store->outcome == STORE_RECOVERED && store->result.found.next_offset != STATE_FIGURE_NONE)
+		warn("stream '%s': a recovery starts a new run at offset %llu", about.name,
+			(unsigned long long)store->result.found.next_offset);
 	if (store->outcome == STORE_RECOVER_TROUBLE) {
 		errno = store->error;
 		run->status = participant_tell_trouble(&about, store->result.trouble);

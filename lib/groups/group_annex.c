@@ -35,11 +35,10 @@ struct annex_view group_annex_view(const struct group *group)
 	bool leads = group_leads(group) && !group->restoring && !group->redirects && replica->term == raft_term(group->raft);
 
 	return (struct annex_view){.self = group->self,
-		.voters = group_latest_configuration(group),
+		.voters = group->sync.active ? &group->sync.meta.configuration : group_latest_configuration(group),
 		.leader = group->leader,
 		.lead_term = leads ? replica->term : 0,
-		.needs_snapshot = group->needs_snapshot,
-		.is_ending = group->ending.is_archiving};
+		.needs_snapshot = group->needs_snapshot};
 }
 
 bool group_annex_next_peer(const struct group *group, size_t *cursor, struct member *out)

@@ -38,7 +38,6 @@ struct annex_view {
 	struct id leader;
 	uint64_t lead_term; /* we lead in this term, and have applied all entries of earlier ones; otherwise 0 */
 	bool needs_snapshot;
-	bool is_ending; /* the state may include uncommitted commands */
 };
 
 struct annex_view group_annex_view(const struct group *group);

@@ -44,7 +44,7 @@ static uint64_t leftover_of(const struct raft *raft, const struct image *image)
 }
 
 /* The hash of the state after the last entry. Zero if there is no state, or if the snapshot is not one of it. */
-static struct id hash_of(const struct raft *raft, const struct recovery_input *input)
+static struct id hash_of(const struct raft *raft, const struct recovery_input *input, struct state_figures *figures)
 {
 	const struct image *image = input->image;
 	struct replica replica;
@@ -58,6 +58,8 @@ static struct id hash_of(const struct raft *raft, const struct recovery_input *i
 		while (replica.index < raft_last(raft))
 			replica_apply(&replica, raft_entry(raft, replica.index + 1), NULL, &applied);
 		hash = replica.state.ops->hash(replica.state.self);
+		if (replica.state.ops->figures != NULL)
+			replica.state.ops->figures(replica.state.self, figures);
 	}
 	replica_clear(&replica);
 	return hash;
@@ -97,13 +99,15 @@ static void append_configuration(const struct raft *raft, const struct recovered
 	blob_drop(entry.payload);
 }
 
-static struct persist *make_request(const struct raft *raft, const struct recovery_input *input, const struct recovered *from)
+static struct persist *make_request(const struct raft *raft, const struct recovery_input *input, struct recovered *from)
 {
-	const struct lineage_point parent = {*raft_lineage(raft), from->position, hash_of(raft, input)};
+	struct state_figures figures = {.next_offset = STATE_FIGURE_NONE};
+	const struct lineage_point parent = {*raft_lineage(raft), from->position, hash_of(raft, input, &figures)};
 	const struct image *image = input->image;
 	struct persist *request = persist_new(1);
 	struct rng rng;
 
+	from->next_offset = figures.next_offset;
 	rng_init(&rng, input->seed ^ image->hard.incarnation);
 	request->has_hard = true;
 	request->hard.lineage = new_lineage(raft, &parent, &rng);

@@ -21,6 +21,7 @@ struct recovered {
 	uint64_t index, term;            /* of the last entry */
 	uint64_t position;               /* users' commands up to there */
 	size_t voters;                   /* in force there */
+	uint64_t next_offset;            /* as in state_figures */
 };
 
 enum recovery {

@@ -85,7 +85,7 @@ bool journal_next_notice(struct journal *journal, struct journal_notice *out)
 
 /* ---- releasing ---- */
 
-static void drop_batches(struct queue *batches)
+void journal_drop_batches(struct queue *batches)
 {
 	struct journal_batch batch;
 
@@ -102,12 +102,16 @@ static void journal_free(struct journal *journal)
 	struct queue *const queue[] = {&journal->marks, &journal->events, &journal->damaged, &journal->to_delete,
 		&journal->job.to_delete, &journal->job.batches, &journal->requests, &journal->parts};
 	struct journal_part part;
+	struct journal_request request;
 
 	for (size_t i = 0; i < sizeof fd / sizeof fd[0]; i++)
 		if (fd[i] >= 0)
 			close(fd[i]);
-	drop_batches(&journal->waiting);
-	drop_batches(&journal->stored);
+	journal_drop_batches(&journal->waiting);
+	journal_drop_batches(&journal->stored);
+	journal_drop_batches(&journal->reading.patch.batches);
+	while (queue_take(&journal->requests, &request, sizeof request))
+		journal_drop_batches(&request.patch);
 	while (journal_next_part(journal, &part))
 		journal_part_fini(&part);
 	journal_part_fini(&journal->reading.part);
@@ -154,7 +158,7 @@ bool journal_task_end(struct journal *journal, struct journal_task *task)
 	return false;
 }
 
-static void finish_job(struct journal *journal)
+void journal_finish_job(struct journal *journal)
 {
 	if (!journal->writer.is_running)
 		return;
@@ -164,7 +168,7 @@ static void finish_job(struct journal *journal)
 
 void journal_sync(struct journal *journal)
 {
-	finish_job(journal);
+	journal_finish_job(journal);
 	journal_write_now(journal);
 	journal_write_start(journal);
 }
@@ -345,7 +349,7 @@ struct journal_closed journal_close(struct journal *journal)
 	ASSERT(!journal->is_closed);
 	journal->is_closed = true;
 	wait_for(&journal->reader);
-	finish_job(journal);
+	journal_finish_job(journal);
 	journal->is_urgent = journal->is_urgent || (journal->is_dirty && queue_is_empty(&journal->waiting));
 	journal_write_now(journal);
 	if (journal->error == 0 && has_lost_segment(journal))

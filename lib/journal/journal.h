@@ -121,10 +121,16 @@ uint64_t journal_trim(struct journal *journal, struct journal_needs needs, msec 
 
 #define JOURNAL_PART_MAX (1024u * 1024) /* bytes, unless a single batch is larger */
 
+struct journal_bounds {
+	uint32_t count, size; /* records and bytes of one batch */
+	msec wall;
+};
+
 struct journal_part {
 	struct blob *records;   /* one reference, with headroom. NULL: `count` records are damaged or were deleted */
 	uint64_t sequence, count;
 	struct queue stamps;    /* struct stamp_span, ascending, the first at `sequence`; empty without records */
+	struct queue batches;   /* struct journal_bounds, in order */
 };
 
 /* Requests the synced record at this offset and some that follow it. Answers come in the order of the requests. */

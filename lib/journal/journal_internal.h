@@ -8,6 +8,8 @@
  *      journal_job.c      the writer thread's system calls
  *      journal_trim.c     retention
  *      journal_read.c     reading, in another thread
+ *      journal_edit.c     see journal_edit.h
+ *      journal_patch.c    rewrites a damaged segment, in the thread that reads
  *
  * Only the loop touches `struct journal`. A thread uses its own job and nothing else; synced bytes never change.
  */
@@ -24,6 +26,7 @@
 #define JOURNAL_CURSORS 16       /* cached read positions, so that sequential reads need no search */
 #define JOURNAL_AGE_PARTS 8      /* a segment spans at most this fraction of the retention */
 #define JOURNAL_CLEAN_NAME "clean"
+#define JOURNAL_PATCH_NAME "patch" /* a segment while it is rewritten */
 #define JOURNAL_MARKER ".first"  /* suffix of the file that records a deletion if `places` cannot be written */
 #define JOURNAL_MARKER_SIZE (JOURNAL_NAME_SIZE + sizeof JOURNAL_MARKER)
 
@@ -48,6 +51,17 @@ struct journal_job {
 	size_t offsets_capacity; /* after the offsets file was written; see journal_offsets_capacity */
 };
 
+struct journal_request {
+	uint64_t sequence;
+	struct queue patch; /* struct journal_batch; empty: it is a read */
+};
+
+struct journal_patch {
+	struct queue batches;
+	struct journal_segment segment; /* as it was rewritten */
+	uint64_t end; /* offset after its last batch */
+};
+
 struct journal_reading {
 	int directory;
 	struct id stream;
@@ -55,6 +69,7 @@ struct journal_reading {
 	uint64_t end;      /* offset after the segment's last record */
 	uint64_t sequence; /* the requested offset */
 	struct journal_cursor cursor;
+	struct journal_patch patch;
 
 	struct journal_part part; /* without records: the whole damaged range, which may begin before `sequence` */
 	bool has_bad_header;
@@ -119,7 +134,7 @@ struct journal {
 	struct journal_task writer;
 	uv_timer_t retry, checkpoint;
 
-	struct queue requests;   /* uint64_t: offsets to read */
+	struct queue requests;   /* struct journal_request */
 	struct queue parts;      /* struct journal_part */
 	struct {
 		uint64_t segment;
@@ -134,6 +149,8 @@ struct journal {
 };
 
 /* journal.c */
+void journal_drop_batches(struct queue *batches);
+void journal_finish_job(struct journal *journal); /* blocks until the writer thread is idle */
 void journal_notify(struct journal *journal, struct journal_event event);
 /* Queues notices for the parts of the range that were not reported before. */
 void journal_report_damage(struct journal *journal, uint64_t segment, struct journal_range range);
@@ -161,6 +178,18 @@ void journal_write_start(struct journal *journal);   /* starts a job if there is
 void journal_write_collect(struct journal *journal); /* applies the result of a finished job */
 void journal_write_now(struct journal *journal);     /* runs jobs in this thread for as long as they make progress */
 void journal_write_roll(struct journal *journal);    /* starts a new segment at the synced end */
+
+/* journal_trim.c */
+void journal_trim_oldest(struct journal *journal);
+
+/* journal_read.c */
+void journal_read_request(struct journal *journal, struct journal_request request);
+bool journal_read_is_damage(int error);
+
+/* journal_patch.c */
+void journal_patch_prepare(struct journal *journal, uint64_t sequence); /* lists a segment for an offset before the first */
+void journal_patch_run(struct journal_reading *reading);
+void journal_patch_collect(struct journal *journal);
 
 /* journal_job.c */
 void journal_job_run(struct journal_job *job);

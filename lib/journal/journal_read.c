@@ -15,6 +15,7 @@ void journal_part_fini(struct journal_part *part)
 	while (queue_take(&part->stamps, &span, sizeof span))
 		stamp_drop(&span.stamp);
 	queue_fini(&part->stamps);
+	queue_fini(&part->batches);
 	blob_drop(part->records);
 	part->records = NULL;
 }
@@ -66,6 +67,8 @@ static bool gather(struct journal_scan *scan, struct journal_head *head, struct 
 		part->records->end += head->size;
 		part->count += head->count;
 		add_stamp(part, head);
+		*(struct journal_bounds *)queue_put(&part->batches,
+			sizeof(struct journal_bounds)) = (struct journal_bounds){head->count, head->size, head->wall};
 		journal_scan_skip(scan, head);
 		/* Headers count towards the limit, which bounds the stamps of many tiny batches. */
 		if (!journal_scan_find(scan, head) || head->sequence != scan->at.sequence ||
@@ -101,6 +104,12 @@ static void read_part(struct journal_scan *scan, uint64_t sequence, struct journ
 	*part = (struct journal_part){.sequence = first, .count = (is_found ? head.sequence : scan->end) - first};
 }
 
+/* Other errors, such as EMFILE or EACCES, must not make intact records count as lost. */
+bool journal_read_is_damage(int error)
+{
+	return error == ENOENT || error == EINVAL || error == EIO || error == EBADMSG || error == EUCLEAN;
+}
+
 static void read_segment(struct journal_reading *reading)
 {
 	struct journal_scan scan;
@@ -116,8 +125,7 @@ static void read_segment(struct journal_reading *reading)
 		reading->part = (struct journal_part){.sequence = reading->segment.first,
 			.count = reading->end - reading->segment.first};
 	}
-	/* These errors mean a damaged file. Others, such as EMFILE or EACCES, must not make intact records count as lost. */
-	reading->error = error == ENOENT || error == EINVAL || error == EIO || error == EBADMSG || error == EUCLEAN ? 0 : error;
+	reading->error = journal_read_is_damage(error) ? 0 : error;
 }
 
 static bool is_in_segment(const struct journal_reading *reading)
@@ -129,7 +137,9 @@ static void in_thread(uv_work_t *work)
 {
 	struct journal *journal = work->data;
 
-	if (is_in_segment(&journal->reading))
+	if (!queue_is_empty(&journal->reading.patch.batches))
+		journal_patch_run(&journal->reading);
+	else if (is_in_segment(&journal->reading))
 		read_segment(&journal->reading);
 	uv_sem_post(&journal->reader.done);
 }
@@ -199,11 +209,14 @@ static void after_thread(uv_work_t *work, int status);
 /* Every request goes through the thread pool, even one without records, so that each answer wakes the loop. */
 static void start(struct journal *journal)
 {
-	uint64_t sequence;
+	struct journal_request request;
 
-	if (journal->reader.is_running || !queue_take(&journal->requests, &sequence, sizeof sequence))
+	if (journal->reader.is_running || !queue_take(&journal->requests, &request, sizeof request))
 		return;
-	journal->reading = plan(journal, journal_table_find(journal, sequence), sequence);
+	if (!queue_is_empty(&request.patch))
+		journal_patch_prepare(journal, request.sequence);
+	journal->reading = plan(journal, journal_table_find(journal, request.sequence), request.sequence);
+	journal->reading.patch.batches = request.patch;
 	journal_task_start(journal, &journal->reader, in_thread, after_thread);
 }
 
@@ -214,15 +227,23 @@ static void after_thread(uv_work_t *work, int status)
 	(void)status;
 	if (!journal_task_end(journal, &journal->reader))
 		return;
-	collect(journal);
+	if (queue_is_empty(&journal->reading.patch.batches))
+		collect(journal);
+	else
+		journal_patch_collect(journal);
+	start(journal);
+}
+
+void journal_read_request(struct journal *journal, struct journal_request request)
+{
+	ASSERT(!journal->is_closed);
+	*(struct journal_request *)queue_put(&journal->requests, sizeof request) = request;
 	start(journal);
 }
 
 void journal_read(struct journal *journal, uint64_t sequence)
 {
-	ASSERT(!journal->is_closed);
-	*(uint64_t *)queue_put(&journal->requests, sizeof sequence) = sequence;
-	start(journal);
+	journal_read_request(journal, (struct journal_request){.sequence = sequence});
 }
 
 bool journal_next_part(struct journal *journal, struct journal_part *out)

@@ -58,7 +58,7 @@ static bool may_evict(const struct journal *journal, uint64_t needed, bool is_fu
 	return is_full && queue_is_empty(&journal->to_delete) && !journal->is_deleting;
 }
 
-static void delete_oldest(struct journal *journal)
+void journal_trim_oldest(struct journal *journal)
 {
 	struct journal_segment oldest = *journal_table_at(journal, 0);
 
@@ -85,7 +85,7 @@ uint64_t journal_trim(struct journal *journal, struct journal_needs needs, msec 
 		}
 		if (end > needs.wanted && !may_evict(journal, needs.needed, is_full))
 			break;
-		delete_oldest(journal);
+		journal_trim_oldest(journal);
 	}
 	journal_write_start(journal);
 	return journal_table_at(journal, 0)->first;

@@ -43,6 +43,7 @@ struct state_figures {
 	uint64_t entries;                /* what `len` prints */
 	uint64_t jobs_ready, jobs_running, jobs_failed;
 	uint64_t locks_held;
+	uint64_t next_offset;            /* of a stream */
 };
 
 struct state_ops {
@@ -55,8 +56,8 @@ struct state_ops {
 	uint64_t (*content_needs)(const void *self);
 
 	/*
-	 * Runs only at the member that accepts a command. Appends the command to propose in its place, or nothing. ERROR_BUSY,
-	 * ERROR_NO_CAPACITY: the client must try again later. May be NULL.
+	 * Runs only at the member that accepts a command. Appends the command to propose in its place, or nothing. An error is
+	 * sent to the client, which may try again later. May be NULL.
 	 */
 	enum error (*prepare)(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out);
 	/* Removes a fencing token from a result; 0: it has none. The client receives it instead of the position. May be NULL. */

@@ -116,6 +116,13 @@ bool stream_command_needs_serve(struct bytes encoded)
 	return stream_command_decode(encoded, &command) != OK || command.kind != STREAM_APPEND;
 }
 
+bool stream_command_needs_work(struct bytes encoded)
+{
+	struct stream_command command;
+
+	return stream_command_decode(encoded, &command) == OK && command.kind == STREAM_PUT_GROUP && command.term == 0;
+}
+
 void stream_result_encode(const struct stream_result *result, struct buffer *out)
 {
 	const uint64_t number[] = {result->kind, result->first, result->next, result->added, result->run, result->run_first,

@@ -1,7 +1,7 @@
 /*
  * stream_command.h - the commands of a replicated stream, and their results. Each is a CBOR array.
  *
- * APPEND needs the permission `write`, and all others need `serve`. A stream grants no client sessions.
+ * APPEND needs the permission `write`, PUT_GROUP needs `work`, and `serve` allows all. A stream grants no client sessions.
  *
  * A replica may refuse APPEND before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space. ERROR_BUSY
  * means that the stream is starting or being restored. The publisher can retry after both.
@@ -84,6 +84,7 @@ struct stream_result {
 void stream_command_encode(const struct stream_command *command, struct buffer *out); /* appends */
 MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_command *out); /* does not check records */
 bool stream_command_needs_serve(struct bytes encoded);
+bool stream_command_needs_work(struct bytes encoded);
 
 void stream_result_encode(const struct stream_result *result, struct buffer *out);
 MUST_CHECK enum error stream_result_decode(struct bytes encoded, struct stream_result *out);

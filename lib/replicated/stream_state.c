@@ -25,7 +25,7 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 	if (stream_command_decode(encoded, &command) != OK || command.term != 0)
 		return OK;
 	if (state->gate.intake == STREAM_IS_STARTING)
-		return ERROR_BUSY;
+		return state->gate.is_cut_off ? ERROR_NOT_LEADER : ERROR_BUSY;
 	if (state->gate.intake == STREAM_IS_FULL && command.batch.records.size > 0)
 		return ERROR_NO_CAPACITY;
 	if (command.kind != STREAM_APPEND)
@@ -112,6 +112,7 @@ static void figures(const void *self, struct state_figures *out)
 	const struct stream_state *state = self;
 
 	out->entries = state->summary.extents.next - state->summary.extents.first;
+	out->next_offset = state->summary.extents.next;
 }
 
 static void free_state(void *self)

@@ -32,6 +32,7 @@ struct stream_summary {
 struct stream_gate {
 	enum stream_intake intake;
 	msec clock_ahead; /* the time for new records, minus `now` */
+	bool is_cut_off; /* it has no leader, or is far behind; a client should try another replica */
 };
 
 struct state stream_state_new(void);

@@ -114,6 +114,7 @@ struct hosted {
 	const struct ticket_policy *policy;  /* NULL: no tickets are required */
 	char *target_kind, *target_name;     /* see struct group_permit; NULL: not set */
 	bool (*needs_read)(struct bytes query);
+	bool (*needs_work)(struct bytes command);
 	bool (*is_member_command)(struct bytes command);
 	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);
 	struct admission own;

@@ -52,6 +52,8 @@ bool permit_allows_request(const struct served *served, const struct client_requ
 		return true;
 	if (request->kind == REQUEST_QUERY && served->hosted->needs_read && served->hosted->needs_read(request->bytes))
 		return permit_allows(served->hosted, served->link, ACCESS_READ);
+	if (request->kind == REQUEST_PROPOSE && served->hosted->needs_work && served->hosted->needs_work(request->bytes))
+		return permit_allows(served->hosted, served->link, ACCESS_WORK);
 	verb = verb_of(served->hosted, request);
 	return verb == ACCESS_READ || (verb == ACCESS_WRITE && served->may_write);
 }
@@ -97,6 +99,7 @@ void permit_set(struct groups *groups, const struct id *group, const struct grou
 	hosted->is_member_command = permit->is_member_command;
 	hosted->note_sender = permit->note_sender;
 	hosted->needs_read = permit->needs_read;
+	hosted->needs_work = permit->needs_work;
 }
 
 bool permit_is_barred(const struct groups *groups, const struct id *group, const struct id *peer)

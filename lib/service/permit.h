@@ -20,6 +20,7 @@ struct group_permit {
 	/* May append a command that the member proposes after that of a client with this certified name. NULL: never. */
 	void (*note_sender)(const struct state *state, struct bytes command, const char *name, struct buffer *out);
 	bool (*needs_read)(struct bytes query);             /* NULL: every client that can connect may send every query */
+	bool (*needs_work)(struct bytes command);           /* takes precedence over is_member_command; may be NULL */
 };
 
 /* Call it right after groups_add. Until then, a peer with a certificate needs a permission for every kind and name. */

@@ -25,7 +25,8 @@ static bool is_member_command(struct bytes command)
 
 static void protect(struct mesh *mesh, size_t n, const struct group *group)
 {
-	permit_set(mesh->node[n].groups, group_id(group), &(struct group_permit){target, is_member_command, NULL, NULL});
+	permit_set(mesh->node[n].groups, group_id(group),
+		&(struct group_permit){target, .is_member_command = is_member_command});
 }
 
 /* Takes all facts. Returns whether the request, or the whole link, was refused. */

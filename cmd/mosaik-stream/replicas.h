@@ -1,0 +1,14 @@
+/* replicas.h - the subcommands that run, inspect and repair the replicas of a stream. Each returns the exit status. */
+#ifndef STREAM_REPLICAS_H
+#define STREAM_REPLICAS_H
+
+#include "cmd/mosaik-stream/settings.h"
+
+int replicas_serve(const struct stream_invocation *invocation);
+int replicas_status(const struct stream_invocation *invocation); /* also `members` */
+int replicas_declare_dead(const struct stream_invocation *invocation); /* needs one operand */
+int replicas_resolve(const struct stream_invocation *invocation);
+int replicas_recover(const struct stream_invocation *invocation);
+int replicas_drop(const struct stream_invocation *invocation);
+
+#endif

@@ -1,0 +1,49 @@
+/* settings.c - see settings.h. */
+#include "cmd/mosaik-stream/settings.h"
+
+#include "cmd/replicated/stream_member.h"
+
+#define TIMEOUT_DEFAULT 10000 /* msec; `serve` and --follow have none */
+#define FIELD(member, type) OPTION_FIELD(struct stream_settings, member, type)
+
+const struct stream_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .retry = STREAM_ATTEMPTS_DEFAULT};
+
+static const struct option_row rows[] = {
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
+	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL, "retain a size, a time, one of each, or all"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new stream with N replicas"},
+	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", NULL, "fail a record after N attempts (default 5)"},
+	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a clean stop"},
+	{0, "reader", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "run a replica that never votes"},
+	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the stream whose group id starts with ID"},
+	{0, "new-key", OPTION_TEXT, FIELD(new_key, const char *), "FILE", NULL,
+		"replace the lost node key with the one in FILE"},
+	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL,
+		"confirm that the other voters are lost for good"},
+	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},
+	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
+	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"}, {.name = NULL}};
+
+static const struct subcommand subcommands[] = {{"serve", "STREAM", "run a replica"},
+	{"status", "STREAM", "print the leader, the voters and the health"}, {"members", "STREAM", "list the replicas"},
+	{"declare-dead", "STREAM PEER", "remove a dead voter"}, {"resolve", "STREAM", "end a split brain"},
+	{"recover", "STREAM", "continue from one replica after quorum loss"}, {"drop", "STREAM", "delete this host's copy"},
+	{.name = NULL}};
+
+static const struct scope scopes[] = {{"data lan", "serve recover drop"}, {"keep expect retry keep-vote reader wan", "serve"},
+	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"local follow", "status members"},
+	{"id", "status members declare-dead resolve drop"}, {.options = NULL}};
+
+static const char *const examples[] = {"mosaik-stream serve orders --keep 7d --expect 3 --data orders.d", NULL};
+
+const struct command command = {.name = "mosaik-stream",
+	.usage = "[options] SUBCOMMAND STREAM",
+	.examples = examples,
+	.options = rows,
+	.subcommands = subcommands,
+	.scopes = scopes,
+	.common =
+		"network network-file peer tag name identity ticket raw-ticket require-ticket bind no-local discover timeout wait "
+		"json columns quiet verbose ready-fd stats"};

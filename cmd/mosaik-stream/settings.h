@@ -1,0 +1,28 @@
+/* settings.h - the options of mosaik-stream. */
+#ifndef STREAM_SETTINGS_H
+#define STREAM_SETTINGS_H
+
+#include "cmd/options/options.h"
+#include "cmd/options/vote_settings.h"
+
+struct stream_settings {
+	struct common common;
+	struct texts keep;
+	const char *data, *id, *new_key, *discard;
+	uint64_t expect, retry;
+	struct vote_settings vote;
+	bool lan, wan, from_survivors, local, follow;
+};
+
+/* One subcommand on one stream. */
+struct stream_invocation {
+	const struct stream_settings *settings;
+	const char *verb, *name;
+	int count; /* of the operands after the name */
+	char **operand;
+};
+
+extern const struct command command;
+extern const struct stream_settings settings_defaults;
+
+#endif

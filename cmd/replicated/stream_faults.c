@@ -1,0 +1,125 @@
+/* stream_faults.c - see stream_faults.h. */
+#include "cmd/replicated/stream_faults.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cmd/options/notice.h"
+#include "cmd/replicated/retention_text.h"
+#include "groups/group_annex.h"
+#include "journal/replica_journal.h"
+#include "store/store_directory.h"
+
+#define LIST_EVERY 1000 /* msec */
+
+static void raise_fault(const struct stream_faults *faults, const char *topic, const char *text)
+{
+	warn("stream '%s' %s", faults->participant->options.name, text);
+	participant_faults_set(faults->participant, topic, text);
+}
+
+static void end_fault(const struct stream_faults *faults, const char *topic, const char *text)
+{
+	warn("stream '%s' %s", faults->participant->options.name, text);
+	participant_faults_set(faults->participant, topic, NULL);
+}
+
+static void report_damage(const struct stream_faults *faults, const struct stream_replica_status *status)
+{
+	const struct stream_replica_status *before = &faults->status;
+	char text[ENTRY_NAME_MAX];
+
+	if (status->lost.first < status->lost.end) {
+		if (status->lost.first == before->lost.first && status->lost.end == before->lost.end)
+			return;
+		snprintf(text, sizeof text,
+			"has lost offsets %" PRIu64 " to %" PRIu64
+			" on every voter. Consumers stop there until 'mosaik-stream trim'",
+			status->lost.first, status->lost.end - 1);
+		raise_fault(faults, "damage", text);
+	} else if (status->damaged > 0 && (before->damaged == 0 || before->lost.first < before->lost.end)) {
+		raise_fault(faults, "damage", "has damaged records, which it fetches from other replicas. Check the disk");
+	} else if (status->damaged == 0 && before->damaged > 0) {
+		end_fault(faults, "damage", "no longer has damaged records");
+	}
+}
+
+static void report_intake(const struct stream_faults *faults, enum stream_intake intake)
+{
+	if (intake == faults->status.intake)
+		return;
+	if (intake == STREAM_IS_FULL)
+		raise_fault(faults, "intake",
+			"accepts no records: no quorum has disk space. Free some, or lower the retention");
+	else if (intake == STREAM_IS_RESTORING)
+		raise_fault(faults, "intake", "is closed until its restore ends. If that was interrupted, run it again");
+	else if (intake == STREAM_IS_OPEN && faults->status.intake != STREAM_IS_STARTING)
+		end_fault(faults, "intake", "accepts records again");
+	else
+		participant_faults_set(faults->participant, "intake", NULL);
+}
+
+static bool is_same(struct stream_retention a, struct stream_retention b)
+{
+	return a.bytes == b.bytes && a.age == b.age;
+}
+
+static void report_retention(struct stream_faults *faults)
+{
+	struct stream_retention retention = stream_state_summary(group_state(faults->participant->group))->retention;
+	char in_force[RETENTION_TEXT_SIZE], configured[RETENTION_TEXT_SIZE];
+
+	if (!is_same(retention, faults->in_force) && !is_same(retention, faults->configured)) {
+		retention_text_format(retention, in_force);
+		retention_text_format(faults->configured, configured);
+		warn("stream '%s' has the retention '%s', not '%s': --keep applies only to a new stream, and 'mosaik-stream keep' changes it",
+			faults->participant->options.name, in_force, configured);
+	}
+	faults->in_force = retention;
+}
+
+/* Only a new incarnation creates an archive. The directory is then watched until the operator has removed all of them. */
+static void report_archives(struct stream_faults *faults, msec now)
+{
+	const struct participant *participant = faults->participant;
+	uint64_t incarnation = group_annex_view(participant->group).self.incarnation;
+	char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX], text[ENTRY_NAME_MAX];
+
+	if (incarnation == faults->incarnation && now < faults->list_archives_at)
+		return;
+	store_directory_stem(REPLICA_ARCHIVE_STEM, &participant->id, stem);
+	bool exists = store_directory_find_aside(participant->options.data, stem, path);
+
+	if (exists)
+		snprintf(text, sizeof text, "has archived the records of an earlier copy in '%.160s'", path);
+	if (exists && incarnation != faults->incarnation)
+		raise_fault(faults, "records", text);
+	else
+		participant_faults_set(participant, "records", exists ? text : NULL);
+	faults->incarnation = incarnation;
+	faults->list_archives_at = exists ? now + LIST_EVERY : MSEC_NEVER;
+}
+
+void stream_faults_turn(struct stream_faults *faults, msec now, const struct stream_replica *replica)
+{
+	struct stream_replica_status status = stream_replica_status(replica);
+	const char *name = faults->participant->options.name;
+
+	report_damage(faults, &status);
+	report_intake(faults, status.intake);
+	report_archives(faults, now);
+	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
+		report_retention(faults);
+	if (status.to_copy > 0 && faults->status.to_copy == 0)
+		notice("stream '%s' copies %" PRIu64 " records from other replicas", name, status.to_copy);
+	if (status.to_copy == 0 && faults->status.to_copy > 0)
+		notice("stream '%s' has finished copying", name);
+	faults->status = status;
+}
+
+void stream_faults_clear(const struct stream_faults *faults)
+{
+	participant_faults_set(faults->participant, "damage", NULL);
+	participant_faults_set(faults->participant, "intake", NULL);
+	participant_faults_set(faults->participant, "records", NULL);
+}

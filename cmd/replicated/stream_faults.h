@@ -1,0 +1,20 @@
+/* stream_faults.h - logs the faults of a stream's replica, and adds them to the node's health report. */
+#ifndef CMD_REPLICATED_STREAM_FAULTS_H
+#define CMD_REPLICATED_STREAM_FAULTS_H
+
+#include "cmd/member/participant.h"
+#include "replicated/stream_replica.h"
+
+/* What was last reported. The caller sets the first two fields, and zeroes the rest. */
+struct stream_faults {
+	const struct participant *participant;
+	struct stream_retention configured, in_force;
+	struct stream_replica_status status;
+	uint64_t incarnation;
+	msec list_archives_at;
+};
+
+void stream_faults_turn(struct stream_faults *faults, msec now, const struct stream_replica *replica);
+void stream_faults_clear(const struct stream_faults *faults);
+
+#endif

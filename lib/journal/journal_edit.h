@@ -1,0 +1,20 @@
+/* journal_edit.h - changes to a journal whose offsets and deletions are decided elsewhere, as in a replicated stream. */
+#ifndef JOURNAL_JOURNAL_EDIT_H
+#define JOURNAL_JOURNAL_EDIT_H
+
+#include "journal/journal.h"
+
+/*
+ * Makes this offset the synced end, and blocks until that is stored. Later records are deleted, and skipped offsets count as
+ * damaged. Batches that wait for disk space are dropped. No read may be open if the end moves back.
+ */
+void journal_edit_set_end(struct journal *journal, uint64_t end);
+/* Deletes the segments that end at `first` or earlier. The retention only determines the size of new segments. */
+void journal_edit_trim(struct journal *journal, uint64_t first, struct journal_retention retention);
+/*
+ * Rewrites a segment with these batches in place of its unreadable records. Intact batches are never replaced. It runs in the
+ * order of the reads, and changes nothing on a full disk. batches: struct journal_batch, consecutive and synced; taken.
+ */
+void journal_edit_patch(struct journal *journal, struct queue *batches);
+
+#endif

@@ -1,0 +1,121 @@
+/*
+ * stream_replica_internal.h - what the parts of a replica share.
+ *
+ *      stream_replica.c          committed commands, the backlog and the journal's end
+ *      stream_replica_voters.c   what a quorum decides: the time, the admission of batches, and the leader's commands
+ *      stream_replica_fetch.c    finds a record in the backlog, in the journal or at another replica
+ *      stream_replica_repair.c   catching up, the scan for damage, and repairs
+ */
+#ifndef REPLICATED_STREAM_REPLICA_INTERNAL_H
+#define REPLICATED_STREAM_REPLICA_INTERNAL_H
+
+#include "base/list.h"
+#include "base/queue.h"
+#include "base/table.h"
+#include "groups/group_annex.h"
+#include "replicated/stream_peer_wire.h"
+#include "replicated/stream_replica.h"
+
+#define FETCH_BULK (2u * MIB + 512 * KIB) /* bytes; with one more read, the page still fits in a frame */
+
+struct unsynced_batch {
+	struct range range;
+	struct blob *page;
+};
+
+enum fetch_outcome {
+	FETCH_READ, /* from this replica */
+	FETCH_COPIED, /* from another one */
+	FETCH_MISSING, /* here, if is_local; otherwise at every voter */
+	FETCH_DELETED,
+	FETCH_UNDECIDED /* try again later */
+};
+
+struct record_fetch {
+	/* The request. `done` runs during a turn, and the fetch is freed afterwards. */
+	void (*done)(struct stream_replica *replica, const struct record_fetch *fetch);
+	uint64_t offset;
+	size_t enough; /* bytes after which no further read is started */
+	bool is_local; /* no other replica is asked */
+	struct id requester; /* this and the ticket are for `done` */
+	uint64_t ticket;
+
+	enum fetch_outcome outcome;
+	struct buffer page; /* starts at the offset */
+	uint64_t end; /* of the page, or of the missing records */
+
+	struct list link;
+	enum { FETCH_IS_NEW, FETCH_IS_READING, FETCH_IS_SEARCHING, FETCH_IS_ASKING, FETCH_IS_DONE } phase;
+	uint64_t unreadable_end; /* of the records that this replica lacks */
+	struct id_table asked, lacking; /* sets of peers */
+	struct id source; /* the peer that was asked last */
+	msec timeout_at;
+};
+
+/* A background job, with at most one fetch at a time. */
+struct repair_job {
+	msec due; /* MSEC_NEVER: its fetch is open */
+	uint64_t cursor;
+};
+
+struct stream_replica {
+	struct stream_replica_options options;
+	msec now, wall;
+	bool needs_turn;
+	bool needs_archive; /* the journal belongs to an earlier incarnation */
+	struct range retained; /* both ends are committed, but may be ahead of the state */
+	struct queue backlog; /* struct unsynced_batch, ascending; a snapshot leaves a gap */
+	size_t backlog_bytes;
+	msec flush_at; /* when the backlog is appended to the journal; MSEC_NEVER: it was */
+	struct queue events; /* struct stream_event */
+	uint64_t served_term; /* of the last STREAM_EVENT_LEAD; 0: it does not serve */
+
+	struct id_table peers; /* struct replica_peer *: the connected members */
+	struct stream_peer_status announced;
+	msec announce_at;
+	struct stream_gate gate;
+	bool is_proposing;
+	msec propose_at, transfer_at; /* not before */
+
+	struct list fetches;
+	size_t fetch_count;
+	struct queue reading; /* struct record_fetch *, in the order of the journal's answers */
+	struct id last_source; /* the peer that sent the last page */
+	msec patience; /* for the answer of a peer */
+
+	struct ranges damaged, lost;
+	struct repair_job copy, repair, scan;
+	msec scan_started_at;
+	uint64_t scan_end; /* of the present pass */
+};
+
+/* stream_replica.c */
+struct stream_disk_status stream_replica_disk(const struct stream_replica *replica);
+const struct stream_summary *stream_replica_summary(const struct stream_replica *replica);
+bool stream_replica_has_current_run(const struct stream_replica *replica); /* it started in the present history */
+/* Returns the first batch of the backlog that ends after this offset, or NULL. */
+const struct unsynced_batch *stream_replica_backlog_at(const struct stream_replica *replica, uint64_t offset);
+struct range stream_replica_gap(const struct stream_replica *replica); /* between the journal and the backlog; may be empty */
+void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
+void stream_replica_learn(struct stream_replica *replica, struct range retained);
+void stream_replica_send(struct stream_replica *replica, const struct id *peer, const struct stream_peer_message *message);
+
+/* stream_replica_voters.c */
+void stream_voters_on_status(struct stream_replica *replica, msec now, const struct id *from,
+	const struct stream_peer_status *status);
+void stream_voters_turn(struct stream_replica *replica);
+
+/* stream_replica_fetch.c */
+void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request); /* ignores a duplicate */
+bool stream_fetch_has_room(const struct stream_replica *replica); /* for requests of peers and clients */
+void stream_fetch_on_message(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message);
+void stream_fetch_turn(struct stream_replica *replica);
+msec stream_fetch_deadline(const struct stream_replica *replica);
+void stream_fetch_cancel_all(struct stream_replica *replica);
+
+/* stream_replica_repair.c */
+void stream_repair_restart(struct stream_replica *replica);
+void stream_repair_turn(struct stream_replica *replica);
+msec stream_repair_deadline(const struct stream_replica *replica);
+
+#endif

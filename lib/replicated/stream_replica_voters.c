@@ -1,0 +1,200 @@
+/*
+ * stream_replica_voters.c - exchanges STATUS messages, and makes the decisions that need the status of a quorum.
+ *
+ * If all voters report, both bounds on the time are the median of their clocks. With fewer, records get the upper bound and
+ * expire by the lower one, so that a wrong clock on a minority can only delay a deletion.
+ */
+#include "base/minmax.h"
+#include "replicated/stream_replica_internal.h"
+
+#define PROPOSE_EVERY 100 /* msec */
+#define TRANSFER_EVERY 3000 /* msec */
+#define FUTURE_MARGIN 2000 /* msec by which a record's time may be ahead without a correction */
+
+struct replica_peer {
+	struct stream_peer_status status;
+	msec heard_at; /* MSEC_NEVER: there is no status yet */
+	uint64_t informed; /* the incarnation to which we have sent our status; 0: none */
+	bool is_connected;
+};
+
+/* The voters whose status is recent. */
+struct voter_poll {
+	size_t quorum, count, with_space;
+	msec wall[VOTERS_MAX]; /* ascending */
+	struct stream_retention longest;
+	const struct id *successor; /* another voter that is fit to lead; NULL: none */
+};
+
+/* ---- status messages ---- */
+
+static struct replica_peer *peer_of(struct stream_replica *replica, const struct id *id)
+{
+	struct replica_peer *peer = id_table_get(&replica->peers, id);
+
+	if (!peer) {
+		peer = memory_new(sizeof *peer);
+		peer->heard_at = MSEC_NEVER;
+		id_table_put(&replica->peers, id, peer);
+	}
+	return peer;
+}
+
+void stream_voters_on_status(struct stream_replica *replica, msec now, const struct id *from,
+	const struct stream_peer_status *status)
+{
+	struct replica_peer *peer = peer_of(replica, from);
+
+	if (peer->heard_at == MSEC_NEVER)
+		peer->informed = 0; /* our first message may have arrived before the peer knew our history */
+	peer->status = *status;
+	peer->heard_at = now;
+	stream_replica_learn(replica, (struct range){status->first, status->first});
+}
+
+static void forget_disconnected(struct stream_replica *replica)
+{
+	for (size_t i = replica->peers.count; i-- > 0;) {
+		struct replica_peer *peer = replica->peers.slot[i].value;
+		struct id id = replica->peers.slot[i].key;
+
+		if (peer->is_connected)
+			peer->is_connected = false; /* until the next turn finds it again */
+		else
+			memory_free(id_table_remove(&replica->peers, &id));
+	}
+}
+
+static void announce(struct stream_replica *replica)
+{
+	struct range gap = stream_replica_gap(replica);
+	const struct stream_peer_status status = {.first = replica->retained.first,
+		.wall = replica->wall,
+		.is_full = stream_replica_disk(replica).is_full,
+		.is_copying = gap.first < gap.end,
+		.retention = replica->options.retention};
+	bool is_due = replica->now >= replica->announce_at || status.is_full != replica->announced.is_full ||
+		status.first != replica->announced.first;
+	struct member member;
+
+	for (size_t cursor = 0; group_annex_next_peer(replica->options.group, &cursor, &member);) {
+		struct replica_peer *peer = peer_of(replica, &member.peer);
+
+		if (is_due || peer->informed != member.incarnation)
+			stream_replica_send(replica, &member.peer,
+				&(struct stream_peer_message){STREAM_PEER_STATUS, .status = status});
+		peer->informed = member.incarnation;
+		peer->is_connected = true;
+	}
+	forget_disconnected(replica);
+	replica->announced = status;
+	replica->announce_at = replica->now + HEALTH_PERIOD - replica->now % HEALTH_PERIOD; /* the group wakes then anyway */
+}
+
+/* ---- the quorum ---- */
+
+static void add_voter(struct voter_poll *poll, const struct stream_peer_status *status, msec age)
+{
+	size_t at = poll->count++;
+
+	for (; at > 0 && poll->wall[at - 1] > status->wall + age; at--)
+		poll->wall[at] = poll->wall[at - 1];
+	poll->wall[at] = status->wall + age;
+	poll->with_space += !status->is_full;
+	poll->longest.bytes = u64_max(poll->longest.bytes, status->retention.bytes);
+	poll->longest.age = msec_max(poll->longest.age, status->retention.age);
+}
+
+static struct voter_poll poll_voters(const struct stream_replica *replica, const struct annex_view *view)
+{
+	const struct voters *voters = &view->voters->incoming;
+	struct voter_poll poll = {.quorum = voters->count / 2u + 1};
+
+	for (size_t i = 0; i < voters->count; i++) {
+		const struct id *id = &voters->member[i].peer;
+		const struct replica_peer *peer = id_table_get(&replica->peers, id);
+
+		if (id_equal(id, &view->self.peer))
+			add_voter(&poll, &replica->announced, 0);
+		if (!peer || peer->heard_at == MSEC_NEVER || replica->now - peer->heard_at >= HEALTH_PATIENCE)
+			continue;
+		add_voter(&poll, &peer->status, replica->now - peer->heard_at);
+		if (!peer->status.is_full && !peer->status.is_copying && peer->informed == voters->member[i].incarnation)
+			poll.successor = id;
+	}
+	return poll;
+}
+
+static struct stream_time time_of(const struct voter_poll *poll)
+{
+	ASSERT(poll->quorum > 0 && poll->count >= poll->quorum);
+	return (struct stream_time){.earliest = poll->wall[poll->count - poll->quorum], .latest = poll->wall[poll->quorum - 1]};
+}
+
+/* ---- the leader ---- */
+
+static void propose(struct stream_replica *replica, const struct stream_command *command)
+{
+	struct buffer encoded = {0};
+
+	if (replica->is_proposing || replica->now < replica->propose_at)
+		return;
+	replica->is_proposing = true;
+	replica->propose_at = replica->now + PROPOSE_EVERY;
+	stream_command_encode(command, &encoded);
+	group_propose(replica->options.group, replica->now, STREAM_REPLICA_TICKET, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+}
+
+static bool is_expiry_due(const struct stream_summary *summary, struct stream_time time)
+{
+	const struct stream_extents *extents = &summary->extents;
+
+	return id_is_zero(&summary->backup) && extents->count > 0 &&
+		(stream_extents_retained(extents, summary->retention, time.earliest) > extents->first ||
+			extents->extent[0].until > time.latest + FUTURE_MARGIN);
+}
+
+/* A leader whose journal cannot continue would stop the stream when its backlog is full. */
+static bool is_unfit_to_lead(const struct stream_replica *replica)
+{
+	return replica->announced.is_full ||
+		(replica->announced.is_copying && replica->backlog_bytes >= replica->options.backlog_max / 2);
+}
+
+static void lead(struct stream_replica *replica, uint64_t term, const struct voter_poll *poll)
+{
+	const struct stream_summary *summary = stream_replica_summary(replica);
+	const struct id *history = raft_lineage(group_raft(replica->options.group));
+	struct stream_time time = time_of(poll);
+
+	if (!id_equal(&summary->history, history))
+		propose(replica, &(struct stream_command){STREAM_START_RUN, *history, term, .retention = poll->longest});
+	else if (is_expiry_due(summary, time))
+		propose(replica,
+			&(struct stream_command){STREAM_EXPIRE, .term = term, .offset = summary->extents.next, .time = time});
+	if (poll->successor && is_unfit_to_lead(replica) && replica->now >= replica->transfer_at) {
+		replica->transfer_at = replica->now + TRANSFER_EVERY;
+		group_annex_transfer(replica->options.group, replica->now, poll->successor);
+	}
+}
+
+void stream_voters_turn(struct stream_replica *replica)
+{
+	struct annex_view view = group_annex_view(replica->options.group);
+
+	announce(replica);
+	struct voter_poll poll = poll_voters(replica, &view);
+
+	/* Without a quorum, the gate stays as it is, and the group refuses commands. */
+	if (view.needs_snapshot || !stream_replica_has_current_run(replica)) {
+		replica->gate.intake = STREAM_IS_STARTING;
+	} else if (poll.count >= poll.quorum) {
+		replica->gate.intake = poll.with_space >= poll.quorum ? STREAM_IS_OPEN : STREAM_IS_FULL;
+		replica->gate.clock_ahead = time_of(&poll).latest - replica->now;
+	}
+	replica->gate.is_cut_off = id_is_zero(&view.leader) || view.needs_snapshot;
+	stream_state_set_gate(group_state(replica->options.group), replica->gate);
+	if (view.lead_term != 0 && poll.count >= poll.quorum)
+		lead(replica, view.lead_term, &poll);
+}

@@ -302,7 +302,8 @@ static int finish(struct publication *self, msec now)
 		[FORWARDED_MALFORMED] = EXIT_PROTOCOL,
 		[FORWARDED_BAD_DATA] = EXIT_DATA,
 		[FORWARDED_UNKNOWN] = EXIT_DEADLINE,
-		[FORWARDED_NOT_YET] = EXIT_TEMPORARY,
+		[FORWARDED_SPOOLED] = EXIT_UNAVAILABLE,
+		[FORWARDED_NONE] = EXIT_TEMPORARY,
 		[FORWARDED_ALL] = EXIT_YES};
 	struct long_records too_long = self->settings->files.count > 0 ? self->file_input.long_lines
 								       : record_reader_long(self->intake.reader);

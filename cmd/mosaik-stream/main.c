@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cmd/mosaik-stream/replicas.h"
+#include "cmd/mosaik-stream/verbs.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/printed.h"
 #include "replicated/stream_state.h"
@@ -12,7 +13,9 @@ static const struct stream_verb {
 	int operands_min, operands_max; /* after the name of the stream */
 } verbs[] = {{"serve", replicas_serve, 0, 0}, {"status", replicas_status, 0, 0}, {"members", replicas_status, 0, 0},
 	{"declare-dead", replicas_declare_dead, 1, 1}, {"resolve", replicas_resolve, 0, 0}, {"recover", replicas_recover, 0, 0},
-	{"drop", replicas_drop, 0, 0}};
+	{"drop", replicas_drop, 0, 0}, {"info", verbs_info, 0, 0}, {"groups", verbs_groups, 0, 1},
+	{"failed", verbs_failed, 0, 1}, {"rewind", verbs_rewind, 2, 2}, {"retry", verbs_retry, 1, 2},
+	{"delete-group", verbs_delete_group, 1, 1}, {"keep", verbs_keep, 1, 2}, {"trim", verbs_trim, 1, 1}};
 
 static int run(struct stream_settings *settings, int count, char **operand)
 {

@@ -27,14 +27,22 @@ static const struct option_row rows[] = {
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"}, {.name = NULL}};
 
 static const struct subcommand subcommands[] = {{"serve", "STREAM", "run a replica"},
+	{"info", "STREAM", "print the offsets, the size and the retention"},
+	{"groups", "STREAM [GROUP]", "list the consumer groups"},
+	{"failed", "STREAM [GROUP]", "list the records that have failed"},
+	{"retry", "STREAM GROUP [N]", "redeliver all failed records, or offset N"},
+	{"rewind", "STREAM GROUP WHERE", "move a consumer group"}, {"delete-group", "STREAM GROUP", "delete a consumer group"},
+	{"keep", "STREAM LIMIT [LIMIT]", "replace the retention"}, {"trim", "STREAM WHERE", "delete the records before WHERE"},
 	{"status", "STREAM", "print the leader, the voters and the health"}, {"members", "STREAM", "list the replicas"},
 	{"declare-dead", "STREAM PEER", "remove a dead voter"}, {"resolve", "STREAM", "end a split brain"},
 	{"recover", "STREAM", "continue from one replica after quorum loss"}, {"drop", "STREAM", "delete this host's copy"},
 	{.name = NULL}};
 
 static const struct scope scopes[] = {{"data lan", "serve recover drop"}, {"keep expect retry keep-vote reader wan", "serve"},
-	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"local follow", "status members"},
-	{"id", "status members declare-dead resolve drop"}, {.options = NULL}};
+	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"follow", "status members"},
+	{"local columns", "status members info groups failed"},
+	{"id", "status members declare-dead resolve drop info groups failed retry rewind delete-group keep trim"},
+	{.options = NULL}};
 
 static const char *const examples[] = {"mosaik-stream serve orders --keep 7d --expect 3 --data orders.d", NULL};
 

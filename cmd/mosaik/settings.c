@@ -9,6 +9,7 @@ static const struct subcommand subcommands[] = {
 	{"bootstrap", "", "run the daemon: first contact, relay, lock server"},
 	{"produce", "STREAM", "publish stdin as a stream of records"},
 	{"consume", "STREAM...", "print records, or run a command for each"},
+	{"stream", "SUBCOMMAND", "run and manage replicated streams"},
 	{"group", "SUBCOMMAND", "replicate a log, or run a command under a lock"},
 	{"map", "VERB STORE", "use a replicated key-value map"},
 	{"vec", "VERB STORE", "use a replicated list"},

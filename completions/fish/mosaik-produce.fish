@@ -52,3 +52,5 @@ complete -c mosaik-produce -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-produce -l ticket -r -F -d 'present this ticket'
 complete -c mosaik-produce -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'
 complete -c mosaik-produce -l require-ticket -r -F -d 'refuse consumers without a ticket signed by this key'
+complete -c mosaik-produce -l replicated -d 'publish to the replicas of mosaik-stream'
+complete -c mosaik-produce -l resend -d 'send spooled records that the stream may already have'

@@ -6,6 +6,7 @@ complete -c mosaik -n __fish_use_subcommand -s V -l version -d 'print the versio
 complete -c mosaik -n __fish_use_subcommand -a bootstrap -d 'run the daemon'
 complete -c mosaik -n __fish_use_subcommand -a produce -d 'publish stdin as a stream of records'
 complete -c mosaik -n __fish_use_subcommand -a consume -d 'print records, or run a command for each'
+complete -c mosaik -n __fish_use_subcommand -a stream -d 'run and manage replicated streams'
 complete -c mosaik -n __fish_use_subcommand -a group -d 'replicate a log, or run a command under a lock'
 complete -c mosaik -n __fish_use_subcommand -a 'map vec set cell once pqueue' -d 'use a replicated store'
 complete -c mosaik -n __fish_use_subcommand -a status -d 'show the health of the whole network'
@@ -17,7 +18,7 @@ complete -c mosaik -n __fish_use_subcommand -a key -d 'generate network secrets,
 complete -c mosaik -n __fish_use_subcommand -a tdx -d 'make and verify Intel TDX attestation tickets'
 complete -c mosaik -n __fish_use_subcommand -a version -d 'print the version'
 complete -c mosaik -n __fish_use_subcommand -a help -d 'print a summary of a command'
-complete -c mosaik -n '__fish_seen_subcommand_from help' -a 'bootstrap produce consume group map vec set cell once pqueue status catalog backup node access key tdx'
+complete -c mosaik -n '__fish_seen_subcommand_from help' -a 'bootstrap produce consume stream group map vec set cell once pqueue status catalog backup node access key tdx'
 
 # mosaik produce ... completes as mosaik-produce ... does.
 function __mosaik_delegate

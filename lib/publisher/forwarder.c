@@ -286,7 +286,7 @@ struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, 
 	const struct spool *spool = forwarder->options.spool;
 	enum forwarder_fault fault = forwarder_fault(forwarder);
 	bool is_done = is_complete && forwarder_is_done(forwarder);
-	struct forwarder_outcome outcome = {.verdict = is_done ? FORWARDED_ALL : FORWARDED_NOT_YET,
+	struct forwarder_outcome outcome = {.verdict = is_done ? FORWARDED_ALL : FORWARDED_NONE,
 		.confirmed = forwarder->appender.confirmed,
 		.unknown = appender_backlog(&forwarder->appender).unknown};
 
@@ -301,6 +301,8 @@ struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, 
 	else if (fault == FORWARDER_NEEDS_RESEND || forwarder->appender.losses > 0 ||
 		(spool != NULL ? !is_complete : !is_done && outcome.confirmed + outcome.unknown > 0))
 		outcome.verdict = FORWARDED_UNKNOWN;
+	else if (spool != NULL && !is_done)
+		outcome.verdict = FORWARDED_SPOOLED;
 	appender_fini(&forwarder->appender);
 	return outcome;
 }

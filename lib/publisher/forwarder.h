@@ -68,7 +68,8 @@ enum forwarder_verdict {
 	FORWARDED_MALFORMED,
 	FORWARDED_BAD_DATA, /* spooled records are damaged or too long */
 	FORWARDED_UNKNOWN, /* running the command again may repeat records, or confirmed records may be lost */
-	FORWARDED_NOT_YET, /* no record is in the stream, or the spool has the rest */
+	FORWARDED_SPOOLED, /* the spool has the rest of the input */
+	FORWARDED_NONE,
 	FORWARDED_ALL
 };
 

@@ -53,6 +53,11 @@ setup() {
 	for kind in map set vec cell once pqueue; do try_blocks "mosaik-$kind.1" 'item != ".Sh DESCRIPTION"'; done
 }
 
+@test "mosaik-stream(1)" {
+	share_terminal
+	try_blocks mosaik-stream.1 1
+}
+
 @test "mosaik-backup(1)" {
 	share_terminal
 	replicas map conf a

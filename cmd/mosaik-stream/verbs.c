@@ -1,0 +1,192 @@
+/* verbs.c - see verbs.h. */
+#include "cmd/mosaik-stream/verbs.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/minmax.h"
+#include "cmd/options/printed.h"
+#include "cmd/options/stream_offset.h"
+#include "cmd/replicated/retention_text.h"
+#include "replicated/stream_state.h"
+#include "wire/cbor.h"
+
+#define START_POLL 20 /* msec between requests to a stream that is starting */
+
+static bool pause_briefly(struct stream_client *client)
+{
+	struct client_fact ignored;
+
+	(void)remote_next(client->remote, remote_now(client->remote) + START_POLL, &ignored);
+	return !remote_is_cancelled(client->remote);
+}
+
+static bool ask(struct stream_client *client, struct client_request request, struct client_fact *answer)
+{
+	enum error error;
+
+	if (client->status != EXIT_YES)
+		return false;
+	do
+		error = remote_ask(client->remote, &request, answer);
+	while (error == ERROR_BUSY && client->info.intake != STREAM_IS_RESTORING && pause_briefly(client));
+	client->status = remote_outcome(client->remote, error);
+	return client->status == EXIT_YES;
+}
+
+bool verbs_check(struct stream_client *client, enum error decoded)
+{
+	if (decoded != OK)
+		client->status = remote_malformed();
+	return client->status == EXIT_YES;
+}
+
+bool verbs_query(struct stream_client *client, struct stream_query query, struct bytes *answer)
+{
+	enum query_level level = client->invocation->settings->local ? QUERY_LOCAL : QUERY_STRONG;
+	struct client_fact fact = {.message = NULL};
+	struct buffer encoded = {0};
+
+	stream_query_encode(&query, &encoded);
+	bool is_answered = ask(client,
+		(struct client_request){.kind = REQUEST_QUERY, .level = level, .bytes = buffer_bytes(&encoded)}, &fact);
+	buffer_fini(&encoded);
+	*answer = fact.bytes;
+	return is_answered;
+}
+
+bool verbs_propose(struct stream_client *client, const struct stream_command *proposal, struct stream_result *out)
+{
+	struct buffer encoded = {0};
+	struct client_fact fact;
+
+	stream_command_encode(proposal, &encoded);
+	bool is_answered = ask(client, (struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&encoded)},
+		&fact);
+	buffer_fini(&encoded);
+	return is_answered && verbs_check(client, stream_result_decode(fact.bytes, out));
+}
+
+bool verbs_connect(struct stream_client *client, const struct stream_invocation *invocation, enum access_verb permission)
+{
+	const struct stream_settings *settings = invocation->settings;
+	struct bytes answer;
+
+	*client = (struct stream_client){.invocation = invocation};
+	client->remote = remote_find(&(struct remote_wanted){.common = &settings->common,
+		.kind = STREAM_KIND,
+		.name = invocation->name,
+		.id = settings->id,
+		.target = settings->local ? TARGET_SEED : TARGET_ANY,
+		.permission = permission,
+		.is_brief = true});
+	while (verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_INFO}, &answer) &&
+		verbs_check(client, stream_info_decode(answer, &client->info))) {
+		if (client->info.runs > 0)
+			return true;
+		(void)pause_briefly(client);
+	}
+	return false;
+}
+
+bool verbs_find_offset(struct stream_client *client, struct origin where, uint64_t *out)
+{
+	const struct stream_info *info = &client->info;
+	uint64_t offset = where.kind == ORIGIN_NEW ? info->next : where.value;
+	struct bytes answer;
+	struct cbor in;
+
+	if (where.kind == ORIGIN_RECORD && offset > info->next) {
+		report("offset", NULL, "stream '%s' ends at offset %" PRIu64 "; nothing was changed", client->invocation->name,
+			info->next);
+		client->status = EXIT_DATA;
+	} else if (where.kind == ORIGIN_AGE &&
+		verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_OFFSET_AT, .number = where.value}, &answer)) {
+		cbor_init(&in, answer);
+		offset = u64_min(cbor_uint(&in), info->next);
+		(void)verbs_check(client, cbor_end(&in));
+	}
+	*out = u64_max(offset, info->first);
+	return client->status == EXIT_YES;
+}
+
+void verbs_report_rejected(struct stream_client *client)
+{
+	report("busy", NULL, "stream '%s' is being restored or recovered; nothing was changed", client->invocation->name);
+	client->status = EXIT_TEMPORARY;
+}
+
+int verbs_close(struct stream_client *client, struct listing *listing)
+{
+	size_t rows;
+
+	if (listing != NULL && client->status == EXIT_YES && listing_finish(listing, &rows) != OK)
+		client->status = printed_not(errno);
+	if (listing != NULL)
+		listing_free(listing);
+	return remote_free(client->remote, client->status);
+}
+
+int verbs_info(const struct stream_invocation *invocation)
+{
+	enum { FIRST, NEXT, RECORDS, BYTES, KEEP, REPLICAS, GROUPS, STATE, RUN };
+	static const struct column columns[] = {{"first", COLUMN_NUMBER}, {"next", COLUMN_NUMBER}, {"records", COLUMN_NUMBER},
+		{"bytes", COLUMN_NUMBER}, {"keep", COLUMN_TEXT}, {"replicas", COLUMN_NUMBER}, {"groups", COLUMN_NUMBER},
+		{"state", COLUMN_TEXT}, {"run", COLUMN_NUMBER}, {.name = NULL}};
+	static const char *const states[] = {[STREAM_IS_STARTING] = "starting",
+		[STREAM_IS_OPEN] = "open",
+		[STREAM_IS_FULL] = "full",
+		[STREAM_IS_RESTORING] = "restoring"};
+	struct listing *listing = listing_open(&invocation->settings->common, columns);
+	char keep[RETENTION_TEXT_SIZE];
+	struct stream_client client;
+	struct client_status status;
+	struct client_fact answer;
+	uint64_t replicas = 0;
+
+	if (!verbs_connect(&client, invocation, ACCESS_READ) ||
+		!ask(&client, (struct client_request){.kind = REQUEST_STATUS}, &answer) ||
+		!verbs_check(&client, client_status_decode(answer.bytes, &status)))
+		return verbs_close(&client, listing);
+	for (size_t i = 0; i < status.member_count; i++)
+		replicas += status.member[i].up;
+	client_status_fini(&status);
+	retention_text_format(client.info.retention, keep);
+	listing_number(listing, FIRST, client.info.first);
+	listing_number(listing, NEXT, client.info.next);
+	listing_number(listing, RECORDS, client.info.next - client.info.first);
+	listing_number(listing, BYTES, client.info.bytes);
+	listing_text(listing, KEEP, bytes_of_text(keep));
+	listing_number(listing, REPLICAS, replicas);
+	listing_number(listing, GROUPS, client.info.groups);
+	listing_text(listing, STATE, bytes_of_text(states[client.info.intake]));
+	listing_number(listing, RUN, client.info.run[client.info.runs - 1].number);
+	listing_end_row(listing);
+	return verbs_close(&client, listing);
+}
+
+int verbs_keep(const struct stream_invocation *invocation)
+{
+	struct stream_command keep = {.kind = STREAM_KEEP,
+		.retention = retention_text_parse(&(struct texts){invocation->operand, (size_t)invocation->count})};
+	struct stream_client client;
+	struct stream_result result;
+
+	if (verbs_connect(&client, invocation, ACCESS_SERVE) && verbs_propose(&client, &keep, &result) &&
+		result.kind != STREAM_APPLIED)
+		verbs_report_rejected(&client);
+	return verbs_close(&client, NULL);
+}
+
+int verbs_trim(const struct stream_invocation *invocation)
+{
+	struct origin where = stream_offset_parse("trim", invocation->operand[0]);
+	struct stream_command trim = {.kind = STREAM_TRIM};
+	struct stream_client client;
+	struct stream_result result;
+
+	if (verbs_connect(&client, invocation, ACCESS_SERVE) && verbs_find_offset(&client, where, &trim.offset) &&
+		verbs_propose(&client, &trim, &result) && result.kind != STREAM_APPLIED)
+		verbs_report_rejected(&client);
+	return verbs_close(&client, NULL);
+}

@@ -1,0 +1,37 @@
+/* verbs.h - the subcommands about a stream's records (verbs.c) and consumer groups (verbs_groups.c). */
+#ifndef STREAM_VERBS_H
+#define STREAM_VERBS_H
+
+#include "cmd/client/remote.h"
+#include "cmd/io/listing.h"
+#include "cmd/mosaik-stream/settings.h"
+#include "replicated/stream_query.h"
+
+/* Each returns the exit status. */
+int verbs_info(const struct stream_invocation *invocation);
+int verbs_keep(const struct stream_invocation *invocation);
+int verbs_trim(const struct stream_invocation *invocation);
+int verbs_groups(const struct stream_invocation *invocation);
+int verbs_failed(const struct stream_invocation *invocation);
+int verbs_rewind(const struct stream_invocation *invocation);
+int verbs_retry(const struct stream_invocation *invocation);
+int verbs_delete_group(const struct stream_invocation *invocation);
+
+/* The functions that return false have printed an error and set `status`. They also fail after an earlier error. */
+struct stream_client {
+	const struct stream_invocation *invocation;
+	struct remote *remote;
+	struct stream_info info; /* as of verbs_connect */
+	int status;
+};
+
+bool verbs_connect(struct stream_client *client, const struct stream_invocation *invocation, enum access_verb permission);
+bool verbs_query(struct stream_client *client, struct stream_query query,
+	struct bytes *answer); /* borrowed until the next call */
+bool verbs_propose(struct stream_client *client, const struct stream_command *proposal, struct stream_result *out);
+bool verbs_check(struct stream_client *client, enum error decoded); /* of an answer */
+bool verbs_find_offset(struct stream_client *client, struct origin where, uint64_t *out); /* a retained offset, or the next */
+void verbs_report_rejected(struct stream_client *client);
+int verbs_close(struct stream_client *client, struct listing *listing); /* prints and frees the listing, which may be NULL */
+
+#endif

@@ -1,0 +1,208 @@
+/* verbs_groups.c - lists and edits the checkpoints of consumer groups. An edit is a compare-and-swap of the whole checkpoint. */
+#include "cmd/mosaik-stream/verbs.h"
+
+#include <inttypes.h>
+
+#include "base/minmax.h"
+#include "cmd/options/stream_offset.h"
+#include "keys/key.h"
+#include "ledger/checkpoint.h"
+
+/* Over a slow link, a busy group changes faster than a swap. The last attempt overwrites it, which only repeats records. */
+#define SWAP_ATTEMPTS 5
+
+struct read_group {
+	struct stream_checkpoint stored;
+	struct checkpoint checkpoint; /* the caller frees its records */
+};
+
+/* Returns false if there is no such group, or after an error. *out borrows from the answer. */
+static bool read_group(struct stream_client *client, enum stream_query_kind kind, struct id name, struct read_group *out)
+{
+	struct bytes answer;
+
+	return verbs_query(client, (struct stream_query){.kind = kind, .id = name}, &answer) && answer.size > 0 &&
+		verbs_check(client, stream_checkpoint_decode(answer, &out->stored)) &&
+		verbs_check(client, checkpoint_decode(out->stored.bytes, &out->checkpoint));
+}
+
+static bool read_named_group(struct stream_client *client, struct id name, struct read_group *out)
+{
+	if (read_group(client, STREAM_QUERY_GROUP, name, out))
+		return true;
+	if (client->status == EXIT_YES) {
+		report("no-group", NULL, "stream '%s' has no consumer group '%s'; 'mosaik-stream groups' lists them",
+			client->invocation->name, client->invocation->operand[0]);
+		client->status = EXIT_DATA;
+	}
+	return false;
+}
+
+/* ---- listings ---- */
+
+typedef void group_printer(struct listing *listing, const struct stream_info *info, const struct read_group *group);
+
+static int list_groups(const struct stream_invocation *invocation, const struct column *columns, group_printer *print)
+{
+	struct listing *listing = listing_open(&invocation->settings->common, columns);
+	struct id name = invocation->count > 0 ? options_id("group", invocation->operand[0]) : (struct id){{0}};
+	struct stream_client client;
+	struct read_group group;
+
+	(void)verbs_connect(&client, invocation, ACCESS_READ);
+	while (invocation->count > 0 ? read_named_group(&client, name, &group)
+				     : read_group(&client, STREAM_QUERY_NEXT_GROUP, name, &group)) {
+		print(listing, &client.info, &group);
+		checkpoint_records_fini(&group.checkpoint.records);
+		if (invocation->count > 0)
+			break;
+		name = group.stored.name;
+	}
+	return verbs_close(&client, listing);
+}
+
+static void print_row(struct listing *listing, const struct read_group *group, const uint64_t *number, size_t count)
+{
+	listing_name(listing, 0, &group->stored.name, group->checkpoint.label);
+	for (size_t i = 0; i < count; i++)
+		listing_number(listing, 1 + i, number[i]);
+	listing_end_row(listing);
+}
+
+static void print_group(struct listing *listing, const struct stream_info *info, const struct read_group *group)
+{
+	struct checkpoint_summary summary = checkpoint_summarize(&group->checkpoint, info->first, info->next);
+
+	print_row(listing, group, (uint64_t[]){summary.offset, summary.backlog, summary.failed, group->checkpoint.members}, 4);
+}
+
+int verbs_groups(const struct stream_invocation *invocation)
+{
+	static const struct column columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"backlog", COLUMN_NUMBER},
+		{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {.name = NULL}};
+
+	return list_groups(invocation, columns, print_group);
+}
+
+static void print_failed(struct listing *listing, const struct stream_info *info, const struct read_group *group)
+{
+	for (size_t i = 0; i < group->checkpoint.records.count; i++) {
+		const struct checkpoint_record *record = &group->checkpoint.records.record[i];
+
+		if (record->state == CHECKPOINT_FAILED && record->offset >= info->first)
+			print_row(listing, group, (uint64_t[]){record->offset, record->attempts, record->status},
+				record->status != 0 ? 3 : 2);
+	}
+}
+
+int verbs_failed(const struct stream_invocation *invocation)
+{
+	static const struct column columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"attempts", COLUMN_NUMBER},
+		{"status", COLUMN_NUMBER}, {.name = NULL}};
+
+	return list_groups(invocation, columns, print_failed);
+}
+
+/* ---- edits ---- */
+
+struct group_edit {
+	enum { EDIT_REWIND, EDIT_RETRY, EDIT_DELETE } kind;
+	struct id name;
+	struct range offsets; /* REWIND uses only `first` */
+	uint64_t skipped; /* set by REWIND: unfinished records that it passes */
+};
+
+/* Changes the checkpoint, or sets the client's status. */
+static void apply_edit(struct stream_client *client, struct group_edit *edit, uint64_t random, struct checkpoint *checkpoint)
+{
+	const struct stream_info *info = &client->info;
+
+	if (edit->kind == EDIT_REWIND) {
+		edit->skipped = checkpoint_summarize(checkpoint, info->first, info->next).backlog -
+			checkpoint_summarize(checkpoint, edit->offsets.first, info->next).backlog;
+		checkpoint_rewind(checkpoint, edit->offsets.first, random);
+	} else if (edit->kind == EDIT_RETRY) {
+		if (checkpoint_retry(checkpoint, u64_max(edit->offsets.first, info->first), edit->offsets.end) == 0)
+			client->status = EXIT_NO;
+	} else if (checkpoint->members > 0) {
+		report("in-use", NULL,
+			"consumer group '%s' has %" PRIu64 " members, which would create it again; stop them first",
+			client->invocation->operand[0], checkpoint->members);
+		client->status = EXIT_TEMPORARY;
+	}
+}
+
+static void edit_group(struct stream_client *client, struct group_edit *edit)
+{
+	struct stream_result result = {.kind = STREAM_REJECTED};
+	struct read_group group;
+
+	for (int n = 1; n <= SWAP_ATTEMPTS && result.kind != STREAM_APPLIED && read_named_group(client, edit->name, &group);
+		n++) {
+		struct stream_command put = {.kind = STREAM_PUT_GROUP, .id = edit->name, .expected = group.stored.version};
+		struct buffer encoded = {0};
+		uint64_t random;
+
+		key_entropy(&random, sizeof random);
+		apply_edit(client, edit, random, &group.checkpoint);
+		if (n == SWAP_ATTEMPTS) {
+			put.expected = STREAM_ANY_VERSION;
+			group.checkpoint.exposed = UINT64_MAX;
+		}
+		if (edit->kind != EDIT_DELETE) {
+			checkpoint_encode(&group.checkpoint, &encoded);
+			put.version = random >> 1 | 1;
+		}
+		put.bytes = buffer_bytes(&encoded);
+		(void)verbs_propose(client, &put, &result);
+		checkpoint_records_fini(&group.checkpoint.records);
+		buffer_fini(&encoded);
+	}
+	if (client->status == EXIT_YES && result.kind != STREAM_APPLIED)
+		verbs_report_rejected(client);
+}
+
+int verbs_rewind(const struct stream_invocation *invocation)
+{
+	struct group_edit edit = {.kind = EDIT_REWIND, .name = options_id("group", invocation->operand[0])};
+	struct origin where = stream_offset_parse("rewind", invocation->operand[1]);
+	struct stream_client client;
+
+	if (verbs_connect(&client, invocation, ACCESS_WORK) && verbs_find_offset(&client, where, &edit.offsets.first))
+		edit_group(&client, &edit);
+	if (client.status == EXIT_YES && where.kind == ORIGIN_RECORD && where.value < edit.offsets.first)
+		warn("offset %" PRIu64 " is no longer retained: the group continues at %" PRIu64, where.value,
+			edit.offsets.first);
+	if (client.status == EXIT_YES && edit.skipped > 0)
+		warn("consumer group '%s' skips %" PRIu64 " unfinished records", invocation->operand[0], edit.skipped);
+	return verbs_close(&client, NULL);
+}
+
+int verbs_retry(const struct stream_invocation *invocation)
+{
+	struct group_edit edit = {.kind = EDIT_RETRY,
+		.name = options_id("group", invocation->operand[0]),
+		.offsets.end = UINT64_MAX};
+	struct stream_client client;
+
+	if (invocation->count > 1) {
+		const char *text = invocation->operand[1];
+
+		if (text[strspn(text, "0123456789")] != '\0' || options_size(text, &edit.offsets.first) != OK)
+			usage_error("retry: '%s' is not an offset", text);
+		edit.offsets.end = edit.offsets.first + 1;
+	}
+	if (verbs_connect(&client, invocation, ACCESS_WORK))
+		edit_group(&client, &edit);
+	return verbs_close(&client, NULL);
+}
+
+int verbs_delete_group(const struct stream_invocation *invocation)
+{
+	struct group_edit edit = {.kind = EDIT_DELETE, .name = options_id("group", invocation->operand[0])};
+	struct stream_client client;
+
+	if (verbs_connect(&client, invocation, ACCESS_WORK))
+		edit_group(&client, &edit);
+	return verbs_close(&client, NULL);
+}

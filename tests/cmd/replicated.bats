@@ -1,0 +1,222 @@
+#!/usr/bin/env bats
+# Publishers and consumers of a replicated stream, and the subcommands of mosaik-stream for them.
+# tests/run: sanitized
+# shellcheck disable=SC2154  # helper.bash sets pid and exit_status, and bats sets stderr
+
+load helper
+
+replica() { # N [OPTION...]
+	[ -e "key$1" ] || mosaik-key gen "key$1" >/dev/null
+	background mosaik-stream serve orders --keep all --lan --keep-vote -i "key$1" --data "d$1" "${@:2}" 2>>"replica$1.err"
+	replicas[$1]=$pid
+}
+
+prints() { [ "$("${@:2}" | xargs)" = "$1" ]; } # WORDS COMMAND...
+has_lines() { [ "$(wc -l <"$2")" -eq "$1" ]; } # COUNT FILE
+publish() { mosaik-produce --replicated -w "$(scaled 60)" orders "$@"; }
+read_all() { mosaik-consume --to end -W "$(scaled 60)" orders "$@"; }
+stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
+crash() { kill -KILL "$1" && status_of "$1"; }
+
+three_replicas() { # [OPTION...]
+	for n in 1 2 3; do replica $n --expect 3 "$@"; done
+	eventually prints "3 3" stream status -o voters,voters_up
+}
+
+find_leader() {
+	local id
+	id=$(stream status -o leader)
+	for leader in 1 2 3; do [ "$(mosaik-key pub "key$leader")" != "$id" ] || return 0; done
+	return 1
+}
+
+# Starts a publisher that reads descriptor 8.
+open_publisher() { # [OPTION...]
+	mkfifo input
+	exec 8<>input
+	background mosaik-produce --replicated orders "$@" <input 2>publisher.err
+	publisher=$pid
+}
+
+@test "a publisher, a consumer and a group continue when the leader is killed" {
+	three_replicas
+	background mosaik-consume --from begin -c 20000 --strict orders >plain 2>plain.err
+	plain=$pid
+	background mosaik-consume --as billing orders >group 2>group.err
+	open_publisher -w 60
+	seq 5000 >&8
+	eventually has_lines 5000 plain
+	eventually find_leader
+	kill -STOP "${replicas[leader]}"
+	seq 5001 10000 >&8
+	crash "${replicas[leader]}"
+	seq 10001 20000 >&8
+	exec 8>&-
+	status_of "$publisher"
+	[ "$exit_status" -eq 0 ]
+	status_of "$plain"
+	[ "$exit_status" -eq 0 ]
+	seq 20000 | cmp - plain
+	eventually prints "billing 20000 0 0 1" stream groups
+	sort -n group | cmp - plain
+	read_all | cmp - plain
+}
+
+@test "without a quorum nothing is confirmed or delivered, and the publisher reports the unknown records" {
+	three_replicas
+	background mosaik-consume --from begin orders >plain 2>plain.err
+	open_publisher -w 60
+	echo one >&8
+	eventually has_lines 1 plain
+	eventually find_leader
+	for n in 1 2 3; do [ $n = "$leader" ] || crash "${replicas[n]}"; done
+	echo two >&8
+	eventually grep -q 'has no reachable leader' publisher.err
+	kill "$publisher"
+	status_of "$publisher"
+	[ "$exit_status" -eq 143 ]
+	grep -E '[01] records were confirmed, the next [012] have an unknown outcome' publisher.err
+	prints one cat plain
+}
+
+@test "a spool accepts records offline, and its restored copy repeats none" {
+	run -69 --separate-stderr mosaik-produce --replicated --data spool -w 0 orders < <(seq 3)
+	[[ $stderr == *"0 records were confirmed, and 3 stay in 'spool'"* ]]
+	cp -a spool copy
+	mosaik-produce --replicated --data spool --enqueue -m 4 orders
+	replica 1
+	publish --data spool -m 5
+	publish --data copy -m 6
+	prints "1 2 3 4 5 6" read_all
+	run -78 mosaik-produce --data spool orders </dev/null
+	[[ $output == *"with --replicated"* ]]
+}
+
+@test "a spool that has lost its state keeps its records until --resend" {
+	run -69 mosaik-produce --replicated --data spool -w 0 -m one orders
+	rm spool/*/places
+	replica 1
+	for _ in 1 2; do
+		run -124 publish --data spool </dev/null
+		[[ $output == *--resend* ]]
+	done
+	publish --data spool --resend </dev/null
+	prints one read_all
+}
+
+@test "--file publishes each line once across a crash" {
+	replica 1
+	for round in 1 2; do
+		seq "${round}000" "${round}999" >>log
+		background mosaik-produce --replicated --data spool --file log orders 2>publisher.err
+		eventually prints "${round}000" stream info -o next
+		crash "$pid"
+	done
+	read_all | cmp - log
+}
+
+@test "a record of 1023 KiB is published, and a larger one stops the publisher after the earlier records" {
+	replica 1
+	printf 'a\n%01047552d\n' 0 >fits
+	{ cat fits && printf '%01047553d\nb\n' 0; } >input
+	run -65 publish <input
+	[[ $output == *"2 records were confirmed, the next 0 have"* ]]
+	mosaik-produce --data spool --enqueue orders <input
+	run -65 publish --data spool </dev/null
+	[[ $output == *"2 records were confirmed, and 2 stay"* ]]
+	publish --data spool --on-long skip </dev/null
+	read_all | cmp - <(cat fits fits && echo b)
+}
+
+@test "reading deletes nothing, and consumers report what trim has deleted" {
+	replica 1
+	seq 0 9 | publish
+	prints "0 1" mosaik-consume --as billing -c 2 orders
+	prints "" read_all --from end
+	prints "0 10 all" stream info -o first,next,keep
+	run -65 stream trim 11
+	stream trim 8
+	run -65 --separate-stderr read_all --from 5
+	[[ $output == $'8\n9' && $stderr == *"3 records were missed"* ]]
+	run -0 --separate-stderr mosaik-consume --as billing -c 2 orders
+	[[ $output == $'8\n9' && $stderr == *"6 records"*missed* ]]
+	stream keep 1s
+	eventually prints "10 10 1s" stream info -o first,next,keep
+}
+
+@test "failed records survive a restart, and retry, rewind and delete-group change a group" {
+	replica 1 --retry 1
+	printf '%s\n' ok bad bad ok | publish
+	background mosaik-consume --as billing orders -- sh -c 'grep -q ok || [ -e fixed ] || exit 3
+		echo "$MOSAIK_SEQUENCE${MOSAIK_AGAIN:+-again}"' >finished 2>member.err
+	member=$pid
+	eventually prints "billing 4 0 2 1" stream groups
+	crash "${replicas[1]}"
+	replica 1 --retry 1
+	prints "billing 1 1 3 billing 2 1 3" stream failed
+	touch fixed
+	stream retry billing 2
+	eventually prints "billing 4 0 1 1" stream groups billing
+	run -1 stream retry billing 2
+	stream rewind billing 3
+	eventually prints "0 3 2-again 3-again" cat finished
+	run -75 stream delete-group billing
+	kill "$member"
+	eventually stream delete-group billing
+	run -65 stream rewind billing begin
+	prints "" stream groups
+}
+
+@test "a consumer stops with status 65 at a record that no replica has, until trim" {
+	replica 1
+	for record in before damaged-record after; do publish -m $record; done
+	kill "${replicas[1]}"
+	status_of "${replicas[1]}"
+	replica 1
+	prints "before damaged-record after" read_all
+	segment=$(grep -rl damaged-record d1/*/journal)
+	printf X | dd of="$segment" bs=1 conv=notrunc seek="$(grep -abo damaged-record "$segment" | cut -d: -f1)"
+	run -65 --separate-stderr read_all
+	[[ $output == before && $stderr == *"mosaik-stream trim orders 2"* ]]
+	stream trim 2
+	prints after read_all
+}
+
+@test "after recover, a publisher reports its loss and consumers continue at the new run" {
+	replica 1
+	publish -m kept
+	crash "${replicas[1]}"
+	cp -a d1 older
+	replica 1
+	background mosaik-consume --from begin orders >plain 2>plain.err
+	open_publisher -w 60
+	echo lost >&8
+	eventually prints "kept lost" cat plain
+	old_run=$(read_all -j --from 1 | jq .run)
+	prints lost read_all --from "$old_run:1"
+	crash "${replicas[1]}"
+	rm -r d1 && mv older d1
+	mosaik-stream recover orders --lan --data d1 -i key1 --from-survivors
+	replica 1
+	echo new >&8
+	exec 8>&-
+	status_of "$publisher"
+	[ "$exit_status" -eq 124 ]
+	grep 'recovered or restored at offset 1' publisher.err
+	eventually prints "kept lost new" cat plain
+	run -65 --separate-stderr read_all --from "$old_run:2"
+	[[ $output == new && $stderr == *restored* ]]
+}
+
+@test "options and producers that do not fit a replicated stream are refused" {
+	run -64 publish --keep 1M
+	run -64 publish --max-record 2M
+	run -64 publish --resend
+	run -69 mosaik-produce --replicated -m lost orders
+	replica 1
+	publish </dev/null
+	run -78 mosaik-produce -m plain orders
+	[[ $output == *"use --replicated"* ]]
+	run -64 mosaik-consume -e orders
+	run -64 mosaik-consume --reply orders -- cat
+}

@@ -64,6 +64,8 @@ TEST_TOOLS := bats=bats openssl=openssl mandoc=mandoc jq=jq logrotate=logrotate 
 TEST_MODULES := cmocka=libcmocka-dev
 # For one lint and one test, which are skipped where no package has them.
 STYLE_TOOLS := clang-format-19=clang-format-19 clang-tidy-19=clang-tidy-19
+# For the lint and the test of the status page. They are large, so make demo does not install them.
+PAGE_TOOLS := chromium=chromium eslint=eslint tsc=node-typescript
 missing_torrent = $(if $(wildcard /usr/lib/python3/dist-packages/libtorrent*),,python3-libtorrent)
 ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck
 # Clang's sanitizers and libFuzzer. GCC's sanitizers are installed with the compiler.
@@ -124,6 +126,7 @@ deps:
 	$(call INSTALL,$(call packages,$(missing_build) $(missing_tests)) $(if $(IS_CLANG),$(missing_clang_runtime)))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(call packages,$(call missing_tools,$(STYLE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(missing_torrent)))
+	$(if $(filter demo,$(MAKECMDGOALS)),,$(call INSTALL,$(call packages,$(call missing_tools,$(PAGE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(if $(call missing_tools,promtool),$(UNPACK_PROMTOOL)))
 analyze-deps: deps
 	$(call INSTALL,$(call packages,$(call missing_tools,$(ANALYZE_TOOLS))) $(missing_clang_runtime))
@@ -255,6 +258,8 @@ $B/%.o: %.c
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
+
+$B/cmd/mosaik-gateway/page.o: $(wildcard cmd/mosaik-gateway/page/*)
 
 # Asked for while the program runs: see checksum.c.
 $B/lib/base/checksum_avx2.o: ALL_CFLAGS += $(if $(filter x86_64,$(MACHINE)),-mavx2)

@@ -473,6 +473,15 @@ program() { # LISTING
 	sees model 'mosaik-x has no option --gone'
 }
 
+@test "javascript: a finding of ESLint and a wrong type" {
+	command -v eslint >/dev/null && command -v tsc >/dev/null || skip "eslint or tsc is not installed"
+	cp "$lint/../../.eslintrc.json" .
+	echo 'document.title = unknown;' >cmd/mosaik-x/a.js
+	sees javascript no-undef
+	echo 'document.title = 1;' >cmd/mosaik-x/a.js
+	sees javascript TS2322
+}
+
 @test "python: flake8 reads modules and scripts" {
 	command -v flake8 >/dev/null || skip "flake8 is not installed"
 	cp "$lint/../../.flake8" .

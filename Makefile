@@ -59,7 +59,7 @@ BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypt
 # The versions of Debian 12, which are the oldest that are tested.
 OLDEST := libngtcp2=0.12.1 libngtcp2_crypto_gnutls=0.12.1 gnutls=3.7.9 nettle=3.8.1 hogweed=3.8.1 libuv=1.44.2 libcbor=0.8.0 \
 	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1 libtasn1=4.19.0
-TEST_TOOLS := bats=bats openssl=openssl mandoc=mandoc jq=jq logrotate=logrotate pkill=procps valgrind=valgrind \
+TEST_TOOLS := bats=bats openssl=openssl mandoc=mandoc jq=jq curl=curl logrotate=logrotate pkill=procps valgrind=valgrind \
 	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8 shellcheck=shellcheck
 TEST_MODULES := cmocka=libcmocka-dev
 # For one lint and one test, which are skipped where no package has them.
@@ -74,7 +74,7 @@ DEB_TOOLS := dpkg-buildpackage=dpkg-dev dh=debhelper fakeroot=fakeroot
 BENCH_TOOLS := socat=socat openssl=openssl
 # Contestants: whoever is absent is left out of its table.
 BENCH_OPTIONAL := nats-server=nats-server mosquitto=mosquitto mosquitto_pub=mosquitto-clients redis-server=redis-server \
-	redis-cli=redis-tools serf=serf etcd=etcd-server etcdctl=etcd-client
+	redis-cli=redis-tools serf=serf etcd=etcd-server etcdctl=etcd-client wrk=wrk
 
 # BLAKE3: the system's library where there is one, else the reference sources that librust-blake3-dev installs.
 LIBBLAKE3 = $(shell $(pkg_config) --exists libblake3 2>/dev/null && echo libblake3)

@@ -47,6 +47,24 @@ bool change_text_is_sound(const struct collection_shape *shape, const struct cha
 	return true;
 }
 
+struct change change_of_entry(enum collection_kind kind, uint64_t index, const struct bytes part[PARTS],
+	uint8_t stored[TYPE_NUMBER_SIZE])
+{
+	struct change change = {.op = kind == COLLECTION_VEC ? CHANGE_INSERT : CHANGE_PUT,
+		.has_key = kind == COLLECTION_VEC || collection_has(kind, PART_KEY),
+		.key = part[PART_KEY],
+		.has_value = collection_has(kind, PART_VALUE),
+		.value = part[PART_VALUE],
+		.has_priority = collection_has(kind, PART_PRIORITY),
+		.priority = part[PART_PRIORITY]};
+
+	if (kind == COLLECTION_VEC) {
+		type_put_u64(index, stored);
+		change.key = bytes_of(stored, TYPE_NUMBER_SIZE);
+	}
+	return change;
+}
+
 static const char *op_of(const struct change_told *told)
 {
 	return told->change ? change_name(told->change->op) : "reset";

@@ -17,6 +17,10 @@
 /* Returns whether the parts of the change have the types of the shape. */
 bool change_text_is_sound(const struct collection_shape *shape, const struct change *change);
 
+/* Returns the change that creates an entry. It borrows from `part`, and from `stored`, which receives the index of a vec. */
+struct change change_of_entry(enum collection_kind kind, uint64_t index, const struct bytes part[PARTS],
+	uint8_t stored[TYPE_NUMBER_SIZE]);
+
 struct change_told {
 	uint64_t version;
 	const struct change *change;     /* NULL: a reset */

@@ -252,11 +252,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		options.input = &whole;
 	}
 	remote = find_store(invocation, &call, &shape);
-	if (settings->ttl > 0 && !remote_check_capability(remote, is_swap ? SKILL_JOBS : SKILL_HOLDING))
-		return remote_free(remote, EXIT_PROTOCOL);
-	if ((settings->delay > 0 || verb->shown == SHOWN_TTL) && !remote_check_capability(remote, SKILL_RESTORE))
-		return remote_free(remote, EXIT_PROTOCOL);
-	if (uses_intake(&call) && !remote_check_capability(remote, SKILL_JOB_STAMPS))
+	if (!remote_check_capability(remote, verb_capabilities(&call)))
 		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);

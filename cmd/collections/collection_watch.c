@@ -48,21 +48,11 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	struct watcher *watcher = self;
 	enum collection_kind kind = watcher->shape.kind;
 	uint8_t stored[TYPE_NUMBER_SIZE];
-	struct change change = {.op = kind == COLLECTION_VEC ? CHANGE_INSERT : CHANGE_PUT,
-		.has_key = kind == COLLECTION_VEC || collection_has(kind, PART_KEY),
-		.key = part[PART_KEY],
-		.has_value = collection_has(kind, PART_VALUE),
-		.value = part[PART_VALUE],
-		.has_priority = collection_has(kind, PART_PRIORITY),
-		.priority = part[PART_PRIORITY]};
+	struct change change = change_of_entry(kind, index, part, stored);
 	struct buffer encoded = {0};
 
 	if (collection_has(kind, PART_KEY) && !is_wanted(watcher, part[PART_KEY]))
 		return;
-	if (kind == COLLECTION_VEC) {
-		type_put_u64(index, stored);
-		change.key = bytes_of(stored, sizeof stored);
-	}
 	change_put(&encoded, &change);
 	sequence_put(&watcher->entries, buffer_bytes(&encoded));
 	buffer_fini(&encoded);

@@ -21,9 +21,14 @@
 
 /* ---- requests that need more than operands ---- */
 
+static struct bytes text_of(const char *text, size_t size)
+{
+	return size > 0 ? bytes_of(text, size) : bytes_of_text(text);
+}
+
 static struct bytes prefix_of(const struct verb_call *call)
 {
-	return call->options->prefix ? bytes_of_text(call->options->prefix) : bytes_of(NULL, 0);
+	return call->options->prefix ? text_of(call->options->prefix, call->options->prefix_size) : bytes_of(NULL, 0);
 }
 
 static void list(const struct verb_call *call, struct buffer *out)
@@ -257,6 +262,19 @@ bool verb_is_push(const struct verb *verb)
 	return verb->other == push || verb->other == add_job;
 }
 
+uint64_t verb_capabilities(const struct verb_call *call)
+{
+	uint64_t skills = 0;
+
+	if (call->options->ttl > 0)
+		skills |= call->verb->other == swap ? SKILL_JOBS : SKILL_HOLDING;
+	if (call->options->delay > 0 || call->verb->shown == SHOWN_TTL)
+		skills |= SKILL_RESTORE;
+	if (call->verb->other == add_job || verb_conditions(call->options) != 0)
+		skills |= SKILL_JOB_STAMPS;
+	return skills;
+}
+
 bool verb_takes(const struct verb *verb, size_t count)
 {
 	size_t wanted = strlen(verb->spec);
@@ -330,7 +348,7 @@ static bool read_operands(struct verb_call *call)
 		size_t at = verb->repeats ? 0 : i;
 		char letter = verb->spec[at];
 		bool is_input = i + 1 == call->count && options->input && strcmp(text, "-") == 0;
-		struct bytes given = is_input ? *options->input : bytes_of_text(text);
+		struct bytes given = is_input ? *options->input : text_of(text, call->operand_size ? call->operand_size[i] : 0);
 		enum part which = letter == 'k' ? PART_KEY : letter == 'v' ? PART_VALUE : PART_PRIORITY;
 
 		if (letter == 'n' ? !parse_number(call, text, &call->number[at]) : letter == 'r' ? !parse_range(call, text)
@@ -347,8 +365,8 @@ static bool read_operands(struct verb_call *call)
 	}
 	if (verb->other == swap && call->shape->kind == COLLECTION_PQUEUE && !options->from)
 		return complain(call, "--absent", "valid for a queue: a new entry needs a priority");
-	return (!options->from || parse_part(call, PART_VALUE, bytes_of_text(options->from), &call->from)) &&
-		(!options->to || parse_part(call, PART_VALUE, bytes_of_text(options->to), &call->to));
+	return (!options->from || parse_part(call, PART_VALUE, text_of(options->from, options->from_size), &call->from)) &&
+		(!options->to || parse_part(call, PART_VALUE, text_of(options->to, options->to_size), &call->to));
 }
 
 /* With --ttl: put and add of one entry, and cas. */

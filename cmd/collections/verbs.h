@@ -46,6 +46,7 @@ struct push_conditions {
 struct verb_options {
 	const char *from, *to;       /* cas; NULL: not given */
 	const char *prefix;          /* of keys; NULL: all */
+	size_t from_size, to_size, prefix_size;   /* of those that may contain NUL; 0: up to the first NUL */
 	const char *value;           /* what else the verb needs to know; NULL: not given */
 	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
 	msec delay;                  /* push to a pqueue: until the job is ready; 0: none */
@@ -107,6 +108,7 @@ struct verb_call {
 	const struct verb *verb;
 	const struct verb_options *options;
 	char *const *operand;
+	const size_t *operand_size;  /* for operands that may contain NUL; NULL: none does */
 	size_t count;
 
 	/* Operands of the current request, in stored form. */
@@ -132,6 +134,8 @@ bool verb_is_list(const struct verb *verb);
 bool verb_is_push(const struct verb *verb);
 /* Returns the conditions for that: enum pqueue_condition (collections/pqueue_intake.h). */
 unsigned verb_conditions(const struct verb_options *options);
+/* Returns the capabilities (enum skill) that every member needs for this call. */
+uint64_t verb_capabilities(const struct verb_call *call);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);
 

@@ -51,6 +51,15 @@ void lock_quorum_close(struct lock_quorum *quorum)
 
 /* ---- keys ---- */
 
+static struct dial dial_of(const struct lock_quorum *quorum, size_t number)
+{
+	struct dial dial;
+
+	if (quorum->runtime)
+		return runtime_named_peer(quorum->runtime, number);
+	return local_parse_token(quorum->common->peers.text[number], &dial) == OK ? dial : (struct dial){.count = 0};
+}
+
 /* Every entry lists loopback. That address identifies a node only if the node has no other. */
 static bool lists(const struct card *card, const struct address *address)
 {
@@ -89,13 +98,11 @@ static bool is_taken(const struct lock_quorum *quorum, const struct id *key)
 /* A catalog entry is unverified, so it never maps two named peers to the same server. */
 static void identify(struct lock_quorum *quorum)
 {
-	const struct runtime *runtime = quorum->runtime;
-
 	for (size_t i = 0; i < quorum->common->peers.count; i++)
-		quorum->server[i].key = runtime_named_peer(runtime, i).peer;
+		quorum->server[i].key = dial_of(quorum, i).peer;
 	for (size_t i = 0; i < quorum->common->peers.count; i++) {
 		struct named_server *server = &quorum->server[i];
-		struct dial dial = runtime_named_peer(runtime, i);
+		struct dial dial = dial_of(quorum, i);
 
 		if (!id_is_zero(&server->key))
 			continue;
@@ -119,11 +126,11 @@ static bool has_learned_key(const struct lock_quorum *quorum, size_t number)
  */
 static bool owns_first_address(const struct lock_quorum *quorum, size_t number)
 {
-	const struct dial own = runtime_named_peer(quorum->runtime, number);
+	const struct dial own = dial_of(quorum, number);
 	const struct catalog_peer *peer = catalog_find(quorum->catalog, &own.peer);
 
 	for (size_t i = 0; i < quorum->common->peers.count; i++) {
-		const struct dial other = runtime_named_peer(quorum->runtime, i);
+		const struct dial other = dial_of(quorum, i);
 
 		for (size_t j = 0; j < other.count && i != number; j++)
 			if (address_equal(&other.address[j], &own.address[0]))
@@ -136,7 +143,7 @@ static bool owns_first_address(const struct lock_quorum *quorum, size_t number)
 static void probe(struct lock_quorum *quorum, size_t number)
 {
 	struct named_server *server = &quorum->server[number];
-	struct dial dial = runtime_named_peer(quorum->runtime, number);
+	struct dial dial = dial_of(quorum, number);
 	msec now = runtime_now(quorum->runtime);
 	struct group_client_options options;
 
@@ -185,12 +192,27 @@ static bool is_listed(const struct client_status *status, const struct id *peer)
 	return false;
 }
 
+static struct id occupant_of(const struct lock_quorum *quorum, const struct client_status *status, size_t number)
+{
+	const struct dial dial = dial_of(quorum, number);
+
+	if (quorum->runtime)
+		return runtime_named_occupant(quorum->runtime, number);
+	for (size_t i = 0; i < status->member_count && dial.count > 0; i++) {
+		const struct catalog_peer *peer = catalog_find(quorum->catalog, &status->member[i].member.peer);
+
+		if (peer && lists(&peer->entry->card, &dial.address[0]))
+			return peer->entry->card.peer;
+	}
+	return (struct id){{0}};
+}
+
 /* A member replaces at most one server, so the size of a majority stays the same. */
 static void follow_replacements(struct lock_quorum *quorum, const struct client_status *status)
 {
 	for (size_t i = 0; i < quorum->common->peers.count; i++) {
 		struct named_server *server = &quorum->server[i];
-		const struct id occupant = runtime_named_occupant(quorum->runtime, i);
+		const struct id occupant = occupant_of(quorum, status, i);
 
 		server->is_replaced = !is_member(status, &server->key) && is_member(status, &occupant) &&
 			!is_taken(quorum, &occupant) && has_learned_key(quorum, i) && owns_first_address(quorum, i);
@@ -232,6 +254,14 @@ bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct cli
 	return elsewhere > here;
 }
 
+bool lock_quorum_is_from_observer(const struct client_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (id_equal(&status->member[i].member.peer, &status->peer))
+			return status->member[i].preference == PREFER_OBSERVER;
+	return false;
+}
+
 /* A token is shortened to its addresses. A list that does not fit ends with "...". */
 static void add_missing(char list[LOCK_QUORUM_MISSING_SIZE], const char *named)
 {
@@ -269,7 +299,7 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 	for (size_t i = at; i < count && !holds; i++)
 		if (!is_member(status, &counted[i]))
 			add_missing(missing, text[i]);
-	for (size_t i = 0; i < named->count && !holds; i++)
+	for (size_t i = 0; i < named->count && !holds && quorum->runtime; i++)
 		if (!is_member(status, &quorum->server[i].key))
 			probe(quorum, i);
 	memory_free(counted);

@@ -18,7 +18,8 @@ enum lock_quorum_keys {
 	LOCK_KEYS_LEARNED /* a member that answers at a token's first address replaces a key that has left the group */
 };
 
-/* runtime: opened with common->peers. All are borrowed until lock_quorum_close, which must precede the runtime's close. */
+/* runtime: opened with common->peers. All are borrowed until lock_quorum_close, which must precede the runtime's close.
+ * With a NULL runtime, nothing is dialled, and only the tokens and the catalog identify the servers. */
 struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catalog *catalog, const struct common *common,
 	enum lock_quorum_keys keys);
 void lock_quorum_close(struct lock_quorum *quorum);
@@ -32,5 +33,7 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct client_status *status);
 /* After lock_quorum_holds: returns whether a named server is certainly no member any more. */
 bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct client_status *status);
+/* An observer, such as a server that is being drained, refuses commands. */
+bool lock_quorum_is_from_observer(const struct client_status *status);
 
 #endif

@@ -150,6 +150,13 @@ static void add_listed(const struct catalog *catalog, bool are_visitors, struct 
 	}
 }
 
+void lock_server_list_add_listed(const struct catalog *catalog, struct texts *out)
+{
+	add_listed(catalog, false, out);
+	if (out->count == 0)
+		add_listed(catalog, true, out);
+}
+
 bool lock_server_list_renew(const struct common *common, const struct client_status *status, const struct catalog *catalog)
 {
 	struct common renewed = *common;

@@ -23,6 +23,8 @@ enum lock_servers_found lock_server_list_find(struct common *common, struct text
 void lock_server_list_free(struct texts *found);                            /* frees the result of lock_server_list_find */
 /* Appends the remembered servers. The caller frees them in the same way. */
 void lock_server_list_read(const struct common *common, struct texts *out);
+/* The same for the permanent servers in the catalog, or else the temporary ones. *out must be empty. */
+void lock_server_list_add_listed(const struct catalog *catalog, struct texts *out);
 /* Remembers common->peers for clients without -p. With a status, only those that it shows as permanent, if there are any. */
 void lock_server_list_remember(const struct common *common, const struct client_status *status);
 /* Remembers the group's permanent members instead. status: has passed the quorum check for common->peers.

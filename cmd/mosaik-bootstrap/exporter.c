@@ -62,6 +62,27 @@ static void render(void *self, struct buffer *out)
 	exposition_fini(&exposition);
 }
 
+static void on_request(void *self, struct http_exchange *exchange, const struct http_request *request)
+{
+	const struct exporter *exporter = self;
+	struct buffer text = {0};
+
+	if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
+		http_add_header(exchange, "Allow", "GET, HEAD");
+		http_respond(exchange, 405, "text/plain", bytes_of_text("use GET or HEAD\n"));
+	} else if (strcmp(request->path, "/health") == 0) {
+		bool is_healthy = exporter->check(exporter->self, &text);
+
+		http_respond(exchange, is_healthy ? 200 : 503, "text/plain; charset=utf-8", buffer_bytes(&text));
+	} else if (strcmp(request->path, "/metrics") == 0) {
+		render(self, &text);
+		http_respond(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", buffer_bytes(&text));
+	} else {
+		http_respond(exchange, 404, "text/plain", bytes_of_text("not found; use /metrics or /health\n"));
+	}
+	buffer_fini(&text);
+}
+
 struct address exporter_address(const char *text)
 {
 	char whole[ADDRESS_TEXT_SIZE];
@@ -73,20 +94,15 @@ struct address exporter_address(const char *text)
 	return address;
 }
 
-static bool check_health(void *self, struct buffer *out)
-{
-	const struct exporter *exporter = self;
-
-	return exporter->check(exporter->self, out);
-}
-
 struct exporter *exporter_start(struct runtime *runtime, const char *text, exporter_check *check, void *self)
 {
 	static const char *const hints[] = {"another program uses that port: choose a free one with --metrics PORT", NULL};
 	struct exporter *exporter = memory_new(sizeof *exporter);
 	struct http_server_options options = {.loop = runtime_loop(runtime),
-		.render = render,
-		.check = check_health,
+		.connections_max = 64,
+		.idle_seconds = 10,
+		.connection_memory = (size_t)64 << 10, /* proxies fill the headers with cookies */
+		.on_head = on_request,
 		.self = exporter};
 	char whole[ADDRESS_TEXT_SIZE];
 

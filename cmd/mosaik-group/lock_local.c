@@ -12,8 +12,7 @@
 #include <string.h>
 #include <sys/time.h>
 
-#include "cmd/member/lock_service.h"
-#include "cmd/member/participant_data.h"
+#include "cmd/locks/lock_identity.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
 #include "os/bare_loop.h"
@@ -40,14 +39,7 @@ _Noreturn static void fail_local(const struct common *common, enum error error)
 
 struct id lock_id(const struct group_settings *settings, const char *group, const char *name)
 {
-	struct id id = participant_group(&settings->common,
-		&(struct participant_options){.kind = "lock",
-			.name = group,
-			.key_path = settings->key_path,
-			.lan = true,
-			.state = lock_service_state});
-
-	return id_derive(&id, bytes_of_text(name));
+	return lock_identity_of_lock(&settings->common, group, name, settings->key_path);
 }
 
 static void on_alarm(int number)

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/lease/lease_holder.h"
+#include "cmd/locks/lock_identity.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/locks/lock_server_list.h"
 #include "cmd/locks/lock_quorum.h"
@@ -228,22 +228,13 @@ static void remember_servers(const struct remote_lock *run, const struct client_
 		lock_server_list_remember(&lock->common, lock->are_listed ? status : NULL);
 }
 
-/* An observer, such as a server that is being drained, refuses commands. */
-static bool is_from_observer(const struct client_status *status)
-{
-	for (size_t i = 0; i < status->member_count; i++)
-		if (id_equal(&status->member[i].member.peer, &status->peer))
-			return status->member[i].preference == PREFER_OBSERVER;
-	return false;
-}
-
 /* Returns whether commands may be sent to the server that reported this status. */
 static bool accepts(struct remote_lock *run, struct client_status *status)
 {
 	bool has_our_lease = lock_client_on_history(&run->lock_client, &status->status.lineage);
 	bool has_majority = lock_quorum_holds(run->quorum, status, run->missing);
 
-	if (!status->status.online || (has_our_lease && is_from_observer(status)))
+	if (!status->status.online || (has_our_lease && lock_quorum_is_from_observer(status)))
 		return false;
 	if (has_majority) {
 		remember_servers(run, status);
@@ -479,20 +470,11 @@ static struct remote *find_server(const struct lock_request *lock, bool waits, s
 		.predict_self = &first});
 }
 
-static struct id new_owner(const struct common *common)
-{
-	struct lease_holder holder;
-
-	lease_holder_init(&holder, common->hides_host && !common->host_name ? "" : common->host_name);
-	lock_list_mark_owner(&holder.id, holder.host);
-	return holder.id;
-}
-
 static void open_client(struct remote_lock *run)
 {
 	lock_client_init(&run->lock_client, guardian_clock(),
 		&(struct lock_client_options){.name = bytes_of(run->lock->id.byte, sizeof run->lock->id.byte),
-			.owner = new_owner(&run->lock->common),
+			.owner = lock_identity_new_owner(&run->lock->common),
 			.token = lock_next_token(run->lock),
 			.grace = run->lock->settings->grace,
 			.is_try = run->lock->settings->try});

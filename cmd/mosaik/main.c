@@ -95,7 +95,7 @@ int main(int argc, char **argv)
 	int first = options_parse(&command, argc, argv, &settings);
 
 	if (first == argc)
-		usage_error("missing command; use one of: bootstrap, produce, consume, group, map, vec, set, cell, once, pqueue, status, catalog, backup, node, access, key, help");
+		usage_error("missing command; use one of: bootstrap, produce, consume, group, map, vec, set, cell, once, pqueue, status, catalog, backup, gateway, node, access, key, help");
 	if (strcmp(argv[first], "help") == 0)
 		help(argv + first + 1);
 	if (strcmp(argv[first], "version") == 0)

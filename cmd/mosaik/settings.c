@@ -19,6 +19,7 @@ static const struct subcommand subcommands[] = {
 	{"status", "[STORE...]", "show the health of the whole network"},
 	{"catalog", "SUBCOMMAND", "list nodes, streams and stores"},
 	{"backup", "VERB FILE", "save and restore collections"},
+	{"gateway", "", "serve stores, locks and a status page over HTTP"},
 	{"node", "SUBCOMMAND", "drain this host, or remove a dead one"},
 	{"access", "SUBCOMMAND", "issue and revoke host certificates"},
 	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},

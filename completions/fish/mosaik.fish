@@ -11,13 +11,14 @@ complete -c mosaik -n __fish_use_subcommand -a 'map vec set cell once pqueue' -d
 complete -c mosaik -n __fish_use_subcommand -a status -d 'show the health of the whole network'
 complete -c mosaik -n __fish_use_subcommand -a catalog -d 'list nodes, streams and stores'
 complete -c mosaik -n __fish_use_subcommand -a backup -d 'save and restore collections'
+complete -c mosaik -n __fish_use_subcommand -a gateway -d 'serve stores, locks and a status page over HTTP'
 complete -c mosaik -n __fish_use_subcommand -a node -d 'drain this host, or remove a dead one'
 complete -c mosaik -n __fish_use_subcommand -a access -d 'issue and revoke host certificates'
 complete -c mosaik -n __fish_use_subcommand -a key -d 'generate network secrets, node keys and tickets'
 complete -c mosaik -n __fish_use_subcommand -a tdx -d 'make and verify Intel TDX attestation tickets'
 complete -c mosaik -n __fish_use_subcommand -a version -d 'print the version'
 complete -c mosaik -n __fish_use_subcommand -a help -d 'print a summary of a command'
-complete -c mosaik -n '__fish_seen_subcommand_from help' -a 'bootstrap produce consume group map vec set cell once pqueue status catalog backup node access key tdx'
+complete -c mosaik -n '__fish_seen_subcommand_from help' -a 'bootstrap produce consume group map vec set cell once pqueue status catalog backup gateway node access key tdx'
 
 # mosaik produce ... completes as mosaik-produce ... does.
 function __mosaik_delegate

@@ -21,6 +21,14 @@ void lock_client_init(struct lock_client *lock_client, msec now, const struct lo
 		.release_by = MSEC_NEVER};
 }
 
+void lock_client_resume(struct lock_client *lock_client, msec now, const struct id *history)
+{
+	lock_client_started(lock_client);
+	lock_client->is_ours = lock_client->may_be_queued = true;
+	lock_client->history = *history;
+	lock_client->lease_until = now + LOCK_CLIENT_LEASE; /* an upper bound, which only limits the time for a release */
+}
+
 /* ---- requests ---- */
 
 static enum lock_verb next_verb(const struct lock_client *lock_client)

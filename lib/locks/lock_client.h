@@ -74,6 +74,8 @@ struct lock_client {            /* private, except for the fields marked "readab
 };
 
 void lock_client_init(struct lock_client *lock_client, msec now, const struct lock_client_options *options);
+/* After lock_client_init: continues as the running holder of options.token, which another process acquired in this history. */
+void lock_client_resume(struct lock_client *lock_client, msec now, const struct id *history);
 
 /* ---- actions ---- */
 

@@ -140,7 +140,8 @@ _Noreturn static void become(const struct child_options *options, pid_t parent, 
 		_exit(128 + SIGTERM);   /* the parent died before we asked for its death signal */
 	if (options->environment)
 		close_others_on_exec();
-	if ((ends.input < 0 || dup2(ends.input, STDIN_FILENO) >= 0) && (ends.output < 0 || dup2(ends.output, STDOUT_FILENO) >= 0))
+	if ((ends.input < 0 || dup2(ends.input, STDIN_FILENO) >= 0) && (ends.output < 0 || dup2(ends.output, STDOUT_FILENO) >= 0) &&
+		(!options->merges_stderr || dup2(STDOUT_FILENO, STDERR_FILENO) >= 0))
 		execvpe(options->argv[0], options->argv, options->environment ? options->environment : environ);
 	saved = errno;
 	(void)!write(failure, &saved, sizeof saved);

@@ -24,6 +24,7 @@ struct child_options {
 	int *output;                  /* with input; NULL: our stdout. Filled in: a file in memory that has its stdout; the caller's */
 	int *pipes;                   /* [2]; NULL: none. Filled in: write end to its stdin, read end of its stdout; the caller's */
 	                              /* With input, only stdout is a pipe, and pipes[0] is -1. */
+	bool merges_stderr;           /* its stderr goes where its stdout goes */
 	char *const *environment;     /* NULL: ours. Otherwise it also inherits no file descriptor above stderr */
 };
 

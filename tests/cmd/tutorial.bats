@@ -22,6 +22,7 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 	eventually cmp b/photos/cat.jpg c/photos/cat.jpg
 	try "$readme" "Share jobs through a stream"
 	try "$readme" "Replicate a map"
+	try "$readme" "Call it over HTTP"
 }
 
 @test "mosaik(1)" {

@@ -1,0 +1,361 @@
+/*
+ * channel.c - see channel.h.
+ */
+#include "cmd/mosaik-gateway/channel.h"
+
+#include "base/memory.h"
+#include "cmd/collections/collection_client.h"
+#include "cmd/member/lock_service.h"
+#include "cmd/mosaik-gateway/channel_error.h"
+#include "cmd/options/group_key.h"
+#include "cmd/options/rules.h"
+
+/* All times are in msec. */
+#define IDLE_MAX 30000
+#define CATALOG_PATIENCE 300 /* so that a frozen source of the catalog blocks no request */
+#define CATALOG_REFRESH 5000 /* so that the gateway knows other nodes when its source fails */
+
+static msec now_of(const struct channel *channel)
+{
+	return catalog_client_now(channel->pool->catalog);
+}
+
+struct access_target channel_target(enum collection_kind kind, const char *name)
+{
+	return kind == API_LOCK ? LOCK_TARGET : (struct access_target){collection_kind_name(kind), name};
+}
+
+void channel_touch(struct channel *channel)
+{
+	heap_set(&channel->pool->timers, &channel->timer, 0);
+}
+
+static bool is_shared(const struct channel *channel)
+{
+	return id_table_get(&channel->pool->shared, &channel->id) == channel;
+}
+
+void channel_retire(struct channel *channel)
+{
+	if (is_shared(channel))
+		id_table_remove(&channel->pool->shared, &channel->id);
+}
+
+/* ---- the client ---- */
+
+static void start_client(struct channel *channel)
+{
+	const struct channel_pool *pool = channel->pool;
+	const struct common *common = &pool->catalog->common;
+	const struct access_target target = channel_target(channel->kind, channel->name);
+	bool writes = channel->use == CHANNEL_WRITES || channel->use == CHANNEL_CLAIMS, is_public = channel->key == pool->keys;
+	/* A refused write is not retried until its deadline, which would make its outcome unknown. */
+	struct group_client_options options = {.waiting = channel->use == CHANNEL_WRITES ? WAITS_FOR_RESULT
+											 : WAITS_FOR_FAILOVER,
+		.query = {target.kind, target.name, .is_on_this_host = common->no_local ? NULL : local_has_node,
+			.network = &common->network},
+		.key = is_public ? group_key(common, target.kind, target.name, NULL) : pool->key[channel->key],
+		.is_key_public = is_public,
+		.policy = channel->kind == API_LOCK ? NULL : rule_policy(common),
+		.has_deadline = true,
+		.writes = writes,
+		.has_session = writes};
+
+	channel->fetch = (struct catalog_fetch){.node = pool->catalog->node, .started_at = now_of(channel)};
+	channel->catalog_due = MSEC_NEVER;
+	group_client_init(&channel->client, &channel->fetch, &options);
+	memory_wipe(&options.key, sizeof options.key);
+	if (channel->use == CHANNEL_CLAIMS)
+		group_client_follow(&channel->client, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
+	channel_touch(channel);
+}
+
+static void end_call(struct channel_user *user)
+{
+	user->call.result = group_client_end_call(&user->channel->client, &user->call);
+	user->state = CHANNEL_USER_ANSWERED;
+	if (user->call.result.reason != OK)
+		channel_retire(user->channel);
+}
+
+/* Follows every input to the client. */
+static void settle(struct channel *channel)
+{
+	enum group_client_action action = group_client_next(&channel->client);
+	struct group_call *call;
+
+	while ((call = group_client_done_call(&channel->client)) != NULL) {
+		struct channel_user *user = LIST_OF(call, struct channel_user, call);
+
+		end_call(user);
+		user->wake(user);
+	}
+	if (action == GROUP_CLIENT_WRONG_KEY && channel->client.connections == 0 && channel->key < channel->pool->keys) {
+		group_client_fini(&channel->client);
+		channel->key++;
+		start_client(channel);
+	} else if (channel->client.state == MEMBER_FAILED && channel->failure.status == 0) {
+		channel_error_of_action(channel, action, &channel->failure);
+	}
+	if (channel->failure.status == 0)
+		return;
+	channel_retire(channel);
+	LIST_EACH (place, &channel->users) {
+		struct channel_user *user = LIST_OF(place, struct channel_user, place);
+
+		if (user->state == CHANNEL_USER_CALLING)
+			end_call(user);
+		user->wake(user);
+	}
+}
+
+/* ---- the catalog ---- */
+
+static void give_catalog(struct channel *channel)
+{
+	const struct catalog_fetch *source = &channel->pool->catalog->fetch;
+
+	channel->catalog_due = MSEC_NEVER;
+	channel->fetch.answers = source->answers;
+	channel->fetch.member = source->member;
+	group_client_on_catalog(&channel->client, now_of(channel));
+	settle(channel);
+	channel_touch(channel);
+}
+
+static void request_catalog(struct channel *channel, msec now)
+{
+	struct catalog_fetch *source = &channel->pool->catalog->fetch;
+
+	source->ask_at = now;
+	source->is_partial |= channel->fetch.is_partial;
+	if (!id_is_zero(&channel->fetch.preferred))
+		source->preferred = channel->fetch.preferred;
+	channel->fetch.preferred = (struct id){{0}};
+	channel->fetch.ask_at = MSEC_NEVER;
+	channel->catalog_due = msec_min(channel->catalog_due, now + CATALOG_PATIENCE);
+}
+
+/*
+ * A failed incremental request only shows that its link has ended, so a full one follows. Only that, or an answer, lets a
+ * search conclude that a group is missing.
+ */
+static void on_catalog(struct channel_pool *pool, bool is_conclusive)
+{
+	struct catalog_fetch *source = &pool->catalog->fetch;
+
+	if (!is_conclusive)
+		return;
+	source->is_partial = false;
+	source->ask_at = catalog_client_now(pool->catalog) + CATALOG_REFRESH;
+	LIST_EACH (place, &pool->channels) {
+		struct channel *channel = LIST_OF(place, struct channel, place);
+
+		if (channel->catalog_due != MSEC_NEVER)
+			give_catalog(channel);
+	}
+}
+
+/* ---- facts ---- */
+
+static bool owns(const struct group_client *client, const struct client *link)
+{
+	for (size_t i = 0; i < client->slow_count; i++)
+		if (client->slow[i].link == link)
+			return true;
+	return client->link == link || client->scout == link;
+}
+
+static struct channel *find_owner(struct channel_pool *pool, const struct client *link)
+{
+	LIST_EACH (place, &pool->channels) {
+		struct channel *channel = LIST_OF(place, struct channel, place);
+
+		if (owns(&channel->client, link)) {
+			list_remove(place);
+			list_append(pool->channels.next, place);
+			return channel;
+		}
+	}
+	return NULL;
+}
+
+static void deliver(struct channel *channel, const struct client_fact *fact)
+{
+	const char *types = channel->client.types;
+
+	if (fact->kind == CLIENT_UP) {
+		channel->skills = channel->client.found.group.skills;
+		if (channel->kind != API_LOCK && !collection_listed_shape(channel->kind, channel->name, types, &channel->shape))
+			api_fail(&channel->failure, 500, "types", "this version does not support the types '%s'", types);
+	}
+	LIST_EACH_SAFE (place, after, &channel->users) {
+		struct channel_user *user = LIST_OF(place, struct channel_user, place);
+
+		if (fact->kind == CLIENT_UP)
+			user->wake(user);
+		user->on_fact(user, fact);
+	}
+}
+
+static void on_client_fact(struct channel_pool *pool, const struct client *link, struct client_fact fact)
+{
+	struct channel *channel = find_owner(pool, link);
+
+	if (!channel)
+		return;
+	if (group_client_on_fact(&channel->client, now_of(channel), link, &fact))
+		deliver(channel, &fact);
+	settle(channel);
+	channel_touch(channel);
+}
+
+void channel_pool_receive(struct channel_pool *pool)
+{
+	for (;;) {
+		bool was_incremental = pool->catalog->fetch.state == CATALOG_FETCH_INCREMENTAL;
+		struct node_fact fact;
+		enum catalog_client_event event = catalog_client_next(pool->catalog, &fact);
+
+		if (event == CATALOG_CLIENT_NONE)
+			return;
+		if (event != CATALOG_CLIENT_FACT) {
+			on_catalog(pool,
+				event == CATALOG_CLIENT_FETCHED ||
+					!(was_incremental || runtime_is_resolving(pool->catalog->runtime)));
+		} else if (fact.kind == NODE_CLIENT) {
+			on_client_fact(pool, fact.client, fact.client_fact);
+			blob_drop(fact.client_fact.message);
+		}
+	}
+}
+
+/* ---- time ---- */
+
+static void close_channel(struct channel *channel)
+{
+	ASSERT(list_is_empty(&channel->users));
+	channel_retire(channel);
+	heap_remove(&channel->pool->timers, &channel->timer);
+	list_remove(&channel->place);
+	group_client_fini(&channel->client);
+	memory_free(channel);
+}
+
+static msec closes_at(const struct channel *channel)
+{
+	if (!list_is_empty(&channel->users))
+		return MSEC_NEVER;
+	return is_shared(channel) && channel->client.state == MEMBER_CONNECTED ? channel->idle_since + IDLE_MAX : 0;
+}
+
+static void tick(struct channel *channel, msec now)
+{
+	msec due;
+
+	if (now >= channel->catalog_due) {
+		channel->fetch.grace_until = msec_max(channel->fetch.grace_until, now + 1); /* an old catalog ends no search */
+		give_catalog(channel);
+	}
+	group_client_tick(&channel->client, now);
+	settle(channel);
+	if (now >= channel->fetch.ask_at)
+		request_catalog(channel, now);
+	due = msec_min(msec_min(group_client_deadline(&channel->client), closes_at(channel)),
+		msec_min(channel->fetch.ask_at, channel->catalog_due));
+	heap_set(&channel->pool->timers, &channel->timer, (uint64_t)msec_max(due, now + 1));
+}
+
+msec channel_pool_tick(struct channel_pool *pool)
+{
+	msec now = catalog_client_now(pool->catalog);
+	struct heap_node *first;
+
+	while ((first = heap_first(&pool->timers)) != NULL && (msec)first->key <= now) {
+		struct channel *channel = LIST_OF(first, struct channel, timer);
+
+		if (now >= closes_at(channel))
+			close_channel(channel);
+		else
+			tick(channel, now);
+	}
+	return first ? (msec)first->key : MSEC_NEVER;
+}
+
+/* ---- users ---- */
+
+void channel_join(struct channel_pool *pool, const struct api_request *request, enum channel_use use, struct channel_user *user)
+{
+	const struct id id = id_derive(&(struct id){{(uint8_t)request->kind, (uint8_t)use}}, bytes_of_text(request->name));
+	struct channel *channel = id_table_get(&pool->shared, &id);
+
+	if (!channel) {
+		channel = memory_new(sizeof *channel);
+		*channel = (struct channel){.pool = pool, .use = use, .kind = request->kind, .id = id};
+		channel->key = request->kind == API_LOCK ? pool->keys : 0;
+		memcpy(channel->name, request->name, sizeof channel->name);
+		list_init(&channel->users);
+		list_append(pool->channels.next, &channel->place);
+		if (use != CHANNEL_PRIVATE)
+			id_table_put(&pool->shared, &id, channel);
+		start_client(channel);
+	}
+	user->channel = channel;
+	list_append(&channel->users, &user->place);
+}
+
+void channel_leave(struct channel_user *user)
+{
+	struct client_fact answer;
+
+	if (!user->channel)
+		return;
+	if (user->state == CHANNEL_USER_CALLING)
+		end_call(user);
+	if (channel_take_answer(user, &answer))
+		blob_drop(answer.message);
+	list_remove(&user->place);
+	user->channel->idle_since = now_of(user->channel);
+	channel_touch(user->channel);
+	user->channel = NULL;
+}
+
+void channel_call(struct channel_user *user, const struct client_request *request, msec deadline)
+{
+	ASSERT(user->state == CHANNEL_USER_IDLE);
+	user->state = CHANNEL_USER_CALLING;
+	user->call = (struct group_call){.request = *request, .deadline = deadline};
+	group_client_call(&user->channel->client, now_of(user->channel), &user->call);
+	channel_touch(user->channel);
+}
+
+bool channel_take_answer(struct channel_user *user, struct client_fact *out)
+{
+	if (user->state != CHANNEL_USER_ANSWERED)
+		return false;
+	user->state = CHANNEL_USER_IDLE;
+	*out = user->call.result;
+	return true;
+}
+
+/* ---- the pool ---- */
+
+void channel_pool_init(struct channel_pool *pool, struct catalog_client *catalog, const struct texts *key_paths)
+{
+	*pool = (struct channel_pool){.catalog = catalog, .keys = key_paths->count};
+	pool->key = memory_new((pool->keys + 1) * sizeof *pool->key);
+	for (size_t i = 0; i < pool->keys; i++)
+		pool->key[i] = group_key(&catalog->common, "", "", key_paths->text[i]);
+	list_init(&pool->channels);
+	(void)rule_policy(&catalog->common); /* an invalid rule must end the program now, not at the first request */
+}
+
+void channel_pool_fini(struct channel_pool *pool)
+{
+	LIST_EACH_SAFE (place, after, &pool->channels)
+		close_channel(LIST_OF(place, struct channel, place));
+	id_table_fini(&pool->shared);
+	heap_fini(&pool->timers);
+	memory_wipe(pool->key, pool->keys * sizeof *pool->key);
+	memory_free(pool->key);
+}

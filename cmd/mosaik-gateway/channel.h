@@ -1,0 +1,79 @@
+/*
+ * channel.h - the gateway's clients of groups (client/group_client.h), on one node and one catalog.
+ *
+ * Requests share a channel where they can. A shared channel is retired at its first failure: its users keep it, and the next
+ * request starts a new search. So a failure never outlasts its cause, and a write that has timed out is not resent for long.
+ */
+#ifndef GATEWAY_CHANNEL_H
+#define GATEWAY_CHANNEL_H
+
+#include "base/heap.h"
+#include "client/group_client.h"
+#include "cmd/client/catalog_client.h"
+#include "cmd/gateway/api_request.h"
+
+enum channel_use {
+	CHANNEL_READS, /* shared */
+	CHANNEL_WRITES, /* shared, with a session */
+	CHANNEL_CLAIMS, /* the same, and it follows the store's changes */
+	CHANNEL_PRIVATE /* for a snapshot or a follow, of which a link has only one */
+};
+
+struct channel_pool {
+	struct catalog_client *catalog;
+	struct id *key; /* of -k */
+	size_t keys;
+	struct list channels; /* those that had a fact recently come first */
+	struct id_table shared;
+	struct heap timers;
+};
+
+struct channel { /* users may read it, and may use the client of a private one */
+	struct list place;
+	struct group_client client;
+	struct channel_pool *pool;
+	enum channel_use use;
+	enum collection_kind kind;
+	char name[API_NAME_MAX + 1];
+	struct id id; /* in pool->shared */
+	size_t key; /* index in pool->key; after the last one: the public key */
+	struct catalog_fetch fetch; /* only collects the client's wishes, which the pool merges into the real one */
+	msec catalog_due; /* when the client gets the old catalog if no new one has come; MSEC_NEVER: it wants none */
+	struct heap_node timer;
+	struct list users;
+	msec idle_since;
+	struct collection_shape shape; /* of a store, once a member was connected */
+	uint64_t skills; /* of all members, at the last connection */
+	struct api_error failure; /* final */
+};
+
+struct channel_user {
+	/* Filled in by the user. The callbacks must not leave the channel for another user. */
+	void (*wake)(struct channel_user *user); /* the channel has connected or failed, or a call has its answer */
+	void (*on_fact)(struct channel_user *user, const struct client_fact *fact); /* any other than that answer; borrowed */
+
+	struct channel *channel; /* NULL: none */
+	struct list place;
+	enum { CHANNEL_USER_IDLE, CHANNEL_USER_CALLING, CHANNEL_USER_ANSWERED } state;
+	struct group_call call;
+};
+
+/* catalog: borrowed, and open before the pool is used. Exits if a key file is invalid. */
+void channel_pool_init(struct channel_pool *pool, struct catalog_client *catalog, const struct texts *key_paths);
+void channel_pool_fini(struct channel_pool *pool); /* all users have left */
+void channel_pool_receive(struct channel_pool *pool); /* delivers the node's facts */
+msec channel_pool_tick(struct channel_pool *pool); /* call it last before the loop sleeps; returns when it is due again */
+
+struct access_target channel_target(enum collection_kind kind, const char *name);
+void channel_join(struct channel_pool *pool, const struct api_request *request, enum channel_use use,
+	struct channel_user *user);
+void channel_leave(struct channel_user *user); /* abandons its call; does nothing without a channel */
+void channel_retire(struct channel *channel);
+void channel_touch(struct channel *channel); /* after direct use of its client */
+
+/* One call at a time. The request's bytes are borrowed until the answer. */
+void channel_call(struct channel_user *user, const struct client_request *request, msec deadline);
+/* Returns false if there is no answer. The caller drops out->message. For out->reason, see group_client_end_call. */
+bool channel_take_answer(struct channel_user *user, struct client_fact *out);
+
+#endif

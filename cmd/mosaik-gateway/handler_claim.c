@@ -1,0 +1,165 @@
+/*
+ * handler_claim.c - `claim`: runs a job pool with one slot (jobs/job_pool.h) until its job may start, and hands the lease over.
+ *
+ * An empty claim is a log entry too, so of the requests that wait for one queue, only the first reacts to a new job. This handler
+ * also completes a `take` whose job is too large for the result of a command.
+ */
+#include "cmd/formats/json_put.h"
+#include "cmd/lease/lease_holder.h"
+#include "cmd/mosaik-gateway/handlers.h"
+#include "jobs/job_pool.h"
+
+#define TICKET 1 /* the channel matches answers to calls */
+
+struct claim_task {
+	struct job_pool pool;
+	struct lease_holder holder;
+	bool was_empty; /* the last request was a claim that found no job */
+};
+
+static bool is_take(const struct task *task)
+{
+	return task->request.action != API_DO_CLAIM;
+}
+
+static void start(struct task *task)
+{
+	struct claim_task *claim = task->state;
+	const struct api_value *member = task->request.member;
+
+	lease_holder_init(&claim->holder, task->runner->channels.catalog->common.host_name);
+	job_pool_init(&claim->pool,
+		&(struct job_pool_options){.shape = *task_shape(task),
+			.slots = 1,
+			.last_key = is_take(task),
+			.take = {.holder = claim->holder.id,
+				.host = bytes_of_text(claim->holder.host),
+				.highest = member[API_MAX].number,
+				.tries_max = member[API_RETRY].name ? (uint32_t)member[API_RETRY].number + 1 : 0}});
+	claim->pool.can_claim = task_require(task, SKILL_JOBS);
+}
+
+static void deliver(struct task *task, const struct job_slot *slot)
+{
+	struct bytes part[PARTS];
+
+	for (unsigned i = 0; i < PARTS; i++)
+		part[i] = buffer_bytes(&slot->part[i]);
+	values_entry(task_shape(task), part, &task->output);
+	task->output.size -= strlen("}");
+	if (!is_take(task)) {
+		json_put_number(&task->output, "try", slot->attempt);
+		task_put_lease(task, &(struct api_handle){slot->holder, slot->version, slot->attempt, part[PART_KEY]},
+			slot->timing.renewed_at + JOB_LEASE_VALID);
+	}
+	json_put_close(&task->output, "}\n");
+	task_finish(task);
+}
+
+/* Responds with task.error. The pool then returns its job, if it has one. */
+static void give_up(struct task *task, struct job_pool *pool)
+{
+	task_respond(task);
+	task_pass_turn(task);
+	job_pool_drain(pool);
+}
+
+/* After an empty claim: returns whether the pool may send another one. */
+static bool keep_waiting(struct task *task)
+{
+	msec until = task->received_at + (msec)task->request.member[API_WAIT].number;
+
+	if (task_now(task) >= until) {
+		api_fail(&task->error, 404, "not-found", "no job is ready");
+		task_finish(task);
+		return false;
+	}
+	task_wake_at(task, until);
+	return task_take_turn(task, bytes_of(NULL, 0));
+}
+
+static void send_request(struct task *task, struct job_pool *pool)
+{
+	enum job_request request = job_pool_request(pool, task_now(task), pool->slot, &task->command);
+
+	if (request == JOB_REQUEST_NONE) {
+		task_wake_at(task, msec_max(job_pool_deadline(pool), 1));
+		return;
+	}
+	job_pool_sent(pool, task_now(task), pool->slot, TICKET);
+	task_extend(task);
+	if (request == JOB_REQUEST_QUERY)
+		task_query(task, SNAPSHOT_NONE);
+	else
+		task_propose(task);
+}
+
+static void step(struct task *task)
+{
+	struct claim_task *claim = task->state;
+	struct job_pool *pool = &claim->pool;
+	struct job_slot *slot = pool->slot;
+	msec now = task_now(task);
+
+	if (slot->state == JOB_SWEEPING && slot->verdict == JOB_DONE) {
+		deliver(task, slot);
+		return;
+	}
+	if (slot->state == JOB_SWEEPING)
+		job_pool_on_swept(slot);
+	if (task_is_unwanted(task))
+		give_up(task, pool);
+	if (job_pool_start(pool, now, slot) && is_take(task))
+		job_pool_on_exit(pool, now, slot, JOB_EXIT_SUCCESS, 0);
+	if (slot->state == JOB_RUNNING)
+		deliver(task, slot);
+	else if (job_pool_is_over(pool, now))
+		task_finish(task);
+	else if (slot->state != JOB_FREE || !claim->was_empty || keep_waiting(task))
+		send_request(task, pool);
+}
+
+static void on_answer(struct task *task, const struct client_fact *answer)
+{
+	struct claim_task *claim = task->state;
+	struct job_pool *pool = &claim->pool;
+	bool was_claiming = pool->slot->state == JOB_CLAIMING;
+
+	job_pool_on_answer(pool, task_now(task),
+		&(struct job_answer){.ticket = TICKET,
+			.version = answer->position,
+			.reason = answer->reason,
+			.result = answer->bytes});
+	claim->was_empty = was_claiming && pool->slot->state == JOB_FREE;
+	if (answer->reason != OK || pool->fault != OK) {
+		task_explain(task, answer->reason != OK ? answer->reason : pool->fault);
+		give_up(task, pool);
+	} else if (!claim->was_empty) {
+		task_pass_turn(task);
+	}
+}
+
+static void on_fact(struct task *task, const struct client_fact *fact)
+{
+	struct claim_task *claim = task->state;
+
+	if (claim->pool.may_have_jobs || (fact->kind != CLIENT_EVENT && fact->kind != CLIENT_UP))
+		return;
+	job_pool_on_change(&claim->pool, fact->kind == CLIENT_EVENT ? fact->bytes : bytes_of(NULL, 0));
+	task_wake_at(task, 0);
+}
+
+static void fini(struct task *task)
+{
+	struct claim_task *claim = task->state;
+
+	job_pool_fini(&claim->pool);
+}
+
+const struct task_handler handler_claim = {.size = sizeof(struct claim_task),
+	.start = start,
+	.step = step,
+	.on_answer = on_answer,
+	.takes_failures = true,
+	.on_fact = on_fact,
+	.fini = fini};

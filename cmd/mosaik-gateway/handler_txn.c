@@ -1,0 +1,46 @@
+/*
+ * handler_txn.c - changes several keys of a map atomically, if all conditions hold.
+ */
+#include "cmd/gateway/api_operands.h"
+#include "cmd/mosaik-gateway/handlers.h"
+#include "values/document.h"
+
+static void step(struct task *task)
+{
+	task->shows_version = true;
+	if (!api_operands_transaction(&task->request, task_shape(task), &task->command, &task->error))
+		task_finish(task);
+	else if (task_require(task, task->request.member[API_TTL].name ? SKILL_JOBS : SKILL_TRANSACTIONS))
+		task_propose(task);
+}
+
+static void explain_mismatch(struct task *task, uint64_t failed)
+{
+	struct bytes rest = task->request.member[API_STEPS].json, condition;
+
+	for (uint64_t i = 0; i <= failed && document_element(&rest, &condition); i++) {
+		if (i == failed) {
+			buffer_append(&task->output, condition);
+			buffer_append(&task->output, bytes_of_text("\n"));
+		}
+	}
+	api_fail(&task->error, 409, "mismatch", "the condition in steps[%llu] does not hold", (unsigned long long)failed);
+}
+
+static void on_answer(struct task *task, const struct client_fact *answer)
+{
+	char limit[VALUES_LIMIT_SIZE];
+	struct result result;
+
+	if (result_decode(answer->bytes, &result) != OK || result.outcome == OUTCOME_MALFORMED) {
+		task_explain(task, ERROR_MALFORMED);
+	} else if (outcome_is_refusal(result.outcome)) {
+		values_limit(COLLECTION_MAP, limit);
+		api_fail(&task->error, 400, "refused", "%s", limit);
+	} else if (result.outcome != OUTCOME_DONE) {
+		explain_mismatch(task, result.count);
+	}
+	task_finish(task);
+}
+
+const struct task_handler handler_txn = {.step = step, .on_answer = on_answer};

@@ -1,0 +1,112 @@
+/*
+ * handler_verb.c - runs a verb of cmd/collections/verbs.h. The next page of a list is read when the caller has room for it.
+ */
+#include "cmd/gateway/api_operands.h"
+#include "cmd/mosaik-gateway/handlers.h"
+
+#define OUTPUT_MAX (8u << 20) /* bytes of a `get` of several keys, whose status is known only at the end */
+
+struct verb_task {
+	struct api_operands operands;
+	uint64_t snapshot; /* the version of a list's first page */
+};
+
+static void start(struct task *task)
+{
+	struct verb_task *state = task->state;
+
+	task->shows_version = true;
+	if (api_operands_read(&task->request, task_shape(task), &state->operands, &task->error))
+		(void)task_require(task, verb_capabilities(&state->operands.call));
+	else
+		task_finish(task);
+}
+
+static bool may_read_next_page(struct task *task)
+{
+	if (task_is_unwanted(task)) {
+		task_finish(task);
+		return false;
+	}
+	task_stream(task);
+	task_extend(task);
+	return http_has_room(task->exchange);
+}
+
+static void step(struct task *task)
+{
+	struct verb_task *state = task->state;
+	struct verb_call *call = &state->operands.call;
+
+	if (call->pages.resumes && !may_read_next_page(task))
+		return;
+	if (!verb_next(call, &task->command)) {
+		if (call->problem[0] != '\0')
+			api_fail(&task->error, 400, "operand", "%s", call->problem);
+		task_finish(task);
+	} else if (task->output.size > OUTPUT_MAX) {
+		api_fail(&task->error, 400, "too-large", "the response exceeds the limit of %u bytes; request fewer entries",
+			OUTPUT_MAX);
+		task_finish(task);
+	} else if (call->verb->writes) {
+		task_propose(task);
+	} else if (verb_is_list(call->verb)) {
+		task_query(task, call->pages.resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN);
+	} else {
+		task_query(task, SNAPSHOT_NONE);
+	}
+}
+
+static void explain_no(struct task *task, enum outcome outcome)
+{
+	if (outcome == OUTCOME_NOTHING)
+		api_fail(&task->error, 404, "not-found", "there is no such entry");
+	else if (outcome == OUTCOME_FULL)
+		api_fail(&task->error, 409, "full", "the queue is full, so the job was not stored");
+	else if (strcmp(task->request.verb->name, "cas") == 0)
+		api_fail(&task->error, 409, "mismatch", "the comparison failed");
+	else
+		api_fail(&task->error, 409, "mismatch", "the entry already exists");
+}
+
+static void on_answer(struct task *task, const struct client_fact *answer)
+{
+	struct verb_task *state = task->state;
+	struct verb_call *call = &state->operands.call;
+	struct result result;
+	int status;
+
+	if (result_decode(answer->bytes, &result) != OK) {
+		task_fail(task, ERROR_MALFORMED);
+		return;
+	}
+	if (result.outcome == OUTCOME_LARGE && strcmp(call->verb->name, "take") == 0) {
+		task_hand_over(task, &handler_claim);
+		return;
+	}
+	if (call->pages.resumes && answer->position != state->snapshot) {
+		api_fail(&task->error, 503, "busy", "the snapshot was lost with its replica; repeat the request");
+		task_finish(task);
+		return;
+	}
+	state->snapshot = answer->position;
+	status = verb_answer(call, answer->bytes, &task->output);
+	if (status == EXIT_NO) {
+		explain_no(task, result.outcome);
+	} else if (status == EXIT_PROTOCOL) {
+		task_fail(task, ERROR_MALFORMED);
+	} else if (status != EXIT_YES) {
+		api_fail(&task->error, api_status_of_exit(status), "refused", "%s", call->problem);
+		task_finish(task);
+	}
+}
+
+static void fini(struct task *task)
+{
+	struct verb_task *state = task->state;
+
+	api_operands_fini(&state->operands);
+}
+
+const struct task_handler handler_verb = {
+	.size = sizeof(struct verb_task), .start = start, .step = step, .on_answer = on_answer, .fini = fini};

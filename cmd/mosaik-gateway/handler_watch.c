@@ -1,0 +1,295 @@
+/*
+ * handler_watch.c - streams the changes of a store, each with a cursor.
+ *
+ *      VERSION --> HISTORY --+-- a valid cursor, or no `initial` --> FOLLOWING --> PAUSED
+ *         ^                  +-- CONTENT ---------------------------^    | reset     | the caller has read everything
+ *         +--------------------------------------------------------------+-----------+
+ *
+ * A watch whose caller lags closes its link, and later resumes at its own cursor. An unread link would use up the flow control
+ * window of a connection that other requests share.
+ */
+#include "cmd/collections/change_text.h"
+#include "cmd/formats/json_put.h"
+#include "cmd/gateway/api_operands.h"
+#include "cmd/mosaik-gateway/handlers.h"
+
+#define READY_INTERVAL 10000 /* msec */
+#define DIGEST_SIZE 4
+
+struct watch_task {
+	enum { WATCH_VERSION, WATCH_HISTORY, WATCH_CONTENT, WATCH_FOLLOWING, WATCH_PAUSED } phase;
+	enum { CURSOR_NONE, CURSOR_SET, CURSOR_LOST } cursor_state;
+	struct api_handle cursor;
+	struct buffer filter; /* a key or a prefix, in stored form */
+	struct id digest; /* of the options that select changes, on which the count in a cursor depends */
+	uint64_t version; /* of the store, when the link began */
+	struct collection_pages pages;
+	msec ready_at;
+	bool is_doubtful; /* no member with a leader was connected when `ready` was last due */
+};
+
+/* ---- lines ---- */
+
+static bool is_wanted(const struct task *task, const struct change *change)
+{
+	const struct watch_task *watch = task->state;
+	struct bytes key = change->key;
+
+	if (!task->request.member[API_KEY].name && key.size > watch->filter.size)
+		key.size = watch->filter.size;
+	return !change->has_key || bytes_equal(key, buffer_bytes(&watch->filter));
+}
+
+/* change: NULL for a reset. */
+static void put_change(struct task *task, uint64_t version, const struct change *change)
+{
+	change_text_put(task_shape(task), &(struct change_form){.form = VERB_JSON}, &(struct change_told){version, change},
+		&task->output);
+}
+
+/* Completes the open object in the output. */
+static void send_with_cursor(struct task *task)
+{
+	struct watch_task *watch = task->state;
+
+	api_handle_put(&task->request, &watch->cursor, &task->output);
+	json_put_close(&task->output, "}\n");
+	task_stream(task);
+	watch->ready_at = task_now(task) + READY_INTERVAL;
+	watch->is_doubtful = false;
+}
+
+static void send_ready(struct task *task)
+{
+	json_put_open(&task->output, NULL, '{');
+	json_put_text(&task->output, "op", "ready");
+	send_with_cursor(task);
+}
+
+static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	struct task *task = self;
+	uint8_t stored[TYPE_NUMBER_SIZE];
+	struct change change = change_of_entry(task->request.kind, index, part, stored);
+
+	if (is_wanted(task, &change))
+		put_change(task, task->position, &change);
+}
+
+/* ---- the starting point ---- */
+
+static bool read_filter(struct task *task, struct watch_task *watch)
+{
+	const struct api_value *member = task->request.member;
+	const struct id options = {{member[API_KEY].name != NULL, member[API_OUTCOMES].name != NULL}};
+
+	buffer_clear(&watch->filter);
+	if (member[API_KEY].name &&
+		!api_operands_part(&member[API_KEY], task_shape(task), PART_KEY, &watch->filter, &task->error))
+		return false;
+	if (member[API_PREFIX].name && !api_value_text(&member[API_PREFIX], TYPE_BYTES, &watch->filter, &task->error))
+		return false;
+	if (watch->filter.size > COLLECTION_ENTRY_MAX)
+		return api_fail(&task->error, 400, "too-large", "the key or prefix exceeds the limit of %u bytes",
+			COLLECTION_ENTRY_MAX);
+	watch->digest = id_derive(&options, buffer_bytes(&watch->filter));
+	if (!member[API_CURSOR].name || watch->cursor_state != CURSOR_NONE)
+		return true;
+	watch->cursor = task->handle;
+	watch->cursor_state = CURSOR_SET;
+	return bytes_equal(watch->cursor.bytes, bytes_of(watch->digest.byte, DIGEST_SIZE)) ||
+		api_fail(&task->error, 400, "operand", "the cursor is from a watch with another 'key', 'prefix' or 'outcomes'");
+}
+
+static void start(struct task *task)
+{
+	struct watch_task *watch = task->state;
+
+	watch->phase = WATCH_VERSION;
+	if (!read_filter(task, watch))
+		task_finish(task);
+	else if (task->request.member[API_OUTCOMES].name)
+		(void)task_require(task, SKILL_JOBS);
+}
+
+static void follow(struct task *task, struct watch_task *watch)
+{
+	struct group_client *client = &task->user.channel->client;
+
+	if (watch->cursor_state != CURSOR_SET || !http_has_begun(task->exchange))
+		send_ready(task);
+	watch->cursor_state = CURSOR_SET;
+	watch->phase = WATCH_FOLLOWING;
+	group_client_follow(client, task->request.member[API_OUTCOMES].name ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES,
+		watch->cursor.number, buffer_bytes(&watch->filter));
+	/* The client checks the history before it sends the follow, so these take effect in time. */
+	client->follow.history = watch->cursor.id;
+	client->follow.resume.delivered = watch->cursor.count;
+	channel_touch(task->user.channel);
+}
+
+static void on_history(struct task *task, struct watch_task *watch, const struct id *history)
+{
+	const struct api_handle *cursor = &watch->cursor;
+
+	if (watch->cursor_state == CURSOR_SET && id_equal(history, &cursor->id) && cursor->number > 0 &&
+		cursor->number - (cursor->count == 0) <= watch->version) {
+		follow(task, watch);
+		return;
+	}
+	if (watch->cursor_state != CURSOR_NONE) {
+		watch->cursor_state = CURSOR_LOST;
+		put_change(task, watch->version, NULL);
+	}
+	watch->cursor = (struct api_handle){*history, watch->version + 1, 0, bytes_of(watch->digest.byte, DIGEST_SIZE)};
+	pages_fini(&watch->pages);
+	watch->pages = (struct collection_pages){.shape = task_shape(task),
+		.prefix = buffer_bytes(&watch->filter),
+		.entry = on_entry,
+		.self = task};
+	if (task->request.member[API_INITIAL].name)
+		watch->phase = WATCH_CONTENT;
+	else
+		follow(task, watch);
+}
+
+static void on_page(struct task *task, struct watch_task *watch, const struct client_fact *answer)
+{
+	if (pages_answer(&watch->pages, answer->position, answer->bytes) != OK) {
+		task_fail(task, ERROR_MALFORMED);
+	} else if (watch->pages.first != watch->pages.last) {
+		watch->cursor_state = CURSOR_LOST; /* the snapshot was lost in a failover */
+		watch->phase = WATCH_VERSION;
+		buffer_clear(&task->output);
+	} else {
+		watch->cursor.number = watch->pages.first + 1;
+		task_stream(task);
+	}
+}
+
+static void on_answer(struct task *task, const struct client_fact *answer)
+{
+	struct watch_task *watch = task->state;
+	struct client_status status;
+
+	if (watch->phase == WATCH_VERSION) {
+		watch->version = answer->position;
+		watch->phase = WATCH_HISTORY;
+	} else if (watch->phase == WATCH_CONTENT) {
+		on_page(task, watch, answer);
+	} else if (client_status_decode(answer->bytes, &status) == OK) {
+		on_history(task, watch, &status.status.lineage);
+		client_status_fini(&status);
+	} else {
+		task_fail(task, ERROR_MALFORMED);
+	}
+}
+
+/* ---- changes ---- */
+
+static void pause_watch(struct task *task, struct watch_task *watch)
+{
+	watch->phase = WATCH_PAUSED;
+	channel_leave(&task->user);
+	task_wake_at(task, 0);
+}
+
+static void on_change(struct task *task, struct watch_task *watch, const struct change *change)
+{
+	const struct resume *resume = &task->user.channel->client.follow.resume;
+
+	watch->cursor.number = resume->at;
+	watch->cursor.count = resume->delivered;
+	if (!is_wanted(task, change))
+		return;
+	put_change(task, resume->at, change);
+	task->output.size -= strlen("}\n");
+	send_with_cursor(task);
+}
+
+static void on_fact(struct task *task, const struct client_fact *fact)
+{
+	struct watch_task *watch = task->state;
+	struct change change;
+
+	if (watch->phase != WATCH_FOLLOWING || (fact->kind != CLIENT_EVENT && fact->kind != CLIENT_RESULT))
+		return;
+	if (fact->kind == CLIENT_RESULT) {
+		task_fail(task, fact->reason);
+	} else if (fact->event == EVENT_RESET) {
+		watch->cursor_state = CURSOR_LOST;
+		pause_watch(task, watch);
+	} else if (!http_has_room(task->exchange)) {
+		pause_watch(task, watch);
+	} else if (change_decode(fact->bytes, &change) == OK && change_text_is_sound(task_shape(task), &change)) {
+		on_change(task, watch, &change);
+	} else {
+		task_fail(task, ERROR_MALFORMED);
+	}
+}
+
+/* A watch that is cut off from the quorum must not look idle. It gets one timeout to find another member. */
+static void keep_alive(struct task *task, struct watch_task *watch)
+{
+	const struct group_client *client = &task->user.channel->client;
+
+	if (task_now(task) < watch->ready_at)
+		return;
+	if (client->state == MEMBER_CONNECTED && client->leaderless_since == 0) {
+		send_ready(task);
+	} else if (watch->is_doubtful) {
+		task_fail(task, ERROR_CANCELLED);
+	} else {
+		watch->is_doubtful = true;
+		watch->ready_at = task_now(task) + task->runner->timeout;
+	}
+}
+
+static void step(struct task *task)
+{
+	struct watch_task *watch = task->state;
+
+	if (task_is_unwanted(task)) {
+		task_finish(task);
+		return;
+	}
+	if (!http_has_room(task->exchange))
+		return;
+	if (http_has_begun(task->exchange))
+		task_extend(task);
+	if (watch->phase == WATCH_CONTENT && !pages_ask(&watch->pages, &task->command))
+		follow(task, watch);
+	switch (watch->phase) {
+	case WATCH_VERSION:
+		task_query(task, SNAPSHOT_NONE);
+		break;
+	case WATCH_HISTORY:
+		task_call(task, (struct client_request){.kind = REQUEST_STATUS, .is_idempotent = true});
+		break;
+	case WATCH_CONTENT:
+		task_query(task, watch->pages.asked ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN);
+		break;
+	case WATCH_FOLLOWING:
+		keep_alive(task, watch);
+		task_wake_at(task, watch->ready_at);
+		break;
+	case WATCH_PAUSED:
+		task_reconnect(task);
+		break;
+	}
+}
+
+static void fini(struct task *task)
+{
+	struct watch_task *watch = task->state;
+
+	buffer_fini(&watch->filter);
+	pages_fini(&watch->pages);
+}
+
+const struct task_handler handler_watch = {.size = sizeof(struct watch_task),
+	.start = start,
+	.step = step,
+	.on_answer = on_answer,
+	.on_fact = on_fact,
+	.fini = fini};

@@ -1,0 +1,48 @@
+/*
+ * settings.c - see settings.h.
+ */
+#include "cmd/mosaik-gateway/settings.h"
+
+#define FIELD(member, type) OPTION_FIELD(struct gateway_settings, member, type)
+#define TIMEOUT_MAX 3600000 /* msec */
+#define REQUESTS_MAX 4000 /* each may need a link, and a connection has at most LINKS_PER_CONNECTION_MAX */
+
+static const struct option_row rows[] = {
+	{0, "listen", OPTION_TEXT, FIELD(listen, const char *), "ADDR", NULL,
+		"serve on [HOST:]PORT, or on a socket path with a /"},
+	{0, "token-file", OPTION_TEXT, FIELD(token_path, const char *), "FILE", NULL,
+		"require the bearer token in FILE; needed for TCP"},
+	{0, "read-only", OPTION_FLAG, FIELD(read_only, bool), NULL, NULL, "refuse writes, claims and locks"},
+	{0, "plaintext", OPTION_FLAG, FIELD(plaintext, bool), NULL, NULL, "allow an address other than loopback, without TLS"},
+	{0, "max-requests", OPTION_POSITIVE, FIELD(requests_max, uint64_t), "N", NULL, "allow N open requests (default 2048)"},
+	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", NULL, "try this store key; repeatable"},
+	{.name = NULL},
+};
+
+const struct gateway_settings settings_defaults = {.common = COMMON_DEFAULTS(5000), .requests_max = 2048};
+
+static void check(const void *self)
+{
+	const struct gateway_settings *settings = self;
+
+	if (settings->common.timeout == 0 || settings->common.timeout > TIMEOUT_MAX)
+		usage_error("-W is the timeout of each request, and must be between 1ms and 1h");
+	if (settings->requests_max > REQUESTS_MAX)
+		usage_error("--max-requests can be at most %d; run several gateways", REQUESTS_MAX);
+}
+
+static const char *const examples[] = {
+	"mosaik-gateway -n demo --listen ./sock &",
+	"curl --unix-socket sock -d '{\"key\":\"motd\"}' localhost/v1/map/conf/get",
+	NULL,
+};
+
+const struct command command = {
+	.name = "mosaik-gateway",
+	.usage = "-n NETWORK [options]",
+	.examples = examples,
+	.options = rows,
+	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover name timeout "
+		  "ready-fd quiet verbose",
+	.check = check,
+};

@@ -1,0 +1,384 @@
+/*
+ * task.c - see task.h.
+ */
+#include "cmd/mosaik-gateway/task.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/memory.h"
+#include "cmd/formats/json_put.h"
+#include "cmd/mosaik-gateway/channel_error.h"
+
+msec task_now(const struct task *task)
+{
+	return catalog_client_now(task->runner->channels.catalog);
+}
+
+const struct collection_shape *task_shape(const struct task *task)
+{
+	return &task->user.channel->shape;
+}
+
+void task_wake_at(struct task *task, msec at)
+{
+	struct catalog_client *catalog = task->runner->channels.catalog;
+
+	if (at != 0)
+		at = msec_max(at, task_now(task) + 1); /* the time stands still during a run */
+	if (task->timer.place == 0 || (uint64_t)at < task->timer.key)
+		heap_set(&task->runner->timers, &task->timer, (uint64_t)at);
+	catalog->due = msec_min(catalog->due, at); /* the loop may be about to sleep */
+}
+
+void task_extend(struct task *task)
+{
+	task->deadline = task_now(task) + task->runner->timeout;
+}
+
+/* ---- the response ---- */
+
+static void send_error(struct http_exchange *exchange, const struct api_error *error, enum api_effect effect,
+	struct bytes found)
+{
+	struct buffer line = {0};
+
+	api_error_put(error, effect, found, &line);
+	if (http_has_begun(exchange)) {
+		http_write(exchange, buffer_bytes(&line));
+		http_abort(exchange);
+	} else {
+		http_respond(exchange, error->status, API_ERROR_TYPE, buffer_bytes(&line));
+	}
+	buffer_fini(&line);
+}
+
+void task_refuse(struct http_exchange *exchange, const struct api_error *error, enum api_effect effect)
+{
+	send_error(exchange, error, effect, bytes_of(NULL, 0));
+}
+
+static void add_version(const struct task *task)
+{
+	char text[24];
+
+	if (!task->shows_version)
+		return;
+	snprintf(text, sizeof text, "%" PRIu64, task->position);
+	http_add_header(task->exchange, "Mosaik-Version", text);
+}
+
+void task_stream(struct task *task)
+{
+	if (!http_has_begun(task->exchange)) {
+		add_version(task);
+		http_begin(task->exchange, 200, TASK_LINES_TYPE);
+	}
+	http_write(task->exchange, buffer_bytes(&task->output));
+	buffer_fini(&task->output);
+}
+
+void task_respond(struct task *task)
+{
+	if (!task->exchange)
+		return;
+	if (task->error.status == 0) {
+		task_stream(task);
+		http_end(task->exchange);
+	} else if ((task->error.status == 404 || task->error.status == 409) && !http_has_begun(task->exchange)) {
+		add_version(task);
+		send_error(task->exchange, &task->error, task->effect, buffer_bytes(&task->output));
+	} else {
+		task_refuse(task->exchange, &task->error, task->effect);
+	}
+	task->exchange = NULL;
+}
+
+void task_finish(struct task *task)
+{
+	task_respond(task);
+	task->phase = TASK_OVER;
+	task_wake_at(task, 0);
+}
+
+void task_explain(struct task *task, enum error reason)
+{
+	if (task->request.writes && (reason == ERROR_INDETERMINATE || reason == ERROR_TIMEOUT || reason == ERROR_MALFORMED))
+		task->effect = API_MAYBE_APPLIED;
+	channel_error_of_reason(task->user.channel, reason, &task->error);
+	if (reason != ERROR_CANCELLED || task->phase == TASK_CONNECTING)
+		channel_retire(task->user.channel);
+}
+
+void task_fail(struct task *task, enum error reason)
+{
+	task_explain(task, reason);
+	task_finish(task);
+}
+
+bool task_is_unwanted(struct task *task)
+{
+	if (task->runner->is_stopping)
+		return !api_fail(&task->error, 503, "stopping", "the gateway is stopping");
+	if (!task->exchange || http_is_abandoned(task->exchange))
+		return !api_fail(&task->error, 400, "usage",
+			"the connection must stay open in both directions during this request");
+	return false;
+}
+
+/* The caller sent its request before received_at, so its own deadline is never later than `until`. */
+void task_put_lease(struct task *task, const struct api_handle *lease, msec until)
+{
+	api_handle_put(&task->request, lease, &task->output);
+	json_put_number(&task->output, "token", lease->number);
+	json_put_number(&task->output, "valid_ms", (uint64_t)(until - task->received_at));
+}
+
+/* ---- calls ---- */
+
+void task_call(struct task *task, struct client_request request)
+{
+	request.bytes = buffer_bytes(&task->command);
+	if (request.bytes.size > GROUP_COMMAND_MAX) {
+		api_fail(&task->error, 400, "too-large", "the keys and values of a request exceed the limit of %u bytes",
+			GROUP_COMMAND_MAX);
+		task_finish(task);
+	} else if (task_now(task) >= task->deadline) {
+		task_fail(task, ERROR_CANCELLED);
+	} else {
+		channel_call(&task->user, &request, task->deadline);
+	}
+}
+
+void task_query(struct task *task, enum client_snapshot snapshot)
+{
+	task_call(task, (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .snapshot = snapshot});
+}
+
+void task_propose(struct task *task)
+{
+	task_call(task, (struct client_request){.kind = REQUEST_PROPOSE});
+}
+
+bool task_require(struct task *task, uint64_t skills)
+{
+	if ((task->user.channel->skills & skills) != skills) {
+		task_fail(task, ERROR_OLDER_MEMBER);
+		return false;
+	}
+	group_client_require(&task->user.channel->client, skills);
+	return true;
+}
+
+/* ---- turns ---- */
+
+bool task_take_turn(struct task *task, struct bytes key)
+{
+	struct id_table *turns = &task->runner->turns;
+
+	if (id_is_zero(&task->turn)) {
+		task->turn = id_derive(&task->user.channel->id, key);
+		struct task *first = id_table_get(turns, &task->turn);
+
+		if (first)
+			list_append(&first->queue, &task->queue);
+		else
+			id_table_put(turns, &task->turn, task);
+	}
+	return id_table_get(turns, &task->turn) == task;
+}
+
+void task_pass_turn(struct task *task)
+{
+	struct id_table *turns = &task->runner->turns;
+	struct task *next = LIST_OF(task->queue.next, struct task, queue);
+
+	if (next == task) {
+		id_table_remove(turns, &task->turn);
+	} else if (id_table_get(turns, &task->turn) == task) {
+		id_table_put(turns, &task->turn, next);
+		task_wake_at(next, 0);
+	}
+	list_remove(&task->queue);
+	task->turn = (struct id){{0}};
+}
+
+/* ---- the life of a task ---- */
+
+static void on_exchange(void *task)
+{
+	task_wake_at(task, 0);
+}
+
+static void on_channel(struct channel_user *user)
+{
+	task_wake_at(LIST_OF(user, struct task, user), 0);
+}
+
+static void on_fact(struct channel_user *user, const struct client_fact *fact)
+{
+	struct task *task = LIST_OF(user, struct task, user);
+
+	if (task->phase == TASK_RUNNING && task->handler->on_fact)
+		task->handler->on_fact(task, fact);
+}
+
+static enum channel_use use_of(const struct api_request *request)
+{
+	if (request->kind == API_LOCK || request->action == API_DO_LIST || request->action == API_DO_WATCH)
+		return CHANNEL_PRIVATE;
+	if (request->member[API_WAIT].number > 0)
+		return CHANNEL_CLAIMS;
+	return request->writes ? CHANNEL_WRITES : CHANNEL_READS;
+}
+
+void task_reconnect(struct task *task)
+{
+	channel_leave(&task->user);
+	channel_join(&task->runner->channels, &task->request, use_of(&task->request), &task->user);
+	task->phase = TASK_CONNECTING;
+	task_extend(task);
+	task_wake_at(task, 0);
+}
+
+static void free_state(struct task *task)
+{
+	if (task->handler->fini)
+		task->handler->fini(task);
+	memory_free(task->state);
+}
+
+void task_hand_over(struct task *task, const struct task_handler *handler)
+{
+	free_state(task);
+	task->handler = handler;
+	task->state = memory_new(handler->size);
+	handler->start(task);
+}
+
+void task_runner_add(struct task_runner *runner, struct http_exchange *exchange, struct api_request *request,
+	const struct task_handler *handler)
+{
+	struct task *task = memory_new(sizeof *task);
+	bool has_handle = request->member[API_LEASE].name || request->member[API_CURSOR].name;
+
+	*task = (struct task){.runner = runner,
+		.handler = handler,
+		.state = memory_new(handler->size),
+		.request = *request,
+		.exchange = exchange,
+		.user = {.wake = on_channel, .on_fact = on_fact},
+		.effect = request->writes ? API_NOT_APPLIED : API_READS_ONLY};
+	task->received_at = task_now(task);
+	list_init(&task->queue);
+	list_append(&runner->tasks, &task->place);
+	http_watch(exchange, on_exchange, task);
+	if (has_handle && !api_handle_read(request, &task->handle_storage, &task->handle, &task->error))
+		task_finish(task);
+	else
+		task_reconnect(task);
+}
+
+static void free_task(struct task *task)
+{
+	free_state(task);
+	task_pass_turn(task);
+	channel_leave(&task->user);
+	heap_remove(&task->runner->timers, &task->timer);
+	list_remove(&task->place);
+	api_request_fini(&task->request);
+	buffer_fini(&task->handle_storage);
+	buffer_fini(&task->command);
+	buffer_fini(&task->output);
+	memory_free(task);
+}
+
+static void await_member(struct task *task)
+{
+	if (task->user.channel->client.connections > 0) {
+		task->phase = TASK_RUNNING;
+		if (task->handler->start)
+			task->handler->start(task);
+	} else if (task_now(task) >= task->deadline) {
+		task_fail(task, ERROR_CANCELLED);
+	} else if (task->runner->is_stopping && task_is_unwanted(task)) {
+		task_finish(task);
+	} else {
+		task_wake_at(task, task->deadline);
+	}
+}
+
+static bool is_idle(const struct task *task)
+{
+	return task->phase != TASK_OVER && task->user.state == CHANNEL_USER_IDLE;
+}
+
+static bool has_failed_channel(const struct task *task)
+{
+	return task->user.channel && task->user.channel->failure.status != 0;
+}
+
+/* A step may turn an answer into the response, so a channel's failure counts only after it. */
+static void advance(struct task *task)
+{
+	struct client_fact answer;
+
+	if (channel_take_answer(&task->user, &answer)) {
+		buffer_clear(&task->command);
+		task->position = answer.position;
+		if (answer.reason == OK || task->handler->takes_failures)
+			task->handler->on_answer(task, &answer);
+		else
+			task_fail(task, answer.reason);
+		blob_drop(answer.message);
+	}
+	if (task->phase == TASK_CONNECTING && !has_failed_channel(task))
+		await_member(task);
+	if (task->phase == TASK_RUNNING && is_idle(task))
+		task->handler->step(task);
+	if (is_idle(task) && has_failed_channel(task))
+		task_fail(task, ERROR_CANCELLED);
+}
+
+void task_runner_run(struct task_runner *runner)
+{
+	while (task_runner_deadline(runner) <= catalog_client_now(runner->channels.catalog)) {
+		struct task *task = LIST_OF(heap_first(&runner->timers), struct task, timer);
+
+		heap_remove(&runner->timers, &task->timer);
+		if (task->phase != TASK_OVER)
+			advance(task);
+		if (task->phase == TASK_OVER)
+			free_task(task);
+	}
+}
+
+msec task_runner_deadline(const struct task_runner *runner)
+{
+	const struct heap_node *first = heap_first(&runner->timers);
+
+	return first ? (msec)first->key : MSEC_NEVER;
+}
+
+void task_runner_stop(struct task_runner *runner)
+{
+	runner->is_stopping = true;
+	LIST_EACH (place, &runner->tasks)
+		task_wake_at(LIST_OF(place, struct task, place), 0);
+}
+
+void task_runner_fini(struct task_runner *runner)
+{
+	runner->is_stopping = true;
+	LIST_EACH_SAFE (place, after, &runner->tasks) {
+		struct task *task = LIST_OF(place, struct task, place);
+
+		if (task->request.writes && task->phase == TASK_RUNNING)
+			task_fail(task, ERROR_INDETERMINATE);
+		else if (task_is_unwanted(task))
+			task_finish(task);
+		free_task(task);
+	}
+	heap_fini(&runner->timers);
+	id_table_fini(&runner->turns);
+}

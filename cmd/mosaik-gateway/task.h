@@ -1,0 +1,97 @@
+/*
+ * task.h - a POST request in progress: its exchange, its channel and its timer. A handler supplies the steps.
+ *
+ * A task may outlive its response, to return a job or to leave the queue of a lock.
+ */
+#ifndef GATEWAY_TASK_H
+#define GATEWAY_TASK_H
+
+#include "cmd/gateway/api_handle.h"
+#include "cmd/mosaik-gateway/channel.h"
+#include "runtime/http_server.h"
+
+#define TASK_LINES_TYPE "application/x-ndjson"
+
+struct task;
+
+struct task_runner {
+	struct channel_pool channels;
+	struct lock_trust *lock_trust;
+	msec timeout; /* of a request, apart from its `wait` */
+	bool is_stopping;
+	struct list tasks;
+	struct heap timers;
+	struct id_table turns; /* the task that has each turn */
+};
+
+struct task_handler { /* only `step` is required */
+	size_t size; /* of task.state, which starts zeroed */
+	void (*start)(struct task *task); /* a member is connected, so the store's types are known; `step` follows */
+	void (*step)(struct task *task); /* after any event, unless a call is open */
+	void (*on_answer)(struct task *task, const struct client_fact *answer); /* to task_call; `step` follows */
+	bool takes_failures; /* on_answer also gets failed calls; otherwise they finish the task */
+	void (*on_fact)(struct task *task, const struct client_fact *fact); /* see channel_user */
+	void (*fini)(struct task *task); /* also if the task has not started */
+};
+
+struct task {
+	struct task_runner *runner;
+	const struct task_handler *handler;
+	void *state;
+	enum { TASK_CONNECTING, TASK_RUNNING, TASK_OVER } phase;
+	struct api_request request;
+	struct api_handle handle; /* the request's lease or cursor */
+	struct buffer handle_storage;
+	struct http_exchange *exchange; /* NULL: the response has ended */
+	struct channel_user user;
+	msec received_at;
+	msec deadline; /* of connecting and of calls */
+	struct buffer command; /* for the next call; emptied at its answer */
+	struct buffer output; /* JSON lines. With an error of status 404 or 409, they become its member "found" */
+	bool shows_version; /* `position` is the version of the store, for a header of the response */
+	uint64_t position; /* of the last answer */
+	struct api_error error;
+	enum api_effect effect;
+	struct list place, queue;
+	struct heap_node timer;
+	struct id turn; /* that it has or waits for; zero: none */
+};
+
+/* Takes the exchange and the request. */
+void task_runner_add(struct task_runner *runner, struct http_exchange *exchange, struct api_request *request,
+	const struct task_handler *handler);
+void task_runner_run(struct task_runner *runner);
+msec task_runner_deadline(const struct task_runner *runner);
+void task_runner_stop(struct task_runner *runner); /* ends waits and streams; other requests run to their end */
+void task_runner_fini(struct task_runner *runner); /* fails the remaining tasks */
+/* Ends an exchange that has no task. */
+void task_refuse(struct http_exchange *exchange, const struct api_error *error, enum api_effect effect);
+
+msec task_now(const struct task *task);
+const struct collection_shape *task_shape(const struct task *task);
+void task_wake_at(struct task *task, msec at); /* for the next step only; the earliest time counts. 0: at once */
+void task_extend(struct task *task); /* the timeout starts again */
+void task_reconnect(struct task *task); /* takes a new channel; `start` follows again */
+void task_hand_over(struct task *task, const struct task_handler *handler); /* replaces the handler and its state */
+
+/* These send task.command. They finish the task if that is too large, or if its time is up. */
+void task_call(struct task *task, struct client_request request);
+void task_query(struct task *task, enum client_snapshot snapshot);
+void task_propose(struct task *task);
+/* Returns whether all members have these capabilities (enum skill). Otherwise finishes the task. */
+bool task_require(struct task *task, uint64_t skills);
+/* Tasks with the same action, store and key take turns in their order. Returns false until it is this one's, which wakes it. */
+bool task_take_turn(struct task *task, struct bytes key);
+void task_pass_turn(struct task *task);
+
+/* Returns whether the caller has gone or the gateway is stopping, and then sets task.error. */
+bool task_is_unwanted(struct task *task);
+void task_explain(struct task *task, enum error reason); /* sets task.error; see channel_error_of_reason */
+/* Appends the members of a lease that lasts until this time. */
+void task_put_lease(struct task *task, const struct api_handle *lease, msec until);
+void task_stream(struct task *task); /* sends task.output as a part of the response */
+void task_respond(struct task *task); /* ends the response with task.output or task.error, unless it has ended */
+void task_finish(struct task *task); /* responds; only `fini` follows */
+void task_fail(struct task *task, enum error reason); /* explains and finishes */
+
+#endif

@@ -1,0 +1,197 @@
+#!/usr/bin/env bats
+# mosaik-gateway: every kind of route, and its refusals.
+# tests/run: sanitized
+load helper
+load collections
+load gateway
+
+@test "the verbs of a map have distinct outcomes, and keep binary data" {
+	daemon 'map a/b'
+	gateway g
+	post 200 map/a%2Fb/put '{"key":"..","value":"é"}' ''
+	post 200 map/a/b/get '{"key":".."}' "$(mosaik-map get a/b .. -j)"
+	get 200 map/a/b/len -d '' -i
+	[[ $reply == *'Mosaik-Version: 1'*'{"count":1}' ]]
+	post 404 map/a/b/get '{"keys":["x",".."]}' '*"error":"not-found"*"found":?{"key":"..","value":"é"}?}'
+	post 409 map/a/b/cas '{"key":"..","absent":true,"to":"2"}' '*"mismatch"*"applied":"no"*"value":"é"*'
+	post 200 map/a/b/put '{"key_b64":"AP8=","value":"a\u0000b","ttl":"1h"}'
+	post 200 map/a/b/ttl '{"key_b64":"AP8="}' '{"ttl_ms":3??????}'
+	post 409 map/a/b/cas '{"key_b64":"AP8=","from":"a","delete":true}'
+	post 200 map/a/b/cas '{"key_b64":"AP8=","from":"a\u0000b","to_b64":"/wD/"}'
+	post 200 map/a/b/ls '{"prefix":"\u0000"}' '{"key_b64":"AP8=","value_b64":"/wD/"}'
+	post 409 map/a/b/txn '{"steps":[{"op":"has","key":".."},{"op":"has","key":"x"},{"op":"del","key":".."}]}' '*"key":"x"*'
+	post 200 map/a/b/txn '{"steps":[{"op":"is","key":"..","value":"é"},{"op":"put","key":"n","value":"5"}]}'
+	post 400 map/a/b/incr '{"key":".."}' '*"error":"value"*'
+	curl -sZ --parallel-immediate --unix-socket g -d '{"key":"n","by":2}' 'localhost/v1/map/a/b/incr#[1-20]' >sums
+	[ "$(sort -u sums | wc -l) $(mosaik-map get a/b n)" = "20 45" ]
+	post 503 map/a/c/put '{"key":"k","value":""}' '*"no-replica"*"applied":"no"*'
+}
+
+@test "the other kinds of store, and the reports of the network" {
+	daemon 'vec v -T i64' 'set s' 'cell c -T json' 'once o' 'pqueue q --capacity 2'
+	gateway g
+	post 200 vec/v/push '{"values":[-1,2,"9007199254740993"]}'
+	post 200 vec/v/swap '{"index":0,"other":1}'
+	post 200 vec/v/ls '' "$(mosaik-vec ls v -j)"
+	post 200 vec/v/truncate '{"length":2}'
+	post 200 vec/v/pop '' '{"index":1,"value":-1}'
+	post 400 vec/v/push '{"value":1.5}' '*not of type i64*'
+	post 400 vec/v/insert '{"index":9,"value":1}' '*out of range*'
+	post 200 set/s/add '{"keys":["-","b"]}'
+	post 200 set/s/has '{"key":"-"}'
+	post 200 cell/c/set '{"value":null}'
+	post 200 cell/c/cas '{"from":null,"to":{"b":1.50,"a":"x"}}'
+	post 200 cell/c/get '' '{"value":{"a":"x","b":1.50}}'
+	post 200 once/o/set '{"value":"a"}'
+	post 409 once/o/set '{"value":"b"}' '*{"value":"a"}*'
+	post 200 pqueue/q/add '{"priority":1,"value":"x"}' '{"key":*}'
+	printf '{"priority":2,"key":"big","value":"%0200000d"}\n' 7 >big
+	post 200 pqueue/q/push @big
+	post 409 pqueue/q/add '{"priority":3,"value":"x","no_evict":true}' '*"error":"full"*'
+	post 200 pqueue/q/take '{"max":true}'
+	[ "$reply" = "$(<big)" ]
+	post 200 pqueue/q/rm-range '{"range":"..=1"}'
+	post 404 pqueue/q/take
+	eventually get 200 status
+	[ "$(jq -c keys <<<"$reply")" = "$(mosaik-status -j | jq -c keys)" ]
+	[[ $reply != *"$MOSAIK_NETWORK"* ]]
+	eventually get 200 graph
+}
+
+@test "invalid and forbidden requests are refused with their cause, without a network" {
+	gateway g --read-only
+	post 400 map/m/get '{"key":' '*"error":"json"*'
+	post 400 map/m/get '{"kye":"a"}' "*unknown member 'kye'*"
+	post 400 'map/m/ls?prefix=a' '' '*no query*'
+	post 400 map/m%00x/len '' '*control characters*'
+	post 400 map/m/watch '{"cursor":"x"}' '*cursor is damaged*'
+	post 403 map/m/clear '' '*--read-only*"applied":"no"*'
+	post 403 lock/l/acquire
+	get 400 map/m/len
+	get 403 map/m/len -d '' -H 'Origin: null'
+	get 403 status -H 'Host: localhost.example'
+	get 431 status -H "Cookie: $(printf %017000d 0)"
+	truncate -s 9M large
+	post 413 map/m/get @large '*limit of 8388608 bytes*'
+	get 413 map/m/get --data-binary @large -H 'Transfer-Encoding: chunked'
+	post 503 map/m/len '' '*"no-peer"*'
+	get 503 status
+	[[ $reply == *'"no-peer"'* && $reply != *"$MOSAIK_NETWORK"* ]]
+	[ "$(stat -c %a g)" = 600 ]
+	run -71 mosaik-gateway --listen ./g
+	run -71 mosaik-gateway --listen ./large
+	crash g
+	gateway g
+}
+
+@test "TCP needs a token, which is checked before the body" {
+	echo short >short
+	run -64 mosaik-gateway --listen 127.0.0.1:0
+	run -64 mosaik-gateway --listen 0.0.0.0:0 --token-file short
+	run -78 mosaik-gateway --listen 127.0.0.1:0 --token-file short
+	tcp_gateway
+	python3 - <<-'END'
+		import http.client, os
+		def status(path, body=None, **headers):
+		    connection = http.client.HTTPConnection(os.environ["GATEWAY"].removeprefix("http://"))
+		    connection.request("GET" if body is None else "POST", path, body, headers)
+		    return connection.getresponse().status
+		token = "Bearer " + os.environ["TOKEN"]
+		assert status("/") == 200
+		assert status("/v1/status") == 401
+		assert status("/v1/status", Authorization=token[:-1]) == 401
+		assert status("/v1/map/m/put", "", **{"Content-Length": "100"}) == 401
+		assert status("/v1/map/m/put", bytes(6 << 20)) == 401
+		assert status("/v1/map/m/put", "", Authorization=token) == 400
+	END
+	printf '\xef\xbb\xbf%s\r\n' "$TOKEN" >token
+	gateway g --token-file token
+	get 400 map/m/put -d '' -H "Authorization: Bearer $TOKEN"
+}
+
+@test "a watch that was cut inside a transaction resumes at another gateway" {
+	daemon 'map m'
+	gateway a
+	post 200 map/m/put '{"key":"k0","value":"0"}'
+	post_later map/m/watch '{"prefix":"k","initial":true}' >first
+	eventually grep -q ready first
+	printf 'put %s 1\n' k1 other k2 k3 | mosaik-map txn m
+	eventually grep -q '"k3"' first
+	[ "$(head -n 1 first)" = '{"version":1,"op":"put","key":"k0","value":"0"}' ]
+	crash a
+	mosaik-map put m k4 1
+	gateway b --max-requests 4
+	cursor=$(cursor_of "$(grep '"k2"' first)")
+	post 400 map/m/watch "{$cursor}" '*another*prefix*'
+	for n in 1 2 3; do
+		post_later map/m/watch "{\"prefix\":\"k\",\"initial\":true,$cursor}" >second.$n
+		eventually grep -q '"k4"' second.$n
+	done
+	post 503 map/m/watch '' '*--max-requests*'
+	post 200 map/m/len
+	kill -TERM "$pid_b"
+	status_of "$pid"
+	[ "$exit_status" = 18 ] # the final chunk is missing
+	[ "$(jq -r '.key // .op // .error' second.3 | xargs)" = "ready k3 k4 stopping" ]
+	status_of "$pid_b"
+	[ "$exit_status" = 0 ]
+	[ ! -e b ]
+}
+
+@test "a job's lease works at any gateway until it ends" {
+	daemon 'pqueue q'
+	gateway a
+	post 404 pqueue/q/claim '{"wait":0.05}'
+	post_later pqueue/q/claim '{"wait":600,"retry":0}' >one
+	post_later pqueue/q/claim '{"wait":600,"retry":0}' >two
+	for key in a b; do post 200 pqueue/q/push "{\"priority\":1,\"key\":\"$key\",\"value\":\"\"}"; done
+	eventually test -s one -a -s two
+	one=$(lease_of "$(<one)") two=$(lease_of "$(<two)")
+	crash a
+	gateway b
+	post 200 pqueue/q/renew "$one" '*"valid_ms":10000}'
+	post 400 pqueue/other/ack "$one"
+	post 200 pqueue/q/ack "$one"
+	post 410 pqueue/q/renew "$one"
+	post 200 pqueue/q/fail "${two%?},\"status\":3}"
+	[[ $(mosaik-pqueue ls q --failed -j) == *'"status":3'* ]]
+	post 200 pqueue/q/push '{"priority":1,"key":"c","value":"old"}'
+	post 200 pqueue/q/claim
+	one=$(lease_of "$reply")
+	post 200 pqueue/q/set '{"key":"c","value":"new"}'
+	post 410 pqueue/q/ack "$one"
+	post 200 pqueue/q/claim '{"wait":60}' '*"value":"new","try":1,*'
+}
+
+has_waiters() { [ "$(mosaik-group locks -o name,waiters)" = "app/l	$1" ]; }
+
+@test "a gateway's lock and mosaik-group lock exclude each other" {
+	daemon
+	gateway b -p "$daemon_address"
+	gateway a
+	mkfifo release
+	background mosaik-group lock app/l -q -- sh -c 'echo $MOSAIK_LOCK_TOKEN >held; read -r _ <release'
+	eventually test -s held
+	post 409 lock/app/l/acquire '' '*"error":"held"*'
+	post 409 lock/app/l/acquire '{"wait":0.05}'
+	eventually has_waiters 0
+	post_later lock/app/l/acquire '{"wait":600}'
+	eventually has_waiters 1
+	kill "$pid"
+	eventually has_waiters 0
+	eventually get 200 locks
+	[ "$reply" = "$(mosaik-group locks -j)" ]
+	post_later lock/app/l/acquire '{"wait":600}' >granted
+	eventually has_waiters 1
+	echo >release
+	eventually test -s granted
+	lease=$(lease_of "$(<granted)")
+	crash a
+	socket=b post 200 lock/app/l/renew "$lease"
+	run -75 mosaik-group lock app/l --try -- true
+	socket=b post 200 lock/app/l/release "$lease" ''
+	socket=b post 410 lock/app/l/renew "$lease"
+	socket=b post 410 lock/app/l/release "$lease"
+	[ "$(jq .token granted)" -gt "$(<held)" ]
+	mosaik-group lock app/l --try -- true
+}

@@ -1,0 +1,92 @@
+#!/usr/bin/env bats
+# mosaik-gateway while stores fail or change, and callers leave or lag. tests/soak/gateway has the long runs.
+load helper
+load collections
+load gateway
+
+@test "a store may start after the gateway, and return with another history or other types" {
+	gateway g
+	post 503 map/m/len
+	replicas map m one
+	eventually post 200 map/m/put '{"key":"old","value":"1"}'
+	post_later map/m/watch '' >first
+	eventually grep -q ready first
+	crash one
+	replicas map m two
+	mosaik-map put m new 1
+	eventually grep -q '"reset"' first
+	post_later map/m/watch "{\"initial\":true,$(cursor_of "$(head -n 1 first)")}" >second
+	eventually grep -q '"ready"' second
+	[ "$(head -n 3 second | jq -r '.key // .op' | xargs)" = "reset new ready" ]
+	crash two
+	replicas map m three -- -T str:u64
+	eventually post 200 map/m/put '{"key":"k","value":1}'
+}
+
+@test "each key of -k is tried" {
+	mosaik-key gen right.key >/dev/null
+	mosaik-key gen wrong.key >/dev/null
+	ready mosaik-map serve m -q -k right.key </dev/null >/dev/null
+	gateway a -k wrong.key
+	post 403 map/m/len '' '*"wrong-key"*'
+	gateway b -k wrong.key -k right.key
+	post 200 map/m/len
+}
+
+@test "a write to a frozen replica is unknown, and a write that was never sent is not applied" {
+	daemon 'cell c'
+	gateway g -W 1
+	eventually post 200 cell/c/set '{"value":"1"}'
+	kill -STOP "$pid_daemon"
+	post 504 cell/c/set '{"value":"2"}' '*"applied":"unknown"*'
+	post 503 cell/c/set '{"value":"3"}' '*"applied":"no"*'
+	kill -CONT "$pid_daemon"
+	eventually post 200 cell/c/get '' '{"value":"[12]"}'
+}
+
+@test "a claim whose caller has gone returns its job without counting an attempt" {
+	daemon 'pqueue q'
+	gateway g
+	post 200 pqueue/q/push '{"priority":1,"key":"a","value":""}'
+	kill -STOP "$pid_daemon"
+	run -28 curl -s -m 0.3 --unix-socket g -d '' localhost/v1/pqueue/q/claim
+	post 400 pqueue/q/nothing # the gateway has had a turn since
+	kill -CONT "$pid_daemon"
+	post 200 pqueue/q/claim '{"wait":60}' '*"try":1,*'
+}
+
+@test "slow readers block no write; their list is one snapshot, and their watch misses nothing" {
+	daemon 'map m'
+	tcp_gateway
+	python3 - <<-'END'
+		import http.client, json, os, socket
+		def post(verb, **body):
+		    connection = http.client.HTTPConnection(os.environ["GATEWAY"].removeprefix("http://"))
+		    connection.request("POST", f"/v1/map/m/{verb}", json.dumps(body), {"Authorization": "Bearer " + os.environ["TOKEN"]})
+		    connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+		    response = connection.getresponse()
+		    assert response.status == 200, response.read()
+		    return map(json.loads, response)
+		watch = (line.get("key") for line in post("watch") if line["op"] != "ready")
+		keys = [f"{n:02}" for n in range(24)]
+		for n in range(0, len(keys), 3):  # JSON makes each byte six times as large
+		    post("txn", steps=[{"op": "put", "key": key, "value": "\1" * 70000} for key in keys[n:n + 3]])
+		listing = post("ls")
+		post("del", key=keys[-1])
+		assert [line["key"] for line in listing] == keys
+		assert [next(watch) for _ in range(25)] == keys + keys[-1:]
+	END
+}
+
+@test "a lock needs most of the known servers, and a server with a new key replaces the one at its address" {
+	daemon
+	gateway named -p "$daemon_address" -p "$(free_address)" -p "$(free_address)" -W 1
+	eventually post 503 lock/l/acquire '' '*"no-majority"*lacks*'
+	gateway g
+	post 200 lock/l/acquire '{"wait":60}'
+	lease=$(lease_of "$reply")
+	crash daemon
+	rm -r data
+	daemon
+	eventually post 410 lock/l/renew "$lease"
+}

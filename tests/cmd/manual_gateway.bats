@@ -1,0 +1,48 @@
+#!/usr/bin/env bats
+# Runs the examples of mosaik-gateway(1).
+load helper
+load typist
+load gateway
+
+teardown() { leave; teardown_network; }
+
+page=$BATS_TEST_DIRNAME/../../man/mosaik-gateway.1
+
+@test "EXAMPLES with curl" {
+	sed "s/mosaik-bootstrap -q/& -b $(free_address)/" "$page" >page.1
+	try page.1 'With curl'
+	eventually is_ready '$'
+	run -1 grep -a '"error"' here.screen
+}
+
+has_no_jobs() { [ "$(mosaik-pqueue len jobs --taken)$(mosaik-pqueue len jobs)" = 00 ]; }
+has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
+
+@test "EXAMPLES with Python" {
+	awk '/^# [a-z]+\.py$/ { file = $2 } /^\.Ed/ { file = "" } file { print >file }' "$page"
+	daemon 'map conf' 'pqueue jobs'
+	address=$(free_address)
+	tcp_gateway "$address"
+	first=$pid
+	mosaik-map put conf a 1
+	for program in worker config; do background python3 $program.py >$program.out 2>$program.err; done
+	mosaik-pqueue push jobs 1 job 'a.png b.png'
+	eventually has_no_jobs
+	eventually grep -qx 'resized b.png' worker.out
+	eventually grep -qx "{'a': '1'}" config.out
+	kill -KILL "$first"
+	status_of "$first"
+	printf 'del a\nput b 2\n' | mosaik-map txn conf
+	tcp_gateway "$address"
+	eventually grep -qx "{'b': '2'}" config.out
+
+	background python3 leader.py >one 2>one.err
+	first=$pid
+	eventually test -s one
+	background python3 leader.py >two 2>two.err
+	eventually has_waiter
+	[ ! -s two ]
+	kill -STOP "$first"
+	eventually test -s two
+	[ "$(awk '{ print $4; exit }' two)" -gt "$(awk '{ print $4; exit }' one)" ]
+}

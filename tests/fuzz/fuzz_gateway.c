@@ -1,0 +1,74 @@
+/*
+ * fuzz_gateway.c - a request to the gateway: one byte for the store's types, the path, a line feed and the body.
+ *
+ * The body also serves as header fields. Every refusal must be valid JSON with a status of 4xx.
+ */
+#include "cmd/gateway/api_guard.h"
+#include "cmd/gateway/api_handle.h"
+#include "cmd/gateway/api_operands.h"
+#include "values/document.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_refusal(const struct api_error *error)
+{
+	struct buffer line = {0}, parsed = {0};
+	struct document_fault fault;
+
+	ASSERT(error->status >= 400 && error->status < 500);
+	api_error_put(error, API_NOT_APPLIED, bytes_of(NULL, 0), &line);
+	ASSERT(document_read(buffer_bytes(&line), DOCUMENT_AS_GIVEN, &parsed, &fault));
+	buffer_fini(&line);
+	buffer_fini(&parsed);
+}
+
+static bool encode(const struct api_request *request, enum type type, struct buffer *out, struct api_error *error)
+{
+	const struct collection_shape shape = {.kind = request->kind, .type = {type, type, type}};
+	struct api_operands operands;
+	struct api_handle handle;
+	bool is_valid;
+
+	if (request->member[API_LEASE].name || request->member[API_CURSOR].name)
+		return api_handle_read(request, out, &handle, error);
+	if (request->action == API_DO_TXN)
+		return api_operands_transaction(request, &shape, out, error);
+	if (!request->verb)
+		return true;
+	is_valid = api_operands_read(request, &shape, &operands, error);
+	ASSERT(!is_valid || verb_takes(request->verb, operands.call.count));
+	if (is_valid && request->verb->next)
+		(void)request->verb->next(&operands.call, NULL, out, operands.call.problem);
+	while (is_valid && verb_next(&operands.call, out))
+		buffer_clear(out);
+	api_operands_fini(&operands);
+	return is_valid;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	const uint8_t *end = size > 1 ? memchr(data + 1, '\n', size - 1) : NULL;
+	struct buffer text = {0}, out = {0};
+	struct api_error error = {0};
+	struct api_request request;
+
+	if (!end)
+		return 0;
+	size_t body_at = (size_t)(end - data) + 1;
+
+	buffer_append(&text, bytes_of(data, size));
+	buffer_append(&text, bytes_of("", 1));
+	text.data[body_at - 1] = '\0';
+	const char *path = (const char *)text.data + 1, *field = (const char *)text.data + body_at;
+
+	if (!api_request_read(path, bytes_of(data + body_at, size - body_at), &request, &error) ||
+		!encode(&request, (enum type)(data[0] % TYPES), &out, &error))
+		check_refusal(&error);
+	ASSERT(!api_guard_admits(&(struct id){{1}}, &(struct api_caller){.authorization = field}, &error));
+	if (!api_guard_admits(&(struct id){{0}}, &(struct api_caller){.host = field}, &error))
+		check_refusal(&error);
+	api_request_fini(&request);
+	buffer_fini(&text);
+	buffer_fini(&out);
+	return 0;
+}

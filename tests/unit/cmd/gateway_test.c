@@ -1,0 +1,113 @@
+/*
+ * gateway_test.c - the requests, leases and header fields that the gateway accepts.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cmd/gateway/api_guard.h"
+#include "cmd/gateway/api_handle.h"
+#include "cmd/gateway/api_operands.h"
+
+/* Gateways of different versions must read each other's leases. */
+#define LEASE "\"lease\":\"hgFYIAEAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAgNBaxriYO1B\""
+
+static void invalid_requests_name_their_cause(void **state)
+{
+	static const char *const cases[][3] = {
+		{"/v1/map/get", "", "/v1/KIND/NAME/VERB"},
+		{"/v1/tree/m/get", "", "the kind must be"},
+		{"/v1/set/s/txn", "", "no verb 'txn'"},
+		{"/v1/map//len", "", "1 to 128 bytes"},
+		{"/v1/map/m%4/len", "", "hexadecimal"},
+		{"/v1/map/m/len", "[]", "JSON object"},
+		{"/v1/map/m/put", "{\"key\":\"k\"}", "'value' is missing"},
+		{"/v1/map/m/put", "{\"key\":\"k\",\"value\":1}", "must be a string"},
+		{"/v1/map/m/put", "{\"key\":\"k\",\"value\":\"\",\"ttl\":0}", "'ttl' is outside"},
+		{"/v1/map/m/has", "{\"key\":\"k\",\"key_b64\":\"\"}", "cannot be combined"},
+		{"/v1/map/m/has", "{\"key_b64\":\"a\"}", "base64"},
+		{"/v1/map/m/del", "{\"keys\":[]}", "'keys' is outside"},
+		{"/v1/map/m/clear", "{\"prefix\":\"a\"}", "unknown member 'prefix'"},
+		{"/v1/cell/c/cas", "{\"absent\":false,\"to\":\"\"}", "'from' and 'absent'"},
+		{"/v1/set/s/add", "{\"keys\":[\"a\",\"b\"],\"ttl\":1}", "cannot be combined"},
+		{"/v1/lock/l/acquire", "{\"wait\":\"inf\"}", "0 to 600000 ms"},
+		{"/v1/map/m/txn", "{\"steps\":[{\"op\":\"del\",\"key\":\"k\"},{\"op\":\"has\",\"key\":\"k\"}]}",
+			"steps[1]: conditions"},
+		{"/v1/pqueue/r/ack", "{" LEASE "}", "does not belong to 'r'"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct api_operands operands = {0};
+		struct api_error error = {0};
+		struct api_request request;
+		struct buffer out = {0};
+		bool is_read = api_request_read(cases[i][0], bytes_of_text(cases[i][1]), &request, &error);
+		const struct collection_shape shape = {.kind = request.kind};
+
+		if (is_read && request.verb)
+			assert_false(api_operands_read(&request, &shape, &operands, &error));
+		else if (is_read && request.action == API_DO_TXN)
+			assert_false(api_operands_transaction(&request, &shape, &out, &error));
+		else if (is_read)
+			assert_false(api_handle_read(&request, &out, &(struct api_handle){0}, &error));
+		if (error.status != 400 || !strstr(error.detail, cases[i][2]))
+			fail_msg("%s %s: %s", cases[i][0], cases[i][1], error.detail);
+		api_operands_fini(&operands);
+		api_request_fini(&request);
+		buffer_fini(&out);
+	}
+}
+
+static void a_lease_keeps_its_format(void **state)
+{
+	struct buffer text = {0}, storage = {0};
+	struct api_request request;
+	struct api_handle read;
+	struct api_error error;
+
+	(void)state;
+	assert_true(api_request_read("/v1/pqueue/q/ack", bytes_of_text("{" LEASE "}"), &request, &error));
+	api_handle_put(&request, &(struct api_handle){{{1}}, 2, 3, bytes_of_text("k")}, &text);
+	buffer_append(&text, bytes_of("", 1));
+	assert_string_equal(text.data, LEASE);
+	assert_true(api_handle_read(&request, &storage, &read, &error));
+	assert_true(read.id.byte[0] == 1 && read.number == 2 && read.count == 3 && bytes_equal(read.bytes, bytes_of_text("k")));
+	api_request_fini(&request);
+	buffer_fini(&text);
+	buffer_fini(&storage);
+}
+
+static void only_local_hosts_need_no_token(void **state)
+{
+	static const char *const local[] = {"localhost", "LocalHost:6680", "127.0.0.2:80", "[::1]", "[::1]:80"};
+	static const char *const other[] = {NULL, "", "localhost.example", "127.0.0.1.example:80", "localhost:1@example",
+		"0.0.0.0"};
+	const struct id none = {{0}}, token = id_hash(bytes_of_text("secret"));
+	struct api_error error;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof local / sizeof *local; i++) {
+		assert_true(api_guard_admits(&none, &(struct api_caller){.host = local[i]}, &error));
+		assert_false(api_guard_admits(&token, &(struct api_caller){.host = local[i]}, &error));
+	}
+	for (size_t i = 0; i < sizeof other / sizeof *other; i++) {
+		assert_false(api_guard_admits(&none, &(struct api_caller){.host = other[i]}, &error));
+		assert_true(api_guard_admits(&token, &(struct api_caller){.host = other[i], .authorization = "bearer secret"},
+			&error));
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(invalid_requests_name_their_cause),
+		cmocka_unit_test(a_lease_keeps_its_format),
+		cmocka_unit_test(only_local_hosts_need_no_token),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

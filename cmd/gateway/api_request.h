@@ -40,7 +40,7 @@ struct api_request {
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error);
 void api_request_fini(struct api_request *request);
 
-/* Returns the member for an operand of a verb, by its position in verb.spec. If the verb repeats, the next member is its array. */
+/* Returns the member for the operand at this position of verb.spec. If the verb repeats, the next member is its array. */
 enum api_member api_operand_member(const struct verb *verb, size_t position);
 
 #endif

@@ -30,6 +30,11 @@ void channel_touch(struct channel *channel)
 	heap_set(&channel->pool->timers, &channel->timer, 0);
 }
 
+bool channel_has_leader(const struct channel *channel)
+{
+	return channel->client.state == MEMBER_CONNECTED && channel->client.leaderless_since == 0;
+}
+
 static bool is_shared(const struct channel *channel)
 {
 	return id_table_get(&channel->pool->shared, &channel->id) == channel;

@@ -68,6 +68,7 @@ struct access_target channel_target(enum collection_kind kind, const char *name)
 void channel_join(struct channel_pool *pool, const struct api_request *request, enum channel_use use,
 	struct channel_user *user);
 void channel_leave(struct channel_user *user); /* abandons its call; does nothing without a channel */
+bool channel_has_leader(const struct channel *channel); /* a member is connected, and has not reported that it lacks one */
 void channel_retire(struct channel *channel);
 void channel_touch(struct channel *channel); /* after direct use of its client */
 

@@ -1,8 +1,8 @@
 /*
  * handler_claim.c - `claim`: runs a job pool with one slot (jobs/job_pool.h) until its job may start, and hands the lease over.
  *
- * An empty claim is a log entry too, so of the requests that wait for one queue, only the first reacts to a new job. This handler
- * also completes a `take` whose job is too large for the result of a command.
+ * An empty claim is a log entry too, so of the requests that wait for one queue, only the first reacts to a new job.
+ * This handler also completes a `take` whose job is too large for the result of a command.
  */
 #include "cmd/formats/json_put.h"
 #include "cmd/lease/lease_holder.h"
@@ -70,7 +70,10 @@ static bool keep_waiting(struct task *task)
 	msec until = task->received_at + (msec)task->request.member[API_WAIT].number;
 
 	if (task_now(task) >= until) {
-		api_fail(&task->error, 404, "not-found", "no job is ready");
+		if (until == task->received_at || channel_has_leader(task->user.channel))
+			api_fail(&task->error, 404, "not-found", "no job is ready");
+		else
+			task_explain(task, ERROR_CANCELLED);
 		task_finish(task);
 		return false;
 	}

@@ -231,11 +231,9 @@ static void on_fact(struct task *task, const struct client_fact *fact)
 /* A watch that is cut off from the quorum must not look idle. It gets one timeout to find another member. */
 static void keep_alive(struct task *task, struct watch_task *watch)
 {
-	const struct group_client *client = &task->user.channel->client;
-
 	if (task_now(task) < watch->ready_at)
 		return;
-	if (client->state == MEMBER_CONNECTED && client->leaderless_since == 0) {
+	if (channel_has_leader(task->user.channel)) {
 		send_ready(task);
 	} else if (watch->is_doubtful) {
 		task_fail(task, ERROR_CANCELLED);

@@ -23,12 +23,12 @@ static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_RELEASE] = &handler_lock,
 };
 
-static bool posts(const struct http_request *request)
+static bool is_post(const struct http_request *request)
 {
 	return strcmp(request->method, "POST") == 0;
 }
 
-static bool gets(const struct http_request *request)
+static bool is_get(const struct http_request *request)
 {
 	return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
 }
@@ -37,14 +37,14 @@ static void refuse(struct http_exchange *exchange, const struct http_request *re
 {
 	if (error->status == 401)
 		http_add_header(exchange, "WWW-Authenticate", "Bearer");
-	task_refuse(exchange, error, posts(request) ? API_NOT_APPLIED : API_READS_ONLY);
+	task_refuse(exchange, error, is_post(request) ? API_NOT_APPLIED : API_READS_ONLY);
 }
 
 static bool check_route(const struct http_request *request, struct api_error *error)
 {
 	if (request->has_query)
 		return api_fail(error, 400, "route", "a URL must have no query; operands and options belong in the body");
-	return posts(request) || (gets(request) && inspections_serve(request->path)) ||
+	return is_post(request) || (is_get(request) && inspections_serve(request->path)) ||
 		api_fail(error, 400, "route", "use POST /v1/KIND/NAME/VERB, or GET /v1/status, /v1/graph, /v1/locks or /");
 }
 
@@ -96,16 +96,16 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 void routes_on_head(void *self, struct http_exchange *exchange, const struct http_request *request)
 {
 	const struct gateway *gateway = self;
-	const struct api_caller caller = {.posts = posts(request),
+	const struct api_caller caller = {.posts = is_post(request),
 		.host = http_request_header(exchange, "Host"),
 		.origin = http_request_header(exchange, "Origin"),
 		.authorization = http_request_header(exchange, "Authorization")};
 	struct api_error error;
 	struct page_file file;
 
-	if (gets(request))
+	if (is_get(request))
 		http_add_header(exchange, "X-Content-Type-Options", "nosniff");
-	if (gets(request) && page_find(request->path, &file)) {
+	if (is_get(request) && page_find(request->path, &file)) {
 		http_add_header(exchange, "Content-Security-Policy", PAGE_SECURITY_POLICY);
 		http_add_header(exchange, "Cache-Control", "no-cache");
 		http_respond(exchange, 200, file.content_type, file.content);
@@ -123,7 +123,7 @@ void routes_on_body(void *self, struct http_exchange *exchange, const struct htt
 
 	if (!check_limits(gateway, request, &error)) {
 		refuse(exchange, request, &error);
-	} else if (gets(request)) {
+	} else if (is_get(request)) {
 		inspections_add(gateway->inspections, request->path, exchange);
 	} else if (api_request_read(request->path, request->body, &parsed, &error) &&
 		check_permission(gateway, &parsed, &error) && check_waiting(gateway, &parsed, &error)) {

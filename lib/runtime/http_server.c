@@ -1,7 +1,7 @@
 /*
  * http_server.c - see http_server.h.
  *
- * Our loop polls the epoll descriptor of libmicrohttpd, so no thread is needed. A connection is suspended while its exchange has
+ * Our loop polls the epoll descriptor of libmicrohttpd, so no thread is needed. A connection is suspended while it has
  * nothing to send. The library does not poll a suspended connection, so a second epoll descriptor reports clients that hang up.
  */
 #include "runtime/http_server.h"

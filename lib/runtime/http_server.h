@@ -1,7 +1,7 @@
 /*
  * http_server.h - an HTTP/1.1 server on the event loop, for the daemon's metrics and for the gateway.
  *
- * An exchange is one request and its response. The owner may use it from on_head until it calls http_end, even if the client has
+ * An exchange is one request and its response. The owner may use it from on_head until http_end, even if the client has
  * gone by then. The exception is an exchange that on_head has accepted and whose body never arrives: it ends silently.
  */
 #ifndef RUNTIME_HTTP_SERVER_H

@@ -33,6 +33,21 @@ load gateway
 	post 200 map/m/len
 }
 
+@test "callers have the permissions of the gateway's host, until it is revoked" {
+	mosaik-access init ca --enforce
+	mosaik-access issue ca db --allow all >db.host
+	mosaik-access issue ca web --allow read:map/m >web.host
+	export MOSAIK_HOST_FILE=db.host
+	daemon 'map m'
+	MOSAIK_HOST_FILE=web.host XDG_STATE_HOME=$PWD/web.state gateway g
+	post 200 map/m/len
+	post 403 map/m/clear '' '*lacks write:map/m*'
+	eventually get 200 graph
+	background mosaik-access revoke ca web >/dev/null 2>revoke.err
+	status_of "$pid_g"
+	[ "$exit_status" = 77 ]
+}
+
 @test "a write to a frozen replica is unknown, and a write that was never sent is not applied" {
 	daemon 'cell c'
 	gateway g -W 1
@@ -78,7 +93,7 @@ load gateway
 	END
 }
 
-@test "a lock needs most of the known servers, and a server with a new key replaces the one at its address" {
+@test "a lock needs most of the known servers, and its lease ends with their history" {
 	daemon
 	gateway named -p "$daemon_address" -p "$(free_address)" -p "$(free_address)" -W 1
 	eventually post 503 lock/l/acquire '' '*"no-majority"*lacks*'

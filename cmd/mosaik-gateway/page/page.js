@@ -10,7 +10,7 @@
  * @typedef {{status: string, problems: Reason[], notes: Reason[], nodes: Peer[], stores: Store[],
  *     consumer_groups: Backlog[]}} Status
  * @typedef {{from: string, to: ?string, rtt_ms: ?number, way: ?string}} Link
- * @typedef {{name: string, host: ?string, certified_host: ?string, token: string, waiters: number}} HeldLock
+ * @typedef {{name: string, host: ?string, certified_host: ?string, token: number, waiters: number}} HeldLock
  */
 
 /** @typedef {Element | string | number | null} Content */
@@ -133,7 +133,8 @@ function survives(store) {
 function showStores(stores) {
 	const worstFirst = ['down', 'weak', 'good'];
 	const rows = [...stores].sort((a, b) => worstFirst.indexOf(a.health) - worstFirst.indexOf(b.health)).map(store => [
-		store.store, badge(store.health === 'weak' ? 'degraded' : store.health), survives(store),
+		store.kind === 'locks' ? html('em', {}, 'lock group') : store.store,
+		badge(store.health === 'weak' ? 'degraded' : store.health), survives(store),
 		store.voters === null ? null : `${store.up} of ${store.voters}`, store.leader, store.kind, store.lag, store.disk,
 	]);
 	show('stores', table(['Name', 'Health', 'Survives', 'Voters up', 'Leader', 'Kind', 'Lag', 'Disk'], rows, 'No store is served.'));
@@ -369,9 +370,7 @@ async function get(route) {
 		const problem = await response.json().catch(() => ({}));
 		throw new Error(problem.detail || `HTTP status ${response.status}`);
 	}
-	// A fencing token can exceed 2^53, so it is parsed as a string.
-	const text = (await response.text()).replace(/([{,]"token":)(\d+)/g, '$1"$2"');
-	return text.split('\n').filter(Boolean).map(line => JSON.parse(line));
+	return (await response.text()).split('\n').filter(Boolean).map(line => JSON.parse(line));
 }
 
 /**

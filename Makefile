@@ -59,11 +59,13 @@ BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypt
 # The versions of Debian 12, which are the oldest that are tested.
 OLDEST := libngtcp2=0.12.1 libngtcp2_crypto_gnutls=0.12.1 gnutls=3.7.9 nettle=3.8.1 hogweed=3.8.1 libuv=1.44.2 libcbor=0.8.0 \
 	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1 libtasn1=4.19.0
-TEST_TOOLS := bats=bats openssl=openssl mandoc=mandoc jq=jq logrotate=logrotate pkill=procps valgrind=valgrind \
+TEST_TOOLS := bats=bats openssl=openssl mandoc=mandoc jq=jq curl=curl logrotate=logrotate pkill=procps valgrind=valgrind \
 	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8 shellcheck=shellcheck
 TEST_MODULES := cmocka=libcmocka-dev
 # For one lint and one test, which are skipped where no package has them.
 STYLE_TOOLS := clang-format-19=clang-format-19 clang-tidy-19=clang-tidy-19
+# For the lint and the test of the status page. They are large, so make demo does not install them.
+PAGE_TOOLS := chromium=chromium eslint=eslint tsc=node-typescript
 missing_torrent = $(if $(wildcard /usr/lib/python3/dist-packages/libtorrent*),,python3-libtorrent)
 ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck
 # Clang's sanitizers and libFuzzer. GCC's sanitizers are installed with the compiler.
@@ -72,7 +74,7 @@ DEB_TOOLS := dpkg-buildpackage=dpkg-dev dh=debhelper fakeroot=fakeroot
 BENCH_TOOLS := socat=socat openssl=openssl
 # Contestants: whoever is absent is left out of its table.
 BENCH_OPTIONAL := nats-server=nats-server mosquitto=mosquitto mosquitto_pub=mosquitto-clients redis-server=redis-server \
-	redis-cli=redis-tools serf=serf etcd=etcd-server etcdctl=etcd-client
+	redis-cli=redis-tools serf=serf etcd=etcd-server etcdctl=etcd-client wrk=wrk
 
 # BLAKE3: the system's library where there is one, else the reference sources that librust-blake3-dev installs.
 LIBBLAKE3 = $(shell $(pkg_config) --exists libblake3 2>/dev/null && echo libblake3)
@@ -124,6 +126,7 @@ deps:
 	$(call INSTALL,$(call packages,$(missing_build) $(missing_tests)) $(if $(IS_CLANG),$(missing_clang_runtime)))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(call packages,$(call missing_tools,$(STYLE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(missing_torrent)))
+	$(if $(filter demo,$(MAKECMDGOALS)),,$(call INSTALL,$(call packages,$(call missing_tools,$(PAGE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(if $(call missing_tools,promtool),$(UNPACK_PROMTOOL)))
 analyze-deps: deps
 	$(call INSTALL,$(call packages,$(call missing_tools,$(ANALYZE_TOOLS))) $(missing_clang_runtime))
@@ -255,6 +258,8 @@ $B/%.o: %.c
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
+
+$B/cmd/mosaik-gateway/page.o: $(wildcard cmd/mosaik-gateway/page/*)
 
 # Asked for while the program runs: see checksum.c.
 $B/lib/base/checksum_avx2.o: ALL_CFLAGS += $(if $(filter x86_64,$(MACHINE)),-mavx2)

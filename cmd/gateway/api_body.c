@@ -13,6 +13,7 @@
 
 #define WAIT_MAX 600000 /* msec */
 #define ELEMENTS_MAX 65536
+#define OFFSET_MAX (UINT64_C(1) << 53)
 #define BASE64_SUFFIX "_b64"
 
 /* Only the store's types can decide whether data is valid. */
@@ -54,6 +55,14 @@ static const struct api_rule {
 	[API_RETRY] = {"retry", SYNTAX_NUMBER, 0, UINT32_MAX - 1},
 	[API_LEASE] = {"lease", SYNTAX_TEXT, 0, 0},
 	[API_STATUS] = {"status", SYNTAX_NUMBER, 0, UINT8_MAX},
+	[API_DATA] = {"data", SYNTAX_DATA, 0, 0},
+	[API_RECORDS] = {"records", SYNTAX_DATA_ARRAY, 1, ELEMENTS_MAX},
+	[API_PUBLISHER] = {"publisher", SYNTAX_TEXT, 0, 0},
+	[API_NUMBER] = {"number", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_AFTER] = {"after", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_FROM_OFFSET] = {"from", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_TO_OFFSET] = {"to", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_RUN] = {"run", SYNTAX_NUMBER, 1, UINT64_MAX},
 };
 
 static const struct {

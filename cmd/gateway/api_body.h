@@ -39,6 +39,14 @@ enum api_member {
 	API_RETRY,
 	API_LEASE,
 	API_STATUS,
+	API_DATA,
+	API_RECORDS,
+	API_PUBLISHER,
+	API_NUMBER,
+	API_AFTER,
+	API_FROM_OFFSET,
+	API_TO_OFFSET,
+	API_RUN,
 	API_MEMBERS,
 };
 #define API_BIT(member) (UINT64_C(1) << (member))

@@ -8,7 +8,9 @@
 #include "base/memory.h"
 #include "collections/lease.h"
 #include "collections/map_wire.h"
+#include "replicated/stream_batch.h"
 #include "values/document.h"
+#include "wire/cbor.h"
 
 #define OPTION_TEXTS_MAX 4
 
@@ -187,5 +189,33 @@ bool api_operands_transaction(const struct api_request *request, const struct co
 		lease_with_lifetime(out, ttl, buffer_bytes(&plain));
 	buffer_fini(&steps);
 	buffer_fini(&plain);
+	return true;
+}
+
+/* ---- streams ---- */
+
+static bool add_record(const struct api_value *value, struct buffer *out, struct api_error *error)
+{
+	struct buffer record = {0};
+	bool is_valid = api_value_text(value, TYPE_BYTES, &record, error);
+
+	cbor_put_bytes(out, buffer_bytes(&record));
+	buffer_fini(&record);
+	if (is_valid && out->size > STREAM_BATCH_MAX)
+		return api_fail(error, 400, "too-large", "the records of one request exceed the limit of %u bytes",
+			STREAM_RECORD_MAX);
+	return is_valid;
+}
+
+bool api_operands_records(const struct api_request *request, struct buffer *out, struct api_error *error)
+{
+	struct api_value element = request->member[API_RECORDS];
+	struct bytes rest = element.json;
+
+	if (!element.name)
+		return add_record(&request->member[API_DATA], out, error);
+	while (document_element(&rest, &element.json))
+		if (!add_record(&element, out, error))
+			return false;
 	return true;
 }

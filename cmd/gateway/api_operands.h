@@ -25,5 +25,7 @@ bool api_operands_part(const struct api_value *value, const struct collection_sh
 /* Appends the command of a `txn`. */
 bool api_operands_transaction(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
 	struct api_error *error);
+/* Fills an empty buffer with the records of an `append`, in the form of records/records.h. */
+bool api_operands_records(const struct api_request *request, struct buffer *out, struct api_error *error);
 
 #endif

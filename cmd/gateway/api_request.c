@@ -12,6 +12,7 @@
 #define PREFIX "/v1/"
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 #define WATCH_OPTIONS (API_BIT(API_INITIAL) | API_BIT(API_CURSOR))
+#define PUBLISHER_OPTIONS (API_BIT(API_PUBLISHER) | API_BIT(API_NUMBER) | API_BIT(API_AFTER))
 #define FILTERS (API_BIT(API_KEY) | API_BIT(API_PREFIX))
 
 /* The routes that verbs.h lacks. */
@@ -31,6 +32,9 @@ static const struct api_route {
 	{"lock", "acquire", API_DO_ACQUIRE, {0, API_BIT(API_WAIT)}},
 	{"lock", "renew", API_DO_RENEW_LOCK, {API_BIT(API_LEASE), 0}},
 	{"lock", "release", API_DO_RELEASE, {API_BIT(API_LEASE), 0}},
+	{"stream", "append", API_DO_APPEND, {0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | PUBLISHER_OPTIONS}},
+	{"stream", "read", API_DO_READ, {0, API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_RUN)}},
+	{"stream", "info", API_DO_INFO, {0, 0}},
 };
 
 static const struct {
@@ -67,12 +71,12 @@ enum api_member api_operand_member(const struct verb *verb, size_t position)
 
 /* ---- the path ---- */
 
-static const char *kind_name(enum collection_kind kind)
+const char *api_kind_name(unsigned kind)
 {
-	return kind == API_LOCK ? "lock" : collection_kind_name(kind);
+	return kind == API_LOCK ? "lock" : kind == API_STREAM ? "stream" : collection_kind_name(kind);
 }
 
-static struct api_form form_of(enum collection_kind kind, const struct verb *verb)
+static struct api_form form_of(unsigned kind, const struct verb *verb)
 {
 	struct api_form form = {0, 0};
 
@@ -82,7 +86,7 @@ static struct api_form form_of(enum collection_kind kind, const struct verb *ver
 		form = (struct api_form){.optional = form.required | API_BIT(api_operand_member(verb, 0) + 1)};
 	for (size_t i = 0; i < sizeof verb_options / sizeof *verb_options; i++)
 		if (options_has_word(verb_options[i].verbs, verb->name) &&
-			options_has_word(verb_options[i].kinds, kind_name(kind)))
+			options_has_word(verb_options[i].kinds, api_kind_name(kind)))
 			form.optional |= verb_options[i].members;
 	return form;
 }
@@ -93,16 +97,16 @@ static void add_word(struct buffer *words, const char *word)
 	buffer_append(words, bytes_of_text(word));
 }
 
-static bool refuse_verb(enum collection_kind kind, const char *name, struct api_error *error)
+static bool refuse_verb(unsigned kind, const char *name, struct api_error *error)
 {
 	struct buffer known = {0};
 
-	for (size_t i = 0; kind != API_LOCK && verb_list(kind, i); i++)
+	for (size_t i = 0; kind < COLLECTION_KINDS && verb_list(kind, i); i++)
 		add_word(&known, verb_list(kind, i)->name);
 	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
-		if (options_has_word(routes[i].kinds, kind_name(kind)))
+		if (options_has_word(routes[i].kinds, api_kind_name(kind)))
 			add_word(&known, routes[i].verb);
-	api_fail(error, 400, "route", "a %s has no verb '%.40s'; use one of:%.*s", kind_name(kind), name, (int)known.size,
+	api_fail(error, 400, "route", "a %s has no verb '%.40s'; use one of:%.*s", api_kind_name(kind), name, (int)known.size,
 		(const char *)known.data);
 	buffer_fini(&known);
 	return false;
@@ -110,7 +114,7 @@ static bool refuse_verb(enum collection_kind kind, const char *name, struct api_
 
 static bool read_verb(const char *name, struct api_request *request, struct api_form *form, struct api_error *error)
 {
-	request->verb = request->kind == API_LOCK ? NULL : verb_find(request->kind, name);
+	request->verb = request->kind >= COLLECTION_KINDS ? NULL : verb_find(request->kind, name);
 	if (request->verb) {
 		request->action = verb_is_list(request->verb) ? API_DO_LIST : request->verb->next ? API_DO_UPDATE : API_DO_VERB;
 		request->writes = request->verb->writes;
@@ -118,10 +122,11 @@ static bool read_verb(const char *name, struct api_request *request, struct api_
 		return true;
 	}
 	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
-		if (strcmp(routes[i].verb, name) != 0 || !options_has_word(routes[i].kinds, kind_name(request->kind)))
+		if (strcmp(routes[i].verb, name) != 0 || !options_has_word(routes[i].kinds, api_kind_name(request->kind)))
 			continue;
 		request->action = routes[i].action;
-		request->writes = request->action != API_DO_WATCH;
+		request->writes = request->action != API_DO_WATCH && request->action != API_DO_READ &&
+			request->action != API_DO_INFO;
 		*form = routes[i].form;
 		return true;
 	}
@@ -156,10 +161,10 @@ static bool read_path(const char *path, struct api_request *request, struct api_
 
 	if (!first || !last || first == last)
 		return api_fail(error, 400, "route", "the path of a POST must be /v1/KIND/NAME/VERB");
-	if (strncmp(kind, "lock/", strlen("lock/")) == 0)
-		request->kind = API_LOCK;
-	else if (collection_kind_from_name(bytes_of(kind, (size_t)(first - kind)), &request->kind) != OK)
-		return api_fail(error, 400, "route", "the kind must be map, vec, set, cell, once, pqueue or lock");
+	while (!bytes_equal(bytes_of(kind, (size_t)(first - kind)), bytes_of_text(api_kind_name(request->kind))))
+		if (request->kind++ == API_STREAM)
+			return api_fail(error, 400, "route",
+				"the kind must be map, vec, set, cell, once, pqueue, lock or stream");
 	return read_verb(last + 1, request, form, error) &&
 		read_name(bytes_of(first + 1, (size_t)(last - first - 1)), request, error);
 }
@@ -178,6 +183,10 @@ static bool check_combinations(const struct api_request *request, struct api_err
 		if (one && other)
 			return api_fail(error, 400, "usage", "'%s' and '%s' cannot be combined", one, other);
 	}
+	if (!member[API_PUBLISHER].name != !member[API_NUMBER].name || !member[API_PUBLISHER].name != !member[API_AFTER].name)
+		return api_fail(error, 400, "usage", "'publisher', 'number' and 'after' must be given together");
+	if (request->action == API_DO_APPEND)
+		return api_body_has_either(member, API_DATA, API_RECORDS, error);
 	if (verb && verb->repeats)
 		return api_body_has_either(member, api_operand_member(verb, 0), api_operand_member(verb, 0) + 1, error);
 	if (verb && strcmp(verb->name, "cas") == 0)

@@ -8,7 +8,10 @@
 #include "cmd/gateway/api_body.h"
 
 #define API_NAME_MAX 128 /* bytes */
-#define API_LOCK COLLECTION_KINDS /* in place of a kind of store */
+
+/* The kinds of route continue after those of collections. */
+#define API_LOCK COLLECTION_KINDS
+#define API_STREAM (COLLECTION_KINDS + 1)
 
 enum api_action {
 	API_DO_VERB, /* a verb of verbs.h, except the next two */
@@ -23,18 +26,23 @@ enum api_action {
 	API_DO_ACQUIRE,
 	API_DO_RENEW_LOCK,
 	API_DO_RELEASE,
+	API_DO_APPEND,
+	API_DO_READ,
+	API_DO_INFO,
 	API_ACTIONS
 };
 
 struct api_request {
 	enum api_action action;
-	enum collection_kind kind;
+	unsigned kind; /* an enum collection_kind, API_LOCK or API_STREAM */
 	char name[API_NAME_MAX + 1];
 	const struct verb *verb; /* NULL: the action is not in verbs.h */
 	bool writes;
 	struct buffer object;
 	struct api_value member[API_MEMBERS];
 };
+
+const char *api_kind_name(unsigned kind);
 
 /* path: percent-encoded. An empty body stands for {}. *out needs api_request_fini, also if this returns false. */
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error);

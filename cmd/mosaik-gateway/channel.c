@@ -20,9 +20,9 @@ static msec now_of(const struct channel *channel)
 	return catalog_client_now(channel->pool->catalog);
 }
 
-struct access_target channel_target(enum collection_kind kind, const char *name)
+struct access_target channel_target(unsigned kind, const char *name)
 {
-	return kind == API_LOCK ? LOCK_TARGET : (struct access_target){collection_kind_name(kind), name};
+	return kind == API_LOCK ? LOCK_TARGET : (struct access_target){api_kind_name(kind), name};
 }
 
 void channel_touch(struct channel *channel)
@@ -54,9 +54,9 @@ static void start_client(struct channel *channel)
 	const struct common *common = &pool->catalog->common;
 	const struct access_target target = channel_target(channel->kind, channel->name);
 	bool writes = channel->use == CHANNEL_WRITES || channel->use == CHANNEL_CLAIMS, is_public = channel->key == pool->keys;
-	/* A refused write is not retried until its deadline, which would make its outcome unknown. */
-	struct group_client_options options = {.waiting = channel->use == CHANNEL_WRITES ? WAITS_FOR_RESULT
-											 : WAITS_FOR_FAILOVER,
+	/* Retries until the deadline would make the outcome of a refused write unknown, and hide that a record was deleted. */
+	bool retries = channel->use != CHANNEL_WRITES && channel->kind != API_STREAM;
+	struct group_client_options options = {.waiting = retries ? WAITS_FOR_FAILOVER : WAITS_FOR_RESULT,
 		.query = {target.kind, target.name, .is_on_this_host = common->no_local ? NULL : local_has_node,
 			.network = &common->network},
 		.key = is_public ? group_key(common, target.kind, target.name, NULL) : pool->key[channel->key],
@@ -64,7 +64,7 @@ static void start_client(struct channel *channel)
 		.policy = channel->kind == API_LOCK ? NULL : rule_policy(common),
 		.has_deadline = true,
 		.writes = writes,
-		.has_session = writes};
+		.has_session = writes && channel->kind != API_STREAM};
 
 	channel->fetch = (struct catalog_fetch){.node = pool->catalog->node, .started_at = now_of(channel)};
 	channel->catalog_due = MSEC_NEVER;
@@ -191,7 +191,8 @@ static void deliver(struct channel *channel, const struct client_fact *fact)
 
 	if (fact->kind == CLIENT_UP) {
 		channel->skills = channel->client.found.group.skills;
-		if (channel->kind != API_LOCK && !collection_listed_shape(channel->kind, channel->name, types, &channel->shape))
+		if (channel->kind < COLLECTION_KINDS &&
+			!collection_listed_shape(channel->kind, channel->name, types, &channel->shape))
 			api_fail(&channel->failure, 500, "types", "this version does not support the types '%s'", types);
 	}
 	LIST_EACH_SAFE (place, after, &channel->users) {
@@ -297,7 +298,7 @@ void channel_join(struct channel_pool *pool, const struct api_request *request, 
 	if (!channel) {
 		channel = memory_new(sizeof *channel);
 		*channel = (struct channel){.pool = pool, .use = use, .kind = request->kind, .id = id};
-		channel->key = request->kind == API_LOCK ? pool->keys : 0;
+		channel->key = request->kind < COLLECTION_KINDS ? 0 : pool->keys;
 		memcpy(channel->name, request->name, sizeof channel->name);
 		list_init(&channel->users);
 		list_append(pool->channels.next, &channel->place);

@@ -14,7 +14,7 @@
 
 enum channel_use {
 	CHANNEL_READS, /* shared */
-	CHANNEL_WRITES, /* shared, with a session */
+	CHANNEL_WRITES, /* shared; that of a collection has a session */
 	CHANNEL_CLAIMS, /* the same, and it follows the store's changes */
 	CHANNEL_PRIVATE /* for a snapshot or a follow, of which a link has only one */
 };
@@ -33,7 +33,7 @@ struct channel { /* users may read it, and may use the client of a private one *
 	struct group_client client;
 	struct channel_pool *pool;
 	enum channel_use use;
-	enum collection_kind kind;
+	unsigned kind; /* see api_request */
 	char name[API_NAME_MAX + 1];
 	struct id id; /* in pool->shared */
 	size_t key; /* index in pool->key; after the last one: the public key */
@@ -64,7 +64,7 @@ void channel_pool_fini(struct channel_pool *pool); /* all users have left */
 void channel_pool_receive(struct channel_pool *pool); /* delivers the node's facts */
 msec channel_pool_tick(struct channel_pool *pool); /* call it last before the loop sleeps; returns when it is due again */
 
-struct access_target channel_target(enum collection_kind kind, const char *name);
+struct access_target channel_target(unsigned kind, const char *name);
 void channel_join(struct channel_pool *pool, const struct api_request *request, enum channel_use use,
 	struct channel_user *user);
 void channel_leave(struct channel_user *user); /* abandons its call; does nothing without a channel */

@@ -12,7 +12,7 @@ static void name_subject(const struct channel *channel, char out[SUBJECT_SIZE])
 	if (channel->kind == API_LOCK)
 		snprintf(out, SUBJECT_SIZE, "the lock group");
 	else
-		snprintf(out, SUBJECT_SIZE, "%s '%s'", collection_kind_name(channel->kind), channel->name);
+		snprintf(out, SUBJECT_SIZE, "%s '%s'", api_kind_name(channel->kind), channel->name);
 }
 
 static void explain_search(const struct channel *channel, const char *subject, struct api_error *out)

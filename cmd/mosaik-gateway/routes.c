@@ -21,6 +21,9 @@ static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_ACQUIRE] = &handler_lock,
 	[API_DO_RENEW_LOCK] = &handler_lock,
 	[API_DO_RELEASE] = &handler_lock,
+	[API_DO_APPEND] = &handler_append,
+	[API_DO_READ] = &handler_read,
+	[API_DO_INFO] = &handler_read,
 };
 
 static bool is_post(const struct http_request *request)
@@ -82,12 +85,13 @@ static bool check_waiting(const struct gateway *gateway, const struct api_reques
 static bool check_permission(const struct gateway *gateway, const struct api_request *request, struct api_error *error)
 {
 	const struct access_target target = channel_target(request->kind, request->name);
+	const struct access *access = node_access(gateway->catalog.node);
 	enum access_verb verb = request->writes ? ACCESS_WRITE : ACCESS_READ;
 	char permission[PERMISSION_TEXT_SIZE];
 
 	if (request->writes && gateway->settings.read_only)
 		return api_fail(error, 403, "not-allowed", "the gateway runs with --read-only");
-	if (access_may(node_access(gateway->catalog.node), verb, &target))
+	if (access_may(access, verb, &target) || (request->action == API_DO_INFO && access_may(access, ACCESS_WRITE, &target)))
 		return true;
 	permission_format(verb, &target, permission);
 	return api_fail(error, 403, "not-allowed", "the gateway's host certificate lacks %s", permission);

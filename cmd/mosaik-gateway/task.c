@@ -381,4 +381,5 @@ void task_runner_fini(struct task_runner *runner)
 	}
 	heap_fini(&runner->timers);
 	id_table_fini(&runner->turns);
+	queue_fini(&runner->publishers);
 }

@@ -6,6 +6,7 @@
 #ifndef GATEWAY_TASK_H
 #define GATEWAY_TASK_H
 
+#include "base/queue.h"
 #include "cmd/gateway/api_handle.h"
 #include "cmd/mosaik-gateway/channel.h"
 #include "runtime/http_server.h"
@@ -22,6 +23,7 @@ struct task_runner {
 	struct list tasks;
 	struct heap timers;
 	struct id_table turns; /* the task that has each turn */
+	struct queue publishers; /* idle ones, for handler_append.c */
 };
 
 struct task_handler { /* only `step` is required */

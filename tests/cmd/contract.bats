@@ -23,7 +23,7 @@ without_reader() {
 	mosaik-access init ca
 	for words in "catalog peers" "catalog me" "catalog graph --dot" "catalog doctor" "catalog id tag x" "catalog -V" "catalog -h" \
 		"map get m a" "map ls m -j" "map put m a 1 --print-version" "map dump m" "map watch m --initial -c 1" "key gen" "tdx -h" \
-		"access issue ca h --allow all" "access hosts ca" "bootstrap -h" "bootstrap -q -b 127.0.0.1:0"; do
+		"access issue ca h --allow all" "access hosts ca" "bootstrap -h" "bootstrap -q -b 127.0.0.1:0" "gateway --listen ./g"; do
 		program=mosaik-${words%% *}
 		read -r -a arguments <<<"${words#* }"
 		exit_status=0

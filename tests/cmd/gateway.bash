@@ -19,12 +19,13 @@ tcp_gateway() {
 
 # daemon 'KIND NAME [OPTION...]'...: a lock server that serves these stores.
 daemon() {
-	local store words
+	local store words verb
 	ready mosaik-bootstrap -q --data data -b "${daemon_address:=$(free_address)}" "${@/#/--serve=}" >/dev/null 2>>daemon.err
 	declare -g "pid_daemon=$pid"
 	for store; do
 		read -r -a words <<<"$store"
-		"mosaik-${words[0]}" dump "${words[1]}" -w "$(scaled 30)" >/dev/null
+		[ "${words[0]}" = stream ] && verb=info || verb=dump
+		"mosaik-${words[0]}" "$verb" "${words[1]}" -w "$(scaled 30)" >/dev/null
 	done
 }
 

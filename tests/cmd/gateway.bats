@@ -163,6 +163,32 @@ load gateway
 	post 200 pqueue/q/claim '{"wait":60}' '*"value":"new","try":1,*'
 }
 
+@test "a stream drops a publisher's retry, and a read skips no record silently" {
+	daemon 'stream s --keep all'
+	gateway g
+	eventually post 200 stream/s/append '{"data":"a"}' '{"offset":0,"added":1,"next":1}'
+	post 200 stream/s/append '{"data":"a"}' '{"offset":1,*'
+	post 200 stream/s/append '{"records":["b","c"],"publisher":"p","number":0,"after":2}' '{"offset":2,*'
+	post 200 stream/s/append '{"records":["b","c"],"publisher":"p","number":0,"after":2}' '{"added":0,*'
+	post 409 stream/s/append '{"data":"e","publisher":"p","number":3,"after":4}' '*"applied":"no"*"number":2*'
+	post 400 stream/s/append '{"data":"e","publisher":"p"}'
+	printf '{"data":"%01047553d"}' 0 >large
+	post 400 stream/s/append @large '*"too-large"*'
+	post 200 stream/s/read
+	[ "$reply" = "$(mosaik-consume -qj --from 0 --to end s | jq -c '{run, produced, seq, data}')" ]
+	post 200 stream/s/append '{"records_b64":["/w==",""]}'
+	post 200 stream/s/read '{"from":4,"to":5}' '{*"seq":4,"data_b64":"/w=="}'
+	post 200 stream/s/read "{\"from\":6,\"run\":$(jq .run <<<"$reply")}" ''
+	post 400 stream/s/read '{"from":7}'
+	post 410 stream/s/read '{"from":1,"run":1}' '*"gap"*'
+	mosaik-stream trim s 6
+	post 410 stream/s/read '{"from":5}' '*"missed"*'
+	post 200 stream/s/info '' '{"first":6,"next":6,*'
+	seq 20000 | mosaik-produce -q --replicated s
+	get 200 stream/s/read -d '' -o lines
+	jq -r .data lines | cmp - <(seq 20000)
+}
+
 has_waiters() { [ "$(mosaik-group locks -o name,waiters)" = "app/l	$1" ]; }
 
 @test "a gateway's lock and mosaik-group lock exclude each other" {

@@ -33,6 +33,8 @@ static bool encode(const struct api_request *request, enum type type, struct buf
 		return api_handle_read(request, out, &handle, error);
 	if (request->action == API_DO_TXN)
 		return api_operands_transaction(request, &shape, out, error);
+	if (request->action == API_DO_APPEND)
+		return api_operands_records(request, out, error);
 	if (!request->verb)
 		return true;
 	is_valid = api_operands_read(request, &shape, &operands, error);

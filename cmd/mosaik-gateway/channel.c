@@ -161,6 +161,20 @@ static void on_catalog(struct channel_pool *pool, bool is_conclusive)
 	}
 }
 
+/* The source may have died without closing its link, so the other nodes are asked too. An old catalog ends no search. */
+static void on_catalog_late(struct channel *channel, msec now)
+{
+	struct catalog_fetch *source = &channel->pool->catalog->fetch;
+
+	if (source->state == CATALOG_FETCH_INCREMENTAL) {
+		source->state = CATALOG_FETCH_IDLE;
+		source->is_partial = true;
+		source->ask_at = now;
+	}
+	channel->fetch.grace_until = msec_max(channel->fetch.grace_until, now + 1);
+	give_catalog(channel);
+}
+
 /* ---- facts ---- */
 
 static bool owns(const struct group_client *client, const struct client *link)
@@ -259,10 +273,8 @@ static void tick(struct channel *channel, msec now)
 {
 	msec due;
 
-	if (now >= channel->catalog_due) {
-		channel->fetch.grace_until = msec_max(channel->fetch.grace_until, now + 1); /* an old catalog ends no search */
-		give_catalog(channel);
-	}
+	if (now >= channel->catalog_due)
+		on_catalog_late(channel, now);
 	group_client_tick(&channel->client, now);
 	settle(channel);
 	if (now >= channel->fetch.ask_at)

@@ -32,7 +32,7 @@ daemon() {
 # get STATUS ROUTE [CURL OPTION...]: fails unless the response has this status. Sets $reply.
 get() {
 	reply=$(curl -sSg -m "$(scaled 90)" --unix-socket "$socket" -w '%{http_code}' "localhost/v1/$2" "${@:3}") || return
-	[ "${reply: -3}" = "$1" ] || { echo "$2 ${*:3}: expected $1, got ${reply: -1000}"; return 1; }
+	[ "${reply: -3}" = "$1" ] || { echo "$2 ${*:3}: expected $1, got ${reply:0:1000}"; return 1; }
 	reply=${reply%???}
 	reply=${reply%$'\n'}
 }

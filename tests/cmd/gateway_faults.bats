@@ -104,4 +104,5 @@ load gateway
 	rm -r data
 	daemon
 	eventually post 410 lock/l/renew "$lease"
+	post 200 lock/l/acquire '{"wait":60}'
 }

@@ -82,7 +82,7 @@ void task_query(struct task *task, enum client_snapshot snapshot);
 void task_propose(struct task *task);
 /* Returns whether all members have these capabilities (enum skill). Otherwise finishes the task. */
 bool task_require(struct task *task, uint64_t skills);
-/* Tasks with the same kind of channel, store and key take turns in their order. Returns false until it is this one's, which wakes it. */
+/* Tasks with the same kind of channel, store and key take turns. Returns false until it is this one's, which wakes it. */
 bool task_take_turn(struct task *task, struct bytes key);
 void task_pass_turn(struct task *task);
 

@@ -6,8 +6,9 @@
  *                                           ends after TOTAL bytes, or never
  *   nats ping PORT RESULT COUNT             round trips of 100 bytes through the subjects ping and pong: see pingpong.c
  *   nats pong PORT READY [COMMAND...]       the other end of that; or each is answered with what a COMMAND prints that reads it
- *   nats stream PORT SUBJECT                makes a stream of JetStream for the subject, on the server's disk, empty
- *   nats store PORT SUBJECT                 as pub, and done when the server has acknowledged that it stored each message
+ *   nats stream PORT SUBJECT [REPLICAS]     makes a stream of JetStream for the subject, on the server's disk, empty
+ *   nats store PORT SUBJECT [WINDOW]        as pub, and done when the server has acknowledged that it stored each message
+ *   nats confirm PORT RESULT COUNT SUBJECT  as ping, but each round trip ends with that acknowledgement
  *
  * The server says INFO in clear text, then TLS begins. Writes are batched: what one read(2) brought leaves at once, as
  * many messages as it held; what one TLS record or several that are here brought goes to stdout at once, and before anything is waited for.
@@ -237,7 +238,7 @@ static void expect(const char *what)
 	}
 }
 
-static int make_stream(const char *subject)
+static int make_stream(const char *subject, const char *replicas)
 {
 	char to[LINE_MAX_SIZE], text[LINE_MAX_SIZE];
 	size_t size;
@@ -249,7 +250,7 @@ static int make_stream(const char *subject)
 	(void)message(&size);   /* there may be none */
 	snprintf(to, sizeof to, "$JS.API.STREAM.CREATE.%s made", subject);
 	publish(to, text, (size_t)snprintf(text, sizeof text,
-		"{\"name\":\"%s\",\"subjects\":[\"%s\"],\"storage\":\"file\"}", subject, subject));
+		"{\"name\":\"%s\",\"subjects\":[\"%s\"],\"storage\":\"file\",\"num_replicas\":%s}", subject, subject, replicas));
 	flush();
 	expect("no stream");
 	return 0;
@@ -308,7 +309,8 @@ static int sub(uint64_t total)
 	return 0;
 }
 
-static int ping(const char *result, size_t count)
+/* stream: as for publish; NULL: the subject ping. */
+static int ping(const char *result, size_t count, const char *stream)
 {
 	struct latencies all = {0};
 	char text[TRIP];
@@ -318,9 +320,11 @@ static int ping(const char *result, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		uint64_t began = latency_now();
 
-		publish("ping", text, sizeof text);
+		publish(stream ? stream : "ping", text, sizeof text);
 		flush();
-		if (!message(&size) || size != sizeof text)
+		if (stream)
+			expect("not stored");
+		else if (!message(&size) || size != sizeof text)
 			fail("another answer");
 		if (i >= count / 10)
 			latency_note(&all, began, latency_now());
@@ -383,18 +387,23 @@ int main(int argc, char **argv)
 
 	if (argc < 4) {
 		fputs("usage: nats pub PORT SUBJECT | sub PORT SUBJECT READY [TOTAL] | ping PORT RESULT COUNT | pong PORT READY [COMMAND...] |\n"
-		      "            stream PORT SUBJECT | store PORT SUBJECT\n", stderr);
+		      "            stream PORT SUBJECT [REPLICAS] | store PORT SUBJECT [WINDOW] | confirm PORT RESULT COUNT SUBJECT\n", stderr);
 		return 64;
 	}
 	connect_to(argv[2]);
 	if (strcmp(argv[1], "pub") == 0)
 		return pub(argv[3], 0);
 	if (strcmp(argv[1], "stream") == 0)
-		return make_stream(argv[3]);
+		return make_stream(argv[3], argc > 4 ? argv[4] : "1");
 	if (strcmp(argv[1], "store") == 0) {
 		subscribe("stored", NULL);
 		snprintf(to, sizeof to, "%s stored", argv[3]);
-		return pub(to, UNANSWERED_MAX);
+		return pub(to, argc > 4 ? strtoul(argv[4], NULL, 10) : UNANSWERED_MAX);
+	}
+	if (strcmp(argv[1], "confirm") == 0 && argc > 5) {
+		subscribe("stored", NULL);
+		snprintf(to, sizeof to, "%s stored", argv[5]);
+		return ping(argv[3], strtoul(argv[4], NULL, 10), to);
 	}
 	if (strcmp(argv[1], "sub") == 0 && argc > 4) {
 		subscribe(argv[3], argv[4]);
@@ -402,7 +411,7 @@ int main(int argc, char **argv)
 	}
 	if (strcmp(argv[1], "ping") == 0 && argc > 4) {
 		subscribe("pong", NULL);
-		return ping(argv[3], strtoul(argv[4], NULL, 10));
+		return ping(argv[3], strtoul(argv[4], NULL, 10), NULL);
 	}
 	subscribe("ping", argv[3]);
 	pong(argv + 4);

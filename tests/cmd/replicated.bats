@@ -220,3 +220,13 @@ open_publisher() { # [OPTION...]
 	run -64 mosaik-consume -e orders
 	run -64 mosaik-consume --reply orders -- cat
 }
+
+@test "a stored consumer group and spool of format 1 continue" {
+	export MOSAIK_NETWORK=stored
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/published-1.tar.gz"
+	replica 1
+	publish --data spool </dev/null
+	prints "1 2 3 4" read_all
+	prints "billing 1 1 1" stream failed
+	prints 4 mosaik-consume --as billing -c 1 orders
+}

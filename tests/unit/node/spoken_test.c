@@ -202,6 +202,7 @@ static void say_stream_accounting(void)
 	say("streams", STREAM_EXPOSED, stream_wire_exposed(301), read_stream);
 	say("streams", STREAM_PEEK, stream_wire_peek(), read_stream);
 	say("streams", STREAM_OTHERS, stream_wire_others(&(struct id){{1}}, bytes_of((uint8_t[40]){2, [39] = 1}, 40)), read_stream);
+	say("streams", STREAM_DAMAGED, stream_wire_damaged(5, 2), read_stream);
 	stamp_drop(&stamp);
 }
 

@@ -324,6 +324,8 @@ struct stream_replica *stream_replica_new(const struct stream_replica_options *o
 	*replica = (struct stream_replica){.options = *options, .now = now, .needs_turn = true, .flush_at = MSEC_NEVER};
 	if (options->backlog_max == 0)
 		replica->options.backlog_max = STREAM_UNSYNCED_MAX;
+	if (options->copy_size == 0)
+		replica->options.copy_size = FETCH_BULK;
 	list_init(&replica->fetches);
 	stream_repair_restart(replica);
 	group_annex_attach(options->group, &ops, replica);

@@ -71,7 +71,7 @@ static void continue_repair(struct stream_replica *replica)
 		replica->repair = (struct repair_job){.due = replica->now + REPAIR_PAUSE};
 	else
 		start(replica, &replica->repair,
-			&(struct record_fetch){.done = finish_repair, .offset = offset, .enough = FETCH_BULK});
+			&(struct record_fetch){.done = finish_repair, .offset = offset, .enough = replica->options.copy_size});
 }
 
 /* A pass has a fixed end, because publishers may be faster than the scan. */
@@ -105,7 +105,7 @@ void stream_repair_turn(struct stream_replica *replica)
 		start(replica, &replica->copy,
 			&(struct record_fetch){.done = finish_copy,
 				.offset = stream_replica_gap(replica).first,
-				.enough = FETCH_BULK});
+				.enough = replica->options.copy_size});
 	if (replica->now >= repair_due(replica))
 		continue_repair(replica);
 	if (replica->now >= replica->scan.due)

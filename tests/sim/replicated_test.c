@@ -1,0 +1,391 @@
+/*
+ * replicated_test.c - a replicated stream under faults (stream_sim.h).
+ *
+ * Any host can crash, pause, stall or run out of space. Only one has a bad disk, and only one a wrong clock and configuration.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+
+#include "base/minmax.h"
+#include "groups/recovery.h"
+#include "tests/sim/seed_runner.h"
+#include "tests/sim/stream_sim.h"
+
+#define SEEDS 100
+#define FAULTS_FOR 15000 /* msec */
+#define SETTLE_WITHIN 240000 /* msec; includes the pause between two scans */
+#define HOUR 3600000
+
+enum { BAD_DISK, MISCONFIGURED, SURVIVOR };
+
+static const char *const counter_name[STREAM_SIM_COUNTERS] = {"confirmations", "duplicates dropped", "records out of order",
+	"leaders", "snapshots installed", "steps with a full backlog", "torn writes", "patches", "losses reported",
+	"records expired", "refusals for disk space", "recoveries", "journals archived"};
+
+static uint64_t below(struct stream_world *world, uint64_t bound)
+{
+	return rng_below(&world->rng, bound);
+}
+
+static msec soon(struct stream_world *world)
+{
+	return world->now + (msec)below(world, below(world, 4) == 0 ? 6000 : 1200);
+}
+
+static struct stream_host *leader_of(struct stream_world *world)
+{
+	for (size_t i = 0; i < world->hosts; i++)
+		if (world->host[i].serves)
+			return &world->host[i];
+	return NULL;
+}
+
+static void run_for(struct stream_world *world, msec span)
+{
+	for (msec until = world->now + span; !world->failure && world->now < until;)
+		stream_sim_step(world);
+}
+
+/* ---- faults ---- */
+
+static void crash(struct stream_world *world, struct stream_host *host)
+{
+	stream_sim_crash(host, soon(world) - world->now);
+}
+
+static void fail_power(struct stream_world *world, struct stream_host *host)
+{
+	for (host = world->host; host < world->host + world->hosts; host++)
+		host->journal.stalled_until = world->now + 400;
+	run_for(world, (msec)below(world, 400));
+	for (host = world->host; host < world->host + world->hosts; host++)
+		stream_sim_crash(host, (msec)below(world, 300));
+}
+
+static void pause_host(struct stream_world *world, struct stream_host *host)
+{
+	host->paused_until = soon(world);
+}
+
+static void isolate(struct stream_world *world, struct stream_host *host)
+{
+	host->isolated_until = soon(world);
+}
+
+static void slow_copies(struct stream_world *world, struct stream_host *host)
+{
+	host->slow_until = world->now + 5000;
+}
+
+static void stall_disk(struct stream_world *world, struct stream_host *host)
+{
+	msec until = soon(world);
+
+	*(below(world, 3) == 0 ? &host->store.stalled_until : &host->journal.stalled_until) = until;
+}
+
+static void set_full(struct stream_host *host, bool is_full)
+{
+	host->journal.status.is_full = is_full;
+	host->has_input = true;
+}
+
+static void fill_disk(struct stream_world *world, struct stream_host *host)
+{
+	set_full(host, below(world, 2));
+}
+
+static void set_clock(struct stream_world *world, struct stream_host *host)
+{
+	host = &world->host[MISCONFIGURED];
+	host->skew = ((msec)below(world, 3) - 1) * HOUR;
+}
+
+static void damage(struct stream_world *world, struct stream_host *host)
+{
+	host = &world->host[BAD_DISK];
+	uint64_t first = below(world, host->journal.status.synced + 1);
+
+	for (uint64_t end = u64_min(first + 1 + below(world, 60), host->journal.status.synced); end > first; end--)
+		host->journal.value[end - 1] = 0;
+	world->cursor = u64_min(world->cursor, first);
+}
+
+static void lose_files(struct stream_world *world, struct stream_host *host)
+{
+	host = &world->host[BAD_DISK];
+	crash(world, host);
+	if (below(world, 3) == 0)
+		host->journal.status.owner = 0;
+	else if (below(world, 2) == 0)
+		stream_sim_wipe_journal(host);
+	else
+		stream_sim_wipe(host);
+}
+
+static void destroy_record(struct stream_world *world, struct stream_host *host)
+{
+	uint64_t offset = below(world, stream_sim_model(world)->next / 2 + 1);
+
+	world->is_destroyed[offset] = true;
+	for (host = world->host; host < world->host + world->hosts; host++)
+		host->journal.value[offset] = 0;
+}
+
+static void restore_spool(struct stream_world *world, struct stream_host *host)
+{
+	struct model_publisher *publisher = &world->publisher[below(world, STREAM_SIM_PUBLISHERS)];
+
+	publisher->sent = publisher->confirmed -= u64_min(publisher->confirmed, below(world, 30));
+	publisher->host = (size_t)(host - world->host);
+}
+
+static void inject_faults(struct stream_world *world)
+{
+	static const struct {
+		const char *name;
+		void (*inject)(struct stream_world *world, struct stream_host *host);
+	} faults[] = {{"crash", crash}, {"power failure", fail_power}, {"pause", pause_host}, {"partition", isolate},
+		{"slow copies", slow_copies}, {"stall", stall_disk}, {"full disk", fill_disk}, {"wrong clock", set_clock},
+		{"damage", damage}, {"lost files", lose_files}, {"damage everywhere", destroy_record},
+		{"restored spool", restore_spool}};
+	uint64_t enabled = rng_next(&world->rng);
+
+	world->has_input = true;
+	for (msec until = world->now + FAULTS_FOR; !world->failure && world->now < until;) {
+		size_t kind = below(world, sizeof faults / sizeof faults[0]);
+		struct stream_host *host = &world->host[below(world, world->hosts)];
+
+		if (leader_of(world) && below(world, 3) == 0)
+			host = leader_of(world);
+		if (enabled >> kind & 1) {
+			stream_sim_log(host, faults[kind].name, stream_sim_model(world)->next);
+			faults[kind].inject(world, host);
+		}
+		run_for(world, (msec)below(world, 700));
+	}
+	for (size_t i = 0; i < world->hosts; i++)
+		set_full(&world->host[i], false);
+}
+
+/* ---- after the faults ---- */
+
+static const char *host_problem(const struct stream_world *world, const struct stream_host *host, const struct id *hash)
+{
+	struct group_status status;
+
+	if (!stream_sim_is_active(host) || !stream_sim_is_current(host) ||
+		host->journal.status.synced != stream_sim_model(world)->next)
+		return "a journal does not reach the end of the log";
+	for (uint64_t offset = world->first; offset < host->journal.status.synced; offset++)
+		if (host->journal.value[offset] != world->value[offset])
+			return "a journal lacks a retained record";
+	group_status(host->group, &status);
+	if (!id_equal(&status.state_hash, hash))
+		return "the states differ";
+	return status.voters >= 3 && status.health.level == HEALTH_GOOD ? NULL : "the stream is not healthy";
+}
+
+static const char *problem_of(struct stream_world *world)
+{
+	const struct stream_host *leader = leader_of(world);
+	const char *problem = NULL;
+
+	for (size_t i = 0; i < STREAM_SIM_PUBLISHERS; i++)
+		if (world->publisher[i].confirmed < world->publisher[i].end)
+			return "a record is never confirmed";
+	if (!leader || world->cursor < stream_sim_model(world)->next)
+		return "the reader does not reach the end";
+	const struct state *state = group_state(leader->group);
+	const struct stream_extents *extents = &stream_state_summary(state)->extents;
+	struct id hash = state->ops->hash(state->self);
+
+	if (extents->bytes / 2 > world->retention.bytes || (world->retention.age != MSEC_NEVER && extents->bytes > 0))
+		return "records outlive the retention";
+	for (size_t i = 0; i < world->hosts && !problem; i++)
+		problem = host_problem(world, &world->host[i], &hash);
+	return problem;
+}
+
+/* discarded: a history that the operator discards, or NULL. */
+static void settle(struct stream_world *world, const struct id *discarded)
+{
+	const char *problem = "";
+
+	world->has_input = false;
+	world->cursor = 0;
+	for (msec until = world->now + SETTLE_WITHIN; problem && !world->failure && world->now < until;) {
+		struct stream_host *leader = leader_of(world);
+
+		if (leader && discarded)
+			leader->has_input |= group_discard(leader->group, world->now, discarded) == OK;
+		if (leader)
+			world->cursor = u64_min(world->cursor, stream_replica_status(leader->replica).lost.first);
+		run_for(world, 500);
+		problem = problem_of(world);
+	}
+	stream_sim_require(world, !problem, problem);
+}
+
+static void end_faults(struct stream_world *world)
+{
+	for (struct stream_host *host = world->host; host < world->host + world->hosts; host++)
+		host->down_until = host->paused_until = host->isolated_until = host->slow_until = host->store.stalled_until =
+			host->journal.stalled_until = 0;
+}
+
+/* Publishers pause, and a deletion also reaches a follower that cannot write its Raft log. */
+static void fill_all_disks(struct stream_world *world)
+{
+	struct stream_host *stuck = &world->host[leader_of(world) == &world->host[0]];
+
+	world->has_input = true;
+	run_for(world, 500);
+	for (size_t i = 0; i < world->hosts; i++)
+		set_full(&world->host[i], true);
+	run_for(world, 1500);
+	uint64_t next = stream_sim_model(world)->next;
+
+	stuck->store.stalled_until = MSEC_NEVER;
+	for (int i = 0; i < 20 && stuck->journal.first < next; i++) {
+		for (size_t n = 0; n < world->hosts; n++)
+			stream_sim_trim(&world->host[n], next);
+		run_for(world, 500);
+	}
+	stream_sim_require(world, stream_sim_model(world)->next == next, "a batch is admitted although every disk is full");
+	stream_sim_require(world, stuck->journal.first == next, "a replica with a full disk does not delete");
+	for (size_t i = 0; i < world->hosts; i++)
+		set_full(&world->host[i], false);
+	end_faults(world);
+	settle(world, NULL);
+}
+
+/* The survivor's journal may be ahead of its Raft log. One other host returns with the old history. */
+static void recover(struct stream_world *world)
+{
+	struct stream_host *survivor = &world->host[SURVIVOR];
+	struct id old = world->history;
+	struct recovered recovered;
+	struct persist *request;
+	struct blob *chunk;
+
+	world->has_input = true;
+	survivor->store.stalled_until = MSEC_NEVER;
+	run_for(world, (msec)below(world, 1000));
+	for (size_t i = 0; i < world->hosts; i++) {
+		stream_sim_crash(&world->host[i], 0);
+		if (i != SURVIVOR && i != BAD_DISK)
+			stream_sim_wipe(&world->host[i]);
+	}
+	struct image image = stream_sim_image(survivor, &chunk);
+	enum recovery outcome = recovery_fork(&(struct recovery_input){&image, survivor->id, .seed = 1}, &recovered, &request);
+
+	ASSERT(outcome == RECOVERY_POSSIBLE);
+	world->count[SEEN_RECOVERIES]++;
+	world->history = request->hard.lineage;
+	world->models.count = image.meta.position + 1;
+	stream_sim_store(survivor, request);
+	/* The survivor may have carried out a deletion that its log lacks. */
+	for (world->trimmed = u64_max(world->trimmed, world->first); world->first > 0;)
+		world->is_destroyed[--world->first] = true;
+	end_faults(world);
+	world->host[BAD_DISK].down_until = world->now + 3000;
+	run_for(world, 3000);
+	settle(world, &old);
+	if (world->failure)
+		return;
+	const struct stream_summary *summary = stream_state_summary(group_state(survivor->group));
+	const struct log_model *model = world->models.item;
+
+	stream_sim_require(world, summary->runs == 2 && summary->run[1].first == model[recovered.position].next,
+		"no new run starts at the end of the survivor's log");
+}
+
+/* ---- a seed ---- */
+
+static void draw_world(struct stream_world *world)
+{
+	world->hosts = below(world, 2) == 0 ? 3 : 3 + below(world, 3);
+	world->compact_entries = 8 + (uint32_t)below(world, 100);
+	world->retention = STREAM_KEEP_ALL;
+	if (below(world, 4) == 0)
+		world->retention.bytes = 2000 + below(world, 10000);
+	if (below(world, 4) == 0)
+		world->retention.age = 4000 + (msec)below(world, 6000);
+	*(struct log_model *)queue_put(&world->models, sizeof(struct log_model)) = (struct log_model){0};
+	for (size_t i = 0; i < world->hosts; i++) {
+		world->host[i].world = world;
+		world->host[i].id.byte[0] = (uint8_t)(i + 1);
+		world->host[i].retention = i == MISCONFIGURED ? (struct stream_retention){1, 1} : world->retention;
+	}
+}
+
+static void describe(const struct stream_host *host)
+{
+	struct stream_replica_status replica = stream_replica_status(host->replica);
+	struct group_status group;
+
+	group_status(host->group, &group);
+	stream_sim_log(host, "role", group.role);
+	stream_sim_log(host, "voters", group.voters);
+	stream_sim_log(host, "last index", group.log_last);
+	stream_sim_log(host, "position", group.position);
+	stream_sim_log(host, "synced", host->journal.status.synced);
+	stream_sim_log(host, "to copy", replica.to_copy);
+	stream_sim_log(host, "damaged", replica.damaged);
+	stream_sim_log(host, "backlog", replica.backlog);
+}
+
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
+{
+	struct stream_world *world = memory_new(sizeof *world);
+
+	world->count = count;
+	world->is_verbose = is_verbose;
+	rng_init(&world->rng, seed);
+	draw_world(world);
+	settle(world, NULL);
+	inject_faults(world);
+	end_faults(world);
+	settle(world, NULL);
+	if (!world->failure && seed % 4 == 0)
+		fill_all_disks(world);
+	if (!world->failure && seed % 4 == 1)
+		recover(world);
+	const char *failure = world->failure;
+
+	for (size_t i = 0; i < world->hosts; i++)
+		if (is_verbose && world->host[i].group)
+			describe(&world->host[i]);
+	for (size_t i = 0; i < world->hosts; i++) {
+		stream_sim_crash(&world->host[i], 0);
+		stream_sim_wipe(&world->host[i]);
+	}
+	queue_fini(&world->models);
+	memory_free(world);
+	return failure;
+}
+
+static const struct seed_runner runner = {run_seed, SEEDS, counter_name, STREAM_SIM_COUNTERS};
+
+static void the_default_seeds_pass(void **state)
+{
+	char name[] = "replicated_test", option[] = "--seeds", seeds[24], *argv[] = {name, option, seeds, NULL};
+
+	(void)state;
+	snprintf(seeds, sizeof seeds, "%u", (unsigned)seed_runner_affordable(SEEDS));
+	assert_int_equal(seed_runner_main(&runner, 3, argv), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
+
+	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,136 @@
+/*
+ * stream_sim.h - the replicas of one replicated stream in simulated time.
+ *
+ *      stream_sim.c          hosts and the network
+ *      stream_sim_disk.c     Raft stores and journals
+ *      stream_sim_oracle.c   a model of the log, publishers, a reader, and the checks on them
+ *      replicated_test.c     faults, and what must hold after them
+ */
+#ifndef TESTS_SIM_STREAM_SIM_H
+#define TESTS_SIM_STREAM_SIM_H
+
+#include "base/queue.h"
+#include "base/rng.h"
+#include "base/table.h"
+#include "replicated/stream_replica.h"
+
+#define STREAM_SIM_HOSTS 5
+#define STREAM_SIM_PUBLISHERS 3
+#define STREAM_SIM_RECORDS 2048
+#define STREAM_SIM_STEP 10 /* msec */
+#define STREAM_SIM_BACKLOG 2000 /* bytes */
+
+enum stream_sim_counter {
+	SEEN_CONFIRMATIONS,
+	SEEN_DUPLICATES,
+	SEEN_GAPS,
+	SEEN_LEADERS,
+	SEEN_INSTALLS,
+	SEEN_FULL_BACKLOGS,
+	SEEN_TORN_WRITES,
+	SEEN_PATCHES,
+	SEEN_LOSSES,
+	SEEN_EXPIRIES,
+	SEEN_REFUSALS,
+	SEEN_RECOVERIES,
+	SEEN_ARCHIVES,
+	STREAM_SIM_COUNTERS
+};
+
+struct sim_raft_store {
+	struct hard_state hard;
+	struct snapshot_meta meta;
+	struct number_table chunks; /* snapshot index -> struct blob *; every snapshot has one chunk */
+	struct queue entries; /* struct log_entry */
+	struct queue waiting; /* struct persist * */
+	msec stalled_until;
+};
+
+struct sim_record_journal {
+	struct stream_disk_status status;
+	uint64_t first;
+	uint64_t value[STREAM_SIM_RECORDS]; /* 0: unreadable */
+	struct ranges torn;
+	struct queue requests, answers; /* uint64_t; struct stream_disk_read */
+	msec stalled_until;
+};
+
+struct stream_host {
+	struct stream_world *world;
+	struct id id;
+	struct group *group; /* NULL: down */
+	struct stream_replica *replica;
+	struct stream_retention retention;
+	struct sim_raft_store store;
+	struct sim_record_journal journal;
+	struct queue inbox[STREAM_SIM_HOSTS][LANES]; /* by sender */
+	bool is_bonded[STREAM_SIM_HOSTS];
+	bool has_input;
+	uint64_t hello_version;
+	msec skew, down_until, paused_until, isolated_until, slow_until;
+	bool serves;
+	uint64_t served_end; /* the offset of the next batch for its consumers */
+};
+
+struct log_model {
+	uint64_t next;
+	uint64_t number[STREAM_SIM_PUBLISHERS];
+};
+
+struct stream_world {
+	struct rng rng;
+	msec now;
+	size_t hosts;
+	uint32_t compact_entries;
+	struct stream_retention retention;
+	struct stream_host host[STREAM_SIM_HOSTS];
+	const char *failure;
+	uint64_t *count;
+	bool is_verbose;
+
+	struct id history; /* that the oracle follows; zero: the first that commits */
+	struct queue models; /* struct log_model, one for each position from 0 on */
+	uint64_t value[STREAM_SIM_RECORDS]; /* of the record at each offset */
+	bool is_destroyed[STREAM_SIM_RECORDS]; /* it may be lost */
+	uint64_t first; /* the highest that was committed */
+	uint64_t trimmed; /* the highest offset that the operator has given to TRIM */
+	uint64_t cursor; /* of the reader */
+	bool has_input; /* the publishers get new records */
+	struct model_publisher {
+		uint64_t confirmed, sent, end; /* record numbers */
+		size_t host;
+		msec resend_at;
+		msec produced[STREAM_SIM_RECORDS];
+	} publisher[STREAM_SIM_PUBLISHERS];
+};
+
+/* stream_sim.c */
+void stream_sim_require(struct stream_world *world, bool holds, const char *failure);
+void stream_sim_log(const struct stream_host *host, const char *event, uint64_t number);
+bool stream_sim_is_active(const struct stream_host *host); /* up and not paused */
+void stream_sim_propose(struct stream_host *host, uint64_t ticket, const struct stream_command *command);
+void stream_sim_crash(struct stream_host *host, msec downtime); /* a power failure; it restarts by itself */
+void stream_sim_step(struct stream_world *world);
+
+/* stream_sim_disk.c */
+extern const struct stream_disk_ops stream_sim_journal_ops; /* of a struct stream_host */
+void stream_sim_store(struct stream_host *host, struct persist *persist); /* at once; taken */
+struct image stream_sim_image(const struct stream_host *host, struct blob **chunk); /* borrows from both */
+void stream_sim_disk_step(struct stream_host *host);
+void stream_sim_disk_crash(struct stream_host *host);
+void stream_sim_wipe_journal(struct stream_host *host);
+void stream_sim_wipe(struct stream_host *host);
+
+/* stream_sim_oracle.c */
+void stream_sim_put_record(struct buffer *records, uint64_t value);
+uint64_t stream_sim_next_value(struct bytes *records);
+const struct log_model *stream_sim_model(const struct stream_world *world); /* after the last committed command */
+bool stream_sim_is_current(const struct stream_host *host); /* it is up, and in the oracle's history */
+void stream_sim_check_batch(struct stream_host *host, struct stream_batch batch);
+void stream_sim_check_snapshot(struct stream_host *host, const struct snapshot_meta *meta);
+void stream_sim_on_fact(struct stream_host *host, const struct group_fact *fact);
+void stream_sim_on_event(struct stream_host *host, const struct stream_event *event);
+void stream_sim_trim(struct stream_host *host, uint64_t first);
+void stream_sim_run_clients(struct stream_world *world);
+
+#endif

@@ -58,12 +58,12 @@ void absent_warn(const struct backup_settings *settings, msec now, const struct 
 		struct bytes name;
 
 		if (id_table_get(&seen, &store->group) || store->age + (now - at.from->answered_at) > forced_ago ||
-			values_read_listed(store->listed, &shape, &name) != OK)
+			!stores_read_listed(store->listed, &shape, &name))
 			continue;
 		id_table_put(&seen, &store->group, &seen);
 		id_format_short(&store->group, id);
 		warn("%s '%.*s' (id %s) is not in the backup, because it no longer has a running replica%s",
-			collection_kind_name(shape.kind), (int)name.size, (const char *)name.data, id,
+			backup_kind_name(shape.kind), (int)name.size, (const char *)name.data, id,
 			settings->force ? "" : "; start one, or if the store was deleted, save once with --force");
 		warnings++;
 	}

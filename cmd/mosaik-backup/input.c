@@ -7,8 +7,11 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/backup_stream.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
 
@@ -42,6 +45,37 @@ static void read_up_to(int fd, const char *name, size_t size, struct buffer *fil
 	}
 }
 
+/* A stream can be larger than the memory. */
+static bool map_file(int fd, struct backup_input *input)
+{
+	struct stat about;
+
+	if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode) || lseek(fd, 0, SEEK_CUR) != (off_t)input->file.size)
+		return false;
+	void *mapping = mmap(NULL, (size_t)about.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+
+	if (mapping == MAP_FAILED)
+		return false;
+	input->mapping = mapping;
+	input->mapped = (size_t)about.st_size;
+	return true;
+}
+
+/* Also counts the records of a stream. */
+static bool check_content(struct backup_store *store)
+{
+	struct saved_stream stream;
+	struct state state;
+	bool is_stream = store->shape.kind == BACKUP_STREAM;
+
+	if ((is_stream ? backup_stream_read(store->content, &stream, &state) : backup_load(store, &state)) != OK)
+		return false;
+	if (is_stream)
+		store->entries = stream.records.end - stream.records.first;
+	state.ops->free(state.self);
+	return true;
+}
+
 /* The start is checked first, so that a large file of another kind is refused at once. */
 static void read_backup(int fd, const char *name, struct backup_input *input)
 {
@@ -52,8 +86,10 @@ static void read_backup(int fd, const char *name, struct backup_input *input)
 	if (error == ERROR_MALFORMED || error == ERROR_NEWER_RELEASE)
 		refuse(name, error);
 	backup_fini(&input->backup);
-	read_up_to(fd, name, SIZE_MAX, &input->file);
-	error = backup_open(buffer_bytes(&input->file), &input->backup);
+	if (!map_file(fd, input))
+		read_up_to(fd, name, SIZE_MAX, &input->file);
+	error = backup_open(input->mapping ? bytes_of(input->mapping, input->mapped) : buffer_bytes(&input->file),
+		&input->backup);
 	if (error != OK)
 		refuse(name, error);
 }
@@ -71,14 +107,12 @@ void backup_input_open(const char *path, struct backup_input *out)
 	if (!is_stdin)
 		close(fd);
 	for (size_t i = 0; i < out->backup.count; i++) {
-		const struct backup_store *store = &out->backup.store[i];
-		struct state state;
+		struct backup_store *store = &out->backup.store[i];
 
-		if (backup_load(store, &state) != OK)
+		if (!check_content(store))
 			fail(EXIT_DATA, "damaged", NULL,
 				"%s '%s' in the backup '%s' has an entry that this version cannot read",
-				collection_kind_name(store->shape.kind), store->name, name);
-		state.ops->free(state.self);
+				backup_kind_name(store->shape.kind), store->name, name);
 	}
 }
 
@@ -86,4 +120,6 @@ void backup_input_close(struct backup_input *input)
 {
 	backup_fini(&input->backup);
 	buffer_fini(&input->file);
+	if (input->mapping)
+		munmap(input->mapping, input->mapped);
 }

@@ -1,5 +1,5 @@
 /*
- * input.h - a backup file, read into memory and verified.
+ * input.h - a backup file, mapped or read into memory, and verified.
  */
 #ifndef BACKUP_INPUT_H
 #define BACKUP_INPUT_H
@@ -8,7 +8,9 @@
 
 struct backup_input {
 	struct buffer file;
-	struct backup backup;   /* borrows from `file` */
+	void *mapping; /* of a regular file, in place of `file`; NULL: none */
+	size_t mapped;
+	struct backup backup;   /* borrows from one of them */
 };
 
 /* Reads a file, or stdin for "-". Verifies the checksums and every item. If that fails, prints an error and exits. */

@@ -23,9 +23,9 @@ static void print_store(struct listing *listing, const struct backup_store *stor
 	struct tm utc;
 	char saved[40], id[ID_SHORT_SIZE];
 
-	collection_types_print(&store->shape, &types);
+	backup_types_print(&store->shape, &types);
 	listing_text(listing, NAME, bytes_of_text(store->name));
-	listing_text(listing, KIND, bytes_of_text(collection_kind_name(store->shape.kind)));
+	listing_text(listing, KIND, bytes_of_text(backup_kind_name(store->shape.kind)));
 	listing_text(listing, TYPE_NAMES, buffer_bytes(&types));
 	listing_number(listing, CAPACITY, store->shape.capacity);
 	listing_number(listing, ENTRIES, store->entries);

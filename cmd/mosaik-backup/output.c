@@ -179,7 +179,7 @@ static bool supersedes(const struct backup_output *output, const struct backup *
 		enum backup_loss loss = backup_save_loss(store, saved);
 
 		if (loss != BACKUP_LOSS_NONE)
-			report("would-lose", NULL, "%s '%s' is in '%s', but %s", collection_kind_name(store->shape.kind),
+			report("would-lose", NULL, "%s '%s' is in '%s', but %s", backup_kind_name(store->shape.kind),
 				store->name, output->path, reasons[loss]);
 		is_safe &= loss == BACKUP_LOSS_NONE;
 	}

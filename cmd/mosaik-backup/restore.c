@@ -8,6 +8,7 @@
 #include "cmd/mosaik-backup/disks.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/stores.h"
+#include "cmd/mosaik-backup/streams.h"
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/options/exit.h"
 #include "collections/pqueue_stamp.h"
@@ -84,10 +85,10 @@ static void find_targets(struct job *job, const char *path)
 
 static int report_unserved(const struct job *job, const struct backup_store *saved)
 {
-	const char *kind = collection_kind_name(saved->shape.kind);
+	const char *kind = backup_kind_name(saved->shape.kind);
 	struct buffer types = {0};
 
-	collection_types_print(&saved->shape, &types);
+	backup_types_print(&saved->shape, &types);
 	report("no-replica", (const char *const[]){"serve the store with the saved kind and types first", NULL},
 		"%s '%s' with types %.*s is not served on network '%s'%s", kind, saved->name, (int)types.size,
 		(const char *)buffer_bytes(&types).data, job->settings->common.network_text,
@@ -99,7 +100,7 @@ static int report_unserved(const struct job *job, const struct backup_store *sav
 /* Returns the exit status. */
 static int report_mismatch(enum backup_match match, const struct backup_store *saved, const struct backup_target *target)
 {
-	const char *kind = collection_kind_name(saved->shape.kind);
+	const char *kind = backup_kind_name(saved->shape.kind);
 	char from[ID_SHORT_SIZE], to[ID_SHORT_SIZE];
 
 	id_format_short(&saved->id, from);
@@ -301,14 +302,16 @@ static int restore_store(struct job *job, const struct backup_store *saved)
 
 	if (match == MATCH_SKIPPED)
 		return EXIT_YES;
-	if (match == MATCH_FOUND)
+	if (match == MATCH_FOUND && saved->shape.kind == BACKUP_STREAM)
+		status = streams_restore(job->settings, saved, target);
+	else if (match == MATCH_FOUND)
 		status = replace_content(job, saved, target);
 	else
 		status = match == MATCH_UNSERVED ? report_unserved(job, saved) : report_mismatch(match, saved, target);
 	id_format_short(&saved->id, id);
 	if (status != EXIT_YES && status != EXIT_DEADLINE)
-		report("not-restored", NULL, "%s '%s' is unchanged; its saved id is %s",
-			collection_kind_name(saved->shape.kind), saved->name, id);
+		report("not-restored", NULL, "%s '%s' is unchanged; its saved id is %s", backup_kind_name(saved->shape.kind),
+			saved->name, id);
 	return status;
 }
 

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "cmd/mosaik-backup/output.h"
 #include "cmd/mosaik-backup/stores.h"
+#include "cmd/mosaik-backup/streams.h"
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
@@ -78,7 +79,7 @@ static int check_histories(struct saver *saver, struct remote *remote, const str
 		return remote_malformed();
 	if (histories.count > 1) {
 		report("conflict", hints, "%s '%s' has a split brain: of its %zu histories, only the serving one is saved",
-			collection_kind_name(store->shape.kind), store->name, histories.count);
+			backup_kind_name(store->shape.kind), store->name, histories.count);
 		saver->has_conflict = true;
 	}
 	return EXIT_YES;
@@ -110,7 +111,7 @@ static int read_store(struct saver *saver, struct remote *remote, struct backup_
 	}
 	if (step == BACKUP_SAVE_UNSTABLE) {
 		report("no-answer", NULL, "%s '%s': the link to its replicas failed %d times",
-			collection_kind_name(save->store.shape.kind), save->store.name, BACKUP_SAVE_TRIES);
+			backup_kind_name(save->store.shape.kind), save->store.name, BACKUP_SAVE_TRIES);
 		return EXIT_UNAVAILABLE;
 	}
 	return step == BACKUP_SAVE_MALFORMED ? remote_malformed() : EXIT_YES;
@@ -134,7 +135,9 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 	remote_require(remote, SKILL_SNAPSHOT_READS);
 	if (remote_member_has(remote, SKILL_SNAPSHOT_READS) || remote_move(remote)) {
 		status = check_histories(saver, remote, &save.store);
-		if (status == EXIT_YES)
+		if (status == EXIT_YES && store->shape.kind == BACKUP_STREAM)
+			status = streams_save(&saver->settings->common, remote, &save, saver->output, &saver->output_status);
+		else if (status == EXIT_YES)
 			status = read_store(saver, remote, &save);
 	} else {
 		report("older-member", NULL, "every replica of %s '%s' runs an older version; upgrade one, or use 'dump'",
@@ -181,6 +184,14 @@ static bool is_named(const struct texts *names, const struct backup_target *stor
 	return names->count == 0;
 }
 
+static bool includes_stream(const struct texts *names, const struct listed_stores *stores)
+{
+	for (size_t i = 0; i < stores->count; i++)
+		if (stores->store[i].shape.kind == BACKUP_STREAM && is_named(names, &stores->store[i]))
+			return true;
+	return false;
+}
+
 /* outcome: for each listed store, its exit status or NOT_TRIED. */
 static bool has_saved_namesake(const struct listed_stores *stores, const int *outcome, const struct backup_target *store)
 {
@@ -213,7 +224,7 @@ static int report_locked(const struct saver *saver, const struct texts *names, c
 		id_format_short(&store->id, id);
 		report("wrong-key", (const char *const[]){"add its key with -k FILE", NULL},
 			"%s '%s' is not in the backup, because no key opens it; its id is %s",
-			collection_kind_name(store->shape.kind), store->name, id);
+			backup_kind_name(store->shape.kind), store->name, id);
 		status = EXIT_REFUSED;
 	}
 	return status;
@@ -231,7 +242,7 @@ static int save_stores(struct saver *saver, const struct texts *names, const str
 		outcome[i] = saver->output_status == EXIT_YES && is_named(names, store) ? save_store(saver, store) : NOT_TRIED;
 		if (outcome[i] == EXIT_YES || outcome[i] == NOT_TRIED || outcome[i] == EXIT_REFUSED)
 			continue;
-		report("not-saved", NULL, "%s '%s' is not in the backup", collection_kind_name(store->shape.kind), store->name);
+		report("not-saved", NULL, "%s '%s' is not in the backup", backup_kind_name(store->shape.kind), store->name);
 		status = stores_worse(status, outcome[i] == NOT_ADMITTED ? EXIT_REFUSED : outcome[i]);
 	}
 	if (saver->output_status == EXIT_YES)
@@ -247,7 +258,7 @@ static const char *without_kind(const char *operand)
 	enum collection_kind kind;
 
 	if (colon == NULL || colon[1] == '\0' ||
-		collection_kind_from_name(bytes_of(operand, (size_t)(colon - operand)), &kind) != OK)
+		backup_kind_from_name(bytes_of(operand, (size_t)(colon - operand)), &kind) != OK)
 		return operand;
 	return colon + 1;
 }
@@ -269,7 +280,10 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 			path, path);
 	saver.output = backup_output_open(path);
 	saver.is_key_used = memory_new((settings->keys.count + 1) * sizeof *saver.is_key_used);
-	backup_writer_init(&saver.writer);
+	if (includes_stream(names, &stores))
+		backup_writer_init_for_streams(&saver.writer);
+	else
+		backup_writer_init(&saver.writer);
 	status = save_stores(&saver, names, &stores);
 	if (saver.saved.count > 0 && saver.output_status == EXIT_YES) {
 		backup_write_end(&saver.writer);

@@ -15,6 +15,7 @@
 #include "cmd/options/group_key.h"
 #include "cmd/options/rules.h"
 #include "cmd/values/values.h"
+#include "replicated/stream_state.h"
 
 #define SEARCH_INTERVAL 100   /* msec */
 #define SURVEY_TIMEOUT 2000   /* msec; a suspended node never responds */
@@ -29,12 +30,22 @@ static int compare(const void *first, const void *second)
 	return order != 0 ? order : memcmp(a->id.byte, b->id.byte, ID_SIZE);
 }
 
-/* Returns false if the group is not a collection. */
+bool stores_read_listed(struct bytes listed, struct collection_shape *shape, struct bytes *name)
+{
+	const struct bytes prefix = bytes_of_text(STREAM_KIND " ");
+
+	if (listed.size <= prefix.size || !bytes_equal(bytes_of(listed.data, prefix.size), prefix))
+		return values_read_listed(listed, shape, name) == OK;
+	*shape = (struct collection_shape){.kind = BACKUP_STREAM};
+	*name = bytes_of(listed.data + prefix.size, listed.size - prefix.size);
+	return true;
+}
+
 static bool read_store(const char *listed, struct backup_target *store)
 {
 	struct bytes name;
 
-	if (listed == NULL || values_read_listed(bytes_of_text(listed), &store->shape, &name) != OK || name.size == 0 ||
+	if (listed == NULL || !stores_read_listed(bytes_of_text(listed), &store->shape, &name) || name.size == 0 ||
 		name.size > BACKUP_NAME_MAX)
 		return false;
 	memcpy(store->name, name.data, name.size);
@@ -228,7 +239,7 @@ static bool report_if_missing(const struct listed_stores *stores, const struct i
 	struct group_name name;
 	char id[ID_SHORT_SIZE];
 
-	if (!overview_read_unserved(fault, &name) || collection_kind_from_name(name.kind, &kind) != OK)
+	if (!overview_read_unserved(fault, &name) || backup_kind_from_name(name.kind, &kind) != OK)
 		return false;
 	for (size_t i = 0; i < stores->count; i++)
 		if (stores->store[i].shape.kind == kind && bytes_equal(bytes_of_text(stores->store[i].name), name.name))
@@ -280,7 +291,7 @@ struct remote *store_open(const struct backup_settings *settings, const struct b
 {
 	id_format(&store->id, link->id);
 	link->wanted.common = &settings->common;
-	link->wanted.kind = collection_kind_name(store->shape.kind);
+	link->wanted.kind = backup_kind_name(store->shape.kind);
 	link->wanted.name = store->name;
 	link->wanted.id = link->id;
 	link->wanted.was_listed = true;

@@ -13,6 +13,8 @@ struct listed_stores {
 	size_t count;
 };
 
+/* Reads the listed name of a group. false: it is neither a collection nor a replicated stream. */
+bool stores_read_listed(struct bytes listed, struct collection_shape *shape, struct bytes *name);
 /*
  * Fetches the catalog, and returns all collections. With -w, waits until each of these operands is listed, or any collection if
  * there are none. If no node answers, prints an error and exits.

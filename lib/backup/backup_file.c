@@ -9,6 +9,7 @@
 #include "wire/cbor.h"
 
 #define FIRST_LINE BACKUP_MAGIC "1\n"
+#define STREAMS_LINE BACKUP_MAGIC "2\n"
 #define HEADER_FIELDS 8
 #define MARK_END 0x40         /* CBOR: the empty byte string */
 #define MARK_ABANDONED 0xf6   /* CBOR: null */
@@ -61,8 +62,8 @@ static bool read_header(struct bytes header, struct backup_store *store)
 	store->key = cbor_id(&in);
 	if (fields > HEADER_FIELDS)
 		store->history = cbor_id(&in);
-	if (cbor_end(&in) != OK || !is_name(name) || collection_kind_from_name(kind, &store->shape.kind) != OK ||
-		collection_types_from_text(types, &store->shape) != OK)
+	if (cbor_end(&in) != OK || !is_name(name) || backup_kind_from_name(kind, &store->shape.kind) != OK ||
+		backup_types_from_text(types, &store->shape) != OK)
 		return false;
 	memcpy(store->name, name.data, name.size);
 	return store->shape.kind == COLLECTION_PQUEUE || store->shape.capacity == 0;
@@ -148,7 +149,7 @@ enum error backup_open(struct bytes file, struct backup *out)
 	struct bytes rest = file;
 	struct id hash;
 
-	if (!skip_prefix(&rest, bytes_of_text(FIRST_LINE)))
+	if (!skip_prefix(&rest, bytes_of_text(FIRST_LINE)) && !skip_prefix(&rest, bytes_of_text(STREAMS_LINE)))
 		return judge_first_line(file);
 	if (rest.size < ID_SIZE)
 		return ERROR_BAD_SIGNATURE;
@@ -221,11 +222,21 @@ static void abandon_section(struct backup_writer *writer)
 	buffer_clear(&writer->partial);
 }
 
-void backup_writer_init(struct backup_writer *writer)
+static void begin_file(struct backup_writer *writer, const char *line)
 {
 	*writer = (struct backup_writer){.is_in_section = false};
 	hash_init(&writer->file);
-	put(writer, bytes_of_text(FIRST_LINE));
+	put(writer, bytes_of_text(line));
+}
+
+void backup_writer_init(struct backup_writer *writer)
+{
+	begin_file(writer, FIRST_LINE);
+}
+
+void backup_writer_init_for_streams(struct backup_writer *writer)
+{
+	begin_file(writer, STREAMS_LINE);
 }
 
 void backup_writer_fini(struct backup_writer *writer)
@@ -241,9 +252,9 @@ void backup_write_header(struct backup_writer *writer, const struct backup_store
 
 	ASSERT(is_name(bytes_of_text(store->name)));
 	abandon_section(writer);
-	collection_types_print(&store->shape, &types);
+	backup_types_print(&store->shape, &types);
 	cbor_put_array(&header, HEADER_FIELDS + has_history);
-	cbor_put_text(&header, bytes_of_text(collection_kind_name(store->shape.kind)));
+	cbor_put_text(&header, bytes_of_text(backup_kind_name(store->shape.kind)));
 	cbor_put_bytes(&header, bytes_of_text(store->name));
 	cbor_put_text(&header, buffer_bytes(&types));
 	cbor_put_uint(&header, store->shape.capacity);

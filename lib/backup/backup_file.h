@@ -8,13 +8,15 @@
  *                `history` may be absent
  *      content   the output of `items` (replica/state.h): CBOR byte strings, none of them empty
  *
+ * Format 2 also allows replicated streams (backup_stream.h). A backup without them has format 1, which older versions read.
+ *
  * No size is stored in front of a section, and a section can be abandoned, so the file can be written to a pipe even if a
  * replica fails midway.
  */
 #ifndef BACKUP_BACKUP_FILE_H
 #define BACKUP_BACKUP_FILE_H
 
-#include "collections/collection.h"
+#include "backup/backup_kind.h"
 
 #define BACKUP_NAME_MAX 255      /* bytes of a store's name */
 #define BACKUP_STORES_MAX 65536
@@ -29,7 +31,7 @@ struct backup_store {
 	struct id history;      /* the lineage of its group; zero: unknown */
 
 	/* Set by the reader. */
-	uint64_t entries;       /* without the items for leases and TTLs */
+	uint64_t entries;       /* without the items for leases and TTLs; 0 for a stream */
 	struct bytes content;   /* borrowed from the file */
 	struct id hash;         /* BLAKE3 of `content` */
 };
@@ -56,7 +58,7 @@ void backup_fini(struct backup *backup);
 bool backup_is_first_line(struct bytes line);
 /* Returns the store that was saved with this id, or NULL. */
 const struct backup_store *backup_find(const struct backup *backup, const struct id *id);
-/* Builds a collection with the store's content; the caller frees it. ERROR_MALFORMED: an item is invalid. */
+/* Builds the collection that a store other than a stream holds; the caller frees it. ERROR_MALFORMED: an item is invalid. */
 MUST_CHECK enum error backup_load(const struct backup_store *store, struct state *out);
 
 /* ---- writing ---- */
@@ -69,6 +71,7 @@ struct backup_writer {
 };
 
 void backup_writer_init(struct backup_writer *writer);
+void backup_writer_init_for_streams(struct backup_writer *writer);
 void backup_writer_fini(struct backup_writer *writer);
 /* Begins a section, and abandons an unfinished one. */
 void backup_write_header(struct backup_writer *writer, const struct backup_store *store);

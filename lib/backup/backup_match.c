@@ -18,7 +18,7 @@ static bool has_prefix(const struct id *id, const char *prefix)
 
 bool backup_operand_names(const char *operand, enum collection_kind kind, const char *name)
 {
-	const char *prefix = collection_kind_name(kind);
+	const char *prefix = backup_kind_name(kind);
 	size_t size = strlen(prefix);
 
 	return strcmp(operand, name) == 0 ||
@@ -44,7 +44,7 @@ static enum key_rank rank_key(const struct backup_request *request, const struct
 
 static bool same_types(const struct collection_shape *a, const struct collection_shape *b)
 {
-	for (unsigned part = 0; part < PARTS && a->kind == b->kind; part++)
+	for (unsigned part = 0; part < PARTS && a->kind == b->kind && a->kind != BACKUP_STREAM; part++)
 		if (collection_has(a->kind, (enum part)part) && a->type[part] != b->type[part])
 			return false;
 	return a->kind == b->kind;

@@ -46,8 +46,8 @@ enum stream_command_kind {
 	STREAM_START_RUN, /* id: the history. term. retention: applies only in the first run */
 	STREAM_EXPIRE, /* term. offset: the next offset at that time. time */
 	STREAM_RESTORE_BEGIN, /* id: identifies the backup. offset: its first. Repeating it resumes the restore */
-	STREAM_RESTORE_BATCH, /* id. batch */
-	STREAM_RESTORE_ITEM, /* id. bytes: an item of the saved state */
+	STREAM_RESTORE_PAGE, /* id. bytes: a page. Records that the stream has are dropped */
+	STREAM_RESTORE_ITEMS, /* id. bytes: items of the saved state, each as a CBOR byte string */
 	STREAM_RESTORE_END /* id. offset: the backup's next */
 };
 

@@ -75,15 +75,27 @@ struct range stream_replica_gap(const struct stream_replica *replica)
 	return (struct range){first, u64_max(first, batch ? batch->range.first : replica->retained.end)};
 }
 
-static void add_to_backlog(struct stream_replica *replica, struct stream_batch batch, const struct stream_result *result)
+/* Returns a page with the records that the command has stored at these offsets. They are its last ones. */
+static struct blob *stored_page(const struct stream_command *command, struct range range)
 {
-	struct unsynced_batch added = {.range = {result->next - result->added, result->next}};
+	struct stream_batch batch = command->batch;
+	struct buffer page = {0};
 
-	if (stream_replica_backlog_at(replica, added.range.first))
+	if (command->kind == STREAM_RESTORE_PAGE) {
+		stream_page_clip(command->bytes, range, &page);
+		return blob_from_buffer(&page);
+	}
+	(void)stream_batch_clip(&batch, (struct range){batch.first + batch.count - (range.end - range.first), UINT64_MAX});
+	batch.first = range.first;
+	return stream_batch_to_page(&batch);
+}
+
+static void add_to_backlog(struct stream_replica *replica, const struct stream_command *command, struct range range)
+{
+	if (stream_replica_backlog_at(replica, range.first))
 		return; /* a fetched snapshot was older than the state that it replaced */
-	(void)stream_batch_clip(&batch, (struct range){batch.first + batch.count - result->added, UINT64_MAX});
-	batch.first = added.range.first;
-	added.page = stream_batch_to_page(&batch);
+	struct unsynced_batch added = {range, stored_page(command, range)};
+
 	*(struct unsynced_batch *)queue_put(&replica->backlog, sizeof added) = added;
 	replica->backlog_bytes += blob_size(added.page);
 	if (replica->served_term != 0)
@@ -153,7 +165,7 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 		raft_term(group_raft(replica->options.group)) != replica->served_term)
 		serve_in_term(replica, 0);
 	if (result.added > 0)
-		add_to_backlog(replica, command.batch, &result);
+		add_to_backlog(replica, &command, (struct range){result.next - result.added, result.next});
 	if (replica->served_term != 0 && command.kind == STREAM_PUT_GROUP)
 		emit(replica, (struct stream_event){.kind = STREAM_EVENT_GROUP, .bytes = blob_copy(encoded)});
 	if (replica->served_term != 0 && (command.kind == STREAM_TRIM || command.kind == STREAM_EXPIRE))

@@ -26,7 +26,7 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 		return OK;
 	if (state->gate.intake == STREAM_IS_STARTING)
 		return state->gate.is_cut_off ? ERROR_NOT_LEADER : ERROR_BUSY;
-	if (state->gate.intake == STREAM_IS_FULL && command.batch.records.size > 0)
+	if (state->gate.intake == STREAM_IS_FULL && (command.batch.records.size > 0 || command.kind == STREAM_RESTORE_PAGE))
 		return ERROR_NO_CAPACITY;
 	if (command.kind != STREAM_APPEND)
 		return OK;

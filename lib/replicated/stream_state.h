@@ -41,6 +41,9 @@ struct state stream_state_new(void);
 const struct stream_summary *stream_state_summary(const struct state *state);
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */
 
+/* Returns NULL unless the item is a valid summary. The caller frees the result. */
+struct stream_summary *stream_state_decode_summary(struct bytes item);
+
 void stream_state_set_gate(const struct state *state, struct stream_gate gate);
 
 #endif

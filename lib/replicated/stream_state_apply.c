@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "base/minmax.h"
 #include "replicated/stream_state_internal.h"
+#include "wire/cbor.h"
 
 #define RUN_COUNT_MAX ((1u << 20) - 1) /* see stream_run_is_persistent */
 
@@ -13,12 +14,10 @@ static bool is_restoring(const struct stream_summary *summary)
 
 /* ---- records ---- */
 
-/* Stores the records from `expected` on, which counts as batch.first does. Sets result->added. */
+/* Stores the records from `expected` on, which counts as batch.first does. Adds to result->added. */
 static enum stream_result_kind add_records(struct stream_summary *summary, struct stream_batch batch, uint64_t expected,
 	struct stream_result *result)
 {
-	if (!stream_batch_has_valid_records(&batch) || summary->extents.next + batch.count > STREAM_NUMBER_MAX)
-		return STREAM_INVALID;
 	if (batch.first > expected)
 		return STREAM_OUT_OF_ORDER;
 	if (stream_batch_clip(&batch, (struct range){expected, UINT64_MAX})) {
@@ -26,7 +25,7 @@ static enum stream_result_kind add_records(struct stream_summary *summary, struc
 
 		summary->checksum = id_derive(&summary->checksum, bytes_of(sum.byte, CHECKSUM_SIZE));
 		stream_extents_append(&summary->extents, &batch, summary->retention);
-		result->added = batch.count;
+		result->added += batch.count;
 	}
 	return STREAM_APPLIED;
 }
@@ -40,6 +39,9 @@ static enum stream_result_kind append(struct stream_state *state, const struct s
 	result->number_before = result->number = known ? known->number : 0;
 	if (stamp_origin_source(command->batch.origin).size > 0)
 		return STREAM_INVALID; /* a publisher must not choose a certified name */
+	if (!stream_batch_has_valid_records(&command->batch) ||
+		summary->extents.next + command->batch.count > STREAM_NUMBER_MAX)
+		return STREAM_INVALID;
 	if (summary->runs == 0 || is_restoring(summary))
 		return STREAM_REJECTED;
 	if (command->batch.count == 0)
@@ -125,6 +127,16 @@ static enum stream_result_kind begin_restore(struct stream_summary *summary, con
 	return STREAM_APPLIED;
 }
 
+static enum stream_result_kind restore_page(struct stream_summary *summary, struct bytes page, struct stream_result *result)
+{
+	enum stream_result_kind kind = stream_page_is_valid(page) ? STREAM_APPLIED : STREAM_INVALID;
+	struct stream_batch batch;
+
+	while (kind == STREAM_APPLIED && stream_batch_next(&page, &batch))
+		kind = add_records(summary, batch, summary->extents.next, result);
+	return kind;
+}
+
 /* The items follow the records. The stream keeps its own history and retention. */
 static enum stream_result_kind restore_item(struct stream_state *state, struct bytes item)
 {
@@ -143,6 +155,22 @@ static enum stream_result_kind restore_item(struct stream_state *state, struct b
 	return is_in_order ? STREAM_APPLIED : STREAM_OUT_OF_ORDER;
 }
 
+/* The items before an invalid one stay, which is harmless while the stream is closed. */
+static enum stream_result_kind restore_items(struct stream_state *state, struct bytes rest)
+{
+	enum stream_result_kind kind = STREAM_APPLIED;
+
+	while (kind == STREAM_APPLIED && rest.size > 0) {
+		size_t size = 0, head = cbor_bytes_head_read(rest, &size);
+
+		if (head == 0 || size > rest.size - head)
+			return STREAM_INVALID;
+		kind = restore_item(state, bytes_of(rest.data + head, size));
+		rest = bytes_of(rest.data + head + size, rest.size - head - size);
+	}
+	return kind;
+}
+
 static enum stream_result_kind continue_restore(struct stream_state *state, const struct stream_command *command,
 	struct stream_result *result)
 {
@@ -150,10 +178,10 @@ static enum stream_result_kind continue_restore(struct stream_state *state, cons
 
 	if (!is_restoring(summary) || !id_equal(&summary->backup, &command->id))
 		return STREAM_REJECTED;
-	if (command->kind == STREAM_RESTORE_BATCH)
-		return add_records(summary, command->batch, summary->extents.next, result);
-	if (command->kind == STREAM_RESTORE_ITEM)
-		return restore_item(state, command->bytes);
+	if (command->kind == STREAM_RESTORE_PAGE)
+		return restore_page(summary, command->bytes, result);
+	if (command->kind == STREAM_RESTORE_ITEMS)
+		return restore_items(state, command->bytes);
 	if (command->offset != summary->extents.next)
 		return STREAM_OUT_OF_ORDER;
 	summary->backup = (struct id){{0}};
@@ -184,8 +212,8 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 		return expire(&state->summary, command);
 	case STREAM_RESTORE_BEGIN:
 		return begin_restore(&state->summary, command);
-	case STREAM_RESTORE_BATCH:
-	case STREAM_RESTORE_ITEM:
+	case STREAM_RESTORE_PAGE:
+	case STREAM_RESTORE_ITEMS:
 	case STREAM_RESTORE_END:
 		break;
 	}

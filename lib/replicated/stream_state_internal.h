@@ -39,8 +39,6 @@ void stream_state_put_publisher(struct stream_state *state, const struct known_p
 /* An empty checkpoint deletes the group. false: a new group would exceed the limits. */
 bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint);
 struct stream_checkpoint stream_state_checkpoint_of(const struct blob *item);
-/* Returns NULL unless the item is a valid summary. The caller frees the result. */
-struct stream_summary *stream_state_decode_summary(struct bytes item);
 
 /* See struct state_ops. */
 void *stream_state_freeze(const void *self);

@@ -3,10 +3,21 @@
  *
  * A fuzzer cannot guess hashes, so the input is also tried with a correct file hash, and as the content of a store.
  */
-#include "backup/backup_file.h"
+#include "backup/backup_stream.h"
 #include "base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_stream(struct bytes content)
+{
+	struct saved_stream stream;
+	struct state state;
+
+	if (backup_stream_read(content, &stream, &state) != OK)
+		return;
+	ASSERT(stream.records.first <= stream.records.end && stream.records.end == stream_state_summary(&state)->extents.next);
+	state.ops->free(state.self);
+}
 
 /* Returns the number of stores. */
 static size_t read_file(struct bytes file)
@@ -18,7 +29,8 @@ static size_t read_file(struct bytes file)
 	if (backup_open(file, &backup) != OK)
 		return 0;
 	for (count = 0; count < backup.count; count++) {
-		if (backup_load(&backup.store[count], &state) != OK)
+		read_stream(backup.store[count].content);
+		if (backup.store[count].shape.kind == BACKUP_STREAM || backup_load(&backup.store[count], &state) != OK)
 			continue;
 		collection_check(&state);
 		state.ops->free(state.self);

@@ -100,7 +100,7 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 		run -65 mosaik-backup list $file
 		[[ $output == *"error[damaged]"*"'$file'"* ]]
 	done
-	sed '1s/backup 1/backup 2/' "$sample" >newer
+	sed '1s/backup 1/backup 3/' "$sample" >newer
 	run -65 mosaik-backup list newer
 	[[ $output == *"error[newer-format]"* ]]
 	run -65 mosaik-backup list /dev/zero

@@ -1,0 +1,181 @@
+/* streams.c - see streams.h. */
+#include "cmd/mosaik-backup/streams.h"
+
+#include <inttypes.h>
+
+#include "backup/backup_stream.h"
+#include "cmd/options/exit.h"
+
+#define STALL_MAX 30000 /* msec to wait for one answer, without -W */
+#define RETRY_AFTER 200 /* msec */
+
+static bool is_temporary(enum error error)
+{
+	return error == ERROR_BUSY || error == ERROR_NOT_LEADER || error == ERROR_INDETERMINATE;
+}
+
+/* Repeats the request through elections. The result is borrowed until the next call. */
+static struct restore_reply ask(const struct common *common, struct remote *remote, const struct client_request *request)
+{
+	bool has_limit = !common->has_timeout && (!common->has_wait || common_waits_bounded(common));
+	msec give_up_at = remote_now(remote) + BACKUP_RESTORE_PATIENCE;
+	struct client_fact answer = {0};
+	enum error error;
+
+	if (has_limit)
+		remote_deadline(remote, remote_now(remote) + msec_max(STALL_MAX, common->has_wait ? common->wait : 0));
+	while (is_temporary(error = remote_ask(remote, request, &answer)) && remote_now(remote) < give_up_at) {
+		msec retry_at = remote_now(remote) + RETRY_AFTER;
+
+		(void)remote_move(remote);
+		while (remote_now(remote) < retry_at && remote_wait(remote, false, retry_at))
+			continue;
+	}
+	if (has_limit)
+		remote_deadline(remote, MSEC_NEVER);
+	return (struct restore_reply){.reason = error, .result = answer.bytes, .position = answer.position};
+}
+
+/* version: for STREAM_QUERY_RECORDS, which needs no leader once the replica has reached it. */
+static struct restore_reply send_query(const struct common *common, struct remote *remote, struct stream_query query,
+	uint64_t version)
+{
+	struct client_request request = {.kind = REQUEST_QUERY, .level = QUERY_STRONG};
+	struct buffer encoded = {0};
+
+	stream_query_encode(&query, &encoded);
+	request.bytes = buffer_bytes(&encoded);
+	if (query.kind == STREAM_QUERY_ITEMS)
+		request.snapshot = query.number == 0 ? SNAPSHOT_BEGIN : SNAPSHOT_CONTINUE;
+	if (query.kind == STREAM_QUERY_RECORDS) {
+		request.level = QUERY_LOCAL;
+		request.position = version;
+	}
+	struct restore_reply reply = ask(common, remote, &request);
+
+	buffer_fini(&encoded);
+	return reply;
+}
+
+static msec wall_of(const struct remote *remote)
+{
+	return catalog_wall(remote_catalog(remote), remote_now(remote));
+}
+
+/* ---- saving ---- */
+
+static int report_save(const struct stream_save *save)
+{
+	const char *name = save->section->store.name;
+
+	switch ((int)save->phase) {
+	case STREAM_SAVE_MALFORMED:
+		return remote_malformed();
+	case STREAM_SAVE_UNSTABLE:
+		report("no-answer", NULL, "stream '%s': a failover or its retention interrupted the backup %d times", name,
+			BACKUP_SAVE_TRIES);
+		return EXIT_UNAVAILABLE;
+	case STREAM_SAVE_RESTORING:
+		report("in-use", NULL, "stream '%s' is being restored", name);
+		return EXIT_UNAVAILABLE;
+	case STREAM_SAVE_LOST:
+		report("damaged", NULL, "no replica of stream '%s' can read offset %" PRIu64 "; see 'trim' in mosaik-stream(1)",
+			name, save->unsaved.first);
+		return EXIT_DATA;
+	default:
+		return EXIT_YES;
+	}
+}
+
+int streams_save(const struct common *common, struct remote *remote, struct backup_save *section, struct backup_output *output,
+	int *output_status)
+{
+	struct stream_save save = {.section = section};
+
+	while (save.phase < STREAM_SAVE_DONE && *output_status == EXIT_YES) {
+		struct restore_reply reply = send_query(common, remote, backup_stream_ask(&save), section->store.version);
+
+		if (!backup_stream_answer(&save, (uint64_t)wall_of(remote), &reply))
+			return remote_outcome(remote, reply.reason);
+		*output_status = backup_output_write(output, remote, &section->writer->output);
+	}
+	return report_save(&save);
+}
+
+/* ---- restoring ---- */
+
+static void report_restored(const char *name, struct range records, uint64_t retained)
+{
+	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64, name, records.end);
+	if (retained > records.first)
+		warn("the retention of stream '%s' now deletes about %" PRIu64 " of the %" PRIu64
+		     " restored records; to read those, restore into a stream with --keep all",
+			name, retained - records.first, records.end - records.first);
+}
+
+static int report_failure(const struct remote *remote, const char *name, enum stream_restore_step step, enum error reason)
+{
+	static const char *const hints[] = {"stop its publishers, drop it on every host, and serve it again", NULL};
+
+	if (step == STREAM_RESTORE_NOT_EMPTY) {
+		report("not-empty", hints, "stream '%s' has had records, and only a new stream can be restored", name);
+		return EXIT_DATA;
+	}
+	if (reason == ERROR_NO_CAPACITY)
+		report("disk-full", NULL, "no quorum of stream '%s' has disk space", name);
+	else if (reason != OK && remote_outcome(remote, reason) == EXIT_REFUSED)
+		return EXIT_REFUSED;
+	report("indeterminate", NULL, "stream '%s' may be partly restored, and is then closed; restore it again to continue",
+		name);
+	return EXIT_DEADLINE;
+}
+
+static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
+	const struct saved_stream *stream)
+{
+	enum stream_restore_step step = STREAM_RESTORE_CONTINUES;
+	struct restore_reply reply = {.reason = OK};
+	struct stream_restore restore;
+
+	backup_stream_restore_init(&restore, stream, &saved->hash);
+	remote_set_idempotent(remote, true);
+	while (step == STREAM_RESTORE_CONTINUES && reply.reason == OK) {
+		reply = ask(common, remote,
+			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&restore.command)});
+		if (reply.reason == OK)
+			step = backup_stream_restore_result(&restore, reply.result);
+	}
+	backup_stream_restore_fini(&restore);
+	return step == STREAM_RESTORE_DONE ? EXIT_YES : report_failure(remote, saved->name, step, reply.reason);
+}
+
+int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
+	const struct backup_target *target)
+{
+	struct store_link link = {.wanted = {.permission = ACCESS_SERVE, .waiting = WAITS_FOR_FAILOVER, .knows_outcome = true}};
+	struct saved_stream stream;
+	struct stream_info info;
+	struct state state;
+	enum error error = backup_stream_read(saved->content, &stream, &state);
+	int status = EXIT_YES;
+
+	ASSERT(error == OK);
+	struct remote *remote = store_open(settings, target, &link, &status);
+
+	if (remote) {
+		struct restore_reply reply = send_query(&settings->common, remote,
+			(struct stream_query){.kind = STREAM_QUERY_INFO}, 0);
+
+		if (reply.reason != OK)
+			status = remote_outcome(remote, reply.reason);
+		else if (stream_info_decode(reply.result, &info) != OK)
+			status = remote_malformed();
+		else if ((status = upload(&settings->common, remote, saved, &stream)) == EXIT_YES)
+			report_restored(saved->name, stream.records,
+				stream_extents_retained(&stream_state_summary(&state)->extents, info.retention,
+					wall_of(remote)));
+		status = remote_free(remote, status);
+	}
+	state.ops->free(state.self);
+	return status;
+}

@@ -1,0 +1,201 @@
+#!/usr/bin/env bats
+# The replicas of a replicated stream: their files, faults and backups. Replica N has the data directory dN.
+# tests/run: sanitized
+# shellcheck disable=SC2154  # helper.bash sets pid and exit_status
+
+load helper
+
+replica() { # N [OPTION...]
+	background "${wrapper[@]}" mosaik-stream serve orders --keep "${keep:-all}" --lan --keep-vote --name "host$1" --data "d$1" \
+		"${@:2}" 2>>"$1.err"
+	replicas[$1]=$pid
+}
+
+end() { # SIGNAL N...
+	local n
+	for n in "${@:2}"; do kill "-$1" "${replicas[n]}"; done
+	for n in "${@:2}"; do status_of "${replicas[n]}"; done
+}
+
+prints() { [ "$("${@:2}" | xargs)" = "$1" ]; } # WORDS COMMAND...
+publish() { mosaik-produce --replicated -w "$(scaled 60)" orders "$@"; }
+read_all() { mosaik-consume --from begin --to end -W "$(scaled 60)" orders; }
+stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
+backup() { mosaik-backup "$@" -w "$(scaled 60)"; }
+megabytes() { seq -f %09999g $(($1 * 100)); }
+journal_has() { cat "d$1"/*/journal/*/0* | grep -aqF "$2"; } # N TEXT
+journal_is_below() { [ "$(cat "d$1"/*/journal/*/0* | wc -c)" -lt "$2" ]; } # N BYTES
+is_healthy() { prints "3 3" stream status -o voters,voters_up; }
+overwrite() { printf damage | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; } # FILE POSITION
+
+three_replicas() {
+	for n in 1 2 3; do replica $n --expect 3; done
+	eventually is_healthy
+}
+
+# Only a replica with a complete journal passes this.
+has_all_alone() { # N FILE
+	prints "$(wc -l <"$2")" mosaik-stream recover orders --lan --data "d$1" --from-survivors
+	replica "$1"
+	read_all | cmp - "$2"
+}
+
+@test "an empty replica copies the records before a snapshot, and repairs damaged, truncated and deleted segments" {
+	keep=24M
+	three_replicas
+	end KILL 3
+	rm -r d3/*/
+	{ megabytes 20 && echo the-end; } >input
+	publish <input
+	replica 3 --expect 3
+	eventually journal_has 3 the-end
+	eventually is_healthy
+	end TERM 3
+	segments=(d3/*/journal/*/0*)
+	[ ${#segments[@]} -ge 3 ]
+	overwrite "${segments[0]}" 100000
+	truncate -s 50000 "${segments[1]}"
+	rm "${segments[2]}"
+	replica 3 --expect 3
+	eventually grep -q 'no longer has damaged records' 3.err
+	eventually bash -c '! grep -aq damage "$1"' - "${segments[0]}"
+	eventually is_healthy
+	end KILL 1 2 3
+	has_all_alone 3 input
+}
+
+@test "a journal is rebuilt from the Raft log, and is quarantined and dropped with its store" {
+	three_replicas
+	publish -m first
+	publish -m second
+	for n in 1 2 3; do eventually journal_has $n second; done
+	end KILL 1 2 3
+	rm -r d1/*/journal
+	overwrite d2/*/journal/*/00000000000000000000 80
+	truncate -s 100 d3/*/wal
+	three_replicas
+	prints "first second" read_all
+	grep -rq second d3/damaged-*/journal
+	for n in 1 2 3; do eventually journal_has $n second; done
+	run -75 mosaik-stream drop orders --data d1
+	end TERM 1
+	mosaik-stream drop orders --data d1
+	run -1 grep -r second d1
+}
+
+@test "retention frees the disk, and another --keep deletes nothing" {
+	replica 1
+	megabytes 1 | publish
+	end TERM 1
+	keep=1K replica 1
+	eventually grep -q "has the retention 'all', not '1K'" 1.err
+	prints "0 100" stream info -o first,next
+	stream keep 1M
+	for _ in 1 2 3 4 5; do megabytes 1 | publish; done
+	eventually bash -c '! ls d1/*/journal/*/00000000000000000000'
+	[ "$(stream info -o bytes)" -ge 1048576 ]
+	stream keep 1ms
+	eventually journal_is_below 1 100
+}
+
+@test "a full disk pauses publishers, and trim lets them continue" {
+	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
+	mkdir d1
+	wrapper=(unshare -rm sh -c 'mount -t tmpfs -o size=80m,mode=700 none d1 && exec "$@"' sh)
+	replica 1
+	disk=/proc/$pid/root$PWD/d1
+	{ megabytes 10 && echo the-end; } | publish
+	eventually grep -rq the-end "$disk"/*/journal
+	run ! dd if=/dev/zero of="$disk/filler" bs=1M
+	printf '%09999d\n' 0 | publish
+	eventually grep -q 'accepts no records' 1.err
+	background publish -m waiting 2>publisher.err
+	eventually grep -q 'disk' publisher.err
+	prints 1002 stream info -o next
+	stream trim 1002
+	status_of "$pid"
+	[ "$exit_status" -eq 0 ]
+	prints waiting read_all
+}
+
+@test "a discarded history keeps its records in an archive" {
+	for n in 1 2; do
+		replica $n
+		publish -m "only-on-$n"
+		eventually journal_has $n "only-on-$n"
+		history=$(stream status -o lineage)
+		end TERM $n
+	done
+	replica 1
+	replica 2
+	eventually grep -q 'conflicting histories' 2.err
+	eventually stream resolve --discard "${history:0:10}"
+	eventually journal_has 2 only-on-1
+	grep -rq only-on-2 d2/records-*
+	eventually grep -q 'has archived the records' 2.err
+	prints only-on-1 read_all
+}
+
+@test "a backup keeps offsets, consumer groups and publishers, and is restored only into a new stream" {
+	run -69 mosaik-produce --replicated --data spool -w 0 orders < <(seq 0 9)
+	cp -a spool copy
+	replica 1
+	publish --data spool </dev/null
+	printf '%01047552d\n' 1 2 | publish
+	prints "0 1 2 3 4" mosaik-consume --as billing -c 5 orders
+	eventually prints 5 stream groups -o offset
+	stream trim 3
+	read_all >saved
+	backup save all.mosaik
+	prints "orders stream 9" mosaik-backup list all.mosaik -o name,kind,entries
+	run -65 backup restore all.mosaik orders
+	[[ $output == *"error[not-empty]"* ]]
+	end TERM 1
+	replica 2
+	run -0 backup restore - stream:orders <all.mosaik
+	[[ $output == *"new run at offset 12"* ]]
+	publish --data copy </dev/null
+	prints "3 12" stream info -o first,next
+	read_all | cmp - saved
+	prints 5 mosaik-consume --as billing -c 1 orders
+}
+
+@test "a backup fails at a record that no replica can read" {
+	replica 1
+	publish -m record
+	end TERM 1
+	replica 1
+	eventually journal_has 1 record
+	overwrite d1/*/journal/*/00000000000000000000 80
+	eventually grep -q 'has lost offsets 0 to 0' 1.err
+	run -65 backup save all.mosaik
+	[[ $output == *"can read offset 0"* && ! -e all.mosaik ]]
+	run mosaik-status
+	[[ $status -ne 0 && $output == *"has lost offsets"* ]]
+}
+
+@test "a daemon serves a stream, reports it, and hands its records over in a drain" {
+	for n in 1 2; do
+		ready mosaik-bootstrap -b 127.0.0.1:0 --data "d$n" --serve "stream orders --keep 7d --keep 1G --lan --expect $n" \
+			>/dev/null 2>"$n.err"
+		replicas[n]=$pid
+		publish -m "record-$n"
+	done
+	eventually bash -c 'mosaik-status | grep "orders .*good"'
+	eventually mosaik-node drain --force --data d1
+	end TERM 1
+	[ "$exit_status" -eq 0 ]
+	prints "record-1 record-2" read_all
+}
+
+@test "serve refuses a missing or unclear retention, and a store key" {
+	run -64 mosaik-stream serve orders --data d1
+	[[ $output == *"needs --keep"* ]]
+	run -64 mosaik-stream serve orders --keep all
+	for limits in 30 0s none "1G --keep 2G" "all --keep 7d"; do
+		# shellcheck disable=SC2086
+		run -64 mosaik-stream serve orders --data d1 --keep $limits
+	done
+	run -64 mosaik-bootstrap --data d1 --serve 'stream orders'
+	run -64 mosaik-bootstrap --data d1 --serve 'stream orders --keep all -k key'
+}

@@ -226,6 +226,7 @@ static int load(struct journal *journal, bool *was_clean)
 		journal_notify(journal, (struct journal_event){.kind = JOURNAL_OFFSETS_LOST});
 	if (journal->options.replaces_retention)
 		state->retention = journal->options.retention;
+	(void)unlinkat(journal->directory, JOURNAL_PATCH_NAME, 0);
 	had_file = unlinkat(journal->directory, JOURNAL_CLEAN_NAME, 0) == 0;
 	if ((!had_file && errno != ENOENT) || fsync(journal->directory) != 0)
 		return errno;

@@ -96,6 +96,8 @@ void journal_edit_patch(struct journal *journal, struct queue *batches)
 		journal_write_roll(journal);
 		journal->is_urgent = true;
 		journal_sync(journal);
+	} else if (first->sequence < journal_table_at(journal, 0)->first) {
+		journal_sync(journal); /* a pending deletion could have the name of the new segment */
 	}
 	journal_read_request(journal, (struct journal_request){first->sequence, *batches});
 	*batches = (struct queue){0};

@@ -257,23 +257,23 @@ static void claim_journal(struct stream_replica *replica)
 }
 
 /*
- * The Raft log has every acknowledged record after the snapshot, so the journal may be cut anywhere from there on. That removes
- * torn writes. After `recover`, which changes the incarnation, it also removes records whose offsets will be used again.
+ * The Raft log has every acknowledged record after the snapshot, so the journal is cut there. That removes torn writes, and
+ * records that the log lacks after `recover` or in a copied directory. Only a new replica keeps what it has copied so far.
  */
 static void open_journal(struct stream_replica *replica)
 {
 	const struct stream_replica_options *options = &replica->options;
 	struct stream_disk_status disk = stream_replica_disk(replica);
 	bool is_ours = disk.owner == group_annex_view(options->group).self.incarnation;
-	uint64_t snapshot_end = on_snapshot(replica);
+	bool is_new = !group_role(options->group).has_entries;
 	struct range damage;
 
 	while (options->disk->next_damage(options->disk_self, &damage))
 		ranges_add(&replica->damaged, damage.first, damage.end);
-	uint64_t end = is_ours ? ranges_next(&replica->damaged, snapshot_end).first : snapshot_end;
+	uint64_t end = is_new ? ranges_lowest(&replica->damaged, UINT64_MAX) : on_snapshot(replica);
 
 	ranges_remove(&replica->damaged, end, UINT64_MAX);
-	replica->needs_archive = !is_ours && !group_role(options->group).has_entries;
+	replica->needs_archive = is_new && !is_ours;
 	if (!replica->needs_archive && end < disk.written)
 		options->disk->set_end(options->disk_self, end);
 	if (!is_ours)

@@ -52,13 +52,11 @@ has_all_alone() { # N FILE
 	eventually is_healthy
 	end TERM 3
 	segments=(d3/*/journal/*/0*)
-	[ ${#segments[@]} -ge 3 ]
-	overwrite "${segments[0]}" 100000
-	truncate -s 50000 "${segments[1]}"
-	rm "${segments[2]}"
+	overwrite "${segments[0]}" 1000
+	truncate -s -50000 "${segments[0]}"
+	rm "${segments[1]}"
 	replica 3 --expect 3
 	eventually grep -q 'no longer has damaged records' 3.err
-	eventually bash -c '! grep -aq damage "$1"' - "${segments[0]}"
 	eventually is_healthy
 	end KILL 1 2 3
 	has_all_alone 3 input
@@ -81,6 +79,22 @@ has_all_alone() { # N FILE
 	end TERM 1
 	mosaik-stream drop orders --data d1
 	run -1 grep -r second d1
+}
+
+@test "a journal that is newer than its Raft store does not hide new records" {
+	replica 1
+	publish -m first
+	end TERM 1
+	cp -a d1 d2
+	replica 1
+	publish -m forgotten
+	eventually journal_has 1 forgotten
+	end TERM 1
+	cp -a d1/*/journal "$(dirname d2/*/journal)"
+	replica 2
+	publish -m second
+	eventually journal_has 2 second
+	prints "first second" read_all
 }
 
 @test "retention frees the disk, and another --keep deletes nothing" {
@@ -160,11 +174,9 @@ has_all_alone() { # N FILE
 	prints 5 mosaik-consume --as billing -c 1 orders
 }
 
-@test "a backup fails at a record that no replica can read" {
+@test "the scan finds a record that no replica can read, and a backup fails there" {
 	replica 1
 	publish -m record
-	end TERM 1
-	replica 1
 	eventually journal_has 1 record
 	overwrite d1/*/journal/*/00000000000000000000 80
 	eventually grep -q 'has lost offsets 0 to 0' 1.err

@@ -81,6 +81,8 @@ bool replicated_on_fact(struct consume *consume, struct consume_source *source, 
 		on_subscribed(consume, source, fact);
 	else if (fact->kind == CONSUMER_SUBSCRIBED && consume->settings.from_run != 0)
 		refuse_option(consume, source, "is not replicated, so --from cannot name a run");
+	else if (fact->kind == CONSUMER_SUBSCRIBED)
+		source->leader = LEADER_UNKNOWN; /* a listed replica has not shown its permission */
 	if (fact->kind != CONSUMER_LOST || !is_replicated)
 		return false;
 	on_lost(consume, source, fact);
@@ -107,7 +109,9 @@ void replicated_turn(struct consume *consume, msec now)
 		struct consume_source *source = &consume->source[i];
 
 		if (source->leader == LEADER_UNKNOWN && consumer_replication(source->consumer) != REPLICATION_NONE &&
-			node_producers_listed(consume_node(consume), source->consumer) == 0) {
+			(source->has_ignored ||
+				(!source->has_producer &&
+					node_producers_listed(consume_node(consume), source->consumer) == 0))) {
 			source->leader = LEADER_LOST;
 			source->leader_lost_at = now;
 		}

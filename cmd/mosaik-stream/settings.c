@@ -52,6 +52,5 @@ const struct command command = {.name = "mosaik-stream",
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
-	.common =
-		"network network-file peer tag name identity ticket raw-ticket require-ticket bind no-local discover timeout wait "
-		"json columns quiet verbose ready-fd stats"};
+	.common = "network network-file peer tag name identity ticket raw-ticket require-ticket bind no-local discover "
+		  "timeout wait json columns quiet verbose ready-fd stats"};

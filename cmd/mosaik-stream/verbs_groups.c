@@ -1,4 +1,4 @@
-/* verbs_groups.c - lists and edits the checkpoints of consumer groups. An edit is a compare-and-swap of the whole checkpoint. */
+/* verbs_groups.c - lists and edits the checkpoints of consumer groups. An edit is a compare-and-swap of a checkpoint. */
 #include "cmd/mosaik-stream/verbs.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@
 
 struct read_group {
 	struct stream_checkpoint stored;
-	struct checkpoint checkpoint; /* the caller frees its records */
+	struct group_checkpoint checkpoint; /* the caller frees its records */
 };
 
 /* Returns false if there is no such group, or after an error. *out borrows from the answer. */
@@ -73,6 +73,8 @@ static void print_group(struct listing *listing, const struct stream_info *info,
 {
 	struct checkpoint_summary summary = checkpoint_summarize(&group->checkpoint, info->first, info->next);
 
+	if (summary.failed == CHECKPOINT_RECORDS_MAX)
+		warn("a consumer group with %d failed records is paused: use retry or trim", CHECKPOINT_RECORDS_MAX);
 	print_row(listing, group, (uint64_t[]){summary.offset, summary.backlog, summary.failed, group->checkpoint.members}, 4);
 }
 
@@ -113,7 +115,8 @@ struct group_edit {
 };
 
 /* Changes the checkpoint, or sets the client's status. */
-static void apply_edit(struct stream_client *client, struct group_edit *edit, uint64_t random, struct checkpoint *checkpoint)
+static void apply_edit(struct stream_client *client, struct group_edit *edit, uint64_t random,
+	struct group_checkpoint *checkpoint)
 {
 	const struct stream_info *info = &client->info;
 

@@ -69,7 +69,7 @@ static void put_records(struct buffer *out, const struct checkpoint_records *rec
 	buffer_fini(&runs);
 }
 
-void checkpoint_encode(const struct checkpoint *checkpoint, struct buffer *out)
+void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)
 {
 	ASSERT(checkpoint->records.count <= CHECKPOINT_RECORDS_MAX);
 	cbor_put_array(out, FIELDS);
@@ -115,9 +115,9 @@ static bool is_filter(struct bytes encoded)
 	return is_valid;
 }
 
-enum error checkpoint_decode(struct bytes stored, struct checkpoint *out)
+enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 {
-	struct checkpoint checkpoint = {.cursor = 0};
+	struct group_checkpoint checkpoint = {.cursor = 0};
 	struct cbor in;
 
 	cbor_init(&in, stored);
@@ -140,7 +140,7 @@ enum error checkpoint_decode(struct bytes stored, struct checkpoint *out)
 	return OK;
 }
 
-struct checkpoint_summary checkpoint_summarize(const struct checkpoint *checkpoint, uint64_t first, uint64_t next)
+struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next)
 {
 	uint64_t cursor = u64_max(checkpoint->cursor, first);
 	struct checkpoint_summary summary = {.offset = cursor, .backlog = next - u64_min(cursor, next)};
@@ -160,7 +160,7 @@ struct checkpoint_summary checkpoint_summarize(const struct checkpoint *checkpoi
 	return summary;
 }
 
-void checkpoint_rewind(struct checkpoint *checkpoint, uint64_t offset, uint64_t epoch)
+void checkpoint_rewind(struct group_checkpoint *checkpoint, uint64_t offset, uint64_t epoch)
 {
 	struct checkpoint_records *records = &checkpoint->records;
 	size_t kept = 0;
@@ -174,7 +174,7 @@ void checkpoint_rewind(struct checkpoint *checkpoint, uint64_t offset, uint64_t 
 	checkpoint->epoch = epoch | 1;
 }
 
-uint64_t checkpoint_retry(struct checkpoint *checkpoint, uint64_t first, uint64_t end)
+uint64_t checkpoint_retry(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end)
 {
 	uint64_t count = 0;
 

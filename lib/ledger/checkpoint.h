@@ -32,7 +32,7 @@ struct checkpoint_records {
 };
 
 /* The fields are those of struct account. `label` and `criteria` are borrowed, and may be empty. */
-struct checkpoint {
+struct group_checkpoint {
 	struct bytes label, criteria;
 	uint64_t cursor;
 	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */
@@ -52,15 +52,15 @@ void checkpoint_records_add(struct checkpoint_records *records, struct checkpoin
 void checkpoint_records_expire(struct checkpoint_records *records, uint64_t first); /* removes those below `first` */
 void checkpoint_records_fini(struct checkpoint_records *records);
 
-void checkpoint_encode(const struct checkpoint *checkpoint, struct buffer *out);
+void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);
 /* *out borrows from `stored`, and the caller frees out->records. ERROR_MALFORMED. */
-MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct checkpoint *out);
+MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out);
 
 /* Counts only the retained records, which are those from `first` up to `next`. */
-struct checkpoint_summary checkpoint_summarize(const struct checkpoint *checkpoint, uint64_t first, uint64_t next);
+struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next);
 /* Moves the group to `offset`. Failed records below it stay failed. epoch: a new random number. */
-void checkpoint_rewind(struct checkpoint *checkpoint, uint64_t offset, uint64_t epoch);
+void checkpoint_rewind(struct group_checkpoint *checkpoint, uint64_t offset, uint64_t epoch);
 /* Gives the failed records from `first` up to `end` all their attempts again, and returns their number. */
-uint64_t checkpoint_retry(struct checkpoint *checkpoint, uint64_t first, uint64_t end);
+uint64_t checkpoint_retry(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end);
 
 #endif

@@ -99,7 +99,7 @@ void appender_add(struct appender *appender, msec now, const struct id *publishe
 
 /* ---- requests ---- */
 
-/* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits until it is the first. */
+/* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits to be the first. */
 static bool may_send_batch(const struct appender *appender)
 {
 	if (appender->is_held || appender->unsent == &appender->batches)

@@ -51,13 +51,13 @@ void appender_fini(struct appender *appender);
 bool appender_has_room(const struct appender *appender);
 bool appender_is_done(const struct appender *appender); /* it has reached the stream, and every record is confirmed */
 /*
- * Queues a copy of the records, which may exceed the size of a batch. records.first is the publisher's number for the first one;
+ * Queues a copy of the records, which may exceed the size of a batch. records.first is the publisher's number for the first;
  * numbers only increase. sent_after: if an earlier process may have sent them, a position from before that; otherwise NULL.
  */
 void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
 	const struct stream_position *sent_after);
 
-/* Returns whether there is a request to send now; it is borrowed until the next call. Call appender_sent if the client takes it. */
+/* Returns whether a request is due; it is borrowed until the next call. Call appender_sent if the client takes it. */
 bool appender_next(struct appender *appender, msec now, struct client_request *out);
 void appender_sent(struct appender *appender, msec now, uint64_t ticket);
 /* For the facts of the group client. Returns true if the client should try another member. */

@@ -69,7 +69,7 @@ static void list_records(const struct crew *crew, struct checkpoint_records *out
 static void encode(const struct crew *crew, struct buffer *out)
 {
 	const struct account *account = crew->account;
-	struct checkpoint checkpoint = {.label = bytes_of_text(account->label != NULL ? account->label : ""),
+	struct group_checkpoint checkpoint = {.label = bytes_of_text(account->label != NULL ? account->label : ""),
 		.criteria = criteria_bytes(account->criteria),
 		.cursor = account->cursor,
 		.exposed = u64_max(account->exposed, crew->commit.next_horizon),
@@ -169,7 +169,8 @@ static void restore_record(struct account *account, const struct checkpoint_reco
 	record->is_suspect = stored->state == CHECKPOINT_SUSPECT;
 }
 
-static struct crew *restore(struct producer *producer, msec now, const struct id *name, const struct checkpoint *checkpoint)
+static struct crew *restore(struct producer *producer, msec now, const struct id *name,
+	const struct group_checkpoint *checkpoint)
 {
 	struct account *account = ledger_open_account(&producer->ledger, 0, NULL);
 	struct checkpoint_records failed = {.record = NULL};
@@ -199,7 +200,7 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 
 bool leader_on_checkpoint(struct producer *producer, msec now, const struct stored_group *group, struct outbox *out)
 {
-	struct checkpoint checkpoint = {.cursor = producer_first(producer), .exposed = producer->next};
+	struct group_checkpoint checkpoint = {.cursor = producer_first(producer), .exposed = producer->next};
 	struct crew *crew = crew_find(producer, &group->name);
 
 	if (crew != NULL && group->version == crew->commit.version)

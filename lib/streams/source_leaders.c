@@ -100,6 +100,22 @@ static struct source *source_of_group(struct consumer *consumer, const struct id
 	return source;
 }
 
+/* A source that has no leader left is kept only for its read state. */
+static void remove_claims(struct consumer *consumer, msec now, const struct id *peer, const struct source *except,
+	struct outbox *out)
+{
+	for (size_t i = consumer->sources.count; i-- > 0;) {
+		struct source *source = consumer->sources.slot[i].value;
+
+		if (source == except || source->leaders == NULL || id_table_get(source->leaders, peer) == NULL)
+			continue;
+		memory_free(id_table_remove(source->leaders, peer));
+		reconsider(source, now, 0, out);
+		if (source->leaders->count == 0 && source->link == NULL && source->before == 0)
+			source_drop(source);
+	}
+}
+
 void consumer_replica_found(struct consumer *consumer, msec now, const struct replica_note *note, struct outbox *out)
 {
 	if (consumer->replication == REPLICATION_NONE)
@@ -112,6 +128,7 @@ void consumer_replica_found(struct consumer *consumer, msec now, const struct re
 	const struct leader_claim *known = id_table_get(source->leaders, &note->peer);
 	if (known != NULL && known->term == note->term)
 		return;
+	remove_claims(consumer, now, &note->peer, source, out);
 	memory_free(id_table_remove(source->leaders, &note->peer));
 	id_table_put(source->leaders, &note->peer, memory_copy(&(struct leader_claim){.term = note->term}, sizeof *known));
 	reconsider(source, now, note->term, out);
@@ -119,14 +136,8 @@ void consumer_replica_found(struct consumer *consumer, msec now, const struct re
 
 void consumer_replica_gone(struct consumer *consumer, msec now, const struct id *peer, struct outbox *out)
 {
-	for (size_t i = 0; consumer->replication != REPLICATION_NONE && i < consumer->sources.count; i++) {
-		struct source *source = consumer->sources.slot[i].value;
-
-		if (source->leaders == NULL || id_table_get(source->leaders, peer) == NULL)
-			continue;
-		memory_free(id_table_remove(source->leaders, peer));
-		reconsider(source, now, 0, out);
-	}
+	if (consumer->replication != REPLICATION_NONE)
+		remove_claims(consumer, now, peer, NULL, out);
 }
 
 enum replication consumer_replication(const struct consumer *consumer)

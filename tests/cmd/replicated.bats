@@ -18,8 +18,8 @@ read_all() { mosaik-consume --to end -W "$(scaled 60)" orders "$@"; }
 stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
 crash() { kill -KILL "$1" && status_of "$1"; }
 
-three_replicas() { # [OPTION...]
-	for n in 1 2 3; do replica $n --expect 3 "$@"; done
+three_replicas() {
+	for n in 1 2 3; do replica $n --expect 3; done
 	eventually prints "3 3" stream status -o voters,voters_up
 }
 
@@ -229,4 +229,36 @@ open_publisher() { # [OPTION...]
 	prints "1 2 3 4" read_all
 	prints "billing 1 1 1" stream failed
 	prints 4 mosaik-consume --as billing -c 1 orders
+}
+
+@test "each role needs only its own permission" {
+	unset MOSAIK_NETWORK
+	mosaik-key network >net
+	export MOSAIK_NETWORK_FILE=$PWD/net
+	mosaik-access init ca --enforce
+	for verb in serve write work read; do mosaik-access issue ca $verb --allow $verb:stream/orders >$verb.host; done
+	with() { MOSAIK_HOST_FILE=$PWD/$1.host "${@:2}"; }
+	with serve replica 1
+	with write publish -m one
+	with read prints one read_all
+	with work prints one mosaik-consume --as billing -c 1 orders
+	with work stream rewind billing begin
+	with read prints billing stream groups -o group
+	run -77 with read publish -m two
+	run -77 with read stream rewind billing end
+	run -77 with work stream trim end
+	with serve stream trim end
+}
+
+@test "a stream that requires tickets refuses publishers and consumers without one" {
+	for key in issuer key1 client; do mosaik-key gen $key >/dev/null; done
+	for key in key1 client; do mosaik-key ticket issuer "$(mosaik-key pub $key)" >$key.jwt; done
+	rule=$(mosaik-key pub issuer)
+	replica 1 --require-ticket "$rule" --ticket key1.jwt
+	publish -m one -i client --ticket client.jwt --require-ticket "$rule"
+	prints one read_all -i client --ticket client.jwt --require-ticket "$rule"
+	run -77 mosaik-produce --replicated -m two orders
+	background mosaik-consume --from begin orders >plain 2>plain.err
+	eventually grep 'does not accept this consumer' plain.err
+	[ ! -s plain ]
 }

@@ -1,14 +1,14 @@
-/* fuzz_checkpoint.c - what the clients of a replicated stream decode: a group's checkpoint, a spool's state, a replica's note. */
+/* fuzz_checkpoint.c - decoders for replicated streams: a group's checkpoint, a spool's state, a replica's note. */
 #include "ledger/checkpoint.h"
 #include "publisher/forwarder.h"
 #include "streams/replica_note.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check_round_trip(const struct checkpoint *checkpoint)
+static void check_round_trip(const struct group_checkpoint *checkpoint)
 {
 	struct buffer encoded = {0};
-	struct checkpoint again;
+	struct group_checkpoint again;
 
 	checkpoint_encode(checkpoint, &encoded);
 	enum error error = checkpoint_decode(buffer_bytes(&encoded), &again);
@@ -37,7 +37,7 @@ static void read_note(struct bytes input)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct forwarder_state state;
-	struct checkpoint checkpoint;
+	struct group_checkpoint checkpoint;
 
 	read_note(bytes_of(data, size));
 	if (forwarder_state_decode(bytes_of(data, size), &state))

@@ -150,7 +150,7 @@ static void expect(uint64_t first, uint64_t end)
 
 static struct checkpoint_summary summary(void)
 {
-	struct checkpoint checkpoint;
+	struct group_checkpoint checkpoint;
 
 	assert_int_equal(checkpoint_decode(rig.group.checkpoint, &checkpoint), OK);
 	struct checkpoint_summary result = checkpoint_summarize(&checkpoint, rig.log.first, rig.log.next);
@@ -158,7 +158,7 @@ static struct checkpoint_summary summary(void)
 	return result;
 }
 
-static void replace_group(struct checkpoint *checkpoint)
+static void replace_group(struct group_checkpoint *checkpoint)
 {
 	struct buffer encoded = {0};
 
@@ -330,7 +330,7 @@ static void an_election_marks_only_the_records_that_were_reserved(void **state)
 
 static void failed_records_survive_an_election_until_a_retry_or_retention(void **state)
 {
-	struct checkpoint checkpoint;
+	struct group_checkpoint checkpoint;
 
 	(void)state;
 	rig.outcome = TASK_FAILED;
@@ -354,7 +354,7 @@ static void failed_records_survive_an_election_until_a_retry_or_retention(void *
 
 static void a_running_member_processes_records_again_after_a_rewind(void **state)
 {
-	struct checkpoint checkpoint;
+	struct group_checkpoint checkpoint;
 
 	(void)state;
 	consume((struct consumer_options){.room = 4});
@@ -380,6 +380,27 @@ static void another_producer_of_the_name_is_ignored(void **state)
 	assert_true(world_stream_facts(rig.world, READER, CONSUMER_IGNORED) > 0);
 }
 
+static void a_peer_that_leads_a_new_raft_group_is_read_only_once(void **state)
+{
+	struct test_replica *replica = &rig.replica[FIRST];
+
+	(void)state;
+	consume((struct consumer_options){0});
+	run(500);
+	delivery_free(replica->delivery, rig.world->now);
+	replica->delivery = delivery_new(&(struct delivery_options){.node = rig.world->node[FIRST].node,
+						 .name = "orders",
+						 .group = {{8}},
+						 .ops = &ops,
+						 .self = replica},
+		rig.world->now);
+	elect(FIRST);
+	run(1000);
+	commit(1);
+	run(500);
+	expect(10, 11);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -395,6 +416,7 @@ int main(void)
 		TEST(failed_records_survive_an_election_until_a_retry_or_retention),
 		TEST(a_running_member_processes_records_again_after_a_rewind),
 		TEST(another_producer_of_the_name_is_ignored),
+		TEST(a_peer_that_leads_a_new_raft_group_is_read_only_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

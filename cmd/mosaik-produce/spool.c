@@ -114,7 +114,8 @@ static void check_kind(const struct produce_settings *settings, const struct id 
 	struct buffer offsets = {0};
 
 	if (journal_peek_offsets(settings->data, stream, &offsets) == 0 && offsets.size > 0 &&
-		forwarder_state_decode(buffer_bytes(&offsets), &state) != settings->replicated)
+		forwarder_state_decode(buffer_bytes(&offsets), &state) != settings->replicated &&
+		!forwarder_can_adopt(buffer_bytes(&offsets)))
 		fail(EXIT_CONFIG, "in-use", NULL, "'%s' has the data of this stream from a producer %s", settings->data,
 			settings->replicated ? "without --replicated; use another directory"
 					     : "with --replicated; add that option");
@@ -135,7 +136,7 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 	struct forwarder_state state;
 
 	check_kind(settings, &options.stream);
-	options.replaces_retention |= settings->replicated;
+	options.replaces_retention |= settings->resend; /* a journal that has lost its offsets retains everything */
 	enum store_trouble trouble = journal_open(&options, &journal, &found);
 	if (trouble != STORE_NO_TROUBLE)
 		refuse(settings->data, trouble);

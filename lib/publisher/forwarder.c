@@ -2,6 +2,7 @@
 #include "publisher/forwarder.h"
 
 #include "base/minmax.h"
+#include "ledger/ledger.h"
 #include "wire/cbor.h"
 
 #define MAGIC "replicated"
@@ -35,6 +36,17 @@ bool forwarder_state_decode(struct bytes stored, struct forwarder_state *out)
 		return false;
 	*out = state;
 	return true;
+}
+
+bool forwarder_can_adopt(struct bytes stored)
+{
+	struct ledger ledger;
+
+	ledger_init(&ledger, 0, INT64_MAX);
+	bool is_unused = stored.size > 0 && ledger_decode(&ledger, stored) && list_is_empty(&ledger.accounts) &&
+		ledger.finished.count == 0 && ledger.absent.count == 0;
+	ledger_fini(&ledger);
+	return is_unused;
 }
 
 /* Returns the offset of the first unconfirmed record. */
@@ -72,7 +84,8 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 	if (options->spool == NULL)
 		return;
 	(void)forwarder_state_decode(past->offsets, inherited);
-	inherited->sent_end = options->resends ? 0 : u64_min(inherited->sent_end, past->next);
+	inherited->sent_end = options->resends || forwarder_can_adopt(past->offsets) ? 0
+										     : u64_min(inherited->sent_end, past->next);
 	forwarder->queued = u64_max(past->first, u64_min(inherited->confirmed, past->next));
 	forwarder->synced = past->next;
 	forwarder->appender.is_held = true;

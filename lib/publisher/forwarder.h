@@ -25,7 +25,7 @@ struct forwarder_options { /* the pointers are borrowed until forwarder_close */
 	struct id random;
 	struct bytes origin; /* see wire/stamp.h */
 	struct spool *spool; /* it has a journal and no producer; NULL: none */
-	struct past past; /* of that journal. `offsets` is empty, or valid for forwarder_state_decode */
+	struct past past; /* of that journal. `offsets` is empty, or can be decoded or adopted */
 	bool resends; /* also send the records that the stream may have and cannot recognise */
 	bool skips_long; /* drop spooled records over STREAM_RECORD_MAX, instead of stopping there */
 };
@@ -52,6 +52,8 @@ struct forwarder {
 };
 
 bool forwarder_state_decode(struct bytes stored, struct forwarder_state *out);
+/* Whether this is a producer's ledger that has no group and no finished record, so that replacing it loses nothing. */
+bool forwarder_can_adopt(struct bytes stored);
 
 /* With a spool, sync the journal before the first record is written. */
 void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarder_options *options);

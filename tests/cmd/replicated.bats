@@ -104,6 +104,16 @@ open_publisher() { # [OPTION...]
 	prints one read_all
 }
 
+@test "the spool of a producer without --replicated is adopted, unless a consumer has used it" {
+	run -69 mosaik-produce --data unused --linger 0 -m one orders
+	background mosaik-consume --as billing -c 1 orders
+	mosaik-produce --data used --min-consumers 1 -m two orders
+	replica 1
+	run -78 publish --data used </dev/null
+	publish --data unused </dev/null
+	prints one read_all
+}
+
 @test "--file publishes each line once across a crash" {
 	replica 1
 	for round in 1 2; do

@@ -11,6 +11,7 @@
 #include "store/store_directory.h"
 
 #define LIST_EVERY 1000 /* msec */
+#define LOG_PACING_EVERY 60000 /* msec */
 
 static void raise_fault(const struct stream_faults *faults, const char *topic, const char *text)
 {
@@ -110,11 +111,19 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 	report_archives(faults, now);
 	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
 		report_retention(faults);
-	if (status.to_copy > 0 && faults->status.to_copy == 0)
+	bool is_copying = status.to_copy > 0 ||
+		(faults->is_copying && group_annex_view(faults->participant->group).needs_snapshot);
+
+	if (is_copying && !faults->is_copying)
 		notice("stream '%s' copies %" PRIu64 " records from other replicas", name, status.to_copy);
-	if (status.to_copy == 0 && faults->status.to_copy > 0)
+	if (!is_copying && faults->is_copying)
 		notice("stream '%s' has finished copying", name);
+	if (status.slows_publishers && now >= faults->log_pacing_at) {
+		notice("stream '%s' slows its publishers until a replica has caught up", name);
+		faults->log_pacing_at = now + LOG_PACING_EVERY;
+	}
 	faults->status = status;
+	faults->is_copying = is_copying;
 }
 
 void stream_faults_clear(const struct stream_faults *faults)

@@ -11,7 +11,8 @@ struct stream_faults {
 	struct stream_retention configured, in_force;
 	struct stream_replica_status status;
 	uint64_t incarnation;
-	msec list_archives_at;
+	bool is_copying;
+	msec list_archives_at, log_pacing_at;
 };
 
 void stream_faults_turn(struct stream_faults *faults, msec now, const struct stream_replica *replica);

@@ -13,7 +13,8 @@ void group_annex_set_status(struct group *group, msec now, const struct annex_st
 {
 	struct group_annex *annex = &group->annex;
 
-	if (annex->status.synced < annex->awaited && status->synced != annex->status.synced) {
+	if ((annex->status.synced < annex->awaited && status->synced != annex->status.synced) ||
+		status->holds_proposals != annex->status.holds_proposals) {
 		group->now = now;
 		group->dirty = true;
 	}

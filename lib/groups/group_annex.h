@@ -23,6 +23,7 @@ struct annex_status {
 	uint64_t synced;
 	bool refuses_entries; /* from a leader, and as a leader */
 	bool refuses_forwarded; /* as a leader, it appends only its own proposals */
+	bool holds_proposals; /* its own wait; briefly, because they have no deadline meanwhile */
 	enum member_condition condition;
 };
 

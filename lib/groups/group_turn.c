@@ -183,6 +183,8 @@ static bool send_proposals(struct group *group)
 	struct sending sending;
 	bool moved = false;
 
+	if (group->annex.status.holds_proposals)
+		return false;
 	while (group_may_propose(group) && handle_next(&group->handle, group->now, &sending)) {
 		moved = true;
 		if (group_withholds(group, &sending))

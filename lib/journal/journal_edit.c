@@ -99,6 +99,11 @@ void journal_edit_patch(struct journal *journal, struct queue *batches)
 	} else if (first->sequence < journal_table_at(journal, 0)->first) {
 		journal_sync(journal); /* a pending deletion could have the name of the new segment */
 	}
-	journal_read_request(journal, (struct journal_request){first->sequence, *batches});
+	journal_read_request(journal, (struct journal_request){.sequence = first->sequence, .patch = *batches});
 	*batches = (struct queue){0};
+}
+
+void journal_edit_read(struct journal *journal, uint64_t sequence, size_t size)
+{
+	journal_read_request(journal, (struct journal_request){.sequence = sequence, .size = size});
 }

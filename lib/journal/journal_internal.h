@@ -54,6 +54,7 @@ struct journal_job {
 struct journal_request {
 	uint64_t sequence;
 	struct queue patch; /* struct journal_batch; empty: it is a read */
+	size_t size; /* of a read, in place of JOURNAL_PART_MAX */
 };
 
 struct journal_patch {
@@ -68,6 +69,7 @@ struct journal_reading {
 	struct journal_segment segment;
 	uint64_t end;      /* offset after the segment's last record */
 	uint64_t sequence; /* the requested offset */
+	size_t size;
 	struct journal_cursor cursor;
 	struct journal_patch patch;
 

@@ -56,10 +56,10 @@ static void add_stamp(struct journal_part *part, const struct journal_head *head
 }
 
 /* Merges consecutive intact batches, beginning with `head`. Returns false if that batch is damaged. */
-static bool gather(struct journal_scan *scan, struct journal_head *head, struct journal_part *part)
+static bool gather(struct journal_scan *scan, struct journal_head *head, size_t size, struct journal_part *part)
 {
 	uint64_t start = head->position, left = scan->file.size - start;
-	size_t room = left < JOURNAL_PART_MAX ? (size_t)left : JOURNAL_PART_MAX;
+	size_t room = left < size ? (size_t)left : size;
 
 	room = room < head->size ? head->size : room;
 	*part = (struct journal_part){.records = blob_new(JOURNAL_HEADROOM, room), .sequence = head->sequence};
@@ -80,7 +80,7 @@ static bool gather(struct journal_scan *scan, struct journal_head *head, struct 
 	return part->count > 0;
 }
 
-static void read_part(struct journal_scan *scan, uint64_t sequence, struct journal_part *part)
+static void read_part(struct journal_scan *scan, uint64_t sequence, size_t size, struct journal_part *part)
 {
 	struct journal_head head;
 	bool is_found;
@@ -90,7 +90,7 @@ static void read_part(struct journal_scan *scan, uint64_t sequence, struct journ
 		journal_scan_skip(scan, &head);
 	first = scan->at.sequence;
 	if (is_found && head.sequence <= sequence) {
-		if (gather(scan, &head, part))
+		if (gather(scan, &head, size, part))
 			return;
 		first = head.sequence;
 	}
@@ -116,7 +116,7 @@ static void read_segment(struct journal_reading *reading)
 	int error = open_segment(&scan, reading);
 
 	if (error == 0) {
-		read_part(&scan, reading->sequence, &reading->part);
+		read_part(&scan, reading->sequence, reading->size, &reading->part);
 		reading->cursor = scan.at;
 		reading->has_bad_header = scan.has_bad_header;
 		error = scan.error;
@@ -217,6 +217,7 @@ static void start(struct journal *journal)
 		journal_patch_prepare(journal, request.sequence);
 	journal->reading = plan(journal, journal_table_find(journal, request.sequence), request.sequence);
 	journal->reading.patch.batches = request.patch;
+	journal->reading.size = request.size;
 	journal_task_start(journal, &journal->reader, in_thread, after_thread);
 }
 
@@ -243,7 +244,7 @@ void journal_read_request(struct journal *journal, struct journal_request reques
 
 void journal_read(struct journal *journal, uint64_t sequence)
 {
-	journal_read_request(journal, (struct journal_request){.sequence = sequence});
+	journal_read_request(journal, (struct journal_request){.sequence = sequence, .size = JOURNAL_PART_MAX});
 }
 
 bool journal_next_part(struct journal *journal, struct journal_part *out)

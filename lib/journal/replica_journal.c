@@ -161,9 +161,9 @@ static void patch(void *self, struct bytes page)
 	journal_edit_patch(files->journal, &batches);
 }
 
-static void start_read(void *self, uint64_t offset)
+static void start_read(void *self, uint64_t offset, size_t size)
 {
-	journal_read(((struct replica_journal *)self)->journal, offset);
+	journal_edit_read(((struct replica_journal *)self)->journal, offset, size);
 }
 
 static struct blob *page_of(const struct journal_part *part)

@@ -16,7 +16,7 @@ struct stream_disk_status {
 };
 
 struct stream_disk_read {
-	struct blob *page; /* has the requested record, and about 1 MiB at most; the caller drops it. NULL: unreadable */
+	struct blob *page; /* has the requested record; the caller drops it. NULL: unreadable */
 	uint64_t end; /* without a page: the end of the unreadable records */
 };
 
@@ -33,7 +33,7 @@ struct stream_disk_ops {
 	/* Replaces records that one read has found unreadable. It may fail; later reads show the result. page: borrowed. */
 	void (*patch)(void *self, struct bytes page);
 
-	void (*read)(void *self, uint64_t offset); /* below `synced` */
+	void (*read)(void *self, uint64_t offset, size_t size); /* offset: below `synced`. size: about the most bytes to read */
 	bool (*next_read)(void *self, struct stream_disk_read *out); /* in the order of the requests */
 	bool (*next_damage)(void *self, struct range *out); /* found when the journal was opened; includes all torn writes */
 	uint64_t (*offset_at)(void *self, msec wall); /* the first record written then or later, or an earlier one */

@@ -111,7 +111,7 @@ void stream_extents_get(struct cbor *in, struct stream_extents *out)
 
 		cbor_array_of(in, 4);
 		extent->end = cbor_uint_up_to(in, STREAM_NUMBER_MAX);
-		extent->bytes = cbor_uint_up_to(in, UINT64_MAX - out->bytes);
+		extent->bytes = cbor_uint(in);
 		extent->since = (msec)cbor_uint_up_to(in, STREAM_NUMBER_MAX);
 		extent->until = (msec)cbor_uint_up_to(in, STREAM_NUMBER_MAX);
 		if (extent->end <= out->next)

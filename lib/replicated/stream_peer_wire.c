@@ -3,7 +3,7 @@
 
 #include "wire/cbor.h"
 
-#define STATUS_ITEMS 6
+#define STATUS_ITEMS 8
 
 static size_t item_count(enum stream_peer_kind kind)
 {
@@ -16,6 +16,8 @@ void stream_peer_encode(const struct stream_peer_message *message, struct buffer
 	cbor_put_uint(out, message->kind);
 	if (message->kind == STREAM_PEER_STATUS) {
 		cbor_put_uint(out, message->status.first);
+		cbor_put_uint(out, message->status.end);
+		cbor_put_uint(out, message->status.copied);
 		cbor_put_int(out, message->status.wall);
 		cbor_put_bool(out, message->status.is_full);
 		cbor_put_bool(out, message->status.is_copying);
@@ -40,6 +42,8 @@ enum error stream_peer_decode(struct bytes encoded, struct stream_peer_message *
 		return ERROR_MALFORMED;
 	if (read.kind == STREAM_PEER_STATUS) {
 		read.status.first = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+		read.status.end = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+		read.status.copied = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
 		read.status.wall = (msec)cbor_uint_up_to(&in, STREAM_NUMBER_MAX / 2);
 		read.status.is_full = cbor_bool(&in);
 		read.status.is_copying = cbor_bool(&in);

@@ -1,8 +1,8 @@
 /*
  * stream_peer_wire.h - messages between the replicas of a stream. Each is a CBOR array:
  *
- *      [1 STATUS, first, wall, is_full, is_copying, retention]
- *      [2 FETCH, offset, number]       number: the bytes after which the answer may end
+ *      [1 STATUS, first, end, copied, wall, is_full, is_copying, retention]
+ *      [2 FETCH, offset, number]       number: about the most bytes to send
  *      [3 PAGE, page]
  *      [4 MISSING, offset, number]     the sender lacks the records from the offset up to `number`
  *      [5 DECLINED, offset, number]    it cannot decide that now, or they were deleted. number: as `first` in STATUS
@@ -22,6 +22,8 @@ enum stream_peer_kind {
 
 struct stream_peer_status {
 	uint64_t first; /* the deletion of all earlier records is committed */
+	uint64_t end; /* all earlier records are committed */
+	uint64_t copied; /* the number of records that it has copied since its start; 0 if it never votes */
 	msec wall;
 	bool is_full, is_copying;
 	struct stream_retention retention; /* from the sender's configuration */

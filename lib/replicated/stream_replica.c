@@ -160,6 +160,7 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 		result.kind != STREAM_APPLIED)
 		return;
 	replica->needs_turn = true;
+	replica->retained.end = replica->retained.first; /* the log has resumed, so later records need no copy */
 	stream_replica_learn(replica, (struct range){result.first, result.next});
 	if (command.kind == STREAM_RESTORE_BEGIN || command.kind == STREAM_START_RUN ||
 		raft_term(group_raft(replica->options.group)) != replica->served_term)
@@ -235,6 +236,7 @@ static void report_to_group(struct stream_replica *replica)
 	/* A member that has just moved here may forward old batches. They must not precede the run that `recover` starts. */
 	struct annex_status status = {.synced = disk.synced,
 		.refuses_entries = replica->backlog_bytes >= replica->options.backlog_max,
+		.holds_proposals = replica->is_paced,
 		.refuses_forwarded = !stream_replica_has_current_run(replica)};
 
 	if (disk.is_full)
@@ -336,8 +338,6 @@ struct stream_replica *stream_replica_new(const struct stream_replica_options *o
 	*replica = (struct stream_replica){.options = *options, .now = now, .needs_turn = true, .flush_at = MSEC_NEVER};
 	if (options->backlog_max == 0)
 		replica->options.backlog_max = STREAM_UNSYNCED_MAX;
-	if (options->copy_size == 0)
-		replica->options.copy_size = FETCH_BULK;
 	list_init(&replica->fetches);
 	stream_repair_restart(replica);
 	group_annex_attach(options->group, &ops, replica);
@@ -381,7 +381,7 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall)
 
 msec stream_replica_deadline(const struct stream_replica *replica)
 {
-	msec due = msec_min(replica->flush_at, replica->announce_at);
+	msec due = msec_min(replica->flush_at, msec_min(replica->announce_at, replica->pace_at));
 
 	if (replica->needs_turn)
 		return replica->now;
@@ -455,5 +455,6 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.to_copy = gap.end - gap.first,
 		.damaged = ranges_size(&replica->damaged),
 		.lost = ranges_next(&replica->lost, 0),
-		.backlog = replica->backlog_bytes};
+		.backlog = replica->backlog_bytes,
+		.slows_publishers = replica->pace_at != MSEC_NEVER};
 }

@@ -25,7 +25,6 @@ struct stream_replica_options { /* the pointers are borrowed */
 	void *disk_self;
 	struct stream_retention retention; /* a new stream gets the longest that its voters have configured */
 	size_t backlog_max; /* 0: STREAM_UNSYNCED_MAX */
-	size_t copy_size; /* bytes to request from another replica at once; 0: as many as a frame allows */
 };
 
 struct stream_replica *stream_replica_new(const struct stream_replica_options *options, msec now);
@@ -72,6 +71,7 @@ struct stream_replica_status {
 	uint64_t damaged; /* retained records that the journal cannot read */
 	struct range lost; /* the first of these that no voter has; empty: none */
 	size_t backlog; /* bytes */
+	bool slows_publishers; /* so that another replica can catch up */
 };
 
 struct stream_replica_status stream_replica_status(const struct stream_replica *replica);

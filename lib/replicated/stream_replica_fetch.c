@@ -1,7 +1,7 @@
 /*
  * stream_replica_fetch.c - finds a record in the backlog, in the journal, or at the other replicas, one after another.
  *
- *      NEW <--> READING --(unreadable)--> SEARCHING <--> ASKING;  each may lead to DONE
+ *      NEW --> READING --(unreadable)--> SEARCHING <--> ASKING;  each may lead to DONE
  */
 #include "base/backoff.h"
 #include "base/minmax.h"
@@ -52,7 +52,7 @@ static void read_backlog(const struct stream_replica *replica, struct record_fet
 	const struct unsynced_batch *batch;
 
 	while ((batch = stream_replica_backlog_at(replica, fetch->end)) && batch->range.first <= fetch->end &&
-		fetch->page.size + blob_size(batch->page) <= MIB + fetch->enough)
+		fetch->page.size + blob_size(batch->page) <= fetch->size)
 		add_page(fetch, blob_bytes(batch->page), UINT64_MAX);
 }
 
@@ -60,10 +60,10 @@ static void look_here(struct stream_replica *replica, struct record_fetch *fetch
 {
 	struct stream_disk_status disk = stream_replica_disk(replica);
 
-	if (fetch->end < disk.synced) {
+	if (fetch->offset < disk.synced) {
 		fetch->phase = FETCH_IS_READING;
 		*(struct record_fetch **)queue_put(&replica->reading, sizeof(struct record_fetch *)) = fetch;
-		replica->options.disk->read(replica->options.disk_self, fetch->end);
+		replica->options.disk->read(replica->options.disk_self, fetch->offset, fetch->size);
 		return;
 	}
 	const struct unsynced_batch *later = stream_replica_backlog_at(replica, fetch->offset);
@@ -79,21 +79,15 @@ static void look_here(struct stream_replica *replica, struct record_fetch *fetch
 
 static void on_read(struct stream_replica *replica, struct record_fetch *fetch, const struct stream_disk_read *read)
 {
-	uint64_t offset = fetch->end;
-
 	if (read->page) {
 		add_page(fetch, blob_bytes(read->page), UINT64_MAX);
-		ranges_remove(&replica->damaged, offset, fetch->end);
-		ranges_remove(&replica->lost, offset, fetch->end);
-	} else {
-		ranges_add(&replica->damaged, u64_max(offset, replica->retained.first), read->end);
-	}
-	if (read->page ? fetch->page.size < fetch->enough : fetch->offset < replica->retained.first)
-		fetch->phase = FETCH_IS_NEW;
-	else if (fetch->page.size > 0)
+		ranges_remove(&replica->damaged, fetch->offset, fetch->end);
+		ranges_remove(&replica->lost, fetch->offset, fetch->end);
 		finish(fetch, FETCH_READ);
-	else
+	} else {
+		ranges_add(&replica->damaged, u64_max(fetch->offset, replica->retained.first), read->end);
 		on_unreadable(fetch, read->end);
+	}
 }
 
 /* ---- other replicas ---- */
@@ -144,7 +138,7 @@ static void ask_next(struct stream_replica *replica, struct record_fetch *fetch)
 	fetch->timeout_at = replica->now + replica->patience;
 	id_table_put(&fetch->asked, source, fetch);
 	stream_replica_send(replica, source,
-		&(struct stream_peer_message){STREAM_PEER_FETCH, .offset = fetch->offset, .number = fetch->enough});
+		&(struct stream_peer_message){STREAM_PEER_FETCH, .offset = fetch->offset, .number = fetch->size});
 }
 
 static void on_answer(struct stream_replica *replica, struct record_fetch *fetch, const struct id *from,
@@ -174,6 +168,7 @@ static void answer_peer(struct stream_replica *replica, const struct record_fetc
 	else if (fetch->outcome == FETCH_MISSING)
 		answer = (struct stream_peer_message){STREAM_PEER_MISSING, .offset = fetch->offset, .number = fetch->end};
 	stream_replica_send(replica, &fetch->requester, &answer);
+	stream_voters_inform(replica, &fetch->requester); /* a copy then follows the end of the stream */
 }
 
 void stream_fetch_on_message(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message)
@@ -185,7 +180,7 @@ void stream_fetch_on_message(struct stream_replica *replica, const struct id *fr
 			stream_fetch_start(replica,
 				&(struct record_fetch){.done = answer_peer,
 					.offset = offset,
-					.enough = u64_min(message->number, FETCH_BULK),
+					.size = u64_min(message->number, FETCH_BULK),
 					.is_local = true,
 					.requester = *from});
 		return;
@@ -235,6 +230,7 @@ void stream_fetch_start(struct stream_replica *replica, const struct record_fetc
 	struct record_fetch *fetch = memory_copy(request, sizeof *request);
 
 	fetch->end = fetch->offset;
+	fetch->size = u64_max(fetch->size, MIB);
 	list_append(&replica->fetches, &fetch->link);
 	replica->fetch_count++;
 	replica->needs_turn = true;

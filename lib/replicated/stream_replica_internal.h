@@ -16,7 +16,7 @@
 #include "replicated/stream_peer_wire.h"
 #include "replicated/stream_replica.h"
 
-#define FETCH_BULK (2u * MIB + 512 * KIB) /* bytes; with one more read, the page still fits in a frame */
+#define FETCH_BULK (3u * MIB + 512 * KIB) /* bytes; the page must fit in a frame */
 
 struct unsynced_batch {
 	struct range range;
@@ -35,7 +35,7 @@ struct record_fetch {
 	/* The request. `done` runs during a turn, and the fetch is freed afterwards. */
 	void (*done)(struct stream_replica *replica, const struct record_fetch *fetch);
 	uint64_t offset;
-	size_t enough; /* bytes after which no further read is started */
+	size_t size; /* about the most bytes to return; raised to 1 MiB */
 	bool is_local; /* no other replica is asked */
 	struct id requester; /* this and the ticket are for `done` */
 	uint64_t ticket;
@@ -75,6 +75,8 @@ struct stream_replica {
 	msec announce_at;
 	struct stream_gate gate;
 	bool is_proposing;
+	bool is_paced; /* it holds its proposals back, so that another replica can catch up */
+	msec pace_at; /* when that changes next; MSEC_NEVER: no replica needs it */
 	msec propose_at, transfer_at; /* not before */
 
 	struct list fetches;
@@ -85,6 +87,7 @@ struct stream_replica {
 
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;
+	uint64_t copied; /* records */
 	msec scan_started_at;
 	uint64_t scan_end; /* of the present pass */
 };
@@ -103,6 +106,7 @@ void stream_replica_send(struct stream_replica *replica, const struct id *peer, 
 /* stream_replica_voters.c */
 void stream_voters_on_status(struct stream_replica *replica, msec now, const struct id *from,
 	const struct stream_peer_status *status);
+void stream_voters_inform(struct stream_replica *replica, const struct id *peer); /* sends our status in the next turn */
 void stream_voters_turn(struct stream_replica *replica);
 
 /* stream_replica_fetch.c */

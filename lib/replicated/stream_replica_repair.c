@@ -21,6 +21,7 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 	bool leaves_hole = fetch->outcome == FETCH_MISSING && disk.synced == fetch->offset && disk.written == fetch->offset;
 
 	stream_replica_append(replica, buffer_bytes(&fetch->page));
+	replica->copied += stream_replica_disk(replica).written - disk.written;
 	if (leaves_hole) {
 		replica->options.disk->set_end(replica->options.disk_self, fetch->end);
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
@@ -71,7 +72,7 @@ static void continue_repair(struct stream_replica *replica)
 		replica->repair = (struct repair_job){.due = replica->now + REPAIR_PAUSE};
 	else
 		start(replica, &replica->repair,
-			&(struct record_fetch){.done = finish_repair, .offset = offset, .enough = replica->options.copy_size});
+			&(struct record_fetch){.done = finish_repair, .offset = offset, .size = FETCH_BULK});
 }
 
 /* A pass has a fixed end, because publishers may be faster than the scan. */
@@ -105,7 +106,7 @@ void stream_repair_turn(struct stream_replica *replica)
 		start(replica, &replica->copy,
 			&(struct record_fetch){.done = finish_copy,
 				.offset = stream_replica_gap(replica).first,
-				.enough = replica->options.copy_size});
+				.size = FETCH_BULK});
 	if (replica->now >= repair_due(replica))
 		continue_repair(replica);
 	if (replica->now >= replica->scan.due)

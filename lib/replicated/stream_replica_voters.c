@@ -3,12 +3,18 @@
  *
  * If all voters report, both bounds on the time are the median of their clocks. With fewer, records get the upper bound and
  * expire by the lower one, so that a wrong clock on a minority can only delay a deletion.
+ *
+ * Publishers at full speed are as fast as a copy, which would then never end. While a copy is less than twice as fast as the
+ * stream, all replicas therefore hold their proposals back for half of the time.
  */
 #include "base/minmax.h"
+#include "groups/group_role.h"
 #include "replicated/stream_replica_internal.h"
 
 #define PROPOSE_EVERY 100 /* msec */
 #define TRANSFER_EVERY 3000 /* msec */
+#define PACE_SLICE 250 /* msec */
+#define PACE_SAMPLE 1000 /* msec over which the speeds are compared, at least */
 #define FUTURE_MARGIN 2000 /* msec by which a record's time may be ahead without a correction */
 
 struct replica_peer {
@@ -16,6 +22,11 @@ struct replica_peer {
 	msec heard_at; /* MSEC_NEVER: there is no status yet */
 	uint64_t informed; /* the incarnation to which we have sent our status; 0: none */
 	bool is_connected;
+	bool is_outpaced; /* between the last two samples */
+	struct pace_sample {
+		msec at;
+		uint64_t copied, end; /* the peer's count, and our end of the stream */
+	} sample;
 };
 
 /* The voters whose status is recent. */
@@ -40,6 +51,20 @@ static struct replica_peer *peer_of(struct stream_replica *replica, const struct
 	return peer;
 }
 
+static void compare_speeds(struct replica_peer *peer, struct pace_sample sample)
+{
+	uint64_t copied = sample.copied - u64_min(sample.copied, peer->sample.copied);
+
+	peer->is_outpaced = peer->heard_at != MSEC_NEVER && copied > 0 && peer->sample.end + copied / 2 < sample.end;
+	peer->sample = sample;
+}
+
+void stream_voters_inform(struct stream_replica *replica, const struct id *peer)
+{
+	peer_of(replica, peer)->informed = 0;
+	replica->needs_turn = true;
+}
+
 void stream_voters_on_status(struct stream_replica *replica, msec now, const struct id *from,
 	const struct stream_peer_status *status)
 {
@@ -47,9 +72,13 @@ void stream_voters_on_status(struct stream_replica *replica, msec now, const str
 
 	if (peer->heard_at == MSEC_NEVER)
 		peer->informed = 0; /* our first message may have arrived before the peer knew our history */
+	if (peer->heard_at == MSEC_NEVER || now - peer->sample.at >= PACE_SAMPLE)
+		compare_speeds(peer, (struct pace_sample){now, status->copied, replica->retained.end});
 	peer->status = *status;
 	peer->heard_at = now;
 	stream_replica_learn(replica, (struct range){status->first, status->first});
+	if (group_annex_view(replica->options.group).needs_snapshot)
+		stream_replica_learn(replica, (struct range){0, status->end}); /* so that the next snapshot need not wait */
 }
 
 static void forget_disconnected(struct stream_replica *replica)
@@ -69,6 +98,8 @@ static void announce(struct stream_replica *replica)
 {
 	struct range gap = stream_replica_gap(replica);
 	const struct stream_peer_status status = {.first = replica->retained.first,
+		.end = replica->retained.end,
+		.copied = group_role(replica->options.group).preference == PREFER_OBSERVER ? 0 : replica->copied,
 		.wall = replica->wall,
 		.is_full = stream_replica_disk(replica).is_full,
 		.is_copying = gap.first < gap.end,
@@ -89,6 +120,20 @@ static void announce(struct stream_replica *replica)
 	forget_disconnected(replica);
 	replica->announced = status;
 	replica->announce_at = replica->now + HEALTH_PERIOD - replica->now % HEALTH_PERIOD; /* the group wakes then anyway */
+}
+
+static void pace(struct stream_replica *replica)
+{
+	msec time = msec_max(0, replica->now + replica->gate.clock_ahead); /* about the same on every replica */
+	bool is_needed = false;
+
+	for (size_t i = 0; i < replica->peers.count; i++) {
+		const struct replica_peer *peer = replica->peers.slot[i].value;
+
+		is_needed |= peer->is_outpaced && peer->status.is_copying && replica->now - peer->heard_at < HEALTH_PATIENCE;
+	}
+	replica->is_paced = is_needed && time / PACE_SLICE % 2 == 0;
+	replica->pace_at = is_needed ? replica->now + PACE_SLICE - time % PACE_SLICE : MSEC_NEVER;
 }
 
 /* ---- the quorum ---- */
@@ -184,6 +229,7 @@ void stream_voters_turn(struct stream_replica *replica)
 	struct annex_view view = group_annex_view(replica->options.group);
 
 	announce(replica);
+	pace(replica);
 	struct voter_poll poll = poll_voters(replica, &view);
 
 	/* Without a quorum, the gate stays as it is, and the group refuses commands. */

@@ -174,6 +174,16 @@ has_all_alone() { # N FILE
 	prints 5 mosaik-consume --as billing -c 1 orders
 }
 
+@test "the stored sample of a backup is restored" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/published-1.tar.gz" spool
+	export MOSAIK_NETWORK=stored
+	replica 1
+	backup restore "$BATS_TEST_DIRNAME/../stores/stream-backup-1.mosaik" --all
+	publish --data spool </dev/null
+	prints "2 3 4" read_all
+	prints "billing 1 1 1" stream failed
+}
+
 @test "the scan finds a record that no replica can read, and a backup fails there" {
 	replica 1
 	publish -m record
@@ -198,6 +208,39 @@ has_all_alone() { # N FILE
 	end TERM 1
 	[ "$exit_status" -eq 0 ]
 	prints "record-1 record-2" read_all
+}
+
+@test "each role works with its own permission only" {
+	mosaik-access init ca --enforce
+	for verb in serve write read work; do
+		(umask 077 && mosaik-access issue ca "$verb" --allow "$verb:stream/orders" >"$verb.host")
+	done
+	with() { MOSAIK_HOST_FILE=$PWD/$1.host "${@:2}"; }
+	run -77 with write mosaik-stream serve orders --keep all --data d1
+	with serve background mosaik-stream serve orders --keep all --lan --data d1 2>1.err
+	with write publish -m record
+	prints record with read read_all
+	prints record with work mosaik-consume --as billing -c 1 orders
+	with work stream rewind billing begin
+	with read backup save all.mosaik
+	run -77 with write backup save other.mosaik
+	run -77 with write backup restore all.mosaik orders
+	run -77 with read publish -m refused
+	run -77 with work stream trim 1
+	with serve stream trim 1
+}
+
+@test "a stream that requires tickets refuses publishers, consumers and backups without one" {
+	for name in issuer node client; do mosaik-key gen $name.key >/dev/null; done
+	for name in node client; do mosaik-key ticket issuer.key "$(mosaik-key pub $name.key)" >$name.jwt; done
+	replica 1 -i node.key --ticket node.jwt --require-ticket "$(mosaik-key pub issuer.key)"
+	publish -m secret -i client.key --ticket client.jwt
+	prints secret mosaik-consume --from begin -c 1 orders -i client.key --ticket client.jwt
+	run -77 mosaik-produce --replicated -m refused orders
+	run -77 mosaik-backup save all.mosaik
+	background mosaik-consume --from begin orders >refused 2>consumer.err
+	eventually grep -q ticket consumer.err
+	[ ! -s refused ]
 }
 
 @test "serve refuses a missing or unclear retention, and a store key" {

@@ -26,7 +26,7 @@ enum { BAD_DISK, MISCONFIGURED, SURVIVOR };
 
 static const char *const counter_name[STREAM_SIM_COUNTERS] = {"confirmations", "duplicates dropped", "records out of order",
 	"leaders", "snapshots installed", "steps with a full backlog", "torn writes", "patches", "losses reported",
-	"records expired", "refusals for disk space", "recoveries", "journals archived"};
+	"records expired", "refusals for disk space", "recoveries", "journals archived", "turns with slowed publishers"};
 
 static uint64_t below(struct stream_world *world, uint64_t bound)
 {
@@ -186,6 +186,8 @@ static const char *host_problem(const struct stream_world *world, const struct s
 	for (uint64_t offset = world->first; offset < host->journal.status.synced; offset++)
 		if (host->journal.value[offset] != world->value[offset])
 			return "a journal lacks a retained record";
+	if (stream_replica_status(host->replica).slows_publishers)
+		return "publishers are still slowed";
 	group_status(host->group, &status);
 	if (!id_equal(&status.state_hash, hash))
 		return "the states differ";
@@ -334,6 +336,8 @@ static void describe(const struct stream_host *host)
 	group_status(host->group, &group);
 	stream_sim_log(host, "role", group.role);
 	stream_sim_log(host, "voters", group.voters);
+	stream_sim_log(host, health_word(group.health.level), group.voters_up);
+	stream_sim_log(host, "in conflict", group.frozen);
 	stream_sim_log(host, "last index", group.log_last);
 	stream_sim_log(host, "position", group.position);
 	stream_sim_log(host, "synced", host->journal.status.synced);

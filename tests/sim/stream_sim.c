@@ -147,10 +147,10 @@ static void start(struct stream_host *host)
 						   .disk = &stream_sim_journal_ops,
 						   .disk_self = host,
 						   .retention = host->retention,
-						   .backlog_max = STREAM_SIM_BACKLOG,
-						   .copy_size = 400},
+						   .backlog_max = STREAM_SIM_BACKLOG},
 		world->now);
 	host->paused_until = 0;
+	host->hello_version = group_hello_version(host->group);
 }
 
 void stream_sim_crash(struct stream_host *host, msec downtime)
@@ -197,6 +197,7 @@ static void turn(struct stream_host *host)
 		group_tick(host->group, world->now);
 	take_outputs(host);
 	stream_replica_turn(host->replica, world->now, WALL_START + world->now + host->skew);
+	world->count[SEEN_PACING] += stream_replica_status(host->replica).slows_publishers;
 	while (stream_replica_next_event(host->replica, &event)) {
 		stream_sim_on_event(host, &event);
 		blob_drop(event.bytes);

@@ -5,6 +5,7 @@
 
 #include "access/host_certificate.h"
 #include "replica/log_state.h"
+#include "replicated/stream_query.h"
 #include "service/permit.h"
 #include "service/unit.h"
 
@@ -43,7 +44,8 @@ static bool was_refused(struct shop *shop)
 }
 
 /* The request travels with the proof if the client may send it early. */
-static void expect_verdict(const char *permission, struct client_request request, bool is_allowed)
+static void expect_verdict(const struct group_permit *permit, const char *permission, struct client_request request,
+	bool is_allowed)
 {
 	struct host_certificate certificate = certificate_with(permission ? permission : "");
 	struct shop shop = shop_closed();
@@ -55,7 +57,7 @@ static void expect_verdict(const char *permission, struct client_request request
 		.key = mesh_key(),
 		.is_key_public = true});
 	shop.group->state = log_state_new();
-	protect(shop.mesh, MEMBER, shop.group);
+	permit_set(shop.mesh->node[MEMBER].groups, group_id(shop.group), permit);
 	shop.mesh->node[CALLER].certificate = permission ? &certificate : NULL;
 	request.ticket = 1;
 	request.peer = shop.mesh->node[SECOND].id;
@@ -103,7 +105,41 @@ static void each_request_needs_its_verb(void **state)
 	(void)state;
 	for (size_t h = 0; h < sizeof hosts / sizeof *hosts; h++)
 		for (size_t r = 0; r < sizeof requests / sizeof *requests; r++)
-			expect_verdict(hosts[h].permission, requests[r].request, hosts[h].level >= requests[r].level);
+			expect_verdict(&(struct group_permit){target, .is_member_command = is_member_command},
+				hosts[h].permission, requests[r].request, hosts[h].level >= requests[r].level);
+}
+
+static void each_request_to_a_stream_needs_its_verb(void **state)
+{
+	enum { READ = 1, WRITE = 2, WORK = 4, SERVE = 8 };
+	static const char *const permission[] = {"read:stream/s", "write:stream/s", "work:stream/s", "serve:stream/s",
+		"peek:stream/s"};
+	static const struct group_permit permit = {{"stream", "s"}, stream_command_needs_serve,
+		.needs_read = stream_query_needs_read, .needs_work = stream_command_needs_work};
+	static const struct {
+		unsigned allowed;
+		struct stream_command command;
+		struct stream_query query;
+	} rows[] = {{WRITE | SERVE, .command.kind = STREAM_APPEND}, {WORK | SERVE, .command.kind = STREAM_PUT_GROUP},
+		{SERVE, .command = {STREAM_PUT_GROUP, .term = 2}}, {SERVE, .command.kind = STREAM_TRIM},
+		{SERVE, .command.kind = STREAM_RESTORE_BEGIN}, {READ | WRITE | WORK | SERVE, .query.kind = STREAM_QUERY_INFO},
+		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_RECORDS},
+		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_ITEMS}};
+
+	(void)state;
+	for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
+		struct client_request request = {.kind = rows[r].query.kind != 0 ? REQUEST_QUERY : REQUEST_PROPOSE};
+		struct buffer encoded = {0};
+
+		if (request.kind == REQUEST_QUERY)
+			stream_query_encode(&rows[r].query, &encoded);
+		else
+			stream_command_encode(&rows[r].command, &encoded);
+		request.bytes = buffer_bytes(&encoded);
+		for (size_t h = 0; h < sizeof permission / sizeof *permission; h++)
+			expect_verdict(&permit, permission[h], request, rows[r].allowed >> h & 1);
+		buffer_fini(&encoded);
+	}
 }
 
 static void a_client_sends_nothing_to_a_member_without_serve(void **state)
@@ -191,6 +227,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_request_needs_its_verb),
+		cmocka_unit_test(each_request_to_a_stream_needs_its_verb),
 		cmocka_unit_test(a_client_sends_nothing_to_a_member_without_serve),
 		cmocka_unit_test(a_peer_without_serve_bonds_in_neither_direction),
 		cmocka_unit_test(a_barred_peer_is_not_awaited_until_it_has_serve),

@@ -75,15 +75,27 @@ struct range stream_replica_gap(const struct stream_replica *replica)
 	return (struct range){first, u64_max(first, batch ? batch->range.first : replica->retained.end)};
 }
 
-static void add_to_backlog(struct stream_replica *replica, struct stream_batch batch, const struct stream_result *result)
+/* Returns a page with the records that the command has stored at these offsets. They are its last ones. */
+static struct blob *stored_page(const struct stream_command *command, struct range range)
 {
-	struct unsynced_batch added = {.range = {result->next - result->added, result->next}};
+	struct stream_batch batch = command->batch;
+	struct buffer page = {0};
 
-	if (stream_replica_backlog_at(replica, added.range.first))
+	if (command->kind == STREAM_RESTORE_PAGE) {
+		stream_page_clip(command->bytes, range, &page);
+		return blob_from_buffer(&page);
+	}
+	(void)stream_batch_clip(&batch, (struct range){batch.first + batch.count - (range.end - range.first), UINT64_MAX});
+	batch.first = range.first;
+	return stream_batch_to_page(&batch);
+}
+
+static void add_to_backlog(struct stream_replica *replica, const struct stream_command *command, struct range range)
+{
+	if (stream_replica_backlog_at(replica, range.first))
 		return; /* a fetched snapshot was older than the state that it replaced */
-	(void)stream_batch_clip(&batch, (struct range){batch.first + batch.count - result->added, UINT64_MAX});
-	batch.first = added.range.first;
-	added.page = stream_batch_to_page(&batch);
+	struct unsynced_batch added = {range, stored_page(command, range)};
+
 	*(struct unsynced_batch *)queue_put(&replica->backlog, sizeof added) = added;
 	replica->backlog_bytes += blob_size(added.page);
 	if (replica->served_term != 0)
@@ -148,12 +160,13 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 		result.kind != STREAM_APPLIED)
 		return;
 	replica->needs_turn = true;
+	replica->retained.end = replica->retained.first; /* the log has resumed, so later records need no copy */
 	stream_replica_learn(replica, (struct range){result.first, result.next});
 	if (command.kind == STREAM_RESTORE_BEGIN || command.kind == STREAM_START_RUN ||
 		raft_term(group_raft(replica->options.group)) != replica->served_term)
 		serve_in_term(replica, 0);
 	if (result.added > 0)
-		add_to_backlog(replica, command.batch, &result);
+		add_to_backlog(replica, &command, (struct range){result.next - result.added, result.next});
 	if (replica->served_term != 0 && command.kind == STREAM_PUT_GROUP)
 		emit(replica, (struct stream_event){.kind = STREAM_EVENT_GROUP, .bytes = blob_copy(encoded)});
 	if (replica->served_term != 0 && (command.kind == STREAM_TRIM || command.kind == STREAM_EXPIRE))
@@ -223,6 +236,7 @@ static void report_to_group(struct stream_replica *replica)
 	/* A member that has just moved here may forward old batches. They must not precede the run that `recover` starts. */
 	struct annex_status status = {.synced = disk.synced,
 		.refuses_entries = replica->backlog_bytes >= replica->options.backlog_max,
+		.holds_proposals = replica->is_paced,
 		.refuses_forwarded = !stream_replica_has_current_run(replica)};
 
 	if (disk.is_full)
@@ -245,23 +259,23 @@ static void claim_journal(struct stream_replica *replica)
 }
 
 /*
- * The Raft log has every acknowledged record after the snapshot, so the journal may be cut anywhere from there on. That removes
- * torn writes. After `recover`, which changes the incarnation, it also removes records whose offsets will be used again.
+ * The Raft log has every acknowledged record after the snapshot, so the journal is cut there. That removes torn writes, and
+ * records that the log lacks after `recover` or in a copied directory. Only a new replica keeps what it has copied so far.
  */
 static void open_journal(struct stream_replica *replica)
 {
 	const struct stream_replica_options *options = &replica->options;
 	struct stream_disk_status disk = stream_replica_disk(replica);
 	bool is_ours = disk.owner == group_annex_view(options->group).self.incarnation;
-	uint64_t snapshot_end = on_snapshot(replica);
+	bool is_new = !group_role(options->group).has_entries;
 	struct range damage;
 
 	while (options->disk->next_damage(options->disk_self, &damage))
 		ranges_add(&replica->damaged, damage.first, damage.end);
-	uint64_t end = is_ours ? ranges_next(&replica->damaged, snapshot_end).first : snapshot_end;
+	uint64_t end = is_new ? ranges_lowest(&replica->damaged, UINT64_MAX) : on_snapshot(replica);
 
 	ranges_remove(&replica->damaged, end, UINT64_MAX);
-	replica->needs_archive = !is_ours && !group_role(options->group).has_entries;
+	replica->needs_archive = is_new && !is_ours;
 	if (!replica->needs_archive && end < disk.written)
 		options->disk->set_end(options->disk_self, end);
 	if (!is_ours)
@@ -367,7 +381,7 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall)
 
 msec stream_replica_deadline(const struct stream_replica *replica)
 {
-	msec due = msec_min(replica->flush_at, replica->announce_at);
+	msec due = msec_min(replica->flush_at, msec_min(replica->announce_at, replica->pace_at));
 
 	if (replica->needs_turn)
 		return replica->now;
@@ -441,5 +455,6 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.to_copy = gap.end - gap.first,
 		.damaged = ranges_size(&replica->damaged),
 		.lost = ranges_next(&replica->lost, 0),
-		.backlog = replica->backlog_bytes};
+		.backlog = replica->backlog_bytes,
+		.slows_publishers = replica->pace_at != MSEC_NEVER};
 }

@@ -71,6 +71,7 @@ struct stream_replica_status {
 	uint64_t damaged; /* retained records that the journal cannot read */
 	struct range lost; /* the first of these that no voter has; empty: none */
 	size_t backlog; /* bytes */
+	bool slows_publishers; /* so that another replica can catch up */
 };
 
 struct stream_replica_status stream_replica_status(const struct stream_replica *replica);

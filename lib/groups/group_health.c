@@ -17,9 +17,11 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/minmax.h"
+#include "raft/raft_tuning.h"
 #include "wire/cbor.h"
 #include "wire/skill.h"
 
+#define SPACE_LOW (16u << 20) /* bytes; the write-ahead log hides a full disk until its next checkpoint */
 #define RECHECK_DELAY 100 /* msec from a message of a member that does not count until it is judged again */
 #define SETS 4            /* the incoming and outgoing voters of the committed and of the latest configuration */
 #define SPARE_HOSTS 64    /* host names of former peers that are kept before the table is pruned */
@@ -575,7 +577,10 @@ void group_health_tick(struct group *group)
 
 void group_set_disk(struct group *group, const struct group_disk *disk)
 {
+	bool is_low = disk->is_full || (disk->is_measured && disk->free < SPACE_LOW);
+
 	group->health.disk = *disk;
+	raft_autopilot_set_space(group->raft, is_low ? RAFT_SPACE_LOW : RAFT_SPACE_AMPLE);
 }
 
 const struct group_disk *group_disk(const struct group *group)

@@ -243,28 +243,37 @@ static void grow(const struct raft *raft, struct plan *plan)
 	}
 }
 
+static bool has_failed_probe(const struct raft *raft, const struct member *member)
+{
+	return raft_leader_match(raft, member) < raft->probe &&
+		raft->now - raft->probed_at >= raft->options.timing.election_timeout;
+}
+
 /*
- * Which voter is dropped from an even number. The highest value goes first: ended, silent, not connected, reluctant,
- * any other. Of equals the last id goes. The leader itself goes last.
+ * Which voter is dropped from an even number. The highest value goes first: ended, silent, not connected, unable to write,
+ * short of space, reluctant, any other. Of equals the last id goes. A healthy leader goes last.
  */
 static unsigned expendable(const struct raft *raft, const struct member *member)
 {
 	const struct peer *peer = raft_find(raft, member);
 
-	if (raft_is_self(raft, member))
-		return 0;
 	if (raft_is_dead(raft, member))
-		return 5;
+		return 7;
 	if (is_silent(raft, member))
-		return 4;
+		return 6;
 	if (!is_live(raft, member))
-		return 3;
+		return 5;
+	if (has_failed_probe(raft, member))
+		return 4;
+	if (raft_is_self(raft, member))
+		return raft->space == RAFT_SPACE_LOW ? 3 : 0;
 	return peer && peer->preference == PREFER_RELUCTANT ? 2 : 1;
 }
 
 /*
  * A drained voter waits as an observer until another voter has the data on disk (groups/group_drain.h). Returns the place of
- * the only such voter in the target, which must then stay even at the leader's expense, or VOTERS_MAX.
+ * the only such voter in the target, which must then stay even at the leader's expense, or VOTERS_MAX. Nor does a leader
+ * with little space give way to a voter without a disk.
  */
 static size_t last_on_disk(const struct raft *raft, const struct plan *plan)
 {
@@ -286,7 +295,7 @@ static size_t last_on_disk(const struct raft *raft, const struct plan *plan)
 			place = i;
 		}
 	}
-	return drained > 0 && copies == 1 ? place : VOTERS_MAX;
+	return (drained > 0 || raft->space == RAFT_SPACE_LOW) && copies == 1 ? place : VOTERS_MAX;
 }
 
 static void make_odd(const struct raft *raft, struct plan *plan)
@@ -375,7 +384,28 @@ static bool should_wait(struct raft *raft, const struct plan *plan)
 	return true;
 }
 
-static void consider(struct raft *raft)
+/*
+ * C9: a change cannot be withdrawn, and commits only if a quorum of the new voters can write. A full or stalled disk shows only
+ * when it is written to, so a smaller set must first store a NOOP.
+ */
+static bool awaits_probe(struct raft *raft, const struct plan *plan)
+{
+	size_t stored = 0;
+
+	if (!raft->options.durable || plan->count >= plan->before.count)
+		return false;
+	if (raft->probe == 0) {
+		raft_leader_noop(raft);
+		raft->probe = raft_log_last(&raft->log);
+		raft->probed_at = raft->now;
+	}
+	for (size_t i = 0; i < plan->count; i++)
+		stored += raft_leader_match(raft, &plan->target[i]) >= raft->probe;
+	return stored <= plan->count / 2;
+}
+
+/* Returns whether a change is waiting for the probe. */
+static bool consider(struct raft *raft)
 {
 	const struct raft_timing *timing = &raft->options.timing;
 	struct plan plan = {.before = raft_config_effective(raft)->incoming};
@@ -392,7 +422,7 @@ static void consider(struct raft *raft)
 		 */
 		stable = plan.before.count == 1 && raft->options.arbiter ? timing->heartbeat : timing->grow_stabilise;
 	else if (raft->changed_at != 0 && raft->now - raft->changed_at < 2 * timing->stabilise)
-		return;
+		return false;
 	find_ready(raft, &plan, stable);
 	replace_ended(raft, &plan);
 	replace_silent(raft, &plan);
@@ -400,8 +430,12 @@ static void consider(struct raft *raft)
 	grow(raft, &plan);
 	make_odd(raft, &plan);
 	joint.incoming = target_of(raft, &plan);
-	if (!voters_equal(&joint.incoming, &joint.outgoing) && is_allowed(raft, &plan) && !should_wait(raft, &plan))
-		raft_leader_configure(raft, &joint);   /* C2 */
+	if (voters_equal(&joint.incoming, &joint.outgoing) || !is_allowed(raft, &plan) || should_wait(raft, &plan))
+		return false;
+	if (awaits_probe(raft, &plan))
+		return true;
+	raft_leader_configure(raft, &joint);   /* C2 */
+	return false;
 }
 
 /* E10, C4: hands over if somebody else should lead. true: the transfer was asked for. */
@@ -440,6 +474,11 @@ void raft_autopilot_tick(struct raft *raft)
 		raft_config_index(raft) > raft->commit || configuration_is_joint(raft_config_effective(raft)))
 		return;
 	forget_declarations(raft);
-	if (!hand_over(raft) && !raft->is_hollow)
-		consider(raft);
+	if (hand_over(raft) || raft->is_hollow || !consider(raft))
+		raft->probe = 0;
+}
+
+void raft_autopilot_set_space(struct raft *raft, enum raft_space space)
+{
+	raft->space = space;
 }

@@ -26,6 +26,7 @@
 #include "base/rng.h"
 #include "base/table.h"
 #include "raft/raft.h"
+#include "raft/raft_tuning.h"
 #include "raft/raft_wire.h"
 
 #define RAFT_WINDOW_MESSAGES 64              /* appends in flight to one follower, */
@@ -160,6 +161,7 @@ struct raft {
 	bool persisting;
 	uint64_t persisting_to;      /* the PERSIST under way makes entries up to here durable, unless they are overwritten */
 	msec persisting_since;
+	enum raft_space space;
 
 	enum raft_role role;         /* RAFT_LEARNER is never stored here: see raft_role */
 	struct member leader;        /* none: unknown, or its connection is over */
@@ -191,6 +193,8 @@ struct raft {
 	uint64_t urgent;             /* leader: the newest entry that is no command */
 	msec autopilot_at;
 	msec shrinking_since;        /* since then the group could have fewer voters; MSEC_NEVER: it could not */
+	uint64_t probe;              /* index of the NOOP that tests the disks before the voters shrink; 0: none */
+	msec probed_at;
 	msec changed_at;             /* when a configuration was last committed in this term; 0: never */
 	size_t uncommitted_bytes;
 	uint64_t round;              /* never reset: a round is never reused in this life */
@@ -323,6 +327,7 @@ void raft_leader_tick(struct raft *raft);
 void raft_leader_flush(struct raft *raft);
 void raft_leader_committed(struct raft *raft, uint64_t before);
 void raft_leader_advance(struct raft *raft);
+uint64_t raft_leader_match(const struct raft *raft, const struct member *member);   /* the last index that it has stored */
 void raft_leader_beat(struct raft *raft);            /* a heartbeat to everybody */
 void raft_leader_configure(struct raft *raft, const struct configuration *configuration);
 enum error raft_leader_message(struct raft *raft, struct peer *from, const struct raft_message *message);

@@ -35,6 +35,7 @@ void raft_leader_begin(struct raft *raft)
 	raft->leader_since = raft->now;
 	raft->autopilot_at = raft->now + AUTOPILOT_FIRST;
 	raft->changed_at = 0;
+	raft->probe = 0;
 	raft->shrinking_since = MSEC_NEVER;
 	raft->tell_at = raft->bundle_at = raft->knock_at = MSEC_NEVER;
 	raft->urgent = 0;   /* the NOOP below sets it */
@@ -101,7 +102,7 @@ void raft_leader_configure(struct raft *raft, const struct configuration *config
 
 /* ---- commit ---- */
 
-static uint64_t match_of(const struct raft *raft, const struct member *member)
+uint64_t raft_leader_match(const struct raft *raft, const struct member *member)
 {
 	const struct peer *peer;
 
@@ -115,8 +116,10 @@ static uint64_t match_of(const struct raft *raft, const struct member *member)
 void raft_leader_advance(struct raft *raft)
 {
 	/* B5: the configuration that counts is the one in force at the end of the log. A joint one needs both majorities. */
-	uint64_t agreed = raft_config_quorum(raft, raft_config_effective(raft), match_of);
+	uint64_t agreed = raft_config_quorum(raft, raft_config_effective(raft), raft_leader_match);
 
+	if (raft->probe != 0)
+		raft->autopilot_at = raft->now;
 	/*
 	 * 3.6.2, figure 8: a leader counts copies only for entries of its own term. Earlier entries
 	 * are committed with them.

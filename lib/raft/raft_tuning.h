@@ -1,5 +1,5 @@
 /*
- * raft_tuning.h - timing that each member chooses for itself. Members of one group may differ in it.
+ * raft_tuning.h - settings of a single member. Members of one group may differ in them.
  */
 #ifndef RAFT_RAFT_TUNING_H
 #define RAFT_RAFT_TUNING_H
@@ -14,5 +14,9 @@ extern const struct raft_timing raft_timing_wan;
 
 /* Sets the factor by which a reluctant member multiplies its election timeout, from 2 to RAFT_RELUCTANCE_MAX. */
 void raft_election_set_reluctance(struct raft *raft, unsigned factor);
+
+enum raft_space { RAFT_SPACE_AMPLE, RAFT_SPACE_LOW };
+/* Reports the free disk space. When the voters shrink, a leader with little space gives up its own vote first. */
+void raft_autopilot_set_space(struct raft *raft, enum raft_space space);
 
 #endif

@@ -553,9 +553,40 @@ static void c1_nothing_is_changed_before_the_noop_is_committed(void **state)
 	lone_free(l);
 }
 
+static void c9_the_last_voter_is_one_that_can_write(void **state)
+{
+	enum { LEADER_STALLS, FOLLOWER_STALLS, LEADER_IS_LOW, FAULTS };
+
+	(void)state;
+	for (int fault = 0; fault < FAULTS; fault++) {
+		struct cluster *c = cluster_new(3, 3);
+		size_t leader, other;
+
+		cluster_run(c, 100);
+		c->options.durable = true;
+		for (size_t n = 0; n < 3; n++) {
+			cluster_crash(c, n, true);
+			cluster_restart(c, n);
+		}
+		leader = cluster_elect(c, NOBODY);
+		other = (leader + 1) % 3;
+		cluster_run(c, 100);
+		c->node[leader].disk_held = fault == LEADER_STALLS;
+		c->node[other].disk_held = fault == FOLLOWER_STALLS;
+		raft_autopilot_set_space(c->node[leader].raft, fault == LEADER_STALLS ? RAFT_SPACE_AMPLE : RAFT_SPACE_LOW);
+		raft_leave(c->node[(leader + 2) % 3].raft, c->now);
+		cluster_run(c, 8000);
+		leader = fault == FOLLOWER_STALLS ? leader : other;
+		assert_true(all_vote(c, leader, &leader, 1));
+		cluster_write(c, "after");
+		cluster_free(c);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(c9_the_last_voter_is_one_that_can_write),
 		cmocka_unit_test(one_grows_to_three_at_once),
 		cmocka_unit_test(two_members_are_one_voter_and_a_standby),
 		cmocka_unit_test(two_copies_if_wanted),

@@ -24,6 +24,7 @@
 #include "cmd/session/session_stats.h"
 #include "cmd/options/shared_key.h"
 #include "groups/group_role.h"
+#include "groups/incarnation.h"
 #include "locks/lock_list.h"
 #include "locks/lock_state.h"
 #include "node/known_stores.h"
@@ -120,7 +121,8 @@ static void prepare(struct participant *participant, msec now, struct async_open
 		.preference = wanted->preference, .expect = wanted->expect, .join_only = wanted->join_only,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
 		.always_merges = wanted->is_lock_group,
-		.durable = wanted->data != NULL, .incarnation = participant_random(), .seed = participant_random()};
+		.durable = wanted->data != NULL, .incarnation = incarnation_tagged(participant_random()),
+		.seed = participant_random()};
 
 	options.terms = participant_terms(participant->session->common, wanted);
 	options.arbiter = options.durable ? NULL : runtime_arbiter(participant->session->runtime);

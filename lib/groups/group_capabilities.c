@@ -13,6 +13,7 @@
 #include "groups/group_internal.h"
 
 #include "base/memory.h"
+#include "groups/incarnation.h"
 #include "wire/skill.h"
 
 /*
@@ -64,7 +65,8 @@ static uint64_t shared_by(const struct group *group, const struct voters *voters
 
 	for (size_t i = 0; i < voters->count; i++)
 		if (!id_equal(&voters->member[i].peer, &group->self.peer))
-			skills &= recorded(group, &voters->member[i].peer, ASSUMED);
+			skills &= recorded(group, &voters->member[i].peer,
+				incarnation_is_tagged(voters->member[i].incarnation) ? INCARNATION_SKILLS : ASSUMED);
 	return skills;
 }
 

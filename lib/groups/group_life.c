@@ -8,6 +8,7 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
+#include "groups/incarnation.h"
 #include "raft/raft_tuning.h"
 #include "base/memory.h"
 
@@ -179,6 +180,8 @@ void group_reborn(struct group *group, const struct id *lineage)
 	do
 		group->self.incarnation = rng_next(&group->rng);
 	while (group->self.incarnation == 0);
+	if (incarnation_is_tagged(group->options.incarnation))
+		group->self.incarnation = incarnation_tagged(group->self.incarnation);
 	store_rebirth(group, &kept);
 	group_raft_start(group, NULL);
 	forget_leader(group);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "groups/incarnation.h"
 #include "groups/lineage_id.h"
 #include "replica/snapshot.h"
 #include "raft/raft.h"
@@ -110,8 +111,8 @@ static struct persist *make_request(const struct raft *raft, const struct recove
 	request->hard.term = raft_term(raft) + 1;   /* the snapshot may have a later term than the hard state */
 	request->hard.had_three = image->hard.had_three;
 	do
-		request->hard.incarnation = rng_next(&rng);
-	while (request->hard.incarnation == 0 || request->hard.incarnation == image->hard.incarnation);
+		request->hard.incarnation = incarnation_tagged(rng_next(&rng));
+	while (request->hard.incarnation == image->hard.incarnation);
 	request->truncate_from = leftover_of(raft, image);
 	append_configuration(raft, from, &request->hard, &input->peer, request);
 	return request;

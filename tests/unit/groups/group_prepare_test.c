@@ -8,6 +8,7 @@
 #include "collections/pqueue_stamp.h"
 #include "collections/pqueue_wire.h"
 #include "groups/client_sessions.h"
+#include "groups/group_internal.h"
 #include "wire/cbor.h"
 
 static struct state new_queue(void)
@@ -173,9 +174,73 @@ static void a_claim_that_two_members_stamp_has_one_token(void **unused)
 	cluster_fini(&c);
 }
 
+static void a_voter_that_is_down_knows_stamps_if_its_incarnation_is_tagged(void **unused)
+{
+	const uint64_t stored[] = {UINT64_C(0x1234567890a5a105), UINT64_C(0x1234567890a5a104)};
+
+	(void)unused;
+	for (size_t is_tagged = 0; is_tagged < 2; is_tagged++) {
+		struct cluster c;
+
+		cluster_init_empty(&c, 3);
+		c.new_state = new_queue;
+		c.node[2].disk.hard.incarnation = stored[is_tagged];
+		for (size_t n = 0; n < 3; n++) {
+			c.node[n].durable = true;
+			c.node[n].expect = 3;
+			cluster_start(&c, n);
+		}
+		push(&c, 0, "job");
+		for (size_t n = 0; n < 3; n++)
+			cluster_stop(&c, n);
+		for (size_t n = 0; n < 2; n++)
+			cluster_start(&c, n);
+		CLUSTER_UNTIL(&c, are_together(&c), 5000);
+		assert_int_equal(claim(&c, 0)->position > PQUEUE_WALL_MIN * PQUEUE_SERIALS_PER_MSEC, is_tagged);
+		cluster_fini(&c);
+	}
+}
+
+/* The sample is a stored format; never change it. */
+static void a_stored_pause_notice_delays_claims_after_a_restart(void **unused)
+{
+	static const uint8_t notice[] = {0x82, 0x00, 0x1b, 0x00, 0x00, 0x01, 0x8b, 0xcf, 0xe5, 0xb6, 0x20};
+	const msec served_until = 20000; /* the time in the notice, by the cluster's clock */
+	struct cluster c;
+
+	(void)unused;
+	start_apart(&c);
+	push(&c, 0, "job");
+	cluster_run(&c, served_until - GROUP_RIVAL_MARGIN - c.now);
+	group_tick(c.node[0].group, c.now);
+	group_note_rival(c.node[0].group);
+	push(&c, 0, "other");
+	cluster_run(&c, 100);
+	cluster_stop(&c, 0);
+
+	const struct disk *disk = &c.node[0].disk;
+	size_t notices = 0;
+
+	for (size_t i = 0; i < disk->count; i++) {
+		if (disk->entry[i].head.kind != ENTRY_SESSION_EXPIRE)
+			continue;
+		assert_true(bytes_equal(blob_bytes(disk->entry[i].payload), bytes_of(notice, sizeof notice)));
+		notices++;
+	}
+	assert_int_equal(notices, 1);
+	cluster_start(&c, 0);
+	cluster_run(&c, served_until + LEASE_DURATION - 100 - c.now);
+	assert_int_equal(claim(&c, 0)->reason, ERROR_BUSY);
+	cluster_run(&c, 200);
+	assert_int_equal(claim(&c, 0)->reason, OK);
+	cluster_fini(&c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_stored_pause_notice_delays_claims_after_a_restart),
+		cmocka_unit_test(a_voter_that_is_down_knows_stamps_if_its_incarnation_is_tagged),
 		cmocka_unit_test(no_member_grants_a_lease_until_those_of_a_discarded_history_have_ended),
 		cmocka_unit_test(an_empty_history_delays_no_job),
 		cmocka_unit_test(a_claim_that_two_members_stamp_has_one_token),

@@ -74,6 +74,8 @@ int store_meta_pages_fit(const char *path);
  * would overwrite it.
  */
 int store_free_pages(MDB_txn *txn, size_t *out);
+/* MDB_CORRUPTED if the table of free pages is that of an earlier transaction. The store must have an owner. */
+int store_free_table_fits(MDB_txn *txn);
 /*
  * Maps the file again, so that the pages that were read no longer count as resident. No transaction may be active, and every
  * pointer into the file becomes invalid. After an error the environment can only be closed.

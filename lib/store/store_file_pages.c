@@ -134,6 +134,15 @@ int store_free_pages(MDB_txn *txn, size_t *out)
 	return error == MDB_NOTFOUND ? 0 : error;
 }
 
+/* Each transaction replaces the root page, and lists the old one under its own id. */
+int store_free_table_fits(MDB_txn *txn)
+{
+	size_t newest;
+	int error = store_last_index(txn, STORE_FREE_TABLE, &newest);
+
+	return error == 0 && newest != mdb_txn_id(txn) ? MDB_CORRUPTED : error;
+}
+
 int store_release_pages(struct store_file *file)
 {
 	file->map_uses = 0;

@@ -266,6 +266,8 @@ static enum store_finding check_free_pages(struct store_reading *reading)
 	size_t free_pages;
 	int error = store_free_pages(reading->txn, &free_pages);
 
+	if (error == 0)
+		error = store_free_table_fits(reading->txn);
 	return error == 0 ? FOUND : fault(reading, error);
 }
 
@@ -274,6 +276,8 @@ static enum store_finding check_emptiness(struct store_reading *reading)
 {
 	const MDB_dbi table[] = {reading->file->log, reading->file->chunk, reading->file->state};
 
+	if (mdb_txn_id(reading->txn) > 1)
+		return BROKEN;   /* only the first transaction leaves the tables empty, so the root is stale */
 	for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
 		MDB_stat about;
 		int error = mdb_stat(reading->txn, table[i], &about);

@@ -1,6 +1,7 @@
 /*
  * store_test.c - what a store promises it still has after it was opened again; what is damaged is set aside.
  */
+#include "store/store_judge.h"
 #include "store_bench.h"
 
 static void a_new_store_is_empty(void **state)
@@ -274,9 +275,54 @@ static void a_life_begins_anew(void **state)
 	bench_fini(&bench);
 }
 
+/* Points one root of the newest meta page at each other page. Returns how many of these the reader accepts. */
+static size_t count_accepted_roots(const char *path, off_t root_at)
+{
+	const off_t page = sysconf(_SC_PAGESIZE), transaction_at = 144;
+	const struct id group = group_id(), peer = id_hash(bytes_of_text("me"));
+	int fd = open(path, O_RDWR);
+	uint64_t transaction[2], root;
+	size_t accepted = 0;
+	char directory[256];
+
+	snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(path, '/') - path), path);
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(pread(fd, &transaction[i], sizeof root, i * page + transaction_at), sizeof root);
+	root_at += transaction[1] > transaction[0] ? page : 0;
+	assert_int_equal(pread(fd, &root, sizeof root, root_at), sizeof root);
+	for (uint64_t other = 2; other < (uint64_t)(lseek(fd, 0, SEEK_END) / page); other++) {
+		enum store_read verdict = STORE_READ_DAMAGED;
+
+		assert_int_equal(pwrite(fd, &other, sizeof other, root_at), sizeof other);
+		assert_int_equal(store_judge(directory, &group, &peer, &verdict), 0);
+		assert_true(other != root || verdict == STORE_READ_WHOLE);
+		accepted += other != root && verdict != STORE_READ_DAMAGED;
+	}
+	assert_int_equal(pwrite(fd, &root, sizeof root, root_at), sizeof root);
+	close(fd);
+	return accepted;
+}
+
+static void a_root_that_points_to_a_stale_page_is_damage(void **state)
+{
+	const off_t free_root_at = 80, main_root_at = 128;
+	struct bench bench;
+	char path[256];
+
+	(void)state;
+	bench_init(&bench);
+	put_entries(&bench, 1, 3, 1);
+	bench_close(&bench);
+	data_path(&bench, path);
+	assert_int_equal(count_accepted_roots(path, main_root_at), 0);
+	assert_int_equal(count_accepted_roots(path, free_root_at), 0);
+	bench_fini(&bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_root_that_points_to_a_stale_page_is_damage),
 		cmocka_unit_test(a_new_store_is_empty),
 		cmocka_unit_test(what_was_answered_is_there_again),
 		cmocka_unit_test(the_commit_hint_is_written_while_idle_and_at_close),

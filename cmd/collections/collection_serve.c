@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "cmd/collections/serve_lines.h"
 #include "cmd/collections/subcommands.h"
+#include "cmd/member/known_stores_file.h"
 #include "cmd/values/values.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/lock_service.h"
@@ -41,6 +42,7 @@ struct serve {
 	struct collection_shape shape;
 	struct session session;
 	struct lock_service *locks;   /* NULL: this node is no lock server */
+	struct known_stores_file known;
 	struct store_replica *replica;
 	size_t count;
 	struct serve_lines *lines;         /* NULL: stdin is not read */
@@ -174,6 +176,8 @@ static void turn(void *self, msec now)
 	if (serve->lines)
 		turn_lines(serve, now);
 	lock_service_turn(serve->locks, now);
+	if (!serve->session.leaving)
+		known_stores_file_turn(&serve->known, now);
 	for (size_t i = 0; i < serve->count; i++) {
 		ask_if_ready(&serve->replica[i], now);
 		participant_turn(&serve->replica[i].participant, now);
@@ -207,6 +211,7 @@ static void closing(void *self)
 {
 	struct serve *serve = self;
 
+	known_stores_file_close(&serve->known);
 	lock_service_close(serve->locks);
 	for (size_t i = 0; i < serve->count; i++)
 		participant_close(&serve->replica[i].participant);
@@ -249,10 +254,12 @@ static void start(struct serve *serve, bool reads_lines)
 
 	const struct session_options how = {.common = &serve->invocation->settings->common, .program = &program, .self = serve,
 		.closing = closing};
+	const char *data = serve->invocation->settings->data;
 
 	for (size_t i = 0; i < serve->count; i++)
 		join(&serve->replica[i], i == 0 ? &how : NULL);
-	data_label_warn_missing(serve->invocation->settings->data);
+	known_stores_file_open(&serve->known, &serve->session, data ? data : "");
+	data_label_warn_missing(data);
 	if (reads_lines)
 		serve->lines = serve_lines_open(&(struct serve_lines_options){.invocation = serve->invocation, .shape = serve->shape,
 			.runtime = serve->session.runtime, .ticket = TICKET_READY});

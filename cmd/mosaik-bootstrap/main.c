@@ -13,13 +13,13 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "cmd/member/known_stores_file.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/config.h"
 #include "cmd/mosaik-bootstrap/config_watch.h"
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
-#include "cmd/mosaik-bootstrap/known_stores_file.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/mosaik-bootstrap/users_watch.h"

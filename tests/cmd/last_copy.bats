@@ -142,3 +142,13 @@ warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning
 	eventually warns_of "set 'gone'"
 	grep -q "map 'kept'" said
 }
+
+@test "a replica with --data remembers stores across restarts" {
+	replicas map m a -- --data a.d
+	replicas set gone b
+	eventually grep -qa gone a.d/known-stores
+	stop "$pid_b"
+	stop "$pid_a"
+	replicas map m a -- --data a.d
+	eventually warns_of "set 'gone'"
+}

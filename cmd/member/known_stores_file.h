@@ -1,8 +1,8 @@
 /*
- * known_stores_file.h - fills the daemon's table of known stores (node/known_stores.h), and keeps it on disk.
+ * known_stores_file.h - fills the node's table of known stores (node/known_stores.h), and keeps it on disk.
  */
-#ifndef BOOTSTRAP_KNOWN_STORES_FILE_H
-#define BOOTSTRAP_KNOWN_STORES_FILE_H
+#ifndef CMD_KNOWN_STORES_FILE_H
+#define CMD_KNOWN_STORES_FILE_H
 
 #include "cmd/session/session.h"
 

@@ -1,10 +1,12 @@
 /*
  * known_stores_file.c - see known_stores_file.h.
  */
-#include "cmd/mosaik-bootstrap/known_stores_file.h"
+#include "cmd/member/known_stores_file.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/memory.h"
 #include "node/known_stores.h"
@@ -27,10 +29,12 @@ struct known_stores_write {
 static void run_write(void *self)
 {
 	struct known_stores_write *write = self;
+	char temporary[sizeof NAME + 24]; /* several processes may share the directory */
 
+	snprintf(temporary, sizeof temporary, NAME ".%ld", (long)getpid());
 	write->error = file_replace(write->directory,
 		&(struct file_replacement){.name = NAME,
-			.temporary = NAME ".new",
+			.temporary = temporary,
 			.mode = 0600,
 			.is_synced = true,
 			.content = buffer_bytes(&write->content)});

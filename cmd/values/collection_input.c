@@ -276,7 +276,14 @@ static bool is_nothing(struct collection_input *input, struct bytes line)
 		return true;
 	if (is_alone(input))
 		return input->shape.kind != COLLECTION_VEC && line.size == 0 && input->count > 0;
-	return !has_tab || input->count > 0;
+	return !has_tab || (input->count > 0 && (input->format.kind != INPUT_LS || line.data[0] != ' '));
+}
+
+/* Separators alone are a spreadsheet's empty row, but spaces could be a key or a value. */
+static void doubt_skipped(struct collection_input *input, struct bytes row)
+{
+	if (row.size > 0 && memchr(row.data, ' ', row.size) && is_text(input, first_part(input)))
+		tell(input, DOUBT_EMPTY, "has only whitespace and is skipped");
 }
 
 /* ---- the first line ---- */
@@ -634,8 +641,10 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 		}
 		if (!input->csv.separator && !find_separator(input, row))
 			return ROW_BAD;
-		if (values_csv_is_empty(&input->csv, row) && !is_alone(input))
+		if (values_csv_is_empty(&input->csv, row) && !is_alone(input)) {
+			doubt_skipped(input, row);
 			return ROW_SKIP;
+		}
 		if (!input->has_rows && (is_header || !is_alone(input)))
 			is_header |= values_csv_use_header(&input->csv, row);
 	}
@@ -691,6 +700,8 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		}
 		if (input->form != FORM_JSON && is_nothing(input, record)) {
 			input->skipped = input->skipped > 0 ? input->skipped : input->line;
+			if (has_byte(record, '\t'))
+				doubt_skipped(input, record);
 			continue;
 		}
 		if (input->form == FORM_OPEN) {

@@ -147,3 +147,13 @@ warns() {
 	printf ' \nput a 1\n\t\nput b 2\n \t ' | mosaik-map txn m
 	[ "$(mosaik-map len m)" = 2 ]
 }
+
+@test "load names a skipped row of whitespace, and --format ls loads it" {
+	replicas map m a
+	for rows in 'a\t1\n\t\n \t \n' 'key,value\n,\n , \n'; do
+		run -0 mosaik-map load m < <(printf '%b' "$rows")
+		[[ $output == *'line 3 has only whitespace and is skipped' ]]
+	done
+	printf 'a\t1\n \t \n' | mosaik-map load m --format ls
+	[ "$(mosaik-map get m ' ')" = ' ' ]
+}

@@ -86,16 +86,20 @@ static enum job_exit run_command(struct job_worker *worker)
 static int settle(struct job_worker *worker, enum job_exit how)
 {
 	struct job_slot *slot = worker->claim.pool.slot;
+	/* A session reports the result of the first copy. Without one, a repeat cannot tell its own effect from an expiry. */
+	bool repeats = !remote_members_have(worker->remote, SKILL_SESSIONS);
 	int status;
 
 	remote_deadline(worker->remote, msec_after(remote_now(worker->remote), worker->invocation->settings->common.timeout));
 	job_pool_on_exit(&worker->claim.pool, guardian_clock(), slot, how, worker->command.end.status);
-	status = slot->state == JOB_ACKNOWLEDGING ? job_claim_ask(&worker->claim, true) : EXIT_YES;
+	status = slot->state == JOB_ACKNOWLEDGING ? job_claim_ask(&worker->claim, repeats) : EXIT_YES;
 	(void)lease_supervisor_dismiss(&worker->command, status == EXIT_YES && slot->verdict == JOB_DONE);
 	lease_supervisor_close(&worker->command);
 	if (status != EXIT_YES || slot->verdict == JOB_DONE)
 		return status;
 	job_pool_on_swept(slot);
+	if (slot->verdict == JOB_UNCERTAIN)
+		return remote_outcome(worker->remote, ERROR_INDETERMINATE);
 	if (slot->verdict == JOB_LOST) {
 		if (slot->outcome == OUTCOME_MISMATCH)
 			(void)job_claim_ask(&worker->claim, true);   /* if this fails, the revoked claim expires */
@@ -103,7 +107,7 @@ static int settle(struct job_worker *worker, enum job_exit how)
 	}
 	worker->claim.pool.can_report_status = remote_has_capabilities(worker->remote, SKILL_JOB_STAMPS);
 	do
-		status = job_claim_ask(&worker->claim, true);
+		status = job_claim_ask(&worker->claim, repeats);
 	while (status == EXIT_YES && slot->state == JOB_RETURNING);   /* an older member has refused the exit status */
 	return status == EXIT_YES && slot->outcome != OUTCOME_DONE ? EXIT_LOST : status;
 }
@@ -117,6 +121,13 @@ static int work(struct job_worker *worker, msec until)
 		return status;
 	how = run_command(worker);
 	status = settle(worker, how);
+	if (worker->is_lost && how == JOB_EXIT_SUCCESS && !worker->claim.pool.slot->timing.is_lost && status != EXIT_LOST &&
+		!remote_is_denied(worker->remote)) {
+		worker->is_lost = false;   /* the lease may have held, because an election restarts it */
+		if (status == EXIT_YES)
+			warn("'%s' succeeded while the lease still held, so the job was acknowledged",
+				worker->invocation->command[0]);
+	}
 	if (worker->is_lost)
 		return EXIT_LOST;
 	if (status == EXIT_LOST)

@@ -15,6 +15,8 @@
 /* A job needs up to three descriptors, and a guardian closes only the first 1024 of those that it inherits. */
 #define PARALLEL_MAX 256
 
+#define UNANSWERED "succeeded, but the acknowledgement was not answered; it may run again"
+
 struct work {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
@@ -106,6 +108,8 @@ static void supervise(struct work *work, struct job_slot *slot, struct lease_sup
 	lease_supervisor_close(command);
 	if (slot->verdict == JOB_LOST && slot->outcome != OUTCOME_MISMATCH)   /* a job may reschedule or remove itself */
 		log_job(work, slot, "succeeded, but it had been changed or removed, or its lease had expired");
+	else if (slot->verdict == JOB_UNCERTAIN)
+		log_job(work, slot, UNANSWERED);
 	job_pool_on_swept(slot);
 }
 
@@ -197,8 +201,7 @@ static int finish(struct work *work)
 		lease_supervisor_close(&work->command[i]);
 		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
 			continue;
-		log_job(work, &work->claim.pool.slot[i],
-			"succeeded, but the acknowledgement was not answered; it may run again");
+		log_job(work, &work->claim.pool.slot[i], UNANSWERED);
 		work->status = EXIT_DEADLINE;
 	}
 	if (remote_is_cancelled(work->remote))

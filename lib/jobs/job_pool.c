@@ -216,6 +216,8 @@ static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, co
 	slot->outcome = was_ended ? OUTCOME_DONE : result->outcome;
 	if (slot->state == JOB_CLAIMING || slot->state == JOB_FETCHING)
 		on_job(pool, slot, result);
+	else if (slot->state == JOB_ACKNOWLEDGING && slot->outcome == OUTCOME_NOTHING && slot->was_repeated)
+		conclude(slot, JOB_UNCERTAIN, JOB_SWEEPING);
 	else if (slot->state == JOB_ACKNOWLEDGING)
 		conclude(slot, slot->outcome == OUTCOME_DONE ? JOB_DONE : JOB_LOST, JOB_SWEEPING);
 	else if (slot->state == JOB_RETURNING)

@@ -36,6 +36,7 @@ enum job_verdict {
 	JOB_DONE,       /* acknowledged */
 	JOB_FAILED,     /* the attempt counts, and the job backs off */
 	JOB_UNDONE,     /* the job is not at fault: it returns at once, and the attempt does not count */
+	JOB_UNCERTAIN,  /* the command succeeded; an unanswered acknowledgement ended the lease, or it has expired */
 	JOB_LOST        /* the command succeeded, but the job had been changed or removed, or its lease had expired */
 };
 

@@ -315,9 +315,28 @@ static void a_missing_lease_counts_as_ended_only_if_the_driver_repeated_the_requ
 	}
 }
 
+static void an_acknowledgement_that_is_repeated_late_is_uncertain(void **state)
+{
+	struct world w;
+	struct job_pool *pool = &w.pool[0];
+
+	(void)state;
+	world_open(&w, 1, 1, true);
+	push(&w, 0);
+	exchange(&w, pool, pool->slot, false);
+	assert_true(job_pool_start(pool, w.now, pool->slot));
+	job_pool_on_exit(pool, w.now, pool->slot, JOB_EXIT_SUCCESS, 0);
+	exchange(&w, pool, pool->slot, true);
+	w.now += LEASE_DURATION;
+	exchange(&w, pool, pool->slot, false);
+	assert_int_equal(pool->slot->verdict, JOB_UNCERTAIN);
+	world_close(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_acknowledgement_that_is_repeated_late_is_uncertain),
 		cmocka_unit_test(every_job_finishes_and_never_runs_twice_at_once),
 		cmocka_unit_test(one_worker_never_overlaps_attempts_even_with_older_replicas),
 		cmocka_unit_test(an_idle_worker_writes_nothing),

@@ -239,13 +239,18 @@ static int report_outcome(const struct remote *remote, enum error reason)
 	return report_failure(remote, reason, "nothing was changed");
 }
 
-int remote_partial_outcome(const struct remote *remote, enum error reason, bool is_idempotent)
+int remote_partial_outcome(struct remote *remote, enum error reason, bool is_idempotent)
 {
 	int status = remote->catalog.over;
 
 	if (status == 0)
 		status = report_failure(remote, reason, "only a part of the input was applied");
-	return status == EXIT_TEMPORARY && !is_idempotent ? EXIT_DEADLINE : status;
+	if (status != EXIT_TEMPORARY && status != EXIT_UNAVAILABLE && reason != ERROR_NOT_ALLOWED)
+		return status;
+	status = is_idempotent ? EXIT_TEMPORARY : EXIT_DEADLINE;
+	if (remote_is_cancelled(remote))
+		remote->catalog.over = status;
+	return status;
 }
 
 int remote_outcome(const struct remote *remote, enum error reason)

@@ -101,10 +101,10 @@ int remote_histories(struct remote *remote, struct client_histories *out);
 /* Prints an error unless `reason` is OK. Returns the exit status. */
 int remote_outcome(const struct remote *remote, enum error reason);
 /*
- * Like remote_outcome, after a part of the input was applied. EXIT_TEMPORARY promises that the command is safe to repeat, so
- * it becomes EXIT_DEADLINE unless is_idempotent.
+ * Like remote_outcome, after a part of the input was applied. An outage gives EXIT_TEMPORARY, which promises that the command
+ * is safe to repeat, if is_idempotent, and otherwise EXIT_DEADLINE.
  */
-int remote_partial_outcome(const struct remote *remote, enum error reason, bool is_idempotent);
+int remote_partial_outcome(struct remote *remote, enum error reason, bool is_idempotent);
 /* Like remote_outcome, for a malformed response. */
 int remote_malformed(void);
 

@@ -9,7 +9,6 @@
 #include "node/node_refusal.h"
 
 /* All times are in msec. */
-#define SEARCH_INTERVAL 100
 #define SEARCH_INTERVAL_SLOW 1000   /* after the warning */
 #define WARN_AFTER 2000
 #define DIAL_TIMEOUT 1000           /* until another member is dialled */
@@ -17,7 +16,6 @@
 #define IDLE_AFTER 100              /* without a response, after which group_client_check_member checks */
 #define CHECK_TIMEOUT 3000          /* of that check */
 #define PROBE_TIMEOUT 1000          /* for a quorum to confirm the leader */
-#define GRACE 5000                  /* to replace a lost member */
 #define CHECK_INTERVAL 500          /* between health checks while a request is in flight */
 #define FOLLOW_CHECK_INTERVAL 3000  /* the same while following; also the timeout of that check */
 #define LEADERLESS_MAX 5000         /* longer than an election */
@@ -429,6 +427,7 @@ static void on_down(struct group_client *client, msec now, enum error reason)
 	client->follow.was_accepted |= client->follow.state == FOLLOW_ACTIVE && reason != ERROR_NO_CAPACITY;
 	if (client->state == MEMBER_CONNECTED) {
 		client->fetch->grace_until = now + GRACE;
+		group_client_end_idle(client, now);
 		group_client_session_on_move(client, now);
 	}
 	if (client->state == MEMBER_CONNECTED && client->is_refused && client->refusal.is_of_client)
@@ -726,7 +725,8 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	client->has_unknown_write |= fact->reason == ERROR_INDETERMINATE;
 	if (fact->reason == OK) {
 		client->has_unknown_write = false;
-		client->waits_from = now;
+		group_client_restart_wait(client, now);
+		client->attempts = client->in_flight;
 		client->reroutes = client->moves = 0;
 	}
 	return true;
@@ -836,7 +836,9 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 	group_client_note_request(client, request);
 	if (request->is_idempotent || (request->kind == REQUEST_PROPOSE && client->in_flight == 0))
 		postpone_check(client, now); /* the member had no reason to send anything */
+	group_client_end_idle(client, now);
 	client->sent_at = now;
+	client->attempts++;
 	client->in_flight++;
 	return prefetched != 0 ? prefetched : ++client->ticket;
 }
@@ -895,7 +897,7 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 	if (!client->fetch)
 		return false;
 	if (reason == ERROR_NOT_ALLOWED)
-		return group_client_move(client, now); /* this member is read-only */
+		return group_client_move(client, now) || group_client_seek_writable(client, now);
 	if ((reason == ERROR_BOND_NOT_ALLOWED || error_refuses_us(reason) || error_refuses_peer(reason)) && client->link) {
 		on_down(client, now, reason); /* another member may have other keys, a valid ticket or a valid certificate */
 		return true;

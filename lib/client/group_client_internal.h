@@ -6,6 +6,9 @@
 
 #include "client/group_client.h"
 
+#define SEARCH_INTERVAL 100   /* msec */
+#define GRACE 5000            /* msec to replace a lost member */
+
 void group_client_disconnect(struct group_client *client);
 void group_client_redial(struct group_client *client, msec now);   /* replaces the link by one to client->member */
 /* Returns the ticket. */
@@ -20,6 +23,11 @@ bool group_client_on_call_result(struct group_client *client, const struct clien
 void group_client_advance_calls(struct group_client *client, msec now);   /* retries and sends those that can proceed */
 void group_client_expire_calls(struct group_client *client, msec now);
 void group_client_recall(struct group_client *client);   /* the calls in flight will get no result */
+
+/* group_client_outage.c */
+void group_client_restart_wait(struct group_client *client, msec now);   /* options.wait counts from now */
+void group_client_end_idle(struct group_client *client, msec now);       /* a request is sent, or the member is lost */
+bool group_client_seek_writable(struct group_client *client, msec now);  /* returns whether a new search has begun */
 
 /* group_client_session.c */
 bool group_client_session_takes(const struct group_client *client, const struct client_request *request);

@@ -32,10 +32,8 @@ void group_client_session_on_connected(struct group_client *client)
 
 void group_client_session_on_move(struct group_client *client, msec now)
 {
-	if (client->session.pending == 0 || client->moves++ > 0)
-		return;
-	client->waits_from = now;
-	client->fetch->retry_until = msec_max(client->fetch->retry_until, msec_after(now, client->options.wait));
+	if (client->session.pending > 0 && client->moves++ == 0)
+		group_client_restart_wait(client, now);
 }
 
 bool group_client_session_may_move(const struct group_client *client)

@@ -138,6 +138,30 @@ stop_host() { # NUMBER TERM|KILL|STOP
 	grep -q 'command 3 was not confirmed' said
 }
 
+@test "after a total outage, a partial load and an acknowledged job have their true statuses" {
+	local server loader worker
+	mkfifo lines
+	ready mosaik-pqueue serve q -q --lan --expect 1 --data d </dev/null
+	server=$pid
+	background mosaik-pqueue load q <>lines 2>said
+	loader=$pid
+	printf '1\tk\tv\n' >lines
+	background mosaik-pqueue take q -w "$(scaled 30)" -W "$(scaled 60)" -- \
+		sh -c 'trap "touch stopped; exit 0" TERM; touch began; tail -f /dev/null & wait'
+	worker=$pid
+	eventually test -e began
+	kill "$server"
+	status_of "$server"
+	status_of "$loader"
+	[ "$exit_status" = 124 ]
+	grep -q 'lines 1 to 1 are in' said
+	eventually test -e stopped
+	ready mosaik-pqueue serve q -q --lan --expect 1 --data d </dev/null
+	status_of "$worker"
+	[ "$exit_status" = 0 ]
+	[ -z "$(mosaik-pqueue dump q)" ]
+}
+
 teardown() {
 	touch enough
 	teardown_network

@@ -6,6 +6,8 @@
 #include "base/memory.h"
 #include "replica/log_state.h"
 
+#define FINISH_WITHIN 90000 /* msec after the faults */
+
 static uint64_t draw(struct log_cluster *cluster, uint64_t below)
 {
 	return rng_below(&cluster->sim->faults, below);
@@ -35,6 +37,7 @@ static void start_member(struct log_cluster *cluster, size_t place)
 		.incarnation = place + 1,
 		.expect = (uint8_t)cluster->members,
 		.durable = true,
+		.observers_read = true,
 		.tell_applied = true,
 		.seed = draw(cluster, UINT32_MAX)};
 	struct node_group join = {.name = "log", .options = &options};
@@ -56,6 +59,51 @@ static void cut_both_ways(struct sim *sim, size_t one, size_t other)
 {
 	sim_cut(sim, one, other, true);
 	sim_cut(sim, other, one, true);
+}
+
+void log_cluster_open(struct log_cluster *cluster, uint64_t seed, size_t clients, bool is_verbose)
+{
+	struct sim_options options = sim_defaults;
+
+	cluster->members = seed % 4 == 0 ? LOG_CLUSTER_MEMBERS_MAX : 3;
+	options.seed = seed;
+	options.places = cluster->members + clients;
+	options.check_every = 64;
+	options.events_max = 2000000;
+	options.log = is_verbose ? stdout : NULL;
+	cluster->sim = sim_new(&options);
+}
+
+const char *log_cluster_close(struct log_cluster *cluster)
+{
+	cluster->sim->fact = NULL;
+	sim_free(cluster->sim);
+	log_cluster_fini(cluster);
+	return cluster->failure;
+}
+
+void log_cluster_expect(struct log_cluster *cluster, bool holds, const char *failure)
+{
+	if (!holds && !cluster->failure)
+		cluster->failure = failure;
+}
+
+uint64_t log_cluster_draw(struct log_cluster *cluster, uint64_t below)
+{
+	return rng_below(&cluster->sim->workload, below);
+}
+
+void log_cluster_crash(struct log_cluster *cluster, size_t place)
+{
+	sim_crash(cluster->sim, place, draw(cluster, 2) == 0);
+	cluster->host[place].group = NULL;
+}
+
+void log_cluster_await(struct log_cluster *cluster, const bool *is_done)
+{
+	while (!*is_done && cluster->sim->now < LOG_CLUSTER_FAULTS_UNTIL + FINISH_WITHIN)
+		sim_run_until(cluster->sim, cluster->sim->now + 100);
+	log_cluster_expect(cluster, *is_done, "a client did not finish after the faults");
 }
 
 struct id log_cluster_key(void)
@@ -83,8 +131,7 @@ void log_cluster_cause_fault(struct log_cluster *cluster, msec until)
 	if (kind >= 5 || !cluster->host[place].group) {
 		log_cluster_repair(cluster);
 	} else if (kind == 0) {
-		sim_crash(sim, place, draw(cluster, 2) == 0);
-		cluster->host[place].group = NULL;
+		log_cluster_crash(cluster, place);
 	} else if (kind == 1) {
 		sim_pause(sim, place, msec_min(500 + (msec)draw(cluster, 10000), until - sim->now));
 	} else if (kind == 2) {

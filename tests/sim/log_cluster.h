@@ -7,6 +7,8 @@
 #include "tests/sim/sim.h"
 
 #define LOG_CLUSTER_MEMBERS_MAX 5
+#define LOG_CLUSTER_FAULTS_FROM 10000 /* msec; the group has formed by then */
+#define LOG_CLUSTER_FAULTS_UNTIL 40000
 
 struct log_host {
 	struct group *group;   /* NULL: crashed */
@@ -20,7 +22,17 @@ struct log_cluster {
 	size_t members;
 	struct id group;
 	struct log_host host[LOG_CLUSTER_MEMBERS_MAX];
+	const char *failure; /* the first violated check; NULL: none */
 };
+
+/* Sets `sim` and `members` from the seed. The caller then sets the simulator's observer. */
+void log_cluster_open(struct log_cluster *cluster, uint64_t seed, size_t clients, bool is_verbose);
+const char *log_cluster_close(struct log_cluster *cluster); /* frees that simulator, and returns `failure` */
+void log_cluster_expect(struct log_cluster *cluster, bool holds, const char *failure);
+uint64_t log_cluster_draw(struct log_cluster *cluster, uint64_t below); /* for the workload */
+void log_cluster_crash(struct log_cluster *cluster, size_t place);
+/* Runs until *is_done, which must happen soon after the faults. */
+void log_cluster_await(struct log_cluster *cluster, const bool *is_done);
 
 struct id log_cluster_key(void);
 /* Ends every partition, and starts the members that do not run. The first call creates the group. */

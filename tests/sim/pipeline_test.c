@@ -22,9 +22,6 @@
 #define WRITERS 3
 #define LOADS_MAX 512
 #define WRITES_MAX 12        /* in one load */
-#define FAULTS_FROM 10000    /* msec; the group has formed by then */
-#define FAULTS_UNTIL 40000
-#define FINISH_WITHIN 90000  /* msec after the faults */
 #define SILENCE_MAX 5000     /* msec until a writer closes a silent link */
 
 enum pipeline_counter { CHAINS, UNITS, REFUSALS, RETRIES, UNSAFE_RETRIES, CANCELLATIONS, UNKNOWN_RANGES, GAPS, COUNTERS };
@@ -60,26 +57,14 @@ struct pipeline_world {
 	struct simulated_load load[LOADS_MAX];
 	size_t loads;
 	uint64_t *count;
-	const char *failure;
 };
-
-static void expect(struct pipeline_world *world, bool holds, const char *failure)
-{
-	if (!holds && !world->failure)
-		world->failure = failure;
-}
-
-static uint64_t draw(struct pipeline_world *world, uint64_t below)
-{
-	return rng_below(&world->cluster.sim->workload, below);
-}
 
 /* ---- writers ---- */
 
 static void open_link(struct simulated_writer *writer, msec now)
 {
 	const struct log_cluster *cluster = &writer->world->cluster;
-	size_t place = (size_t)draw(writer->world, cluster->members);
+	size_t place = (size_t)log_cluster_draw(&writer->world->cluster, cluster->members);
 
 	writer->link = node_client(writer->node->node, now,
 		&(struct client_options){.group = cluster->group, .key = log_cluster_key()},
@@ -102,10 +87,10 @@ static void begin_load(struct simulated_writer *writer, msec now)
 	struct simulated_load *load = &world->load[world->loads++];
 
 	ASSERT(world->loads <= LOADS_MAX);
-	load->kind = (unsigned)draw(world, LOAD_KINDS);
+	load->kind = (unsigned)log_cluster_draw(&world->cluster, LOAD_KINDS);
 	load->began_at = now;
-	load->writes = 1 + (size_t)draw(world, WRITES_MAX);
-	load->lines = load->kind == LOAD_UNIT ? 1 : 1 + draw(world, 3);
+	load->writes = 1 + (size_t)log_cluster_draw(&world->cluster, WRITES_MAX);
+	load->lines = load->kind == LOAD_UNIT ? 1 : 1 + log_cluster_draw(&world->cluster, 3);
 	writer->load = load;
 	write_pipeline_init(&writer->pipeline, load->kind == LOAD_UNIT ? PIPELINE_UNIT : PIPELINE_CHAIN);
 }
@@ -120,13 +105,13 @@ static void end_load(struct simulated_writer *writer)
 
 	write_pipeline_ranges(&writer->pipeline, &ranges);
 	while (queue_take(&ranges, &range, sizeof range)) {
-		expect(writer->world, range.first == line, "the ranges are not consecutive");
+		log_cluster_expect(&writer->world->cluster, range.first == line, "the ranges are not consecutive");
 		for (; line <= range.last; line++)
 			load->reported[(line - 1) / load->lines] = range.outcome;
 		writer->world->count[UNKNOWN_RANGES] += range.outcome == WRITE_UNKNOWN;
 		writer->world->count[GAPS] += range.outcome == WRITE_STORED && range.first > 1;
 	}
-	expect(writer->world, line - 1 == load->added * load->lines, "the ranges do not cover the input");
+	log_cluster_expect(&writer->world->cluster, line - 1 == load->added * load->lines, "the ranges do not cover the input");
 	queue_fini(&ranges);
 	write_pipeline_fini(&writer->pipeline);
 	close_link(writer);
@@ -138,7 +123,7 @@ static void end_load(struct simulated_writer *writer)
 static void read_input(struct simulated_writer *writer)
 {
 	struct simulated_load *load = writer->load;
-	uint64_t burst = load->kind == LOAD_UNIT ? WRITES_MAX : draw(writer->world, 4);
+	uint64_t burst = load->kind == LOAD_UNIT ? WRITES_MAX : log_cluster_draw(&writer->world->cluster, 4);
 
 	for (; burst > 0 && load->added < load->writes; burst--, load->added++) {
 		size_t command[] = {(size_t)(load - writer->world->load), load->added};
@@ -156,7 +141,7 @@ static void send_queued(struct simulated_writer *writer)
 	while (write_pipeline_next(&writer->pipeline, &request)) {
 		request.ticket = ++writer->ticket;
 		request.is_chained &= !is_older;
-		if (is_older && writer->busy_ticket == 0 && draw(writer->world, 8) == 0)
+		if (is_older && writer->busy_ticket == 0 && log_cluster_draw(&writer->world->cluster, 8) == 0)
 			writer->busy_ticket = request.ticket;
 		else if (node_client_ask(writer->node->node, writer->link, &request) != OK)
 			return;
@@ -182,14 +167,14 @@ static void advance_load(struct simulated_writer *writer, msec now)
 		end_load(writer);
 	} else if (write_pipeline_is_empty(pipeline) && writer->load->added == writer->load->writes) {
 		count[writer->load->kind == LOAD_UNIT ? UNITS : CHAINS]++;
-		writer->is_done = writer->load->began_at >= FAULTS_UNTIL;
+		writer->is_done = writer->load->began_at >= LOG_CLUSTER_FAULTS_UNTIL;
 		end_load(writer);
-	} else if (draw(writer->world, 100) == 0) {
+	} else if (log_cluster_draw(&writer->world->cluster, 100) == 0) {
 		count[CANCELLATIONS] += pipeline->in_flight > 0;
 		end_load(writer);
 	} else if (!writer->link) {
 		open_link(writer, now);
-	} else if (now >= writer->heard_at + SILENCE_MAX || draw(writer->world, 50) == 0) {
+	} else if (now >= writer->heard_at + SILENCE_MAX || log_cluster_draw(&writer->world->cluster, 50) == 0) {
 		node_client_hang_up(writer->node->node, writer->link);
 	} else {
 		send_queued(writer);
@@ -205,7 +190,8 @@ static void on_timer(struct sim *sim, void *subject)
 	advance_load(writer, sim->now);
 	sim_turn(sim, writer->node);
 	if (!writer->is_done)
-		sim_at(sim, &writer->timer, sim->now + (writer->load ? 1 + (msec)draw(writer->world, 200) : 500));
+		sim_at(sim, &writer->timer,
+			sim->now + (writer->load ? 1 + (msec)log_cluster_draw(&writer->world->cluster, 200) : 500));
 }
 
 static void on_client_fact(struct simulated_writer *writer, msec now, const struct client_fact *fact)
@@ -229,7 +215,7 @@ static void on_applied(struct pipeline_world *world, const struct group_fact *fa
 	ASSERT(blob_size(fact->bytes) == sizeof command);
 	memcpy(command, blob_bytes(fact->bytes).data, sizeof command);
 	position = &world->load[command[0]].applied_at[command[1]];
-	expect(world, *position == 0 || *position == fact->position, "a write was applied twice");
+	log_cluster_expect(&world->cluster, *position == 0 || *position == fact->position, "a write was applied twice");
 	*position = fact->position;
 }
 
@@ -242,16 +228,18 @@ static void check_load(struct pipeline_world *world, const struct simulated_load
 		uint64_t position = load->applied_at[i];
 
 		has_refusal |= load->reported[i] == WRITE_REFUSED;
-		expect(world, load->kind != LOAD_UNIT || (position == 0) == (load->applied_at[0] == 0),
+		log_cluster_expect(&world->cluster, load->kind != LOAD_UNIT || (position == 0) == (load->applied_at[0] == 0),
 			"a unit was applied in part");
 		if (position == 0) {
-			expect(world, load->reported[i] != WRITE_STORED,
+			log_cluster_expect(&world->cluster, load->reported[i] != WRITE_STORED,
 				"a write that was reported as stored is not in the log");
 			continue;
 		}
-		expect(world, load->reported[i] != WRITE_REFUSED, "a write that was reported as refused is in the log");
-		expect(world, position > previous, "the writes of a load were applied out of order");
-		expect(world, load->kind == LOAD_OLDER_MEMBER || !has_refusal, "a write was applied after a refused one");
+		log_cluster_expect(&world->cluster, load->reported[i] != WRITE_REFUSED,
+			"a write that was reported as refused is in the log");
+		log_cluster_expect(&world->cluster, position > previous, "the writes of a load were applied out of order");
+		log_cluster_expect(&world->cluster, load->kind == LOAD_OLDER_MEMBER || !has_refusal,
+			"a write was applied after a refused one");
 		previous = position;
 	}
 }
@@ -275,7 +263,7 @@ static void play(struct pipeline_world *world)
 	struct sim *sim = world->cluster.sim;
 
 	log_cluster_repair(&world->cluster);
-	sim_run_until(sim, FAULTS_FROM);
+	sim_run_until(sim, LOG_CLUSTER_FAULTS_FROM);
 	for (size_t i = 0; i < WRITERS; i++) {
 		struct simulated_writer *writer = &world->writer[i];
 
@@ -286,15 +274,14 @@ static void play(struct pipeline_world *world)
 		sim_start(sim, writer->node->place, false);
 		sim_at(sim, &writer->timer, sim->now);
 	}
-	while (sim->now < FAULTS_UNTIL) {
-		sim_run_until(sim, msec_min(sim->now + 200 + (msec)draw(world, 3000), FAULTS_UNTIL));
-		log_cluster_cause_fault(&world->cluster, FAULTS_UNTIL);
+	while (sim->now < LOG_CLUSTER_FAULTS_UNTIL) {
+		sim_run_until(sim,
+			msec_min(sim->now + 200 + (msec)log_cluster_draw(&world->cluster, 3000), LOG_CLUSTER_FAULTS_UNTIL));
+		log_cluster_cause_fault(&world->cluster, LOG_CLUSTER_FAULTS_UNTIL);
 	}
 	log_cluster_repair(&world->cluster);
 	for (struct simulated_writer *writer = world->writer; writer < world->writer + WRITERS; writer++) {
-		while (!writer->is_done && sim->now < FAULTS_UNTIL + FINISH_WITHIN)
-			sim_run_until(sim, sim->now + 100);
-		expect(world, writer->is_done, "a writer did not finish after the faults");
+		log_cluster_await(&world->cluster, &writer->is_done);
 		sim_cancel(sim, &writer->timer);
 		if (writer->load)
 			end_load(writer);
@@ -309,24 +296,14 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct pipeline_world *world = memory_new(sizeof *world);
 	struct log_cluster *cluster = &world->cluster;
-	struct sim_options options = sim_defaults;
 	const char *failure;
 
 	world->count = count;
-	cluster->members = seed % 4 == 0 ? LOG_CLUSTER_MEMBERS_MAX : 3;
-	options.seed = seed;
-	options.places = cluster->members + WRITERS;
-	options.check_every = 64;
-	options.events_max = 2000000;
-	options.log = is_verbose ? stdout : NULL;
-	cluster->sim = sim_new(&options);
+	log_cluster_open(cluster, seed, WRITERS, is_verbose);
 	cluster->sim->fact = on_fact;
 	cluster->sim->observer = world;
 	play(world);
-	cluster->sim->fact = NULL;
-	sim_free(cluster->sim);
-	log_cluster_fini(cluster);
-	failure = world->failure;
+	failure = log_cluster_close(cluster);
 	memory_free(world);
 	return failure;
 }

@@ -15,16 +15,15 @@
 #include "client/group_client.h"
 #include "client/write_pipeline.h"
 #include "groups/group_internal.h"
+#include "groups/group_role.h"
 #include "tests/sim/log_cluster.h"
 #include "tests/sim/seed_runner.h"
 
-#define SEEDS 18
+#define SEEDS 25
+#define OUTAGE_WAIT 20000 /* msec */
 #define WRITERS 3
 #define WRITES_MAX 32768
 #define LOAD_MAX 40         /* writes */
-#define FAULTS_FROM 10000   /* msec; the group has formed by then */
-#define FAULTS_UNTIL 40000
-#define FINISH_WITHIN 90000 /* msec after the faults */
 
 enum session_counter { STORED, MOVES, EXPIRIES, RETRIES, FAILED_LOADS, COUNTERS };
 
@@ -35,6 +34,8 @@ enum session_scenario {
 	SCENARIO_ROLLING, /* one member at a time crashes and restarts; clients do not wait */
 	SCENARIO_PATIENT, /* any fault; clients wait indefinitely */
 	SCENARIO_EXPIRY,  /* sessions also expire, and clients give up */
+	SCENARIO_OUTAGE,  /* all members crash, again and again; clients wait for OUTAGE_WAIT */
+	SCENARIO_DRAIN,   /* one member at a time is read-only; clients do not wait */
 	SCENARIOS
 };
 
@@ -61,26 +62,16 @@ struct session_world {
 	} write[WRITES_MAX];
 	uint64_t numbers, applied;
 	uint64_t *count;
-	const char *failure;
 };
-
-static void expect(struct session_world *world, bool holds, const char *failure)
-{
-	if (!holds && !world->failure)
-		world->failure = failure;
-}
-
-static uint64_t draw(struct session_world *world, uint64_t below)
-{
-	return rng_below(&world->cluster.sim->workload, below);
-}
 
 /* ---- writers ---- */
 
 static void start_client(struct session_writer *writer)
 {
 	struct sim *sim = writer->world->cluster.sim;
-	msec wait = writer->world->scenario == SCENARIO_PATIENT ? MSEC_NEVER : 0;
+	msec wait = writer->world->scenario == SCENARIO_PATIENT ? MSEC_NEVER
+		: writer->world->scenario == SCENARIO_OUTAGE    ? OUTAGE_WAIT
+								: 0;
 
 	group_client_fini(&writer->client);
 	sim_crash(sim, writer->node->place, false);
@@ -109,10 +100,10 @@ static void next_load(struct session_writer *writer)
 			world->write[writer->base + line].reported = range.outcome;
 	queue_fini(&ranges);
 	write_pipeline_fini(&writer->pipeline);
-	write_pipeline_init(&writer->pipeline, draw(world, 4) == 0 ? PIPELINE_UNIT : PIPELINE_CHAIN);
+	write_pipeline_init(&writer->pipeline, log_cluster_draw(&world->cluster, 4) == 0 ? PIPELINE_UNIT : PIPELINE_CHAIN);
 	writer->base = world->numbers;
 	writer->added = 0;
-	writer->writes = 1 + draw(world, LOAD_MAX);
+	writer->writes = 1 + log_cluster_draw(&world->cluster, LOAD_MAX);
 	world->numbers += writer->writes;
 	ASSERT(world->numbers < WRITES_MAX);
 }
@@ -121,15 +112,15 @@ static void read_input(struct session_writer *writer, msec now)
 {
 	bool is_unit = writer->pipeline.mode == PIPELINE_UNIT;
 
-	for (uint64_t burst = is_unit ? LOAD_MAX : draw(writer->world, 4); burst > 0 && writer->added < writer->writes;
-		burst--) {
+	for (uint64_t burst = is_unit ? LOAD_MAX : log_cluster_draw(&writer->world->cluster, 4);
+		burst > 0 && writer->added < writer->writes; burst--) {
 		uint64_t number = writer->base + ++writer->added;
 
 		if (writer->added > 1)
 			writer->world->write[number].follows = is_unit ? FOLLOWS_IN_UNIT : FOLLOWS_IN_CHAIN;
 		write_pipeline_add(&writer->pipeline, writer->added, writer->added, 1, bytes_of(&number, sizeof number));
 	}
-	writer->input_at = now + 1 + (msec)draw(writer->world, 100);
+	writer->input_at = now + 1 + (msec)log_cluster_draw(&writer->world->cluster, 100);
 }
 
 static void advance(struct session_writer *writer, msec now)
@@ -138,12 +129,12 @@ static void advance(struct session_writer *writer, msec now)
 	uint64_t ticket;
 
 	if (writer->has_failed || group_client_next(&writer->client) != GROUP_CLIENT_WAIT) {
-		expect(writer->world, writer->world->scenario == SCENARIO_EXPIRY, "a load was aborted");
+		log_cluster_expect(&writer->world->cluster, writer->world->scenario == SCENARIO_EXPIRY, "a load was aborted");
 		writer->world->count[FAILED_LOADS]++;
 		next_load(writer);
 		start_client(writer);
 	} else if (writer->added == writer->writes && write_pipeline_is_empty(&writer->pipeline)) {
-		writer->is_done = now >= FAULTS_UNTIL;
+		writer->is_done = now >= LOG_CLUSTER_FAULTS_UNTIL;
 		next_load(writer);
 	} else if (now >= writer->input_at) {
 		read_input(writer, now);
@@ -182,8 +173,10 @@ static void on_client_fact(struct session_writer *writer, msec now, const struct
 	if (fact.kind != CLIENT_RESULT)
 		return;
 	number = writer->base + write_pipeline_find(pipeline, fact.ticket)->range.first;
-	expect(world, fact.reason != OK || world->write[number].position == fact.position, "a result has a wrong position");
-	expect(world, fact.reason != OK || pipeline->reason != OK || number == writer->base + pipeline->settled + 1,
+	log_cluster_expect(&world->cluster, fact.reason != OK || world->write[number].position == fact.position,
+		"a result has a wrong position");
+	log_cluster_expect(&world->cluster,
+		fact.reason != OK || pipeline->reason != OK || number == writer->base + pipeline->settled + 1,
 		"results arrived out of order");
 	world->count[STORED] += fact.reason == OK;
 	write_pipeline_on_result(pipeline, fact.ticket, fact.reason);
@@ -219,7 +212,7 @@ static void on_applied(struct session_world *world, const struct group_fact *fac
 	/* An entry that is appended just after its session's expiry uses up its positions. */
 	if (world->write[number].position == 0)
 		world->write[number].position = world->scenario == SCENARIO_EXPIRY ? fact->position : ++world->applied;
-	expect(world, world->write[number].position == fact->position,
+	log_cluster_expect(&world->cluster, world->write[number].position == fact->position,
 		"a write was applied twice, or the positions have a gap");
 }
 
@@ -227,12 +220,13 @@ static void check_write(struct session_world *world, uint64_t number)
 {
 	uint64_t position = world->write[number].position, previous = world->write[number - 1].position;
 
-	expect(world, world->write[number].reported != (position == 0 ? WRITE_STORED : WRITE_REFUSED),
+	log_cluster_expect(&world->cluster, world->write[number].reported != (position == 0 ? WRITE_STORED : WRITE_REFUSED),
 		"a reported outcome is false");
 	if (world->write[number].follows == FOLLOWS_IN_UNIT)
-		expect(world, position == (previous == 0 ? 0 : previous + 1), "a unit was split");
+		log_cluster_expect(&world->cluster, position == (previous == 0 ? 0 : previous + 1), "a unit was split");
 	else if (world->write[number].follows == FOLLOWS_IN_CHAIN)
-		expect(world, position == 0 || (previous != 0 && previous < position), "a write overtook an earlier one");
+		log_cluster_expect(&world->cluster, position == 0 || (previous != 0 && previous < position),
+			"a write overtook an earlier one");
 }
 
 /* ---- a run ---- */
@@ -261,27 +255,46 @@ static void expire_session(struct session_world *world, uint64_t session)
 	}
 }
 
+static void prefer_for(struct log_cluster *cluster, size_t place, enum preference preference, msec span)
+{
+	struct sim *sim = cluster->sim;
+
+	group_role_prefer(cluster->host[place].group, sim->now, preference);
+	node_group_turn(sim->node[place].node, sim->now, &cluster->group);
+	sim_turn(sim, &sim->node[place]);
+	sim_run_until(sim, sim->now + span);
+}
+
 static void cause_fault(struct session_world *world)
 {
 	struct log_cluster *cluster = &world->cluster;
-	struct session_writer *writer = &world->writer[draw(world, WRITERS)];
-	size_t place = (size_t)draw(world, cluster->members);
+	struct session_writer *writer = &world->writer[log_cluster_draw(&world->cluster, WRITERS)];
+	size_t place = (size_t)log_cluster_draw(&world->cluster, cluster->members);
 
-	if (world->scenario == SCENARIO_ROLLING) {
-		sim_crash(cluster->sim, place, draw(world, 2) == 0);
-		cluster->host[place].group = NULL;
-		sim_run_until(cluster->sim, cluster->sim->now + (msec)draw(world, 3000));
+	if (world->scenario == SCENARIO_DRAIN) {
+		prefer_for(cluster, place, PREFER_OBSERVER, 2000);
+		prefer_for(cluster, place, PREFER_NORMAL, 0);
+		return;
+	}
+	if (world->scenario == SCENARIO_ROLLING || world->scenario == SCENARIO_OUTAGE) {
+		bool is_total = world->scenario == SCENARIO_OUTAGE;
+
+		for (size_t other = 0; other < cluster->members; other++)
+			if (is_total || other == place)
+				log_cluster_crash(cluster, other);
+		sim_run_until(cluster->sim,
+			cluster->sim->now + (is_total ? 6000 : 0) + (msec)log_cluster_draw(&world->cluster, 3000));
 		log_cluster_repair(cluster);
-		sim_run_until(cluster->sim, cluster->sim->now + 4000);
+		sim_run_until(cluster->sim, cluster->sim->now + (is_total ? 10000 : 4000));
 		return;
 	}
 	if (world->scenario == SCENARIO_EXPIRY)
 		expire_session(world, writer->client.session.grant.session);
-	if (writer->client.session.link && draw(world, 2) == 0) {
+	if (writer->client.session.link && log_cluster_draw(&world->cluster, 2) == 0) {
 		node_client_hang_up(writer->node->node, writer->client.link);
 		sim_turn(cluster->sim, writer->node);
 	}
-	log_cluster_cause_fault(cluster, FAULTS_UNTIL);
+	log_cluster_cause_fault(cluster, LOG_CLUSTER_FAULTS_UNTIL);
 }
 
 static void play(struct session_world *world)
@@ -289,7 +302,7 @@ static void play(struct session_world *world)
 	struct sim *sim = world->cluster.sim;
 
 	log_cluster_repair(&world->cluster);
-	sim_run_until(sim, FAULTS_FROM);
+	sim_run_until(sim, LOG_CLUSTER_FAULTS_FROM);
 	for (size_t i = 0; i < WRITERS; i++) {
 		struct session_writer *writer = &world->writer[i];
 
@@ -302,15 +315,14 @@ static void play(struct session_world *world)
 		sim_at(sim, &writer->timer, sim->now);
 	}
 	sim_run_until(sim, sim->now + 1000);
-	while (sim->now < FAULTS_UNTIL) {
-		sim_run_until(sim, msec_min(sim->now + 200 + (msec)draw(world, 2000), FAULTS_UNTIL));
+	while (sim->now < LOG_CLUSTER_FAULTS_UNTIL) {
+		sim_run_until(sim,
+			msec_min(sim->now + 200 + (msec)log_cluster_draw(&world->cluster, 2000), LOG_CLUSTER_FAULTS_UNTIL));
 		cause_fault(world);
 	}
 	log_cluster_repair(&world->cluster);
 	for (struct session_writer *writer = world->writer; writer < world->writer + WRITERS; writer++) {
-		while (!writer->is_done && sim->now < FAULTS_UNTIL + FINISH_WITHIN)
-			sim_run_until(sim, sim->now + 100);
-		expect(world, writer->is_done, "a writer did not finish after the faults");
+		log_cluster_await(&world->cluster, &writer->is_done);
 		writer->is_done = true;
 		sim_cancel(sim, &writer->timer);
 		write_pipeline_fini(&writer->pipeline);
@@ -326,25 +338,16 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct session_world *world = memory_new(sizeof *world);
 	struct log_cluster *cluster = &world->cluster;
-	struct sim_options options = sim_defaults;
 	const char *failure;
 
 	world->count = count;
 	world->scenario = (enum session_scenario)(seed % SCENARIOS);
-	cluster->members = seed % 4 == 0 ? LOG_CLUSTER_MEMBERS_MAX : 3;
-	options.seed = seed;
-	options.places = cluster->members + WRITERS;
-	options.check_every = 256;
-	options.events_max = 2000000;
-	options.log = is_verbose ? stdout : NULL;
-	cluster->sim = sim_new(&options);
+	log_cluster_open(cluster, seed, WRITERS, is_verbose);
 	cluster->sim->fact = on_fact;
 	cluster->sim->observer = world;
+	cluster->sim->options.check_every = 256;
 	play(world);
-	cluster->sim->fact = NULL;
-	sim_free(cluster->sim);
-	log_cluster_fini(cluster);
-	failure = world->failure;
+	failure = log_cluster_close(cluster);
 	memory_free(world);
 	return failure;
 }

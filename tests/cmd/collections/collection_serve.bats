@@ -453,7 +453,7 @@ says() {
 	run -65 mosaik-map load b <mixed
 	[ "${lines[1]}" = "mosaik-map: error[stopped]: lines 1 to 1 are in map 'b'" ]
 	says 0 "" mosaik-map wait a --version 2
-	says 124 "mosaik-map: error[deadline]: no answer within the timeout" mosaik-map wait a --version 9 -W 100ms
+	says 124 "mosaik-map: error[deadline]: no answer within the timeout" mosaik-map wait a --version 9 -W "$(scaled 1)"
 	run -0 mosaik-map --version
 	[[ $output == "mosaik-map "* ]]
 }
@@ -509,7 +509,7 @@ says() {
 	eventually mosaik-map has m d
 	for child in "${children[@]}"; do [ "$child" = "$pid" ] || kill -KILL "$child" 2>/dev/null || true; done
 	status_of "$pid"
-	[ "$exit_status" = 69 ]
+	[ "$exit_status" = 75 ]
 	[ "$(tail -n 1 err)" = "mosaik-map: error[stopped]: lines 1 to 1 are in map 'm'" ]
 }
 

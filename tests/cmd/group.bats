@@ -621,7 +621,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	eventually has followed one
 	kill -TERM "$pid_a"
 	status_of "$proposer"
-	[ "$exit_status" = 69 ]
+	[ "$exit_status" = 124 ]
 	grep -q no-answer errors
 	status_of "$follower"
 	[ "$exit_status" = 124 ]

@@ -2,6 +2,7 @@
  * group_look.c - status, members and invariants of a group.
  */
 #include "groups/group_internal.h"
+#include "groups/group_role.h"
 
 #include "base/check.h"
 
@@ -60,7 +61,7 @@ static const struct configuration *reported_configuration(const struct group *gr
 	return !group->online && raft_last(group->raft) > 0 ? group_latest_configuration(group) : NULL;
 }
 
-void group_status(const struct group *group, struct group_status *out)
+void group_status_unhashed(const struct group *group, struct group_status *out)
 {
 	const struct configuration *committed = reported_configuration(group);
 
@@ -76,7 +77,6 @@ void group_status(const struct group *group, struct group_status *out)
 		.log_last = raft_last(group->raft),
 		.online = group->online,
 		.frozen = group->replica.frozen || group->conflicts > 0,
-		.state_hash = group->replica.state.ops->hash(group->replica.state.self),
 	};
 	out->health.own = group_condition(group, &group->self);
 	if (committed == NULL || committed->incoming.count == 0)
@@ -86,6 +86,12 @@ void group_status(const struct group *group, struct group_status *out)
 	group_health_judge(group, out);
 	out->crashes_tolerated = committed->incoming.pair != 0 ? 1 :
 		(uint8_t)(out->voters - voters_majority(&committed->incoming));
+}
+
+void group_status(const struct group *group, struct group_status *out)
+{
+	group_status_unhashed(group, out);
+	out->state_hash = group->replica.state.ops->hash(group->replica.state.self);
 }
 
 bool group_committed(const struct group *group, struct chain *out)

@@ -48,4 +48,7 @@ void group_role_refuse_unsent(struct group *group);
  */
 bool group_role_is_founder(const struct group *group);
 
+/* Like group_status, but leaves state_hash zero, so the cost does not grow with the changes since the last call. */
+void group_status_unhashed(const struct group *group, struct group_status *out);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/group_role.h"
 #include "service/unit.h"
 #include "wire/cbor.h"
 
@@ -353,13 +354,14 @@ static struct group_member get_member(struct cbor *in, bool with_health)
 	return member;
 }
 
-void client_wire_status(const struct group *group, const struct id *self, bool with_health, struct buffer *out)
+void client_wire_status(const struct group *group, const struct id *self, enum status_detail detail, struct buffer *out)
 {
+	bool with_health = detail == STATUS_WITH_HEALTH;
 	struct group_status status;
 	struct group_member member;
 	size_t count = 0;
 
-	group_status(group, &status);
+	(detail == STATUS_UNHASHED ? group_status_unhashed : group_status)(group, &status);
 	while (count < MEMBERS_MAX && group_member_at(group, count, &member))
 		count++;
 	cbor_put_array(out, with_health ? 4 : 3);

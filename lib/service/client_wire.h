@@ -25,6 +25,8 @@ struct client_reply {
 struct blob *client_wire_reply(const struct client_reply *reply);
 MUST_CHECK enum error client_wire_decode_reply(struct bytes message, struct client_reply *out);
 
+enum status_detail { STATUS_UNHASHED, STATUS_HASHED, STATUS_WITH_HEALTH };   /* each includes the previous one */
+
 /* The status alone, as a part of other messages. */
 void client_wire_put_status(struct buffer *out, const struct group_status *status);
 struct group_status client_wire_get_status(struct cbor *in);
@@ -32,7 +34,7 @@ struct group_status client_wire_get_status(struct cbor *in);
 void client_wire_put_health(struct buffer *out, const struct health *health);
 struct health client_wire_get_health(struct cbor *in);
 /* Appends what client_status_decode reads. Clients of older versions reject the result if with_health is set. */
-void client_wire_status(const struct group *group, const struct id *self, bool with_health, struct buffer *out);
+void client_wire_status(const struct group *group, const struct id *self, enum status_detail detail, struct buffer *out);
 /* Appends what client_histories_decode reads. */
 void client_wire_histories(const struct group *group, struct buffer *out);
 

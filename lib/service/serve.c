@@ -192,9 +192,11 @@ static void read_snapshot(struct served *served, const struct client_request *as
 
 static void tell_status(struct served *served, uint64_t ticket, bool with_health, struct outbox *out)
 {
+	/* A writer checks for a leader before each short command, which must not hash the previous writes. */
+	enum status_detail detail = with_health ? STATUS_WITH_HEALTH : served_has_session(served) ? STATUS_UNHASHED : STATUS_HASHED;
 	struct buffer status = {0};
 
-	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, with_health, &status);
+	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, detail, &status);
 	served_reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .bytes = buffer_bytes(&status)}, out);
 	buffer_fini(&status);
 }

@@ -370,7 +370,8 @@ static void pump_status(struct served *served, struct follow *follow, struct out
 	if (!follow->changed || !has_room(served))
 		return;
 	follow->changed = false;
-	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, blob_size(follow->filter) > 0, &status);
+	client_wire_status(served->hosted->group, &served->hosted->groups->options.self,
+		blob_size(follow->filter) > 0 ? STATUS_WITH_HEALTH : STATUS_HASHED, &status);
 	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = follow->ticket, .event = EVENT_STATUS,
 		.bytes = buffer_bytes(&status)}, out);
 	buffer_fini(&status);

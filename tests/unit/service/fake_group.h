@@ -338,6 +338,11 @@ bool group_next_fact(struct group *group, struct group_fact *out)
 	return true;
 }
 
+void group_status_unhashed(const struct group *group, struct group_status *out)
+{
+	group_status(group, out);
+}
+
 void group_status(const struct group *group, struct group_status *out)
 {
 	*out = (struct group_status){.incarnation = group->hello.incarnation, .position = group->position};

@@ -176,7 +176,7 @@ static void turn(void *self, msec now)
 	if (serve->lines)
 		turn_lines(serve, now);
 	lock_service_turn(serve->locks, now);
-	if (!serve->session.leaving)
+	if (!serve->session.leaving && !serve->replica[0].participant.is_leaving)
 		known_stores_file_turn(&serve->known, now);
 	for (size_t i = 0; i < serve->count; i++) {
 		ask_if_ready(&serve->replica[i], now);

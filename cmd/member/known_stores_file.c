@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/memory.h"
 #include "node/known_stores.h"
@@ -21,6 +20,7 @@
 struct known_stores_write {
 	struct known_stores_file *file;
 	char *directory;
+	char node[ID_SHORT_SIZE]; /* names the temporary file, because nodes may share the directory */
 	struct buffer content;
 	uint64_t changes;
 	int error;
@@ -29,9 +29,9 @@ struct known_stores_write {
 static void run_write(void *self)
 {
 	struct known_stores_write *write = self;
-	char temporary[sizeof NAME + 24]; /* several processes may share the directory */
+	char temporary[sizeof NAME + ID_SHORT_SIZE];
 
-	snprintf(temporary, sizeof temporary, NAME ".%ld", (long)getpid());
+	snprintf(temporary, sizeof temporary, NAME ".%s", write->node);
 	write->error = file_replace(write->directory,
 		&(struct file_replacement){.name = NAME,
 			.temporary = temporary,
@@ -93,6 +93,7 @@ void known_stores_file_turn(struct known_stores_file *file, msec now)
 	*write = (struct known_stores_write){.file = file,
 		.directory = memory_copy_text(file->directory),
 		.changes = known->changes};
+	id_format_short(&node_catalog(node)->self, write->node);
 	known_stores_encode(known, &file->session->common->network, &write->content);
 	file->retry_at = now + RETRY_AFTER;
 	file->job = async_job_start(runtime_loop(file->session->runtime), &ops, write);

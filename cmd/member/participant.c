@@ -61,6 +61,8 @@ static void on_stored(void *self, uint64_t token, enum error status)
 		report("storage", NULL, "cannot write to '%s': %s", participant->options.data,
 			errno == ESTALE ? "its files were overwritten or replaced" : strerror(errno));
 		participant_faults_update_members(participant);
+	} else if (group_role_needs_disk_state(participant->group)) {
+		participant_faults_measure(participant, runtime_now(participant->session->runtime));
 	}
 	node_group_persisted(node_of(participant), runtime_now(participant->session->runtime), &participant->id, token, status);
 	runtime_again(participant->session->runtime);

@@ -228,6 +228,12 @@ static void check_disk(struct participant *participant, msec now)
 	participant->told_disk = fault;
 }
 
+void participant_faults_measure(struct participant *participant, msec now)
+{
+	participant->measure_at = now;
+	check_disk(participant, now);
+}
+
 /* ---- tickets ---- */
 
 static const struct admission *admission_of(const struct participant *participant)

@@ -89,3 +89,8 @@ bool group_role_is_founder(const struct group *group)
 	}
 	return true;
 }
+
+bool group_role_needs_disk_state(const struct group *group)
+{
+	return raft_autopilot_is_probing(group->raft);
+}

@@ -48,6 +48,9 @@ void group_role_refuse_unsent(struct group *group);
  */
 bool group_role_is_founder(const struct group *group);
 
+/* Whether the voters are about to shrink, so that a fresh group_set_disk must precede group_persisted. */
+bool group_role_needs_disk_state(const struct group *group);
+
 /* Like group_status, but leaves state_hash zero, so the cost does not grow with the changes since the last call. */
 void group_status_unhashed(const struct group *group, struct group_status *out);
 

@@ -482,3 +482,8 @@ void raft_autopilot_set_space(struct raft *raft, enum raft_space space)
 {
 	raft->space = space;
 }
+
+bool raft_autopilot_is_probing(const struct raft *raft)
+{
+	return raft->role == RAFT_IS_LEADER && raft->probe != 0;
+}

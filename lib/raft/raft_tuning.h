@@ -18,5 +18,6 @@ void raft_election_set_reluctance(struct raft *raft, unsigned factor);
 enum raft_space { RAFT_SPACE_AMPLE, RAFT_SPACE_LOW };
 /* Reports the free disk space. When the voters shrink, a leader with little space gives up its own vote first. */
 void raft_autopilot_set_space(struct raft *raft, enum raft_space space);
+bool raft_autopilot_is_probing(const struct raft *raft); /* the next finished write may begin such a change */
 
 #endif

@@ -125,3 +125,15 @@ write_until_full() {
 	grep "error\[no-majority\]: .*the disk of only is full" try.err
 	run ! grep recover try.err
 }
+
+@test "a leader whose disk has just filled does not become the only voter" {
+	on_small_disk a
+	mosaik-map put conf k v -w "$(scaled 20)"
+	for name in b c; do replica map conf $name --expect 3 --data %NAME --name %NAME; done
+	eventually status_is '3 1'
+	run ! dd if=/dev/zero of="$small/fill" bs=1M count=40
+	kill "$pid_c"
+	status_of "$pid_c"
+	replica map conf c --data c --name c
+	head -c 900000 /dev/zero | mosaik-map put conf big - -w "$(scaled 20)" -W "$(scaled 20)"
+}

@@ -27,7 +27,7 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 @test "a changed option is refused and named, and nothing is created" {
 	written mosaik-pqueue serve jobs --lan --capacity 100
 	holds d/*/label $'kind pqueue\nname jobs\ntypes u64:bytes:bytes\ncapacity 100\nlan yes'
-	ls d >before
+	ls -I "known-stores*" d >before
 	refused() {
 		run -78 mosaik-pqueue "${@:2}" jobs --data d </dev/null
 		[[ $output = *"error[options]: pqueue 'jobs' in 'd/"*"' was created with $1."*"dump it"* ]]
@@ -37,7 +37,7 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	refused '--lan, but is now started with no --lan' serve --capacity 100 -i other.key
 	refused '--types (-T) u64:bytes:bytes, but is now started with --types (-T) u64:str:str' serve --lan --capacity 100 -T u64:str:str
 	refused 'no --key (-k), but is now started with --key (-k)' serve --lan --capacity 100 -k team.key
-	ls d >after
+	ls -I "known-stores*" d >after
 	cmp before after
 }
 

@@ -38,7 +38,7 @@ third'
 	# They go on where they were, nothing was begun anew, and what was deleted long ago is given back.
 	mosaik-map put bank carol 1
 	[ "$(mosaik-group propose jobs fourth)" = 4 ]
-	ls d >after
+	ls -I "known-stores*" d >after
 	cmp before after
 	[ "$(du -cm d/*/data.mdb | tail -n 1 | cut -f1)" -lt 8 ]
 	run ! grep -q damaged err

@@ -46,8 +46,9 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		warn("'%s' is compressed and is not read; if its lines are missing, unpack it into --enqueue", notice->path);
 		break;
 	case FOLLOWER_VANISHED:
-		warn("'%s' was deleted, compressed or moved away: any lines after byte %" PRIu64 " were not read", notice->path,
-			notice->offset);
+		warn("'%s' was deleted, compressed, moved away or linked to another file: any lines after byte %" PRIu64
+		     " were not read, nor any later file that went the same way",
+			notice->path, notice->offset);
 		break;
 	case FOLLOWER_TRUNCATED:
 		warn("'%s' was truncated or rewritten, and has no uncompressed copy: any old lines after byte %" PRIu64
@@ -55,7 +56,7 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 			notice->path, notice->offset);
 		break;
 	case FOLLOWER_UNMATCHED:
-		warn("'%s' looks like a rotated log, but is not read; to read it, add a --file pattern that matches it",
+		warn("'%s' may be a rotated file or another log, and is not read; to read it, add a --file pattern that matches it",
 			notice->path);
 		break;
 	case FOLLOWER_UNVERIFIED:

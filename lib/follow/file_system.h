@@ -33,6 +33,9 @@ struct file_system_ops {
 	int (*read)(void *self, int handle, uint64_t offset, size_t size, struct buffer *out);
 	uint64_t (*hole_size)(void *self, int handle); /* at least this many bytes at the start are NUL */
 	bool (*needs_polling)(void *self); /* some changes are not reported to the follower */
+	/* These append the files that have a rotated name, and no log of that name beside them. They may skip directories. */
+	void (*list_around)(void *self, int handle, struct queue *out); /* where the file is now, or was deleted */
+	void (*list_below)(void *self, const char *directory, struct queue *out); /* in its subdirectories */
 };
 
 #endif

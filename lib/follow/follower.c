@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 
 #include "follow/follower_internal.h"
+#include "follow/rotated_name.h"
 
 #define SCAN_PAUSE 10 /* msec between two scans, at least */
 #define FILES_PER_MSEC 10 /* the pause grows with the number of files, which limits the share of time that scans take */
@@ -77,6 +78,26 @@ bool follower_matches(const char *const *pattern, size_t count, const char *path
 		if (fnmatch(pattern[i], path, FNM_PATHNAME | FNM_PERIOD) == 0)
 			return true;
 	return false;
+}
+
+bool follower_wants(const struct follower *follower, const char *path)
+{
+	return follower_matches(follower->options.pattern, follower->options.patterns, path);
+}
+
+char *follower_origin_of(const struct follower *follower, const char *path)
+{
+	char *origin;
+
+	for (size_t n = 0; (origin = rotated_name_origin(path, n)) && !follower_wants(follower, origin); n++)
+		memory_free(origin);
+	return origin;
+}
+
+void follower_note_move(struct follower *follower, struct followed *file)
+{
+	file->review_scan = follower->scans + 1;
+	follower_scan_by(follower, 0);
 }
 
 bool follower_is_rotated(const struct followed *file)

@@ -9,6 +9,7 @@
  *      copied and truncated    the copy is ignored while the original has the same content, and then takes over the position
  *      rotated several times   an unknown file with a rotated name (rotated_name.h) is read from its start, unless it was
  *                              already there when the pattern was first used
+ *      moved elsewhere         later files that take the same way belong to the log too (follower_moved.c)
  *
  * No line is buffered between calls, so the owner can stop at any time.
  */

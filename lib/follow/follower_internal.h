@@ -5,6 +5,8 @@
  *      follower_content.c   compares files with positions and with each other
  *      follower_scan.c      matches the table with the directories
  *      follower_rotation.c  decides where a new file starts, and when an old one is given up
+ *      follower_moved.c     finds generations in other directories and under other names
+ *      follower_namesake.c  recognises other logs whose names look rotated
  *      follower_repeat.c    recognises backups and unpacked archives
  *      follower_missed.c    warns of lines that no position accounts for
  *      follower_read.c      turns lines into batches
@@ -54,6 +56,9 @@ struct followed {
 	uint64_t searched; /* no line feed is between the position and this offset */
 	uint64_t end; /* where the last read without a result began; beyond the position only after a hole */
 	uint64_t archived; /* at offset 0: the time of its newest compressed form */
+	uint64_t begun; /* a time at which it already had its first line */
+	uint64_t namesake_size; /* if it grows to this size, it is a log of its own; 0: never */
+	uint64_t review_scan; /* the scan after follower_note_move */
 	msec changed_at; /* when it last grew, or changed its name or state; MSEC_NEVER: at the next scan */
 	bool has_unread_copy; /* at the last scan; the position may then be too short to reveal the truncation */
 	bool has_archive; /* it appeared beside an older compressed file of its name, so it may be half unpacked */
@@ -78,7 +83,27 @@ struct follower {
 	size_t snapshot_size, changes_size; /* bytes of the last snapshot, and of what was stored after it */
 };
 
+struct scanned_name {
+	struct listed_file listed;
+	enum name_role role;
+	char *origin; /* the matching path of which this is a rotated form; NULL: none */
+	bool is_taken;
+};
+
+struct directory_scan {
+	struct follower *follower;
+	msec now;
+	struct scanned_name *name; /* by inode, and the best name of each file first */
+	size_t names, capacity;
+	bool is_stale; /* a name has changed since the listing */
+};
+
 /* follower.c */
+bool follower_wants(const struct follower *follower, const char *path); /* a pattern of this run matches it */
+/* The wanted path of which this is a rotated form, or NULL. The caller frees it. */
+char *follower_origin_of(const struct follower *follower, const char *path);
+/* The file has turned up under an unexpected name. The next scan looks for later generations there. */
+void follower_note_move(struct follower *follower, struct followed *file);
 struct followed *follower_add(struct follower *follower); /* new and closed, without names */
 void follower_close(struct follower *follower, msec now, struct followed *file, enum followed_state state); /* stores that */
 void follower_sweep(struct follower *follower); /* frees dropped files */
@@ -106,16 +131,36 @@ bool follower_is_short_copy(struct follower *follower, const struct followed *co
 bool follower_is_prefix(struct follower *follower, const struct followed *part, const struct followed *whole);
 bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
 
-/* follower_repeat.c: moves *start past the lines of a new rotated file that are known. false: a later scan decides. */
+/* follower_moved.c */
+void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */
+void follower_adopt_names(struct directory_scan *scan); /* gives later generations of moved files the role NAME_ROTATED */
+void follower_search(const struct directory_scan *scan, struct queue *out); /* appends struct scanned_name */
+/* Whether a file was created after `moved`, and before the file that now has the name of that log. */
+bool follower_lies_between(const struct directory_scan *scan, const struct followed *moved, const struct file_facts *facts);
+
+/* follower_namesake.c */
+bool follower_is_younger_than_log(const struct follower *follower, const struct followed *file); /* so it was not renamed */
+void follower_check_namesake(struct follower *follower, msec now, struct followed *file); /* just placed by its name */
+/* Makes the file a log of its own. Unless a pattern matches it, it is closed and reported. */
+void follower_separate(struct follower *follower, msec now, struct followed *file);
+bool follower_is_separated(const struct followed *file); /* and closed */
+
+/* follower_repeat.c */
+bool follower_is_set_aside(const struct followed *file); /* by an editor, which then writes the log again */
+/* Whether an unplaced file is a backup of known lines, or a log that an editor is still writing. */
+bool follower_only_repeats(struct follower *follower, msec now, const struct followed *file);
+/* Moves *start past the lines of a new rotated file that are known. false: a later scan decides. */
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
 
 /* follower_missed.c */
 void follower_check_archive(struct follower *follower, msec now, const struct listed_file *archive, const char *origin);
-void follower_check_unmatched(const struct follower *follower, const struct listed_file *listed);
+void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_unread(struct follower *follower, struct followed *file); /* after all archives of a scan */
 
-/* follower_scan.c: returns the number of files that it examined. */
-size_t follower_scan(struct follower *follower, msec now);
+/* follower_scan.c */
+size_t follower_scan(struct follower *follower, msec now); /* returns the number of files that it examined */
+/* Returns the best name of the file, or NULL. */
+struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts);
 
 /* follower_rotation.c */
 void follower_place_new(struct follower *follower, msec now);

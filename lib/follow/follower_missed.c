@@ -56,15 +56,20 @@ void follower_check_archive(struct follower *follower, msec now, const struct li
 		notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
 }
 
-/* If the log was renamed in an unknown style, such as app.log.Monday, newer files of that style are its later generations. */
-void follower_check_unmatched(const struct follower *follower, const struct listed_file *listed)
+/* If a file of the log got a name of an unknown style, such as app.log.Monday, its neighbours may be later generations. */
+void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed)
 {
-	for (size_t i = 0; follower->scans == 1 && listed->facts.size > 0 && i < follower->files; i++) {
+	const struct follower *follower = scan->follower;
+
+	for (size_t i = 0; listed->facts.size > 0 && i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
 
-		if (file->state == FOLLOWED_OPEN && file->role == NAME_OTHER && !file->is_finished &&
-			listed->facts.inode != file->facts.inode && listed->facts.modified >= file->facts.modified &&
-			rotated_name_derives(listed->path, file->origin)) {
+		if (file->review_scan != follower->scans || listed->facts.modified < file->facts.modified ||
+			!rotated_name_shares_directory(listed->path, file->path))
+			continue;
+		if (rotated_name_derives(listed->path, file->origin) ||
+			(strcmp(rotated_name_extension(listed->path), rotated_name_extension(file->path)) == 0 &&
+				follower_lies_between(scan, file, &listed->facts))) {
 			notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 			return;
 		}

@@ -190,6 +190,8 @@ static void commit(struct follower *follower, const struct line_reading *reading
 	struct followed *file = reading->file;
 	bool has_new_head = reading->position.head_size != file->position.head_size;
 
+	if (file->position.offset == 0)
+		file->begun = reading->position.modified;
 	file->position = reading->position;
 	file->is_finished = false;
 	if (has_new_head)
@@ -215,6 +217,9 @@ enum follower_status follower_read(struct follower *follower, msec now, struct f
 		file->is_ready = false;
 		file->searched = 0;
 		follower_scan_by(follower, 0);
+	} else if (file->namesake_size != 0 && file->facts.size >= file->namesake_size) {
+		blob_drop(reading.batch.records);
+		follower_separate(follower, now, file);
 	} else if (outcome == READ_END) {
 		reach_end(follower, now, &reading);
 	} else {

@@ -14,19 +14,11 @@ static bool is_unplaced(const struct followed *file)
 	return file->state == FOLLOWED_NEW || file->state == FOLLOWED_COPY;
 }
 
-static bool share_directory(const char *a, const char *b)
-{
-	while (*a && *a == *b) {
-		a++;
-		b++;
-	}
-	return !strchr(a, '/') && !strchr(b, '/');
-}
-
-/* A file in another directory counts only if a pattern names it. */
+/* A rotated file of a log in another directory does not count. */
 static bool derives_from(const struct followed *file, const char *origin)
 {
-	return rotated_name_derives(file->path, origin) && (file->role == NAME_MATCHED || share_directory(file->path, origin));
+	return rotated_name_derives(file->path, origin) &&
+		(file->role == NAME_MATCHED || file->role == NAME_OTHER || rotated_name_shares_directory(file->origin, origin));
 }
 
 /* The directive renamecopy of logrotate gives the log this name, copies it and deletes it. */
@@ -61,7 +53,7 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 
 		if (original == file || original->handle < 0 || !derives_from(file, name))
 			continue;
-		if (file->role == NAME_MATCHED && share_directory(file->path, name))
+		if (file->role == NAME_MATCHED && rotated_name_shares_directory(file->path, name))
 			follower_set_name(&file->origin, name);
 		if (file->facts.born < original->facts.born || !follower_is_prefix(follower, file, original))
 			continue;
@@ -74,6 +66,8 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 		if (file->facts.size > original->position.offset)
 			original->has_unread_copy = true;
 	}
+	if (file->state == FOLLOWED_NEW && follower_only_repeats(follower, now, file))
+		file->state = FOLLOWED_COPY;
 }
 
 static void detect_truncation(struct follower *follower, msec now, struct followed *file)
@@ -104,6 +98,8 @@ static bool needs_successor(const struct followed *file)
 {
 	if (file->position.offset == 0 && (file->state != FOLLOWED_OPEN || file->facts.size == 0))
 		return false;
+	if (follower_is_set_aside(file))
+		return true;
 	if (file->state == FOLLOWED_OPEN)
 		return file->facts.is_deleted &&
 			(is_in_transit(file) || (!file->is_finished && strcmp(file->path, file->origin) == 0));
@@ -115,6 +111,8 @@ static bool may_succeed(const struct followed *file, const struct followed *old)
 {
 	if (!is_unplaced(file))
 		return false;
+	if (follower_is_set_aside(old))
+		return strcmp(file->path, old->origin) == 0;
 	if (strcmp(file->path, old->path) == 0 && old->state != FOLLOWED_TRUNCATED)
 		return old->position.offset > 0;
 	return (!old->is_finished || is_in_transit(old)) && derives_from(file, old->origin);
@@ -126,6 +124,7 @@ static void place(struct follower *follower, struct followed *file, uint64_t id,
 	file->id = id;
 	file->state = FOLLOWED_OPEN;
 	file->position = *position;
+	file->begun = position->modified;
 	follower_store_file(follower, file);
 }
 
@@ -170,6 +169,8 @@ static bool hand_over(struct follower *follower, msec now, struct followed *old,
 			follower_set_name(&file->origin, old->origin);
 			place(follower, file, id, &position);
 			skip_earlier_copies(follower, now, old, file);
+			if (file->role == NAME_OTHER)
+				follower_note_move(follower, file);
 			return true;
 		}
 	}
@@ -211,8 +212,10 @@ static void admit(struct follower *follower, msec now, struct followed *file)
 	} else if (follower_is_rotated(file)) {
 		is_decided = follower_skip_repeated(follower, now, file, &position);
 	}
-	if (!follower_check_error(follower, now, file) && is_decided)
-		place(follower, file, ++follower->last_id, &position);
+	if (follower_check_error(follower, now, file) || !is_decided)
+		return;
+	place(follower, file, ++follower->last_id, &position);
+	follower_check_namesake(follower, now, file);
 }
 
 /* Copies are detected before truncations. In the other order, a truncation between the two steps would make the copy look like
@@ -283,8 +286,7 @@ void follower_retire_old(struct follower *follower, msec now)
 				follower_has_waited(follower, now, file, file->facts.is_deleted ? FOLLOWER_QUIET : MOVED_QUIET))
 				give_up(follower, now, file);
 		} else if (follower_is_sought(file)) {
-			if (follower_matches(follower->options.pattern, follower->options.patterns, file->origin) &&
-				follower_has_waited(follower, now, file, FOLLOWER_SEARCH))
+			if (follower_wants(follower, file->origin) && follower_has_waited(follower, now, file, FOLLOWER_SEARCH))
 				give_up(follower, now, file);
 		} else if (file->state == FOLLOWED_GONE &&
 			(file->facts.inode != 0 ? ++gone > GONE_MAX : ++deleted > DELETED_MAX)) {

@@ -5,26 +5,6 @@
 #include "follow/follower_internal.h"
 #include "follow/rotated_name.h"
 
-struct scanned_name {
-	struct listed_file listed;
-	enum name_role role;
-	char *origin; /* the matching path of which this is a rotated form; NULL: none */
-	bool is_taken;
-};
-
-struct directory_scan {
-	struct follower *follower;
-	msec now;
-	struct scanned_name *name; /* by inode, and the best name of each file first */
-	size_t names;
-	bool is_stale; /* a name has changed since the listing */
-};
-
-static bool is_wanted(const struct follower *follower, const char *path)
-{
-	return follower_matches(follower->options.pattern, follower->options.patterns, path);
-}
-
 static bool is_same_file(const struct file_facts *known, const struct file_facts *found)
 {
 	return known->inode == found->inode && known->born == found->born &&
@@ -35,11 +15,9 @@ static bool is_same_file(const struct file_facts *known, const struct file_facts
 
 static struct scanned_name classify(const struct follower *follower, struct listed_file listed)
 {
-	struct scanned_name name = {.listed = listed};
+	struct scanned_name name = {.listed = listed, .origin = follower_origin_of(follower, listed.path)};
 
-	for (size_t n = 0; (name.origin = rotated_name_origin(listed.path, n)) && !is_wanted(follower, name.origin); n++)
-		memory_free(name.origin);
-	name.role = is_wanted(follower, listed.path) ? NAME_MATCHED : name.origin ? NAME_ROTATED : NAME_OTHER;
+	name.role = follower_wants(follower, listed.path) ? NAME_MATCHED : name.origin ? NAME_ROTATED : NAME_OTHER;
 	return name;
 }
 
@@ -52,22 +30,32 @@ static int compare_names(const void *a, const void *b)
 	return one->role != other->role ? (int)other->role - (int)one->role : strcmp(one->listed.path, other->listed.path);
 }
 
-static void list_names(struct directory_scan *scan)
+static void add_names(struct directory_scan *scan, const struct queue *names)
 {
-	const struct follower_options *options = &scan->follower->options;
-	struct queue listing = {0};
-	struct listed_file listed;
-
-	options->ops->list(options->files, options->pattern, options->patterns, &listing);
-	scan->name = memory_new((listing.count + 1) * sizeof *scan->name);
-	while (queue_take(&listing, &listed, sizeof listed))
-		scan->name[scan->names++] = classify(scan->follower, listed);
-	queue_fini(&listing);
+	scan->name = memory_grow(scan->name, &scan->capacity, scan->names + names->count + 1, sizeof *scan->name);
+	for (size_t i = 0; i < names->count; i++)
+		scan->name[scan->names++] = ((const struct scanned_name *)names->item)[i];
 	qsort(scan->name, scan->names, sizeof *scan->name, compare_names);
 }
 
-/* Returns the best name of the file, or NULL. */
-static struct scanned_name *find_name(const struct directory_scan *scan, const struct file_facts *facts)
+static void list_names(struct directory_scan *scan)
+{
+	struct queue listing = {0}, names = {0}, found = {0};
+	struct listed_file listed;
+
+	follower_list(scan->follower, &listing);
+	while (queue_take(&listing, &listed, sizeof listed))
+		*(struct scanned_name *)queue_put(&names, sizeof *scan->name) = classify(scan->follower, listed);
+	add_names(scan, &names);
+	follower_adopt_names(scan);
+	follower_search(scan, &found);
+	add_names(scan, &found);
+	queue_fini(&listing);
+	queue_fini(&names);
+	queue_fini(&found);
+}
+
+struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts)
 {
 	size_t low = 0, high = scan->names;
 
@@ -121,6 +109,8 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 	if (strcmp(file->path, name->listed.path) == 0)
 		return;
 	file->changed_at = scan->now;
+	if (role == NAME_OTHER)
+		follower_note_move(scan->follower, file);
 	follower_set_name(&file->path, name->listed.path);
 	if (role == NAME_ROTATED)
 		follower_set_name(&file->origin, name->origin);
@@ -133,12 +123,16 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 static void reopen(struct directory_scan *scan, struct followed *file)
 {
 	struct follower *follower = scan->follower;
-	struct scanned_name *name = file->facts.inode != 0 ? find_name(scan, &file->facts) : NULL;
+	struct scanned_name *name = file->facts.inode != 0 ? follower_find_name(scan, &file->facts) : NULL;
 	bool was_gone = file->state == FOLLOWED_GONE;
 	int handle;
 
-	if (!name || name->is_taken || (name->role == NAME_OTHER && !is_wanted(follower, file->origin)))
+	if (!name || name->is_taken || (name->role == NAME_OTHER && !follower_wants(follower, file->origin)))
 		return;
+	if (follower_is_separated(file) && name->role != NAME_MATCHED && strcmp(file->path, name->listed.path) == 0) {
+		name->is_taken = true;
+		return;
+	}
 	/* Without content or a time of birth, nothing would reveal that the inode was reused. */
 	if (file->position.offset == 0 && file->facts.born == 0 && strcmp(file->origin, name->listed.path) != 0) {
 		follower_close(follower, scan->now, file, FOLLOWED_DROPPED);
@@ -153,10 +147,12 @@ static void reopen(struct directory_scan *scan, struct followed *file)
 		return;
 	if (!continues) {
 		follower_close(follower, scan->now, file, was_gone ? FOLLOWED_DROPPED : FOLLOWED_TRUNCATED);
+		follower_scan_by(follower, 0); /* the copy may be in another directory */
 		name->is_taken = false;
 		return;
 	}
 	file->state = FOLLOWED_OPEN;
+	file->begun = file->position.modified;
 	file->facts = name->listed.facts;
 	take_name(scan, file, name);
 	if (was_gone)
@@ -198,7 +194,7 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	int handle;
 
 	for (size_t i = 0; i < follower->files && !is_needed; i++)
-		is_needed = may_hold(name, follower->file[i]) && is_wanted(follower, follower->file[i]->origin);
+		is_needed = may_hold(name, follower->file[i]) && follower_wants(follower, follower->file[i]->origin);
 	if (!is_needed || !open_name(scan, name, &handle))
 		return;
 	struct followed *file = follower_add(follower);
@@ -214,8 +210,8 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 static void note_unread(const struct directory_scan *scan, const struct scanned_name *name)
 {
 	if (!rotated_name_is_compressed(name->listed.path)) {
-		if (name->role == NAME_OTHER)
-			follower_check_unmatched(scan->follower, &name->listed);
+		if (name->role == NAME_OTHER && !name->is_taken && follower_find_name(scan, &name->listed.facts) == name)
+			follower_check_unmatched(scan, &name->listed);
 	} else if (name->role == NAME_MATCHED) {
 		follower_note_problem(scan->follower, scan->now,
 			(struct follower_notice){FOLLOWER_COMPRESSED, follower_real_path(&name->listed), 0, 0});
@@ -266,14 +262,14 @@ size_t follower_scan(struct follower *follower, msec now)
 		file->changed_at = msec_min(file->changed_at, now);
 		file->has_unread_copy = false;
 		if (file->handle >= 0)
-			take_name(&scan, file, find_name(&scan, &file->facts));
+			take_name(&scan, file, follower_find_name(&scan, &file->facts));
 	}
 	for (size_t i = follower->files; i-- > 0;)
 		if (follower->file[i]->state == FOLLOWED_MISSING || follower->file[i]->state == FOLLOWED_GONE)
 			reopen(&scan, follower->file[i]);
 	for (struct scanned_name *name = scan.name; name < scan.name + scan.names; name++) {
 		if (!rotated_name_is_compressed(name->listed.path) && !name->is_taken && name->listed.error == 0 &&
-			find_name(&scan, &name->listed.facts) == name)
+			follower_find_name(&scan, &name->listed.facts) == name)
 			open_new(&scan, name);
 		if (name->listed.error != 0)
 			note_unreadable(&scan, name);
@@ -286,8 +282,10 @@ size_t follower_scan(struct follower *follower, msec now)
 		for (size_t i = 0; i < follower->options.patterns; i++)
 			check_pattern(&scan, follower->options.pattern[i]);
 	}
+	for (size_t i = 0; i < scan.names; i++)
+		if (i == 0 || strcmp(scan.name[i].listed.path, scan.name[i - 1].listed.path) != 0)
+			note_unread(&scan, &scan.name[i]);
 	for (size_t i = 0; i < scan.names; i++) {
-		note_unread(&scan, &scan.name[i]);
 		memory_free(scan.name[i].listed.real_path);
 		memory_free(scan.name[i].listed.path);
 		memory_free(scan.name[i].origin);

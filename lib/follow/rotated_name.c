@@ -9,18 +9,61 @@
 #define SEPARATORS ".-_"
 #define DATE_DIGITS_MIN 6 /* with fewer, as in worker-2.log, the name is that of another log */
 
-static const char *file_name(const char *path)
+const char *rotated_name_base(const char *path)
 {
 	const char *slash = strrchr(path, '/');
 
 	return slash ? slash + 1 : path;
 }
 
+const char *rotated_name_extension(const char *path)
+{
+	const char *dot = strrchr(rotated_name_base(path), '.');
+
+	return dot ? dot : path + strlen(path);
+}
+
+bool rotated_name_shares_directory(const char *a, const char *b)
+{
+	while (*a && *a == *b) {
+		a++;
+		b++;
+	}
+	return !strchr(a, '/') && !strchr(b, '/');
+}
+
+bool rotated_name_differs_in_digits(const char *a, const char *b)
+{
+	for (;; a++, b++) {
+		size_t a_digits = strspn(a, DIGITS), b_digits = strspn(b, DIGITS);
+
+		a += a_digits;
+		b += b_digits;
+		if ((a_digits == 0) != (b_digits == 0) || *a != *b)
+			return false;
+		if (*a == '\0')
+			return true;
+	}
+}
+
+bool rotated_name_is_backup(const char *path, const char *origin)
+{
+	static const char *const word[] = {"~", "backup", "bak", "copy", "Copy", "old", "orig", "save"};
+	size_t stem = (size_t)(rotated_name_extension(origin) - origin);
+
+	if (strncmp(path, origin, stem) != 0 || !strchr(SEPARATORS " ~", path[stem]) || strchr(path + stem, '/'))
+		return false;
+	for (size_t i = 0; i < sizeof word / sizeof word[0]; i++)
+		if (strstr(path + stem, word[i]) && !strstr(origin + stem, word[i]))
+			return true;
+	return false;
+}
+
 bool rotated_name_is_compressed(const char *path)
 {
 	static const char *const suffix[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z", ".lzma", ".lz", ".lzo", ".br",
 		".7z", ".zstd"};
-	const char *dot = strrchr(file_name(path), '.');
+	const char *dot = strrchr(rotated_name_base(path), '.');
 
 	for (size_t i = 0; dot && i < sizeof suffix / sizeof suffix[0]; i++)
 		if (strcmp(dot, suffix[i]) == 0)
@@ -55,7 +98,7 @@ static bool is_number_or_date(const char *text, size_t size)
 
 char *rotated_name_origin(const char *path, size_t n)
 {
-	char *origin = memory_copy_text(path), *name = origin + (file_name(path) - path);
+	char *origin = memory_copy_text(path), *name = origin + (rotated_name_base(path) - path);
 
 	if (rotated_name_is_compressed(name))
 		*strrchr(name, '.') = '\0';
@@ -76,7 +119,7 @@ char *rotated_name_origin(const char *path, size_t n)
 
 bool rotated_name_derives(const char *path, const char *origin)
 {
-	const char *name = file_name(path), *base = file_name(origin), *extension = strrchr(base, '.');
+	const char *name = rotated_name_base(path), *base = rotated_name_base(origin), *extension = strrchr(base, '.');
 	size_t size = strlen(name), base_size = strlen(base), stem = extension ? (size_t)(extension - base) : base_size;
 
 	if (size <= base_size || strncmp(name, base, stem) != 0)

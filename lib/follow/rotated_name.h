@@ -14,8 +14,15 @@
 char *rotated_name_origin(const char *path, size_t n);
 /* Whether the file name is a rotated form of the origin's, or extends it as app.log.old does. Directories are ignored. */
 bool rotated_name_derives(const char *path, const char *origin);
+bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log~ or app-backup.log beside app.log */
+bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all */
 bool rotated_name_is_compressed(const char *path);
 /* Negative if `a` is the older of two rotated forms of one name: it has the higher number or the earlier date. */
 int rotated_name_compare(const char *a, const char *b);
+
+/* The results point into the path. The extension has its dot, or is empty. */
+const char *rotated_name_base(const char *path);
+const char *rotated_name_extension(const char *path);
+bool rotated_name_shares_directory(const char *a, const char *b);
 
 #endif

@@ -8,6 +8,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/inotify.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 #include <uv.h>
@@ -18,6 +19,7 @@
 #define FILE_EVENTS (IN_MODIFY | IN_ATTRIB | IN_MOVE_SELF)
 #define DIRECTORY_EVENTS (IN_CREATE | IN_DELETE | IN_MOVE | IN_ATTRIB | IN_MOVE_SELF | IN_ONLYDIR)
 #define EVENT_BYTES 16384 /* read in one turn */
+#define SEARCH_MAX 100000 /* directory entries that one search reads */
 #define LINKS_MAX 8 /* symbolic links in a chain */
 
 struct file_watch {
@@ -311,7 +313,17 @@ static size_t resolve_link(const char *path, char target[PATH_MAX])
 	return strncmp(path, target, directory) == 0 && !strchr(path + directory, '/') ? 0 : directory;
 }
 
-/* If app.log is a link to pod/0.log, this lists pod/0.log.1 as app.log.1. */
+/* Whether the directory of the last watch is already listed. */
+static bool repeats_watch(const struct watched_files *files)
+{
+	const struct file_watch *watch = files->directories.item, *last = watch + files->directories.count - 1;
+
+	while (watch < last && (watch->id != last->id || watch->names))
+		watch++;
+	return watch < last && last->id >= 0;
+}
+
+/* If app.log is a link to pod/0.log, this lists pod, which may have earlier targets, and also pod/0.log.1 as app.log.1. */
 static void list_beside_target(struct watched_files *files, const char *link, struct queue *out)
 {
 	char target[PATH_MAX];
@@ -322,7 +334,9 @@ static void list_beside_target(struct watched_files *files, const char *link, st
 	const char *name = target + size;
 	char *path = memory_copy_text(target);
 	path[size] = '\0';
-	watch_directory(files, path, "*");
+	watch_directory(files, path, NULL);
+	if (!repeats_watch(files))
+		(void)read_directory(files, (struct pattern_step){path, ""}, NULL, out);
 	DIR *directory = opendir(path);
 	for (const struct dirent *entry; directory && (entry = readdir(directory));)
 		if (strncmp(entry->d_name, name, strlen(name)) == 0 && rotated_name_derives(entry->d_name, name))
@@ -381,9 +395,73 @@ static void list(void *self, const char *const *pattern, size_t count, struct qu
 	queue_fini(&steps);
 }
 
+/* ---- searches ---- */
+
+static bool is_stray(DIR *directory, const char *name)
+{
+	char *origin = rotated_name_origin(name, 0);
+	bool has_no_log = origin && faccessat(dirfd(directory), origin, F_OK, 0) != 0;
+
+	memory_free(origin);
+	return has_no_log;
+}
+
+/* In a directory such as /tmp, any user could add lines to the log. */
+static void list_strays(const struct watched_files *files, const char *path, size_t *entries, struct queue *out)
+{
+	struct stat about;
+	DIR *directory = stat(path, &about) == 0 && !(about.st_mode & S_IWOTH) ? opendir(path) : NULL;
+
+	if (!directory)
+		return;
+	for (const struct dirent *entry; ++*entries < SEARCH_MAX && (entry = readdir(directory));)
+		if (is_stray(directory, entry->d_name))
+			list_file(files, (struct listed_file){.path = join(path, entry->d_name, "")}, out);
+	closedir(directory);
+}
+
+static void list_around(void *self, int handle, struct queue *out)
+{
+	struct watched_files *files = self;
+	char link[sizeof "/proc/self/fd/-2147483648"], path[PATH_MAX] = "";
+	size_t entries = 0;
+	int fd = -1;
+
+	if (descriptor_cache_get(&files->descriptors, handle, &fd) != 0)
+		return;
+	snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+	if (readlink(link, path, sizeof path - 1) <= 0)
+		return;
+	path[rotated_name_base(path) - path] = '\0';
+	list_strays(files, path, &entries, out);
+}
+
+/* Other file systems are skipped, because they may be slow or hang. */
+static void list_below(void *self, const char *path, struct queue *out)
+{
+	DIR *directory = opendir(path);
+	struct file_facts parent = {0}, child;
+	size_t entries = 0;
+
+	if (!directory)
+		return;
+	(void)file_facts_at(dirfd(directory), "", &parent);
+	for (const struct dirent *entry; ++entries < SEARCH_MAX && (entry = readdir(directory));) {
+		if ((entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN) || strcmp(entry->d_name, ".") == 0 ||
+			strcmp(entry->d_name, "..") == 0 || file_facts_at(dirfd(directory), entry->d_name, &child) != EISDIR ||
+			child.device != parent.device)
+			continue;
+		char *below = join(path, entry->d_name, "/");
+		list_strays(self, below, &entries, out);
+		memory_free(below);
+	}
+	closedir(directory);
+}
+
 /* ---- the interface ---- */
 
-const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling};
+const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling,
+	list_around, list_below};
 
 struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const *follower)
 {

@@ -99,6 +99,42 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually has 1 2 3 4
 }
 
+@test "a link may get several new targets while the producer is stopped" {
+	mkdir pod
+	echo 1 >pod/1.log
+	ln -s pod/1.log app.log
+	archive
+	start --file app.log
+	eventually has 1
+	stop TERM
+	echo 2 >>pod/1.log
+	echo 3 >pod/2.log
+	echo 4 >pod/3.log
+	ln -sf pod/3.log app.log
+	start --file app.log
+	eventually has 1 2 3 4
+}
+
+@test "generations that were moved to a distant directory during a pause or a stop are read" {
+	umask 022
+	mkdir -p log far/away
+	echo 1 >log/app.log
+	archive
+	start --file log/app.log
+	eventually has 1
+	rotate() { mv log/app.log "far/away/app.log-2026010$1" && echo "$1" >log/app.log; }
+	kill -STOP "$producer"
+	rotate 2
+	rotate 3
+	kill -CONT "$producer"
+	eventually has 1 2 3
+	stop TERM
+	rotate 4
+	rotate 5
+	start --file log/app.log
+	eventually has 1 2 3 4 5
+}
+
 @test "more files than descriptors are followed and rotated" {
 	local n
 	has_numbers() { sort -n out | cmp - <(seq "$1"); }

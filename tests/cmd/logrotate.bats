@@ -32,7 +32,7 @@ rotate_under_load() { # DIRECTIVE
 	echo "ROTATE_SEED=$seed"
 	RANDOM=$seed
 	for ((step = 0; step < ${ROTATE_STEPS:-40}; step++)); do choices+=("$RANDOM"); done
-	mkdir -m 700 logs
+	mkdir -m 700 logs logs/old
 	printf '"%s" {\n rotate %d\n missingok\n %s\n}\n' "$PWD/logs/app.log" "$step" "$1" >rotate.conf
 	chmod 600 rotate.conf
 	start_producer
@@ -57,13 +57,18 @@ rotate_under_load() { # DIRECTIVE
 	exec 8>&-
 	status_of "$writer"
 	[ -n "$producer" ] || start_producer
-	sort logs/* >expected
+	find logs -type f -exec sort {} + >expected
 	eventually has_every_line
-	[ -e logs/app.log.5 ]
+	[ -n "$(find logs -name app.log.5)" ]
 }
 
 @test "with rotation by rename, every line is in the journal exactly once" {
 	rotate_under_load nocreate
+	seq -f %07.0f "$written" | cmp - journal
+}
+
+@test "with olddir, every line is in the journal exactly once" {
+	rotate_under_load $'nocreate\n olddir old'
 	seq -f %07.0f "$written" | cmp - journal
 }
 

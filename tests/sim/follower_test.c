@@ -34,6 +34,7 @@ enum rotation_step { ROTATION_NONE, ROTATION_SHIFT, ROTATION_CREATE, ROTATION_RE
 
 struct sim_log {
 	const char *path;
+	const char *rotated_path; /* without its number or date */
 	bool copies, has_dates, has_banner, keeps_offset;
 	struct sim_file *written; /* by the application */
 	size_t written_size;
@@ -165,9 +166,9 @@ static void shift_names(struct follow_world *world, struct sim_log *log)
 	char path[SIM_PATH_SIZE];
 
 	if (log->has_dates)
-		snprintf(path, sizeof path, "%.20s-%zu", log->path, 20260000 + log->rotations++);
+		snprintf(path, sizeof path, "%.20s-%zu", log->rotated_path, 20260000 + log->rotations++);
 	else
-		snprintf(path, sizeof path, "%.20s.%zu", log->path, log->rotated_count - log->shifted + 1);
+		snprintf(path, sizeof path, "%.20s.%zu", log->rotated_path, log->rotated_count - log->shifted + 1);
 	trace(world, "new name", path, 0);
 	if (log->shifted < log->rotated_count) {
 		sim_files_rename(&world->files, log->rotated[log->shifted++], path);
@@ -333,12 +334,13 @@ static void set_up(struct follow_world *world)
 		struct sim_log *log = &world->log[i];
 
 		log->path = i == 0 ? "/log/a.log" : "/log/b.log";
+		log->rotated_path = i == 0 && chance(world, 2) ? "/log/old/a.log" : log->path;
 		log->copies = chance(world, 2);
 		log->has_dates = chance(world, 3);
 		log->has_banner = chance(world, 4);
 		log->keeps_offset = log->copies && chance(world, 4);
 		log->written = sim_files_create(&world->files, log->path);
-		trace(world, log->has_banner ? "banner; keeps offset" : "keeps offset", log->path, log->keeps_offset);
+		trace(world, log->has_banner ? "banner; keeps offset" : "keeps offset", log->rotated_path, log->keeps_offset);
 	}
 	run_follower(world, 0);
 	sync_batches(world, UINT64_MAX);

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "follow/rotated_name.h"
+
 void sim_files_fini(struct sim_files *files)
 {
 	for (size_t i = 0; i < SIM_FILES_MAX; i++) {
@@ -84,15 +86,21 @@ static struct file_facts facts_of(const struct sim_files *files, const struct si
 		files->lacks_birth_times ? 0 : file->born, file->modified, file->content.size, !file->path[0], file->writers};
 }
 
-/* As with readdir(3) and stat(2), the names are older than the facts. Only /log is listed. */
+static bool is_reached(const char *const *pattern, size_t count, const char *path)
+{
+	for (size_t i = 0; i < count; i++)
+		if (rotated_name_shares_directory(pattern[i], path))
+			return true;
+	return false;
+}
+
+/* As with readdir(3) and stat(2), the names are older than the facts. Directories have no wildcards. */
 static void list(void *self, const char *const *pattern, size_t count, struct queue *out)
 {
 	struct sim_files *files = begin_call(self);
 
-	(void)pattern;
-	(void)count;
 	for (size_t i = 0; i < SIM_FILES_MAX; i++)
-		if (strncmp(files->file[i].path, "/log/", strlen("/log/")) == 0)
+		if (files->file[i].path[0] && is_reached(pattern, count, files->file[i].path))
 			*(struct listed_file *)queue_put(out, sizeof(struct listed_file)) = (struct listed_file){
 				.path = memory_copy_text(files->file[i].path)};
 	for (size_t i = 0; i < out->count; i++) {
@@ -161,4 +169,36 @@ static bool needs_polling(void *self)
 	return false;
 }
 
-const struct file_system_ops sim_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling};
+static void list_if_stray(struct sim_files *files, const struct sim_file *file, struct queue *out)
+{
+	char *origin = rotated_name_origin(file->path, 0);
+
+	if (origin && !sim_files_find(files, origin))
+		*(struct listed_file *)queue_put(out,
+			sizeof(struct listed_file)) = (struct listed_file){.path = memory_copy_text(file->path),
+			.facts = facts_of(files, file)};
+	memory_free(origin);
+}
+
+static void list_around(void *self, int handle, struct queue *out)
+{
+	struct sim_files *files = self;
+	const char *path = file_of(self, handle)->path;
+
+	for (size_t i = 0; path[0] && i < SIM_FILES_MAX; i++)
+		if (rotated_name_shares_directory(path, files->file[i].path))
+			list_if_stray(files, &files->file[i], out);
+}
+
+static void list_below(void *self, const char *directory, struct queue *out)
+{
+	struct sim_files *files = begin_call(self);
+	size_t size = strlen(directory);
+
+	for (const struct sim_file *file = files->file; file < files->file + SIM_FILES_MAX; file++)
+		if (strncmp(file->path, directory, size) == 0 && strchr(file->path + size, '/') == strrchr(file->path, '/'))
+			list_if_stray(files, file, out);
+}
+
+const struct file_system_ops sim_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling,
+	list_around, list_below};

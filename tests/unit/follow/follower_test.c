@@ -541,6 +541,128 @@ static void a_new_pattern_for_a_moved_log_skips_no_generation(void **state)
 	EXPECT_LATER("2|3|");
 }
 
+static void generations_in_another_directory_are_found_and_read_in_order(void **state)
+{
+	for (int variant = 0; variant < 4; variant++) {
+		bool copies = variant & 1, stops = variant & 2;
+
+		put("/old/app.log.3", "before the first start\n");
+		put(LOG, "1\n");
+		EXPECT("1|");
+		if (stops)
+			stop();
+		for (int i = 0; i < 2; i++) {
+			const char *name = i == 0 ? "/old/app.log.2" : "/old/app.log.1";
+
+			put(LOG, i == 0 ? "2\n" : "3\n");
+			if (copies)
+				copy_file(LOG, name);
+			else
+				move(LOG, name);
+			resize(0);
+		}
+		put("/old/other.log.1", "another log\n");
+		put(LOG, "4\n");
+		EXPECT_LATER("2|3|4|");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_distant_directory_is_remembered_for_all_logs(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	follow_one_rename("/far/away/app.log.1");
+	stop();
+	put("/far/away/foreign.log.1", "of another directory\n");
+	put("/far/away/new.log.1", "3\n");
+	put("/log/new.log", "4\n");
+	EXPECT_LATER("3|4|");
+}
+
+static void the_targets_of_a_link_between_two_runs_are_read_or_reported(void **state)
+{
+	(void)state;
+	put("/log/day-7.txt", "before the first start\n");
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+	move(LOG, "/log/day-8.txt");
+	put("/log/day-10.txt", "2\n");
+	put("/log/holiday.txt", "unknown\n");
+	put(LOG, "3\n");
+	put("/log/day-12.txt", "not linked yet\n");
+	EXPECT_LATER("<unmatched /log/holiday.txt 0>2|3|");
+}
+
+static void a_save_through_a_backup_name_repeats_no_line(void **state)
+{
+	for (int is_matched = 0; is_matched < 2; is_matched++) {
+		scene.pattern = is_matched ? "/log/*" : LOG;
+		put(LOG, "1\n2\n");
+		EXPECT("1|2|");
+		move(LOG, LOG "~");
+		put(LOG, "1\n");
+		EXPECT("");
+		put(LOG, "2\n3\n");
+		EXPECT("3|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_matching_backup_is_read_only_if_it_differs(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	put(LOG, "1\n");
+	EXPECT("1|");
+	copy_file(LOG, "/log/app-backup.log");
+	put(LOG, "2\n");
+	EXPECT("2|");
+	move(LOG, "");
+	EXPECT_LATER("");
+	stop();
+	EXPECT_LATER("");
+	put("/log/app-backup.log", "own\n");
+	EXPECT("1|own|");
+}
+
+static void a_live_log_is_not_taken_for_a_rotation(void **state)
+{
+	(void)state;
+	put("/log/app.2.log", "a\n");
+	put(LOG, "1\n");
+	EXPECT("1|");
+	put("/log/app.2.log", "b\n");
+	put("/log/app-123456.log", "c\n");
+	put("/log/app-2.log", "d\n");
+	EXPECT_LATER("<unmatched /log/app-123456.log 0><unmatched /log/app.2.log 0>");
+	stop();
+	move(LOG, "/log/app.1.log");
+	put("/log/app.0.log", "2\n");
+	put(LOG, "3\n");
+	EXPECT_LATER("2|3|");
+	stop();
+	scene.pattern = "/log/app.2.log";
+	EXPECT_LATER("a|b|");
+}
+
+static void a_matching_log_with_a_rotated_name_keeps_its_lines_whole(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	put(LOG, "1\n");
+	EXPECT("1|");
+	put("/log/app.2.log", "tw");
+	EXPECT_LATER("");
+	put("/log/app.2.log", "o\n");
+	EXPECT("two|");
+}
+
 static void rotated_names_have_a_number_or_a_date(void **state)
 {
 	static const char *const rotated[] = {"/a.log.1", "/a.log.12", "/a.log-20260131", "/a.log.2026-01-31", "/a.1.log",
@@ -593,6 +715,13 @@ int main(void)
 		TEST(a_deleted_file_is_followed_while_it_has_a_writer),
 		TEST(generations_with_unknown_names_are_reported),
 		TEST(a_new_pattern_for_a_moved_log_skips_no_generation),
+		TEST(generations_in_another_directory_are_found_and_read_in_order),
+		TEST(a_distant_directory_is_remembered_for_all_logs),
+		TEST(the_targets_of_a_link_between_two_runs_are_read_or_reported),
+		TEST(a_save_through_a_backup_name_repeats_no_line),
+		TEST(a_matching_backup_is_read_only_if_it_differs),
+		TEST(a_live_log_is_not_taken_for_a_rotation),
+		TEST(a_matching_log_with_a_rotated_name_keeps_its_lines_whole),
 		TEST(rotated_names_have_a_number_or_a_date),
 	};
 

@@ -12,6 +12,7 @@
 #include "cmd/options/rules.h"
 #include "cmd/session/session.h"
 #include "cmd/io/stats.h"
+#include "os/named_file.h"
 
 #define RECONNECT_WITHIN 10000 /* msec for which the exit waits for a producer whose path has failed */
 
@@ -28,6 +29,7 @@ struct consume {
 	struct session session;
 	struct consume_source *source;
 	size_t source_count;
+	struct named_file output_file;
 	struct output *output;
 	struct runner *runner;    /* NULL: records go to stdout */
 	struct rule rule;

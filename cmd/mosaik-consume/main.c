@@ -124,6 +124,7 @@ static void leave(struct consume *consume, int status)
 	consume->confirm_by = msec_min(now + RECONNECT_WITHIN, consume->session.deadline);
 	consume->session.linger = (struct session_linger){await_confirmations, confirmation_deadline, consume};
 	output_close(consume->output);
+	named_file_fini(&consume->output_file);
 	consume->output = NULL;
 	progress_end(&consume->progress);
 	session_leave(&consume->session, status);
@@ -184,16 +185,33 @@ static void lose_reader(struct consume *consume)
 	leave(consume, 128 + consume->session.died_of);
 }
 
+/* false: stdout was rotated and cannot be reopened, which is reported. */
+static bool follow_rotation(struct consume *consume)
+{
+	enum named_file_status status = named_file_follow(&consume->output_file);
+
+	if (status == NAMED_FILE_RENAMED)
+		warn("the file of stdout was renamed and is still written; restart this consumer before the file is "
+		     "compressed or deleted, or records are lost");
+	if (status != NAMED_FILE_FAILED)
+		return true;
+	if (!consume->output_failed)
+		report("stdout", NULL, "cannot reopen '%s' after its rotation: %s", consume->output_file.path, strerror(errno));
+	consume->output_failed = true;
+	return false;
+}
+
 /* Returns true if nothing is pending any more. */
 static bool flush(struct consume *consume)
 {
 	if (!consume->writable)
 		return false;
+	if (output_pending(consume->output) > 0 && !follow_rotation(consume)) {
+		cannot_write(consume);
+		return true;
+	}
 	switch (output_flush(consume->output)) {
 	case STDIO_OK:
-		if (output_take_rename(consume->output))
-			warn("the file of stdout was renamed and is still written; restart this consumer before the file is "
-			     "compressed or deleted, or records are lost");
 		return true;
 	case STDIO_AGAIN:
 		consume->writable = false;
@@ -406,7 +424,7 @@ static bool run_commands(struct consume *consume)
 		report("command", NULL, "a command failed (--strict)");
 		finish_with_error(consume, EXIT_DATA);
 	}
-	status = runner_start(consume->runner);
+	status = !runner_has_job(consume->runner) || follow_rotation(consume) ? runner_start(consume->runner) : EXIT_IO;
 	if (status != 0) {
 		worker_report(&consume->worker, consume_node(consume), consume->runner);
 		readings_cut(&consume->readings);
@@ -563,6 +581,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->last_record_at = consume->session.started_at;
 	consume->output = output_open(runtime_loop(consume->session.runtime), STDOUT_FILENO, on_output, consume);
 	output_require_name(consume->output);
+	named_file_init(&consume->output_file, STDOUT_FILENO, settings->common.framing != FRAMING_RAW);
 	consume->writable = true;
 	consume->catalog_due = MSEC_NEVER;
 	if (argv) {

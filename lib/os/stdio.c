@@ -74,9 +74,6 @@ struct output {
 	struct blob *spare;       /* one recycled copy buffer */
 	bool is_pipe;
 	bool is_file;             /* what it takes has to be synced */
-	char *name;               /* with needs_name: its path; NULL: unknown, or renamed */
-	ino_t inode;
-	bool was_renamed;         /* see output_take_rename */
 	bool needs_name;          /* see output_require_name */
 	bool is_unsettled;        /* something was written since the last sync began */
 	bool has_settled;         /* a sync has ended that nobody has asked about yet */
@@ -251,41 +248,18 @@ struct output *output_open(uv_loop_t *loop, int fd, stdio_ready *ready, void *se
 	return output;
 }
 
-static bool is_deleted(struct output *output)
+static bool is_deleted(const struct output *output)
 {
 	struct file_inode inode;
 
-	if (output->name && file_inode_at(AT_FDCWD, output->name, &inode) == 0 && inode.number == output->inode)
-		return false;
-	if (file_inode_at(output->watch.fd, "", &inode) == 0 && inode.links == 0)
-		return true;
-	output->was_renamed |= output->name != NULL;
-	memory_free(output->name);
-	output->name = NULL;
-	return false;
+	return file_inode_at(output->watch.fd, "", &inode) == 0 && inode.links == 0;
 }
 
 void output_require_name(struct output *output)
 {
 	bool is_log = (fcntl(output->watch.fd, F_GETFL) & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
-	char link[sizeof "/proc/self/fd/-2147483648"], path[PATH_MAX] = "";
-	struct file_inode own, named;
 
 	output->needs_name = output->is_file && (is_log || !is_deleted(output));
-	snprintf(link, sizeof link, "/proc/self/fd/%d", output->watch.fd);
-	if (output->needs_name && readlink(link, path, sizeof path - 1) > 0 && file_inode_at(AT_FDCWD, path, &named) == 0 &&
-		file_inode_at(output->watch.fd, "", &own) == 0 && own.number == named.number) {
-		output->name = memory_copy_text(path);
-		output->inode = own.number;
-	}
-}
-
-bool output_take_rename(struct output *output)
-{
-	bool was_renamed = output->was_renamed;
-
-	output->was_renamed = false;
-	return was_renamed;
 }
 
 static void piece_free(struct output *output, struct piece *piece)
@@ -310,7 +284,6 @@ void output_close(struct output *output)
 	if (output->settling)
 		output->settling->output = NULL;
 	watch_close(&output->watch);
-	memory_free(output->name);
 	memory_free(output);
 }
 

@@ -43,7 +43,6 @@ struct output *output_open(struct uv_loop_s *loop, int fd, stdio_ready *ready, v
 /* From now on, a flush fails with ENOENT if the file was deleted. A file that has no name now counts as a temporary one
  * and is exempt, unless it is open only for appending. Call it once. */
 void output_require_name(struct output *output);
-bool output_take_rename(struct output *output); /* true once, after such a file was written under a new name */
 void output_close(struct output *output);   /* drops what is pending; NULL is fine */
 
 /* Queue bytes, in order. output_put copies them. output_put_blob keeps the blob that holds them, which suits large pieces. */

@@ -38,15 +38,29 @@ load delivery
 	[ "$(mosaik-consume -c 1 s)" = one ]
 }
 
-@test "a consumer warns when it writes to a renamed file" {
+@test "a consumer reopens its output after a rotation, and warns of another rename" {
 	serve --data d
 	ready mosaik-consume --as g s >>log 2>archive.err 8>&-
-	echo first >&8
-	eventually grep -qx first log
+	archive=$pid
+	arrives() { echo "$1" >&8 && eventually grep -qx "$1" "$2"; }
+	arrives 1 log
 	mv log log.1
-	echo second >&8
-	eventually grep 'was renamed' archive.err
-	is log.1 $'first\nsecond'
+	arrives 2 log
+	mv log other
+	arrives 3 other
+	grep 'was renamed' archive.err
+	: >log
+	arrives 4 log
+	is log.1 1
+	mv log log.2
+	mkdir log
+	echo 5 >&8
+	exits 74 "$archive"
+	grep "cannot reopen '.*/log'" archive.err
+	ready_before mosaik-consume --as g s -- cat >commands 8>&-
+	eventually grep -qx 5 commands
+	mv commands commands.1
+	arrives 6 commands
 }
 
 # fail_first: a running producer has dead-lettered the record "first" to letters/failed.

@@ -13,6 +13,9 @@
 #include "journal/journal_survey.h"
 #include "os/host.h"
 
+/* A running producer stores the offsets only twice a second. */
+#define RUNNING_NOTE ", less any that it has just acknowledged; the producer logs the final count"
+
 static struct inbox_command rewind_to(struct origin where)
 {
 	if (where.kind == ORIGIN_OLDEST)
@@ -29,9 +32,11 @@ static struct inbox_command rewind_to(struct origin where)
 struct group_request {
 	const struct produce_settings *settings;
 	const struct id *journal;
+	struct journal_label label;
 	char *name;
 	struct inbox_command change;
 	struct buffer offsets; /* as stored */
+	struct queue pending; /* struct inbox_command */
 };
 
 /* Verifies that the consumer group exists, so that a mistyped name is an error. */
@@ -41,7 +46,10 @@ static int find_group(struct group_request *request, const char *stream)
 	const char *name = request->name;
 
 	request->change.group = options_id("group", name);
-	int error = journal_peek_offsets(settings->data, request->journal, &request->offsets);
+	/* A command leaves the inbox after its result is stored, so this order misses none. */
+	int error = inbox_list_commands(settings->data, request->journal, &request->pending);
+	if (error == 0)
+		error = journal_peek_offsets(settings->data, request->journal, &request->offsets);
 	if (error == ENOTSUP) {
 		report("newer", NULL, "the data in '%s' was written by a newer version", settings->data);
 		return EXIT_CONFIG;
@@ -57,21 +65,50 @@ static int find_group(struct group_request *request, const char *stream)
 	return EXIT_DATA;
 }
 
-static int check_rewind(const struct group_request *request)
+/* Replays the inbox and then the request on the stored offsets. Returns 0 or errno. */
+static int predict(struct group_request *request, struct journal_survey *stored, uint64_t *offset, struct rewind_effect *out)
+{
+	struct queue changes = {0};
+	struct inbox_command next;
+	int error = 0;
+
+	*(struct inbox_command *)queue_put(&request->pending, sizeof next) = request->change;
+	while (error == 0 && queue_take(&request->pending, &next, sizeof next)) {
+		bool is_time = next.kind == INBOX_REWIND_TIME;
+
+		error = journal_survey(request->settings->data, request->journal, is_time ? (msec)next.value : MSEC_NEVER,
+			stored);
+		*offset = is_time || next.kind == INBOX_REWIND_END ? stored->since : next.value;
+		*(struct group_change *)queue_put(&changes,
+			sizeof(struct group_change)) = (struct group_change){.name = next.group,
+			.offset = *offset,
+			.deletes = next.kind == INBOX_DELETE_GROUP};
+	}
+	if (error == 0)
+		*out = rewind_check_stored(buffer_bytes(&request->offsets), (struct range){stored->first, stored->next},
+			changes.item, changes.count);
+	queue_fini(&changes);
+	return error;
+}
+
+static int check_rewind(struct group_request *request)
 {
 	const struct inbox_command *change = &request->change;
 	const char *data = request->settings->data;
 	bool is_time = change->kind == INBOX_REWIND_TIME;
-	struct journal_survey stored;
-	int error = journal_survey(data, request->journal, is_time ? (msec)change->value : MSEC_NEVER, &stored);
+	struct journal_survey stored = {0};
+	struct rewind_effect effect;
+	uint64_t offset = 0;
+	int error = predict(request, &stored, &offset, &effect);
 
 	if (error != 0) {
 		report("storage", NULL, "cannot read the journal in '%s': %s; the group is unchanged", data, strerror(error));
 		return EXIT_IO;
 	}
-	uint64_t offset = is_time || change->kind == INBOX_REWIND_END ? stored.since : change->value;
-	struct rewind_effect effect = rewind_check_stored(buffer_bytes(&request->offsets),
-		(struct range){stored.first, stored.next}, &(struct group_change){.name = change->group, .offset = offset});
+	if (effect.is_unknown) {
+		report("no-group", NULL, "an earlier command deletes consumer group '%s' from '%s'", request->name, data);
+		return EXIT_DATA;
+	}
 	if (effect.is_past_end) {
 		report("offset", NULL,
 			"offset %" PRIu64 " is past the end of the journal, which is %" PRIu64
@@ -80,8 +117,9 @@ static int check_rewind(const struct group_request *request)
 		return EXIT_DATA;
 	}
 	if (effect.skipped > 0)
-		warn("consumer group '%s' moves to offset %" PRIu64 ", and skips %" PRIu64 " unfinished records%s",
-			request->name, offset, effect.skipped, is_time ? " that are older than the given time" : "");
+		warn("consumer group '%s' moves to offset %" PRIu64 ", and skips %" PRIu64 " unfinished records%s%s",
+			request->name, offset, effect.skipped, is_time ? " that are older than the given time" : "",
+			journal_label_find_uses(&request->label).own == JOURNAL_USE_RUNNING ? RUNNING_NOTE : "");
 	if (change->kind == INBOX_REWIND_OFFSET && offset < stored.first)
 		warn("%" PRIu64
 		     " of the requested records are no longer retained; consumer group '%s' moves to offset %" PRIu64,
@@ -104,6 +142,7 @@ int group_command_run(const struct produce_settings *settings, const char *strea
 {
 	struct group_request request = {.settings = settings, .journal = journal, .change.kind = INBOX_DELETE_GROUP};
 
+	request.label = spool_label(settings, stream);
 	request.name = memory_copy_text(settings->rewind ? settings->rewind : settings->delete_group);
 	if (settings->rewind) {
 		char *equals = strrchr(request.name, '=');
@@ -119,6 +158,7 @@ int group_command_run(const struct produce_settings *settings, const char *strea
 	if (status == EXIT_YES)
 		status = submit(&request);
 	buffer_fini(&request.offsets);
+	queue_fini(&request.pending);
 	memory_free(request.name);
 	return status;
 }

@@ -213,6 +213,10 @@ void messages_on_spool(void *self, struct spool_notice notice)
 	if (notice.kind == SPOOL_NOTICE_FULL) {
 		warn("the disk of '%s' is full: the input waits until there is room%s", data,
 			messages->has_retention ? hint : "");
+	} else if (notice.kind == SPOOL_NOTICE_ABANDONED) {
+		warn("'%s' stays full, because a consumer left %" PRIu64 " records that no other one gets; to free it, read "
+		     "them with 'mosaik-consume --from %" PRIu64 " --to %" PRIu64 "'",
+			data, notice.records, notice.offset, notice.offset + notice.records);
 	} else if (notice.kind == SPOOL_NOTICE_STALE_OFFSETS) {
 		warn("the disk of '%s' is too full to store the offsets; the next run may redeliver records, "
 		     "and may not know the newest consumer groups",

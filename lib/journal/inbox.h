@@ -37,6 +37,8 @@ void inbox_writer_close(struct inbox_writer *writer); /* discards uncommitted re
 
 /* A command needs no data block, so this usually works on a full disk. */
 MUST_CHECK int inbox_put_command(const char *directory, const struct id *stream, const struct inbox_command *command);
+/* Appends the struct inbox_command of each file that no producer has finished, in order. */
+MUST_CHECK int inbox_list_commands(const char *directory, const struct id *stream, struct queue *out);
 
 /* ---- the producer ---- */
 

@@ -202,3 +202,24 @@ int inbox_put_command(const char *directory, const struct id *stream, const stru
 	inbox_writer_close(writer);
 	return error;
 }
+
+int inbox_list_commands(const char *directory, const struct id *stream, struct queue *out)
+{
+	char path[STORE_PATH_MAX];
+	struct queue names = {0};
+	struct inbox_name name;
+	int error = inbox_name_directory(directory, stream, path);
+
+	if (error != 0)
+		return error;
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return errno == ENOENT ? 0 : errno;
+	error = inbox_name_list(fd, &names);
+	close(fd);
+	while (queue_take(&names, &name, sizeof name))
+		if (name.kind == INBOX_FILE_COMMAND)
+			*(struct inbox_command *)queue_put(out, sizeof name.command) = name.command;
+	queue_fini(&names);
+	return error;
+}

@@ -2,6 +2,7 @@
 #include "publisher/spool.h"
 
 #include "base/check.h"
+#include "streams/abandoned.h"
 #include "streams/rewind.h"
 
 #define MAINTAIN_EVERY 500          /* msec; a crash must lose at most a second of acknowledgements, including the sync */
@@ -289,6 +290,18 @@ static bool is_full(const struct spool *spool)
 	return spool->lacks_space || state_of(spool).is_full;
 }
 
+static void warn_if_abandoned(struct spool *spool)
+{
+	if (!is_full(spool) || spool->rule != DELETE_FINISHED)
+		return;
+	struct range range = producer_abandoned(spool->producer);
+	if (range.end <= spool->abandoned_end)
+		return;
+	spool->abandoned_end = range.end;
+	spool->notify(spool->listener,
+		(struct spool_notice){SPOOL_NOTICE_ABANDONED, .offset = range.first, .records = range.end - range.first});
+}
+
 void spool_maintain(struct spool *spool, msec now)
 {
 	if (!spool->journal)
@@ -298,6 +311,7 @@ void spool_maintain(struct spool *spool, msec now)
 	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
 	limit_groups(spool);
 	delete_segments(spool, now, producer_deletion_limits(spool->producer, now, spool->rule));
+	warn_if_abandoned(spool);
 	spool_measure(spool, now);
 	ranges_remove(&spool->sole_copies, 0, state_of(spool).synced);
 	spool->due = now + (spool->is_over || is_full(spool) ? MAINTAIN_SOON : MAINTAIN_EVERY);

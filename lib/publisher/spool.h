@@ -21,6 +21,7 @@ enum spool_phase {
 struct spool_notice {
 	enum {
 		SPOOL_NOTICE_FULL, /* the input waits for space; at most once a minute */
+		SPOOL_NOTICE_ABANDONED, /* `records` from `offset` on keep the disk full, and no known reader gets them */
 		SPOOL_NOTICE_STALE_OFFSETS, /* the final offsets did not fit */
 		SPOOL_NOTICE_FAILED, /* `error`; sent once */
 		SPOOL_NOTICE_UNKNOWN_GROUP, /* a command for `group` is ignored */
@@ -31,7 +32,7 @@ struct spool_notice {
 	int error;
 	struct id group;
 	const char *label; /* of `group`; borrowed; NULL: unknown */
-	uint64_t records;
+	uint64_t offset, records;
 };
 
 /* Counts of the consumer groups that this run has created, in the stages of being stored. */
@@ -64,6 +65,7 @@ struct spool {
 	enum { SPOOL_LAG_NONE, SPOOL_LAG_AWAITED, SPOOL_LAG_IGNORED } lag; /* of the slowest consumer */
 	msec lag_awaited_until;
 	msec full_quiet_until; /* rate limit for SPOOL_NOTICE_FULL */
+	uint64_t abandoned_end; /* of the last SPOOL_NOTICE_ABANDONED */
 	bool was_full;
 	bool is_over; /* consumers need more than the retention allows, so the input waits */
 	bool lacks_space; /* only a small reserve is free, so the input waits */

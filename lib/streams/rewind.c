@@ -8,7 +8,7 @@ static struct rewind_effect effect_of(const struct ledger *ledger, uint64_t end,
 {
 	const struct account *group = ledger_find_group(ledger, &change->name);
 	uint64_t offset = u64_max(u64_min(change->offset, ledger->next), ledger->first);
-	struct rewind_effect effect = {.skipped = 0};
+	struct rewind_effect effect = {.is_unknown = group == NULL};
 
 	if (group == NULL || change->deletes)
 		return effect;
@@ -25,13 +25,23 @@ struct rewind_effect rewind_check(const struct producer *producer, uint64_t end,
 	return effect_of(&producer->ledger, end, change);
 }
 
-struct rewind_effect rewind_check_stored(struct bytes offsets, struct range retained, const struct group_change *change)
+struct rewind_effect rewind_check_stored(struct bytes offsets, struct range retained, const struct group_change *change,
+	size_t count)
 {
+	struct rewind_effect effect = {.skipped = 0};
 	struct ledger ledger;
 
 	ledger_init(&ledger, retained.first, retained.end);
 	(void)ledger_decode(&ledger, offsets);
-	struct rewind_effect effect = effect_of(&ledger, retained.end, change);
+	for (; count > 0; count--, change++) {
+		struct account *group = ledger_find_group(&ledger, &change->name);
+
+		effect = effect_of(&ledger, retained.end, change);
+		if (group != NULL && change->deletes)
+			ledger_close_account(&ledger, group);
+		else if (group != NULL && !effect.is_past_end)
+			ledger_rewind(&ledger, group, u64_max(u64_min(change->offset, ledger.next), ledger.first));
+	}
 	ledger_fini(&ledger);
 	return effect;
 }

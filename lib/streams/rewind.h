@@ -9,13 +9,16 @@
 #include "streams/producer.h"
 
 struct rewind_effect {
+	bool is_unknown; /* there is no such group */
 	bool is_past_end; /* the move must be refused */
 	uint64_t skipped; /* unfinished records that the group would never get; with a filter, an upper bound */
 };
 
-/* The effect is zero for a deletion and for an unknown group. end: offset after the last record, even an unsynced one. */
+/* A deletion skips nothing. end: offset after the last record, even an unsynced one. */
 struct rewind_effect rewind_check(const struct producer *producer, uint64_t end, const struct group_change *change);
-/* offsets: from producer_encode_offsets. retained: the records in the journal. */
-struct rewind_effect rewind_check_stored(struct bytes offsets, struct range retained, const struct group_change *change);
+/* offsets: from producer_encode_offsets. retained: the records in the journal. Returns the effect of the last of
+ * `count` changes; the others wait in the inbox. */
+struct rewind_effect rewind_check_stored(struct bytes offsets, struct range retained, const struct group_change *change,
+	size_t count);
 
 #endif

@@ -136,6 +136,12 @@ stopped_between_records() {
 		[ "$(sed 's/.*skips \([0-9]*\) unfinished.*/\1/' <<<"$output")" = "${move#*:}" ]
 		rm d/*/inbox/*.command
 	done
+	mosaik-produce --data d --rewind g=begin s
+	run -0 mosaik-produce --data d --rewind g=4 s
+	[[ $output == *'skips 4 unfinished'* ]]
+	mosaik-produce --data d --delete-group g s
+	run -65 mosaik-produce --data d --rewind g=4 s
+	rm d/*/inbox/*.command
 	mosaik-produce -q --data d --rewind g=7 s
 	drain --as g
 	is out "$(seq 7 9)"

@@ -57,3 +57,20 @@ load delivery
 	exits 65 "$late"
 	grep -q '5 records' consumer.err
 }
+
+@test "a full spool names the backlog that a dead consumer left before another one started" {
+	small_disk 3m
+	serve --data d
+	close_gate
+	ready_before mosaik-consume s -- sh -c 'touch began; flock -s gate true' 8>&- 7>&-
+	first=$pid
+	seq 3 >&8
+	eventually test -e began
+	ready mosaik-consume --from end s >out 8>&-
+	eventually counter_is consumers 2
+	stop "$first"
+	background wide 1 4000 >feed
+	eventually grep -e 'left 3 records.*--from 0 --to 3' producer.err
+	[ "$(mosaik-consume --from 0 --to 3 s)" = "$(seq 3)" ]
+	eventually has_lines 4000 out
+}

@@ -458,7 +458,7 @@ static const char *rewound_group(struct world *world)
 	site->command = (struct group_change){.name = group, .offset = 1 + below(world, 2 * RECORDS)};
 	site->has_command = true;
 	struct rewind_effect predicted = rewind_check_stored(buffer_bytes(&site->journal.offsets), (struct range){0, RECORDS},
-		&site->command);
+		&site->command, 1);
 	bool is_past_end = site->command.offset > RECORDS;
 	world->count[is_past_end ? REFUSALS : SKIPS]++;
 	world->paused_until = 0;

@@ -1,0 +1,13 @@
+/*
+ * abandoned.h - records that a plain consumer left, and that all remaining readers started after. A spool never deletes an
+ * unfinished record or a later one, so they can fill the disk although no reader has a backlog.
+ */
+#ifndef STREAMS_ABANDONED_H
+#define STREAMS_ABANDONED_H
+
+#include "ledger/ranges.h"
+#include "streams/producer.h"
+
+struct range producer_abandoned(const struct producer *producer); /* the oldest such records; {0, 0}: none, or no reader */
+
+#endif

@@ -61,7 +61,7 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		break;
 	case FOLLOWER_UNVERIFIED:
 		warn("the last rotation of '%s' left no readable copy: if it was rotated again "
-		     "since the last run, lines were not read",
+		     "while this producer was stopped or paused, lines were not read",
 			notice->path);
 		break;
 	case FOLLOWER_LONG_LINE:

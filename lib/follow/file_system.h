@@ -13,6 +13,7 @@ struct file_facts {
 	uint64_t size; /* bytes */
 	bool is_deleted;
 	enum file_writers writers; /* of a deleted file: processes that have it open for writing */
+	uint64_t changed; /* as `modified`, but a rename or deletion counts too */
 };
 
 struct listed_file {

@@ -217,10 +217,12 @@ void follower_on_write(struct follower *follower, int handle)
 	for (size_t i = 0; i < follower->files; i++) {
 		struct followed *file = follower->file[i];
 
-		if (file->handle == handle && file->state == FOLLOWED_OPEN)
-			file->is_ready = follower->has_input = true;
-		if (file->handle == handle && (file->state != FOLLOWED_OPEN || file->has_unread_copy))
+		if (file->handle != handle)
+			continue;
+		if (file->state != FOLLOWED_OPEN || file->has_unread_copy || (file->position.offset == 0 && !file->is_ready))
 			follower_scan_by(follower, 0);
+		if (file->state == FOLLOWED_OPEN)
+			file->is_ready = follower->has_input = true;
 	}
 }
 

@@ -58,6 +58,7 @@ struct followed {
 	uint64_t archived; /* at offset 0: the time of its newest compressed form */
 	uint64_t begun; /* a time at which it already had its first line */
 	uint64_t namesake_size; /* if it grows to this size, it is a log of its own; 0: never */
+	uint64_t listed_scan; /* the last scan that found its name */
 	uint64_t review_scan; /* the scan after follower_note_move */
 	msec changed_at; /* when it last grew, or changed its name or state; MSEC_NEVER: at the next scan */
 	bool has_unread_copy; /* at the last scan; the position may then be too short to reveal the truncation */
@@ -153,6 +154,8 @@ bool follower_only_repeats(struct follower *follower, msec now, const struct fol
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
 
 /* follower_missed.c */
+void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path);
+void follower_check_gap(const struct follower *follower, const struct followed *file); /* after the files are placed */
 void follower_check_archive(struct follower *follower, msec now, const struct listed_file *archive, const char *origin);
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_unread(struct follower *follower, struct followed *file); /* after all archives of a scan */
@@ -163,6 +166,7 @@ size_t follower_scan(struct follower *follower, msec now); /* returns the number
 struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts);
 
 /* follower_rotation.c */
+bool follower_is_in_transit(const struct followed *file);
 void follower_place_new(struct follower *follower, msec now);
 void follower_retire_old(struct follower *follower, msec now);
 

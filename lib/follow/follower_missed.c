@@ -2,9 +2,10 @@
 #include "follow/follower_internal.h"
 #include "follow/rotated_name.h"
 
+#define GAP_MIN 15000000 /* nanoseconds; a shorter gap can fall between two scans of a running follower */
 #define EMPTY_GZIP_SIZE 20 /* bytes */
 
-static void notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
+void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
 {
 	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, path, 0, 0});
 }
@@ -53,7 +54,7 @@ void follower_check_archive(struct follower *follower, msec now, const struct li
 			file->archived = archive->facts.modified;
 	}
 	if (is_missed)
-		notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
+		follower_notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
 }
 
 /* If a file of the log got a name of an unknown style, such as app.log.Monday, its neighbours may be later generations. */
@@ -70,9 +71,23 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 		if (rotated_name_derives(listed->path, file->origin) ||
 			(strcmp(rotated_name_extension(listed->path), rotated_name_extension(file->path)) == 0 &&
 				follower_lies_between(scan, file, &listed->facts))) {
-			notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+			follower_notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 			return;
 		}
+	}
+}
+
+/* No scan saw the time between the log's removal and the creation of its present file, so other files may have had the name. */
+void follower_check_gap(const struct follower *follower, const struct followed *file)
+{
+	if (file->state != FOLLOWED_OPEN || file->role != NAME_NONE || file->listed_scan + 1 != follower->scans ||
+		strcmp(file->path, file->origin) != 0)
+		return;
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *next = follower->file[i];
+
+		if (strcmp(next->path, file->path) == 0 && next->facts.born > file->facts.changed + GAP_MIN)
+			follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
 	}
 }
 
@@ -98,6 +113,6 @@ void follower_check_unread(struct follower *follower, struct followed *file)
 		follower_store_offset(follower, file);
 	} else if (follower->scans == 1 && file->facts.modified > file->position.modified &&
 		was_truncated_without_copy(follower, file)) {
-		notify(follower, FOLLOWER_UNVERIFIED, file->path);
+		follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
 	}
 }

@@ -158,16 +158,34 @@ void follower_adopt_names(struct directory_scan *scan)
 
 static bool is_lost(const struct directory_scan *scan, const struct followed *file)
 {
-	if (file->is_finished || !follower_wants(scan->follower, file->origin))
+	if ((file->is_finished && !follower_is_in_transit(file)) || !follower_wants(scan->follower, file->origin))
 		return false;
 	return file->state == FOLLOWED_TRUNCATED ||
 		((file->state == FOLLOWED_MISSING || file->state == FOLLOWED_OPEN) && !follower_find_name(scan, &file->facts));
 }
 
-/* While nothing is read from a log, no inode or content can identify its generations. Their time has to do. */
+/* Of a log whose way of rotation is still unknown. */
+static bool was_written_unread(const struct directory_scan *scan, const struct followed *file)
+{
+	const struct follower *follower = scan->follower;
+	const struct scanned_name *name = file->id != 0 && file->position.offset == 0 ? follower_find_name(scan, &file->facts)
+										      : NULL;
+
+	if (!name || name->role != NAME_MATCHED ||
+		name->listed.facts.modified <= u64_max(file->facts.modified, file->position.modified))
+		return false;
+	for (size_t i = 0; i < follower->files; i++)
+		if (strcmp(follower->file[i]->origin, file->origin) == 0 && strcmp(follower->file[i]->path, file->origin) != 0)
+			return false;
+	return true;
+}
+
+/* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file in a subdirectory
+ * counts as a generation, unless the log has a position and is known to rotate in its own directory. */
 static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct file_facts *facts)
 {
 	uint64_t of_log = 0, of_all = 0;
+	bool has_position = false, rotates_in_place = false;
 
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
@@ -175,11 +193,13 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 		of_all = u64_max(of_all, file->position.modified);
 		if (strcmp(file->origin, origin) != 0)
 			continue;
-		if (file->state != FOLLOWED_GONE && file->position.offset > 0 && strcmp(file->path, origin) == 0)
-			return false;
+		if (strcmp(file->path, origin) == 0)
+			has_position |= file->state != FOLLOWED_GONE && file->position.offset > 0;
+		else
+			rotates_in_place |= !is_in_olddir(file);
 		of_log = u64_max(of_log, file->position.modified);
 	}
-	return facts->modified > (of_log != 0 ? of_log : of_all) &&
+	return !(has_position && rotates_in_place) && facts->modified > (of_log != 0 ? of_log : of_all) &&
 		follower_matches(follower->known.item, follower->known.count, origin);
 }
 
@@ -200,6 +220,9 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 		if ((listed.facts.modified >= file->position.modified || may_be_short_copy) &&
 			rotated_name_derives(listed.path, file->origin) && is_lost(scan, file))
 			return (struct scanned_name){listed, NAME_OTHER, memory_copy_text(file->origin), false};
+		if (listed.facts.modified > file->position.modified && rotated_name_derives(listed.path, file->origin) &&
+			was_written_unread(scan, file))
+			follower_notify(follower, FOLLOWER_UNMATCHED, listed.path);
 	}
 	return (struct scanned_name){.listed = listed};
 }
@@ -208,21 +231,23 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 {
 	const struct follower *follower = scan->follower;
 	const struct follower_options *options = &follower->options;
+	bool is_restart = follower->scans == 1 && follower->known.count > 0;
 	struct queue directories = {0}, found = {0};
 	struct listed_file listed;
 	char *directory;
 
-	for (size_t i = 0; follower->scans == 1 && follower->known.count > 0 && i < scan->names; i++)
+	for (size_t i = 0; is_restart && i < options->patterns; i++)
+		add_unique(&directories, beside(options->pattern[i], ""));
+	for (size_t i = 0; is_restart && i < scan->names; i++)
 		if (scan->name[i].role == NAME_MATCHED)
 			add_unique(&directories, beside(scan->name[i].listed.path, ""));
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
+		bool is_missing = is_lost(scan, file);
 
-		if (!is_lost(scan, file))
-			continue;
-		if (file->handle >= 0) {
+		if (is_missing && file->handle >= 0)
 			options->ops->list_around(options->files, file->handle, &found);
-		} else {
+		if (is_missing || was_written_unread(scan, file)) {
 			add_unique(&directories, beside(file->origin, ""));
 			add_unique(&directories, parent_directory(file->origin));
 		}

@@ -22,7 +22,7 @@ static bool derives_from(const struct followed *file, const char *origin)
 }
 
 /* The directive renamecopy of logrotate gives the log this name, copies it and deletes it. */
-static bool is_in_transit(const struct followed *file)
+bool follower_is_in_transit(const struct followed *file)
 {
 	size_t size = strlen(file->origin);
 
@@ -49,7 +49,7 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 	file->state = FOLLOWED_NEW;
 	for (size_t i = 0; i < follower->files && file->state == FOLLOWED_NEW; i++) {
 		struct followed *original = follower->file[i];
-		const char *name = is_in_transit(original) ? original->origin : original->path;
+		const char *name = follower_is_in_transit(original) ? original->origin : original->path;
 
 		if (original == file || original->handle < 0 || !derives_from(file, name))
 			continue;
@@ -102,7 +102,7 @@ static bool needs_successor(const struct followed *file)
 		return true;
 	if (file->state == FOLLOWED_OPEN)
 		return file->facts.is_deleted &&
-			(is_in_transit(file) || (!file->is_finished && strcmp(file->path, file->origin) == 0));
+			(follower_is_in_transit(file) || (!file->is_finished && strcmp(file->path, file->origin) == 0));
 	return file->state == FOLLOWED_MISSING || (file->state == FOLLOWED_TRUNCATED && !file->is_finished);
 }
 
@@ -115,7 +115,7 @@ static bool may_succeed(const struct followed *file, const struct followed *old)
 		return strcmp(file->path, old->origin) == 0;
 	if (strcmp(file->path, old->path) == 0 && old->state != FOLLOWED_TRUNCATED)
 		return old->position.offset > 0;
-	return (!old->is_finished || is_in_transit(old)) && derives_from(file, old->origin);
+	return (!old->is_finished || follower_is_in_transit(old)) && derives_from(file, old->origin);
 }
 
 static void place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position)

@@ -106,6 +106,7 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 	if (!name)
 		return;
 	name->is_taken = true;
+	file->listed_scan = scan->follower->scans;
 	if (strcmp(file->path, name->listed.path) == 0)
 		return;
 	file->changed_at = scan->now;
@@ -201,6 +202,7 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	file->handle = handle;
 	file->facts = name->listed.facts;
 	file->role = name->role;
+	file->listed_scan = follower->scans;
 	file->has_archive = follower->scans > 1 && name->origin && has_archive(scan, &name->listed);
 	file->changed_at = scan->now;
 	follower_set_name(&file->path, name->listed.path);
@@ -290,8 +292,11 @@ size_t follower_scan(struct follower *follower, msec now)
 		memory_free(scan.name[i].listed.path);
 		memory_free(scan.name[i].origin);
 	}
-	for (size_t i = 0; i < follower->files; i++)
+	for (size_t i = 0; i < follower->files; i++) {
 		follower_check_unread(follower, follower->file[i]);
+		if (!scan.is_stale)
+			follower_check_gap(follower, follower->file[i]);
+	}
 	memory_free(scan.name);
 	return scan.names;
 }

@@ -400,7 +400,8 @@ static void list(void *self, const char *const *pattern, size_t count, struct qu
 static bool is_stray(DIR *directory, const char *name)
 {
 	char *origin = rotated_name_origin(name, 0);
-	bool has_no_log = origin && faccessat(dirfd(directory), origin, F_OK, 0) != 0;
+	struct file_facts facts;
+	bool has_no_log = origin && file_facts_at(dirfd(directory), origin, &facts) != 0;
 
 	memory_free(origin);
 	return has_no_log;

@@ -38,6 +38,7 @@ void sim_files_rename(struct sim_files *files, struct sim_file *file, const char
 {
 	ASSERT(file && strlen(path) < SIM_PATH_SIZE && (!*path || !sim_files_find(files, path)));
 	memcpy(file->path, path, strlen(path) + 1);
+	file->renamed = files->clock;
 	files->was_renamed = true;
 }
 
@@ -83,7 +84,8 @@ static struct sim_files *begin_call(struct sim_files *files)
 static struct file_facts facts_of(const struct sim_files *files, const struct sim_file *file)
 {
 	return (struct file_facts){files->device + 1, (uint64_t)(file - files->file) + 1,
-		files->lacks_birth_times ? 0 : file->born, file->modified, file->content.size, !file->path[0], file->writers};
+		files->lacks_birth_times ? 0 : file->born, file->modified, file->content.size, !file->path[0], file->writers,
+		file->renamed > file->modified ? file->renamed : file->modified};
 }
 
 static bool is_reached(const char *const *pattern, size_t count, const char *path)

@@ -10,7 +10,7 @@
 struct sim_file {
 	char path[SIM_PATH_SIZE]; /* empty: deleted */
 	struct buffer content;
-	uint64_t born, modified;
+	uint64_t born, modified, renamed;
 	unsigned handles;
 	enum file_writers writers;
 	int open_error, read_error; /* errno; 0: none */

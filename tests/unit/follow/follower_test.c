@@ -663,6 +663,36 @@ static void a_matching_log_with_a_rotated_name_keeps_its_lines_whole(void **stat
 	EXPECT("two|");
 }
 
+static void a_copy_in_a_subdirectory_is_read_although_its_truncation_left_no_trace(void **state)
+{
+	for (int stops = 0; stops < 2; stops++) {
+		put("/log/old/app.log.2", "before the first start\n");
+		put(LOG, "");
+		EXPECT("");
+		if (stops)
+			stop();
+		put("/log/old/app.log.1", "1\n");
+		put(LOG, "2\n");
+		EXPECT_LATER("1|2|");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void generations_that_may_have_passed_during_a_pause_are_reported(void **state)
+{
+	(void)state;
+	put(LOG, "");
+	EXPECT("");
+	put("/old/app.log.1", "of this log or another\n");
+	put(LOG, "1\n");
+	EXPECT("<unmatched /old/app.log.1 0>1|");
+	move(LOG, "");
+	scene.files.clock += 1000000000;
+	put(LOG, "3\n");
+	EXPECT_LATER("<unverified " LOG " 0>3|");
+}
+
 static void rotated_names_have_a_number_or_a_date(void **state)
 {
 	static const char *const rotated[] = {"/a.log.1", "/a.log.12", "/a.log-20260131", "/a.log.2026-01-31", "/a.1.log",
@@ -722,6 +752,8 @@ int main(void)
 		TEST(a_matching_backup_is_read_only_if_it_differs),
 		TEST(a_live_log_is_not_taken_for_a_rotation),
 		TEST(a_matching_log_with_a_rotated_name_keeps_its_lines_whole),
+		TEST(a_copy_in_a_subdirectory_is_read_although_its_truncation_left_no_trace),
+		TEST(generations_that_may_have_passed_during_a_pause_are_reported),
 		TEST(rotated_names_have_a_number_or_a_date),
 	};
 

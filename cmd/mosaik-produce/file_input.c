@@ -56,12 +56,12 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 			notice->path, notice->offset);
 		break;
 	case FOLLOWER_UNMATCHED:
-		warn("'%s' may be a rotated file or another log, and is not read; to read it, add a --file pattern that matches it",
+		warn("'%s' may be a rotated file or another log, and is not read; to read it, match it with --file",
 			notice->path);
 		break;
 	case FOLLOWER_UNVERIFIED:
-		warn("the last rotation of '%s' left no readable copy: if it was rotated again "
-		     "while this producer was stopped or paused, lines were not read",
+		warn("a rotation of '%s' left no readable copy: any lines that were rotated away "
+		     "while this producer was stopped or paused were not read",
 			notice->path);
 		break;
 	case FOLLOWER_LONG_LINE:

@@ -206,7 +206,8 @@ void messages_on_spool(void *self, struct spool_notice notice)
 {
 	struct messages *messages = self;
 	const char *data = messages->settings->data;
-	const char *hint = "; acknowledged records stay until the retention ends, so free space or lower --keep";
+	const char *hint = "; acknowledged records stay until the retention ends, so free space or lower --keep"
+ " (only whole segments are deleted; if none can be, start once with --keep none)";
 	const struct group_backlog group = {.name = notice.group, .label = notice.label};
 	char name[GROUP_TEXT_SIZE];
 

@@ -14,6 +14,7 @@ struct file_facts {
 	bool is_deleted;
 	enum file_writers writers; /* of a deleted file: processes that have it open for writing */
 	uint64_t changed; /* as `modified`, but a rename or deletion counts too */
+	uint32_t owner; /* user id */
 };
 
 struct listed_file {

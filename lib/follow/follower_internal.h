@@ -96,6 +96,8 @@ struct directory_scan {
 	msec now;
 	struct scanned_name *name; /* by inode, and the best name of each file first */
 	size_t names, capacity;
+	uint64_t last_id; /* before this scan */
+	size_t known; /* patterns, before this scan */
 	bool is_stale; /* a name has changed since the listing */
 };
 
@@ -154,9 +156,9 @@ bool follower_only_repeats(struct follower *follower, msec now, const struct fol
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
 
 /* follower_missed.c */
-void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path);
+void follower_check_chain(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
 void follower_check_gap(const struct follower *follower, const struct followed *file); /* after the files are placed */
-void follower_check_archive(struct follower *follower, msec now, const struct listed_file *archive, const char *origin);
+void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_unread(struct follower *follower, struct followed *file); /* after all archives of a scan */
 

@@ -1,11 +1,12 @@
 /* follower_missed.c - warns of lines that no position accounts for, from the times of the files that are not read. */
+#include "base/minmax.h"
 #include "follow/follower_internal.h"
 #include "follow/rotated_name.h"
 
 #define GAP_MIN 15000000 /* nanoseconds; a shorter gap can fall between two scans of a running follower */
 #define EMPTY_GZIP_SIZE 20 /* bytes */
 
-void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
+static void notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
 {
 	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, path, 0, 0});
 }
@@ -33,10 +34,28 @@ static bool was_overtaken(const struct followed *file, msec now, const struct li
 		archive->facts.modified > file->facts.modified && strcmp(file->path, origin) == 0;
 }
 
-/* No other warning covers a log from which nothing was read, or a finished file that grew while it was closed. */
-void follower_check_archive(struct follower *follower, msec now, const struct listed_file *archive, const char *origin)
+/* Whether the log was created, rotated and compressed since the last scan. */
+static bool is_of_unseen_log(const struct directory_scan *scan, const struct listed_file *archive, const char *origin)
 {
-	bool is_missed = false;
+	const struct follower *follower = scan->follower;
+	bool is_new = follower->scans == 1;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+		bool is_of_log = strcmp(file->origin, origin) == 0;
+
+		if (file->id <= scan->last_id && (is_of_log || file->position.modified >= archive->facts.modified))
+			return false;
+		is_new |= is_of_log;
+	}
+	return is_new && follower_matches(follower->known.item, scan->known, origin);
+}
+
+/* No other warning covers a log from which nothing was read, or a finished file that grew while it was closed. */
+void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin)
+{
+	const struct follower *follower = scan->follower;
+	bool is_missed = is_of_unseen_log(scan, archive, origin);
 
 	if (archive->facts.size == 0 || archive->facts.size == EMPTY_GZIP_SIZE)
 		return;
@@ -45,7 +64,7 @@ void follower_check_archive(struct follower *follower, msec now, const struct li
 		bool is_unread = file->state == FOLLOWED_OPEN && file->position.offset == 0 && !follower_is_rotated(file);
 		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
 
-		is_missed = is_missed || was_overtaken(file, now, archive, origin);
+		is_missed = is_missed || was_overtaken(file, scan->now, archive, origin);
 		if (!(is_unread || was_closed) || archive->facts.modified <= file->position.modified ||
 			strcmp(file->origin, origin) != 0)
 			continue;
@@ -54,7 +73,7 @@ void follower_check_archive(struct follower *follower, msec now, const struct li
 			file->archived = archive->facts.modified;
 	}
 	if (is_missed)
-		follower_notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
+		notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
 }
 
 /* If a file of the log got a name of an unknown style, such as app.log.Monday, its neighbours may be later generations. */
@@ -71,7 +90,7 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 		if (rotated_name_derives(listed->path, file->origin) ||
 			(strcmp(rotated_name_extension(listed->path), rotated_name_extension(file->path)) == 0 &&
 				follower_lies_between(scan, file, &listed->facts))) {
-			follower_notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+			notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 			return;
 		}
 	}
@@ -87,8 +106,36 @@ void follower_check_gap(const struct follower *follower, const struct followed *
 		const struct followed *next = follower->file[i];
 
 		if (strcmp(next->path, file->path) == 0 && next->facts.born > file->facts.changed + GAP_MIN)
-			follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
+			notify(follower, FOLLOWER_UNVERIFIED, file->path);
 	}
+}
+
+/* Rotation deletes the oldest files first. If no known generation is left before a new one, unknown ones may be gone too. */
+void follower_check_chain(const struct directory_scan *scan, const struct followed *file)
+{
+	const struct follower *follower = scan->follower;
+	bool has_lost_link = false;
+	uint64_t known_until = 0;
+
+	if (file->id <= scan->last_id || file->position.offset > 0 || file->facts.size == 0 ||
+		strcmp(file->path, file->origin) == 0)
+		return;
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *older = follower->file[i];
+		bool is_listed = older->handle >= 0 && older->role != NAME_NONE;
+
+		if (older->id == 0 || older->id >= file->id || strcmp(older->origin, file->origin) != 0)
+			continue;
+		if ((is_listed && follower_is_rotated(older)) || (follower_is_sought(older) && !older->is_finished))
+			return;
+		has_lost_link |= !is_listed && older->state != FOLLOWED_GONE;
+		known_until = u64_max(known_until, older->position.modified);
+	}
+	for (const struct scanned_name *name = scan->name; has_lost_link && name < scan->name + scan->names; name++)
+		if (name->origin && strcmp(name->origin, file->origin) == 0 && name->listed.facts.modified <= known_until)
+			return;
+	if (has_lost_link)
+		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
 }
 
 static bool was_truncated_without_copy(const struct follower *follower, const struct followed *file)
@@ -113,6 +160,6 @@ void follower_check_unread(struct follower *follower, struct followed *file)
 		follower_store_offset(follower, file);
 	} else if (follower->scans == 1 && file->facts.modified > file->position.modified &&
 		was_truncated_without_copy(follower, file)) {
-		follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
+		notify(follower, FOLLOWER_UNVERIFIED, file->path);
 	}
 }

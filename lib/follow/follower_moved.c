@@ -180,7 +180,7 @@ static bool was_written_unread(const struct directory_scan *scan, const struct f
 	return true;
 }
 
-/* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file in a subdirectory
+/* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file nearby
  * counts as a generation, unless the log has a position and is known to rotate in its own directory. */
 static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct file_facts *facts)
 {
@@ -203,12 +203,39 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 		follower_matches(follower->known.item, follower->known.count, origin);
 }
 
+static bool is_positioned(const struct follower *follower, const struct file_facts *facts)
+{
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i]->facts.inode == facts->inode && follower->file[i]->facts.born == facts->born &&
+			follower->file[i]->position.offset > 0)
+			return true;
+	return false;
+}
+
+/* A sibling directory may be that of another program. So the log must exist, be the newer file, and be unread. */
+static const char *unread_log_of(const struct directory_scan *scan, const char *parent, const struct listed_file *file)
+{
+	for (const struct scanned_name *log = scan->name; log < scan->name + scan->names; log++) {
+		if (log->role != NAME_MATCHED || !rotated_name_derives(file->path, log->listed.path) ||
+			log->listed.facts.modified < file->facts.modified || is_positioned(scan->follower, &log->listed.facts))
+			continue;
+		char *above = parent_directory(log->listed.path);
+		bool is_sibling = strcmp(above, parent) == 0;
+		memory_free(above);
+		if (is_sibling)
+			return log->listed.path;
+	}
+	return NULL;
+}
+
 /* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
 static struct scanned_name classify_found(const struct directory_scan *scan, struct listed_file listed)
 {
 	const struct follower *follower = scan->follower;
 	char *parent = parent_directory(listed.path), *origin = origin_beside(follower, parent, listed.path);
+	const char *sibling = origin ? NULL : unread_log_of(scan, parent, &listed);
 
+	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
 	if (origin && is_unseen_generation(follower, origin, &listed.facts))
 		return (struct scanned_name){listed, NAME_ROTATED, origin, false};
@@ -220,9 +247,6 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 		if ((listed.facts.modified >= file->position.modified || may_be_short_copy) &&
 			rotated_name_derives(listed.path, file->origin) && is_lost(scan, file))
 			return (struct scanned_name){listed, NAME_OTHER, memory_copy_text(file->origin), false};
-		if (listed.facts.modified > file->position.modified && rotated_name_derives(listed.path, file->origin) &&
-			was_written_unread(scan, file))
-			follower_notify(follower, FOLLOWER_UNMATCHED, listed.path);
 	}
 	return (struct scanned_name){.listed = listed};
 }
@@ -238,9 +262,12 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 
 	for (size_t i = 0; is_restart && i < options->patterns; i++)
 		add_unique(&directories, beside(options->pattern[i], ""));
-	for (size_t i = 0; is_restart && i < scan->names; i++)
-		if (scan->name[i].role == NAME_MATCHED)
-			add_unique(&directories, beside(scan->name[i].listed.path, ""));
+	for (const struct scanned_name *name = scan->name; is_restart && name < scan->name + scan->names; name++) {
+		if (name->role == NAME_MATCHED)
+			add_unique(&directories, beside(name->listed.path, ""));
+		if (name->role == NAME_MATCHED && !is_positioned(follower, &name->listed.facts))
+			add_unique(&directories, parent_directory(name->listed.path));
+	}
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
 		bool is_missing = is_lost(scan, file);

@@ -103,10 +103,11 @@ static bool needs_successor(const struct followed *file)
 	if (file->state == FOLLOWED_OPEN)
 		return file->facts.is_deleted &&
 			(follower_is_in_transit(file) || (!file->is_finished && strcmp(file->path, file->origin) == 0));
-	return file->state == FOLLOWED_MISSING || (file->state == FOLLOWED_TRUNCATED && !file->is_finished);
+	return follower_is_sought(file);
 }
 
-/* Another inode under the same name is the result of a restore, of rsync or of an editor. */
+/* Another inode under the same name is the result of a restore, of rsync or of an editor. If an archive has the old
+ * lines, a short file is rather the next generation with the same text. */
 static bool may_succeed(const struct followed *file, const struct followed *old)
 {
 	if (!is_unplaced(file))
@@ -114,7 +115,10 @@ static bool may_succeed(const struct followed *file, const struct followed *old)
 	if (follower_is_set_aside(old))
 		return strcmp(file->path, old->origin) == 0;
 	if (strcmp(file->path, old->path) == 0 && old->state != FOLLOWED_TRUNCATED)
-		return old->position.offset > 0;
+		return old->position.offset > 0 &&
+			(old->position.offset >= FOLLOWER_SAMPLE || file->archived < old->position.modified);
+	if (old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) != 0 && derives_from(file, old->path))
+		return true; /* a rotated file was rotated again */
 	return (!old->is_finished || follower_is_in_transit(old)) && derives_from(file, old->origin);
 }
 

@@ -188,6 +188,17 @@ static bool has_archive(const struct directory_scan *scan, const struct listed_f
 	return false;
 }
 
+static uint64_t newest_archive(const struct directory_scan *scan, const char *log)
+{
+	uint64_t newest = 0;
+
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+		if (name->origin && name->listed.facts.modified > newest && strcmp(name->origin, log) == 0 &&
+			rotated_name_is_compressed(name->listed.path))
+			newest = name->listed.facts.modified;
+	return newest;
+}
+
 static void open_new(struct directory_scan *scan, struct scanned_name *name)
 {
 	struct follower *follower = scan->follower;
@@ -203,6 +214,7 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	file->facts = name->listed.facts;
 	file->role = name->role;
 	file->listed_scan = follower->scans;
+	file->archived = name->role == NAME_MATCHED ? newest_archive(scan, name->listed.path) : 0;
 	file->has_archive = follower->scans > 1 && name->origin && has_archive(scan, &name->listed);
 	file->changed_at = scan->now;
 	follower_set_name(&file->path, name->listed.path);
@@ -218,7 +230,7 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 		follower_note_problem(scan->follower, scan->now,
 			(struct follower_notice){FOLLOWER_COMPRESSED, follower_real_path(&name->listed), 0, 0});
 	} else if (name->origin) {
-		follower_check_archive(scan->follower, scan->now, &name->listed, name->origin);
+		follower_check_archive(scan, &name->listed, name->origin);
 	}
 }
 
@@ -255,7 +267,10 @@ static void check_pattern(const struct directory_scan *scan, const char *pattern
 
 size_t follower_scan(struct follower *follower, msec now)
 {
-	struct directory_scan scan = {.follower = follower, .now = now};
+	struct directory_scan scan = {.follower = follower,
+		.now = now,
+		.last_id = follower->last_id,
+		.known = follower->known.count};
 
 	list_names(&scan);
 	for (size_t i = 0; i < follower->files; i++) {
@@ -280,6 +295,10 @@ size_t follower_scan(struct follower *follower, msec now)
 		follower_scan_by(follower, 0);
 	} else {
 		follower_place_new(follower, now);
+		for (size_t i = 0; i < follower->files; i++) {
+			follower_check_gap(follower, follower->file[i]);
+			follower_check_chain(&scan, follower->file[i]);
+		}
 		follower_retire_old(follower, now);
 		for (size_t i = 0; i < follower->options.patterns; i++)
 			check_pattern(&scan, follower->options.pattern[i]);
@@ -292,11 +311,8 @@ size_t follower_scan(struct follower *follower, msec now)
 		memory_free(scan.name[i].listed.path);
 		memory_free(scan.name[i].origin);
 	}
-	for (size_t i = 0; i < follower->files; i++) {
+	for (size_t i = 0; i < follower->files; i++)
 		follower_check_unread(follower, follower->file[i]);
-		if (!scan.is_stale)
-			follower_check_gap(follower, follower->file[i]);
-	}
 	memory_free(scan.name);
 	return scan.names;
 }

@@ -28,14 +28,19 @@ static bool current_path(int fd, char out[PATH_MAX])
 	return out[0] == '/';
 }
 
-static bool has_suffix_now(const struct named_file *file)
+/* As all.log.1 or all.1.log for all.log. */
+static bool has_rotated_name(const struct named_file *file)
 {
 	char path[PATH_MAX];
 
 	if (!current_path(file->fd, path))
 		return false;
 	const char *before = strrchr(file->path, '/'), *after = strrchr(path, '/');
-	return strncmp(before, after, strlen(before)) == 0 && strspn(after + strlen(before), ".-_") > 0;
+	if (strncmp(before, after, strlen(before)) == 0)
+		return strspn(after + strlen(before), ".-_") > 0;
+	size_t stem = strrchr(before, '.') ? (size_t)(strrchr(before, '.') - before) : strlen(before);
+	return strncmp(before, after, stem) == 0 && strspn(after + stem, ".-_") == 1 &&
+		strspn(after + stem + 1, "0123456789") > 0;
 }
 
 /* logrotate creates the new file just after the rename, and reports an error if it exists. */
@@ -100,7 +105,7 @@ enum named_file_status named_file_follow(struct named_file *file)
 
 	if (!file->path || (exists && inode.number == file->inode))
 		return NAMED_FILE_OK;
-	if (file->may_reopen && ((exists && (fcntl(file->fd, F_GETFL) & O_APPEND)) || has_suffix_now(file))) {
+	if (file->may_reopen && ((exists && (fcntl(file->fd, F_GETFL) & O_APPEND)) || has_rotated_name(file))) {
 		errno = reopen(file);
 		return errno == 0 ? NAMED_FILE_OK : NAMED_FILE_FAILED;
 	}

@@ -26,7 +26,7 @@ enum named_file_status {
 void named_file_init(struct named_file *file, int fd, bool may_reopen);
 void named_file_fini(struct named_file *file);
 /*
- * Call it before a write that starts a record. It syncs the old file and replaces the descriptor if the name got a suffix, or
+ * Call it before a write that starts a record. It syncs the old file and replaces the descriptor if it has a rotated name, or
  * if the descriptor appends and another file has the name. It may then block for the sync and another 200 msec.
  */
 enum named_file_status named_file_follow(struct named_file *file);

@@ -306,12 +306,12 @@ void spool_maintain(struct spool *spool, msec now)
 {
 	if (!spool->journal)
 		return;
+	warn_if_abandoned(spool);
 	read_inbox(spool, now);
 	measure_space(spool); /* other programs use the disk too */
 	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
 	limit_groups(spool);
 	delete_segments(spool, now, producer_deletion_limits(spool->producer, now, spool->rule));
-	warn_if_abandoned(spool);
 	spool_measure(spool, now);
 	ranges_remove(&spool->sole_copies, 0, state_of(spool).synced);
 	spool->due = now + (spool->is_over || is_full(spool) ? MAINTAIN_SOON : MAINTAIN_EVERY);

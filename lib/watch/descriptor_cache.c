@@ -36,6 +36,7 @@ int file_facts_at(int fd, const char *path, struct file_facts *out)
 		.born = about.stx_mask & STATX_BTIME ? nanoseconds_of(about.stx_btime) : 0,
 		.modified = nanoseconds_of(about.stx_mtime),
 		.changed = nanoseconds_of(about.stx_ctime),
+		.owner = about.stx_uid,
 		.size = about.stx_size,
 		.is_deleted = about.stx_nlink == 0};
 	return S_ISREG(about.stx_mode) ? 0 : EISDIR;

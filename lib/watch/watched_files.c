@@ -41,6 +41,7 @@ struct watched_files {
 	struct descriptor_cache descriptors;
 	struct queue open, directories; /* struct file_watch */
 	struct queue excluded; /* struct excluded_file */
+	struct queue owners; /* uid_t of the matching files so far */
 };
 
 /* A directory that a listing has yet to visit. */
@@ -224,6 +225,28 @@ static bool is_excluded(const struct watched_files *files, const struct file_fac
 	return false;
 }
 
+static bool is_log_owner(const struct watched_files *files, uid_t user)
+{
+	for (size_t i = 0; i < files->owners.count; i++)
+		if (((const uid_t *)files->owners.item)[i] == user)
+			return true;
+	return user == 0 || user == geteuid();
+}
+
+/* For a directory that no pattern names. In one such as /tmp, any user could otherwise add files to a log. */
+static bool is_trusted(const struct watched_files *files, DIR *directory, const char *name)
+{
+	int fd = dirfd(directory);
+	struct stat about;
+
+	if (fd < 0 || fstat(fd, &about) != 0)
+		return false;
+	if (!(about.st_mode & S_IWOTH))
+		return true;
+	return fstatat(fd, name, &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(about.st_mode) && about.st_nlink == 1 &&
+		is_log_owner(files, about.st_uid);
+}
+
 /* Takes the paths of `file`. */
 static void list_file(const struct watched_files *files, struct listed_file file, struct queue *out)
 {
@@ -260,6 +283,8 @@ static int read_directory(const struct watched_files *files, struct pattern_step
 			break;
 		}
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+			continue;
+		if (*step.rest == '\0' && !is_trusted(files, directory, entry->d_name))
 			continue;
 		if (!names)
 			list_file(files, (struct listed_file){.path = join(step.directory, entry->d_name, "")}, out);
@@ -360,12 +385,26 @@ static bool repeats_directories(const char *const *pattern, size_t n)
 	return false;
 }
 
+static void walk(struct watched_files *files, const char *pattern, struct queue *out)
+{
+	struct queue steps = {0};
+	struct pattern_step step;
+
+	ASSERT(pattern[0] == '/');
+	add_step(&steps, "", "", pattern + 1);
+	while (queue_take(&steps, &step, sizeof step)) {
+		visit(files, step, &steps, out);
+		memory_free(step.directory);
+	}
+	queue_fini(&steps);
+}
+
+/* Patterns without a file name come last, because is_trusted needs the owners of the logs. */
 static void list(void *self, const char *const *pattern, size_t count, struct queue *out)
 {
 	struct watched_files *files = self;
 	struct excluded_file *excluded = files->excluded.item;
-	struct queue before = files->directories, steps = {0};
-	struct pattern_step step;
+	struct queue before = files->directories;
 	struct file_watch watch;
 
 	for (size_t i = 0; i < files->excluded.count; i++) {
@@ -373,26 +412,25 @@ static void list(void *self, const char *const *pattern, size_t count, struct qu
 		(void)file_facts_at(AT_FDCWD, excluded[i].path, &excluded[i].facts);
 	}
 	files->directories = (struct queue){0};
-	for (size_t i = 0; i < count; i++) {
-		ASSERT(pattern[i][0] == '/');
-		if (!repeats_directories(pattern, i))
-			add_step(&steps, "", "", pattern[i] + 1);
-	}
-	while (queue_take(&steps, &step, sizeof step)) {
-		visit(files, step, &steps, out);
-		memory_free(step.directory);
-	}
+	for (size_t i = 0; i < count; i++)
+		if (*rotated_name_base(pattern[i]) != '\0' && !repeats_directories(pattern, i))
+			walk(files, pattern[i], out);
 	for (size_t i = 0, direct = out->count; i < direct; i++) {
-		const char *path = ((const struct listed_file *)out->item)[i].path;
+		const struct listed_file *file = (const struct listed_file *)out->item + i;
 
-		if (follower_matches(pattern, count, path))
-			list_beside_target(files, path, out);
+		if (!follower_matches(pattern, count, file->path))
+			continue;
+		if (!is_log_owner(files, file->facts.owner))
+			*(uid_t *)queue_put(&files->owners, sizeof(uid_t)) = file->facts.owner;
+		list_beside_target(files, file->path, out);
 	}
+	for (size_t i = 0; i < count; i++)
+		if (*rotated_name_base(pattern[i]) == '\0' && !repeats_directories(pattern, i))
+			walk(files, pattern[i], out);
 	descriptor_cache_find_renamed(&files->descriptors, out->item, out->count);
 	while (queue_take(&before, &watch, sizeof watch))
 		release_watch(files, watch, &files->directories);
 	queue_fini(&before);
-	queue_fini(&steps);
 }
 
 /* ---- searches ---- */
@@ -407,16 +445,14 @@ static bool is_stray(DIR *directory, const char *name)
 	return has_no_log;
 }
 
-/* In a directory such as /tmp, any user could add lines to the log. */
 static void list_strays(const struct watched_files *files, const char *path, size_t *entries, struct queue *out)
 {
-	struct stat about;
-	DIR *directory = stat(path, &about) == 0 && !(about.st_mode & S_IWOTH) ? opendir(path) : NULL;
+	DIR *directory = opendir(path);
 
 	if (!directory)
 		return;
 	for (const struct dirent *entry; ++*entries < SEARCH_MAX && (entry = readdir(directory));)
-		if (is_stray(directory, entry->d_name))
+		if (is_stray(directory, entry->d_name) && is_trusted(files, directory, entry->d_name))
 			list_file(files, (struct listed_file){.path = join(path, entry->d_name, "")}, out);
 	closedir(directory);
 }
@@ -508,6 +544,7 @@ void watched_files_close(struct watched_files *files)
 	while (queue_take(&files->directories, &watch, sizeof watch))
 		memory_free(watch.names);
 	queue_fini(&files->excluded);
+	queue_fini(&files->owners);
 	queue_fini(&files->directories);
 	queue_fini(&files->open);
 	descriptor_cache_fini(&files->descriptors);

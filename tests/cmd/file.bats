@@ -116,8 +116,8 @@ has() { printf '%s\n' "$@" | cmp - out; }
 }
 
 @test "generations that were moved to a distant directory during a pause or a stop are read" {
-	umask 022
 	mkdir -p log far/away
+	chmod 1777 far/away
 	echo 1 >log/app.log
 	archive
 	start --file log/app.log
@@ -131,6 +131,8 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	stop TERM
 	rotate 4
 	rotate 5
+	echo private >other
+	ln -s ../../other far/away/app.log-20260106
 	start --file log/app.log
 	eventually has 1 2 3 4 5
 }

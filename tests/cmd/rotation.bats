@@ -57,10 +57,10 @@ load delivery
 	echo 5 >&8
 	exits 74 "$archive"
 	grep "cannot reopen '.*/log'" archive.err
-	ready_before mosaik-consume --as g s -- cat >commands 8>&-
-	eventually grep -qx 5 commands
-	mv commands commands.1
-	arrives 6 commands
+	ready_before mosaik-consume --as g s -- cat >commands.txt 8>&-
+	eventually grep -qx 5 commands.txt
+	mv commands.txt commands.1.txt
+	arrives 6 commands.txt
 }
 
 # fail_first: a running producer has dead-lettered the record "first" to letters/failed.

@@ -85,7 +85,7 @@ static struct file_facts facts_of(const struct sim_files *files, const struct si
 {
 	return (struct file_facts){files->device + 1, (uint64_t)(file - files->file) + 1,
 		files->lacks_birth_times ? 0 : file->born, file->modified, file->content.size, !file->path[0], file->writers,
-		file->renamed > file->modified ? file->renamed : file->modified};
+		file->renamed > file->modified ? file->renamed : file->modified, 0};
 }
 
 static bool is_reached(const char *const *pattern, size_t count, const char *path)

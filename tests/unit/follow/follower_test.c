@@ -679,18 +679,54 @@ static void a_copy_in_a_subdirectory_is_read_although_its_truncation_left_no_tra
 	}
 }
 
-static void generations_that_may_have_passed_during_a_pause_are_reported(void **state)
+static void generations_that_may_have_passed_during_a_pause_are_read_or_reported(void **state)
 {
 	(void)state;
 	put(LOG, "");
 	EXPECT("");
-	put("/old/app.log.1", "of this log or another\n");
+	put("/old/app.log.1", "0\n");
 	put(LOG, "1\n");
-	EXPECT("<unmatched /old/app.log.1 0>1|");
+	EXPECT("0|1|");
 	move(LOG, "");
 	scene.files.clock += 1000000000;
 	put(LOG, "3\n");
 	EXPECT_LATER("<unverified " LOG " 0>3|");
+}
+
+static void generations_that_expired_or_were_compressed_unseen_are_reported(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	put(LOG ".1", "old\n");
+	put(LOG, "");
+	EXPECT("");
+	stop();
+	move(LOG ".1", "");
+	put(LOG ".2", "2\n");
+	put(LOG ".1", "3\n");
+	put("/log/new.log.1.gz", "a\n");
+	EXPECT_LATER("<unverified " LOG " 0><compressed /log/new.log.1.gz 0>2|3|");
+}
+
+static void an_equal_generation_after_an_archive_is_read(void **state)
+{
+	(void)state;
+	put(LOG, "ok\n");
+	EXPECT("ok|");
+	stop();
+	convert(LOG, LOG ".1.gz");
+	put(LOG, "ok\n");
+	EXPECT("ok|<vanished " LOG " 3>");
+}
+
+static void a_rotated_file_may_be_copied_and_truncated_again(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	follow_one_rename("/log/app.1.log");
+	copy_file("/log/app.1.log", "/log/app.1.1.log");
+	sim_files_resize(&scene.files, put("/log/app.1.log", ""), 0);
+	EXPECT_LATER("");
 }
 
 static void rotated_names_have_a_number_or_a_date(void **state)
@@ -753,7 +789,10 @@ int main(void)
 		TEST(a_live_log_is_not_taken_for_a_rotation),
 		TEST(a_matching_log_with_a_rotated_name_keeps_its_lines_whole),
 		TEST(a_copy_in_a_subdirectory_is_read_although_its_truncation_left_no_trace),
-		TEST(generations_that_may_have_passed_during_a_pause_are_reported),
+		TEST(generations_that_may_have_passed_during_a_pause_are_read_or_reported),
+		TEST(generations_that_expired_or_were_compressed_unseen_are_reported),
+		TEST(an_equal_generation_after_an_archive_is_read),
+		TEST(a_rotated_file_may_be_copied_and_truncated_again),
 		TEST(rotated_names_have_a_number_or_a_date),
 	};
 

@@ -19,7 +19,9 @@ static void on_long_line(struct file_input *input, const struct follower_notice 
 	enum long_action action = input->settings->on_long;
 
 	if (action == LONG_FAIL) {
-		report("framing", too_long_hints, "'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64 " bytes",
+		report("framing", too_long_hints,
+			"'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64
+			" bytes; see --max-record and --on-long",
 			notice->path, notice->offset, input->settings->max_record);
 		return;
 	}

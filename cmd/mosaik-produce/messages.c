@@ -8,6 +8,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/rules.h"
 #include "runtime/runtime_recovery.h"
+#include "streams/abandoned.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
 #define HINT_SIZE 512
@@ -207,7 +208,7 @@ void messages_on_spool(void *self, struct spool_notice notice)
 	struct messages *messages = self;
 	const char *data = messages->settings->data;
 	const char *hint = "; acknowledged records stay until the retention ends, so free space or lower --keep"
- " (only whole segments are deleted; if none can be, start once with --keep none)";
+			   " (only whole segments are deleted; if none can be, start once with --keep none)";
 	const struct group_backlog group = {.name = notice.group, .label = notice.label};
 	char name[GROUP_TEXT_SIZE];
 
@@ -215,7 +216,7 @@ void messages_on_spool(void *self, struct spool_notice notice)
 		warn("the disk of '%s' is full: the input waits until there is room%s", data,
 			messages->has_retention ? hint : "");
 	} else if (notice.kind == SPOOL_NOTICE_ABANDONED) {
-		warn("'%s' stays full, because a consumer left %" PRIu64 " records that no other one gets; to free it, read "
+		warn("'%s' stays full, because no consumer gets %" PRIu64 " older records; to free it, read "
 		     "them with 'mosaik-consume --from %" PRIu64 " --to %" PRIu64 "'",
 			data, notice.records, notice.offset, notice.offset + notice.records);
 	} else if (notice.kind == SPOOL_NOTICE_STALE_OFFSETS) {
@@ -266,12 +267,18 @@ static void warn_exempt(const struct messages *messages, msec now, const struct 
 	const struct stream_outcome *outcome)
 {
 	const char *data = messages->settings->data;
+	uint64_t unsent = outcome->unprocessed - producer_outcome(producer, (struct unwritten){.lost = 0}).unprocessed;
+	struct range abandoned = producer_abandoned(producer);
 	struct group_backlog group = {.crew = NULL};
 	char name[GROUP_TEXT_SIZE];
 
+	if (data && outcome->unprocessed > 0 && abandoned.end > 0)
+		warn("every consumer group started after offset %" PRIu64 ", which is unprocessed; --rewind moves one there",
+			abandoned.first);
 	while (settings_keep(messages->settings) && producer_next_backlog(producer, now, &group))
 		if (group.records > 0 && !id_is_zero(&group.name))
-			warn("consumer group '%s' has a backlog of %" PRIu64 " records%s", name_of(&group, name), group.records,
+			warn("consumer group '%s' has a backlog of %" PRIu64 " records%s", name_of(&group, name),
+				group.records + unsent,
 				data ? "; they stay until the group acknowledges them or is deleted" : "");
 	if (outcome->held_for_absent > 0)
 		warn("up to %" PRIu64 " records are held for an absent plain consumer, or the next one with its filter",

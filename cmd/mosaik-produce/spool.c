@@ -115,6 +115,8 @@ static struct journal_found open_journal(const struct produce_settings *settings
 		.replaces_retention = settings->keep_text != NULL,
 		.retention = {settings->keep, settings->keep_for},
 		.needed_max = needed_max(settings)};
+	struct journal_label label = spool_label(settings, stream);
+	enum network_match match = network_match_of(journal_label_find_uses(&label));
 	struct journal_found found;
 	struct journal *journal;
 	enum store_trouble trouble = journal_open(&options, &journal, &found);
@@ -125,7 +127,9 @@ static struct journal_found open_journal(const struct produce_settings *settings
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
 			settings->data);
-	struct journal_label label = spool_label(settings, stream);
+	if (match == NETWORK_DOUBTFUL || match == NETWORK_MISMATCHES)
+		warn("'%s' has stream '%s' for another network, and those records are not served; check the network secret",
+			settings->data, stream);
 	journal_label_write(&label);
 	*files = (struct journal_spool){.directory = settings->data,
 		.journal = journal,

@@ -141,10 +141,7 @@ static void limit(struct ranges *set)
 void ledger_add_done(struct ledger *ledger, const struct account *account)
 {
 	account_add_done(account, &ledger->finished);
-	if (account->criteria != NULL)
-		account_add_done(account, &ledger->filtered);
-	if (account_has_all(account))
-		account_add_done(account, &ledger->acknowledged);
+	account_add_done(account, account_has_all(account) ? &ledger->acknowledged : &ledger->filtered);
 	if (account->is_group)
 		raise_to(&ledger->exposed, account->cursor > account->exposed ? account->cursor : account->exposed);
 	else if (account->cursor > account->first)
@@ -333,12 +330,12 @@ static uint64_t first_uncovered(const struct ledger *ledger, const struct criter
 	LIST_EACH (node, &ledger->accounts) {
 		const struct account *account = account_of(node);
 
-		if (account->criteria == NULL || criteria_equal(account->criteria, criteria))
+		if (account->criteria == NULL ? !account->has_gaps : criteria_equal(account->criteria, criteria))
 			ranges_remove(set, account->first,
 				account->presence == PRESENCE_CONNECTED ? UINT64_MAX : account_offset(account));
 	}
 	ranges_subtract(set, &ledger->acknowledged);
-	if (criteria_equal(ledger->succession.criteria, criteria))
+	if (criteria != NULL && criteria_equal(ledger->succession.criteria, criteria))
 		ranges_subtract(set, &ledger->succession.done);
 	ranges_remove(set, 0, ledger->first);
 	uint64_t first = ranges_lowest(set, ledger->next);
@@ -352,7 +349,7 @@ uint64_t ledger_first_unclaimed(const struct ledger *ledger, const struct criter
 
 	ranges_unite(&filtered, &ledger->filtered);
 	LIST_EACH (node, &ledger->accounts)
-		if (account_of(node)->criteria != NULL)
+		if (!account_has_all(account_of(node)))
 			ranges_add(&filtered, account_of(node)->first, ledger->next);
 	return first_uncovered(ledger, criteria, &filtered);
 }

@@ -1,5 +1,5 @@
 /*
- * abandoned.h - records that a plain consumer left, and that all remaining readers started after. A spool never deletes an
+ * abandoned.h - unfinished records that all remaining readers started after. A spool never deletes an
  * unfinished record or a later one, so they can fill the disk although no reader has a backlog.
  */
 #ifndef STREAMS_ABANDONED_H

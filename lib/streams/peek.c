@@ -8,8 +8,25 @@
 
 #include "base/minmax.h"
 
+/* A group finishes records out of order. */
+static void find_finished(const struct ledger *ledger, uint64_t first, struct ranges *out)
+{
+	if (!list_is_empty(&ledger->accounts))
+		ranges_add(out, first, ledger_first_unclaimed(ledger, NULL));
+	LIST_EACH (node, &ledger->accounts) {
+		struct ranges done = {.range = NULL}, waiting = {.range = NULL};
+
+		account_add_done(account_of(node), &done);
+		ranges_add(&waiting, first, ledger->next);
+		ranges_subtract(&waiting, &done);
+		ranges_subtract(out, &waiting);
+		ranges_fini(&done);
+		ranges_fini(&waiting);
+	}
+}
+
 /* By default, it starts at the first record that some reader has yet to process. */
-struct beginning peek_begin(const struct subscription *peeker, msec now, const struct wish *wish)
+struct beginning peek_begin(struct subscription *peeker, msec now, const struct wish *wish)
 {
 	const struct producer *producer = peeker->producer;
 	const struct ledger *ledger = &producer->ledger;
@@ -25,6 +42,8 @@ struct beginning peek_begin(const struct subscription *peeker, msec now, const s
 		next = u64_min(next, ledger_first_unclaimed(ledger, NULL));
 	if (wish->started_at < producer->started_at)
 		next = u64_min(next, producer->start_offset);
+	else
+		find_finished(ledger, next, &peeker->finished);
 	return (struct beginning){.next = u64_max(next, producer_first(producer))};
 }
 

@@ -83,22 +83,24 @@ static void skip_oversized(struct subscription *subscription, size_t size)
 static struct range next_skip(const struct subscription *subscription)
 {
 	if (subscription->reader == NULL)
-		return (struct range){UINT64_MAX, UINT64_MAX};
+		return ranges_next(&subscription->finished, subscription->unsent);
 	return succession_next_skip(&subscription->producer->ledger.succession, subscription->key, subscription->unsent);
 }
 
-/* Skips the records that a predecessor acknowledged, as if they were filtered out. */
+/* Skips the records that other consumers acknowledged, as if they were filtered out. */
 static void skip_acknowledged(struct subscription *subscription, uint64_t end)
 {
 	struct producer *producer = subscription->producer;
 
 	end = end < subscription->limit ? end : subscription->limit;
-	if (producer->past != NULL && ranges_skip(&producer->ledger.acknowledged, subscription->unsent) < end)
+	if (subscription->reader != NULL && producer->past != NULL &&
+		ranges_skip(&producer->ledger.acknowledged, subscription->unsent) < end)
 		subscription->account->has_gaps |= subscription->criteria == NULL;
 	record_cursor_fini(&subscription->excerpt);
 	subscription->skipped += end - subscription->unsent;
 	subscription->unsent = end;
-	reader_take(subscription->reader, subscription->account->cursor);
+	if (subscription->reader != NULL)
+		reader_take(subscription->reader, subscription->account->cursor);
 }
 
 /* Queues the next piece from the record cursor. Returns false if the rate limit permits nothing now. */

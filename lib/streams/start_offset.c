@@ -6,7 +6,7 @@
  *      a plain consumer, and only groups are connected       where an awaited predecessor stopped
  *      it was already running when the producer started      at the backlog of that time, if that is earlier
  *      the owner still waits for more consumers              the same
- *      with a journal: a group                               at the first unclaimed record, if that is earlier
+ *      with a journal: a group                               at the first unclaimed or abandoned record, if that is earlier
  *      with a journal: a plain consumer                      at the unserved backlog of absent readers, if that is earlier
  *      otherwise                                             at the end
  *
@@ -15,6 +15,7 @@
 #include "streams/streams_internal.h"
 
 #include "base/minmax.h"
+#include "streams/abandoned.h"
 
 bool start_offset_is_sole(const struct subscription *subscription)
 {
@@ -127,6 +128,8 @@ static struct beginning default_start(const struct subscription *subscription, m
 	if (producer->past != NULL)
 		begin.next = u64_min(begin.next,
 			wish->room > 0 ? ledger_first_unclaimed(ledger, criteria) : ledger_first_unserved(ledger, criteria));
+	if (producer->past != NULL && producer->past->is_spool && wish->room > 0 && producer_abandoned(producer).end > 0)
+		begin.next = u64_min(begin.next, producer_abandoned(producer).first);
 	begin.is_early = (was_waiting && producer->options.keep > 0) ||
 		(producer->is_gathering && (wish->room > 0 || !is_alone));
 	if (begin.is_early)

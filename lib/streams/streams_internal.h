@@ -253,6 +253,7 @@ struct subscription {
 	struct criteria *criteria;             /* NULL: everything */
 	uint64_t skipped;                      /* records before `producer->next` that it did not ask for or skips, since its last message */
 	uint64_t dropped;
+	struct ranges finished;                /* peeks: the records that it skips, because every reader was done with them */
 	struct range unnumbered;               /* the part of ledger.unnumbered that its END reports */
 	struct queue queue;                    /* struct queued: messages that wait for the link; none with SLOW_BLOCK */
 	uint64_t queued_records;
@@ -422,7 +423,7 @@ static inline bool subscription_peeks(const struct subscription *subscription)
 	return subscription->account == NULL;
 }
 
-struct beginning peek_begin(const struct subscription *peeker, msec now, const struct wish *wish);
+struct beginning peek_begin(struct subscription *peeker, msec now, const struct wish *wish);
 enum error peek_receive(struct subscription *peeker, msec now, const struct stream_message *message, struct outbox *out);
 /* Those that are up to date take a reference to the newest batch of the backlog, before the window can drop it. */
 void peekers_take_batch(struct producer *producer, uint64_t sequence);

@@ -109,6 +109,7 @@ void subscription_drop(struct subscription *subscription)
 		blob_drop(queued.message);
 	queue_fini(&subscription->queue);
 	criteria_free(subscription->criteria);
+	ranges_fini(&subscription->finished);
 	memory_free(subscription);
 }
 

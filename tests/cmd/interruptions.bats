@@ -167,6 +167,7 @@ stopped_between_records() {
 	run -0 mosaik-produce -n other --data d --enqueue -m fine unrelated
 	[ -z "$output" ]
 	echo first | store -n other
+	grep 'for another network' store.err
 	serve --data d
 	run -0 enqueue -n other -m doubtful
 	[[ $output == *'warning'*'for another network'* ]]

@@ -32,6 +32,35 @@ load delivery
 	run -64 mosaik-consume --peek --as g s
 }
 
+@test "records stay for a later group after a removed filter, a size limit or a start at the end" {
+	printf '%s\n' a1 b1 | store
+	drain --as first --prefix typo
+	drain --as first
+	drain --as second
+	is out $'a1\nb1'
+	rm -r d
+	echo 'too long' | store
+	drain --max-record 4
+	drain --as later
+	is out 'too long'
+	rm -r d
+	echo old | store
+	serve --data d
+	ready mosaik-consume --as monitor --from end s 8>&-
+	eventually counter_is consumers 1
+	[ "$(mosaik-consume --as later -c 1 s)" = old ]
+}
+
+@test "--peek omits the jobs that were finished after a running one" {
+	seq 5 | store
+	serve --data d
+	close_gate
+	ready_before mosaik-consume --as g -P 3 s -- sh -c 'grep -qv "[24]" || flock -s gate true' 7>&- 8>&-
+	eventually counter_is backlog 2
+	run -0 mosaik-consume --peek --to end s
+	[ "$output" = $'2\n4' ]
+}
+
 @test "--peek follows a stream without storage, and is not the consumer that it waits for" {
 	serve
 	seq 5 >&8
@@ -70,7 +99,7 @@ load delivery
 	eventually counter_is consumers 2
 	stop "$first"
 	background wide 1 4000 >feed
-	eventually grep -e 'left 3 records.*--from 0 --to 3' producer.err
+	eventually grep -e 'gets 3 older records.*--from 0 --to 3' producer.err
 	[ "$(mosaik-consume --from 0 --to 3 s)" = "$(seq 3)" ]
 	eventually has_lines 4000 out
 }

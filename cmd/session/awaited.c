@@ -23,6 +23,7 @@
 static struct {
 	msec due;                        /* when to look for a reason; 0: nothing was waited for yet */
 	bool is_told;
+	bool awaits_quorum;              /* a warning before the group formed does not replace this one */
 } user;
 
 /* The awaited peers that have never answered us. */
@@ -141,7 +142,7 @@ static bool look(const struct session *session, const struct awaited *awaited)
 
 	snprintf(what, sizeof what, "%s of %s '%s'", awaited->has_formed ? "a quorum" : whom[awaited->kind],
 		awaited->thing, awaited->name);
-	if (node_catalog(node)->live <= 1 && node_neighbours(node) == 0)
+	if (node_catalog(node)->live <= 1 && node_neighbours(node) == 0 && !(awaited->has_formed && session->told_count > 0))
 		return tell_alone(session, what);
 	if (silent.count > 0 && (silent.count == count || awaited->kind != AWAITED_PRODUCER))
 		warn("still waiting for %s: no answer from %s; %s", what, silent.text,
@@ -157,6 +158,11 @@ static bool look(const struct session *session, const struct awaited *awaited)
 
 void awaited_turn(struct session *session, msec now, const struct awaited *awaited)
 {
+	if (awaited->has_formed && !user.awaits_quorum) {
+		user.awaits_quorum = true;
+		user.is_told = false;
+		user.due = 0;
+	}
 	if (user.is_told || now < user.due)
 		return;
 	user.is_told = user.due != 0 && now - user.due < STALE_AFTER && look(session, awaited);

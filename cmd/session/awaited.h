@@ -28,7 +28,7 @@ struct awaited {
 	bool has_formed;                 /* the group exists already, so it lacks a quorum and --expect no longer applies */
 };
 
-/* To be called in every turn in which the program waits. Tells the user at most once. */
+/* To be called in every turn in which the program waits. Warns at most once, and once more of a missing quorum. */
 void awaited_turn(struct session *session, msec now, const struct awaited *awaited);
 /* When the next call is due; MSEC_NEVER: nothing is waited for, or nothing more will be said. */
 msec awaited_deadline(msec now);

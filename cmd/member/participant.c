@@ -24,6 +24,7 @@
 #include "cmd/session/session_stats.h"
 #include "cmd/options/shared_key.h"
 #include "groups/group_role.h"
+#include "groups/incarnation.h"
 #include "locks/lock_list.h"
 #include "locks/lock_state.h"
 #include "node/known_stores.h"
@@ -60,6 +61,8 @@ static void on_stored(void *self, uint64_t token, enum error status)
 		report("storage", NULL, "cannot write to '%s': %s", participant->options.data,
 			errno == ESTALE ? "its files were overwritten or replaced" : strerror(errno));
 		participant_faults_update_members(participant);
+	} else if (group_role_needs_disk_state(participant->group)) {
+		participant_faults_measure(participant, runtime_now(participant->session->runtime));
 	}
 	node_group_persisted(node_of(participant), runtime_now(participant->session->runtime), &participant->id, token, status);
 	runtime_again(participant->session->runtime);
@@ -120,7 +123,8 @@ static void prepare(struct participant *participant, msec now, struct async_open
 		.preference = wanted->preference, .expect = wanted->expect, .join_only = wanted->join_only,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
 		.always_merges = wanted->is_lock_group,
-		.durable = wanted->data != NULL, .incarnation = participant_random(), .seed = participant_random()};
+		.durable = wanted->data != NULL, .incarnation = incarnation_tagged(participant_random()),
+		.seed = participant_random()};
 
 	options.terms = participant_terms(participant->session->common, wanted);
 	options.arbiter = options.durable ? NULL : runtime_arbiter(participant->session->runtime);

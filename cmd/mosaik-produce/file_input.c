@@ -19,7 +19,9 @@ static void on_long_line(struct file_input *input, const struct follower_notice 
 	enum long_action action = input->settings->on_long;
 
 	if (action == LONG_FAIL) {
-		report("framing", too_long_hints, "'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64 " bytes",
+		report("framing", too_long_hints,
+			"'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64
+			" bytes; see --max-record and --on-long",
 			notice->path, notice->offset, input->settings->max_record);
 		return;
 	}
@@ -46,8 +48,9 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		warn("'%s' is compressed and is not read; if its lines are missing, unpack it into --enqueue", notice->path);
 		break;
 	case FOLLOWER_VANISHED:
-		warn("'%s' was deleted, compressed or moved away: any lines after byte %" PRIu64 " were not read", notice->path,
-			notice->offset);
+		warn("'%s' was deleted, compressed, moved away or linked to another file: any lines after byte %" PRIu64
+		     " were not read, nor any later file that went the same way",
+			notice->path, notice->offset);
 		break;
 	case FOLLOWER_TRUNCATED:
 		warn("'%s' was truncated or rewritten, and has no uncompressed copy: any old lines after byte %" PRIu64
@@ -55,12 +58,12 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 			notice->path, notice->offset);
 		break;
 	case FOLLOWER_UNMATCHED:
-		warn("'%s' looks like a rotated log, but is not read; to read it, add a --file pattern that matches it",
+		warn("'%s' may be a rotated file or another log, and is not read; to read it, match it with --file",
 			notice->path);
 		break;
 	case FOLLOWER_UNVERIFIED:
-		warn("the last rotation of '%s' left no readable copy: if it was rotated again "
-		     "since the last run, lines were not read",
+		warn("a rotation of '%s' left no readable copy: any lines that were rotated away "
+		     "while this producer was stopped or paused were not read",
 			notice->path);
 		break;
 	case FOLLOWER_LONG_LINE:

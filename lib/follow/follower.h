@@ -9,6 +9,7 @@
  *      copied and truncated    the copy is ignored while the original has the same content, and then takes over the position
  *      rotated several times   an unknown file with a rotated name (rotated_name.h) is read from its start, unless it was
  *                              already there when the pattern was first used
+ *      moved elsewhere         later files that take the same way belong to the log too (follower_moved.c)
  *
  * No line is buffered between calls, so the owner can stop at any time.
  */
@@ -31,7 +32,7 @@ enum follower_notice_kind {
 	FOLLOWER_TRUNCATED, /* the same, and no copy was found */
 	FOLLOWER_LONG_LINE, /* at `offset` */
 	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name has an unknown form, so it is not read */
-	FOLLOWER_UNVERIFIED /* a truncation since the last run would have left no trace */
+	FOLLOWER_UNVERIFIED /* a rotation during a stop or pause would have left no trace */
 };
 
 struct follower_notice {

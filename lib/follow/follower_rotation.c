@@ -14,23 +14,15 @@ static bool is_unplaced(const struct followed *file)
 	return file->state == FOLLOWED_NEW || file->state == FOLLOWED_COPY;
 }
 
-static bool share_directory(const char *a, const char *b)
-{
-	while (*a && *a == *b) {
-		a++;
-		b++;
-	}
-	return !strchr(a, '/') && !strchr(b, '/');
-}
-
-/* A file in another directory counts only if a pattern names it. */
+/* A rotated file of a log in another directory does not count. */
 static bool derives_from(const struct followed *file, const char *origin)
 {
-	return rotated_name_derives(file->path, origin) && (file->role == NAME_MATCHED || share_directory(file->path, origin));
+	return rotated_name_derives(file->path, origin) &&
+		(file->role == NAME_MATCHED || file->role == NAME_OTHER || rotated_name_shares_directory(file->origin, origin));
 }
 
 /* The directive renamecopy of logrotate gives the log this name, copies it and deletes it. */
-static bool is_in_transit(const struct followed *file)
+bool follower_is_in_transit(const struct followed *file)
 {
 	size_t size = strlen(file->origin);
 
@@ -57,11 +49,11 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 	file->state = FOLLOWED_NEW;
 	for (size_t i = 0; i < follower->files && file->state == FOLLOWED_NEW; i++) {
 		struct followed *original = follower->file[i];
-		const char *name = is_in_transit(original) ? original->origin : original->path;
+		const char *name = follower_is_in_transit(original) ? original->origin : original->path;
 
 		if (original == file || original->handle < 0 || !derives_from(file, name))
 			continue;
-		if (file->role == NAME_MATCHED && share_directory(file->path, name))
+		if (file->role == NAME_MATCHED && rotated_name_shares_directory(file->path, name))
 			follower_set_name(&file->origin, name);
 		if (file->facts.born < original->facts.born || !follower_is_prefix(follower, file, original))
 			continue;
@@ -74,6 +66,8 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 		if (file->facts.size > original->position.offset)
 			original->has_unread_copy = true;
 	}
+	if (file->state == FOLLOWED_NEW && follower_only_repeats(follower, now, file))
+		file->state = FOLLOWED_COPY;
 }
 
 static void detect_truncation(struct follower *follower, msec now, struct followed *file)
@@ -104,20 +98,28 @@ static bool needs_successor(const struct followed *file)
 {
 	if (file->position.offset == 0 && (file->state != FOLLOWED_OPEN || file->facts.size == 0))
 		return false;
+	if (follower_is_set_aside(file))
+		return true;
 	if (file->state == FOLLOWED_OPEN)
 		return file->facts.is_deleted &&
-			(is_in_transit(file) || (!file->is_finished && strcmp(file->path, file->origin) == 0));
-	return file->state == FOLLOWED_MISSING || (file->state == FOLLOWED_TRUNCATED && !file->is_finished);
+			(follower_is_in_transit(file) || (!file->is_finished && strcmp(file->path, file->origin) == 0));
+	return follower_is_sought(file);
 }
 
-/* Another inode under the same name is the result of a restore, of rsync or of an editor. */
+/* Another inode under the same name is the result of a restore, of rsync or of an editor. If an archive has the old
+ * lines, a short file is rather the next generation with the same text. */
 static bool may_succeed(const struct followed *file, const struct followed *old)
 {
 	if (!is_unplaced(file))
 		return false;
+	if (follower_is_set_aside(old))
+		return strcmp(file->path, old->origin) == 0;
 	if (strcmp(file->path, old->path) == 0 && old->state != FOLLOWED_TRUNCATED)
-		return old->position.offset > 0;
-	return (!old->is_finished || is_in_transit(old)) && derives_from(file, old->origin);
+		return old->position.offset > 0 &&
+			(old->position.offset >= FOLLOWER_SAMPLE || file->archived < old->position.modified);
+	if (old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) != 0 && derives_from(file, old->path))
+		return true; /* a rotated file was rotated again */
+	return (!old->is_finished || follower_is_in_transit(old)) && derives_from(file, old->origin);
 }
 
 static void place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position)
@@ -126,6 +128,7 @@ static void place(struct follower *follower, struct followed *file, uint64_t id,
 	file->id = id;
 	file->state = FOLLOWED_OPEN;
 	file->position = *position;
+	file->begun = position->modified;
 	follower_store_file(follower, file);
 }
 
@@ -170,6 +173,8 @@ static bool hand_over(struct follower *follower, msec now, struct followed *old,
 			follower_set_name(&file->origin, old->origin);
 			place(follower, file, id, &position);
 			skip_earlier_copies(follower, now, old, file);
+			if (file->role == NAME_OTHER)
+				follower_note_move(follower, file);
 			return true;
 		}
 	}
@@ -211,8 +216,10 @@ static void admit(struct follower *follower, msec now, struct followed *file)
 	} else if (follower_is_rotated(file)) {
 		is_decided = follower_skip_repeated(follower, now, file, &position);
 	}
-	if (!follower_check_error(follower, now, file) && is_decided)
-		place(follower, file, ++follower->last_id, &position);
+	if (follower_check_error(follower, now, file) || !is_decided)
+		return;
+	place(follower, file, ++follower->last_id, &position);
+	follower_check_namesake(follower, now, file);
 }
 
 /* Copies are detected before truncations. In the other order, a truncation between the two steps would make the copy look like
@@ -283,8 +290,7 @@ void follower_retire_old(struct follower *follower, msec now)
 				follower_has_waited(follower, now, file, file->facts.is_deleted ? FOLLOWER_QUIET : MOVED_QUIET))
 				give_up(follower, now, file);
 		} else if (follower_is_sought(file)) {
-			if (follower_matches(follower->options.pattern, follower->options.patterns, file->origin) &&
-				follower_has_waited(follower, now, file, FOLLOWER_SEARCH))
+			if (follower_wants(follower, file->origin) && follower_has_waited(follower, now, file, FOLLOWER_SEARCH))
 				give_up(follower, now, file);
 		} else if (file->state == FOLLOWED_GONE &&
 			(file->facts.inode != 0 ? ++gone > GONE_MAX : ++deleted > DELETED_MAX)) {

@@ -2,6 +2,7 @@
 #include "publisher/spool.h"
 
 #include "base/check.h"
+#include "streams/abandoned.h"
 #include "streams/rewind.h"
 
 #define MAINTAIN_EVERY 500          /* msec; a crash must lose at most a second of acknowledgements, including the sync */
@@ -289,10 +290,23 @@ static bool is_full(const struct spool *spool)
 	return spool->lacks_space || state_of(spool).is_full;
 }
 
+static void warn_if_abandoned(struct spool *spool)
+{
+	if (!is_full(spool) || spool->rule != DELETE_FINISHED)
+		return;
+	struct range range = producer_abandoned(spool->producer);
+	if (range.end <= spool->abandoned_end)
+		return;
+	spool->abandoned_end = range.end;
+	spool->notify(spool->listener,
+		(struct spool_notice){SPOOL_NOTICE_ABANDONED, .offset = range.first, .records = range.end - range.first});
+}
+
 void spool_maintain(struct spool *spool, msec now)
 {
 	if (!spool->journal)
 		return;
+	warn_if_abandoned(spool);
 	read_inbox(spool, now);
 	measure_space(spool); /* other programs use the disk too */
 	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */

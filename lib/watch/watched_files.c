@@ -8,6 +8,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/inotify.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 #include <uv.h>
@@ -18,6 +19,7 @@
 #define FILE_EVENTS (IN_MODIFY | IN_ATTRIB | IN_MOVE_SELF)
 #define DIRECTORY_EVENTS (IN_CREATE | IN_DELETE | IN_MOVE | IN_ATTRIB | IN_MOVE_SELF | IN_ONLYDIR)
 #define EVENT_BYTES 16384 /* read in one turn */
+#define SEARCH_MAX 100000 /* directory entries that one search reads */
 #define LINKS_MAX 8 /* symbolic links in a chain */
 
 struct file_watch {
@@ -39,6 +41,7 @@ struct watched_files {
 	struct descriptor_cache descriptors;
 	struct queue open, directories; /* struct file_watch */
 	struct queue excluded; /* struct excluded_file */
+	struct queue owners; /* uid_t of the matching files so far */
 };
 
 /* A directory that a listing has yet to visit. */
@@ -222,6 +225,28 @@ static bool is_excluded(const struct watched_files *files, const struct file_fac
 	return false;
 }
 
+static bool is_log_owner(const struct watched_files *files, uid_t user)
+{
+	for (size_t i = 0; i < files->owners.count; i++)
+		if (((const uid_t *)files->owners.item)[i] == user)
+			return true;
+	return user == 0 || user == geteuid();
+}
+
+/* For a directory that no pattern names. In one such as /tmp, any user could otherwise add files to a log. */
+static bool is_trusted(const struct watched_files *files, DIR *directory, const char *name)
+{
+	int fd = dirfd(directory);
+	struct stat about;
+
+	if (fd < 0 || fstat(fd, &about) != 0)
+		return false;
+	if (!(about.st_mode & S_IWOTH))
+		return true;
+	return fstatat(fd, name, &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(about.st_mode) && about.st_nlink == 1 &&
+		is_log_owner(files, about.st_uid);
+}
+
 /* Takes the paths of `file`. */
 static void list_file(const struct watched_files *files, struct listed_file file, struct queue *out)
 {
@@ -258,6 +283,8 @@ static int read_directory(const struct watched_files *files, struct pattern_step
 			break;
 		}
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+			continue;
+		if (*step.rest == '\0' && !is_trusted(files, directory, entry->d_name))
 			continue;
 		if (!names)
 			list_file(files, (struct listed_file){.path = join(step.directory, entry->d_name, "")}, out);
@@ -311,7 +338,17 @@ static size_t resolve_link(const char *path, char target[PATH_MAX])
 	return strncmp(path, target, directory) == 0 && !strchr(path + directory, '/') ? 0 : directory;
 }
 
-/* If app.log is a link to pod/0.log, this lists pod/0.log.1 as app.log.1. */
+/* Whether the directory of the last watch is already listed. */
+static bool repeats_watch(const struct watched_files *files)
+{
+	const struct file_watch *watch = files->directories.item, *last = watch + files->directories.count - 1;
+
+	while (watch < last && (watch->id != last->id || watch->names))
+		watch++;
+	return watch < last && last->id >= 0;
+}
+
+/* If app.log is a link to pod/0.log, this lists pod, which may have earlier targets, and also pod/0.log.1 as app.log.1. */
 static void list_beside_target(struct watched_files *files, const char *link, struct queue *out)
 {
 	char target[PATH_MAX];
@@ -322,7 +359,9 @@ static void list_beside_target(struct watched_files *files, const char *link, st
 	const char *name = target + size;
 	char *path = memory_copy_text(target);
 	path[size] = '\0';
-	watch_directory(files, path, "*");
+	watch_directory(files, path, NULL);
+	if (!repeats_watch(files))
+		(void)read_directory(files, (struct pattern_step){path, ""}, NULL, out);
 	DIR *directory = opendir(path);
 	for (const struct dirent *entry; directory && (entry = readdir(directory));)
 		if (strncmp(entry->d_name, name, strlen(name)) == 0 && rotated_name_derives(entry->d_name, name))
@@ -346,12 +385,26 @@ static bool repeats_directories(const char *const *pattern, size_t n)
 	return false;
 }
 
+static void walk(struct watched_files *files, const char *pattern, struct queue *out)
+{
+	struct queue steps = {0};
+	struct pattern_step step;
+
+	ASSERT(pattern[0] == '/');
+	add_step(&steps, "", "", pattern + 1);
+	while (queue_take(&steps, &step, sizeof step)) {
+		visit(files, step, &steps, out);
+		memory_free(step.directory);
+	}
+	queue_fini(&steps);
+}
+
+/* Patterns without a file name come last, because is_trusted needs the owners of the logs. */
 static void list(void *self, const char *const *pattern, size_t count, struct queue *out)
 {
 	struct watched_files *files = self;
 	struct excluded_file *excluded = files->excluded.item;
-	struct queue before = files->directories, steps = {0};
-	struct pattern_step step;
+	struct queue before = files->directories;
 	struct file_watch watch;
 
 	for (size_t i = 0; i < files->excluded.count; i++) {
@@ -359,31 +412,93 @@ static void list(void *self, const char *const *pattern, size_t count, struct qu
 		(void)file_facts_at(AT_FDCWD, excluded[i].path, &excluded[i].facts);
 	}
 	files->directories = (struct queue){0};
-	for (size_t i = 0; i < count; i++) {
-		ASSERT(pattern[i][0] == '/');
-		if (!repeats_directories(pattern, i))
-			add_step(&steps, "", "", pattern[i] + 1);
-	}
-	while (queue_take(&steps, &step, sizeof step)) {
-		visit(files, step, &steps, out);
-		memory_free(step.directory);
-	}
+	for (size_t i = 0; i < count; i++)
+		if (*rotated_name_base(pattern[i]) != '\0' && !repeats_directories(pattern, i))
+			walk(files, pattern[i], out);
 	for (size_t i = 0, direct = out->count; i < direct; i++) {
-		const char *path = ((const struct listed_file *)out->item)[i].path;
+		const struct listed_file *file = (const struct listed_file *)out->item + i;
 
-		if (follower_matches(pattern, count, path))
-			list_beside_target(files, path, out);
+		if (!follower_matches(pattern, count, file->path))
+			continue;
+		if (!is_log_owner(files, file->facts.owner))
+			*(uid_t *)queue_put(&files->owners, sizeof(uid_t)) = file->facts.owner;
+		list_beside_target(files, file->path, out);
 	}
+	for (size_t i = 0; i < count; i++)
+		if (*rotated_name_base(pattern[i]) == '\0' && !repeats_directories(pattern, i))
+			walk(files, pattern[i], out);
 	descriptor_cache_find_renamed(&files->descriptors, out->item, out->count);
 	while (queue_take(&before, &watch, sizeof watch))
 		release_watch(files, watch, &files->directories);
 	queue_fini(&before);
-	queue_fini(&steps);
+}
+
+/* ---- searches ---- */
+
+static bool is_stray(DIR *directory, const char *name)
+{
+	char *origin = rotated_name_origin(name, 0);
+	struct file_facts facts;
+	bool has_no_log = origin && file_facts_at(dirfd(directory), origin, &facts) != 0;
+
+	memory_free(origin);
+	return has_no_log;
+}
+
+static void list_strays(const struct watched_files *files, const char *path, size_t *entries, struct queue *out)
+{
+	DIR *directory = opendir(path);
+
+	if (!directory)
+		return;
+	for (const struct dirent *entry; ++*entries < SEARCH_MAX && (entry = readdir(directory));)
+		if (is_stray(directory, entry->d_name) && is_trusted(files, directory, entry->d_name))
+			list_file(files, (struct listed_file){.path = join(path, entry->d_name, "")}, out);
+	closedir(directory);
+}
+
+static void list_around(void *self, int handle, struct queue *out)
+{
+	struct watched_files *files = self;
+	char link[sizeof "/proc/self/fd/-2147483648"], path[PATH_MAX] = "";
+	size_t entries = 0;
+	int fd = -1;
+
+	if (descriptor_cache_get(&files->descriptors, handle, &fd) != 0)
+		return;
+	snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+	if (readlink(link, path, sizeof path - 1) <= 0)
+		return;
+	path[rotated_name_base(path) - path] = '\0';
+	list_strays(files, path, &entries, out);
+}
+
+/* Other file systems are skipped, because they may be slow or hang. */
+static void list_below(void *self, const char *path, struct queue *out)
+{
+	DIR *directory = opendir(path);
+	struct file_facts parent = {0}, child;
+	size_t entries = 0;
+
+	if (!directory)
+		return;
+	(void)file_facts_at(dirfd(directory), "", &parent);
+	for (const struct dirent *entry; ++entries < SEARCH_MAX && (entry = readdir(directory));) {
+		if ((entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN) || strcmp(entry->d_name, ".") == 0 ||
+			strcmp(entry->d_name, "..") == 0 || file_facts_at(dirfd(directory), entry->d_name, &child) != EISDIR ||
+			child.device != parent.device)
+			continue;
+		char *below = join(path, entry->d_name, "/");
+		list_strays(self, below, &entries, out);
+		memory_free(below);
+	}
+	closedir(directory);
 }
 
 /* ---- the interface ---- */
 
-const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling};
+const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling,
+	list_around, list_below};
 
 struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const *follower)
 {
@@ -429,6 +544,7 @@ void watched_files_close(struct watched_files *files)
 	while (queue_take(&files->directories, &watch, sizeof watch))
 		memory_free(watch.names);
 	queue_fini(&files->excluded);
+	queue_fini(&files->owners);
 	queue_fini(&files->directories);
 	queue_fini(&files->open);
 	descriptor_cache_fini(&files->descriptors);

@@ -1,9 +1,10 @@
 /*
  * The six collection programs. They are hard links to one executable, whose name selects the collection. The file `names` lists
- * them for the Makefile and the lints.
+ * them for the Makefile and the lints. The executable also contains the programs that the Makefile lists as BUNDLED.
  */
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -211,26 +212,46 @@ static const struct collection_program programs[] = {
 					      " if-absent no-evict job-timeout"},
 };
 
-/* The name may have a prefix or a suffix, as in mosaik-map.old. Returns NULL if it is not that of a program. */
-static const struct collection_program *program_named(const char *name)
+int mosaik_backup_main(int argc, char **argv);
+int mosaik_node_main(int argc, char **argv);
+int mosaik_stream_main(int argc, char **argv);
+
+static const struct {
+	const char *name;
+	int (*main)(int argc, char **argv);
+} bundled[] = {{"mosaik-backup", mosaik_backup_main}, {"mosaik-node", mosaik_node_main}, {"mosaik-stream", mosaik_stream_main}};
+
+static bool equals(const char *file, const char *program)
+{
+	return strcmp(file, program) == 0;
+}
+
+static bool contains(const char *file, const char *program)
+{
+	return strstr(file, program) != NULL;
+}
+
+/* Runs the program that matches the file name, and exits. Returns if there is none. */
+static void run_matching(const char *file, bool (*matches)(const char *file, const char *program), int argc, char **argv)
 {
 	for (size_t i = 0; i < sizeof programs / sizeof *programs; i++)
-		if (strstr(name, programs[i].name))
-			return &programs[i];
-	return NULL;
+		if (matches(file, programs[i].name))
+			exit(collection_main(&programs[i], argc, argv));
+	for (size_t i = 0; i < sizeof bundled / sizeof *bundled; i++)
+		if (matches(file, bundled[i].name))
+			exit(bundled[i].main(argc, argv));
 }
 
 int main(int argc, char **argv)
 {
-	const struct collection_program *program = program_named(program_invocation_short_name);
+	const char *file = program_invocation_short_name;
 	char path[PATH_MAX] = "";
 
-	/* A user's symbolic link can have any name, such as mosaik-settings. */
-	if ((!program || strcmp(program->name, program_invocation_short_name) != 0) &&
-		readlink("/proc/self/exe", path, sizeof path - 1) > 0)
-		program = program_named(basename(path));
-	if (!program)
-		usage_error("the name of this file must contain mosaik-map, mosaik-set, mosaik-vec, mosaik-cell, mosaik-once "
-			    "or mosaik-pqueue; use a symbolic link for another name");
-	return collection_main(program, argc, argv);
+	run_matching(file, equals, argc, argv);
+	/* A user's symbolic link can have any name, such as mosaik-settings. A copy can be called mosaik-map.old. */
+	if (readlink("/proc/self/exe", path, sizeof path - 1) > 0)
+		file = basename(path);
+	run_matching(file, contains, argc, argv);
+	usage_error("the name of this file must contain mosaik-map, mosaik-set, mosaik-vec, mosaik-cell, mosaik-once, "
+		    "mosaik-pqueue, mosaik-backup, mosaik-node or mosaik-stream; use a symbolic link for another name");
 }

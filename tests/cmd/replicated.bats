@@ -184,8 +184,11 @@ open_publisher() { # [OPTION...]
 	status_of "${replicas[1]}"
 	replica 1
 	prints "before damaged-record after" read_all
+	eventually grep -rq damaged-record d1/*/journal
 	segment=$(grep -rl damaged-record d1/*/journal)
 	printf X | dd of="$segment" bs=1 conv=notrunc seek="$(grep -abo damaged-record "$segment" | cut -d: -f1)"
+	is_unreadable() { ! read_all; }
+	eventually is_unreadable # records are read from memory until the journal has synced them
 	run -65 --separate-stderr read_all
 	[[ $output == before && $stderr == *"mosaik-stream trim orders 2"* ]]
 	stream trim 2

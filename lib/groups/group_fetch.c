@@ -12,8 +12,9 @@ static uint64_t have(const struct group *group)
 	return group->replica.index > before_log ? group->replica.index : before_log;
 }
 
-void group_snapshot_needed(struct group *group)
+void group_snapshot_needed(struct group *group, uint64_t leader_first)
 {
+	group->leader_first = leader_first;
 	if (group->needs_snapshot)
 		return;
 	group->needs_snapshot = true;
@@ -164,6 +165,9 @@ bool group_fetch_turn(struct group *group)
 {
 	bool moved;
 
+	/* A later leader with a longer log has sent the entries. No snapshot would be newer than our state. */
+	if (!group->restoring && raft_commit(group->raft) + 1 >= group->leader_first)
+		group->needs_snapshot = false;
 	sync_tick(&group->sync, group->now);
 	moved = take_chunks(group);
 	ask_for_chunks(group);

@@ -286,6 +286,7 @@ struct group {
 	bool needs_snapshot;             /* our log ends before those of the others begin */
 	bool restoring;                  /* the replica is empty, and filled from chunks */
 	bool was_known;                  /* when it was last emptied, the owner had heard of commands of this history */
+	uint64_t leader_first;           /* needs_snapshot: the first index in the log of the leader that reported it */
 	msec ask_at;
 	msec mark_at;                    /* no mark before */
 	uint64_t mark_index;             /* of the latest mark that we proposed */
@@ -491,7 +492,7 @@ void group_compact(struct group *group);
 
 /* ---- group_fetch.c ---- */
 
-void group_snapshot_needed(struct group *group);
+void group_snapshot_needed(struct group *group, uint64_t leader_first);
 bool group_fetch_turn(struct group *group);
 msec group_fetch_deadline(const struct group *group);
 void group_fetch_offer(struct group *group, const struct group_peer *peer, const struct group_message *message);

@@ -109,7 +109,7 @@ static void take_output(struct group *group, struct raft_output *output)
 		configured(group);
 		break;
 	case RAFT_NEEDS_SNAPSHOT:
-		group_snapshot_needed(group);
+		group_snapshot_needed(group, output->index);
 		break;
 	case RAFT_REMOVED:
 		group_removed(group);

@@ -73,7 +73,8 @@ static void report_retention(struct stream_faults *faults)
 	if (!is_same(retention, faults->in_force) && !is_same(retention, faults->configured)) {
 		retention_text_format(retention, in_force);
 		retention_text_format(faults->configured, configured);
-		warn("stream '%s' has the retention '%s', not '%s': --keep applies only to a new stream, and 'mosaik-stream keep' changes it",
+		warn("stream '%s' has the retention '%s', not '%s': --keep applies only to a new stream, "
+		     "and 'mosaik-stream keep' changes it",
 			faults->participant->options.name, in_force, configured);
 	}
 	faults->in_force = retention;

@@ -34,12 +34,12 @@ struct stream_time {
 enum stream_command_kind {
 	/*
 	 * id: the publisher. batch: its `first` is the publisher's number for the first record, and its origin has no source.
-	 * confirmed: the publisher will not send the numbers below this one again. offset: the stream's next offset at some time
-	 * before these records were first sent. The stream expects the greater of `confirmed` and the number after the last record
-	 * that it has, and drops the records before that. An empty batch only requests the result.
+	 * confirmed: the publisher will not send the numbers below this one again. offset: the stream's next offset at some
+	 * time before these records were first sent. The stream expects the greater of `confirmed` and the number after the
+	 * last record that it has, and drops the records before that. An empty batch only requests the result.
 	 */
 	STREAM_APPEND = 1,
-	/* id: the consumer group. term: 0 for any. expected: its version, 0 if absent. version. bytes: empty deletes the group. */
+	/* id: the consumer group. term: 0 for any. expected: its version, 0 if absent. version. bytes: empty deletes it. */
 	STREAM_PUT_GROUP,
 	STREAM_KEEP, /* retention */
 	STREAM_TRIM, /* offset: the records before it are deleted. Rejected if it is beyond the next offset */
@@ -76,7 +76,7 @@ struct stream_result {
 	uint64_t first, next; /* the retained offsets after the command */
 	uint64_t added; /* the number of records that it has stored; they end at `next` */
 	uint64_t run, run_first; /* the number and the first offset of the current run */
-	/* APPEND: the publisher's next number before and after the command; 0: unknown. Only `recover` and `restore` lower it. */
+	/* APPEND: the publisher's next number before and after the command; 0: unknown. Only a new run lowers it. */
 	uint64_t number_before, number;
 	uint64_t evicted; /* no evicted publisher has a record from this offset on */
 };

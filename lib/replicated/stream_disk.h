@@ -26,7 +26,7 @@ struct stream_disk_ops {
 	void (*archive)(void *self); /* continues with an empty journal; open reads get no answer */
 
 	void (*append)(void *self, const struct stream_batch *batch); /* at `written` */
-	/* Makes this offset the synced end. Later records are deleted. Earlier ones that are not synced may become unreadable. */
+	/* Makes this offset the synced end. Later records are deleted. Earlier unsynced ones may become unreadable. */
 	void (*set_end)(void *self, uint64_t end);
 	/* The records before `first` may be deleted. The retention only determines the size of files. Call it in every turn. */
 	void (*trim)(void *self, uint64_t first, struct stream_retention retention);

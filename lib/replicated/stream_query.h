@@ -10,9 +10,10 @@ enum stream_query_kind {
 	STREAM_QUERY_INFO = 1, /* answer: struct stream_info */
 	STREAM_QUERY_GROUP, /* id. Answer: struct stream_checkpoint, or nothing */
 	STREAM_QUERY_NEXT_GROUP, /* the same for the first group with a greater id */
-	/* number: the index of an item. Answer: some items from there on (replica/state.h), or nothing. Needs a snapshot read. */
+	/* number: the index of an item. Answer: some items from there on, or nothing. Needs a snapshot read. */
 	STREAM_QUERY_ITEMS,
-	STREAM_QUERY_OFFSET_AT, /* number: an age in msec. Answer, as a CBOR number: the first offset of that age, or an earlier one */
+	/* number: an age in msec. Answer, as a CBOR number: the first offset of that age, or an earlier one. */
+	STREAM_QUERY_OFFSET_AT,
 	/*
 	 * number: an offset below the next one. Answer: a page that starts there (stream_batch.h). ERROR_STALE: the record was
 	 * deleted. ERROR_STREAM_NOT_FOUND: no replica has it.

@@ -31,7 +31,8 @@ struct replica_peer {
 
 /* The voters whose status is recent. */
 struct voter_poll {
-	size_t quorum, count, with_space;
+	size_t quorum, count, full;
+	size_t fit; /* neither full nor copying */
 	msec wall[VOTERS_MAX]; /* ascending */
 	struct stream_retention longest;
 	const struct id *successor; /* another voter that is fit to lead; NULL: none */
@@ -102,10 +103,10 @@ static void announce(struct stream_replica *replica)
 		.copied = group_role(replica->options.group).preference == PREFER_OBSERVER ? 0 : replica->copied,
 		.wall = replica->wall,
 		.is_full = stream_replica_disk(replica).is_full,
-		.is_copying = gap.first < gap.end,
+		.is_copying = gap.first < gap.end || group_annex_view(replica->options.group).needs_snapshot,
 		.retention = replica->options.retention};
 	bool is_due = replica->now >= replica->announce_at || status.is_full != replica->announced.is_full ||
-		status.first != replica->announced.first;
+		status.is_copying != replica->announced.is_copying || status.first != replica->announced.first;
 	struct member member;
 
 	for (size_t cursor = 0; group_annex_next_peer(replica->options.group, &cursor, &member);) {
@@ -145,7 +146,8 @@ static void add_voter(struct voter_poll *poll, const struct stream_peer_status *
 	for (; at > 0 && poll->wall[at - 1] > status->wall + age; at--)
 		poll->wall[at] = poll->wall[at - 1];
 	poll->wall[at] = status->wall + age;
-	poll->with_space += !status->is_full;
+	poll->full += status->is_full;
+	poll->fit += !status->is_full && !status->is_copying;
 	poll->longest.bytes = u64_max(poll->longest.bytes, status->retention.bytes);
 	poll->longest.age = msec_max(poll->longest.age, status->retention.age);
 }
@@ -236,7 +238,8 @@ void stream_voters_turn(struct stream_replica *replica)
 	if (view.needs_snapshot || !stream_replica_has_current_run(replica)) {
 		replica->gate.intake = STREAM_IS_STARTING;
 	} else if (poll.count >= poll.quorum) {
-		replica->gate.intake = poll.with_space >= poll.quorum ? STREAM_IS_OPEN : STREAM_IS_FULL;
+		/* A full voter that the quorum depends on must save its reserve for deletions. */
+		replica->gate.intake = poll.full > 0 && poll.fit < poll.quorum ? STREAM_IS_FULL : STREAM_IS_OPEN;
 		replica->gate.clock_ahead = time_of(&poll).latest - replica->now;
 	}
 	replica->gate.is_cut_off = id_is_zero(&view.leader) || view.needs_snapshot;

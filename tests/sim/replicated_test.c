@@ -248,13 +248,13 @@ static void fill_all_disks(struct stream_world *world)
 	struct stream_host *stuck = &world->host[leader_of(world) == &world->host[0]];
 
 	world->has_input = true;
-	run_for(world, 500);
+	stuck->store.stalled_until = MSEC_NEVER;
+	run_for(world, 4000); /* the leader stops sending to it */
 	for (size_t i = 0; i < world->hosts; i++)
 		set_full(&world->host[i], true);
-	run_for(world, 1500);
+	run_for(world, 300);
 	uint64_t next = stream_sim_model(world)->next;
 
-	stuck->store.stalled_until = MSEC_NEVER;
 	for (int i = 0; i < 20 && stuck->journal.first < next; i++) {
 		for (size_t n = 0; n < world->hosts; n++)
 			stream_sim_trim(&world->host[n], next);
@@ -264,6 +264,25 @@ static void fill_all_disks(struct stream_world *world)
 	stream_sim_require(world, stuck->journal.first == next, "a replica with a full disk does not delete");
 	for (size_t i = 0; i < world->hosts; i++)
 		set_full(&world->host[i], false);
+	end_faults(world);
+	settle(world, NULL);
+}
+
+/* Of three voters, one is full and one cannot finish its copy. The quorum would use up the reserve of the full one. */
+static void fill_disk_during_copy(struct stream_world *world)
+{
+	struct stream_host *copying = &world->host[BAD_DISK];
+
+	stream_sim_crash(copying, 0);
+	stream_sim_wipe_journal(copying);
+	copying->journal.stalled_until = MSEC_NEVER;
+	set_full(&world->host[MISCONFIGURED], true);
+	run_for(world, 3000);
+	stream_sim_require(world,
+		!copying->group || stream_replica_status(copying->replica).to_copy == 0 ||
+			stream_replica_status(world->host[SURVIVOR].replica).intake == STREAM_IS_FULL,
+		"batches are admitted although the quorum depends on a full voter");
+	set_full(&world->host[MISCONFIGURED], false);
 	end_faults(world);
 	settle(world, NULL);
 }
@@ -362,6 +381,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		fill_all_disks(world);
 	if (!world->failure && seed % 4 == 1)
 		recover(world);
+	if (!world->failure && seed % 4 == 2 && world->hosts == 3)
+		fill_disk_during_copy(world);
 	const char *failure = world->failure;
 
 	for (size_t i = 0; i < world->hosts; i++)

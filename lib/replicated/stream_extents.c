@@ -58,7 +58,10 @@ void stream_extents_trim(struct stream_extents *extents, uint64_t first)
 	memmove(extent, extent + deleted, extents->count * sizeof *extent);
 	if (first <= extents->first)
 		return;
-	uint64_t share = extent->bytes / (extent->end - extents->first) * (first - extents->first);
+	uint64_t records = extent->end - extents->first;
+
+	ASSERT(extents->count > 0 && records > 0);
+	uint64_t share = extent->bytes / records * (first - extents->first);
 
 	extent->bytes -= share;
 	extents->bytes -= share;

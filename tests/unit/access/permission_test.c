@@ -78,9 +78,9 @@ static void mistakes_are_named(void **state)
 {
 	static const char *const rows[][2] = {{"", "VERB:KIND/NAME"}, {"read", "VERB:KIND/NAME"},
 		{"read:conf", "VERB:KIND/NAME"}, {"get:map/a", "the verb"}, {"read:store/a", "the kind"},
-		{"work:pqueue/a", "needs write"}, {"read:map/", "missing"},
-		{"read:map/a,write:map/b", "list"}, {"read:map/* write:map/b", "list"}, {"read:map/*a", "only end"},
-		{"write:locks/deploy", "locks/all"}, {"read:map/a\r", "control"}, {"read:map/\xff", "UTF-8"}};
+		{"work:pqueue/a", "needs write"}, {"read:map/", "missing"}, {"read:map/a,write:map/b", "list"},
+		{"read:map/* write:map/b", "list"}, {"read:map/*a", "only end"}, {"write:locks/deploy", "locks/all"},
+		{"read:map/a\r", "control"}, {"read:map/\xff", "UTF-8"}};
 	char long_name[PERMISSION_MAX + 2] = "read:map/";
 
 	(void)state;

@@ -46,7 +46,7 @@ bool isolation_check(const struct catalog_client *client, char out[ISOLATION_TEX
 	return is_isolated;
 }
 
-/* Returns the first peer of -p that the node has missed, or NULL if it has reached any. */
+/* Returns the first peer of -p that the node has missed, or NULL if it has reached any but itself. */
 static const struct diagnosis_seed *find_missed(const struct overview_node *node, const struct dial *addresses)
 {
 	const struct diagnosis_seed *missed = NULL;
@@ -55,7 +55,7 @@ static const struct diagnosis_seed *find_missed(const struct overview_node *node
 		/* With SIZE_MAX nodes listed, only a peer on another host counts as missed. */
 		enum diagnosis_seed_state state = diagnosis_of_seed(addresses, SIZE_MAX, &node->seed[i]);
 
-		if (!node->seed[i].is_missed || state == DIAGNOSIS_SEED_SELF)
+		if (!node->seed[i].is_missed && state != DIAGNOSIS_SEED_SELF)
 			return NULL;
 		if (state == DIAGNOSIS_SEED_MISSED && !missed)
 			missed = &node->seed[i];

@@ -301,6 +301,16 @@ static enum lock_servers_found read_catalog(const struct common *common, struct 
 	return has_other_hosts(common, catalog) ? LOCK_SERVERS_NONE_FOR_HOSTS : LOCK_SERVERS_NONE;
 }
 
+/* The host's daemon answers first. It may be cut off from peers that this command can reach. */
+static bool fetch_whole(struct catalog_client *guest)
+{
+	if (!catalog_client_fetch(guest))
+		return false;
+	if (options_contacts(&guest->common).count > 1)
+		catalog_client_merge_all(guest);
+	return true;
+}
+
 /* Queries the nodes of this host, its service, and the nodes that --discover finds. */
 static enum lock_servers_found query_catalog(const struct common *common, struct texts *out)
 {
@@ -315,7 +325,7 @@ static enum lock_servers_found query_catalog(const struct common *common, struct
 		return LOCK_SERVERS_NONE;
 	catalog_client_open(&guest);
 	/* A DHT record outlives its node, but an mDNS answer does not. */
-	if (catalog_client_fetch(&guest))
+	if (fetch_whole(&guest))
 		found = read_catalog(common, &guest, out);
 	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.found_no_peer))
 		found = LOCK_SERVERS_UNREACHABLE;
@@ -378,13 +388,13 @@ static void on_signal(void *self, int number)
 	session_leave(&introduction->session, EXIT_YES);
 }
 
-void lock_server_list_introduce(const struct common *common, int *signalled)
+void lock_server_list_introduce(const struct common *common, msec timeout, int *signalled)
 {
 	static const struct program program = {turn, deadline, on_signal};
 	struct introduction introduction = {.signalled = signalled};
 	struct common ours = *common;
 
-	ours.timeout = INTRODUCTION;
+	ours.timeout = msec_min(timeout, INTRODUCTION);
 	ours.stats = MSEC_NEVER;
 	if (lock_service_has_port(common))
 		ours.bind_text = NULL; /* the port is already in use by us */

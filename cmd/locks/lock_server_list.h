@@ -34,7 +34,7 @@ void lock_server_list_forget(const struct common *common);                  /* d
 void lock_server_list_source(const struct common *common, char out[LOCK_SERVERS_SOURCE_SIZE]);
 
 /* Runs a short-lived node that connects to all named lock servers, so that they discover each other through gossip. A signal
- * ends it early and is stored in *signalled. */
-void lock_server_list_introduce(const struct common *common, int *signalled);
+ * ends it early and is stored in *signalled. It runs for at most `timeout` msec. */
+void lock_server_list_introduce(const struct common *common, msec timeout, int *signalled);
 
 #endif

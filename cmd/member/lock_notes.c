@@ -37,11 +37,20 @@ void lock_notes_publish_role(struct node *node, msec now, bool is_permanent, con
 	node_note_set(node, now, &history, id_is_zero(lineage) ? NULL : text);
 }
 
-void lock_notes_publish_peer(struct node *node, msec now, const struct id *peer)
+/* The text is the peer's address in the family that NATs translate, unless it has several. */
+void lock_notes_publish_peer(struct node *node, msec now, const struct dial *peer)
 {
-	struct id note = note_of(peer, PEER);
+	struct id note = note_of(&peer->peer, PEER);
+	char text[ADDRESS_TEXT_SIZE];
+	size_t count = 0;
 
-	node_note_set(node, now, &note, "yes");
+	for (size_t i = 0; i < peer->count; i++) {
+		if (!address_is_ipv4(&peer->address[i]))
+			continue;
+		address_format(&peer->address[i], text);
+		count++;
+	}
+	node_note_set(node, now, &note, count == 1 ? text : "yes");
 }
 
 void lock_notes_publish_pause(struct node *node, msec now, bool is_paused)
@@ -74,9 +83,22 @@ bool lock_notes_is_visitor(const struct card *card)
 	return read_note(card, &card->peer, VISITOR) != NULL;
 }
 
-bool lock_notes_names(const struct card *card, const struct id *peer)
+bool lock_notes_is_named(const struct catalog *catalog)
 {
-	return read_note(card, peer, PEER) != NULL;
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (lock_notes_is_server(&peer->entry->card) && read_note(&peer->entry->card, &catalog->self, PEER))
+			return true;
+	return false;
+}
+
+bool lock_notes_names_at(const struct card *card, const struct id *peer, const struct address *address)
+{
+	const char *published = read_note(card, peer, PEER);
+	struct address named;
+
+	return published && address_parse(published, &named) == OK && address_equal(&named, address);
 }
 
 bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage)

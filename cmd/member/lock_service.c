@@ -11,6 +11,7 @@
 #include "access/access.h"
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "cmd/member/lock_bootstrap.h"
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/lock_notes.h"
 #include "cmd/member/participant_data.h"
@@ -31,6 +32,7 @@ struct lock_service {
 	struct session *session;
 	struct participant participant;   /* its session is NULL while it is closed */
 	struct lock_server server;
+	struct lock_bootstrap bootstrap;
 	uint8_t expect;
 	bool may_bootstrap;
 	msec reopen_at; /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
@@ -125,44 +127,25 @@ static void publish_peers(struct lock_service *lock_service, msec now)
 	const struct session *session = lock_service->session;
 
 	for (size_t i = 0; i < session->common->peers.count; i++) {
-		struct id key = runtime_named_peer(session->runtime, i).peer;
+		const struct dial named = runtime_named_peer(session->runtime, i);
 
-		if (id_is_zero(&key) || id_equal(&key, &lock_service->published[i]) ||
-			id_equal(&key, &session->identity.public_key))
+		if (id_is_zero(&named.peer) || id_equal(&named.peer, &lock_service->published[i]) ||
+			id_equal(&named.peer, &session->identity.public_key))
 			continue;
-		lock_service->published[i] = key;
-		lock_notes_publish_peer(node_of(lock_service), now, &key);
+		lock_service->published[i] = named.peer;
+		lock_notes_publish_peer(node_of(lock_service), now, &named);
 	}
 }
 
 static void check_if_named(struct lock_service *lock_service)
 {
 	const struct catalog *catalog = node_catalog(node_of(lock_service));
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
 	if (lock_service->server.record.is_named || lock_service->revision == catalog->revision)
 		return;
 	lock_service->revision = catalog->revision;
-	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (id_set_has(&peer->entry->card.groups, &lock_service->participant.id) &&
-			lock_notes_names(&peer->entry->card, &catalog->self))
-			lock_server_named(&lock_service->server);
-}
-
-/*
- * A daemon with one peer expects no second server, because that peer may be itself or run none. While the peer is silent,
- * however, it may be in a lock group that has holders.
- */
-static void adjust_expect(struct lock_service *lock_service, msec now)
-{
-	const struct session *session = lock_service->session;
-	struct group *group = lock_service->participant.group;
-
-	if (!session->is_daemon || session->common->peers.count != 1 || lock_service->expect != 1)
-		return;
-	const struct group_role role = group_role(group);
-	group_role_expect(group, now, id_is_zero(&role.lineage) && session_misses_only_peer(session) ? 2 : 1);
+	if (lock_notes_is_named(catalog))
+		lock_server_named(&lock_service->server);
 }
 
 /* ---- quorum loss ---- */
@@ -308,7 +291,8 @@ static void attach(struct lock_service *lock_service)
 	msec now = runtime_now(lock_service->session->runtime);
 
 	pause_if_copy(lock_service);
-	adjust_expect(lock_service, now);
+	if (lock_service->bootstrap.session)
+		lock_bootstrap_attach(&lock_service->bootstrap, now, lock_service->participant.group);
 	lock_server_attach(&lock_service->server, now, lock_service->participant.group);
 	lock_service->server.is_changed = true;
 	lock_service->write_at = 0;
@@ -438,6 +422,9 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	lock_service->session = session;
 	lock_service->expect = options->expect;
 	lock_service->may_bootstrap = may_bootstrap(lock_service, how);
+	lock_service->bootstrap = (struct lock_bootstrap){.replicas = options->replicas, .check_at = MSEC_NEVER};
+	if (lock_service->may_bootstrap && !how) /* with `lock --expect`, the user has stated how many servers suffice */
+		lock_service->bootstrap.session = session;
 	lock_service->reopen_at = MSEC_NEVER;
 	lock_service->directory_fd = -1;
 	if (options->above)
@@ -468,7 +455,15 @@ struct lock_service *lock_service_open_beside(const struct participant *first)
 		!lock_service_has_port(first->session->common) || !lock_service_is_allowed(first->session))
 		return NULL;
 	return lock_service_open(first->session, NULL,
-		&(struct lock_service_options){.above = options->data, .expect = options->expect / 2 + 1});
+		&(struct lock_service_options){.above = options->data,
+			.expect = options->expect / 2 + 1,
+			.replicas = options->expect});
+}
+
+void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas)
+{
+	if (lock_service)
+		lock_service->bootstrap.replicas = replicas;
 }
 
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact)
@@ -500,7 +495,7 @@ void lock_service_turn(struct lock_service *lock_service, msec now)
 	check_directory(lock_service, now);
 	publish_peers(lock_service, now);
 	check_if_named(lock_service);
-	adjust_expect(lock_service, now);
+	lock_bootstrap_turn(&lock_service->bootstrap, now, lock_service->participant.group);
 	(void)lock_server_turn(&lock_service->server, now, lock_service->participant.group);
 	store_record(lock_service, now);
 	publish_pause(lock_service, now);
@@ -517,6 +512,7 @@ msec lock_service_deadline(const struct lock_service *lock_service)
 	if (!lock_service->participant.group)
 		return lock_service->reopen_at;
 	at = msec_min(lock_service->reopen_at, lock_server_deadline(&lock_service->server, lock_service->participant.group));
+	at = msec_min(at, lock_service->bootstrap.check_at);
 	if (lock_service->warn_at != 0)
 		at = msec_min(at, lock_service->warn_at);
 	return lock_service->server.is_changed ? msec_min(at, lock_service->write_at) : at;
@@ -570,6 +566,8 @@ const char *lock_service_obstacle(const struct lock_service *lock_service)
 		return NULL;
 	if (!lock_service->participant.group)
 		return "the lock server has not opened its data";
+	if (lock_service->bootstrap.obstacle[0])
+		return lock_service->bootstrap.obstacle;
 	group_status(lock_service->participant.group, &status);
 	if (condition_is_disk_fault(status.health.own))
 		return "the lock server cannot write to its disk";

@@ -24,6 +24,7 @@ struct lock_service_options {
 	const char *above;
 	const char *earlier;   /* an earlier value of `above`, from which our directory is moved; NULL: none */
 	uint8_t expect;        /* lock servers required before the first grant; 0 means 1 */
+	uint8_t replicas;      /* the largest --expect of the node's stores: see lock_bootstrap.h */
 	enum drain_mode drain; /* at the start */
 	bool owner_stops;      /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */
 };
@@ -44,6 +45,7 @@ struct lock_service *lock_service_open_beside(const struct participant *first);
 /* Call for every fact of the node. Returns whether it concerned the lock group. Here and below, the service may be NULL. */
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact);
 void lock_service_turn(struct lock_service *lock_service, msec now);
+void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas); /* see lock_service_options */
 msec lock_service_deadline(const struct lock_service *lock_service);
 /* Returns why this server cannot grant locks now. NULL if it can, or if it has been drained. */
 const char *lock_service_obstacle(const struct lock_service *lock_service);

@@ -53,7 +53,7 @@ void participant_quarantine_turn(struct participant *participant, msec now)
 	char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX];
 
 	if (!participant->quarantine.has_warned && participant->quarantine.phase == QUARANTINE_NONE &&
-		group_role_is_vetoed(participant->group)) {
+		!participant->options.is_lock_group && group_role_is_vetoed(participant->group)) {
 		participant->quarantine.has_warned = true;
 		warn("%s '%s' is not bootstrapped, because another replica has damaged data; 'mosaik status' names it",
 			participant->options.kind, participant->options.name);

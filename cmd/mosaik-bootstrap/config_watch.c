@@ -3,7 +3,9 @@
  */
 #include "cmd/mosaik-bootstrap/config_watch.h"
 
+#include <limits.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -15,25 +17,64 @@
 #define REAP_EVERY 100      /* msec */
 #define RECHECK_EVERY 10000 /* msec during a fault, whose cause may be in a file that the configuration names */
 #define FAULT \
-	"the configuration file is invalid, so a restart would fail; 'mosaik-bootstrap --config FILE --check' names the cause"
+	"the configuration file is invalid or names an unusable file, so a restart would fail; " \
+	"'mosaik-bootstrap --config FILE --check' names the cause"
+
+enum { FILE_CONFIG, FILE_NETWORK, FILE_HOST, FILE_USERS, FILE_IDENTITY, FILES };
+
+struct watched_file {
+	const char *path; /* NULL: none */
+	struct stat seen; /* zero: the file is missing */
+};
 
 struct config_watch {
 	struct node *node;
 	const char *path;
 	int argc;
 	char **argv;
-	struct stat seen; /* zero: the file is missing */
+	struct watched_file file[FILES];
+	char default_host_file[PATH_MAX];
 	msec poll_at;
 	msec check_at; /* MSEC_NEVER: no check is due */
 	pid_t child;   /* 0: no check is running */
 	bool has_fault;
 };
 
-struct config_watch *config_watch_open(struct node *node, const char *path, int argc, char **argv)
+static bool has_changed(struct config_watch *watch)
 {
-	struct config_watch watch = {.node = node, .path = path, .argc = argc, .argv = argv, .check_at = MSEC_NEVER};
+	bool differs = false;
 
-	return path && stat(path, &watch.seen) == 0 && S_ISREG(watch.seen.st_mode) ? memory_copy(&watch, sizeof watch) : NULL;
+	for (struct watched_file *file = watch->file; file < watch->file + FILES; file++) {
+		const struct stat before = file->seen;
+
+		if (!file->path || stat(file->path, &file->seen) != 0 || !S_ISREG(file->seen.st_mode))
+			file->seen = (struct stat){0};
+		differs |= before.st_ino != file->seen.st_ino || before.st_size != file->seen.st_size ||
+			before.st_ctim.tv_sec != file->seen.st_ctim.tv_sec ||
+			before.st_ctim.tv_nsec != file->seen.st_ctim.tv_nsec;
+	}
+	return differs;
+}
+
+struct config_watch *config_watch_open(struct node *node, const char *path, int argc, char **argv,
+	const struct bootstrap_settings *settings)
+{
+	const struct common *common = &settings->common;
+	struct stat about;
+
+	if (!path || stat(path, &about) != 0 || !S_ISREG(about.st_mode))
+		return NULL;
+	struct config_watch *watch = memory_new(sizeof *watch);
+	*watch = (struct config_watch){.node = node, .path = path, .argc = argc, .argv = argv, .check_at = MSEC_NEVER};
+	if (common->network_file)
+		snprintf(watch->default_host_file, PATH_MAX, "%s.host", common->network_file);
+	watch->file[FILE_CONFIG].path = path;
+	watch->file[FILE_NETWORK].path = common->network_file;
+	watch->file[FILE_HOST].path = common->host_file ? common->host_file : watch->default_host_file;
+	watch->file[FILE_USERS].path = settings->users_host_file;
+	watch->file[FILE_IDENTITY].path = common->identity_path;
+	(void)has_changed(watch);
+	return watch;
 }
 
 void config_watch_close(struct config_watch *watch)
@@ -41,16 +82,6 @@ void config_watch_close(struct config_watch *watch)
 	if (watch && watch->child != 0 && kill(watch->child, SIGKILL) == 0)
 		(void)waitpid(watch->child, NULL, 0);
 	memory_free(watch);
-}
-
-static bool has_changed(struct config_watch *watch)
-{
-	const struct stat before = watch->seen;
-
-	if (stat(watch->path, &watch->seen) != 0)
-		watch->seen = (struct stat){0};
-	return before.st_ino != watch->seen.st_ino || before.st_size != watch->seen.st_size ||
-		before.st_ctim.tv_sec != watch->seen.st_ctim.tv_sec || before.st_ctim.tv_nsec != watch->seen.st_ctim.tv_nsec;
 }
 
 static void set_fault(struct config_watch *watch, bool has_fault)

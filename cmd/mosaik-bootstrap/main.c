@@ -168,6 +168,7 @@ static void serve_anew(struct bootstrap *bootstrap)
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	config_watch_request(bootstrap->config_watch);
 	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores, bootstrap->session.runtime);
+	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));
 }
 
 static void stop(struct bootstrap *bootstrap, int number)
@@ -338,7 +339,7 @@ static void watch_files(struct bootstrap *bootstrap)
 	struct key_watch *watch = &bootstrap->key_watch;
 
 	bootstrap->config_watch = config_watch_open(runtime_node(bootstrap->session.runtime), bootstrap->config, bootstrap->argc,
-		bootstrap->argv);
+		bootstrap->argv, &bootstrap->settings);
 	watch->session = &bootstrap->session;
 	if (bootstrap->key_lock >= 0) {
 		watch->path = bootstrap->key;
@@ -383,6 +384,7 @@ static void keep_locks(struct bootstrap *bootstrap)
 		return;
 	}
 	home = state_path(&settings->common.network, NULL, path) ? path : NULL;
+	options.replicas = settings->serve.count > 0 ? UINT8_MAX : 0; /* until the lines are parsed */
 	options.drain = drain_mode(bootstrap->drain);
 	if (has_lasting_key(bootstrap)) {
 		options.above = settings->data ? settings->data : home;
@@ -395,15 +397,11 @@ static void keep_locks(struct bootstrap *bootstrap)
 
 static void serve(struct bootstrap *bootstrap)
 {
-	const struct common *common = &bootstrap->settings.common;
-
 	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
-	if (bootstrap->keeper && common->ways != 0 && common->peers.count == 0 && stores_expect_others(bootstrap->stores))
-		warn("--expect does not protect locks: a new daemon that discovers no other grants them alone; "
-		     "if you use locks, name the other daemons as peers");
+	lock_service_set_replicas(bootstrap->keeper, stores_largest_expect(bootstrap->stores));
 }
 
 /* ---- the token ---- */

@@ -642,10 +642,12 @@ void stores_close(struct stores *stores)
 	memory_free(stores);
 }
 
-bool stores_expect_others(const struct stores *stores)
+uint8_t stores_largest_expect(const struct stores *stores)
 {
+	uint8_t largest = 0;
+
 	for (const struct served_store *store = stores->first; store; store = store->next)
-		if (store->line.expect > 1)
-			return true;
-	return false;
+		if (store->line.expect > largest)
+			largest = (uint8_t)store->line.expect;
+	return largest;
 }

@@ -40,6 +40,6 @@ bool stores_can_serve(const struct stores *stores, struct buffer *obstacles);
 void stores_stats(struct stores *stores);
 void stores_close(struct stores *stores); /* for session_options.closing */
 
-bool stores_expect_others(const struct stores *stores); /* a store has an --expect above 1 */
+uint8_t stores_largest_expect(const struct stores *stores); /* 0: no store has --expect */
 
 #endif

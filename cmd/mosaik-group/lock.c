@@ -80,6 +80,13 @@ static const char *why_servers_may_exist(const struct common *common, enum lock_
 	return NULL;
 }
 
+static enum lock_servers_found find_in_time(struct lock_request *lock, struct texts *texts)
+{
+	if (lock->deadline != MSEC_NEVER)
+		lock->common.timeout = lock_time_left(lock);
+	return lock_server_list_find(&lock->common, texts);
+}
+
 /*
  * Returns false if this host decides alone. That is also not allowed with --expect, which says that other hosts compete,
  * or in an enforcing network, where a host cannot tell a network without lock servers from one that has revoked it.
@@ -90,7 +97,7 @@ static bool find_keepers(struct lock_request *lock, struct texts *texts)
 	bool is_told = false, is_enforcing = access_is_enforcing(host_access_peek(&lock->common));
 	char text[REASON_SIZE];
 
-	while (!has_servers(found = lock_server_list_find(&lock->common, texts))) {
+	while (!has_servers(found = find_in_time(lock, texts))) {
 		const char *reason = why_servers_may_exist(&lock->common, found, text);
 
 		if (!reason && (is_enforcing || lock->settings->expect > 1))
@@ -106,7 +113,7 @@ static bool find_keepers(struct lock_request *lock, struct texts *texts)
 		if (!is_told)
 			warn("still waiting: %s", reason);
 		is_told = true;
-		(void)poll(NULL, 0, LOOK_AGAIN);
+		(void)poll(NULL, 0, (int)msec_min(LOOK_AGAIN, lock_time_left(lock)));
 	}
 	lock->are_listed = found == LOCK_SERVERS_LISTED;
 	return true;

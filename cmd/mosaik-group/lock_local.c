@@ -65,6 +65,11 @@ static void wait_at_most(msec timeout)
 	setitimer(ITIMER_REAL, &timer, NULL);
 }
 
+msec lock_time_left(const struct lock_request *lock)
+{
+	return lock->deadline == MSEC_NEVER ? MSEC_NEVER : msec_max(lock->deadline - guardian_clock(), 1);
+}
+
 void lock_fail_timeout(void)
 {
 	fail(EXIT_DEADLINE, "deadline", NULL, "the lock was not acquired within the timeout");
@@ -77,7 +82,7 @@ void lock_local_acquire(struct lock_request *lock)
 	enum error error;
 
 	if (is_bounded)
-		wait_at_most(msec_max(lock->deadline - guardian_clock(), 1));      /* 0 would disarm the timer */
+		wait_at_most(lock_time_left(lock));
 	error = local_lock_acquire(&common->network, &lock->id, !lock->settings->try, &lock->here);
 	if (error == ERROR_BUSY)
 		fail(EXIT_TEMPORARY, "busy", NULL, "another process holds the lock or waits for it");
@@ -103,7 +108,7 @@ static void on_signal(void *self, int number)
 	(void)lease_supervisor_turn(supervisor);
 }
 
-uint64_t lock_next_token(const struct lock_request *lock)
+static uint64_t next_token(const struct lock_request *lock)
 {
 	uint64_t count;
 	enum error error = local_next_counter(&lock->common.network, (uint64_t)host_wall(), &count);
@@ -137,9 +142,13 @@ void lock_close_command(struct lock_request *lock)
 
 int lock_local_run(struct lock_request *lock)
 {
+	if (lock->here.file < 0) {
+		errno = ENOSPC;
+		fail_local(&lock->common, ERROR_SYSTEM);
+	}
 	struct bare_loop *loop = bare_loop_open(on_signal, &lock->command);
 
-	lock_start_command(lock, bare_loop_of(loop), lock_next_token(lock), MSEC_NEVER);
+	lock_start_command(lock, bare_loop_of(loop), next_token(lock), MSEC_NEVER);
 	while (!lease_supervisor_turn(&lock->command))
 		bare_loop_wait(loop);
 	lock_close_command(lock);

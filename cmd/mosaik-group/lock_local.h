@@ -30,8 +30,7 @@ void lock_local_acquire(struct lock_request *lock);
 /* Runs the command without a lease. Returns the exit status. */
 int lock_local_run(struct lock_request *lock);
 
-/* Returns a fencing token above all earlier ones of this user and host, and at least the wall clock. Exits on failure. */
-uint64_t lock_next_token(const struct lock_request *lock);
+msec lock_time_left(const struct lock_request *lock); /* until -W, at least 1; MSEC_NEVER without it */
 _Noreturn void lock_fail_timeout(void);
 /* Starts the command as lease_supervisor_start does, and hands the host lock over to its guardian. */
 void lock_start_command(struct lock_request *lock, struct uv_loop_s *loop, uint64_t token, msec lease_until);

@@ -16,6 +16,7 @@
 #include "cmd/options/notice.h"
 #include "locks/lock_client.h"
 #include "locks/lock_list.h"
+#include "os/host.h"
 
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */
@@ -186,7 +187,7 @@ static void fail_over(struct remote_lock *run)
 		now_of(run) - run->searching_since < ROUND_MAX)
 		return;
 	if (run->missing[0] && !is_running(run) && now_of(run) >= run->introduce_at) {
-		lock_server_list_introduce(&run->lock->common, &run->lock->command.signal);
+		lock_server_list_introduce(&run->lock->common, lock_time_left(run->lock), &run->lock->command.signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
 	if (run->lock_client.phase != LOCK_PHASE_RELEASING)   /* a failed release must not replace the command's status */
@@ -399,15 +400,21 @@ static void on_fact(struct remote_lock *run, const struct client_fact *fact)
 
 /* ---- the command ---- */
 
+/* The host's counter may be on a full disk. That is harmless, because the lock servers also track the token. */
+static uint64_t count_token(const struct lock_request *lock, uint64_t minimum)
+{
+	uint64_t token;
+
+	return local_next_counter(&lock->common.network, minimum, &token) == OK ? token : minimum;
+}
+
 static void run_command(struct remote_lock *run)
 {
 	msec now = guardian_clock(), lease = lock_client_lease(&run->lock_client, now);
-	uint64_t above;
 
 	if (lease == 0)
 		return;
-	if (local_next_counter(&run->lock->common.network, run->lock_client.token, &above) != OK)
-		above = 0; /* harmless: the lock servers also track the token */
+	(void)count_token(run->lock, run->lock_client.token);
 	lock_start_command(run->lock, runtime_loop(remote_runtime(run->remote)), run->lock_client.token, now + lease);
 	if (is_running(run))
 		lock_client_started(&run->lock_client);
@@ -452,7 +459,8 @@ static void step(struct remote_lock *run)
 		end(run, 128 + supervisor->signal);
 	} else if (is_waiting(run) && guardian_clock() >= run->lock->deadline) {
 		report("deadline", NULL, "the lock was not acquired within the timeout");
-		end(run, EXIT_DEADLINE);
+		run->status = EXIT_DEADLINE;
+		lock_client_time_out(&run->lock_client, guardian_clock());
 	} else {
 		run_command(run);
 	}
@@ -493,7 +501,7 @@ static void open_client(struct remote_lock *run)
 	lock_client_init(&run->lock_client, guardian_clock(),
 		&(struct lock_client_options){.name = bytes_of(run->lock->id.byte, sizeof run->lock->id.byte),
 			.owner = new_owner(&run->lock->common),
-			.token = lock_next_token(run->lock),
+			.token = count_token(run->lock, (uint64_t)host_wall()),
 			.grace = run->lock->settings->grace,
 			.is_try = run->lock->settings->try});
 	run->remote = find_server(run->lock, !run->lock->settings->try, (struct client_request){.kind = REQUEST_STATUS});
@@ -512,7 +520,7 @@ int lock_remote_run(struct lock_request *lock)
 
 	notice_never_block();
 	if (lock->deadline != MSEC_NEVER)
-		lock->common.timeout = msec_max(lock->deadline - guardian_clock(), 1);
+		lock->common.timeout = lock_time_left(lock);
 	open_client(&run);
 	do {
 		while (remote_take(run.remote, &fact))

@@ -514,13 +514,3 @@ msec session_deadline(const struct session *session)
 {
 	return msec_min(session->deadline, session->stats_due);
 }
-
-bool session_misses_only_peer(const struct session *session)
-{
-	const struct dial ours = runtime_token(session->runtime), peer = runtime_named_peer(session->runtime, 0);
-
-	if (peer.count == 0)
-		return true;
-	return node_is_cut_off(runtime_node(session->runtime)) &&
-		!(peer.address[0].port == ours.address[0].port && diagnosis_is_this_host(&ours, &peer));
-}

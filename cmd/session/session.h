@@ -128,7 +128,4 @@ msec session_deadline(const struct session *session);
 struct bearer *session_check_tickets(const struct common *common); /* the caller closes the result; NULL: no tickets */
 void session_check_host_name(const char *name);
 
-/* For a node with exactly one -p: returns whether that peer is unresolved, or is another node that it has not reached. */
-bool session_misses_only_peer(const struct session *session);
-
 #endif

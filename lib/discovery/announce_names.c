@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "discovery/announce_internal.h"
+#include "discovery/announce_reach.h"
 
 #define DIALS_MAX 16 /* per lookup */
 
@@ -180,4 +181,64 @@ void announce_names_unlinked(const struct contact *contact)
 
 	if (one)
 		one->is_dialling = false;
+}
+
+/* ---- silent addresses ---- */
+
+static bool has_address(const struct card *card, const struct address *address)
+{
+	for (size_t i = 0; i < card->address_count; i++)
+		if (address_equal(&card->address[i], address))
+			return true;
+	return false;
+}
+
+static bool is_in_catalog(const struct announce *announce, const struct address *address)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(announce->catalog, &at)) != NULL;)
+		if (has_address(&peer->entry->card, address))
+			return true;
+	return has_address(&announce->card, address);
+}
+
+static void add_silent_of_name(const struct announce *announce, const struct contact *name, struct dial *out)
+{
+	struct dial silent[2] = {0}; /* IPv6, IPv4 */
+	size_t count[2] = {0};
+
+	for (size_t i = 0; i < name->address_count; i++) {
+		const struct name_address *one = &name->address[i];
+		bool family = address_is_ipv4(&one->address);
+
+		count[family]++;
+		if (silent[family].count < DIAL_ADDRESSES_MAX && !is_self(announce, &one->answered) &&
+			!is_other_member(announce, &one->answered) && !is_in_catalog(announce, &one->address))
+			dial_add(&silent[family], &one->address);
+	}
+	if (count[0] <= 1 && count[1] <= 1 && announce_contacts_is_satisfied(announce, name))
+		return;
+	if (count[0] > 0 && count[0] >= count[1] && silent[0].count == 0)
+		return;
+	for (size_t i = 0; i < silent[count[1] > 0].count; i++)
+		dial_add(out, &silent[count[1] > 0].address[i]);
+}
+
+struct dial announce_silent_addresses(const struct announce *announce)
+{
+	struct dial silent = {.count = 0};
+
+	for (size_t i = 0; i < announce->contact_count; i++) {
+		const struct contact *contact = announce->contact[i];
+
+		if (contact->kind != CONTACT_BOOTSTRAP)
+			continue;
+		if (contact->address_count > 0)
+			add_silent_of_name(announce, contact, &silent);
+		else if (!announce_contacts_is_satisfied(announce, contact) &&
+			!is_in_catalog(announce, &contact->dial.address[0]))
+			dial_add(&silent, &contact->dial.address[0]);
+	}
+	return silent;
 }

@@ -256,7 +256,8 @@ static bool lacks_voters(const struct group *group)
 
 	for (size_t n = 0; group_member_at(group, n, &member); n++) {
 		voters += member.voter;
-		willing += member.condition == CONDITION_OK && member.preference != PREFER_OBSERVER;
+		if (member.voter || member.preference == PREFER_NORMAL || group->reluctant_voters == RELUCTANT_VOTERS_ANY)
+			willing += member.condition == CONDITION_OK && member.preference != PREFER_OBSERVER;
 	}
 	return u64_min(willing, cap) >= ((voters + 1) | 1);
 }

@@ -33,6 +33,7 @@
 #include "groups/group_wire.h"
 #include "groups/handle.h"
 #include "groups/lineage.h"
+#include "raft/raft_tuning.h"
 #include "replica/snapshot.h"
 #include "groups/sync.h"
 
@@ -222,6 +223,7 @@ struct spare_sessions {
 
 struct group {
 	struct group_options options;
+	enum raft_reluctant_voters reluctant_voters;
 	unsigned reluctance;             /* see group_role_set_reluctance; 0: the default */
 	struct id id;
 	struct member self;

@@ -30,6 +30,7 @@ void group_raft_start(struct group *group, const struct image *image)
 		.log = options->log,
 		.seed = rng_next(&group->rng),
 	}, image, group->now);
+	raft_autopilot_limit_reluctant(group->raft, group->reluctant_voters);
 	if (group->reluctance > 0)
 		raft_election_set_reluctance(group->raft, group->reluctance);
 }

@@ -41,18 +41,23 @@ void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes)
 	group->dirty = true;
 }
 
-void group_role_expect(struct group *group, msec now, uint8_t expect)
+bool group_role_is_connected(const struct group *group, const struct id *peer)
 {
-	if (expect == group->options.expect)
-		return;
-	group->options.expect = expect;
-	group_role_veto_bootstrap(group, now, group->genesis.options.self.expect == GENESIS_EXPECT_VETO);
+	const struct group_peer *found = group_peer_find(group, peer);
+
+	return found && found->up;
 }
 
 void group_role_set_reluctance(struct group *group, unsigned factor)
 {
 	group->reluctance = factor;
 	raft_election_set_reluctance(group->raft, factor);
+}
+
+void group_role_limit_reluctant(struct group *group)
+{
+	group->reluctant_voters = RELUCTANT_VOTERS_ONE;
+	raft_autopilot_limit_reluctant(group->raft, group->reluctant_voters);
 }
 
 bool group_role_begin_unit(struct group *group, size_t count, size_t size)

@@ -21,8 +21,7 @@ struct group_role group_role(const struct group *group);   /* O(1), unlike group
 /* Changes the preference and announces it to the other members. The leader adjusts the voters. */
 void group_role_prefer(struct group *group, msec now, enum preference preference);
 
-/* Changes group_options.expect. The candidates must then settle again before a bootstrap. */
-void group_role_expect(struct group *group, msec now, uint8_t expect);
+bool group_role_is_connected(const struct group *group, const struct id *peer);
 
 /* While it vetoes, this member joins a history, but neither it nor a member that is connected to it bootstraps one. */
 void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes);
@@ -30,6 +29,7 @@ bool group_role_is_vetoed(const struct group *group);   /* by another member */
 
 /* Sets the factor by which this member multiplies its election timeout while it is reluctant: see raft/raft_tuning.h. */
 void group_role_set_reluctance(struct group *group, unsigned factor);
+void group_role_limit_reluctant(struct group *group); /* to RELUCTANT_VOTERS_ONE of raft/raft_tuning.h */
 
 /*
  * Makes the next `count` calls of group_propose, whose encoded commands total `size` bytes, share one log entry. The calls

@@ -205,13 +205,13 @@ enum error local_lock_acquire(const struct id *network, const struct id *name, b
 	*out = (struct local_lock)LOCAL_LOCK_NONE;
 	out->network = *network;
 	out->lock = *name;
-	if (error != OK)
-		return error;
-	path_in(directory, name, path);
-	error = lock_file(path, false, &out->file);
+	if (error == OK) {
+		path_in(directory, name, path);
+		error = lock_file(path, false, &out->file);
+	}
 	if (error == ERROR_BUSY && blocking)
 		error = wait_for_file(directory, path, &out->file);
-	if (error == OK)
+	if (error == OK || (error == ERROR_SYSTEM && (errno == ENOSPC || errno == EDQUOT)))
 		error = acquire_name(out, blocking);
 	if (error == OK)
 		error = lock_legacy_files(out, blocking);

@@ -16,7 +16,7 @@
 #define LOCAL_LOCK_LEGACY 3
 
 struct local_lock {
-	int file;                        /* -1: none. A child that must hold the lock inherits this descriptor */
+	int file;                        /* -1: none, as on a full disk. A child that must hold the lock inherits it */
 	int name;                        /* -1: another user has bound the name */
 	int legacy[LOCAL_LOCK_LEGACY];   /* -1: none */
 	struct id network, lock;

@@ -11,6 +11,7 @@
 #define REPLY_TIMEOUT 2500   /* msec before failing over to another lock server */
 #define MARGIN 500
 #define RELEASE_TIMEOUT 2000
+#define RELEASE_LATE_TIMEOUT 250   /* msec after the user's deadline */
 #define RELEASE_HELD_TIMEOUT 7000   /* msec; enough to fail over twice, which spares the next holder the lease */
 
 void lock_client_init(struct lock_client *lock_client, msec now, const struct lock_client_options *options)
@@ -306,4 +307,14 @@ void lock_client_end(struct lock_client *lock_client, msec now, bool unknown)
 	lock_client->send_at = 0;
 	lock_client->in_flight = false;            /* ignore the reply to the request in flight */
 	lock_client->phase = unknown || !lock_client->may_be_queued ? LOCK_PHASE_OVER : LOCK_PHASE_RELEASING;
+}
+
+void lock_client_time_out(struct lock_client *lock_client, msec now)
+{
+	bool is_failing = lock_client->check != LOCK_CHECK_PASSED ||
+		(lock_client->in_flight && now - lock_client->sent_at >= RETRY_DELAY);
+
+	lock_client_end(lock_client, now, false);
+	if (is_failing)
+		lock_client->release_by = now + RELEASE_LATE_TIMEOUT;
 }

@@ -126,5 +126,7 @@ void lock_client_started(struct lock_client *lock_client);
 void lock_client_cannot_stop(struct lock_client *lock_client);
 /* Releases the lock, or leaves the queue. unknown: the command may still run, so the lease is left to expire instead. */
 void lock_client_end(struct lock_client *lock_client, msec now, bool unknown);
+/* Ends a wait at the user's deadline. Only a server that has been answering gets the usual time to dequeue the client. */
+void lock_client_time_out(struct lock_client *lock_client, msec now);
 
 #endif

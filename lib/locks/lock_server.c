@@ -258,6 +258,7 @@ void lock_server_attach(struct lock_server *server, msec now, struct group *grou
 {
 	struct group_role role = group_role(group);
 
+	group_role_limit_reluctant(group);
 	lock_clock_stop(&server->clock);
 	server->pause_first = server->pause_last = 0;
 	server->is_complete = server->has_raised_token = false;

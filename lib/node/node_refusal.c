@@ -40,6 +40,11 @@ bool node_is_cut_off(const struct node *node)
 	return announce_is_cut_off(node->announce);
 }
 
+struct dial node_silent_addresses(const struct node *node)
+{
+	return announce_silent_addresses(node->announce);
+}
+
 static void count(struct node *node, msec now, enum error reason)
 {
 	if (error_refuses_us(reason) || !error_refuses_us(node->refusal)) {

@@ -45,5 +45,6 @@ void node_refusal_on_gossip(struct node *node);
 void node_refusal_review(struct node *node, msec now);   /* updates our entry, and whether groups may bootstrap */
 void node_refusal_tick(struct node *node, msec now);
 msec node_refusal_deadline(const struct node *node);
+struct dial node_silent_addresses(const struct node *node); /* see announce_silent_addresses */
 
 #endif

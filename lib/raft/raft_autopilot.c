@@ -270,6 +270,61 @@ static unsigned expendable(const struct raft *raft, const struct member *member)
 	return peer && peer->preference == PREFER_RELUCTANT ? 2 : 1;
 }
 
+/* Returns false for a voter that has not connected since our start. */
+static bool prefers(const struct raft *raft, const struct member *member, enum preference preference)
+{
+	const struct peer *peer = raft_find(raft, member);
+
+	return raft_is_self(raft, member) ? raft->options.preference == preference : peer && peer->preference == preference;
+}
+
+/* Drops the most expendable reluctant voter. Returns false if there is none but the leader. */
+static bool drop_reluctant(const struct raft *raft, struct plan *plan)
+{
+	size_t worst = 0;
+	unsigned most = 0;
+
+	for (size_t i = 0; i < plan->count; i++) {
+		if (prefers(raft, &plan->target[i], PREFER_RELUCTANT) && expendable(raft, &plan->target[i]) > most) {
+			most = expendable(raft, &plan->target[i]);
+			worst = i;
+		}
+	}
+	if (most == 0)
+		return false;
+	plan->target[worst] = plan->target[--plan->count];
+	plan->lowering++;
+	return true;
+}
+
+/* See raft_autopilot_limit_reluctant. A reluctant voter loses its vote only while all other voters are live. */
+static void limit_reluctant(const struct raft *raft, struct plan *plan)
+{
+	size_t ready = 0, normal = 0, live = 0, reluctant = 0, vacancies = 1;
+
+	while (ready < plan->ready_count && plan->ready[ready]->preference == PREFER_NORMAL)
+		ready++;
+	for (size_t i = 0; i < plan->count; i++) {
+		const struct member *member = &plan->target[i];
+
+		normal += prefers(raft, member, PREFER_NORMAL);
+		if (!prefers(raft, member, PREFER_RELUCTANT)) {
+			live += is_live(raft, member);
+			continue;
+		}
+		reluctant++;
+		if (!is_silent(raft, member) && !raft_is_dead(raft, member))
+			vacancies = 0;
+	}
+	if (normal + ready < 2)
+		return;
+	size_t wanted = normal + ready < raft->options.voters_cap && (normal + ready) % 2 == 0;
+	while (live + reluctant == plan->count && reluctant > wanted && drop_reluctant(raft, plan))
+		reluctant--;
+	if (plan->ready_count > ready + vacancies)
+		plan->ready_count = ready + vacancies;
+}
+
 /*
  * A drained voter waits as an observer until another voter has the data on disk (groups/group_drain.h). Returns the place of
  * the only such voter in the target, which must then stay even at the leader's expense, or VOTERS_MAX. Nor does a leader
@@ -424,6 +479,8 @@ static bool consider(struct raft *raft)
 	else if (raft->changed_at != 0 && raft->now - raft->changed_at < 2 * timing->stabilise)
 		return false;
 	find_ready(raft, &plan, stable);
+	if (raft->reluctant_voters == RELUCTANT_VOTERS_ONE)
+		limit_reluctant(raft, &plan);
 	replace_ended(raft, &plan);
 	replace_silent(raft, &plan);
 	drop_silent(raft, &plan);
@@ -462,6 +519,11 @@ static void forget_declarations(struct raft *raft)
 		if (configuration_has(raft_config_effective(raft), &raft->declared[i]))
 			raft->declared[kept++] = raft->declared[i];
 	raft->declared_count = kept;
+}
+
+void raft_autopilot_limit_reluctant(struct raft *raft, enum raft_reluctant_voters limit)
+{
+	raft->reluctant_voters = limit;
 }
 
 void raft_autopilot_tick(struct raft *raft)

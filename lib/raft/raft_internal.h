@@ -134,6 +134,7 @@ struct raft_reading {
 
 struct raft {
 	struct raft_options options;
+	enum raft_reluctant_voters reluctant_voters;
 	unsigned reluctance;         /* see raft_tuning.h; 0: the default */
 	struct rng rng;
 	msec now;                    /* of the latest input */

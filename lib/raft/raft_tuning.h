@@ -20,4 +20,11 @@ enum raft_space { RAFT_SPACE_AMPLE, RAFT_SPACE_LOW };
 void raft_autopilot_set_space(struct raft *raft, enum raft_space space);
 bool raft_autopilot_is_probing(const struct raft *raft); /* the next finished write may begin such a change */
 
+/*
+ * With ONE, a leader whose group has two or more members of PREFER_NORMAL lets at most one reluctant member vote: to make the
+ * number odd, or in place of a silent voter. A majority of the normal members is then a quorum.
+ */
+enum raft_reluctant_voters { RELUCTANT_VOTERS_ANY, RELUCTANT_VOTERS_ONE };
+void raft_autopilot_limit_reluctant(struct raft *raft, enum raft_reluctant_voters limit);
+
 #endif

@@ -31,6 +31,7 @@
 #include "os/netmon.h"
 #include "locate/dht_loop.h"
 #include "os/host.h"
+#include "runtime/runtime_reach.h"
 #include "links/unix_links.h"
 #include "keys/key.h"
 #include "locate/mdns.h"
@@ -70,14 +71,32 @@ static void note_way(struct runtime *runtime, const struct id_table *index, cons
 		node_set_rtt(runtime->node, peer, rtt_us);
 }
 
+static void note_host(struct runtime *runtime, const struct address *from)
+{
+	if (runtime->other_host.port != 0 || (!runtime->mdns && !runtime->dht) || address_is_loopback(from))
+		return;
+	const struct dial own = runtime_token(runtime);
+	for (size_t i = 0; i < own.count; i++)
+		if (memcmp(own.address[i].ip, from->ip, sizeof from->ip) == 0)
+			return;
+	runtime->other_host = *from;
+}
+
+bool runtime_has_met_other_host(const struct runtime *runtime)
+{
+	return runtime->other_host.port != 0;
+}
+
 static void on_met(void *self, const struct id *peer, const struct address *from, struct bytes hello)
 {
 	struct runtime *runtime = self;
 	const struct address where = relay_advertised(from);
 
 	runtime->events++;
-	if (hello.size > 0)
+	if (hello.size > 0) {
 		named_peers_set_key(runtime->named_peers, peer, from);
+		note_host(runtime, from);
+	}
 	node_met(runtime->node, runtime_now(runtime), peer, &where, hello);
 	relays_on_met(runtime, runtime_now(runtime), peer, &where);
 	runtime->has_met_relay |= (catalog_skills(node_catalog(runtime->node), peer) & SKILL_RELAYING) != 0;

@@ -112,7 +112,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	local second
 	addresses[1]=$(free_address) second=$(free_address)
 	ready mosaik-bootstrap -q -b "${addresses[1]}" --metrics "${addresses[1]}" -p "${addresses[1]}" -p "$second" >/dev/null
-	eventually health_is 1 200 'locks: the lock group has no quorum'
+	eventually health_is 1 200 "locks: no lock is granted until .*$second"
 	grep -x ok answer
 	ready mosaik-bootstrap -q -b "$second" --data second -p "${addresses[1]}" >/dev/null
 	eventually eval 'health_is 1 200 ok && ! grep locks answer'

@@ -53,6 +53,20 @@ static void reconnect(struct lock_client *lock_client, msec now, struct lock_com
 	assert_int_equal(lock_client_next(lock_client, now, proposal), LOCK_CLIENT_PROPOSE);
 }
 
+static void a_timeout_does_not_wait_for_a_silent_server(void **unused)
+{
+	struct lock_client silent = begin(0), answering = begin(900);
+	struct lock_command proposal;
+
+	(void)unused;
+	lock_client_time_out(&silent, 1000);
+	lock_client_time_out(&answering, 1000);
+	assert_int_equal(lock_client_next(&silent, 1000, &proposal), LOCK_CLIENT_PROPOSE);
+	assert_int_equal(proposal.verb, LOCK_RELEASE);
+	assert_int_equal(silent.release_by, 1250);
+	assert_int_equal(answering.release_by, 3000);
+}
+
 static void only_a_renewal_starts_the_lease(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -360,6 +374,7 @@ static void only_a_started_command_skips_the_quorum_check_and_only_in_its_histor
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_timeout_does_not_wait_for_a_silent_server),
 		cmocka_unit_test(only_a_renewal_starts_the_lease),
 		cmocka_unit_test(the_requested_fencing_token_grows_with_the_clock),
 		cmocka_unit_test(a_client_waits_for_the_grace_of_an_expired_holder),

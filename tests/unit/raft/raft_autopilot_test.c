@@ -82,6 +82,35 @@ static void an_observer_never_votes(void **state)
 	cluster_free(c);
 }
 
+static void reluctant_members_yield_to_normal_ones_and_replace_only_one(void **state)
+{
+	struct cluster *c = cluster_new(5, 5);
+
+	(void)state;
+	for (size_t i = 0; i < 5; i++)
+		raft_autopilot_limit_reluctant(c->node[i].raft, RELUCTANT_VOTERS_ONE);
+	for (size_t i = 4; i >= 3; i--) {
+		assert_int_equal(cluster_voter_count(c, cluster_elect(c, NOBODY)), 5);
+		c->node[i].preference = PREFER_RELUCTANT;
+		raft_set_preference(c->node[i].raft, c->now, PREFER_RELUCTANT);
+		for (size_t other = 0; other < 5; other++)
+			if (other != i)
+				cluster_greet(c, other, i);
+		cluster_run(c, SETTLE);
+	}
+	assert_true(all_vote(c, 0, (size_t[]){0, 1, 2}, 3));
+	for (size_t i = 1; i <= 2; i++) {
+		cluster_crash(c, i, false);
+		cluster_run(c, 90000);
+		assert_true(all_vote(c, 0, (size_t[]){0, 2, 3}, 3) || all_vote(c, 0, (size_t[]){0, 2, 4}, 3));
+	}
+	for (size_t i = 1; i <= 2; i++)
+		cluster_restart(c, i);
+	cluster_run(c, SETTLE);
+	assert_true(all_vote(c, 0, (size_t[]){0, 1, 2}, 3));
+	cluster_free(c);
+}
+
 static void b22_silence_without_a_standby_changes_nothing(void **state)
 {
 	struct cluster *c = cluster_new(3, 3);
@@ -592,6 +621,7 @@ int main(void)
 		cmocka_unit_test(two_copies_if_wanted),
 		cmocka_unit_test(it_grows_to_the_cap_and_not_beyond),
 		cmocka_unit_test(an_observer_never_votes),
+		cmocka_unit_test(reluctant_members_yield_to_normal_ones_and_replace_only_one),
 		cmocka_unit_test(b22_silence_without_a_standby_changes_nothing),
 		cmocka_unit_test(a_silent_voter_is_replaced_in_one_change),
 		cmocka_unit_test(s5_a_new_life_replaces_the_old),

@@ -22,7 +22,7 @@
 #include "os/host.h"
 
 #define PACKAGED_CONFIG "/etc/mosaik/mosaik.conf"
-#define PACKAGED_CONFIG_SIZE 1048 /* of cmd/package/mosaik.conf; tests/cmd/host_config.bats fails if they differ */
+#define PACKAGED_STAMP "/etc/mosaik/.unconfigured"
 #define PACKAGED_SECRET "/etc/mosaik/network"
 #define PACKAGED_STATE "/var/lib/mosaik"
 #define HASH_NAME ".network-hash"
@@ -215,12 +215,13 @@ static bool may_exist(const char *path)
 	return access(path, F_OK) == 0 || errno != ENOENT;
 }
 
-/* A package stores times in whole seconds, so even an edit that keeps the size shows. It installs neither other path. */
+/* If the file sets up no service, postinst copies its time to the stamp. The package installs neither other path. */
 static bool is_fresh_install(void)
 {
-	struct stat about;
+	struct stat config, stamp;
 
-	return stat(PACKAGED_CONFIG, &about) == 0 && about.st_size == PACKAGED_CONFIG_SIZE && about.st_mtim.tv_nsec == 0 &&
+	return stat(PACKAGED_CONFIG, &config) == 0 && stat(PACKAGED_STAMP, &stamp) == 0 &&
+		config.st_mtim.tv_sec == stamp.st_mtim.tv_sec && config.st_mtim.tv_nsec == stamp.st_mtim.tv_nsec &&
 		!may_exist(PACKAGED_SECRET) && !may_exist(PACKAGED_STATE);
 }
 

@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -43,6 +44,24 @@ int directory_make_all(const char *path)
 		*slash = '/';
 	}
 	return 0;
+}
+
+int directory_make_in_home(const char *path)
+{
+	char parent[PATH_MAX], *slash;
+	struct stat about = {0};
+
+	snprintf(parent, sizeof parent, "%s", path);
+	while (geteuid() == 0 && stat(parent, &about) != 0 && (slash = strrchr(parent, '/')) != NULL)
+		*slash = '\0';
+	if (about.st_uid != 0) {
+		(void)setfsgid(about.st_gid);
+		(void)setfsuid(about.st_uid);
+		(void)directory_make_all(path);
+		(void)setfsuid(0);
+		(void)setfsgid(getegid());
+	}
+	return directory_make_all(path);
 }
 
 int directory_sync(const char *path)

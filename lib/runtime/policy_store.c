@@ -349,8 +349,10 @@ static int open_lock(const char *path)
 static int write_place(const struct policy_store *store, struct policy_place *place, const struct access *access)
 {
 	char path[PATH_MAX];
-	int error = place->is_created ? directory_make_all(place->directory) : 0;
+	int error = 0;
 
+	if (place->is_created)
+		error = place->is_state ? directory_make_in_home(place->directory) : directory_make_all(place->directory);
 	if (error != 0)
 		return error;
 	if (snprintf(path, sizeof path, "%s.lock", place->path) >= (int)sizeof path)

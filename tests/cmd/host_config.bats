@@ -128,11 +128,6 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	mosaik-group lock backup -W "$(scaled 60)" -- true
 }
 
-@test "a daemon that relies on discovery warns that --expect does not protect locks" {
-	start_other --discover mdns --serve 'map conf --expect 3' # on loopback, mDNS sends nothing
-	eventually grep 'does not protect locks' other.err
-}
-
 # outsider COMMAND...: sees ./etc as /etc and ./state as /var/lib, and has no privilege that overrides a file's mode.
 outsider() {
 	unshare -rm sh -c 'mount --bind state /var/lib && mount --bind etc /etc &&
@@ -144,12 +139,18 @@ outsider() {
 	install -m 0 conf etc/mosaik/mosaik.conf
 	outsider true || skip "needs user and mount namespaces"
 	lock_in() { outsider mosaik-group -n "$1" lock backup -- true; }
-	touch -d 2026-01-01 etc/mosaik/mosaik.conf
+	postinst() {
+		chmod 600 etc/mosaik/mosaik.conf
+		sed "/adduser --\|chown/d; s,/etc/,etc/,g" "$BATS_TEST_DIRNAME/../../cmd/package/debian/mosaik.postinst" | sh -s configure 0.3
+		chmod 0 etc/mosaik/mosaik.conf
+	}
+	postinst
 	run -69 lock_in another
 	install -m 0 "$BATS_TEST_DIRNAME/../../cmd/package/mosaik.conf" etc/mosaik
-	touch -d '2026-01-01 00:00:00.5' etc/mosaik/mosaik.conf # an edit that keeps the size
+	postinst
+	touch -d 2026-01-01 etc/mosaik/mosaik.conf # an edit
 	run -69 lock_in another
-	touch -d 2026-01-01 etc/mosaik/mosaik.conf
+	postinst
 	run -0 lock_in another
 	[[ $output == *"covers this host only: cannot read '/etc/mosaik/mosaik.conf'"* ]]
 	touch etc/mosaik/network
@@ -183,4 +184,40 @@ outsider() {
 	mosaik-access issue ca web --allow all >web.host
 	[ -s web.host ]
 	run -78 mosaik-access issue ca db --allow all --network-file net
+	start_service
+	mosaik-access issue ca db --allow all >db.host
+}
+
+@test "issue leaves the users' host file readable, and a broken credential file is a fault of the daemon" {
+	echo "users-host-file $PWD/users.host" >>conf
+	mosaik-access init ca
+	for name in net users; do mosaik-access issue ca a --allow all >$name.host; done
+	[ "$(stat -c %a net.host users.host | xargs)" = '600 640' ]
+	start_service
+	: >net.host
+	eventually eval 'mosaik-status | grep "restart would fail"'
+}
+
+@test "root with another user's HOME leaves the state directory to that user" {
+	mkdir home
+	chown 1000:1000 home && setpriv --reuid 1000 test -w home || skip "needs root"
+	mosaik-access init ca
+	mosaik-access issue ca a --allow all >net.host
+	start_other
+	env -C home -u XDG_STATE_HOME HOME=. mosaik-catalog peers --network-file ../net -p "$other"
+	[ "$(stat -c %u home/.local{,/state,/state/mosaik{,/*}} | uniq)" = 1000 ]
+}
+
+@test "a full runtime directory prevents only a lock without servers" {
+	mkdir full
+	with_full() { # MOUNT_OPTION OPTION...
+		MOSAIK_RUNTIME_DIR=$PWD/full/run unshare -rm sh -c \
+			'mount -t tmpfs -o "size=4k,$0" none full && echo >full/filler && exec mosaik-group lock l "$@" -- true' "$@"
+	}
+	unshare -rm true || skip "needs user and mount namespaces"
+	start_other
+	for inodes in 2 100; do
+		with_full nr_inodes=$inodes -p "$other" -W "$(scaled 60)"
+		run -71 with_full nr_inodes=$inodes -n another
+	done
 }

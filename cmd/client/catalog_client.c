@@ -412,7 +412,8 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 		exit(EXIT_REFUSED);
 	local_path(&common->network, where);
 	catalog_client_write_tried(contacts.count > 0 ? &contacts : &common->peers, tried);
-	snprintf(named, sizeof named, "%s%s%s", tried, source ? ", from " : "", source ? source : "");
+	snprintf(named, sizeof named, "%s%s%s%s", tried, source ? ", from " : "", source ? source : "",
+		contacts.count > 0 ? common->host_config->skipped : "");
 	snprintf(detail, sizeof detail, "%s%s%s%s", lists_peers ? "; " : "", lists_peers ? named : "",
 		client->cause ? "; " : "", client->cause ? client->cause : "");
 	if (common->no_local)

@@ -27,6 +27,7 @@ struct lock_quorum {
 	const struct catalog *catalog;
 	const struct common *common;
 	enum lock_quorum_keys keys;
+	struct texts counted;
 	struct named_server server[];
 };
 
@@ -39,6 +40,7 @@ struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catal
 	quorum->catalog = catalog;
 	quorum->common = common;
 	quorum->keys = keys;
+	quorum->counted.text = memory_new((common->peers.count + 1) * sizeof *quorum->counted.text);
 	return quorum;
 }
 
@@ -46,6 +48,7 @@ void lock_quorum_close(struct lock_quorum *quorum)
 {
 	for (size_t i = 0; i < quorum->common->peers.count; i++)
 		group_client_fini(&quorum->server[i].probe);
+	memory_free(quorum->counted.text);
 	memory_free(quorum);
 }
 
@@ -248,7 +251,7 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 	const struct catalog *catalog = quorum->catalog;
 	const struct texts *named = &quorum->common->peers;
 	struct id *counted = memory_new((named->count + 1) * sizeof *counted);
-	const char **text = memory_new((named->count + 1) * sizeof *text);
+	char **text = quorum->counted.text;
 	size_t count = 0, at;
 	bool holds;
 
@@ -273,6 +276,11 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 		if (!is_member(status, &quorum->server[i].key))
 			probe(quorum, i);
 	memory_free(counted);
-	memory_free(text);
+	quorum->counted.count = count;
 	return holds;
+}
+
+struct texts lock_quorum_counted(const struct lock_quorum *quorum)
+{
+	return quorum->counted;
 }

@@ -28,6 +28,8 @@ void lock_quorum_close(struct lock_quorum *quorum);
  * Without a majority, dials the missing servers to learn their keys. Clears the votes in *status of servers that have moved to
  * another history. */
 bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, char missing[LOCK_QUORUM_MISSING_SIZE]);
+/* After lock_quorum_holds: the named peers without those that are no lock servers. Borrowed until the next check. */
+struct texts lock_quorum_counted(const struct lock_quorum *quorum);
 /* After lock_quorum_holds: returns whether the catalog shows more named servers in other histories than in this one. */
 bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct client_status *status);
 /* After lock_quorum_holds: returns whether a named server is certainly no member any more. */

@@ -131,11 +131,28 @@ void lock_server_list_remember(const struct common *common, const struct client_
 
 /* ---- the catalog ---- */
 
+static size_t own_addresses(struct address out[OWN_ADDRESSES_MAX])
+{
+	struct address any;
+
+	return host_parse_bind("*:0", &any) == OK ? host_addresses(&any, out, OWN_ADDRESSES_MAX) : 0;
+}
+
+static bool is_ours(const struct address *address, const struct address *own, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (memcmp(own[i].ip, address->ip, sizeof address->ip) == 0)
+			return true;
+	return address_is_loopback(address);
+}
+
+/* The loopback addresses of another host would lead to our own daemon. */
 static void add_listed(const struct catalog *catalog, bool are_visitors, struct texts *out)
 {
 	const struct catalog_peer *peer;
 	char token[LOCAL_TOKEN_SIZE];
-	size_t at = 0;
+	struct address own[OWN_ADDRESSES_MAX];
+	size_t owned = own_addresses(own), at = 0;
 
 	while ((peer = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
@@ -144,7 +161,8 @@ static void add_listed(const struct catalog *catalog, bool are_visitors, struct 
 		if (!lock_notes_is_server(card) || lock_notes_is_visitor(card) != are_visitors)
 			continue;
 		for (size_t i = 0; i < card->address_count; i++)
-			dial_add(&dial, &card->address[i]);
+			if (!address_is_loopback(&card->address[i]) || is_ours(&card->address[0], own, owned))
+				dial_add(&dial, &card->address[i]);
 		local_format_token(&dial, token);
 		add(out, token);
 	}
@@ -165,14 +183,6 @@ bool lock_server_list_renew(const struct common *common, const struct client_sta
 	lock_server_list_remember(&renewed, status);
 	lock_server_list_free(&renewed.peers);
 	return has_permanent;
-}
-
-static bool is_ours(const struct address *address, const struct address *own, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (memcmp(own[i].ip, address->ip, sizeof address->ip) == 0)
-			return true;
-	return address_is_loopback(address);
 }
 
 static bool seems_remote(const struct card *card, const struct address *own, size_t count)
@@ -197,9 +207,8 @@ static bool is_in_rendezvous(const struct id *peer, const struct dial *local, si
 static bool has_other_hosts(const struct common *common, const struct catalog *catalog)
 {
 	struct dial *local = NULL;
-	struct address any, own[OWN_ADDRESSES_MAX];
-	size_t owned = host_parse_bind("*:0", &any) == OK ? host_addresses(&any, own, OWN_ADDRESSES_MAX) : 0, locals = 0,
-	       at = 0;
+	struct address own[OWN_ADDRESSES_MAX];
+	size_t owned = own_addresses(own), locals = 0, at = 0;
 	const struct catalog_peer *peer;
 	bool has_others = false;
 

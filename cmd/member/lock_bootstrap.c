@@ -14,6 +14,7 @@
 #define REPORT_AFTER 3000 /* msec */
 #define DIAL_EVERY 2000 /* msec; a new group grants its first lock 6 s after the start */
 #define WAITS "no lock is granted until "
+#define SILENT_PEER WAITS "all peers of this lock server have answered; start or remove: %s"
 
 /* ---- a server without a history ---- */
 
@@ -34,10 +35,11 @@ static bool is_own(const struct session *session, const struct address *address)
 static const char *find_silent_peer(const struct session *session, char text[ADDRESS_TEXT_SIZE])
 {
 	const struct dial silent = node_silent_addresses(runtime_node(session->runtime));
+	const struct texts *peers = &session->common->peers;
 
-	for (size_t i = 0; i < session->common->peers.count; i++)
+	for (size_t i = 0; i < peers->count; i++)
 		if (runtime_named_peer(session->runtime, i).count == 0)
-			return "a name without an address, or an exec: command";
+			return strncmp(peers->text[i], "exec:", strlen("exec:")) == 0 ? "an exec: command" : peers->text[i];
 	for (size_t i = 0; i < silent.count; i++) {
 		address_format(&silent.address[i], text);
 		if (!is_own(session, &silent.address[i]))
@@ -68,7 +70,7 @@ static void find_obstacle(const struct lock_bootstrap *bootstrap, const struct g
 			id_format_short(&card->peer, unreached);
 	}
 	if (silent)
-		snprintf(out, ENTRY_NAME_MAX, WAITS "all peers of this new lock server answer; start or remove: %s", silent);
+		snprintf(out, ENTRY_NAME_MAX, SILENT_PEER, silent);
 	else if (unreached[0])
 		snprintf(out, ENTRY_NAME_MAX, WAITS "this new lock server reaches node %s, which is in a lock group",
 			unreached);
@@ -78,6 +80,19 @@ static void find_obstacle(const struct lock_bootstrap *bootstrap, const struct g
 	else if (only_discovers && others == 0 && !runtime_has_met_other_host(session->runtime))
 		snprintf(out, ENTRY_NAME_MAX,
 			WAITS "this new lock server discovers another host; if it is the only one, name it as its own peer");
+}
+
+static void check_suspension(struct lock_bootstrap *bootstrap, msec now)
+{
+	const struct catalog *catalog = node_catalog(runtime_node(bootstrap->session->runtime));
+	char address[ADDRESS_TEXT_SIZE];
+	const char *silent = find_silent_peer(bootstrap->session, address);
+	bool has_rival = lock_notes_has_other_history(catalog, &bootstrap->server->record.lineage);
+
+	if (silent && !has_rival)
+		snprintf(bootstrap->obstacle, ENTRY_NAME_MAX, SILENT_PEER, silent);
+	else
+		lock_server_resume(bootstrap->server, now, has_rival);
 }
 
 static void report_obstacle(struct lock_bootstrap *bootstrap, msec now)
@@ -133,6 +148,11 @@ static void advise_peers(struct lock_bootstrap *bootstrap, const struct group *g
 
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group)
 {
+	struct group_status status;
+
+	group_status(group, &status);
+	if (status.voters == 1 && group_role(group).is_voter && !bootstrap->server->record.is_named)
+		lock_server_suspend(bootstrap->server);
 	bootstrap->obstacle[0] = '\0';
 	bootstrap->check_at = now;
 	bootstrap->report_at = now + REPORT_AFTER;
@@ -147,7 +167,9 @@ void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct grou
 	bool has_vetoed = bootstrap->obstacle[0] != '\0';
 
 	bootstrap->obstacle[0] = '\0';
-	bootstrap->check_at = now + (id_is_zero(&role.lineage) ? CHECK_EVERY : DIAL_EVERY);
+	if (bootstrap->server->is_suspended)
+		check_suspension(bootstrap, now);
+	bootstrap->check_at = now + (id_is_zero(&role.lineage) || bootstrap->server->is_suspended ? CHECK_EVERY : DIAL_EVERY);
 	if (id_is_zero(&role.lineage))
 		find_obstacle(bootstrap, group, bootstrap->obstacle);
 	if (has_vetoed != (bootstrap->obstacle[0] != '\0'))

@@ -109,3 +109,13 @@ bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage)
 	id_format_short(lineage, text);
 	return published && strcmp(published, text) != 0;
 }
+
+bool lock_notes_has_other_history(const struct catalog *catalog, const struct id *lineage)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (lock_notes_is_elsewhere(&peer->entry->card, lineage))
+			return true;
+	return false;
+}

@@ -150,31 +150,20 @@ static void check_if_named(struct lock_service *lock_service)
 
 /* ---- quorum loss ---- */
 
-static bool has_other_history(const struct lock_service *lock_service)
-{
-	const struct catalog *catalog = node_catalog(node_of(lock_service));
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (lock_notes_is_elsewhere(&peer->entry->card, &lock_service->server.record.lineage))
-			return true;
-	return false;
-}
-
 /* A history without a quorum can neither replace its voters nor merge, so an operator may have to act. */
 static void watch_quorum(struct lock_service *lock_service, msec now)
 {
 	struct group_role role = group_role(lock_service->participant.group);
 
-	if (role.is_online || !role.has_entries || lock_service->is_stopping)
+	if (role.is_online || !role.has_entries || lock_service->is_stopping || lock_service->server.is_suspended)
 		lock_service->warn_at = 0;
 	else if (lock_service->warn_at == 0)
 		lock_service->warn_at = now + LOCK_EXPIRY;
 	if (lock_service->warn_at == 0 || now < lock_service->warn_at)
 		return;
 	lock_service->warn_at = MSEC_NEVER;
-	if (lock_service->data && has_other_history(lock_service))
+	if (lock_service->data &&
+		lock_notes_has_other_history(node_catalog(node_of(lock_service)), &lock_service->server.record.lineage))
 		warn("this lock server has no quorum, and another has a different history; if that history grants locks, "
 		     "stop this server, remove '%s' and start it again",
 			lock_service->data);
@@ -422,7 +411,9 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	lock_service->session = session;
 	lock_service->expect = options->expect;
 	lock_service->may_bootstrap = may_bootstrap(lock_service, how);
-	lock_service->bootstrap = (struct lock_bootstrap){.replicas = options->replicas, .check_at = MSEC_NEVER};
+	lock_service->bootstrap = (struct lock_bootstrap){.server = &lock_service->server,
+		.replicas = options->replicas,
+		.check_at = MSEC_NEVER};
 	if (lock_service->may_bootstrap && !how) /* with `lock --expect`, the user has stated how many servers suffice */
 		lock_service->bootstrap.session = session;
 	lock_service->reopen_at = MSEC_NEVER;

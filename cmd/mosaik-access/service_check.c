@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/options/exit.h"
+#include "cmd/options/host_service.h"
 #include "cmd/options/notice.h"
 #include "cmd/options/options.h"
 #include "os/program_path.h"
@@ -33,6 +34,7 @@ static _Noreturn void run_check(const struct join_files *files)
 void service_check(const struct join_files *files)
 {
 	const char *path = files->peers.path;
+	const char *published = host_service_network();
 	pid_t child = fork();
 	int status = -1;
 
@@ -41,7 +43,8 @@ void service_check(const struct join_files *files)
 	while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR)
 		continue;
 	if (status == 0)
-		notice("'%s' is ready; run: systemctl enable --now mosaik", path);
+		notice("'%s' is ready; run: systemctl %s mosaik", path,
+			published && access(published, F_OK) == 0 ? "restart" : "enable --now");
 	else if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_CONFIG)
 		warn("the host has joined, but the service will not start until you correct '%s'", path);
 	else

@@ -68,8 +68,8 @@ static const char *why_servers_may_exist(const struct common *common, enum lock_
 	enum host_membership membership = host_config_membership(&common->network);
 
 	if (membership == HOST_MEMBER) {
-		snprintf(text, REASON_SIZE, "'%s' names this network, so a lock needs a lock server, and none answers: "
-			"start the daemon, or name the servers in peer lines or with -p", host_config_path());
+		snprintf(text, REASON_SIZE, "'%s'%s names this network, so a lock needs a lock server, and none answers: "
+			"start the daemon, or name the servers in peer lines or with -p", host_config_path(), host_config_get()->skipped);
 		return text;
 	}
 	if (found == LOCK_SERVERS_UNREACHABLE)

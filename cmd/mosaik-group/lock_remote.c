@@ -27,6 +27,7 @@
 enum search_phase {
 	SEARCH_IDLE,
 	SEARCH_ACTIVE,
+	SEARCH_NO_GROUP,   /* only servers that wait for other nodes have answered: see lock_bootstrap.h */
 	SEARCH_NO_QUORUM   /* in this search, a member had no leader or did not answer a command */
 };
 
@@ -139,7 +140,9 @@ static const char *retirement_advice(const struct lock_request *lock)
 
 static void explain(const struct remote_lock *run, const char *otherwise, char out[REASON_SIZE])
 {
-	if (run->missing[0])
+	if (run->search == SEARCH_NO_GROUP)
+		snprintf(out, REASON_SIZE, "the lock group has not started; 'mosaik status' shows what it waits for");
+	else if (run->missing[0])
 		snprintf(out, REASON_SIZE,
 			"%smore than half of the named lock servers must be in the lock group, and %s %s not%s",
 			run->search == SEARCH_NO_QUORUM ? "there is no quorum: " : "", run->missing,
@@ -223,10 +226,12 @@ static void run_actions(struct remote_lock *run)
 static void remember_servers(const struct remote_lock *run, const struct client_status *status)
 {
 	const struct lock_request *lock = run->lock;
+	struct common servers = lock->common;
 
+	servers.peers = lock_quorum_counted(run->quorum);
 	if (!are_remembered(lock) || !lock_quorum_has_retired(run->quorum, status) ||
 		!lock_server_list_renew(&lock->common, status, remote_catalog(run->remote)))
-		lock_server_list_remember(&lock->common, lock->are_listed ? status : NULL);
+		lock_server_list_remember(&servers, lock->are_listed ? status : NULL);
 }
 
 /* An observer, such as a server that is being drained, refuses commands. */
@@ -276,6 +281,11 @@ static bool note_disks(struct remote_lock *run, const struct client_status *stat
 	return has_bad_disk && !status->status.health.is_estimate && status->status.health.level == HEALTH_DOWN;
 }
 
+static bool is_unstarted(const struct client_status *status)
+{
+	return id_is_zero(&status->status.lineage) || (status->member_count == 1 && is_from_observer(status));
+}
+
 static void on_status(struct remote_lock *run, const struct client_fact *fact)
 {
 	struct client_status status;
@@ -288,7 +298,9 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 	}
 	is_stalled = note_disks(run, &status);
 	if (!status.status.online || is_stalled)
-		advance_search(run, SEARCH_NO_QUORUM);
+		advance_search(run, is_unstarted(&status) ? SEARCH_NO_GROUP : SEARCH_NO_QUORUM);
+	else if (run->search == SEARCH_NO_GROUP)
+		run->search = SEARCH_ACTIVE;
 	is_trusted = accepts(run, &status) && !is_stalled;
 	if (is_trusted)
 		run->is_labelled = false;

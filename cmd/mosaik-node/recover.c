@@ -33,6 +33,9 @@
 #include "store/store_survey.h"
 
 #define NETWORK_WAIT 3000 /* msec */
+#define STILL_RUNS \
+	"still runs on other hosts, whose history conflicts with a recovered one; " \
+	"stop them and move their copies away before you start this host"
 
 enum { KIND, NAME, STATE, VERSION, TERM, INDEX, VOTERS };
 
@@ -54,6 +57,7 @@ struct host_recovery {
 	struct id peer; /* of the daemon's key file; zero: there is none */
 	int key_lock; /* -1: none */
 	struct id_table led; /* the groups that have a leader */
+	struct id_table running; /* the groups of which a replica with a history answers */
 	struct surviving_store *store;
 	size_t count, capacity;
 	int status; /* of the last failure */
@@ -172,10 +176,14 @@ static void find_leaders(struct host_recovery *run)
 		catalog_client_merge_all(&client);
 		struct network_view view = view_open(&client, REPORT_OF_GROUPS);
 		view_ask_stores(&view);
-		for (size_t i = 0; i < view.overview.stores.count; i++)
-			if (overview_freshest(view.overview.stores.slot[i].value, &group) &&
-				!id_is_zero(&group.status.leader) && group.status.voters_up > group.status.voters / 2)
+		for (size_t i = 0; i < view.overview.stores.count; i++) {
+			if (!overview_freshest(view.overview.stores.slot[i].value, &group))
+				continue;
+			if (!id_is_zero(&group.status.lineage))
+				id_table_put(&run->running, &group.id, run);
+			if (!id_is_zero(&group.status.leader) && group.status.voters_up > group.status.voters / 2)
 				id_table_put(&run->led, &group.id, run);
+		}
 		view_close(&view);
 	}
 	if (catalog_client_close(&client, EXIT_YES) == EXIT_REFUSED)
@@ -254,6 +262,8 @@ static void report_problems(struct host_recovery *run, const struct surviving_st
 	id_format(&store->group, id);
 	snprintf(path, sizeof path, "%s/%s", run->stores, id);
 	const struct participant_options about = {.kind = *kind ? kind : "store", .name = *name ? name : id, .data = path};
+	if (store->outcome == STORE_RECOVERED && id_table_get(&run->running, &store->group))
+		warn("%s '%s' " STILL_RUNS, about.kind, about.name);
 	if (store->result.quarantined[0])
 		warn("%s '%s': using the quarantined store '%s'", about.kind, about.name, store->result.quarantined);
 	if (store->result.is_wal_lost)
@@ -311,6 +321,8 @@ static void recover_locks(const struct host_recovery *run)
 
 	if (!lock_recover_finds_server(run->home))
 		return;
+	if (id_table_get(&run->running, &group) && !id_table_get(&run->led, &group))
+		warn("the lock group " STILL_RUNS);
 	if (id_table_get(&run->led, &group))
 		warn("the lock group has a quorum, and is left unchanged");
 	else
@@ -339,6 +351,7 @@ int recover_run(const struct node_settings *settings)
 	if (run.key_lock >= 0)
 		close(run.key_lock);
 	id_table_fini(&run.led);
+	id_table_fini(&run.running);
 	memory_free(run.store);
 	return settings->from_survivors ? run.status : EXIT_USAGE;
 }

@@ -72,8 +72,9 @@ static void add_contact(struct texts *contacts, const char *text)
 }
 
 /* An exec: command is meant for the daemon's user. The daemon's own address lets a waiting command notice its return. */
-static void read_contacts(const struct word_list *lines, struct texts *out)
+static void read_contacts(const struct word_list *lines, struct host_config *config)
 {
+	struct texts *out = &config->contacts;
 	const char *bind = last_value(lines, "bind");
 	char text[ADDRESS_TEXT_SIZE];
 	struct address own;
@@ -81,8 +82,12 @@ static void read_contacts(const struct word_list *lines, struct texts *out)
 	for (int i = 1; i < lines->count; i++) {
 		const char *peer = words_value(lines->word[i], "peer");
 
-		if (peer && !tunnel_is_command(peer) && resolve_accepts(peer))
+		if (!peer || tunnel_is_command(peer))
+			continue;
+		if (resolve_accepts(peer))
 			add_contact(out, peer);
+		else if (!config->skipped[0])
+			snprintf(config->skipped, sizeof config->skipped, " (the peer in line %u is invalid)", lines->line[i]);
 	}
 	if (host_parse_bind(bind ? bind : DEFAULT_BIND, &own) != OK || own.port == 0)
 		return;
@@ -115,7 +120,6 @@ static enum host_config_state read_network(struct host_config *config, const str
 		snprintf(config->problem, sizeof config->problem, "line %u of '%s' is invalid", bad_line, config->path);
 	} else if (last_value(lines, "peer") || last_value(lines, "serve")) {
 		snprintf(config->problem, sizeof config->problem, "'%s' has no network or network-file line", config->path);
-		return HOST_CONFIG_NO_NETWORK;
 	} else {
 		return HOST_CONFIG_UNSET;
 	}
@@ -136,7 +140,7 @@ static void parse(struct host_config *config, struct bytes text)
 	config->host_file = copy_host_file(&lines, config->network_file);
 	config->data = copy_path(&lines, "data");
 	config->state = read_network(config, &lines, bad_line);
-	read_contacts(&lines, &config->contacts);
+	read_contacts(&lines, config);
 	if (discover_parse(discover, &config->ways))
 		config->ways = 0;
 	if (config->network_is_word)
@@ -174,6 +178,8 @@ const struct host_config *host_config_get(void)
 		return &config;
 	config.path = host_config_path();
 	int error = read_file(config.path, &text);
+	if (strcmp(config.path, PACKAGED_CONFIG) != 0 && access(config.path, F_OK) != 0)
+		error = errno; /* only the default may be missing */
 	if (error != 0) {
 		config.state = HOST_CONFIG_UNREADABLE;
 		snprintf(config.problem, sizeof config.problem, "cannot read '%s': %s", config.path, strerror(error));
@@ -235,9 +241,9 @@ enum host_membership host_config_membership(const struct id *network)
 	enum recorded_network recorded = is_packaged ? compare_recorded(PACKAGED_STATE "/" HASH_NAME, network) : RECORDED_NONE;
 	if (recorded == RECORDED_SAME)
 		return HOST_HIDDEN_MEMBER;
-	if (recorded == RECORDED_OTHER || (config->state != HOST_CONFIG_NO_SECRET && config->state != HOST_CONFIG_UNREADABLE))
+	if (recorded == RECORDED_OTHER || config->state == HOST_CONFIG_UNSET || config->state == HOST_CONFIG_READ)
 		return HOST_OUTSIDE;
-	if (config->state == HOST_CONFIG_NO_SECRET || !is_packaged || !is_fresh_install())
+	if (config->state != HOST_CONFIG_UNREADABLE || !is_packaged || !is_fresh_install())
 		return HOST_HIDDEN_MEMBER;
 	return HOST_PROBABLY_OUTSIDE;
 }

@@ -14,7 +14,6 @@
 enum host_config_state {
 	HOST_CONFIG_UNSET,      /* there is no file, or it sets up no service */
 	HOST_CONFIG_READ,       /* `network` is valid */
-	HOST_CONFIG_NO_NETWORK, /* it has peers or stores, so the service's environment may have the secret */
 	HOST_CONFIG_NO_SECRET,  /* it sets up a service whose secret we cannot read */
 	HOST_CONFIG_UNREADABLE  /* it may be the package's unedited file */
 };
@@ -28,6 +27,7 @@ struct host_config {
 	char *network_file, *users_host_file, *data; /* absolute paths; NULL: no such line */
 	char *host_file; /* the daemon's, which need not exist: its line, or else the default; NULL: neither */
 	struct texts contacts; /* the valid peer lines other than exec: commands, and then the daemon's own address */
+	char skipped[48];      /* for messages, to follow the path: names an invalid peer line; empty: none */
 	unsigned ways;         /* of the discover line: enum discover_way */
 };
 

@@ -17,7 +17,7 @@ struct lock_record {
 	struct id peer;              /* the server's key */
 	struct id lineage;           /* the last history that it belonged to; zero: none */
 	bool is_founder;             /* it bootstrapped that history */
-	bool is_named;               /* another lock server has named it as a peer */
+	bool is_named;               /* another lock server has named it as a peer, or an operator has recovered it */
 	bool has_left;               /* it left the group once, and never bootstraps again */
 	/* from earlier histories; the current one must still pause (has_holder) or raise its token */
 	struct lock_carryover owed;

@@ -47,7 +47,7 @@ struct persist *lock_recovery_plan(const struct image *image, uint64_t seed, str
 	rng_init(&rng, seed);
 	bytes_put_be64(nonce, rng_next(&rng));
 	record->lineage = id_derive(&record->peer, bytes_of(nonce, sizeof nonce));
-	record->is_founder = true;
+	record->is_founder = record->is_named = true;
 	record->has_left = false;
 	request->has_hard = request->has_meta = true;
 	request->hard = (struct hard_state){.lineage = record->lineage, .incarnation = rng_next(&rng) | 1, .term = 1};

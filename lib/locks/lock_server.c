@@ -173,7 +173,8 @@ bool lock_server_on_fact(struct lock_server *server, msec now, const struct grou
 
 static enum preference preference_of(const struct lock_server *server, const struct group_role *role)
 {
-	if (server->is_draining || (owes_anything(server) && !id_is_zero(&role->lineage) && !role->is_voter))
+	if (server->is_draining || server->is_suspended ||
+		(owes_anything(server) && !id_is_zero(&role->lineage) && !role->is_voter))
 		return PREFER_OBSERVER;
 	return lock_server_is_permanent(server) ? PREFER_NORMAL : PREFER_RELUCTANT;
 }
@@ -281,6 +282,21 @@ void lock_server_named(struct lock_server *server)
 	if (server->record.is_named || server->is_leaving)
 		return;
 	server->record.is_named = server->is_changed = true;
+}
+
+void lock_server_suspend(struct lock_server *server)
+{
+	server->is_suspended = true;
+}
+
+void lock_server_resume(struct lock_server *server, msec now, bool has_rival)
+{
+	server->is_suspended = false;
+	if (!has_rival)
+		return;
+	lock_carryover_add(&server->record.owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
+	server->safe_at = now + lock_clock_pause(server->record.owed.grace);
+	server->is_changed = true;
 }
 
 bool lock_server_stop(struct lock_server *server, msec now, struct group *group)

@@ -33,13 +33,14 @@ struct lock_server {
 	uint64_t known_position;
 	bool had_entries;                   /* of the present history, so clients may have counted this server */
 	bool is_complete;                   /* the present history has granted nothing beyond `known` */
-	msec safe_at;		       /* when the commands of record.owed have ended without a pause */
+	msec safe_at;         /* when the commands of record.owed have ended without a pause */
 	msec propose_at;                    /* earliest time for the next attempt to pause */
 	uint64_t ticket;                    /* the last one used */
 	uint64_t pause_first, pause_last;   /* tickets of the attempt in flight; 0: none */
 	uint64_t pause_committed;           /* how many of them are committed */
 	bool has_raised_token;              /* that attempt is committed, and was for the token only */
 	bool is_draining;                   /* set by the owner: the server gives up its vote (group_drain.h) */
+	bool is_suspended;                  /* see lock_server_suspend */
 	bool is_leaving;
 	msec leave_by;
 };
@@ -53,6 +54,11 @@ void lock_server_attach(struct lock_server *server, msec now, struct group *grou
 
 bool lock_server_is_permanent(const struct lock_server *server);
 void lock_server_named(struct lock_server *server); /* by another lock server */
+
+/* A suspended server is an observer, so as the only voter it grants nothing. It cannot merge either. */
+void lock_server_suspend(struct lock_server *server);
+/* has_rival: another history has appeared, whose holders are unknown. The server then owes a pause. */
+void lock_server_resume(struct lock_server *server, msec now, bool has_rival);
 
 /* Returns true if the fact is the result of one of the server's proposals. */
 bool lock_server_on_fact(struct lock_server *server, msec now, const struct group_fact *fact);

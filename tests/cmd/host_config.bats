@@ -38,6 +38,11 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	run -75 mosaik-group lock backup -W "$(scaled 60)" -- \
 		env MOSAIK_RUNTIME_DIR="$PWD/second" mosaik-group lock backup --try -- true
 	[[ $output == *"another client holds the lock"* ]]
+	# A peer that is no lock server is not remembered.
+	ready mosaik-consume -q -b "$own" logs
+	mosaik-catalog wait --consumers logs --no-local -p "$own" -W "$(scaled 30)"
+	mosaik-group lock backup -p "$own" -W "$(scaled 60)" -- true
+	run -1 grep -w "$own" "$MOSAIK_RUNTIME_DIR"/*/keepers
 }
 
 @test "commands survive the files of a killed daemon, and an inherited path to files that are gone" {
@@ -63,6 +68,11 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	run -64 mosaik-catalog peers
 	[[ $output == *"no network given"*"'$PWD/missing' of '$PWD/conf': No such file"* ]]
 	run -69 mosaik-group --network-file net lock backup -- true
+	echo "peer $other" >conf
+	for file in conf missing; do MOSAIK_HOST_CONFIG=$file run -69 mosaik-group --network-file net lock backup -- true; done
+	printf '%s\n' "network-file $PWD/net" "bind $own" "peer $other # comment" >conf
+	run -69 mosaik-catalog peers
+	[[ $output == *"the peer in line 3 is invalid"* ]]
 }
 
 @test "local nodes are found although no peer of the file is up" {

@@ -22,10 +22,28 @@ waits_for() { eventually grep "no lock is granted until.*$2" "$1.err"; } # NAME 
 	server c "$c" -p "$a" -p "$b"
 	for name in b c; do waits_for $name "$a"; done
 	eventually eval 'mosaik-status -p "$b" | grep "start or remove: $a"'
+	run -69 mosaik-group lock l --try -p "$b" -- true
+	[[ $output == *"the lock group has not started"* ]]
 	kill -CONT "$old"
 	eventually shows "$b" voters 3
 	shows "$b" lineage "$history"
 	eventually mosaik-status -p "$b"
+}
+
+@test "a server that ran alone grants nothing until its new peer answers, and then merges" {
+	a=$(free_address) b=$(free_address)
+	server a "$a"
+	old=$pid
+	server b "$b"
+	for address in "$a" "$b"; do eventually shows "$address" online yes; done
+	kill -STOP "$old"
+	kill "$pid"
+	status_of "$pid"
+	server b "$b" -p "$a"
+	waits_for b "$a"
+	run -69 mosaik-group lock l --try -p "$b" -- true
+	kill -CONT "$old"
+	mosaik-group lock l -p "$a" -p "$b" -W "$(scaled 60)" -- true
 }
 
 @test "a new server waits for the nodes of --expect, and for a second host with --discover" {

@@ -55,6 +55,19 @@ daemon() {
 	eventually grep payload result
 }
 
+@test "a replica that still runs without a quorum causes a warning" {
+	for n in 1 2 3; do
+		ready mosaik-bootstrap --data $n --serve 'map m --lan --expect 3' >/dev/null 2>$n.err
+		pids[n]=$pid
+	done
+	mosaik-map put m k v -w "$(scaled 30)"
+	for n in 1 2; do
+		kill "${pids[n]}"
+		status_of "${pids[n]}"
+	done
+	eventually eval 'mosaik-node recover --data 1 2>&1 | grep "still runs on other hosts"'
+}
+
 @test "a directory without data is an error" {
 	mkdir empty
 	for directory in empty missing; do

@@ -81,6 +81,10 @@ revoke_fourth_host() {
 	run -77 as root@d mosaik map put conf motd stolen
 	run as root@a mosaik node remove d # which may have left every group already
 	[ "$status" != 77 ]
+	rm d/etc/mosaik/*.host
+	install -D d/etc/mosaik/network d/run/mosaik/network # as while the service runs
+	enrol d 2>join.err
+	grep 'systemctl restart' join.err
 }
 
 lose_two_hosts() {

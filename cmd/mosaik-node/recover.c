@@ -23,6 +23,7 @@
 #include "cmd/member/lock_recover.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/member/participant_data.h"
+#include "cmd/options/host_config.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/printed.h"
 #include "cmd/values/values.h"
@@ -168,6 +169,10 @@ static void find_leaders(struct host_recovery *run)
 	struct report_group group;
 	struct stat key;
 
+	if (client.common.host_config && client.common.peers.count == 0 && client.common.host_config->skipped[0])
+		fail(EXIT_CONFIG, "config", NULL,
+			"cannot ask the peers of '%s'%s which stores have a quorum. Nothing was changed", host_config_path(),
+			client.common.host_config->skipped);
 	/* Root can read the daemon's key only after take_directory. */
 	if (client.common.identity_path && stat(client.common.identity_path, &key) == 0 && key.st_uid != geteuid())
 		client.common.identity_path = NULL;
@@ -185,6 +190,8 @@ static void find_leaders(struct host_recovery *run)
 				id_table_put(&run->led, &group.id, run);
 		}
 		view_close(&view);
+	} else if (!client.is_refused) {
+		warn("no other node answered; if this host is only cut off, a recovery causes a split brain");
 	}
 	if (catalog_client_close(&client, EXIT_YES) == EXIT_REFUSED)
 		fail(EXIT_REFUSED, "survivors", NULL,

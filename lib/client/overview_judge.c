@@ -280,10 +280,15 @@ static bool redirects(const struct group_status *status)
 /*
  * Terms of different histories cannot be compared. Of two that have a leader, the one that serves clients is shown, or else the
  * one with more replicas. Without a leader, a standby hears from no voter, so a voter's view is preferred.
+ * A replica without a valid ticket hears from no other.
  */
 static bool is_better_source(const struct overview_store *store, const struct overview_replica *replica,
 	const struct group_status *status)
 {
+	bool has_ticket = !lacks_ticket(store, &replica->node->peer);
+
+	if (!status->online && !store->status.online && has_ticket == lacks_ticket(store, &store->source->node->peer))
+		return has_ticket;
 	if (!status->online && !store->status.online && replica->voters > 0 && store->source->voters > 0 &&
 		is_own_voter(replica) != is_own_voter(store->source))
 		return is_own_voter(replica);

@@ -64,6 +64,17 @@ static const struct host_certificate *certificate_of(const struct access_peer *p
 	return certificate;
 }
 
+/* The second half of the address is the start of the relay's id. */
+static void format_relay(const struct address *through, char out[ADDRESS_TEXT_SIZE])
+{
+	struct id relay = {{0}};
+	char id[ID_SHORT_SIZE];
+
+	memcpy(relay.byte, through->ip + sizeof through->ip / 2, sizeof through->ip / 2);
+	id_format_short(&relay, id);
+	snprintf(out, ADDRESS_TEXT_SIZE, "relay:%s", id);
+}
+
 static void log_check(struct runtime *runtime, const struct peer_check *check)
 {
 	const struct host_certificate *certificate = certificate_of(check->proven);
@@ -74,7 +85,9 @@ static void log_check(struct runtime *runtime, const struct peer_check *check)
 	if (verdict == TRAIL_SKIP)
 		return;
 	id_format_short(&check->peer, peer);
-	if (check->from.port != 0 || check->from.detour != 0)
+	if (address_is_through(&check->from))
+		format_relay(&check->from, address);
+	else if (check->from.port != 0 || check->from.detour != 0)
 		address_format(&check->from, address);
 	if (certificate && certificate->serial == HOST_SERIAL_CA)
 		snprintf(who, sizeof who, "a command of the CA");

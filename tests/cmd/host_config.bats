@@ -73,6 +73,10 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	printf '%s\n' "network-file $PWD/net" "bind $own" "peer $other # comment" >conf
 	run -69 mosaik-catalog peers
 	[[ $output == *"the peer in line 3 is invalid"* ]]
+	kill "$pid"
+	status_of "$pid"
+	run -78 mosaik-node recover --data other --from-survivors
+	[[ $output == *"the peer in line 3 is invalid"* ]]
 }
 
 @test "local nodes are found although no peer of the file is up" {

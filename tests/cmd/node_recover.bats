@@ -40,7 +40,7 @@ daemon() {
 	kill -KILL "$server"
 	status_of "$server"
 	run -64 mosaik-node recover --data data
-	[[ $output != *waiting* ]]
+	[[ $output != *waiting* && $output == *'no other node answered'* ]]
 	before=$output
 	run -124 timeout 3 mosaik-node recover --data data --from-survivors
 	run -64 mosaik-node recover --data data

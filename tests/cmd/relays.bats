@@ -35,6 +35,19 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 	eventually grep -qx hello out
 }
 
+@test "the audit line of a relayed client names the relay" {
+	need_hosts
+	gate 2
+	gate 3
+	mosaik-access init ca
+	for name in server client; do mosaik-access issue ca $name --allow all >$name.host; done
+	export MOSAIK_HOST_FILE=$PWD/server.host MOSAIK_PEERS=10.98.0.1:6677
+	ready on 1 6677 mosaik-bootstrap -q >token
+	ready on 2 6677 mosaik-bootstrap --no-relay --serve 'map conf --lan' >/dev/null 2>replica.err
+	(MOSAIK_HOST_FILE=$PWD/client.host on 3 0 mosaik-map put conf key value -w "$(scaled 30)")
+	eventually grep "admitted host 'client' .* at relay:$(cut -c-10 token)" replica.err
+}
+
 @test "a relay behind a forwarded port connects a client outside with a replica in its LAN" {
 	need_hosts
 	gate 2

@@ -347,6 +347,27 @@ static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void
 	overview_fini(&network.overview);
 }
 
+static void without_a_leader_the_replica_with_a_ticket_is_believed(void **state)
+{
+	(void)state;
+	for (unsigned valid = 0; valid < HOSTS; valid++) {
+		struct network network = healthy();
+		const struct id conf = fake_id(CONF);
+
+		for (unsigned n = 0; n < HOSTS; n++) {
+			network.host[n].report.status = (struct group_status){.voters = 3, .voters_up = n == valid};
+			network.host[n].report.status.term = n == valid ? 1 : 2;
+			network.host[n].fault = n == valid ? NULL : "map 'conf' " OVERVIEW_TICKET_FAULT " has expired";
+			add_card(&network, n);
+			add_report(&network, n);
+		}
+		overview_judge(&network.overview, NULL, 0);
+		const struct overview_store *store = id_table_get(&network.overview.stores, &conf);
+		assert_int_equal(store->status.voters_up, 1);
+		overview_fini(&network.overview);
+	}
+}
+
 static void other_issuer_keys_are_one_note_for_each_unusual_node(void **state)
 {
 	static const struct {
@@ -561,6 +582,7 @@ int main(void)
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),
+		cmocka_unit_test(without_a_leader_the_replica_with_a_ticket_is_believed),
 		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
 		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),

@@ -600,9 +600,9 @@ bool config_wants_check(int argc, char **argv)
 
 /*
  * Also covers the values from the environment, and the content of keys and tickets. It changes the process as a start does, so
- * it runs only in a child.
+ * it runs only in a child. Returns the network.
  */
-static void check_settings(const char *path, struct word_list *words)
+static struct id check_settings(const char *path, struct word_list *words)
 {
 	struct bootstrap_settings settings = settings_defaults;
 	struct config_checker checker = {.path = path, .words = words, .occasion = CONFIG_CHECK, .common = &settings.common};
@@ -620,6 +620,7 @@ static void check_settings(const char *path, struct word_list *words)
 	checker.bearer = bearer;
 	check_values(&checker, &settings);
 	bearer_close(bearer);
+	return settings.common.network;
 }
 
 static void check_all(struct config_source *source)
@@ -694,7 +695,7 @@ static void skip_destructors(void)
 	_exit(EXIT_CONFIG);
 }
 
-static void check_in_daemon_child(struct config_source *source)
+static struct id check_in_daemon_child(struct config_source *source)
 {
 	struct word_list words;
 
@@ -706,7 +707,7 @@ static void check_in_daemon_child(struct config_source *source)
 	check_text(source, CONFIG_CHECK);
 	collect(source, &words);
 	words_add(&words, bytes_of_text("--ready-fd=2")); /* the real one was closed after the start */
-	check_settings(source->path, &words);
+	return check_settings(source->path, &words);
 }
 
 static void try_reload(struct config_source *source)
@@ -715,7 +716,7 @@ static void try_reload(struct config_source *source)
 	configure_stores(source);
 }
 
-pid_t config_start_check(const char *path, int argc, char **argv)
+pid_t config_start_check(const char *path, int argc, char **argv, const struct id *network)
 {
 	struct buffer text = {0};
 	pid_t child = fork();
@@ -728,8 +729,9 @@ pid_t config_start_check(const char *path, int argc, char **argv)
 	alarm(RELOAD_CHECK_MAX);
 	if (!read_file(path, &text))
 		_exit(EXIT_CONFIG);
-	check_in_daemon_child(&(struct config_source){.path = path, .argc = argc, .argv = argv, .text = buffer_bytes(&text)});
-	_exit(EXIT_YES);
+	const struct id named = check_in_daemon_child(
+		&(struct config_source){.path = path, .argc = argc, .argv = argv, .text = buffer_bytes(&text)});
+	_exit(id_equal(&named, network) ? EXIT_YES : CONFIG_OTHER_NETWORK);
 }
 
 /* An editor that is saving the file may have written only a byte-order mark so far. */

@@ -18,7 +18,8 @@ bool config_wants_check(int argc, char **argv);
 /* Checks the file, if there is one, with the command line and the environment. Returns the exit status: 0 or 78. */
 int config_check(const char *path, int argc, char **argv);
 /* For a running daemon: starts the same check in a silent child process, which the caller reaps. Returns 0 if fork fails. */
-pid_t config_start_check(const char *path, int argc, char **argv);
+pid_t config_start_check(const char *path, int argc, char **argv, const struct id *network);
+#define CONFIG_OTHER_NETWORK 3 /* the exit status of that child if the file is valid, but not for `network` */
 /* Reloads the file and applies its serve and tag lines. If the file is invalid, prints a warning and changes nothing. */
 void config_reload(const char *path, int argc, char **argv, struct stores *stores, struct runtime *runtime);
 /* Publishes these tags, or "bootstrap" if there are none. */

@@ -19,6 +19,7 @@
 #define FAULT \
 	"the configuration file is invalid or names an unusable file, so a restart would fail; " \
 	"'mosaik-bootstrap --config FILE --check' names the cause"
+#define OTHER_NETWORK "the configured network secret has changed, so a restart would leave this network"
 
 enum { FILE_CONFIG, FILE_NETWORK, FILE_HOST, FILE_USERS, FILE_IDENTITY, FILES };
 
@@ -37,7 +38,8 @@ struct config_watch {
 	msec poll_at;
 	msec check_at; /* MSEC_NEVER: no check is due */
 	pid_t child;   /* 0: no check is running */
-	bool has_fault;
+	const struct id *network;
+	int status; /* of the last check */
 };
 
 static bool has_changed(struct config_watch *watch)
@@ -66,6 +68,7 @@ struct config_watch *config_watch_open(struct node *node, const char *path, int 
 		return NULL;
 	struct config_watch *watch = memory_new(sizeof *watch);
 	*watch = (struct config_watch){.node = node, .path = path, .argc = argc, .argv = argv, .check_at = MSEC_NEVER};
+	watch->network = &common->network;
 	if (common->network_file)
 		snprintf(watch->default_host_file, PATH_MAX, "%s.host", common->network_file);
 	watch->file[FILE_CONFIG].path = path;
@@ -84,14 +87,16 @@ void config_watch_close(struct config_watch *watch)
 	memory_free(watch);
 }
 
-static void set_fault(struct config_watch *watch, bool has_fault)
+static void set_status(struct config_watch *watch, int status)
 {
-	if (has_fault == watch->has_fault)
+	const char *fault = status == CONFIG_OTHER_NETWORK ? OTHER_NETWORK : FAULT;
+
+	if (status == watch->status)
 		return;
-	watch->has_fault = has_fault;
-	node_set_trouble(watch->node, "configuration", has_fault ? FAULT : NULL);
-	if (has_fault)
-		warn("'%s': " FAULT, watch->path);
+	watch->status = status;
+	node_set_trouble(watch->node, "configuration", status != EXIT_YES ? fault : NULL);
+	if (status != EXIT_YES)
+		warn("'%s': %s", watch->path, fault);
 	else
 		notice("'%s' is valid again", watch->path);
 }
@@ -106,8 +111,8 @@ static void reap(struct config_watch *watch, msec now)
 		return;
 	watch->child = 0;
 	if (ended > 0 && WIFEXITED(status))
-		set_fault(watch, WEXITSTATUS(status) != EXIT_YES);
-	if (watch->has_fault)
+		set_status(watch, WEXITSTATUS(status));
+	if (watch->status != EXIT_YES)
 		watch->check_at = msec_min(watch->check_at, now + RECHECK_EVERY);
 }
 
@@ -126,7 +131,7 @@ void config_watch_turn(struct config_watch *watch, msec now)
 	} else if (has_changed(watch)) {
 		watch->check_at = now;
 	} else if (now >= watch->check_at) {
-		watch->child = config_start_check(watch->path, watch->argc, watch->argv);
+		watch->child = config_start_check(watch->path, watch->argc, watch->argv, watch->network);
 		watch->check_at = watch->child != 0 ? MSEC_NEVER : now + RECHECK_EVERY;
 	}
 	watch->poll_at = now + (watch->child != 0 ? REAP_EVERY : POLL_EVERY);

@@ -212,6 +212,12 @@ outsider() {
 	eventually eval 'mosaik-status | grep "restart would fail"'
 }
 
+@test "another secret in the network file is a fault of the daemon" {
+	start_service
+	echo another >net
+	eventually eval 'mosaik-status | grep "restart would leave this network"'
+}
+
 @test "root with another user's HOME leaves the state directory to that user" {
 	mkdir home
 	chown 1000:1000 home && setpriv --reuid 1000 test -w home || skip "needs root"

@@ -148,6 +148,8 @@ void file_input_open(struct file_input *input, const struct id *stream)
 	if (options.has_lost_positions)
 		warn("the file 'positions' in '%s' is empty or damaged; all files, including rotated ones, are read again",
 			settings->data);
+	else if (journal_written(input->journal) > 0 && journal_recovered_positions(input->journal).size == 0)
+		warn("'%s' has records but no file positions, so the files are read from their start", settings->data);
 	input->follower = follower_new(&options, journal_recovered_positions(input->journal));
 	if (!input->follower)
 		fail(EXIT_DATA, "damaged", NULL,

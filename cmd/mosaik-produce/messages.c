@@ -1,6 +1,7 @@
 /* messages.c - see messages.h. */
 #include "cmd/mosaik-produce/messages.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -224,6 +225,7 @@ void messages_on_spool(void *self, struct spool_notice notice)
 		     "and may not know the newest consumer groups",
 			data);
 	} else if (notice.kind == SPOOL_NOTICE_FAILED) {
+		messages->has_lost_files = notice.error == ENOENT;
 		report("storage", NULL, "cannot read or write the files in '%s': %s", data, strerror(notice.error));
 	} else if (notice.kind == SPOOL_NOTICE_UNKNOWN_GROUP) {
 		id_format(&notice.group, name);
@@ -304,7 +306,10 @@ int messages_print_outcome(const struct messages *messages, msec now, const stru
 		report(word, NULL, "%" PRIu64 " records were lost; %s", outcome->lost,
 			outcome->damaged == outcome->lost ? "their file is damaged"
 							  : "they were not acknowledged, and are not stored");
-	if (outcome->unprocessed > 0)
+	if (outcome->unprocessed > 0 && messages->has_lost_files)
+		report(word, NULL, "%" PRIu64 " records are unprocessed; those in the missing files of '%s' are lost",
+			outcome->unprocessed, messages->settings->data);
+	else if (outcome->unprocessed > 0)
 		report(word, NULL, "%" PRIu64 " records are unprocessed; the next run with --data %s delivers them",
 			outcome->unprocessed, messages->settings->data);
 	if (status != EXIT_YES)

@@ -15,6 +15,7 @@ struct messages {
 	const struct produce_settings *settings;
 	uint64_t refused; /* refused subscription attempts */
 	bool is_closing;  /* the producer is disconnecting its consumers */
+	bool has_lost_files; /* of the journal */
 	bool has_retention; /* of the journal */
 	bool is_inbox_quiet; /* the warning about late records in the inbox was printed, or a signal made it pointless */
 };

@@ -97,17 +97,24 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 }
 
 /* No scan saw the time between the log's removal and the creation of its present file, so other files may have had the name. */
-void follower_check_gap(const struct follower *follower, const struct followed *file)
+static bool has_gap_after(const struct follower *follower, const struct followed *file)
 {
 	if (file->state != FOLLOWED_OPEN || file->role != NAME_NONE || file->listed_scan + 1 != follower->scans ||
 		strcmp(file->path, file->origin) != 0)
-		return;
+		return false;
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *next = follower->file[i];
 
 		if (strcmp(next->path, file->path) == 0 && next->facts.born > file->facts.changed + GAP_MIN)
-			notify(follower, FOLLOWER_UNVERIFIED, file->path);
+			return true;
 	}
+	return false;
+}
+
+void follower_check_gap(const struct follower *follower, const struct followed *file)
+{
+	if (has_gap_after(follower, file))
+		notify(follower, FOLLOWER_UNVERIFIED, file->path);
 }
 
 /* Rotation deletes the oldest files first. If no known generation is left before a new one, unknown ones may be gone too. */
@@ -127,6 +134,8 @@ void follower_check_chain(const struct directory_scan *scan, const struct follow
 		if (older->id == 0 || older->id >= file->id || strcmp(older->origin, file->origin) != 0)
 			continue;
 		if ((is_listed && follower_is_rotated(older)) || (follower_is_sought(older) && !older->is_finished))
+			return;
+		if (has_gap_after(follower, older))
 			return;
 		has_lost_link |= !is_listed && older->state != FOLLOWED_GONE;
 		known_until = u64_max(known_until, older->position.modified);

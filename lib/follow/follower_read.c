@@ -23,7 +23,12 @@ struct line_reading {
 
 static bool precedes(const struct followed *a, const struct followed *b)
 {
-	return follower_is_rotated(a) != follower_is_rotated(b) ? follower_is_rotated(a) : a->id < b->id;
+	if (follower_is_rotated(a) != follower_is_rotated(b))
+		return follower_is_rotated(a);
+	/* A file that got its id while it was empty may have been copied and truncated since. */
+	if ((a->id < b->id ? a : b)->position.offset == 0 && a->facts.modified != b->facts.modified)
+		return a->facts.modified < b->facts.modified;
+	return a->id < b->id;
 }
 
 /* The files of one log are read from the oldest to the newest. NULL: a scan may find an older one. */

@@ -106,6 +106,18 @@ static bool needs_successor(const struct followed *file)
 	return follower_is_sought(file);
 }
 
+/* As app.2.1.log, if the pattern of logrotate also matches its own results. */
+static bool is_rotated_twice(const struct followed *file, const char *origin)
+{
+	size_t stem = (size_t)(rotated_name_extension(origin) - origin);
+
+	if (file->role != NAME_MATCHED || strncmp(file->path, origin, stem) != 0 || file->path[stem] != '.')
+		return false;
+	size_t numbers = strspn(file->path + stem + 1, ".0123456789");
+	return numbers > 0 && strcmp(file->path + stem + numbers, origin + stem) == 0 &&
+		!rotated_name_derives(file->path, origin);
+}
+
 /* Another inode under the same name is the result of a restore, of rsync or of an editor. If an archive has the old
  * lines, a short file is rather the next generation with the same text. */
 static bool may_succeed(const struct followed *file, const struct followed *old)
@@ -117,8 +129,8 @@ static bool may_succeed(const struct followed *file, const struct followed *old)
 	if (strcmp(file->path, old->path) == 0 && old->state != FOLLOWED_TRUNCATED)
 		return old->position.offset > 0 &&
 			(old->position.offset >= FOLLOWER_SAMPLE || file->archived < old->position.modified);
-	if (old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) != 0 && derives_from(file, old->path))
-		return true; /* a rotated file was rotated again */
+	if (old->state == FOLLOWED_TRUNCATED && is_rotated_twice(file, old->origin))
+		return true;
 	return (!old->is_finished || follower_is_in_transit(old)) && derives_from(file, old->origin);
 }
 

@@ -2,6 +2,7 @@
 #include "publisher/publisher.h"
 
 #include "base/check.h"
+#include "streams/roll_call.h"
 
 #define PAUSE_AFTER 1000 /* msec from a stop until delivery from the journal pauses, so that acknowledgements can arrive */
 #define LINGER_WARNING_AFTER 6000 /* msec after the end of the input; longer than the default linger */
@@ -72,6 +73,8 @@ void publisher_on_fact(struct publisher *publisher, msec now, const struct strea
 {
 	if (publisher->phase != PUBLISHER_CLOSED)
 		spool_on_fact(&publisher->spool, now, fact);
+	if (fact->kind == PRODUCER_SUBSCRIBED)
+		publisher->was_found = true;
 	if (fact->kind == PRODUCER_END_SOUGHT)
 		notify(publisher, now, PUBLISHER_NEEDS_TURN); /* the scan of the inbox may have found new records */
 }
@@ -203,6 +206,17 @@ static void wait_for_consumers(struct publisher *publisher, msec now)
 	}
 }
 
+/* With retention and no record to deliver, nothing else gives a waiting consumer the time to connect and get the end. */
+static msec awaits_discovery_until(const struct publisher *publisher)
+{
+	msec wait = msec_min(publisher->options.linger, (publisher->options.deadline - publisher->waiting_since) / 2);
+
+	if (publisher->was_found || publisher->is_stopping ||
+		(!publisher->spool.journal && publisher->spool.rule == DELETE_FINISHED))
+		return 0;
+	return publisher->waiting_since + msec_min(wait, ROLL_CALL_WAIT);
+}
+
 /* When an ending or broken publisher can close; MSEC_NEVER: it waits for an event. */
 static msec closes_at(const struct publisher *publisher)
 {
@@ -222,7 +236,7 @@ static msec closes_at(const struct publisher *publisher)
 	if (is_urgent(publisher) &&
 		(producer_subscribers(producer) == 0 || (publisher->is_paused && producer_is_acknowledged(producer))))
 		return 0;
-	return is_archive ? MSEC_NEVER : producer_finishes_at(producer);
+	return is_archive ? MSEC_NEVER : msec_max(producer_finishes_at(producer), awaits_discovery_until(publisher));
 }
 
 /* Returns false when nothing is left to wait for. */

@@ -102,6 +102,7 @@ struct publisher {
 	struct queue rest; /* struct spool_batch: from take_rest */
 	msec pause_at; /* when delivery pauses */
 	msec warn_at; /* when PUBLISHER_LINGERS is due */
+	bool was_found; /* by a consumer */
 	bool has_accepted; /* input may have been read, so a stop has to account for it */
 	bool is_rate_limited;
 	bool is_stopping;

@@ -127,10 +127,28 @@ void crews_expire(struct producer *producer)
 	}
 }
 
+/* Copies in memory of records that the journal has deleted end with this run. */
+static void expire_copies(struct crew *crew)
+{
+	struct list *const lists[] = {&crew->ready, &crew->suspects, &crew->resting};
+
+	for (size_t i = 0; crew->producer->past != NULL && i < sizeof lists / sizeof lists[0]; i++) {
+		LIST_EACH_SAFE (node, after, lists[i]) {
+			if (crew_record_of(node)->offset >= crew->producer->ledger.first)
+				continue;
+			account_finish(crew->account, crew_record_of(node));
+			crew->account->missed++;
+			crew->expired++;
+		}
+	}
+}
+
 void crews_report_expired(struct producer *producer)
 {
-	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		expire_copies(crew);
 		report_expired(crew);
+	}
 }
 
 /* ---- disk reads ---- */

@@ -1,6 +1,7 @@
 /* outcome.c - see outcome.h. */
 #include "streams/outcome.h"
 
+#include "streams/abandoned.h"
 #include "streams/streams_internal.h"
 
 #define PEEK_GRACE 1000 /* msec after the end in which peeking consumers can still receive it */
@@ -207,7 +208,10 @@ bool producer_next_backlog(const struct producer *producer, msec now, struct gro
 {
 	struct crew *crew = crew_after(producer, backlog->crew);
 
-	if (backlog->has_begun && (crew == NULL || backlog->crew == NULL))
+	if (backlog->has_begun && backlog->crew == NULL)
+		return false;
+	if (backlog->has_begun && crew == NULL &&
+		(producer->past == NULL || !producer->past->is_spool || producer_abandoned(producer).end == 0))
 		return false;
 	*backlog = crew != NULL ? backlog_of_group(crew, now) : backlog_without_group(producer, now);
 	backlog->crew = crew;

@@ -182,6 +182,10 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	start --file app.log
 	eventually has 1 2
 	grep 'is empty or damaged' producer.err
+	stop TERM
+	rm data/*/positions
+	start --file app.log
+	grep 'no file positions' producer.err
 }
 
 @test "a long line names its file, and --on-long continues there" {

@@ -48,6 +48,7 @@ load delivery
 	serve --data d
 	ready mosaik-consume --as monitor --from end s 8>&-
 	eventually counter_is consumers 1
+	mosaik-catalog backlog s -o group,records | grep -x -- $'-\t1'
 	[ "$(mosaik-consume --as later -c 1 s)" = old ]
 }
 

@@ -130,5 +130,6 @@ fail_first() {
 	rm "$(segments)"
 	end_input
 	exits 74 "$producer"
+	grep -q 'missing files .* are lost' producer.err
 	grep -q 'error\[storage\]' producer.err
 }

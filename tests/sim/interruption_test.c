@@ -61,7 +61,7 @@ struct reader {
 	size_t jobs;
 	struct solo solo;
 	link_id refused[READER], ended;
-	bool has_crashed;
+	bool has_crashed, has_end;
 };
 
 struct world {
@@ -340,6 +340,7 @@ static bool turn(struct sim *sim, struct sim_node *node)
 			on_batch(world, node->node, &fact.stream);
 		if (fact.stream.kind == CONSUMER_ENDED)
 			world->reader.ended = fact.stream.link;
+		world->reader.has_end |= fact.stream.kind == CONSUMER_ENDED;
 		world->missed += fact.stream.kind == CONSUMER_GAP ? fact.stream.count : fact.stream.missed;
 		blob_drop(fact.stream.message);
 	}
@@ -512,10 +513,22 @@ static const char *deleted_segment(struct world *world)
 	return site->cause == PUBLISHER_IO_ERROR && site->notice.error == ENOENT ? NULL : "a deleted segment is not an error";
 }
 
+static const char *empty_input(struct world *world)
+{
+	struct site *site = world->site;
+
+	site->end = site->next;
+	start_source(world, FIRST_SOURCE, 0);
+	run(world, world->sim->now + (msec)below(world, 500));
+	start_reader(world);
+	run(world, world->sim->now + LINGER);
+	return world->reader.has_end && !site->is_running ? NULL : "an empty stream ends before a consumer can find it";
+}
+
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	static const char *(*const scenario[])(struct world *) = {poison_job, paused_consumer, timeout_inside_record,
-		poison_job, rewound_group, damaged_records, deleted_segment};
+		poison_job, rewound_group, damaged_records, deleted_segment, empty_input};
 	struct world world = {.poison = UINT64_MAX, .deadline = MSEC_NEVER, .options.record_max = RECORD_MAX};
 	struct sim_options options = sim_defaults;
 
@@ -550,7 +563,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	return failure;
 }
 
-static const struct seed_runner runner = {run_seed, 140, counter_name, COUNTERS};
+static const struct seed_runner runner = {run_seed, 160, counter_name, COUNTERS};
 
 static void the_default_seeds_pass(void **state)
 {

@@ -729,6 +729,17 @@ static void a_rotated_file_may_be_copied_and_truncated_again(void **state)
 	EXPECT_LATER("");
 }
 
+static void an_empty_log_that_is_copied_and_then_renamed_stays_in_order(void **state)
+{
+	(void)state;
+	put(LOG, "");
+	EXPECT("");
+	put(LOG ".2", "1\n2\n");
+	put(LOG, "3\n");
+	move(LOG, LOG ".1");
+	EXPECT("1|2|3|");
+}
+
 static void rotated_names_have_a_number_or_a_date(void **state)
 {
 	static const char *const rotated[] = {"/a.log.1", "/a.log.12", "/a.log-20260131", "/a.log.2026-01-31", "/a.1.log",
@@ -793,6 +804,7 @@ int main(void)
 		TEST(generations_that_expired_or_were_compressed_unseen_are_reported),
 		TEST(an_equal_generation_after_an_archive_is_read),
 		TEST(a_rotated_file_may_be_copied_and_truncated_again),
+		TEST(an_empty_log_that_is_copied_and_then_renamed_stays_in_order),
 		TEST(rotated_names_have_a_number_or_a_date),
 	};
 

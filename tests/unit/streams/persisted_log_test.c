@@ -337,6 +337,25 @@ static void a_new_consumer_starts_at_the_end_beside_one_that_answers(void **stat
 	}
 }
 
+static void a_stop_counts_expired_records_that_only_memory_has(void **state)
+{
+	struct disk disk = {.runs = 0};
+	struct scene scene = {.mesh = mesh_new(2, 7)};
+	struct mesh_node *node = &scene.mesh->node[0];
+
+	(void)state;
+	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
+	start(&scene, &disk);
+	subscribe_with(&scene, 1, (struct consumer_options){.crew = mesh_id(99), .room = 60});
+	produce(&scene, 20, 20);
+	run_with(&scene, &disk);
+	producer_retained_from(node->streams, scene.mesh->now, scene.producer, 15, &node->out);
+	assert_int_equal(producer_backlog(scene.producer, scene.mesh->now).records, 20);
+	producer_shut_down(node->streams, scene.mesh->now, scene.producer, &node->out);
+	assert_int_equal(producer_backlog(scene.producer, scene.mesh->now).records, 5);
+	scene_free(&scene);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -346,6 +365,7 @@ int main(void)
 		cmocka_unit_test(an_absent_group_repeats_its_disk_read),
 		cmocka_unit_test(the_filtered_backlog_of_an_absent_consumer_is_unprocessed_until_it_is_deleted),
 		cmocka_unit_test(a_new_consumer_starts_at_the_end_beside_one_that_answers),
+		cmocka_unit_test(a_stop_counts_expired_records_that_only_memory_has),
 		cmocka_unit_test(a_stop_stores_every_lagging_consumer_not_only_the_slowest),
 	};
 

@@ -54,15 +54,17 @@ static bool may_serve(const struct session *session, const struct session_option
 static void on_stored(void *self, uint64_t token, enum error status)
 {
 	struct participant *participant = self;
+	bool is_hosted = !participant->session->leaving;   /* a node that leaves the network frees its groups */
 
 	if (!participant->group)
 		return;
 	if (status != OK) {
 		report("storage", NULL, "cannot write to '%s': %s", participant->options.data,
 			errno == ESTALE ? "its files were overwritten or replaced" : strerror(errno));
-		participant_faults_update_members(participant);
-	} else if (group_role_needs_disk_state(participant->group)) {
-		participant_faults_measure(participant, runtime_now(participant->session->runtime));
+		if (is_hosted)
+			participant_faults_update_members(participant);
+	} else if (is_hosted && group_role_needs_disk_state(participant->group)) {
+		participant_faults_measure(participant);
 	}
 	node_group_persisted(node_of(participant), runtime_now(participant->session->runtime), &participant->id, token, status);
 	runtime_again(participant->session->runtime);

@@ -228,10 +228,12 @@ static void check_disk(struct participant *participant, msec now)
 	participant->told_disk = fault;
 }
 
-void participant_faults_measure(struct participant *participant, msec now)
+void participant_faults_measure(struct participant *participant)
 {
-	participant->measure_at = now;
-	check_disk(participant, now);
+	struct group_disk disk = *group_disk(participant->group);
+
+	disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
+	group_set_disk(participant->group, &disk);
 }
 
 /* ---- tickets ---- */

@@ -24,8 +24,8 @@ void participant_faults_open(struct participant *participant, msec now);
 void participant_faults_fact(struct participant *participant, msec now, const struct group_fact *fact);
 /* Also passes the state of the disk to the group, so call it before node_group_turn. */
 void participant_faults_turn(struct participant *participant, msec now);
-/* Passes the state of the disk to the group now. */
-void participant_faults_measure(struct participant *participant, msec now);
+/* Passes the free disk space to the group now. The store must be open. */
+void participant_faults_measure(struct participant *participant);
 /* Withdraws the faults. Call it when the node leaves the group. */
 void participant_faults_close(struct participant *participant);
 

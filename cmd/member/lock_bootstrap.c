@@ -148,10 +148,11 @@ static void advise_peers(struct lock_bootstrap *bootstrap, const struct group *g
 
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group)
 {
+	const struct lock_record *record = &bootstrap->server->record;
 	struct group_status status;
 
 	group_status(group, &status);
-	if (status.voters == 1 && group_role(group).is_voter && !bootstrap->server->record.is_named)
+	if (status.voters == 1 && group_role(group).is_voter && record->is_founder && !record->is_named)
 		lock_server_suspend(bootstrap->server);
 	bootstrap->obstacle[0] = '\0';
 	bootstrap->check_at = now;

@@ -131,11 +131,28 @@ void lock_server_list_remember(const struct common *common, const struct client_
 
 /* ---- the catalog ---- */
 
+static size_t own_addresses(struct address out[OWN_ADDRESSES_MAX])
+{
+	struct address any;
+
+	return host_parse_bind("*:0", &any) == OK ? host_addresses(&any, out, OWN_ADDRESSES_MAX) : 0;
+}
+
+static bool is_ours(const struct address *address, const struct address *own, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (memcmp(own[i].ip, address->ip, sizeof address->ip) == 0)
+			return true;
+	return address_is_loopback(address);
+}
+
+/* The loopback addresses of another host would lead to our own daemon. */
 static void add_listed(const struct catalog *catalog, bool are_visitors, struct texts *out)
 {
 	const struct catalog_peer *peer;
 	char token[LOCAL_TOKEN_SIZE];
-	size_t at = 0;
+	struct address own[OWN_ADDRESSES_MAX];
+	size_t owned = own_addresses(own), at = 0;
 
 	while ((peer = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
@@ -144,7 +161,8 @@ static void add_listed(const struct catalog *catalog, bool are_visitors, struct 
 		if (!lock_notes_is_server(card) || lock_notes_is_visitor(card) != are_visitors)
 			continue;
 		for (size_t i = 0; i < card->address_count; i++)
-			dial_add(&dial, &card->address[i]);
+			if (!address_is_loopback(&card->address[i]) || is_ours(&card->address[0], own, owned))
+				dial_add(&dial, &card->address[i]);
 		local_format_token(&dial, token);
 		add(out, token);
 	}
@@ -174,14 +192,6 @@ bool lock_server_list_renew(const struct common *common, const struct client_sta
 	return has_permanent;
 }
 
-static bool is_ours(const struct address *address, const struct address *own, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (memcmp(own[i].ip, address->ip, sizeof address->ip) == 0)
-			return true;
-	return address_is_loopback(address);
-}
-
 static bool seems_remote(const struct card *card, const struct address *own, size_t count)
 {
 	char host[ENTRY_HOST_MAX + 1] = "";
@@ -204,9 +214,8 @@ static bool is_in_rendezvous(const struct id *peer, const struct dial *local, si
 static bool has_other_hosts(const struct common *common, const struct catalog *catalog)
 {
 	struct dial *local = NULL;
-	struct address any, own[OWN_ADDRESSES_MAX];
-	size_t owned = host_parse_bind("*:0", &any) == OK ? host_addresses(&any, own, OWN_ADDRESSES_MAX) : 0, locals = 0,
-	       at = 0;
+	struct address own[OWN_ADDRESSES_MAX];
+	size_t owned = own_addresses(own), locals = 0, at = 0;
 	const struct catalog_peer *peer;
 	bool has_others = false;
 
@@ -308,6 +317,16 @@ static enum lock_servers_found read_catalog(const struct common *common, struct 
 	return has_other_hosts(common, catalog) ? LOCK_SERVERS_NONE_FOR_HOSTS : LOCK_SERVERS_NONE;
 }
 
+/* The host's daemon answers first. It may be cut off from peers that this command can reach. */
+static bool fetch_whole(struct catalog_client *guest)
+{
+	if (!catalog_client_fetch(guest))
+		return false;
+	if (options_contacts(&guest->common).count > 1)
+		catalog_client_merge_all(guest);
+	return true;
+}
+
 /* Queries the nodes of this host, its service, and the nodes that --discover finds. */
 static enum lock_servers_found query_catalog(const struct common *common, struct texts *out)
 {
@@ -322,7 +341,7 @@ static enum lock_servers_found query_catalog(const struct common *common, struct
 		return LOCK_SERVERS_NONE;
 	catalog_client_open(&guest);
 	/* A DHT record outlives its node, but an mDNS answer does not. */
-	if (catalog_client_fetch(&guest))
+	if (fetch_whole(&guest))
 		found = read_catalog(common, &guest, out);
 	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.found_no_peer))
 		found = LOCK_SERVERS_UNREACHABLE;
@@ -385,13 +404,13 @@ static void on_signal(void *self, int number)
 	session_leave(&introduction->session, EXIT_YES);
 }
 
-void lock_server_list_introduce(const struct common *common, int *signalled)
+void lock_server_list_introduce(const struct common *common, msec timeout, int *signalled)
 {
 	static const struct program program = {turn, deadline, on_signal};
 	struct introduction introduction = {.signalled = signalled};
 	struct common ours = *common;
 
-	ours.timeout = INTRODUCTION;
+	ours.timeout = msec_min(timeout, INTRODUCTION);
 	ours.stats = MSEC_NEVER;
 	if (lock_service_has_port(common))
 		ours.bind_text = NULL; /* the port is already in use by us */

@@ -3,7 +3,9 @@
  */
 #include "cmd/mosaik-bootstrap/config_watch.h"
 
+#include <limits.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -15,25 +17,67 @@
 #define REAP_EVERY 100      /* msec */
 #define RECHECK_EVERY 10000 /* msec during a fault, whose cause may be in a file that the configuration names */
 #define FAULT \
-	"the configuration file is invalid, so a restart would fail; 'mosaik-bootstrap --config FILE --check' names the cause"
+	"the configuration file is invalid or names an unusable file, so a restart would fail; " \
+	"'mosaik-bootstrap --config FILE --check' names the cause"
+#define OTHER_NETWORK "the configured network secret has changed, so a restart would leave this network"
+
+enum { FILE_CONFIG, FILE_NETWORK, FILE_HOST, FILE_USERS, FILE_IDENTITY, FILES };
+
+struct watched_file {
+	const char *path; /* NULL: none */
+	struct stat seen; /* zero: the file is missing */
+};
 
 struct config_watch {
 	struct node *node;
 	const char *path;
 	int argc;
 	char **argv;
-	struct stat seen; /* zero: the file is missing */
+	struct watched_file file[FILES];
+	char default_host_file[PATH_MAX];
 	msec poll_at;
 	msec check_at; /* MSEC_NEVER: no check is due */
 	pid_t child;   /* 0: no check is running */
-	bool has_fault;
+	const struct id *network;
+	int status; /* of the last check */
 };
 
-struct config_watch *config_watch_open(struct node *node, const char *path, int argc, char **argv)
+static bool has_changed(struct config_watch *watch)
 {
-	struct config_watch watch = {.node = node, .path = path, .argc = argc, .argv = argv, .check_at = MSEC_NEVER};
+	bool differs = false;
 
-	return path && stat(path, &watch.seen) == 0 && S_ISREG(watch.seen.st_mode) ? memory_copy(&watch, sizeof watch) : NULL;
+	for (struct watched_file *file = watch->file; file < watch->file + FILES; file++) {
+		const struct stat before = file->seen;
+
+		if (!file->path || stat(file->path, &file->seen) != 0 || !S_ISREG(file->seen.st_mode))
+			file->seen = (struct stat){0};
+		differs |= before.st_ino != file->seen.st_ino || before.st_size != file->seen.st_size ||
+			before.st_ctim.tv_sec != file->seen.st_ctim.tv_sec ||
+			before.st_ctim.tv_nsec != file->seen.st_ctim.tv_nsec;
+	}
+	return differs;
+}
+
+struct config_watch *config_watch_open(struct node *node, const char *path, int argc, char **argv,
+	const struct bootstrap_settings *settings)
+{
+	const struct common *common = &settings->common;
+	struct stat about;
+
+	if (!path || stat(path, &about) != 0 || !S_ISREG(about.st_mode))
+		return NULL;
+	struct config_watch *watch = memory_new(sizeof *watch);
+	*watch = (struct config_watch){.node = node, .path = path, .argc = argc, .argv = argv, .check_at = MSEC_NEVER};
+	watch->network = &common->network;
+	if (common->network_file)
+		snprintf(watch->default_host_file, PATH_MAX, "%s.host", common->network_file);
+	watch->file[FILE_CONFIG].path = path;
+	watch->file[FILE_NETWORK].path = common->network_file;
+	watch->file[FILE_HOST].path = common->host_file ? common->host_file : watch->default_host_file;
+	watch->file[FILE_USERS].path = settings->users_host_file;
+	watch->file[FILE_IDENTITY].path = common->identity_path;
+	(void)has_changed(watch);
+	return watch;
 }
 
 void config_watch_close(struct config_watch *watch)
@@ -43,24 +87,16 @@ void config_watch_close(struct config_watch *watch)
 	memory_free(watch);
 }
 
-static bool has_changed(struct config_watch *watch)
+static void set_status(struct config_watch *watch, int status)
 {
-	const struct stat before = watch->seen;
+	const char *fault = status == CONFIG_OTHER_NETWORK ? OTHER_NETWORK : FAULT;
 
-	if (stat(watch->path, &watch->seen) != 0)
-		watch->seen = (struct stat){0};
-	return before.st_ino != watch->seen.st_ino || before.st_size != watch->seen.st_size ||
-		before.st_ctim.tv_sec != watch->seen.st_ctim.tv_sec || before.st_ctim.tv_nsec != watch->seen.st_ctim.tv_nsec;
-}
-
-static void set_fault(struct config_watch *watch, bool has_fault)
-{
-	if (has_fault == watch->has_fault)
+	if (status == watch->status)
 		return;
-	watch->has_fault = has_fault;
-	node_set_trouble(watch->node, "configuration", has_fault ? FAULT : NULL);
-	if (has_fault)
-		warn("'%s': " FAULT, watch->path);
+	watch->status = status;
+	node_set_trouble(watch->node, "configuration", status != EXIT_YES ? fault : NULL);
+	if (status != EXIT_YES)
+		warn("'%s': %s", watch->path, fault);
 	else
 		notice("'%s' is valid again", watch->path);
 }
@@ -75,8 +111,8 @@ static void reap(struct config_watch *watch, msec now)
 		return;
 	watch->child = 0;
 	if (ended > 0 && WIFEXITED(status))
-		set_fault(watch, WEXITSTATUS(status) != EXIT_YES);
-	if (watch->has_fault)
+		set_status(watch, WEXITSTATUS(status));
+	if (watch->status != EXIT_YES)
 		watch->check_at = msec_min(watch->check_at, now + RECHECK_EVERY);
 }
 
@@ -95,7 +131,7 @@ void config_watch_turn(struct config_watch *watch, msec now)
 	} else if (has_changed(watch)) {
 		watch->check_at = now;
 	} else if (now >= watch->check_at) {
-		watch->child = config_start_check(watch->path, watch->argc, watch->argv);
+		watch->child = config_start_check(watch->path, watch->argc, watch->argv, watch->network);
 		watch->check_at = watch->child != 0 ? MSEC_NEVER : now + RECHECK_EVERY;
 	}
 	watch->poll_at = now + (watch->child != 0 ? REAP_EVERY : POLL_EVERY);

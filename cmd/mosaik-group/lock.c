@@ -68,8 +68,8 @@ static const char *why_servers_may_exist(const struct common *common, enum lock_
 	enum host_membership membership = host_config_membership(&common->network);
 
 	if (membership == HOST_MEMBER) {
-		snprintf(text, REASON_SIZE, "'%s' names this network, so a lock needs a lock server, and none answers: "
-			"start the daemon, or name the servers in peer lines or with -p", host_config_path());
+		snprintf(text, REASON_SIZE, "'%s'%s names this network, so a lock needs a lock server, and none answers: "
+			"start the daemon, or name the servers in peer lines or with -p", host_config_path(), host_config_get()->skipped);
 		return text;
 	}
 	if (found == LOCK_SERVERS_UNREACHABLE)
@@ -78,6 +78,13 @@ static const char *why_servers_may_exist(const struct common *common, enum lock_
 		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "this host may share its locks with others, but no lock server is known: %s; "
 			"name the servers with -p, or set MOSAIK_HOST_CONFIG=/dev/null for a lock on this host only", host_config_why_hidden());
 	return NULL;
+}
+
+static enum lock_servers_found find_in_time(struct lock_request *lock, struct texts *texts)
+{
+	if (lock->deadline != MSEC_NEVER)
+		lock->common.timeout = lock_time_left(lock);
+	return lock_server_list_find(&lock->common, texts);
 }
 
 /*
@@ -90,7 +97,7 @@ static bool find_keepers(struct lock_request *lock, struct texts *texts)
 	bool is_told = false, is_enforcing = access_is_enforcing(host_access_peek(&lock->common));
 	char text[REASON_SIZE];
 
-	while (!has_servers(found = lock_server_list_find(&lock->common, texts))) {
+	while (!has_servers(found = find_in_time(lock, texts))) {
 		const char *reason = why_servers_may_exist(&lock->common, found, text);
 
 		if (!reason && (is_enforcing || lock->settings->expect > 1))
@@ -106,7 +113,7 @@ static bool find_keepers(struct lock_request *lock, struct texts *texts)
 		if (!is_told)
 			warn("still waiting: %s", reason);
 		is_told = true;
-		(void)poll(NULL, 0, LOOK_AGAIN);
+		(void)poll(NULL, 0, (int)msec_min(LOOK_AGAIN, lock_time_left(lock)));
 	}
 	lock->are_listed = found == LOCK_SERVERS_LISTED;
 	return true;

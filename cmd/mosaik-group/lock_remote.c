@@ -16,6 +16,7 @@
 #include "cmd/options/notice.h"
 #include "locks/lock_client.h"
 #include "locks/lock_list.h"
+#include "os/host.h"
 
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */
@@ -26,6 +27,7 @@
 enum search_phase {
 	SEARCH_IDLE,
 	SEARCH_ACTIVE,
+	SEARCH_NO_GROUP,   /* only servers that wait for other nodes have answered: see lock_bootstrap.h */
 	SEARCH_NO_QUORUM   /* in this search, a member had no leader or did not answer a command */
 };
 
@@ -138,7 +140,9 @@ static const char *retirement_advice(const struct lock_request *lock)
 
 static void explain(const struct remote_lock *run, const char *otherwise, char out[REASON_SIZE])
 {
-	if (run->missing[0])
+	if (run->search == SEARCH_NO_GROUP)
+		snprintf(out, REASON_SIZE, "the lock group has not started; 'mosaik status' shows what it waits for");
+	else if (run->missing[0])
 		snprintf(out, REASON_SIZE,
 			"%smore than half of the named lock servers must be in the lock group, and %s %s not%s",
 			run->search == SEARCH_NO_QUORUM ? "there is no quorum: " : "", run->missing,
@@ -186,7 +190,7 @@ static void fail_over(struct remote_lock *run)
 		now_of(run) - run->searching_since < ROUND_MAX)
 		return;
 	if (run->missing[0] && !is_running(run) && now_of(run) >= run->introduce_at) {
-		lock_server_list_introduce(&run->lock->common, &run->lock->command.signal);
+		lock_server_list_introduce(&run->lock->common, lock_time_left(run->lock), &run->lock->command.signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
 	if (run->lock_client.phase != LOCK_PHASE_RELEASING)   /* a failed release must not replace the command's status */
@@ -222,10 +226,12 @@ static void run_actions(struct remote_lock *run)
 static void remember_servers(const struct remote_lock *run, const struct client_status *status)
 {
 	const struct lock_request *lock = run->lock;
+	struct common servers = lock->common;
 
+	servers.peers = lock_quorum_counted(run->quorum);
 	if (!are_remembered(lock) || !lock_quorum_has_retired(run->quorum, status) ||
 		!lock_server_list_renew(&lock->common, status, remote_catalog(run->remote)))
-		lock_server_list_remember(&lock->common, lock->are_listed ? status : NULL);
+		lock_server_list_remember(&servers, lock->are_listed ? status : NULL);
 }
 
 /* Returns whether commands may be sent to the server that reported this status. */
@@ -266,6 +272,11 @@ static bool note_disks(struct remote_lock *run, const struct client_status *stat
 	return has_bad_disk && !status->status.health.is_estimate && status->status.health.level == HEALTH_DOWN;
 }
 
+static bool is_unstarted(const struct client_status *status)
+{
+	return id_is_zero(&status->status.lineage) || (status->member_count == 1 && is_from_observer(status));
+}
+
 static void on_status(struct remote_lock *run, const struct client_fact *fact)
 {
 	struct client_status status;
@@ -278,7 +289,9 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 	}
 	is_stalled = note_disks(run, &status);
 	if (!status.status.online || is_stalled)
-		advance_search(run, SEARCH_NO_QUORUM);
+		advance_search(run, is_unstarted(&status) ? SEARCH_NO_GROUP : SEARCH_NO_QUORUM);
+	else if (run->search == SEARCH_NO_GROUP)
+		run->search = SEARCH_ACTIVE;
 	is_trusted = accepts(run, &status) && !is_stalled;
 	if (is_trusted)
 		run->is_labelled = false;
@@ -390,15 +403,21 @@ static void on_fact(struct remote_lock *run, const struct client_fact *fact)
 
 /* ---- the command ---- */
 
+/* The host's counter may be on a full disk. That is harmless, because the lock servers also track the token. */
+static uint64_t count_token(const struct lock_request *lock, uint64_t minimum)
+{
+	uint64_t token;
+
+	return local_next_counter(&lock->common.network, minimum, &token) == OK ? token : minimum;
+}
+
 static void run_command(struct remote_lock *run)
 {
 	msec now = guardian_clock(), lease = lock_client_lease(&run->lock_client, now);
-	uint64_t above;
 
 	if (lease == 0)
 		return;
-	if (local_next_counter(&run->lock->common.network, run->lock_client.token, &above) != OK)
-		above = 0; /* harmless: the lock servers also track the token */
+	(void)count_token(run->lock, run->lock_client.token);
 	lock_start_command(run->lock, runtime_loop(remote_runtime(run->remote)), run->lock_client.token, now + lease);
 	if (is_running(run))
 		lock_client_started(&run->lock_client);
@@ -443,7 +462,8 @@ static void step(struct remote_lock *run)
 		end(run, 128 + supervisor->signal);
 	} else if (is_waiting(run) && guardian_clock() >= run->lock->deadline) {
 		report("deadline", NULL, "the lock was not acquired within the timeout");
-		end(run, EXIT_DEADLINE);
+		run->status = EXIT_DEADLINE;
+		lock_client_time_out(&run->lock_client, guardian_clock());
 	} else {
 		run_command(run);
 	}
@@ -475,7 +495,7 @@ static void open_client(struct remote_lock *run)
 	lock_client_init(&run->lock_client, guardian_clock(),
 		&(struct lock_client_options){.name = bytes_of(run->lock->id.byte, sizeof run->lock->id.byte),
 			.owner = lock_identity_new_owner(&run->lock->common),
-			.token = lock_next_token(run->lock),
+			.token = count_token(run->lock, (uint64_t)host_wall()),
 			.grace = run->lock->settings->grace,
 			.is_try = run->lock->settings->try});
 	run->remote = find_server(run->lock, !run->lock->settings->try, (struct client_request){.kind = REQUEST_STATUS});
@@ -494,7 +514,7 @@ int lock_remote_run(struct lock_request *lock)
 
 	notice_never_block();
 	if (lock->deadline != MSEC_NEVER)
-		lock->common.timeout = msec_max(lock->deadline - guardian_clock(), 1);
+		lock->common.timeout = lock_time_left(lock);
 	open_client(&run);
 	do {
 		while (remote_take(run.remote, &fact))

@@ -40,7 +40,7 @@ daemon() {
 	kill -KILL "$server"
 	status_of "$server"
 	run -64 mosaik-node recover --data data
-	[[ $output != *waiting* ]]
+	[[ $output != *waiting* && $output == *'no other node answered'* ]]
 	before=$output
 	run -124 timeout 3 mosaik-node recover --data data --from-survivors
 	run -64 mosaik-node recover --data data
@@ -53,6 +53,19 @@ daemon() {
 	queue
 	background mosaik-pqueue work jobs -w "$(scaled 30)" -- sh -c 'cat >result'
 	eventually grep payload result
+}
+
+@test "a replica that still runs without a quorum causes a warning" {
+	for n in 1 2 3; do
+		ready mosaik-bootstrap --data $n --serve 'map m --lan --expect 3' >/dev/null 2>$n.err
+		pids[n]=$pid
+	done
+	mosaik-map put m k v -w "$(scaled 30)"
+	for n in 1 2; do
+		kill "${pids[n]}"
+		status_of "${pids[n]}"
+	done
+	eventually eval 'mosaik-node recover --data 1 2>&1 | grep "still runs on other hosts"'
 }
 
 @test "a directory without data is an error" {

@@ -274,7 +274,7 @@ static bool note_disks(struct remote_lock *run, const struct client_status *stat
 
 static bool is_unstarted(const struct client_status *status)
 {
-	return id_is_zero(&status->status.lineage) || (status->member_count == 1 && is_from_observer(status));
+	return id_is_zero(&status->status.lineage) || (status->member_count == 1 && lock_quorum_is_from_observer(status));
 }
 
 static void on_status(struct remote_lock *run, const struct client_fact *fact)

@@ -191,7 +191,9 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 		consume->awaits_lost_until = 0;
 	refusals_forget(&consume->refusals, &fact->peer);
 	note_producer(source_of(consume, fact->consumer), &fact->peer);
-	if (fact->is_older) {
+	if (fact->is_older && !id_is_zero(&fact->replica)) {
+		note_data_error(consume, "the stream was recovered or restored");
+	} else if (fact->is_older) {
 		consume->data_error = "a producer was restored from an older copy of its data";
 		/* Its later records are gone, and their offsets will be reused. */
 		warn("producer %s was restored from an older copy of its data: some records"

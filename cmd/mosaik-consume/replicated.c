@@ -23,6 +23,13 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		settings->from.kind == ORIGIN_RECORD && fact->sequence < settings->from.value)
 		warn("stream '%s' ends before offset %" PRIu64 ": starting at %" PRIu64, source->name, settings->from.value,
 			fact->sequence);
+	if (fact->is_older && consume->worker.is_on)
+		warn("stream '%s' was recovered or restored, and may have lost records that this member has read",
+			source->name);
+	else if (fact->is_older)
+		warn("stream '%s' was recovered or restored: its records from offset %" PRIu64
+		     " on may differ from those that were read",
+			source->name, fact->sequence);
 	consume->last_record_at = runtime_now(consume->session.runtime);
 	source->leader = LEADER_CONNECTED;
 }

@@ -218,7 +218,9 @@ open_publisher() { # [OPTION...]
 	grep 'recovered or restored at offset 1' publisher.err
 	eventually prints "kept lost new" cat plain
 	run -65 --separate-stderr read_all --from "$old_run:2"
-	[[ $output == new && $stderr == *restored* ]]
+	[[ $output == new && $stderr == *"stream 'orders' was recovered or restored"*"offset 1 "* ]]
+	run -65 --separate-stderr read_all --from "$old_run:2" --strict
+	[ -z "$output" ]
 }
 
 @test "options and producers that do not fit a replicated stream are refused" {

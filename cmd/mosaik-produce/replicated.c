@@ -34,7 +34,7 @@ struct publication {
 	msec stop_at; /* from -W or a signal */
 	msec warned_of; /* the start of the last outage that got a warning */
 	msec full_quiet_until;
-	uint64_t losses; /* that were reported */
+	uint64_t losses, damaged; /* that were reported */
 };
 
 /* ---- input ---- */
@@ -139,6 +139,10 @@ static void print_warnings(struct publication *self, msec now)
 			", so records that were confirmed to this publisher may be lost; continuing",
 			self->stream, appender->run_first);
 	self->losses = appender->losses;
+	if (self->damaged < self->forwarder.damaged)
+		report("damaged", NULL, "%" PRIu64 " unconfirmed records in '%s' are unreadable and are skipped",
+			self->forwarder.damaged - self->damaged, self->settings->data);
+	self->damaged = self->forwarder.damaged;
 	if ((appender->is_full || self->admission.spool.lacks_space) && now >= self->full_quiet_until) {
 		warn("stream '%s': %s; waiting for space", self->stream,
 			appender->is_full ? "the disks of its replicas are full" : "the disk of the spool is full");
@@ -233,6 +237,32 @@ static bool is_over(const struct publication *self, msec now)
 
 /* ---- opening and closing ---- */
 
+/* Each network has its own journal, so the records for another one would stay behind unnoticed. */
+static void check_network(const struct produce_settings *settings, const char *stream)
+{
+	struct journal_label label = spool_label(settings, stream);
+	enum network_match match = network_match_of(journal_label_find_uses(&label));
+
+	if (match == NETWORK_MISMATCHES)
+		fail(EXIT_CONFIG, "other-network", NULL,
+			"'%s' is the spool of stream '%s' on another network; "
+			"give that network's secret, or use another directory",
+			settings->data, stream);
+	if (match == NETWORK_DOUBTFUL)
+		warn("'%s' also has stream '%s' for another network; those records are not sent", settings->data, stream);
+}
+
+/* Damage matters only in unconfirmed records, which the forwarder counts when it reads them. */
+static void on_journal_notice(const struct journal_notice *notice)
+{
+	if (notice->kind == JOURNAL_OFFSETS_LOST)
+		warn("'%s' is damaged or missing, so it is unknown which records were published", notice->file);
+	else if (notice->kind == JOURNAL_DAMAGED && notice->first != UINT64_MAX)
+		warn("'%s' is damaged or missing", notice->file);
+	else
+		messages_on_journal(notice);
+}
+
 static void open_forwarder(struct publication *self, msec now)
 {
 	const struct produce_settings *settings = self->settings;
@@ -258,6 +288,7 @@ static void open_forwarder(struct publication *self, msec now)
 			.runs = found.runs,
 			.offsets = found.offsets};
 		self->admission.spool = (struct spool){.ops = &journal_spool_ops, .journal = &self->files};
+		self->files.on_notice = on_journal_notice;
 		options.spool = &self->admission.spool;
 	}
 	forwarder_init(&self->forwarder, now, &options);
@@ -337,6 +368,8 @@ int replicated_run(const struct produce_settings *settings, const char *stream)
 		.waiting = settings->data ? WAITS_FOR_GROUP : WAITS_FOR_FAILOVER,
 		.is_brief = settings->message && !settings->data};
 
+	if (settings->data)
+		check_network(settings, stream);
 	self.common.rules = settings->tickets;
 	self.common.has_timeout = true; /* the loop below ends the wait for a leader */
 	self.remote = settings->data ? remote_start(&wanted) : remote_find(&wanted);

@@ -157,7 +157,8 @@ static void queue_part(struct forwarder *forwarder, msec now, const struct suppl
 {
 	uint64_t end = part->sequence + part->count;
 
-	if (part->blob == NULL) { /* the journal reports the damage */
+	if (part->blob == NULL) {
+		forwarder->damaged += end - u64_min(forwarder->queued, end);
 		forwarder->queued = u64_max(forwarder->queued, end);
 		return;
 	}
@@ -251,7 +252,7 @@ void forwarder_turn(struct forwarder *forwarder, msec now)
 	if (state_of(spool).is_importing)
 		(void)spool->ops->import(spool->journal);
 	while (spool->ops->next_damage(spool->journal, &first, &count))
-		spool->has_damage |= count > 0;
+		spool->has_damage |= count > 0 && first == UINT64_MAX; /* in the inbox */
 }
 
 msec forwarder_deadline(const struct forwarder *forwarder, msec now)
@@ -309,7 +310,7 @@ struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, 
 		outcome.verdict = FORWARDED_UNSTORED;
 	else if (fault == FORWARDER_REJECTED)
 		outcome.verdict = FORWARDED_MALFORMED;
-	else if (fault == FORWARDER_TOO_LONG || (spool != NULL && spool->has_damage))
+	else if (fault == FORWARDER_TOO_LONG || forwarder->damaged > 0 || (spool != NULL && spool->has_damage))
 		outcome.verdict = FORWARDED_BAD_DATA;
 	else if (fault == FORWARDER_NEEDS_RESEND || forwarder->appender.losses > 0 ||
 		(spool != NULL ? !is_complete : !is_done && outcome.confirmed + outcome.unknown > 0))

@@ -48,6 +48,7 @@ struct forwarder {
 	uint64_t synced; /* the offset of the next batch that the journal reports */
 	uint64_t sending_version; /* of the offsets that allow sending; 0: they were not put */
 	uint64_t skipped; /* records that were too long */
+	uint64_t damaged; /* unconfirmed records that the journal could not read */
 	bool is_reading;
 };
 

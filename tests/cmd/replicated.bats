@@ -82,6 +82,7 @@ open_publisher() { # [OPTION...]
 @test "a spool accepts records offline, and its restored copy repeats none" {
 	run -69 --separate-stderr mosaik-produce --replicated --data spool -w 0 orders < <(seq 3)
 	[[ $stderr == *"0 records were confirmed, and 3 stay in 'spool'"* ]]
+	run -78 publish --data spool -n another </dev/null
 	cp -a spool copy
 	mosaik-produce --replicated --data spool --enqueue -m 4 orders
 	replica 1
@@ -98,7 +99,7 @@ open_publisher() { # [OPTION...]
 	replica 1
 	for _ in 1 2; do
 		run -124 publish --data spool </dev/null
-		[[ $output == *--resend* ]]
+		[[ $output == *--resend* && $output != *deadline* && $output != *--keep* ]]
 	done
 	publish --data spool --resend </dev/null
 	prints one read_all
@@ -112,6 +113,18 @@ open_publisher() { # [OPTION...]
 	run -78 publish --data used </dev/null
 	publish --data unused </dev/null
 	prints one read_all
+}
+
+@test "damage in a spool is an error only if the records are unconfirmed" {
+	run -69 mosaik-produce --replicated --data spool -w 0 -m one orders
+	cp -a spool unsent
+	replica 1
+	publish --data spool </dev/null
+	rm {spool,unsent}/*/00000000000000000000
+	publish --data spool -m two
+	run -65 publish --data unsent -m three
+	[[ $output == *"1 unconfirmed records"* ]]
+	prints "one two three" read_all
 }
 
 @test "--file publishes each line once across a crash" {

@@ -4,7 +4,9 @@
 #include <inttypes.h>
 
 #include "cmd/session/refusal.h"
+#include "node/delivery.h"
 
+#define HAS_ONE_SOURCE "is replicated and has one source, so --producer and --min-producers do not apply"
 #define ELECTION_WITHIN 5000 /* msec without a leader before the warning */
 
 static void refuse_option(struct consume *consume, const struct consume_source *source, const char *why)
@@ -19,6 +21,8 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 
 	if (settings->end && settings->to.kind == LIMIT_NONE)
 		refuse_option(consume, source, "is replicated and never ends: use --to end or --idle DUR instead of -e");
+	else if (settings->producers.count > 0 || (settings->min_producers > 1 && consume->source_count == 1))
+		refuse_option(consume, source, HAS_ONE_SOURCE);
 	if (!source->has_producer && !consume->worker.is_on && settings->from_run == 0 &&
 		settings->from.kind == ORIGIN_RECORD && fact->sequence < settings->from.value)
 		warn("stream '%s' ends before offset %" PRIu64 ": starting at %" PRIu64, source->name, settings->from.value,
@@ -110,6 +114,16 @@ static msec warns_at(const struct consume_source *source)
 	return source->leader == LEADER_LOST ? source->leader_lost_at + ELECTION_WITHIN : MSEC_NEVER;
 }
 
+/* --producer may hide all replicas from the consumer. With a host file, their entries alone prove nothing. */
+static bool hides_replicas(const struct consume *consume, const struct consume_source *source)
+{
+	struct id stream;
+
+	return consume->settings.producers.count > 0 && !source->has_producer && node_access(consume_node(consume)) == NULL &&
+		id_from_text(source->name, &stream) == OK &&
+		replica_note_is_listed(node_catalog(consume_node(consume)), &stream);
+}
+
 void replicated_turn(struct consume *consume, msec now)
 {
 	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
@@ -122,7 +136,9 @@ void replicated_turn(struct consume *consume, msec now)
 			source->leader = LEADER_LOST;
 			source->leader_lost_at = now;
 		}
-		if (now >= fails_at(consume, source)) {
+		if (hides_replicas(consume, source)) {
+			refuse_option(consume, source, HAS_ONE_SOURCE);
+		} else if (now >= fails_at(consume, source)) {
 			report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", source->name);
 			consume_finish(consume, EXIT_UNAVAILABLE);
 		} else if (now >= warns_at(source)) {

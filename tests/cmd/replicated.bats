@@ -246,6 +246,8 @@ open_publisher() { # [OPTION...]
 	run -78 mosaik-produce -m plain orders
 	[[ $output == *"use --replicated"* ]]
 	run -64 mosaik-consume -e orders
+	run -64 read_all --min-producers 2
+	run -64 read_all --producer "$(printf '%064d' 1)"
 	run -64 mosaik-consume --reply orders -- cat
 }
 

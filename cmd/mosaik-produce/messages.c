@@ -9,7 +9,6 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/rules.h"
 #include "runtime/runtime_recovery.h"
-#include "streams/abandoned.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
 #define HINT_SIZE 512

@@ -2,7 +2,6 @@
 #include "publisher/spool.h"
 
 #include "base/check.h"
-#include "streams/abandoned.h"
 #include "streams/rewind.h"
 
 #define MAINTAIN_EVERY 500          /* msec; a crash must lose at most a second of acknowledgements, including the sync */

@@ -9,6 +9,7 @@
 
 #include "node/node.h"
 #include "publisher/spool_journal.h"
+#include "streams/abandoned.h"
 
 /* The phase only advances. */
 enum spool_phase {

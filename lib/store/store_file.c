@@ -324,16 +324,12 @@ static bool is_for_room(const struct store_file *file, int error)
 	return error == ENOSPC || error == EDQUOT || (error == EIO && disk_is_full(file->directory));
 }
 
-static int inode_of(const char *directory, ino_t *out)
+static int inode_of(const char *directory, struct file_inode *out)
 {
 	char path[PATH_MAX];
-	struct file_inode inode = {0};
 	int error = directory_join(directory, STORE_DATA, path);
 
-	if (error == 0)
-		error = file_inode_at(AT_FDCWD, path, &inode);
-	*out = inode.number;
-	return error;
+	return error == 0 ? file_inode_at(AT_FDCWD, path, out) : error;
 }
 
 /* cp(1) overwrites a file in place, so a restored copy has the same inode. */
@@ -350,13 +346,15 @@ static bool was_rewound(const struct store_file *file)
 /* Writes to a removed or overwritten file succeed, but the next start would not find them. */
 int store_file_check_in_place(const struct store_file *file)
 {
-	ino_t inode = 0;
+	struct file_inode inode = {0};
 	int error = inode_of(file->directory, &inode);
 
 	if (error != 0)
 		return error;
-	if (file->env && inode != file->inode)
+	if (file->env && inode.number != file->inode)
 		return ENOENT;
+	if (file->env && inode.size < file->size)
+		return ESTALE;   /* reading a mapped page beyond the end would raise SIGBUS */
 	return was_rewound(file) ? ESTALE : 0;
 }
 
@@ -415,6 +413,7 @@ static void release_pages_if_due(struct store_file *file, struct persist *const 
 static int write_or_grow(struct store_file *file, struct persist *const *request, size_t count, uint64_t salt)
 {
 	int error = write_all(file, request, count, salt);
+	struct file_inode inode = {0};
 
 	while (error == MDB_MAP_FULL) {
 		error = grow(file);
@@ -422,6 +421,8 @@ static int write_or_grow(struct store_file *file, struct persist *const *request
 			error = write_all(file, request, count, salt);
 	}
 	if (error == 0) {
+		if (inode_of(file->directory, &inode) == 0 && inode.size > file->size)
+			file->size = inode.size;
 		file->is_in_doubt = false;
 		release_pages_if_due(file, request, count);
 	}
@@ -560,6 +561,7 @@ static int store_file_open_at(const char *path, struct store_file *out)
 int store_file_open(const char *directory, struct store_file *out)
 {
 	char path[PATH_MAX], copy[PATH_MAX];
+	struct file_inode inode = {0};
 	int error;
 
 	if (snprintf(copy, sizeof copy, "%s/" STORE_COPY, directory) >= (int)sizeof copy)
@@ -570,7 +572,9 @@ int store_file_open(const char *directory, struct store_file *out)
 	if (error != 0)
 		return error;
 	out->directory = memory_copy_text(directory);
-	error = inode_of(directory, &out->inode);
+	error = inode_of(directory, &inode);
+	out->inode = inode.number;
+	out->size = inode.size;
 	if (error == 0)
 		error = store_find_recent(out);
 	if (error != 0)

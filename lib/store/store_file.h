@@ -32,6 +32,7 @@ struct store_file {
 	size_t map_size;
 	char *directory;
 	ino_t inode;                     /* of LMDB's file */
+	off_t size;                      /* of that file after the last transaction; LMDB never shortens it */
 	uint64_t salt;                   /* of the owner's record; 0: it has none */
 	uint64_t needs;                  /* of the owner's record */
 	struct store_wal wal;
@@ -48,7 +49,8 @@ bool store_file_is_damage(int error);
 
 int store_file_open(const char *directory, struct store_file *out);   /* the directory must exist */
 void store_file_close(struct store_file *file);
-/* Returns 0, or the error of the next write: ENOENT if LMDB's file was removed or replaced, ESTALE if it was overwritten. */
+/* Returns 0, or the error of the next write: ENOENT if LMDB's file was removed or replaced, ESTALE if it was overwritten
+ * or truncated. */
 int store_file_check_in_place(const struct store_file *file);
 /* Makes every later store_file_open set is_wal_lost, until a write accepts the loss. */
 void store_file_mark_overwritten(const struct store_file *file);

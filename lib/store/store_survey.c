@@ -92,9 +92,11 @@ bool store_survey_check(const char *directory, const struct id *group, const str
 	*rival = (struct store_rival){.kind = STORE_NO_RIVAL, .group = *group};
 	if (label->value[STORE_LABEL_KIND][0] == '\0')
 		return true;
+	/* Without a key file, the name determines the id. Another name then means a damaged label, which the open replaces. */
 	if (!store_survey_may_have_history(directory, group))
 		find_conflict(directory, group, label, rival);
-	else if (read_label(directory, group, &rival->label) && !store_label_same_name(&rival->label, label))
+	else if (label->value[STORE_LABEL_KEY][0] != '\0' && read_label(directory, group, &rival->label) &&
+		!store_label_same_name(&rival->label, label))
 		rival->kind = STORE_OTHER_NAME;
 	return rival->kind == STORE_NO_RIVAL || rival->kind == STORE_OTHER_NETWORK;
 }

@@ -46,3 +46,23 @@ refuses_after_overwrite() {
 	eventually grep -q 'error.damaged' a.err
 	[ "$(mosaik-map get bank second -w "$(scaled 20)")" = 2 ]
 }
+
+@test "a member reports a truncated data file instead of crashing" {
+	replicas map bank a -- --data d
+	mosaik-map put bank first 1
+	truncate -s 0 d/*/data.mdb
+	run ! mosaik-map put bank second 2
+	status_of "$pid_a"
+	[ "$exit_status" = 74 ]
+	grep -qF 'error[storage]' a.err
+}
+
+@test "a damaged label of a store without a key file is replaced" {
+	replicas map bank a -- --data d
+	mosaik-map put bank first 1
+	crash a
+	sed -i s/bank/bXnk/ d/*/label
+	replicas map bank a -- --data d
+	[ "$(mosaik-map get bank first)" = 1 ]
+	grep -qx 'name bank' d/*/label
+}

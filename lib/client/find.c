@@ -15,7 +15,15 @@
 #define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
 /* The member with the highest sum is preferred. */
-enum { RANK_ANY = 1, RANK_THIS_HOST = 2, RANK_NEAREST = 4, RANK_CURRENT = 8, RANK_CHOSEN = 16, RANK_MACHINE = 32 };
+enum {
+	RANK_ANY = 1,
+	RANK_THIS_HOST = 2,
+	RANK_NEAREST = 4,
+	RANK_STAMPS = 8,
+	RANK_CURRENT = 16,
+	RANK_CHOSEN = 32,
+	RANK_MACHINE = 64
+};
 
 struct find_search {
 	const struct find_query *query;
@@ -115,6 +123,7 @@ static void consider(struct find_search *search, const struct card *card, const 
 		rank |= query->is_nearest_chosen ? RANK_CHOSEN : RANK_NEAREST;
 	/* A member of an older version may be excluded from its group. */
 	rank |= (card->skills & SKILL_HISTORIES) != 0 ? RANK_CURRENT : 0;
+	rank |= (card->skills & SKILL_JOB_STAMPS) != 0 && strcmp(query->kind, "pqueue") == 0 ? RANK_STAMPS : 0;
 	/* The check reads a file, so skip it for a member that cannot be the best. */
 	if ((rank | RANK_THIS_HOST) > group->rank && query->is_on_this_host &&
 		query->is_on_this_host(query->network, &card->peer))

@@ -23,6 +23,7 @@ struct overview_node {
 	char host[ENTRY_HOST_MAX + 1];      /* empty: not published */
 	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
 	bool is_daemon, is_replica, is_lock_server, is_producer;
+	uint64_t skills; /* enum skill */
 	enum survey_answer answer;
 	char **fault;
 	size_t faults, fault_capacity;

@@ -377,6 +377,15 @@ static bool is_impaired_voter(const struct overview_store *store, const struct i
 	return false;
 }
 
+/* Whether the replica is too old for features that the store's other replicas use. */
+static bool may_be_excluded(const struct overview_store *store, const struct overview_replica *replica)
+{
+	if (replica->report.status.health.is_estimate)
+		return !store->status.health.is_estimate;
+	return bytes_equal(overview_store_name(store).kind, bytes_of_text("pqueue")) &&
+		(store->source->node->skills & ~replica->node->skills & SKILL_JOB_STAMPS) != 0;
+}
+
 /* Returns the number of voters that are not up and that the store's source has named. */
 static size_t find_impaired(struct judgement *judgement, const struct overview_store *store)
 {
@@ -400,8 +409,7 @@ static size_t find_impaired(struct judgement *judgement, const struct overview_s
 			node.condition = replica->report.status.health.own;
 		if (replica->has_report && !replica->report.status.online && !store->is_split &&
 			!is_impaired_voter(store, &node.peer))
-			impair(judgement, store, &node)->is_older |= replica->report.status.health.is_estimate &&
-				!store->status.health.is_estimate;
+			impair(judgement, store, &node)->is_older |= may_be_excluded(store, replica);
 	}
 	return named;
 }

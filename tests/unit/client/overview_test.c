@@ -17,10 +17,11 @@ struct network {
 		bool is_silent, is_unlisted, is_truncated, serves_nothing;
 		enum member_condition condition;   /* as all hosts report it */
 		const char *fault;
-		uint64_t expect;
+		uint64_t expect, skills;
 		const char *keys; /* one letter for each issuer key; NULL: none */
 		struct report_group report;   /* for both groups */
 	} host[HOSTS];
+	const char *listed; /* replaces CONF; may be NULL */
 	bool has_frozen_consumer;
 	char *required[2];
 	struct overview overview;
@@ -72,7 +73,8 @@ static void add_card(struct network *network, unsigned n)
 		struct id group = fake_id(groups[i]);
 
 		id_set_add(&card.groups, &group);
-		card_set_name(&card, &group, groups[i]);
+		card_set_name(&card, &group, i == 0 && network->listed ? network->listed : groups[i]);
+		card.skills = network->host[n].skills;
 		card_set_host(&card, hosts[n]);
 	}
 	overview_add_node(&network->overview, &card);
@@ -564,9 +566,23 @@ static void fewer_voters_than_any_replica_expects_are_noted(void **state)
 	}
 }
 
+static void a_queue_replica_without_stamps_is_reported_as_older(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].skills = network.host[2].skills = SKILL_JOB_STAMPS;
+	network.host[1].report.status = (struct group_status){0};
+	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
+	network.listed = "pqueue conf i64:str:str";
+	judge(&network, OVERVIEW_DEGRADED, "older-member ");
+	overview_fini(&network.overview);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_queue_replica_without_stamps_is_reported_as_older),
 		cmocka_unit_test(a_healthy_network_has_figures_and_no_problem),
 		cmocka_unit_test(a_dead_host_is_one_problem_and_keeps_its_name),
 		cmocka_unit_test(older_versions_cannot_count_frozen_voters),

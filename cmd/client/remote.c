@@ -7,6 +7,7 @@
 #include "cmd/client/remote.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,7 @@
 #include "local/local.h"
 
 #define HINTS 4    /* further faults that are printed */
+#define STALLED "; the leader cannot commit, for example because disks are full; run 'mosaik status'"
 
 struct remote {
 	struct remote_wanted wanted;
@@ -33,6 +35,8 @@ struct remote {
 	struct queue events;    /* struct client_fact: those that arrived during remote_ask */
 	struct group_call call; /* of the last remote_ask */
 	unsigned breaks;        /* of the session's trail that were reported */
+	uint64_t stored_until;  /* see remote_note_stored */
+	uint64_t lost_until;    /* stored_until at the last break */
 	bool is_idempotent;     /* see remote_set_idempotent */
 	bool has_more_keys;     /* a wrong key is no error yet */
 	bool has_reported;      /* the reason for the cancellation was printed */
@@ -211,8 +215,8 @@ static int report_failure(const struct remote *remote, enum error reason, const 
 		report("deadline", NULL, "%s '%s' did not answer in time", kind, name);
 		return EXIT_DEADLINE;
 	case ERROR_INDETERMINATE:
-		report("indeterminate", NULL, "%s '%s': the outcome is unknown; the write may or may not have been applied",
-			kind, name);
+		report("indeterminate", NULL, "%s '%s': the outcome is unknown; the write may or may not have been applied%s",
+			kind, name, remote->client.stalled_at != 0 ? STALLED : "");
 		return EXIT_DEADLINE;
 	case ERROR_MALFORMED:
 		report("malformed", NULL, "%s '%s' rejected the request as malformed", kind, name);
@@ -430,15 +434,36 @@ static void run_action(struct remote *remote)
 	}
 }
 
+static void report_replaced(const struct remote *remote, const char *ending)
+{
+	char lines[64] = "";
+
+	if (remote->stored_until > 0)
+		snprintf(lines, sizeof lines, " (lines 1 to %" PRIu64 ")", remote->stored_until);
+	report("indeterminate", NULL,
+		"the history of %s '%s' was replaced, so the earlier writes of this command%s may be lost%s",
+		remote->wanted.kind, remote->wanted.name, lines, ending);
+}
+
 /* Only bulk writers depend on their earlier writes. They continue, because their input may never end. */
 static void report_breaks(struct remote *remote)
 {
 	if (remote->wanted.waiting != WAITS_WHILE_RESPONSIVE || remote->breaks == remote->client.session.trail.breaks)
 		return;
 	remote->breaks = remote->client.session.trail.breaks;
-	report("indeterminate", NULL,
-		"the history of %s '%s' was replaced, so the earlier writes of this command may be lost; continuing",
-		remote->wanted.kind, remote->wanted.name);
+	remote->lost_until = remote->stored_until;
+	report_replaced(remote, "; continuing");
+}
+
+void remote_note_stored(struct remote *remote, uint64_t line)
+{
+	report_breaks(remote);
+	remote->stored_until = line;
+}
+
+uint64_t remote_lost_until(const struct remote *remote)
+{
+	return remote->client.session.trail.is_missing ? remote->stored_until : remote->lost_until;
 }
 
 /* Feeds the machine until it returns a fact for the caller, or the call is done. */
@@ -664,6 +689,11 @@ void remote_require(struct remote *remote, uint64_t skills)
 
 bool remote_check_capability(struct remote *remote, uint64_t skill)
 {
+	/* Such a member checks the others itself, and knows whether the queue has already excluded the older ones. */
+	if (skill == SKILL_JOB_STAMPS && remote_member_has(remote, skill)) {
+		remote_require(remote, skill);
+		return true;
+	}
 	if (remote_has_capabilities(remote, skill))
 		return true;
 	(void)remote_outcome(remote, ERROR_OLDER_MEMBER);
@@ -801,6 +831,10 @@ int remote_free(struct remote *remote, int status)
 	struct client_fact fact;
 
 	report_breaks(remote);
+	if (remote->wanted.waiting == WAITS_WHILE_RESPONSIVE && remote->client.session.trail.is_missing) {
+		report_replaced(remote, "");
+		remote->breaks++;
+	}
 	if (status == EXIT_YES && remote->breaks > 0)
 		status = EXIT_DEADLINE;
 	group_client_fini(&remote->client);

@@ -105,6 +105,10 @@ int remote_outcome(const struct remote *remote, enum error reason);
  * is safe to repeat, if is_idempotent, and otherwise EXIT_DEADLINE.
  */
 int remote_partial_outcome(struct remote *remote, enum error reason, bool is_idempotent);
+/* For a bulk writer, after each applied write: its input is now stored up to this line or record, counted from 1. */
+void remote_note_stored(struct remote *remote, uint64_t line);
+/* Returns the last of those lines that a replaced history may have lost, or 0. */
+uint64_t remote_lost_until(const struct remote *remote);
 /* Like remote_outcome, for a malformed response. */
 int remote_malformed(void);
 

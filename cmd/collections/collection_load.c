@@ -287,6 +287,7 @@ static void count_jobs(struct loader *loader, uint64_t sent, const struct result
 	(void)pqueue_report_read(result, &pushed);
 	if (pushed.stored + pushed.skipped < sent)
 		loader->refused += sent - pushed.stored - pushed.skipped;
+	job_report_refusals(&loader->shape, result);
 	if (!job_report_evictions(&loader->shape, result) && !loader->has_unnamed_evictions) {
 		loader->has_unnamed_evictions = true;
 		job_report_unknown_evictions();
@@ -317,6 +318,7 @@ static enum error check_result(struct loader *loader, const struct client_fact *
 		stop_reading(loader, EXIT_DATA);
 		return ERROR_BAD_TEXT;
 	}
+	remote_note_stored(loader->remote, batch->range.last);
 	if (pushes)
 		count_jobs(loader, batch->entries, &result);
 	return OK;
@@ -381,12 +383,17 @@ static void report_progress(const struct loader *loader)
 	struct queue ranges = {0};
 	struct write_range range;
 	struct buffer text = {0};
-	bool is_prefix = true;   /* the stored lines are exactly the first ones */
+	uint64_t lost = remote_lost_until(loader->remote);
+	bool is_prefix = lost == 0;   /* the stored lines are exactly the first ones */
 
+	if (lost > 0)
+		put_range(loader, &(struct write_range){1, lost, WRITE_UNKNOWN}, &text);
 	write_pipeline_ranges(&loader->pipeline, &ranges);
 	while (queue_take(&ranges, &range, sizeof range) && !(range.outcome == WRITE_REFUSED && queue_is_empty(&ranges))) {
 		is_prefix &= range.outcome == WRITE_STORED;
-		put_range(loader, &range, &text);
+		range.first = range.first > lost ? range.first : lost + 1;
+		if (range.first <= range.last)
+			put_range(loader, &range, &text);
 	}
 	queue_fini(&ranges);
 	if (!is_prefix)

@@ -317,6 +317,8 @@ static int update(struct updater *updater)
 		collection_put_version(updater->version, &output);
 	if (output.size > 0)
 		status = collection_print(&output);
+	if (output.size > 0 && status != EXIT_YES && !invocation->settings->print_version)
+		warn("'%s' changed the store, but its result could not be printed", invocation->verb);
 	buffer_fini(&after);
 	buffer_fini(&output);
 	return status;

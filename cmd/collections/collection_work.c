@@ -115,12 +115,28 @@ static void supervise(struct work *work, struct job_slot *slot, struct lease_sup
 
 /* ---- requests ---- */
 
+static const char *cause_of(enum error reason)
+{
+	switch ((int)reason) {
+	case ERROR_NOT_ALLOWED:
+		return "the replica is read-only or is being drained";
+	case ERROR_GRACEFUL:
+		return "the replica is stopping";
+	case ERROR_INDETERMINATE:
+		return "the replica did not answer";
+	case ERROR_NOT_LEADER:
+		return "it has no leader";
+	default:
+		return error_name(reason);
+	}
+}
+
 static void on_answer(struct work *work, const struct client_fact *fact)
 {
 	if (fact->reason == ERROR_OLDER_MEMBER || fact->reason == ERROR_BUSY)
 		return;
 	if (fact->reason != OK && work->refusal == OK)
-		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, error_name(fact->reason));
+		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, cause_of(fact->reason));
 	work->refusal = fact->reason;
 	if (fact->reason != OK)
 		(void)remote_retry(work->remote, fact->reason);

@@ -4,6 +4,7 @@
  * Only one batch is in flight, so that no line is added after one that the full queue has refused.
  */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "cmd/collections/job_report.h"
 #include "cmd/collections/subcommands.h"
@@ -49,6 +50,7 @@ static int on_result(struct job_adder *adder, struct bytes answer)
 		verb_show_new_key(&call, added.first_serial + i, &keys);
 		adder->added_until = adder->line_of[i];
 	}
+	remote_note_stored(adder->remote, adder->added_until);
 	status = collection_print_page(adder->remote, &keys);
 	buffer_fini(&keys);
 	if (status != EXIT_YES || added.stored == adder->jobs)
@@ -168,11 +170,18 @@ static int add_all(struct job_adder *adder)
 
 static void report_progress(const struct job_adder *adder)
 {
+	uint64_t lost = remote_lost_until(adder->remote);
+	char caveat[64] = "";
+
+	if (lost > 0)
+		snprintf(caveat, sizeof caveat, ", but lines 1 to %" PRIu64 " may be lost", lost);
 	if (adder->unknown_until > 0)
-		report("stopped", NULL, "lines %" PRIu64 " to %" PRIu64 " may or may not have been added%s; no later line was",
-			adder->added_until + 1, adder->unknown_until, adder->added_until > 0 ? "; the earlier lines were" : "");
+		report("stopped", NULL,
+			"lines %" PRIu64 " to %" PRIu64 " may or may not have been added%s%s; no later line was",
+			adder->added_until + 1, adder->unknown_until, adder->added_until > 0 ? "; the earlier lines were" : "",
+			caveat);
 	else if (adder->added_until > 0)
-		report("stopped", NULL, "lines 1 to %" PRIu64 " were added; no later line was", adder->added_until);
+		report("stopped", NULL, "lines 1 to %" PRIu64 " were added%s; no later line was", adder->added_until, caveat);
 	else
 		report("stopped", NULL, "no line was added");
 }

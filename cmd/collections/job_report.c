@@ -11,14 +11,14 @@
 #include "collections/sequence.h"
 
 /* A key that the report has truncated may not be valid for its type. */
-static void warn_of_eviction(enum type type, struct bytes key)
+static void warn_of_job(const char *fate, enum type type, struct bytes key)
 {
 	char shown[VALUES_SHOWN_SIZE];
 	struct buffer text = {0};
 
 	type_print(type_holds(type, key) ? type : TYPE_BYTES, key, &text);
 	values_quote(buffer_bytes(&text), shown);
-	warn("the queue is full: evicted job '%s'", shown);
+	warn("the queue is full: %s job '%s'", fate, shown);
 	buffer_fini(&text);
 }
 
@@ -30,16 +30,27 @@ bool job_report_evictions(const struct collection_shape *shape, const struct res
 	if (shape->capacity == 0 || result->outcome != OUTCOME_DONE || result->count == 0)
 		return true;
 	if (result->values == PARTS) {   /* the plain result of pqueue_push */
-		warn_of_eviction(shape->type[PART_KEY], result->value[PART_KEY]);
+		warn_of_job("evicted", shape->type[PART_KEY], result->value[PART_KEY]);
 		return true;
 	}
 	if (!pqueue_report_read(result, &report))
 		return false;
 	for (; report.evicted > 0 && sequence_next(&report.names, &key); report.evicted--)
-		warn_of_eviction(shape->type[PART_KEY], key);
+		warn_of_job("evicted", shape->type[PART_KEY], key);
 	if (report.evicted > 0)
 		warn("the queue is full: evicted %" PRIu64 " more jobs", report.evicted);
 	return true;
+}
+
+void job_report_refusals(const struct collection_shape *shape, const struct result *result)
+{
+	struct pqueue_report report = {0};
+	struct bytes key;
+
+	(void)pqueue_report_read(result, &report);
+	for (uint64_t i = 0; sequence_next(&report.names, &key); i++)
+		if (i >= report.evicted)
+			warn_of_job("refused", shape->type[PART_KEY], key);
 }
 
 void job_report_unknown_evictions(void)

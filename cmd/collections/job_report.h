@@ -15,5 +15,7 @@ void job_report_unknown_evictions(void);
 struct verb_call;
 /* Does both for the answer to a verb, if the verb pushes or adds a job. */
 void job_report_answer(const struct verb_call *call, struct bytes answer);
+/* Warns of each job of a batch that a full queue has refused. */
+void job_report_refusals(const struct collection_shape *shape, const struct result *result);
 
 #endif

@@ -267,6 +267,8 @@ void participant_open(struct participant *participant, struct session *session, 
 		exit(status);
 	if (options->on_stop == STOP_KEEPS_VOTE && !options->data)
 		usage_error("--keep-vote needs --data DIR: a replica in memory loses its vote when it stops");
+	if (options->on_stop == STOP_KEEPS_VOTE && options->preference == PREFER_OBSERVER)
+		usage_error("--keep-vote does not apply to a replica that never votes");
 	begin(participant, session, options);
 	if (how)
 		open_session(participant, how);

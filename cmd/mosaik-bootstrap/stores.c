@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "base/backoff.h"
 #include "base/memory.h"
@@ -85,6 +86,15 @@ static void over(void *self, int status)
 	store->phase = status == EXIT_YES ? STORE_OVER : STORE_HALTED;   /* the error was already printed */
 }
 
+static const char *why_unusable(const struct stores *stores)
+{
+	const uint64_t room_min = 64u << 10;   /* bytes; enough for an empty store */
+	struct statvfs disk;
+	bool is_full = stores->data && statvfs(stores->data, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < room_min;
+
+	return is_full ? "its data cannot be used, and its disk is full" : "its data cannot be used";
+}
+
 /* Sets or clears the store's fault in the node's health report. */
 static void set_trouble(const struct served_store *store)
 {
@@ -92,7 +102,7 @@ static void set_trouble(const struct served_store *store)
 
 	if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->line.kind, store->line.name,
-			store->is_denied ? "the host certificate does not allow it" : "its data cannot be used");
+			store->is_denied ? "the host certificate does not allow it" : why_unusable(store->stores));
 	else if (store->phase == STORE_TAKEN_OVER)
 		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
 			store->line.kind, store->line.name);

@@ -181,6 +181,7 @@ static void on_result(struct propose *propose, const struct client_fact *fact)
 		propose->last_index = fact->position > propose->last_index ? fact->position : propose->last_index;
 	}
 	write_pipeline_on_result(&propose->pipeline, fact->ticket, is_logged ? OK : fact->reason);
+	remote_note_stored(propose->remote, propose->pipeline.settled);
 }
 
 static bool has_confirmed(const struct propose *propose)

@@ -176,14 +176,6 @@ static bool reports_leader(const struct client_fact *fact)
 	return group_client_read_status(fact, &status) && status.online;
 }
 
-/* For example, the disks of a majority are full. Such a member answers health checks, but no write. */
-static bool reports_stalled_leader(const struct client_fact *fact)
-{
-	struct group_status status;
-
-	return group_client_read_status(fact, &status) && status.online && status.health.level == HEALTH_DOWN;
-}
-
 /* ---- refusals ---- */
 
 static void fail(struct group_client *client, enum group_client_action action)
@@ -506,12 +498,18 @@ static void on_health(struct group_client *client, msec now, const struct client
 {
 	const struct group_client_options *options = &client->options;
 	msec silence = client->silence;
+	struct group_status status = {0};
 
 	client->health = HEALTH_RESPONSIVE;
 	postpone_check(client, now);
-	if (reports_stalled_leader(fact))
+	if (group_client_read_status(fact, &status)) {
+		write_session_note_history(&client->session, &status.lineage);
+		/* For example, the disks of a majority are full. Such a member answers health checks, but no write. */
+		client->stalled_at = status.online && status.health.level == HEALTH_DOWN ? now : 0;
+	}
+	if (client->stalled_at != 0)
 		client->silence = silence;
-	if (fact->reason != OK || reports_leader(fact)) {
+	if (fact->reason != OK || status.online) {
 		client->leaderless_since = 0;
 		return;
 	}
@@ -603,6 +601,10 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	postpone_check(client, now);
 	if (client->follow.state == FOLLOW_PENDING)
 		group_client_start_follow(client);
+	if (client->options.waiting == WAITS_WHILE_RESPONSIVE && client->session.trail.position > 0) {
+		request_health(client, client->link); /* shows a replaced history before a resent write fails in it */
+		client->health = HEALTH_CHECKING;
+	}
 	group_client_session_on_connected(client);
 	fact->kind = CLIENT_UP;
 	return true;
@@ -727,6 +729,7 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 		client->has_unknown_write = false;
 		group_client_restart_wait(client, now);
 		client->attempts = client->in_flight;
+		client->stalled_at = 0;
 		client->reroutes = client->moves = 0;
 	}
 	return true;

@@ -184,6 +184,7 @@ struct group_client {                  /* the driver may read every field */
 	msec check_at;                 /* DIALLING: when to dial another member. CONNECTED: the next health check */
 	msec leaderless_since;         /* 0: the member has a leader */
 	msec silence;                  /* the sum of the check intervals since the member's last message */
+	msec stalled_at;               /* when the member last reported that its leader cannot commit; 0: it can */
 	struct id standby;             /* another member that reported a leader */
 	msec standby_until;            /* when that report is too old */
 	struct roster roster;          /* CONNECTED, if the client waits for a failover */

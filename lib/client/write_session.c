@@ -259,6 +259,15 @@ static void extend_trail(struct write_trail *trail, const struct id *history, ui
 	trail->breaks += trail->position > 0 && !lineage_id_includes(history, &trail->history, trail->position);
 	trail->history = *history;
 	trail->position = position;
+	trail->is_missing = false;
+}
+
+void write_session_note_history(struct write_session *session, const struct id *history)
+{
+	struct write_trail *trail = &session->trail;
+
+	if (trail->position > 0 && !id_is_zero(history))
+		trail->is_missing = !lineage_id_includes(history, &trail->history, trail->position);
 }
 
 enum write_verdict write_session_on_result(struct write_session *session, struct client_fact *fact)

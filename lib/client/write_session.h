@@ -33,6 +33,7 @@ struct write_session {
 		struct id history;  /* of the last applied write */
 		uint64_t position;  /* of that write; 0: there is none */
 		unsigned breaks;    /* how often a write was applied in a history that lacks the one before it */
+		bool is_missing;    /* the history that a member has last reported lacks that write */
 	} trail;
 };
 
@@ -47,6 +48,7 @@ bool write_session_add(struct write_session *session, const struct client_reques
 /* Seals and resends what it can. Call it before waiting if is_due is set, and after CLIENT_ROOM. */
 void write_session_flush(struct write_session *session);
 void write_session_abandon(struct write_session *session);
+void write_session_note_history(struct write_session *session, const struct id *history); /* zero: the member has none */
 bool write_session_has(const struct write_session *session, uint64_t ticket);
 
 enum write_verdict {

@@ -77,6 +77,11 @@ static void answer_report(struct call *call, struct pqueue_intake *intake, uint6
 
 /* ---- one job ---- */
 
+static void put_name(struct buffer *names, struct bytes key)
+{
+	sequence_put(names, bytes_of(key.data, u64_min(key.size, PQUEUE_NAME_SIZE_MAX)));
+}
+
 /* Returns whether the job was stored. */
 static bool offer(struct call *call, struct pqueue_intake *intake, const struct parts *parts,
 	const struct pqueue_job_state *state)
@@ -94,11 +99,8 @@ static bool offer(struct call *call, struct pqueue_intake *intake, const struct 
 	if (is_full && !exists && (intake->conditions & PQUEUE_NO_EVICT))
 		return false;
 	pushed = pqueue_push_one(call, parts, state, &old);
-	if (pushed == PUSHED_NEW && old != NULL && intake->report.evicted++ < PQUEUE_NAMED_MAX) {
-		struct bytes key = tree_entry_key(old);
-
-		sequence_put(&intake->names, bytes_of(key.data, u64_min(key.size, PQUEUE_NAME_SIZE_MAX)));
-	}
+	if (pushed == PUSHED_NEW && old != NULL && intake->report.evicted++ < PQUEUE_NAMED_MAX)
+		put_name(&intake->names, tree_entry_key(old));
 	tree_entry_drop(old);
 	intake->report.stored += pushed != PUSHED_NOT;
 	return pushed != PUSHED_NOT;
@@ -140,6 +142,7 @@ void pqueue_pushes_with(struct call *call)
 	struct pqueue_job_state state = {0};
 	uint64_t count = 0, op;
 	struct walk jobs = open_push(cbor_bytes(&call->in), &op), check = jobs;
+	struct buffer refused = {0};
 	struct parts parts;
 
 	if (cbor_end(&call->in) != OK)
@@ -151,8 +154,16 @@ void pqueue_pushes_with(struct call *call)
 		cbor_fail(&call->in);
 		return;
 	}
-	while (next_job(&jobs, op, &parts, &state))
-		(void)offer(call, &intake, &parts, &state);
+	while (next_job(&jobs, op, &parts, &state)) {
+		uint64_t skipped = intake.report.skipped;
+
+		if (!offer(call, &intake, &parts, &state) && intake.report.skipped == skipped && op != PQUEUE_PUSH &&
+			count <= PQUEUE_NAMED_MAX)
+			put_name(&refused, parts.part[PART_KEY]);
+	}
+	if (refused.size > 0)
+		buffer_append(&intake.names, buffer_bytes(&refused));
+	buffer_fini(&refused);
 	answer_report(call, &intake, count);
 }
 

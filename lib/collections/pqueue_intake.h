@@ -11,7 +11,7 @@
 
 #include "collections/result.h"
 
-#define PQUEUE_NAMED_MAX 500      /* evicted jobs that a report names; send no more jobs at once to a queue with a capacity */
+#define PQUEUE_NAMED_MAX 500      /* jobs that a report names; send no more jobs at once to a queue with a capacity */
 #define PQUEUE_NAME_SIZE_MAX 128  /* bytes; a report has only the start of a longer key */
 
 enum pqueue_condition {
@@ -38,7 +38,7 @@ void pqueue_add(struct buffer *out, const struct pqueue_addition *addition);
 struct pqueue_report {
 	uint64_t stored, skipped, evicted;   /* jobs */
 	uint64_t first_serial;               /* of pqueue_add */
-	struct bytes names;                  /* a sequence of the evicted keys; borrowed from the result */
+	struct bytes names;                  /* a sequence of the evicted keys, then a batch's refused ones; borrowed */
 };
 /* Returns false and leaves *out unchanged if the result has no report. */
 bool pqueue_report_read(const struct result *result, struct pqueue_report *out);

@@ -69,6 +69,7 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 
 @test "a replica with --keep-vote remains a voter, and fetches the data again if it returns damaged" {
 	run -64 mosaik-map serve m --keep-vote
+	run -64 mosaik-map serve m --keep-vote --reader --data d
 	replicas map m a b c -- --data %NAME.d --keep-vote
 	eventually replicas_vote a b c
 	stop "$pid_a"

@@ -127,6 +127,23 @@ stop_host() { # NUMBER TERM|KILL|STOP
 	grep -qF 'error[indeterminate]' said
 }
 
+@test "propose names the lines of a replaced history, also if a write was in flight" {
+	local server
+	mkfifo lines silence
+	ready mosaik-group join s -q --lan --expect 1 <>silence >/dev/null
+	server=$pid
+	background mosaik-group propose s - -w "$(scaled 30)" <>lines >results 2>said
+	seq 2 >lines
+	eventually has_lines results 2
+	kill -STOP "$server"
+	echo 3 >lines
+	poll_interval
+	kill -KILL "$server"
+	status_of "$server"
+	ready mosaik-group join s -q --lan --expect 1 <>silence >/dev/null
+	eventually grep -qF '(lines 1 to 2) may be lost' said
+}
+
 @test "propose names the first unconfirmed command when it is stopped between two lines" {
 	mkfifo silence lines
 	background mosaik-group -q join s --lan --expect 1 <>silence >/dev/null

@@ -79,3 +79,9 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 	mosaik-pqueue ls q --failed -j | cmp - failed
 	run -64 mosaik-pqueue take q --job-timeout 1s
 }
+
+@test "load names the jobs that a full queue refuses" {
+	replicas pqueue q a -- --capacity 1
+	run -1 mosaik-pqueue load q --no-evict <<<$'1\ta\tx\n1\tb\tx\n1\ta\ty'
+	[ "$(grep -o 'refused job.*' <<<"$output")" = "refused job 'b'" ]
+}

@@ -469,3 +469,9 @@ asked() {
 	run -0 mosaik-map get m k -L
 	run -75 mosaik-map put m k w
 }
+
+@test "incr warns that it changed the store if it cannot print the result" {
+	replicas map m a
+	run -74 sh -c 'mosaik-map incr m n >/dev/full'
+	[[ $output == *'changed the store'* ]]
+}

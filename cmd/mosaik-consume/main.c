@@ -350,10 +350,13 @@ static void start_no_more(struct consume *consume)
 /* A signal or the deadline. If that leaves work unfinished, `status` replaces the success of -c, --for or --idle. */
 static void interrupt(struct consume *consume, int signal_number, int status)
 {
+	const char *killed = "; running commands are killed, and their records stay unacknowledged; --for lets them finish";
+	bool kills_commands = consume->runner && !runner_is_idle(consume->runner);
+
 	if (consume->status <= EXIT_NO && (!is_used_up(consume) || output_pending(consume->output) > 0))
 		consume->done = false;
 	if (!consume->done && status == EXIT_DEADLINE && consume->session.died_of == 0)
-		report("deadline", NULL, "the timeout (-W) expired");
+		report("deadline", NULL, "the timeout (-W) expired%s", kills_commands ? killed : "");
 	consume_finish(consume, status);
 	start_no_more(consume);
 	if (consume->runner)

@@ -142,6 +142,7 @@ stalled() {
 	seq 1 >in
 	serve in --retry 1 --undelivered failed
 	run -124 mosaik-consume --as crew -c 1 -W "$(scaled 2)" s -- sh -c 'touch busy; exec tail -f /dev/null'
+	[[ $output == *"running commands are killed"* ]]
 	[ -e busy ]
 	drain --as crew
 	[ "$(marked)" = 1 ]

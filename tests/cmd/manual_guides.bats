@@ -43,9 +43,10 @@ try_report() { try "$@" || try "$@"; }
 	for n in 1 2 3; do deploy "$subnet" "$n"; done
 	export MOSAIK_SERVICE_DIR=$PWD/host1/service
 	eventually is_healthy
-	for heading in Deploy 'Monitor and alert' Metrics 'Lock servers'; do
+	for heading in Deploy 'Monitor and alert' 'Lock servers'; do
 		try_report "$operations" "$heading"
 	done
+	try_report "$man/mosaik-reference.7.md" Metrics
 	try_report "$man/mosaik-status.1" EXAMPLES
 	for heading in 'Save the stores' 'Restore a store' 'Dump a running store'; do try "$operations" "$heading"; done
 }

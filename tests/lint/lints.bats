@@ -493,7 +493,7 @@ program() { # LISTING
 	sees python 'tests/script:2:7: F821'
 }
 
-@test "documented: error words and metrics are defined in mosaik-operations(7)" {
+@test "documented: error words and metrics are defined in mosaik-reference(7)" {
 	cat >cmd/mosaik-x/main.c <<-'END'
 		/* report("in-a-comment", NULL, "text") */
 		fail(status_of(a, b), "direct", NULL, "text");
@@ -505,10 +505,10 @@ program() { # LISTING
 	echo '[ERROR_A] = {"from-table", "text", 0}, "%s: error[literal]: text"' >lib/base/error.c
 	local word words=(direct this that variable from-table literal mosaik_things_total)
 	printf '`%s`\n' "${words[@]}" >complete
-	cp complete man/mosaik-operations.7.md
+	cp complete man/mosaik-reference.7.md
 	passes documented
 	for word in "${words[@]}"; do
-		sed "s/^\`$word\`/$word/" complete >man/mosaik-operations.7.md
+		sed "s/^\`$word\`/$word/" complete >man/mosaik-reference.7.md
 		sees documented " $word"
 	done
 }

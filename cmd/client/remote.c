@@ -33,6 +33,7 @@ struct remote {
 	struct queue events;    /* struct client_fact: those that arrived during remote_ask */
 	struct group_call call; /* of the last remote_ask */
 	unsigned breaks;        /* of the session's trail that were reported */
+	char pinned[ID_TEXT_SIZE]; /* see remote_pin_group */
 	bool is_idempotent;     /* see remote_set_idempotent */
 	bool has_more_keys;     /* a wrong key is no error yet */
 	bool has_reported;      /* the reason for the cancellation was printed */
@@ -45,13 +46,18 @@ static void report_ambiguous(const struct remote *remote)
 	const struct remote_wanted *wanted = &remote->wanted;
 	const struct found_group *one = &remote->client.found.group, *other = &remote->client.found.other;
 	const char *network = remote->catalog.common.network_text;
+	/* A capacity may follow the types, and -T does not mention it. */
 	size_t size = strcspn(one->types, " ");
 	char id[2][ID_SHORT_SIZE];
 
 	id_format_short(&one->id, id[0]);
 	id_format_short(&other->id, id[1]);
-	/* A capacity may follow the types, and -T does not mention it. */
-	if (size == strcspn(other->types, " ") && memcmp(one->types, other->types, size) == 0)
+	if (strcmp(wanted->kind, "stream") == 0)
+		report("ambiguous", NULL,
+			"stream '%s' on network '%s' exists twice, as %s and %s; stop the replicas of one, "
+			"which 'mosaik-stream members --id ID' lists",
+			wanted->name, network, id[0], id[1]);
+	else if (size == strcspn(other->types, " ") && memcmp(one->types, other->types, size) == 0)
 		report("ambiguous", NULL,
 			"%s '%s' on network '%s' is ambiguous: it matches %s%s%s and %s%s%s; choose one with --id",
 			wanted->kind, wanted->name, network, id[0], *one->types ? " of types " : "", one->types, id[1],
@@ -650,6 +656,12 @@ bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 bool remote_member_has(const struct remote *remote, uint64_t skills)
 {
 	return (catalog_skills(catalog_client_catalog(&remote->catalog), &remote->client.member) & skills) == skills;
+}
+
+void remote_pin_group(struct remote *remote)
+{
+	id_format(&remote->client.last_group, remote->pinned);
+	remote->wanted.id = remote->client.options.query.id = remote->pinned;
 }
 
 void remote_require(struct remote *remote, uint64_t skills)

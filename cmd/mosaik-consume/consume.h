@@ -24,6 +24,7 @@ struct consume_source {
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
 	msec leader_lost_at;
+	struct id replicated; /* the source that is being read; zero: none */
 	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */
 };
 

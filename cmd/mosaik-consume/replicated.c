@@ -34,6 +34,11 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		warn("stream '%s' was recovered or restored: its records from offset %" PRIu64
 		     " on may differ from those that were read",
 			source->name, fact->sequence);
+	if (!id_is_zero(&source->replicated) && !id_equal(&source->replicated, &fact->peer)) {
+		report("ambiguous", NULL, "stream '%s' exists twice; stop the replicas of one", source->name);
+		consume_finish(consume, EXIT_UNAVAILABLE);
+	}
+	source->replicated = fact->peer;
 	consume->last_record_at = runtime_now(consume->session.runtime);
 	source->leader = LEADER_CONNECTED;
 }
@@ -74,7 +79,9 @@ static void on_ignored(struct consume *consume, struct consume_source *source, c
 
 	id_table_remove(&consume->lost, &fact->peer);
 	id_format_short(&fact->peer, peer);
-	if (!source->has_ignored)
+	if (!source->has_ignored && !id_is_zero(&fact->replica))
+		warn("node %s is ignored: it serves another replicated stream with the name '%s'", peer, source->name);
+	else if (!source->has_ignored)
 		warn("producer %s is ignored, because stream '%s' is replicated: start it with --replicated", peer,
 			source->name);
 	source->has_ignored = true;

@@ -13,6 +13,7 @@
 
 #define TURN_BYTES ((size_t)MIB) /* read before the network is served again */
 #define OUTAGE_WARNING 5000 /* msec without progress; longer than an election */
+#define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
 #define OUTAGE_MAX 30000 /* msec without progress, unless -w is given */
 #define FULL_WARNING_EVERY 60000 /* msec */
 
@@ -171,12 +172,15 @@ static msec gives_up_at(const struct publication *self)
 		return MSEC_NEVER;
 	if (!self->settings->data || appender->phase != APPENDER_STARTING)
 		wait = msec_max(wait, OUTAGE_WARNING);
+	if (!self->settings->data && appender->phase == APPENDER_STARTING) /* remote_find has used a part of the wait */
+		return msec_max(msec_after(remote_started(self->remote), wait), appender->progress_at + ANSWER_WITHIN);
 	return msec_after(appender->progress_at, wait);
 }
 
 static void turn(struct publication *self, msec now)
 {
 	struct appender *appender = &self->forwarder.appender;
+	bool was_starting = appender->phase == APPENDER_STARTING;
 	struct client_request request;
 	struct client_fact fact;
 	uint64_t ticket;
@@ -184,6 +188,8 @@ static void turn(struct publication *self, msec now)
 	while (remote_take(self->remote, &fact))
 		if (appender_on_fact(appender, now, &fact))
 			(void)remote_retry(self->remote, fact.reason);
+	if (was_starting && appender->phase != APPENDER_STARTING)
+		remote_pin_group(self->remote);
 	if (self->signal != 0 && !self->admission.is_stopping) {
 		self->admission.is_stopping = true;
 		self->stop_at = msec_min(self->stop_at,

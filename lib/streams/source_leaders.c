@@ -82,7 +82,7 @@ static void reconsider(struct source *source, msec now, uint64_t term, struct ou
 		source_give_up(source, now, ERROR_NOT_LEADER, out);
 }
 
-/* The key is derived, so a false entry cannot take the place of a producer's source. */
+/* Returns NULL if another Raft group is being read. The key is derived, so it cannot be that of a producer's source. */
 static struct source *source_of_group(struct consumer *consumer, const struct id *group)
 {
 	struct id key = id_derive(group, bytes_of_text("source"));
@@ -90,6 +90,12 @@ static struct source *source_of_group(struct consumer *consumer, const struct id
 
 	if (source != NULL)
 		return source;
+	for (size_t i = 0; i < consumer->sources.count; i++) {
+		const struct source *other = consumer->sources.slot[i].value;
+
+		if (other->leaders != NULL && other->before != 0)
+			return NULL;
+	}
 	source = source_new(consumer, &key);
 	source->leaders = memory_new(sizeof *source->leaders);
 	if (consumer->options.from_run != 0 && source->read->run == 0) {
@@ -125,6 +131,14 @@ void consumer_replica_found(struct consumer *consumer, msec now, const struct re
 		return;
 	}
 	struct source *source = source_of_group(consumer, &note->group);
+	if (source == NULL) {
+		consumer_replica_gone(consumer, now, &note->peer, out);
+		*facts_put(&consumer->streams->facts, CONSUMER_IGNORED) = (struct streams_fact){.kind = CONSUMER_IGNORED,
+			.consumer = consumer,
+			.peer = note->peer,
+			.replica = note->peer};
+		return;
+	}
 	const struct leader_claim *known = id_table_get(source->leaders, &note->peer);
 	if (known != NULL && known->term == note->term)
 		return;

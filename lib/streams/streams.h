@@ -138,7 +138,7 @@ enum streams_fact_kind {
 	/* consumer, peer, link, sequence, size: the record exceeds record_max. A plain consumer also gets CONSUMER_GAP for it */
 	CONSUMER_OVERSIZED,
 	CONSUMER_DAMAGED,          /* consumer, peer, link, sequence, count: see DAMAGED */
-	CONSUMER_IGNORED,          /* consumer, peer: this producer is not read, because the stream is replicated */
+	CONSUMER_IGNORED,          /* consumer, peer: it is no replica of the replicated stream that is being read */
 	CONSUMER_ENDED,            /* consumer, peer, link, verified, count, missed: the owner answers with consumer_acknowledge */
 	/*
 	 * consumer, peer, link, reason, retry_failed: no end was seen. The consumer tries again by itself, except after

@@ -236,6 +236,21 @@ open_publisher() { # [OPTION...]
 	[ -z "$output" ]
 }
 
+@test "a publisher and a consumer stay with their stream when another one has its name" {
+	replica 1
+	background mosaik-consume --from begin orders >plain 2>plain.err
+	open_publisher -w inf
+	echo one >&8
+	eventually prints one cat plain
+	crash "${replicas[1]}"
+	ready mosaik-stream serve orders --keep all --data other 2>other.err
+	echo two >&8
+	eventually grep 'another replicated stream' plain.err
+	eventually grep 'no reachable leader' publisher.err
+	replica 1
+	eventually prints "one two" cat plain
+}
+
 @test "options and producers that do not fit a replicated stream are refused" {
 	run -64 publish --keep 1M
 	run -64 publish --max-record 2M

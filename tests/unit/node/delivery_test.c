@@ -380,7 +380,7 @@ static void another_producer_of_the_name_is_ignored(void **state)
 	assert_true(world_stream_facts(rig.world, READER, CONSUMER_IGNORED) > 0);
 }
 
-static void a_peer_that_leads_a_new_raft_group_is_read_only_once(void **state)
+static void a_consumer_does_not_move_to_another_raft_group(void **state)
 {
 	struct test_replica *replica = &rig.replica[FIRST];
 
@@ -398,7 +398,8 @@ static void a_peer_that_leads_a_new_raft_group_is_read_only_once(void **state)
 	run(1000);
 	commit(1);
 	run(500);
-	expect(10, 11);
+	expect(0, 0);
+	assert_true(world_stream_facts(rig.world, READER, CONSUMER_IGNORED) > 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -416,7 +417,7 @@ int main(void)
 		TEST(failed_records_survive_an_election_until_a_retry_or_retention),
 		TEST(a_running_member_processes_records_again_after_a_rewind),
 		TEST(another_producer_of_the_name_is_ignored),
-		TEST(a_peer_that_leads_a_new_raft_group_is_read_only_once),
+		TEST(a_consumer_does_not_move_to_another_raft_group),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -256,7 +256,7 @@ static void fill_all_disks(struct stream_world *world)
 	uint64_t next = stream_sim_model(world)->next, produced = 0;
 
 	for (size_t i = 0; i < STREAM_SIM_PUBLISHERS; i++)
-		produced += world->publisher[i].end; /* these may have been admitted, and wait for an election */
+		produced += world->publisher[i].end; /* these may already have been admitted */
 	for (int i = 0; i < 20 && stuck->journal.first < next; i++) {
 		for (size_t n = 0; n < world->hosts; n++)
 			stream_sim_trim(&world->host[n], next);

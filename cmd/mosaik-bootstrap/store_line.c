@@ -179,6 +179,14 @@ static void refuse_rule_parts(const struct store_words *words, char *const *name
 			rule_part_refuse(name[i]);
 }
 
+static void refuse_stray_limits(const char *kind, char *const *name, int count)
+{
+	for (int i = 0; strcmp(kind, STREAM_KIND) == 0 && count > 1 && i < count; i++)
+		if (retention_text_is_limit(name[i]))
+			usage_error("'%s' would be the name of a stream; for a second limit, write '--keep %s'", name[i],
+				name[i]);
+}
+
 void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
 {
 	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER),
@@ -197,6 +205,7 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 	if (first + 1 == words.count)
 		usage_error("--serve \"%s\": the name of the %s is missing", text, kind);
 	refuse_rule_parts(&settings, words.word + first + 1, words.count - first - 1 - settings.common.behind);
+	refuse_stray_limits(kind, words.word + first + 1, words.count - first - 1 - settings.common.behind);
 	names = take_command(kind, words.word + first + 1, words.count - first - 1, &settings);
 	for (int i = first + 1; i <= first + names; i++) {
 		struct store_line line;

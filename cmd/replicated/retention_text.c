@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+enum limit_kind { LIMIT_IS_INVALID, LIMIT_IS_TIME, LIMIT_IS_SIZE };
+
 struct text_unit {
 	uint64_t factor;
 	const char *suffix;
@@ -13,13 +15,29 @@ static const struct text_unit time_units[] = {{86400000, "d"}, {3600000, "h"}, {
 static const struct text_unit size_units[] = {{1024 * MIB, "G"}, {MIB, "M"}, {KIB, "K"}, {1, ""}};
 
 /* A bare number is refused: read as bytes, "30" would delete nearly everything. */
-static void add_limit(struct stream_retention *retention, const char *text)
+static enum limit_kind parse_limit(const char *text, struct stream_retention *retention)
 {
 	const char *unit = text + strspn(text, "0123456789.");
-	struct stream_retention before = *retention;
-	bool is_time = *unit != '\0' && strchr("smhd", *unit) && options_duration(text, &retention->age) == OK;
 
-	if (!is_time && (*unit == '\0' || options_size(text, &retention->bytes) != OK))
+	if (*unit == '\0')
+		return LIMIT_IS_INVALID;
+	if (strchr("smhd", *unit) && options_duration(text, &retention->age) == OK)
+		return LIMIT_IS_TIME;
+	return options_size(text, &retention->bytes) == OK ? LIMIT_IS_SIZE : LIMIT_IS_INVALID;
+}
+
+bool retention_text_is_limit(const char *text)
+{
+	return parse_limit(text, &(struct stream_retention){0}) != LIMIT_IS_INVALID;
+}
+
+static void add_limit(struct stream_retention *retention, const char *text)
+{
+	struct stream_retention before = *retention;
+	enum limit_kind kind = parse_limit(text, retention);
+	bool is_time = kind == LIMIT_IS_TIME;
+
+	if (kind == LIMIT_IS_INVALID)
 		usage_error("retention '%s' is not a size (100G), a time (7d) or 'all'", text);
 	if (retention->age == 0 || retention->bytes == 0)
 		usage_error("retention '%s' would delete every record at once", text);

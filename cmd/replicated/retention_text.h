@@ -11,5 +11,6 @@
 struct stream_retention retention_text_parse(const struct texts *values);
 /* Writes those values exactly, separated by a space: "7d 100G". */
 void retention_text_format(struct stream_retention retention, char out[RETENTION_TEXT_SIZE]);
+bool retention_text_is_limit(const char *text); /* a size or a time */
 
 #endif

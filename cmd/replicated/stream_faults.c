@@ -45,13 +45,32 @@ static void report_damage(const struct stream_faults *faults, const struct strea
 	}
 }
 
+static void report_blocked_copy(const struct stream_faults *faults, uint64_t offset)
+{
+	char text[ENTRY_NAME_MAX];
+
+	if (offset == faults->status.blocked_at)
+		return;
+	snprintf(text, sizeof text,
+		"cannot copy offset %" PRIu64 " from any running replica. Start the missing voters, or declare them dead",
+		offset);
+	if (offset != UINT64_MAX)
+		raise_fault(faults, "copy", text);
+	else
+		participant_faults_set(faults->participant, "copy", NULL);
+}
+
 static void report_intake(const struct stream_faults *faults, enum stream_intake intake)
 {
+	char full[ENTRY_NAME_MAX];
+
 	if (intake == faults->status.intake)
 		return;
+	snprintf(full, sizeof full,
+		"accepts no records: no quorum has %u MiB of free disk space. Free some, or lower the retention",
+		(unsigned)(REPLICA_FREE_MIN / MIB));
 	if (intake == STREAM_IS_FULL)
-		raise_fault(faults, "intake",
-			"accepts no records: no quorum has disk space. Free some, or lower the retention");
+		raise_fault(faults, "intake", full);
 	else if (intake == STREAM_IS_RESTORING)
 		raise_fault(faults, "intake", "is closed until its restore ends. If that was interrupted, run it again");
 	else if (intake == STREAM_IS_OPEN && faults->status.intake != STREAM_IS_STARTING)
@@ -108,6 +127,7 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 	const char *name = faults->participant->options.name;
 
 	report_damage(faults, &status);
+	report_blocked_copy(faults, status.blocked_at);
 	report_intake(faults, status.intake);
 	report_archives(faults, now);
 	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
@@ -129,6 +149,7 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 
 void stream_faults_clear(const struct stream_faults *faults)
 {
+	participant_faults_set(faults->participant, "copy", NULL);
 	participant_faults_set(faults->participant, "damage", NULL);
 	participant_faults_set(faults->participant, "intake", NULL);
 	participant_faults_set(faults->participant, "records", NULL);

@@ -8,12 +8,12 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/minmax.h"
 #include "journal/journal_edit.h"
 #include "os/directory.h"
 #include "store/store_directory.h"
 
 #define RESERVE_RETRY 500 /* msec */
-#define RESERVE_SLACK (4u * MIB) /* bytes that must stay free when the reserve is allocated */
 
 struct replica_journal {
 	const char *directory;
@@ -42,7 +42,7 @@ static void allocate_reserve(struct replica_journal *files, msec now)
 
 	files->reserve_at = now + RESERVE_RETRY;
 	if (fstatvfs(files->reserve, &system) == 0 && system.f_blocks > 0 &&
-		(uint64_t)system.f_bavail * system.f_frsize < REPLICA_RESERVE + RESERVE_SLACK)
+		(uint64_t)system.f_bavail * system.f_frsize < REPLICA_FREE_MIN)
 		return;
 	if (posix_fallocate(files->reserve, 0, REPLICA_RESERVE) == 0)
 		files->reserve_at = MSEC_NEVER;
@@ -141,12 +141,16 @@ static void set_end(void *self, uint64_t end)
 		journal_edit_set_end(files->journal, end);
 }
 
+/* Only whole segments are deleted. They grow with the journal, so that a trim frees space on a small disk too. */
 static void trim(void *self, uint64_t first, struct stream_retention retention)
 {
 	struct replica_journal *files = self;
 
-	if (files->error == 0)
-		journal_edit_trim(files->journal, first, (struct journal_retention){retention.bytes, retention.age});
+	if (files->error != 0)
+		return;
+	uint64_t bytes = u64_min(retention.bytes, u64_max(replica_journal_bytes(files), MIB));
+
+	journal_edit_trim(files->journal, first, (struct journal_retention){bytes, retention.age});
 }
 
 static void patch(void *self, struct bytes page)

@@ -13,6 +13,7 @@
 #include "replicated/stream_disk.h"
 
 #define REPLICA_RESERVE (32u * MIB) /* bytes */
+#define REPLICA_FREE_MIN (REPLICA_RESERVE + 4u * MIB) /* bytes that must be free before the reserve is allocated */
 #define REPLICA_ARCHIVE_STEM "records" /* see store_directory_stem */
 
 struct replica_journal;

@@ -37,7 +37,7 @@ enum error stream_peer_decode(struct bytes encoded, struct stream_peer_message *
 
 	cbor_init(&in, encoded);
 	size_t count = cbor_array(&in, STATUS_ITEMS);
-	read.kind = (enum stream_peer_kind)cbor_uint_up_to(&in, STREAM_PEER_DECLINED);
+	read.kind = (enum stream_peer_kind)cbor_uint_up_to(&in, STREAM_PEER_LOST);
 	if (read.kind < STREAM_PEER_STATUS || count != item_count(read.kind))
 		return ERROR_MALFORMED;
 	if (read.kind == STREAM_PEER_STATUS) {
@@ -55,7 +55,7 @@ enum error stream_peer_decode(struct bytes encoded, struct stream_peer_message *
 		read.number = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
 	}
 	if (cbor_end(&in) != OK || (read.kind == STREAM_PEER_PAGE && !stream_page_is_valid(read.page)) ||
-		(read.kind == STREAM_PEER_MISSING && read.number <= read.offset))
+		((read.kind == STREAM_PEER_MISSING || read.kind == STREAM_PEER_LOST) && read.number <= read.offset))
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;

@@ -6,6 +6,7 @@
  *      [3 PAGE, page]
  *      [4 MISSING, offset, number]     the sender lacks the records from the offset up to `number`
  *      [5 DECLINED, offset, number]    it cannot decide that now, or they were deleted. number: as `first` in STATUS
+ *      [6 LOST, offset, number]        like MISSING, and every voter has told the sender the same
  */
 #ifndef REPLICATED_STREAM_PEER_WIRE_H
 #define REPLICATED_STREAM_PEER_WIRE_H
@@ -17,7 +18,8 @@ enum stream_peer_kind {
 	STREAM_PEER_FETCH,
 	STREAM_PEER_PAGE,
 	STREAM_PEER_MISSING,
-	STREAM_PEER_DECLINED
+	STREAM_PEER_DECLINED,
+	STREAM_PEER_LOST
 };
 
 struct stream_peer_status {

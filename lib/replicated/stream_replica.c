@@ -241,8 +241,8 @@ static void report_to_group(struct stream_replica *replica)
 
 	if (disk.is_full)
 		status.condition = CONDITION_DISK_FULL;
-	else if (gap.first < gap.end || replica->damaged.count > 0)
-		status.condition = CONDITION_LAGGING;
+	else if (gap.first < gap.end || ranges_size(&replica->damaged) > ranges_size(&replica->lost))
+		status.condition = CONDITION_LAGGING; /* records that every voter has lost are no lag */
 	group_annex_set_status(replica->options.group, replica->now, &status);
 }
 
@@ -453,6 +453,7 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 	return (struct stream_replica_status){
 		.intake = id_is_zero(&stream_replica_summary(replica)->backup) ? replica->gate.intake : STREAM_IS_RESTORING,
 		.to_copy = gap.end - gap.first,
+		.blocked_at = gap.first < gap.end && gap.first == replica->blocked_at ? gap.first : UINT64_MAX,
 		.damaged = ranges_size(&replica->damaged),
 		.lost = ranges_next(&replica->lost, 0),
 		.backlog = replica->backlog_bytes,

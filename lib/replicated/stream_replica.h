@@ -68,6 +68,7 @@ struct backlog_size stream_replica_measure(const struct stream_replica *replica,
 struct stream_replica_status {
 	enum stream_intake intake;
 	uint64_t to_copy; /* records that the journal must get from other replicas before it can continue */
+	uint64_t blocked_at; /* the copy waits here for a voter, because no other replica has the record; UINT64_MAX: no */
 	uint64_t damaged; /* retained records that the journal cannot read */
 	struct range lost; /* the first of these that no voter has; empty: none */
 	size_t backlog; /* bytes */

@@ -129,6 +129,9 @@ static void ask_next(struct stream_replica *replica, struct record_fetch *fetch)
 		bool is_lost = view.voters->incoming.count > 0 && all_lack(fetch, &view.voters->incoming, &view.self.peer) &&
 			all_lack(fetch, &view.voters->outgoing, &view.self.peer);
 
+		/* A replica that waits for a snapshot does not know the present voters. */
+		if (view.needs_snapshot)
+			is_lost |= fetch->is_reported_lost && fetch->lacking.count == fetch->asked.count;
 		finish(fetch, is_lost ? FETCH_MISSING : FETCH_UNDECIDED);
 		return;
 	}
@@ -152,7 +155,8 @@ static void on_answer(struct stream_replica *replica, struct record_fetch *fetch
 		replica->patience -= replica->patience / 8;
 	} else if (id_equal(from, &fetch->source)) {
 		fetch->phase = FETCH_IS_SEARCHING;
-		if (message->kind == STREAM_PEER_MISSING) {
+		if (message->kind == STREAM_PEER_MISSING || message->kind == STREAM_PEER_LOST) {
+			fetch->is_reported_lost |= message->kind == STREAM_PEER_LOST;
 			id_table_put(&fetch->lacking, from, fetch);
 			fetch->end = u64_min(fetch->end, message->number);
 		}
@@ -162,9 +166,12 @@ static void on_answer(struct stream_replica *replica, struct record_fetch *fetch
 static void answer_peer(struct stream_replica *replica, const struct record_fetch *fetch)
 {
 	struct stream_peer_message answer = {STREAM_PEER_DECLINED, .offset = fetch->offset, .number = replica->retained.first};
+	struct range lost = ranges_next(&replica->lost, fetch->offset);
 
 	if (fetch->outcome == FETCH_READ)
 		answer = (struct stream_peer_message){STREAM_PEER_PAGE, .page = buffer_bytes(&fetch->page)};
+	else if (fetch->outcome == FETCH_MISSING && lost.first == fetch->offset)
+		answer = (struct stream_peer_message){STREAM_PEER_LOST, .offset = fetch->offset, .number = lost.end};
 	else if (fetch->outcome == FETCH_MISSING)
 		answer = (struct stream_peer_message){STREAM_PEER_MISSING, .offset = fetch->offset, .number = fetch->end};
 	stream_replica_send(replica, &fetch->requester, &answer);

@@ -48,6 +48,7 @@ struct record_fetch {
 	enum { FETCH_IS_NEW, FETCH_IS_READING, FETCH_IS_SEARCHING, FETCH_IS_ASKING, FETCH_IS_DONE } phase;
 	uint64_t unreadable_end; /* of the records that this replica lacks */
 	struct id_table asked, lacking; /* sets of peers */
+	bool is_reported_lost; /* a peer has answered with LOST */
 	struct id source; /* the peer that was asked last */
 	msec timeout_at;
 };
@@ -88,6 +89,7 @@ struct stream_replica {
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;
 	uint64_t copied; /* records */
+	uint64_t blocked_at; /* the last offset that all connected replicas lacked in a copy; UINT64_MAX: none */
 	msec scan_started_at;
 	uint64_t scan_end; /* of the present pass */
 };

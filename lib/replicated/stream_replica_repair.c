@@ -26,6 +26,8 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 		replica->options.disk->set_end(replica->options.disk_self, fetch->end);
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
 	}
+	if (fetch->outcome == FETCH_UNDECIDED && fetch->asked.count > 0 && fetch->lacking.count == fetch->asked.count)
+		replica->blocked_at = fetch->offset;
 	bool has_advanced = leaves_hole || fetch->page.size > 0 || fetch->outcome == FETCH_DELETED;
 
 	replica->copy.due = replica->now + (has_advanced ? 0 : COPY_RETRY);
@@ -33,10 +35,12 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 
 static void finish_repair(struct stream_replica *replica, const struct record_fetch *fetch)
 {
-	if (fetch->outcome == FETCH_COPIED)
+	if (fetch->outcome == FETCH_COPIED) {
 		replica->options.disk->patch(replica->options.disk_self, buffer_bytes(&fetch->page));
-	else if (fetch->outcome == FETCH_MISSING)
+		ranges_remove(&replica->lost, fetch->offset, fetch->end);
+	} else if (fetch->outcome == FETCH_MISSING) {
 		ranges_add(&replica->lost, fetch->offset, fetch->end);
+	}
 	replica->repair = (struct repair_job){replica->now, u64_max(fetch->end, fetch->offset + 1)};
 }
 
@@ -96,6 +100,7 @@ void stream_repair_restart(struct stream_replica *replica)
 {
 	ranges_fini(&replica->damaged);
 	ranges_fini(&replica->lost);
+	replica->blocked_at = UINT64_MAX;
 	replica->copy = replica->repair = (struct repair_job){.due = replica->now};
 	replica->scan = (struct repair_job){.due = replica->now + SCAN_START};
 }

@@ -26,6 +26,7 @@ megabytes() { seq -f %09999g $(($1 * 100)); }
 journal_has() { cat "d$1"/*/journal/*/0* | grep -aqF "$2"; } # N TEXT
 journal_is_below() { [ "$(cat "d$1"/*/journal/*/0* | wc -c)" -lt "$2" ]; } # N BYTES
 is_healthy() { prints "3 3" stream status -o voters,voters_up; }
+has_compacted() { [ "$(stream status -o log_first)" -gt 10 ]; }
 overwrite() { printf damage | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; } # FILE POSITION
 
 three_replicas() {
@@ -118,18 +119,20 @@ has_all_alone() { # N FILE
 	wrapper=(unshare -rm sh -c 'mount -t tmpfs -o size=80m,mode=700 none d1 && exec "$@"' sh)
 	replica 1
 	disk=/proc/$pid/root$PWD/d1
-	{ megabytes 10 && echo the-end; } | publish
+	{ megabytes 10 && echo older; } | publish
+	eventually grep -rq older "$disk"/*/journal
+	publish -m the-end
 	eventually grep -rq the-end "$disk"/*/journal
 	run ! dd if=/dev/zero of="$disk/filler" bs=1M
 	printf '%09999d\n' 0 | publish
 	eventually grep -q 'accepts no records' 1.err
 	background publish -m waiting 2>publisher.err
 	eventually grep -q 'disk' publisher.err
-	prints 1002 stream info -o next
-	stream trim 1002
+	prints 1003 stream info -o next
+	stream trim 1001
 	status_of "$pid"
 	[ "$exit_status" -eq 0 ]
-	prints waiting read_all
+	printf 'the-end\n%09999d\nwaiting\n' 0 | cmp - <(read_all)
 }
 
 @test "a discarded history keeps its records in an archive" {
@@ -196,6 +199,22 @@ has_all_alone() { # N FILE
 	[[ $status -ne 0 && $output == *"has lost offsets"* ]]
 }
 
+@test "a record that all voters have lost does not prevent the replacement of a dead one" {
+	three_replicas
+	publish -m first
+	{ megabytes 20 && echo the-end; } | publish
+	for n in 1 2; do eventually journal_has $n the-end; done
+	end KILL 3
+	eventually has_compacted
+	for n in 1 2; do overwrite "d$n"/*/journal/*/00000000000000000000 80; done
+	replica 4 --expect 3
+	eventually grep -q 'cannot copy offset 0' 4.err
+	eventually stream declare-dead host3
+	eventually grep -q 'has lost offsets 0 to 0' 4.err
+	eventually journal_has 4 the-end
+	eventually is_healthy
+}
+
 @test "a daemon serves a stream, reports it, and hands its records over in a drain" {
 	for n in 1 2; do
 		ready mosaik-bootstrap -b 127.0.0.1:0 --data "d$n" --serve "stream orders --keep 7d --keep 1G --lan --expect $n" \
@@ -252,5 +271,7 @@ has_all_alone() { # N FILE
 		run -64 mosaik-stream serve orders --data d1 --keep $limits
 	done
 	run -64 mosaik-bootstrap --data d1 --serve 'stream orders'
+	run -64 mosaik-bootstrap --data d1 --serve 'stream orders --keep 1d 100G'
+	[[ $output == *"write '--keep 100G'"* ]]
 	run -64 mosaik-bootstrap --data d1 --serve 'stream orders --keep all -k key'
 }

@@ -1,6 +1,8 @@
 /* delivery.c - see delivery.h. */
 #include "node/delivery.h"
 
+#include <stdio.h>
+
 #include "base/memory.h"
 #include "base/minmax.h"
 #include "node/node_card.h"
@@ -17,6 +19,7 @@ struct stream_delivery {
 	struct id stream;
 	struct producer *producer; /* NULL: this replica does not lead */
 	struct number_table reads; /* by offset: the time to repeat the read, as msec */
+	bool has_paused_group; /* as last reported */
 	msec measure_at, warn_at, due;
 };
 
@@ -36,6 +39,20 @@ static void list(struct stream_delivery *delivery, msec now, uint64_t term)
 	node_note_set(node, now, &note, text);
 }
 
+static void report_pause(struct stream_delivery *delivery, msec now, bool is_paused)
+{
+	static const char text[] = "a group is paused at its limit of failed records; use mosaik-stream groups and retry";
+	char about[ENTRY_NAME_MAX + 1];
+
+	if (delivery->has_paused_group == is_paused)
+		return;
+	delivery->has_paused_group = is_paused;
+	(void)snprintf(about, sizeof about, "consumers of %s", delivery->options.name);
+	node_set_trouble(delivery->options.node, about, is_paused ? text : NULL);
+	if (is_paused)
+		log_event(delivery->options.node->options.log, LOG_WARN, now, "streams", "%s: %s", about, text);
+}
+
 static void unlist(struct stream_delivery *delivery, msec now)
 {
 	struct node *node = delivery->options.node;
@@ -44,6 +61,7 @@ static void unlist(struct stream_delivery *delivery, msec now)
 	if (delivery->producer != NULL)
 		node_stop_producing(node, now, delivery->producer);
 	delivery->producer = NULL;
+	report_pause(delivery, now, false);
 	number_table_free_all(&delivery->reads);
 	node_card_remove(node, now, &announce_card(node->announce)->streams, &delivery->stream);
 	node_note_set(node, now, &note, NULL);
@@ -207,10 +225,14 @@ static void start_reads(struct stream_delivery *delivery, msec now)
 static void measure_backlogs(struct stream_delivery *delivery, msec now)
 {
 	struct group_backlog group = {.crew = NULL};
+	bool is_paused = false;
 
-	while (producer_next_backlog(delivery->producer, now, &group))
+	while (producer_next_backlog(delivery->producer, now, &group)) {
+		is_paused |= group.failed >= CHECKPOINT_RECORDS_MAX;
 		producer_set_backlog_size(delivery->producer, &group,
 			delivery->options.ops->measure(delivery->options.self, now, group.offset));
+	}
+	report_pause(delivery, now, is_paused);
 	delivery->measure_at = now + MEASURE_EVERY;
 }
 

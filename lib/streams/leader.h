@@ -12,6 +12,7 @@
 #ifndef STREAMS_LEADER_H
 #define STREAMS_LEADER_H
 
+#include "ledger/checkpoint.h"
 #include "streams/streams.h"
 
 #define CHECKPOINT_EVERY 250 /* msec */

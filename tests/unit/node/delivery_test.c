@@ -3,6 +3,7 @@
 
 #include "ledger/checkpoint.h"
 #include "node/delivery.h"
+#include "node/node_internal.h"
 
 enum { FIRST, SECOND, READER, OTHER, NODES };
 
@@ -402,6 +403,27 @@ static void a_consumer_does_not_move_to_another_raft_group(void **state)
 	assert_true(world_stream_facts(rig.world, READER, CONSUMER_IGNORED) > 0);
 }
 
+static void a_group_at_its_limit_of_failed_records_pauses_with_a_fault(void **state)
+{
+	struct group_checkpoint checkpoint = {.cursor = CHECKPOINT_RECORDS_MAX};
+
+	(void)state;
+	commit(CHECKPOINT_RECORDS_MAX);
+	for (uint64_t offset = 0; offset < checkpoint.cursor; offset++)
+		checkpoint_records_add(&checkpoint.records,
+			(struct checkpoint_record){.offset = offset, .state = CHECKPOINT_FAILED});
+	rig.group.name.byte[0] = 1;
+	replace_group(&checkpoint);
+	consume((struct consumer_options){.room = 4});
+	run(1100);
+	expect(0, 0);
+	assert_non_null(rig.world->node[FIRST].node->troubles);
+	trim(1);
+	run(1100);
+	expect(CHECKPOINT_RECORDS_MAX, rig.log.next);
+	assert_null(rig.world->node[FIRST].node->troubles);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -416,6 +438,7 @@ int main(void)
 		TEST(an_election_marks_only_the_records_that_were_reserved),
 		TEST(failed_records_survive_an_election_until_a_retry_or_retention),
 		TEST(a_running_member_processes_records_again_after_a_rewind),
+		TEST(a_group_at_its_limit_of_failed_records_pauses_with_a_fault),
 		TEST(another_producer_of_the_name_is_ignored),
 		TEST(a_consumer_does_not_move_to_another_raft_group),
 	};

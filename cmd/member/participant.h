@@ -7,6 +7,7 @@
 #include "cmd/member/participant_faults.h"
 #include "cmd/member/participant_quarantine.h"
 #include "cmd/session/session.h"
+#include "store/store_recover.h"
 
 struct async_job;
 struct group_permit;
@@ -45,6 +46,8 @@ struct participant_options {
 	bool observers_read;             /* as in group.h */
 	bool is_lock_group;              /* the group of the network's lock servers; it is common, as in node.h */
 	msec lease_span;                 /* participant_recover: how long a lease of the lost history can last; 0: it has none */
+	/* participant_recover: warns about damage in files beside the Raft store; may be NULL. */
+	void (*check_survivor)(const char *name, const struct store_recovery *, const struct store_recovery_result *);
 	enum { STOP_LEAVES, STOP_KEEPS_VOTE } on_stop;   /* what participant_leave does; a vote can be kept only with `data` */
 	enum preference preference;
 	uint8_t expect;

@@ -109,6 +109,8 @@ int participant_recover(const struct common *common, const struct participant_op
 	if (result.is_wal_lost)
 		warn("the write-ahead log of %s '%s' is missing or damaged, so its last writes may be lost; prefer an intact survivor",
 			options->kind, options->name);
+	if (options->check_survivor)
+		options->check_survivor(options->name, &recovery, &result);
 	if (!sure)
 		ask(options, &result.found);
 	return tell(options, &result.found);

@@ -25,6 +25,7 @@
 #include "cmd/member/participant_data.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/printed.h"
+#include "cmd/replicated/recover_records.h"
 #include "cmd/values/values.h"
 #include "collections/lease.h"
 #include "os/directory.h"
@@ -218,6 +219,8 @@ static void recover_store(const struct host_recovery *run, struct surviving_stor
 		recovery.peer = summary.peer;
 	store->outcome = store_recover(&recovery, &store->result);
 	store->error = errno;
+	if (is_trial && store->outcome == STORE_RECOVERED)
+		recover_records_check(store->label.value[STORE_LABEL_NAME], &recovery, &store->result);
 	if (recovery.state.ops)
 		recovery.state.ops->free(recovery.state.self);
 }

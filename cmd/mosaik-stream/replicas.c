@@ -6,6 +6,7 @@
 #include "cmd/client/status.h"
 #include "cmd/member/data_drop.h"
 #include "cmd/options/rules.h"
+#include "cmd/replicated/recover_records.h"
 #include "cmd/replicated/stream_member.h"
 
 static struct remote_wanted stream_of(const struct stream_invocation *invocation)
@@ -61,6 +62,7 @@ int replicas_recover(const struct stream_invocation *invocation)
 	char *listed = stream_member_listed(invocation->name);
 
 	member.listed = listed;
+	member.check_survivor = recover_records_check;
 	member.policy = rule_policy(&settings->common);
 	int status = participant_recover(&settings->common, &member, settings->new_key, settings->from_survivors);
 

@@ -43,8 +43,26 @@ static uint64_t leftover_of(const struct raft *raft, const struct image *image)
 	return chain_equal(&last, &image->entry[image->count - 1].head.chain) ? 0 : image->entry[0].head.index;
 }
 
+static struct state_figures figures_of(const struct state *state)
+{
+	struct state_figures figures = {.next_offset = STATE_FIGURE_NONE};
+
+	if (state->ops->figures != NULL)
+		state->ops->figures(state->self, &figures);
+	return figures;
+}
+
+static void set_offsets(struct recovered *found, struct state_figures at_snapshot, struct state_figures at_end)
+{
+	if (at_end.next_offset == STATE_FIGURE_NONE)
+		return;
+	found->first_offset = at_end.next_offset - at_end.entries;
+	found->snapshot_offset = at_snapshot.next_offset;
+	found->next_offset = at_end.next_offset;
+}
+
 /* The hash of the state after the last entry. Zero if there is no state, or if the snapshot is not one of it. */
-static struct id hash_of(const struct raft *raft, const struct recovery_input *input, struct state_figures *figures)
+static struct id hash_of(const struct raft *raft, const struct recovery_input *input, struct recovered *found)
 {
 	const struct image *image = input->image;
 	struct replica replica;
@@ -55,11 +73,12 @@ static struct id hash_of(const struct raft *raft, const struct recovery_input *i
 		return hash;
 	replica_init(&replica, &input->state);
 	if (snapshot_restore_image(image, &replica) == OK) {
+		struct state_figures at_snapshot = figures_of(&replica.state);
+
 		while (replica.index < raft_last(raft))
 			replica_apply(&replica, raft_entry(raft, replica.index + 1), NULL, &applied);
 		hash = replica.state.ops->hash(replica.state.self);
-		if (replica.state.ops->figures != NULL)
-			replica.state.ops->figures(replica.state.self, figures);
+		set_offsets(found, at_snapshot, figures_of(&replica.state));
 	}
 	replica_clear(&replica);
 	return hash;
@@ -101,13 +120,11 @@ static void append_configuration(const struct raft *raft, const struct recovered
 
 static struct persist *make_request(const struct raft *raft, const struct recovery_input *input, struct recovered *from)
 {
-	struct state_figures figures = {.next_offset = STATE_FIGURE_NONE};
-	const struct lineage_point parent = {*raft_lineage(raft), from->position, hash_of(raft, input, &figures)};
+	const struct lineage_point parent = {*raft_lineage(raft), from->position, hash_of(raft, input, from)};
 	const struct image *image = input->image;
 	struct persist *request = persist_new(1);
 	struct rng rng;
 
-	from->next_offset = figures.next_offset;
 	rng_init(&rng, input->seed ^ image->hard.incarnation);
 	request->has_hard = true;
 	request->hard.lineage = new_lineage(raft, &parent, &rng);
@@ -138,6 +155,7 @@ enum recovery recovery_fork(const struct recovery_input *input, struct recovered
 		outcome = RECOVERY_DISSOLVED;
 	} else {
 		*out = (struct recovered){.index = raft_last(raft), .position = position_of(raft, image),
+			.next_offset = STATE_FIGURE_NONE,
 			.voters = raft_configuration(raft, raft_last(raft), &written)->incoming.count};
 		out->term = raft_entry(raft, out->index) != NULL ? raft_entry(raft, out->index)->head.term : image->meta.term;
 		*request = make_request(raft, input, out);

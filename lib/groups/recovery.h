@@ -22,6 +22,7 @@ struct recovered {
 	uint64_t position;               /* users' commands up to there */
 	size_t voters;                   /* in force there */
 	uint64_t next_offset;            /* as in state_figures */
+	uint64_t first_offset, snapshot_offset; /* of a stream: only its journal has the records between them */
 };
 
 enum recovery {

@@ -60,6 +60,12 @@ has_all_alone() { # N FILE
 	eventually grep -q 'no longer has damaged records' 3.err
 	eventually is_healthy
 	end KILL 1 2 3
+	cp -a d3 copy
+	run -64 mosaik-stream recover orders --lan --data copy
+	[[ $output != *damaged* ]]
+	rm copy/*/journal/*/00000000000000000000
+	run -64 mosaik-stream recover orders --lan --data copy
+	[[ $output == *"missing or damaged records in 'copy', the first at offset 0"* ]]
 	has_all_alone 3 input
 }
 

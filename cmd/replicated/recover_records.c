@@ -1,0 +1,28 @@
+/* recover_records.c - see recover_records.h. */
+#include "cmd/replicated/recover_records.h"
+
+#include <inttypes.h>
+
+#include "cmd/options/options.h"
+#include "journal/replica_verify.h"
+#include "os/directory.h"
+
+void recover_records_check(const char *name, const struct store_recovery *recovery, const struct store_recovery_result *result)
+{
+	char id[ID_TEXT_SIZE], store[PATH_MAX];
+	struct ranges missing = {0};
+
+	if (result->found.first_offset >= result->found.snapshot_offset)
+		return;
+	ranges_add(&missing, result->found.first_offset, result->found.snapshot_offset);
+	id_format(&recovery->group, id);
+	if (recovery->is_trial && result->quarantined[0])
+		replica_verify(result->quarantined, &recovery->group, &missing);
+	else if (directory_join(recovery->directory, id, store) == 0)
+		replica_verify(store, &recovery->group, &missing);
+	if (missing.count > 0)
+		warn("stream '%s' has %" PRIu64 " missing or damaged records in '%s', the first at offset %" PRIu64
+		     "; prefer an intact survivor, and keep the data of the others",
+			name, ranges_size(&missing), recovery->directory, ranges_lowest(&missing, UINT64_MAX));
+	ranges_fini(&missing);
+}

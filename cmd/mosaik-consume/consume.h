@@ -56,6 +56,7 @@ struct consume {
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
 	msec last_record_at;
+	uint64_t idle_checked; /* `records` plus 1 when --idle last checked the leaders; 0: never */
 	msec confirm_by;  /* at the exit: deadline for producers to confirm that they have the last acknowledgement */
 	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };

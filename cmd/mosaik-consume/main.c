@@ -377,7 +377,8 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 	if (session_is_late(&consume->session, now)) {
 		interrupt(consume, SIGKILL, EXIT_DEADLINE);
 	} else if (is_given(settings->idle) && is_dry && !is_busy(consume) && now - consume->last_record_at >= settings->idle) {
-		consume_finish(consume, consume->records > 0 ? EXIT_YES : EXIT_NO);
+		if (replicated_confirms_idle(consume, now))
+			consume_finish(consume, consume->records > 0 ? EXIT_YES : EXIT_NO);
 	} else if (is_given(settings->run_for) && now - consume->session.started_at >= settings->run_for) {
 		consume_finish(consume, consume->records > 0 ? EXIT_YES : EXIT_NO);
 		start_no_more(consume);

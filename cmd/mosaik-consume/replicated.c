@@ -5,8 +5,10 @@
 
 #include "cmd/session/refusal.h"
 #include "node/delivery.h"
+#include "node/resubscribe.h"
 
 #define HAS_ONE_SOURCE "is replicated and has one source, so --producer and --min-producers do not apply"
+#define IDLE_RECHECK 1000 /* msec for records to arrive after the check of --idle */
 #define ELECTION_WITHIN 5000 /* msec without a leader before the warning */
 
 static void refuse_option(struct consume *consume, const struct consume_source *source, const char *why)
@@ -40,6 +42,8 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 	}
 	source->replicated = fact->peer;
 	consume->last_record_at = runtime_now(consume->session.runtime);
+	if (consume->idle_checked > consume->records)
+		consume->last_record_at -= msec_max(settings->idle - IDLE_RECHECK, 0);
 	source->leader = LEADER_CONNECTED;
 }
 
@@ -170,4 +174,14 @@ bool replicated_awaits_leader(const struct consume *consume)
 		if (consume->source[i].leader >= LEADER_LOST)
 			return true;
 	return false;
+}
+
+bool replicated_confirms_idle(struct consume *consume, msec now)
+{
+	bool is_checking = false;
+
+	for (size_t i = 0; i < consume->source_count && !consume->done && consume->idle_checked <= consume->records; i++)
+		is_checking |= node_resubscribe(consume_node(consume), now, consume->source[i].consumer);
+	consume->idle_checked = consume->records + 1;
+	return !is_checking;
 }

@@ -10,5 +10,7 @@ bool replicated_on_fact(struct consume *consume, struct consume_source *source, 
 void replicated_turn(struct consume *consume, msec now);
 msec replicated_deadline(const struct consume *consume);
 bool replicated_awaits_leader(const struct consume *consume);
+/* For --idle: silence may be a lost leader. Returns false if it has started a check, after which --idle expires again. */
+bool replicated_confirms_idle(struct consume *consume, msec now);
 
 #endif

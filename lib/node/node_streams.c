@@ -7,6 +7,8 @@
 #include "node/node_internal.h"
 #include "streams/roll_call.h"
 #include "node/node_refusal.h"
+#include "node/resubscribe.h"
+#include "streams/leader.h"
 
 struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options)
 {
@@ -127,6 +129,11 @@ struct consumer *node_consume(struct node *node, msec now, const char *stream, c
 		announce_consumer(node, now, &own.stream, &own);
 	node_introduce(node, now, consumer);
 	return consumer->consumer;
+}
+
+bool node_resubscribe(struct node *node, msec now, struct consumer *consumer)
+{
+	return consumer_resubscribe(consumer, now, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_consumed(struct node *node, link_id link, size_t message_bytes)

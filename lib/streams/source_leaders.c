@@ -7,6 +7,7 @@
 #include "streams/source.h"
 
 #include "base/memory.h"
+#include "streams/leader.h"
 #include "streams/replica_note.h"
 
 #define RESUBSCRIBE_AFTER 20 /* msec after the end of a subscription */
@@ -152,6 +153,19 @@ void consumer_replica_gone(struct consumer *consumer, msec now, const struct id 
 {
 	if (consumer->replication != REPLICATION_NONE)
 		remove_claims(consumer, now, peer, NULL, out);
+}
+
+bool consumer_resubscribe(struct consumer *consumer, msec now, struct outbox *out)
+{
+	for (size_t i = 0; i < consumer->sources.count; i++) {
+		struct source *source = consumer->sources.slot[i].value;
+
+		if (source->leaders != NULL && source->state == SOURCE_RUNNING) {
+			source_give_up(source, now, ERROR_CANCELLED, out);
+			return true;
+		}
+	}
+	return false;
 }
 
 enum replication consumer_replication(const struct consumer *consumer)

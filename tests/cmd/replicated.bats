@@ -251,6 +251,17 @@ open_publisher() { # [OPTION...]
 	eventually prints "one two" cat plain
 }
 
+@test "--idle does not take a silent leader for an idle stream" {
+	replica 1
+	publish -m one
+	# The command freezes the replica before the consumer can become idle.
+	background mosaik-consume --from begin --idle "$(scaled 3)" orders -- kill -STOP "${replicas[1]}" 2>plain.err
+	eventually grep 'no reachable leader' plain.err
+	kill -CONT "${replicas[1]}"
+	status_of "$pid"
+	[ "$exit_status" -eq 0 ]
+}
+
 @test "options and producers that do not fit a replicated stream are refused" {
 	run -64 publish --keep 1M
 	run -64 publish --max-record 2M

@@ -55,6 +55,11 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 	struct list *queue = record->is_suspect ? &crew->suspects : &crew->ready, *before;
 
 	list_remove(&record->queue);
+	if (crew->producer->options.is_leader && record->offset < producer_first(crew->producer)) {
+		crew->account->missed++;
+		account_finish(crew->account, record);
+		return;
+	}
 	if (is_exhausted(crew, record)) {
 		if (crew->producer->options.is_leader)
 			crew_note_failed(crew, record);

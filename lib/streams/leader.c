@@ -80,11 +80,25 @@ void leader_write(struct producer *producer, msec now, struct bytes records, uin
 	producer_write(producer->streams, now, producer, (struct batch){blob, count}, out);
 }
 
+/* A record that a member holds is dropped when it returns; see crew_make_ready. */
+static void drop_deleted(struct account *group, uint64_t first)
+{
+	LIST_EACH_SAFE (node, after, &group->open) {
+		if (open_record_of(node)->offset >= first)
+			break;
+		if (!open_record_of(node)->is_held) {
+			group->missed++;
+			account_finish(group, open_record_of(node));
+		}
+	}
+}
+
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out)
 {
 	if (first <= producer_first(producer))
 		return;
 	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		drop_deleted(crew->account, first);
 		checkpoint_records_expire(&crew->commit.failed, first);
 		crew->account->failed = crew->commit.failed.count;
 	}

@@ -32,12 +32,11 @@ bool crew_may_advance(const struct crew *crew)
 
 void crew_note_failed(struct crew *crew, struct open_record *record)
 {
-	if (record->offset >= producer_first(crew->producer))
-		checkpoint_records_add(&crew->commit.failed,
-			(struct checkpoint_record){.offset = record->offset,
-				.attempts = record->attempts,
-				.status = record->status,
-				.state = CHECKPOINT_FAILED});
+	checkpoint_records_add(&crew->commit.failed,
+		(struct checkpoint_record){.offset = record->offset,
+			.attempts = record->attempts,
+			.status = record->status,
+			.state = CHECKPOINT_FAILED});
 	crew->account->failed = crew->commit.failed.count;
 	account_finish(crew->account, record);
 }

@@ -424,6 +424,19 @@ static void a_group_at_its_limit_of_failed_records_pauses_with_a_fault(void **st
 	assert_null(rig.world->node[FIRST].node->troubles);
 }
 
+static void a_deleted_record_is_not_retried(void **state)
+{
+	(void)state;
+	rig.outcome = TASK_FAILED;
+	consume((struct consumer_options){.room = 4});
+	run(500);
+	expect(0, 10);
+	trim(8);
+	run(1500);
+	expect(8, 10);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_GAP).count, 8);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -439,6 +452,7 @@ int main(void)
 		TEST(failed_records_survive_an_election_until_a_retry_or_retention),
 		TEST(a_running_member_processes_records_again_after_a_rewind),
 		TEST(a_group_at_its_limit_of_failed_records_pauses_with_a_fault),
+		TEST(a_deleted_record_is_not_retried),
 		TEST(another_producer_of_the_name_is_ignored),
 		TEST(a_consumer_does_not_move_to_another_raft_group),
 	};

@@ -25,6 +25,7 @@ struct consume_source {
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
 	msec leader_lost_at;
+	struct id replicated; /* the source that is being read; zero: none */
 	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */
 };
 
@@ -57,6 +58,7 @@ struct consume {
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
 	msec last_record_at;
+	uint64_t idle_checked; /* `records` plus 1 when --idle last checked the leaders; 0: never */
 	msec confirm_by;  /* at the exit: deadline for producers to confirm that they have the last acknowledgement */
 	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };

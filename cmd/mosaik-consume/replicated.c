@@ -5,8 +5,10 @@
 
 #include "cmd/session/refusal.h"
 #include "node/delivery.h"
+#include "node/resubscribe.h"
 
 #define HAS_ONE_SOURCE "is replicated and has one source, so --producer and --min-producers do not apply"
+#define IDLE_RECHECK 1000 /* msec for records to arrive after the check of --idle */
 #define ELECTION_WITHIN 5000 /* msec without a leader before the warning */
 
 static void refuse_option(struct consume *consume, const struct consume_source *source, const char *why)
@@ -34,7 +36,14 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		warn("stream '%s' was recovered or restored: its records from offset %" PRIu64
 		     " on may differ from those that were read",
 			source->name, fact->sequence);
+	if (!id_is_zero(&source->replicated) && !id_equal(&source->replicated, &fact->peer)) {
+		report("ambiguous", NULL, "stream '%s' exists twice; stop the replicas of one", source->name);
+		consume_finish(consume, EXIT_UNAVAILABLE);
+	}
+	source->replicated = fact->peer;
 	consume->last_record_at = runtime_now(consume->session.runtime);
+	if (consume->idle_checked > consume->records)
+		consume->last_record_at -= msec_max(settings->idle - IDLE_RECHECK, 0);
 	source->leader = LEADER_CONNECTED;
 }
 
@@ -74,7 +83,9 @@ static void on_ignored(struct consume *consume, struct consume_source *source, c
 
 	id_table_remove(&consume->lost, &fact->peer);
 	id_format_short(&fact->peer, peer);
-	if (!source->has_ignored)
+	if (!source->has_ignored && !id_is_zero(&fact->replica))
+		warn("node %s is ignored: it serves another replicated stream with the name '%s'", peer, source->name);
+	else if (!source->has_ignored)
 		warn("producer %s is ignored, because stream '%s' is replicated: start it with --replicated", peer,
 			source->name);
 	source->has_ignored = true;
@@ -163,4 +174,14 @@ bool replicated_awaits_leader(const struct consume *consume)
 		if (consume->source[i].leader >= LEADER_LOST)
 			return true;
 	return false;
+}
+
+bool replicated_confirms_idle(struct consume *consume, msec now)
+{
+	bool is_checking = false;
+
+	for (size_t i = 0; i < consume->source_count && !consume->done && consume->idle_checked <= consume->records; i++)
+		is_checking |= node_resubscribe(consume_node(consume), now, consume->source[i].consumer);
+	consume->idle_checked = consume->records + 1;
+	return !is_checking;
 }

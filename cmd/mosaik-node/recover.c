@@ -26,6 +26,7 @@
 #include "cmd/options/host_config.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/printed.h"
+#include "cmd/replicated/recover_records.h"
 #include "cmd/values/values.h"
 #include "collections/lease.h"
 #include "os/directory.h"
@@ -233,6 +234,8 @@ static void recover_store(const struct host_recovery *run, struct surviving_stor
 		recovery.peer = summary.peer;
 	store->outcome = store_recover(&recovery, &store->result);
 	store->error = errno;
+	if (is_trial && store->outcome == STORE_RECOVERED)
+		recover_records_check(store->label.value[STORE_LABEL_NAME], &recovery, &store->result);
 	if (recovery.state.ops)
 		recovery.state.ops->free(recovery.state.self);
 }

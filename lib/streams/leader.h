@@ -12,6 +12,7 @@
 #ifndef STREAMS_LEADER_H
 #define STREAMS_LEADER_H
 
+#include "ledger/checkpoint.h"
 #include "streams/streams.h"
 
 #define CHECKPOINT_EVERY 250 /* msec */
@@ -40,5 +41,8 @@ bool leader_on_checkpoint(struct producer *producer, msec now, const struct stor
 typedef void checkpoint_sink(void *self, const struct stored_group *group, uint64_t expected);
 /* Proposes the checkpoints that are due. Call it in every turn, and at the time that it returns. */
 msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink *put, void *self, struct outbox *out);
+
+/* At a consumer: ends its subscription to the leader, and starts another. Returns false if none was running. */
+bool consumer_resubscribe(struct consumer *consumer, msec now, struct outbox *out);
 
 #endif

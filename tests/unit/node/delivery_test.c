@@ -3,6 +3,7 @@
 
 #include "ledger/checkpoint.h"
 #include "node/delivery.h"
+#include "node/node_internal.h"
 
 enum { FIRST, SECOND, READER, OTHER, NODES };
 
@@ -380,7 +381,7 @@ static void another_producer_of_the_name_is_ignored(void **state)
 	assert_true(world_stream_facts(rig.world, READER, CONSUMER_IGNORED) > 0);
 }
 
-static void a_peer_that_leads_a_new_raft_group_is_read_only_once(void **state)
+static void a_consumer_does_not_move_to_another_raft_group(void **state)
 {
 	struct test_replica *replica = &rig.replica[FIRST];
 
@@ -398,7 +399,42 @@ static void a_peer_that_leads_a_new_raft_group_is_read_only_once(void **state)
 	run(1000);
 	commit(1);
 	run(500);
-	expect(10, 11);
+	expect(0, 0);
+	assert_true(world_stream_facts(rig.world, READER, CONSUMER_IGNORED) > 0);
+}
+
+static void a_group_at_its_limit_of_failed_records_pauses_with_a_fault(void **state)
+{
+	struct group_checkpoint checkpoint = {.cursor = CHECKPOINT_RECORDS_MAX};
+
+	(void)state;
+	commit(CHECKPOINT_RECORDS_MAX);
+	for (uint64_t offset = 0; offset < checkpoint.cursor; offset++)
+		checkpoint_records_add(&checkpoint.records,
+			(struct checkpoint_record){.offset = offset, .state = CHECKPOINT_FAILED});
+	rig.group.name.byte[0] = 1;
+	replace_group(&checkpoint);
+	consume((struct consumer_options){.room = 4});
+	run(1100);
+	expect(0, 0);
+	assert_non_null(rig.world->node[FIRST].node->troubles);
+	trim(1);
+	run(1100);
+	expect(CHECKPOINT_RECORDS_MAX, rig.log.next);
+	assert_null(rig.world->node[FIRST].node->troubles);
+}
+
+static void a_deleted_record_is_not_retried(void **state)
+{
+	(void)state;
+	rig.outcome = TASK_FAILED;
+	consume((struct consumer_options){.room = 4});
+	run(500);
+	expect(0, 10);
+	trim(8);
+	run(1500);
+	expect(8, 10);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_GAP).count, 8);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -415,8 +451,10 @@ int main(void)
 		TEST(an_election_marks_only_the_records_that_were_reserved),
 		TEST(failed_records_survive_an_election_until_a_retry_or_retention),
 		TEST(a_running_member_processes_records_again_after_a_rewind),
+		TEST(a_group_at_its_limit_of_failed_records_pauses_with_a_fault),
+		TEST(a_deleted_record_is_not_retried),
 		TEST(another_producer_of_the_name_is_ignored),
-		TEST(a_peer_that_leads_a_new_raft_group_is_read_only_once),
+		TEST(a_consumer_does_not_move_to_another_raft_group),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -537,6 +537,17 @@ int remote_print(struct remote *remote, struct bytes data)
 	return remote_is_cancelled(remote) ? remote->catalog.over : printed_not(errno);
 }
 
+const char *remote_outage(const struct remote *remote)
+{
+	const struct find_result *found = &remote->client.found;
+
+	if (remote->client.state == MEMBER_CONNECTED || remote->catalog.fetch.grace_until == 0 ||
+		remote_now(remote) < remote->catalog.fetch.grace_until)
+		return NULL;
+	return found->has_other ? "no replica answers; one with other types or another capacity needs a restart of this command"
+				: "no replica answers";
+}
+
 bool remote_is_cancelled(const struct remote *remote)
 {
 	return remote->catalog.over != 0;

@@ -132,6 +132,8 @@ bool remote_next(struct remote *remote, msec until, struct client_fact *fact);
 bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
 /* Writes to stdout, and keeps the link and its snapshot alive while the reader is slow. Returns the exit status. */
 int remote_print(struct remote *remote, struct bytes data);
+/* Returns why the client has had no member for several seconds, as a static text, or NULL. */
+const char *remote_outage(const struct remote *remote);
 bool remote_is_cancelled(const struct remote *remote);
 bool remote_is_denied(const struct remote *remote); /* it is cancelled because of a host certificate */
 

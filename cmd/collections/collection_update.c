@@ -315,10 +315,11 @@ static int update(struct updater *updater)
 		verb_show(&updater->call, buffer_bytes(&after), &output);
 	if (status == EXIT_YES && invocation->settings->print_version)
 		collection_put_version(updater->version, &output);
-	if (output.size > 0)
+	if (output.size > 0) {
 		status = collection_print(&output);
-	if (output.size > 0 && status != EXIT_YES && !invocation->settings->print_version)
-		warn("'%s' changed the store, but its result could not be printed", invocation->verb);
+		if (status != EXIT_YES && !invocation->settings->print_version)
+			warn("'%s' changed the store, but its result could not be printed", invocation->verb);
+	}
 	buffer_fini(&after);
 	buffer_fini(&output);
 	return status;

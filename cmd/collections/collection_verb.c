@@ -122,10 +122,10 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 		return take_large(remote, settings, call, output);
 	status = show_answer(settings, call, answer->bytes, answer->position, output);
 	job_report_answer(call, answer->bytes);
-	if (is_queue && result.outcome == OUTCOME_FULL && uses_intake(call))
+	if (is_queue && result.outcome == OUTCOME_FULL) {
 		report("full", NULL, "the queue is full, so the job was not stored");
-	if (is_queue && result.outcome == OUTCOME_FULL)
 		collection_explain_full(remote, settings, call->shape);
+	}
 	if (status != EXIT_YES || output->size < PRINT_AT)
 		return status;
 	return verb_is_list(call->verb) && call->pages.resumes ? collection_print_page(remote, output)

@@ -27,6 +27,7 @@ struct work {
 	bool was_signalled;
 	int died_of;                    /* the second signal, or SIGPIPE */
 	enum error refusal;             /* the last one that was logged */
+	const char *outage;             /* the same for remote_outage */
 	int status;
 };
 
@@ -165,6 +166,16 @@ static void receive(struct work *work)
 
 /* ---- the loop ---- */
 
+/* An idle worker has no request that could fail. */
+static void check_outage(struct work *work)
+{
+	const char *outage = remote_outage(work->remote);
+
+	if (outage && outage != work->outage)
+		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, outage);
+	work->outage = outage;
+}
+
 static void check_stop(struct work *work)
 {
 	if (work->signal != 0 && work->was_signalled) {
@@ -242,6 +253,7 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
 		receive(work);
+		check_outage(work);
 		check_stop(work);
 		step(work);
 	} while (!job_pool_is_over(&work->claim.pool, guardian_clock()) && await_event(work));

@@ -61,8 +61,6 @@ static int on_result(struct job_adder *adder, struct bytes answer)
 
 static int on_failure(struct job_adder *adder, enum error error)
 {
-	if (error == ERROR_CANCELLED || error == ERROR_TIMEOUT || error == ERROR_INDETERMINATE)
-		adder->unknown_until = adder->jobs > 0 ? adder->line_of[adder->jobs - 1] : 0;
 	return adder->added_until > 0 ? remote_partial_outcome(adder->remote, error, false)
 				      : remote_outcome(adder->remote, error);
 }
@@ -85,6 +83,8 @@ static int send_batch(struct job_adder *adder)
 	remote_check_member(adder->remote);
 	error = remote_ask(adder->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)},
 		&answer);
+	if (answer.reason == ERROR_TIMEOUT || answer.reason == ERROR_INDETERMINATE)
+		adder->unknown_until = adder->line_of[adder->jobs - 1];
 	status = error == OK ? on_result(adder, answer.bytes) : on_failure(adder, error);
 	buffer_fini(&command);
 	buffer_clear(&adder->batch);

@@ -85,3 +85,13 @@ prints() { [ "$("${@:2}")" = "$1" ]; }
 	run -1 mosaik-pqueue load q --no-evict <<<$'1\ta\tx\n1\tb\tx\n1\ta\ty'
 	[ "$(grep -o 'refused job.*' <<<"$output")" = "refused job 'b'" ]
 }
+
+@test "an idle worker reports that its queue has returned with another capacity" {
+	replicas pqueue q a -- --capacity 1
+	background mosaik-pqueue work q -- true 2>said
+	mosaik-pqueue push q 1 a x
+	mosaik-pqueue wait q a --absent -W "$(scaled 20)"
+	crash a
+	replicas pqueue q b -- --capacity 2
+	eventually grep -q 'another capacity' said
+}

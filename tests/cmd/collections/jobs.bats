@@ -151,7 +151,7 @@ stubborn_job() {
 	mosaik-pqueue push q 5 a v
 	mosaik-pqueue push q 5 b v
 	run -1 mosaik-pqueue push q 1 low v
-	[ -z "$output" ]
+	[[ $output == *'error[full]'*'not stored' ]]
 	for _ in a b; do run -1 mosaik-pqueue take q --retry 0 -- false; done
 	run -1 mosaik-pqueue push q 9 high v
 	[[ $output == *'error[full]'*'2 failed jobs'*'--failed'* ]]

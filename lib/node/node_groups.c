@@ -9,6 +9,7 @@
 #include "node/node_internal.h"
 #include "node/node_probe.h"
 #include "service/admit.h"
+#include "service/client_wake.h"
 
 /* ---- whose link ---- */
 
@@ -239,6 +240,26 @@ bool node_next_group_fact(struct node *node, struct node_fact *fact)
 
 /* ---- clients ---- */
 
+/* Returns where the client is or belongs in node.woken. */
+static struct node_client **woken_place(const struct node_client *one)
+{
+	struct node_client **place = &one->node->woken;
+
+	while (*place && (*place)->rank > one->rank)
+		place = &(*place)->next_woken;
+	return place;
+}
+
+static void on_client_woken(void *owner)
+{
+	struct node_client *one = owner, **place = woken_place(one);
+
+	if (*place == one)
+		return;
+	one->next_woken = *place;
+	*place = one;
+}
+
 struct client *node_client(struct node *node, msec now, const struct client_options *options, const struct dial *dial)
 {
 	struct client_options own = *options;
@@ -247,6 +268,9 @@ struct client *node_client(struct node *node, msec now, const struct client_opti
 	own.self = node->options.identity->public_key;
 	own.log = node->options.log;
 	one->client = client_new(&own);
+	one->node = node;
+	one->rank = node->clients ? node->clients->rank + 1 : 0;
+	client_set_wake(one->client, on_client_woken, one);
 	client_set_tickets(one->client, announce_card(node->announce));
 	client_set_wall(one->client, now, catalog_wall(&node->catalog, now));
 	one->next = node->clients;
@@ -290,12 +314,15 @@ void node_client_free(struct node *node, struct client *client)
 	client_hang_up(client, node_outbox(node, PROTOCOL_GROUPS));
 	disown_links(node, client);
 	client_free(client);
+	place = woken_place(gone);
+	if (*place == gone)
+		*place = gone->next_woken;
 	memory_free(gone);
 }
 
 bool node_next_client_fact(struct node *node, struct node_fact *fact)
 {
-	for (struct node_client *one = node->clients; one; one = one->next) {
+	for (struct node_client *one; (one = node->woken) != NULL; node->woken = one->next_woken) {
 		if (!client_next_fact(one->client, &fact->client_fact))
 			continue;
 		client_credit(one->client, node_outbox(node, PROTOCOL_GROUPS));
@@ -308,7 +335,7 @@ bool node_next_client_fact(struct node *node, struct node_fact *fact)
 
 bool node_has_client_fact(const struct node *node)
 {
-	for (const struct node_client *one = node->clients; one; one = one->next)
+	for (const struct node_client *one = node->woken; one; one = one->next_woken)
 		if (client_has_fact(one->client))
 			return true;
 	return false;

@@ -48,7 +48,9 @@ struct node_seed {
 
 struct node_client {
 	struct client *client;
-	struct node_client *next;
+	struct node_client *next, *next_woken;
+	struct node *node;
+	uint64_t rank;   /* higher for a newer client */
 };
 
 /* A producer with a rule about its subscribers. */
@@ -78,6 +80,7 @@ struct node {
 	struct id_table name_checks;   /* group -> struct name_check *, of node_names.c */
 	struct id_table probes;        /* peer -> struct probe *, of node_probe.c */
 	struct node_client *clients;
+	struct node_client *woken;     /* the clients that may have facts; both lists have the newest first */
 	struct number_table client_links;   /* link of a client, until its last event -> struct client *, later &nobody */
 	char nobody;
 	uint64_t group_seed;

@@ -17,6 +17,7 @@
 #include "base/queue.h"
 #include "base/table.h"
 #include "service/bond_wire.h"
+#include "service/client_wake.h"
 #include "service/client_wire.h"
 #include "service/groups.h"
 #include "service/ticket_wire.h"
@@ -52,6 +53,8 @@ struct client {
 	bool choked;                     /* ERROR_FULL was returned, and CLIENT_ROOM not told yet */
 	struct queue facts;              /* struct client_fact */
 	bool holds_facts;
+	void (*wake)(void *owner);       /* NULL: none */
+	void *owner;
 	size_t owed;                     /* bytes of messages that the owner took and did not credit */
 	bool is_proven;                  /* the member's proof holds */
 	struct ticket_set tickets;       /* ours */
@@ -67,12 +70,25 @@ struct client {
 
 /* ---- facts ---- */
 
+void client_set_wake(struct client *client, void (*wake)(void *owner), void *owner)
+{
+	client->wake = wake;
+	client->owner = owner;
+}
+
+static void wake_owner(const struct client *client)
+{
+	if (client->wake)
+		client->wake(client->owner);
+}
+
 static struct client_fact *put_fact(struct client *client, unsigned kind)
 {
 	struct client_fact *fact = queue_put(&client->facts, sizeof *fact);
 
 	*fact = (struct client_fact){.peer = client->link.peer};
 	fact->kind = kind;
+	wake_owner(client);
 	return fact;
 }
 
@@ -100,6 +116,7 @@ bool client_has_fact(const struct client *client)
 void client_hold_facts(struct client *client, bool holds)
 {
 	client->holds_facts = holds;
+	wake_owner(client);
 }
 
 /* ---- asks ---- */

@@ -109,7 +109,7 @@ static void show_value(const struct verb_call *call, struct bytes value, uint64_
 	struct shown shown = {.mask = MASK(PART_VALUE), .part = {[PART_VALUE] = value}, .index = index};
 	bool with_key = call->options->form == VERB_JSON || call->options->columns.count > 0;
 
-	if (with_key && call->part[PART_KEY].size > 0) {
+	if (with_key && collection_has(call->shape->kind, PART_KEY)) {
 		shown.mask |= MASK(PART_KEY);
 		shown.part[PART_KEY] = buffer_bytes(&call->part[PART_KEY]);
 	}

@@ -3,6 +3,7 @@
  */
 #include "cmd/gateway/api_body.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/base64.h"
@@ -42,7 +43,7 @@ static const struct api_rule {
 	[API_BY] = {"by", SYNTAX_DATA, 0, 0},
 	[API_PREFIX] = {"prefix", SYNTAX_DATA, 0, 0},
 	[API_STEPS] = {"steps", SYNTAX_ARRAY, 1, ELEMENTS_MAX},
-	[API_TTL] = {"ttl", SYNTAX_DURATION, 1, LEASE_TTL_MAX},
+	[API_TTL] = {"ttl", SYNTAX_DURATION, 0, LEASE_TTL_MAX},
 	[API_DELAY] = {"delay", SYNTAX_DURATION, 0, LEASE_TTL_MAX},
 	[API_IF_ABSENT] = {"if_absent", SYNTAX_FLAG, 1, 1},
 	[API_NO_EVICT] = {"no_evict", SYNTAX_FLAG, 1, 1},
@@ -87,6 +88,21 @@ static bool has_nul(const struct buffer *text)
 	return text->size > 0 && memchr(text->data, '\0', text->size);
 }
 
+/* Appends a number of seconds without an exponent, or nothing for another value. Only 0 becomes 0. */
+static void put_decimal(struct bytes json, struct buffer *out)
+{
+	struct buffer stored = {0};
+	char text[32];
+
+	if (type_from_text(TYPE_F64, json, &stored) == OK) {
+		double seconds = type_get_f64(stored.data);
+
+		if (snprintf(text, sizeof text, "%.3f", seconds > 0 && seconds < 0.001 ? 0.001 : seconds) < (int)sizeof text)
+			buffer_append(out, bytes_of_text(text));
+	}
+	buffer_fini(&stored);
+}
+
 /* Returns whether the value has the syntax. scratch: empty. */
 static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct buffer *scratch)
 {
@@ -113,7 +129,7 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 		break;
 	case SYNTAX_DURATION:
 		if (!document_text(value->json, scratch))
-			buffer_append(scratch, value->json);
+			put_decimal(value->json, scratch);
 		if (has_nul(scratch))
 			return false;
 		buffer_append(scratch, bytes_of("", 1));

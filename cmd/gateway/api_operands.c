@@ -202,8 +202,8 @@ static bool add_record(const struct api_value *value, struct buffer *out, struct
 	cbor_put_bytes(out, buffer_bytes(&record));
 	buffer_fini(&record);
 	if (is_valid && out->size > STREAM_BATCH_MAX)
-		return api_fail(error, 400, "too-large", "the records of one request exceed the limit of %u bytes",
-			STREAM_RECORD_MAX);
+		return api_fail(error, 400, "too-large",
+			"the records, with up to 5 bytes between each two, exceed the limit of %u bytes", STREAM_RECORD_MAX);
 	return is_valid;
 }
 

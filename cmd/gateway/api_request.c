@@ -215,3 +215,14 @@ void api_request_fini(struct api_request *request)
 {
 	buffer_fini(&request->object);
 }
+
+bool api_request_waits(const struct api_request *request)
+{
+	return request->action == API_DO_WATCH || request->member[API_WAIT].number > 0;
+}
+
+bool api_request_needs_snapshot(const struct api_request *request)
+{
+	return request->action == API_DO_LIST ||
+		(!request->writes && request->member[API_KEYS].number + request->member[API_INDEXES].number > 1);
+}

@@ -48,6 +48,9 @@ const char *api_kind_name(unsigned kind);
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error);
 void api_request_fini(struct api_request *request);
 
+bool api_request_waits(const struct api_request *request); /* a watch, or a request with `wait` */
+bool api_request_needs_snapshot(const struct api_request *request); /* a list, or a `get` of several entries */
+
 /* Returns the member for the operand at this position of verb.spec. If the verb repeats, the next member is its array. */
 enum api_member api_operand_member(const struct verb *verb, size_t position);
 

@@ -95,7 +95,7 @@ static void settle(struct channel *channel)
 		end_call(user);
 		user->wake(user);
 	}
-	if (action == GROUP_CLIENT_WRONG_KEY && channel->client.connections == 0 && channel->key < channel->pool->keys) {
+	if (action == GROUP_CLIENT_WRONG_KEY && channel->client.connections == 0 && channel->key + 1 < channel->pool->keys) {
 		group_client_fini(&channel->client);
 		channel->key++;
 		start_client(channel);

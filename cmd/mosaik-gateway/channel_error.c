@@ -43,8 +43,7 @@ void channel_error_of_action(const struct channel *channel, enum group_client_ac
 
 	name_subject(channel, subject);
 	if (action == GROUP_CLIENT_WRONG_KEY)
-		api_fail(out, 403, "wrong-key", "the members of %s use a different key; start the gateway with -k FILE",
-			subject);
+		api_fail(out, 403, "wrong-key", "the members of %s use another key or none; check the gateway's -k", subject);
 	else if (action == GROUP_CLIENT_REFUSED)
 		api_fail(out, 403, "ticket-refused", "%s: %s", subject, client->refusal.words);
 	else if (action == GROUP_CLIENT_DENIED)

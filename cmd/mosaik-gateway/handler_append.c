@@ -1,7 +1,7 @@
 /*
- * handler_append.c - commits one batch to a replicated stream. It is sent once; a caller that names a publisher may retry it.
+ * handler_append.c - commits one batch to a replicated stream. The stream drops duplicates, so a failover resends it.
  *
- * Any other request borrows an idle publisher of the gateway. A new one for each request would soon evict all others from the
+ * A request that names no publisher borrows an idle one. A new one for each request would soon evict all others from the
  * stream's table.
  */
 #include "cmd/formats/json_put.h"
@@ -10,9 +10,17 @@
 #include "keys/key.h"
 #include "replicated/stream_command.h"
 
+#define RETRY_DELAY 100 /* msec */
+
 struct spare_publisher {
 	struct id id; /* zero: none is borrowed */
 	uint64_t next; /* above all numbers that it has used, in any stream */
+};
+
+struct append_task {
+	struct spare_publisher spare;
+	uint64_t after; /* for the spare: an offset from before any try that may have been applied */
+	msec retry_at; /* 0: the channel has not failed */
 };
 
 static uint64_t count_of(const struct task *task)
@@ -23,7 +31,8 @@ static uint64_t count_of(const struct task *task)
 static void choose_publisher(struct task *task, struct stream_command *append)
 {
 	const struct api_value *member = task->request.member;
-	struct spare_publisher *spare = task->state;
+	struct append_task *state = task->state;
+	struct spare_publisher *spare = &state->spare;
 
 	if (member[API_PUBLISHER].name) {
 		/* `confirmed` stays 0, so that a request which overtakes an earlier one is refused. */
@@ -32,15 +41,14 @@ static void choose_publisher(struct task *task, struct stream_command *append)
 		append->offset = member[API_AFTER].number;
 		return;
 	}
-	if (!queue_take(&task->runner->publishers, spare, sizeof *spare))
+	if (id_is_zero(&spare->id) && !queue_take(&task->runner->publishers, spare, sizeof *spare))
 		key_entropy(&spare->id, sizeof spare->id);
 	append->id = spare->id;
 	append->confirmed = append->batch.first = spare->next;
-	append->offset = STREAM_NUMBER_MAX; /* there was no earlier try, so evictions do not matter */
-	spare->next += append->batch.count;
+	append->offset = state->after;
 }
 
-static void step(struct task *task)
+static void send_batch(struct task *task)
 {
 	struct catalog_client *catalog = task->runner->channels.catalog;
 	struct stream_command append = {.kind = STREAM_APPEND};
@@ -58,11 +66,41 @@ static void step(struct task *task)
 		choose_publisher(task, &append);
 		stream_command_encode(&append, &task->command);
 		blob_drop(origin);
-		task_propose(task);
+		task_call(task, (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true});
 	} else {
 		task_finish(task);
 	}
 	buffer_fini(&records);
+}
+
+static void step(struct task *task)
+{
+	struct append_task *state = task->state;
+	msec deadline = task->deadline;
+
+	if (state->retry_at == 0) {
+		send_batch(task);
+	} else if (task_now(task) < state->retry_at) {
+		task_wake_at(task, state->retry_at);
+	} else {
+		state->retry_at = 0;
+		task_reconnect(task);
+		task->deadline = deadline;
+	}
+}
+
+/* A late retry could outlast the deadline, which would make the outcome of a refused batch unknown. */
+static void on_failure(struct task *task, struct append_task *state, enum error reason)
+{
+	if (reason == ERROR_NO_CAPACITY && task->effect == API_NOT_APPLIED) {
+		api_fail(&task->error, 503, "full", "the disks of the stream's replicas are full");
+		task_finish(task);
+	} else if ((reason == ERROR_NOT_LEADER || reason == ERROR_GRACEFUL) &&
+		task_now(task) < task->deadline - task->runner->timeout / 2) {
+		state->retry_at = task_now(task) + RETRY_DELAY;
+	} else {
+		task_fail(task, reason);
+	}
 }
 
 static void put_result(struct task *task, const struct stream_result *result)
@@ -70,7 +108,7 @@ static void put_result(struct task *task, const struct stream_result *result)
 	json_put_open(&task->output, NULL, '{');
 	if (result->added == count_of(task))
 		json_put_number(&task->output, "offset", result->next - result->added);
-	json_put_number(&task->output, "added", result->added);
+	json_put_number(&task->output, "added", task->request.member[API_PUBLISHER].name ? result->added : count_of(task));
 	json_put_number(&task->output, "next", result->next);
 	if (task->request.member[API_PUBLISHER].name)
 		json_put_number(&task->output, "number", result->number);
@@ -79,13 +117,16 @@ static void put_result(struct task *task, const struct stream_result *result)
 
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
+	struct append_task *state = task->state;
 	struct stream_result result;
 
-	if (answer->reason == ERROR_NO_CAPACITY) {
-		api_fail(&task->error, 503, "full", "the disks of the stream's replicas are full");
-	} else if (answer->reason != OK) {
-		task_explain(task, answer->reason);
-	} else if (stream_result_decode(answer->bytes, &result) != OK || result.kind == STREAM_INVALID) {
+	if (task->user.call.sends > 1)
+		task->effect = API_MAYBE_APPLIED;
+	if (answer->reason != OK) {
+		on_failure(task, state, answer->reason);
+		return;
+	}
+	if (stream_result_decode(answer->bytes, &result) != OK || result.kind == STREAM_INVALID) {
 		task_explain(task, ERROR_MALFORMED);
 	} else if (result.kind == STREAM_APPLIED) {
 		put_result(task, &result);
@@ -93,10 +134,15 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		put_result(task, &result);
 		api_fail(&task->error, 409, "mismatch", "the stream expects number %llu from this publisher",
 			(unsigned long long)result.number);
+	} else if (result.kind == STREAM_EVICTED && !id_is_zero(&state->spare.id) && task->effect == API_NOT_APPLIED) {
+		state->after = result.next;
+		return;
 	} else if (result.kind == STREAM_EVICTED) {
 		task->effect = API_MAYBE_APPLIED;
 		api_fail(&task->error, 410, "indeterminate",
 			"the stream has forgotten publishers since 'after', so it cannot recognise a retry");
+	} else if (task->effect == API_MAYBE_APPLIED) {
+		task_explain(task, ERROR_INDETERMINATE);
 	} else {
 		api_fail(&task->error, 503, "busy", "the stream is starting or being restored");
 	}
@@ -105,11 +151,12 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 
 static void fini(struct task *task)
 {
-	const struct spare_publisher *spare = task->state;
+	struct spare_publisher *spare = &((struct append_task *)task->state)->spare;
 
+	spare->next += count_of(task);
 	if (!id_is_zero(&spare->id))
 		*(struct spare_publisher *)queue_put(&task->runner->publishers, sizeof *spare) = *spare;
 }
 
 const struct task_handler handler_append = {
-	.size = sizeof(struct spare_publisher), .step = step, .on_answer = on_answer, .takes_failures = true, .fini = fini};
+	.size = sizeof(struct append_task), .step = step, .on_answer = on_answer, .takes_failures = true, .fini = fini};

@@ -15,11 +15,18 @@ struct claim_task {
 	struct job_pool pool;
 	struct lease_holder holder;
 	bool was_empty; /* the last request was a claim that found no job */
+	/* A claim that is sent without a quorum has an unknown outcome, which ends the wait. So a read goes first. */
+	enum { QUORUM_UNKNOWN, QUORUM_CHECKING, QUORUM_SEEN } quorum;
 };
 
 static bool is_take(const struct task *task)
 {
 	return task->request.action != API_DO_CLAIM;
+}
+
+static msec waits_until(const struct task *task)
+{
+	return task->received_at + (msec)task->request.member[API_WAIT].number;
 }
 
 static void start(struct task *task)
@@ -67,13 +74,13 @@ static void give_up(struct task *task, struct job_pool *pool)
 /* After an empty claim: returns whether the pool may send another one. */
 static bool keep_waiting(struct task *task)
 {
-	msec until = task->received_at + (msec)task->request.member[API_WAIT].number;
+	msec until = waits_until(task);
 
 	if (task_now(task) >= until) {
 		if (until == task->received_at || channel_has_leader(task->user.channel))
 			api_fail(&task->error, 404, "not-found", "no job is ready");
 		else
-			task_explain(task, ERROR_CANCELLED);
+			task_explain(task, ERROR_NOT_LEADER);
 		task_finish(task);
 		return false;
 	}
@@ -97,6 +104,29 @@ static void send_request(struct task *task, struct job_pool *pool)
 		task_propose(task);
 }
 
+static void request_job(struct task *task, struct claim_task *claim)
+{
+	bool is_due = claim->pool.may_have_jobs || task_now(task) >= job_pool_deadline(&claim->pool);
+
+	if (is_due && claim->quorum != QUORUM_SEEN && api_request_waits(&task->request)) {
+		claim->quorum = QUORUM_CHECKING;
+		task_extend(task);
+		task_query(task, SNAPSHOT_NONE);
+	} else {
+		claim->quorum = QUORUM_UNKNOWN;
+		send_request(task, &claim->pool);
+	}
+}
+
+static void on_quorum(struct task *task, struct claim_task *claim, enum error reason)
+{
+	bool is_late = reason == ERROR_CANCELLED || reason == ERROR_TIMEOUT;
+
+	claim->quorum = reason == OK ? QUORUM_SEEN : QUORUM_UNKNOWN;
+	if (reason != OK && (!is_late || task_now(task) >= waits_until(task) || task->user.channel->failure.status != 0))
+		task_fail(task, is_late ? ERROR_NOT_LEADER : reason);
+}
+
 static void step(struct task *task)
 {
 	struct claim_task *claim = task->state;
@@ -118,8 +148,10 @@ static void step(struct task *task)
 		deliver(task, slot);
 	else if (job_pool_is_over(pool, now))
 		task_finish(task);
-	else if (slot->state != JOB_FREE || !claim->was_empty || keep_waiting(task))
+	else if (slot->state != JOB_FREE)
 		send_request(task, pool);
+	else if (!claim->was_empty || keep_waiting(task))
+		request_job(task, claim);
 }
 
 static void on_answer(struct task *task, const struct client_fact *answer)
@@ -128,6 +160,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	struct job_pool *pool = &claim->pool;
 	bool was_claiming = pool->slot->state == JOB_CLAIMING;
 
+	if (claim->quorum == QUORUM_CHECKING) {
+		on_quorum(task, claim, answer->reason);
+		return;
+	}
 	job_pool_on_answer(pool, task_now(task),
 		&(struct job_answer){.ticket = TICKET,
 			.version = answer->position,

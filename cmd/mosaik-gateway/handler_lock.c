@@ -113,7 +113,8 @@ static void explain(struct task *task, const struct lock_task *lock)
 		api_fail(&task->error, 503, "no-majority", "most known lock servers must be in the lock group, which lacks %s",
 			lock->missing);
 	else if (lock->obstacle == OBSTACLE_NO_QUORUM)
-		api_fail(&task->error, 503, "no-majority", "the lock group has no quorum");
+		api_fail(&task->error, 503, "no-majority",
+			"the lock group has no quorum, or has not started; see mosaik status");
 	else
 		task_explain(task, ERROR_CANCELLED);
 }
@@ -251,7 +252,9 @@ static msec gives_up_at(const struct task *task, const struct lock_task *lock)
 
 	if (!task->exchange)
 		return MSEC_NEVER;
-	return lock->obstacle == OBSTACLE_HELD && !lock->client.is_ours ? until : msec_max(until, task->deadline);
+	if (lock->obstacle == OBSTACLE_HELD && (!lock->client.is_ours || until > task->received_at))
+		return until;
+	return msec_max(until, task->deadline);
 }
 
 static void step(struct task *task)

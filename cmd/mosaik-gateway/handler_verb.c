@@ -1,14 +1,17 @@
 /*
  * handler_verb.c - runs a verb of cmd/collections/verbs.h. The next page of a list is read when the caller has room for it.
  */
+#include "cmd/formats/json_put.h"
 #include "cmd/gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "collections/pqueue_intake.h"
+#include "collections/sequence.h"
 
 #define OUTPUT_MAX (8u << 20) /* bytes of a `get` of several keys, whose status is known only at the end */
 
 struct verb_task {
 	struct api_operands operands;
-	uint64_t snapshot; /* the version of a list's first page */
+	uint64_t snapshot; /* the version of the first answer */
 };
 
 static void start(struct task *task)
@@ -20,6 +23,11 @@ static void start(struct task *task)
 		(void)task_require(task, verb_capabilities(&state->operands.call));
 	else
 		task_finish(task);
+}
+
+static bool continues_snapshot(const struct verb_call *call)
+{
+	return call->pages.resumes || call->asked > 1;
 }
 
 static bool may_read_next_page(struct task *task)
@@ -50,8 +58,11 @@ static void step(struct task *task)
 		task_finish(task);
 	} else if (call->verb->writes) {
 		task_propose(task);
-	} else if (verb_is_list(call->verb)) {
-		task_query(task, call->pages.resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN);
+	} else if (continues_snapshot(call)) {
+		task_extend(task);
+		task_query(task, SNAPSHOT_CONTINUE);
+	} else if (api_request_needs_snapshot(&task->request)) {
+		task_query(task, SNAPSHOT_BEGIN);
 	} else {
 		task_query(task, SNAPSHOT_NONE);
 	}
@@ -69,6 +80,39 @@ static void explain_no(struct task *task, enum outcome outcome)
 		api_fail(&task->error, 409, "mismatch", "the entry already exists");
 }
 
+/* Adds "evicted" to the output of a push. key: NULL if it is unknown. A truncated one may not be valid for its type. */
+static void put_evicted(enum type type, const struct bytes *key, struct buffer *out)
+{
+	if (out->size > 0)
+		out->size -= strlen("}\n");
+	else
+		json_put_open(out, NULL, '{');
+	if (key) {
+		json_put_name(out, NULL);
+		values_member("evicted", type_holds(type, *key) ? type : TYPE_BYTES, *key, out);
+	} else {
+		json_put_null(out, "evicted");
+	}
+	json_put_close(out, "}\n");
+}
+
+/* While a replica has an older version, the result has no report. */
+static void report_eviction(const struct verb_call *call, const struct result *result, struct buffer *out)
+{
+	enum type type = call->shape->type[PART_KEY];
+	struct pqueue_report report;
+	struct bytes key;
+
+	if (result->values == PARTS) {
+		put_evicted(type, &result->value[PART_KEY], out);
+	} else if (pqueue_report_read(result, &report)) {
+		if (report.evicted > 0 && sequence_next(&report.names, &key))
+			put_evicted(type, &key, out);
+	} else if (result->left_out || call->options->delay > 0) {
+		put_evicted(type, NULL, out);
+	}
+}
+
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
 	struct verb_task *state = task->state;
@@ -84,8 +128,8 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		task_hand_over(task, &handler_claim);
 		return;
 	}
-	if (call->pages.resumes && answer->position != state->snapshot) {
-		api_fail(&task->error, 503, "busy", "the snapshot was lost with its replica; repeat the request");
+	if (continues_snapshot(call) && answer->position != state->snapshot) {
+		api_fail(&task->error, 503, "busy", "the replica has failed or did not keep the snapshot; repeat the request");
 		task_finish(task);
 		return;
 	}
@@ -98,6 +142,8 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	} else if (status != EXIT_YES) {
 		api_fail(&task->error, api_status_of_exit(status), "refused", "%s", call->problem);
 		task_finish(task);
+	} else if (verb_is_push(call->verb) && call->shape->capacity > 0 && result.count > 0) {
+		report_eviction(call, &result, &task->output);
 	}
 }
 

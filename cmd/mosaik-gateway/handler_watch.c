@@ -22,10 +22,11 @@ struct watch_task {
 	struct api_handle cursor;
 	struct buffer filter; /* a key or a prefix, in stored form */
 	struct id digest; /* of the options that select changes, on which the count in a cursor depends */
-	uint64_t version; /* of the store, when the link began */
+	uint64_t version; /* of the store, at the last query for it */
 	struct collection_pages pages;
 	msec ready_at;
-	bool is_doubtful; /* no member with a leader was connected when `ready` was last due */
+	msec heard_at; /* the last event or new link */
+	enum { PROBE_VERSION, PROBE_FLUSH } probe; /* the next query of an idle watch */
 };
 
 /* ---- lines ---- */
@@ -56,7 +57,7 @@ static void send_with_cursor(struct task *task)
 	json_put_close(&task->output, "}\n");
 	task_stream(task);
 	watch->ready_at = task_now(task) + READY_INTERVAL;
-	watch->is_doubtful = false;
+	watch->probe = PROBE_VERSION;
 }
 
 static void send_ready(struct task *task)
@@ -167,6 +168,30 @@ static void on_page(struct task *task, struct watch_task *watch, const struct cl
 	}
 }
 
+/*
+ * An idle watch makes two linearizable reads before `ready`, so it fails if it is cut off from the quorum. A member whose link is
+ * quiet sends all changes up to the version of the first before it answers the second. The cursor then skips those of other
+ * keys, which would soon leave the retention.
+ */
+static void on_probe(struct task *task, struct watch_task *watch, uint64_t version)
+{
+	struct group_follow *follow = &task->user.channel->client.follow;
+
+	if (task_now(task) < watch->ready_at)
+		return;
+	if (watch->probe == PROBE_VERSION) {
+		watch->version = follow->state == FOLLOW_ACTIVE ? version : 0;
+		watch->probe = PROBE_FLUSH;
+		return;
+	}
+	if (watch->heard_at + READY_INTERVAL / 2 <= watch->ready_at && watch->version >= watch->cursor.number) {
+		watch->cursor.number = watch->version + 1;
+		watch->cursor.count = 0;
+		resume_init(&follow->resume, watch->cursor.number);
+	}
+	send_ready(task);
+}
+
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
 	struct watch_task *watch = task->state;
@@ -177,6 +202,8 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		watch->phase = WATCH_HISTORY;
 	} else if (watch->phase == WATCH_CONTENT) {
 		on_page(task, watch, answer);
+	} else if (watch->phase == WATCH_FOLLOWING) {
+		on_probe(task, watch, answer->position);
 	} else if (client_status_decode(answer->bytes, &status) == OK) {
 		on_history(task, watch, &status.status.lineage);
 		client_status_fini(&status);
@@ -212,6 +239,8 @@ static void on_fact(struct task *task, const struct client_fact *fact)
 	struct watch_task *watch = task->state;
 	struct change change;
 
+	if (fact->kind == CLIENT_EVENT || fact->kind == CLIENT_UP)
+		watch->heard_at = task_now(task);
 	if (watch->phase != WATCH_FOLLOWING || (fact->kind != CLIENT_EVENT && fact->kind != CLIENT_RESULT))
 		return;
 	if (fact->kind == CLIENT_RESULT) {
@@ -225,21 +254,6 @@ static void on_fact(struct task *task, const struct client_fact *fact)
 		on_change(task, watch, &change);
 	} else {
 		task_fail(task, ERROR_MALFORMED);
-	}
-}
-
-/* A watch that is cut off from the quorum must not look idle. It gets one timeout to find another member. */
-static void keep_alive(struct task *task, struct watch_task *watch)
-{
-	if (task_now(task) < watch->ready_at)
-		return;
-	if (channel_has_leader(task->user.channel)) {
-		send_ready(task);
-	} else if (watch->is_doubtful) {
-		task_fail(task, ERROR_CANCELLED);
-	} else {
-		watch->is_doubtful = true;
-		watch->ready_at = task_now(task) + task->runner->timeout;
 	}
 }
 
@@ -268,8 +282,10 @@ static void step(struct task *task)
 		task_query(task, watch->pages.asked ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN);
 		break;
 	case WATCH_FOLLOWING:
-		keep_alive(task, watch);
-		task_wake_at(task, watch->ready_at);
+		if (task_now(task) >= watch->ready_at)
+			task_query(task, SNAPSHOT_NONE);
+		else
+			task_wake_at(task, watch->ready_at);
 		break;
 	case WATCH_PAUSED:
 		task_reconnect(task);

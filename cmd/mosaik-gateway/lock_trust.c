@@ -66,7 +66,7 @@ static bool accepts_learned(struct catalog_client *client, struct client_status 
 	char missing[LOCK_QUORUM_MISSING_SIZE])
 {
 	const struct catalog *catalog = catalog_client_catalog(client);
-	struct common common = client->common;
+	struct common common = client->common, servers = common;
 
 	common.peers = (struct texts){.count = 0};
 	if (!common.no_local)
@@ -79,8 +79,9 @@ static bool accepts_learned(struct catalog_client *client, struct client_status 
 	bool has_majority = common.peers.count > 0 && lock_quorum_holds(quorum, status, missing);
 	bool accepts = has_majority || keeps_lease(quorum, status, has_lease);
 
+	servers.peers = lock_quorum_counted(quorum);
 	if (has_majority && !are_remembered)
-		lock_server_list_remember(&common, status);
+		lock_server_list_remember(&servers, status);
 	else if (has_majority && lock_quorum_has_retired(quorum, status))
 		(void)lock_server_list_renew(&common, status, catalog);
 	lock_quorum_close(quorum);

@@ -76,8 +76,7 @@ static bool check_waiting(const struct gateway *gateway, const struct api_reques
 {
 	size_t most = gateway->settings.requests_max - gateway->settings.requests_max / 4;
 
-	return (request->action != API_DO_WATCH && request->member[API_WAIT].number == 0) ||
-		http_server_exchanges(gateway->server) <= most ||
+	return !api_request_waits(request) || http_server_exchanges(gateway->server) <= most ||
 		api_fail(error, 503, "busy", "watches and waits are refused beyond %zu open requests (3/4 of --max-requests)",
 			most);
 }

@@ -105,7 +105,8 @@ void task_explain(struct task *task, enum error reason)
 {
 	if (task->request.writes && (reason == ERROR_INDETERMINATE || reason == ERROR_TIMEOUT || reason == ERROR_MALFORMED))
 		task->effect = API_MAYBE_APPLIED;
-	channel_error_of_reason(task->user.channel, reason, &task->error);
+	channel_error_of_reason(task->user.channel, task->effect == API_MAYBE_APPLIED ? ERROR_INDETERMINATE : reason,
+		&task->error);
 	if (reason != ERROR_CANCELLED || task->phase == TASK_CONNECTING)
 		channel_retire(task->user.channel);
 }
@@ -116,10 +117,15 @@ void task_fail(struct task *task, enum error reason)
 	task_finish(task);
 }
 
+static bool explain_stop(struct task *task)
+{
+	return api_fail(&task->error, 503, "stopping", "the gateway is stopping");
+}
+
 bool task_is_unwanted(struct task *task)
 {
-	if (task->runner->is_stopping)
-		return !api_fail(&task->error, 503, "stopping", "the gateway is stopping");
+	if (task->runner->is_stopping && api_request_waits(&task->request))
+		return !explain_stop(task);
 	if (!task->exchange || http_is_abandoned(task->exchange))
 		return !api_fail(&task->error, 400, "usage",
 			"the connection must stay open in both directions during this request");
@@ -225,7 +231,7 @@ static void on_fact(struct channel_user *user, const struct client_fact *fact)
 
 static enum channel_use use_of(const struct api_request *request)
 {
-	if (request->kind == API_LOCK || request->action == API_DO_LIST || request->action == API_DO_WATCH)
+	if (request->kind == API_LOCK || request->action == API_DO_WATCH || api_request_needs_snapshot(request))
 		return CHANNEL_PRIVATE;
 	if (request->member[API_WAIT].number > 0)
 		return CHANNEL_CLAIMS;
@@ -369,14 +375,14 @@ void task_runner_stop(struct task_runner *runner)
 
 void task_runner_fini(struct task_runner *runner)
 {
-	runner->is_stopping = true;
 	LIST_EACH_SAFE (place, after, &runner->tasks) {
 		struct task *task = LIST_OF(place, struct task, place);
 
-		if (task->request.writes && task->phase == TASK_RUNNING)
-			task_fail(task, ERROR_INDETERMINATE);
-		else if (task_is_unwanted(task))
-			task_finish(task);
+		if (task->effect == API_MAYBE_APPLIED || (task->request.writes && task->phase == TASK_RUNNING))
+			task_explain(task, ERROR_INDETERMINATE);
+		else
+			explain_stop(task);
+		task_finish(task);
 		free_task(task);
 	}
 	heap_fini(&runner->timers);

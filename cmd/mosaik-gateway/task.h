@@ -64,7 +64,7 @@ void task_runner_add(struct task_runner *runner, struct http_exchange *exchange,
 	const struct task_handler *handler);
 void task_runner_run(struct task_runner *runner);
 msec task_runner_deadline(const struct task_runner *runner);
-void task_runner_stop(struct task_runner *runner); /* ends waits and streams; other requests run to their end */
+void task_runner_stop(struct task_runner *runner); /* ends waits and watches; other requests run to their end */
 void task_runner_fini(struct task_runner *runner); /* fails the remaining tasks */
 /* Ends an exchange that has no task. */
 void task_refuse(struct http_exchange *exchange, const struct api_error *error, enum api_effect effect);
@@ -86,7 +86,7 @@ bool task_require(struct task *task, uint64_t skills);
 bool task_take_turn(struct task *task, struct bytes key);
 void task_pass_turn(struct task *task);
 
-/* Returns whether the caller has gone or the gateway is stopping, and then sets task.error. */
+/* Returns whether the caller has gone, or waits while the gateway is stopping, and then sets task.error. */
 bool task_is_unwanted(struct task *task);
 void task_explain(struct task *task, enum error reason); /* sets task.error; see channel_error_of_reason */
 /* Appends the members of a lease that lasts until this time. */

@@ -24,6 +24,10 @@ load gateway
 	post 400 map/a/b/incr '{"key":".."}' '*"error":"value"*'
 	curl -sZ --parallel-immediate --unix-socket g -d '{"key":"n","by":2}' 'localhost/v1/map/a/b/incr#[1-20]' >sums
 	[ "$(sort -u sums | wc -l) $(mosaik-map get a/b n)" = "20 45" ]
+	post 200 map/a/b/put '{"key":"","value":"e","ttl":0}'
+	post 200 map/a/b/get '{"key":""}' '{"key":"","value":"e"}'
+	post 200 map/a/b/put '{"key":"","value":"e","ttl":1e-05}'
+	eventually post 404 map/a/b/get '{"key":""}'
 	post 503 map/a/c/put '{"key":"k","value":""}' '*"no-replica"*"applied":"no"*'
 }
 
@@ -46,11 +50,14 @@ load gateway
 	post 409 once/o/set '{"value":"b"}' '*{"value":"a"}*'
 	post 200 pqueue/q/add '{"priority":1,"value":"x"}' '{"key":*}'
 	printf '{"priority":2,"key":"big","value":"%0200000d"}\n' 7 >big
-	post 200 pqueue/q/push @big
+	post 200 pqueue/q/push @big ''
+	post 200 pqueue/q/push '{"priority":1,"key":"z","value":""}' '{"evicted":"?*"}'
 	post 409 pqueue/q/add '{"priority":3,"value":"x","no_evict":true}' '*"error":"full"*'
 	post 200 pqueue/q/take '{"max":true}'
 	[ "$reply" = "$(<big)" ]
-	post 200 pqueue/q/rm-range '{"range":"..=1"}'
+	post 200 pqueue/q/push @big
+	post 200 pqueue/q/add '{"priority":2,"value":"x"}' '{"key":*,"evicted":"z"}'
+	post 200 pqueue/q/rm-range '{"range":"..=2"}'
 	post 404 pqueue/q/take
 	eventually get 200 status
 	[ "$(jq -c keys <<<"$reply")" = "$(mosaik-status -j | jq -c keys)" ]

@@ -23,7 +23,7 @@ load gateway
 	eventually post 200 map/m/put '{"key":"k","value":1}'
 }
 
-@test "each key of -k is tried" {
+@test "each key of -k is tried, and a store without a key is refused" {
 	mosaik-key gen right.key >/dev/null
 	mosaik-key gen wrong.key >/dev/null
 	ready mosaik-map serve m -q -k right.key </dev/null >/dev/null
@@ -31,6 +31,8 @@ load gateway
 	post 403 map/m/len '' '*"wrong-key"*'
 	gateway b -k wrong.key -k right.key
 	post 200 map/m/len
+	replicas map open one
+	eventually post 403 map/open/len '' '*"wrong-key"*'
 }
 
 @test "callers have the permissions of the gateway's host, until it is revoked" {
@@ -73,6 +75,7 @@ load gateway
 @test "slow readers block no write; their list is one snapshot, and their watch misses nothing" {
 	daemon 'map m'
 	tcp_gateway
+	export GATEWAY_PID=$pid
 	python3 - <<-'END'
 		import http.client, json, os, socket
 		def post(verb, **body):
@@ -82,7 +85,7 @@ load gateway
 		    response = connection.getresponse()
 		    assert response.status == 200, response.read()
 		    return map(json.loads, response)
-		watch = (line.get("key") for line in post("watch") if line["op"] != "ready")
+		watch = (line.get("key") for line in post("watch") if line.get("op") != "ready")
 		keys = [f"{n:02}" for n in range(24)]
 		for n in range(0, len(keys), 3):  # JSON makes each byte six times as large
 		    post("txn", steps=[{"op": "put", "key": key, "value": "\1" * 70000} for key in keys[n:n + 3]])
@@ -90,6 +93,10 @@ load gateway
 		post("del", key=keys[-1])
 		assert [line["key"] for line in listing] == keys
 		assert [next(watch) for _ in range(25)] == keys + keys[-1:]
+		listing = post("ls")
+		os.kill(int(os.environ["GATEWAY_PID"]), 15)
+		assert next(watch) is None  # the error line; a list may still finish
+		assert [line["key"] for line in listing] == keys[:-1]
 	END
 }
 
@@ -105,4 +112,56 @@ load gateway
 	daemon
 	eventually post 410 lock/l/renew "$lease"
 	post 200 lock/l/acquire '{"wait":60}'
+}
+
+@test "a get of several keys reads one version while they change" {
+	daemon 'map m'
+	gateway g
+	post 200 map/m/incr '{"key":"n"}'
+	background curl -s --unix-socket g -d '{"key":"n"}' 'localhost/v1/map/m/incr#[1-100000]' >sums
+	eventually test -s sums
+	post 200 map/m/get "$(jq -nc '{keys: [range(300) | "n"]}')"
+	[ "$(uniq -c <<<"$reply" | awk '{ print $1 }')" = 300 ]
+}
+
+@test "a waiting claim sends no write to a queue that does not answer" {
+	daemon 'pqueue q'
+	gateway g -W 1
+	eventually post 404 pqueue/q/claim '{"wait":0.01}'
+	kill -STOP "$pid_daemon"
+	post 503 pqueue/q/claim '{"wait":0.01}' '*"applied":"no"*'
+	kill -CONT "$pid_daemon"
+}
+
+has_new_cursor() { [ "$(sort -u lines | grep -c ready)" -gt 1 ]; }
+
+@test "the cursor of an idle watch passes the changes of other keys" {
+	daemon 'map m'
+	gateway g
+	post_later map/m/watch '{"key":"quiet"}' >lines
+	eventually grep -q ready lines
+	post 200 map/m/put '{"key":"other","value":""}'
+	eventually has_new_cursor
+	cursor=$(cursor_of "$(tail -n 1 lines)")
+	post 200 map/m/put '{"key":"quiet","value":""}'
+	post_later map/m/watch "{\"key\":\"quiet\",$cursor}" >resumed
+	eventually grep -q '"quiet"' resumed
+	eventually grep -q '"quiet"' lines
+}
+
+has_three_voters() { [ "$(mosaik-stream status s -o voters,voters_up | xargs)" = "3 3" ]; }
+
+@test "an append survives the loss of the replica that has it" {
+	serve() { ready mosaik-stream serve s -q --keep all --lan --keep-vote --data "d$1" 2>>replicas.err; }
+	serve 1
+	first=$pid
+	gateway g
+	eventually post 200 stream/s/append '{"data":"a"}'
+	serve 2
+	serve 3
+	eventually has_three_voters
+	kill -STOP "$first"
+	post 200 stream/s/append '{"data":"b"}' '{*"added":1,"next":2}'
+	kill -KILL "$first"
+	status_of "$first"
 }

@@ -19,7 +19,17 @@ has_no_jobs() { [ "$(mosaik-pqueue len jobs --taken)$(mosaik-pqueue len jobs)" =
 has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 
 @test "EXAMPLES with Python" {
-	awk '/^# [a-z]+\.py$/ { file = $2 } /^\.Ed/ { file = "" } file { print >file }' "$page"
+	awk '/^# [a-z]+\.py$/ { file = $2 } /^\.Ed/ { file = "" } file { gsub(/\\e/, "\\"); print >file }' "$page"
+	python3 - <<-'END'
+		import gateway, http.client, io, os, unittest, unittest.mock as mock
+		os.environ.update(GATEWAY="http://127.0.0.1", TOKEN="")
+		for cut in b"Transfer-Encoding: chunked\r\n\r\n3\r\n{}\n\r\n", b"Content-Length: 6\r\n\r\n{}\n":
+		    wire = io.BufferedReader(io.BytesIO(b"HTTP/1.1 200 OK\r\n" + cut))
+		    response = http.client.HTTPResponse(mock.Mock(makefile=lambda mode: wire))
+		    response.begin()
+		    with mock.patch("urllib.request.urlopen", return_value=response):
+		        unittest.TestCase().assertRaises(gateway.FAILURES, list, gateway.stream("map/m/ls"))
+	END
 	daemon 'map conf' 'pqueue jobs'
 	address=$(free_address)
 	tcp_gateway "$address"

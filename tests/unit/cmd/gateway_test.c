@@ -26,7 +26,7 @@ static void invalid_requests_name_their_cause(void **state)
 		{"/v1/map/m/len", "[]", "JSON object"},
 		{"/v1/map/m/put", "{\"key\":\"k\"}", "'value' is missing"},
 		{"/v1/map/m/put", "{\"key\":\"k\",\"value\":1}", "must be a string"},
-		{"/v1/map/m/put", "{\"key\":\"k\",\"value\":\"\",\"ttl\":0}", "'ttl' is outside"},
+		{"/v1/map/m/put", "{\"key\":\"k\",\"value\":\"\",\"ttl\":-1e-9}", "'ttl' must be"},
 		{"/v1/map/m/has", "{\"key\":\"k\",\"key_b64\":\"\"}", "cannot be combined"},
 		{"/v1/map/m/has", "{\"key_b64\":\"a\"}", "base64"},
 		{"/v1/map/m/del", "{\"keys\":[]}", "'keys' is outside"},

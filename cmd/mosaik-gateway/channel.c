@@ -185,14 +185,26 @@ static bool owns(const struct group_client *client, const struct client *link)
 	return client->link == link || client->scout == link;
 }
 
+static void forget_link(struct channel *channel)
+{
+	if (number_table_get(&channel->pool->by_link, channel->last_link) == channel)
+		number_table_remove(&channel->pool->by_link, channel->last_link);
+}
+
 static struct channel *find_owner(struct channel_pool *pool, const struct client *link)
 {
-	LIST_EACH (place, &pool->channels) {
-		struct channel *channel = LIST_OF(place, struct channel, place);
+	struct channel *channel = number_table_get(&pool->by_link, (uintptr_t)link);
 
+	if (channel && owns(&channel->client, link))
+		return channel;
+	if (channel)
+		forget_link(channel);
+	LIST_EACH (place, &pool->channels) {
+		channel = LIST_OF(place, struct channel, place);
 		if (owns(&channel->client, link)) {
-			list_remove(place);
-			list_append(pool->channels.next, place);
+			forget_link(channel);
+			channel->last_link = (uintptr_t)link;
+			number_table_put(&pool->by_link, channel->last_link, channel);
 			return channel;
 		}
 	}
@@ -256,6 +268,7 @@ static void close_channel(struct channel *channel)
 {
 	ASSERT(list_is_empty(&channel->users));
 	channel_retire(channel);
+	forget_link(channel);
 	heap_remove(&channel->pool->timers, &channel->timer);
 	list_remove(&channel->place);
 	group_client_fini(&channel->client);
@@ -373,6 +386,7 @@ void channel_pool_fini(struct channel_pool *pool)
 	LIST_EACH_SAFE (place, after, &pool->channels)
 		close_channel(LIST_OF(place, struct channel, place));
 	id_table_fini(&pool->shared);
+	number_table_fini(&pool->by_link);
 	heap_fini(&pool->timers);
 	memory_wipe(pool->key, pool->keys * sizeof *pool->key);
 	memory_free(pool->key);

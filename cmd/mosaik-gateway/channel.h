@@ -23,7 +23,8 @@ struct channel_pool {
 	struct catalog_client *catalog;
 	struct id *key; /* of -k */
 	size_t keys;
-	struct list channels; /* those that had a fact recently come first */
+	struct list channels;
+	struct number_table by_link; /* a cache: channels by their last_link */
 	struct id_table shared;
 	struct heap timers;
 };
@@ -36,6 +37,7 @@ struct channel { /* users may read it, and may use the client of a private one *
 	unsigned kind; /* see api_request */
 	char name[API_NAME_MAX + 1];
 	struct id id; /* in pool->shared */
+	uintptr_t last_link; /* the address of the link that had the last fact */
 	size_t key; /* index in pool->key; after the last one: the public key */
 	struct catalog_fetch fetch; /* only collects the client's wishes, which the pool merges into the real one */
 	msec catalog_due; /* when the client gets the old catalog if no new one has come; MSEC_NEVER: it wants none */

@@ -322,9 +322,14 @@ void node_client_free(struct node *node, struct client *client)
 
 bool node_next_client_fact(struct node *node, struct node_fact *fact)
 {
-	for (struct node_client *one; (one = node->woken) != NULL; node->woken = one->next_woken) {
-		if (!client_next_fact(one->client, &fact->client_fact))
+	for (struct node_client **place = &node->woken, *one; (one = *place) != NULL;) {
+		if (!client_next_fact(one->client, &fact->client_fact)) {
+			if (client_ops.deadline(one->client) == MSEC_NEVER)
+				*place = one->next_woken;
+			else
+				place = &one->next_woken;
 			continue;
+		}
 		client_credit(one->client, node_outbox(node, PROTOCOL_GROUPS));
 		fact->kind = NODE_CLIENT;
 		fact->client = one->client;
@@ -343,7 +348,7 @@ bool node_has_client_fact(const struct node *node)
 
 void node_tick_clients(struct node *node, msec now)
 {
-	for (struct node_client *one = node->clients; one; one = one->next)
+	for (struct node_client *one = node->woken; one; one = one->next_woken)
 		if (client_ops.deadline(one->client) <= now)
 			client_ops.tick(one->client, now, node_outbox(node, PROTOCOL_GROUPS));
 }
@@ -352,15 +357,18 @@ msec node_clients_deadline(const struct node *node)
 {
 	msec due = MSEC_NEVER;
 
-	for (const struct node_client *one = node->clients; one; one = one->next)
+	for (const struct node_client *one = node->woken; one; one = one->next_woken)
 		due = msec_min(due, client_ops.deadline(one->client));
 	return due;
 }
 
 void node_check_clients(const struct node *node)
 {
-	for (const struct node_client *one = node->clients; one; one = one->next)
+	for (const struct node_client *one = node->clients; one; one = one->next) {
 		client_ops.check(one->client);
+		if (client_has_fact(one->client) || client_ops.deadline(one->client) != MSEC_NEVER)
+			ASSERT(*woken_place(one) == one);
+	}
 }
 
 /* ---- the end ---- */

@@ -80,7 +80,7 @@ struct node {
 	struct id_table name_checks;   /* group -> struct name_check *, of node_names.c */
 	struct id_table probes;        /* peer -> struct probe *, of node_probe.c */
 	struct node_client *clients;
-	struct node_client *woken;     /* the clients that may have facts; both lists have the newest first */
+	struct node_client *woken;     /* the clients that may have facts or deadlines; both lists have the newest first */
 	struct number_table client_links;   /* link of a client, until its last event -> struct client *, later &nobody */
 	char nobody;
 	uint64_t group_seed;

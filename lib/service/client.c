@@ -214,6 +214,7 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 		.deadline = has_limit ? now + (msec)request->wait : MSEC_NEVER};
 	number_table_put(&client->asks, ask->ticket, ask);
 	client->timed += has_limit;
+	wake_owner(client);
 	client->open += ask->size;
 	ask->message = message;
 	list_append(&client->waiting, &ask->place);
@@ -264,6 +265,7 @@ void client_dial(struct client *client, msec now, const struct dial *dial, struc
 	client->state = CLIENT_DIALLING;
 	client->link = (struct link){.id = outbox_connect(out, dial), .peer = dial->peer};
 	client->due = now + 2 * BOND_HANDSHAKE_MAX;
+	wake_owner(client);
 	client->number++;
 	client->refusal = (struct client_refusal){.is_of_client = true, .words = "a ticket is required"};
 }
@@ -329,6 +331,7 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 	client->grant.session = 0;
 	client->state = CLIENT_PROVING;
 	client->due = now + BOND_HANDSHAKE_MAX;
+	wake_owner(client);
 	handshake.proof = proof_of(client, &prover, &handshake);
 	present(client, out);
 	send_now(client, bond_wire_handshake(&handshake), out);
@@ -448,6 +451,7 @@ static enum error receive(void *self, msec now, link_id link, struct blob *messa
 	struct client_reply reply;
 	enum error error;
 
+	wake_owner(client);
 	if (!is_ours(client, link))
 		return OK;
 	if (exchanges_tickets(client) && ticket_wire_kind(blob_bytes(message)) != TICKET_WIRE_OTHER) {
@@ -548,12 +552,15 @@ void client_set_tickets(struct client *client, const struct card *own)
 {
 	ticket_set_assign(&client->tickets, own->ticket, own->ticket_count);
 	client->must_present = exchanges_tickets(client);
+	wake_owner(client);
 }
 
 void client_set_wall(struct client *client, msec now, msec wall)
 {
 	client->wall_ahead = wall - now;
 	client->must_review = client->options.policy && client->is_proven;
+	if (review_due(client) != MSEC_NEVER)
+		wake_owner(client);
 }
 
 const struct client_refusal *client_refusal(const struct client *client)

@@ -169,7 +169,7 @@ static void on_page(struct task *task, struct watch_task *watch, const struct cl
 }
 
 /*
- * An idle watch makes two linearizable reads before `ready`, so it fails if it is cut off from the quorum. A member whose link is
+ * An idle watch makes two linearizable reads before `ready`, so it fails without a quorum. A member whose link is
  * quiet sends all changes up to the version of the first before it answers the second. The cursor then skips those of other
  * keys, which would soon leave the retention.
  */

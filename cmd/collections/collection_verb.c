@@ -104,12 +104,6 @@ static int take_large(struct remote *remote, const struct collection_settings *s
 	return status;
 }
 
-/* Whether the request is one of collections/pqueue_intake.h. */
-static bool uses_intake(const struct verb_call *call)
-{
-	return call->verb->shown == SHOWN_NEW_KEY || verb_conditions(call->options) != 0;
-}
-
 /* Like show_answer, but follows up the two refusals of a pqueue that need further requests. */
 static int handle_answer(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
 	const struct client_fact *answer, struct buffer *output)

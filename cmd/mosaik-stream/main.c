@@ -22,6 +22,11 @@ static int run(struct stream_settings *settings, int count, char **operand)
 	const struct subcommand *subcommand = options_subcommand(&command, &settings->common, count > 0 ? operand[0] : NULL);
 	const struct stream_verb *verb = verbs;
 
+	if (strcmp(subcommand->name, "dump") == 0) {
+		if (count > 1)
+			usage_error("unexpected operand '%s'; dump reads only --archive DIR", operand[1]);
+		return replicas_dump(settings);
+	}
 	while (strcmp(verb->name, subcommand->name) != 0)
 		verb++;
 	if (count < 2 + verb->operands_min)

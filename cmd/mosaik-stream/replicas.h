@@ -10,5 +10,6 @@ int replicas_declare_dead(const struct stream_invocation *invocation); /* needs 
 int replicas_resolve(const struct stream_invocation *invocation);
 int replicas_recover(const struct stream_invocation *invocation);
 int replicas_drop(const struct stream_invocation *invocation);
+int replicas_dump(const struct stream_settings *settings);
 
 #endif

@@ -23,6 +23,8 @@ static const struct option_row rows[] = {
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL,
 		"confirm that the other voters are lost for good"},
 	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},
+	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "DIR", NULL, "read the archive DIR"},
+	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "N", NULL, "start at offset N"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"}, {.name = NULL}};
 
@@ -36,11 +38,11 @@ static const struct subcommand subcommands[] = {{"serve", "STREAM", "run a repli
 	{"status", "STREAM", "print the leader, the voters and the health"}, {"members", "STREAM", "list the replicas"},
 	{"declare-dead", "STREAM PEER", "remove a dead voter"}, {"resolve", "STREAM", "end a split brain"},
 	{"recover", "STREAM", "continue from one replica after quorum loss"}, {"drop", "STREAM", "delete this host's copy"},
-	{.name = NULL}};
+	{"dump", "--archive DIR", "print the records of a discarded history"}, {.name = NULL}};
 
 static const struct scope scopes[] = {{"data lan", "serve recover drop"}, {"keep expect retry keep-vote reader wan", "serve"},
-	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"follow", "status members"},
-	{"local columns", "status members info groups failed"},
+	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"archive from framing", "dump"},
+	{"follow", "status members"}, {"local columns", "status members info groups failed"},
 	{"id", "status members declare-dead resolve drop info groups failed retry rewind delete-group keep trim"},
 	{.options = NULL}};
 
@@ -52,5 +54,6 @@ const struct command command = {.name = "mosaik-stream",
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
+	.framings = "lines null u32 cbor raw",
 	.common = "network network-file peer tag name identity ticket raw-ticket require-ticket bind no-local discover "
-		  "timeout wait json columns quiet verbose ready-fd stats"};
+		  "timeout wait framing json columns quiet verbose ready-fd stats"};

@@ -8,8 +8,8 @@
 struct stream_settings {
 	struct common common;
 	struct texts keep;
-	const char *data, *id, *new_key, *discard;
-	uint64_t expect, retry;
+	const char *data, *id, *new_key, *discard, *archive;
+	uint64_t expect, retry, from;
 	struct vote_settings vote;
 	bool lan, wan, from_survivors, local, follow;
 };

@@ -11,6 +11,7 @@
 #include "store/store_directory.h"
 
 #define LIST_EVERY 1000 /* msec */
+#define STRANDED_AFTER 3000 /* msec; a starting replica has usually found the others by then */
 #define LOG_PACING_EVERY 60000 /* msec */
 
 static void raise_fault(const struct stream_faults *faults, const char *topic, const char *text)
@@ -58,6 +59,21 @@ static void report_blocked_copy(const struct stream_faults *faults, uint64_t off
 		raise_fault(faults, "copy", text);
 	else
 		participant_faults_set(faults->participant, "copy", NULL);
+}
+
+/* Without this fault, such a replica looks like one of a stream that was never created. */
+static void report_stranded(struct stream_faults *faults, msec now, bool is_stranded)
+{
+	if (!is_stranded) {
+		if (faults->stranded_since == MSEC_NEVER)
+			participant_faults_set(faults->participant, "stranded", NULL);
+		faults->stranded_since = 0;
+	} else if (faults->stranded_since == 0) {
+		faults->stranded_since = now;
+	} else if (now - STRANDED_AFTER >= faults->stranded_since) {
+		raise_fault(faults, "stranded", "has an incomplete copy. Start a replica that has all records");
+		faults->stranded_since = MSEC_NEVER;
+	}
 }
 
 static void report_intake(const struct stream_faults *faults, enum stream_intake intake)
@@ -128,6 +144,7 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 
 	report_damage(faults, &status);
 	report_blocked_copy(faults, status.blocked_at);
+	report_stranded(faults, now, status.is_stranded);
 	report_intake(faults, status.intake);
 	report_archives(faults, now);
 	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
@@ -153,4 +170,5 @@ void stream_faults_clear(const struct stream_faults *faults)
 	participant_faults_set(faults->participant, "damage", NULL);
 	participant_faults_set(faults->participant, "intake", NULL);
 	participant_faults_set(faults->participant, "records", NULL);
+	participant_faults_set(faults->participant, "stranded", NULL);
 }

@@ -12,6 +12,7 @@ struct stream_faults {
 	struct stream_replica_status status;
 	uint64_t incarnation;
 	bool is_copying;
+	msec stranded_since; /* 0: it is not stranded; MSEC_NEVER: that was reported */
 	msec list_archives_at, log_pacing_at;
 };
 

@@ -45,6 +45,8 @@ static const struct problem_kind no_ticket = {"voter-down", OVERVIEW_DEGRADED, "
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
 static const struct problem_kind unprotected = {"unprotected", OVERVIEW_DEGRADED,
 	"stop that replica, drop its data, and give it the --require-ticket rules of the others"};
+static const struct problem_kind stream_namesake = {"fault", OVERVIEW_DEGRADED,
+	"clients choose a stream by its name, so give all replicas the same --lan and --require-ticket rules"};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
 static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
 	"read the log of its leader, and restart the standbys one at a time"};
@@ -539,6 +541,28 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 	}
 }
 
+static void judge_stream_names(struct overview *overview)
+{
+	char label[LABEL_SIZE], who[LABEL_SIZE], whom[LABEL_SIZE];
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+
+		if (!store->source || !bytes_equal(overview_store_name(store).kind, bytes_of_text("stream")))
+			continue;
+		for (size_t n = 0; n < i; n++) {
+			const struct overview_store *other = overview->stores.slot[n].value;
+
+			if (other->source && store->status.voters > 0 && other->status.voters > 0 &&
+				are_namesakes(store, other))
+				add_problem(overview, &stream_namesake, "%s exists twice, on %s and on %s",
+					store_label(store, label),
+					node_label(&store->source->node->peer, store->source->node->host, who),
+					node_label(&other->source->node->peer, other->source->node->host, whom));
+		}
+	}
+}
+
 static size_t replicas_with(const struct overview_store *store, const struct id *key_digest)
 {
 	size_t count = 0;
@@ -751,6 +775,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 		judge_impaired(overview, judgement.impaired.slot[i].value);
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		judge_node(&judgement, overview->nodes.slot[i].value);
+	judge_stream_names(overview);
 	judge_keys(overview);
 	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);

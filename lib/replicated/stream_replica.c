@@ -457,5 +457,7 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.damaged = ranges_size(&replica->damaged),
 		.lost = ranges_next(&replica->lost, 0),
 		.backlog = replica->backlog_bytes,
+		.is_stranded = !group_role(replica->options.group).has_entries && stream_replica_disk(replica).written > 0 &&
+			!stream_voters_have_source(replica),
 		.slows_publishers = replica->pace_at != MSEC_NEVER};
 }

@@ -109,6 +109,7 @@ void stream_replica_send(struct stream_replica *replica, const struct id *peer, 
 void stream_voters_on_status(struct stream_replica *replica, msec now, const struct id *from,
 	const struct stream_peer_status *status);
 void stream_voters_inform(struct stream_replica *replica, const struct id *peer); /* sends our status in the next turn */
+bool stream_voters_have_source(const struct stream_replica *replica); /* a live peer has records, and is not copying */
 void stream_voters_turn(struct stream_replica *replica);
 
 /* stream_replica_fetch.c */

@@ -82,6 +82,18 @@ void stream_voters_on_status(struct stream_replica *replica, msec now, const str
 		stream_replica_learn(replica, (struct range){0, status->end}); /* so that the next snapshot need not wait */
 }
 
+bool stream_voters_have_source(const struct stream_replica *replica)
+{
+	for (size_t i = 0; i < replica->peers.count; i++) {
+		const struct replica_peer *peer = replica->peers.slot[i].value;
+
+		if (peer->status.end > peer->status.first && !peer->status.is_copying &&
+			replica->now - peer->heard_at < HEALTH_PATIENCE)
+			return true;
+	}
+	return false;
+}
+
 static void forget_disconnected(struct stream_replica *replica)
 {
 	for (size_t i = replica->peers.count; i-- > 0;) {

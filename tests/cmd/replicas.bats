@@ -58,6 +58,7 @@ has_all_alone() { # N FILE
 	rm "${segments[1]}"
 	replica 3 --expect 3
 	eventually grep -q 'no longer has damaged records' 3.err
+	eventually journal_has 3 the-end
 	eventually is_healthy
 	end KILL 1 2 3
 	cp -a d3 copy
@@ -66,6 +67,7 @@ has_all_alone() { # N FILE
 	rm copy/*/journal/*/00000000000000000000
 	run -64 mosaik-stream recover orders --lan --data copy
 	[[ $output == *"missing or damaged records in 'copy', the first at offset 0"* ]]
+	mosaik-stream dump --archive d3/*/journal --from 7 | cmp - <(tail -n +8 input)
 	has_all_alone 3 input
 }
 
@@ -154,7 +156,10 @@ has_all_alone() { # N FILE
 	eventually grep -q 'conflicting histories' 2.err
 	eventually stream resolve --discard "${history:0:10}"
 	eventually journal_has 2 only-on-1
-	grep -rq only-on-2 d2/records-*
+	prints only-on-2 mosaik-stream dump --archive d2/records-*
+	run -1 mosaik-stream dump --archive d2/records-* --from 1
+	overwrite d2/records-*/*/00000000000000000000 80
+	run -65 mosaik-stream dump --archive d2/records-*
 	eventually grep -q 'has archived the records' 2.err
 	prints only-on-1 read_all
 }
@@ -208,17 +213,29 @@ has_all_alone() { # N FILE
 @test "a record that all voters have lost does not prevent the replacement of a dead one" {
 	three_replicas
 	publish -m first
+	publish -m second
 	{ megabytes 20 && echo the-end; } | publish
 	for n in 1 2; do eventually journal_has $n the-end; done
 	end KILL 3
 	eventually has_compacted
-	for n in 1 2; do overwrite "d$n"/*/journal/*/00000000000000000000 80; done
+	for segment in d[12]/*/journal/*/00000000000000000000; do
+		overwrite "$segment" "$(grep -abo second "$segment" | cut -d: -f1)"
+	done
 	replica 4 --expect 3
-	eventually grep -q 'cannot copy offset 0' 4.err
+	eventually grep -q 'cannot copy offset 1' 4.err
+	kill -STOP "${replicas[1]}" "${replicas[2]}"
+	eventually grep -q 'has an incomplete copy' 4.err
+	kill -CONT "${replicas[1]}" "${replicas[2]}"
 	eventually stream declare-dead host3
-	eventually grep -q 'has lost offsets 0 to 0' 4.err
+	eventually grep -q 'has lost offsets 1 to 1' 4.err
 	eventually journal_has 4 the-end
 	eventually is_healthy
+}
+
+@test "the status reports two streams with one name" {
+	replica 1
+	background mosaik-stream serve orders --keep all --data d2 2>2.err
+	eventually bash -c "mosaik-status | grep \"stream 'orders' exists twice\""
 }
 
 @test "a daemon serves a stream, reports it, and hands its records over in a drain" {

@@ -5,6 +5,7 @@
  *         ^                  +-- CONTENT ---------------------------^    | reset     | the caller has read everything
  *         +--------------------------------------------------------------+-----------+
  *
+ * STARTING precedes FOLLOWING, and holds the first `ready` back until a member has accepted the watch.
  * A watch whose caller lags closes its link, and later resumes at its own cursor. An unread link would use up the flow control
  * window of a connection that other requests share.
  */
@@ -17,13 +18,14 @@
 #define DIGEST_SIZE 4
 
 struct watch_task {
-	enum { WATCH_VERSION, WATCH_HISTORY, WATCH_CONTENT, WATCH_FOLLOWING, WATCH_PAUSED } phase;
+	enum { WATCH_VERSION, WATCH_HISTORY, WATCH_CONTENT, WATCH_STARTING, WATCH_FOLLOWING, WATCH_PAUSED } phase;
 	enum { CURSOR_NONE, CURSOR_SET, CURSOR_LOST } cursor_state;
 	struct api_handle cursor;
 	struct buffer filter; /* a key or a prefix, in stored form */
 	struct id digest; /* of the options that select changes, on which the count in a cursor depends */
 	uint64_t version; /* of the store, at the last query for it */
 	struct collection_pages pages;
+	size_t followed_on; /* STARTING: the connection on which the follow preceded the open query; 0: none */
 	msec ready_at;
 	msec heard_at; /* the last event or new link */
 	enum { PROBE_VERSION, PROBE_FLUSH } probe; /* the next query of an idle watch */
@@ -117,16 +119,29 @@ static void follow(struct task *task, struct watch_task *watch)
 {
 	struct group_client *client = &task->user.channel->client;
 
-	if (watch->cursor_state != CURSOR_SET || !http_has_begun(task->exchange))
-		send_ready(task);
+	watch->phase = watch->cursor_state == CURSOR_SET && http_has_begun(task->exchange) ? WATCH_FOLLOWING : WATCH_STARTING;
 	watch->cursor_state = CURSOR_SET;
-	watch->phase = WATCH_FOLLOWING;
 	group_client_follow(client, task->request.member[API_OUTCOMES].name ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES,
 		watch->cursor.number, buffer_bytes(&watch->filter));
 	/* The client checks the history before it sends the follow, so these take effect in time. */
 	client->follow.history = watch->cursor.id;
 	client->follow.resume.delivered = watch->cursor.count;
 	channel_touch(task->user.channel);
+}
+
+static void on_accepted(struct task *task, struct watch_task *watch)
+{
+	watch->phase = WATCH_FOLLOWING;
+	send_ready(task);
+}
+
+/* A member only reports a refusal, so the answer to a later request shows that it has accepted the follow. */
+static void await_acceptance(struct task *task, struct watch_task *watch)
+{
+	const struct group_client *client = &task->user.channel->client;
+
+	watch->followed_on = client->follow.state == FOLLOW_ACTIVE ? client->connections : 0;
+	task_query(task, SNAPSHOT_NONE);
 }
 
 static void on_history(struct task *task, struct watch_task *watch, const struct id *history)
@@ -202,6 +217,9 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		watch->phase = WATCH_HISTORY;
 	} else if (watch->phase == WATCH_CONTENT) {
 		on_page(task, watch, answer);
+	} else if (watch->phase == WATCH_STARTING) {
+		if (watch->followed_on == task->user.channel->client.connections)
+			on_accepted(task, watch);
 	} else if (watch->phase == WATCH_FOLLOWING) {
 		on_probe(task, watch, answer->position);
 	} else if (client_status_decode(answer->bytes, &status) == OK) {
@@ -241,7 +259,10 @@ static void on_fact(struct task *task, const struct client_fact *fact)
 
 	if (fact->kind == CLIENT_EVENT || fact->kind == CLIENT_UP)
 		watch->heard_at = task_now(task);
-	if (watch->phase != WATCH_FOLLOWING || (fact->kind != CLIENT_EVENT && fact->kind != CLIENT_RESULT))
+	if (watch->phase == WATCH_STARTING && fact->kind == CLIENT_EVENT)
+		on_accepted(task, watch);
+	if ((watch->phase != WATCH_STARTING && watch->phase != WATCH_FOLLOWING) ||
+		(fact->kind != CLIENT_EVENT && fact->kind != CLIENT_RESULT))
 		return;
 	if (fact->kind == CLIENT_RESULT) {
 		task_fail(task, fact->reason);
@@ -280,6 +301,9 @@ static void step(struct task *task)
 		break;
 	case WATCH_CONTENT:
 		task_query(task, watch->pages.asked ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN);
+		break;
+	case WATCH_STARTING:
+		await_acceptance(task, watch);
 		break;
 	case WATCH_FOLLOWING:
 		if (task_now(task) >= watch->ready_at)

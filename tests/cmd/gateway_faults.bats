@@ -165,3 +165,19 @@ has_three_voters() { [ "$(mosaik-stream status s -o voters,voters_up | xargs)" =
 	kill -KILL "$first"
 	status_of "$first"
 }
+
+@test "a watch beyond the replica's limit is refused before it is ready" {
+	daemon 'cell c'
+	tcp_gateway
+	ulimit -Sn 2048
+	python3 - <<-'END'
+		import http.client, os
+		def watch():
+		    connection = http.client.HTTPConnection(os.environ["GATEWAY"].removeprefix("http://"))
+		    connection.request("POST", "/v1/cell/c/watch", "", {"Authorization": "Bearer " + os.environ["TOKEN"]})
+		    return connection.getresponse()
+		watches = [watch() for _ in range(1025)]
+		assert [response.status for response in watches] == [200] * 1024 + [503]
+		assert b'"full"' in watches[-1].read()
+	END
+}

@@ -559,6 +559,13 @@ bool remote_is_cancelled(const struct remote *remote)
 	return remote->catalog.over != 0;
 }
 
+bool remote_report_refusal(const struct remote *remote)
+{
+	if (remote->client.is_refused)
+		(void)report_refusal(remote);
+	return remote->client.is_refused;
+}
+
 bool remote_is_denied(const struct remote *remote)
 {
 	return remote->catalog.is_refused;

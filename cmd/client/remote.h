@@ -138,6 +138,8 @@ int remote_print(struct remote *remote, struct bytes data);
 /* Returns why the client has had no member for several seconds, as a static text, or NULL. */
 const char *remote_outage(const struct remote *remote);
 bool remote_is_cancelled(const struct remote *remote);
+/* If the client is waiting because a ticket was refused, prints that error and returns true. */
+bool remote_report_refusal(const struct remote *remote);
 bool remote_is_denied(const struct remote *remote); /* it is cancelled because of a host certificate */
 
 /* ---- pipelined requests ---- */

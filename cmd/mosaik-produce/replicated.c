@@ -31,6 +31,7 @@ struct publication {
 	struct file_input file_input;
 	bool has_ended; /* the input */
 	int input_status;
+	bool is_refused; /* the wait has ended without a valid ticket */
 	int signal;
 	msec stop_at; /* from -W or a signal */
 	msec warned_of; /* the start of the last outage that got a warning */
@@ -151,6 +152,7 @@ static void print_warnings(struct publication *self, msec now)
 	}
 	if (!appender_is_done(appender) && now >= appender->progress_at + OUTAGE_WARNING &&
 		self->warned_of != appender->progress_at) {
+		(void)remote_report_refusal(self->remote);
 		warn("stream '%s' has no reachable leader that accepts records: %s", self->stream,
 			self->settings->data ? "they wait in the spool" : "waiting for one");
 		self->warned_of = appender->progress_at;
@@ -219,7 +221,7 @@ static msec deadline(const struct publication *self, msec now)
 }
 
 /* Prints the reason if it is an error. */
-static bool is_over(const struct publication *self, msec now)
+static bool is_over(struct publication *self, msec now)
 {
 	enum forwarder_fault fault = forwarder_fault(&self->forwarder);
 
@@ -234,11 +236,15 @@ static bool is_over(const struct publication *self, msec now)
 		(void)remote_malformed();
 	if (fault != FORWARDER_OK || (!expects_input(self) && forwarder_is_done(&self->forwarder)))
 		return true;
-	if (now >= self->stop_at && self->signal == 0)
+	if (now < msec_min(self->stop_at, gives_up_at(self)))
+		return false;
+	if (remote_report_refusal(self->remote))
+		self->is_refused = true;
+	else if (now >= self->stop_at && self->signal == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
 	else if (now >= gives_up_at(self))
 		report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", self->stream);
-	return now >= msec_min(self->stop_at, gives_up_at(self));
+	return true;
 }
 
 /* ---- opening and closing ---- */
@@ -354,6 +360,8 @@ static int finish(struct publication *self, msec now)
 	too_long_print_total(too_long);
 	struct forwarder_outcome outcome = forwarder_close(&self->forwarder, now, self->has_ended);
 	int status = self->input_status != EXIT_YES ? self->input_status : status_of[outcome.verdict];
+	if (self->is_refused && (status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY))
+		status = EXIT_REFUSED;
 	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
 		print_outcome(self, &outcome);
 	intake_close(&self->intake);

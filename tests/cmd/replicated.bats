@@ -314,6 +314,8 @@ open_publisher() { # [OPTION...]
 	publish -m one -i client --ticket client.jwt --require-ticket "$rule"
 	prints one read_all -i client --ticket client.jwt --require-ticket "$rule"
 	run -77 mosaik-produce --replicated -m two orders
+	background mosaik-produce --replicated --data spool -w inf -m two orders 2>spool.err
+	eventually grep ticket-refused spool.err
 	background mosaik-consume --from begin orders >plain 2>plain.err
 	eventually grep 'does not accept this consumer' plain.err
 	[ ! -s plain ]

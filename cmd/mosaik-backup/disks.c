@@ -5,9 +5,10 @@
 
 #include <inttypes.h>
 
-#include "backup/backup_restore.h"
+#include "backup/backup_stream.h"
 #include "cmd/client/view.h"
 #include "cmd/options/exit.h"
+#include "journal/replica_journal.h"
 
 #define SURVEY_TIMEOUT 2000  /* msec; a suspended node never responds */
 #define MEASURED_WITHIN 3000 /* msec until every replica has measured its disk again */
@@ -28,15 +29,22 @@ static void report_quorum(struct inquiry *inquiry, const struct group_status *st
 	if (inquiry->has_reported_quorum || status->health.level != HEALTH_DOWN || status->voters_up > status->voters / 2)
 		return;
 	report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-operations(7)", NULL},
-		"%s '%s' has no quorum, with %u of %u voters up", collection_kind_name(inquiry->store->shape.kind),
+		"%s '%s' has no quorum, with %u of %u voters up", backup_kind_name(inquiry->store->shape.kind),
 		inquiry->store->name, status->voters_up, status->voters);
 	inquiry->has_reported_quorum = true;
+}
+
+static uint64_t space_needed(const struct inquiry *inquiry, uint64_t used)
+{
+	if (inquiry->store->shape.kind == BACKUP_STREAM)
+		return backup_stream_restore_space(inquiry->size, REPLICA_RESERVE, used);
+	return backup_restore_space(inquiry->size, used);
 }
 
 static void examine(struct inquiry *inquiry, const struct overview_replica *replica)
 {
 	const struct report_group *group = &replica->report;
-	const char *kind = collection_kind_name(inquiry->store->shape.kind), *name = inquiry->store->name;
+	const char *kind = backup_kind_name(inquiry->store->shape.kind), *name = inquiry->store->name;
 	char short_id[ID_SHORT_SIZE];
 	const char *host = replica->node->host[0] ? replica->node->host : short_id;
 	uint64_t needed;
@@ -61,7 +69,7 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 	}
 	if (group->status.health.is_estimate || group->disk_free == UINT64_MAX)
 		return;
-	needed = backup_restore_space(inquiry->size, group->disk_used);
+	needed = space_needed(inquiry, group->disk_used);
 	if (group->disk_free >= needed && group->disk_free - needed >= inquiry->unmeasured)
 		return;
 	inquiry->short_of_space++;
@@ -129,7 +137,7 @@ bool disks_have_room(const struct backup_settings *settings, const struct backup
 		if (inquire(settings, inquiry) > 0)
 			return false;
 	}
-	*unmeasured += backup_restore_space(size, 0);
+	*unmeasured += space_needed(&inquiry, 0);
 	return true;
 }
 

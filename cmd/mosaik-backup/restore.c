@@ -303,7 +303,7 @@ static int restore_store(struct job *job, const struct backup_store *saved)
 	if (match == MATCH_SKIPPED)
 		return EXIT_YES;
 	if (match == MATCH_FOUND && saved->shape.kind == BACKUP_STREAM)
-		status = streams_restore(job->settings, saved, target);
+		status = streams_restore(job->settings, saved, target, &job->unmeasured);
 	else if (match == MATCH_FOUND)
 		status = replace_content(job, saved, target);
 	else

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "backup/backup_stream.h"
+#include "cmd/mosaik-backup/disks.h"
 #include "cmd/options/exit.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
@@ -106,7 +107,9 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 
 static void report_restored(const char *name, struct range records, uint64_t retained)
 {
-	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64, name, records.end);
+	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64
+	     "; drop it on its former hosts before they start, or their history takes over",
+		name, records.end);
 	if (retained > records.first)
 		warn("the retention of stream '%s' now deletes about %" PRIu64 " of the %" PRIu64
 		     " restored records; to read those, restore into a stream with --keep all",
@@ -118,7 +121,8 @@ static int report_failure(const struct remote *remote, const char *name, enum st
 	static const char *const hints[] = {"stop its publishers, drop it on every host, and serve it again", NULL};
 
 	if (step == STREAM_RESTORE_NOT_EMPTY) {
-		report("not-empty", hints, "stream '%s' has had records, and only a new stream can be restored", name);
+		report("not-empty", hints,
+			"stream '%s' has had records or a part of another backup; only a new stream can be restored", name);
 		return EXIT_DATA;
 	}
 	if (reason == ERROR_NO_CAPACITY)
@@ -128,6 +132,13 @@ static int report_failure(const struct remote *remote, const char *name, enum st
 	report("indeterminate", NULL, "stream '%s' may be partly restored, and is then closed; restore it again to continue",
 		name);
 	return EXIT_DEADLINE;
+}
+
+static int status_before_upload(const struct remote *remote, enum error reason)
+{
+	int status = remote_outcome(remote, reason);
+
+	return status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE ? EXIT_TEMPORARY : status;
 }
 
 static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
@@ -149,7 +160,7 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	return step == STREAM_RESTORE_DONE ? EXIT_YES : report_failure(remote, saved->name, step, reply.reason);
 }
 
-int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
+static int open_and_upload(const struct backup_settings *settings, const struct backup_store *saved,
 	const struct backup_target *target)
 {
 	struct store_link link = {.wanted = {.permission = ACCESS_SERVE, .waiting = WAITS_FOR_FAILOVER, .knows_outcome = true}};
@@ -167,7 +178,7 @@ int streams_restore(const struct backup_settings *settings, const struct backup_
 			(struct stream_query){.kind = STREAM_QUERY_INFO}, 0);
 
 		if (reply.reason != OK)
-			status = remote_outcome(remote, reply.reason);
+			status = status_before_upload(remote, reply.reason);
 		else if (stream_info_decode(reply.result, &info) != OK)
 			status = remote_malformed();
 		else if ((status = upload(&settings->common, remote, saved, &stream)) == EXIT_YES)
@@ -177,5 +188,17 @@ int streams_restore(const struct backup_settings *settings, const struct backup_
 		status = remote_free(remote, status);
 	}
 	state.ops->free(state.self);
+	return status;
+}
+
+int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
+	const struct backup_target *target, uint64_t *unmeasured)
+{
+	if (!disks_have_room(settings, target, saved->content.size, unmeasured))
+		return EXIT_TEMPORARY;
+	int status = open_and_upload(settings, saved, target);
+
+	if (status == EXIT_DEADLINE || status == EXIT_TEMPORARY)
+		(void)disks_report_full(settings, target, 0);
 	return status;
 }

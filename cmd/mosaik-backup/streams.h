@@ -11,6 +11,6 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 	int *output_status);
 /* saved: from backup_input_open. EXIT_DEADLINE: the restore may have begun. After other failures, the stream is unchanged. */
 int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
-	const struct backup_target *target);
+	const struct backup_target *target, uint64_t *unmeasured); /* as for disks_have_room */
 
 #endif

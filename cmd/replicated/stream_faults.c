@@ -76,11 +76,11 @@ static void report_stranded(struct stream_faults *faults, msec now, bool is_stra
 	}
 }
 
-static void report_intake(const struct stream_faults *faults, enum stream_intake intake)
+static void report_intake(struct stream_faults *faults, enum stream_intake intake)
 {
 	char full[ENTRY_NAME_MAX];
 
-	if (intake == faults->status.intake)
+	if (intake == faults->intake)
 		return;
 	snprintf(full, sizeof full,
 		"accepts no records: no quorum has %u MiB of free disk space. Free some, or lower the retention",
@@ -89,10 +89,11 @@ static void report_intake(const struct stream_faults *faults, enum stream_intake
 		raise_fault(faults, "intake", full);
 	else if (intake == STREAM_IS_RESTORING)
 		raise_fault(faults, "intake", "is closed until its restore ends. If that was interrupted, run it again");
-	else if (intake == STREAM_IS_OPEN && faults->status.intake != STREAM_IS_STARTING)
+	else if (intake == STREAM_IS_OPEN && faults->intake != STREAM_IS_STARTING)
 		end_fault(faults, "intake", "accepts records again");
 	else
 		participant_faults_set(faults->participant, "intake", NULL);
+	faults->intake = intake;
 }
 
 static bool is_same(struct stream_retention a, struct stream_retention b)
@@ -137,7 +138,7 @@ static void report_archives(struct stream_faults *faults, msec now)
 	faults->list_archives_at = exists ? now + LIST_EVERY : MSEC_NEVER;
 }
 
-void stream_faults_turn(struct stream_faults *faults, msec now, const struct stream_replica *replica)
+void stream_faults_turn(struct stream_faults *faults, msec now, const struct stream_replica *replica, bool is_current)
 {
 	struct stream_replica_status status = stream_replica_status(replica);
 	const char *name = faults->participant->options.name;
@@ -145,7 +146,8 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 	report_damage(faults, &status);
 	report_blocked_copy(faults, status.blocked_at);
 	report_stranded(faults, now, status.is_stranded);
-	report_intake(faults, status.intake);
+	if (is_current || status.intake != STREAM_IS_RESTORING)
+		report_intake(faults, status.intake);
 	report_archives(faults, now);
 	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
 		report_retention(faults);

@@ -10,13 +10,15 @@ struct stream_faults {
 	const struct participant *participant;
 	struct stream_retention configured, in_force;
 	struct stream_replica_status status;
+	enum stream_intake intake;
 	uint64_t incarnation;
 	bool is_copying;
 	msec stranded_since; /* 0: it is not stranded; MSEC_NEVER: that was reported */
 	msec list_archives_at, log_pacing_at;
 };
 
-void stream_faults_turn(struct stream_faults *faults, msec now, const struct stream_replica *replica);
+/* is_current: the replica has replayed its log, which may contain a finished restore. */
+void stream_faults_turn(struct stream_faults *faults, msec now, const struct stream_replica *replica, bool is_current);
 void stream_faults_clear(const struct stream_faults *faults);
 
 #endif

@@ -155,7 +155,7 @@ void stream_member_turn(struct stream_member *member, msec now)
 		return;
 	}
 	stream_readers_turn(&member->readers, now);
-	stream_faults_turn(&member->faults, now, member->replica);
+	stream_faults_turn(&member->faults, now, member->replica, member->is_ready);
 	participant->annex_bytes = replica_journal_bytes(member->files);
 	if (now >= ready_check_due(member)) {
 		member->ready_check_at = MSEC_NEVER;

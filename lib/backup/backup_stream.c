@@ -2,8 +2,10 @@
 #include "backup/backup_stream.h"
 
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "collections/sequence.h"
 
+#define LOG_MAX (16u * MIB) /* bytes in the Raft log between two snapshots */
 #define PART_MAX (STREAM_BATCH_HEAD + STAMP_ORIGIN_MAX + STREAM_BATCH_MAX) /* bytes; any batch or item fits */
 
 static bool next_page(struct bytes *rest, struct bytes *page)
@@ -200,6 +202,13 @@ static void set_command(struct stream_restore *restore, struct stream_command co
 	restore->kind = command.kind;
 	buffer_clear(&restore->command);
 	stream_command_encode(&command, &restore->command);
+}
+
+uint64_t backup_stream_restore_space(uint64_t size, uint64_t reserve, uint64_t used)
+{
+	uint64_t total = size + reserve + backup_restore_space(u64_min(size, LOG_MAX), 0);
+
+	return total - u64_min(total, used);
 }
 
 void backup_stream_restore_init(struct stream_restore *restore, const struct saved_stream *saved, const struct id *backup)

@@ -61,6 +61,8 @@ struct stream_restore {
 	struct id backup;
 };
 
+/* The free bytes that a replica needs for a section of this size. used: includes its reserve and an earlier attempt. */
+uint64_t backup_stream_restore_space(uint64_t size, uint64_t reserve, uint64_t used);
 /* saved: borrowed. backup: identifies it, so that a second attempt continues where the first one stopped. */
 void backup_stream_restore_init(struct stream_restore *restore, const struct saved_stream *saved, const struct id *backup);
 void backup_stream_restore_fini(struct stream_restore *restore);

@@ -158,5 +158,6 @@ struct client_fact group_client_end_call(struct group_client *client, struct gro
 bool group_client_is_retryable(enum error reason)
 {
 	return reason != OK && reason != ERROR_TIMEOUT && reason != ERROR_INDETERMINATE && reason != ERROR_MALFORMED &&
-		reason != ERROR_BAD_TEXT && reason != ERROR_STREAM_NOT_FOUND && reason != ERROR_OLDER_MEMBER;
+		reason != ERROR_BAD_TEXT && reason != ERROR_STREAM_NOT_FOUND && reason != ERROR_OLDER_MEMBER &&
+		reason != ERROR_STALE;
 }

@@ -26,13 +26,13 @@ struct session_entry {
 	struct list place;
 	enum { FILL_OPEN, FILL_UNIT, FILL_CLOSED } fill;           /* UNIT: it needs the rest of a unit */
 	enum { ATTEMPT_FIRST, ATTEMPT_REPEAT, ATTEMPT_REFUSED } attempt; /* REFUSED: it will never be applied */
-	uint64_t sequence;                                         /* 0: it was never sealed */
+	uint64_t sequence;      /* 0: it was never sealed */
 	size_t flight_max;
 	struct buffer commands;
 	struct session_write *write;
 	size_t count, capacity, answered;
-	size_t staged, returned;                                   /* commands and results on this link */
-	bool is_sealed;                                            /* on this link */
+	size_t staged, returned;       /* commands and results on this link */
+	bool is_sealed;         /* on this link */
 };
 
 static struct session_entry *entry_at(struct list *place)

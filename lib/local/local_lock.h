@@ -16,8 +16,8 @@
 #define LOCAL_LOCK_LEGACY 3
 
 struct local_lock {
-	int file;                        /* -1: none, as on a full disk. A child that must hold the lock inherits it */
-	int name;                        /* -1: another user has bound the name */
+	int file;   /* -1: none, as on a full disk. A child that must hold the lock inherits it */
+	int name;   /* -1: another user has bound the name */
 	int legacy[LOCAL_LOCK_LEGACY];   /* -1: none */
 	struct id network, lock;
 };

@@ -29,6 +29,13 @@ is_healthy() { prints "3 3" stream status -o voters,voters_up; }
 has_compacted() { [ "$(stream status -o log_first)" -gt 10 ]; }
 overwrite() { printf damage | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; } # FILE POSITION
 
+on_small_disk() { # N SIZE
+	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
+	mkdir "d$1"
+	wrapper=(unshare -rm sh -c "mount -t tmpfs -o size=$2,mode=700 none d$1 && exec \"\$@\"" sh)
+	replica "$1"
+}
+
 three_replicas() {
 	for n in 1 2 3; do replica $n --expect 3; done
 	eventually is_healthy
@@ -122,10 +129,7 @@ has_all_alone() { # N FILE
 }
 
 @test "a full disk pauses publishers, and trim lets them continue" {
-	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
-	mkdir d1
-	wrapper=(unshare -rm sh -c 'mount -t tmpfs -o size=80m,mode=700 none d1 && exec "$@"' sh)
-	replica 1
+	on_small_disk 1 80m
 	disk=/proc/$pid/root$PWD/d1
 	{ megabytes 10 && echo older; } | publish
 	eventually grep -rq older "$disk"/*/journal
@@ -186,6 +190,18 @@ has_all_alone() { # N FILE
 	prints "3 12" stream info -o first,next
 	read_all | cmp - saved
 	prints 5 mosaik-consume --as billing -c 1 orders
+}
+
+@test "a backup that a trim overtakes starts later, and its restore checks the disk space" {
+	replica 1
+	megabytes 10 | publish
+	backup save - | { dd bs=100K count=1 iflag=fullblock status=none && stream trim 300 </dev/null && cat; } >all.mosaik
+	prints 700 mosaik-backup list all.mosaik -o entries
+	end TERM 1
+	on_small_disk 2 45m
+	eventually prints open stream info -o state
+	run -75 backup restore all.mosaik orders
+	[[ $output == *"host2 needs"*"to restore stream 'orders'"* ]]
 }
 
 @test "the stored sample of a backup is restored" {

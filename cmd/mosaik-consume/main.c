@@ -293,7 +293,7 @@ static void no_producer(struct consume *consume)
 		return;
 	}
 	if (replicated_awaits_leader(consume) && !unserved.not_allowed)
-		report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", unserved.stream);
+		report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w), or awaits a restore", unserved.stream);
 	else
 		unserved_report(&unserved);
 	consume_finish(consume, unserved.not_allowed ? EXIT_REFUSED : session_found_nobody(&consume->session));

@@ -25,10 +25,10 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		refuse_option(consume, source, "is replicated and never ends: use --to end or --idle DUR instead of -e");
 	else if (settings->producers.count > 0 || (settings->min_producers > 1 && consume->source_count == 1))
 		refuse_option(consume, source, HAS_ONE_SOURCE);
-	if (!source->has_producer && !consume->worker.is_on && settings->from_run == 0 &&
-		settings->from.kind == ORIGIN_RECORD && fact->sequence < settings->from.value)
-		warn("stream '%s' ends before offset %" PRIu64 ": starting at %" PRIu64, source->name, settings->from.value,
-			fact->sequence);
+	if (!source->has_producer && settings->from_run == 0 && settings->from.kind == ORIGIN_RECORD &&
+		fact->count < settings->from.value)
+		warn("stream '%s' ends before offset %" PRIu64 ": --from counts as %" PRIu64, source->name,
+			settings->from.value, fact->count);
 	if (fact->is_older && consume->worker.is_on)
 		warn("stream '%s' was recovered or restored, and may have lost records that this member has read",
 			source->name);
@@ -150,10 +150,11 @@ void replicated_turn(struct consume *consume, msec now)
 		if (hides_replicas(consume, source)) {
 			refuse_option(consume, source, HAS_ONE_SOURCE);
 		} else if (now >= fails_at(consume, source)) {
-			report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", source->name);
+			report("no-leader", NULL,
+				"stream '%s' had no reachable leader within the wait (-w), or awaits a restore", source->name);
 			consume_finish(consume, EXIT_UNAVAILABLE);
 		} else if (now >= warns_at(source)) {
-			warn("stream '%s' has no reachable leader: waiting for one", source->name);
+			warn("stream '%s' has no reachable leader, or awaits a restore: waiting", source->name);
 			source->leader = LEADER_OVERDUE;
 		}
 	}

@@ -11,6 +11,7 @@
 #include "keys/key.h"
 #include "publisher/forwarder.h"
 
+#define IS_CLOSED "accepts no records until its start or restore has ended"
 #define TURN_BYTES ((size_t)MIB) /* read before the network is served again */
 #define OUTAGE_WARNING 5000 /* msec without progress; longer than an election */
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
@@ -153,8 +154,9 @@ static void print_warnings(struct publication *self, msec now)
 	if (!appender_is_done(appender) && now >= appender->progress_at + OUTAGE_WARNING &&
 		self->warned_of != appender->progress_at) {
 		(void)remote_report_refusal(self->remote);
-		warn("stream '%s' has no reachable leader that accepts records: %s", self->stream,
-			self->settings->data ? "they wait in the spool" : "waiting for one");
+		warn("stream '%s' %s: %s", self->stream,
+			appender->is_closed ? IS_CLOSED : "has no reachable leader that accepts records",
+			self->settings->data ? "they wait in the spool" : "waiting");
 		self->warned_of = appender->progress_at;
 	}
 }
@@ -242,6 +244,8 @@ static bool is_over(struct publication *self, msec now)
 		self->is_refused = true;
 	else if (now >= self->stop_at && self->signal == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
+	else if (self->forwarder.appender.is_closed)
+		report("busy", NULL, "stream '%s' " IS_CLOSED, self->stream);
 	else if (now >= gives_up_at(self))
 		report("no-leader", NULL, "stream '%s' had no reachable leader within the wait (-w)", self->stream);
 	return true;

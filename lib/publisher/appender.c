@@ -261,6 +261,7 @@ bool appender_on_fact(struct appender *appender, msec now, const struct client_f
 		return false;
 	bool has_succeeded = on_result(appender, fact);
 	appender->is_full = fact->reason == ERROR_NO_CAPACITY;
+	appender->is_closed = fact->reason == ERROR_BUSY;
 	appender->heard_at = now;
 	if (has_succeeded || appender->is_full)
 		appender->progress_at = now;

@@ -29,6 +29,7 @@ struct appender {
 	enum appender_phase phase;
 	bool is_held; /* no batch is sent */
 	bool is_full; /* the last result was a refusal for lack of disk space */
+	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
 	struct stream_position position; /* the latest one */
 	uint64_t run_first; /* of position.run */
 	uint64_t confirmed; /* the number of records */

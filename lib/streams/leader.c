@@ -63,11 +63,15 @@ struct beginning leader_start_offset(const struct producer *producer, const stru
 	return (struct beginning){.next = u64_max(next, first), .missed = first - u64_min(next, first)};
 }
 
-enum error leader_refusal(const struct stream_link *link, const struct wish *wish)
+enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish)
 {
 	if (link->skills == 0 && wish->has_intro)
 		return ERROR_UNKNOWN_PEER; /* its catalog entry has not arrived */
-	return wish->has_intro && (link->skills & SKILL_REPLICATED) ? OK : ERROR_OLDER_RELEASE;
+	if (!wish->has_intro || !(link->skills & SKILL_REPLICATED))
+		return ERROR_OLDER_RELEASE;
+	/* A new stream may yet be restored from a backup. A consumer of its predecessor keeps its offset by waiting. */
+	bool is_new = producer->next == 0 && producer->past->runs == 1;
+	return is_new && wish->intro.next > 0 && wish->intro.to.kind == LIMIT_NONE ? ERROR_NOT_LEADER : OK;
 }
 
 void leader_write(struct producer *producer, msec now, struct bytes records, uint64_t count, struct outbox *out)

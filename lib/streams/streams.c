@@ -147,7 +147,7 @@ static enum access_verb verb_of(const struct wish *wish)
 /* An older consumer prints a warning only for ERROR_NOT_ALLOWED. */
 static enum error check_capability(struct producer *producer, const struct stream_link *link, const struct wish *wish)
 {
-	enum error reason = producer->options.is_leader ? leader_refusal(link, wish) : OK;
+	enum error reason = producer->options.is_leader ? leader_refusal(producer, link, wish) : OK;
 
 	if (reason != ERROR_OLDER_RELEASE)
 		return reason;

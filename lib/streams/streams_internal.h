@@ -558,7 +558,7 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 
 /* ---- replicated streams: leader.c, leader_groups.c ---- */
 
-enum error leader_refusal(const struct stream_link *link, const struct wish *wish); /* OK: the consumer has the capability */
+enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish); /* or OK */
 struct beginning leader_start_offset(const struct producer *producer, const struct wish *wish);
 bool leader_has_room_for_group(const struct producer *producer);
 void crew_note_failed(struct crew *crew, struct open_record *record); /* frees it */

@@ -158,6 +158,8 @@ open_publisher() { # [OPTION...]
 	prints "" read_all --from end
 	prints "0 10 all" stream info -o first,next,keep
 	run -65 stream trim 11
+	background mosaik-consume --as late --from 50 orders 2>late.err
+	eventually grep "ends before offset 50: --from counts as 10" late.err
 	stream trim 8
 	run -65 --separate-stderr read_all --from 5
 	[[ $output == $'8\n9' && $stderr == *"3 records were missed"* ]]

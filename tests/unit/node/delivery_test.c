@@ -437,6 +437,24 @@ static void a_deleted_record_is_not_retried(void **state)
 	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_GAP).count, 8);
 }
 
+static void a_consumer_keeps_its_offset_while_a_new_stream_awaits_its_restore(void **state)
+{
+	(void)state;
+	consume((struct consumer_options){.from.kind = ORIGIN_OLDEST});
+	run(500);
+	expect(0, 10);
+	rig.run[0].number++;
+	rig.log.next = 0;
+	elect(FIRST);
+	run(1000);
+	rig.run[0].number--;
+	rig.run[rig.log.runs++] = (struct stream_run){RUN(2), 8};
+	rig.log.next = 12;
+	elect(FIRST);
+	run(1000);
+	expect(8, 12);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -453,6 +471,7 @@ int main(void)
 		TEST(a_running_member_processes_records_again_after_a_rewind),
 		TEST(a_group_at_its_limit_of_failed_records_pauses_with_a_fault),
 		TEST(a_deleted_record_is_not_retried),
+		TEST(a_consumer_keeps_its_offset_while_a_new_stream_awaits_its_restore),
 		TEST(another_producer_of_the_name_is_ignored),
 		TEST(a_consumer_does_not_move_to_another_raft_group),
 	};

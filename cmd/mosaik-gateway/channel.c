@@ -35,6 +35,21 @@ bool channel_has_leader(const struct channel *channel)
 	return channel->client.state == MEMBER_CONNECTED && channel->client.leaderless_since == 0;
 }
 
+bool channel_has_skills(struct channel *channel, uint64_t skills)
+{
+	struct find_query query = channel->client.options.query;
+	struct find_result found;
+
+	if ((channel->skills & skills) == skills)
+		return true;
+	query.nearest = &channel->client.member;
+	query.tried = &(struct id_table){0};
+	find_member(catalog_client_catalog(channel->pool->catalog), &query, &found);
+	if (found.outcome == FIND_MEMBER && id_equal(&found.group.id, &channel->client.last_group))
+		channel->skills = found.group.skills;
+	return (channel->skills & skills) == skills;
+}
+
 static bool is_shared(const struct channel *channel)
 {
 	return id_table_get(&channel->pool->shared, &channel->id) == channel;

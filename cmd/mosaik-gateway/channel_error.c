@@ -22,7 +22,9 @@ static void explain_search(const struct channel *channel, const char *subject, s
 	if (channel->fetch.answers == 0)
 		api_fail(out, 503, "no-peer", "the gateway has found no node of its network");
 	else if (found->outcome == FIND_AMBIGUOUS)
-		api_fail(out, 503, "ambiguous", "%s is ambiguous: two stores have this name", subject);
+		api_fail(out, 503, "ambiguous",
+			"%s exists twice, with types '%s' and '%s'; stop the replicas of one (see mosaik-catalog groups)",
+			subject, found->group.types, found->other.types);
 	else if (found->group.members > 0 && channel->client.is_redirected)
 		api_fail(out, 503, "conflict", "%s has conflicting histories, and the one that serves clients did not answer",
 			subject);

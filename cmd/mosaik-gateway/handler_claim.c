@@ -24,11 +24,6 @@ static bool is_take(const struct task *task)
 	return task->request.action != API_DO_CLAIM;
 }
 
-static msec waits_until(const struct task *task)
-{
-	return task->received_at + (msec)task->request.member[API_WAIT].number;
-}
-
 static void start(struct task *task)
 {
 	struct claim_task *claim = task->state;
@@ -74,7 +69,7 @@ static void give_up(struct task *task, struct job_pool *pool)
 /* After an empty claim: returns whether the pool may send another one. */
 static bool keep_waiting(struct task *task)
 {
-	msec until = waits_until(task);
+	msec until = task_waits_until(task);
 
 	if (task_now(task) >= until) {
 		if (until == task->received_at || channel_has_leader(task->user.channel))
@@ -123,7 +118,7 @@ static void on_quorum(struct task *task, struct claim_task *claim, enum error re
 	bool is_late = reason == ERROR_CANCELLED || reason == ERROR_TIMEOUT;
 
 	claim->quorum = reason == OK ? QUORUM_SEEN : QUORUM_UNKNOWN;
-	if (reason != OK && (!is_late || task_now(task) >= waits_until(task) || task->user.channel->failure.status != 0))
+	if (reason != OK && (!is_late || task_now(task) >= task_waits_until(task) || task->user.channel->failure.status != 0))
 		task_fail(task, is_late ? ERROR_NOT_LEADER : reason);
 }
 

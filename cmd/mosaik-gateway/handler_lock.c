@@ -248,7 +248,7 @@ static void start(struct task *task)
 /* A short `wait` limits the time in the queue, but leaves a free lock the whole timeout. */
 static msec gives_up_at(const struct task *task, const struct lock_task *lock)
 {
-	msec until = task->received_at + (msec)task->request.member[API_WAIT].number;
+	msec until = task_waits_until(task);
 
 	if (!task->exchange)
 		return MSEC_NEVER;

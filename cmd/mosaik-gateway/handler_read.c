@@ -79,6 +79,7 @@ static void on_info(struct task *task, struct read_task *read, struct bytes answ
 		json_put_number(&task->output, "first", info.first);
 		json_put_number(&task->output, "next", info.next);
 		json_put_number(&task->output, "run", info.run[info.runs - 1].number);
+		json_put_number(&task->output, "run_first", info.run[info.runs - 1].first);
 		json_put_close(&task->output, "}\n");
 		task_finish(task);
 	} else if (!set_range(task, read, &info)) {

@@ -45,14 +45,15 @@ static void step(struct task *task)
 {
 	struct verb_task *state = task->state;
 	struct verb_call *call = &state->operands.call;
+	bool is_too_large = !verb_is_list(call->verb) && task->output.size > OUTPUT_MAX;
 
 	if (call->pages.resumes && !may_read_next_page(task))
 		return;
-	if (!verb_next(call, &task->command)) {
+	if (!is_too_large && !verb_next(call, &task->command)) {
 		if (call->problem[0] != '\0')
 			api_fail(&task->error, 400, "operand", "%s", call->problem);
 		task_finish(task);
-	} else if (task->output.size > OUTPUT_MAX) {
+	} else if (is_too_large) {
 		api_fail(&task->error, 400, "too-large", "the response exceeds the limit of %u bytes; request fewer entries",
 			OUTPUT_MAX);
 		task_finish(task);
@@ -137,6 +138,12 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	status = verb_answer(call, answer->bytes, &task->output);
 	if (status == EXIT_NO) {
 		explain_no(task, result.outcome);
+		if (result.left_out)
+			buffer_append(&task->output, bytes_of_text("{\"omitted\":true}\n"));
+	} else if (result.outcome == OUTCOME_LARGE && call->verb->writes && call->verb->shown == SHOWN_VALUE) {
+		api_fail(&task->error, 400, "too-large", "a pop returns less than %u bytes; use get, and then rm",
+			STATE_RESULT_MAX);
+		task_finish(task);
 	} else if (status == EXIT_PROTOCOL) {
 		task_fail(task, ERROR_MALFORMED);
 	} else if (status != EXIT_YES) {

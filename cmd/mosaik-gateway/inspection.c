@@ -62,7 +62,18 @@ static void free_words(struct texts *words)
 	memory_free(words->text);
 }
 
-/* The secret is passed as its id, so that no message can quote it. The variables of other options apply only to the gateway. */
+static bool has_host_file_beside_secret(const struct common *common)
+{
+	char path[PATH_MAX];
+
+	return common->network_file && common->network_text == common->network_file &&
+		snprintf(path, sizeof path, "%s.host", common->network_file) < (int)sizeof path && access(path, F_OK) == 0;
+}
+
+/*
+ * The secret is passed as its id, so that no message can quote it, or as its file if that leads to the host file. The variables
+ * of other options apply only to the gateway.
+ */
 static void make_environment(const struct common *common, struct texts *out)
 {
 	static const char
@@ -75,7 +86,10 @@ static void make_environment(const struct common *common, struct texts *out)
 			add(out, *variable, "");
 	}
 	id_format(&common->network, text);
-	add(out, "MOSAIK_NETWORK=", text);
+	if (has_host_file_beside_secret(common))
+		add(out, "MOSAIK_NETWORK_FILE=", common->network_file);
+	else
+		add(out, "MOSAIK_NETWORK=", text);
 }
 
 static void make_arguments(const struct common *common, const struct inspection_route *route, struct texts *out)

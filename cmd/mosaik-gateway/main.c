@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "access/access.h"
 #include "base/memory.h"
 #include "base/minmax.h"
 #include "cmd/formats/text_in.h"
@@ -18,6 +19,7 @@
 #include "cmd/mosaik-gateway/routes.h"
 #include "cmd/options/notice.h"
 #include "cmd/options/printed.h"
+#include "cmd/session/refusal.h"
 #include "os/file.h"
 #include "os/host.h"
 
@@ -145,6 +147,16 @@ static msec turn(struct gateway *gateway)
 	return msec_min(due, task_runner_deadline(runner));
 }
 
+/* The policy may arrive on any link, without a failed request for the catalog. */
+static bool is_admitted(struct catalog_client *catalog)
+{
+	if (!access_is_revoked(node_access(catalog->node)))
+		return true;
+	refusal_report(&catalog->common, node_access(catalog->node), ERROR_REVOKED);
+	catalog_client_cancel(catalog, EXIT_REFUSED);
+	return false;
+}
+
 static void serve(struct gateway *gateway)
 {
 	struct catalog_client *catalog = &gateway->catalog;
@@ -152,7 +164,7 @@ static void serve(struct gateway *gateway)
 
 	notice_never_block();
 	session_ready(&catalog->session);
-	while (*catalog->signalled == 0 && catalog_client_wait(catalog, true, turn(gateway)))
+	while (*catalog->signalled == 0 && is_admitted(catalog) && catalog_client_wait(catalog, true, turn(gateway)))
 		continue;
 	task_runner_stop(&gateway->runner);
 	inspections_stop(gateway->inspections);

@@ -10,9 +10,16 @@
 #include "cmd/formats/json_put.h"
 #include "cmd/mosaik-gateway/channel_error.h"
 
+#define SEARCH_INTERVAL 500 /* msec */
+
 msec task_now(const struct task *task)
 {
 	return catalog_client_now(task->runner->channels.catalog);
+}
+
+msec task_waits_until(const struct task *task)
+{
+	return task->received_at + (msec)task->request.member[API_WAIT].number;
 }
 
 const struct collection_shape *task_shape(const struct task *task)
@@ -168,7 +175,7 @@ void task_propose(struct task *task)
 
 bool task_require(struct task *task, uint64_t skills)
 {
-	if ((task->user.channel->skills & skills) != skills) {
+	if (!channel_has_skills(task->user.channel, skills)) {
 		task_fail(task, ERROR_OLDER_MEMBER);
 		return false;
 	}
@@ -299,24 +306,35 @@ static void free_task(struct task *task)
 	memory_free(task);
 }
 
+/* While `wait` lasts, a search that has found no member is repeated. */
 static void await_member(struct task *task)
 {
-	if (task->user.channel->client.connections > 0) {
+	const struct channel *channel = task->user.channel;
+	msec now = task_now(task), again_at = channel->fetch.started_at + SEARCH_INTERVAL;
+	msec until = channel->failure.status == 503 ? task_waits_until(task) : msec_max(task_waits_until(task), task->deadline);
+
+	if (channel->failure.status == 0 && channel->client.connections > 0) {
 		task->phase = TASK_RUNNING;
+		if (task->request.member[API_WAIT].number > 0)
+			task_extend(task);
 		if (task->handler->start)
 			task->handler->start(task);
-	} else if (task_now(task) >= task->deadline) {
+	} else if (now >= until || (channel->failure.status != 0 && channel->failure.status != 503)) {
 		task_fail(task, ERROR_CANCELLED);
-	} else if (task->runner->is_stopping && task_is_unwanted(task)) {
+	} else if (api_request_waits(&task->request) && task_is_unwanted(task)) {
 		task_finish(task);
+	} else if (channel->failure.status == 0) {
+		task_wake_at(task, until);
+	} else if (now < again_at) {
+		task_wake_at(task, msec_min(again_at, until));
 	} else {
-		task_wake_at(task, task->deadline);
+		task_reconnect(task);
 	}
 }
 
 static bool is_idle(const struct task *task)
 {
-	return task->phase != TASK_OVER && task->user.state == CHANNEL_USER_IDLE;
+	return task->phase == TASK_RUNNING && task->user.state == CHANNEL_USER_IDLE;
 }
 
 static bool has_failed_channel(const struct task *task)
@@ -338,9 +356,9 @@ static void advance(struct task *task)
 			task_fail(task, answer.reason);
 		blob_drop(answer.message);
 	}
-	if (task->phase == TASK_CONNECTING && !has_failed_channel(task))
+	if (task->phase == TASK_CONNECTING)
 		await_member(task);
-	if (task->phase == TASK_RUNNING && is_idle(task))
+	if (is_idle(task))
 		task->handler->step(task);
 	if (is_idle(task) && has_failed_channel(task))
 		task_fail(task, ERROR_CANCELLED);

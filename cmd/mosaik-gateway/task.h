@@ -70,6 +70,7 @@ void task_runner_fini(struct task_runner *runner); /* fails the remaining tasks 
 void task_refuse(struct http_exchange *exchange, const struct api_error *error, enum api_effect effect);
 
 msec task_now(const struct task *task);
+msec task_waits_until(const struct task *task); /* the end of the request's `wait` */
 const struct collection_shape *task_shape(const struct task *task);
 void task_wake_at(struct task *task, msec at); /* for the next step only; the earliest time counts. 0: at once */
 void task_extend(struct task *task); /* the timeout starts again */

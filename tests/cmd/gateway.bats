@@ -32,7 +32,7 @@ load gateway
 }
 
 @test "the other kinds of store, and the reports of the network" {
-	daemon 'vec v -T i64' 'set s' 'cell c -T json' 'once o' 'pqueue q --capacity 2'
+	daemon 'vec v -T i64' 'vec w' 'set s' 'cell c -T json' 'once o' 'pqueue q --capacity 2'
 	gateway g
 	post 200 vec/v/push '{"values":[-1,2,"9007199254740993"]}'
 	post 200 vec/v/swap '{"index":0,"other":1}'
@@ -46,6 +46,12 @@ load gateway
 	post 200 cell/c/set '{"value":null}'
 	post 200 cell/c/cas '{"from":null,"to":{"b":1.50,"a":"x"}}'
 	post 200 cell/c/get '' '{"value":{"a":"x","b":1.50}}'
+	printf '{"value":"%070000d"}' 0 >large
+	post 200 cell/c/set @large
+	post 409 cell/c/cas '{"from":1,"to":2}' '*"found":?{"omitted":true}?}'
+	post 200 vec/w/push @large
+	post 400 vec/w/get "$(jq -nc '{indexes: [range(120) | 0]}')" '*limit of 8388608 bytes*'
+	post 400 vec/w/pop '' '*65536 bytes; use get*'
 	post 200 once/o/set '{"value":"a"}'
 	post 409 once/o/set '{"value":"b"}' '*{"value":"a"}*'
 	post 200 pqueue/q/add '{"priority":1,"value":"x"}' '{"key":*}'
@@ -190,7 +196,7 @@ load gateway
 	post 410 stream/s/read '{"from":1,"run":1}' '*"gap"*'
 	mosaik-stream trim s 6
 	post 410 stream/s/read '{"from":5}' '*"missed"*'
-	post 200 stream/s/info '' '{"first":6,"next":6,*'
+	post 200 stream/s/info '' '{"first":6,"next":6,*,"run_first":0}'
 	seq 20000 | mosaik-produce -q --replicated s
 	get 200 stream/s/read -d '' -o lines
 	jq -r .data lines | cmp - <(seq 20000)

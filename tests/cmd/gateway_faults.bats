@@ -41,7 +41,10 @@ load gateway
 	mosaik-access issue ca web --allow read:map/m >web.host
 	export MOSAIK_HOST_FILE=db.host
 	daemon 'map m'
-	MOSAIK_HOST_FILE=web.host XDG_STATE_HOME=$PWD/web.state gateway g
+	(umask 077 && echo "$MOSAIK_NETWORK" >web)
+	MOSAIK_HOST_FILE='' XDG_STATE_HOME=$PWD/web.state gateway g --network-file web --no-local -p "$daemon_address"
+	post_later map/m/watch '' >lines
+	eventually grep -q ready lines
 	post 200 map/m/len
 	post 403 map/m/clear '' '*lacks write:map/m*'
 	eventually get 200 graph
@@ -124,8 +127,14 @@ load gateway
 	[ "$(uniq -c <<<"$reply" | awk '{ print $1 }')" = 300 ]
 }
 
-@test "a waiting claim sends no write to a queue that does not answer" {
+@test "a claim waits for its queue to start, and sends no write to one that does not answer" {
+	gateway early
+	post_later pqueue/q/claim '{"wait":600}' >job
+	post 503 pqueue/q/claim '{"wait":0.2}'
 	daemon 'pqueue q'
+	mosaik-pqueue push q 1 a x
+	eventually grep -q lease job
+	mosaik-pqueue clear q
 	gateway g -W 1
 	eventually post 404 pqueue/q/claim '{"wait":0.01}'
 	kill -STOP "$pid_daemon"

@@ -236,8 +236,10 @@ static bool is_over(struct publication *self, msec now)
 			STREAM_RECORD_MAX);
 	else if (fault == FORWARDER_REJECTED)
 		(void)remote_malformed();
-	if (fault != FORWARDER_OK || (!expects_input(self) && forwarder_is_done(&self->forwarder)))
+	if (fault != FORWARDER_OK)
 		return true;
+	if (!expects_input(self) && forwarder_is_done(&self->forwarder))
+		return self->signal != 0 || now >= self->stop_at || appender_finish(&self->forwarder.appender, now);
 	if (now < msec_min(self->stop_at, gives_up_at(self)))
 		return false;
 	if (remote_report_refusal(self->remote))

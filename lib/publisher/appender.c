@@ -9,6 +9,8 @@
 #define BATCH_COST 4096 /* bytes; limits the number of small batches */
 #define RETRY_AFTER 20 /* msec */
 #define RETRY_FULL_AFTER 250 /* msec */
+#define CHECK_AFTER 1000 /* msec without a result; see appender_finish */
+#define CHECK_WITHIN 5000 /* msec */
 #define MOVE_AFTER 500 /* msec of refusals by one member */
 #define SILENCE_MAX 250 /* msec without a result until sending pauses; each request postpones the client's health check */
 
@@ -99,10 +101,15 @@ void appender_add(struct appender *appender, msec now, const struct id *publishe
 
 /* ---- requests ---- */
 
+static bool needs_info(const struct appender *appender)
+{
+	return appender->phase == APPENDER_STARTING || appender->check_until != 0;
+}
+
 /* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits to be the first. */
 static bool may_send_batch(const struct appender *appender)
 {
-	if (appender->is_held || appender->unsent == &appender->batches)
+	if (needs_info(appender) || appender->is_held || appender->unsent == &appender->batches)
 		return false;
 	if (appender->unsent == appender->batches.next)
 		return true;
@@ -131,7 +138,7 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 		(appender->in_flight > 0 && now - appender->heard_at > SILENCE_MAX))
 		return false;
 	buffer_clear(&appender->request);
-	if (appender->phase == APPENDER_STARTING && appender->in_flight == 0) {
+	if (needs_info(appender) && appender->in_flight == 0) {
 		stream_query_encode(&(struct stream_query){.kind = STREAM_QUERY_INFO}, &appender->request);
 		*out = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
 	} else if (appender->phase == APPENDER_SENDING && may_send_batch(appender)) {
@@ -148,7 +155,7 @@ void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 {
 	if (appender->in_flight++ == 0)
 		appender->heard_at = now;
-	if (appender->phase == APPENDER_STARTING)
+	if (needs_info(appender))
 		return;
 	pending_of(appender->unsent)->ticket = ticket;
 	appender->unsent = appender->unsent->next;
@@ -168,20 +175,6 @@ static void restart(struct appender *appender, msec at)
 	appender->retry_at = at;
 }
 
-static bool on_info(struct appender *appender, struct bytes answer)
-{
-	struct stream_info info;
-
-	if (stream_info_decode(answer, &info) != OK) {
-		appender->phase = APPENDER_REJECTED;
-	} else if (info.runs > 0) {
-		appender->position = (struct stream_position){info.run[info.runs - 1].number, info.next};
-		appender->run_first = info.run[info.runs - 1].first;
-		appender->phase = APPENDER_SENDING;
-	}
-	return appender->phase == APPENDER_SENDING;
-}
-
 /* Only the direct successor of a run shows where that run was cut. */
 static void note_position(struct appender *appender, const struct stream_result *result)
 {
@@ -193,6 +186,23 @@ static void note_position(struct appender *appender, const struct stream_result 
 	}
 	appender->position = (struct stream_position){result->run, result->next};
 	appender->run_first = result->run_first;
+}
+
+static bool on_info(struct appender *appender, struct bytes answer)
+{
+	struct stream_info info;
+
+	if (stream_info_decode(answer, &info) != OK) {
+		appender->phase = APPENDER_REJECTED;
+		return false;
+	}
+	if (info.runs == 0)
+		return false;
+	struct stream_run run = info.run[info.runs - 1];
+	note_position(appender, &(struct stream_result){.run = run.number, .run_first = run.first, .next = info.next});
+	appender->phase = APPENDER_SENDING;
+	appender->check_until = 0;
+	return true;
 }
 
 /* The stream stores a batch only after all earlier ones. */
@@ -243,7 +253,7 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 
 static bool on_result(struct appender *appender, const struct client_fact *fact)
 {
-	if (appender->phase == APPENDER_STARTING)
+	if (needs_info(appender))
 		return fact->reason == OK && on_info(appender, fact->bytes);
 	LIST_EACH (node, &appender->batches)
 		if (pending_of(node)->ticket == fact->ticket)
@@ -272,9 +282,21 @@ bool appender_on_fact(struct appender *appender, msec now, const struct client_f
 	return is_refusal(fact->reason) && now - msec_max(appender->progress_at, appender->moved_at) >= MOVE_AFTER;
 }
 
+bool appender_finish(struct appender *appender, msec now)
+{
+	if (appender->check_until == 0 && appender->confirmed > 0 && appender->in_flight == 0 &&
+		now - appender->heard_at > CHECK_AFTER) {
+		appender->check_until = now + CHECK_WITHIN;
+		appender->retry_at = now + 1; /* the request needs a turn */
+	}
+	return now >= appender->check_until;
+}
+
 msec appender_deadline(const struct appender *appender, msec now)
 {
-	return appender->retry_at > now ? appender->retry_at : MSEC_NEVER;
+	if (appender->retry_at > now)
+		return appender->retry_at;
+	return appender->check_until > now ? appender->check_until : MSEC_NEVER;
 }
 
 struct appender_backlog appender_backlog(const struct appender *appender)

@@ -43,6 +43,7 @@ struct appender {
 	size_t in_flight;
 	bool is_draining; /* a request has failed, and others are in flight */
 	msec retry_at, heard_at, moved_at;
+	msec check_until; /* of appender_finish; 0: no check is running */
 	struct buffer request;
 };
 
@@ -63,6 +64,11 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 void appender_sent(struct appender *appender, msec now, uint64_t ticket);
 /* For the facts of the group client. Returns true if the client should try another member. */
 bool appender_on_fact(struct appender *appender, msec now, const struct client_fact *fact);
+/*
+ * Call it when the input has ended and is confirmed, until it returns true. After an idle time, it first checks for a new run,
+ * which may count as a loss. An unreachable stream delays it by at most 5 seconds.
+ */
+bool appender_finish(struct appender *appender, msec now);
 msec appender_deadline(const struct appender *appender, msec now);
 
 struct appender_backlog {

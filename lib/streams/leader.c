@@ -51,6 +51,8 @@ struct beginning leader_start_offset(const struct producer *producer, const stru
 {
 	uint64_t first = producer_first(producer), next = first;
 
+	if (wish->room == 0 && wish->intro.to.kind == LIMIT_OFFSET)
+		first = u64_min(first, wish->intro.to.offset); /* records past its limit are not missed */
 	if (producer_was_read_by(producer, &wish->reader))
 		return (struct beginning){.next = u64_max(wish->reader.next, first)}; /* the consumer sees the gap */
 	if (wish->reader.run != 0)

@@ -161,6 +161,8 @@ open_publisher() { # [OPTION...]
 	background mosaik-consume --as late --from 50 orders 2>late.err
 	eventually grep "ends before offset 50: --from counts as 10" late.err
 	stream trim 8
+	run -65 read_all --from 1 --to 3
+	[[ $output == *": 2 records were missed"* ]]
 	run -65 --separate-stderr read_all --from 5
 	[[ $output == $'8\n9' && $stderr == *"3 records were missed"* ]]
 	run -0 --separate-stderr mosaik-consume --as billing -c 2 orders

@@ -192,11 +192,27 @@ static void a_new_run_is_no_loss_if_it_has_every_confirmed_record(void **state)
 	assert_int_equal(rig.appender.losses, 0);
 }
 
+static void an_idle_appender_finds_its_loss_at_the_end(void **state)
+{
+	(void)state;
+	add(1, 0);
+	settle();
+	rig.stream.ops->free(rig.stream.self);
+	rig.stream = stream_state_new();
+	commit((struct stream_command){.kind = STREAM_START_RUN, .id = {{2}}, .retention = STREAM_KEEP_ALL});
+	assert_false(appender_finish(&rig.appender, rig.now));
+	send_all();
+	answer_one(true, OK);
+	assert_true(appender_finish(&rig.appender, rig.now));
+	assert_int_equal(rig.appender.losses, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_record_is_stored_once_and_in_order_across_publishers),
 		cmocka_unit_test_setup_teardown(eviction_stops_only_a_batch_with_an_unknown_outcome, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(an_idle_appender_finds_its_loss_at_the_end, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_new_run_is_no_loss_if_it_has_every_confirmed_record, set_up, tear_down),
 	};
 

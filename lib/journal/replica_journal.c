@@ -50,6 +50,16 @@ static void allocate_reserve(struct replica_journal *files, msec now)
 		release_reserve(files, now);
 }
 
+static void delete_quarantined_reserve(const struct replica_journal *files)
+{
+	char stem[ID_TEXT_SIZE], quarantined[STORE_PATH_MAX], path[PATH_MAX];
+
+	store_directory_stem("damaged", &files->options.stream, stem);
+	if (store_directory_find_aside(files->directory, stem, quarantined) &&
+		directory_join(quarantined, "reserve", path) == 0)
+		(void)unlink(path);
+}
+
 static int open_reserve(struct replica_journal *files, const char *store)
 {
 	char path[PATH_MAX];
@@ -238,6 +248,7 @@ enum store_trouble replica_journal_open(const char *directory, const struct id *
 	files->directory = directory;
 	files->reserve = -1;
 	files->options = (struct journal_options){.directory = files->path, .stream = *group, .loop = loop};
+	delete_quarantined_reserve(files);
 	id_format(group, id);
 	int error = directory_join(directory, id, store);
 

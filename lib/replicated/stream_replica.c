@@ -335,7 +335,11 @@ struct stream_replica *stream_replica_new(const struct stream_replica_options *o
 	static const struct annex_ops ops = {on_commit, on_snapshot, on_reset, on_message, answers};
 	struct stream_replica *replica = memory_new(sizeof *replica);
 
-	*replica = (struct stream_replica){.options = *options, .now = now, .needs_turn = true, .flush_at = MSEC_NEVER};
+	*replica = (struct stream_replica){.options = *options,
+		.now = now,
+		.started_at = now,
+		.needs_turn = true,
+		.flush_at = MSEC_NEVER};
 	if (options->backlog_max == 0)
 		replica->options.backlog_max = STREAM_UNSYNCED_MAX;
 	list_init(&replica->fetches);

@@ -7,6 +7,7 @@
 #include "base/minmax.h"
 #include "replicated/stream_replica_internal.h"
 
+#define CONNECT_WITHIN 5000 /* msec after a start, in which running standbys have usually connected */
 #define FETCHES_MAX 64 /* beyond these, requests of peers and clients are refused */
 
 static const struct backoff patience_backoff = {.min = 1000, .max = 64000, .growth_percent = 100};
@@ -131,7 +132,9 @@ static void ask_next(struct stream_replica *replica, struct record_fetch *fetch)
 
 		/* A replica that waits for a snapshot does not know the present voters. */
 		if (view.needs_snapshot)
-			is_lost |= fetch->is_reported_lost && fetch->lacking.count == fetch->asked.count;
+			is_lost |= fetch->is_reported_lost;
+		/* A standby may have the record too. */
+		is_lost &= fetch->lacking.count == fetch->asked.count && replica->now >= replica->started_at + CONNECT_WITHIN;
 		finish(fetch, is_lost ? FETCH_MISSING : FETCH_UNDECIDED);
 		return;
 	}

@@ -61,7 +61,7 @@ struct repair_job {
 
 struct stream_replica {
 	struct stream_replica_options options;
-	msec now, wall;
+	msec now, wall, started_at;
 	bool needs_turn;
 	bool needs_archive; /* the journal belongs to an earlier incarnation */
 	struct range retained; /* both ends are committed, but may be ahead of the state */

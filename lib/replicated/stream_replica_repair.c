@@ -37,7 +37,8 @@ static void finish_repair(struct stream_replica *replica, const struct record_fe
 {
 	if (fetch->outcome == FETCH_COPIED) {
 		replica->options.disk->patch(replica->options.disk_self, buffer_bytes(&fetch->page));
-		ranges_remove(&replica->lost, fetch->offset, fetch->end);
+		if (ranges_next(&replica->lost, fetch->offset).first < fetch->end)
+			ranges_remove(&replica->lost, 0, UINT64_MAX); /* the new source may have the others too */
 	} else if (fetch->outcome == FETCH_MISSING) {
 		ranges_add(&replica->lost, fetch->offset, fetch->end);
 	}

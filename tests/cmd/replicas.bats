@@ -90,6 +90,7 @@ has_all_alone() { # N FILE
 	three_replicas
 	prints "first second" read_all
 	grep -rq second d3/damaged-*/journal
+	run ! ls d3/damaged-*/reserve
 	for n in 1 2 3; do eventually journal_has $n second; done
 	run -75 mosaik-stream drop orders --data d1
 	end TERM 1

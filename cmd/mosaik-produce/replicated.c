@@ -130,6 +130,22 @@ static void spool_rest(struct publication *self, msec now)
 	self->input_status = EXIT_IO;
 }
 
+/* Without a spool: leaves the input at a record boundary, and reports what its next reader will not get. */
+static void drop_rest(struct publication *self)
+{
+	const struct appender *appender = &self->forwarder.appender;
+	uint64_t count, dropped = self->forwarder.queued - appender->confirmed - appender_backlog(appender).unknown;
+	struct blob *records;
+
+	while ((records = intake_take_rest(&self->intake, &count)) != NULL) {
+		dropped += count;
+		blob_drop(records);
+	}
+	if (dropped > 0)
+		report("unfinished", NULL, "%" PRIu64 " records were read and not published; --data DIR would keep them",
+			dropped);
+}
+
 /* ---- the loop ---- */
 
 static void print_warnings(struct publication *self, msec now)
@@ -358,8 +374,11 @@ static int finish(struct publication *self, msec now)
 								       : record_reader_long(self->intake.reader);
 
 	file_input_close(&self->file_input);
-	if (self->settings->data && self->input_status == EXIT_YES) {
-		spool_rest(self, now);
+	if (self->input_status == EXIT_YES) {
+		if (self->settings->data)
+			spool_rest(self, now);
+		else
+			drop_rest(self);
 		intake_warn_of_cut(&self->intake);
 	}
 	too_long.skipped += self->forwarder.skipped;

@@ -266,6 +266,15 @@ open_publisher() { # [OPTION...]
 	[ "$exit_status" -eq 0 ]
 }
 
+@test "a timeout leaves the input at a record boundary, and accounts for every record that was read" {
+	replica 1
+	publish </dev/null
+	seq 100000 >input
+	{ mosaik-produce --replicated --rate 1/h -W "$(scaled 2)" orders 2>said || head -n 1 >next; } <input
+	read_count=$(grep -oE '[0-9]+ (records were|have an)' said | awk '{ sum += $1 } END { print sum + 0 }')
+	prints $((read_count + 1)) cat next
+}
+
 @test "options and producers that do not fit a replicated stream are refused" {
 	run -64 publish --keep 1M
 	run -64 publish --max-record 2M

@@ -592,3 +592,12 @@ program() { # LISTING
 	: >tests/lint/boolean-exceptions
 	sees booleans 'lib/base/a.h:2: struct door has 12 booleans, more than 9'
 }
+
+@test "words: the manual and the operations guide have limits" {
+	{ printf '# mosaik-operations - a\n\n## Text\n\n'; seq 8900; } >man/mosaik-operations.7.md
+	passes words
+	seq 100 >>man/mosaik-operations.7.md
+	sees words 'mosaik-operations(7) has 90'
+	{ printf '.Dd May 1, 2026\n.Dt B 1\n.Os\n.Sh TEXT\n'; seq 90000; } >man/mosaik-b.1
+	sees words 'the manual has 990'
+}

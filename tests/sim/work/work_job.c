@@ -60,29 +60,40 @@ void work_restore_serial(uint64_t serial, const struct state *state)
 	buffer_fini(&item);
 }
 
+static void put_job_name(const struct work_item *job, struct buffer *names)
+{
+	struct buffer key = {0};
+
+	work_put_key(job->key, &key);
+	sequence_put(names, buffer_bytes(&key));
+	buffer_fini(&key);
+}
+
 void work_apply_push_with(struct step *step)
 {
 	const struct work_op *op = step->op;
 	uint64_t capacity = step->shape->shape.capacity, stored = 0, skipped = 0, evicted = 0;
-	struct buffer *value = step->result->value;
+	struct buffer *value = step->result->value, refused = {0};
 
 	for (size_t i = 0; i < op->many; i++) {
 		bool exists = work_find(step->content, op->item[i].key) < step->content->count, has_old = false;
 		bool has_room = exists || capacity == 0 || step->content->count < capacity;
 		struct work_item old = {0};
-		struct buffer key = {0};
 
 		if (exists && (op->conditions & PQUEUE_IF_ABSENT))
 			skipped++;
-		else if (has_room || !(op->conditions & PQUEUE_NO_EVICT))
-			stored += step_push(step, &op->item[i], &old, &has_old);
+		else if ((has_room || !(op->conditions & PQUEUE_NO_EVICT)) && step_push(step, &op->item[i], &old, &has_old))
+			stored++;
+		else
+			put_job_name(&op->item[i], &refused);
 		if (exists || !has_old)
 			continue;
 		evicted++;
-		work_put_key(old.key, &key);
-		sequence_put(&value[0], buffer_bytes(&key));
-		buffer_fini(&key);
+		put_job_name(&old, &value[0]);
 	}
+	if (refused.size > 0)
+		buffer_append(&value[0], buffer_bytes(&refused));
+	buffer_fini(&refused);
 	cbor_put_array(&value[1], 3);
 	cbor_put_uint(&value[1], skipped);
 	cbor_put_uint(&value[1], evicted);

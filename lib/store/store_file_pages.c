@@ -94,18 +94,28 @@ int store_meta_pages_fit(const char *path)
 	return error;
 }
 
+/* LMDB does not align values. */
+static size_t number_at(const MDB_val *value, size_t index)
+{
+	size_t number;
+
+	memcpy(&number, (const uint8_t *)value->mv_data + index * sizeof number, sizeof number);
+	return number;
+}
+
 /* A record of the table is [count, page, page, ...] in descending order. */
 static bool pages_fit(const MDB_val *value, size_t last)
 {
-	const size_t *page = value->mv_data;
 	size_t before = last + 1;
 
-	if (value->mv_size < sizeof *page || value->mv_size / sizeof *page <= page[0])
+	if (value->mv_size < sizeof(size_t) || value->mv_size / sizeof(size_t) <= number_at(value, 0))
 		return false;
-	for (size_t i = 1; i <= page[0]; i++) {
-		if (page[i] >= before || page[i] <= 1)
+	for (size_t i = 1; i <= number_at(value, 0); i++) {
+		size_t page = number_at(value, i);
+
+		if (page >= before || page <= 1)
 			return false;
-		before = page[i];
+		before = page;
 	}
 	return true;
 }
@@ -128,7 +138,7 @@ int store_free_pages(MDB_txn *txn, size_t *out)
 			error = MDB_CORRUPTED;
 			break;
 		}
-		*out += *(const size_t *)value.mv_data;
+		*out += number_at(&value, 0);
 	}
 	mdb_cursor_close(cursor);
 	return error == MDB_NOTFOUND ? 0 : error;

@@ -44,7 +44,7 @@ struct api_request {
 
 const char *api_kind_name(unsigned kind);
 
-/* path: percent-encoded. An empty body stands for {}. *out needs api_request_fini, also if this returns false. */
+/* path: percent-encoded. An empty body means {}. *out needs api_request_fini, also if this returns false. */
 bool api_request_read(const char *path, struct bytes body, struct api_request *out, struct api_error *error);
 void api_request_fini(struct api_request *request);
 

@@ -5,7 +5,7 @@
 #include "base/minmax.h"
 #include "replicated/stream_query.h"
 
-#define WINDOW_BYTES ((size_t)3 * MIB) /* below the client's limit, so that a request is rarely encoded in vain */
+#define WINDOW_BYTES ((size_t)3 * MIB) /* below the client's limit, so that a request is rarely encoded and then refused */
 #define BATCH_COST 4096 /* bytes; limits the number of small batches */
 #define RETRY_AFTER 20 /* msec */
 #define RETRY_FULL_AFTER 250 /* msec */

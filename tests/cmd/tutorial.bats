@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Types the examples of the README, mosaik(1), mosaik-key(1) and the tutorial in order, and checks their output.
+# Types the examples of the README, mosaik(1), mosaik-key(1), the tutorial and the order book in order, and checks their output.
 # tests/run: sanitized
 load helper
 load typist
@@ -36,6 +36,11 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 
 @test "mosaik-tutorial(7)" {
 	try "$man/mosaik-tutorial.7.md"
+	eventually is_ready '$'
+}
+
+@test "the order book example" {
+	try "$man/../cmd/mosaik-group/README.md"
 	eventually is_ready '$'
 }
 

@@ -1,5 +1,5 @@
 /*
- * Compares the hex dumps of mosaik-protocol(7) with the output of the real encoders.
+ * Compares the test vectors for mosaik-protocol(7) with the output of the real encoders.
  *
  * A dump is a label at the start of a line in a code block, ending in a colon, and the indented lines after it. Hex digits end
  * at two spaces, where the comment starts. The line "... N bytes" skips N bytes.
@@ -34,12 +34,13 @@
 #include "wire/protocol.h"
 
 #define PAGE "man/mosaik-protocol.7.md"
+#define VECTORS "lib/wire/VECTORS.md"
 #define CONSUMER_KEY UINT64_C(0x1122334455667788)
 #define PRODUCER_RUN UINT64_C(0x8000000000001234)
 #define STARTED_AT 1700000000000
 #define NO_PROTOCOL PROTOCOL_COUNT
 
-static char page[128 * 1024];
+static char page[128 * 1024]; /* PAGE, followed by VECTORS */
 static size_t dumps_checked;
 static struct id network, stream;
 static struct keypair client, producer;
@@ -76,16 +77,21 @@ static void make_key(struct keypair *pair, uint8_t fill)
 	crypto_ed25519.derive(pair);
 }
 
+static bool append_to_page(const char *path)
+{
+	FILE *file = fopen(path, "r");
+	size_t start = strlen(page), end;
+
+	if (file == NULL)
+		return false;
+	end = start + fread(page + start, 1, sizeof page - 1 - start, file);
+	return fclose(file) == 0 && end > start && page[end - 1] == '\n' && end < sizeof page - 1;
+}
+
 static int read_page(void **state)
 {
-	FILE *file = fopen(PAGE, "r");
-	size_t size;
-
 	(void)state;
-	if (file == NULL)
-		return -1;
-	size = fread(page, 1, sizeof page - 1, file);
-	if (fclose(file) != 0 || size == 0 || page[size - 1] != '\n' || size == sizeof page - 1)
+	if (!append_to_page(PAGE) || !append_to_page(VECTORS))
 		return -1;
 	network = id_of("example");
 	stream = id_of("events");

@@ -18,6 +18,12 @@ void group_annex_set_status(struct group *group, msec now, const struct annex_st
 		group->now = now;
 		group->dirty = true;
 	}
+	/*
+	 * A fetched snapshot is kept only while the annex advances. After a restart, the leader may have an older snapshot,
+	 * and need our acknowledgement before it can commit and serve the later data again.
+	 */
+	if (sync_is_done(&group->sync) && status->synced > annex->status.synced)
+		group->progress_at = now + 2 * SYNC_TIMEOUT;
 	annex->status = *status;
 }
 

@@ -94,9 +94,7 @@ static bool take_chunks(struct group *group)
 			return true;
 		}
 	}
-	if (sync_is_done(&group->sync) && group_annex_await(group) > group->annex.status.synced) {
-		group->progress_at = group->now + 2 * SYNC_TIMEOUT;   /* a newer snapshot would wait even longer */
-	} else if (sync_is_done(&group->sync)) {
+	if (sync_is_done(&group->sync) && group_annex_await(group) <= group->annex.status.synced) {
 		fetched(group);
 		moved = true;
 	}

@@ -410,9 +410,24 @@ static void the_default_seeds_pass(void **state)
 	assert_int_equal(seed_runner_main(&runner, 3, argv), 0);
 }
 
+static void assert_seed_passes(uint64_t seed)
+{
+	uint64_t count[STREAM_SIM_COUNTERS] = {0};
+	const char *failure = run_seed(seed, false, count);
+
+	assert_string_equal(failure ? failure : "", "");
+}
+
+static void a_voter_abandons_a_snapshot_that_is_ahead_of_the_restarted_leader(void **state)
+{
+	(void)state;
+	assert_seed_passes(2369);
+}
+
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
+		cmocka_unit_test(a_voter_abandons_a_snapshot_that_is_ahead_of_the_restarted_leader)};
 
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@ setup() {
 
 # shellcheck disable=SC2034  # used by the tests
 checked=(valgrind -q --error-exitcode=99 --leak-check=full '--show-leak-kinds=definite,indirect,possible' "--log-file=valgrind.%p"
-	"--suppressions=${BASH_SOURCE[0]%/*}/clean.supp")
+	--read-inline-info=no "--suppressions=${BASH_SOURCE[0]%/*}/clean.supp")
 
 clean() {
 	local log

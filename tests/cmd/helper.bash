@@ -11,8 +11,27 @@ export MOSAIK_HOST_CONFIG=/dev/null MOSAIK_SERVICE_DIR=/nonexistent # this machi
 # Seconds that a bounded wait may take, longer under sanitizers and valgrind.
 scaled() { echo $(($1 * ${TEST_TIME_FACTOR:-1})); }
 
-# The pause between two checks of a condition. Tests use it through eventually.
-poll_interval() { read -r -t 0.02 <> <(:) || true; } # poll
+# poll_interval [SECONDS]: the pause between two checks of a condition. Tests use it through eventually.
+poll_interval() { read -r -t "${1:-0.02}" <> <(:) || true; } # poll
+
+# poll_until DEADLINE COMMAND...: repeats COMMAND until it succeeds. Fails once $SECONDS has reached DEADLINE.
+# The pause grows from 20 to 100 ms, so that a long wait leaves the CPU to other tests.
+poll_until() {
+	local poll_ms=20 poll_seconds
+	until "${@:2}" >/dev/null 2>&1; do
+		[ "$SECONDS" -lt "$1" ] || return 1
+		printf -v poll_seconds '0.%03d' "$poll_ms"
+		poll_interval "$poll_seconds"
+		poll_ms=$((poll_ms < 100 ? poll_ms + 4 : 100))
+	done
+}
+
+# untraced FUNCTION...: runs it without the stack trace that bats records before every command, which is most of the cost of a loop.
+untraced() {
+	local -
+	set +o functrace
+	"$@"
+}
 
 # is_running PID: it is a live process of this test. Process ids wrap around within a minute on a busy machine, so the id of a
 # child that has exited may now belong to another test.
@@ -21,6 +40,8 @@ is_running() {
 	read -r stat 2>/dev/null <"/proc/$1/stat" && [[ ${stat##*) } != Z* ]] || return
 	[[ ${stat##*) } == ?" $$ "* ]] || grep -qszxF "BATS_RUN_TMPDIR=$BATS_RUN_TMPDIR" "/proc/$1/environ"
 }
+
+is_not_running() { ! is_running "$1"; }
 
 # is_asleep PID: its main thread is blocked, so it has handled all input that it is willing to read. A process that only lacks
 # CPU time is runnable, not asleep.
@@ -49,7 +70,7 @@ stop_programs() {
 	kill -CONT "${programs[@]}" 2>/dev/null || true
 	kill -TERM "${programs[@]}" 2>/dev/null || true
 	for child in "${programs[@]}"; do
-		while is_running "$child" && [ "$SECONDS" -lt "$deadline" ]; do poll_interval; done
+		untraced poll_until "$deadline" is_not_running "$child" || true
 	done
 }
 
@@ -76,6 +97,8 @@ teardown() { teardown_network; }
 
 # background COMMAND...: runs it; its pid is in $pid. Descriptor 8 is the test's own end of a FIFO.
 background() {
+	local -
+	set +o functrace # as in untraced
 	"$@" <&0 3>&- 4>&- 8>&- &
 	pid=$!
 	children+=("$pid")
@@ -104,14 +127,10 @@ ready_before() {
 
 # status_of PID: waits for a child of this shell, bounded, and sets $exit_status.
 status_of() {
-	local deadline=$((SECONDS + $(scaled "${2:-40}")))
-	while is_running "$1"; do
-		if [ "$SECONDS" -ge "$deadline" ]; then
-			echo "still running: $(ps -o args= -p "$1")" >&2
-			return 1
-		fi
-		poll_interval
-	done
+	if ! untraced poll_until $((SECONDS + $(scaled "${2:-40}"))) is_not_running "$1"; then
+		echo "still running: $(ps -o args= -p "$1")" >&2
+		return 1
+	fi
 	exit_status=0
 	# shellcheck disable=SC2034  # used by the tests
 	wait "$1" || exit_status=$?
@@ -119,14 +138,9 @@ status_of() {
 
 # eventually COMMAND...: until it succeeds, bounded.
 eventually() {
-	local deadline=$((SECONDS + $(scaled 40)))
-	until "$@" >/dev/null 2>&1; do
-		if [ "$SECONDS" -ge "$deadline" ]; then
-			echo "never true: $*" >&2
-			return 1
-		fi
-		poll_interval
-	done
+	untraced poll_until $((SECONDS + $(scaled 40))) "$@" && return 0
+	echo "never true: $*" >&2
+	return 1
 }
 
 # Prints an address whose port is free for UDP and TCP. The kernel chooses its own ports above 32768. The port stays reserved

@@ -129,6 +129,18 @@ END
 	verdict "1 passed, 0 failed"
 }
 
+@test "unit tests run once, and beside a command test that waits" {
+	mkfifo meeting
+	printf '#!/bin/sh\necho 1\n' >B/bin/nproc
+	chmod +x B/bin/nproc
+	printf '@test "x" {\n\ttimeout 60 cat "%s"\n}\n' "$PWD/meeting" >tests/cmd/a.bats
+	unit a 'echo 1..1; echo ok 1 - first'
+	unit b 'echo 1..1; echo ok 1 - met | timeout 60 tee meeting'
+	unit c 'echo 1..1; echo not ok 1 - last'
+	run -1 "$runner" B
+	verdict "3 passed, 1 failed"
+}
+
 @test "teardown does not signal a process that has only inherited the id of a child" {
 	mkfifo hold
 	cat <>hold >/dev/null 3>&- &

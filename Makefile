@@ -222,10 +222,12 @@ LEAN := -fno-plt -ffunction-sections -fdata-sections
 SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer)
 # GCC's shared UBSan library ignores log_path when ASan is loaded too. Static libraries also let tests use LD_PRELOAD.
 SANLIBS := $(if $(SAN),$(if $(IS_CLANG),,-static-libasan -static-libubsan -static-libtsan))
+# UBSan adds 250,000 relocations to a program. Fixed addresses shorten each start, and gold halves the time of each link.
+SANLINK := $(if $(SANLIBS),$(if $(findstring undefined,$(SAN)),-no-pie $(if $(call missing_tools,ld.gold),,-fuse-ld=gold)))
 override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
 export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
-ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(SANLIBS) $(LDFLAGS)
+ALL_LDFLAGS = $(or $(SANLINK),-pie) -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(SANLIBS) $(LDFLAGS)
 # libc comes first, because most of what the loader looks for is there: it asks one library after the other for each symbol.
 libraries = -lc $(shell $(pkg_config) --libs $1) -lm
 LDLIBS := $(call libraries,$(MODULES))
@@ -261,6 +263,9 @@ $B/%.o: %.c
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
+
+# Most unit tests take longer to optimise than to run.
+$B/tests/unit/%.o: ALL_CFLAGS += $(if $(filter file,$(origin CFLAGS)),-Og)
 
 $B/cmd/mosaik-gateway/page.o: $(wildcard cmd/mosaik-gateway/page/*)
 

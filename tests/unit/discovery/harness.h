@@ -99,6 +99,11 @@ static inline void world_schedule(struct world *world, msec delay, struct happen
 	struct list *after = world->happenings.prev;
 
 	happening->at = world->now + delay;
+	if (delay == 0) {   /* its position is near the front of a long list */
+		after = &world->happenings;
+		while (after->next != &world->happenings && LIST_OF(after->next, struct happening, node)->at <= happening->at)
+			after = after->next;
+	}
 	while (after != &world->happenings && LIST_OF(after, struct happening, node)->at > happening->at)
 		after = after->prev;
 	happening->node.prev = after;

@@ -46,6 +46,9 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 	tcp_gateway "$address"
 	eventually grep -qx "{'b': '2'}" config.out
 
+	sed -n '/^# backup\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-collections.7.md" >backup.py
+	eventually python3 backup.py
+
 	background python3 leader.py >one 2>one.err
 	first=$pid
 	eventually test -s one

@@ -21,7 +21,9 @@ static void append(struct buffer *out, const char *kind, const char *name, const
 void drain_survey_add(struct drain_survey *survey, const char *kind, const char *name, enum drain_state state)
 {
 	append(&survey->pending, kind, name, group_drain_text(state));
-	if (state == DRAIN_DONE || state == DRAIN_MOVING || state == DRAIN_CATCHING_UP || state == DRAIN_WEAK_VOTERS)
+	survey->verifying += state == DRAIN_VERIFYING;
+	if (state == DRAIN_DONE || state == DRAIN_MOVING || state == DRAIN_CATCHING_UP || state == DRAIN_WEAK_VOTERS ||
+		state == DRAIN_VERIFYING)
 		return;
 	append(&survey->obstacles, kind, name, group_drain_text(state));
 	if (state == DRAIN_NO_LEADER || state == DRAIN_UNANSWERED)

@@ -20,6 +20,7 @@ struct drain_survey {
 	size_t unsettled;        /* groups for which that is not known yet */
 	struct buffer obstacles; /* one line for each group of these two kinds */
 	struct buffer pending;   /* one line for each group that has not been left */
+	size_t verifying;        /* groups in DRAIN_VERIFYING, which can take long without a fault */
 };
 
 /* What is known of this node's vote in a store that it does not serve. */

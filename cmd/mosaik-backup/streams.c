@@ -108,7 +108,7 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 static void report_restored(const char *name, struct range records, uint64_t retained)
 {
 	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64
-	     "; drop it on its former hosts before they start, or their history takes over",
+	     "; drop it on its former hosts before they start, to avoid a split brain",
 		name, records.end);
 	if (retained > records.first)
 		warn("the retention of stream '%s' now deletes about %" PRIu64 " of the %" PRIu64

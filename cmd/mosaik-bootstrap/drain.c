@@ -33,7 +33,7 @@ struct drain {
 	enum drain_marker marker;
 	msec poll_at;
 	msec began_at;         /* of the request or drain; 0: there is none */
-	msec accepted_at;
+	msec progress_at;
 	bool is_stuck;
 	msec decide_by;        /* for a request; 0: there is none */
 	struct buffer reasons; /* as last written */
@@ -141,7 +141,7 @@ static void decide(struct drain *drain, msec now, const struct drain_survey *sur
 	if (survey->refusing == 0 && survey->unsettled == 0) {
 		if (move_marker(drain, survey->is_forced ? MARKER_ACTIVE_FORCED : MARKER_ACTIVE))
 			notice("draining: this node is leaving its stores and the lock group");
-		drain->accepted_at = now;
+		drain->progress_at = now;
 	} else if (survey->refusing > 0 || now >= drain->decide_by) {
 		publish(drain, &survey->obstacles);
 		log_refusal(&survey->obstacles);
@@ -177,7 +177,7 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 		return;
 	}
 	if (drain->began_at == 0)
-		drain->began_at = drain->accepted_at = now;
+		drain->began_at = drain->progress_at = now;
 	if (!drain->unserved)
 		drain->unserved = unserved_votes_new(drain->node, &drain->peer, drain->data);
 	survey.began_at = drain->began_at;
@@ -190,7 +190,9 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 		decide(drain, now, &survey);
 	} else {
 		publish(drain, &survey.pending);
-		set_stuck(drain, now - drain->accepted_at >= STUCK_AFTER ? &survey.pending : NULL);
+		if (survey.verifying > 0)
+			drain->progress_at = now;
+		set_stuck(drain, now - drain->progress_at >= STUCK_AFTER ? &survey.pending : NULL);
 		if (survey.pending.size == 0 && move_marker(drain, MARKER_DONE))
 			notice("drained: this node serves no store and no lock until 'mosaik node resume'");
 	}

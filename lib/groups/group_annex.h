@@ -17,6 +17,9 @@ struct annex_ops {
 	void (*on_reset)(void *self); /* the member has a new incarnation and an empty log */
 	enum error (*on_message)(void *self, msec now, const struct id *peer, struct bytes message);
 	bool (*answers)(struct bytes query); /* the query becomes a GROUP_QUESTION */
+	/* Asks the other members to read and repair their whole annex. It is repeated with the same token, which is not 0. */
+	void (*verify)(void *self, uint64_t token);
+	bool (*is_verified)(const void *self, const struct id *peer); /* for the last token */
 };
 
 struct annex_status {
@@ -24,6 +27,7 @@ struct annex_status {
 	bool refuses_entries; /* from a leader, and as a leader */
 	bool refuses_forwarded; /* as a leader, it appends only its own proposals */
 	bool holds_proposals; /* its own wait; briefly, because they have no deadline meanwhile */
+	bool is_restored; /* see struct profile */
 	enum member_condition condition;
 };
 

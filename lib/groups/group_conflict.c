@@ -92,6 +92,7 @@ static struct profile applied_profile(const struct group *group)
 		.frozen = replica->frozen,
 		.redirects = group->redirects,
 		.ending = group->ending.is_delayed,
+		.restored = group->annex.status.is_restored,
 	};
 }
 

@@ -21,6 +21,7 @@ struct successors {
 	size_t on_disk;    /* of the eligible, as are the next two */
 	size_t unanswered;
 	size_t caught_up;
+	size_t unverified; /* caught up, as far as they know */
 	size_t copies;     /* caught up and on disk */
 	size_t sound;      /* voters that have caught up and have no fault */
 	size_t confirmed;  /* of the sound voters: those that have answered since the last change of voters */
@@ -63,6 +64,8 @@ void group_drain_probe(struct group *group, msec now, msec began_at)
 		if (peer->in_raft)
 			group_say(group, &peer->id, LANE_CONTROL, &probe);
 	}
+	if (group->annex.ops)
+		group->annex.ops->verify(group->annex.self, (uint64_t)began_at);
 }
 
 bool group_drain_receive(const struct group *group, struct group_peer *peer, const struct group_message *message)
@@ -109,6 +112,7 @@ static struct successors count_successors(const struct group *group, msec now)
 		if (lags(group, now, &member, peer))
 			continue;
 		count.caught_up++;
+		count.unverified += group->annex.ops && !group->annex.ops->is_verified(group->annex.self, &peer->id);
 		count.copies += peer->hello.durable;
 		if (!configuration_has(committed(group), &member.member) || member.condition != CONDITION_OK)
 			continue;
@@ -171,6 +175,8 @@ enum drain_state group_drain_state(const struct group *group, msec now, const st
 		return DRAIN_CATCHING_UP;
 	if (has_too_few_voters(group, now) && !terms->is_forced)
 		return DRAIN_WEAK_VOTERS;
+	if (others.unverified > 0)
+		return DRAIN_VERIFYING;
 	return has_vote(group) ? while_moving(group) : after_moving(group, &others, terms->is_forced);
 }
 
@@ -185,6 +191,7 @@ const char *group_drain_text(enum drain_state state)
 		[DRAIN_MOVING] = "has not committed its new voters yet",
 		[DRAIN_DISK_FULL] = "cannot store its new voters, because this host's disk is full",
 		[DRAIN_CATCHING_UP] = "has too few other replicas that have caught up",
+		[DRAIN_VERIFYING] = "waits until the other replicas have verified their records",
 		[DRAIN_UNANSWERED] = "has a replica that does not answer this host; see members",
 		[DRAIN_WEAK_VOTERS] = "would have fewer than 3 voters, or a voter that is not up; see members",
 		[DRAIN_NO_LEADER] = "has no leader; start its voters, or see recover",

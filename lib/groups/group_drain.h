@@ -24,6 +24,7 @@ enum drain_state {
 	DRAIN_MOVING,      /* the change of voters is not committed yet */
 	DRAIN_DISK_FULL,   /* like DRAIN_MOVING, but the member cannot store the change, so it cannot see it committed */
 	DRAIN_CATCHING_UP, /* too few other replicas have the whole state yet */
+	DRAIN_VERIFYING,   /* a member has not yet read its whole annex, which may have undetected damage */
 	DRAIN_UNANSWERED,  /* a member that counts as up has not answered a recent probe */
 	DRAIN_WEAK_VOTERS, /* the voters are fewer than three, or one of the new voters is not up */
 	DRAIN_NO_LEADER,

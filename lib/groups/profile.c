@@ -10,7 +10,7 @@
 #define ITEMS 7
 #define ITEMS_MAX 32
 
-enum profile_flag { ON_DISK = 1, HAS_LEADER = 2, CONFIRMED = 4, FROZEN = 8, REDIRECTS = 16, ENDING = 32 };
+enum profile_flag { ON_DISK = 1, HAS_LEADER = 2, CONFIRMED = 4, FROZEN = 8, REDIRECTS = 16, ENDING = 32, RESTORED = 64 };
 
 static unsigned flag(bool is_set, enum profile_flag which)
 {
@@ -28,7 +28,8 @@ void profile_put(struct buffer *out, const struct profile *profile)
 	cbor_put_uint(out, profile->voters);
 	cbor_put_uint(out,
 		flag(profile->on_disk, ON_DISK) | flag(profile->has_leader, HAS_LEADER) | flag(profile->confirmed, CONFIRMED) |
-			flag(profile->frozen, FROZEN) | flag(profile->redirects, REDIRECTS) | flag(profile->ending, ENDING));
+			flag(profile->frozen, FROZEN) | flag(profile->redirects, REDIRECTS) | flag(profile->ending, ENDING) |
+			flag(profile->restored, RESTORED));
 }
 
 struct profile profile_get(struct cbor *in)
@@ -50,6 +51,7 @@ struct profile profile_get(struct cbor *in)
 	profile.frozen = (flags & FROZEN) != 0;
 	profile.redirects = (flags & REDIRECTS) != 0;
 	profile.ending = (flags & ENDING) != 0;
+	profile.restored = (flags & RESTORED) != 0;
 	if (items < ITEMS)
 		cbor_fail(in);
 	for (size_t i = ITEMS; i < items; i++)
@@ -88,7 +90,15 @@ static bool is_established(const struct profile *profile, const struct profile *
 	return profile_created(profile) < profile_created(other) && profile->voters >= other->voters;
 }
 
+/* The voters count, so that a trial restore on one host does not displace the original. */
+static bool supersedes(const struct profile *profile, const struct profile *other)
+{
+	return profile->restored && profile_created(profile) > profile_created(other) && profile->voters >= other->voters;
+}
+
 bool profile_takes_precedence(const struct profile *a, const struct profile *b)
 {
+	if (supersedes(a, b) || supersedes(b, a))
+		return supersedes(a, b);
 	return profile_is_weaker(a, b) ? is_established(a, b) : !is_established(b, a);
 }

@@ -24,6 +24,7 @@ struct profile {
 	bool frozen;
 	bool redirects;       /* the sender redirects its clients to another history */
 	bool ending;          /* the sender is leaving the history, and has not been able to archive it yet */
+	bool restored;        /* it continues the data of an earlier history; only streams record that */
 };
 
 /* One CBOR array. Items that a later version appends are skipped. If anything is wrong, `in` fails. */

@@ -7,6 +7,8 @@
  *      [4 MISSING, offset, number]     the sender lacks the records from the offset up to `number`
  *      [5 DECLINED, offset, number]    it cannot decide that now, or they were deleted. number: as `first` in STATUS
  *      [6 LOST, offset, number]        like MISSING, and every voter has told the sender the same
+ *      [7 VERIFY, 0, number]           requests one scan of the whole journal for each new number
+ *      [8 VERIFIED, 0, number]         that scan and its repairs are done
  */
 #ifndef REPLICATED_STREAM_PEER_WIRE_H
 #define REPLICATED_STREAM_PEER_WIRE_H
@@ -19,7 +21,9 @@ enum stream_peer_kind {
 	STREAM_PEER_PAGE,
 	STREAM_PEER_MISSING,
 	STREAM_PEER_DECLINED,
-	STREAM_PEER_LOST
+	STREAM_PEER_LOST,
+	STREAM_PEER_VERIFY,
+	STREAM_PEER_VERIFIED
 };
 
 struct stream_peer_status {

@@ -209,6 +209,8 @@ static enum error on_message(void *self, msec now, const struct id *peer, struct
 		return ERROR_MALFORMED;
 	if (message.kind == STREAM_PEER_STATUS)
 		stream_voters_on_status(replica, now, peer, &message.status);
+	else if (message.kind == STREAM_PEER_VERIFY || message.kind == STREAM_PEER_VERIFIED)
+		stream_voters_on_verify(replica, peer, &message);
 	else
 		stream_fetch_on_message(replica, peer, &message);
 	replica->needs_turn = true;
@@ -222,6 +224,19 @@ static bool answers(struct bytes encoded)
 	return stream_query_decode(encoded, &query) == OK && query.kind >= STREAM_QUERY_OFFSET_AT;
 }
 
+static void verify(void *self, uint64_t token)
+{
+	struct stream_replica *replica = self;
+
+	replica->verify_token = token;
+	replica->is_verify_due = replica->needs_turn = true;
+}
+
+static bool is_verified(const void *self, const struct id *peer)
+{
+	return stream_voters_is_verified(self, peer);
+}
+
 bool stream_replica_has_current_run(const struct stream_replica *replica)
 {
 	const struct stream_summary *summary = stream_replica_summary(replica);
@@ -232,17 +247,17 @@ bool stream_replica_has_current_run(const struct stream_replica *replica)
 static void report_to_group(struct stream_replica *replica)
 {
 	struct stream_disk_status disk = stream_replica_disk(replica);
-	struct range gap = stream_replica_gap(replica);
 	/* A member that has just moved here may forward old batches. They must not precede the run that `recover` starts. */
 	struct annex_status status = {.synced = disk.synced,
 		.refuses_entries = replica->backlog_bytes >= replica->options.backlog_max,
 		.holds_proposals = replica->is_paced,
+		.is_restored = stream_replica_summary(replica)->runs > 1,
 		.refuses_forwarded = !stream_replica_has_current_run(replica)};
 
 	if (disk.is_full)
 		status.condition = CONDITION_DISK_FULL;
-	else if (gap.first < gap.end || ranges_size(&replica->damaged) > ranges_size(&replica->lost))
-		status.condition = CONDITION_LAGGING; /* records that every voter has lost are no lag */
+	else if (stream_repair_is_pending(replica))
+		status.condition = CONDITION_LAGGING;
 	group_annex_set_status(replica->options.group, replica->now, &status);
 }
 
@@ -332,7 +347,7 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 
 struct stream_replica *stream_replica_new(const struct stream_replica_options *options, msec now)
 {
-	static const struct annex_ops ops = {on_commit, on_snapshot, on_reset, on_message, answers};
+	static const struct annex_ops ops = {on_commit, on_snapshot, on_reset, on_message, answers, verify, is_verified};
 	struct stream_replica *replica = memory_new(sizeof *replica);
 
 	*replica = (struct stream_replica){.options = *options,

@@ -92,6 +92,10 @@ struct stream_replica {
 	uint64_t blocked_at; /* the last offset that all connected replicas lacked in a copy; UINT64_MAX: none */
 	msec scan_started_at;
 	uint64_t scan_end; /* of the present pass */
+	uint64_t scan_started, scan_finished; /* numbers of passes, from 1 */
+	uint64_t scan_awaited; /* up to this pass, the scan runs at full speed */
+	uint64_t verify_token; /* of our last VERIFY */
+	bool is_verify_due;
 };
 
 /* stream_replica.c */
@@ -110,6 +114,8 @@ void stream_voters_on_status(struct stream_replica *replica, msec now, const str
 	const struct stream_peer_status *status);
 void stream_voters_inform(struct stream_replica *replica, const struct id *peer); /* sends our status in the next turn */
 bool stream_voters_have_source(const struct stream_replica *replica); /* a live peer has records, and is not copying */
+void stream_voters_on_verify(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message);
+bool stream_voters_is_verified(const struct stream_replica *replica, const struct id *id);
 void stream_voters_turn(struct stream_replica *replica);
 
 /* stream_replica_fetch.c */
@@ -122,6 +128,8 @@ void stream_fetch_cancel_all(struct stream_replica *replica);
 
 /* stream_replica_repair.c */
 void stream_repair_restart(struct stream_replica *replica);
+uint64_t stream_repair_request_scan(struct stream_replica *replica); /* returns the number of that pass */
+bool stream_repair_is_pending(const struct stream_replica *replica); /* records that every voter has lost do not count */
 void stream_repair_turn(struct stream_replica *replica);
 msec stream_repair_deadline(const struct stream_replica *replica);
 

@@ -2,7 +2,7 @@
  * stream_replica_repair.c - the background jobs that make the journal complete.
  *
  *      copy     appends the records between the journal's end and the backlog
- *      scan     reads the whole journal slowly; any failed read marks its records as damaged
+ *      scan     reads the whole journal, slowly unless a drain waits; any failed read marks its records as damaged
  *      repair   patches damaged records. Only a later successful read clears the mark
  */
 #include "base/minmax.h"
@@ -47,7 +47,9 @@ static void finish_repair(struct stream_replica *replica, const struct record_fe
 
 static void finish_scan(struct stream_replica *replica, const struct record_fetch *fetch)
 {
-	replica->scan = (struct repair_job){replica->now + SCAN_STEP, fetch->end};
+	bool is_awaited = replica->scan_finished < replica->scan_awaited;
+
+	replica->scan = (struct repair_job){replica->now + (is_awaited ? 1 : SCAN_STEP), fetch->end};
 }
 
 static msec copy_due(const struct stream_replica *replica)
@@ -83,18 +85,23 @@ static void continue_repair(struct stream_replica *replica)
 /* A pass has a fixed end, because publishers may be faster than the scan. */
 static void continue_scan(struct stream_replica *replica)
 {
+	if (replica->scan_started < replica->scan_awaited)
+		replica->scan.cursor = 0;
 	uint64_t offset = u64_max(replica->scan.cursor, replica->retained.first);
 
 	if (replica->scan.cursor == 0) {
+		replica->scan_started++;
 		replica->scan_started_at = replica->now;
 		replica->scan_end = stream_replica_disk(replica).synced;
 	}
 	msec pause = msec_max(SCAN_PAUSE_MIN, SCAN_PAUSE_FACTOR * (replica->now - replica->scan_started_at));
 
-	if (offset >= replica->scan_end)
+	if (offset >= replica->scan_end) {
+		replica->scan_finished = replica->scan_started;
 		replica->scan = (struct repair_job){.due = replica->now + pause};
-	else
+	} else {
 		start(replica, &replica->scan, &(struct record_fetch){.done = finish_scan, .offset = offset, .is_local = true});
+	}
 }
 
 void stream_repair_restart(struct stream_replica *replica)
@@ -104,6 +111,22 @@ void stream_repair_restart(struct stream_replica *replica)
 	replica->blocked_at = UINT64_MAX;
 	replica->copy = replica->repair = (struct repair_job){.due = replica->now};
 	replica->scan = (struct repair_job){.due = replica->now + SCAN_START};
+}
+
+uint64_t stream_repair_request_scan(struct stream_replica *replica)
+{
+	ranges_remove(&replica->lost, 0, UINT64_MAX); /* the requester may have them */
+	if (replica->scan.due != MSEC_NEVER)
+		replica->scan.due = msec_max(replica->now, replica->started_at + SCAN_START);
+	replica->scan_awaited = replica->scan_started + 1;
+	return replica->scan_awaited;
+}
+
+bool stream_repair_is_pending(const struct stream_replica *replica)
+{
+	struct range gap = stream_replica_gap(replica);
+
+	return gap.first < gap.end || ranges_size(&replica->damaged) > ranges_size(&replica->lost);
 }
 
 void stream_repair_turn(struct stream_replica *replica)

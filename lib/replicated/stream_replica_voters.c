@@ -27,6 +27,11 @@ struct replica_peer {
 		msec at;
 		uint64_t copied, end; /* the peer's count, and our end of the stream */
 	} sample;
+	uint64_t verified; /* the token of its last VERIFIED */
+	struct scan_request {
+		uint64_t token, pass;
+		bool is_unanswered;
+	} request; /* its last VERIFY */
 };
 
 /* The voters whose status is recent. */
@@ -92,6 +97,44 @@ bool stream_voters_have_source(const struct stream_replica *replica)
 			return true;
 	}
 	return false;
+}
+
+void stream_voters_on_verify(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message)
+{
+	struct replica_peer *peer = peer_of(replica, from);
+
+	if (message->kind == STREAM_PEER_VERIFIED)
+		peer->verified = message->number;
+	else if (message->number == peer->request.token)
+		peer->request.is_unanswered = true;
+	else
+		peer->request = (struct scan_request){message->number, stream_repair_request_scan(replica), true};
+}
+
+bool stream_voters_is_verified(const struct stream_replica *replica, const struct id *id)
+{
+	const struct replica_peer *peer = id_table_get(&replica->peers, id);
+
+	return peer && peer->verified != 0 && peer->verified == replica->verify_token;
+}
+
+static void send_verifications(struct stream_replica *replica)
+{
+	for (size_t i = 0; i < replica->peers.count; i++) {
+		const struct id *id = &replica->peers.slot[i].key;
+		struct replica_peer *peer = replica->peers.slot[i].value;
+
+		if (replica->is_verify_due && peer->verified != replica->verify_token)
+			stream_replica_send(replica, id,
+				&(struct stream_peer_message){STREAM_PEER_VERIFY, .number = replica->verify_token});
+		if (peer->request.is_unanswered && replica->scan_finished >= peer->request.pass &&
+			!stream_repair_is_pending(replica)) {
+			stream_replica_send(replica, id,
+				&(struct stream_peer_message){STREAM_PEER_VERIFIED, .number = peer->request.token});
+			peer->request.is_unanswered = false;
+		}
+	}
+	replica->is_verify_due = false;
 }
 
 static void forget_disconnected(struct stream_replica *replica)
@@ -243,6 +286,7 @@ void stream_voters_turn(struct stream_replica *replica)
 	struct annex_view view = group_annex_view(replica->options.group);
 
 	announce(replica);
+	send_verifications(replica);
 	pace(replica);
 	struct voter_poll poll = poll_voters(replica, &view);
 

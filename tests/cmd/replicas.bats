@@ -193,6 +193,24 @@ has_all_alone() { # N FILE
 	prints 5 mosaik-consume --as billing -c 1 orders
 }
 
+@test "a restored stream keeps serving when its former host returns" {
+	replica 1
+	publish -m saved
+	backup save all.mosaik
+	for _ in {1..10}; do publish -m lost; done
+	end KILL 1
+	replica 2
+	backup restore all.mosaik orders
+	publish -m restored
+	background mosaik-consume --from begin orders >plain 2>plain.err
+	eventually prints "saved restored" cat plain
+	replica 1
+	for n in 1 2; do eventually grep -q 'conflicting histories' $n.err; done
+	publish -m later
+	prints "saved restored later" read_all
+	eventually prints "saved restored later" cat plain
+}
+
 @test "a backup that a trim overtakes starts later, and its restore checks the disk space" {
 	replica 1
 	megabytes 10 | publish
@@ -255,7 +273,7 @@ has_all_alone() { # N FILE
 	eventually bash -c "mosaik-status | grep \"stream 'orders' exists twice\""
 }
 
-@test "a daemon serves a stream, reports it, and hands its records over in a drain" {
+@test "a daemon serves a stream, reports it, and repairs the other replica before a drain ends" {
 	for n in 1 2; do
 		ready mosaik-bootstrap -b 127.0.0.1:0 --data "d$n" --serve "stream orders --keep 7d --keep 1G --lan --expect $n" \
 			>/dev/null 2>"$n.err"
@@ -263,6 +281,9 @@ has_all_alone() { # N FILE
 		publish -m "record-$n"
 	done
 	eventually bash -c 'mosaik-status | grep "orders .*good"'
+	eventually journal_has 2 record-2
+	segment=$(echo d2/*/journal/*/00000000000000000000)
+	overwrite "$segment" "$(grep -abo record-1 "$segment" | cut -d: -f1)"
 	eventually mosaik-node drain --force --data d1
 	end TERM 1
 	[ "$exit_status" -eq 0 ]

@@ -95,6 +95,17 @@ static void more_commands_serve_unless_the_other_is_older_with_as_many_voters(vo
 	expect_serves(&older, &newer);
 }
 
+static void a_restored_history_serves_unless_it_has_fewer_voters(void **unused)
+{
+	struct profile older = on_disk("older", 1000, 500, 3), newer = on_disk("newer", 2000, 10, 3);
+
+	(void)unused;
+	older.restored = newer.restored = true;
+	expect_serves(&newer, &older);
+	newer.voters = 1;
+	expect_serves(&older, &newer);
+}
+
 static void a_profile_survives_encoding_and_later_items(void **unused)
 {
 	struct profile sent = on_disk("sent", 77, 5, 3), read;
@@ -125,6 +136,7 @@ int main(void)
 		cmocka_unit_test(a_history_in_memory_gives_way_unless_it_has_more_voters),
 		cmocka_unit_test(either_side_of_a_fork_gives_way_while_it_is_unchanged),
 		cmocka_unit_test(more_commands_serve_unless_the_other_is_older_with_as_many_voters),
+		cmocka_unit_test(a_restored_history_serves_unless_it_has_fewer_voters),
 		cmocka_unit_test(a_profile_survives_encoding_and_later_items),
 	};
 

@@ -36,6 +36,8 @@ static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAIL
 	"start the other lock servers, or if their data is lost, " GUIDE("Recover the lock group")};
 static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"free some space on its voters, or repair their disks"};
+static const struct problem_kind stream_full = {"disk-full", OVERVIEW_UNAVAILABLE,
+	"free some space on its voters, or delete records with 'mosaik stream keep' or 'trim'"};
 static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its replicas are running but may not reach each other, so check the network between them"};
 static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNAVAILABLE,
@@ -81,6 +83,7 @@ static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTH
 	"start more replicas, so that an odd number of them is running, or lower --expect"};
 static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
 	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
+static const struct problem_kind older_host = {"older-host", OVERVIEW_HEALTHY, "upgrade it, or save backups on another host"};
 static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
 	"replace the file before that ticket expires or the node restarts"};
 static const struct problem_kind policy_problems[] = {
@@ -475,6 +478,29 @@ static void judge_unborn(struct overview *overview, const struct overview_store 
 	add_problem(overview, &unborn, "%s has no voters yet", label);
 }
 
+static bool is_stream(const struct overview_store *store)
+{
+	return bytes_equal(overview_store_name(store).kind, bytes_of_text("stream"));
+}
+
+/* The reserves of a stream keep its quorum working on full disks, except for new records. */
+static void judge_outage(struct overview *overview, const struct overview_store *store, const char *label)
+{
+	const struct problem_kind *cause = cause_of_outage(overview, store);
+	const struct group_status *status = &store->status;
+	size_t full = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++)
+		full += condition_of(store, &store->source->voter[i]) == CONDITION_DISK_FULL;
+	if (cause == &no_quorum_disks && full > 0 && status->online && is_stream(store))
+		add_problem(overview, &stream_full, "%s accepts no records, because %zu of %u voters have a full disk", label,
+			full, status->voters);
+	else
+		add_problem(overview, cause, "%s has no %s, with %u of %u voters up%s", label,
+			status->online ? "quorum" : "leader", status->voters_up, status->voters,
+			cause == &no_quorum_disks && full > 0 ? ", because of full disks" : "");
+}
+
 static void judge_store(struct judgement *judgement, const struct overview_store *store)
 {
 	const struct group_status *status = &store->status;
@@ -492,8 +518,7 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 	else if (status->voters == 0)
 		judge_unborn(overview, store, label);
 	else if (status->health.level == HEALTH_DOWN)
-		add_problem(overview, cause_of_outage(overview, store), "%s has no %s, with %u of %u voters up", label,
-			status->online ? "quorum" : "leader", status->voters_up, status->voters);
+		judge_outage(overview, store, label);
 	else if (status->voters_up < status->voters && named == 0)
 		add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
 			status->voters);
@@ -541,6 +566,22 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 	}
 }
 
+static void judge_older_hosts(struct overview *overview)
+{
+	bool has_stream = false;
+	char who[LABEL_SIZE];
+
+	for (size_t i = 0; i < overview->stores.count; i++)
+		has_stream |= is_stream(overview->stores.slot[i].value);
+	for (size_t i = 0; has_stream && i < overview->nodes.count; i++) {
+		const struct overview_node *node = overview->nodes.slot[i].value;
+
+		if ((node->skills & SKILL_REPLICATED) == 0)
+			add_problem(overview, &older_host, "%s runs an older version, whose backups omit replicated streams",
+				node_label(&node->peer, node->host, who));
+	}
+}
+
 static void judge_stream_names(struct overview *overview)
 {
 	char label[LABEL_SIZE], who[LABEL_SIZE], whom[LABEL_SIZE];
@@ -548,7 +589,7 @@ static void judge_stream_names(struct overview *overview)
 	for (size_t i = 0; i < overview->stores.count; i++) {
 		const struct overview_store *store = overview->stores.slot[i].value;
 
-		if (!store->source || !bytes_equal(overview_store_name(store).kind, bytes_of_text("stream")))
+		if (!store->source || !is_stream(store))
 			continue;
 		for (size_t n = 0; n < i; n++) {
 			const struct overview_store *other = overview->stores.slot[n].value;
@@ -776,6 +817,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		judge_node(&judgement, overview->nodes.slot[i].value);
 	judge_stream_names(overview);
+	judge_older_hosts(overview);
 	judge_keys(overview);
 	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);

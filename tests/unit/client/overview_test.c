@@ -442,7 +442,21 @@ static void a_leader_that_has_stepped_down_outweighs_its_follower(void **state)
 	lose_leader(&network, 0, CONDITION_DISK_FULL);
 	lose_leader(&network, 1, CONDITION_DISK_FULL);
 	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum disk-full disk-full ");
+	assert_non_null(strstr(network.overview.problem[0].text, "full disks"));
 	expect_advice(&network, "free some space");
+}
+
+static void a_host_whose_backups_omit_streams_gets_a_note(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.listed = "stream orders";
+	network.host[0].skills = network.host[2].skills = SKILL_REPLICATED;
+	judge(&network, OVERVIEW_HEALTHY, "");
+	assert_int_equal(network.overview.notes, 1);
+	assert_non_null(strstr(network.overview.note[0].text, "web1"));
+	overview_fini(&network.overview);
 }
 
 static void voters_that_answer_are_partitioned_and_not_down(void **state)
@@ -603,6 +617,7 @@ int main(void)
 		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
+		cmocka_unit_test(a_host_whose_backups_omit_streams_gets_a_note),
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),
 		cmocka_unit_test(the_running_voters_of_a_deleted_store_are_not_down),
 	};

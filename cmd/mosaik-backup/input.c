@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -14,6 +15,8 @@
 #include "backup/backup_stream.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
+#include "os/directory.h"
+#include "os/file.h"
 
 #define READ_SIZE (1u << 20)
 #define START_SIZE 64   /* bytes that suffice to recognise a backup */
@@ -61,6 +64,29 @@ static bool map_file(int fd, struct backup_input *input)
 	return true;
 }
 
+/* Maps a temporary copy of a pipe. The default directory is not /tmp, which is often in memory. */
+static void map_copy(int fd, const char *name, struct backup_input *input)
+{
+	const char *chosen = getenv("TMPDIR"), *directory = chosen && chosen[0] ? chosen : "/var/tmp";
+	char path[PATH_MAX];
+	int error = directory_join(directory, "mosaik-backup.XXXXXX", path);
+	int copy = error == 0 ? mkostemp(path, O_CLOEXEC) : -1;
+
+	if (error == 0 && (copy < 0 || unlink(path) != 0))
+		error = errno;
+	while (error == 0 && input->file.size > 0) {
+		error = file_write(copy, buffer_bytes(&input->file));
+		buffer_clear(&input->file);
+		read_up_to(fd, name, READ_SIZE, &input->file);
+	}
+	if (error == 0 && (lseek(copy, 0, SEEK_SET) != 0 || !map_file(copy, input)))
+		error = errno;
+	if (error != 0 || copy < 0)
+		fail(EXIT_IO, "backup", NULL, "cannot copy '%s' to a temporary file in '%s': %s; set TMPDIR, or name a file",
+			name, directory, strerror(error));
+	close(copy);
+}
+
 /* Also counts the records of a stream. */
 static bool check_content(struct backup_store *store)
 {
@@ -86,7 +112,9 @@ static void read_backup(int fd, const char *name, struct backup_input *input)
 	if (error == ERROR_MALFORMED || error == ERROR_NEWER_RELEASE)
 		refuse(name, error);
 	backup_fini(&input->backup);
-	if (!map_file(fd, input))
+	if (!map_file(fd, input) && backup_may_have_streams(buffer_bytes(&input->file)))
+		map_copy(fd, name, input);
+	if (!input->mapping)
 		read_up_to(fd, name, SIZE_MAX, &input->file);
 	error = backup_open(input->mapping ? bytes_of(input->mapping, input->mapped) : buffer_bytes(&input->file),
 		&input->backup);

@@ -115,6 +115,11 @@ static bool read_sections(struct bytes rest, struct backup *backup)
 	return rest.size == 0;
 }
 
+bool backup_may_have_streams(struct bytes start)
+{
+	return skip_prefix(&start, bytes_of_text(STREAMS_LINE));
+}
+
 bool backup_is_first_line(struct bytes line)
 {
 	size_t digits = 0;

@@ -56,6 +56,7 @@ MUST_CHECK enum error backup_open(struct bytes file, struct backup *out);
 void backup_fini(struct backup *backup);
 /* Whether a backup of any version begins with this line, which has no line feed. */
 bool backup_is_first_line(struct bytes line);
+bool backup_may_have_streams(struct bytes start); /* start: at least the first line */
 /* Returns the store that was saved with this id, or NULL. */
 const struct backup_store *backup_find(const struct backup *backup, const struct id *id);
 /* Builds the collection that a store other than a stream holds; the caller frees it. ERROR_MALFORMED: an item is invalid. */

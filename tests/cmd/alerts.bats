@@ -69,3 +69,26 @@ unread_series() {
 		fires 'BacklogGrowing BacklogOld' "$online" "${series[@]}"
 	done
 }
+
+@test "the metrics of a replicated stream fire the alerts for its voters, backlog, failed records and damage" {
+	local series
+	ready mosaik-bootstrap -b 127.0.0.1:0 --data data --serve 'stream orders --keep all --lan --retry 1' >/dev/null 2>daemon.err
+	mosaik-produce --replicated -w "$(scaled 60)" -m bad orders
+	background mosaik-consume --as billing orders -- false 2>member.err
+	has_metric() { mosaik-catalog metrics >metrics && grep -x "mosaik_$1" metrics; }
+	eventually has_metric 'backlog_failed_records{stream="orders",.*"billing".*} 1'
+	kill "$pid"
+	status_of "$pid"
+	mosaik-produce --replicated -m waiting orders
+	eventually has_metric 'backlog_records{stream="orders",.*"billing".*} 1'
+	has_metric 'store_entries{kind="stream",store="orders"} 2'
+	has_metric 'store_disk_free_bytes{kind="stream",store="orders"} [0-9]*'
+	eventually grep -rq waiting data --include '0*'
+	printf damage | dd of="$(find data -name 00000000000000000000)" bs=1 seek=80 conv=notrunc status=none
+	background mosaik-consume --from begin orders >/dev/null 2>&1
+	eventually has_metric 'troubles [1-9]'
+	promtool check metrics <metrics
+	mapfile -t series < <(awk '/^mosaik_backlog_(records|oldest|failed)/ { print $1 "=" $2 "+60x30"; next }
+		/^mosaik_(backlog|troubles|store_(online|voters[{]|disk_fault))/ { print $1 "=" $2 "+0x30" }' metrics)
+	fires 'TooFewVoters BacklogGrowing BacklogOld DeadLetters Fault' "$online" "${series[@]}"
+}

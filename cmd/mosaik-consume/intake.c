@@ -131,7 +131,11 @@ static void note_data_error(struct consume *consume, const char *why)
 static void on_gap(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	consume->gaps += fact->count;
-	warn("%llu records of producer %s were missed", (unsigned long long)fact->count, peer);
+	if (!id_is_zero(&fact->replica) && consume->worker.is_on)
+		warn("up to %llu records were missed: stream '%s' deleted them before the consumer group acknowledged them",
+			(unsigned long long)fact->count, source_of(consume, fact->consumer)->name);
+	else
+		warn("%llu records of producer %s were missed", (unsigned long long)fact->count, peer);
 	note_data_error(consume, "records were missed");
 }
 

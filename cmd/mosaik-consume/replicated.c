@@ -34,7 +34,7 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 			source->name);
 	else if (fact->is_older)
 		warn("stream '%s' was recovered or restored: its records from offset %" PRIu64
-		     " on may differ from those that were read",
+		     " on may differ from those that were read, and are delivered again",
 			source->name, fact->sequence);
 	if (!id_is_zero(&source->replicated) && !id_equal(&source->replicated, &fact->peer)) {
 		report("ambiguous", NULL, "stream '%s' exists twice; stop the replicas of one", source->name);

@@ -38,6 +38,7 @@ struct publication {
 	msec warned_of; /* the start of the last outage that got a warning */
 	msec full_quiet_until;
 	uint64_t losses, damaged; /* that were reported */
+	bool has_earlier_loss; /* likewise */
 };
 
 /* ---- input ---- */
@@ -152,7 +153,15 @@ static void print_warnings(struct publication *self, msec now)
 {
 	const struct appender *appender = &self->forwarder.appender;
 
-	if (self->losses < appender->losses)
+	if (appender->has_earlier_loss && !self->has_earlier_loss)
+		warn("stream '%s' was recovered, restored or replaced, so records that '%s' has published earlier may be lost",
+			self->stream, self->settings->data);
+	self->has_earlier_loss = appender->has_earlier_loss;
+	if (self->losses < appender->losses && appender->was_rolled_back)
+		report("indeterminate", NULL,
+			"stream '%s' was rolled back, and has lost records that were confirmed to this publisher; continuing",
+			self->stream);
+	else if (self->losses < appender->losses)
 		report("indeterminate", NULL,
 			"stream '%s' was recovered or restored at offset %" PRIu64
 			", so records that were confirmed to this publisher may be lost; continuing",

@@ -186,7 +186,8 @@ int verbs_trim(const struct stream_invocation *invocation)
 	struct stream_result result;
 
 	if (verbs_connect(&client, invocation, ACCESS_SERVE) && verbs_find_offset(&client, where, &trim.offset) &&
-		verbs_propose(&client, &trim, &result) && result.kind != STREAM_APPLIED)
+		verbs_warn_unfinished(&client, trim.offset) && verbs_propose(&client, &trim, &result) &&
+		result.kind != STREAM_APPLIED)
 		verbs_report_rejected(&client);
 	return verbs_close(&client, NULL);
 }

@@ -31,6 +31,7 @@ bool verbs_query(struct stream_client *client, struct stream_query query,
 bool verbs_propose(struct stream_client *client, const struct stream_command *proposal, struct stream_result *out);
 bool verbs_check(struct stream_client *client, enum error decoded); /* of an answer */
 bool verbs_find_offset(struct stream_client *client, struct origin where, uint64_t *out); /* a retained offset, or the next */
+bool verbs_warn_unfinished(struct stream_client *client, uint64_t end); /* of each group with such records before `end` */
 void verbs_report_rejected(struct stream_client *client);
 int verbs_close(struct stream_client *client, struct listing *listing); /* prints and frees the listing, which may be NULL */
 

@@ -38,6 +38,23 @@ static bool read_named_group(struct stream_client *client, struct id name, struc
 	return false;
 }
 
+bool verbs_warn_unfinished(struct stream_client *client, uint64_t end)
+{
+	struct read_group group = {0};
+
+	while (read_group(client, STREAM_QUERY_NEXT_GROUP, group.stored.name, &group)) {
+		struct checkpoint_summary all = checkpoint_summarize(&group.checkpoint, client->info.first, client->info.next);
+		struct checkpoint_summary kept = checkpoint_summarize(&group.checkpoint, end, client->info.next);
+
+		if (kept.backlog < all.backlog || kept.failed < all.failed)
+			warn("consumer group '%.*s' loses %" PRIu64 " unfinished and %" PRIu64 " failed records",
+				(int)group.checkpoint.label.size, (const char *)group.checkpoint.label.data,
+				all.backlog - kept.backlog, all.failed - kept.failed);
+		checkpoint_records_fini(&group.checkpoint.records);
+	}
+	return client->status == EXIT_YES;
+}
+
 /* ---- listings ---- */
 
 typedef void group_printer(struct listing *listing, const struct stream_info *info, const struct read_group *group);

@@ -182,10 +182,27 @@ static void note_position(struct appender *appender, const struct stream_result 
 		uint64_t kept = result->run >> 32 == (appender->position.run >> 32) + 1 ? result->run_first : 0;
 
 		appender->losses += appender->confirmed_end > kept;
+		appender->was_rolled_back = false;
+		appender->last_number = 0;
 		appender->confirmed_end = u64_min(appender->confirmed_end, kept);
 	}
 	appender->position = (struct stream_position){result->run, result->next};
 	appender->run_first = result->run_first;
+}
+
+static void note_rollback(struct appender *appender)
+{
+	appender->losses++;
+	appender->was_rolled_back = true;
+	appender->confirmed_end = appender->last_number = 0;
+}
+
+static bool has_reached(const struct stream_info *info, struct stream_position position)
+{
+	for (size_t i = 0; i < info->runs; i++)
+		if (info->run[i].number == position.run)
+			return position.offset <= (i + 1 < info->runs ? info->run[i + 1].first : info->next);
+	return position.offset == 0;
 }
 
 static bool on_info(struct appender *appender, struct bytes answer)
@@ -199,7 +216,11 @@ static bool on_info(struct appender *appender, struct bytes answer)
 	if (info.runs == 0)
 		return false;
 	struct stream_run run = info.run[info.runs - 1];
+	if (appender->phase == APPENDER_STARTING)
+		appender->has_earlier_loss = !has_reached(&info, appender->position);
 	note_position(appender, &(struct stream_result){.run = run.number, .run_first = run.first, .next = info.next});
+	if (info.next < appender->confirmed_end)
+		note_rollback(appender);
 	appender->phase = APPENDER_SENDING;
 	appender->check_until = 0;
 	return true;
@@ -213,6 +234,8 @@ static void confirm(struct appender *appender, uint64_t end)
 
 		if (pending->batch.first >= end)
 			break;
+		appender->last_publisher = pending->publisher;
+		appender->last_number = end_of(pending);
 		appender->confirmed += pending->batch.count;
 		appender->cost -= BATCH_COST + pending->batch.records.size;
 		list_remove(node);
@@ -246,6 +269,10 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 		note_position(appender, &result);
 	if (result.kind == STREAM_EVICTED && pending->is_unknown)
 		appender->phase = APPENDER_EVICTED;
+	/* Within a run, a publisher's number only grows, until the publisher is evicted. */
+	if (result.kind == STREAM_APPLIED && id_equal(&pending->publisher, &appender->last_publisher) &&
+		result.number_before < appender->last_number && (result.number_before > 0 || result.evicted == 0))
+		note_rollback(appender);
 	if (result.kind == STREAM_APPLIED)
 		confirm(appender, end_of(pending));
 	return result.kind == STREAM_APPLIED;

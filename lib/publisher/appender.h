@@ -24,7 +24,10 @@ struct stream_position {
 	uint64_t run, offset;
 };
 
-/* The owner may read the fields, and set `is_held`. The struct must not be moved. */
+/*
+ * The owner may read the fields, and set `is_held`. Before the first request, it may set `position` to that of an
+ * earlier process. The struct must not be moved.
+ */
 struct appender {
 	enum appender_phase phase;
 	bool is_held; /* no batch is sent */
@@ -34,13 +37,17 @@ struct appender {
 	uint64_t run_first; /* of position.run */
 	uint64_t confirmed; /* the number of records */
 	uint64_t confirmed_end; /* they are all below this offset */
-	uint64_t losses; /* how often a new run began below `confirmed_end` */
+	uint64_t losses; /* how often the stream was found to lack confirmed records */
+	bool was_rolled_back; /* the last loss came without a new run */
+	bool has_earlier_loss; /* the stream was cut before the position that the owner had set */
 	msec progress_at; /* when the current wait for the stream began */
 
 	struct list batches; /* unconfirmed, in order */
 	struct list *unsent; /* the next one to send; &batches: none */
 	size_t cost; /* of the batches, in bytes */
 	size_t in_flight;
+	struct id last_publisher; /* of the last confirmed batch */
+	uint64_t last_number; /* the end of that batch; 0: none in this run */
 	bool is_draining; /* a request has failed, and others are in flight */
 	msec retry_at, heard_at, moved_at;
 	msec check_until; /* of appender_finish; 0: no check is running */

@@ -89,6 +89,8 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 	forwarder->queued = u64_max(past->first, u64_min(inherited->confirmed, past->next));
 	forwarder->synced = past->next;
 	forwarder->appender.is_held = true;
+	if (inherited->confirmed > 0)
+		forwarder->appender.position = inherited->sent_after;
 	/* The journal forgets its runs together with its offsets, and the oldest run after many starts. */
 	if (forwarder->queued < u64_min(past->run[0].first, inherited->sent_end))
 		forwarder->fault = FORWARDER_NEEDS_RESEND;

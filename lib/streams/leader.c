@@ -5,6 +5,8 @@
 #include "streams/streams_internal.h"
 
 #define WRITE_TIMES_MAX 16384 /* one for each millisecond with a write */
+#define SERVED_MAX 4096 /* consumers; those of the previous leader are among the first */
+#define MEET_WITHIN 5000 /* msec in which a new leader has usually found any other history of its stream */
 
 struct write_time {
 	msec at;
@@ -47,15 +49,32 @@ static uint64_t first_reused(const struct producer *producer, uint64_t run)
 	return past->run[i].first;
 }
 
+void leader_note_served(struct producer *producer, const struct wish *wish)
+{
+	if (producer->options.is_leader && producer->served.count < SERVED_MAX &&
+		number_table_get(&producer->served, wish->reader.key) == NULL)
+		number_table_put(&producer->served, wish->reader.key, producer);
+}
+
+/* A leader starts with every record that earlier leaders have served, unless all replicas have returned to older copies. */
+bool leader_was_rolled_back(const struct producer *producer, const struct wish *wish)
+{
+	return producer->options.is_leader && wish->intro.run == producer->run && wish->intro.next > producer->past->next &&
+		wish->started_at < producer->started_at && producer->served.count < SERVED_MAX &&
+		number_table_get(&producer->served, wish->reader.key) == NULL;
+}
+
 struct beginning leader_start_offset(const struct producer *producer, const struct wish *wish)
 {
 	uint64_t first = producer_first(producer), next = first;
 
 	if (wish->room == 0 && wish->intro.to.kind == LIMIT_OFFSET)
 		first = u64_min(first, wish->intro.to.offset); /* records past its limit are not missed */
-	if (producer_was_read_by(producer, &wish->reader))
+	if (wish->reader.run != 0 && leader_was_rolled_back(producer, wish))
+		next = u64_min(wish->reader.next, producer->past->next);
+	else if (producer_was_read_by(producer, &wish->reader))
 		return (struct beginning){.next = u64_max(wish->reader.next, first)}; /* the consumer sees the gap */
-	if (wish->reader.run != 0)
+	else if (wish->reader.run != 0)
 		next = u64_min(wish->reader.next, first_reused(producer, wish->reader.run));
 	else if (wish->from.kind == ORIGIN_RECORD)
 		next = u64_min(wish->from.value, producer->next);
@@ -71,6 +90,10 @@ enum error leader_refusal(const struct producer *producer, const struct stream_l
 		return ERROR_UNKNOWN_PEER; /* its catalog entry has not arrived */
 	if (!wish->has_intro || !(link->skills & SKILL_REPLICATED))
 		return ERROR_OLDER_RELEASE;
+	/* A former host that has just returned must not draw consumers away from the restored stream. */
+	if (wish->intro.run >> 32 > producer->run >> 32 &&
+		wish->started_at + wish->intro.uptime < producer->started_at + MEET_WITHIN)
+		return ERROR_NOT_LEADER;
 	/* A new stream may yet be restored from a backup. A consumer of its predecessor keeps its offset by waiting. */
 	bool is_new = producer->next == 0 && producer->past->runs == 1;
 	return is_new && wish->intro.next > 0 && wish->intro.to.kind == LIMIT_NONE ? ERROR_NOT_LEADER : OK;

@@ -128,6 +128,7 @@ void past_begin(struct producer *producer, const struct past *from)
 
 	ASSERT(from->runs > 0 && from->runs <= STREAM_RUNS_MAX && from->first <= from->next);
 	past->is_spool = from->is_spool;
+	past->next = from->next;
 	past->runs = from->runs;
 	memcpy(past->run, from->run, from->runs * sizeof from->run[0]);
 	producer->past = past;

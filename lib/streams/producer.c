@@ -160,6 +160,7 @@ static void send_answer(struct subscription *subscription, msec now, const struc
 	struct stream_session session = {.epoch = wish->peeks ? 0 : subscription->account->epoch, .limit = subscription->limit,
 		.is_restored = start_offset_is_restored(producer, wish)};
 
+	leader_note_served(subscription->producer, wish);
 	if (wish->has_intro)
 		subscription_send(subscription, now, stream_wire_session(&session), out);
 	subscription_send(subscription, now, wish->remembers ?
@@ -263,6 +264,7 @@ void producer_drop(struct producer *producer)
 	number_table_fini(&producer->subscriptions);
 	number_table_fini(&producer->peekers);
 	queue_fini(&producer->write_times);
+	number_table_fini(&producer->served);
 	roll_call_fini(&producer->roll_call);
 	number_table_fini(&producer->counts.cut_off);
 	ranges_fini(&producer->counts.damaged_offsets);

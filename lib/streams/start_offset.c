@@ -35,7 +35,7 @@ bool start_offset_is_restored(const struct producer *producer, const struct wish
 	struct reader_claim claim = {.run = wish->intro.run, .next = wish->intro.next};
 
 	return wish->has_intro && stream_run_is_persistent(claim.run) && producer->past != NULL &&
-		!producer_was_read_by(producer, &claim);
+		(!producer_was_read_by(producer, &claim) || leader_was_rolled_back(producer, wish));
 }
 
 /* The first record that plain consumers with these criteria left unacknowledged, or `next`. Only those count whose presence

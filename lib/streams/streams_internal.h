@@ -158,6 +158,7 @@ struct producer {
 	struct number_table peekers;           /* the same for peeking consumers; see peek.c */
 	struct roll_call roll_call;
 	struct queue write_times;              /* see leader.c */
+	struct number_table served;            /* a leader: the set of the keys of its first consumers */
 	uint64_t probes;                       /* sent so far; see takeover.c */
 	struct list waiting;                   /* struct stream_link, the longest waiting first */
 	size_t waiting_count;
@@ -329,6 +330,7 @@ void producer_drop(struct producer *producer);   /* frees it and its subscriptio
 struct known_past {
 	bool is_spool;
 	bool is_closing;                       /* after past_note_stop */
+	uint64_t next;                         /* at the start of this producer */
 	size_t runs;
 	struct stream_run run[STREAM_RUNS_MAX];
 };
@@ -560,6 +562,8 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 
 enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish); /* or OK */
 struct beginning leader_start_offset(const struct producer *producer, const struct wish *wish);
+void leader_note_served(struct producer *producer, const struct wish *wish);
+bool leader_was_rolled_back(const struct producer *producer, const struct wish *wish); /* since this consumer has read */
 bool leader_has_room_for_group(const struct producer *producer);
 void crew_note_failed(struct crew *crew, struct open_record *record); /* frees it */
 /* These two are always true without options.is_leader. */

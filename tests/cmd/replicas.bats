@@ -141,6 +141,7 @@ has_all_alone() { # N FILE
 	eventually grep -q 'accepts no records' 1.err
 	background publish -m waiting 2>publisher.err
 	eventually grep -q 'disk' publisher.err
+	eventually bash -c "mosaik-status | grep \"disk-full: stream 'orders' accepts no records, because 1 of 1\""
 	prints 1003 stream info -o next
 	stream trim 1001
 	status_of "$pid"
@@ -185,7 +186,9 @@ has_all_alone() { # N FILE
 	[[ $output == *"error[not-empty]"* ]]
 	end TERM 1
 	replica 2
-	run -0 backup restore - stream:orders <all.mosaik
+	run -74 env TMPDIR=absent mosaik-backup list - < <(cat all.mosaik)
+	[[ $output == *"temporary file in 'absent'"* ]]
+	run -0 backup restore - stream:orders < <(cat all.mosaik)
 	[[ $output == *"new run at offset 12"* ]]
 	publish --data copy </dev/null
 	prints "3 12" stream info -o first,next
@@ -193,22 +196,29 @@ has_all_alone() { # N FILE
 	prints 5 mosaik-consume --as billing -c 1 orders
 }
 
-@test "a restored stream keeps serving when its former host returns" {
+@test "a restored stream keeps serving when its former host returns, and clients warn of each loss" {
 	replica 1
 	publish -m saved
 	backup save all.mosaik
 	for _ in {1..10}; do publish -m lost; done
+	publish --data spool -m lost
 	end KILL 1
+	run -69 mosaik-produce --replicated --data spool -w 0 -m restored orders
 	replica 2
 	backup restore all.mosaik orders
-	publish -m restored
+	history=$(stream status -o lineage)
+	run -0 publish --data spool </dev/null
+	[[ $output == *"records that 'spool' has published earlier may be lost"* ]]
 	background mosaik-consume --from begin orders >plain 2>plain.err
 	eventually prints "saved restored" cat plain
 	replica 1
 	for n in 1 2; do eventually grep -q 'conflicting histories' $n.err; done
-	publish -m later
+	run -0 publish --data spool -m later
+	[[ $output != *lost* ]]
 	prints "saved restored later" read_all
 	eventually prints "saved restored later" cat plain
+	eventually stream resolve --discard "${history:0:10}"
+	eventually grep 'from offset 0 on may differ .* delivered again' plain.err
 }
 
 @test "a backup that a trim overtakes starts later, and its restore checks the disk space" {

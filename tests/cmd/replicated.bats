@@ -160,13 +160,19 @@ open_publisher() { # [OPTION...]
 	run -65 stream trim 11
 	background mosaik-consume --as late --from 50 orders 2>late.err
 	eventually grep "ends before offset 50: --from counts as 10" late.err
-	stream trim 8
+	eventually prints 2 stream groups billing -o offset
+	run -0 stream trim 8
+	[[ $output == *"'billing' loses 6 unfinished and 0 failed records"* && $output != *late* ]]
 	run -65 read_all --from 1 --to 3
 	[[ $output == *": 2 records were missed"* ]]
 	run -65 --separate-stderr read_all --from 5
 	[[ $output == $'8\n9' && $stderr == *"3 records were missed"* ]]
 	run -0 --separate-stderr mosaik-consume --as billing -c 2 orders
-	[[ $output == $'8\n9' && $stderr == *"6 records"*missed* ]]
+	[[ $output == $'8\n9' && $stderr == *"up to 6 records were missed"* ]]
+	prints 8 mosaik-consume --as filtered -c 1 orders
+	eventually prints 0 stream groups filtered -o members
+	prints 9 mosaik-consume --as filtered --prefix 9 -c 1 orders
+	eventually grep "group 'filtered' of stream 'orders' has a new filter" replica1.err
 	stream keep 1s
 	eventually prints "10 10 1s" stream info -o first,next,keep
 }
@@ -238,6 +244,33 @@ open_publisher() { # [OPTION...]
 	[[ $output == new && $stderr == *"stream 'orders' was recovered or restored"*"offset 1 "* ]]
 	run -65 --separate-stderr read_all --from "$old_run:2" --strict
 	[ -z "$output" ]
+}
+
+@test "running clients report a rollback without recover, although the stream has grown again" {
+	replica 1
+	publish -m kept
+	crash "${replicas[1]}"
+	cp -a d1 older
+	replica 1
+	background mosaik-consume --from begin orders >plain 2>plain.err
+	plain=$pid
+	open_publisher -w 60
+	echo lost >&8
+	eventually prints "kept lost" cat plain
+	prints 2 stream info -o next
+	kill -STOP "$plain"
+	crash "${replicas[1]}"
+	rm -r d1 && mv older d1
+	replica 1
+	seq 2 | publish
+	kill -CONT "$plain"
+	echo new >&8
+	exec 8>&-
+	status_of "$publisher"
+	[ "$exit_status" -eq 124 ]
+	grep 'was rolled back' publisher.err
+	eventually prints "kept lost 1 2 new" cat plain
+	grep 'from offset 1 on may differ' plain.err
 }
 
 @test "a publisher and a consumer stay with their stream when another one has its name" {

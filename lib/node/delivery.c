@@ -194,7 +194,8 @@ static void warn_new_filter(const struct stream_delivery *delivery, msec now, co
 		if (id_equal(&group.name, &fact->group))
 			log_event(delivery->options.node->options.log, LOG_WARN, now, "streams",
 				"consumer group '%s' of stream '%s' has a new filter, which may skip %llu waiting records",
-				group.label != NULL ? group.label : "", delivery->options.name, (unsigned long long)fact->untaken);
+				group.label != NULL ? group.label : "", delivery->options.name,
+				(unsigned long long)fact->untaken);
 }
 
 bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact)

@@ -94,9 +94,11 @@ static void each_drain_waits_until_the_standby_has_found_and_repaired_its_damage
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(a_voter_without_its_journal_waits_for_the_standby_to_connect, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_voter_without_its_journal_waits_for_the_standby_to_connect, set_up,
+			tear_down),
 		cmocka_unit_test_setup_teardown(a_silent_standby_does_not_count_as_lacking_a_record, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(each_drain_waits_until_the_standby_has_found_and_repaired_its_damage, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(each_drain_waits_until_the_standby_has_found_and_repaired_its_damage, set_up,
+			tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

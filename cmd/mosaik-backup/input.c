@@ -79,7 +79,7 @@ static void map_copy(int fd, const char *name, struct backup_input *input)
 		buffer_clear(&input->file);
 		read_up_to(fd, name, READ_SIZE, &input->file);
 	}
-	if (error == 0 && (lseek(copy, 0, SEEK_SET) != 0 || !map_file(copy, input)))
+	if (error == 0 && copy >= 0 && (lseek(copy, 0, SEEK_SET) != 0 || !map_file(copy, input)))
 		error = errno;
 	if (error != 0 || copy < 0)
 		fail(EXIT_IO, "backup", NULL, "cannot copy '%s' to a temporary file in '%s': %s; set TMPDIR, or name a file",

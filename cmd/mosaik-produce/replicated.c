@@ -172,7 +172,7 @@ static void print_warnings(struct publication *self, msec now)
 			self->forwarder.damaged - self->damaged, self->settings->data);
 	self->damaged = self->forwarder.damaged;
 	if ((appender->is_full || self->admission.spool.lacks_space) && now >= self->full_quiet_until) {
-		warn("stream '%s': %s; waiting for space", self->stream,
+		warn("stream '%s': %s; waiting for space, which only -W limits", self->stream,
 			appender->is_full ? "the disks of its replicas are full" : "the disk of the spool is full");
 		self->full_quiet_until = now + FULL_WARNING_EVERY;
 	}
@@ -269,6 +269,8 @@ static bool is_over(struct publication *self, msec now)
 		return false;
 	if (remote_report_refusal(self->remote))
 		self->is_refused = true;
+	else if (!expects_input(self) && forwarder_has_empty_spool(&self->forwarder))
+		warn("stream '%s' was not reached, but the spool is empty", self->stream);
 	else if (now >= self->stop_at && self->signal == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
 	else if (self->forwarder.appender.is_closed)
@@ -394,7 +396,7 @@ static int finish(struct publication *self, msec now)
 	too_long_print_total(too_long);
 	struct forwarder_outcome outcome = forwarder_close(&self->forwarder, now, self->has_ended);
 	int status = self->input_status != EXIT_YES ? self->input_status : status_of[outcome.verdict];
-	if (self->is_refused && (status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY))
+	if (self->is_refused && (status == EXIT_YES || status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY))
 		status = EXIT_REFUSED;
 	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
 		print_outcome(self, &outcome);

@@ -115,9 +115,9 @@ static void check_kind(const struct produce_settings *settings, const struct id 
 
 	if (journal_peek_offsets(settings->data, stream, &offsets) == 0 && offsets.size > 0 &&
 		forwarder_state_decode(buffer_bytes(&offsets), &state) != settings->replicated &&
-		!forwarder_can_adopt(buffer_bytes(&offsets)))
+		!settings->resend && !forwarder_can_adopt(buffer_bytes(&offsets)))
 		fail(EXIT_CONFIG, "in-use", NULL, "'%s' has the data of this stream from a producer %s", settings->data,
-			settings->replicated ? "without --replicated; use another directory"
+			settings->replicated ? "without --replicated; --resend moves all its records to the stream"
 					     : "with --replicated; add that option");
 	buffer_fini(&offsets);
 }

@@ -264,12 +264,18 @@ msec forwarder_deadline(const struct forwarder *forwarder, msec now)
 	return msec_min(appender_deadline(&forwarder->appender, now), spool != NULL ? spool->due : MSEC_NEVER);
 }
 
-bool forwarder_is_done(const struct forwarder *forwarder)
+bool forwarder_has_empty_spool(const struct forwarder *forwarder)
 {
 	const struct spool *spool = forwarder->options.spool;
 
+	return spool != NULL && list_is_empty(&forwarder->appender.batches) && forwarder->queued == state_of(spool).written &&
+		!state_of(spool).is_importing;
+}
+
+bool forwarder_is_done(const struct forwarder *forwarder)
+{
 	return appender_is_done(&forwarder->appender) &&
-		(spool == NULL || (forwarder->queued == state_of(spool).written && !state_of(spool).is_importing));
+		(forwarder->options.spool == NULL || forwarder_has_empty_spool(forwarder));
 }
 
 enum forwarder_fault forwarder_fault(const struct forwarder *forwarder)
@@ -301,7 +307,7 @@ struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, 
 {
 	const struct spool *spool = forwarder->options.spool;
 	enum forwarder_fault fault = forwarder_fault(forwarder);
-	bool is_done = is_complete && forwarder_is_done(forwarder);
+	bool is_done = is_complete && (forwarder_is_done(forwarder) || forwarder_has_empty_spool(forwarder));
 	struct forwarder_outcome outcome = {.verdict = is_done ? FORWARDED_ALL : FORWARDED_NONE,
 		.confirmed = forwarder->appender.confirmed,
 		.unknown = appender_backlog(&forwarder->appender).unknown};

@@ -63,6 +63,7 @@ void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch b
 void forwarder_turn(struct forwarder *forwarder, msec now);
 msec forwarder_deadline(const struct forwarder *forwarder, msec now);
 bool forwarder_is_done(const struct forwarder *forwarder); /* every record that was written or enqueued is confirmed */
+bool forwarder_has_empty_spool(const struct forwarder *forwarder); /* the same, even if the stream was never reached */
 enum forwarder_fault forwarder_fault(const struct forwarder *forwarder); /* any fault is final */
 
 /* The first that applies. */

@@ -139,6 +139,10 @@ has_all_alone() { # N FILE
 	run ! dd if=/dev/zero of="$disk/filler" bs=1M
 	printf '%09999d\n' 0 | publish
 	eventually grep -q 'accepts no records' 1.err
+	background mosaik-produce --replicated -m stopped orders 2>stopped.err
+	eventually grep -q 'waiting for space' stopped.err
+	kill "$pid"
+	eventually grep -q '0 records were confirmed' stopped.err
 	background publish -m waiting 2>publisher.err
 	eventually grep -q 'disk' publisher.err
 	eventually bash -c "mosaik-status | grep \"disk-full: stream 'orders' accepts no records, because 1 of 1\""

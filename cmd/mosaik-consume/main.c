@@ -118,6 +118,7 @@ static void leave(struct consume *consume, int status)
 
 	if (session_stats_last(&consume->session))
 		print_stats(consume, now);
+	replicated_warn_at_exit(consume, status);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);
 	for (size_t i = 0; i < consume->source_count; i++)

@@ -60,6 +60,10 @@ static void on_lost(struct consume *consume, struct consume_source *source, cons
 		consume_finish(consume, EXIT_REFUSED);
 	} else if (fact->reason == ERROR_NOT_ALLOWED && consume->settings.reply) {
 		refuse_option(consume, source, "is replicated, so it accepts no replies (--reply)");
+	} else if (fact->reason == ERROR_CONFLICT) {
+		refuse_option(consume, source,
+			"has this consumer group with another filter: give the same --prefix and --where, "
+			"use another group, or run 'mosaik-stream delete-group'");
 	} else if (fact->reason != ERROR_STREAM_NOT_FOUND && fact->reason != ERROR_TOO_SLOW) { /* these mean: not the leader */
 		(void)refusals_hear(&consume->refusals, fact);
 	}
@@ -175,6 +179,30 @@ bool replicated_awaits_leader(const struct consume *consume)
 		if (consume->source[i].leader >= LEADER_LOST)
 			return true;
 	return false;
+}
+
+/* A consumer that is finishing takes no more facts, so source->leader may be outdated. */
+static bool is_disconnected(const struct consume_source *source)
+{
+	struct channel_stats channel;
+
+	for (size_t n = 0; consumer_channel(source->consumer, n, &channel); n++)
+		if (id_equal(&channel.peer, &source->replicated))
+			return channel.state != CHANNEL_RUNNING && channel.state != CHANNEL_ENDED;
+	return false;
+}
+
+void replicated_warn_at_exit(const struct consume *consume, int status)
+{
+	for (size_t i = 0; i < consume->source_count && consume->worker.is_on && status <= EXIT_NO; i++) {
+		const struct consume_source *source = &consume->source[i];
+
+		if (consume->records > 0 && is_disconnected(source))
+			warn("stream '%s' has no reachable leader, so the last records of this member may be redelivered",
+				source->name);
+		else if (!source->has_producer && status == EXIT_NO)
+			warn("stream '%s' was not read, because no producer or replica served it", source->name);
+	}
 }
 
 bool replicated_confirms_idle(struct consume *consume, msec now)

@@ -10,6 +10,8 @@ bool replicated_on_fact(struct consume *consume, struct consume_source *source, 
 void replicated_turn(struct consume *consume, msec now);
 msec replicated_deadline(const struct consume *consume);
 bool replicated_awaits_leader(const struct consume *consume);
+/* Warns a group member whose exit status would hide that it has no leader. */
+void replicated_warn_at_exit(const struct consume *consume, int status);
 /* For --idle: silence may be a lost leader. Returns false if it has started a check, after which --idle expires again. */
 bool replicated_confirms_idle(struct consume *consume, msec now);
 

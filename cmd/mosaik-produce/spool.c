@@ -114,8 +114,8 @@ static void check_kind(const struct produce_settings *settings, const struct id 
 	struct buffer offsets = {0};
 
 	if (journal_peek_offsets(settings->data, stream, &offsets) == 0 && offsets.size > 0 &&
-		forwarder_state_decode(buffer_bytes(&offsets), &state) != settings->replicated &&
-		!settings->resend && !forwarder_can_adopt(buffer_bytes(&offsets)))
+		forwarder_state_decode(buffer_bytes(&offsets), &state) != settings->replicated && !settings->resend &&
+		!forwarder_can_adopt(buffer_bytes(&offsets)))
 		fail(EXIT_CONFIG, "in-use", NULL, "'%s' has the data of this stream from a producer %s", settings->data,
 			settings->replicated ? "without --replicated; --resend moves all its records to the stream"
 					     : "with --replicated; add that option");

@@ -186,18 +186,6 @@ static void warn_older(struct stream_delivery *delivery, msec now, const struct 
 		delivery->options.name);
 }
 
-static void warn_new_filter(const struct stream_delivery *delivery, msec now, const struct streams_fact *fact)
-{
-	struct group_backlog group = {.crew = NULL};
-
-	while (producer_next_backlog(delivery->producer, now, &group))
-		if (id_equal(&group.name, &fact->group))
-			log_event(delivery->options.node->options.log, LOG_WARN, now, "streams",
-				"consumer group '%s' of stream '%s' has a new filter, which may skip %llu waiting records",
-				group.label != NULL ? group.label : "", delivery->options.name,
-				(unsigned long long)fact->untaken);
-}
-
 bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact)
 {
 	const struct delivery_options *options = &delivery->options;
@@ -212,8 +200,6 @@ bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct s
 		options->ops->barrier(options->self, fact->link);
 	else if (fact->kind == PRODUCER_REFUSED && fact->reason == ERROR_OLDER_RELEASE)
 		warn_older(delivery, now, &fact->peer);
-	else if (fact->kind == PRODUCER_FILTER_CHANGED)
-		warn_new_filter(delivery, now, fact);
 	blob_drop(fact->message);
 	return true;
 }

@@ -229,7 +229,9 @@ bool crew_accepts(const struct producer *producer, const struct wish *wish)
 
 	if (wish->answers != producer->options.wants_answers)
 		return false;
-	return crew == NULL || crew->workers == 0 || criteria_equal(crew->account->criteria, wish->criteria);
+	/* Every election empties the groups of a replicated stream, so their filters are fixed. */
+	return crew == NULL || (crew->workers == 0 && !producer->options.is_leader) ||
+		criteria_equal(crew->account->criteria, wish->criteria);
 }
 
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish)

@@ -597,7 +597,7 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 	if (verdict.allowed && wish->remembers)
 		replace_link(producer, now, link, wish->reader.key, out);
 	if (!verdict.allowed || !crew_accepts(producer, wish))
-		refusal = ERROR_NOT_ALLOWED;
+		refusal = verdict.allowed && producer->options.is_leader && !wish->answers ? ERROR_CONFLICT : ERROR_NOT_ALLOWED;
 	else if (producer->subscriptions.count < producer->options.subscribers_max)
 		start(producer, now, link, wish, out);
 	else if (producer->ended || producer->waiting_count >= producer->options.waiting_max)

@@ -80,6 +80,7 @@ open_publisher() { # [OPTION...]
 }
 
 @test "a spool accepts records offline, and its restored copy repeats none" {
+	mosaik-produce --replicated --data spool -w 0 orders </dev/null
 	run -69 --separate-stderr mosaik-produce --replicated --data spool -w 0 orders < <(seq 3)
 	[[ $stderr == *"0 records were confirmed, and 3 stay in 'spool'"* ]]
 	run -78 publish --data spool -n another </dev/null
@@ -105,14 +106,17 @@ open_publisher() { # [OPTION...]
 	prints one read_all
 }
 
-@test "the spool of a producer without --replicated is adopted, unless a consumer has used it" {
+@test "the spool of a producer without --replicated is adopted, with --resend if a consumer has used it" {
 	run -69 mosaik-produce --data unused --linger 0 -m one orders
 	background mosaik-consume --as billing -c 1 orders
 	mosaik-produce --data used --min-consumers 1 -m two orders
 	replica 1
 	run -78 publish --data used </dev/null
+	[[ $output == *--resend* ]]
 	publish --data unused </dev/null
-	prints one read_all
+	mosaik-produce --data used --enqueue -m three orders
+	publish --data used --resend </dev/null
+	[[ $(read_all | xargs) == one*three ]]
 }
 
 @test "damage in a spool is an error only if the records are unconfirmed" {
@@ -169,10 +173,6 @@ open_publisher() { # [OPTION...]
 	[[ $output == $'8\n9' && $stderr == *"3 records were missed"* ]]
 	run -0 --separate-stderr mosaik-consume --as billing -c 2 orders
 	[[ $output == $'8\n9' && $stderr == *"up to 6 records were missed"* ]]
-	prints 8 mosaik-consume --as filtered -c 1 orders
-	eventually prints 0 stream groups filtered -o members
-	prints 9 mosaik-consume --as filtered --prefix 9 -c 1 orders
-	eventually grep "group 'filtered' of stream 'orders' has a new filter" replica1.err
 	stream keep 1s
 	eventually prints "10 10 1s" stream info -o first,next,keep
 }
@@ -286,6 +286,27 @@ open_publisher() { # [OPTION...]
 	eventually grep 'no reachable leader' publisher.err
 	replica 1
 	eventually prints "one two" cat plain
+}
+
+@test "a member warns if it exits without a leader, and an election does not let another one change the filter" {
+	run -1 mosaik-consume --as billing --idle 100ms orders
+	[[ $output == *"no producer or replica served it"* ]]
+	replica 1
+	printf '%s\n' a b | publish
+	mkfifo gate
+	background mosaik-consume --as billing -c 1 orders -- sh -c 'cat >held; cat gate' 2>member.err
+	member=$pid
+	eventually prints a cat held
+	crash "${replicas[1]}"
+	is_disconnected() { kill -USR1 "$member" && grep -E 'waiting|connecting' member.err; }
+	eventually is_disconnected
+	: >gate
+	status_of "$member"
+	grep 'may be redelivered' member.err
+	replica 1
+	run -64 mosaik-consume --as billing --prefix b orders
+	[[ $output == *"another filter"* ]]
+	prints 2 stream groups -o backlog
 }
 
 @test "--idle does not take a silent leader for an idle stream" {

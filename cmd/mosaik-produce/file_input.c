@@ -61,6 +61,11 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		warn("'%s' may be a rotated file or another log, and is not read; to read it, match it with --file",
 			notice->path);
 		break;
+	case FOLLOWER_UNANCHORED:
+		warn("'%s' was empty or unread at the last stop, and has changed: if copytruncate has since rotated it "
+		     "to a distant olddir, that copy is not read",
+			notice->path);
+		break;
 	case FOLLOWER_UNVERIFIED:
 		warn("a rotation of '%s' left no readable copy: any lines that were rotated away "
 		     "while this producer was stopped or paused were not read",

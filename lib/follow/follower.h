@@ -32,6 +32,7 @@ enum follower_notice_kind {
 	FOLLOWER_TRUNCATED, /* the same, and no copy was found */
 	FOLLOWER_LONG_LINE, /* at `offset` */
 	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name has an unknown form, so it is not read */
+	FOLLOWER_UNANCHORED, /* a log without a position or a known rotation was written during a stop */
 	FOLLOWER_UNVERIFIED /* a rotation during a stop or pause would have left no trace */
 };
 

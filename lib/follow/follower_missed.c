@@ -65,12 +65,12 @@ void follower_check_archive(const struct directory_scan *scan, const struct list
 		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
 
 		is_missed = is_missed || was_overtaken(file, scan->now, archive, origin);
+		if (is_unread && strcmp(file->origin, origin) == 0)
+			file->archived = u64_max(file->archived, archive->facts.modified);
 		if (!(is_unread || was_closed) || archive->facts.modified <= file->position.modified ||
 			strcmp(file->origin, origin) != 0)
 			continue;
 		is_missed = is_missed || !has_known_source(follower, archive, origin);
-		if (is_unread && archive->facts.modified > file->archived)
-			file->archived = archive->facts.modified;
 	}
 	if (is_missed)
 		notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
@@ -160,6 +160,15 @@ static bool was_truncated_without_copy(const struct follower *follower, const st
 	return last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0;
 }
 
+static bool has_other_generation(const struct follower *follower, const struct followed *file)
+{
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i] != file && follower->file[i]->id != 0 &&
+			strcmp(follower->file[i]->origin, file->origin) == 0)
+			return true;
+	return file->archived != 0;
+}
+
 void follower_check_unread(struct follower *follower, struct followed *file)
 {
 	if (file->state != FOLLOWED_OPEN || file->position.offset > 0)
@@ -167,8 +176,11 @@ void follower_check_unread(struct follower *follower, struct followed *file)
 	if (file->archived > file->position.modified) {
 		file->position.modified = file->archived;
 		follower_store_offset(follower, file);
-	} else if (follower->scans == 1 && file->facts.modified > file->position.modified &&
-		was_truncated_without_copy(follower, file)) {
-		notify(follower, FOLLOWER_UNVERIFIED, file->path);
+	} else if (follower->scans == 1 && file->facts.modified > file->position.modified) {
+		/* An empty log that was copied to an unknown place and truncated looks like one that has only grown. */
+		if (was_truncated_without_copy(follower, file))
+			notify(follower, FOLLOWER_UNVERIFIED, file->path);
+		else if (!follower_is_rotated(file) && !has_other_generation(follower, file))
+			notify(follower, FOLLOWER_UNANCHORED, file->path);
 	}
 }

@@ -27,7 +27,7 @@ static struct {
 static void on_notice(void *listener, const struct follower_notice *notice)
 {
 	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long", "unmatched",
-		"unverified"};
+		"unanchored", "unverified"};
 	char text[128];
 
 	(void)listener;
@@ -762,6 +762,36 @@ static void rotated_names_have_a_number_or_a_date(void **state)
 
 #define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
+static void an_empty_log_that_may_have_been_copied_far_away_is_reported(void **state)
+{
+	(void)state;
+	put(LOG, "");
+	EXPECT("");
+	stop();
+	EXPECT("");
+	stop();
+	put(LOG, "1\n");
+	copy_file(LOG, "/far/away/app.log.1");
+	resize(0);
+	put(LOG, "2\n");
+	EXPECT_LATER("<unanchored " LOG " 0>2|");
+	stop();
+	put(LOG, "3\n");
+	EXPECT_LATER("3|");
+}
+
+static void a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop(void **state)
+{
+	(void)state;
+	put("/old/app.log.2", "before the first start\n");
+	put(LOG, "");
+	EXPECT("");
+	stop();
+	put("/old/app.log.1", "1\n");
+	put(LOG, "2\n");
+	EXPECT_LATER("1|2|");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -806,6 +836,8 @@ int main(void)
 		TEST(a_rotated_file_may_be_copied_and_truncated_again),
 		TEST(an_empty_log_that_is_copied_and_then_renamed_stays_in_order),
 		TEST(rotated_names_have_a_number_or_a_date),
+		TEST(an_empty_log_that_may_have_been_copied_far_away_is_reported),
+		TEST(a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 
 /* Limit for `finished`. Beyond it, the newest ranges are forgotten, so their records are redelivered. */
 #define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
@@ -92,7 +93,7 @@ static void finish_all(struct account *account)
 		account_finish(account, open_record_of(node));
 }
 
-void account_add_done(const struct account *account, struct ranges *set)
+static void add_done_from(const struct account *account, uint64_t from, struct ranges *set)
 {
 	struct ranges done = {.range = NULL};
 	uint64_t first = account->first;
@@ -102,8 +103,25 @@ void account_add_done(const struct account *account, struct ranges *set)
 		first = open_record_of(node)->offset + 1;
 	}
 	ranges_add(&done, first, account->cursor);
+	ranges_remove(&done, 0, from);
 	ranges_unite(set, &done);
 	ranges_fini(&done);
+}
+
+void account_add_done(const struct account *account, struct ranges *set)
+{
+	add_done_from(account, 0, set);
+}
+
+/* The same, but only under the account's present filter. */
+static void add_covered(const struct account *account, struct ranges *set)
+{
+	add_done_from(account, account->criteria_from, set);
+}
+
+static uint64_t first_covered(const struct account *account)
+{
+	return u64_max(account->first, account->criteria_from);
 }
 
 bool account_has_all(const struct account *account)
@@ -138,10 +156,18 @@ static void limit(struct ranges *set)
 		set->count = FINISHED_RANGES_MAX;
 }
 
-void ledger_add_done(struct ledger *ledger, const struct account *account)
+static void add_passed(struct ledger *ledger, const struct account *account)
 {
 	account_add_done(account, &ledger->finished);
-	account_add_done(account, account_has_all(account) ? &ledger->acknowledged : &ledger->filtered);
+	if (account_has_all(account))
+		add_covered(account, &ledger->acknowledged);
+	else
+		account_add_done(account, &ledger->filtered);
+}
+
+void ledger_add_done(struct ledger *ledger, const struct account *account)
+{
+	add_passed(ledger, account);
 	if (account->is_group)
 		raise_to(&ledger->exposed, account->cursor > account->exposed ? account->cursor : account->exposed);
 	else if (account->cursor > account->first)
@@ -156,7 +182,7 @@ static void serve_absent(struct ledger *ledger, const struct account *account)
 
 	if (ledger->absent.count == 0)
 		return;
-	account_add_done(account, &done);
+	add_covered(account, &done);
 	absent_readers_serve(&ledger->absent, account->criteria, &done);
 	ranges_fini(&done);
 }
@@ -186,12 +212,20 @@ void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offs
 	if (account->criteria != NULL)
 		account_add_done(account, &ledger->filtered);
 	else
-		ranges_remove(&ledger->filtered, account->first, offset);
+		ranges_remove(&ledger->filtered, first_covered(account), offset);
 	limit(&ledger->finished);
 	finish_all(account);
 	raise_to(&account->exposed, account->cursor);
 	account->first = account->cursor = offset;
-	account->missed = 0;
+	account->missed = account->criteria_from = 0;
+}
+
+void ledger_end_criteria(struct ledger *ledger, struct account *account)
+{
+	add_passed(ledger, account);
+	account->first = account_offset(account);
+	if (account->criteria != NULL)
+		account->criteria_from = account->cursor;
 }
 
 /* ---- derived sets ---- */
@@ -288,7 +322,7 @@ static void add_only_copies(const struct ledger *ledger, enum presence presence,
 			add_backlog(same[i].account, ledger->next, &backlog);
 	for (size_t i = 0; i < count && backlog.count > 0; i++)
 		if (!same[i].account->has_gaps)
-			account_add_done(same[i].account, &done);
+			add_covered(same[i].account, &done);
 	ranges_subtract(&backlog, &done);
 	ranges_unite(set, &backlog);
 	ranges_fini(&backlog);
@@ -316,7 +350,7 @@ void ledger_only_copies(const struct ledger *ledger, enum presence presence, str
 	memory_free(sorted);
 	LIST_EACH (node, &ledger->accounts)
 		if (out->count > 0 && account_has_all(account_of(node)))
-			account_add_done(account_of(node), &done);
+			add_covered(account_of(node), &done);
 	ranges_subtract(out, &done);
 	ranges_subtract(out, &ledger->acknowledged);
 	ranges_remove(out, 0, ledger->first);
@@ -331,7 +365,7 @@ static uint64_t first_uncovered(const struct ledger *ledger, const struct criter
 		const struct account *account = account_of(node);
 
 		if (account->criteria == NULL ? !account->has_gaps : criteria_equal(account->criteria, criteria))
-			ranges_remove(set, account->first,
+			ranges_remove(set, first_covered(account),
 				account->presence == PRESENCE_CONNECTED ? UINT64_MAX : account_offset(account));
 	}
 	ranges_subtract(set, &ledger->acknowledged);

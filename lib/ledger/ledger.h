@@ -76,6 +76,7 @@ struct account {
 	size_t open_count;
 	size_t open_bytes;
 	uint64_t exposed; /* records before this offset are marked when they are delivered */
+	uint64_t criteria_from; /* records before this offset may have been left out by an earlier filter */
 	uint64_t failed; /* records that reached the retry limit */
 	uint64_t missed; /* records dropped before delivery and not yet reported to a member */
 };
@@ -129,6 +130,8 @@ void ledger_close_account(struct ledger *ledger, struct account *account);
 struct account *ledger_find_group(const struct ledger *ledger, const struct id *name); /* NULL: unknown */
 /* Moves a group to `offset` and frees its open records. Records that it skips count as finished. */
 void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset);
+/* Call it before a group's filter changes, so that no record that it has passed counts as passed under the next filter. */
+void ledger_end_criteria(struct ledger *ledger, struct account *account);
 
 void account_set_criteria(struct account *account, const struct criteria *criteria); /* copied */
 void account_set_label(struct account *account, struct bytes label); /* copied; empty: unchanged */

@@ -3,6 +3,7 @@
  *
  * Format 3   [3, the seven other fields of format 2, filtered, [reader, ...], damaged]; only if one of the three has content
  *   damaged  the number of damaged records without an offset that no consumer has reported; left out if 0
+ *   group    ends with a further field, criteria_from, if that is above `first`
  *   reader   [key, criteria, first, end, unserved, awaited?], see absent_readers.h
  *
  * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain, laggards]
@@ -91,9 +92,11 @@ static void put_open(struct buffer *out, const struct account *group)
 	buffer_fini(&encoded);
 }
 
-static void put_group(struct buffer *out, const struct account *group)
+static void put_group(struct buffer *out, const struct account *group, bool is_format_3)
 {
-	cbor_put_array(out, GROUP_FIELDS);
+	bool has_earlier_filter = is_format_3 && group->criteria_from > group->first;
+
+	cbor_put_array(out, GROUP_FIELDS + (size_t)has_earlier_filter);
 	cbor_put_id(out, &group->name);
 	cbor_put_text(out, bytes_of_text(group->label != NULL ? group->label : ""));
 	cbor_put_bytes(out, criteria_bytes(group->criteria));
@@ -104,6 +107,8 @@ static void put_group(struct buffer *out, const struct account *group)
 	cbor_put_uint(out, group->failed);
 	cbor_put_uint(out, group->epoch);
 	put_open(out, group);
+	if (has_earlier_filter)
+		cbor_put_uint(out, group->criteria_from);
 }
 
 static void put_succession(struct buffer *out, const struct succession *succession)
@@ -186,7 +191,7 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	cbor_put_array(out, groups);
 	LIST_EACH (node, &ledger->accounts)
 		if (account_of(node)->is_group)
-			put_group(out, account_of(node));
+			put_group(out, account_of(node), fields == FORMAT_3_FIELDS);
 	if (fields > FIELDS)
 		put_succession(out, &closed.succession);
 	if (fields > FIELDS + 1)
@@ -288,8 +293,10 @@ static void get_group(struct cbor *in, struct ledger *ledger)
 	struct account *group;
 	uint64_t first, cursor;
 	struct id name;
+	size_t fields = cbor_array(in, GROUP_FIELDS + 1);
 
-	cbor_array_of(in, GROUP_FIELDS);
+	if (fields < GROUP_FIELDS)
+		cbor_fail(in);
 	name = cbor_id(in);
 	label = cbor_text(in);
 	criteria = cbor_bytes(in);
@@ -309,6 +316,8 @@ static void get_group(struct cbor *in, struct ledger *ledger)
 	group->failed = cbor_uint(in);
 	group->epoch = cbor_uint(in);
 	get_open(in, group);
+	if (fields > GROUP_FIELDS)
+		group->criteria_from = u64_min(cbor_uint(in), cursor);
 }
 
 static void get_required_fields(struct cbor *in, struct ledger *ledger, uint64_t format)

@@ -259,14 +259,6 @@ static struct crew *create_group(const struct subscription *worker, msec now, co
 	return crew;
 }
 
-/* What a group has passed under one filter must not count as passed under the next. */
-static void close_period(struct ledger *ledger, struct account *account)
-{
-	account_add_done(account, &ledger->finished);
-	account_add_done(account, account_has_all(account) ? &ledger->acknowledged : &ledger->filtered);
-	account->first = account_offset(account);
-}
-
 /* The first member of an empty group sets the filter. Open records that do not match it are finished. */
 static void change_criteria(struct crew *crew, const struct criteria *criteria)
 {
@@ -279,7 +271,7 @@ static void change_criteria(struct crew *crew, const struct criteria *criteria)
 		fact->untaken = backlog;
 	}
 	if (crew->producer->past != NULL)
-		close_period(&crew->producer->ledger, crew->account);
+		ledger_end_criteria(&crew->producer->ledger, crew->account);
 	account_set_criteria(crew->account, criteria);
 	LIST_EACH_SAFE (node, after, &crew->account->open) {
 		struct open_record *open = open_record_of(node);

@@ -372,6 +372,49 @@ static void format_1_keeps_finished_records_after_an_unfinished_one(void **state
 	buffer_fini(&stored);
 }
 
+static void records_above_a_running_job_stay_unclaimed_after_the_filter_is_removed(void **state)
+{
+	struct buffer stored = {0};
+	struct ledger ledger[2];
+
+	(void)state;
+	ledger_init(&ledger[0], 0, 20);
+	ledger_init(&ledger[1], 0, 20);
+	struct account *group = group_at(&ledger[0], "g", 0, 10);
+	give_filter(group);
+	account_open(group, 0, none);
+	ledger_end_criteria(&ledger[0], group);
+	account_set_criteria(group, NULL);
+	ledger_encode(&ledger[0], &stored);
+	assert_true(ledger_decode(&ledger[1], buffer_bytes(&stored)));
+	for (size_t i = 0; i < 2; i++) {
+		group = account_of(ledger[i].accounts.next);
+		account_finish(group, open_record_of(group->open.next));
+		group->cursor = 20;
+		assert_int_equal(unfinished(&ledger[i]), 0);
+		assert_int_equal(ledger_first_unclaimed(&ledger[i], NULL), 1);
+		ledger_close_account(&ledger[i], group);
+		assert_int_equal(ledger_first_unclaimed(&ledger[i], NULL), 1);
+		ledger_expire(&ledger[i], 10);
+		assert_int_equal(ledger_first_unclaimed(&ledger[i], NULL), 20);
+		ledger_fini(&ledger[i]);
+	}
+	buffer_fini(&stored);
+}
+
+static void format_3_keeps_the_offset_of_a_filter_change(void **state)
+{
+	static const uint8_t stored[] = {0x8a, 3, 0, 0, 0x40, 0x40, 0x81, 0x8b, 0x58, 32, [42] = 0x60, 0x40, 0, 20, 0, 0, 0, 0,
+		0x40, 10, 0x84, 0x40, 0x40, 0, 0x40, 0x80, 0x50, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 10, 0x80};
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 20);
+	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
+	assert_int_equal(ledger_first_unclaimed(&ledger, NULL), 1);
+	ledger_fini(&ledger);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -387,6 +430,8 @@ int main(void)
 		cmocka_unit_test(format_3_keeps_unreported_damage),
 		cmocka_unit_test(format_3_keeps_absent_readers_and_unclaimed_records),
 		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
+		cmocka_unit_test(records_above_a_running_job_stay_unclaimed_after_the_filter_is_removed),
+		cmocka_unit_test(format_3_keeps_the_offset_of_a_filter_change),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -447,7 +447,7 @@ static void report_replaced(const struct remote *remote, const char *ending)
 	if (remote->stored_until > 0)
 		snprintf(lines, sizeof lines, " (lines 1 to %" PRIu64 ")", remote->stored_until);
 	report("indeterminate", NULL,
-		"the history of %s '%s' was replaced, so the earlier writes of this command%s may be lost%s",
+		"%s '%s' was restored or its history was replaced, so the earlier writes of this command%s may be lost%s",
 		remote->wanted.kind, remote->wanted.name, lines, ending);
 }
 
@@ -469,7 +469,7 @@ void remote_note_stored(struct remote *remote, uint64_t line)
 
 uint64_t remote_lost_until(const struct remote *remote)
 {
-	return remote->client.session.trail.is_missing ? remote->stored_until : remote->lost_until;
+	return write_session_is_undone(&remote->client.session) ? remote->stored_until : remote->lost_until;
 }
 
 /* Feeds the machine until it returns a fact for the caller, or the call is done. */
@@ -881,7 +881,7 @@ int remote_free(struct remote *remote, int status)
 	struct client_fact fact;
 
 	report_breaks(remote);
-	if (remote->wanted.waiting == WAITS_WHILE_RESPONSIVE && remote->client.session.trail.is_missing) {
+	if (remote->wanted.waiting == WAITS_WHILE_RESPONSIVE && write_session_is_undone(&remote->client.session)) {
 		report_replaced(remote, "");
 		remote->breaks++;
 	}

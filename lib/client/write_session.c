@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "groups/lineage_id.h"
+#include "service/client_restore.h"
 #include "service/unit.h"
 
 #define ENTRY_SIZE (64u << 10) /* bytes at which an entry is full */
@@ -82,6 +83,12 @@ void write_session_attach(struct write_session *session, struct client *link)
 
 /* ---- sending ---- */
 
+static void note_restore(struct write_session *session)
+{
+	if (session->link && session->trail.position > 0 && client_restored_at(session->link) > session->trail.position)
+		session->trail.erased_at = client_restored_at(session->link);
+}
+
 static bool is_linked(const struct write_session *session)
 {
 	return session->link && client_link(session->link) != 0;
@@ -134,6 +141,7 @@ void write_session_flush(struct write_session *session)
 	bool may_seal = true;
 	size_t flight = 0;
 
+	note_restore(session);
 	session->is_due = false;
 	if (!is_linked(session))
 		return;
@@ -254,12 +262,27 @@ static enum write_verdict judge(struct write_session *session, const struct sess
 	return VERDICT_DELIVER;
 }
 
-static void extend_trail(struct write_trail *trail, const struct id *history, uint64_t position)
+/* The report of a restore may overtake the results of earlier writes, and precedes those of later ones. */
+static void extend_trail(struct write_session *session, uint64_t position)
 {
-	trail->breaks += trail->position > 0 && !lineage_id_includes(history, &trail->history, trail->position);
+	const struct id *history = &session->grant.history;
+	struct write_trail *trail = &session->trail;
+
+	note_restore(session);
+	if ((trail->erased_at > 0 && position > trail->erased_at) ||
+		(trail->position > 0 && !lineage_id_includes(history, &trail->history, trail->position))) {
+		trail->breaks++;
+		trail->erased_at = 0;
+	}
 	trail->history = *history;
 	trail->position = position;
 	trail->is_missing = false;
+	note_restore(session);
+}
+
+bool write_session_is_undone(const struct write_session *session)
+{
+	return session->trail.is_missing || session->trail.erased_at > session->trail.position;
 }
 
 void write_session_note_history(struct write_session *session, const struct id *history)
@@ -285,7 +308,7 @@ enum write_verdict write_session_on_result(struct write_session *session, struct
 		entry->answered++;
 		session->pending--;
 		if (is_applied(fact->reason))
-			extend_trail(&session->trail, &session->grant.history, fact->position);
+			extend_trail(session, fact->position);
 	}
 	if (entry->answered == entry->count && entry->returned == entry->count) {
 		if (is_applied(fact->reason) && &entry->place == session->entries.next)

@@ -32,7 +32,8 @@ struct write_session {
 	struct write_trail {        /* of all sessions so far */
 		struct id history;  /* of the last applied write */
 		uint64_t position;  /* of that write; 0: there is none */
-		unsigned breaks;    /* how often a write was applied in a history that lacks the one before it */
+		uint64_t erased_at; /* the position of a restore after that write; 0: none is known */
+		unsigned breaks;    /* how often a write was applied to a state that lacks the one before it */
 		bool is_missing;    /* the history that a member has last reported lacks that write */
 	} trail;
 };
@@ -49,6 +50,7 @@ bool write_session_add(struct write_session *session, const struct client_reques
 void write_session_flush(struct write_session *session);
 void write_session_abandon(struct write_session *session);
 void write_session_note_history(struct write_session *session, const struct id *history); /* zero: the member has none */
+bool write_session_is_undone(const struct write_session *session); /* the store lacks the last applied write */
 bool write_session_has(const struct write_session *session, uint64_t ticket);
 
 enum write_verdict {

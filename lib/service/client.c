@@ -17,6 +17,7 @@
 #include "base/queue.h"
 #include "base/table.h"
 #include "service/bond_wire.h"
+#include "service/client_restore.h"
 #include "service/client_wake.h"
 #include "service/client_wire.h"
 #include "service/groups.h"
@@ -65,6 +66,7 @@ struct client {
 	msec wall_ahead;                 /* the wall clock minus `now` */
 	struct client_refusal refusal;
 	bool has_session;                /* the handshake of the last link has requested one */
+	uint64_t restored_at;
 	struct session_grant grant;
 };
 
@@ -281,6 +283,11 @@ link_id client_link(const struct client *client)
 	return client->link.id;
 }
 
+uint64_t client_restored_at(const struct client *client)
+{
+	return client->restored_at;
+}
+
 bool client_has_session(const struct client *client)
 {
 	return client->has_session;
@@ -327,6 +334,7 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 		return;
 	}
 	client->link = *link;
+	client->restored_at = 0;
 	client->has_session = client->options.wants_session && client->options.access == 0 && (link->skills & SKILL_SESSIONS) != 0;
 	client->grant.session = 0;
 	client->state = CLIENT_PROVING;
@@ -425,6 +433,11 @@ static void hear(struct client *client, const struct client_reply *reply, struct
 	if (reply->ticket == 0 && client->has_session && reply->bytes.size == ID_SIZE) {
 		client->grant.session = reply->position;
 		memcpy(client->grant.history.byte, reply->bytes.data, ID_SIZE);
+		if (client->state == CLIENT_IS_UP)
+			put_fact(client, CLIENT_ROOM);
+	}
+	if (reply->ticket == 0 && client->has_session && reply->kind == REPLY_EVENT && reply->event == EVENT_RESET) {
+		client->restored_at = reply->position;
 		if (client->state == CLIENT_IS_UP)
 			put_fact(client, CLIENT_ROOM);
 	}

@@ -168,6 +168,7 @@ static bool hear(struct hosted *hosted, msec now, struct outbox *out)
 
 	if (!group_next_fact(hosted->group, &fact))
 		return false;
+	served_session_note(hosted, &fact, out);
 	if (is_of_a_client(&fact)) {
 		served_answer(hosted->groups, &fact, out);
 		blob_drop(fact.bytes);

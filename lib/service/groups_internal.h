@@ -126,6 +126,7 @@ struct hosted {
 	size_t client_count;
 	size_t pinned_count;                 /* clients that address one history */
 	struct list ungranted;               /* struct served: those that wait for a session */
+	uint64_t restored_at;                /* position of the last restore that this process has applied; 0: none */
 	struct list feeding;                 /* struct served: those with commands that wait for room */
 	bool has_drowned;                    /* a client has drowned since the last sweep */
 	struct history history;
@@ -285,7 +286,8 @@ void served_request_free(struct request *request);
 
 /* serve_session.c */
 bool served_has_session(const struct served *served);       /* its handshake has requested one */
-void served_session_begin(struct served *served);
+void served_session_note(struct hosted *hosted, const struct group_fact *fact, struct outbox *out);   /* reports a restore */
+void served_session_begin(struct served *served, struct outbox *out);
 void served_session_end(struct served *served);
 void served_session_grant(struct hosted *hosted, msec now, struct outbox *out);   /* to the clients that wait */
 void served_session_stage(struct served *served, msec now, const struct client_request *asked, struct blob *message,

@@ -411,7 +411,7 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 	link->served = served;
 	bond_prove(hosted, link, &answered, BOND_ACCEPTOR);
 	groups_send(link, bond_wire_handshake(&answered), out);
-	served_session_begin(served);
+	served_session_begin(served, out);
 }
 
 void served_drop(struct served *served)

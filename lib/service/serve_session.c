@@ -129,8 +129,28 @@ bool served_has_session(const struct served *served)
 	return served->access < CLIENT_ANY_HISTORY && (served->access & CLIENT_WANTS_SESSION) != 0;
 }
 
-void served_session_begin(struct served *served)
+static void report_restore(struct served *served, struct outbox *out)
 {
+	const struct client_reply reset = {.kind = REPLY_EVENT, .event = EVENT_RESET, .position = served->hosted->restored_at};
+
+	if (reset.position > 0 && served_has_session(served))
+		served_reply(served, &reset, out);
+}
+
+void served_session_note(struct hosted *hosted, const struct group_fact *fact, struct outbox *out)
+{
+	if (fact->kind == GROUP_DISSOLVED || fact->kind == GROUP_DIVERGED)
+		hosted->restored_at = 0;
+	if (fact->kind != GROUP_CHANGED || !fact->bytes || !bytes_equal(blob_bytes(fact->bytes), STATE_CHANGE_RESET))
+		return;
+	hosted->restored_at = fact->position;
+	LIST_EACH (place, &hosted->clients)
+		report_restore(LIST_OF(place, struct served, place), out);
+}
+
+void served_session_begin(struct served *served, struct outbox *out)
+{
+	report_restore(served, out);
 	served->session.since = MSEC_NEVER;
 	list_init(&served->session.staged);
 	list_init(&served->session.place);

@@ -127,6 +127,43 @@ stop_host() { # NUMBER TERM|KILL|STOP
 	grep -qF 'error[indeterminate]' said
 }
 
+@test "a load fails if a restore erases its earlier lines" {
+	ready mosaik-vec serve s -q --lan --expect 1 </dev/null
+	mosaik-vec push s saved -w "$(scaled 30)"
+	mosaik-backup save backup
+	lines() {
+		echo erased
+		eventually eval 'mosaik-vec ls s | grep -q erased' >&2
+		mosaik-backup restore backup s >&2
+		echo kept
+	}
+	load_lines() { lines | mosaik-vec load s -w "$(scaled 30)"; }
+	run -124 load_lines
+	[[ $output == *'was restored'*'(lines 1 to 1) may be lost'* ]]
+	mosaik-vec load s -w "$(scaled 30)" <<<later
+	[ "$(mosaik-vec ls s | xargs)" = 'saved kept later' ]
+}
+
+@test "a stopped load or add does not count erased lines as stored" {
+	ready mosaik-pqueue serve q -q --lan --expect 1 </dev/null
+	mosaik-pqueue len q -w "$(scaled 30)"
+	mosaik-backup save backup
+	mkfifo lines
+	for verb in 'load q' 'add q 1 -'; do
+		# shellcheck disable=SC2086  # several words
+		background mosaik-pqueue $verb -w "$(scaled 30)" <>lines >/dev/null 2>said
+		printf '1\ta\tv\n' >lines
+		eventually eval '[ "$(mosaik-pqueue len q)" = 1 ]'
+		mosaik-backup restore backup q
+		printf '1\tb\tv\n' >lines
+		eventually grep continuing said
+		kill "$pid"
+		status_of "$pid"
+		grep 'error\[stopped\].*lines 1 to 1 may' said
+		mosaik-pqueue clear q
+	done
+}
+
 @test "propose names the lines of a replaced history, also if a write was in flight" {
 	local server
 	mkfifo lines silence

@@ -11,7 +11,6 @@
 #include "base/table.h"
 #include "cmd/options/state_directory.h"
 #include "cmd/values/values.h"
-#include "os/directory.h"
 #include "os/file.h"
 
 #define MARKER "backup-forced" /* an empty file; only its modification time counts */
@@ -33,7 +32,7 @@ static msec marker_age(const struct id *network)
 static void write_marker(const struct id *network)
 {
 	char directory[STATE_PATH_SIZE];
-	int error = state_path(network, NULL, directory) ? directory_make_all(directory) : ENOENT;
+	int error = state_directory_create(network, directory);
 
 	if (error == 0)
 		error = file_replace(directory,

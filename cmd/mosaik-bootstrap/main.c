@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/memory.h"
@@ -279,6 +280,19 @@ static void find_folders(struct bootstrap *bootstrap)
 		fail(EXIT_CONFIG, "storage", NULL, "--serve needs a data directory, and there is no home directory: use --data DIR");
 }
 
+/* sudo -E keeps the user's HOME. That user's commands need the state directory too. */
+static void share_home(const struct bootstrap_settings *settings)
+{
+	char path[STATE_PATH_SIZE];
+	struct stat about;
+
+	if (geteuid() != 0 || settings->data || settings->stdio || state_directory_create(&settings->common.network, path) != 0)
+		return;
+	if (stat(path, &about) == 0 && about.st_uid != 0)
+		warn("'%s' belongs to another user, who cannot use the key and data that root stores there; "
+		     "use --data DIR or sudo -H", path);
+}
+
 /* What a store has promised, it has promised under its key: with another one, its data is of no use. */
 _Noreturn static void refuse_without_key(const char *path)
 {
@@ -504,6 +518,7 @@ int main(int argc, char **argv)
 	find_folders(&bootstrap);
 	if (bootstrap.settings.users_host_file)
 		host_access_read_shared(&bootstrap.settings.common, bootstrap.settings.users_host_file, &bootstrap.users_host_file);
+	share_home(&bootstrap.settings);
 	pair = choose_key(&bootstrap);
 	if (pair)
 		chosen = *pair;

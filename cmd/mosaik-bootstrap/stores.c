@@ -16,6 +16,7 @@
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/options/notice.h"
+#include "collections/pqueue_cleared.h"
 #include "groups/group_removal.h"
 #include "groups/group_role.h"
 #include "os/needs.h"
@@ -122,6 +123,16 @@ static bool is_empty(const struct served_store *store)
 	return store->line.is_log ? group_role(store->participant.group).position == 0 : state->ops->count(state->self) == 0;
 }
 
+/* A queue whose workers keep up is usually empty. */
+static bool is_unused(const struct served_store *store)
+{
+	const struct group *group = store->participant.group;
+
+	return is_empty(store) &&
+		(strcmp(store->line.kind, "pqueue") != 0 || group_role(group).position == 0 ||
+			pqueue_is_cleared(group_state(group)));
+}
+
 static void log_removal(const struct served_store *store)
 {
 	notice("leaving %s '%s', because the configuration no longer has it", store->line.kind, store->line.name);
@@ -147,7 +158,7 @@ static void remove_store(struct served_store *store, msec now)
 	}
 	if (store->phase != STORE_SERVED || !store->participant.group)
 		return;
-	group_removal_turn(&store->removal, now, store->participant.group, store->line.preference, is_empty(store));
+	group_removal_turn(&store->removal, now, store->participant.group, store->line.preference, is_unused(store));
 	if (store->removal.phase == before)
 		return;
 	set_trouble(store);

@@ -64,6 +64,8 @@ static const char *data_of(const struct lock_request *lock, char path[STATE_PATH
 
 	if (lock->settings->data)
 		return lock->settings->data;
+	if (state_directory_create(&lock->common.network, path) != 0)
+		return NULL;
 	snprintf(name, sizeof name, "locks-%.64s", lock->common.bind_text);
 	return state_path(&lock->common.network, name, path) && state_directory_lock(path) >= 0 ? path : NULL;
 }

@@ -56,6 +56,11 @@ bool state_path(const struct id *network, const char *name, char out[STATE_PATH_
 	return snprintf(out, STATE_PATH_SIZE, "%s%s%s", chosen, name ? "/" : "", name ? name : "") < STATE_PATH_SIZE;
 }
 
+int state_directory_create(const struct id *network, char out[STATE_PATH_SIZE])
+{
+	return state_path(network, NULL, out) ? directory_make_in_home(out) : ENOENT;
+}
+
 int state_directory_lock(const char *path)
 {
 	errno = directory_make_all(path);

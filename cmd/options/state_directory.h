@@ -17,6 +17,9 @@ bool state_path(const struct id *network, const char *name, char out[STATE_PATH_
 bool state_directory_of(const struct id *network, char out[STATE_PATH_SIZE]);
 void state_directory_of_service(const struct id *network, char out[STATE_PATH_SIZE]); /* that of the packaged unit */
 
+/* Creates the network's directory for the owner of the home directory, also under sudo. Returns 0 or errno. */
+int state_directory_create(const struct id *network, char out[STATE_PATH_SIZE]);
+
 /* Creates a directory and its parents, and locks it until the returned descriptor is closed. Returns -1 if it cannot be
  * created, or if another process holds the lock (errno is EWOULDBLOCK). */
 int state_directory_lock(const char *path);

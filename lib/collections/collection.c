@@ -6,6 +6,7 @@
  * are foreign bytes: each is decoded and checked as a whole before anything is changed.
  */
 #include "collections/collection_internal.h"
+#include "collections/pqueue_cleared.h"
 #include "values/document.h"
 
 #include "base/check.h"
@@ -344,6 +345,13 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	ASSERT((result->size > before) == (carry_out != NULL && cbor_end(&call.in) == OK));
 	if (result->size == before)
 		call_outcome(&call, OUTCOME_MALFORMED, 0);
+	else if (collection->kind == &pqueue_kind)
+		collection->is_cleared = op == PQUEUE_CLEAR || (collection->is_cleared && tree_count(&collection->tree) == 0);
+}
+
+bool pqueue_is_cleared(const struct state *state)
+{
+	return ((const struct collection *)state->self)->is_cleared;
 }
 
 /* --- queries --- */
@@ -533,6 +541,7 @@ static void clear(void *self)
 	expiry_clear(collection);
 	staging_discard(collection);
 	collection->serial = 0;
+	collection->is_cleared = false;
 	hold_idle(collection);
 }
 

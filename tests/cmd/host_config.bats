@@ -226,6 +226,10 @@ outsider() {
 	start_other
 	env -C home -u XDG_STATE_HOME HOME=. mosaik-catalog peers --network-file ../net -p "$other"
 	[ "$(stat -c %u home/.local{,/state,/state/mosaik{,/*}} | uniq)" = 1000 ]
+	rm -r home/.local
+	ready env -C home -u XDG_STATE_HOME HOME=. mosaik-bootstrap -n another >/dev/null 2>daemon.err
+	[ "$(stat -c %u home/.local{,/state,/state/mosaik{,/*}} | uniq)" = 1000 ]
+	grep 'belongs to another user' daemon.err
 }
 
 @test "a full runtime directory prevents only a lock without servers" {

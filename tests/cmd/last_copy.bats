@@ -116,6 +116,19 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	eventually has_faults 0 .
 }
 
+@test "a reload keeps a queue that is empty, until it is cleared" {
+	echo 'serve pqueue q --lan' >conf
+	ready mosaik-bootstrap --config conf --data d >/dev/null 2>log
+	mosaik-pqueue clear q -w "$(scaled 20)"
+	mosaik-pqueue push q 1 k v
+	mosaik-pqueue take q -- true
+	echo '# nothing' >conf
+	kill -HUP "$pid"
+	eventually grep "pqueue 'q' is still served" log
+	mosaik-pqueue clear q
+	eventually grep 'leaving pqueue' log
+}
+
 warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning: $1 .* is not in the backup" said; }
 
 @test "a backup warns of a store that a replica has seen, until it is forced" {

@@ -137,3 +137,13 @@ write_until_full() {
 	replica map conf c --data c --name c
 	head -c 900000 /dev/zero | mosaik-map put conf big - -w "$(scaled 20)" -W "$(scaled 20)"
 }
+
+@test "a daemon names the full disk that keeps a store closed" {
+	unshare -rm true 2>/dev/null || skip "needs unshare -rm"
+	mkdir small
+	mosaik-key gen key
+	# shellcheck disable=SC2016  # expanded by the inner shell
+	ready unshare -rm sh -c 'mount -t tmpfs -o size=4k,mode=700 none small && echo >small/filler && exec "$@"' sh \
+		mosaik-bootstrap -i key --data small --serve 'map conf --lan' >/dev/null
+	eventually eval 'mosaik-status | grep "cannot be used, and its disk is full"'
+}

@@ -56,6 +56,13 @@ waits_for() { eventually grep "no lock is granted until.*$2" "$1.err"; } # NAME 
 	eventually shows "$a" voters 3
 }
 
+@test "a new server names a peer that has no address" {
+	unshare -rn ip link set lo up 2>/dev/null || skip "needs a network namespace and ip"
+	ready unshare -rn sh -c 'ip link set lo up && exec "$@"' sh \
+		mosaik-bootstrap --no-local --data a -b 127.0.0.1:6677 -p a.test:6677 >/dev/null 2>a.err
+	waits_for a 'start or remove: a.test:6677'
+}
+
 @test "a reinstalled server without peers is found by the servers that name its old key" {
 	a=$(free_address) b=$(free_address)
 	server a "$a"

@@ -52,6 +52,15 @@ load delivery
 	[ "$(mosaik-consume --as later -c 1 s)" = old ]
 }
 
+@test "a producer suggests --rewind if every group started after its backlog" {
+	echo old | store
+	serve --data d
+	ready mosaik-consume --as monitor --from end s 8>&-
+	eventually counter_is consumers 1
+	stop "$producer"
+	grep 'started after offset 0.*--rewind' producer.err
+}
+
 @test "--peek omits the jobs that were finished after a running one" {
 	seq 5 | store
 	serve --data d

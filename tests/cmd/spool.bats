@@ -32,6 +32,17 @@ load delivery
 	cmp out <(wide 1 "${stored:-0}")
 }
 
+@test "the backlog of the only group includes the records that a stop stores" {
+	small_disk 1m
+	echo first | store
+	drain --as g
+	wide 1 3000 >input
+	background mosaik-produce --data d s <input 2>producer.err
+	eventually grep -q 'is full' producer.err
+	stop "$pid"
+	grep "has a backlog of $(sed -n 's/.*: \([0-9]*\) records are unprocessed.*/\1/p' producer.err) records" producer.err
+}
+
 @test "a stop on a full disk leaves the rest of the input in the pipe" {
 	small_disk 1m
 	serve --data d
@@ -70,7 +81,7 @@ load delivery
 	ready mosaik-consume s >out
 	wide 1 3000 >input
 	background mosaik-produce --data d --keep 1G s <input 2>producer.err
-	eventually grep -q 'is full.*lower --keep' producer.err
+	eventually grep -q 'is full.*lower --keep.*--keep none' producer.err
 }
 
 @test "the first start on a full disk delivers what was enqueued before" {

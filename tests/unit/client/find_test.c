@@ -333,6 +333,20 @@ static void many_false_listings_hide_no_group(void **unused)
 	}
 }
 
+static void a_queue_replica_with_stamps_is_preferred_to_a_nearer_one(void **state)
+{
+	struct fixture fixture = fixture_new();
+
+	(void)state;
+	fixture.skills = SKILL_HISTORIES;
+	list(&fixture, 1, "pqueue q i64:str:str", "");
+	fixture.skills |= SKILL_JOB_STAMPS;
+	list(&fixture, 2, "pqueue q i64:str:str", "");
+	fixture.nearest = peer(1);
+	assert_int_equal(pick(&fixture, "pqueue", "q", NULL), 2);
+	fixture_fini(&fixture);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -348,6 +362,7 @@ int main(void)
 		cmocka_unit_test(the_types_are_those_of_the_picked_member),
 		cmocka_unit_test(many_false_listings_hide_no_group),
 		cmocka_unit_test(only_the_older_members_of_the_group_are_named),
+		cmocka_unit_test(a_queue_replica_with_stamps_is_preferred_to_a_nearer_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -365,7 +365,7 @@ static void freeze_alone(struct group *group)
 {
 	struct frozen_image *image;
 
-	if (group->restoring || group->replica.index + 1 < raft_first(group->raft))
+	if (group->restoring || group->replica.index == 0 || group->replica.index + 1 < raft_first(group->raft))
 		return;
 	image = image_at(group, group->replica.index);
 	if (image == NULL) {

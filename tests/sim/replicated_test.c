@@ -424,10 +424,17 @@ static void a_voter_abandons_a_snapshot_that_is_ahead_of_the_restarted_leader(vo
 	assert_seed_passes(2369);
 }
 
+static void a_leader_that_has_applied_nothing_offers_no_snapshot(void **state)
+{
+	(void)state;
+	assert_seed_passes(3348);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
-		cmocka_unit_test(a_voter_abandons_a_snapshot_that_is_ahead_of_the_restarted_leader)};
+		cmocka_unit_test(a_voter_abandons_a_snapshot_that_is_ahead_of_the_restarted_leader),
+		cmocka_unit_test(a_leader_that_has_applied_nothing_offers_no_snapshot)};
 
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

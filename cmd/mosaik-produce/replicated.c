@@ -16,7 +16,7 @@
 #define OUTAGE_WARNING 5000 /* msec without progress; longer than an election */
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
 #define OUTAGE_MAX 30000 /* msec without progress, unless -w is given */
-#define FULL_WARNING_EVERY 60000 /* msec */
+#define WARNING_EVERY 60000 /* msec */
 
 struct publication {
 	const struct produce_settings *settings;
@@ -36,7 +36,7 @@ struct publication {
 	int signal;
 	msec stop_at; /* from -W or a signal */
 	msec warned_of; /* the start of the last outage that got a warning */
-	msec full_quiet_until;
+	msec full_quiet_until, outage_quiet_until;
 	uint64_t losses, damaged; /* that were reported */
 	bool has_earlier_loss; /* likewise */
 };
@@ -174,15 +174,16 @@ static void print_warnings(struct publication *self, msec now)
 	if ((appender->is_full || self->admission.spool.lacks_space) && now >= self->full_quiet_until) {
 		warn("stream '%s': %s; waiting for space, which only -W limits", self->stream,
 			appender->is_full ? "the disks of its replicas are full" : "the disk of the spool is full");
-		self->full_quiet_until = now + FULL_WARNING_EVERY;
+		self->full_quiet_until = now + WARNING_EVERY;
 	}
 	if (!appender_is_done(appender) && now >= appender->progress_at + OUTAGE_WARNING &&
-		self->warned_of != appender->progress_at) {
+		(self->warned_of != appender->progress_at || now >= self->outage_quiet_until)) {
 		(void)remote_report_refusal(self->remote);
 		warn("stream '%s' %s: %s", self->stream,
 			appender->is_closed ? IS_CLOSED : "has no reachable leader that accepts records",
 			self->settings->data ? "they wait in the spool" : "waiting");
 		self->warned_of = appender->progress_at;
+		self->outage_quiet_until = now + WARNING_EVERY;
 	}
 }
 

@@ -132,8 +132,8 @@ static void on_gap(struct consume *consume, const struct streams_fact *fact, con
 {
 	consume->gaps += fact->count;
 	if (!id_is_zero(&fact->replica) && consume->worker.is_on)
-		warn("up to %llu records were missed: stream '%s' deleted them before the consumer group acknowledged them",
-			(unsigned long long)fact->count, source_of(consume, fact->consumer)->name);
+		warn("up to %llu records were missed: they were deleted before the consumer group acknowledged them",
+			(unsigned long long)fact->count);
 	else
 		warn("%llu records of producer %s were missed", (unsigned long long)fact->count, peer);
 	note_data_error(consume, "records were missed");

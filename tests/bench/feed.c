@@ -59,9 +59,11 @@ static void number(char *pattern, uint64_t line)
 {
 	char digits[24];
 
+	snprintf(digits, sizeof digits, "%0*" PRIu64, DIGITS, line);
 	for (size_t i = 0; i < PATTERN; i += LINE) {
-		snprintf(digits, sizeof digits, "%0*" PRIu64, DIGITS, line++);
 		memcpy(pattern + i, digits, DIGITS);
+		for (size_t at = DIGITS; at-- > 0 && ++digits[at] > '9';)
+			digits[at] = '0';
 	}
 }
 

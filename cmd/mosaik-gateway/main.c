@@ -143,7 +143,6 @@ static msec turn(struct gateway *gateway)
 	channel_pool_receive(&runner->channels);
 	task_runner_run(runner);
 	due = msec_min(due, channel_pool_tick(&runner->channels));
-	http_server_flush(gateway->server);
 	return msec_min(due, task_runner_deadline(runner));
 }
 

@@ -272,7 +272,7 @@ void task_hand_over(struct task *task, const struct task_handler *handler)
 void task_runner_add(struct task_runner *runner, struct http_exchange *exchange, struct api_request *request,
 	const struct task_handler *handler)
 {
-	struct task *task = memory_new(sizeof *task);
+	struct task *task = memory_resize(NULL, sizeof *task);
 	bool has_handle = request->member[API_LEASE].name || request->member[API_CURSOR].name;
 
 	*task = (struct task){.runner = runner,

@@ -3,6 +3,9 @@
  *
  * Our loop polls the epoll descriptor of libmicrohttpd, so no thread is needed. A connection is suspended while it has
  * nothing to send. The library does not poll a suspended connection, so a second epoll descriptor reports clients that hang up.
+ *
+ * The library runs at most once in an iteration of the loop, after the poll. The node's packets have left by then, so its
+ * peers work on the next requests while the responses to the previous ones are sent.
  */
 #include "runtime/http_server.h"
 
@@ -24,6 +27,9 @@
 #define SMALL_SIZE 16384u /* bytes that an exchange may buffer even beyond HTTP_BUFFERED_MAX */
 #define DISCARDED_BODIES 8 /* a chunked body of this many times body_max closes its connection */
 #define EVENTS_MAX 64
+#define POLL_TIME 20 /* msec until a request without a response is suspended */
+#define POLLED_MAX 128 /* such requests; each run of libmicrohttpd visits all of them */
+#define POLL_INTERVAL 2 /* msec */
 
 struct http_server {
 	struct http_server_options options;
@@ -31,14 +37,15 @@ struct http_server {
 	int hangups; /* epoll descriptor */
 	uv_poll_t poll, hangup_poll;
 	uv_timer_t timer;
-	uv_idle_t again;
+	uv_idle_t due; /* active while libmicrohttpd has work, which keeps the loop awake */
+	uv_check_t check;
 	unsigned handles;
 	struct list idle; /* connections without an accepted exchange, oldest first */
 	struct list lingering;
 	size_t connections; /* except those that were displaced */
 	size_t accepted;
+	size_t polled; /* in the last run; see await_response */
 	size_t body_bytes, output_bytes;
-	bool must_run; /* libmicrohttpd has work that no event would announce */
 };
 
 struct http_connection {
@@ -58,6 +65,7 @@ struct http_exchange {
 	struct buffer body;
 	size_t received; /* bytes of the body, including discarded ones */
 	size_t charged; /* to body_bytes. The owner keeps what it has parsed, so this lasts as long as the exchange */
+	uint64_t polled_until; /* msec of the loop */
 	unsigned status;
 	struct buffer headers; /* names and values, each with its NUL */
 	struct buffer output;
@@ -65,6 +73,16 @@ struct http_exchange {
 	void (*wake)(void *owner);
 	void *owner;
 };
+
+static void on_idle(uv_idle_t *idle)
+{
+	(void)idle;
+}
+
+static void schedule(struct http_server *server)
+{
+	uv_idle_start(&server->due, on_idle);
+}
 
 /* ---- exchanges ---- */
 
@@ -99,11 +117,12 @@ static void suspend(struct http_connection *connection)
 
 static void resume(struct http_exchange *exchange)
 {
-	if (!exchange->connection || !exchange->connection->is_suspended)
+	if (!exchange->connection)
 		return;
+	if (exchange->connection->is_suspended)
+		MHD_resume_connection(exchange->connection->handle);
 	exchange->connection->is_suspended = false;
-	MHD_resume_connection(exchange->connection->handle);
-	exchange->server->must_run = true;
+	schedule(exchange->server);
 }
 
 const char *http_request_header(const struct http_exchange *exchange, const char *name)
@@ -189,6 +208,7 @@ static ssize_t read_output(void *self, uint64_t position, char *out, size_t room
 	size_t size = u64_min(room, exchange->output.size - exchange->sent);
 
 	(void)position;
+	schedule(exchange->server);
 	if (size == 0 && has_ended(exchange))
 		return exchange->phase == HTTP_ENDED ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
 	if (size == 0) {
@@ -268,6 +288,20 @@ static enum MHD_Result receive_body(struct http_exchange *exchange, struct bytes
 	return exchange->received / DISCARDED_BODIES > server->options.body_max ? MHD_NO : MHD_YES;
 }
 
+/*
+ * Suspending and resuming cost three system calls, and most responses come soon. So the library first polls for the response
+ * in each run. Its timeout is 0 meanwhile, and does not show other work; every other callback therefore schedules a run.
+ */
+static void await_response(struct http_exchange *exchange)
+{
+	struct http_server *server = exchange->server;
+
+	if (uv_now(server->options.loop) < exchange->polled_until && server->polled < POLLED_MAX)
+		server->polled++;
+	else
+		suspend(exchange->connection);
+}
+
 /* Called once for the head, once for each part of the body, and then until a response is queued. */
 static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, const char *path, const char *method,
 	const char *version, const char *upload, size_t *upload_size, void **state)
@@ -277,6 +311,8 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 	size_t size = *upload_size;
 
 	(void)version;
+	if (!exchange || exchange->phase != HTTP_PENDING)
+		schedule(server);
 	if (!exchange) {
 		*state = exchange = memory_new(sizeof *exchange);
 		*exchange = (struct http_exchange){.server = server, .request = {.method = method, .path = path}};
@@ -290,13 +326,14 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 	if (exchange->phase == HTTP_RECEIVING) {
 		uv_update_time(server->options.loop); /* the owner may rely on the request being older than the loop's time */
 		exchange->phase = HTTP_PENDING;
+		exchange->polled_until = uv_now(server->options.loop) + POLL_TIME;
 		exchange->request.body = buffer_bytes(&exchange->body);
 		server->options.on_body(server->options.self, exchange, &exchange->request);
 		buffer_fini(&exchange->body);
 	}
 	if (http_has_begun(exchange))
 		return queue_response(exchange);
-	suspend(exchange->connection);
+	await_response(exchange);
 	return MHD_YES;
 }
 
@@ -307,6 +344,7 @@ static void on_completed(void *self, struct MHD_Connection *handle, void **state
 
 	(void)handle;
 	(void)code;
+	schedule(server);
 	if (!exchange)
 		return;
 	*state = NULL;
@@ -367,28 +405,21 @@ static void on_connection(void *self, struct MHD_Connection *handle, void **stat
 	memory_free(connection);
 	/* At its connection limit, or without descriptors, libmicrohttpd stops polling the listening socket. It resumes only in
 	 * the run after a close. */
-	server->must_run = true;
+	schedule(server);
 }
 
 /* ---- the loop ---- */
 
-static void run(struct http_server *server);
-
 static void on_timer(uv_timer_t *timer)
 {
-	run(timer->data);
-}
-
-static void on_idle(uv_idle_t *idle)
-{
-	run(idle->data);
+	schedule(timer->data);
 }
 
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
 	(void)status;
 	(void)events;
-	run(poll->data);
+	schedule(poll->data);
 }
 
 static void on_hangups(uv_poll_t *poll, int status, int events)
@@ -407,26 +438,29 @@ static void on_hangups(uv_poll_t *poll, int status, int events)
 	}
 }
 
-/* A timer that restarts itself with a timeout of 0 would starve the rest of the loop in libuv 1.44. */
-static void run(struct http_server *server)
+static void on_check(uv_check_t *check)
 {
+	struct http_server *server = check->data;
 	MHD_UNSIGNED_LONG_LONG wait = 0;
 
-	server->must_run = false;
+	if (!uv_is_active((uv_handle_t *)&server->due))
+		return;
+	uv_idle_stop(&server->due);
+	server->polled = 0;
 	(void)MHD_run(server->daemon);
-	uv_idle_stop(&server->again);
-	if (!server->must_run && MHD_get_timeout(server->daemon, &wait) != MHD_YES)
+	if (server->polled > 0)
+		uv_timer_start(&server->timer, on_timer, POLL_INTERVAL, 0);
+	else if (MHD_get_timeout(server->daemon, &wait) != MHD_YES)
 		uv_timer_stop(&server->timer);
 	else if (wait == 0)
-		uv_idle_start(&server->again, on_idle);
+		schedule(server);
 	else
 		uv_timer_start(&server->timer, on_timer, wait, 0);
 }
 
 void http_server_flush(struct http_server *server)
 {
-	if (server->must_run)
-		run(server);
+	on_check(&server->check);
 }
 
 /* ---- opening and closing ---- */
@@ -464,7 +498,7 @@ enum error http_server_open(const struct http_server_options *options, struct ht
 	if (fd < 0)
 		return ERROR_SYSTEM;
 	server = memory_new(sizeof *server);
-	*server = (struct http_server){.options = *options, .handles = 4, .hangups = epoll_create1(EPOLL_CLOEXEC)};
+	*server = (struct http_server){.options = *options, .handles = 5, .hangups = epoll_create1(EPOLL_CLOEXEC)};
 	list_init(&server->idle);
 	list_init(&server->lingering);
 	server->daemon = server->hangups >= 0 ? start_daemon(server, fd) : NULL;
@@ -477,8 +511,10 @@ enum error http_server_open(const struct http_server_options *options, struct ht
 	uv_poll_init(options->loop, &server->poll, MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd);
 	uv_poll_init(options->loop, &server->hangup_poll, server->hangups);
 	uv_timer_init(options->loop, &server->timer);
-	uv_idle_init(options->loop, &server->again);
-	server->poll.data = server->hangup_poll.data = server->timer.data = server->again.data = server;
+	uv_idle_init(options->loop, &server->due);
+	uv_check_init(options->loop, &server->check);
+	server->poll.data = server->hangup_poll.data = server->timer.data = server->due.data = server->check.data = server;
+	uv_check_start(&server->check, on_check);
 	uv_poll_start(&server->poll, UV_READABLE, on_poll);
 	uv_poll_start(&server->hangup_poll, UV_READABLE, on_hangups);
 	*out = server;
@@ -502,8 +538,9 @@ void http_server_close(struct http_server *server)
 	uv_close((uv_handle_t *)&server->poll, on_closed);
 	uv_close((uv_handle_t *)&server->hangup_poll, on_closed);
 	uv_close((uv_handle_t *)&server->timer, on_closed);
-	uv_close((uv_handle_t *)&server->again, on_closed);
+	uv_close((uv_handle_t *)&server->check, on_closed);
 	MHD_stop_daemon(server->daemon);
+	uv_close((uv_handle_t *)&server->due, on_closed); /* closing a connection starts it */
 	http_socket_close_all(&server->lingering);
 	close(server->hangups);
 }

@@ -47,7 +47,7 @@ MUST_CHECK enum error http_server_open(const struct http_server_options *options
 void http_server_close(struct http_server *server); /* end all exchanges first; the loop must run once more; accepts NULL */
 struct address http_server_address(const struct http_server *server); /* of a TCP server, with its actual port */
 size_t http_server_exchanges(const struct http_server *server); /* accepted ones whose response is not completely sent */
-/* Sends what was written outside the callbacks. Call it before the loop sleeps. It may run callbacks. */
+/* Sends the last responses before http_server_close, without the loop. It may run callbacks. */
 void http_server_flush(struct http_server *server);
 
 const char *http_request_header(const struct http_exchange *exchange, const char *name); /* only in callbacks; NULL: absent */
@@ -56,7 +56,7 @@ void http_watch(struct http_exchange *exchange, void (*wake)(void *owner), void 
 bool http_is_abandoned(const struct http_exchange *exchange); /* the client has closed at least its sending side */
 bool http_has_room(const struct http_exchange *exchange); /* false: the owner should write no more until it is woken */
 
-/* All arguments are copied. Headers precede http_begin. A response that ends before the next flush is not chunked. */
+/* All arguments are copied. Headers precede http_begin. A response that ends before the loop runs is not chunked. */
 void http_add_header(struct http_exchange *exchange, const char *name, const char *value);
 void http_begin(struct http_exchange *exchange, unsigned status, const char *content_type);
 bool http_has_begun(const struct http_exchange *exchange);

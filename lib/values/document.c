@@ -154,13 +154,14 @@ static bool read_string(struct reader *reader, struct buffer *out)
 	struct json_scan *scan = &reader->scan;
 
 	for (;;) {
-		const uint8_t *from = scan->at;
+		const uint8_t *from = scan->at, *to = from;
 		uint8_t decoded[4];
 		size_t size;
 
-		while (scan->at < scan->end && *scan->at >= 0x20 && *scan->at != '"' && *scan->at != '\\')
-			scan->at++;
-		buffer_append(out, bytes_of(from, (size_t)(scan->at - from)));
+		while (to < scan->end && *to >= 0x20 && *to != '"' && *to != '\\')
+			to++;
+		scan->at = to;
+		buffer_append(out, bytes_of(from, (size_t)(to - from)));
 		if (scan->at == scan->end)
 			return fail(reader, "a string has no closing quote");
 		if (json_take_here(scan, '"'))

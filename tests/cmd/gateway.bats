@@ -28,6 +28,13 @@ load gateway
 	post 200 map/a/b/get '{"key":""}' '{"key":"","value":"e"}'
 	post 200 map/a/b/put '{"key":"","value":"e","ttl":1e-05}'
 	eventually post 404 map/a/b/get '{"key":""}'
+	post 200 map/a/b/del '{"keys_b64":["Li4=","AP8="]}'
+	post 200 map/a/b/keys '' '{"key":"n"}'
+	post 200 map/a/b/values '' '{"value":"45"}'
+	printf '{"key":"n","value":"%050000d"}' 0 >large
+	get 200 map/a/b/put -d @large -H "Padding: $(printf %016200d 0)"
+	post 200 map/a/b/clear
+	post 404 map/a/b/has '{"key":"n"}'
 	post 503 map/a/c/put '{"key":"k","value":""}' '*"no-replica"*"applied":"no"*'
 }
 
@@ -41,8 +48,14 @@ load gateway
 	post 200 vec/v/pop '' '{"index":1,"value":-1}'
 	post 400 vec/v/push '{"value":1.5}' '*not of type i64*'
 	post 400 vec/v/insert '{"index":9,"value":1}' '*out of range*'
+	post 200 vec/v/push-front '{"value":7}'
+	post 200 vec/v/index-of '{"value":2}' "$(mosaik-vec index-of v 2 -j)"
+	post 200 vec/v/rm '{"index":1}'
+	post 200 vec/v/pop-front '' '*"value":7}'
 	post 200 set/s/add '{"keys":["-","b"]}'
 	post 200 set/s/has '{"key":"-"}'
+	post 200 set/s/rm '{"key":"-"}'
+	post 200 set/s/ls '' '{"key":"b"}'
 	post 200 cell/c/set '{"value":null}'
 	post 200 cell/c/cas '{"from":null,"to":{"b":1.50,"a":"x"}}'
 	post 200 cell/c/get '' '{"value":{"a":"x","b":1.50}}'
@@ -58,6 +71,9 @@ load gateway
 	printf '{"priority":2,"key":"big","value":"%0200000d"}\n' 7 >big
 	post 200 pqueue/q/push @big ''
 	post 200 pqueue/q/push '{"priority":1,"key":"z","value":""}' '{"evicted":"?*"}'
+	post 200 pqueue/q/reprio '{"key":"z","priority":0}'
+	post 200 pqueue/q/cas '{"key":"z","from":"","to":"y"}'
+	post 200 pqueue/q/min '' '{"priority":0,"key":"z","value":"y"}'
 	post 409 pqueue/q/add '{"priority":3,"value":"x","no_evict":true}' '*"error":"full"*'
 	post 200 pqueue/q/take '{"max":true}'
 	[ "$reply" = "$(<big)" ]
@@ -83,7 +99,8 @@ load gateway
 	get 400 map/m/len
 	get 403 map/m/len -d '' -H 'Origin: null'
 	get 403 status -H 'Host: localhost.example'
-	get 431 status -H "Cookie: $(printf %017000d 0)"
+	get 431 status -H "Padding: $(printf %017000d 0)"
+	[[ $reply == *"limit of 16384 bytes"* ]]
 	truncate -s 9M large
 	post 413 map/m/get @large '*limit of 8388608 bytes*'
 	get 413 map/m/get --data-binary @large -H 'Transfer-Encoding: chunked'
@@ -95,6 +112,8 @@ load gateway
 	run -71 mosaik-gateway --listen ./large
 	crash g
 	gateway g
+	ready mosaik-gateway >path
+	socket=$(<path) post 400 map/m/get
 }
 
 @test "TCP needs a token, which is checked before the body" {
@@ -120,6 +139,26 @@ load gateway
 	printf '\xef\xbb\xbf%s\r\n' "$TOKEN" >token
 	gateway g --token-file token
 	get 400 map/m/put -d '' -H "Authorization: Bearer $TOKEN"
+}
+
+@test "pipelined requests on many connections are answered in order" {
+	daemon 'map m'
+	gateway g
+	python3 - <<-'END'
+		import json, socket
+		def request(verb, connection, **members):
+		    body = json.dumps(members)
+		    return f"POST /v1/map/m/{verb} HTTP/1.1\r\nHost: localhost\r\nConnection: {connection}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
+		clients = {str(n): socket.socket(socket.AF_UNIX) for n in range(200)}
+		for client in clients.values():
+		    client.connect("g")
+		    client.settimeout(120)
+		for key, client in clients.items():
+		    client.sendall(request("put", "keep-alive", key=key, value=key) + request("get", "close", key=key))
+		for key, client in clients.items():
+		    text = client.makefile().read()
+		    assert text.count("HTTP/1.1 200") == 2 and json.loads(text.split()[-1]) == {"key": key, "value": key}, text
+	END
 }
 
 @test "a watch that was cut inside a transaction resumes at another gateway" {

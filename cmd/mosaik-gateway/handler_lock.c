@@ -2,6 +2,7 @@
  * handler_lock.c - `acquire`, `renew` and `release`. Each runs one part of the life of a locks/lock_client.h.
  *
  * LOCK_RENEW can take a free lock back, which would revive a lease that has ended. So a lease is first checked with a query.
+ * A dead waiter blocks its lock for a whole lease. So waiting requests take turns, and only one is in the servers' queue.
  */
 #include "cmd/formats/json_put.h"
 #include "cmd/locks/lock_identity.h"
@@ -13,7 +14,8 @@
 #include "os/host.h"
 
 struct lock_task {
-	struct lock_client client;
+	enum { PLACE_LOCAL_QUEUE, PLACE_SERVER_QUEUE, PLACE_NO_QUEUE } place;
+	struct lock_client client; /* unused in the local queue */
 	struct id id, owner;
 	struct lock_command proposal; /* the last one */
 	uint64_t ticket; /* of the request in flight */
@@ -172,7 +174,7 @@ static void on_standing(struct task *task, struct lock_task *lock, const struct 
 	} else if (event == LOCK_CLIENT_TOO_EARLY) {
 		explain(task, lock);
 		give_up(task, lock);
-	} else if (event == LOCK_CLIENT_REFUSED && (!standing->held || task->request.member[API_WAIT].number > 0)) {
+	} else if (event == LOCK_CLIENT_REFUSED && (!standing->held || lock->place == PLACE_SERVER_QUEUE)) {
 		api_fail(&task->error, 503, "busy", "the limit of %d %s is reached", LOCK_QUEUE_MAX,
 			standing->held ? "waiters" : "locks");
 		task_finish(task);
@@ -221,6 +223,36 @@ static uint64_t next_token(const struct task *task, uint64_t least)
 	return local_next_counter(&common->network, least, &token) == OK ? token : least;
 }
 
+static void start_client(struct task *task, struct lock_task *lock, bool queues)
+{
+	lock->place = queues ? PLACE_SERVER_QUEUE : PLACE_NO_QUEUE;
+	lock_client_init(&lock->client, task_now(task),
+		&(struct lock_client_options){.name = bytes_of(lock->id.byte, ID_SIZE),
+			.owner = lock->owner,
+			.token = acquires(task) ? next_token(task, (uint64_t)host_wall()) : task->handle.number,
+			.is_try = !queues});
+}
+
+/* A request whose time ends before its turn tries the lock once, which also finds the reason for a refusal. */
+static bool leave_local_queue(struct task *task, struct lock_task *lock)
+{
+	bool has_turn = task_take_turn(task, bytes_of(NULL, 0));
+
+	if (task_is_unwanted(task)) {
+		task_finish(task);
+		return false;
+	}
+	if (!has_turn && task_now(task) < task_waits_until(task)) {
+		task_wake_at(task, task_waits_until(task));
+		return false;
+	}
+	if (!has_turn)
+		task_pass_turn(task);
+	task_extend(task);
+	start_client(task, lock, has_turn);
+	return true;
+}
+
 static void start(struct task *task)
 {
 	const struct common *common = &task->runner->channels.catalog->common;
@@ -231,11 +263,8 @@ static void start(struct task *task)
 	(void)strsep(&name, "/");
 	lock->id = lock_identity_of_lock(common, group, name ? name : "", NULL);
 	lock->owner = acquires(task) ? lock_identity_new_owner(common) : task->handle.id;
-	lock_client_init(&lock->client, task_now(task),
-		&(struct lock_client_options){.name = bytes_of(lock->id.byte, ID_SIZE),
-			.owner = lock->owner,
-			.token = acquires(task) ? next_token(task, (uint64_t)host_wall()) : task->handle.number,
-			.is_try = task->request.member[API_WAIT].number == 0});
+	if (!api_request_waits(&task->request))
+		start_client(task, lock, false);
 	follow_grants(task, lock);
 	if (acquires(task))
 		return;
@@ -262,7 +291,7 @@ static void step(struct task *task)
 	struct lock_task *lock = task->state;
 	msec now = task_now(task);
 
-	if (task->user.channel->failure.status != 0)
+	if (task->user.channel->failure.status != 0 || (lock->place == PLACE_LOCAL_QUEUE && !leave_local_queue(task, lock)))
 		return;
 	if (task->exchange && acquires(task) && task_is_unwanted(task)) {
 		give_up(task, lock);

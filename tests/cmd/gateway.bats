@@ -255,7 +255,14 @@ has_waiters() { [ "$(mosaik-group locks -o name,waiters)" = "app/l	$1" ]; }
 	eventually has_waiters 0
 	post_later lock/app/l/acquire '{"wait":600}'
 	eventually has_waiters 1
-	kill "$pid"
+	waiters=("$pid")
+	for _ in 1 2; do
+		post_later lock/app/l/acquire '{"wait":600}'
+		waiters=("$pid" "${waiters[@]}")
+	done
+	post 409 lock/app/l/acquire '{"wait":0.2}' '*"error":"held"*'
+	has_waiters 1 # so a killed gateway blocks the lock for only one lease
+	for waiter in "${waiters[@]}"; do kill "$waiter" && status_of "$waiter"; done
 	eventually has_waiters 0
 	eventually get 200 locks
 	[ "$reply" = "$(mosaik-group locks -j)" ]
@@ -267,7 +274,12 @@ has_waiters() { [ "$(mosaik-group locks -o name,waiters)" = "app/l	$1" ]; }
 	crash a
 	socket=b post 200 lock/app/l/renew "$lease"
 	run -75 mosaik-group lock app/l --try -- true
+	for _ in 1 2; do socket=b post_later lock/app/l/acquire '{"wait":600}' >>turns; done
 	socket=b post 200 lock/app/l/release "$lease" ''
+	for n in 1 2; do
+		eventually awk "END { exit NR != $n }" turns
+		socket=b post 200 lock/app/l/release "$(lease_of "$(tail -n 1 turns)")"
+	done
 	socket=b post 410 lock/app/l/renew "$lease"
 	socket=b post 410 lock/app/l/release "$lease"
 	[ "$(jq .token granted)" -gt "$(<held)" ]

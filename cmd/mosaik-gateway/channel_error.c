@@ -67,7 +67,8 @@ void channel_error_of_reason(const struct channel *channel, enum error reason, s
 
 	name_subject(channel, subject);
 	if (reason == ERROR_INDETERMINATE)
-		api_fail(out, 504, "indeterminate", "%s: the write may or may not have been applied", subject);
+		api_fail(out, 504, "indeterminate", "%s: the write may or may not have been applied%s", subject,
+			client->stalled_at != 0 ? "; the leader cannot commit, so check the disks with mosaik status" : "");
 	else if (channel->failure.status != 0)
 		*out = channel->failure;
 	else if (reason == ERROR_NOT_LEADER || (is_late && client->leaderless_since != 0))

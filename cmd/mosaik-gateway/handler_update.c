@@ -29,6 +29,12 @@ static void step(struct task *task)
 
 	if (!task_take_turn(task, key))
 		return; /* the tasks ahead are not younger, so their deadlines limit the wait */
+	if (task_now(task) >= task->received_at + task->runner->timeout) {
+		api_fail(&task->error, 503, "busy", "other updates of this key have used up the gateway's timeout (-W)");
+		task_finish(task);
+		return;
+	}
+	task_extend(task); /* in a long queue, each request would otherwise time out just after its turn has come */
 	value_query(task_shape(task), key, &task->command);
 	task_query(task, SNAPSHOT_NONE);
 }
@@ -54,7 +60,6 @@ static void on_value(struct task *task, struct verb_call *call, struct bytes ans
 	buffer_fini(&plain);
 	task_extend(task); /* a swap just before the deadline would have an unknown outcome */
 	task_propose(task);
-	task->deadline = task->received_at + task->runner->timeout;
 }
 
 static void on_answer(struct task *task, const struct client_fact *answer)

@@ -64,6 +64,32 @@ load gateway
 	eventually post 200 cell/c/get '' '{"value":"[12]"}'
 }
 
+@test "an incr whose time ends behind other updates of its key is refused as busy" {
+	daemon 'map m'
+	gateway g -W 1
+	eventually post 200 map/m/incr '{"key":"n"}'
+	kill -STOP "$pid_daemon"
+	curl -sZ --parallel-immediate --unix-socket g -d '{"key":"n"}' 'localhost/v1/map/m/incr#[1-8]' >replies
+	kill -CONT "$pid_daemon"
+	grep -q '"busy".*other updates.*"applied":"no"' replies
+}
+
+@test "a write that a full disk holds up names that cause" {
+	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
+	mkdir small
+	ready unshare -rm sh -c 'mount -t tmpfs -o size=32m none small && exec "$@"' sh \
+		mosaik-cell serve c --data small/data </dev/null >/dev/null 2>small.err
+	small=/proc/$pid/root$PWD/small
+	gateway g -W 2
+	eventually post 200 cell/c/set '{"value":""}'
+	printf '{"value":"%0900000d"}' 0 >large
+	write_to_full_disk() {
+		head -c 32M /dev/zero >>"$small/filler" 2>/dev/null || true
+		post 504 cell/c/set @large '*check the disks*"applied":"unknown"*'
+	}
+	eventually write_to_full_disk
+}
+
 @test "a claim whose caller has gone returns its job without counting an attempt" {
 	daemon 'pqueue q'
 	gateway g

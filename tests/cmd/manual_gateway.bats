@@ -29,6 +29,9 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 		    response.begin()
 		    with mock.patch("urllib.request.urlopen", return_value=response):
 		        unittest.TestCase().assertRaises(gateway.FAILURES, list, gateway.stream("map/m/ls"))
+		too_large = gateway.urllib.error.HTTPError("", 413, "", {}, io.BytesIO(b'{"detail":""}'))
+		with mock.patch("urllib.request.urlopen", side_effect=too_large):
+		    unittest.TestCase().assertRaises(ValueError, gateway.call, "map/m/put")
 	END
 	daemon 'map conf' 'pqueue jobs'
 	address=$(free_address)

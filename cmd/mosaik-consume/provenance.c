@@ -9,18 +9,20 @@
 #include "access/host_certificate.h"
 #include "base/memory.h"
 
-/* A source counts only if the collector that reports it has a certificate. A replica does not check sources. */
+/*
+ * A source counts only if the collector that reports it has a certificate. A replicated stream stores no certified name,
+ * and its leader's name would be mistaken for the publisher's.
+ */
 static void add_certified_names(struct provenance *provenance, const struct streams_fact *batch)
 {
 	struct bytes source = stamp_origin_source(batch->stamp.origin ? blob_bytes(batch->stamp.origin) : bytes_of(NULL, 0));
 
-	if (batch->certificate == NULL)
+	if (batch->certificate == NULL || !id_is_zero(&batch->replica))
 		return;
 	memcpy(provenance->certified_host, batch->certificate->name, strlen(batch->certificate->name));
 	memcpy(provenance->certified_source, source.data, source.size);
 	provenance->record.certified_host = provenance->certified_host;
-	provenance->record.certified_source = source.size > 0 && id_is_zero(&batch->replica) ? provenance->certified_source
-											     : NULL;
+	provenance->record.certified_source = source.size > 0 ? provenance->certified_source : NULL;
 }
 
 struct provenance *provenance_new(const struct session *session, const struct streams_fact *batch, const char *stream)

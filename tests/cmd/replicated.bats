@@ -364,6 +364,7 @@ open_publisher() { # [OPTION...]
 	with serve replica 1
 	with write publish -m one
 	with read prints one read_all
+	with read read_all -j | jq -es 'map([.data, .certified_host]) == [["one", null]]'
 	with work prints one mosaik-consume --as billing -c 1 orders
 	with work stream rewind billing begin
 	with read prints billing stream groups -o group

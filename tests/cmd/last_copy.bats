@@ -59,6 +59,8 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	mosaik-map put m k v
 	eventually eval 'request_stats "$pid_c"; grep -q " committed=1 " c.err'
 	crash a b
+	# A leader that has not stepped down yet would send its log to the damaged replicas.
+	eventually eval 'request_stats "$pid_c"; grep " online=" c.err | tail -n 1 | grep -q " online=0 "'
 	rm {a,b}.d/*/data.mdb
 	replica map m a --data a.d -b "$address"
 	replica map m b --data b.d

@@ -365,7 +365,7 @@ static void reopen(struct lock_service *lock_service)
 	if (lock_service->is_stopping || lock_service->session->leaving)
 		return;
 	if (!relock_directory(lock_service) ||
-		participant_try(&lock_service->participant, lock_service->session, &options) != EXIT_YES)
+		participant_try(&lock_service->participant, lock_service->session, &options, NULL) != EXIT_YES)
 		reopen_later(lock_service);
 }
 

@@ -29,7 +29,7 @@
 #include "locks/lock_state.h"
 #include "node/known_stores.h"
 #include "os/async_job.h"
-#include "store/store.h"
+#include "store/store_census.h"
 
 static struct node *node_of(const struct participant *participant)
 {
@@ -175,7 +175,8 @@ static int take_part(struct participant *participant, msec now, const struct asy
 		if (wanted->reluctance > 0)
 			group_role_set_reluctance(participant->group, wanted->reluctance);
 		participant->log = participant_log_new(participant, now);
-		participant_faults_open(participant, now);
+		if (!opening->stored.is_clear)
+			participant_faults_find_archives(participant, now);
 		participant_quarantine_open(participant, now, &opening->found);
 		return EXIT_YES;
 	}
@@ -246,7 +247,8 @@ static void end_reading(void *self)
 	runtime_again(runtime);
 }
 
-int participant_try(struct participant *participant, struct session *session, const struct participant_options *options)
+int participant_try(struct participant *participant, struct session *session, const struct participant_options *options,
+	const struct store_census *census)
 {
 	static const struct async_job_ops ops = {read_data, end_reading, drop_data};
 	int status = options->key_path ? key_file_try(options->key_path) : EXIT_YES;
@@ -261,6 +263,7 @@ int participant_try(struct participant *participant, struct session *session, co
 	errand = memory_new(sizeof *errand);
 	errand->participant = participant;
 	prepare(participant, runtime_now(session->runtime), &errand->opening);
+	errand->opening.stored.is_clear = store_census_is_clear(census, &participant->id, &errand->opening.stored.label);
 	participant->errand = async_job_start(runtime_loop(session->runtime), &ops, errand);
 	if (participant->errand)
 		return EXIT_YES;

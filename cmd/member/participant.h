@@ -13,6 +13,7 @@ struct async_job;
 struct group_permit;
 struct participant_log;
 struct store;
+struct store_census;
 
 struct participant_options {
 	const char *kind;                /* "group", "map", ...: see group_name.h */
@@ -92,8 +93,10 @@ void participant_open(struct participant *participant, struct session *session, 
 /*
  * The same for one group of several in an open session: the data is read in a thread, and then `opened` is called. Returns EXIT_YES; or
  * another exit status, and the user was told why it cannot be opened: there is no participant then, and `opened` is not called.
+ * census: of options->data, borrowed; may be NULL.
  */
-int participant_try(struct participant *participant, struct session *session, const struct participant_options *options);
+int participant_try(struct participant *participant, struct session *session, const struct participant_options *options,
+	const struct store_census *census);
 
 /*
  * To be called for every fact of the node. Returns true if the fact is about this group. Facts that do not concern

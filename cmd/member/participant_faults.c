@@ -334,7 +334,7 @@ static void check_tickets(struct participant *participant)
 
 /* ---- all faults ---- */
 
-void participant_faults_open(struct participant *participant, msec now)
+void participant_faults_find_archives(struct participant *participant, msec now)
 {
 	if (participant->options.data)
 		list_archives(participant, now);

@@ -19,7 +19,7 @@ struct participant_history {
 	bool has_conflict;
 };
 
-void participant_faults_open(struct participant *participant, msec now);
+void participant_faults_find_archives(struct participant *participant, msec now);
 /* Handles the facts about histories and versions, and ignores all others. */
 void participant_faults_fact(struct participant *participant, msec now, const struct group_fact *fact);
 /* Also passes the state of the disk to the group, so call it before node_group_turn. */

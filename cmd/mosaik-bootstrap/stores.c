@@ -9,6 +9,7 @@
 
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "cmd/member/data_key.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_faults.h"
 #include "cmd/member/participant_handover.h"
@@ -20,8 +21,10 @@
 #include "groups/group_removal.h"
 #include "groups/group_role.h"
 #include "os/needs.h"
+#include "store/store_census.h"
+#include "store/store_judge_pool.h"
 
-#define OPENING_MAX 16         /* stores that are opened concurrently */
+#define OPENING_MAX STORE_JUDGE_POOL_MAX /* stores that are opened concurrently */
 
 static const struct backoff open_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
@@ -63,6 +66,9 @@ struct stores {
 	enum drain_mode drain;
 	bool has_checked_labels;
 	struct key_watch *key;
+	size_t opening;              /* stores in STORE_OPENING */
+	struct store_census *census; /* NULL: no batch is being opened; see begin_batch */
+	bool has_other_key;          /* `data` had a key of `serve` at the time of the census */
 };
 
 struct stores *stores_new(struct session *session, const char *data, struct key_watch *key)
@@ -254,6 +260,40 @@ static void retry_later(struct served_store *store, msec now)
 		(long long)store->backoff / 1000);
 }
 
+/* A store's own earlier attempts may have changed the data directory, so the census is valid only for the first. */
+static bool is_untried(const struct served_store *store)
+{
+	return store->phase == STORE_CLOSED && store->retry_at == 0;
+}
+
+static bool find_other_key(const struct stores *stores)
+{
+	return data_key_has_other(stores->data, &stores->session->identity.public_key);
+}
+
+/* Stores that must queue to be opened share the work that grows with their number: directory searches and forks. */
+static void begin_batch(struct stores *stores)
+{
+	size_t untried = 0;
+
+	for (const struct served_store *store = stores->first; store; store = store->next)
+		untried += is_untried(store);
+	if (untried <= OPENING_MAX)
+		return;
+	store_judge_pool_open(OPENING_MAX);
+	stores->census = store_census_new(stores->data);
+	stores->has_other_key = find_other_key(stores);
+}
+
+static void end_batch(struct stores *stores)
+{
+	if (!stores->census)
+		return;
+	store_judge_pool_close();
+	store_census_free(stores->census);
+	stores->census = NULL;
+}
+
 static bool begin_takeover(struct served_store *store)
 {
 	struct participant_options options = options_of(store);
@@ -292,6 +332,7 @@ static void opened(void *self, int status)
 	struct served_store *store = self;
 	msec now = runtime_now(store->stores->session->runtime);
 
+	store->stores->opening--;
 	store->is_denied = status == EXIT_REFUSED;
 	if (status != EXIT_YES) {
 		retry_later(store, now);
@@ -310,13 +351,19 @@ static void opened(void *self, int status)
 static void open_store(struct served_store *store)
 {
 	struct participant_options options = options_of(store);
+	struct stores *stores = store->stores;
+	const struct store_census *census;
 	int status;
 
-	if (begin_takeover(store))
+	if (is_untried(store) && !stores->census)
+		begin_batch(stores);
+	census = is_untried(store) ? stores->census : NULL;
+	if ((census ? stores->has_other_key : find_other_key(stores)) && begin_takeover(store))
 		return;
-	key_watch_check(store->stores->key);   /* no data may be stored without its key */
+	key_watch_check(stores->key);   /* no data may be stored without its key */
 	store->phase = STORE_OPENING;
-	status = participant_try(&store->participant, store->stores->session, &options);
+	stores->opening++;
+	status = participant_try(&store->participant, stores->session, &options, census);
 	if (status != EXIT_YES)
 		opened(store, status);
 }
@@ -324,11 +371,7 @@ static void open_store(struct served_store *store)
 /* Each open needs a thread, and a child process while the data is verified. */
 static bool may_open(const struct stores *stores)
 {
-	size_t opening = 0;
-
-	for (const struct served_store *store = stores->first; store; store = store->next)
-		opening += store->phase == STORE_OPENING;
-	return opening < OPENING_MAX;
+	return stores->opening < OPENING_MAX;
 }
 
 /* ---- configuration ---- */
@@ -427,6 +470,7 @@ void stores_apply(struct stores *stores)
 		store->differs = false;
 	}
 	needs_stores(count);
+	end_batch(stores);
 	stores_turn(stores, now);
 }
 
@@ -531,6 +575,8 @@ void stores_turn(struct stores *stores, msec now)
 		store_turn(store, now);
 		slot = &store->next;
 	}
+	if (stores && stores->opening == 0)
+		end_batch(stores);
 	if (stores && !stores->has_checked_labels && stores->drain == DRAIN_OFF && stores_are_tried(stores)) {
 		stores->has_checked_labels = true;
 		data_label_warn_missing(stores->data);
@@ -681,6 +727,7 @@ void stores_close(struct stores *stores)
 		store_line_fini(&store->corrected);
 		memory_free(store);
 	}
+	end_batch(stores);
 	memory_free(stores);
 }
 

@@ -88,8 +88,6 @@ bool takeover_must_wait(const struct session *session, const struct participant_
 	char path[STORE_PATH_MAX], name[ID_TEXT_SIZE];
 	int lock;
 
-	if (!data_key_has_other(options->data, &session->identity.public_key))
-		return false;
 	const struct id group = participant_group(session->common, options);
 	id_format(&group, name);
 	int error = snprintf(path, sizeof path, "%s/%s", options->data, name) < STORE_PATH_MAX
@@ -109,10 +107,7 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 	struct takeover *takeover;
 	char path[STORE_PATH_MAX];
 
-	/* The second test blocks, and the first one avoids it for most daemons. */
-	if (!data_key_has_other(options->data, &session->identity.public_key) ||
-		!store_survey_summary(options->data, &group, &summary) ||
-		id_equal(&summary.peer, &session->identity.public_key) ||
+	if (!store_survey_summary(options->data, &group, &summary) || id_equal(&summary.peer, &session->identity.public_key) ||
 		!data_key_of_serve(options->data, &summary.peer, path))
 		return NULL;
 	takeover = memory_new(sizeof *takeover);

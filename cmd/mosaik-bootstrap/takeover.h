@@ -16,6 +16,8 @@
  */
 void takeover_key(const struct common *common, const struct texts *lines, const char *data, const char *key);
 
+/* takeover_must_wait and takeover_new block. They are needed only if data_key_has_other finds a key. */
+
 /* Returns whether a `serve` or `join` still has the store open, so that its owner cannot be read yet. Reports that. */
 bool takeover_must_wait(const struct session *session, const struct participant_options *options);
 

@@ -36,27 +36,40 @@ static bool may_be_admitted(const struct node *node, const struct card *card)
 	return !access_is_enforcing(node->options.access) || (card->skills & SKILLS_OF_CERTIFIED) == SKILLS_OF_CERTIFIED;
 }
 
+static void tell_group(struct node *node, msec now, const struct id *group, const struct card *card, bool departed)
+{
+	bool is_listed = !departed && id_set_has(&card->groups, group) && may_be_admitted(node, card);
+
+	/* A refused peer must not lower the group's capabilities. */
+	if (departed || !groups_peer_presents(node->groups, now, group, card) || !is_listed) {
+		admit_set_refused(node->groups, now, group, &card->peer,
+			is_listed && may_have_data(card) && node_probe(node, now, group, card) != PROBE_BARRED);
+		groups_peer_gone(node->groups, now, group, &card->peer);
+		return;
+	}
+	groups_peer_found(node->groups, now, group, &card->peer, card->skills);
+	groups_peer_named(node->groups, group, &card->peer, card_name(card, group));
+	groups_peer_host(node->groups, group, &card->peer, card->host);
+	admit_set_refused(node->groups, now, group, &card->peer, false);
+}
+
 void node_tell_groups(struct node *node, msec now, const struct card *card, bool departed)
 {
 	const struct id *group;
 
 	if (id_equal(&card->peer, &node->options.identity->public_key))
 		return;
-	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++) {
-		bool is_listed = !departed && id_set_has(&card->groups, group) && may_be_admitted(node, card);
+	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++)
+		tell_group(node, now, group, card, departed);
+}
 
-		/* A refused peer must not lower the group's capabilities. */
-		if (departed || !groups_peer_presents(node->groups, now, group, card) || !is_listed) {
-			admit_set_refused(node->groups, now, group, &card->peer,
-				is_listed && may_have_data(card) && node_probe(node, now, group, card) != PROBE_BARRED);
-			groups_peer_gone(node->groups, now, group, &card->peer);
-			continue;
-		}
-		groups_peer_found(node->groups, now, group, &card->peer, card->skills);
-		groups_peer_named(node->groups, group, &card->peer, card_name(card, group));
-		groups_peer_host(node->groups, group, &card->peer, card->host);
-		admit_set_refused(node->groups, now, group, &card->peer, false);
-	}
+static void introduce_new_group(struct node *node, msec now, const struct id *group)
+{
+	const struct catalog_peer *known;
+
+	for (size_t at = 0; (known = catalog_next(&node->catalog, &at)) != NULL;)
+		if (!id_equal(&known->entry->card.peer, &node->options.identity->public_key))
+			tell_group(node, now, group, &known->entry->card, false);
 }
 
 static void forget_refused(struct node *node, msec now, const struct id *group)
@@ -165,7 +178,7 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 		node_names_add(node, now, group_id(group), join);
 	else
 		node_show_group(node, now, group_id(group), join);
-	node_introduce_groups(node, now);
+	introduce_new_group(node, now, group_id(group));
 	return OK;
 }
 

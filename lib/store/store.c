@@ -234,7 +234,7 @@ enum store_trouble store_open(const struct store_options *options, struct store 
 	store->lock = -1;
 	*found = (struct store_found){.state = STORE_NEW};
 	*image = (struct image){0};
-	if (!store_survey_check(options->directory, &options->group, &options->label, &found->rival))
+	if (!options->is_clear && !store_survey_check(options->directory, &options->group, &options->label, &found->rival))
 		trouble = STORE_FOREIGN;
 	else
 		trouble = start(store, image, found);
@@ -247,7 +247,8 @@ enum store_trouble store_open(const struct store_options *options, struct store 
 		return trouble;
 	}
 	store_directory_stem("damaged", &options->group, stem);
-	(void)store_directory_find_aside(store->directory, stem, found->aside);
+	if (!options->is_clear)
+		(void)store_directory_find_aside(store->directory, stem, found->aside);
 	if (options->loop)
 		store_attach(store, options->loop);
 	*out = store;

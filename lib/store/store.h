@@ -31,6 +31,7 @@ struct store_options {
 	 * store_put or store_close. Call store_stream_trouble afterwards.
 	 */
 	bool streams_snapshot;
+	bool is_clear;                   /* as found by store_census_is_clear; `directory` is then not searched */
 	/* Never called from within store_put. status: OK, or ERROR_SYSTEM, and errno says why. */
 	void (*done)(void *self, uint64_t token, enum error status);
 	void *self;

@@ -17,6 +17,8 @@
 #include "os/core_dump.h"
 #include "os/orphans.h"
 #include "store/store.h"
+#include "store/store_judge_internal.h"
+#include "store/store_judge_pool.h"
 
 #define MEMORY_LEFT ((size_t)1 << 20)   /* bytes; with less than this, what failed failed for want of memory */
 
@@ -74,7 +76,6 @@ static void judge(const char *path, const struct id *group, const struct id *pee
 	struct store_file file;
 	int error;
 
-	core_dump_disable();   /* that it may crash is expected */
 	error = store_file_open(path, &file);
 	if (error == 0) {
 		error = peer ? store_file_read(&file, group, peer, NULL, &read) : store_file_summary(&file, &summary);
@@ -120,8 +121,7 @@ static int hear(const char *path, int status, const struct store_verdict *verdic
 	return number == SIGBUS ? read_error(path) : 0;
 }
 
-static int judge_apart(const char *path, const struct id *group, const struct id *peer, struct store_verdict *verdict,
-	int *status)
+pid_t store_judge_fork(void)
 {
 	pid_t child, parent = getpid();
 	sigset_t all, before;
@@ -134,18 +134,37 @@ static int judge_apart(const char *path, const struct id *group, const struct id
 	if (child == 0) {
 		prctl(PR_SET_PDEATHSIG, SIGKILL);   /* it shares our lock on the directory */
 		leave_signals_to_parent();
-		if (getppid() == parent)
-			judge(path, group, peer, verdict);
-		_exit(EXIT_SUCCESS);
+		core_dump_disable();   /* that it may crash is expected */
+		if (getppid() != parent)
+			_exit(EXIT_SUCCESS);
+		return 0;
 	}
 	sigprocmask(SIG_SETMASK, &before, NULL);
-	if (child < 0)
-		return error;
+	errno = error;
+	return child;
+}
+
+int store_judge_wait(pid_t child, int *status)
+{
+	int error;
+
 	do
 		error = waitpid(child, status, 0) < 0 ? errno : 0;
 	while (error == EINTR);
 	orphans_waited(child);
 	return error;
+}
+
+static int judge_apart(const char *path, const struct id *group, const struct id *peer, struct store_verdict *verdict,
+	int *status)
+{
+	pid_t child = store_judge_fork();
+
+	if (child == 0) {
+		judge(path, group, peer, verdict);
+		_exit(EXIT_SUCCESS);
+	}
+	return child < 0 ? errno : store_judge_wait(child, status);
 }
 
 static bool is_absent_or_empty(const char *path, const char *file)
@@ -177,6 +196,8 @@ static int examine(const char *path, const struct id *group, const struct id *pe
 		*out = STORE_READ_DAMAGED;
 		return 0;
 	}
+	if (peer && store_judge_pool_confirm(path, group, peer, out))
+		return 0;
 	verdict = mmap(NULL, sizeof *verdict, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (verdict == MAP_FAILED)
 		return errno;

@@ -194,3 +194,24 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	host 1 --data empty
 	grep -q "the stores in '$PWD/state/.*' are not used with --data 'empty'" host1.err
 }
+
+@test "a batch of stores finds damage, changed options and archives, and leaves no child process" {
+	local damaged archived
+	{ echo "data $PWD/data"; seq -f 'serve map m%g --expect 1 --lan' 18; } >conf.1
+	host 1
+	for n in 1 2 18; do mosaik-map put "m$n" key value -w "$(scaled 20)"; done
+	kill "$host_1"
+	status_of "$host_1"
+	damaged=$(dirname "$(grep -lx 'name m1' data/*/label)")
+	archived=$(grep -lx 'name m3' data/*/label | cut -d/ -f2)
+	truncate -s 8192 "$damaged/data.mdb"
+	touch "data/archive-${archived:0:10}-0123456789.snapshot"
+	sed -i 's/map m2 /&-T str:str /' conf.1
+	host 1
+	eventually eval "! pgrep -P $host_1"
+	says 0 value mosaik-map get m18 key -w "$(scaled 20)"
+	eventually grep -q "error\[damaged\].*map 'm1'" host1.err
+	eventually grep -q "error\[options\].*map 'm2'" host1.err
+	eventually eval "{ mosaik-status || true; } | grep \"map 'm3' has an archive\""
+	[ "$(find data -name 'damaged-*' | wc -l)" = 1 ]
+}

@@ -9,6 +9,7 @@
 #include <sys/syscall.h>
 
 #include "base/bytes.h"
+#include "store/store_judge_pool.h"
 
 /* ---- the system, as far as it can fail here: these take the place of those in libc, for LMDB too ---- */
 
@@ -114,6 +115,39 @@ static void a_judge_that_crashes_has_found_damage(void **state)
 		fault.kill_child = 0;
 		bench_fini(&bench);
 	}
+}
+
+static void a_pooled_judge_checks_many_stores_without_a_fork(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	begin(&bench);
+	store_judge_pool_open(1);
+	fault.no_process = true;
+	for (size_t i = 0; i < 3; i++) {
+		assert_int_equal(open_as(&bench, "me"), STORE_NO_TROUBLE);
+		bench_close(&bench);
+	}
+	store_judge_pool_close();
+	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
+	assert_int_equal(open_as(&bench, "me"), STORE_FAILED);
+	still_has(&bench, 10);
+}
+
+static void only_a_new_judge_rejects_a_store(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	begin(&bench);
+	store_judge_pool_open(1);
+	assert_int_equal(open_as(&bench, "other"), STORE_FOREIGN);
+	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
+	fault.kill_child = SIGSEGV;
+	store_judge_pool_open(1);
+	still_has(&bench, 10);
+	store_judge_pool_close();
 }
 
 static void count(uv_signal_t *handle, int number)
@@ -296,6 +330,8 @@ int main(void)
 		cmocka_unit_test(no_process_is_not_another_process),
 		cmocka_unit_test(a_judge_that_is_killed_has_found_nothing),
 		cmocka_unit_test(a_judge_that_crashes_has_found_damage),
+		cmocka_unit_test(a_pooled_judge_checks_many_stores_without_a_fork),
+		cmocka_unit_test(only_a_new_judge_rejects_a_store),
 		cmocka_unit_test(a_signal_to_the_judge_is_not_heard_here),
 		cmocka_unit_test(limits_are_no_damage),
 		cmocka_unit_test(records_of_a_newer_release_are_no_damage),

@@ -1,0 +1,85 @@
+/*
+ * store_census.c - see store_census.h.
+ */
+#include "store/store_census.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+
+#include "base/memory.h"
+#include "os/directory.h"
+
+struct census_label {
+	struct id group;
+	struct id name; /* hash of the kind and the name */
+};
+
+struct store_census {
+	struct census_label *label;
+	size_t count, capacity;
+	struct buffer others; /* the names of all entries that are not ids, each with its NUL */
+	bool is_complete;
+};
+
+static struct id name_of(const struct store_label *label)
+{
+	const struct id kind = id_hash(bytes_of_text(label->value[STORE_LABEL_KIND]));
+
+	return id_derive(&kind, bytes_of_text(label->value[STORE_LABEL_NAME]));
+}
+
+static void add_entry(struct store_census *census, const char *directory, const char *name)
+{
+	struct store_label label;
+	char path[PATH_MAX];
+	struct id group;
+
+	if (id_from_hex(name, &group) != OK) {
+		buffer_append(&census->others, bytes_of(name, strlen(name) + 1));
+	} else if (directory_join(directory, name, path) == 0 && store_label_read(path, &label)) {
+		census->label = memory_grow(census->label, &census->capacity, census->count + 1, sizeof *census->label);
+		census->label[census->count++] = (struct census_label){group, name_of(&label)};
+	}
+}
+
+struct store_census *store_census_new(const char *directory)
+{
+	struct store_census *census = memory_new(sizeof *census);
+	DIR *listing = opendir(directory);
+	const struct dirent *entry;
+
+	if (!listing) {
+		census->is_complete = errno == ENOENT;
+		return census;
+	}
+	for (errno = 0; (entry = readdir(listing)) != NULL; errno = 0)
+		add_entry(census, directory, entry->d_name);
+	census->is_complete = errno == 0;
+	closedir(listing);
+	return census;
+}
+
+void store_census_free(struct store_census *census)
+{
+	if (!census)
+		return;
+	memory_free(census->label);
+	buffer_fini(&census->others);
+	memory_free(census);
+}
+
+bool store_census_is_clear(const struct store_census *census, const struct id *group, const struct store_label *label)
+{
+	const struct id name = name_of(label);
+	char infix[1 + ID_SHORT_SIZE] = "-"; /* as in "archive-ID-..." and "damaged-ID-N" */
+
+	if (!census || !census->is_complete)
+		return false;
+	for (size_t i = 0; i < census->count; i++)
+		if (id_equal(&census->label[i].group, group) != id_equal(&census->label[i].name, &name))
+			return false;
+	id_format_short(group, infix + 1);
+	return census->others.size == 0 || !memmem(census->others.data, census->others.size, infix, strlen(infix));
+}

@@ -17,6 +17,7 @@
 #include "os/directory.h"
 #include "os/file.h"
 #include "store/store_directory.h"
+#include "store/store_mapping.h"
 #include "wire/cbor.h"
 
 #define ROOM_MIN (256 * 1024)   /* bytes; a disk with less than this is full */
@@ -103,7 +104,7 @@ static int write_entries(MDB_txn *txn, MDB_dbi table, const struct persist *requ
 }
 
 /* Deletes log entries with from <= index < below. */
-static int delete_entries(MDB_txn *txn, MDB_dbi table, size_t from, size_t below)
+static int delete_entries(MDB_txn *txn, MDB_dbi table, size_t from, size_t below, struct store_mapping *mapping)
 {
 	MDB_val key = {.mv_size = sizeof from, .mv_data = &from};
 	MDB_cursor *cursor;
@@ -119,6 +120,7 @@ static int delete_entries(MDB_txn *txn, MDB_dbi table, size_t from, size_t below
 		memcpy(&index, key.mv_data, sizeof index);
 		if (index >= below)
 			break;
+		store_mapping_visit(mapping, &value);
 		error = mdb_cursor_del(cursor, 0);
 		if (error == 0)
 			error = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);   /* moves to the entry that took its place */
@@ -132,7 +134,7 @@ static int delete_entries(MDB_txn *txn, MDB_dbi table, size_t from, size_t below
  * and all chunks are deleted. Chunks of a newer snapshot stay: that one is being fetched while ours is written, and
  * its meta record comes after its chunks.
  */
-static int delete_older_chunks(MDB_txn *txn, MDB_dbi table, uint64_t index)
+static int delete_older_chunks(MDB_txn *txn, MDB_dbi table, uint64_t index, struct store_mapping *mapping)
 {
 	MDB_cursor *cursor;
 	MDB_val key, value;
@@ -146,6 +148,7 @@ static int delete_older_chunks(MDB_txn *txn, MDB_dbi table, uint64_t index)
 	     error = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) {
 		if (index > 0 && memcmp(key.mv_data, first, sizeof index) >= 0)   /* big-endian, so keys ascend with indices */
 			break;
+		store_mapping_visit(mapping, &value);
 		error = mdb_cursor_del(cursor, 0);
 		if (error != 0)
 			break;
@@ -198,13 +201,14 @@ static uint64_t truncate_from(const struct store_file *file, const struct persis
 	return is_first_earlier ? request->entry[0].head.index : request->truncate_from;
 }
 
-static int write_one(MDB_txn *txn, const struct store_file *file, const struct persist *request, struct buffer *scratch)
+static int write_one(MDB_txn *txn, const struct store_file *file, const struct persist *request, struct buffer *scratch,
+	struct store_mapping *mapping)
 {
 	uint64_t from = truncate_from(file, request);
 	int error = 0;
 
 	if (from > 0)
-		error = delete_entries(txn, file->log, from, SIZE_MAX);
+		error = delete_entries(txn, file->log, from, SIZE_MAX, mapping);
 	if (error == 0)
 		error = write_entries(txn, file->log, request, scratch);
 	if (error == 0 && request->has_hard)
@@ -219,10 +223,10 @@ static int write_one(MDB_txn *txn, const struct store_file *file, const struct p
 	if (error == 0 && request->has_meta) {
 		error = request->meta.index > 0 ? write_meta(txn, file->state, &request->meta, scratch) : forget_meta(txn, file->state);
 		if (error == 0)
-			error = delete_older_chunks(txn, file->chunk, request->meta.index);
+			error = delete_older_chunks(txn, file->chunk, request->meta.index, mapping);
 	}
 	if (error == 0 && request->log_first > 0)
-		error = delete_entries(txn, file->log, 0, request->log_first);
+		error = delete_entries(txn, file->log, 0, request->log_first, mapping);
 	return error;
 }
 
@@ -273,10 +277,27 @@ static int end_write(MDB_txn *txn, const struct store_file *file, struct buffer 
 	return error;
 }
 
+static bool replaces_snapshot(struct persist *const *request, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (request[i]->has_meta)
+			return true;
+	}
+	return false;
+}
+
+static int find_mapping(MDB_txn *txn, const struct store_file *file, struct store_mapping *mapping)
+{
+	int error = store_mapping_add(mapping, txn, file->chunk);
+
+	return error == 0 ? store_mapping_add(mapping, txn, file->log) : error;
+}
+
 /* salt: for the records of recent entries from now on; 0: there will be none. See store_file_wal.c. */
 static int write_all(struct store_file *file, struct persist *const *request, size_t count, uint64_t salt)
 {
 	struct buffer scratch = {0};
+	struct store_mapping mapping = {0};
 	uint64_t transaction, needs = store_needs_after(file, request, count);
 	MDB_txn *txn;
 	int error = mdb_txn_begin(file->env, NULL, 0, &txn);
@@ -284,11 +305,14 @@ static int write_all(struct store_file *file, struct persist *const *request, si
 	if (error != 0)
 		return error;
 	transaction = mdb_txn_id(txn);
-	error = store_take_recent(txn, file);
+	if (replaces_snapshot(request, count))
+		error = find_mapping(txn, file, &mapping);   /* before the first write */
+	if (error == 0)
+		error = store_take_recent(txn, file);
 	if (error == 0 && (salt != file->salt || needs != file->needs))
 		error = store_owner_change(txn, file, salt, needs);
 	for (size_t i = 0; i < count && error == 0; i++)
-		error = write_one(txn, file, request[i], &scratch);
+		error = write_one(txn, file, request[i], &scratch, &mapping);
 	error = end_write(txn, file, &scratch, error);
 	if (error != 0)
 		return error;
@@ -397,10 +421,8 @@ static void close_environment(struct store_file *file)
 /* Deleting a snapshot and the log before it reads pages all over the file. Other transactions read only a few. */
 static void release_pages_if_due(struct store_file *file, struct persist *const *request, size_t count)
 {
-	bool is_due = ++file->map_uses >= STORE_MAP_USES_MAX;
+	bool is_due = ++file->map_uses >= STORE_MAP_USES_MAX || replaces_snapshot(request, count);
 
-	for (size_t i = 0; i < count; i++)
-		is_due = is_due || request[i]->has_meta;
 	if (is_due && store_release_pages(file) != 0)
 		close_environment(file);   /* the transaction is committed all the same */
 }

@@ -3,6 +3,12 @@
  */
 #include "store_bench.h"
 
+#include <libgen.h>
+
+#include "base/memory.h"
+#include "store/store_file.h"
+#include "store/store_mapping.h"
+
 #define CHUNKS 70 /* enough for the pages to be released twice while they are read */
 #define CHUNK_SIZE (64 * 1024)
 #define RESIDENT_MAX 1024 /* KiB */
@@ -199,9 +205,41 @@ static void reading_ahead_may_be_abandoned(void **state)
 	bench_fini(&bench);
 }
 
+static void pages_are_released_within_a_transaction(void **state)
+{
+	struct store_mapping mapping = {0};
+	struct store_file file;
+	struct bench bench;
+	unsigned long before;
+	char path[256];
+	MDB_txn *txn;
+	uint8_t *copy;
+	size_t size;
+
+	(void)state;
+	fill(&bench);
+	bench_close(&bench);
+	data_path(&bench, path);
+	assert_int_equal(store_file_open(dirname(path), &file), 0);
+	assert_int_equal(mdb_txn_begin(file.env, NULL, 0, &txn), 0);
+	assert_int_equal(store_mapping_add(&mapping, txn, file.chunk), 0);
+	size = (size_t)(mapping.last - mapping.first);
+	assert_true(size >= (size_t)(CHUNKS - 1) * (size_t)CHUNK_SIZE);
+	copy = memory_copy(mapping.first, size);
+	before = resident(&bench);
+	store_mapping_visit(&mapping, &(MDB_val){.mv_size = STORE_MAPPING_STEP});
+	assert_in_range(resident(&bench), 0, before / 2);
+	assert_memory_equal(copy, mapping.first, size);
+	memory_free(copy);
+	mdb_txn_abort(txn);
+	store_file_close(&file);
+	bench_fini(&bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(pages_are_released_within_a_transaction),
 		cmocka_unit_test(pages_are_released_after_the_start),
 		cmocka_unit_test(pages_are_released_after_a_snapshot_is_replaced),
 		cmocka_unit_test(a_snapshot_is_read_on_demand),

@@ -225,8 +225,8 @@ void call_changed(struct call *call, enum change_op op, const struct parts *part
 
 static void expiry_clear(struct collection *self)
 {
-	tree_fini(&self->due);
-	tree_fini(&self->by_due);
+	tree_clear(&self->due);
+	tree_clear(&self->by_due);
 	self->age = 0;
 }
 
@@ -236,8 +236,8 @@ void call_clear(struct call *call)
 
 	if (cbor_end(&call->in) != OK)
 		return;
-	tree_fini(&call->self->tree);
-	tree_fini(&call->self->order);
+	tree_clear(&call->self->tree);
+	tree_clear(&call->self->order);
 	hold_clear(call->self);
 	expiry_clear(call->self);
 	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
@@ -326,6 +326,14 @@ command_function *command_of(const struct kind *kind, uint64_t op)
 	return kind->hold_commands != NULL && op >= HOLD_PUT && op < HOLD_OPS_END ? kind->hold_commands[op - HOLD_PUT] : NULL;
 }
 
+/* Checkpoints and status requests need collection_hash at once, so it must never have much left to do. */
+static void keep_hash_up(struct collection *self)
+{
+	tree_digest_keep_up(&self->tree);
+	tree_digest_keep_up(&self->holds);
+	tree_digest_keep_up(&self->due);
+}
+
 static void apply(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
 	struct buffer *changes)
 {
@@ -342,6 +350,7 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	carry_out = call.in.failed ? NULL : command_of(collection->kind, op);
 	if (carry_out != NULL)
 		carry_out(&call);
+	keep_hash_up(collection);
 	ASSERT((result->size > before) == (carry_out != NULL && cbor_end(&call.in) == OK));
 	if (result->size == before)
 		call_outcome(&call, OUTCOME_MALFORMED, 0);
@@ -538,7 +547,9 @@ static void clear(void *self)
 	tree_fini(&collection->tree);
 	tree_fini(&collection->order);
 	tree_fini(&collection->holds);
-	expiry_clear(collection);
+	tree_fini(&collection->due);
+	tree_fini(&collection->by_due);
+	collection->age = 0;
 	staging_discard(collection);
 	collection->serial = 0;
 	collection->is_cleared = false;
@@ -611,6 +622,7 @@ enum error collection_add_item(void *self, struct bytes item)
 	struct cbor in;
 	size_t count;
 
+	keep_hash_up(collection);
 	cbor_init(&in, item);
 	count = cbor_array(&in, PARTS);
 	if (count == PARTS && cbor_peek(&in) == CBOR_NULL)

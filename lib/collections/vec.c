@@ -138,7 +138,7 @@ static void truncate(struct call *call)
 		return;
 	}
 	if (wanted == 0)
-		tree_fini(&call->self->tree);
+		tree_clear(&call->self->tree);
 	while (length(call) > wanted)
 		tree_entry_drop(tree_remove_at(&call->self->tree, length(call) - 1));
 	changed_at(call, CHANGE_TRUNCATE, wanted);

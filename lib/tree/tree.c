@@ -27,6 +27,9 @@
 #include <string.h>
 
 #define SHIFT_MIN 4      /* entries; moving fewer to a sibling would only postpone the split */
+#define READ_AHEAD 4     /* entries that a cursor prefetches, */
+#define READ_AHEAD_SIZE 256   /* and bytes of each */
+#define CACHE_LINE 64
 
 /* --- entries --- */
 
@@ -34,6 +37,8 @@ static struct tree_entry *entry_new(struct tree *tree, struct bytes key, struct 
 {
 	if (tree->pool == NULL && tree_count(tree) >= TREE_POOL_COUNT_MIN)
 		tree->pool = tree_pool_new();
+	if (tree->pool != NULL)
+		tree_sweep(tree->pool, 1);   /* so that writes cannot outrun tree_defragment */
 	return tree_pool_entry(tree->pool, key, value);
 }
 
@@ -72,6 +77,8 @@ static void node_drop(struct tree_node *node)
 	ASSERT(node->references > 0);
 	if (--node->references > 0)
 		return;
+	for (size_t i = 0; node->height == 0 && i < node->used; i++)
+		__builtin_prefetch(tree_leaf_of(node)->entry[i]);
 	for (size_t i = 0; i < node->used; i++) {
 		if (node->height > 0)
 			node_drop(tree_branch_of(node)->child[i]);
@@ -81,6 +88,29 @@ static void node_drop(struct tree_node *node)
 	if (node->height == 0)
 		memory_free(tree_leaf_of(node)->hash);
 	memory_free(node);
+}
+
+/* Like node_drop, but leaves a last reference to tree_sweep. */
+static void retire(struct tree_pool *pool, struct tree_node *node)
+{
+	if (pool == NULL || node == NULL || node->references > 1) {
+		node_drop(node);
+		return;
+	}
+	pool->retired = memory_grow(pool->retired, &pool->retired_capacity, pool->retired_count + 1, sizeof(struct tree_node *));
+	pool->retired[pool->retired_count++] = node;
+}
+
+void tree_sweep(struct tree_pool *pool, size_t most)
+{
+	for (; most > 0 && pool->retired_count > 0; most--) {
+		struct tree_node *node = pool->retired[--pool->retired_count];
+
+		ASSERT(node->references == 1);
+		while (node->height > 0 && node->used > 0)
+			retire(pool, tree_branch_of(node)->child[--node->used]);
+		node_drop(node);
+	}
 }
 
 /* Moves slots between nodes of one height, or inside one. The caller updates counts and references. */
@@ -203,9 +233,9 @@ static struct tree_node *own(struct tree_node **place)
 	if (shared->references == 1)
 		return shared;
 	node = node_new(shared->height);
+	move_slots(node, 0, shared, 0, shared->used);
 	if (node->height == 0)
 		tree_digest_copy(tree_leaf_of(node), tree_leaf_of(shared));
-	move_slots(node, 0, shared, 0, shared->used);
 	node->used = shared->used;
 	node->skip = shared->skip;
 	node->count = shared->count;
@@ -249,9 +279,8 @@ static struct tree_node *split(struct tree_node **node, size_t *at)
 		keep = TREE_FANOUT - TREE_FILL_MIN;
 	else if (*at == 0)
 		keep = TREE_FILL_MIN;
-	/* Appending would hand the cache on to every new leaf, although those do not change again. */
-	if (left->height == 0 && tree_leaf_of(left)->hash != NULL && *at < left->used)
-		tree_digest_add_cache(tree_leaf_of(right));
+	if (left->height == 0)
+		tree_digest_split(tree_leaf_of(right), tree_leaf_of(left));
 	move_slots(right, 0, left, keep, TREE_FANOUT - keep);
 	right->used = (uint16_t)(TREE_FANOUT - keep);
 	left->used = (uint16_t)keep;
@@ -341,8 +370,7 @@ static void insert_entry(struct tree *tree, uint64_t rank, struct tree_entry *en
 
 	if (tree->root == NULL)
 		tree->root = node_new(0);
-	if (rank == tree->root->count && rank >= TREE_DIGEST_EAGER_MIN && rank % TREE_DIGEST_EAGER_STEP == 0)
-		tree_digest_appended(tree->root);
+	tree_digest_note(tree, rank, NULL, entry);
 	right = insert(&tree->root, rank, entry);
 	if (right == NULL)
 		return;
@@ -427,6 +455,7 @@ static struct tree_entry *replace(struct tree *tree, uint64_t rank, struct tree_
 		place = &tree_branch_of(node)->child[slot[depth++]];
 	}
 	old = tree_leaf_of(node)->entry[rank];
+	tree_digest_note(tree, rank, old, entry);
 	if (tree_count(tree) <= TREE_DIGEST_CACHED_MAX)
 		node->summed = false;
 	tree_digest_replace(tree_leaf_of(node), (size_t)rank, entry);
@@ -523,9 +552,25 @@ static uint64_t find(const struct tree *tree, struct bytes key, bool past, const
 
 void tree_fini(struct tree *tree)
 {
-	node_drop(tree->root);
+	retire(tree->pool, tree->root);
+	if (tree->pool != NULL)
+		tree_sweep(tree->pool, tree->pool->trees > 1 ? TREE_SWEEP_STEP : SIZE_MAX);
 	tree_pool_drop(tree->pool);
 	*tree = (struct tree){0};
+}
+
+/* The tree keeps its pool if there are nodes to sweep, or if a snapshot will leave some. */
+void tree_clear(struct tree *tree)
+{
+	struct tree_pool *pool = tree->pool;
+
+	retire(pool, tree->root);
+	*tree = (struct tree){.pool = pool};
+	if (pool == NULL)
+		return;
+	tree_sweep(pool, 1);
+	if (pool->retired_count == 0 && pool->trees == 1)
+		tree_fini(tree);
 }
 
 struct tree tree_snapshot(const struct tree *tree)
@@ -636,9 +681,10 @@ struct tree_entry *tree_remove_at(struct tree *tree, uint64_t rank)
 
 	ASSERT(rank < tree_count(tree));
 	entry = take(&tree->root, rank);
+	tree_digest_note(tree, rank, entry, NULL);
 	root = tree->root;
 	if (root->used == 0) {
-		tree_fini(tree);
+		tree_clear(tree);
 	} else if (root->height > 0 && root->used == 1) {
 		tree->root = tree_branch_of(root)->child[0];
 		root->used = 0;
@@ -671,11 +717,20 @@ struct tree_cursor tree_seek(const struct tree *tree, uint64_t rank)
 
 static const struct tree_entry *entry_at(struct tree_cursor *cursor, uint64_t rank)
 {
-	const struct tree_node *leaf = cursor->leaf;
+	const struct tree_leaf *leaf = (const struct tree_leaf *)cursor->leaf;
+	uint64_t ahead = rank + READ_AHEAD;
 
-	if (leaf == NULL || rank < cursor->first || rank - cursor->first >= leaf->used)
+	if (leaf == NULL || rank < cursor->first || rank - cursor->first >= leaf->head.used) {
 		cursor->leaf = leaf_at(cursor->tree, rank, &cursor->first);
-	return ((const struct tree_leaf *)cursor->leaf)->entry[rank - cursor->first];
+		leaf = (const struct tree_leaf *)cursor->leaf;
+		ahead = rank;
+	}
+	/* Entries that were inserted in random order are scattered in memory. */
+	for (; ahead <= rank + READ_AHEAD && ahead - cursor->first < leaf->head.used; ahead++) {
+		for (size_t at = 0; at < READ_AHEAD_SIZE; at += CACHE_LINE)
+			__builtin_prefetch((const char *)leaf->entry[ahead - cursor->first] + at);
+	}
+	return leaf->entry[rank - cursor->first];
 }
 
 const struct tree_entry *tree_next(struct tree_cursor *cursor)

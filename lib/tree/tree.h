@@ -24,6 +24,9 @@ struct tree_pool;
 struct tree {
 	struct tree_node *root;
 	struct tree_pool *pool;                  /* shared with its snapshots; NULL while the tree is small */
+	uint64_t weight;                         /* cost of hashing all entries, in bytes */
+	uint64_t backlog;                        /* estimated cost of hashing the changes; see tree_digest_keep_up */
+	uint64_t changed_rank;                   /* of the last change */
 };
 
 /* Reference-counted and immutable; shared by a tree and its snapshots. */
@@ -47,7 +50,9 @@ static inline struct bytes tree_entry_value(const struct tree_entry *entry)
 
 void tree_entry_drop(struct tree_entry *entry);                    /* NULL is fine */
 
-void tree_fini(struct tree *tree);                                 /* leaves it empty and valid; O(n) at worst */
+/* Leaves it empty and valid. The last of a tree and its snapshots takes O(n); the others leave that to tree_defragment. */
+void tree_fini(struct tree *tree);
+void tree_clear(struct tree *tree);                                /* O(1); tree_defragment or tree_fini frees the entries */
 struct tree tree_snapshot(const struct tree *tree);                /* O(1); released by tree_fini */
 uint64_t tree_count(const struct tree *tree);                      /* O(1) */
 /*
@@ -56,8 +61,9 @@ uint64_t tree_count(const struct tree *tree);                      /* O(1) */
  */
 void tree_forget_before(struct tree *tree, uint64_t rank);
 /*
- * Moves up to 1024 entries, to free the memory between them. Returns true if it should be called again. Does nothing, in O(1),
- * if little would be freed or a snapshot exists. Invalidates borrowed entries and cursors, like a change.
+ * Frees some of the nodes that tree_fini and tree_clear have left. After that, moves up to 1024 entries to free the memory
+ * between them, unless little would be freed or a snapshot exists. Returns true if it should be called again.
+ * Invalidates borrowed entries and cursors, like a change.
  */
 bool tree_defragment(struct tree *tree);
 
@@ -95,6 +101,8 @@ const struct tree_entry *tree_next(struct tree_cursor *cursor);             /* N
  * honest replicas apart (2^-240), but anyone who can choose entries can make two trees with the same digest.
  */
 struct id tree_digest(const struct tree *tree);
+/* Hashes the recent changes if there are many. Call it after changes, so that the cost of tree_digest stays bounded. */
+void tree_digest_keep_up(struct tree *tree);
 
 void tree_check(const struct tree *tree);        /* asserts every invariant but the order of keys; O(n) */
 void tree_check_order(const struct tree *tree);  /* asserts that keys ascend */

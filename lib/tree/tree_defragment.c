@@ -47,6 +47,10 @@ bool tree_defragment(struct tree *tree)
 {
 	struct tree_pool *pool = tree->pool;
 
+	if (pool != NULL && pool->retired_count > 0) {
+		tree_sweep(pool, TREE_SWEEP_STEP);
+		return true;
+	}
 	if (pool == NULL || pool->trees > 1 || (!pool->is_in_pass && !tree_pool_begin_pass(pool)))
 		return false;
 	if (pool->pass_rank < tree_count(tree)) {

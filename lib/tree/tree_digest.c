@@ -19,6 +19,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "tree/tree_hash.h"
 
 #include <string.h>
@@ -26,6 +27,9 @@
 #define PRIME 0x7FFFFFFFu
 #define REPLACED_MAX (2 * TREE_FANOUT)   /* between two digests; beyond that, a cache saves most of the hashing */
 #define LARGE_LEAF (32u << 10)           /* bytes of keys and values, to which a cache adds at most 3 % */
+#define LARGE_ENTRY (LARGE_LEAF / TREE_FANOUT)
+#define ENTRY_WEIGHT 64                  /* bytes that take as long to hash as an empty entry */
+#define PATH_ENTRIES 4                   /* summing another leaf and its branches counts as hashing this many entries */
 
 /* One base per lane, each of order p - 1 (a unit test proves it), so that no two places have the same weight. */
 static const uint32_t bases[TREE_DIGEST_LANES] = {TREE_DIGEST_BASES};
@@ -67,7 +71,7 @@ static void add_entry(struct tree_node *restrict node, const struct tree_hash *r
 	}
 }
 
-static void add_child(struct tree_node *node, const struct tree_node *child)
+static void add_child(struct tree_node *restrict node, const struct tree_node *restrict child)
 {
 	ASSERT(child->summed);
 	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++) {
@@ -76,7 +80,12 @@ static void add_child(struct tree_node *node, const struct tree_node *child)
 	}
 }
 
-void tree_digest_add_cache(struct tree_leaf *leaf)
+static uint64_t weight_of(const struct tree_entry *entry)
+{
+	return entry != NULL ? (uint64_t)ENTRY_WEIGHT + entry->key_size + entry->value_size : 0;
+}
+
+static void add_cache(struct tree_leaf *leaf)
 {
 	ASSERT(leaf->hash == NULL);
 	leaf->hash = memory_resize(NULL, TREE_FANOUT * sizeof *leaf->hash);
@@ -84,10 +93,10 @@ void tree_digest_add_cache(struct tree_leaf *leaf)
 		leaf->hash[i].lane[0] = TREE_UNHASHED;
 }
 
-void tree_digest_copy(struct tree_leaf *to, const struct tree_leaf *from)
+void tree_digest_copy(struct tree_leaf *to, struct tree_leaf *from)
 {
-	if (from->hash != NULL)
-		tree_digest_add_cache(to);
+	to->hash = from->hash;
+	from->hash = NULL;
 	to->replaced = from->replaced;
 	to->was_summed = from->was_summed;
 	to->head.summed = from->head.summed;
@@ -112,7 +121,7 @@ void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_en
 	uint32_t change[TREE_DIGEST_LANES];
 
 	ASSERT(node->references == 1 && at < node->used);
-	if (!node->summed || leaf->hash != NULL || leaf->replaced == REPLACED_MAX) {
+	if (!node->summed || leaf->hash != NULL || leaf->replaced == REPLACED_MAX || entry->value_size > LARGE_ENTRY) {
 		node->summed = false;
 		return;
 	}
@@ -137,6 +146,13 @@ static bool is_large(const struct tree_leaf *leaf)
 	return size >= LARGE_LEAF;
 }
 
+/* A run of insertions would pass the cache on to every new leaf, although those do not change again. */
+void tree_digest_split(struct tree_leaf *to, const struct tree_leaf *from)
+{
+	if (from->hash != NULL && (from->head.summed || is_large(from)))
+		add_cache(to);
+}
+
 static void add_entries(struct tree_leaf *leaf)
 {
 	struct tree_hash uncached[TREE_FANOUT], *hash, *missing[TREE_FANOUT];
@@ -144,7 +160,7 @@ static void add_entries(struct tree_leaf *leaf)
 	size_t count = 0;
 
 	if (leaf->hash == NULL && (leaf->was_summed || is_large(leaf)))
-		tree_digest_add_cache(leaf);
+		add_cache(leaf);
 	leaf->was_summed = true;
 	hash = leaf->hash != NULL ? leaf->hash : uncached;
 	for (size_t i = 0; i < leaf->head.used; i++) {
@@ -159,11 +175,11 @@ static void add_entries(struct tree_leaf *leaf)
 		add_entry(&leaf->head, &hash[i]);
 }
 
-/* Requests the entries of a leaf that was never summed, so that they arrive while the leaf before it is hashed. */
-static void prefetch_entries(const struct tree_leaf *leaf)
+/* Requests the cache or the entries of a leaf that has to be summed, so that the loads overlap. */
+static inline __attribute__((always_inline)) void prefetch_leaf(const struct tree_leaf *leaf)
 {
-	for (size_t i = 0; !leaf->head.summed && !leaf->was_summed && i < leaf->head.used; i++)
-		__builtin_prefetch(leaf->entry[i]);
+	for (size_t i = 0; !leaf->head.summed && i < leaf->head.used; i++)
+		__builtin_prefetch(leaf->hash != NULL ? (const void *)&leaf->hash[i] : leaf->entry[i]);
 }
 
 static void sum_up(struct tree_node *node)
@@ -179,34 +195,33 @@ static void sum_up(struct tree_node *node)
 	if (node->height == 0)
 		add_entries(tree_leaf_of(node));
 	for (size_t i = 0; node->height > 0 && i < node->used; i++) {
+		__builtin_prefetch(tree_branch_of(node)->child[i]);
+		__builtin_prefetch(&tree_branch_of(node)->child[i]->power[TREE_DIGEST_LANES - 1]);
+	}
+	for (size_t i = 0; node->height > 0 && i < node->used; i++) {
 		if (node->height == 1 && i + 1 < node->used)
-			prefetch_entries(tree_leaf_of(tree_branch_of(node)->child[i + 1]));
+			prefetch_leaf(tree_leaf_of(tree_branch_of(node)->child[i + 1]));
 		sum_up(tree_branch_of(node)->child[i]);
 		add_child(node, tree_branch_of(node)->child[i]);
 	}
 	node->summed = true;
 }
 
-/* Sums the leaves that hold the entries from `far` to `near` places before the end of the node. */
-static void sum_near_end(struct tree_node *node, uint64_t near, uint64_t far)
+void tree_digest_note(struct tree *tree, uint64_t rank, const struct tree_entry *removed, const struct tree_entry *added)
 {
-	struct tree_branch *branch = tree_branch_of(node);
-	uint64_t after = 0;
-
-	if (node->height == 0) {
-		sum_up(node);
-		return;
-	}
-	for (size_t at = node->used; at-- > 0 && after < far; after += branch->count[at]) {
-		if (after + branch->count[at] > near)
-			sum_near_end(branch->child[at], near > after ? near - after : 0, far - after);
-	}
+	tree->weight = tree->weight + weight_of(added) - weight_of(removed);
+	tree->backlog += u64_max(weight_of(added), ENTRY_WEIGHT);
+	if (rank > tree->changed_rank + 1 || rank + 1 < tree->changed_rank)
+		tree->backlog += PATH_ENTRIES * u64_min(tree->weight / (tree_count(tree) + 1), LARGE_ENTRY);
+	tree->changed_rank = rank;
 }
 
-/* Otherwise the first digest after a bulk load would block for a time that grows with the load. */
-void tree_digest_appended(struct tree_node *root)
+void tree_digest_keep_up(struct tree *tree)
 {
-	sum_near_end(root, TREE_DIGEST_EAGER_STEP, (uint64_t)2 * TREE_DIGEST_EAGER_STEP);
+	if (tree->weight <= TREE_DIGEST_LAZY_MAX || tree->backlog < TREE_DIGEST_BACKLOG_MAX)
+		return;
+	sum_up(tree->root);
+	tree->backlog = 0;
 }
 
 struct id tree_digest(const struct tree *tree)

@@ -14,8 +14,9 @@
 #define TREE_DIGEST_LANES 8
 #define TREE_UNHASHED UINT32_MAX             /* no lane of a hash is that large */
 #define TREE_DIGEST_CACHED_MAX (1u << 15)    /* entries; up to this size, a replacement gives a leaf a cache of hashes */
-#define TREE_DIGEST_EAGER_MIN (1u << 20)     /* entries; a tree of this size hashes what is appended to it, */
-#define TREE_DIGEST_EAGER_STEP 256           /* this many entries at a time */
+#define TREE_DIGEST_LAZY_MAX (8u << 20)      /* a tree up to this weight is hashed only on demand */
+#define TREE_DIGEST_BACKLOG_MAX (2u << 20)   /* a heavier tree is hashed at this backlog */
+#define TREE_SWEEP_STEP 512                  /* retired nodes that are freed in one call */
 
 /* The bases of tree_digest.c, each of order 2^31 - 2 modulo 2^31 - 1. */
 #define TREE_DIGEST_BASES \
@@ -55,16 +56,19 @@ struct tree_branch {
 	struct tree_node *child[TREE_FANOUT];
 };
 
-/* Gives a leaf an empty cache of hashes. */
-void tree_digest_add_cache(struct tree_leaf *leaf);
-/* Prepares a new leaf to be the copy of another, before the slots are moved. */
-void tree_digest_copy(struct tree_leaf *to, const struct tree_leaf *from);
+/* Frees up to `most` retired nodes of a pool. */
+void tree_sweep(struct tree_pool *pool, size_t most);
+
+/* Prepares a new leaf to take the last slots of another, before they are moved. */
+void tree_digest_split(struct tree_leaf *to, const struct tree_leaf *from);
+/* Prepares a new leaf to be the copy of another, whose cache it takes. Call it after the slots were copied. */
+void tree_digest_copy(struct tree_leaf *to, struct tree_leaf *from);
 /* Moves the cached hashes of n slots, if `to` has a cache. */
 void tree_digest_move(struct tree_leaf *to, size_t to_at, const struct tree_leaf *from, size_t from_at, size_t n);
 /* Call before the entry of a slot is replaced. Corrects the sum of the leaf, or marks it as not summed. */
 void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_entry *entry);
-/* Sums the leaves of the last step but one of appended entries, which further appending does not change. */
-void tree_digest_appended(struct tree_node *root);
+/* Accounts for a change at a rank. Either entry may be NULL. */
+void tree_digest_note(struct tree *tree, uint64_t rank, const struct tree_entry *removed, const struct tree_entry *added);
 
 /* Returns the 8 bytes of a key after the first `skip`, as a number that sorts like them. */
 static inline uint64_t tree_key_head(struct bytes key, size_t skip)

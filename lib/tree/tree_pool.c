@@ -60,6 +60,8 @@ static void free_if_unused(struct tree_pool *pool)
 {
 	if (pool->trees > 0 || pool->size > 0)
 		return;
+	ASSERT(pool->retired_count == 0);
+	memory_free(pool->retired);
 	memory_free(pool->class);
 	memory_free(pool);
 }

@@ -29,6 +29,9 @@ struct tree_pool {
 	uint64_t pass_rank;      /* where the defragmentation pass continues */
 	bool is_in_pass;
 	struct tree_class *class;
+	/* A stack of references that no tree needs any more. Dropping all at once would block for O(n); see tree_sweep. */
+	struct tree_node **retired;
+	size_t retired_count, retired_capacity;
 };
 
 struct tree_pool *tree_pool_new(void);

@@ -233,9 +233,30 @@ static void the_address_sanitizer_sees_the_bounds_of_entries(void **state)
 }
 #endif
 
+static void a_cleared_tree_and_its_snapshot_are_freed_in_steps(void **state)
+{
+	(void)state;
+	for (int has_snapshot = 0; has_snapshot < 2; has_snapshot++) {
+		struct tree tree = filled(5), snapshot = has_snapshot ? tree_snapshot(&tree) : (struct tree){0};
+		uint64_t before = tree.pool->used;
+
+		tree_clear(&tree);
+		assert_int_equal(tree_count(&tree), 0);
+		tree_check(&snapshot);
+		tree_fini(&snapshot);
+		assert_in_range(tree.pool->used, before / 2, before);
+		put(&tree, 1, LONGEST);
+		assert_true(defragment(&tree) > 1);
+		assert_int_equal(tree.pool->size, 0);
+		assert_int_equal(tree_count(&tree), 1);
+		tree_fini(&tree);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_cleared_tree_and_its_snapshot_are_freed_in_steps),
 		cmocka_unit_test(scattered_writes_during_a_snapshot_leave_no_gaps),
 		cmocka_unit_test(scattered_removals_free_their_memory),
 		cmocka_unit_test(removals_during_a_pass_cause_another),

@@ -504,26 +504,46 @@ static uint64_t unsummed_of(struct tree_node *node)
 	return count;
 }
 
-static void a_large_tree_hashes_what_is_appended(void **state)
+static void put_long(struct tree *tree, uint32_t key)
 {
-	enum { COUNT = TREE_DIGEST_EAGER_MIN + 50000 };
-	struct tree tree = {0}, backwards = {0};
+	uint8_t text[4], value[500] = {0};
+
+	tree_entry_drop(tree_put(tree, number(key, text), bytes_of(value, sizeof value)));
+}
+
+static void a_large_tree_leaves_little_to_its_next_digest(void **state)
+{
+	enum { COUNT = 40000, STEP = 7919 };
+	struct tree tree = {0}, lazy = {0};
 	struct id one, other;
 	uint8_t text[4];
 
 	(void)state;
 	for (uint32_t i = 0; i < COUNT; i++) {
-		tree_insert_at(&tree, i, bytes_of(NULL, 0), number(i, text));
-		tree_insert_at(&backwards, 0, bytes_of(NULL, 0), number(COUNT - 1 - i, text));
+		put_long(&tree, 2 * i);
+		put_long(&lazy, 2 * i);
+		tree_digest_keep_up(&tree);
 	}
-	assert_in_range(unsummed_of(tree.root), 0, TREE_DIGEST_EAGER_MIN + TREE_DIGEST_EAGER_STEP);
+	assert_in_range(unsummed_of(tree.root), 0, TREE_DIGEST_BACKLOG_MAX / 500);
+	assert_in_range(caches_of(tree.root), 0, leaves_of(tree.root) / 50);
+	for (uint32_t i = 0; i < 4000; i++) { /* scattered insertions, then their removal */
+		uint32_t key = 2 * (i % 2000 * STEP % COUNT) + 1;
+
+		if (i < 2000)
+			put_long(&tree, key);
+		else
+			tree_entry_drop(tree_remove(&tree, number(key, text)));
+		tree_digest_keep_up(&tree);
+		if (i % 100 == 0)
+			assert_in_range(unsummed_of(tree.root), 0, 800 * TREE_FANOUT);
+	}
 	tree_check(&tree);
+	assert_int_equal(tree.weight, lazy.weight);
 	one = tree_digest(&tree);
-	other = tree_digest(&backwards);
+	other = tree_digest(&lazy);
 	assert_memory_equal(&one, &other, sizeof one);
-	assert_int_equal(caches_of(tree.root), 0);
 	tree_fini(&tree);
-	tree_fini(&backwards);
+	tree_fini(&lazy);
 }
 
 /* Replicas of different versions compare digests. This one was computed by version 0.2. */
@@ -654,7 +674,7 @@ int main(void)
 		cmocka_unit_test(only_leaves_that_are_summed_again_cache_hashes),
 		cmocka_unit_test(a_small_tree_caches_the_hashes_of_a_leaf_after_one_replacement),
 		cmocka_unit_test(random_changes_across_the_cache_limit_keep_the_digest),
-		cmocka_unit_test(a_large_tree_hashes_what_is_appended),
+		cmocka_unit_test(a_large_tree_leaves_little_to_its_next_digest),
 		cmocka_unit_test(digest_is_that_of_earlier_versions),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),
 		cmocka_unit_test(bases_of_the_digest_have_full_order),

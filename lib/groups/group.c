@@ -80,6 +80,7 @@ static struct group *group_alone(const struct group_options *options, msec now)
 	group->note_dead_at = group->questions_due = group->meeting_at = MSEC_NEVER;
 	group->offline_since = now;
 	group->hello_version = 1;
+	group->apply_room = GROUP_APPLY_SIZE;
 	group->arbiter = options->arbiter ? options->arbiter->place : 0;
 	rng_init(&group->rng, options->seed);
 	replica_init(&group->replica, &options->state);
@@ -224,6 +225,7 @@ void group_declare_dead(struct group *group, msec now, const struct id *peer)
 void group_tick(struct group *group, msec now)
 {
 	group->now = now;
+	group->apply_room = GROUP_APPLY_SIZE;
 	if (!group->halted && !group->left) {
 		if (group->ending.is_archiving)
 			group_archive_tick(group);

@@ -4,9 +4,8 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "wire/cbor.h"
-
-#define APPLY_SIZE_MAX (2u << 20)   /* bytes applied in one go; a bulk command may queue thousands of facts */
 
 static void tell_command(struct group *group, const struct state_moment *moment, struct bytes command, uint64_t ticket)
 {
@@ -125,6 +124,7 @@ static bool apply_one(struct group *group, const struct log_entry *entry, struct
 
 	buffer_clear(changes);
 	group->log_size += blob_size(payload);
+	group->apply_room -= u64_min(group->apply_room, blob_size(payload));
 	group_set_time(group);
 	replica_apply(&group->replica, &kept, group->options.tell_changes ? changes : NULL, &applied);
 	goes_on = after_entry(group, &kept, &applied, buffer_bytes(changes));
@@ -132,10 +132,10 @@ static bool apply_one(struct group *group, const struct log_entry *entry, struct
 	return goes_on;
 }
 
-/* Each call applies at least one entry, however many commands it has: otherwise a large one would never have its turn. */
+/* Each tick applies at least one entry, however many commands it has: otherwise a large one would never have its turn. */
 bool group_apply(struct group *group)
 {
-	uint64_t start = group->replica.index, budget = GROUP_APPLY_MAX, size_max = group->log_size + APPLY_SIZE_MAX;
+	uint64_t start = group->replica.index, budget = GROUP_APPLY_MAX;
 	struct buffer changes = {0};
 	bool goes_on = !group->restoring && !group->halted;
 
@@ -145,7 +145,7 @@ bool group_apply(struct group *group)
 		const struct log_entry *entry = raft_entry(group->raft, group->replica.index + 1);
 
 		ASSERT(entry != NULL);   /* never compacted before it was applied */
-		if (group->replica.index > start && (budget <= entry->head.commands || group->log_size >= size_max)) {
+		if (group->apply_room == 0 || (group->replica.index > start && budget <= entry->head.commands)) {
 			group->more = true;
 			break;
 		}

@@ -42,6 +42,8 @@
 #define GROUP_DUE_TICKET UINT64_MAX        /* of commands that are due; nobody hears their results */
 #define GROUP_LEAVE_MAX 5000               /* msec after which a member that leaves goes in any case */
 #define GROUP_APPLY_MAX 8192               /* entries and commands applied in one go */
+#define GROUP_APPLY_SIZE (128u << 10)      /* bytes applied between two ticks, however many inputs arrive */
+#define GROUP_APPLY_LAG 256                /* committed entries; with more to apply, a follower does not wait for ticks */
 #define GROUP_IMAGES_MAX 3
 #define GROUP_IMAGE_TTL 10000              /* msec that an image is kept after the last request for it */
 #define GROUP_MARK_EVERY 2000              /* msec between two marks */
@@ -293,6 +295,7 @@ struct group {
 	msec mark_at;                    /* no mark before */
 	uint64_t mark_index;             /* of the latest mark that we proposed */
 	uint64_t log_size;               /* bytes of payloads applied, ever */
+	uint64_t apply_room;             /* bytes that may be applied before the next tick */
 	uint64_t compacted_size;         /* log_size and index at the last compaction */
 	uint64_t compacted_index;
 	uint64_t kept_items;             /* of the state, and chunks, in the latest snapshot on our disk */

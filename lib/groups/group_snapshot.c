@@ -4,15 +4,17 @@
  *
  * A mark is an entry at which every member freezes its state, so that all of them can serve the same chunks. A member
  * with storage compacts its log when a snapshot is on disk. A member without storage needs no snapshot for that.
+ * Writes can outrun the snapshots, so the log in memory has its own limit, and may begin after the stored snapshot.
  */
 #include "groups/group_internal.h"
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "wire/cbor.h"
 
-#define LOG_SHARE 16          /* the log may take this fraction of the stored snapshot's size in memory */
-#define LOG_ENTRY_COST 160    /* bytes of memory for a log entry beside its payload */
+#define LOG_SHARE 16                 /* the log may reach this fraction of the stored snapshot's size */
+#define LOG_MEMORY_MAX (64u << 20)   /* bytes; older entries of a stored log are only on disk */
 
 /* ---- images ---- */
 
@@ -164,7 +166,7 @@ static void store_meta(struct group *group, struct frozen_image *image)
 	persist->meta = *snapshot_meta(image->snapshot);
 	persist->log_first = trailing_first(group, persist->meta.index);
 	if (persist->log_first < raft_first(group->raft))
-		persist->log_first = raft_first(group->raft);
+		persist->log_first = u64_min(raft_first(group->raft), persist->meta.index + 1);
 	image->stored_at = group->last_token + 1;
 	image->log_first = persist->log_first;
 	group_store(group, persist, 0);
@@ -184,9 +186,9 @@ void group_snapshot_stored(struct group *group, uint64_t token)
 
 		if (image->snapshot == NULL || image->stored_at != token)
 			continue;
+		raft_compact(group->raft, snapshot_meta(image->snapshot), image->log_first);
 		/* A snapshot that was fetched meanwhile may reach further. It is written after this one. */
-		if (index_of(image) + 1 >= raft_first(group->raft)) {
-			raft_compact(group->raft, snapshot_meta(image->snapshot), image->log_first);
+		if (index_of(image) >= group->compacted_index) {
 			group->kept_items = image->items;
 			group->kept_chunks = snapshot_meta(image->snapshot)->chunks;
 		}
@@ -291,7 +293,12 @@ static bool has_log_grown(const struct group *group)
 	uint64_t share = is_scaled ? (uint64_t)group->kept_chunks * SNAPSHOT_CHUNK_SIZE / LOG_SHARE : 0;
 	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
 
-	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && size + entries * LOG_ENTRY_COST >= share;
+	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && size + entries * RAFT_ENTRY_COST >= share;
+}
+
+static uint64_t log_memory_max(const struct group *group)
+{
+	return group->options.compact_entries > 0 ? compact_entries(group) * RAFT_ENTRY_COST : LOG_MEMORY_MAX;
 }
 
 void group_compact(struct group *group)
@@ -299,6 +306,8 @@ void group_compact(struct group *group)
 	struct snapshot_meta meta;
 	uint64_t first;
 
+	if (group->options.durable)
+		raft_evict(group->raft, log_memory_max(group));
 	if (!group->compact_now && !has_shrunk(group) && !has_log_grown(group))
 		return;
 	if (group->options.durable) {

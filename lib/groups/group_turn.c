@@ -8,6 +8,7 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
+#include "raft/raft_wire.h"
 
 #define ROUNDS_MAX 64
 
@@ -306,6 +307,11 @@ void group_turn(struct group *group)
 
 void group_turn_appended(struct group *group)
 {
-	turn(group, false);
+	/* A follower that kept acknowledging entries faster than it applies them would run out of memory. */
+	bool lags = raft_commit(group->raft) > group->replica.index + GROUP_APPLY_LAG;
+
+	if (lags)
+		group->apply_room = RAFT_APPEND_MAX;
+	turn(group, lags);
 	group->more = group->more || (group->replica.index < raft_commit(group->raft) && !group->ending.is_archiving);
 }

@@ -12,6 +12,7 @@ static void check_log(const struct raft *raft)
 	uint64_t last = raft_log_last(log);
 
 	ASSERT(log->start + log->count <= log->capacity);
+	ASSERT(log->count > 0 || log->size == 0);
 	ASSERT(log->base.index <= raft->commit && raft->commit <= last);
 	ASSERT(raft->applied <= raft->commit && raft->meta.index <= raft->commit);
 	ASSERT(raft->durable <= raft->handed || raft->install);

@@ -51,6 +51,7 @@ struct raft_log {
 	size_t count;
 	size_t capacity;
 	struct entry_head base;      /* the entry before the first; index 0: the beginning of the history */
+	uint64_t size;                   /* bytes of all payloads */
 };
 
 void raft_log_fini(struct raft_log *log);

@@ -57,6 +57,7 @@ void raft_log_append(struct raft_log *log, const struct entry_head *head, struct
 	struct log_entry *entry = push(log);
 
 	ASSERT(head->term >= previous.term);
+	log->size += blob_size(payload);
 	entry->payload = payload;
 	entry->head = *head;
 	entry->head.index = previous.index + 1;
@@ -72,12 +73,14 @@ void raft_log_load(struct raft_log *log, const struct log_entry *stored)
 	ASSERT(stored->head.term >= previous->term);
 	*push(log) = *stored;
 	blob_keep(stored->payload);
+	log->size += blob_size(stored->payload);
 }
 
 void raft_log_truncate(struct raft_log *log, uint64_t from)
 {
 	ASSERT(from > log->base.index);
 	while (raft_log_last(log) >= from) {
+		log->size -= blob_size(at(log, raft_log_last(log))->payload);
 		blob_drop(at(log, raft_log_last(log))->payload);
 		log->count--;
 	}
@@ -98,6 +101,7 @@ void raft_log_compact(struct raft_log *log, uint64_t first)
 	while (log->base.index + 1 < first) {
 		struct log_entry *entry = at(log, log->base.index + 1);
 
+		log->size -= blob_size(entry->payload);
 		blob_drop(entry->payload);
 		log->base = entry->head;
 		log->start++;
@@ -112,6 +116,7 @@ void raft_log_reset(struct raft_log *log, const struct entry_head *base)
 		blob_drop(log->entry[log->start + i].payload);
 	log->start = 0;
 	log->count = 0;
+	log->size = 0;
 	log->base = *base;
 }
 

@@ -4,6 +4,8 @@
 #include "raft/raft_internal.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
+#include "raft/raft_tuning.h"
 
 struct entry_head raft_snapshot_head(const struct snapshot_meta *meta)
 {
@@ -13,7 +15,7 @@ struct entry_head raft_snapshot_head(const struct snapshot_meta *meta)
 
 void raft_compact(struct raft *raft, const struct snapshot_meta *meta, uint64_t first)
 {
-	ASSERT(meta->index <= raft->applied && meta->index >= raft->log.base.index);
+	ASSERT(meta->index <= raft->applied);
 	ASSERT(first <= meta->index + 1);
 	if (meta->index >= raft->meta.index) {
 		raft->meta = *meta;
@@ -26,6 +28,27 @@ void raft_compact(struct raft *raft, const struct snapshot_meta *meta, uint64_t 
 		raft->handed = first - 1;
 	if (raft->durable < first - 1)
 		raft->durable = first - 1;
+}
+
+static uint64_t last_evictable(const struct raft *raft)
+{
+	uint64_t last = u64_min(raft->applied, raft->durable);
+
+	for (size_t i = 0; raft->role == RAFT_IS_LEADER && i < raft->peers.count; i++) {
+		if (raft_peer_at(raft, i)->up)
+			last = u64_min(last, raft_peer_at(raft, i)->match);
+	}
+	return last;
+}
+
+void raft_evict(struct raft *raft, uint64_t size_max)
+{
+	struct raft_log *log = &raft->log;
+
+	if (raft->install)
+		return;   /* the next PERSIST deletes the stored entries up to the base */
+	while (log->size + log->count * RAFT_ENTRY_COST > size_max && log->base.index < last_evictable(raft))
+		raft_log_compact(log, log->base.index + 2);
 }
 
 static bool holds(const struct raft *raft, const struct snapshot_meta *meta)

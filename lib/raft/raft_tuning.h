@@ -8,6 +8,7 @@
 
 #define RAFT_RELUCTANCE_DEFAULT 2
 #define RAFT_RELUCTANCE_MAX 100
+#define RAFT_ENTRY_COST 160 /* bytes of memory for a log entry beside its payload */
 
 /* For slow links. Its heartbeats are frequent enough for a follower with raft_timing_default, so the two can be mixed. */
 extern const struct raft_timing raft_timing_wan;
@@ -26,5 +27,11 @@ bool raft_autopilot_is_probing(const struct raft *raft); /* the next finished wr
  */
 enum raft_reluctant_voters { RELUCTANT_VOTERS_ANY, RELUCTANT_VOTERS_ONE };
 void raft_autopilot_limit_reluctant(struct raft *raft, enum raft_reluctant_voters limit);
+
+/*
+ * Drops the oldest entries from memory, but not from storage, until the log takes at most `size_max` bytes. It keeps every
+ * entry that is not yet applied and durable. A leader also keeps the entries that a connected member lacks.
+ */
+void raft_evict(struct raft *raft, uint64_t size_max);
 
 #endif

@@ -43,6 +43,7 @@
 #include "wire/limits.h"
 
 #define ROUNDS_A_TURN 8          /* of effects and what follows from them, before the loop polls again */
+#define TURN_TIME_MAX 5          /* msec after which the loop polls, although the node has more work */
 #define HOUSEKEEPING 1000        /* msec between updates of round-trip times, tickets and the rendezvous */
 #define GIVE_BACK 10000          /* msec between returns of unused memory */
 #define LINE_SIZE 1280           /* a program name, and a line of base/log.h */
@@ -453,8 +454,11 @@ static void on_turn(uv_prepare_t *prepare)
 	refresh_tickets(runtime, now);
 	run_validators(runtime, now);
 	keep_house(runtime, now);
-	for (int round = 0; round < ROUNDS_A_TURN && moved && !runtime->shut; round++)
+	for (int round = 0; round < ROUNDS_A_TURN && moved && !runtime->shut; round++) {
+		if (round > 0 && runtime->node_due <= now && (msec)(uv_hrtime() / 1000000) - now > TURN_TIME_MAX)
+			break;
 		moved = take_round(runtime, now);
+	}
 	runtime->again = runtime->again || moved;
 	if (runtime->leaving)
 		leave_step(runtime, now);

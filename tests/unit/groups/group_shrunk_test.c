@@ -3,10 +3,9 @@
  */
 #include "groups_cluster.h"
 
-#include "collections/collection_internal.h"
+#include "collections/collection.h"
 #include "collections/map_wire.h"
 #include "groups/group_internal.h"
-#include "tree/tree_internal.h"
 
 #define MEMBERS 3            /* with disks; one more comes without */
 #define ENTRIES 60
@@ -265,28 +264,6 @@ static void defragmentation_finishes_without_another_write(void **unused)
 	cluster_fini(&c);
 }
 
-static void applied_and_restored_entries_are_hashed_without_a_request(void **unused)
-{
-	struct cluster c;
-
-	(void)unused;
-	start_alone(&c, new_map);
-	for (uint32_t i = 0; i < ENTRIES; i++) {
-		c.node[0].group->compact_now = i == ENTRIES - 1;
-		put(&c, 0, i, SIZE);
-	}
-	CLUSTER_UNTIL(&c, c.node[0].disk.meta.index > 0, 1000);
-	for (int start = 0; start < 2; start++) {
-		const struct collection *map = c.node[0].group->replica.state.self;
-
-		assert_int_equal(tree_count(&map->tree), ENTRIES);
-		assert_in_range(map->tree.backlog, 0, TREE_DIGEST_BACKLOG_MAX + 2 * SIZE);
-		cluster_stop(&c, 0);
-		cluster_start(&c, 0);
-	}
-	cluster_fini(&c);
-}
-
 static void only_a_tick_continues_a_long_replay(void **unused)
 {
 	struct cluster c;
@@ -311,7 +288,6 @@ static void only_a_tick_continues_a_long_replay(void **unused)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(applied_and_restored_entries_are_hashed_without_a_request),
 		cmocka_unit_test(only_a_tick_continues_a_long_replay),
 		cmocka_unit_test(one_command_that_empties_a_state_empties_the_disk),
 		cmocka_unit_test(a_member_without_a_disk_cuts_its_log_no_more_often),

@@ -320,7 +320,7 @@ static void store_offsets_anyway(struct journal *journal)
 	struct buffer file = {0};
 
 	journal_offsets_encode(&journal->state, &journal->options.stream, &file);
-	if (journal_offsets_write(journal->directory, buffer_bytes(&file)) == 0)
+	if (journal_offsets_write(journal->directory, buffer_bytes(&file), &journal->job.offsets_successes) == 0)
 		journal->offsets_synced = journal->offsets_version;
 	buffer_fini(&file);
 }

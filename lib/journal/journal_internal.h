@@ -36,6 +36,7 @@ struct journal_job {
 	struct journal_file tail;   /* the last segment; fd -1: not open yet, and to be created if `size` is 0 */
 	uint64_t marker;            /* the offset in the name of the marker file; 0: there is none */
 	bool has_positions;         /* the file `positions` has entries */
+	uint64_t offsets_successes; /* see journal_offsets_write */
 
 	struct buffer offsets;    /* the encoded offsets file to write; empty: none */
 	struct queue to_delete;   /* uint64_t: segments to delete */

@@ -92,7 +92,7 @@ static void delete_segments(struct journal_job *job)
 
 static void write_offsets(struct journal_job *job)
 {
-	job->offsets_error = journal_offsets_write(job->directory, buffer_bytes(&job->offsets));
+	job->offsets_error = journal_offsets_write(job->directory, buffer_bytes(&job->offsets), &job->offsets_successes);
 	job->offsets_capacity = journal_offsets_capacity(job->directory);
 	if (job->offsets_error == 0)
 		remove_marker(job);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/checksum.h"
+#include "base/minmax.h"
 #include "os/file.h"
 #include "os/rename.h"
 #include "wire/cbor.h"
@@ -21,6 +22,7 @@
 #define RESERVE 16384                 /* bytes that are preallocated beyond one and a half times the content */
 #define NUMBER_MAX (UINT64_MAX / 8)   /* of offsets and times, so that sums of a few cannot overflow */
 #define PEEK_TRIES 5
+#define SECTOR_SIZE 512
 
 void journal_offsets_fini(struct journal_offsets *offsets)
 {
@@ -206,31 +208,61 @@ static void reserve(int directory, const char *name, size_t size)
 	close(fd);
 }
 
-static int overwrite(int fd, struct bytes file)
+static int write_range(int fd, struct bytes file, size_t at, size_t end)
 {
-	struct stat info;
-
-	for (size_t at = 0; at < file.size;) {
-		ssize_t written = pwrite(fd, file.data + at, file.size - at, (off_t)at);
+	while (at < end) {
+		ssize_t written = pwrite(fd, file.data + at, end - at, (off_t)at);
 
 		if (written <= 0)
 			return written < 0 ? errno : ENOSPC;
 		at += (size_t)written;
 	}
+	return 0;
+}
+
+/* Writes each run of sectors in which `file` differs from `old`. */
+static int write_changes(int fd, struct bytes file, struct bytes old)
+{
+	size_t first = 0;
+
+	for (size_t at = 0; at + SECTOR_SIZE <= u64_min(file.size, old.size); at += SECTOR_SIZE) {
+		if (memcmp(file.data + at, old.data + at, SECTOR_SIZE) != 0)
+			continue;
+		int error = write_range(fd, file, first, at);
+
+		if (error != 0)
+			return error;
+		first = at + SECTOR_SIZE;
+	}
+	return write_range(fd, file, first, file.size);
+}
+
+static int overwrite(int fd, struct bytes file, bool is_synced)
+{
+	struct buffer old = {0};
+	struct stat info;
+
+	if (is_synced && file_read(fd, file.size, &old) != 0)
+		buffer_clear(&old);
+	int error = write_changes(fd, file, buffer_bytes(&old));
+
+	buffer_fini(&old);
+	if (error != 0)
+		return error;
 	/* ftruncate(2) releases the reserve, even if the size stays the same. */
 	if (fstat(fd, &info) != 0 || ((size_t)info.st_size > file.size && ftruncate(fd, (off_t)file.size) != 0))
 		return errno;
 	return 0;
 }
 
-int journal_offsets_write(int directory, struct bytes file)
+static int replace(int directory, struct bytes file, bool is_spare_synced)
 {
-	int fd = openat(directory, SPARE_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	int fd = openat(directory, SPARE_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	int error;
 
 	if (fd < 0)
 		return errno;
-	error = overwrite(fd, file);
+	error = overwrite(fd, file, is_spare_synced);
 	if (error == 0) {
 		reserve(directory, SPARE_NAME, file.size);
 		error = fdatasync(fd) == 0 ? 0 : errno;
@@ -246,6 +278,18 @@ int journal_offsets_write(int directory, struct bytes file)
 		return errno;
 	reserve(directory, SPARE_NAME, file.size);
 	return 0;
+}
+
+/*
+ * After a failed sync, even one of an earlier process, a read may return bytes that are not on the disk. So each of the two
+ * files is written whole once before its content is trusted.
+ */
+int journal_offsets_write(int directory, struct bytes file, uint64_t *successes)
+{
+	int error = replace(directory, file, *successes >= 2);
+
+	*successes = error == 0 ? *successes + 1 : 0;
+	return error;
 }
 
 static size_t allocated_size(int directory, const char *name)

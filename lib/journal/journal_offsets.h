@@ -8,7 +8,10 @@
  * Format 1 is only read: "mosaik places 1\n", [stream, [number, first, ...], offsets], checksum [16].
  *
  * A new version is written into `places.spare`, and then the two names are exchanged. Both files have preallocated space, so
- * this works on a full disk unless the content grows a lot. Functions that take a directory block, and return 0 or errno.
+ * this works on a full disk unless the content grows a lot. Only the sectors that differ from the spare are written, so a new
+ * consumer group costs the header and the end of the file.
+ *
+ * Functions that take a directory block, and return 0 or errno.
  */
 #ifndef JOURNAL_JOURNAL_OFFSETS_H
 #define JOURNAL_JOURNAL_OFFSETS_H
@@ -46,7 +49,8 @@ void journal_offsets_encode(const struct journal_offsets *offsets, const struct 
 MUST_CHECK int journal_offsets_decode(struct bytes file, const struct id *stream, struct journal_offsets *out);
 
 MUST_CHECK int journal_offsets_read(int directory, const struct id *stream, struct journal_offsets *out); /* also ENOENT */
-MUST_CHECK int journal_offsets_write(int directory, struct bytes file);   /* atomic and synced */
+/* Atomic and synced. *successes counts the consecutive successful calls for this directory; the caller starts it at 0. */
+MUST_CHECK int journal_offsets_write(int directory, struct bytes file, uint64_t *successes);
 /* The size in bytes up to which versions can be written without free space. 0: the files have no preallocated space. */
 size_t journal_offsets_capacity(int directory);
 

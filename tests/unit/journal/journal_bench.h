@@ -41,6 +41,8 @@ static struct {
 	_Atomic int64_t room;        /* bytes; deleting a segment adds its size */
 	_Atomic int offsets_error;   /* of writes to `places` */
 	_Atomic int sync_error;      /* of the next fdatasync(2) */
+	_Atomic int spare_error;     /* of every fdatasync(2) of a file that is not a segment */
+	_Atomic size_t offsets_bytes;
 	_Atomic unsigned segment_syncs;
 } disk;
 
@@ -76,6 +78,7 @@ ssize_t pwritev(int fd, const struct iovec *iovec, int count, off_t offset)
 
 ssize_t pwrite(int fd, const void *buf, size_t n, off_t offset)
 {
+	disk.offsets_bytes += n;
 	return disk.offsets_error != 0 ? fails_with(disk.offsets_error) : syscall(SYS_pwrite64, fd, buf, n, offset);
 }
 
@@ -97,7 +100,7 @@ int fsync(int fd)
 
 int fdatasync(int fildes)
 {
-	int error = is_segment(fildes) ? disk.sync_error : 0;
+	int error = is_segment(fildes) ? disk.sync_error : disk.spare_error;
 
 	if (error == 0)
 		return fsync(fildes);

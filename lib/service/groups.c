@@ -129,7 +129,7 @@ static bool is_of_a_client(const struct group_fact *fact)
 	return (fact->kind == GROUP_RESULT || fact->kind == GROUP_ANSWER) && fact->ticket >= GROUPS_TICKET;
 }
 
-static void note_fact(struct hosted *hosted, msec now, const struct group_fact *fact)
+static void note_fact(struct hosted *hosted, msec now, const struct group_fact *fact, struct outbox *out)
 {
 	switch (fact->kind) {
 	case GROUP_RESULT:
@@ -159,7 +159,7 @@ static void note_fact(struct hosted *hosted, msec now, const struct group_fact *
 	case GROUP_HALTED:
 		break;
 	}
-	follow_note(hosted, fact);
+	follow_note(hosted, fact, out);
 }
 
 static bool hear(struct hosted *hosted, msec now, struct outbox *out)
@@ -174,7 +174,7 @@ static bool hear(struct hosted *hosted, msec now, struct outbox *out)
 		blob_drop(fact.bytes);
 		return true;
 	}
-	note_fact(hosted, now, &fact);
+	note_fact(hosted, now, &fact, out);
 	put_fact(hosted, GROUPS_FACT)->fact = fact;
 	return true;
 }
@@ -207,7 +207,7 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 		served_feed(hosted, now, out);
 		served_session_grant(hosted, now, out);
 	} while (hosted->touched);   /* feeding may have led to more */
-	follow_pump_all(hosted, now, out);
+	follow_settle(hosted, now, out);
 	served_sweep(hosted, now, out);
 	hosted->touched = false;
 	groups_timer_set(hosted->groups, &hosted->timer,
@@ -356,7 +356,7 @@ static void sent(void *self, link_id id, size_t bytes, struct outbox *out)
 	ASSERT(bytes <= link->outstanding);
 	link->outstanding -= bytes;
 	if (link->role == LINK_SERVED)
-		follow_pump(link->served, out);
+		follow_sent(link->served, bytes, out);
 }
 
 static void tick_one(struct groups *groups, msec now, struct groups_timer *timer, struct outbox *out)
@@ -508,6 +508,7 @@ void groups_remove(struct groups *groups, msec now, const struct id *group, stru
 
 	ASSERT(hosted);
 	settle(hosted, now, out);
+	follow_flush_all(hosted, out);
 	for (size_t i = 0; i < hosted->bonds.count; i++)
 		bond_detach(hosted->bonds.slot[i].value, ERROR_GRACEFUL, out);
 	LIST_EACH(place, &hosted->clients)

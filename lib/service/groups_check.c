@@ -77,6 +77,21 @@ static void check_served(const struct served *served, const struct hosted *hoste
 	}
 }
 
+static void check_fanout(const struct hosted *hosted)
+{
+	const struct fanout *fanout = &hosted->fanout;
+	uint64_t least = 0;
+
+	ASSERT(fanout->settled == fanout->added && fanout->settled_next == hosted->history.next);
+	LIST_EACH(place, &hosted->follows) {
+		const struct follow *follow = LIST_OF(place, struct follow, entry.place);
+
+		ASSERT(follow->pumped >= least && fanout->settled - follow->pumped <= FOLLOW_DEFERRED_MAX);
+		ASSERT(follow->pumped == fanout->settled || is_set(&hosted->timer));
+		least = follow->pumped;
+	}
+}
+
 static void check_hosted(const struct hosted *hosted)
 {
 	const struct history *history = &hosted->history;
@@ -96,6 +111,7 @@ static void check_hosted(const struct hosted *hosted)
 	ASSERT(clients == hosted->client_count && pinned == hosted->pinned_count);
 	ASSERT(history->first <= history->next && history->next - history->first <= HISTORY_EVENTS_MAX);
 	ASSERT(!hosted->touched);   /* every entry point settles what it touched */
+	check_fanout(hosted);
 	group_check(hosted->group);
 }
 

@@ -104,6 +104,14 @@ struct groups {
 	bool is_excluded;                    /* see permit_set_excluded */
 };
 
+/* Paces the events for the follows of a group; see serve_follow.c. */
+struct fanout {
+	uint64_t added;                      /* bytes that have ever entered the history; a reset or a status counts as 1 */
+	uint64_t settled, settled_next;      /* `added` and history.next at the last settle; later events are not sent yet */
+	msec slice_at;
+	size_t slice_clients;                /* that had their turn at slice_at */
+};
+
 /* One group of this node. */
 struct hosted {
 	struct groups *groups;
@@ -130,9 +138,9 @@ struct hosted {
 	struct list feeding;                 /* struct served: those with commands that wait for room */
 	bool has_drowned;                    /* a client has drowned since the last sweep */
 	struct history history;
-	struct list follows;                 /* struct follow, unless it is parked */
+	struct list follows;                 /* struct follow, unless it is parked; ascending by `pumped` */
 	struct prefix_index parked;          /* struct follow */
-	bool has_news;                       /* the history has changed since the follows were pumped */
+	struct fanout fanout;
 	bool status_changed;                 /* clients that follow the status should be told, */
 	msec status_after;                   /* but not before this */
 	uint64_t status_position;            /* the one that they were told */
@@ -214,7 +222,9 @@ bool bond_proof_holds(const struct id *key, const struct groups_link *link, cons
 #define SERVED_WAITING_MAX (8u << 20)        /* bytes of its commands that wait for room */
 #define SERVED_OUTSTANDING_MAX (16u << 20)   /* bytes of answers that it has not read; then it is dropped */
 #define FOLLOWS_MAX 16                       /* of one client */
-#define FOLLOW_AHEAD_MAX (1u << 20)          /* bytes of events on their way to it */
+#define FOLLOW_SLICE 8                       /* clients of a group that get their turn in one millisecond */
+#define FOLLOW_DEFERRED_MAX (64u << 10)      /* bytes of events that may wait for a client's turn */
+#define FOLLOW_AHEAD_MAX ((1u << 20) + FOLLOW_DEFERRED_MAX)   /* bytes of events on their way to it */
 
 struct follow {
 	struct served *served;
@@ -224,6 +234,7 @@ struct follow {
 	enum follow_what what;
 	struct blob *filter;
 	uint64_t next;                       /* number in the history of the next event to look at */
+	uint64_t pumped;                     /* fanout.settled at its last turn */
 	uint64_t position;                   /* LOG: of the next record; 0: not known yet */
 	bool lost;                           /* an event that it needed has left the history: RESET is due */
 	bool is_anew;                        /* RESET is due because the group has another history now */
@@ -320,10 +331,12 @@ void permit_review_bootstrap(struct hosted *hosted, msec now);
 /* serve_follow.c */
 /* false: the client follows too much already. */
 bool follow_begin(struct served *served, const struct client_request *request, struct outbox *out);
-void follow_pump(struct served *served, struct outbox *out);   /* sends the events that it may have now */
-void follow_pump_all(struct hosted *hosted, msec now, struct outbox *out);
+void follow_sent(struct served *served, size_t bytes, struct outbox *out);   /* after link->outstanding was reduced by `bytes` */
+void follow_flush(struct served *served, struct outbox *out);                /* sends the events that wait for its turn */
+void follow_flush_all(struct hosted *hosted, struct outbox *out);
+void follow_settle(struct hosted *hosted, msec now, struct outbox *out);
 msec follow_deadline(const struct hosted *hosted);
-void follow_note(struct hosted *hosted, const struct group_fact *fact);
+void follow_note(struct hosted *hosted, const struct group_fact *fact, struct outbox *out);
 
 void groups_check(const void *self);
 

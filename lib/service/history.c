@@ -13,7 +13,7 @@ static struct history_event *slot(const struct history *history, uint64_t number
 	return &history->event[number & (history->capacity - 1)];
 }
 
-static size_t size_of(const struct history_event *event)
+size_t history_event_size(const struct history_event *event)
 {
 	return sizeof *event + (event->bytes ? blob_size(event->bytes) : 0);
 }
@@ -22,7 +22,7 @@ static void drop_first(struct history *history)
 {
 	struct history_event *event = slot(history, history->first++);
 
-	history->bytes -= size_of(event);
+	history->bytes -= history_event_size(event);
 	/* Other events of this position may still be here, but a reader could not know whether it has seen all of them. */
 	if (event->position > history->floor)
 		history->floor = event->position;
@@ -50,13 +50,13 @@ void history_fini(struct history *history)
 void history_add(struct history *history, const struct history_event *event)
 {
 	while (history->first < history->next && (history->next - history->first >= HISTORY_EVENTS_MAX ||
-							 history->bytes + size_of(event) > HISTORY_BYTES_MAX))
+							 history->bytes + history_event_size(event) > HISTORY_BYTES_MAX))
 		drop_first(history);
 	if (history->next - history->first == history->capacity)
 		grow(history);
 	ASSERT(event->position >= history->floor);
 	*slot(history, history->next++) = *event;
-	history->bytes += size_of(event);
+	history->bytes += history_event_size(event);
 }
 
 void history_clear(struct history *history, uint64_t floor)

@@ -28,6 +28,7 @@ struct history {
 	uint64_t floor;
 };
 
+size_t history_event_size(const struct history_event *event);   /* as it counts towards HISTORY_BYTES_MAX */
 void history_fini(struct history *history);
 /* Positions never go back. bytes: taken. The oldest events are dropped when there is no room. */
 void history_add(struct history *history, const struct history_event *event);

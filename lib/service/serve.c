@@ -32,6 +32,7 @@ void served_reply(struct served *served, const struct client_reply *reply, struc
 {
 	if (served->drowned)
 		return;
+	follow_flush(served, out);
 	groups_send(served->link, client_wire_reply(reply), out);
 	if (served->link->outstanding <= SERVED_OUTSTANDING_MAX)
 		return;
@@ -459,6 +460,7 @@ void served_sweep(struct hosted *hosted, msec now, struct outbox *out)
 
 		if (!served->drowned && !must_move && (admits(hosted, served->access) || served->request_count > 0))
 			continue;
+		follow_flush(served, out);
 		served_drop(served);
 		groups_close_link(hosted->groups, link, reason, out);
 	}

@@ -9,6 +9,12 @@
  * (RESET). A plain log is its own state: there, records that are gone from the history are read from the state, and
  * nothing is missed except what a base stands for (log_base.h).
  *
+ * Clients get new events round-robin, FOLLOW_SLICE clients in a millisecond. So a write waits for one slice instead of the whole
+ * fan-out, and the events of several writes share a packet. This changes only when events are sent: a client gets its turn at
+ * once before any reply, before its link is closed, before the history is cleared, and if more than FOLLOW_DEFERRED_MAX bytes
+ * would wait. That limit slows down writers that outrun the fan-out, and FOLLOW_AHEAD_MAX has room for it.
+ * A slice must take well under its millisecond. Otherwise the slices run back to back, and writes wait for the processor.
+ *
  * A follow of changes with a prefix is parked while it is up to date: it waits in an index of prefixes, and its number is not
  * advanced. The first change that may concern it wakes it. So a write costs nothing for the watchers of other keys.
  *
@@ -87,53 +93,105 @@ static void wake(struct hosted *hosted, const struct blob *change)
 		if (follow->next < history->next)
 			pass_event(follow, history_at(history, history->next - 1));
 		follow->next = history->next;
+		follow->pumped = hosted->fanout.settled;
 		follow->is_parked = false;
 	}
 }
 
+/* ---- turns ---- */
+
+static void follow_pump(struct served *served, struct outbox *out);
+
+static bool is_deferred(const struct follow *follow)
+{
+	return !follow->is_parked && follow->pumped < follow->served->hosted->fanout.settled;
+}
+
+/* Returns the follow that has waited longest for its turn, or NULL. */
+static struct follow *first_deferred(const struct hosted *hosted)
+{
+	struct follow *first = list_is_empty(&hosted->follows) ? NULL : follow_of(hosted->follows.next);
+
+	return first && is_deferred(first) ? first : NULL;
+}
+
+static void limit_deferred(struct hosted *hosted, uint64_t bytes_max, struct outbox *out)
+{
+	const struct follow *follow;
+
+	while ((follow = first_deferred(hosted)) != NULL && hosted->fanout.added - follow->pumped > bytes_max)
+		follow_pump(follow->served, out);
+}
+
+static void pump_slice(struct hosted *hosted, msec now, struct outbox *out)
+{
+	struct fanout *fanout = &hosted->fanout;
+	const struct follow *follow;
+
+	if (fanout->slice_at != now)
+		fanout->slice_clients = 0;
+	fanout->slice_at = now;
+	for (; fanout->slice_clients < FOLLOW_SLICE && (follow = first_deferred(hosted)) != NULL; fanout->slice_clients++)
+		follow_pump(follow->served, out);
+}
+
+void follow_flush(struct served *served, struct outbox *out)
+{
+	for (size_t i = 0; i < served->follow_count; i++)
+		if (is_deferred(&served->follow[i]))
+			follow_pump(served, out);
+}
+
+void follow_flush_all(struct hosted *hosted, struct outbox *out)
+{
+	limit_deferred(hosted, 0, out);
+}
+
 /* ---- the history ---- */
 
-static void add(struct hosted *hosted, enum client_event kind, const struct group_fact *fact)
+static void add(struct hosted *hosted, enum client_event kind, const struct group_fact *fact, struct outbox *out)
 {
 	struct history_event event = {.kind = kind, .position = fact->position, .term = fact->term,
 		.bytes = fact->bytes ? blob_keep(fact->bytes) : NULL};
 
+	hosted->fanout.added += history_event_size(&event);
+	limit_deferred(hosted, FOLLOW_DEFERRED_MAX, out);
 	if (kind == EVENT_CHANGE && fact->bytes)
 		wake(hosted, fact->bytes);
 	history_add(&hosted->history, &event);
-	hosted->has_news = true;
 }
 
 /* The state was replaced by another, and nothing up to `floor` was told to anybody. */
-static void begin_anew(struct hosted *hosted, uint64_t floor)
+static void begin_anew(struct hosted *hosted, uint64_t floor, struct outbox *out)
 {
+	follow_flush_all(hosted, out);
 	wake(hosted, NULL);
 	history_clear(&hosted->history, floor);
-	hosted->has_news = true;
+	hosted->fanout.added++;
 	LIST_EACH(node, &hosted->follows) {
 		follow_of(node)->lost = true;
 		follow_of(node)->is_anew = follow_of(node)->is_anew || floor == 0;
 	}
 }
 
-void follow_note(struct hosted *hosted, const struct group_fact *fact)
+void follow_note(struct hosted *hosted, const struct group_fact *fact, struct outbox *out)
 {
 	switch (fact->kind) {
 	case GROUP_APPLIED:
-		add(hosted, EVENT_RECORD, fact);
+		add(hosted, EVENT_RECORD, fact, out);
 		break;
 	case GROUP_CHANGED:
 		if (fact->bytes && bytes_equal(blob_bytes(fact->bytes), STATE_CHANGE_RESET))
-			begin_anew(hosted, fact->position);
+			begin_anew(hosted, fact->position, out);
 		else
-			add(hosted, EVENT_CHANGE, fact);
+			add(hosted, EVENT_CHANGE, fact, out);
 		break;
 	case GROUP_RESTORED:
-		begin_anew(hosted, fact->position);
+		begin_anew(hosted, fact->position, out);
 		break;
 	case GROUP_DISSOLVED:
 	case GROUP_DIVERGED:
-		begin_anew(hosted, 0);
+		begin_anew(hosted, 0, out);
 		hosted->status_changed = true;
 		break;
 	case GROUP_LEADER:
@@ -350,7 +408,7 @@ static void pump_events(struct served *served, struct follow *follow, struct out
 
 	if (follow->next < history->first)
 		follow->lost = true;
-	while (has_room(served) && (follow->lost || follow->next < history->next)) {
+	while (has_room(served) && (follow->lost || follow->next < served->hosted->fanout.settled_next)) {
 		if (follow->lost) {
 			tell_lost(served, follow, out);
 		} else {
@@ -377,16 +435,28 @@ static void pump_status(struct served *served, struct follow *follow, struct out
 	buffer_fini(&status);
 }
 
-void follow_pump(struct served *served, struct outbox *out)
+/* One turn of a client. A follow that runs out of room continues in follow_sent. */
+static void follow_pump(struct served *served, struct outbox *out)
 {
 	for (size_t i = 0; i < served->follow_count; i++) {
 		struct follow *follow = &served->follow[i];
 
+		if (follow->is_parked)
+			continue;
+		follow->pumped = served->hosted->fanout.settled;
+		list_remove(&follow->entry.place);
+		list_append(&served->hosted->follows, &follow->entry.place);
 		if (follow->what == FOLLOW_STATUS)
 			pump_status(served, follow, out);
-		else if (!follow->is_parked)
+		else
 			pump_events(served, follow, out);
 	}
+}
+
+void follow_sent(struct served *served, size_t bytes, struct outbox *out)
+{
+	if (served->link->outstanding + bytes >= FOLLOW_AHEAD_MAX)
+		follow_pump(served, out);
 }
 
 static uint64_t digest_conditions(const struct group *group)
@@ -422,30 +492,21 @@ static bool status_is_due(struct hosted *hosted, msec now)
 
 msec follow_deadline(const struct hosted *hosted)
 {
+	if (first_deferred(hosted))
+		return hosted->fanout.slice_at + 1;
 	return hosted->status_followers > 0 && hosted->status_changed ? hosted->status_after : MSEC_NEVER;
 }
 
-void follow_pump_all(struct hosted *hosted, msec now, struct outbox *out)
+void follow_settle(struct hosted *hosted, msec now, struct outbox *out)
 {
-	bool changed = status_is_due(hosted, now);
-	struct list due;
-
-	/* A follow that only lacks room continues when its link has sent something. */
-	if (!changed && !hosted->has_news)
-		return;
-	hosted->has_news = false;
-	/* Pumping a client may park any of its follows, so hosted->follows cannot be iterated. */
-	list_init(&due);
-	LIST_EACH_SAFE(node, after, &hosted->follows) {
-		follow_of(node)->changed |= changed;
-		list_remove(node);
-		list_append(&due, node);
+	if (status_is_due(hosted, now)) {
+		hosted->fanout.added++;
+		LIST_EACH(node, &hosted->follows)
+			follow_of(node)->changed = true;
 	}
-	while (!list_is_empty(&due)) {
-		struct follow *follow = follow_of(due.next);
-
-		list_remove(&follow->entry.place);
-		list_append(&hosted->follows, &follow->entry.place);
-		follow_pump(follow->served, out);
-	}
+	hosted->fanout.settled = hosted->fanout.added;
+	hosted->fanout.settled_next = hosted->history.next;
+	pump_slice(hosted, now, out);
+	/* The records of a plain log cannot wait, because the next command may drop their origins. */
+	limit_deferred(hosted, log_state_is(group_state(hosted->group)) ? 0 : FOLLOW_DEFERRED_MAX, out);
 }

@@ -1,0 +1,207 @@
+/* fanout_test.c - many watchers of one group: the work of one write is bounded, and no watcher misses a change. */
+#include "shop.h"
+
+#define WATCHERS_MAX 1000
+#define WATCHERS_FEW (FOLLOW_SLICE + 2)
+
+/* The watchers are only links, because the mesh has no room for so many nodes. */
+static struct {
+	struct shop shop;
+	struct groups *groups;
+	struct outbox out;
+	size_t count;
+	uint64_t written;
+	uint64_t received[WATCHERS_MAX]; /* position of the last change */
+} audience;
+
+static void request(size_t watcher, const struct client_request *asked)
+{
+	struct blob *message = client_wire_request(asked);
+
+	assert_int_equal(groups_ops.receive(audience.groups, audience.shop.mesh->now, 2 * watcher + 1, message, &audience.out),
+		OK);
+	blob_drop(message);
+}
+
+static void open_audience(size_t count, const char *prefix)
+{
+	memset(&audience, 0, sizeof audience);
+	audience.shop = shop_closed();
+	audience.groups = audience.shop.mesh->node[MEMBER].groups;
+	audience.count = count;
+	for (size_t n = 0; n < count; n++) {
+		struct link link = {.id = 2 * n + 1};
+
+		groups_ops.linked(audience.groups, audience.shop.mesh->now, &link, &audience.out);
+		served_accept(audience.groups->hosted.slot[0].value, number_table_get(&audience.groups->links, link.id),
+			&(struct handshake){.role = BOND_CLIENT}, &audience.out);
+		request(n,
+			&(struct client_request){.kind = REQUEST_FOLLOW,
+				.ticket = 1,
+				.what = FOLLOW_CHANGES,
+				.bytes = bytes_of_text(prefix)});
+	}
+	outbox_fini(&audience.out);
+	audience.out = (struct outbox){0};
+}
+
+/* Acknowledges all messages, and returns their number. Changes must be in order, and must precede anything else. */
+static size_t deliver(void)
+{
+	struct effect effect;
+	size_t messages = 0;
+
+	while (outbox_next(&audience.out, &effect)) {
+		uint64_t *received = &audience.received[effect.link / 2];
+		struct client_reply reply;
+
+		if (effect.kind == EFFECT_CLOSE)
+			assert_int_equal(*received, audience.written);
+		if (effect.kind != EFFECT_SEND)
+			continue;
+		assert_int_equal(client_wire_decode_reply(blob_bytes(effect.payload), &reply), OK);
+		if (reply.kind == REPLY_EVENT && reply.event == EVENT_CHANGE)
+			assert_int_equal(reply.position, ++*received);
+		else
+			assert_int_equal(*received, audience.written);
+		groups_ops.sent(audience.groups, effect.link, blob_size(effect.payload), &audience.out);
+		blob_drop(effect.payload);
+		messages++;
+	}
+	groups_ops.check(audience.groups);
+	return messages;
+}
+
+static void settle(void)
+{
+	groups_turn(audience.groups, audience.shop.mesh->now, group_id(audience.shop.group), &audience.out);
+}
+
+static void write_key(const char *key)
+{
+	change(&audience.shop, ++audience.written, key);
+	settle();
+}
+
+static size_t next_millisecond(void)
+{
+	groups_ops.tick(audience.groups, ++audience.shop.mesh->now, &audience.out);
+	return deliver();
+}
+
+static void close_audience(void)
+{
+	for (size_t n = 0; n < audience.count; n++)
+		assert_int_equal(audience.received[n], audience.written);
+	outbox_fini(&audience.out);
+	shop_free(&audience.shop);
+}
+
+static void open_with_deferred_change(void)
+{
+	open_audience(WATCHERS_FEW, "");
+	write_key("key");
+	assert_int_equal(deliver(), FOLLOW_SLICE);
+}
+
+static void a_write_waits_for_one_slice_of_1000_watchers(void **state)
+{
+	(void)state;
+	for (int has_prefix = 0; has_prefix < 2; has_prefix++) {
+		open_audience(WATCHERS_MAX, has_prefix ? "k" : "");
+		write_key("key");
+		write_key("key");
+		assert_int_equal(deliver(), FOLLOW_SLICE);
+		for (size_t turns = 0; turns < WATCHERS_MAX; turns += FOLLOW_SLICE)
+			assert_in_range(next_millisecond(), 1, 2 * FOLLOW_SLICE);
+		assert_int_equal(follow_deadline(audience.groups->hosted.slot[0].value), MSEC_NEVER);
+		close_audience();
+	}
+}
+
+static void constant_writes_starve_no_watcher(void **state)
+{
+	(void)state;
+	open_with_deferred_change();
+	for (int i = 0; i < 20; i++) {
+		audience.shop.mesh->now++;
+		write_key("key");
+		deliver();
+		for (size_t n = 0; n < audience.count; n++)
+			assert_true(audience.received[n] + 1 >= audience.written);
+	}
+	next_millisecond();
+	close_audience();
+}
+
+static void a_burst_that_fills_the_history_evicts_no_deferred_change(void **state)
+{
+	(void)state;
+	open_with_deferred_change();
+	for (int i = 0; i < 16; i++) {
+		size_t size = HISTORY_BYTES_MAX / 16 - sizeof(struct history_event);
+		struct blob *command = blob_new(0, size);
+
+		command->end = size;
+		fake_say(audience.shop.group, &(struct group_fact){.kind = GROUP_APPLIED, .position = 2, .bytes = command});
+	}
+	settle();
+	assert_int_equal(deliver(), WATCHERS_FEW - FOLLOW_SLICE);
+	close_audience();
+}
+
+static void deferred_changes_precede_a_reply(void **state)
+{
+	(void)state;
+	open_with_deferred_change();
+	request(WATCHERS_FEW - 1, &(struct client_request){.kind = REQUEST_STATUS, .ticket = 2});
+	assert_int_equal(deliver(), 2);
+	next_millisecond();
+	close_audience();
+}
+
+static void deferred_changes_precede_a_reset(void **state)
+{
+	(void)state;
+	open_with_deferred_change();
+	fake_say(audience.shop.group, &(struct group_fact){.kind = GROUP_RESTORED, .position = 9});
+	settle();
+	assert_int_equal(deliver(), WATCHERS_FEW - FOLLOW_SLICE);
+	assert_int_equal(next_millisecond(), FOLLOW_SLICE);
+	assert_int_equal(next_millisecond(), WATCHERS_FEW - FOLLOW_SLICE);
+	close_audience();
+}
+
+static void deferred_changes_precede_a_redirect(void **state)
+{
+	(void)state;
+	open_with_deferred_change();
+	audience.shop.group->redirects = true;
+	settle();
+	deliver();
+	close_audience();
+}
+
+static void deferred_changes_precede_a_stop(void **state)
+{
+	(void)state;
+	open_with_deferred_change();
+	groups_remove(audience.groups, audience.shop.mesh->now, group_id(audience.shop.group), &audience.out);
+	deliver();
+	close_audience();
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_write_waits_for_one_slice_of_1000_watchers),
+		cmocka_unit_test(constant_writes_starve_no_watcher),
+		cmocka_unit_test(a_burst_that_fills_the_history_evicts_no_deferred_change),
+		cmocka_unit_test(deferred_changes_precede_a_reply),
+		cmocka_unit_test(deferred_changes_precede_a_reset),
+		cmocka_unit_test(deferred_changes_precede_a_redirect),
+		cmocka_unit_test(deferred_changes_precede_a_stop),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

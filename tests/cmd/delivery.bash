@@ -16,9 +16,9 @@ teardown() {
 
 # ---- processes ----
 
-# exits STATUS PID: waits for the child and checks its exit status.
+# exits STATUS PID [SECONDS]: waits for the child and checks its exit status.
 exits() {
-	status_of "$2"
+	status_of "${@:2}"
 	[ "$exit_status" = "$1" ] || { echo "exit status $exit_status, expected $1" >&2; return 1; }
 }
 

@@ -128,7 +128,7 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	for name in b c; do replica map conf $name --data $name; done
 	eventually keys_are 'old1 old2'
 	replica map conf a --data a
-	eventually mosaik-map put conf next value
+	eventually mosaik-map put conf next value || { mosaik-map status conf; false; }
 	eventually status_has 'trouble.*has an archive'
 	mosaik-map dump --archive a/archive-*.snapshot | grep -q lost
 }

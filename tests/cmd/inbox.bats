@@ -449,8 +449,8 @@ hole_then_acknowledged() {
 	background sh -c 'mosaik-consume --from begin -c 10000000 --as g s | cksum' >group
 	group=$pid
 	serve --data d --min-consumers 2
-	exits 0 "$plain"
-	exits 0 "$group"
+	exits 0 "$plain" 100
+	exits 0 "$group" 100
 	is_small
 	is plain "$(seq 10000000 | cksum)"
 	cmp plain group

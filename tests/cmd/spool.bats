@@ -119,7 +119,7 @@ starts_on_full_disk() {
 	local producer group=0
 	small_disk 1m
 	seq 3 | store --keep all
-	ready mosaik-produce --data d --keep all --linger inf s </dev/null 2>producer.err
+	ready mosaik-produce --data d --keep all --linger inf -W inf s </dev/null 2>producer.err
 	producer=$pid
 	fill_disk
 	is_answered() { [ -s out ] || grep -q 10509 consumer.err; }

@@ -68,7 +68,7 @@ interrupt() {
 	kill -CONT "${others[@]}"
 	is_complete() { [ "$(mosaik-vec len s)" = 20001 ]; }
 	eventually is_complete
-	mosaik-vec ls s | tail -n +2 | cmp - values
+	mosaik-vec ls s -W "$(scaled 60)" | tail -n +2 | cmp - values
 }
 
 @test "a propose that cannot print its indexes reports where it stopped" {

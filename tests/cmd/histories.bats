@@ -121,14 +121,22 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	replica map conf a --data a
 	has_lost() { [ "$(mosaik-map get conf lost -L)" = value ]; }
 	eventually has_lost
+	run --separate-stderr mosaik-map status conf -L -o term
+	term=$output
 	crash a
 
 	rm -r c
 	mv copy c
-	for name in b c; do replica map conf $name --data $name; done
+	# Until b and c have entries of a later term, a could win an election, and they would archive their copies instead.
+	for _ in $(seq "$term"); do
+		for name in b c; do replica map conf $name --data $name; done
+		eventually keys_are 'old1 old2'
+		[ "$(mosaik-map status conf -L -o term)" -le "$term" ] || break
+		crash b c
+	done
 	eventually keys_are 'old1 old2'
 	replica map conf a --data a
-	eventually mosaik-map put conf next value || { mosaik-map status conf; false; }
+	eventually mosaik-map put conf next value
 	eventually status_has 'trouble.*has an archive'
 	mosaik-map dump --archive a/archive-*.snapshot | grep -q lost
 }

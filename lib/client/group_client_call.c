@@ -3,6 +3,8 @@
  */
 #include "client/group_client_internal.h"
 
+#define SMALL_WRITE_MAX 1024 /* bytes */
+
 static struct group_call *first_in(const struct group_client *client, enum group_call_state state)
 {
 	return list_is_empty(&client->calls[state]) ? NULL : LIST_OF(client->calls[state].next, struct group_call, place);
@@ -37,6 +39,13 @@ static void abandon(struct group_client *client, struct group_call *call)
 	enter(client, call, CALL_DONE);
 }
 
+/* Small writes cannot be sealed before the entry in flight has its results. Sent together, they wake the member only once. */
+static bool joins_next_batch(const struct group_client *client, const struct client_request *request)
+{
+	return request->bytes.size <= SMALL_WRITE_MAX && group_client_session_takes(client, request) &&
+		write_session_is_busy(&client->session);
+}
+
 /* The link may have ended before its CLIENT_DOWN is read. A write that entered it would count as unknown for no reason. */
 static void send_waiting(struct group_client *client, msec now)
 {
@@ -44,7 +53,7 @@ static void send_waiting(struct group_client *client, msec now)
 
 	if (client->state != MEMBER_CONNECTED || client_link(client->link) == 0 || first_in(client, CALL_REFUSED))
 		return;
-	while ((call = first_in(client, CALL_WAITING)) != NULL) {
+	while ((call = first_in(client, CALL_WAITING)) != NULL && !joins_next_batch(client, &call->request)) {
 		call->ticket = group_client_send(client, now, &call->request);
 		if (call->ticket == 0)
 			return;

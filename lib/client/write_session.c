@@ -162,6 +162,11 @@ static bool takes(const struct session_entry *entry, const struct client_request
 	return entry->fill == FILL_OPEN && entry->commands.size + request->bytes.size <= GROUP_COMMAND_MAX;
 }
 
+bool write_session_is_busy(const struct write_session *session)
+{
+	return !list_is_empty(&session->entries) && entry_at(session->entries.next)->is_sealed;
+}
+
 bool write_session_add(struct write_session *session, const struct client_request *request)
 {
 	struct session_entry *entry = list_is_empty(&session->entries) ? NULL : entry_at(session->entries.prev);

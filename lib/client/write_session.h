@@ -46,6 +46,7 @@ void write_session_attach(struct write_session *session, struct client *link);
 
 /* Sends a PROPOSE, which is copied. Tickets must increase. Returns false if there is no room, or the session has failed. */
 bool write_session_add(struct write_session *session, const struct client_request *request);
+bool write_session_is_busy(const struct write_session *session); /* a sealed entry awaits its results */
 /* Seals and resends what it can. Call it before waiting if is_due is set, and after CLIENT_ROOM. */
 void write_session_flush(struct write_session *session);
 void write_session_abandon(struct write_session *session);

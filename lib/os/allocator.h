@@ -5,11 +5,21 @@
 #define OS_ALLOCATOR_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "base/time.h"
 
 void allocator_tune(void); /* keeps freed pages for reuse; call it once, before any thread starts */
-void allocator_trim(void); /* returns free pages to the kernel */
+
+/* Returns free pages to the kernel, in steps of a few milliseconds. Zero-initialise it. */
+struct allocator_trim {
+	size_t remaining; /* bytes that may still be taken from the allocator; 0: no trim is in progress */
+	void **blocks;    /* those taken, each of which starts with a pointer to the next */
+};
+
+void allocator_trim_begin(struct allocator_trim *trim); /* does nothing during a trim */
+bool allocator_trim_step(struct allocator_trim *trim);  /* returns whether another step is needed */
+void allocator_trim_fini(struct allocator_trim *trim);
 
 /* Finds the end of a burst of work, which may have left much free memory. Zero-initialise it. */
 struct allocator_load {

@@ -275,13 +275,13 @@ static void give_back(struct runtime *runtime, msec now)
 	uint64_t handshakes = links_handshakes(runtime->links);
 
 	if (allocator_should_trim(&runtime->load, allocator_cpu_time()))
-		allocator_trim();
+		allocator_trim_begin(&runtime->trim);
 	if (now < runtime->give_back_due)
 		return;
 	runtime->give_back_due = now + GIVE_BACK;
 	/* Compared with the count before the last: connections opened late in the last interval have closed in this one. */
 	if (handshakes != runtime->handshakes[1])
-		allocator_trim();
+		allocator_trim_begin(&runtime->trim);
 	runtime->handshakes[1] = runtime->handshakes[0];
 	runtime->handshakes[0] = handshakes;
 }
@@ -459,7 +459,7 @@ static void on_turn(uv_prepare_t *prepare)
 			break;
 		moved = take_round(runtime, now);
 	}
-	runtime->again = runtime->again || moved;
+	runtime->again = allocator_trim_step(&runtime->trim) || runtime->again || moved;
 	if (runtime->leaving)
 		leave_step(runtime, now);
 	arm(runtime, now);
@@ -661,6 +661,7 @@ void runtime_close(struct runtime *runtime)
 	if (runtime->links && !runtime->shut)
 		links_shut(runtime->links);
 	uv_prepare_stop(&runtime->prepare);
+	allocator_trim_fini(&runtime->trim);
 	while (runtime->links && !links_closed(runtime->links))
 		uv_run(&runtime->loop, UV_RUN_ONCE);
 	links_free(runtime->links);

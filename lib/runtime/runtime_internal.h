@@ -86,6 +86,7 @@ struct runtime {
 	msec tickets_due;
 	msec give_back_due;
 	struct allocator_load load;
+	struct allocator_trim trim;
 	uint64_t handshakes[2];                         /* counts at the last two calls of give_back */
 	msec leave_by;
 	unsigned signals;

@@ -540,15 +540,13 @@ static void forget(void *frozen, uint64_t cursor)
 		tree_forget_before(&self->tree, cursor);
 }
 
-static void clear(void *self)
+static void empty_with(struct collection *collection, void (*empty_tree)(struct tree *tree))
 {
-	struct collection *collection = self;
-
-	tree_fini(&collection->tree);
-	tree_fini(&collection->order);
-	tree_fini(&collection->holds);
-	tree_fini(&collection->due);
-	tree_fini(&collection->by_due);
+	empty_tree(&collection->tree);
+	empty_tree(&collection->order);
+	empty_tree(&collection->holds);
+	empty_tree(&collection->due);
+	empty_tree(&collection->by_due);
 	collection->age = 0;
 	staging_discard(collection);
 	collection->serial = 0;
@@ -556,10 +554,15 @@ static void clear(void *self)
 	hold_idle(collection);
 }
 
+static void clear(void *self)
+{
+	empty_with(self, tree_clear);
+}
+
 static void free_collection(void *self)
 {
 	if (self != NULL)
-		clear(self);
+		empty_with(self, tree_fini);
 	memory_free(self);
 }
 

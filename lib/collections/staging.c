@@ -116,6 +116,26 @@ void staging_discard(struct collection *self)
 	self->staging = NULL;
 }
 
+/* Freeing a large content at once would block the replica, so the visible tree frees it in steps. */
+static void empty_hidden(struct collection *self)
+{
+	struct collection *hidden = self->staging->hidden.self;
+
+	tree_discard(&hidden->tree, &self->tree);
+	tree_discard(&hidden->order, &self->tree);
+	tree_discard(&hidden->holds, &self->tree);
+	tree_discard(&hidden->due, &self->tree);
+	tree_discard(&hidden->by_due, &self->tree);
+	self->staging->hidden.ops->clear(hidden);
+}
+
+static void close_staging(struct collection *self)
+{
+	if (self->staging != NULL)
+		empty_hidden(self);
+	staging_discard(self);
+}
+
 /* Returns the staging area if it belongs to this restore, and otherwise NULL. */
 static struct staging *staging_of(const struct collection *self, const struct id *id)
 {
@@ -242,7 +262,7 @@ static void replace_content(struct collection *self)
 	old.shape = hidden->shape;
 	old.staging = NULL;
 	*hidden = old;
-	staging->hidden.ops->clear(hidden);
+	empty_hidden(self);
 	staging->is_committed = true;
 	staging->expires_at = 0;
 }
@@ -259,7 +279,7 @@ static void begin(struct call *call)
 		return;
 	running = running_jobs(self);
 	if (running == 0 && staging_of(self, &id) == NULL) {
-		staging_discard(self);
+		close_staging(self);
 		self->staging = staging_new(self, &id, bytes_of(NULL, 0));
 	}
 	call_outcome(call, running == 0 ? OUTCOME_DONE : OUTCOME_MISMATCH, running);
@@ -286,7 +306,7 @@ static void part(struct call *call)
 	else
 		outcome = add_part(call->self, bytes);
 	if (outcome == OUTCOME_TYPE || outcome == OUTCOME_FULL)
-		staging_discard(call->self); /* some items of the part were added */
+		close_staging(call->self); /* some items of the part were added */
 	call_outcome(call, outcome, outcome == OUTCOME_FULL ? call->self->shape.capacity : 0);
 }
 
@@ -318,7 +338,7 @@ static void commit(struct call *call)
 	result = judge_commit(call->self, &digest);
 	call_answer(call, &result);
 	if (result.outcome != OUTCOME_DONE) {
-		staging_discard(call->self); /* so that a delayed copy of this command cannot succeed after the refusal */
+		close_staging(call->self); /* so that a delayed copy of this command cannot succeed after the refusal */
 		return;
 	}
 	replace_content(call->self);
@@ -334,7 +354,7 @@ static void end(struct call *call)
 	if (cbor_end(&call->in) != OK)
 		return;
 	if (is_current)
-		staging_discard(call->self);
+		close_staging(call->self);
 	call_outcome(call, is_current ? OUTCOME_DONE : OUTCOME_NOTHING, 0);
 }
 

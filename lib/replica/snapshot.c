@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "wire/cbor.h"
 
 #include <string.h>
@@ -294,20 +295,32 @@ static enum error restore_items(struct restore *restore, struct bytes *rest)
 	return OK;
 }
 
-enum error restore_chunk(struct restore *restore, struct bytes chunk)
+/* Moves bytes of the item that began in an earlier chunk from *chunk to the carry, and restores it if it is complete. */
+static enum error continue_item(struct restore *restore, struct bytes *chunk)
 {
-	struct bytes rest = chunk;
+	size_t length, head = cbor_bytes_head_read(buffer_bytes(&restore->carry), &length);
+	size_t size = head == 0 ? 1 : u64_min(head + length - restore->carry.size, chunk->size);
+	struct bytes rest;
 	enum error error;
 
-	if (restore->carry.size == 0) {
-		error = restore_items(restore, &rest);
-		buffer_append(&restore->carry, rest);
-		return error;
-	}
-	buffer_append(&restore->carry, chunk);
+	buffer_append(&restore->carry, bytes_of(chunk->data, size));
+	*chunk = bytes_of(chunk->data + size, chunk->size - size);
 	rest = buffer_bytes(&restore->carry);
 	error = restore_items(restore, &rest);
-	buffer_drop_front(&restore->carry, restore->carry.size - rest.size);
+	if (rest.size == 0)
+		buffer_clear(&restore->carry);
+	return error;
+}
+
+enum error restore_chunk(struct restore *restore, struct bytes chunk)
+{
+	enum error error = OK;
+
+	while (error == OK && restore->carry.size > 0 && chunk.size > 0)
+		error = continue_item(restore, &chunk);
+	if (error == OK)
+		error = restore_items(restore, &chunk);
+	buffer_append(&restore->carry, chunk);
 	return error;
 }
 

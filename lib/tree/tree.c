@@ -364,6 +364,26 @@ static struct tree_node *insert(struct tree_node **place, uint64_t rank, struct 
 	return NULL;
 }
 
+/* Appends if no node has to be copied or split, as for most entries of a snapshot or an ordered load. */
+static bool append_in_place(struct tree_node *root, struct tree_entry *entry)
+{
+	struct tree_node *leaf = root;
+
+	while (leaf->references == 1 && leaf->height > 0)
+		leaf = tree_branch_of(leaf)->child[leaf->used - 1];
+	if (leaf->references > 1 || leaf->used == TREE_FANOUT)
+		return false;
+	for (struct tree_node *node = root; node != leaf; node = tree_branch_of(node)->child[node->used - 1]) {
+		tree_branch_of(node)->count[node->used - 1]++;
+		node->count++;
+		node->summed = false;
+	}
+	set_entry(leaf, leaf->used++, entry);
+	set_head(leaf, leaf->used - 1u);
+	recount(leaf);
+	return true;
+}
+
 static void insert_entry(struct tree *tree, uint64_t rank, struct tree_entry *entry)
 {
 	struct tree_node *right, *root;
@@ -371,6 +391,8 @@ static void insert_entry(struct tree *tree, uint64_t rank, struct tree_entry *en
 	if (tree->root == NULL)
 		tree->root = node_new(0);
 	tree_digest_note(tree, rank, NULL, entry);
+	if (rank == tree->root->count && append_in_place(tree->root, entry))
+		return;
 	right = insert(&tree->root, rank, entry);
 	if (right == NULL)
 		return;
@@ -571,6 +593,22 @@ void tree_clear(struct tree *tree)
 	tree_sweep(pool, 1);
 	if (pool->retired_count == 0 && pool->trees == 1)
 		tree_fini(tree);
+}
+
+void tree_discard(struct tree *tree, struct tree *sweeper)
+{
+	struct tree_pool *pool = tree->pool;
+
+	if (pool != NULL) {
+		ASSERT(pool != sweeper->pool);
+		if (sweeper->pool == NULL)
+			sweeper->pool = tree_pool_new();
+		retire(sweeper->pool, tree->root);
+		tree->root = NULL;
+		while (pool->retired_count > 0)
+			retire(sweeper->pool, pool->retired[--pool->retired_count]);
+	}
+	tree_fini(tree);
 }
 
 struct tree tree_snapshot(const struct tree *tree)

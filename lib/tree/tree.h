@@ -53,6 +53,8 @@ void tree_entry_drop(struct tree_entry *entry);                    /* NULL is fi
 /* Leaves it empty and valid. The last of a tree and its snapshots takes O(n); the others leave that to tree_defragment. */
 void tree_fini(struct tree *tree);
 void tree_clear(struct tree *tree);                                /* O(1); tree_defragment or tree_fini frees the entries */
+/* Like tree_fini, but leaves the entries to tree_defragment or tree_fini of another tree. Neither may be a snapshot. */
+void tree_discard(struct tree *tree, struct tree *sweeper);
 struct tree tree_snapshot(const struct tree *tree);                /* O(1); released by tree_fini */
 uint64_t tree_count(const struct tree *tree);                      /* O(1) */
 /*

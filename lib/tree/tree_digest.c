@@ -65,9 +65,21 @@ static void hash_entries(const struct tree_entry *const *entry, size_t count, st
 
 static void add_entry(struct tree_node *restrict node, const struct tree_hash *restrict hash)
 {
-	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++) {
+	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
 		node->sum[lane] = multiply_add(node->sum[lane], bases[lane], hash->lane[lane]);
-		node->power[lane] = multiply_add(node->power[lane], bases[lane], 0);
+}
+
+/* Raises the power of a leaf from 1 to R^n, by squaring. */
+static void raise_power(struct tree_node *node)
+{
+	_Static_assert((TREE_FANOUT & (TREE_FANOUT - 1)) == 0, "the fan-out is the highest bit of a count");
+	for (unsigned bit = TREE_FANOUT; bit > 0; bit /= 2) {
+		for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
+			node->power[lane] = multiply_add(node->power[lane], node->power[lane], 0);
+		if (!(node->used & bit))
+			continue;
+		for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
+			node->power[lane] = multiply_add(node->power[lane], bases[lane], 0);
 	}
 }
 
@@ -173,6 +185,7 @@ static void add_entries(struct tree_leaf *leaf)
 		hash_entries(entry, count, missing);
 	for (size_t i = 0; i < leaf->head.used; i++)
 		add_entry(&leaf->head, &hash[i]);
+	raise_power(&leaf->head);
 }
 
 /* Requests the cache or the entries of a leaf that has to be summed, so that the loads overlap. */

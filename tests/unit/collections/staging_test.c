@@ -435,9 +435,39 @@ static void the_client_reports_an_unknown_outcome_only_after_a_lost_commit(void 
 	}
 }
 
+static void a_large_content_that_is_replaced_is_freed_in_steps(void **state)
+{
+	(void)state;
+	for (int by_snapshot = 0; by_snapshot < 2; by_snapshot++) {
+		struct scene *scene = open_maps();
+		struct replicas *r = &scene->target;
+		unsigned steps = 0;
+
+		upload(scene, 100);
+		for (uint32_t key = 0; key < 100000; key++) {
+			map_put(&r->command, bytes_of(&key, sizeof key), T("old"));
+			r->state.ops->apply(r->state.self, &(struct state_moment){0}, buffer_bytes(&r->command), &r->answer,
+				NULL);
+			buffer_clear(&r->command);
+		}
+		if (by_snapshot) {
+			assert_int_equal(replicas_restore(&r->state, save(scene)), OK);
+		} else {
+			assert_int_equal(commit(scene), OUTCOME_DONE);
+			assert_int_equal(RUN(r, staging_end, &scene->upload), OUTCOME_DONE);
+		}
+		while (r->state.ops->defragment(r->state.self))
+			assert_true(++steps < 100);
+		assert_true(steps > 1);
+		assert_same_hash(&r->state, &scene->source.state);
+		close_scene(scene);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_large_content_that_is_replaced_is_freed_in_steps),
 		cmocka_unit_test(the_content_changes_only_at_the_commit_and_leaves_no_trace),
 		cmocka_unit_test(repeated_commands_have_no_second_effect),
 		cmocka_unit_test(a_later_restore_supersedes_an_earlier_one),

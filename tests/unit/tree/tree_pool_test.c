@@ -253,9 +253,30 @@ static void a_cleared_tree_and_its_snapshot_are_freed_in_steps(void **state)
 	}
 }
 
+static void another_tree_frees_a_discarded_tree_and_spares_its_snapshot(void **state)
+{
+	struct tree tree = filled(5), snapshot = tree_snapshot(&tree), sweeper = {0};
+	uint64_t before = tree.pool->used;
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i += 2)
+		put(&tree, i, 6);
+	put(&sweeper, 1, 5);
+	tree_discard(&tree, &sweeper);
+	assert_int_equal(tree_count(&tree), 0);
+	assert_true(snapshot.pool->used > before + before / 2);
+	assert_true(defragment(&sweeper) > 1);
+	assert_int_equal(snapshot.pool->used, before);
+	assert_int_equal(tree_count(&sweeper), 1);
+	tree_check(&snapshot);
+	tree_fini(&snapshot);
+	tree_fini(&sweeper);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(another_tree_frees_a_discarded_tree_and_spares_its_snapshot),
 		cmocka_unit_test(a_cleared_tree_and_its_snapshot_are_freed_in_steps),
 		cmocka_unit_test(scattered_writes_during_a_snapshot_leave_no_gaps),
 		cmocka_unit_test(scattered_removals_free_their_memory),

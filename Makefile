@@ -223,7 +223,8 @@ SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-fr
 # GCC's shared UBSan library ignores log_path when ASan is loaded too. Static libraries also let tests use LD_PRELOAD.
 SANLIBS := $(if $(SAN),$(if $(IS_CLANG),,-static-libasan -static-libubsan -static-libtsan))
 # UBSan adds 250,000 relocations to a program. Fixed addresses shorten each start, and gold halves the time of each link.
-SANLINK := $(if $(SANLIBS),$(if $(findstring undefined,$(SAN)),-no-pie $(if $(call missing_tools,ld.gold),,-fuse-ld=gold)))
+GOLD := $(if $(call missing_tools,ld.gold),,-fuse-ld=gold)
+SANLINK := $(if $(SANLIBS),$(if $(findstring undefined,$(SAN)),-no-pie $(GOLD)))
 override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
 export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
@@ -332,6 +333,7 @@ $(LINKS:%=$B/%): $B/bin/mosaik-map
 $B/bin/mosaik-tdx: PROGRAM_LDLIBS := $(LDLIBS)
 
 $(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
+$(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
 $(UNIT): %: %.o $B/libsim.a $(COMMON) $(LIB)
 	$(LINK) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)

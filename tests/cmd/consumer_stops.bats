@@ -28,7 +28,7 @@ drain() {
 }
 
 rest() { jq -r 'select(.data != "sentinel") | .data' rest.json; }
-marked() { jq -r 'select(.again) | .data' rest.json; }
+marked() { grep -F again rest.json | jq -r 'select(.again) | .data'; } # jq takes seconds for a large file
 
 # stop PID: sends SIGTERM and expects the matching status.
 stop() {

@@ -7,12 +7,12 @@ load tickets
 @test "renewals cause no election and no gap in a watch, and an expiry ends the watch" {
 	three_members
 	term=$(field term)
-	issue watcher issuer --expires "$(scaled 4)s"
+	issue watcher issuer --expires "$(scaled 10)s"
 	ready mosaik-map watch prices -j -i watcher.key --ticket watcher.jwt --require-ticket "$rule" >events 2>watch.err
 	watcher=$pid
 	start_writer
-	for _ in 1 2 3; do
-		for name in a b c watcher; do issue "$name" issuer --expires "$(scaled 5)s"; done
+	for _ in {1..6}; do
+		for name in a b c watcher; do issue "$name" issuer --expires "$(scaled 10)s"; done
 		eventually is_after $(($(date +%s) + $(scaled 2)))
 	done
 	for name in a b c watcher; do issue "$name"; done

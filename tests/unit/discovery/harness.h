@@ -48,6 +48,7 @@ struct member {
 	size_t largest_sent;
 	unsigned ticks;            /* at ticked_at */
 	msec ticked_at;
+	msec due;                  /* cache for member_due; 0: unknown */
 };
 
 struct wire {
@@ -391,6 +392,7 @@ static inline void member_settle(struct world *world, size_t index)
 	struct member *member = &world->member[index];
 	struct effect effect;
 
+	member->due = 0;
 	while (settle_announce(world, member) || settle_exchange(world, member))
 		;
 	settle_catalog(world, member);
@@ -466,6 +468,7 @@ static inline void deliver(struct world *world, const struct happening *happenin
 
 	if (!member->is_alive || (wire->is_cut && happening->kind != HAPPENS_UNLINKED))
 		return;
+	member->due = 0;
 	member->out.protocol = wire->protocol;
 	if (happening->kind == HAPPENS_LINKED) {
 		deliver_linked(world, happening);
@@ -509,19 +512,33 @@ static inline void member_tick(struct world *world, size_t index)
 	member_settle(world, index);
 }
 
-static inline msec world_next(const struct world *world)
+static inline msec member_due(struct member *member)
+{
+	if (member->due == 0)
+		member->due = member_deadline(member);
+	return member->due;
+}
+
+/* Tests change members directly between runs. */
+static inline void world_forget_deadlines(struct world *world)
+{
+	for (size_t i = 0; i < world->count; i++)
+		world->member[i].due = 0;
+}
+
+static inline msec world_next(struct world *world)
 {
 	msec next = list_is_empty(&world->happenings) ? MSEC_NEVER
 		: LIST_OF(world->happenings.next, struct happening, node)->at;
 
 	for (size_t i = 0; i < world->count; i++)
 		if (world->member[i].is_alive)
-			next = msec_min(next, member_deadline(&world->member[i]));
+			next = msec_min(next, member_due(&world->member[i]));
 	return next;
 }
 
 /* Everything up to the next instant at which something happens, or `until`. */
-static inline void world_step(struct world *world, msec until)
+static inline void world_advance(struct world *world, msec until)
 {
 	msec next = world_next(world);
 
@@ -541,16 +558,23 @@ static inline void world_step(struct world *world, msec until)
 		memory_free(happening);
 	}
 	for (size_t i = 0; i < world->count; i++)
-		if (world->member[i].is_alive && member_deadline(&world->member[i]) <= world->now)
+		if (world->member[i].is_alive && member_due(&world->member[i]) <= world->now)
 			member_tick(world, i);
+}
+
+static inline void world_step(struct world *world, msec until)
+{
+	world_forget_deadlines(world);
+	world_advance(world, until);
 }
 
 static inline void world_run(struct world *world, msec span)
 {
 	msec until = world->now + span;
 
+	world_forget_deadlines(world);
 	while (world->now < until)
-		world_step(world, until);
+		world_advance(world, until);
 }
 
 /* --- verbs and questions of tests --- */

@@ -6,14 +6,20 @@
 #include <malloc.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "os/file.h"
+
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
 #define WORK_MIN 50  /* msec of CPU time between two trims */
-#define BLOCK_SIZE ((size_t)512 << 10) /* bytes; less than M_MMAP_THRESHOLD */
-#define STEP_BLOCKS 32
+
+/* In bytes. */
+#define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
+#define BLOCK_MIN ((size_t)32 << 10)
+#define STEP_SIZE ((size_t)32 << 20)
 
 /* 64 KiB blobs come and go at a high rate. By default, glibc would return their pages and fault them in again. */
 void allocator_tune(void)
@@ -26,46 +32,72 @@ void allocator_tune(void)
 #endif
 }
 
+#ifdef __GLIBC__
+/* Returns the bytes of resident anonymous memory, or 0 if they are unknown. */
+static size_t resident_size(void)
+{
+	struct buffer status = {0};
+	const char *field = NULL;
+	size_t size;
+
+	if (file_read_path("/proc/self/status", 65536, &status) == 0) {
+		buffer_append(&status, bytes_of("", 1));
+		field = strstr((const char *)status.data, "RssAnon:");
+	}
+	size = field ? strtoul(field + strlen("RssAnon:"), NULL, 10) * 1024 : 0;
+	buffer_fini(&status);
+	return size;
+}
+#endif
+
 void allocator_trim_begin(struct allocator_trim *trim)
 {
 	if (trim->remaining > 0)
 		return;
 #ifdef __GLIBC__
-	trim->remaining = mallinfo2().fordblks;
+	const struct mallinfo2 heap = mallinfo2();
+
+	trim->remaining = heap.fordblks;
+	trim->block_size = heap.fordblks > STEP_SIZE && resident_size() > heap.uordblks + STEP_SIZE ? BLOCK_MAX : 0;
 #endif
 }
 
 /* Allocates a block and releases its pages. Returns false if the heap had no free block of that size. */
 static bool release_block(struct allocator_trim *trim)
 {
-	const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	const size_t page = (size_t)sysconf(_SC_PAGESIZE), size = trim->block_size;
 	const void *heap_end = sbrk(0);
-	char *block = malloc(BLOCK_SIZE);
+	char *block = size > page && size < trim->remaining ? malloc(size) : NULL;
 
 	if (!block)
 		return false;
-	(void)madvise(block + page - (uintptr_t)block % page, BLOCK_SIZE - page, MADV_DONTNEED);
-	*(void **)block = trim->blocks;
+	(void)madvise(block + page - (uintptr_t)block % page, size - page, MADV_DONTNEED);
+	*(void **)block = (void *)trim->blocks;
 	trim->blocks = (void **)block;
-	trim->remaining -= BLOCK_SIZE;
+	trim->remaining -= size;
 	return sbrk(0) == heap_end;
 }
 
 /*
  * malloc_trim takes about 0.3 s for each resident GiB, and holds the allocator's lock, so another thread would not help. The
- * large free areas are therefore released first, and stay allocated until the last step so that each is visited once.
+ * free areas are therefore released first, from large to small. They stay allocated until the end, so that each is visited once.
  */
-bool allocator_trim_step(struct allocator_trim *trim)
+bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *load)
 {
+	const size_t before = trim->remaining;
+
 	if (trim->remaining == 0)
 		return false;
-	for (size_t count = 1; trim->remaining > STEP_BLOCKS * BLOCK_SIZE && release_block(trim); count++)
-		if (count == STEP_BLOCKS)
-			return true;
+	while (trim->block_size >= BLOCK_MIN && before - trim->remaining < STEP_SIZE)
+		if (!release_block(trim))
+			trim->block_size /= 2;
+	if (trim->remaining < before)
+		return true;
 	allocator_trim_fini(trim);
 #ifdef __GLIBC__
 	malloc_trim(0);
 #endif
+	load->trimmed = allocator_cpu_time();
 	return false;
 }
 

@@ -11,16 +11,6 @@
 
 void allocator_tune(void); /* keeps freed pages for reuse; call it once, before any thread starts */
 
-/* Returns free pages to the kernel, in steps of a few milliseconds. Zero-initialise it. */
-struct allocator_trim {
-	size_t remaining; /* bytes that may still be taken from the allocator; 0: no trim is in progress */
-	void **blocks;    /* those taken, each of which starts with a pointer to the next */
-};
-
-void allocator_trim_begin(struct allocator_trim *trim); /* does nothing during a trim */
-bool allocator_trim_step(struct allocator_trim *trim);  /* returns whether another step is needed */
-void allocator_trim_fini(struct allocator_trim *trim);
-
 /* Finds the end of a burst of work, which may have left much free memory. Zero-initialise it. */
 struct allocator_load {
 	msec seen;    /* CPU time at the last call */
@@ -30,5 +20,17 @@ struct allocator_load {
 msec allocator_cpu_time(void); /* of this process */
 /* Call it about once a second. Returns true, once, when the process has become idle after work. */
 bool allocator_should_trim(struct allocator_load *load, msec cpu_time);
+
+/* Returns free pages to the kernel in steps. Zero-initialise it. */
+struct allocator_trim {
+	size_t remaining;  /* bytes that may still be taken from the allocator; 0: no trim is in progress */
+	size_t block_size; /* bytes of the next block to take */
+	void **blocks;     /* those taken, each of which starts with a pointer to the next */
+};
+
+void allocator_trim_begin(struct allocator_trim *trim); /* does nothing during a trim */
+/* Returns whether another step is needed. The last step updates `load`, so that a trim does not cause the next one. */
+bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *load);
+void allocator_trim_fini(struct allocator_trim *trim);
 
 #endif

@@ -459,7 +459,7 @@ static void on_turn(uv_prepare_t *prepare)
 			break;
 		moved = take_round(runtime, now);
 	}
-	runtime->again = allocator_trim_step(&runtime->trim) || runtime->again || moved;
+	runtime->again = allocator_trim_step(&runtime->trim, &runtime->load) || runtime->again || moved;
 	if (runtime->leaving)
 		leave_step(runtime, now);
 	arm(runtime, now);

@@ -86,6 +86,7 @@ static size_t count_resident(uint8_t *const *block)
 static void each_step_of_a_trim_releases_a_part_of_the_free_memory(void **state)
 {
 	struct allocator_trim trim = {0};
+	struct allocator_load load = {0};
 	uint8_t *block[LARGE_BLOCKS + 1]; /* the last one keeps the heap from shrinking */
 	size_t resident = LARGE_BLOCKS;
 	bool has_more;
@@ -101,10 +102,10 @@ static void each_step_of_a_trim_releases_a_part_of_the_free_memory(void **state)
 	while (has_more) {
 		size_t before = resident;
 
-		has_more = allocator_trim_step(&trim);
+		has_more = allocator_trim_step(&trim, &load);
 		resident = count_resident(block);
 		assert_true(resident + LARGE_BLOCKS / 2 > before);
-		assert_true(has_more || resident <= 1);
+		assert_true(has_more || (resident <= 1 && load.trimmed > 0));
 	}
 	assert_null(trim.blocks);
 	assert_int_equal(block[LARGE_BLOCKS][0], 1);

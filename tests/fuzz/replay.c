@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 
 #define INPUT_MAX (16u * 1024 * 1024)
+#define PREFIX_MAX 48 /* bytes */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -46,12 +47,26 @@ static uint8_t *read_file(const char *path, size_t *size)
 
 static unsigned run(const char *path);
 
+/* A read beyond the end shows only if the input ends inside that field, so each input also runs truncated. */
+static void run_prefixes(const char *path, const uint8_t *data, size_t size)
+{
+	for (size_t length = 1; length < size && length <= PREFIX_MAX; length++) {
+		uint8_t *prefix = malloc(length);
+
+		if (prefix == NULL)
+			die(path);
+		LLVMFuzzerTestOneInput(memcpy(prefix, data, length), length);
+		free(prefix);
+	}
+}
+
 static unsigned run_file(const char *path)
 {
 	size_t size;
 	uint8_t *data = read_file(path, &size);
 
 	LLVMFuzzerTestOneInput(data, size);
+	run_prefixes(path, data, size);
 	free(data);
 	return 1;
 }

@@ -15,6 +15,7 @@
 
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
 #define WORK_MIN 50  /* msec of CPU time between two trims */
+#define STEP_FREES 512 /* blocks */
 
 /* In bytes. */
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
@@ -56,9 +57,10 @@ void allocator_trim_begin(struct allocator_trim *trim)
 		return;
 #ifdef __GLIBC__
 	const struct mallinfo2 heap = mallinfo2();
+	const size_t pinned = heap.uordblks + heap.ordblks * (size_t)sysconf(_SC_PAGESIZE); /* a page for each free area */
 
 	trim->remaining = heap.fordblks;
-	trim->block_size = heap.fordblks > STEP_SIZE && resident_size() > heap.uordblks + STEP_SIZE ? BLOCK_MAX : 0;
+	trim->block_size = heap.fordblks > STEP_SIZE && resident_size() > pinned + STEP_SIZE ? BLOCK_MAX : 0;
 #endif
 }
 
@@ -78,9 +80,27 @@ static bool release_block(struct allocator_trim *trim)
 	return sbrk(0) == heap_end;
 }
 
+static void free_blocks(struct allocator_trim *trim, size_t most)
+{
+	for (; trim->blocks && most > 0; most--) {
+		void *block = trim->blocks;
+
+		trim->blocks = *trim->blocks;
+		free(block);
+	}
+}
+
+/* The next large allocation sorts all freed blocks into bins, so each step pays for its own. */
+static void sort_free_blocks(void)
+{
+	void *volatile block = malloc(BLOCK_MAX);
+
+	free(block);
+}
+
 /*
  * malloc_trim takes about 0.3 s for each resident GiB, and holds the allocator's lock, so another thread would not help. The
- * free areas are therefore released first, from large to small. They stay allocated until the end, so that each is visited once.
+ * free areas are therefore released first, from large to small. They stay allocated until the end, so each is visited once.
  */
 bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *load)
 {
@@ -93,7 +113,12 @@ bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *loa
 			trim->block_size /= 2;
 	if (trim->remaining < before)
 		return true;
-	allocator_trim_fini(trim);
+	if (trim->blocks) {
+		free_blocks(trim, STEP_FREES);
+		sort_free_blocks();
+		return true;
+	}
+	trim->remaining = 0;
 #ifdef __GLIBC__
 	malloc_trim(0);
 #endif
@@ -103,12 +128,7 @@ bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *loa
 
 void allocator_trim_fini(struct allocator_trim *trim)
 {
-	while (trim->blocks) {
-		void *block = trim->blocks;
-
-		trim->blocks = *trim->blocks;
-		free(block);
-	}
+	free_blocks(trim, SIZE_MAX);
 	trim->remaining = 0;
 }
 

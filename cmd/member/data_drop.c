@@ -11,6 +11,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
 #include "cmd/session/refusal.h"
+#include "store/store_census.h"
 #include "store/store_survey.h"
 
 struct drop_search {
@@ -51,6 +52,9 @@ static int drop_in(const struct data_drop *drop, const char *directory)
 	char id[2][ID_SHORT_SIZE];
 	int error;
 
+	if (store_census_is_in_use(directory))
+		fail(EXIT_TEMPORARY, "in-use", NULL, "a daemon is opening the stores in '%s'; try again. Nothing was changed",
+			directory);
 	store_label_set(&name, STORE_LABEL_KIND, bytes_of_text(drop->kind));
 	store_label_set(&name, STORE_LABEL_NAME, bytes_of_text(drop->name));
 	error = store_survey_find(directory, &name, on_store, &search);

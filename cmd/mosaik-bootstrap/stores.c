@@ -86,6 +86,24 @@ static bool is_open(const struct served_store *store)
 	return store->phase != STORE_CLOSED && store->phase != STORE_OPENING && store->phase != STORE_TAKEN_OVER;
 }
 
+/* Whether a drain keeps the store from being opened. */
+static bool stays_closed(const struct served_store *store)
+{
+	return store->is_drained || store->stores->drain == DRAIN_COMPLETE;
+}
+
+/* A store's own earlier attempts may have changed the data directory, so the census is valid only for the first. */
+static bool is_untried(const struct served_store *store)
+{
+	return store->phase == STORE_CLOSED && store->retry_at == 0;
+}
+
+/* A store that waits for its first attempt is treated like one that is being opened. */
+static bool is_queued(const struct served_store *store)
+{
+	return is_untried(store) && !stays_closed(store);
+}
+
 static void over(void *self, int status)
 {
 	struct served_store *store = self;
@@ -111,6 +129,8 @@ static void set_trouble(const struct served_store *store)
 	if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->line.kind, store->line.name,
 			store->is_denied ? "the host certificate does not allow it" : why_unusable(store->stores));
+	else if (is_queued(store))
+		snprintf(text, sizeof text, "%s '%s' is not served: it is being opened", store->line.kind, store->line.name);
 	else if (store->phase == STORE_TAKEN_OVER)
 		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
 			store->line.kind, store->line.name);
@@ -158,6 +178,8 @@ static void remove_store(struct served_store *store, msec now)
 {
 	enum removal_phase before = store->removal.phase;
 
+	if (is_queued(store))
+		return;
 	if (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER) {
 		log_removal(store);
 		store->phase = STORE_OVER;
@@ -178,12 +200,6 @@ static void remove_store(struct served_store *store, msec now)
 		store->phase = STORE_LEAVING;
 		participant_leave(&store->participant, now, EXIT_YES);
 	}
-}
-
-/* Whether a drain keeps the store from being opened. */
-static bool stays_closed(const struct served_store *store)
-{
-	return store->is_drained || store->stores->drain == DRAIN_COMPLETE;
 }
 
 static enum drain_state drain_state_of(const struct served_store *store, msec now, bool is_forced)
@@ -260,12 +276,6 @@ static void retry_later(struct served_store *store, msec now)
 		(long long)store->backoff / 1000);
 }
 
-/* A store's own earlier attempts may have changed the data directory, so the census is valid only for the first. */
-static bool is_untried(const struct served_store *store)
-{
-	return store->phase == STORE_CLOSED && store->retry_at == 0;
-}
-
 static bool find_other_key(const struct stores *stores)
 {
 	return data_key_has_other(stores->data, &stores->session->identity.public_key);
@@ -274,11 +284,11 @@ static bool find_other_key(const struct stores *stores)
 /* Stores that must queue to be opened share the work that grows with their number: directory searches and forks. */
 static void begin_batch(struct stores *stores)
 {
-	size_t untried = 0;
+	size_t queued = 0;
 
 	for (const struct served_store *store = stores->first; store; store = store->next)
-		untried += is_untried(store);
-	if (untried <= OPENING_MAX)
+		queued += is_queued(store);
+	if (queued + stores->opening <= OPENING_MAX)
 		return;
 	store_judge_pool_open(OPENING_MAX);
 	stores->census = store_census_new(stores->data);
@@ -327,6 +337,18 @@ static void warn_of_new_options(const struct served_store *store)
 		store->line.kind, store->line.name);
 }
 
+/* The operator may believe that the store is protected as the configuration says. */
+static void set_rules_fault(const struct served_store *store)
+{
+	char about[ENTRY_NAME_MAX + 16], text[ENTRY_NAME_MAX + 96];
+	bool has_fault = store->is_configured && store->has_other_rules && is_open(store);
+
+	snprintf(about, sizeof about, "rules %s", store->line.listed);
+	snprintf(text, sizeof text, "%s '%s' does not enforce the --require-ticket rules of the reloaded configuration",
+		store->line.kind, store->line.name);
+	node_set_trouble(runtime_node(store->stores->session->runtime), about, has_fault ? text : NULL);
+}
+
 static void opened(void *self, int status)
 {
 	struct served_store *store = self;
@@ -344,6 +366,7 @@ static void opened(void *self, int status)
 	store->phase = STORE_SERVED;
 	store->machine = supervisor_new(&store->participant, &store->line);
 	set_trouble(store);
+	set_rules_fault(store);
 	if (store->backoff > 0)
 		warn("%s '%s' is served again", store->line.kind, store->line.name);
 }
@@ -442,18 +465,6 @@ void stores_configure(struct stores *stores, const struct texts *lines)
 	refuse_shared_keys(stores);
 }
 
-/* The operator may believe that the store is protected as the configuration says. */
-static void set_rules_fault(const struct served_store *store)
-{
-	char about[ENTRY_NAME_MAX + 16], text[ENTRY_NAME_MAX + 96];
-	bool has_fault = store->is_configured && store->has_other_rules && is_open(store);
-
-	snprintf(about, sizeof about, "rules %s", store->line.listed);
-	snprintf(text, sizeof text, "%s '%s' does not enforce the --require-ticket rules of the reloaded configuration",
-		store->line.kind, store->line.name);
-	node_set_trouble(runtime_node(store->stores->session->runtime), about, has_fault ? text : NULL);
-}
-
 void stores_apply(struct stores *stores)
 {
 	msec now = runtime_now(stores->session->runtime);
@@ -463,7 +474,7 @@ void stores_apply(struct stores *stores)
 		count++;
 		set_rules_fault(store);
 		store->removal = (struct group_removal){0};
-		if (store->phase == STORE_SERVED)
+		if (store->phase == STORE_SERVED || is_untried(store))
 			set_trouble(store);
 		if (store->is_configured && store->differs && !store->corrected.kind)
 			warn_of_new_options(store);
@@ -471,6 +482,7 @@ void stores_apply(struct stores *stores)
 	}
 	needs_stores(count);
 	end_batch(stores);
+	begin_batch(stores);
 	stores_turn(stores, now);
 }
 
@@ -504,6 +516,7 @@ static void correct_line(struct served_store *store, msec now)
 	store_line_fini(&store->line);
 	store->line = store->corrected;
 	store->corrected = (struct store_line){0};
+	store->has_other_rules = false;
 	store->phase = STORE_CLOSED;
 	store->retry_at = now;
 	set_trouble(store);
@@ -511,7 +524,7 @@ static void correct_line(struct served_store *store, msec now)
 
 static void store_turn(struct served_store *store, msec now)
 {
-	if (store->corrected.kind && (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER))
+	if (store->corrected.kind && !is_queued(store) && (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER))
 		correct_line(store, now);
 	if (store->phase == STORE_CLOSED && !stays_closed(store) && now >= store->retry_at && may_open(store->stores))
 		open_store(store);
@@ -608,8 +621,12 @@ void stores_drain(struct stores *stores, enum drain_mode mode)
 	if (!stores || mode == stores->drain)
 		return;
 	stores->drain = mode;
-	for (struct served_store *store = stores->first; store && mode == DRAIN_OFF; store = store->next)
-		store->is_drained = false;
+	for (struct served_store *store = stores->first; store; store = store->next) {
+		if (mode == DRAIN_OFF)
+			store->is_drained = false;
+		if (is_untried(store))
+			set_trouble(store);
+	}
 }
 
 static void survey_served(const struct served_store *store, msec now, struct drain_survey *survey)

@@ -40,6 +40,8 @@ static const struct problem_kind stream_full = {"disk-full", OVERVIEW_UNAVAILABL
 	"free some space on its voters, or delete records with 'mosaik stream keep' or 'trim'"};
 static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its replicas are running but may not reach each other, so check the network between them"};
+static const struct problem_kind no_quorum_alone = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"its only voter may be starting, so try again, or read its log"};
 static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its other voters are running without it, so read their logs, or if it was deleted, " GUIDE("Delete a store")};
 static const struct problem_kind no_quorum_tickets = {"no-quorum", OVERVIEW_UNAVAILABLE, "renew the tickets of its replicas"};
@@ -445,6 +447,8 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 			return &no_quorum_tickets;
 	if (serving >= quorum && faults > 0)
 		return &no_quorum_disks;
+	if (store->status.voters == 1 && store->replicas.count == 1 && serving == 1)
+		return &no_quorum_alone;
 	if (serving >= quorum || cut_off > 0)
 		return &no_quorum_network;
 	if (overview_is_lock_group(store))

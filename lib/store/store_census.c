@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/file.h>
 
 #include "base/memory.h"
 #include "os/directory.h"
@@ -21,6 +22,7 @@ struct store_census {
 	size_t count, capacity;
 	struct buffer others; /* the names of all entries that are not ids, each with its NUL */
 	bool is_complete;
+	DIR *listing; /* holds the lock; NULL: none */
 };
 
 static struct id name_of(const struct store_label *label)
@@ -54,10 +56,11 @@ struct store_census *store_census_new(const char *directory)
 		census->is_complete = errno == ENOENT;
 		return census;
 	}
+	census->listing = listing;
+	(void)flock(dirfd(listing), LOCK_EX | LOCK_NB);
 	for (errno = 0; (entry = readdir(listing)) != NULL; errno = 0)
 		add_entry(census, directory, entry->d_name);
 	census->is_complete = errno == 0;
-	closedir(listing);
 	return census;
 }
 
@@ -65,9 +68,23 @@ void store_census_free(struct store_census *census)
 {
 	if (!census)
 		return;
+	if (census->listing) {
+		(void)flock(dirfd(census->listing), LOCK_UN); /* child processes share the descriptor */
+		closedir(census->listing);
+	}
 	memory_free(census->label);
 	buffer_fini(&census->others);
 	memory_free(census);
+}
+
+bool store_census_is_in_use(const char *directory)
+{
+	DIR *listing = opendir(directory);
+	bool is_locked = listing && flock(dirfd(listing), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+
+	if (listing)
+		closedir(listing);
+	return is_locked;
 }
 
 bool store_census_is_clear(const struct store_census *census, const struct id *group, const struct store_label *label)

@@ -11,6 +11,8 @@ struct store_census;
 /* Blocks while it reads all labels. A missing directory counts as empty. */
 struct store_census *store_census_new(const char *directory);
 void store_census_free(struct store_census *census); /* accepts NULL */
+/* Returns whether a process has a census of the directory. It may then be about to open any store there. */
+bool store_census_is_in_use(const char *directory);
 
 /*
  * Returns whether the directory had no label that conflicts with this one, and no archive or quarantined copy of this store.

@@ -447,7 +447,7 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 			return &no_quorum_tickets;
 	if (serving >= quorum && faults > 0)
 		return &no_quorum_disks;
-	if (store->status.voters == 1 && store->replicas.count == 1 && serving == 1)
+	if (store->status.voters == 1 && store->replicas.count == 1 && serving >= quorum)
 		return &no_quorum_alone;
 	if (serving >= quorum || cut_off > 0)
 		return &no_quorum_network;

@@ -472,6 +472,19 @@ static void voters_that_answer_are_partitioned_and_not_down(void **state)
 	expect_advice(&network, "check the network");
 }
 
+static void a_sole_voter_without_a_leader_has_no_network_fault(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	lose_leader(&network, 0, CONDITION_OK);
+	network.host[0].report.status.voters = network.host[0].report.status.voters_up = 1;
+	for (unsigned n = 1; n < HOSTS; n++)
+		network.host[n].is_unlisted = network.host[n].is_silent = true;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum ");
+	expect_advice(&network, "may be starting");
+}
+
 static void the_running_voters_of_a_deleted_store_are_not_down(void **state)
 {
 	struct network network = healthy();
@@ -596,6 +609,7 @@ static void a_queue_replica_without_stamps_is_reported_as_older(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_sole_voter_without_a_leader_has_no_network_fault),
 		cmocka_unit_test(a_queue_replica_without_stamps_is_reported_as_older),
 		cmocka_unit_test(a_healthy_network_has_figures_and_no_problem),
 		cmocka_unit_test(a_dead_host_is_one_problem_and_keeps_its_name),

@@ -416,7 +416,9 @@ seven_megabytes() {
 	for name in a b c; do member "$name" --expect 3 --data "$name.data" --snapshot-every 5 -- env NAME="$name" bash -c snapshots; done
 	mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
 	run -0 mosaik-group query g what -w 40 -W "$(scaled 40)"   # its bash reads the snapshot byte by byte, too
-	[[ $output =~ ^15\ seen\ [0-9]\ restored\ yes$ ]]
+	echo "$output"
+	# Only the first snapshot is known to be on disk, and it covers at least five commands.
+	[[ $output =~ ^15\ seen\ ([0-9]|10)\ restored\ yes$ ]]
 	run -0 --separate-stderr mosaik-group log g
 	[ "${#lines[@]}" -lt 15 ]
 	[[ $stderr == *"the log starts after them"* ]]

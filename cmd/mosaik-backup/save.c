@@ -157,14 +157,12 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 }
 
 /* Returns the exit status. */
-static int report_unlisted(const struct backup_settings *settings, const struct texts *names,
-	const struct listed_stores *stores)
+static int report_unlisted(const struct backup_settings *settings, const struct texts *names, struct listed_stores *stores)
 {
 	const char *network = settings->common.network_text;
-	int status = stores->count > 0 ? EXIT_YES : EXIT_UNAVAILABLE;
+	size_t unserved = names->count == 0 ? stores_report_unserved(settings, stores) : 0;
+	int status = stores->count > 0 && unserved == 0 ? EXIT_YES : EXIT_UNAVAILABLE;
 
-	if (names->count == 0 && stores_report_unserved(settings, stores) > 0)
-		status = EXIT_UNAVAILABLE;
 	if (stores->count == 0 && names->count == 0)
 		report("no-replica", NULL, "no collection is served on network '%s'", network);
 	for (size_t i = 0; i < names->count; i++) {
@@ -231,11 +229,15 @@ static int report_locked(const struct saver *saver, const struct texts *names, c
 }
 
 /* Returns the exit status. */
-static int save_stores(struct saver *saver, const struct texts *names, const struct listed_stores *stores)
+static int save_stores(struct saver *saver, const struct texts *names, struct listed_stores *stores)
 {
-	int *outcome = memory_new((stores->count + 1) * sizeof *outcome);
 	int status = report_unlisted(saver->settings, names, stores);
+	int *outcome = memory_new((stores->count + 1) * sizeof *outcome);
 
+	if (includes_stream(names, stores))
+		backup_writer_init_for_streams(&saver->writer);
+	else
+		backup_writer_init(&saver->writer);
 	for (size_t i = 0; i < stores->count; i++) {
 		const struct backup_target *store = &stores->store[i];
 
@@ -280,10 +282,6 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 			path, path);
 	saver.output = backup_output_open(path);
 	saver.is_key_used = memory_new((settings->keys.count + 1) * sizeof *saver.is_key_used);
-	if (includes_stream(names, &stores))
-		backup_writer_init_for_streams(&saver.writer);
-	else
-		backup_writer_init(&saver.writer);
 	status = save_stores(&saver, names, &stores);
 	if (saver.saved.count > 0 && saver.output_status == EXIT_YES) {
 		backup_write_end(&saver.writer);

@@ -250,7 +250,28 @@ static bool report_if_missing(const struct listed_stores *stores, const struct i
 	return true;
 }
 
-size_t stores_report_unserved(const struct backup_settings *settings, const struct listed_stores *stores)
+/* Adds the stores that the catalog has listed since `stores` was read. */
+static void add_new_stores(struct catalog_client *client, struct listed_stores *stores)
+{
+	const size_t known = stores->count;
+	struct listed_stores listed;
+
+	if (!catalog_client_fetch(client))
+		return;
+	catalog_client_merge_all(client);
+	listed = read_catalog(client);
+	for (size_t i = 0, capacity = known; i < listed.count; i++) {
+		if (known > 0 && bsearch(&listed.store[i], stores->store, known, sizeof *stores->store, compare))
+			continue;
+		stores->store = memory_grow(stores->store, &capacity, stores->count + 1, sizeof *stores->store);
+		stores->store[stores->count++] = listed.store[i];
+	}
+	if (stores->count > known)
+		qsort(stores->store, stores->count, sizeof *stores->store, compare);
+	memory_free(listed.store);
+}
+
+size_t stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores)
 {
 	struct catalog_client client = {.common = settings->common};
 	size_t found = 0;
@@ -265,6 +286,7 @@ size_t stores_report_unserved(const struct backup_settings *settings, const stru
 			if (overview_is_daemon(&peer->entry->card) || peer->entry->card.groups.count > 0)
 				(void)survey_want(view.survey, &peer->entry->card.peer);
 		view_ask(&view, SURVEY_TIMEOUT);
+		add_new_stores(&client, stores); /* a store that has just been opened is no longer reported as a fault */
 		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
 			found += report_if_missing(stores, &at.from->peer, at.item.trouble);
 		absent_warn(settings, catalog_client_now(&client), view.survey, stores);

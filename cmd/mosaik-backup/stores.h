@@ -23,9 +23,9 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 bool stores_have(const struct listed_stores *stores, const char *operand);
 /*
  * Prints an error for each node that cannot serve a collection which is not among `stores`, and returns their number.
- * Also prints the warnings of absent.h.
+ * Also prints the warnings of absent.h. Collections that have appeared in the meantime are first added to `stores`.
  */
-size_t stores_report_unserved(const struct backup_settings *settings, const struct listed_stores *stores);
+size_t stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores);
 
 /* Returns the fingerprint of a key file, or zero for NULL. If the file is unusable, prints an error and exits. */
 struct id store_key_fingerprint(const struct backup_settings *settings, const char *path);

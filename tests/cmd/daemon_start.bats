@@ -50,6 +50,21 @@ has_value() { [ "$(mosaik-map get "$1" k -w "$(scaled 40)")" = v ]; }
 	run -78 mosaik-map drop unknown --data d
 }
 
+@test "a backup includes the stores that are opened after its first search" {
+	grep -qs "[a-z]" "/proc/$daemon"/task/*/wchan || skip "the kernel does not show where a process waits"
+	ready mosaik-map serve other --expect 1 --lan </dev/null 2>other.err
+	mosaik-map put other k v -w "$(scaled 40)"
+	mkfifo output
+	background mosaik-backup save output -w "$(scaled 40)"
+	eventually grep -qE 'wait_for_partner|fifo_open' "/proc/$pid/wchan"
+	flock -u 8
+	for name in s{1..20}; do mosaik-map len "$name" -w "$(scaled 40)"; done
+	cat output >all.bk
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+	[ "$(mosaik-backup list -j all.bk | wc -l)" = 21 ]
+}
+
 @test "a reload neither removes a last replica nor changes its types" {
 	sed -i 's/s20/added/; s/s19/& -T str:u64/' conf
 	kill -HUP "$daemon"

@@ -194,7 +194,7 @@ const char *group_drain_text(enum drain_state state)
 		[DRAIN_VERIFYING] = "waits until the other replicas have verified their records",
 		[DRAIN_UNANSWERED] = "has a replica that does not answer this host; see members",
 		[DRAIN_WEAK_VOTERS] = "would have fewer than 3 voters, or a voter that is not up; see members",
-		[DRAIN_NO_LEADER] = "has no leader; start its voters, or see recover",
+		[DRAIN_NO_LEADER] = "has no leader; start its voters and try again, or if they are lost, see recover",
 		[DRAIN_CONFLICT] = "has conflicting histories; see resolve",
 		[DRAIN_ONE_VOTER] = "would have one voter, because fewer than 3 other replicas are up; add one, or use --force",
 		[DRAIN_ONLY_COPY] = "has no other replica on disk that is up; add one first"};

@@ -15,7 +15,9 @@
 
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
 #define WORK_MIN 50  /* msec of CPU time between two trims */
+#define STEP_TIME 5 /* msec of CPU time */
 #define STEP_FREES 512 /* blocks */
+#define MISSES_MAX 16 /* blocks */
 
 /* In bytes. */
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
@@ -51,33 +53,46 @@ static size_t resident_size(void)
 }
 #endif
 
+/* mallinfo2 could tell how much is free, but it visits every free chunk, which takes 0.1 s in a large heap. */
 void allocator_trim_begin(struct allocator_trim *trim)
 {
-	if (trim->remaining > 0)
+	if (trim->is_running)
 		return;
 #ifdef __GLIBC__
-	const struct mallinfo2 heap = mallinfo2();
-	const size_t pinned = heap.uordblks + heap.ordblks * (size_t)sysconf(_SC_PAGESIZE); /* a page for each free area */
-
-	trim->remaining = heap.fordblks;
-	trim->block_size = heap.fordblks > STEP_SIZE && resident_size() > pinned + STEP_SIZE ? BLOCK_MAX : 0;
+	*trim = (struct allocator_trim){.is_running = true, .block_size = resident_size() > STEP_SIZE ? BLOCK_MAX : 0};
 #endif
 }
 
-/* Allocates a block and releases its pages. Returns false if the heap had no free block of that size. */
+/* Allocates a block and releases its pages. Returns false if the heap has no more resident, free blocks of that size. */
 static bool release_block(struct allocator_trim *trim)
 {
 	const size_t page = (size_t)sysconf(_SC_PAGESIZE), size = trim->block_size;
 	const void *heap_end = sbrk(0);
-	char *block = size > page && size < trim->remaining ? malloc(size) : NULL;
+	char *block = size >= 4 * page ? malloc(size) : NULL, *pages;
+	unsigned char status = 0;
 
 	if (!block)
 		return false;
-	(void)madvise(block + page - (uintptr_t)block % page, size - page, MADV_DONTNEED);
+	pages = block + page - (uintptr_t)block % page;
+	(void)mincore(pages + size / 2, 1, &status);
+	trim->misses = status & 1 ? 0 : trim->misses + 1;
+	(void)madvise(pages, size - page, MADV_DONTNEED);
 	*(void **)block = (void *)trim->blocks;
 	trim->blocks = (void **)block;
-	trim->remaining -= size;
-	return sbrk(0) == heap_end;
+	return trim->misses < MISSES_MAX && (uintptr_t)block + size <= (uintptr_t)heap_end;
+}
+
+static void release_blocks(struct allocator_trim *trim)
+{
+	const msec until = allocator_cpu_time() + STEP_TIME;
+
+	for (size_t size = 0; trim->block_size >= BLOCK_MIN && size < STEP_SIZE && allocator_cpu_time() < until;) {
+		size += trim->block_size;
+		if (!release_block(trim)) {
+			trim->block_size /= 2;
+			trim->misses = 0;
+		}
+	}
 }
 
 static void free_blocks(struct allocator_trim *trim, size_t most)
@@ -104,21 +119,18 @@ static void sort_free_blocks(void)
  */
 bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *load)
 {
-	const size_t before = trim->remaining;
-
-	if (trim->remaining == 0)
+	if (!trim->is_running)
 		return false;
-	while (trim->block_size >= BLOCK_MIN && before - trim->remaining < STEP_SIZE)
-		if (!release_block(trim))
-			trim->block_size /= 2;
-	if (trim->remaining < before)
+	if (trim->block_size >= BLOCK_MIN) {
+		release_blocks(trim);
 		return true;
+	}
 	if (trim->blocks) {
 		free_blocks(trim, STEP_FREES);
 		sort_free_blocks();
 		return true;
 	}
-	trim->remaining = 0;
+	trim->is_running = false;
 #ifdef __GLIBC__
 	malloc_trim(0);
 #endif
@@ -129,7 +141,7 @@ bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *loa
 void allocator_trim_fini(struct allocator_trim *trim)
 {
 	free_blocks(trim, SIZE_MAX);
-	trim->remaining = 0;
+	trim->is_running = false;
 }
 
 msec allocator_cpu_time(void)

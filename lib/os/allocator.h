@@ -23,8 +23,9 @@ bool allocator_should_trim(struct allocator_load *load, msec cpu_time);
 
 /* Returns free pages to the kernel in steps. Zero-initialise it. */
 struct allocator_trim {
-	size_t remaining;  /* bytes that may still be taken from the allocator; 0: no trim is in progress */
-	size_t block_size; /* bytes of the next block to take */
+	bool is_running;
+	size_t misses;     /* consecutive blocks that were not resident */
+	size_t block_size; /* bytes of the next block to take from the allocator */
 	void **blocks;     /* those taken, each of which starts with a pointer to the next */
 };
 

@@ -98,7 +98,7 @@ static void each_step_of_a_trim_releases_a_part_of_the_free_memory(void **state)
 	for (size_t i = 0; i < LARGE_BLOCKS; i++)
 		memory_free(block[i]);
 	allocator_trim_begin(&trim);
-	has_more = trim.remaining >= LARGE_BLOCKS * LARGE_SIZE; /* false if a sanitizer replaces glibc's malloc */
+	has_more = mallinfo2().fordblks >= LARGE_BLOCKS * LARGE_SIZE; /* false if a sanitizer replaces glibc's malloc */
 	while (has_more) {
 		size_t before = resident;
 

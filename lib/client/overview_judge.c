@@ -100,7 +100,7 @@ static const struct {
 	[CONDITION_SILENT] = {&voter_down, "does not answer"},
 	[CONDITION_DISK_FULL] = {&disk_full, "has a full disk"},
 	[CONDITION_DISK_STALLED] = {&disk_stalled, "cannot write to its disk"},
-	[CONDITION_LAGGING] = {&lagging, "is behind the leader"},
+	[CONDITION_LAGGING] = {&lagging, "is behind the leader, or is replaying its log"},
 	[CONDITION_PARTITIONED] = {&partitioned, "cannot reach all other members"},
 	[CONDITION_OTHER] = {&fault, "is not up"}};
 

@@ -237,6 +237,7 @@ void group_tick(struct group *group, msec now)
 		group_health_tick(group);
 	}
 	group_turn(group);
+	group_health_after_tick(group);
 }
 
 msec group_deadline(const struct group *group)

@@ -7,8 +7,9 @@
  *      leader   -> every member     its own condition, and its verdicts: the members that do not count, with the reason
  *      follower -> leader, voters   its own condition, and the voters that it does not hear
  *
- * Only the leader sees lag. A member lags if it has not stored what was in the log HEALTH_PATIENCE ago. That also reveals the
- * full disk of a member of an older version, which sends no HEALTH. Under an older leader, followers rely on the catalog.
+ * A member lags if it has not stored what was in the leader's log HEALTH_PATIENCE ago. That also reveals the full disk of a
+ * member of an older version, which sends no HEALTH. Under an older leader, followers rely on the catalog. A member also lags
+ * while it applies entries that are that old, or that it had at its start.
  */
 #include "groups/group_internal.h"
 
@@ -111,7 +112,9 @@ enum member_condition group_own_condition(const struct group *group)
 		return CONDITION_DISK_FULL;
 	if (group->halted || group->health.disk.is_missing || stored < group->health.sample[0].token)
 		return CONDITION_DISK_STALLED;
-	return group->needs_snapshot || group->ending.is_archiving ? CONDITION_LAGGING : group->annex.status.condition;
+	if (group->needs_snapshot || group->ending.is_archiving || group->replica.index < group->health.replay_until)
+		return CONDITION_LAGGING;
+	return group->annex.status.condition;
 }
 
 /* A peer that has only just become obliged to send to us gets time for its first message. Until then the catalog decides. */
@@ -572,6 +575,14 @@ void group_health_tick(struct group *group)
 		list_unheard(group, &all, &verdicts);
 	}
 	send_health(group, &verdicts, is_due);
+}
+
+/* A log that one tick can apply never counts as lag, so a quick restart does not change the health twice. */
+void group_health_after_tick(struct group *group)
+{
+	struct health_watch *health = &group->health;
+
+	health->replay_until = u64_min(raft_commit(group->raft), u64_max(health->last_at_start, overdue_index(group)));
 }
 
 /* ---- what the owner reports ---- */

@@ -97,6 +97,8 @@ struct health_watch {
 		uint64_t token;          /* of the latest PERSIST */
 	} sample[HEALTH_SAMPLES];        /* one for each HEALTH_PERIOD; the first is at least HEALTH_PATIENCE old */
 	uint32_t life;                   /* in which the samples were taken */
+	uint64_t last_at_start;          /* index of the last entry when Raft was started */
+	uint64_t replay_until;           /* this member lags until it has applied that index */
 	msec sample_at, check_at;
 	uint64_t led_term;               /* the latest term in which we led, */
 	msec led_since;                  /* and when that began */
@@ -459,6 +461,7 @@ void group_health_describe(const struct group *group, struct group_member *membe
 MUST_CHECK enum error group_health_receive(struct group *group, struct group_peer *peer, const struct group_message *message);
 void group_health_heard(struct group *group, struct group_peer *peer);    /* for every message */
 void group_health_forget(struct group *group, struct group_peer *peer);   /* its bond has begun or ended */
+void group_health_after_tick(struct group *group);                        /* the tick has applied what it could */
 void group_health_soon(struct group *group);                              /* the leader or the voters have changed */
 void group_health_tick(struct group *group);
 msec group_health_deadline(const struct group *group);

@@ -19,7 +19,7 @@ enum member_condition {
 	CONDITION_SILENT,         /* it is connected, but does not answer */
 	CONDITION_DISK_FULL,
 	CONDITION_DISK_STALLED,   /* a write to its disk has failed or has not finished in time */
-	CONDITION_LAGGING,        /* it lacks older entries, or is fetching a snapshot */
+	CONDITION_LAGGING,        /* it has not stored or applied older entries, or is fetching a snapshot */
 	CONDITION_PARTITIONED,    /* it reaches the leader, but not every other voter */
 	CONDITION_OTHER
 };

@@ -66,6 +66,34 @@ static void a_full_disk_shows_at_once_and_its_member_is_still_alive(void **state
 	finish(c);
 }
 
+static void a_restarted_member_lags_until_it_has_replayed_its_log(void **state)
+{
+	static char text[GROUP_APPLY_SIZE / 2];
+	struct cluster *c = three_on_disk(0);
+	size_t leader = cluster_leader(c);
+	uint64_t position;
+
+	(void)state;
+	memset(text, 'x', sizeof text - 1);
+	for (int i = 0; i < 60; i++) {
+		cluster_propose(c, leader, text);
+		CLUSTER_UNTIL(c, cluster_is_ok(c, leader, c->last_ticket), 1000);
+	}
+	cluster_run(c, 100);
+	position = cluster_status(c, leader).position;
+	cluster_stop(c, 2);
+	cluster_start(c, 2);
+	CLUSTER_UNTIL(c, cluster_status(c, 2).position >= position / 2, 5000);
+	assert_true(cluster_status(c, 2).position < position);
+	for (size_t viewer = 0; viewer < 3; viewer++) {
+		expect_weak(c, viewer);
+		assert_int_equal(member_at(c, viewer, 2).condition, CONDITION_LAGGING);
+	}
+	CLUSTER_UNTIL(c, cluster_status(c, leader).health.level == HEALTH_GOOD, 200);
+	assert_int_equal(cluster_status(c, 2).position, position);
+	finish(c);
+}
+
 static void the_stuck_disk_of_an_older_member_shows_as_lag_and_outlasts_an_election(void **state)
 {
 	struct cluster *c = three_on_disk(SKILL_HEALTH);
@@ -296,6 +324,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_group_that_does_not_promote_its_standbys_is_weak),
 		cmocka_unit_test(a_full_disk_shows_at_once_and_its_member_is_still_alive),
+		cmocka_unit_test(a_restarted_member_lags_until_it_has_replayed_its_log),
 		cmocka_unit_test(the_stuck_disk_of_an_older_member_shows_as_lag_and_outlasts_an_election),
 		cmocka_unit_test(followers_that_cannot_reach_each_other_do_not_survive_their_leader),
 		cmocka_unit_test(a_path_that_a_voter_relays_does_not_survive_that_voter),

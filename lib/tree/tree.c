@@ -692,6 +692,11 @@ static const struct tree_node *leaf_at(const struct tree *tree, uint64_t rank, u
 	uint64_t inside = rank;
 
 	ASSERT(rank < tree_count(tree));
+	if (rank + 1 == node->count) {      /* a short cut for appending */
+		while (node->height > 0)
+			node = ((const struct tree_branch *)node)->child[node->used - 1];
+		inside = node->used - 1u;
+	}
 	while (node->height > 0)
 		node = ((const struct tree_branch *)node)->child[child_of(node, &inside)];
 	*first = rank - inside;

@@ -102,6 +102,7 @@ INLINE void compress(lanes chain[8], const struct hash_block *block)
 		zero + initial[0], zero + initial[1], zero + initial[2], zero + initial[3], zero, zero, block->size,
 		block->flags};
 
+#pragma GCC unroll 7
 	for (size_t round = 0; round < ROUNDS; round++) {
 		const uint8_t *order = schedule[round];
 

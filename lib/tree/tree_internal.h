@@ -77,6 +77,8 @@ static inline uint64_t tree_key_head(struct bytes key, size_t skip)
 
 	if (key.size >= skip + sizeof head)
 		return bytes_get_be64(key.data + skip);
+	if (key.size >= sizeof head && key.size > skip)
+		return bytes_get_be64(key.data + key.size - sizeof head) << 8 * (skip + sizeof head - key.size);
 	for (size_t i = skip; i < key.size; i++)
 		head |= (uint64_t)key.data[i] << (56 - 8 * (i - skip));
 	return head;

@@ -564,6 +564,8 @@ const char *lock_service_obstacle(const struct lock_service *lock_service)
 		return "the lock server cannot write to its disk";
 	if (status.health.level == HEALTH_DOWN)
 		return "the lock group has no quorum";
+	if (group_is_replaying(lock_service->participant.group))
+		return "the lock server is replaying its log";
 	if (lock_service->is_paused)
 		return "the lock group is paused until earlier leases have ended";
 	return group_refuses_clients(lock_service->participant.group) ? "the lock server cannot reach its leader" : NULL;

@@ -701,6 +701,8 @@ static const char *obstacle_of(const struct served_store *store)
 		return "cannot write to its disk";
 	if (status.health.level == HEALTH_DOWN)
 		return "has no quorum";
+	if (group_is_replaying(store->participant.group))
+		return "is replaying its log";
 	if (group_refuses_clients(store->participant.group))
 		return "cannot reach its leader";
 	return group_redirects(store->participant.group) ? "is served by another history" : NULL;

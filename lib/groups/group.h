@@ -126,7 +126,8 @@ struct group_disk {
 void group_set_disk(struct group *group, const struct group_disk *disk);
 const struct group_disk *group_disk(const struct group *group);
 enum member_condition group_own_condition(const struct group *group);   /* O(1), and without the verdict of the leader */
-/* Whether clients should use another member: our disk has a fault or the leader does not hear us, and another voter is up. */
+bool group_is_replaying(const struct group *group);                     /* the log that it had at its start */
+/* Whether clients should use another voter that is up: we have a disk fault, are replaying, or the leader does not hear us. */
 bool group_refuses_clients(const struct group *group);
 /* A barred member does not bootstrap the group. It is barred while its own tickets fail the group's rules. */
 void group_set_barred(struct group *group, msec now, bool is_barred);

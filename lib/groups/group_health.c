@@ -305,11 +305,18 @@ static bool is_unheard(const struct group *group)
 	return !group->leads && has_verdicts(group) && verdict_on(&group->health.verdicts, &group->self) == CONDITION_SILENT;
 }
 
+bool group_is_replaying(const struct group *group)
+{
+	return group->replica.index < u64_min(group->health.replay_until, group->health.last_at_start);
+}
+
 bool group_refuses_clients(const struct group *group)
 {
+	bool is_unfit = condition_is_disk_fault(group_own_condition(group)) || is_unheard(group) ||
+		(group_is_replaying(group) && !group->leads);
 	struct electorate all;
 
-	if ((!condition_is_disk_fault(group_own_condition(group)) && !is_unheard(group)) || !group_has_lineage(group))
+	if (!is_unfit || !group_has_lineage(group))
 		return false;
 	all = electorate_of(group);
 	return count_voters(group, all.member, all.count).up > 0;

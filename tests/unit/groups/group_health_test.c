@@ -88,8 +88,10 @@ static void a_restarted_member_lags_until_it_has_replayed_its_log(void **state)
 	for (size_t viewer = 0; viewer < 3; viewer++) {
 		expect_weak(c, viewer);
 		assert_int_equal(member_at(c, viewer, 2).condition, CONDITION_LAGGING);
+		assert_int_equal(group_refuses_clients(c->node[viewer].group), viewer == 2);
 	}
 	CLUSTER_UNTIL(c, cluster_status(c, leader).health.level == HEALTH_GOOD, 200);
+	assert_false(group_refuses_clients(c->node[2].group));
 	assert_int_equal(cluster_status(c, 2).position, position);
 	finish(c);
 }

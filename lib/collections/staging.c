@@ -420,13 +420,17 @@ enum error staging_add_item(void *self, struct bytes item)
 	struct staging_upload received;
 	struct bytes carry;
 	bool is_committed;
+	enum error error;
 	struct cbor in;
 
 	if (collection->staging != NULL)
 		return add_hidden_item(collection, item);
+	error = collection_add_item(self, item);   /* it refuses a head, which has more elements than an entry */
+	if (error == OK)
+		return OK;
 	cbor_init(&in, item);
 	if (cbor_array(&in, SIZE_MAX) != HEAD_ELEMENTS)
-		return collection_add_item(self, item);
+		return error;
 	received.id = cbor_id(&in);
 	received.parts = cbor_uint(&in);
 	received.digest = cbor_id(&in);

@@ -55,6 +55,7 @@ static void hash_entries(const struct tree_entry *const *entry, size_t count, st
 	ASSERT(count <= TREE_FANOUT);
 	tree_hash_entries(entry, count, id);
 	for (size_t i = 0; i < count; i++) {
+#pragma GCC unroll 8
 		for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++) {
 			const uint8_t *at = id[i].byte + 4 * lane;   /* bytes_get_be32, without a call for each lane */
 

@@ -133,6 +133,7 @@ INLINE void load_block(struct hash_block *block, size_t lane, const uint8_t *mes
 
 INLINE void store_digest(const lanes chain[8], size_t lane, struct id *out)
 {
+#pragma GCC unroll 8
 	for (size_t i = 0; i < 8; i++) {
 		uint32_t word = chain[i][lane];
 		uint8_t byte[4] = {(uint8_t)word, (uint8_t)(word >> 8), (uint8_t)(word >> 16), (uint8_t)(word >> 24)};

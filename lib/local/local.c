@@ -127,11 +127,23 @@ void local_path(const struct id *network, char out[LOCAL_PATH_SIZE])
 }
 
 /* Is this a directory that we own and nobody else can put files into? In /tmp, somebody else may have created it first. */
-static bool is_safe(const char *path)
+static enum error check_private(const char *path)
 {
 	struct stat about;
 
-	return lstat(path, &about) == 0 && S_ISDIR(about.st_mode) && about.st_uid == geteuid() && (about.st_mode & 022) == 0;
+	if (lstat(path, &about) != 0)
+		return ERROR_SYSTEM;
+	return S_ISDIR(about.st_mode) && about.st_uid == geteuid() && (about.st_mode & 022) == 0 ? OK : ERROR_NOT_ALLOWED;
+}
+
+static bool is_safe(const char *path)
+{
+	return check_private(path) == OK;
+}
+
+static enum error make_private(const char *path)
+{
+	return mkdir(path, 0700) == 0 || errno == EEXIST ? check_private(path) : ERROR_SYSTEM;
 }
 
 /* If the base were so long that the paths below it are cut off, two networks could share one folder. */
@@ -157,6 +169,7 @@ bool local_legacy_path(const struct id *network, size_t n, char out[LOCAL_PATH_S
 enum error local_make_directory(const struct id *network, char path[LOCAL_PATH_SIZE])
 {
 	char base[LOCAL_PATH_SIZE];
+	enum error error;
 
 	base_path(base);
 	if (!is_short(base)) {
@@ -164,13 +177,8 @@ enum error local_make_directory(const struct id *network, char path[LOCAL_PATH_S
 		return ERROR_SYSTEM;
 	}
 	local_path(network, path);
-	if (mkdir(base, 0700) != 0 && errno != EEXIST)
-		return ERROR_SYSTEM;
-	if (!is_safe(base))
-		return ERROR_NOT_ALLOWED;
-	if (mkdir(path, 0700) != 0 && errno != EEXIST)
-		return ERROR_SYSTEM;
-	return is_safe(path) ? OK : ERROR_NOT_ALLOWED;
+	error = make_private(base);
+	return error == OK ? make_private(path) : error;
 }
 
 struct dial local_near(const struct dial *self)

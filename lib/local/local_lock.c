@@ -26,6 +26,7 @@
 
 #define LOCK_PATH_SIZE (LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8)
 #define COUNT_SIZE 24
+#define DELETION_TRIES 10        /* ENOENT is permanent if the parent of the base directory is missing */
 #define NAME_RETRY 10            /* msec, when the owner of a name is unknown */
 #define NAME_TRIES 100           /* after this many, the owner is not a lock holder: holders listen right after bind */
 #define NAME_RETRY_OURS 100      /* msec, when a holder of our user accepts no connection */
@@ -48,6 +49,12 @@ static void path_in(const char *directory, const struct id *name, char out[LOCK_
 
 	id_format(name, hex);
 	snprintf(out, LOCK_PATH_SIZE, "%s/lock.%s", directory, hex);
+}
+
+/* A cleaner of /tmp may delete the directory at any step, also during a wait. The operation then starts again. */
+static bool should_retry(enum error error, unsigned tries)
+{
+	return error == ERROR_SYSTEM && errno == ENOENT && tries < DELETION_TRIES;
 }
 
 /* Locks the file at `path`. Retries if the previous holder removed it while we waited. */
@@ -197,7 +204,7 @@ static enum error lock_legacy_files(struct local_lock *lock, bool blocking)
 	return error;
 }
 
-enum error local_lock_acquire(const struct id *network, const struct id *name, bool blocking, struct local_lock *out)
+static enum error acquire_once(const struct id *network, const struct id *name, bool blocking, struct local_lock *out)
 {
 	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
 	enum error error = local_make_directory(network, directory);
@@ -222,6 +229,16 @@ enum error local_lock_acquire(const struct id *network, const struct id *name, b
 		errno = reason;
 	}
 	return error;
+}
+
+enum error local_lock_acquire(const struct id *network, const struct id *name, bool blocking, struct local_lock *out)
+{
+	for (unsigned tries = 1;; tries++) {
+		enum error error = acquire_once(network, name, blocking, out);
+
+		if (!should_retry(error, tries))
+			return error;
+	}
 }
 
 void local_lock_release(struct local_lock *lock)
@@ -263,17 +280,28 @@ bool local_lock_owns_fd(const struct local_lock *lock, int fd)
 
 /* ---- counter ---- */
 
+static enum error lock_counter(const struct id *network, int *out)
+{
+	for (unsigned tries = 1;; tries++) {
+		char directory[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + 8];
+		enum error error = local_make_directory(network, directory);
+
+		if (error == OK) {
+			snprintf(path, sizeof path, "%s/count", directory);
+			error = lock_file(path, true, out);
+		}
+		if (!should_retry(error, tries))
+			return error;
+	}
+}
+
 enum error local_next_counter(const struct id *network, uint64_t minimum, uint64_t *out)
 {
-	char directory[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + 8], text[COUNT_SIZE] = "";
-	enum error error = local_make_directory(network, directory);
+	char text[COUNT_SIZE] = "";
+	int fd = -1, size;
+	enum error error = lock_counter(network, &fd);
 	uint64_t last;
-	int fd, size;
 
-	if (error != OK)
-		return error;
-	snprintf(path, sizeof path, "%s/count", directory);
-	error = lock_file(path, true, &fd);
 	if (error != OK)
 		return error;
 	(void)!pread(fd, text, sizeof text - 1, 0);

@@ -180,6 +180,39 @@ static void lock_survives_deletion_of_its_files(void **state)
 	assert_child_succeeds(late);
 }
 
+static unsigned directories_until_deletion;
+
+/* Replaces the function of libc, to delete a directory just after the code under test has created it. */
+int mkdir(const char *path, mode_t mode)
+{
+	int status = mkdirat(AT_FDCWD, path, mode);
+
+	if (directories_until_deletion == 1)
+		assert_int_equal(rmdir(path), 0);
+	if (directories_until_deletion > 0)
+		directories_until_deletion--;
+	return status;
+}
+
+static void directory_deleted_during_an_operation_is_created_again(void **state)
+{
+	const struct fixture *fixture = *state;
+	struct local_lock lock;
+	uint64_t number;
+
+	for (unsigned depth = 1; depth <= 2; depth++) {
+		directories_until_deletion = depth;
+		assert_int_equal(try(fixture, &lock), OK);
+		assert_int_equal(directories_until_deletion, 0);
+		assert_true(has_file(fixture));
+		local_lock_release(&lock);
+		clean(fixture->base);
+		directories_until_deletion = depth;
+		assert_int_equal(local_next_counter(&fixture->network, 1, &number), OK);
+		clean(fixture->base);
+	}
+}
+
 /* A command inherits the file, so it keeps the lock even if all its ancestors are killed. */
 static void a_child_that_has_the_file_has_the_lock(void **state)
 {
@@ -406,6 +439,7 @@ int main(void)
 		LOCK_TEST(lock_is_exclusive_until_released),
 		LOCK_TEST(every_waiter_acquires_the_lock),
 		LOCK_TEST(lock_survives_deletion_of_its_files),
+		LOCK_TEST(directory_deleted_during_an_operation_is_created_again),
 		LOCK_TEST(a_child_that_has_the_file_has_the_lock),
 		LOCK_TEST(a_signal_ends_the_wait),
 		LOCK_TEST(lock_excludes_older_versions),

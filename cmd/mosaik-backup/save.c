@@ -160,9 +160,10 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 static int report_unlisted(const struct backup_settings *settings, const struct texts *names, struct listed_stores *stores)
 {
 	const char *network = settings->common.network_text;
-	size_t unserved = names->count == 0 ? stores_report_unserved(settings, stores) : 0;
-	int status = stores->count > 0 && unserved == 0 ? EXIT_YES : EXIT_UNAVAILABLE;
+	int status = names->count == 0 ? stores_report_unserved(settings, stores) : EXIT_YES;
 
+	if (stores->count == 0)
+		status = EXIT_UNAVAILABLE;
 	if (stores->count == 0 && names->count == 0)
 		report("no-replica", NULL, "no collection is served on network '%s'", network);
 	for (size_t i = 0; i < names->count; i++) {

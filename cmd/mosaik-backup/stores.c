@@ -250,7 +250,7 @@ static bool report_if_missing(const struct listed_stores *stores, const struct i
 	return true;
 }
 
-/* Adds the stores that the catalog has listed since `stores` was read. */
+/* Adds the stores that the catalog has listed since `stores` was read. A failure cancels the client. */
 static void add_new_stores(struct catalog_client *client, struct listed_stores *stores)
 {
 	const size_t known = stores->count;
@@ -271,12 +271,12 @@ static void add_new_stores(struct catalog_client *client, struct listed_stores *
 	memory_free(listed.store);
 }
 
-size_t stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores)
+int stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores)
 {
 	struct catalog_client client = {.common = settings->common};
 	size_t found = 0;
+	int status;
 
-	client.common.has_wait = false;
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
 		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES);
@@ -292,8 +292,12 @@ size_t stores_report_unserved(const struct backup_settings *settings, struct lis
 		absent_warn(settings, catalog_client_now(&client), view.survey, stores);
 		view_close(&view);
 	}
-	(void)catalog_client_close(&client, EXIT_YES);
-	return found;
+	status = catalog_client_close(&client, EXIT_YES);
+	if (status == EXIT_YES)
+		return found > 0 ? EXIT_UNAVAILABLE : EXIT_YES;
+	report(status == EXIT_DEADLINE ? "deadline" : "no-answer", NULL,
+		"the backup may lack stores, because the search of network '%s' did not finish", settings->common.network_text);
+	return status;
 }
 
 struct id store_key_fingerprint(const struct backup_settings *settings, const char *path)

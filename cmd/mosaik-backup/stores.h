@@ -22,10 +22,11 @@ bool stores_read_listed(struct bytes listed, struct collection_shape *shape, str
 struct listed_stores stores_find(const struct backup_settings *settings, const struct texts *names);
 bool stores_have(const struct listed_stores *stores, const char *operand);
 /*
- * Prints an error for each node that cannot serve a collection which is not among `stores`, and returns their number.
+ * Prints an error for each node that cannot serve a collection which is not among `stores`, or if the search fails.
  * Also prints the warnings of absent.h. Collections that have appeared in the meantime are first added to `stores`.
+ * Returns the exit status.
  */
-size_t stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores);
+int stores_report_unserved(const struct backup_settings *settings, struct listed_stores *stores);
 
 /* Returns the fingerprint of a key file, or zero for NULL. If the file is unusable, prints an error and exits. */
 struct id store_key_fingerprint(const struct backup_settings *settings, const char *path);

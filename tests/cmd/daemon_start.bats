@@ -65,6 +65,22 @@ has_value() { [ "$(mosaik-map get "$1" k -w "$(scaled 40)")" = v ]; }
 	[ "$(mosaik-backup list -j all.bk | wc -l)" = 21 ]
 }
 
+@test "a backup reports that its second search has failed" {
+	grep -qs "[a-z]" "/proc/$daemon"/task/*/wchan || skip "the kernel does not show where a process waits"
+	ready mosaik-map -n second serve other --expect 1 --lan </dev/null 2>other.err
+	replica=$pid
+	mosaik-map -n second put other k v -w "$(scaled 40)"
+	mkfifo output
+	background mosaik-backup -n second save output 2>backup.err
+	eventually grep -qE 'wait_for_partner|fifo_open' "/proc/$pid/wchan"
+	kill "$replica"
+	status_of "$replica"
+	cat output >all.bk
+	status_of "$pid"
+	[ "$exit_status" = 69 ]
+	grep 'error.no-answer.*may lack stores' backup.err
+}
+
 @test "a reload neither removes a last replica nor changes its types" {
 	sed -i 's/s20/added/; s/s19/& -T str:u64/' conf
 	kill -HUP "$daemon"

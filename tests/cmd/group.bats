@@ -339,9 +339,12 @@ snapshots() {
 			;;
 		query) printf 'ok\t%s\t%s seen %s restored %s\n' "$a" "$total" "$seen" "$restored" ;;
 		snapshot) state="$RANDOM"$'\n'"$total"; printf 'snap\t%s\t%s\n%s' "$a" ${#state} "$state" ;;
-		restore) read -r -N "$a" state; total=${state#*$'\n'}; seen=0 restored=yes ;;
+		restore) # a snapshot may include the last command, so that no apply follows
+			read -r -N "$a" state; total=${state#*$'\n'}; seen=0 restored=yes
+			echo "$total $restored" >"said.$NAME"
+			;;
 		esac
-	done
+	done < <(stdbuf -o0 tr -s x) # shortens the long commands, because bash reads a pipe byte by byte
 }
 
 # More than stays in the log for members that lag. One command at a time, so that one which nobody took for want of a leader
@@ -404,8 +407,6 @@ seven_megabytes() {
 	mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
 	seven_megabytes
 	cut_off() { [ "$(mosaik-group -j -o log_first status g | jq .log_first)" -gt 1 ]; }
-	# bash reads its seven megabytes byte by byte, which takes its time on a busy machine.
-	local TEST_TIME_FACTOR=$((4 * ${TEST_TIME_FACTOR:-1}))
 	eventually cut_off
 	member d -- env NAME=d bash -c snapshots
 	mosaik-group wait g --members 4 -W "$(scaled 20)"
@@ -415,7 +416,7 @@ seven_megabytes() {
 	for one in "$pid_a" "$pid_b" "$pid_c"; do status_of "$one" || true; done   # and their locks are gone
 	for name in a b c; do member "$name" --expect 3 --data "$name.data" --snapshot-every 5 -- env NAME="$name" bash -c snapshots; done
 	mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
-	run -0 mosaik-group query g what -w 40 -W "$(scaled 40)"   # its bash reads the snapshot byte by byte, too
+	run -0 mosaik-group query g what -w 40 -W "$(scaled 40)"
 	echo "$output"
 	# Only the first snapshot is known to be on disk, and it covers at least five commands.
 	[[ $output =~ ^15\ seen\ ([0-9]|10)\ restored\ yes$ ]]

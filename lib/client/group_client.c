@@ -20,6 +20,7 @@
 #define FOLLOW_CHECK_INTERVAL 3000  /* the same while following; also the timeout of that check */
 #define LEADERLESS_MAX 5000         /* longer than an election */
 #define SILENCE_MAX 5000            /* see WAITS_WHILE_RESPONSIVE; the default timeout of a single write */
+#define SNAPSHOT_SILENCE_MAX 3000   /* leaves time for a failover within the default timeout of a read */
 #define OUTAGE_MAX 30000            /* see WAITS_WHILE_RESPONSIVE; longer than several elections or a restart */
 #define STANDBY_MAX 1500            /* how long a scout's report of a leader is trusted */
 
@@ -456,6 +457,13 @@ static bool has_pinned_write(const struct group_client *client)
 		client->delivery == DELIVERY_PINNED;
 }
 
+/* No other member has the snapshot that is being read, so a short pause must not end that read. */
+static bool awaits_snapshot_page(const struct group_client *client)
+{
+	return client->in_flight > 0 && client->snapshot == SNAPSHOT_CONTINUE && client->leaderless_since == 0 &&
+		client->silence < SNAPSHOT_SILENCE_MAX;
+}
+
 /* Such a client drops a silent member even if there is no other. */
 static bool is_idle_follower(const struct group_client *client)
 {
@@ -470,7 +478,7 @@ bool group_client_is_leaderless(const struct group_client *client)
 
 static void send_scout(struct group_client *client, msec now)
 {
-	if (!(can_move(client) || has_pinned_write(client)) || client->scout)
+	if (!(can_move(client) || has_pinned_write(client)) || client->scout || awaits_snapshot_page(client))
 		return;
 	exclude_member(client);
 	client->scout = group_client_dial(client, now, &client->scouted);
@@ -640,7 +648,7 @@ static bool on_scout(struct group_client *client, msec now, struct client_fact *
 {
 	struct client *scout = client->scout;
 	bool is_revisit = client->state == MEMBER_DIALLING;
-	bool takes_over = is_revisit || can_move(client) ||
+	bool takes_over = is_revisit || (can_move(client) && !awaits_snapshot_page(client)) ||
 		(group_client_session_may_move(client) && client_has_session(scout));
 
 	if (fact->kind == CLIENT_UP) {
@@ -816,6 +824,7 @@ void group_client_note_request(struct group_client *client, const struct client_
 		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
 	client->delivery = request->is_idempotent || is_linearizable_read ? DELIVERY_MOVABLE : DELIVERY_PINNED;
 	client->kind = request->kind;
+	client->snapshot = request->snapshot;
 }
 
 uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request)
@@ -832,6 +841,7 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 			return 0;
 		client->writes = true;
 		client->kind = REQUEST_PROPOSE;
+		client->snapshot = SNAPSHOT_NONE;
 		client->delivery = DELIVERY_PINNED;
 	} else if (prefetched == 0 && node_client_ask(client->node, client->link, &sent) != OK) {
 		return 0;

@@ -212,6 +212,7 @@ struct group_client {                  /* the driver may read every field */
 	bool writes;                   /* the last request is a write */
 	bool has_unknown_write;        /* a write was indeterminate, and no request has succeeded since */
 	enum client_request_kind kind; /* of the last request */
+	enum client_snapshot snapshot; /* of the last request */
 	msec sent_at;                  /* of the last request */
 	uint64_t attempts;             /* requests that were in flight at any time since the last success */
 	unsigned reroutes;             /* of refused writes, since the last success */

@@ -534,6 +534,34 @@ static void a_waiting_client_returns_to_a_member_that_had_no_leader(void **state
 	assert_in_range(outcome.took, 1000, 4500);
 }
 
+/* THIRD is silent for this long after the request for a further page. */
+static struct outcome read_page_during_pause(struct world *world, msec pause)
+{
+	static const struct client_request page = {.kind = REQUEST_QUERY, .level = QUERY_STRONG, .snapshot = SNAPSHOT_CONTINUE};
+	struct sim *sim = world->sim;
+
+	begin(world, (struct command){.seed = THIRD, .request = &page, .predicted = &read_request});
+	for (msec until = sim->now + SETTLE; !world->is_calling && sim->now < until;)
+		sim_run_until(sim, sim->now + 1);
+	assert_int_equal(sim_place_of(sim, &world->client.member), THIRD);
+	sim_cut(sim, THIRD, GUEST, true);
+	sim_run_until(sim, sim->now + pause);
+	sim_cut(sim, THIRD, GUEST, false);
+	return finish(world);
+}
+
+static void a_snapshot_read_leaves_its_member_only_after_a_long_silence(void **state)
+{
+	struct outcome outcome;
+
+	form_three_on_a_lan(*state);
+	expect_result(read_page_during_pause(*state, 1500), THIRD, 1);
+	outcome = read_page_during_pause(*state, SETTLE);
+	assert_true(outcome.has_result && outcome.reason == OK);
+	assert_int_not_equal(outcome.member, THIRD);
+	assert_in_range(outcome.took, 2500, 4000);
+}
+
 /* ---- deadlines ---- */
 
 static void a_deadline_cancels_a_read_and_makes_a_write_indeterminate(void **state)
@@ -669,6 +697,7 @@ int main(void)
 		SCENARIO(a_deadline_cancels_a_read_and_makes_a_write_indeterminate),
 		SCENARIO(the_leader_is_found_despite_a_silent_member_and_a_wrong_hint),
 		SCENARIO(a_client_of_one_peer_does_not_fail_over),
+		SCENARIO(a_snapshot_read_leaves_its_member_only_after_a_long_silence),
 		SCENARIO(a_client_with_read_cannot_write),
 		SCENARIO(a_write_avoids_a_member_without_a_leader),
 		SCENARIO(a_waiting_client_returns_to_a_member_that_had_no_leader),

@@ -138,6 +138,9 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 @test "revoke works through the revoked host, and with the administrator's own host file damaged" {
 	mosaik-access init ca --enforce
 	network laptop a b
+	# Until all three vote, the lock group needs the laptop, and revoke warns of that.
+	all_vote() { [ "$(on a mosaik-group status --locks -p "${address[a]}" -o voters_up,changing | xargs)" = "3 no" ]; }
+	eventually all_vote
 	run -64 via a revoke lapotp
 	[[ $output == *"Did you mean 'laptop'?"* ]]
 	echo damaged >admin.host

@@ -533,11 +533,13 @@ bool remote_next(struct remote *remote, msec until, struct client_fact *fact)
 
 static bool keep_alive(void *remote)
 {
+	remote_renew_timeout(remote);
 	return remote_wait(remote, false, remote_now(remote));
 }
 
 int remote_print(struct remote *remote, struct bytes data)
 {
+	remote_renew_timeout(remote);
 	if (printed_with_pauses(data, keep_alive, remote))
 		return EXIT_YES;
 	return remote_is_cancelled(remote) ? remote->catalog.over : printed_not(errno);
@@ -574,6 +576,15 @@ bool remote_is_denied(const struct remote *remote)
 void remote_deadline(struct remote *remote, msec at)
 {
 	remote->catalog.session.deadline = at;
+}
+
+void remote_renew_timeout(struct remote *remote)
+{
+	const struct common *common = &remote->catalog.common;
+
+	if (!common->has_timeout && common->timeout != MSEC_NEVER)
+		remote_deadline(remote,
+			msec_max(remote->catalog.session.deadline, msec_after(remote_now(remote), common->timeout)));
 }
 
 /* ---- requests ---- */

@@ -133,7 +133,8 @@ bool remote_next(struct remote *remote, msec until, struct client_fact *fact);
 /* Blocks until there may be an event, here or on a descriptor of the runtime's loop, or until `until`. With `wakes_on_fact`, an
  * unread fact also ends the wait. Returns false if the client is cancelled. */
 bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
-/* Writes to stdout, and keeps the link and its snapshot alive while the reader is slow. Returns the exit status. */
+/* Writes to stdout, and keeps the link and its snapshot alive while the reader is slow. The default timeout does not expire
+ * meanwhile. Returns the exit status. */
 int remote_print(struct remote *remote, struct bytes data);
 /* Returns why the client has had no member for several seconds, as a static text, or NULL. */
 const char *remote_outage(const struct remote *remote);
@@ -166,6 +167,8 @@ bool remote_move(struct remote *remote);
 msec remote_started(const struct remote *remote);
 /* Replaces the deadline of -W. */
 void remote_deadline(struct remote *remote, msec at);
+/* Restarts the program's default timeout after progress. A deadline that the user has set with -W stays. */
+void remote_renew_timeout(struct remote *remote);
 msec remote_now(const struct remote *remote);
 
 /*

@@ -26,12 +26,6 @@ struct bulk_change {
 	struct buffer keys;       /* a sequence of the keys to change on the current page */
 };
 
-static void renew_deadline(struct bulk_change *batch)
-{
-	if (!batch->settings->common.has_timeout)
-		remote_deadline(batch->remote, msec_after(remote_now(batch->remote), batch->settings->common.timeout));
-}
-
 /* Proposes one command for the keys of the current page, if it has any. Returns the exit status. */
 static int change_keys(struct bulk_change *batch, void (*encode)(struct buffer *out, struct bytes keys))
 {
@@ -54,7 +48,7 @@ static int change_keys(struct bulk_change *batch, void (*encode)(struct buffer *
 		return remote_malformed();
 	batch->changed += result.count;
 	batch->version = answer.position;
-	renew_deadline(batch);
+	remote_renew_timeout(batch->remote);
 	return EXIT_YES;
 }
 
@@ -106,7 +100,7 @@ int collection_delete_prefix_run(const struct collection_invocation *invocation)
 		return remote_free(batch.remote, EXIT_USAGE);
 	}
 	while (status == EXIT_YES && (status = collection_read_page(batch.remote, batch.settings, &pages)) == EXIT_YES) {
-		renew_deadline(&batch);
+		remote_renew_timeout(batch.remote);
 		status = change_keys(&batch, verb_find(invocation->kind, invocation->verb)->part);
 	}
 	pages_fini(&pages);

@@ -24,6 +24,19 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	done
 }
 
+@test "a blocked reader ends ls only if -W is given" {
+	set -o pipefail
+	replicas map m a
+	seq -f $'%0100g\t0' 25000 | mosaik-map load m
+	mkfifo unread
+	exec 8<>unread
+	# This deadline is later than the default timeout of the first ls.
+	times_out() { mosaik-map ls m -W 7s >unread || echo $? >second.status; }
+	mosaik-map ls m | meanwhile times_out >out
+	[ "$(wc -l <out)" = 25000 ]
+	[ "$(<second.status)" = 124 ]
+}
+
 @test "a dump that continues at another replica after a write exits with status 75" {
 	replicas map m a b c -- -i %NAME.key
 	eventually replicas_vote a b c

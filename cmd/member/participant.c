@@ -301,7 +301,7 @@ void participant_open(struct participant *participant, struct session *session, 
 
 static void close_store(struct participant *participant)
 {
-	store_close(participant->store);
+	store_close_counted(participant->store, &participant->session->closing_stores);
 	participant->store = NULL;
 }
 

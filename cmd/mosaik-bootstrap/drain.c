@@ -27,7 +27,7 @@ struct drain {
 	const char *path;
 	const char *data;
 	struct unserved_votes *unserved; /* NULL: there is no request or drain */
-	struct id peer;
+	const struct session *session;
 	struct node *node;
 	int directory; /* -1: not open */
 	enum drain_marker marker;
@@ -54,7 +54,7 @@ static bool open_directory(struct drain *drain)
 		drain->directory = open(drain->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		if (drain->directory < 0)
 			return false;
-		drain_marker_register(drain->directory, &drain->peer);
+		drain_marker_register(drain->directory, &drain->session->identity.public_key);
 	}
 	return true;
 }
@@ -179,7 +179,7 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 	if (drain->began_at == 0)
 		drain->began_at = drain->progress_at = now;
 	if (!drain->unserved)
-		drain->unserved = unserved_votes_new(drain->node, &drain->peer, drain->data);
+		drain->unserved = unserved_votes_new(drain->node, &drain->session->identity.public_key, drain->data);
 	survey.began_at = drain->began_at;
 	lock_service_survey(locks, now, &survey);
 	stores_survey(stores, now, &survey);
@@ -189,6 +189,9 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 	if (is_request(drain->marker)) {
 		decide(drain, now, &survey);
 	} else {
+		/* A write after the marker would repeat the drain at the next start; see drain_marker_is_outdated. */
+		if (survey.pending.size == 0 && drain->session->closing_stores > 0)
+			buffer_append(&survey.pending, bytes_of_text("a store is still writing to the disk\n"));
 		publish(drain, &survey.pending);
 		if (survey.verifying > 0)
 			drain->progress_at = now;
@@ -199,11 +202,12 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 	drain_survey_fini(&survey);
 }
 
-struct drain *drain_open(const char *directory, const char *data, const struct id *peer, struct node *node)
+struct drain *drain_open(const char *directory, const char *data, const struct session *session)
 {
 	struct drain *drain = memory_new(sizeof *drain);
 
-	*drain = (struct drain){.path = directory, .data = data, .peer = *peer, .node = node, .directory = -1};
+	*drain = (struct drain){.path = directory, .data = data, .session = session, .directory = -1};
+	drain->node = runtime_node(session->runtime);
 	/* The command finds the daemon through the directory. If this fails, the stores and the lock server report it. */
 	(void)directory_make_all(directory);
 	read_marker(drain);

@@ -12,10 +12,10 @@
 struct drain;
 
 /*
- * directory: of the daemon, created if it is missing. data: of its stores. Both are borrowed. Here and below, NULL is a daemon
- * that cannot be drained.
+ * directory: of the daemon, created if it is missing. data: of its stores. All arguments are borrowed.
+ * Here and below, NULL is a daemon that cannot be drained.
  */
-struct drain *drain_open(const char *directory, const char *data, const struct id *peer, struct node *node);
+struct drain *drain_open(const char *directory, const char *data, const struct session *session);
 /* Before a stop: writes a marker that was deleted since the last poll again. */
 void drain_save(struct drain *drain);
 void drain_close(struct drain *drain);

@@ -373,8 +373,7 @@ static void open_drain(struct bootstrap *bootstrap)
 		snprintf(bootstrap->home, sizeof bootstrap->home, "%s", settings->data);
 	else if (!state_path(&settings->common.network, NULL, bootstrap->home))
 		return;
-	bootstrap->drain = drain_open(bootstrap->home, bootstrap->data, &bootstrap->session.identity.public_key,
-		runtime_node(bootstrap->session.runtime));
+	bootstrap->drain = drain_open(bootstrap->home, bootstrap->data, &bootstrap->session);
 }
 
 /* ---- locks ---- */

@@ -43,6 +43,7 @@ struct session {
 	struct address *told;        /* peers of -p that the user knows to be no way into the network */
 	size_t told_count;
 	size_t told_capacity;
+	size_t closing_stores;       /* see store_close_counted */
 	bool release_differs;        /* a peer that we dialled runs a release that cannot talk to this one */
 	bool is_daemon, has_store;   /* from the options */
 	bool is_refused;             /* an error about host certificates was printed */

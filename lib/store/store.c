@@ -71,6 +71,7 @@ struct store {
 	bool is_missing;                 /* the last result of store_is_missing */
 	bool is_replicated;
 	bool closing;                    /* in any phase; it takes effect when the thread has finished */
+	size_t *close_counter;           /* see store_close_counted; may be NULL */
 };
 
 static bool is_working(const struct store *store)
@@ -214,6 +215,8 @@ static void store_free(struct store *store)
 {
 	if (store->lock >= 0)
 		store_directory_unlock(store->lock);
+	if (store->close_counter)
+		(*store->close_counter)--;
 	for (size_t i = 0; i < store->waiting.count; i++)
 		persist_free(store->waiting.request[i]);
 	memory_free(store->waiting.request);
@@ -484,4 +487,13 @@ void store_close(struct store *store)
 	} else if (!is_working(store)) {
 		finish_close(store);
 	}
+}
+
+void store_close_counted(struct store *store, size_t *closing)
+{
+	if (!store || store->closing)
+		return;
+	store->close_counter = closing;
+	(*closing)++;
+	store_close(store);
 }

@@ -96,5 +96,7 @@ bool store_measure(const struct store *store, uint64_t *used, uint64_t *availabl
  * must run until the store is closed. One without a loop is closed on return. NULL is fine.
  */
 void store_close(struct store *store);
+/* Like store_close, and adds 1 to *closing until the files are written and unlocked. The counter must live that long. */
+void store_close_counted(struct store *store, size_t *closing);
 
 #endif

@@ -231,6 +231,39 @@ try_item() {
 	[ -z "$(find 1 -type f -path '1/*/*' -newermc 1/drain.done)" ]
 }
 
+@test "a drain ends only after a slow disk has finished its writes" {
+	"${CC:-cc}" -shared -fPIC -o hold.so -xc - <<-'END'
+		#include <sys/file.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		int fdatasync(int fd)
+		{
+			int hold = open("hold", O_RDONLY);
+
+			if (syscall(SYS_gettid) != getpid())
+				flock(hold, LOCK_SH);
+			close(hold);
+			return syscall(SYS_fdatasync, fd);
+		}
+	END
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3" 3
+	wrapper=(env LD_PRELOAD="$PWD/hold.so")
+	start 4
+	eventually hosts_are "web1 web2 web3 web4" 3
+	exec 8>hold
+	flock 8
+	mosaik-map put conf a 1 -w "$(scaled 20)"
+	background mosaik node drain --data 4
+	eventually eval 'test -e 4/drain.done || grep "still writing to the disk" 4/drain.reasons'
+	[ ! -e 4/drain.done ]
+	flock -u 8
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+	end TERM 4
+	[ -z "$(find 4 -type f -path '4/*/*' -newermc 4/drain.done)" ]
+}
+
 @test "a reload corrects the options of a store that is not open" {
 	echo 'serve map conf' >conf
 	start 1

@@ -143,6 +143,13 @@ eventually() {
 	return 1
 }
 
+# has_stored VERSION DIRECTORY RECOVER_COMMAND...: the data directory would have that version after a kill. A read does not show
+# this, because a member may apply a committed entry before its own disk has it.
+has_stored() {
+	rm -rf stored.copy && cp -a "$2" stored.copy || return
+	[[ $("${@:3}" --data stored.copy 2>&1) == *"is at version $1 here"* ]]
+}
+
 # Prints an address whose port is free for UDP and TCP. The kernel chooses its own ports above 32768. The port stays reserved
 # for the whole run, because a test may bind it late, or again after a restart.
 free_address() {

@@ -19,7 +19,7 @@ alone() {
 }
 
 fill() { for n in $(seq "$2"); do mosaik-map put conf "$1$n" "$1"; done; }
-has_conflict() { [ "$("mosaik-$1" status "${2:-conf}" | grep -c '^conflict')" = 2 ]; }
+has_conflict() { [ "$("mosaik-$1" status "${2:-conf}" | grep -cE '^conflict.*(serves clients|does not serve)')" = 2 ]; }
 status_has() { mosaik-map status conf | grep -q -- "$1"; }
 status_lacks() { ! status_has "$1"; }
 keys_are() { [ "$(mosaik-map keys conf | tr '\n' ' ')" = "$1 " ]; }
@@ -88,11 +88,10 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 
 @test "the only survivor of three keeps its data; discarding it archives the entries that it had not applied" {
 	replicas map conf a b c -- --data %NAME -i %NAME.key
-	fill old 3
 	eventually replicas_vote a b c
+	fill old 3
 	history=$(mosaik-map status conf -o lineage)
-	request_stats "$pid_c"
-	eventually grep -q ' committed=3 ' c.err
+	eventually has_stored 3 c mosaik-map recover conf --lan -i c.key
 	crash a b c
 	rm -rf a b c/*/commit
 	replicas map conf a b -- --data %NAME -i %NAME.key
@@ -109,8 +108,9 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 
 @test "a restarted member has its data without a quorum, and archives the writes that a restored copy has lost" {
 	replicas map conf a b c -- --data %NAME
-	fill old 2
 	eventually replicas_vote a b c
+	fill old 2
+	for name in b c; do eventually has_stored 2 $name mosaik-map recover conf --lan; done
 	crash b c
 	cp -a c copy
 	replica map conf c --data c

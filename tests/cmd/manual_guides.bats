@@ -59,8 +59,7 @@ try_report() { try "$@" || try "$@"; }
 		daemons+=("$pid")
 	done
 	mosaik-map put conf motd hello -w "$(scaled 30)"
-	mosaik-map get conf motd -L --min-version 1 -w "$(scaled 30)" --no-local \
-		-p "$(cat here/run/*/"$(mosaik-key pub here/data/bootstrap.key)")"
+	eventually has_stored 1 here/data mosaik-map recover conf
 	eventually is_healthy
 	kill -KILL "${daemons[@]:0:2}"
 	kill "${daemons[2]}"

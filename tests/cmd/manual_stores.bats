@@ -103,7 +103,7 @@ has_voters_up() {
 	try_blocks mosaik-group.1 "item ~ /$dead_voter_item/"
 }
 
-has_conflict() { [ "$("mosaik-$1" status "$2" | grep -c '^conflict')" = 2 ]; }
+has_conflict() { [ "$("mosaik-$1" status "$2" | grep -cE '^conflict.*(serves clients|does not serve)')" = 2 ]; }
 
 # start_members DIRECTORY: of the map conf and the group jobs; their pids are added to $members
 start_members() {

@@ -19,8 +19,9 @@ recovered() { # NAME
 	[[ "$stderr" == *"acknowledged writes after that may be lost"* ]]
 }
 
-# The replica a has that version.
-has_committed() { request_stats "$pid_a" && grep -q "committed=$1 " a.err; }
+await_stored() { # VERSION NAME...
+	for one in "${@:2}"; do eventually has_stored "$1" "$one" mosaik-group --lan -i "$one.key" recover g; done
+}
 
 log_is() { [ "$(mosaik-group log g)" = "$1" ]; }
 told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'; }
@@ -28,7 +29,7 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 @test "two of three are destroyed: the third goes on with all it has, newcomers join, and then any one may be lost" {
 	members a b c -- --data %NAME
 	for n in 1 2 3 4 5; do mosaik-group propose g "command $n"; done
-	eventually holds a.log "$(mosaik-group log g)"
+	await_stored 5 a
 	before=$(mosaik-group log g)
 	lost b c
 	crash a
@@ -51,7 +52,7 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 	seq 40 | sed 's/.*/key-&\t&/' | mosaik-map load conf
 	mosaik-map put conf last one
 	version=$(mosaik-map put conf last two --print-version)
-	eventually has_committed "$version"
+	eventually has_stored "$version" a mosaik-map --lan recover conf
 	crash a
 	lost b c
 	run -0 --separate-stderr mosaik-map --lan recover conf --from-survivors --data a
@@ -67,7 +68,7 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 @test "the majority comes back after all, and has more: the recovered one gives way, keeps an archive and says so" {
 	members a b c -- --data %NAME
 	mosaik-group propose g one
-	eventually holds a.log one
+	await_stored 1 a b c
 	for one in a b c; do crash "$one"; done
 	recovered a
 	for one in b c; do member "$one" --data "$one"; done
@@ -83,7 +84,7 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 @test "the majority comes back after all, and has less: it gives way to the recovered one" {
 	members a b c -- --data %NAME
 	mosaik-group propose g one
-	eventually holds a.log one
+	await_stored 1 a b c
 	for one in a b c; do crash "$one"; done
 	recovered a
 	member a --data a

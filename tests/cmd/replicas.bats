@@ -41,6 +41,8 @@ three_replicas() {
 	eventually is_healthy
 }
 
+has_stored_all() { has_stored "$(stream status -o committed)" "d$1" mosaik-stream recover orders --lan; } # N
+
 # Only a replica with a complete journal passes this.
 has_all_alone() { # N FILE
 	prints "$(wc -l <"$2")" mosaik-stream recover orders --lan --data "d$1" --from-survivors
@@ -67,6 +69,7 @@ has_all_alone() { # N FILE
 	eventually grep -q 'no longer has damaged records' 3.err
 	eventually journal_has 3 the-end
 	eventually is_healthy
+	eventually has_stored_all 3
 	end KILL 1 2 3
 	cp -a d3 copy
 	run -64 mosaik-stream recover orders --lan --data copy
@@ -81,7 +84,9 @@ has_all_alone() { # N FILE
 @test "a journal is rebuilt from the Raft log, and is quarantined and dropped with its store" {
 	three_replicas
 	publish -m first
+	eventually has_stored_all 3 # so the next record is a plain append, which makes the store depend on its write-ahead log
 	publish -m second
+	for n in 1 2 3; do eventually has_stored_all $n; done
 	for n in 1 2 3; do eventually journal_has $n second; done
 	end KILL 1 2 3
 	rm -r d1/*/journal

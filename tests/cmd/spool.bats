@@ -72,7 +72,7 @@ load delivery
 @test "a record that does not fit on the disk is counted as lost at a stop" {
 	small_disk 1m
 	printf '%02000000d\n' 1 >input
-	run -124 mosaik-produce --data d -W "$(scaled 1)" s <input
+	run -124 mosaik-produce --data d -W "$(scaled 3)" s <input
 	[[ $output == *': 1 records were lost'* ]]
 }
 

@@ -132,7 +132,7 @@ static enum drain_state while_moving(const struct group *group)
 static bool has_too_few_voters(const struct group *group, msec now)
 {
 	return committed(group)->incoming.count < VOTERS_WANTED ||
-		(group->drain.shrunk_at != 0 && now - group->drain.shrunk_at < SHRUNK_PAUSE);
+		(has_vote(group) && group->drain.shrunk_at != 0 && now - group->drain.shrunk_at < SHRUNK_PAUSE);
 }
 
 /* A quorum of the new voters has the entry that removed our vote, and therefore every command before it. */

@@ -163,6 +163,26 @@ static void the_vote_returns_if_the_leader_cannot_use_the_standby(void **state)
 	scene_free(s);
 }
 
+static void a_standby_that_is_promoted_late_ends_the_pause(void **state)
+{
+	struct scene *s = scene_new(4);
+	struct cluster *c = &s->cluster;
+	size_t leader = cluster_leader(c);
+
+	(void)state;
+	cluster_cut(c, leader, STANDBY, true);
+	for (int i = 0; i < 10000 && s->moves == 0; i++)
+		(void)drain(s, 1);
+	CLUSTER_UNTIL(c, !votes(s, s->drained), 10000);
+	cluster_run(c, 500);
+	group_drain_probe(c->node[s->drained].group, c->now, s->began_at); /* it sees a single voter */
+	cluster_cut(c, leader, STANDBY, false);
+	CLUSTER_UNTIL(c, cluster_has_voters(c, 3), 30000);
+	assert_int_equal(drain(s, 10000), DRAIN_DONE);
+	assert_true(votes(s, STANDBY));
+	scene_free(s);
+}
+
 static void new_voters_that_cannot_reach_each_other_prevent_success(void **state)
 {
 	struct scene *s = scene_new(4);
@@ -202,6 +222,7 @@ int main(void)
 		cmocka_unit_test(a_standby_that_has_just_frozen_does_not_count),
 		cmocka_unit_test(a_standby_that_freezes_after_its_answer_prevents_success),
 		cmocka_unit_test(the_vote_returns_if_the_leader_cannot_use_the_standby),
+		cmocka_unit_test(a_standby_that_is_promoted_late_ends_the_pause),
 		cmocka_unit_test(new_voters_that_cannot_reach_each_other_prevent_success),
 		cmocka_unit_test(a_full_disk_that_hides_the_new_voters_makes_no_member_look_silent),
 	};

@@ -255,7 +255,8 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	start a
 	start b -p "${address[a]}"
 	eventually lists a 2
-	run -69 via a revoke laptop -W "$(scaled 1)"
+	a_has_confirmed() { run -69 via a revoke laptop -W "$(scaled 1)" && [[ $output == *"stored on 1 node"* ]]; }
+	eventually a_has_confirmed
 	[[ $output == *"of host 'b' refuses this CA"* && $output != *append* ]]
 }
 

@@ -83,7 +83,7 @@ write_until_full() {
 @test "the only replica of a store can still be dumped after its files were removed" {
 	replicas map conf a -- --data a
 	mosaik-map put conf motd hello
-	rm -r a
+	remove_in_use a
 	eventually status_is '0 0'
 	[ "$(mosaik-map dump conf -L)" = '{"key":"motd","value":"hello"}' ]
 }

@@ -143,6 +143,9 @@ eventually() {
 	return 1
 }
 
+# remove_in_use DIRECTORY: a running program may create a file in it meanwhile, which makes a single rm fail.
+remove_in_use() { [ -d "$1" ] && eventually rm -rf "$1"; }
+
 # has_stored VERSION DIRECTORY RECOVER_COMMAND...: the data directory would have that version after a kill. A read does not show
 # this, because a member may apply a committed entry before its own disk has it.
 has_stored() {

@@ -190,7 +190,7 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	daemon --data d --serve 'map conf --lan'
 	patiently mosaik-map put conf a 1
 	key=$(cat d/bootstrap.key)
-	rm -r d
+	remove_in_use d
 	run ! mosaik-map put conf b 2
 	eventually grep -q 'served again' daemon.err
 	holds d/bootstrap.key "$key"
@@ -203,7 +203,7 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	home=$(echo state/mosaik/*)
 	key=$(cat "$home/bootstrap.key")
 	run -0 mosaik node drain --data "$home" --force
-	rm -r "$home"
+	remove_in_use "$home"
 	eventually holds "$home/bootstrap.key" "$key"
 	eventually test -e "$home/drain.done"
 	cp other.key "$home/bootstrap.key"

@@ -156,7 +156,7 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	for name in b c; do
 		# The status fails while the leader changes.
 		eventually eval 'last=$(on hub mosaik-group status --locks -o log_last)'
-		rm -r "$name.data"
+		remove_in_use "$name.data"
 		eventually grep "runs again" "$name.err"
 		eventually eval '[ "$(on hub mosaik-group status --locks -o log_last)" -gt "$last" ]'
 		eventually eval '[ "$(on hub mosaik-group status --locks -o voters_up,changing | xargs)" = "3 no" ]'

@@ -94,7 +94,8 @@ try_item() {
 	[ -e 1/drain.done ] || { [ "$exit_status" = 69 ] && grep 'the drain continues when it starts again' drain.err; }
 	start 1
 	health_is 1 503 'the node is .*drained'
-	eventually test -e 1/drain.done
+	# If a new leader cannot use the standby yet, the vote may return, and the next attempt follows after a minute.
+	untraced poll_until $((SECONDS + 60 + $(scaled 40))) test -e 1/drain.done
 	end KILL 1
 	export MOSAIK_SERVICE_DIR=$PWD/service.2
 	eventually hosts_are "web2 web3 web4" 3
@@ -365,7 +366,7 @@ try_item() {
 	mosaik-group propose events x -w "$(scaled 20)"
 	mosaik-map put conf a 1 -w "$(scaled 20)"
 	run -75 mosaik-group drop events
-	rm -r "$(dirname "$(grep -l conf 1/*/label)")"
+	remove_in_use "$(dirname "$(grep -l conf 1/*/label)")"
 	run mosaik-map put conf a 2 -W 1
 	eventually grep -q "map 'conf' is not served" 1.err
 	run ! grep 'raft:' 1.err

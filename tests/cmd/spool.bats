@@ -21,7 +21,7 @@ load delivery
 	small_disk 2m
 	wide 1 6000 >input
 	exec 9<input
-	run -124 mosaik-produce --data d --stats=1h -W "$(scaled 1)" s <&9
+	run -124 mosaik-produce --data d --stats=1h -W "$(scaled 3)" s <&9
 	accepted=$(sed -n 's/.* stats records=\([0-9]*\) .*/\1/p' <<<"$output")
 	stored=$(sed -n 's/.*: \([0-9]*\) records are unprocessed.*/\1/p' <<<"$output")
 	[[ $output != *lost* ]]

@@ -74,7 +74,7 @@ lose_wal() {
 @test "a member whose data directory is removed acknowledges no write" {
 	replicas map bank a -- --data d
 	mosaik-map put bank first 1
-	rm -r d
+	remove_in_use d
 	run ! mosaik-map put bank second 2
 	status_of "$pid_a"
 	[ "$exit_status" = 74 ]

@@ -134,6 +134,8 @@ no_overlap() {
 	keeper 2
 	on a run -0 mosaik-group -q lock l -- true
 	kill "$keeper_1" "$keeper_2"
+	ends_with "$keeper_1" 0
+	ends_with "$keeper_2" 0
 	on a run -69 mosaik-group lock l --try -- touch ran
 	[[ "$output" == *"${peers% *}"* ]]
 	on a run -124 mosaik-group lock l -W 3 -- touch ran
@@ -150,6 +152,8 @@ no_overlap() {
 	keeper 1
 	keeper 2
 	keeper 3
+	all_vote() { [ "$(on a mosaik-group status --locks -o voters_up,changing | xargs)" = "3 no" ]; }
+	eventually all_vote
 	locker a
 	eventually says 'begin a .*'
 	kill -KILL "$keeper_1"

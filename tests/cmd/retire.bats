@@ -206,6 +206,7 @@ try_item() {
 	eventually hosts_are "web1 web2 web3" 3
 	start 4
 	eventually hosts_are "web1 web2 web3 web4" 3
+	: >2.err # a merge of lock groups at the start may have removed voters
 	kill -STOP "${daemon[4]}"
 	run -75 mosaik node drain
 	kill -CONT "${daemon[4]}"

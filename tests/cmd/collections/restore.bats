@@ -185,6 +185,7 @@ agree() {
 	head -c 1000000 /dev/zero | mosaik-map put m key -
 	mosaik-backup save all
 	mosaik-map put m later value
+	eventually has_stored 2 d/ mosaik-map recover m --lan -i c.key # a replica finds its disk full only when it writes
 	# The restore begins unless the replica happens to measure its disk just before.
 	for _ in {1..8}; do
 		fill_disk

@@ -7,8 +7,6 @@
 #ifndef NET_COMPAT_H
 #define NET_COMPAT_H
 
-#include <stdbool.h>
-
 #include <ngtcp2/ngtcp2.h>
 #include <ngtcp2/ngtcp2_crypto.h>
 #include <ngtcp2/ngtcp2_crypto_gnutls.h>
@@ -25,9 +23,6 @@ typedef ngtcp2_connection_close_error ngtcp2_ccerr;
 #define ngtcp2_encryption_level ngtcp2_crypto_level
 #define NGTCP2_ENCRYPTION_LEVEL_HANDSHAKE NGTCP2_CRYPTO_LEVEL_HANDSHAKE
 #define NGTCP2_ENCRYPTION_LEVEL_1RTT NGTCP2_CRYPTO_LEVEL_APPLICATION
-
-typedef ngtcp2_conn_stat ngtcp2_conn_info;
-#define ngtcp2_conn_get_conn_info ngtcp2_conn_get_conn_stat
 
 typedef int compat_cid_status;
 #define COMPAT_OLD_PATH   /* a parameter of 1.x */
@@ -63,6 +58,13 @@ static inline const uint8_t *compat_token(const ngtcp2_pkt_hd *header, size_t *s
 static inline void compat_set_original_dcid(ngtcp2_transport_params *params, const ngtcp2_cid *cid)
 {
 	params->original_dcid = *cid;
+}
+
+static inline ngtcp2_duration compat_smoothed_rtt(ngtcp2_conn *conn)
+{
+	ngtcp2_conn_stat stat;
+	ngtcp2_conn_get_conn_stat(conn, &stat);
+	return stat.smoothed_rtt;
 }
 
 /* Nothing waits to be sent: the next packet may leave at once. Here, as if the last ones had left long ago. */
@@ -110,6 +112,13 @@ static inline void compat_set_original_dcid(ngtcp2_transport_params *params, con
 	params->original_dcid_present = 1;   /* in 1.x a server without it fails an assertion */
 }
 
+static inline ngtcp2_duration compat_smoothed_rtt(ngtcp2_conn *conn)
+{
+	ngtcp2_conn_info info;
+	ngtcp2_conn_get_conn_info(conn, &info);
+	return info.smoothed_rtt;
+}
+
 /*
  * Time may not go back in 1.x, and packets that it never hears of would delay a later burst. It counts the time without
  * packets in favour of the next ones, so after any pause they leave at once.
@@ -120,18 +129,5 @@ static inline void compat_forget_pacing(ngtcp2_conn *conn, ngtcp2_tstamp now)
 }
 
 #endif
-
-static inline ngtcp2_duration compat_smoothed_rtt(ngtcp2_conn *conn)
-{
-	ngtcp2_conn_info info;
-	ngtcp2_conn_get_conn_info(conn, &info);
-	return info.smoothed_rtt;
-}
-
-/* See random_loss.h. Any version 1.x can be loaded in place of an earlier one. */
-static inline bool compat_collapses_under_loss(void)
-{
-	return NGTCP2_VERSION_NUM >= 0x010000 && ngtcp2_version(0x010b00) != NULL;
-}
 
 #endif

@@ -23,7 +23,6 @@
 #include "quic/detour.h"
 #include "quic/quic.h"
 #include "quic/quic_screen.h"
-#include "quic/random_loss.h"
 #include "quic/relay_internal.h"
 #include "net/routes.h"
 #include "quic/send_queue.h"
@@ -126,8 +125,6 @@ struct quic_connection {
 	bool is_local;                  /* within this host */
 	struct black_hole black_hole;
 	struct blockage blockage;
-	struct random_loss random_loss;
-	uint16_t restart_label;         /* for the next packet on the usual path: see quic_path_restart; 0: none */
 	struct alarm stall;             /* for black_hole_check */
 	bool checks_stall;              /* that alarm is set */
 	struct alarm resume;            /* see quic_resume.c */
@@ -218,7 +215,6 @@ bool quic_path_enter(struct quic_connection *connection, const struct udp_packet
 void quic_path_settle(struct quic_connection *connection, const struct quic_way *by);   /* after reading a packet: it may have moved the connection */
 void quic_path_review(struct quic_connection *connection);   /* our addresses or routes have changed: moves, or ends it, which frees */
 void quic_path_try(struct quic_connection *connection, const struct udp_packet *packet);   /* the peer is also where this came from */
-void quic_path_restart(struct quic_connection *connection);  /* tries to reset congestion control; the addresses stay */
 void quic_path_doubt(struct quic_connection *connection);    /* some time after a path was not validated: may end it, which frees */
 int quic_path_judged(struct quic_connection *connection, const ngtcp2_path *path, bool is_good);   /* validated, or not */
 

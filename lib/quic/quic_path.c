@@ -80,21 +80,16 @@ static nsec timeout_of(const struct quic_connection *connection)
 	return timeout > TIMEOUT_MIN ? timeout : TIMEOUT_MIN;
 }
 
-static bool is_settling(const struct quic_connection *connection)
-{
-	nsec timeout = timeout_of(connection);
-
-	if (timeout < connection->moved_timeout)
-		timeout = connection->moved_timeout;
-	return connection->moved_at != 0 && connection->quic->now < connection->moved_at + TIMEOUTS_TO_SETTLE * timeout;
-}
-
 /* ngtcp2 notices only while it writes, and only if the congestion window lets it, that its time to look back is over. */
 static bool looks_back(struct quic_connection *connection)
 {
+	nsec timeout = timeout_of(connection);
+
 	if (connection->moved_at == 0 || connection->narrow)
 		return false;
-	if (is_settling(connection))
+	if (timeout < connection->moved_timeout)
+		timeout = connection->moved_timeout;
+	if (connection->quic->now < connection->moved_at + TIMEOUTS_TO_SETTLE * timeout)
 		return true;
 	connection->expired = true;   /* so that it writes all it can */
 	quic_write(connection);
@@ -157,10 +152,6 @@ bool quic_path_enter(struct quic_connection *connection, const struct udp_packet
 	*out = (struct quic_way){.local = sockaddr_plain(&packet->to), .remote = sockaddr_plain(&packet->from)};
 	if (is_along(current, &out->local, &out->remote)) {
 		out->local.sin6_port = *label_of(current);
-		/* While it validates a NAT rebinding, ngtcp2 would retire an id that it still uses, and close the connection. */
-		if (connection->restart_label != 0 && !is_settling(connection))
-			out->local.sin6_port = connection->restart_label;
-		connection->restart_label = 0;
 		connection->heard_at = connection->quic->now;
 		connection->copies_left = 0;
 		return true;
@@ -214,28 +205,6 @@ static bool move(struct quic_connection *connection, const struct address *ours)
 		return false;   /* a peer of an earlier release takes packets from one address only */
 	quic_mark_dirty(connection);
 	return true;
-}
-
-/*
- * ngtcp2 resets congestion control only for a new path, so the same addresses get a new label. A dialer migrates to it, and an
- * acceptor follows the next packet. If the validation fails, both keep the old label. Relayed connections are left alone, because
- * a migration would abort their hole punching.
- */
-void quic_path_restart(struct quic_connection *connection)
-{
-	const ngtcp2_path *current = ngtcp2_conn_get_path(connection->conn);
-	struct sockaddr_in6 local = *usual_local(current), remote;
-	ngtcp2_path path = quic_path(&local, &remote);
-
-	if (connection->trust != QUIC_PROVEN || connection->is_local || quic_remote(connection).detour != 0 ||
-		ngtcp2_conn_get_remote_transport_params(connection->conn)->disable_active_migration)
-		return;
-	memcpy(&remote, current->remote.addr, sizeof remote);
-	local.sin6_port = next_label(connection);
-	if (!connection->dialled)
-		connection->restart_label = local.sin6_port;
-	else if (ngtcp2_conn_initiate_migration(connection->conn, &path, quic_timestamp(connection)) == 0)
-		quic_mark_dirty(connection);
 }
 
 void quic_path_review(struct quic_connection *connection)

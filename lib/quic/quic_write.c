@@ -32,7 +32,6 @@ struct packet_out {
 	ngtcp2_pkt_info info;
 	uint8_t *at;
 	size_t room;
-	size_t fresh;   /* bytes of new stream data in the last packet */
 };
 
 /*
@@ -88,7 +87,6 @@ static bool is_last(const struct quic_stream *stream, size_t total)
 /* Writes one packet. Returns its size, 0 if nothing may leave now, or an ngtcp2 error. */
 static ngtcp2_ssize write_packet(struct quic_connection *connection, struct packet_out *out)
 {
-	out->fresh = 0;
 	for (;;) {
 		struct quic_stream *stream = next_stream(connection);
 		ngtcp2_vec vector[VECTORS];
@@ -105,10 +103,8 @@ static ngtcp2_ssize write_packet(struct quic_connection *connection, struct pack
 		}
 		ngtcp2_ssize size = ngtcp2_conn_writev_stream(connection->conn, &out->path.path, &out->info, out->at,
 			out->room, &took, flags, stream ? stream->id : -1, vector, count, quic_timestamp(connection));
-		if (stream && took >= 0) {
+		if (stream && took >= 0)
 			account(stream, (size_t)took, fin && (size_t)took == total, size != NGTCP2_ERR_WRITE_MORE);
-			out->fresh += (size_t)took;
-		}
 		if (size >= 0)
 			return size;
 		if (size == NGTCP2_ERR_WRITE_MORE)
@@ -228,18 +224,6 @@ static size_t packet_max(const struct quic_connection *connection)
 	return ngtcp2_conn_get_max_tx_udp_payload_size(connection->conn);
 }
 
-static void check_loss(struct quic_connection *connection)
-{
-	ngtcp2_conn_info info;
-
-	if (list_is_empty(&connection->sending) || !compat_collapses_under_loss())
-		return;
-	ngtcp2_conn_get_conn_info(connection->conn, &info);
-	const struct random_loss_rtt rtt = {(msec)(info.min_rtt / NSEC_PER_MSEC), (msec)(info.smoothed_rtt / NSEC_PER_MSEC)};
-	if (random_loss_check(&connection->random_loss, now_of(connection), rtt))
-		quic_path_restart(connection);
-}
-
 void quic_write(struct quic_connection *connection)
 {
 	struct quic *quic = connection->quic;
@@ -275,7 +259,6 @@ void quic_write(struct quic_connection *connection)
 			break;
 		struct udp_target target = target_of(connection, &out);
 		quic_commit(quic, &target, out.at, (size_t)size);
-		random_loss_sent(&connection->random_loss, now_of(connection), (size_t)size, out.fresh);
 		sent_large |= size > BLACK_HOLE_CAP;
 		if (connection->copies_left > 0 && target.to.detour == 0)   /* a detour may have packed it for its own use */
 			send_copy(connection, target, out.at, (size_t)size);
@@ -291,7 +274,6 @@ void quic_write(struct quic_connection *connection)
 	timers_set(quic->timers, &connection->expiry, next_call(connection));
 	if (sent_large && !connection->checks_stall && !connection->unpaced)
 		check_stall(connection);
-	check_loss(connection);
 	if (connection->asked_at != asked_at)
 		quic_tell_asked(connection);
 }

@@ -164,55 +164,6 @@ static void stale_connection_closes_when_the_peer_answers_elsewhere(void **state
 	scene_fini(&scene);
 }
 
-/* A restart may find no unused connection id, so it is repeated until the path has a new label. */
-static void restart_path(struct scene *scene, const struct side *side)
-{
-	struct quic_connection *quic = LIST_OF(side->links->connections.next, struct connection, node)->quic;
-	uint16_t label = quic_local(quic).port;
-
-	for (size_t round = 0; quic_local(quic).port == label; round++) {
-		assert_true(round < 1000);
-		if (round % 10 == 0)
-			quic_path_restart(quic);
-		exchange_messages(scene);
-	}
-}
-
-static void both_ends_restart_their_path_without_losing_a_message(void **state)
-{
-	struct scene scene;
-
-	(void)state;
-	scene_init(&scene, PROTOCOL_STREAMS);
-	exchange_messages(&scene);
-	restart_path(&scene, scene.server);
-	restart_path(&scene, scene.member);
-	scene.translator.port = 1; /* NAT rebinding still works */
-	scene.translator.deaf[0] = true;
-	links_send(scene.member->links, scene.note->id, message_of(1));
-	exchange_messages(&scene);
-	scene_fini(&scene);
-}
-
-static void an_acceptor_does_not_restart_during_a_nat_rebinding(void **state)
-{
-	struct scene scene;
-
-	(void)state;
-	scene_init(&scene, PROTOCOL_STREAMS);
-	exchange_messages(&scene);
-	struct quic_connection *quic = LIST_OF(scene.server->links->connections.next, struct connection, node)->quic;
-	uint16_t label = quic_local(quic).port;
-	scene.translator.port = 1;
-	exchange_messages(&scene);
-	UNTIL(&scene.pair, quic->moved_at != 0);
-	quic->moved_timeout = 60 * NSEC_PER_SEC; /* outlasts the test on a slow machine */
-	quic_path_restart(quic);
-	exchange_messages(&scene);
-	assert_int_equal(quic_local(quic).port, label);
-	scene_fini(&scene);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,8 +172,6 @@ int main(void)
 		cmocka_unit_test(replayed_packets_do_not_cause_migration),
 		cmocka_unit_test(dialer_migrates_to_a_new_local_address),
 		cmocka_unit_test(stale_connection_closes_when_the_peer_answers_elsewhere),
-		cmocka_unit_test(both_ends_restart_their_path_without_losing_a_message),
-		cmocka_unit_test(an_acceptor_does_not_restart_during_a_nat_rebinding),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 
 #define RELAY_DEFAULT (8 << 20)
 #define RELAY_MIN (64 << 10)     /* a few packets in each slot of its time: quic/relay.c */
+#define EXPECT_MAX 9
 #define PURGE_AFTER_MAX (24 * 3600 * 1000)
 
 #define FIELD(member, type) OPTION_FIELD(struct bootstrap_settings, member, type)
@@ -24,6 +25,8 @@ static const struct option_row rows[] = {
 	{0, "relay", OPTION_SIZE, FIELD(relay, uint64_t), "RATE", "MOSAIK_RELAY", "relay up to RATE bytes per second (default 8M)"},
 	{0, "no-relay", OPTION_FLAG, FIELD(no_relay, bool), NULL, "MOSAIK_NO_RELAY", "do not relay traffic between other nodes"},
 	{0, "serve", OPTION_TEXTS, FIELD(serve, struct texts), "WORDS", NULL, "run store replicas, such as 'map conf --expect 3'"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap locks and stores with N members"},
+	{0, "require-expect", OPTION_FLAG, FIELD(requires_expect, bool), NULL, NULL, "bootstrap nothing without --expect"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", "MOSAIK_DATA", "store the key and the replicas in DIR"},
 	{0, "host-file", OPTION_TEXT, FIELD(common.host_file, const char *), "FILE", "MOSAIK_HOST_FILE",
 		"read this host's certificate from FILE"},
@@ -46,6 +49,8 @@ static void check(const void *of)
 		usage_error("--stdio cannot be used with --serve or --config, because the node exits when its connection closes");
 	if (settings->stdio && settings->users_host_file)
 		usage_error("--stdio cannot be used with --users-host-file, because the node publishes nothing");
+	if (settings->expect > EXPECT_MAX)
+		usage_error("--expect: a group can start with at most %d members", EXPECT_MAX);
 	if (settings->relay < RELAY_MIN)
 		usage_error("--relay must be at least 64K; use --no-relay to disable relaying");
 	if (settings->purge_after < 1000 || settings->purge_after > PURGE_AFTER_MAX)

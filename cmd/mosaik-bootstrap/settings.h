@@ -14,6 +14,8 @@ struct bootstrap_settings {
 	uint64_t relay;                /* bytes a second */
 	bool no_relay;
 	struct texts serve;            /* see store_line.h */
+	uint64_t expect;               /* for the lock group, and the default of the serve lines; 0: not given */
+	bool requires_expect;          /* a group without an explicit --expect is only joined, never bootstrapped */
 	const char *data;              /* NULL: beside the key */
 	bool stdio;                    /* our place in the network is for whoever is at the other end of stdin and stdout */
 	const char *config;            /* see config.h, which has read it already */

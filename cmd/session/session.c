@@ -12,10 +12,12 @@
 #include "base/memory.h"
 #include "client/diagnosis.h"
 #include "cmd/session/awaited.h"
+#include "cmd/session/clone_watch.h"
 #include "cmd/options/discover.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/notice.h"
+#include "cmd/options/state_directory.h"
 #include "cmd/session/refusal.h"
 #include "cmd/session/sd_notify.h"
 #include "node/node_refusal.h"
@@ -165,6 +167,7 @@ static void turn(void *self, msec now)
 			warn("the secret of network '%s' can be guessed, which lets an attacker join; create one with 'mosaik-key network FILE' "
 				"and use --network-file", session->common->network_text);
 	}
+	clone_watch_turn(session->clone_watch, session->runtime, now);
 	session->program->turn(session->player, now);
 }
 
@@ -175,6 +178,7 @@ static msec deadline(void *self)
 
 	if (session->is_lingering)
 		return session->linger.deadline(session->linger.self);
+	due = msec_min(due, clone_watch_deadline(session->clone_watch));
 	return session->program->deadline ? msec_min(due, session->program->deadline(session->player)) : due;
 }
 
@@ -258,9 +262,20 @@ static void open_runtime(struct session *session, const struct session_options *
 	fail(EXIT_SYSTEM, error_name(error), NULL, "cannot start: this node %s", error_text(error));
 }
 
+/* Returns the directory of the data that belongs to the node key, or NULL. A guest is not listed, so it has no duplicates. */
+static const char *data_of(const struct session_options *options, char path[STATE_PATH_SIZE])
+{
+	if (options->guest)
+		return NULL;
+	if (options->data || !options->is_daemon)
+		return options->data;
+	return state_path(&options->common->network, NULL, path) ? path : NULL;
+}
+
 void session_open(struct session *session, const struct session_options *options)
 {
 	const struct common *common = options->common;
+	char path[STATE_PATH_SIZE];
 
 	memset(session, 0, sizeof *session);
 	session->common = common;
@@ -276,6 +291,7 @@ void session_open(struct session *session, const struct session_options *options
 		session->identity = *options->identity;
 	else
 		load_identity(session, common->identity_path);
+	session->clone_watch = clone_watch_open(data_of(options, path), &session->identity.public_key);
 	if (!common->ignores_host_file)
 		host_access_open(common, options->data, &session->host);
 	open_runtime(session, options);
@@ -298,6 +314,7 @@ int session_run(struct session *session)
 	if (session->closing)
 		session->closing(session->self);
 	runtime_close(session->runtime);
+	clone_watch_close(session->clone_watch);
 	host_access_close(&session->host);
 	memory_wipe(&session->identity, sizeof session->identity);
 	memory_free(session->told);
@@ -456,25 +473,15 @@ static void tell_trouble(struct session *session, const struct node_fact *fact)
 
 bool session_hear(struct session *session, const struct node_fact *fact)
 {
-	struct dial own;
-	char theirs[ADDRESS_TEXT_SIZE], ours[ADDRESS_TEXT_SIZE] = "an unknown address", id[ID_SHORT_SIZE];
-
 	if (fact->kind == NODE_BOOTSTRAP_FAILED && !session->leaving)
 		tell_trouble(session, fact);
 	if (fact->kind == NODE_REFUSED && !session->leaving)
 		return hear_refusal(session, fact->reason);
 	if (fact->kind != NODE_DUPLICATE || session->leaving)
 		return false;
-	own = runtime_token(session->runtime);
-	id_format_short(&fact->peer, id);
-	address_format(&fact->address, theirs);
-	if (own.count > 0)
-		address_format(&own.address[0], ours);
-	if (!fact->is_newer) {
-		warn("identity %s is in use twice: a newer process at %s was refused; this node is at %s", id, theirs, ours);
+	clone_watch_on_duplicate(session->clone_watch, session->runtime, fact);
+	if (!fact->is_newer)
 		return false;
-	}
-	report("duplicate-identity", NULL, "identity %s is in use by an older process at %s; this node is at %s", id, theirs, ours);
 	node_give_way(runtime_node(session->runtime));
 	return true;
 }

@@ -28,6 +28,7 @@ struct session {
 	char **default_peers;        /* of a member without -p: the service, and the host's contacts */
 	struct runtime *runtime;
 	struct keypair identity;
+	struct clone_watch *clone_watch;
 	struct host_access host;     /* zero without a host file */
 	const struct common *common;
 	const struct program *program;   /* gets its turns and signals from the session */

@@ -73,6 +73,8 @@ static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRAD
 	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " GUIDE("Upgrade")};
 static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
+static const struct problem_kind duplicate = {"fault", OVERVIEW_DEGRADED,
+	"choose the copy that stays; " GUIDE("Resolve a duplicate identity")};
 static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
 	"check its stores with their 'status' subcommand"};
 static const struct problem_kind no_majority = {"no-majority", OVERVIEW_DEGRADED,
@@ -756,6 +758,13 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 		store_label(impaired->first, store), more);
 }
 
+static const struct problem_kind *kind_of_fault(const char *text)
+{
+	if (strstr(text, "duplicate identity: ") == text)
+		return &duplicate;
+	return strstr(text, OVERVIEW_TICKET_FILE) ? &ticket_file : &fault;
+}
+
 static void judge_node(const struct judgement *judgement, const struct overview_node *node)
 {
 	const struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
@@ -769,8 +778,7 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 		add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
 	for (size_t i = 0; i < node->faults; i++)
 		if (!has_disk_problem || !strstr(node->fault[i], "' cannot write: "))
-			add_problem(judgement->overview, strstr(node->fault[i], OVERVIEW_TICKET_FILE) ? &ticket_file : &fault,
-				"%s: %s", who, node->fault[i]);
+			add_problem(judgement->overview, kind_of_fault(node->fault[i]), "%s: %s", who, node->fault[i]);
 }
 
 static void judge_policies(struct overview *overview)

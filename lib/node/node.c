@@ -53,6 +53,7 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 		node->catalog.purge_after = options->purge_after;
 	node->announce = announce_new(&(struct announce_options){.catalog = &node->catalog, .identity = options->identity,
 		.crypto = options->crypto, .log = options->log, .seed = rng_next(&rng), .guest = options->guest}, now, wall);
+	node->first_start = announce_card(node->announce)->version.start;
 	announce_card(node->announce)->skills |= SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING |
 		SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE |
 		SKILL_SNAPSHOT_READS | SKILL_JOB_STAMPS;
@@ -129,17 +130,23 @@ static void observe(struct node *node, const struct id *peer, const struct addre
 	*known = *from;
 }
 
-/* A peer that proves our own key, but whose entry has another start time than ours, is another process. */
+/*
+ * A peer that proves our own key, but whose entry has another start time than ours, is another process.
+ * A node that cannot dial its rival raises its start to the rival's plus 1 (announce_outdo), which must not make it the newer one.
+ */
 static void meet_double(struct node *node, msec now, const struct address *at, struct bytes hello)
 {
 	const struct entry *own = announce_entry(node->announce, now);
 	struct node_fact fact = {.kind = NODE_DUPLICATE, .peer = node->catalog.self, .address = *at};
 	struct entry_label head;
 
-	if (!own || entry_peek(hello, &head) != OK || !id_equal(&head.peer, &node->catalog.self) ||
-		head.version.start == own->card.version.start)
+	if (!own || entry_peek(hello, &head) != OK || !id_equal(&head.peer, &node->catalog.self))
 		return;
-	fact.is_newer = head.version.start < own->card.version.start;
+	if (head.version.start == own->card.version.start || head.version.start == node->first_start) {
+		node->rival_told = true;   /* we have dialled ourselves */
+		return;
+	}
+	fact.is_newer = head.version.start < node->first_start || head.version.start == own->card.version.start + 1;
 	node->rival_told = !fact.is_newer;
 	if (!node->departed && !node->gives_way)
 		node_fact_put(node, &fact);

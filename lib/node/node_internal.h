@@ -100,6 +100,7 @@ struct node {
 	link_id asks_from;             /* their links have this id or a later one: earlier questions are answered */
 	enum error ask_failure;        /* the most telling one, while questions are under way */
 	link_id answered_on;           /* the link of the last answer, which may be kept and asked on again; 0: none */
+	uint64_t first_start;          /* of our own entry, before announce_outdo raised it */
 	struct version rival;          /* of our own entry, by another process, which is being dialled on rival_link */
 	struct address rival_address;
 	link_id rival_link;            /* 0: none */

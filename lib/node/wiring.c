@@ -403,7 +403,8 @@ static bool settle_rival(struct node *node, msec now)
 /* The rival may have seen us and left before we saw it: then its address is the one that it announced. */
 static void rival_was_dialled(struct node *node, msec now, enum error reason)
 {
-	bool was_there = reason != ERROR_REFUSED && reason != ERROR_NO_ANSWER && reason != ERROR_UNREACHABLE;
+	bool was_there = reason != ERROR_REFUSED && reason != ERROR_NO_ANSWER && reason != ERROR_UNREACHABLE &&
+		reason != ERROR_WRONG_PEER && reason != ERROR_HANDSHAKE && reason != ERROR_INVALID_ALPN && reason != ERROR_SYSTEM;
 
 	node->rival_link = 0;
 	if (node->gives_way)

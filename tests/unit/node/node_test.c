@@ -310,6 +310,56 @@ static void a_peer_that_was_started_anew_is_subscribed_again(void **state)
 	world_free(world);
 }
 
+static void a_moved_node_is_no_duplicate_of_the_node_at_its_old_address(void **state)
+{
+	struct world *world = world_new(3);
+
+	(void)state;
+	world_start(world, 0);
+	world_start(world, 1);
+	world_bootstrap(world, 1, 0);
+	world_run(world, 3000);
+	world_kill(world, 1, ERROR_IDLE);
+	world->node[2].address[0] = world->node[1].address[0];
+	world->node[1].address[0] = world_address(9, 7000);
+	world->node[1].ahead = -600000;
+	world_start(world, 2);
+	world_start(world, 1);
+	world_bootstrap(world, 1, 0);
+	world_run(world, 3000);
+	assert_int_equal(world_facts(world, 1, NODE_DUPLICATE), 0);
+	assert_true(world_agree(world, 0, 1));
+	world_free(world);
+}
+
+/* Returns whether node `n` gives way to node `other`, which has the same key. */
+static bool gives_way_to(struct world *world, size_t n, size_t other)
+{
+	const struct entry *hello = announce_entry(world->node[other].node->announce, world->now);
+	struct node_fact fact;
+
+	node_met(world->node[n].node, world->now, world_id(world, n), world->node[other].address, blob_bytes(hello->signed_bytes));
+	do
+		assert_true(node_next_fact(world->node[n].node, &fact));
+	while (fact.kind != NODE_DUPLICATE);
+	return fact.is_newer;
+}
+
+static void the_original_stays_although_it_could_not_dial_its_copy(void **state)
+{
+	struct world *world = world_new(2);
+
+	(void)state;
+	world->node[1].pair = world->node[0].pair;
+	world_start(world, 0);
+	world_run(world, 3000);
+	world_start(world, 1);
+	announce_outdo(world->node[0].node->announce, world->now, &announce_card(world->node[1].node->announce)->version);
+	assert_false(gives_way_to(world, 0, 1));
+	assert_true(gives_way_to(world, 1, 0));
+	world_free(world);
+}
+
 /* The others still have what its last life said at the same address, from a later time by its clock: that is nobody else. */
 static void a_clock_that_was_set_back_is_no_second_process(void **state)
 {
@@ -585,6 +635,8 @@ int main(void)
 		cmocka_unit_test(a_consumer_that_stops_leaves_the_others_alone),
 		cmocka_unit_test(a_peer_that_was_started_anew_is_subscribed_again),
 		cmocka_unit_test(a_clock_that_was_set_back_is_no_second_process),
+		cmocka_unit_test(a_moved_node_is_no_duplicate_of_the_node_at_its_old_address),
+		cmocka_unit_test(the_original_stays_although_it_could_not_dial_its_copy),
 		cmocka_unit_test(a_goodbye_and_a_new_life_are_two_subscriptions),
 		cmocka_unit_test(a_sync_with_more_news_than_the_ring_holds_finds_every_producer),
 		cmocka_unit_test(a_guest_gets_the_list_and_leaves_no_trace),

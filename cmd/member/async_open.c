@@ -34,6 +34,8 @@ void async_open_run(struct async_open *async_open)
 		state->ops->free(state->self);
 		return;
 	}
+	if (async_open->stored.directory && store_rekey_find_other(&async_open->stored, async_open->scope, async_open->other_secret))
+		async_open->options.join_only |= async_open->on_other_secret == OTHER_SECRET_REFUSES;
 	async_open->error = group_new(&async_open->options, &image, async_open->now, &async_open->group);
 	image_fini(&image);
 	if (async_open->error == OK && async_open->found.aside[0] && !async_open->options.always_merges)
@@ -51,10 +53,6 @@ int async_open_report(const struct async_open *async_open, const struct particip
 		return data_label_report(options, &found->rival);
 	if (async_open->trouble != STORE_NO_TROUBLE)
 		return participant_tell_trouble(options, async_open->trouble);
-	if (found->rival.kind == STORE_OTHER_NETWORK)
-		warn("'%s' holds %s '%s' of another network, which is left untouched. In this network the store "
-		     "has no data here yet",
-			options->data, options->kind, options->name);
 	if (found->is_wal_lost)
 		report("damaged", NULL,
 			"the write-ahead log of %s '%s' is missing or damaged. If no other member has the data, "

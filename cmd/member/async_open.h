@@ -6,18 +6,21 @@
 
 #include "cmd/member/participant.h"
 #include "groups/group.h"
-#include "store/store.h"
+#include "store/store_rekey.h"
 
 struct async_open {
 	struct store_options stored;     /* has no loop; no directory: in memory only */
 	struct group_options options;    /* from node_group_options; async_open_run consumes the state */
 	msec now;
+	enum store_rekey_scope scope;    /* of the search for the store under another secret */
+	enum other_secret_rule on_other_secret;
 
 	/* Results. */
 	enum store_trouble trouble;
 	int reason;            /* errno for `trouble` */
 	struct store *store;   /* not yet attached to a loop; NULL: none */
 	struct store_found found;
+	char other_secret[STORE_PATH_MAX];   /* what that search found; empty: nothing */
 	enum error error;      /* OK: `group` is set */
 	struct group *group;
 };

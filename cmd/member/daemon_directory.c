@@ -28,6 +28,6 @@ void daemon_directory_find(const struct common *common, const char *data, char o
 	}
 	if (data && snprintf(out, STATE_PATH_SIZE, "%s", data) >= STATE_PATH_SIZE)
 		usage_error("--data: the path is too long");
-	if (!data && !find_configured(common, out) && !state_path(&common->network, NULL, out))
+	if (!data && !find_configured(common, out) && !state_directory_find(&common->network, out))
 		usage_error("there is no home directory: use --data DIR");
 }

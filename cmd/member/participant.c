@@ -135,6 +135,7 @@ static void prepare(struct participant *participant, msec now, struct async_open
 		.stored = {.directory = wanted->data, .group = participant->id, .peer = participant->session->identity.public_key,
 			.done = on_stored, .self = participant}};
 	data_label_of(wanted, &out->stored.label);
+	other_secret_prepare(participant, out);
 }
 
 static struct group_permit permit_of(const struct participant_options *options)
@@ -178,6 +179,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 		if (!opening->stored.is_clear)
 			participant_faults_find_archives(participant, now);
 		participant_quarantine_open(participant, now, &opening->found);
+		other_secret_open(participant, now, opening);
 		return EXIT_YES;
 	}
 	report("storage", NULL, "the data in '%s' does not belong to this %s (%s)",
@@ -318,6 +320,7 @@ static void quit(struct participant *participant, msec now)
 	note_commit(participant);
 	if (participant->group) {
 		participant_faults_close(participant);
+		other_secret_close(participant);
 		node_group_quit(node_of(participant), now, participant->group);
 	}
 	participant->group = NULL;
@@ -473,6 +476,7 @@ void participant_turn(struct participant *participant, msec now)
 	}
 	if (participant->group)
 		participant_quarantine_turn(participant, now);
+	other_secret_turn(participant, now);
 	if (participant->group && !participant->is_online && !participant->is_leaving &&
 		!participant_faults_lacks_ticket(participant) && participant->quarantine.phase != QUARANTINE_WAITING)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
@@ -486,7 +490,8 @@ msec participant_deadline(const struct participant *participant)
 {
 	if (!participant->group)
 		return MSEC_NEVER;
-	return msec_min(participant_quarantine_deadline(participant), participant_handover_deadline(participant));
+	return msec_min(msec_min(participant_quarantine_deadline(participant), other_secret_deadline(participant)),
+		participant_handover_deadline(participant));
 }
 
 void participant_leave(struct participant *participant, msec now, int status)
@@ -523,4 +528,5 @@ void participant_close(struct participant *participant)
 		close(participant->key_lock);
 	participant_log_free(participant->log);
 	memory_free(participant->listed);
+	memory_free(participant->other_secret.path);
 }

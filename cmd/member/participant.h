@@ -4,6 +4,7 @@
 #ifndef CMD_PARTICIPANT_H
 #define CMD_PARTICIPANT_H
 
+#include "cmd/member/other_secret.h"
 #include "cmd/member/participant_faults.h"
 #include "cmd/member/participant_quarantine.h"
 #include "cmd/session/session.h"
@@ -50,6 +51,7 @@ struct participant_options {
 	/* participant_recover: warns about damage in files beside the Raft store; may be NULL. */
 	void (*check_survivor)(const char *name, const struct store_recovery *, const struct store_recovery_result *);
 	enum { STOP_LEAVES, STOP_KEEPS_VOTE } on_stop;   /* what participant_leave does; a vote can be kept only with `data` */
+	enum other_secret_rule on_other_secret;
 	enum preference preference;
 	uint8_t expect;
 	uint8_t copies_min;
@@ -64,6 +66,7 @@ struct participant {
 	struct participant_log *log;     /* NULL: changes of leader and voters are not logged */
 	char *listed;                    /* a copy of the one in the options */
 	struct participant_quarantine quarantine;
+	struct other_secret other_secret;
 	msec handover_by;                /* see participant_handover.h; 0: it has not begun */
 	struct id id;
 	int key_lock;                    /* descriptor that locks the key kept with the data; -1: none */

@@ -23,15 +23,13 @@
 #include "cmd/member/lock_recover.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/member/participant_data.h"
+#include "cmd/mosaik-node/label_state.h"
 #include "cmd/options/host_config.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/printed.h"
 #include "cmd/replicated/recover_records.h"
-#include "cmd/values/values.h"
 #include "collections/lease.h"
 #include "os/directory.h"
-#include "replica/log_state.h"
-#include "replicated/stream_state.h"
 #include "store/store_recover.h"
 #include "store/store_survey.h"
 
@@ -203,30 +201,13 @@ static void find_leaders(struct host_recovery *run)
 
 /* ---- the stores ---- */
 
-/* Returns a state without ops if the label does not describe the store. */
-static struct state empty_state(const struct store_label *label)
-{
-	const char *kind = label->value[STORE_LABEL_KIND], *capacity = label->value[STORE_LABEL_CAPACITY];
-	const char *machine = label->value[STORE_LABEL_SM_ID];
-	char listed[4 * STORE_LABEL_VALUE_SIZE];
-	struct collection_shape shape;
-	struct bytes name;
-
-	if (strcmp(kind, "group") == 0)
-		return log_state_named(*machine ? machine : NULL);
-	if (strcmp(kind, STREAM_KIND) == 0)
-		return stream_state_new();
-	snprintf(listed, sizeof listed, "%s any %s%s%s", kind, label->value[STORE_LABEL_TYPES], *capacity ? " " : "", capacity);
-	return values_read_listed(bytes_of_text(listed), &shape, &name) == OK ? collection_new(&shape) : (struct state){0};
-}
-
 static void recover_store(const struct host_recovery *run, struct surviving_store *store, bool is_trial)
 {
 	struct store_recovery recovery = {.directory = run->stores,
 		.group = store->group,
 		.peer = run->peer,
 		.seed = participant_random(),
-		.state = empty_state(&store->label),
+		.state = label_state_new(&store->label),
 		.is_trial = is_trial};
 	struct store_summary summary;
 

@@ -8,6 +8,7 @@
 #include "access/host_certificate.h"
 #include "base/memory.h"
 #include "client/backlogs.h"
+#include "journal/journal_rekey.h"
 
 #define IN_FLIGHT_MAX 4096 /* maximum number of records in flight from one producer */
 
@@ -38,7 +39,8 @@ static struct node *node_of(const struct collector *collector)
 void collector_open(struct collector *collector, struct spool *spool, struct session *session,
 	const struct produce_settings *settings, const char *stream)
 {
-	struct id both[2] = {session->identity.public_key, spool_journal_id(settings, stream)};
+	const struct journal_label label = spool_label(settings, stream);
+	struct id both[2] = {session->identity.public_key, settings->data ? journal_rekey_first_id(&label) : label.journal};
 	struct consumer_options options = {.record_max = settings->max_record,
 		.crew = id_hash(bytes_of(both, sizeof both)),
 		.room = IN_FLIGHT_MAX,

@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "os/directory.h"
 #include "cmd/options/key_file.h"
+#include "journal/journal_rekey.h"
 #include "keys/key.h"
 #include "publisher/forwarder.h"
 #include "store/store_directory.h"
@@ -46,11 +47,11 @@ _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 
 struct id spool_journal_id(const struct produce_settings *settings, const char *stream)
 {
-	struct id both[2] = {settings->common.network};
-	enum error error = id_from_text(stream, &both[1]);
+	struct id id;
+	enum error error = id_from_text(stream, &id);
 
 	ASSERT(error == OK);
-	return id_hash(bytes_of(both, sizeof both));
+	return journal_rekey_id(&settings->common.network, &id);
 }
 
 struct journal_label spool_label(const struct produce_settings *settings, const char *stream)
@@ -122,6 +123,21 @@ static void check_kind(const struct produce_settings *settings, const struct id 
 	buffer_fini(&offsets);
 }
 
+static void report_other_secret(struct runtime *runtime, const struct journal_label *label, const char *stream,
+	enum network_match match)
+{
+	char path[STORE_PATH_MAX], fault[ENTRY_NAME_MAX];
+	bool is_left = journal_rekey_find_other(label, path);
+
+	if (is_left || match == NETWORK_DOUBTFUL || match == NETWORK_MISMATCHES)
+		warn("'%s' has stream '%s' for another network, and those records are not served; check the network secret, "
+		     "or move them with 'mosaik node rekey'", is_left ? path : label->directory, stream);
+	snprintf(fault, sizeof fault,
+		"stream '%.100s' has a spool of another network secret: restore that secret, or run 'mosaik node rekey'", stream);
+	if (is_left)
+		node_set_trouble(runtime_node(runtime), fault, fault);
+}
+
 struct journal_found spool_open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
 	struct journal_spool *files)
 {
@@ -146,9 +162,7 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
 			settings->data);
-	if (match == NETWORK_DOUBTFUL || match == NETWORK_MISMATCHES)
-		warn("'%s' has stream '%s' for another network, and those records are not served; check the network secret",
-			settings->data, stream);
+	report_other_secret(runtime, &label, stream, match);
 	journal_label_write(&label);
 	*files = (struct journal_spool){.directory = settings->data,
 		.journal = journal,

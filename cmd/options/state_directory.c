@@ -3,8 +3,10 @@
  */
 #include "cmd/options/state_directory.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,28 +16,82 @@
 
 #include "os/directory.h"
 
-static bool directory_of(const struct id *name, char out[STATE_PATH_SIZE])
+/* Whether the nearest existing directory on this path belongs to another user than root. */
+static bool is_foreign(const char *path)
 {
-	const char *state = getenv("XDG_STATE_HOME");
-	const char *home = getenv("HOME");
+	char parent[STATE_PATH_SIZE], *slash;
+	struct stat about = {0};
+
+	snprintf(parent, sizeof parent, "%s", path);
+	while (stat(parent, &about) != 0 && (slash = strrchr(parent, '/')) != NULL)
+		*slash = '\0';
+	return about.st_uid != 0;
+}
+
+static bool has_files_of_root(const char *path)
+{
+	DIR *listing = opendir(path);
+	const struct dirent *entry;
+	bool is_found = false;
+	struct stat about;
+
+	while (listing && !is_found && (entry = readdir(listing)) != NULL)
+		is_found = strcmp(entry->d_name, "..") != 0 &&
+			fstatat(dirfd(listing), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0 && about.st_uid == 0;
+	if (listing)
+		closedir(listing);
+	return is_found;
+}
+
+enum state_use { STATE_OWN, STATE_OF_ANY_USER };
+
+/* sudo -E keeps the variables of another user. Root ignores them, unless an earlier version has stored root's data there. */
+static bool directory_for(enum state_use use, const struct id *name, char out[STATE_PATH_SIZE])
+{
+	const char *const base[] = {getenv("XDG_STATE_HOME"), getenv("HOME")};
+	const char *const below[] = {"mosaik", ".local/state/mosaik"};
+	bool has_ignored = false;
 	char hex[ID_TEXT_SIZE];
 
 	id_format(name, hex);
-	if (state && *state)
-		return snprintf(out, STATE_PATH_SIZE, "%s/mosaik/%s", state, hex) < STATE_PATH_SIZE;
-	return home && *home && snprintf(out, STATE_PATH_SIZE, "%s/.local/state/mosaik/%s", home, hex) < STATE_PATH_SIZE;
+	for (size_t i = 0; i < 2; i++) {
+		if (!base[i] || !*base[i])
+			continue;
+		if (snprintf(out, STATE_PATH_SIZE, "%s/%s/%s", base[i], below[i], hex) >= STATE_PATH_SIZE)
+			return false;
+		if (use == STATE_OF_ANY_USER || geteuid() != 0 || !is_foreign(base[i]) || has_files_of_root(out))
+			return true;
+		has_ignored = true;
+	}
+	const struct passwd *root = has_ignored ? getpwuid(0) : NULL;
+
+	return root && snprintf(out, STATE_PATH_SIZE, "%s/%s/%s", root->pw_dir, below[1], hex) < STATE_PATH_SIZE;
+}
+
+struct id state_directory_id(const struct id *network)
+{
+	return id_derive(network, bytes_of_text("state"));
 }
 
 bool state_directory_of(const struct id *network, char out[STATE_PATH_SIZE])
 {
-	struct id derived = id_derive(network, bytes_of_text("state"));
+	struct id derived = state_directory_id(network);
 
-	return directory_of(&derived, out);
+	return directory_for(STATE_OWN, &derived, out);
+}
+
+bool state_directory_find(const struct id *network, char out[STATE_PATH_SIZE])
+{
+	struct id derived = state_directory_id(network);
+
+	if (state_path(network, NULL, out) && access(out, F_OK) == 0)
+		return true;
+	return (directory_for(STATE_OF_ANY_USER, &derived, out) && access(out, F_OK) == 0) || state_path(network, NULL, out);
 }
 
 void state_directory_of_service(const struct id *network, char out[STATE_PATH_SIZE])
 {
-	struct id derived = id_derive(network, bytes_of_text("state"));
+	struct id derived = state_directory_id(network);
 	char hex[ID_TEXT_SIZE];
 
 	id_format(&derived, hex);
@@ -49,7 +105,7 @@ bool state_path(const struct id *network, const char *name, char out[STATE_PATH_
 	char directory[STATE_PATH_SIZE], legacy[STATE_PATH_SIZE];
 	const char *chosen = directory;
 
-	if (!state_directory_of(network, directory) || !directory_of(network, legacy))
+	if (!state_directory_of(network, directory) || !directory_for(STATE_OWN, network, legacy))
 		return false;
 	if (access(directory, F_OK) != 0 && access(legacy, F_OK) == 0 && rename(legacy, directory) != 0)
 		chosen = legacy;

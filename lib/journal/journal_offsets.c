@@ -292,6 +292,33 @@ int journal_offsets_write(int directory, struct bytes file, uint64_t *successes)
 	return error;
 }
 
+/* The id is replaced in the encoded file, because format 1 lacks fields that the encoder needs. */
+int journal_offsets_rekey(int directory, const struct id *from, const struct id *to)
+{
+	int fd = openat(directory, JOURNAL_OFFSETS_NAME, O_RDONLY | O_CLOEXEC);
+	struct journal_offsets decoded = {0};
+	struct buffer file = {0};
+
+	if (fd < 0)
+		return errno == ENOENT ? 0 : errno;
+	int error = file_read(fd, INT32_MAX, &file);
+
+	close(fd);
+	int verdict = error == 0 ? journal_offsets_decode(buffer_bytes(&file), from, &decoded) : error;
+	uint8_t *id = verdict == 0 ? memmem(file.data, file.size, from->byte, ID_SIZE) : NULL;
+
+	if (id) {
+		memcpy(id, to->byte, ID_SIZE);
+		struct checksum sum = checksum_of(bytes_of(file.data, file.size - CHECKSUM_SIZE));
+
+		memcpy(file.data + file.size - CHECKSUM_SIZE, sum.byte, CHECKSUM_SIZE);
+		error = replace(directory, buffer_bytes(&file), false);
+	}
+	journal_offsets_fini(&decoded);
+	buffer_fini(&file);
+	return verdict == ENOTSUP ? ENOTSUP : error;
+}
+
 static size_t allocated_size(int directory, const char *name)
 {
 	struct stat info;

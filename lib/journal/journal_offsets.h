@@ -51,6 +51,8 @@ MUST_CHECK int journal_offsets_decode(struct bytes file, const struct id *stream
 MUST_CHECK int journal_offsets_read(int directory, const struct id *stream, struct journal_offsets *out); /* also ENOENT */
 /* Atomic and synced. *successes counts the consecutive successful calls for this directory; the caller starts it at 0. */
 MUST_CHECK int journal_offsets_write(int directory, struct bytes file, uint64_t *successes);
+/* Replaces the stream id. Leaves a file unchanged that is damaged or has another id. ENOTSUP: it has a newer format. */
+MUST_CHECK int journal_offsets_rekey(int directory, const struct id *from, const struct id *to);
 /* The size in bytes up to which versions can be written without free space. 0: the files have no preallocated space. */
 size_t journal_offsets_capacity(int directory);
 

@@ -49,6 +49,13 @@ static struct checksum head_sum(const struct journal_file *file, uint64_t positi
 	return checksum_of(bytes_of(covered, ID_SIZE + 16 + head.size));
 }
 
+void journal_segment_seal(const struct journal_file *file, const struct journal_head *head, uint8_t *bytes)
+{
+	struct checksum sum = head_sum(file, head->position, bytes_of(bytes, head->length));
+
+	memcpy(bytes + HEAD_SUM_AT, sum.byte, HEAD_SUM_SIZE);
+}
+
 /* Returns the size of the header. */
 static size_t encode(const struct journal_file *file, const struct journal_batch *batch, uint64_t position, uint8_t *out)
 {

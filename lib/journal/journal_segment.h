@@ -70,6 +70,8 @@ void journal_segment_header(const struct journal_file *file, int format, uint8_t
 bool journal_segment_decode(const struct journal_file *file, int format, struct bytes in, uint64_t position,
 	struct journal_head *out);
 bool journal_segment_verify(const struct journal_head *head, int format, struct bytes records);
+/* Recomputes the checksum of the encoded batch header `bytes`, which was decoded as `head`, for this file. Not for format 1. */
+void journal_segment_seal(const struct journal_file *file, const struct journal_head *head, uint8_t *bytes);
 
 /* Replaces the content of the file with a header, without syncing. On failure the file is empty. */
 int journal_segment_begin(struct journal_file *file);

@@ -11,7 +11,7 @@ int directory_join(const char *directory, const char *name, char out[PATH_MAX]);
 int directory_make(const char *path); /* succeeds if it exists */
 /* Also creates missing parents, and syncs each new name. A parent that cannot be synced is no error. */
 int directory_make_all(const char *path);
-/* The same, but root acts as the owner of the nearest existing parent, because sudo can keep the HOME of another user. */
+/* The same, but root acts as the owner of the nearest existing parent, such as the service's /var/lib/mosaik. */
 int directory_make_in_home(const char *path);
 int directory_sync(const char *path);
 int directory_sync_parent(const char *path); /* makes the directory's own name durable */

@@ -500,6 +500,24 @@ int store_file_put_owner(struct store_file *file, const struct id *group, const 
 	return write_frame(file, group, peer);
 }
 
+int store_file_change_group(struct store_file *file, const struct id *group, const struct id *peer)
+{
+	struct buffer scratch = {0};
+	MDB_txn *txn;
+	int error = file->is_wal_lost ? 0 : store_file_settle(file);
+
+	if (error == 0)
+		error = file->env ? mdb_txn_begin(file->env, NULL, 0, &txn) : ENOMEM;
+	if (error != 0)
+		return error;
+	error = store_take_recent(txn, file);
+	if (error == 0)
+		error = store_owner_put(txn, file,
+			&(struct store_owner){.group = *group, .peer = *peer, .salt = file->salt, .needs = file->needs});
+	error = end_write(txn, file, &scratch, error);
+	return is_for_room(file, error) ? ENOSPC : error;
+}
+
 /* in a transaction of its own */
 static int store_file_write_tail(struct store_file *file)
 {

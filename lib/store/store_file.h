@@ -72,6 +72,8 @@ int store_file_write(struct store_file *file, struct persist *const *request, si
 int store_file_settle(struct store_file *file);
 
 int store_file_put_owner(struct store_file *file, const struct id *group, const struct id *peer);
+/* Replaces the group id in one transaction, and keeps all entries. A lost write-ahead log stays lost. ENOSPC as above. */
+int store_file_change_group(struct store_file *file, const struct id *group, const struct id *peer);
 
 enum store_read {
 	STORE_READ_EMPTY,

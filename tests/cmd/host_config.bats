@@ -218,17 +218,26 @@ outsider() {
 	eventually eval 'mosaik-status | grep "restart would leave this network"'
 }
 
-@test "root with another user's HOME leaves the state directory to that user" {
-	mkdir home
-	chown 1000:1000 home && setpriv --reuid 1000 test -w home || skip "needs root"
+@test "root ignores the HOME and XDG_STATE_HOME of another user, unless it already has data there" {
+	mkdir home root
+	chown 1000:1000 home && unshare --mount true || skip "needs root"
+	echo "root:x:0:0::$PWD/root:/bin/sh" >passwd
+	with_sudo() {
+		exec unshare --mount sh -c 'mount --bind passwd /etc/passwd && exec "$@"' sh env -u XDG_STATE_HOME HOME="$PWD/home" "$@"
+	}
 	mosaik-access init ca
 	mosaik-access issue ca a --allow all >net.host
 	start_other
-	env -C home -u XDG_STATE_HOME HOME=. mosaik-catalog peers --network-file ../net -p "$other"
-	[ "$(stat -c %u home/.local{,/state,/state/mosaik{,/*}} | uniq)" = 1000 ]
-	rm -r home/.local
-	ready env -C home -u XDG_STATE_HOME HOME=. mosaik-bootstrap -n another >/dev/null 2>daemon.err
-	[ "$(stat -c %u home/.local{,/state,/state/mosaik{,/*}} | uniq)" = 1000 ]
+	for variable in A=B XDG_STATE_HOME="$PWD/home/state"; do
+		(with_sudo "$variable" mosaik-catalog peers --network-file net -p "$other")
+		ready with_sudo "$variable" mosaik-bootstrap -n another >token 2>daemon.err
+		kill "$pid" && status_of "$pid"
+		[ -z "$(ls -A home)" ]
+	done
+	mv root/.local home
+	chown 1000 home/.local{,/state,/state/mosaik{,/*}} # as earlier versions left it
+	ready with_sudo mosaik-bootstrap -n another >again 2>daemon.err
+	[ "$(cut -d@ -f1 again)" = "$(cut -d@ -f1 token)" ]
 	grep 'belongs to another user' daemon.err
 }
 

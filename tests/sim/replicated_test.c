@@ -371,6 +371,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct stream_world *world = memory_new(sizeof *world);
 
+	world->oracle = &stream_sim_model_oracle;
 	world->count = count;
 	world->is_verbose = is_verbose;
 	rng_init(&world->rng, seed);

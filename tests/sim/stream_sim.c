@@ -116,9 +116,13 @@ static void receive(struct stream_host *host, size_t from, enum raft_lane lane)
 		enum error error = group_receive(host->group, world->now, &world->host[from].id, lane,
 			blob_bytes(letter.payload));
 
-		stream_sim_require(world, error == OK, "a replica refuses a message of another");
 		blob_drop(letter.payload);
 		host->has_input = true;
+		if (error != OK) {
+			world->oracle->on_refusal(host);
+			disconnect(host, &world->host[from]);
+			disconnect(&world->host[from], host);
+		}
 	}
 }
 
@@ -131,7 +135,7 @@ static void start(struct stream_host *host)
 	struct image image = stream_sim_image(host, &chunk);
 	struct group_options options = {.terms = {.timing = raft_timing_lan},
 		.peer = host->id,
-		.state = stream_state_new(),
+		.state = world->new_store ? world->new_store() : stream_state_new(),
 		.expect = (uint8_t)world->hosts,
 		.durable = true,
 		.tell_applied = true,
@@ -143,12 +147,13 @@ static void start(struct stream_host *host)
 
 	ASSERT(error == OK);
 	stream_sim_log(host, "starts with its journal at", host->journal.status.synced);
-	host->replica = stream_replica_new(&(struct stream_replica_options){.group = host->group,
-						   .disk = &stream_sim_journal_ops,
-						   .disk_self = host,
-						   .retention = host->retention,
-						   .backlog_max = STREAM_SIM_BACKLOG},
-		world->now);
+	if (!world->new_store)
+		host->replica = stream_replica_new(&(struct stream_replica_options){.group = host->group,
+							   .disk = &stream_sim_journal_ops,
+							   .disk_self = host,
+							   .retention = host->retention,
+							   .backlog_max = STREAM_SIM_BACKLOG},
+			world->now);
 	host->paused_until = 0;
 	host->hello_version = group_hello_version(host->group);
 }
@@ -162,6 +167,7 @@ void stream_sim_crash(struct stream_host *host, msec downtime)
 	group_free(host->group);
 	stream_replica_free(host->replica);
 	host->group = NULL;
+	host->replica = NULL;
 	host->serves = false;
 	stream_sim_disk_crash(host);
 	update_bonds(host->world);
@@ -173,8 +179,9 @@ static void take_outputs(struct stream_host *host)
 	struct group_fact fact;
 
 	while (group_next_fact(host->group, &fact)) {
-		stream_sim_on_fact(host, &fact);
-		stream_replica_on_fact(host->replica, host->world->now, &fact);
+		host->world->oracle->on_fact(host, &fact);
+		if (host->replica)
+			stream_replica_on_fact(host->replica, host->world->now, &fact);
 		if (fact.kind == GROUP_ARCHIVE && group_is_archiving(host->group))
 			group_archived(host->group, host->world->now);
 		blob_drop(fact.bytes);
@@ -187,22 +194,30 @@ static void take_outputs(struct stream_host *host)
 	}
 }
 
-static void turn(struct stream_host *host)
+static void turn_replica(struct stream_host *host)
 {
 	struct stream_world *world = host->world;
 	struct stream_event event;
+
+	stream_replica_turn(host->replica, world->now, WALL_START + world->now + host->skew);
+	world->count[SEEN_PACING] += stream_replica_status(host->replica).slows_publishers;
+	while (stream_replica_next_event(host->replica, &event)) {
+		world->oracle->on_event(host, &event);
+		blob_drop(event.bytes);
+	}
+	take_outputs(host);
+}
+
+static void turn(struct stream_host *host)
+{
+	struct stream_world *world = host->world;
 
 	host->has_input = false;
 	if (group_deadline(host->group) <= world->now)
 		group_tick(host->group, world->now);
 	take_outputs(host);
-	stream_replica_turn(host->replica, world->now, WALL_START + world->now + host->skew);
-	world->count[SEEN_PACING] += stream_replica_status(host->replica).slows_publishers;
-	while (stream_replica_next_event(host->replica, &event)) {
-		stream_sim_on_event(host, &event);
-		blob_drop(event.bytes);
-	}
-	take_outputs(host);
+	if (host->replica)
+		turn_replica(host);
 	for (size_t i = 0; i < world->hosts && host->hello_version != group_hello_version(host->group); i++)
 		if (host->is_bonded[i])
 			greet(host, &world->host[i]);
@@ -211,7 +226,8 @@ static void turn(struct stream_host *host)
 
 static void take_entries(struct stream_host *host)
 {
-	bool is_full = !host->has_input && stream_replica_status(host->replica).backlog >= STREAM_SIM_BACKLOG &&
+	bool is_full = host->replica && !host->has_input &&
+		stream_replica_status(host->replica).backlog >= STREAM_SIM_BACKLOG &&
 		raft_role(group_raft(host->group)) != RAFT_IS_LEADER;
 	uint64_t last = raft_last(group_raft(host->group));
 
@@ -220,6 +236,11 @@ static void take_entries(struct stream_host *host)
 	host->world->count[SEEN_FULL_BACKLOGS] += is_full;
 	stream_sim_require(host->world, !is_full || raft_last(group_raft(host->group)) <= last,
 		"a follower accepts entries although its backlog is full");
+}
+
+static bool needs_turn(const struct stream_host *host)
+{
+	return host->has_input || (host->replica && stream_replica_deadline(host->replica) <= host->world->now);
 }
 
 static void run_host(struct stream_host *host)
@@ -233,8 +254,7 @@ static void run_host(struct stream_host *host)
 	}
 	stream_sim_disk_step(host);
 	host->has_input |= group_deadline(host->group) <= world->now;
-	for (int turns = 0; !world->failure && (host->has_input || stream_replica_deadline(host->replica) <= world->now);
-		turns++) {
+	for (int turns = 0; !world->failure && needs_turn(host); turns++) {
 		stream_sim_require(world, turns < TURNS_MAX, "a replica is in a busy loop");
 		turn(host);
 	}
@@ -247,7 +267,7 @@ void stream_sim_step(struct stream_world *world)
 		if (!world->host[i].group && world->now >= world->host[i].down_until)
 			start(&world->host[i]);
 	update_bonds(world);
-	stream_sim_run_clients(world);
+	world->oracle->run_clients(world);
 	for (size_t i = 0; i < world->hosts; i++)
 		if (stream_sim_is_active(&world->host[i]))
 			run_host(&world->host[i]);

@@ -5,6 +5,8 @@
  *      stream_sim_disk.c     Raft stores and journals
  *      stream_sim_oracle.c   a model of the log, publishers, a reader, and the checks on them
  *      replicated_test.c     faults, and what must hold after them
+ *
+ * rollback_oracle.h is a second oracle, with which the hosts can also replicate a store.
  */
 #ifndef TESTS_SIM_STREAM_SIM_H
 #define TESTS_SIM_STREAM_SIM_H
@@ -41,6 +43,7 @@ enum stream_sim_counter {
 struct sim_raft_store {
 	struct hard_state hard;
 	struct snapshot_meta meta;
+	struct chain committed; /* for the image; only an oracle sets it */
 	struct number_table chunks; /* snapshot index -> struct blob *; every snapshot has one chunk */
 	struct queue entries; /* struct log_entry */
 	struct queue waiting; /* struct persist * */
@@ -60,7 +63,7 @@ struct stream_host {
 	struct stream_world *world;
 	struct id id;
 	struct group *group; /* NULL: down */
-	struct stream_replica *replica;
+	struct stream_replica *replica; /* NULL in a store */
 	struct stream_retention retention;
 	struct sim_raft_store store;
 	struct sim_record_journal journal;
@@ -78,7 +81,22 @@ struct log_model {
 	uint64_t number[STREAM_SIM_PUBLISHERS];
 };
 
+enum journal_change { JOURNAL_IS_CUT, JOURNAL_IS_ARCHIVED };
+
+/* The clients and the checks. A call about a disk precedes the change. Arguments are borrowed. */
+struct stream_sim_oracle {
+	void (*run_clients)(struct stream_world *world);
+	void (*on_fact)(struct stream_host *host, const struct group_fact *fact);
+	void (*on_event)(struct stream_host *host, const struct stream_event *event);
+	void (*on_refusal)(struct stream_host *host); /* of a message; the connection is then closed */
+	void (*on_persist)(struct stream_host *host, const struct persist *persist);
+	void (*on_batch)(struct stream_host *host, struct stream_batch batch);
+	void (*on_journal)(struct stream_host *host, enum journal_change change);
+};
+
 struct stream_world {
+	const struct stream_sim_oracle *oracle;
+	struct state (*new_store)(void); /* NULL: the hosts replicate a stream */
 	struct rng rng;
 	msec now;
 	size_t hosts;
@@ -121,17 +139,15 @@ void stream_sim_disk_step(struct stream_host *host);
 void stream_sim_disk_crash(struct stream_host *host);
 void stream_sim_wipe_journal(struct stream_host *host);
 void stream_sim_wipe(struct stream_host *host);
+/* Replaces the disk of a host that is down with the synced data of another. */
+void stream_sim_copy_disk(struct stream_host *to, const struct stream_host *from);
 
 /* stream_sim_oracle.c */
+extern const struct stream_sim_oracle stream_sim_model_oracle;
 void stream_sim_put_record(struct buffer *records, uint64_t value);
 uint64_t stream_sim_next_value(struct bytes *records);
 const struct log_model *stream_sim_model(const struct stream_world *world); /* after the last committed command */
 bool stream_sim_is_current(const struct stream_host *host); /* it is up, and in the oracle's history */
-void stream_sim_check_batch(struct stream_host *host, struct stream_batch batch);
-void stream_sim_check_snapshot(struct stream_host *host, const struct snapshot_meta *meta);
-void stream_sim_on_fact(struct stream_host *host, const struct group_fact *fact);
-void stream_sim_on_event(struct stream_host *host, const struct stream_event *event);
 void stream_sim_trim(struct stream_host *host, uint64_t first);
-void stream_sim_run_clients(struct stream_world *world);
 
 #endif

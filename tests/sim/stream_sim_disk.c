@@ -28,6 +28,7 @@ void stream_sim_store(struct stream_host *host, struct persist *persist)
 {
 	struct sim_raft_store *store = &host->store;
 
+	host->world->oracle->on_persist(host, persist);
 	if (persist->has_hard)
 		store->hard = persist->hard;
 	if (persist->chunk) {
@@ -36,7 +37,6 @@ void stream_sim_store(struct stream_host *host, struct persist *persist)
 		number_table_put(&store->chunks, persist->chunk_of, blob_keep(persist->chunk));
 	}
 	if (persist->has_meta) {
-		stream_sim_check_snapshot(host, &persist->meta);
 		store->meta = persist->meta;
 		drop_chunks(store, store->meta.index);
 	}
@@ -56,7 +56,8 @@ struct image stream_sim_image(const struct stream_host *host, struct blob **chun
 		.meta = store->meta,
 		.chunk = chunk,
 		.entry = queue_first(&store->entries, sizeof(struct log_entry)),
-		.count = store->entries.count - store->entries.first};
+		.count = store->entries.count - store->entries.first,
+		.committed = store->committed};
 }
 
 /* ---- the journal ---- */
@@ -99,13 +100,13 @@ static void archive(void *self)
 {
 	struct stream_host *host = self;
 
-	host->world->count[SEEN_ARCHIVES] += host->journal.status.written > 0;
+	host->world->oracle->on_journal(host, JOURNAL_IS_ARCHIVED);
 	stream_sim_wipe_journal(host);
 }
 
 static void write_batch(struct stream_host *host, struct stream_batch batch)
 {
-	stream_sim_check_batch(host, batch);
+	host->world->oracle->on_batch(host, batch);
 	for (uint64_t i = 0; i < batch.count; i++)
 		host->journal.value[batch.first + i] = stream_sim_next_value(&batch.records);
 }
@@ -121,9 +122,11 @@ static void append(void *self, const struct stream_batch *batch)
 
 static void set_end(void *self, uint64_t end)
 {
-	struct sim_record_journal *journal = journal_of(self);
+	struct stream_host *host = self;
+	struct sim_record_journal *journal = &host->journal;
 
-	stream_sim_log(self, "sets the end of its journal to", end);
+	stream_sim_log(host, "sets the end of its journal to", end);
+	host->world->oracle->on_journal(host, JOURNAL_IS_CUT);
 	erase(journal, u64_min(end, journal->status.synced), journal->status.written);
 	journal->status.written = journal->status.synced = end;
 	journal->first = u64_min(journal->first, end);
@@ -258,4 +261,27 @@ void stream_sim_wipe(struct stream_host *host)
 	queue_fini(&host->store.waiting);
 	number_table_fini(&host->store.chunks);
 	host->store = (struct sim_raft_store){0};
+}
+
+void stream_sim_copy_disk(struct stream_host *to, const struct stream_host *from)
+{
+	struct blob *chunk;
+	struct image image = stream_sim_image(from, &chunk);
+	uint64_t synced = from->journal.status.synced;
+
+	stream_sim_wipe(to);
+	to->store = (struct sim_raft_store){.hard = image.hard, .meta = image.meta, .committed = image.committed};
+	if (chunk)
+		number_table_put(&to->store.chunks, image.meta.index, blob_keep(chunk));
+	for (size_t i = 0; i < image.count; i++)
+		*(struct log_entry *)queue_put(&to->store.entries,
+			sizeof(struct log_entry)) = (struct log_entry){image.entry[i].head, blob_keep(image.entry[i].payload)};
+	to->journal.status = (struct stream_disk_status){.owner = from->journal.status.owner,
+		.written = synced,
+		.synced = synced};
+	to->journal.first = from->journal.first;
+	memcpy(to->journal.value, from->journal.value, synced * sizeof *to->journal.value);
+	for (struct range torn = ranges_next(&from->journal.torn, 0); torn.first < torn.end;
+		torn = ranges_next(&from->journal.torn, torn.end))
+		ranges_add(&to->journal.torn, torn.first, torn.end);
 }

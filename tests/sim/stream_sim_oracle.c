@@ -73,7 +73,7 @@ static void apply_to_model(struct stream_world *world, struct bytes encoded)
 
 /* ---- checks ---- */
 
-void stream_sim_check_batch(struct stream_host *host, struct stream_batch batch)
+static void check_batch(struct stream_host *host, struct stream_batch batch)
 {
 	struct stream_world *world = host->world;
 
@@ -83,12 +83,13 @@ void stream_sim_check_batch(struct stream_host *host, struct stream_batch batch)
 			"a record is not the committed one at its offset");
 }
 
-void stream_sim_check_snapshot(struct stream_host *host, const struct snapshot_meta *meta)
+static void check_snapshot(struct stream_host *host, const struct persist *persist)
 {
+	const struct snapshot_meta *meta = &persist->meta;
 	struct stream_world *world = host->world;
 	const struct log_model *model = world->models.item;
 
-	if (id_equal(&host->store.hard.lineage, &world->history) && meta->position < world->models.count)
+	if (persist->has_meta && id_equal(&host->store.hard.lineage, &world->history) && meta->position < world->models.count)
 		stream_sim_require(world, host->journal.status.synced >= model[meta->position].next,
 			"a snapshot is stored before its records");
 }
@@ -124,7 +125,7 @@ static void on_result(struct stream_world *world, const struct group_fact *fact)
 	publisher->resend_at = world->now + RESEND_AFTER;
 }
 
-void stream_sim_on_fact(struct stream_host *host, const struct group_fact *fact)
+static void on_fact(struct stream_host *host, const struct group_fact *fact)
 {
 	struct stream_world *world = host->world;
 
@@ -147,7 +148,7 @@ static struct range check_page(struct stream_host *host, struct bytes page)
 
 	stream_sim_require(host->world, stream_page_is_valid(page), "a page has a gap");
 	while (stream_batch_next(&page, &batch))
-		stream_sim_check_batch(host, batch);
+		check_batch(host, batch);
 	return range;
 }
 
@@ -163,7 +164,7 @@ static void on_loss(struct stream_host *host, struct range lost)
 		stream_sim_trim(host, lost.end);
 }
 
-void stream_sim_on_event(struct stream_host *host, const struct stream_event *event)
+static void on_event(struct stream_host *host, const struct stream_event *event)
 {
 	struct stream_world *world = host->world;
 	struct range range;
@@ -186,6 +187,16 @@ void stream_sim_on_event(struct stream_host *host, const struct stream_event *ev
 	} else if (event->kind == STREAM_EVENT_LOST) {
 		on_loss(host, event->range);
 	}
+}
+
+static void on_refusal(struct stream_host *host)
+{
+	stream_sim_require(host->world, false, "a replica refuses a message of another");
+}
+
+static void on_journal(struct stream_host *host, enum journal_change change)
+{
+	host->world->count[SEEN_ARCHIVES] += change == JOURNAL_IS_ARCHIVED && host->journal.status.written > 0;
 }
 
 /* ---- clients ---- */
@@ -222,7 +233,7 @@ static void publish(struct stream_world *world, size_t n)
 	buffer_fini(&records);
 }
 
-void stream_sim_run_clients(struct stream_world *world)
+static void run_clients(struct stream_world *world)
 {
 	for (size_t n = 0; n < STREAM_SIM_PUBLISHERS; n++)
 		publish(world, n);
@@ -235,3 +246,6 @@ void stream_sim_run_clients(struct stream_world *world)
 			stream_replica_read(host->replica, world->cursor);
 	}
 }
+
+const struct stream_sim_oracle stream_sim_model_oracle = {run_clients, on_fact, on_event, on_refusal, check_snapshot,
+	check_batch, on_journal};

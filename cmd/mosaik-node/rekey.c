@@ -161,8 +161,8 @@ static void refuse_if_written(const struct host_rekey *run, const struct rekey_i
 	rekey_path(item, &item->id, path);
 	if (has_writes)
 		fail(EXIT_CONFIG, "other-network", NULL,
-			"%s '%s' has writes under the new secret, in '%s'. Save them first; "
-			"--force then sets that directory aside" UNCHANGED,
+			"%s '%s' has writes under the new secret, in '%s'. If it already has the old data, delete the old "
+			"directory. Otherwise save those writes, and set them aside with --force" UNCHANGED,
 			item->kind == REKEY_SPOOL ? "spool" : item->label.value[STORE_LABEL_KIND],
 			item->kind == REKEY_SPOOL ? strrchr(path, '/') + 1 : item->label.value[STORE_LABEL_NAME], path);
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # A copy of a node's key and data directory: the copy stays refused, and the original reports a fault.
+# shellcheck disable=SC2154  # helper.bash sets variables
 load helper
 
 setup() {
@@ -58,6 +59,18 @@ check_clone() {
 @test "a copy of a stream's replica stays refused" { check_clone mosaik-stream serve events --lan --keep 1h; }
 @test "a copy of a group's member stays refused" { check_clone mosaik-group join g --lan; }
 @test "a copy of a producer stays refused" { check_clone mosaik-produce --keep 1h events; }
+
+@test "a copy of the lock server that mosaik-group lock starts stays refused" {
+	background mosaik-group lock one --expect 1 -b "$(free_address)" --data original -- cat <input 2>original.err
+	eventually compgen -G 'original/*/data.mdb'
+	mkdir copy
+	cp -p original/*.key copy
+	background mosaik-group lock two --expect 1 -b "$(free_address)" --data copy -- cat <input 2>copy.err
+	eventually compgen -G 'copy/refused-*'
+	eventually is_reported
+	run -77 timeout "$(scaled 30)" mosaik-group lock three --expect 1 -b "$(free_address)" --data copy --try -- true
+	[[ $output == *"this copy stays refused"* ]]
+}
 
 @test "the fault has a metric, and ends when the copy returns as a new node" {
 	local address metrics

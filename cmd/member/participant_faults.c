@@ -146,6 +146,17 @@ static void report_conflict(struct participant *participant)
 	set_history_fault(participant, FAULT_CONFLICT, count > 1 ? ours : NULL);
 }
 
+static void report_contradiction(const struct participant *participant, const struct group_fact *fact)
+{
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(&fact->lineage, id);
+	report("conflict", NULL,
+		"the leader of %s '%s' lacks writes that this member has committed, probably because a voter was restored from "
+		"an old copy; this member has left that leader, and keeps its data as history %s",
+		participant->options.kind, participant->options.name, id);
+}
+
 static void warn_if_peers_are_silent(const struct participant *participant)
 {
 	size_t named = participant->session->common->peers.count;
@@ -344,6 +355,8 @@ void participant_faults_fact(struct participant *participant, msec now, const st
 {
 	if (fact->kind == GROUP_ARCHIVE && participant->group)
 		write_archive(participant, now);
+	else if (fact->kind == GROUP_CONFLICT && fact->reason != OK)
+		report_contradiction(participant, fact);
 	else if (fact->kind == GROUP_CONFLICT && participant->group)
 		report_conflict(participant);
 	else if (fact->kind == GROUP_SPLIT)

@@ -2,6 +2,7 @@
 #include "groups/group_annex.h"
 
 #include "groups/group_internal.h"
+#include "raft/raft_fork.h"
 
 void group_annex_attach(struct group *group, const struct annex_ops *ops, void *self)
 {
@@ -24,6 +25,10 @@ void group_annex_set_status(struct group *group, msec now, const struct annex_st
 	 */
 	if (sync_is_done(&group->sync) && status->synced > annex->status.synced)
 		group->progress_at = now + 2 * SYNC_TIMEOUT;
+	if (group->ending.is_archiving && status->is_archivable && !annex->status.is_archivable) {
+		group->ending.retry_span = 0;
+		group->ending.retry_at = now;
+	}
 	annex->status = *status;
 }
 
@@ -40,12 +45,16 @@ struct annex_view group_annex_view(const struct group *group)
 {
 	const struct replica *replica = &group->replica;
 	bool leads = group_leads(group) && !group->restoring && !group->redirects && replica->term == raft_term(group->raft);
+	/* A member that needs a snapshot or refuses entries cannot compare logs, and depends on the other annexes to continue. */
+	bool is_verified = raft_fork_agrees_with_leader(group->raft) || group->needs_snapshot ||
+		group->annex.status.refuses_entries;
 
 	return (struct annex_view){.self = group->self,
 		.voters = group->sync.active ? &group->sync.meta.configuration : group_latest_configuration(group),
 		.leader = group->leader,
 		.lead_term = leads ? replica->term : 0,
-		.needs_snapshot = group->needs_snapshot};
+		.needs_snapshot = group->needs_snapshot,
+		.is_unverified = !is_verified || group->ending.is_archiving};
 }
 
 bool group_annex_next_peer(const struct group *group, size_t *cursor, struct member *out)

@@ -11,7 +11,7 @@
 
 /* These run inside the group's functions, and may only inspect the group. The bytes are borrowed. */
 struct annex_ops {
-	void (*on_commit)(void *self, struct bytes command, struct bytes result); /* only for committed commands */
+	void (*on_commit)(void *self, struct bytes command, struct bytes result); /* committed commands, but see on_end */
 	/* The present state is to be stored or installed as a snapshot. Returns the end of the annex that belongs to it. */
 	uint64_t (*on_snapshot)(void *self);
 	void (*on_reset)(void *self); /* the member has a new incarnation and an empty log */
@@ -20,6 +20,11 @@ struct annex_ops {
 	/* Asks the other members to read and repair their whole annex. It is repeated with the same token, which is not 0. */
 	void (*verify)(void *self, uint64_t token);
 	bool (*is_verified)(const void *self, const struct id *peer); /* for the last token */
+	/*
+	 * The member is about to erase its log. on_commit follows for the rest of it, committed or not. The annex must store all
+	 * that it has received, delete nothing, and then report is_archivable.
+	 */
+	void (*on_end)(void *self);
 };
 
 struct annex_status {
@@ -28,6 +33,7 @@ struct annex_status {
 	bool refuses_forwarded; /* as a leader, it appends only its own proposals */
 	bool holds_proposals; /* its own wait; briefly, because they have no deadline meanwhile */
 	bool is_restored; /* see struct profile */
+	bool is_archivable; /* since on_end, everything was synced and read back */
 	enum member_condition condition;
 };
 
@@ -43,6 +49,8 @@ struct annex_view {
 	struct id leader;
 	uint64_t lead_term; /* we lead in this term, and have applied all entries of earlier ones; otherwise 0 */
 	bool needs_snapshot;
+	/* Our log may contradict that of the other members, so no data or deletion may pass between the annexes now. */
+	bool is_unverified;
 };
 
 struct annex_view group_annex_view(const struct group *group);

@@ -20,8 +20,11 @@ static void apply_remaining(struct group *group)
 {
 	struct applied applied;
 
-	while (!group->replica.dissolved && group->replica.index < raft_last(group->raft))
+	while (!group->replica.dissolved && group->replica.index < raft_last(group->raft)) {
 		replica_apply(&group->replica, raft_entry(group->raft, group->replica.index + 1), NULL, &applied);
+		if (group->ending.is_archiving && applied.has_commands && !applied.refused && applied.verdict == SESSION_NEW)
+			group_annex_commit(group, &applied);
+	}
 }
 
 static bool append_to_buffer(void *self, struct bytes part)
@@ -62,7 +65,8 @@ static void start_next_life(struct group *group)
 
 	group->ending = (struct ending){0};
 	if (ending.is_diverged) {
-		group_tell(group, GROUP_DIVERGED)->position = group->replica.position;
+		if (group_is_known(group))
+			group_tell(group, GROUP_DIVERGED)->position = group->replica.position;
 		group_reborn(group, &ending.next);
 		return;
 	}
@@ -78,14 +82,21 @@ static void start_next_life(struct group *group)
 		group_forward_skipped(group);
 }
 
+static bool awaits_annex(const struct group *group)
+{
+	return group->annex.ops != NULL && !group->annex.status.is_archivable;
+}
+
 static void request_archive(struct group *group, msec retry_span)
 {
+	group->ending.retry_span = retry_span;
+	group->ending.retry_at = group->now + retry_span;
+	if (awaits_annex(group))
+		return;
 	struct group_fact *fact = group_tell(group, GROUP_ARCHIVE);
 
 	fact->lineage = *raft_lineage(group->raft);
 	fact->position = group->replica.position;
-	group->ending.retry_span = retry_span;
-	group->ending.retry_at = group->now + retry_span;
 }
 
 void group_end(struct group *group, const struct ending *ending)
@@ -95,13 +106,15 @@ void group_end(struct group *group, const struct ending *ending)
 
 	group_tell_outcomes(group); /* results are reported before the end of their history */
 	group->ending = *ending;
+	group->ending.is_archiving = archives;
+	if (archives && group->annex.ops != NULL)
+		group->annex.ops->on_end(group->annex.self);
 	if (archives)
 		apply_remaining(group);
 	if (!archives || group->replica.live_position == 0) {
 		start_next_life(group);
 		return;
 	}
-	group->ending.is_archiving = true;
 	group_snapshots_drop(group);
 	request_archive(group, retry_backoff.min);
 }
@@ -110,7 +123,11 @@ void group_archive_tick(struct group *group)
 {
 	if (group->now < group->ending.retry_at)
 		return;
-	group->ending.is_delayed = true;
+	if (group->ending.retry_span == 0) {
+		request_archive(group, retry_backoff.min); /* the annex has just become ready */
+		return;
+	}
+	group->ending.is_delayed = !awaits_annex(group) || group->annex.status.condition == CONDITION_DISK_FULL;
 	group_meeting_soon(group);
 	request_archive(group, backoff_next(&retry_backoff, group->ending.retry_span));
 }
@@ -128,7 +145,7 @@ bool group_archive(const struct group *group, archive_sink *sink, void *self)
 
 void group_archived(struct group *group, msec now)
 {
-	ASSERT(group_is_archiving(group));
+	ASSERT(group_is_archiving(group) && !awaits_annex(group));
 	group->now = now;
 	group->dirty = true;
 	start_next_life(group);

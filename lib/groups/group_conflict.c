@@ -8,6 +8,7 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
+#include "groups/group_fork.h"
 #include "groups/lineage_id.h"
 #include "wire/cbor.h"
 #include "wire/skill.h"
@@ -381,13 +382,15 @@ static enum error check_discard(const struct group *group, const struct id *line
 enum error group_discard(struct group *group, msec now, const struct id *lineage)
 {
 	enum error error = check_discard(group, lineage);
+	bool elects;
 
-	if (error != OK)
-		return error;
 	group->now = now;
+	elects = error == ERROR_NOT_LEADER && group_fork_elect(group, lineage);
+	if (error != OK && !elects)
+		return error;
 	group->dirty = true;
 	for (size_t i = 0; i < group->peers.count; i++)
-		if (is_in(peer_at(group, i), lineage))
+		if (is_in(peer_at(group, i), elects ? raft_lineage(group->raft) : lineage))
 			group_say(group, &peer_at(group, i)->id, LANE_CONTROL,
 				&(struct group_message){.kind = MESSAGE_DISCARD, .lineage = *lineage});
 	if (id_equal(lineage, raft_lineage(group->raft)))
@@ -527,6 +530,8 @@ enum error group_meeting_receive(struct group *group, const struct group_peer *p
 		receive_dissolved(group, peer, message);
 	else if (message->kind == MESSAGE_DISCARD && is_about_ours && !group->lineage.always_merges)
 		receive_discard(group, message);
+	else if (message->kind == MESSAGE_DISCARD && peer->in_raft)
+		(void)group_fork_elect(group, &message->lineage);
 	return OK;
 }
 

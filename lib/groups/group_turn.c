@@ -8,6 +8,7 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
+#include "groups/group_fork.h"
 #include "raft/raft_wire.h"
 
 #define ROUNDS_MAX 64
@@ -73,19 +74,6 @@ static void configured(struct group *group)
 	group_tell(group, GROUP_VOTERS);
 }
 
-/*
- * Our state is an older copy, correct as far as it goes. But positions begin anew, so an owner that
- * has heard of some is told.
- */
-static void regressed(struct group *group)
-{
-	struct id lineage = *raft_lineage(group->raft);
-
-	if (group_is_known(group))
-		group_tell(group, GROUP_DIVERGED)->position = group->replica.position;
-	group_reborn(group, &lineage);
-}
-
 static void take_output(struct group *group, struct raft_output *output)
 {
 	switch (output->kind) {
@@ -116,10 +104,11 @@ static void take_output(struct group *group, struct raft_output *output)
 		group_removed(group);
 		break;
 	case RAFT_REGRESSED:
-		regressed(group);
+		/* An old copy is archived too: it was never compared with the leader's log. */
+		group_end(group, &(struct ending){.next = *raft_lineage(group->raft), .is_diverged = true});
 		break;
 	case RAFT_DIVERGED:
-		group_end(group, &(struct ending){.next = *raft_lineage(group->raft), .is_diverged = true});
+		group_fork(group);
 		break;
 	case RAFT_HALTED:
 		group_halt(group, output->reason);

@@ -58,6 +58,7 @@ void raft_election_heard(struct raft *raft)
 	msec beat = raft_beat_at_rest(raft);
 
 	raft->heard_at = raft->now;
+	raft->forced_until = 0;
 	raft->knock_at = raft->now + beat + beat / 2;
 	raft_election_reset(raft);
 }
@@ -71,11 +72,23 @@ void raft_election_soon(struct raft *raft)
 	raft->election_at = msec_min(raft->election_at, raft->now + wait);
 }
 
+static bool is_forced(const struct raft *raft)
+{
+	return raft->now < raft->forced_until;
+}
+
+static bool is_elector(const struct raft *raft, const struct peer *peer)
+{
+	if (is_forced(raft))
+		return peer->up && peer->preference != PREFER_OBSERVER;
+	return configuration_has(raft_config_effective(raft), &peer->member);
+}
+
 bool raft_election_may(const struct raft *raft)
 {
 	/* E1, B9: a voter in the effective *or* the latest committed configuration may campaign; an observer never. */
 	return !raft->stopped && !id_is_zero(&raft->hard.lineage) && raft->options.preference != PREFER_OBSERVER &&
-		raft_is_voter(raft);
+		(raft_is_voter(raft) || is_forced(raft));
 }
 
 static void ask(struct raft *raft, const struct peer *peer)
@@ -95,13 +108,11 @@ static void ask(struct raft *raft, const struct peer *peer)
 
 static void ask_all(struct raft *raft)
 {
-	const struct configuration *effective = raft_config_effective(raft);
-
 	for (size_t i = 0; i < raft->peers.count; i++) {
 		struct peer *peer = raft_peer_at(raft, i);
 
 		peer->voted = peer->refused = false;
-		if (configuration_has(effective, &peer->member))
+		if (is_elector(raft, peer))
 			ask(raft, peer);
 	}
 }
@@ -110,7 +121,7 @@ void raft_election_meet(struct raft *raft, struct peer *peer)
 {
 	bool asking = raft->role == RAFT_PRE_CANDIDATE || raft->role == RAFT_CANDIDATE;
 
-	if (asking && !peer->voted && configuration_has(raft_config_effective(raft), &peer->member))
+	if (asking && !peer->voted && is_elector(raft, peer))
 		ask(raft, peer);
 }
 
@@ -131,7 +142,12 @@ static uint64_t vote_of(const struct raft *raft, const struct member *member)
  */
 static bool has_won(const struct raft *raft)
 {
-	return raft_config_quorum(raft, raft_config_effective(raft), vote_of) > 0;
+	if (!is_forced(raft))
+		return raft_config_quorum(raft, raft_config_effective(raft), vote_of) > 0;
+	for (size_t i = 0; i < raft->peers.count; i++)
+		if (is_elector(raft, raft_peer_at(raft, i)) && !raft_peer_at(raft, i)->voted)
+			return false;
+	return true;
 }
 
 static void campaign(struct raft *raft, bool transferred)
@@ -186,10 +202,14 @@ static void conclude(struct raft *raft)
 {
 	if (!has_won(raft) || (raft->role == RAFT_CANDIDATE && !raft_is_hard_durable(raft)))
 		return;
-	if (raft->role == RAFT_PRE_CANDIDATE)
+	if (raft->role == RAFT_PRE_CANDIDATE) {
 		campaign(raft, false);
-	else
-		raft_leader_begin(raft);
+		return;
+	}
+	raft_leader_begin(raft);
+	if (is_forced(raft))
+		raft_leader_vote_alone(raft);
+	raft->forced_until = 0;
 }
 
 void raft_election_voted_durably(struct raft *raft)

@@ -120,16 +120,27 @@ static void take_entries(struct raft *raft, const struct raft_message *message)
 	raft_know_voters(raft);
 }
 
+/* Entries before our base cannot be compared, but none of them has a later term than the base. */
+static enum error on_append_below_base(struct raft *raft, const struct raft_message *message)
+{
+	struct cbor walk = message->walk;
+	uint64_t term = message->count > 0 ? raft_wire_next(&walk).term : message->prev_term;
+	uint64_t index = message->prev_index + (message->count > 0);
+
+	if (term > raft->log.base.term && message->commit >= index)
+		return contradict(raft, index, message);
+	refuse(raft, message->prev_index, raft->log.base.index);
+	return OK;
+}
+
 static enum error on_append(struct raft *raft, const struct raft_message *message)
 {
 	uint64_t prev = message->prev_index;
 	uint64_t last = raft_log_last(&raft->log);
 	uint64_t conflict;
 
-	if (prev < raft->log.base.index) {
-		refuse(raft, prev, raft->log.base.index);
-		return OK;
-	}
+	if (prev < raft->log.base.index)
+		return on_append_below_base(raft, message);
 	if (prev > last) {
 		refuse(raft, prev, raft_log_not_after(&raft->log, last, message->prev_term));
 		return OK;
@@ -189,6 +200,8 @@ static void on_heartbeat(struct raft *raft, const struct raft_message *message)
 enum error raft_follower_message(struct raft *raft, struct peer *from, const struct raft_message *message)
 {
 	hear(raft, from, message->term);
+	if (raft->verified >= raft->commit)
+		raft->agreed_term = raft->hard.term;
 	switch ((int)message->kind) {
 	case RAFT_APPEND:
 		return on_append(raft, message);

@@ -170,6 +170,7 @@ struct raft {
 	uint64_t leader_term;        /* the term of the latest RAFT_LEADER */
 	struct member term_leader;   /* who led this term, even if it is unreachable now */
 	uint64_t verified;
+	uint64_t agreed_term;        /* the last term whose leader had our committed entries; 0: a member has connected since */
 	bool owed;                   /* the leader waits for an acknowledgement */
 	uint64_t acknowledged;
 	msec heard_at;               /* when the leader was last heard */
@@ -178,6 +179,7 @@ struct raft {
 	bool orphaned;               /* the leader's connection is over; the others will notice soon as well */
 	unsigned lost;               /* rounds in a row without a winner */
 	bool transferred;            /* candidate because the leader asked for it */
+	msec forced_until;           /* see raft_fork_force_election */
 
 	struct id_table peers;       /* -> struct peer *; never ourselves */
 	bool forgetful;              /* some of them may have to be forgotten */
@@ -323,6 +325,7 @@ static inline msec raft_beat_at_rest(const struct raft *raft)
 }
 
 void raft_leader_begin(struct raft *raft);
+void raft_leader_vote_alone(struct raft *raft);      /* after a forced election: makes this member the only voter */
 void raft_leader_noop(struct raft *raft);            /* appends an entry of our term without content */
 void raft_leader_end(struct raft *raft);
 void raft_leader_tick(struct raft *raft);

@@ -100,6 +100,16 @@ void raft_leader_configure(struct raft *raft, const struct configuration *config
 	raft_know_voters(raft);
 }
 
+void raft_leader_vote_alone(struct raft *raft)
+{
+	struct buffer payload = {0};
+
+	configuration_encode(&(struct configuration){.incoming = {.count = 1, .member = {raft->options.self}}}, &payload);
+	put(raft, ENTRY_CONFIGURATION, buffer_bytes(&payload));
+	raft->uncommitted_bytes += payload.size;
+	buffer_fini(&payload);
+}
+
 /* ---- commit ---- */
 
 uint64_t raft_leader_match(const struct raft *raft, const struct member *member)
@@ -130,6 +140,7 @@ void raft_leader_advance(struct raft *raft)
 
 void raft_leader_committed(struct raft *raft, uint64_t before)
 {
+	raft->agreed_term = raft->hard.term;
 	struct configuration configuration = *raft_config_effective(raft);
 	size_t bytes = bytes_between(raft, before, raft->commit);
 	uint64_t index = raft_config_index(raft);

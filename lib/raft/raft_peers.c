@@ -144,6 +144,7 @@ void raft_peer_up(struct raft *raft, msec now, const struct raft_peer *said)
 	peer->durable = said->durable;
 	peer->in_memory = !said->durable;
 	peer->arbiter = said->arbiter;
+	raft->agreed_term = 0;
 	peer->up = true;
 	peer->closed_at = MSEC_NEVER;
 	if (raft->stopped)

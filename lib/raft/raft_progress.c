@@ -265,7 +265,10 @@ void raft_progress_no(struct raft *raft, struct peer *peer, const struct raft_me
 		return;
 	if (hint > message->match || peer->progress == PROGRESS_SNAPSHOT) {
 		/* The follower has a snapshot beyond. If that is part of our history, we go on after it. */
-		if (hint < raft->log.base.index || hint > last || raft_log_term(&raft->log, hint) != message->index_term)
+		if (hint < raft->log.base.index || hint > last)
+			return;
+		/* If we have committed another entry there, the next append shows the follower that it has diverged. */
+		if (raft_log_term(&raft->log, hint) != message->index_term && hint > raft->commit)
 			return;
 		next = hint + 1;
 	} else {

@@ -20,8 +20,15 @@ const struct stream_summary *stream_replica_summary(const struct stream_replica 
 	return stream_state_summary(group_state(replica->options.group));
 }
 
+bool stream_replica_is_unverified(const struct stream_replica *replica)
+{
+	return group_annex_view(replica->options.group).is_unverified;
+}
+
 void stream_replica_learn(struct stream_replica *replica, struct range retained)
 {
+	if (replica->phase != REPLICA_IS_LIVE)
+		retained.first = 0;
 	replica->needs_turn |= retained.first > replica->retained.first || retained.end > replica->retained.end;
 	replica->retained.first = u64_max(replica->retained.first, retained.first);
 	replica->retained.end = u64_max(replica->retained.end, retained.end);
@@ -197,7 +204,33 @@ static void on_reset(void *self)
 	forget_records(replica);
 	serve_in_term(replica, 0);
 	replica->gate.intake = STREAM_IS_STARTING;
+	replica->phase = REPLICA_IS_LIVE;
 	replica->needs_archive = replica->needs_turn = true;
+}
+
+static void on_end(void *self)
+{
+	struct stream_replica *replica = self;
+
+	serve_in_term(replica, 0);
+	replica->phase = REPLICA_IS_FLUSHING;
+	replica->needs_turn = true;
+}
+
+/* A member that is still copying has a gap before its backlog. The archive gets a hole there. */
+static void prepare_archive(struct stream_replica *replica)
+{
+	struct stream_disk_status disk = stream_replica_disk(replica);
+	const struct unsynced_batch *batch = stream_replica_backlog_at(replica, disk.written);
+
+	if (replica->phase != REPLICA_IS_FLUSHING || disk.synced < disk.written)
+		return;
+	if (!batch) {
+		replica->phase = REPLICA_IS_READING_BACK;
+		replica->last_pass = stream_repair_request_scan(replica);
+	} else if (batch->range.first > disk.written) {
+		replica->options.disk->set_end(replica->options.disk_self, batch->range.first);
+	}
 }
 
 static enum error on_message(void *self, msec now, const struct id *peer, struct bytes encoded)
@@ -252,6 +285,7 @@ static void report_to_group(struct stream_replica *replica)
 		.refuses_entries = replica->backlog_bytes >= replica->options.backlog_max,
 		.holds_proposals = replica->is_paced,
 		.is_restored = stream_replica_summary(replica)->runs > 1,
+		.is_archivable = replica->phase == REPLICA_IS_READING_BACK && replica->scan_finished >= replica->last_pass,
 		.refuses_forwarded = !stream_replica_has_current_run(replica)};
 
 	if (disk.is_full)
@@ -347,7 +381,8 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 
 struct stream_replica *stream_replica_new(const struct stream_replica_options *options, msec now)
 {
-	static const struct annex_ops ops = {on_commit, on_snapshot, on_reset, on_message, answers, verify, is_verified};
+	static const struct annex_ops ops = {on_commit, on_snapshot, on_reset, on_message, answers, verify, is_verified,
+		on_end};
 	struct stream_replica *replica = memory_new(sizeof *replica);
 
 	*replica = (struct stream_replica){.options = *options,
@@ -387,6 +422,7 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall)
 		claim_journal(replica);
 	apply_deletions(replica);
 	release_backlog(replica, stream_replica_disk(replica).synced);
+	prepare_archive(replica);
 	stream_voters_turn(replica);
 	stream_repair_turn(replica);
 	replica->needs_turn = false;

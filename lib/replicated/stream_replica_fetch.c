@@ -171,7 +171,9 @@ static void answer_peer(struct stream_replica *replica, const struct record_fetc
 	struct stream_peer_message answer = {STREAM_PEER_DECLINED, .offset = fetch->offset, .number = replica->retained.first};
 	struct range lost = ranges_next(&replica->lost, fetch->offset);
 
-	if (fetch->outcome == FETCH_READ)
+	if (stream_replica_is_unverified(replica))
+		answer.number = 0;
+	else if (fetch->outcome == FETCH_READ)
 		answer = (struct stream_peer_message){STREAM_PEER_PAGE, .page = buffer_bytes(&fetch->page)};
 	else if (fetch->outcome == FETCH_MISSING && lost.first == fetch->offset)
 		answer = (struct stream_peer_message){STREAM_PEER_LOST, .offset = fetch->offset, .number = lost.end};
@@ -195,6 +197,10 @@ void stream_fetch_on_message(struct stream_replica *replica, const struct id *fr
 					.requester = *from});
 		return;
 	}
+	const struct stream_peer_message declined = {STREAM_PEER_DECLINED, .offset = offset};
+
+	if (stream_replica_is_unverified(replica))
+		message = &declined;
 	if (message->kind == STREAM_PEER_DECLINED)
 		stream_replica_learn(replica, (struct range){message->number, message->number});
 	LIST_EACH (link, &replica->fetches) {

@@ -59,10 +59,15 @@ struct repair_job {
 	uint64_t cursor;
 };
 
+/* Before the member erases its Raft log, the journal gets all records of that log, and becomes their archive. */
+enum replica_phase { REPLICA_IS_LIVE, REPLICA_IS_FLUSHING, REPLICA_IS_READING_BACK };
+
 struct stream_replica {
 	struct stream_replica_options options;
 	msec now, wall, started_at;
 	bool needs_turn;
+	enum replica_phase phase;
+	uint64_t last_pass; /* of the scan that reads the archive back */
 	bool needs_archive; /* the journal belongs to an earlier incarnation */
 	struct range retained; /* both ends are committed, but may be ahead of the state */
 	struct queue backlog; /* struct unsynced_batch, ascending; a snapshot leaves a gap */
@@ -106,6 +111,7 @@ bool stream_replica_has_current_run(const struct stream_replica *replica); /* it
 const struct unsynced_batch *stream_replica_backlog_at(const struct stream_replica *replica, uint64_t offset);
 struct range stream_replica_gap(const struct stream_replica *replica); /* between the journal and the backlog; may be empty */
 void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
+bool stream_replica_is_unverified(const struct stream_replica *replica); /* see struct annex_view */
 void stream_replica_learn(struct stream_replica *replica, struct range retained);
 void stream_replica_send(struct stream_replica *replica, const struct id *peer, const struct stream_peer_message *message);
 

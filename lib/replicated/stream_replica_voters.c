@@ -82,6 +82,8 @@ void stream_voters_on_status(struct stream_replica *replica, msec now, const str
 		compare_speeds(peer, (struct pace_sample){now, status->copied, replica->retained.end});
 	peer->status = *status;
 	peer->heard_at = now;
+	if (stream_replica_is_unverified(replica))
+		return;
 	stream_replica_learn(replica, (struct range){status->first, status->first});
 	if (group_annex_view(replica->options.group).needs_snapshot)
 		stream_replica_learn(replica, (struct range){0, status->end}); /* so that the next snapshot need not wait */
@@ -153,7 +155,7 @@ static void forget_disconnected(struct stream_replica *replica)
 static void announce(struct stream_replica *replica)
 {
 	struct range gap = stream_replica_gap(replica);
-	const struct stream_peer_status status = {.first = replica->retained.first,
+	const struct stream_peer_status status = {.first = stream_replica_is_unverified(replica) ? 0 : replica->retained.first,
 		.end = replica->retained.end,
 		.copied = group_role(replica->options.group).preference == PREFER_OBSERVER ? 0 : replica->copied,
 		.wall = replica->wall,

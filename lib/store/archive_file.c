@@ -44,6 +44,25 @@ static int choose_name(int directory, const struct group *group, struct archive_
 	return EEXIST;
 }
 
+/* The cached pages are dropped first, so that the check reads the disk. */
+static int read_back(int directory, const char *name)
+{
+	int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
+	struct archive archive;
+
+	if (fd < 0)
+		return errno;
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	struct buffer content = {0};
+	int error = file_read(fd, SIZE_MAX, &content);
+
+	if (error == 0 && (archive_open(buffer_bytes(&content), &archive) != OK || !archive.is_verified))
+		error = EIO;
+	buffer_fini(&content);
+	close(fd);
+	return error;
+}
+
 int archive_file_write(const char *directory, const struct group *group, struct archive_name *out)
 {
 	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -63,8 +82,10 @@ int archive_file_write(const char *directory, const struct group *group, struct 
 	error = choose_name(fd, group, out);
 	if (error == 0) {
 		error = file_replace_at(fd, &file);
+		if (error == 0)
+			error = read_back(fd, out->text);
 		if (error != 0)
-			(void)unlinkat(fd, out->text, 0); /* its name may not be durable */
+			(void)unlinkat(fd, out->text, 0); /* its name may not be durable, or its content may be wrong */
 	}
 	close(fd);
 	return error;

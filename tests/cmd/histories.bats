@@ -106,7 +106,7 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	mosaik-map put conf fresh start -w "$(scaled 10)"
 }
 
-@test "a restarted member has its data without a quorum, and archives the writes that a restored copy has lost" {
+@test "a restarted member has its data without a quorum, and keeps the writes that a restored copy has lost" {
 	replicas map conf a b c -- --data %NAME
 	eventually replicas_vote a b c
 	fill old 2
@@ -121,24 +121,24 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	replica map conf a --data a
 	has_lost() { [ "$(mosaik-map get conf lost -L)" = value ]; }
 	eventually has_lost
-	run --separate-stderr mosaik-map status conf -L -o term
-	term=$output
 	crash a
 
 	rm -r c
 	mv copy c
-	# Until b and c have entries of a later term, a could win an election, and they would archive their copies instead.
-	for _ in $(seq "$term"); do
-		for name in b c; do replica map conf $name --data $name; done
-		eventually keys_are 'old1 old2'
-		[ "$(mosaik-map status conf -L -o term)" -le "$term" ] || break
-		crash b c
-	done
+	for name in b c; do replica map conf $name --data $name; done
 	eventually keys_are 'old1 old2'
+	mosaik-map put conf later value
+	# Depending on the terms, either a is contradicted, or it wins an election and contradicts the others.
 	replica map conf a --data a
-	eventually mosaik-map put conf next value
-	eventually status_has 'trouble.*has an archive'
-	mosaik-map dump --archive a/archive-*.snapshot | grep -q lost
+	eventually status_has '^conflict.*no leader'
+	run ! compgen -G '?/archive-*'
+	for history in $(mosaik-map status conf | sed -n 's/^conflict.\([0-9a-f]*\):.*/\1/p'); do
+		mosaik-map dump conf --history "$history" -L | grep -q lost || discarded=$history
+	done
+	eventually mosaik-map resolve conf --discard "$discarded"
+	eventually keys_are 'lost old1 old2'
+	eventually replicas_vote a b c
+	mosaik-map dump --archive b/archive-*.snapshot | grep -q later
 }
 
 @test "dump --archive reads typed queues and groups, and refuses other files" {

@@ -316,30 +316,87 @@ static void a_restarted_member_applies_only_what_it_knew_to_be_committed(void **
 	cluster_fini(&c);
 }
 
-static void an_intact_member_archives_what_a_restored_voter_has_lost(void **unused)
+/* Only node 0 has the sixth command, because node 1 was down and node 2 is restored. */
+static void roll_back(struct cluster *c)
 {
-	struct cluster c;
-	struct disk *restored = &c.node[2].disk;
-	size_t copied;
+	struct disk *restored = &c->node[2].disk;
 
-	(void)unused;
-	prepare(&c, true);
-	establish(&c, 5);
-	stop_cleanly(&c, 1);
-	copied = c.node[1].disk.count;
-	cluster_run(&c, 3000);
-	assert_int_equal(write_at(&c, 0), OK);
-	stop_cleanly(&c, 0);
-	cluster_stop(&c, 2);
+	prepare(c, true);
+	establish(c, 5);
+	stop_cleanly(c, 1);
+	size_t copied = c->node[1].disk.count;
+
+	cluster_run(c, 3000);
+	assert_int_equal(write_at(c, 0), OK);
+	stop_cleanly(c, 0);
+	cluster_stop(c, 2);
 	while (restored->count > copied)
 		blob_drop(restored->entry[--restored->count].payload);
-	cluster_start(&c, 1);
-	cluster_start(&c, 2);
-	CLUSTER_UNTIL(&c, are_together(&c, 1, 2), 10000);
+	cluster_start(c, 1);
+	cluster_start(c, 2);
+	CLUSTER_UNTIL(c, are_together(c, 1, 2), 10000);
+	cluster_start(c, 0);
+	CLUSTER_UNTIL(c, histories(c, 0) == 2 && histories(c, 1) == 2, 10000);
+}
+
+static void resolve(struct cluster *c, size_t kept, size_t discarded)
+{
+	for (int i = 0; i < 100 && histories(c, kept) > 1; i++) {
+		struct id lineage = cluster_status(c, discarded).lineage, ours = cluster_status(c, kept).lineage;
+
+		if (!id_equal(&lineage, &ours))
+			assert_int_equal(discard(c, kept, discarded), OK);
+		cluster_run(c, 200);
+	}
+}
+
+static void a_contradicted_member_keeps_its_log_until_it_is_discarded(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	roll_back(&c);
+	stop_cleanly(&c, 0);
 	cluster_start(&c, 0);
-	CLUSTER_UNTIL(&c, c.node[0].facts[GROUP_DIVERGED] == 1 && are_together(&c, 0, 1), 10000);
-	assert_int_equal(cluster_status(&c, 0).position, 5);
+	cluster_run(&c, 60000);
+	assert_int_equal(cluster_status(&c, 0).position, 6);
+	assert_int_equal(c.node[0].archive.size, 0);
+	assert_int_equal(write_at(&c, 0), ERROR_FROZEN);
+	assert_int_equal(write_at(&c, 1), OK);
+	resolve(&c, 1, 0);
+	CLUSTER_UNTIL(&c, are_together(&c, 0, 1), 10000);
 	assert_int_equal(archived_commands(&c, 0), 6);
+	cluster_fini(&c);
+}
+
+static void a_contradicted_member_can_be_kept_without_a_quorum(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	roll_back(&c);
+	resolve(&c, 0, 1);
+	CLUSTER_UNTIL(&c, are_together(&c, 0, 1) && are_together(&c, 0, 2) && cluster_has_voters(&c, 3), 30000);
+	assert_int_equal(cluster_status(&c, 1).position, 6);
+	assert_int_equal(c.node[0].archive.size, 0);
+	assert_int_equal(archived_commands(&c, 1), 5);
+	cluster_fini(&c);
+}
+
+static void the_other_history_can_be_kept_without_a_quorum(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	roll_back(&c);
+	cluster_stop(&c, 2);
+	cluster_run(&c, 10000);
+	resolve(&c, 1, 0);
+	CLUSTER_UNTIL(&c, are_together(&c, 0, 1), 10000);
+	assert_int_equal(write_at(&c, 0), OK);
+	cluster_start(&c, 2);
+	CLUSTER_UNTIL(&c, are_together(&c, 0, 2), 10000);
+	assert_int_equal(c.node[2].archive.size, 0);
 	cluster_fini(&c);
 }
 
@@ -442,7 +499,9 @@ int main(void)
 		cmocka_unit_test(an_empty_history_gives_way_to_a_recovered_survivor),
 		cmocka_unit_test(a_member_left_behind_at_the_fork_joins_by_itself),
 		cmocka_unit_test(a_restarted_member_applies_only_what_it_knew_to_be_committed),
-		cmocka_unit_test(an_intact_member_archives_what_a_restored_voter_has_lost),
+		cmocka_unit_test(a_contradicted_member_keeps_its_log_until_it_is_discarded),
+		cmocka_unit_test(a_contradicted_member_can_be_kept_without_a_quorum),
+		cmocka_unit_test(the_other_history_can_be_kept_without_a_quorum),
 		cmocka_unit_test(a_history_without_a_quorum_is_discarded_with_its_observer),
 		cmocka_unit_test(an_older_version_is_not_told_to_give_way),
 		cmocka_unit_test(an_older_newcomer_joins_only_if_it_is_empty),

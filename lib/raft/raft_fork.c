@@ -1,0 +1,32 @@
+/* raft_fork.c - see raft_fork.h. */
+#include "raft/raft_fork.h"
+
+#include "base/check.h"
+#include "raft/raft_internal.h"
+
+void raft_fork(struct raft *raft, msec now, const struct id *lineage)
+{
+	ASSERT(raft->stopped && !id_is_zero(lineage));
+	for (size_t i = 0; i < raft->peers.count; i++)
+		raft_peer_down(raft, now, &raft->peers.slot[i].key, true);
+	raft->stopped = false;
+	raft->agreed_term = 0;
+	raft->hard.lineage = *lineage;
+	/* A new term discards the vote and the acknowledgements that belong to the other history. */
+	raft_become_follower(raft, raft->hard.term + 1, &(struct member){0});
+	raft_election_reset(raft);
+}
+
+void raft_fork_force_election(struct raft *raft, msec now, msec until)
+{
+	raft->now = now;
+	if (now >= raft->forced_until)
+		raft_election_soon(raft);
+	raft->forced_until = until;
+}
+
+bool raft_fork_agrees_with_leader(const struct raft *raft)
+{
+	return raft->role == RAFT_IS_LEADER || raft->agreed_term != 0 ||
+		(!member_is_none(&raft->leader) && raft->verified >= raft->commit);
+}

@@ -1,0 +1,116 @@
+#!/usr/bin/env bats
+# A voter is restored from an old copy while another is down, for every kind. Daemon N has the data directory dN.
+# shellcheck disable=SC2154  # helper.bash sets pid
+
+load helper
+
+stores=(map:m set:s vec:v cell:c once:o pqueue:q group:g)
+
+up() { # N...
+	local n store serve=(--serve 'stream orders --keep all --lan --expect 3')
+	for store in "${stores[@]}"; do serve+=(--serve "${store/:/ } --lan --expect 3"); done
+	for n; do
+		background mosaik-bootstrap --name "host$n" --data "d$n" "${serve[@]}" >/dev/null 2>>"$n.err"
+		daemons[n]=$pid
+	done
+}
+
+down() { # N...
+	local n
+	for n; do kill "${daemons[n]}"; done
+	for n; do status_of "${daemons[n]}"; done
+}
+
+write_all() { # WORD
+	local wait=(-w "$(scaled 60)")
+	mosaik-map put m "$1" 1 "${wait[@]}"
+	mosaik-set add s "$1" "${wait[@]}"
+	mosaik-vec push v "$1" "${wait[@]}"
+	mosaik-cell set c "$1" "${wait[@]}"
+	[ "$1" = first ] || mosaik-once set o "$1" "${wait[@]}"
+	mosaik-pqueue push q 1 "$1" job "${wait[@]}"
+	mosaik-group propose g "$1" "${wait[@]}"
+	mosaik-produce --replicated orders -m "$1" "${wait[@]}"
+}
+
+for_all() { # COMMAND, which gets the kind and the name
+	local store
+	for store in "${stores[@]}" stream:orders; do "$@" "${store%:*}" "${store#*:}"; done
+}
+
+has_three_voters() { [ "$("mosaik-$1" status "$2" -o voters_up)" = 3 ]; }
+histories_of() { "mosaik-$1" status "$2" | sed -n 's/^conflict.\([0-9a-f]*\):.*/\1/p'; }
+has_conflict() { [ "$(histories_of "$@" | wc -l)" = 2 ]; }
+fork_of() { sed -n "s/.*leader of $1 '$2' lacks writes.* as history //p" 2.err; }
+records() { mosaik-consume --from begin --to end -w "$(scaled 60)" -W "$(scaled 60)" orders | xargs; }
+
+# Only host 2 has the writes "paid". Hosts 1 and 3 have "later" instead.
+roll_back() {
+	up 1 2 3
+	write_all first
+	for_all eventually has_three_voters
+	down 1 2 3
+	cp -a d3 copy
+	up 2 3
+	write_all paid
+	down 3 2
+	rm -r d3
+	mv copy d3
+	for _ in 1 2 3; do # more elections than host 2 has seen, so that it cannot become the leader
+		up 1 3
+		for_all eventually has_leader
+		down 1 3
+	done
+	up 1 3
+	write_all later
+	up 2
+	for_all eventually has_conflict
+	run ! compgen -G 'd?/archive-*'
+	run ! compgen -G 'd?/records-*'
+	run -1 mosaik-status
+	[[ $output == *conflict* ]]
+}
+
+has_leader() { [ "$("mosaik-$1" status "$2" -o voters_up)" = 2 ]; }
+
+content() { # KIND NAME [OPTION...]
+	if [ "$1" = group ]; then mosaik-group log "${@:2}"; else "mosaik-$1" dump "${@:2}"; fi
+}
+
+discard() { # fork|parent KIND NAME
+	local history
+	history=$(fork_of "$2" "$3")
+	[ "$1" = fork ] || history=$(histories_of "$2" "$3" | grep -v "$history")
+	background "mosaik-$2" resolve "$3" --discard "$history" -W "$(scaled 60)"
+	resolvers+=("$pid")
+}
+
+resolve_all() { # fork|parent
+	local resolver
+	for_all discard "$1"
+	for resolver in "${resolvers[@]}"; do wait "$resolver"; done
+	for_all eventually has_three_voters
+}
+
+@test "the only replica with confirmed writes keeps them, and resolve can keep that replica" {
+	roll_back
+	resolve_all parent
+	[ "$(records)" = "first paid" ]
+	for store in "${stores[@]}"; do content "${store%:*}" "${store#*:}" | grep -q paid; done
+	[ "$(mosaik-stream dump --archive d1/records-* | xargs)" = "first later" ]
+	run ! compgen -G 'd2/archive-*'
+}
+
+@test "if resolve discards that replica, its archives have every confirmed write" {
+	roll_back
+	down 2
+	up 2
+	for_all eventually has_conflict
+	resolve_all fork
+	[ "$(records)" = "first later" ]
+	[ "$(mosaik-stream dump --archive d2/records-* | xargs)" = "first paid" ]
+	for store in "${stores[@]}"; do
+		content "${store%:*}" "${store#*:}" | grep -q later
+		for archive in d2/archive-*; do "mosaik-${store%:*}" dump --archive "$archive" 2>/dev/null || true; done | grep -q paid
+	done
+}

@@ -6,10 +6,14 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "cmd/member/configured_stores.h"
 #include "cmd/member/daemon_directory.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
+#include "cmd/options/host_config.h"
 #include "cmd/session/refusal.h"
 #include "store/store_census.h"
 #include "store/store_survey.h"
@@ -44,6 +48,58 @@ static void on_store(void *self, const struct id *group, const struct store_labe
 		search->group[search->count++] = *group;
 }
 
+static bool is_same_file(const char *a, const char *b)
+{
+	struct stat first, second;
+
+	return stat(a, &first) == 0 && stat(b, &second) == 0 && first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+static bool belongs_to_service(const struct common *common, const char *directory)
+{
+	char home[STATE_PATH_SIZE], stores[STATE_PATH_SIZE + sizeof "/stores"];
+
+	if (!common->host_config)
+		return false;
+	if (common->host_config->data)
+		return is_same_file(common->host_config->data, directory);
+	state_directory_of_service(&common->network, home);
+	snprintf(stores, sizeof stores, "%s/stores", home);
+	return is_same_file(stores, directory);
+}
+
+_Noreturn static void refuse_served(const struct data_drop *drop)
+{
+	fail(EXIT_TEMPORARY, "in-use", NULL,
+		"%s '%s' is being served: remove its serve line and reload the daemon. If this is the last replica "
+		"and has data, restart the daemon. Nothing was changed",
+		drop->kind, drop->name);
+}
+
+/* The daemon would serve the store again, and empty if this was the last copy. Returns 0 or errno. */
+static int drop_unless_configured(const struct data_drop *drop, const char *directory, const struct id *group)
+{
+	const struct configured_store store = {*group, drop->kind, drop->name};
+	char config[PATH_MAX], path[PATH_MAX], id[ID_TEXT_SIZE];
+
+	id_format(group, id);
+	if (snprintf(path, sizeof path, "%s/%s", directory, id) >= (int)sizeof path || access(path, F_OK) != 0)
+		return store_survey_drop(directory, group); /* removes the remains of an interrupted drop */
+	enum configured_by by = configured_stores_find(directory, &store, config);
+	if (by == CONFIGURED_BY_DAEMON)
+		refuse_served(drop);
+	/* The previous version leaves no list. */
+	if (by == CONFIGURED_UNKNOWN && belongs_to_service(drop->common, directory) &&
+		configured_stores_has_line(host_config_path(), &store)) {
+		snprintf(config, sizeof config, "%s", host_config_path());
+		by = CONFIGURED_BY_FILE;
+	}
+	if (by == CONFIGURED_BY_FILE)
+		fail(EXIT_TEMPORARY, "in-use", NULL, "%s '%s' has a serve line in '%s'; remove it first. Nothing was changed",
+			drop->kind, drop->name, config);
+	return store_survey_drop(directory, group);
+}
+
 /* Returns 0 or errno. */
 static int drop_in(const struct data_drop *drop, const char *directory)
 {
@@ -68,9 +124,9 @@ static int drop_in(const struct data_drop *drop, const char *directory)
 			id[0], id[1]);
 	}
 	if (search.count == 1)
-		return store_survey_drop(directory, &search.group[0]);
+		return drop_unless_configured(drop, directory, &search.group[0]);
 	/* A store of an earlier version has no label. With a key, the id does not depend on the name. */
-	return drop->id || drop->key_path ? ENOENT : store_survey_drop(directory, &drop->unlabelled);
+	return drop->id || drop->key_path ? ENOENT : drop_unless_configured(drop, directory, &drop->unlabelled);
 }
 
 void data_drop(const struct data_drop *drop)
@@ -89,10 +145,7 @@ void data_drop(const struct data_drop *drop)
 		fail(EXIT_CONFIG, "no-data", NULL, "there is no data of %s '%s' of this network in '%s'", kind, drop->name,
 			directory);
 	if (error == EBUSY)
-		fail(EXIT_TEMPORARY, "in-use", NULL,
-			"%s '%s' is being served: remove its serve line and reload the daemon. If this is the last replica "
-			"and has data, restart the daemon. Nothing was changed",
-			kind, drop->name);
+		refuse_served(drop);
 	if (error != 0)
 		fail(EXIT_IO, "storage", NULL, "cannot delete %s '%s' in '%s': %s", kind, drop->name, directory,
 			strerror(error));

@@ -7,7 +7,9 @@
 
 #include "cmd/member/lock_notes.h"
 #include "groups/group_role.h"
+#include "groups/lineage_id.h"
 #include "node/node_refusal.h"
+#include "os/host.h"
 #include "runtime/runtime_reach.h"
 
 #define CHECK_EVERY 200 /* msec; well below the time for which the candidates of a bootstrap settle */
@@ -82,6 +84,25 @@ static void find_obstacle(const struct lock_bootstrap *bootstrap, const struct g
 			WAITS "this new lock server discovers another host; if it is the only one, name it as its own peer");
 }
 
+static void check_bootstrap(struct lock_bootstrap *bootstrap, msec now, struct group *group)
+{
+	enum bootstrap_mode mode = bootstrap->requires_expect ? BOOTSTRAP_NEVER : BOOTSTRAP_UNREQUESTED;
+
+	if (bootstrap->replicas > 0)
+		mode = BOOTSTRAP_REQUESTED;
+	group_role_set_bootstrap(group, now, bootstrap->server->record.has_left ? BOOTSTRAP_NEVER : mode);
+	if (bootstrap->is_new)
+		find_obstacle(bootstrap, group, bootstrap->obstacle);
+	if (bootstrap->vetoes != (bootstrap->obstacle[0] != '\0')) {
+		bootstrap->vetoes = !bootstrap->vetoes;
+		group_role_veto_bootstrap(group, now, bootstrap->vetoes);
+	}
+	/* No veto: other servers may have been asked to bootstrap. */
+	if (bootstrap->is_new && !bootstrap->vetoes && mode == BOOTSTRAP_NEVER)
+		snprintf(bootstrap->obstacle, ENTRY_NAME_MAX,
+			WAITS "this server joins a lock group; to create one, start the daemon with --expect N");
+}
+
 static void check_suspension(struct lock_bootstrap *bootstrap, msec now)
 {
 	const struct catalog *catalog = node_catalog(runtime_node(bootstrap->session->runtime));
@@ -154,7 +175,7 @@ void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct gr
 	group_status(group, &status);
 	if (status.voters == 1 && group_role(group).is_voter && record->is_founder && !record->is_named)
 		lock_server_suspend(bootstrap->server);
-	bootstrap->obstacle[0] = '\0';
+	bootstrap->vetoes = bootstrap->is_new = false;
 	bootstrap->check_at = now;
 	bootstrap->report_at = now + REPORT_AFTER;
 	lock_bootstrap_turn(bootstrap, now, group);
@@ -165,16 +186,13 @@ void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct grou
 	if (now < bootstrap->check_at)
 		return;
 	const struct group_role role = group_role(group);
-	bool has_vetoed = bootstrap->obstacle[0] != '\0';
 
+	bootstrap->is_new = id_is_zero(&role.lineage);
 	bootstrap->obstacle[0] = '\0';
 	if (bootstrap->server->is_suspended)
 		check_suspension(bootstrap, now);
 	bootstrap->check_at = now + (id_is_zero(&role.lineage) || bootstrap->server->is_suspended ? CHECK_EVERY : DIAL_EVERY);
-	if (id_is_zero(&role.lineage))
-		find_obstacle(bootstrap, group, bootstrap->obstacle);
-	if (has_vetoed != (bootstrap->obstacle[0] != '\0'))
-		group_role_veto_bootstrap(group, now, !has_vetoed);
+	check_bootstrap(bootstrap, now, group);
 	report_obstacle(bootstrap, now);
 	if (role.is_voter && role.is_online) {
 		dial_absent_peers(bootstrap->session, now, group);

@@ -15,14 +15,17 @@
 struct lock_bootstrap {
 	const struct session *session;
 	struct lock_server *server;
-	uint8_t replicas; /* the largest --expect of the node's stores */
+	uint8_t replicas; /* the largest --expect of the node and its stores; 0: the bootstrap was not requested */
+	bool requires_expect; /* the server then only joins */
+	bool vetoes;
+	bool is_new; /* the server has no history yet */
 	char obstacle[ENTRY_NAME_MAX]; /* the reason for the veto or suspension; empty: there is none */
 	msec check_at;
 	msec report_at; /* when the veto becomes a fault; MSEC_NEVER: it is one */
 	bool has_advised; /* to name peers */
 };
 
-/* Call it for each new group, before the group's first turn, with `session`, `server` and `replicas` set. */
+/* Call it for each new group, before the group's first turn, with the first four fields set. */
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group);
 void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct group *group); /* due at check_at */
 

@@ -413,6 +413,7 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	lock_service->may_bootstrap = may_bootstrap(lock_service, how);
 	lock_service->bootstrap = (struct lock_bootstrap){.server = &lock_service->server,
 		.replicas = options->replicas,
+		.requires_expect = options->requires_expect,
 		.check_at = MSEC_NEVER};
 	if (lock_service->may_bootstrap && !how) /* with `lock --expect`, the user has stated how many servers suffice */
 		lock_service->bootstrap.session = session;
@@ -549,6 +550,12 @@ void lock_service_survey(const struct lock_service *lock_service, msec now, stru
 	}
 }
 
+bool lock_service_is_replaying(const struct lock_service *lock_service)
+{
+	return lock_service && lock_service->participant.group && !has_departed(lock_service) &&
+		group_role_awaits_replay(lock_service->participant.group);
+}
+
 const char *lock_service_obstacle(const struct lock_service *lock_service)
 {
 	struct group_status status;
@@ -564,7 +571,7 @@ const char *lock_service_obstacle(const struct lock_service *lock_service)
 		return "the lock server cannot write to its disk";
 	if (status.health.level == HEALTH_DOWN)
 		return "the lock group has no quorum";
-	if (group_is_replaying(lock_service->participant.group))
+	if (lock_service_is_replaying(lock_service))
 		return "the lock server is replaying its log";
 	if (lock_service->is_paused)
 		return "the lock group is paused until earlier leases have ended";

@@ -24,7 +24,8 @@ struct lock_service_options {
 	const char *above;
 	const char *earlier;   /* an earlier value of `above`, from which our directory is moved; NULL: none */
 	uint8_t expect;        /* lock servers required before the first grant; 0 means 1 */
-	uint8_t replicas;      /* the largest --expect of the node's stores: see lock_bootstrap.h */
+	uint8_t replicas;      /* the largest --expect of the node and its stores: see lock_bootstrap.h */
+	bool requires_expect;  /* while `replicas` is 0, only join a lock group */
 	enum drain_mode drain; /* at the start */
 	bool owner_stops;      /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */
 };
@@ -47,6 +48,7 @@ bool lock_service_on_fact(struct lock_service *lock_service, msec now, const str
 void lock_service_turn(struct lock_service *lock_service, msec now);
 void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas); /* see lock_service_options */
 msec lock_service_deadline(const struct lock_service *lock_service);
+bool lock_service_is_replaying(const struct lock_service *lock_service); /* the log that it had at its start */
 /* Returns why this server cannot grant locks now. NULL if it can, or if it has been drained. */
 const char *lock_service_obstacle(const struct lock_service *lock_service);
 /* Call it in every turn. During a drain, the server leaves the group as soon as that is safe. DRAIN_OFF makes it rejoin. */

@@ -173,6 +173,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 			.is_common = wanted->is_lock_group, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
 		participant->group = opening->group;
+		group_role_start(participant->group, runtime_now(participant->session->runtime));
 		if (wanted->reluctance > 0)
 			group_role_set_reluctance(participant->group, wanted->reluctance);
 		participant->log = participant_log_new(participant, now);

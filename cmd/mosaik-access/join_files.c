@@ -8,6 +8,7 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,6 +23,7 @@
 #include "os/file.h"
 
 #define CONFIG_SIZE_MAX ((size_t)16 << 20)
+#define SERVICE_STATE "/var/lib/mosaik"
 
 static void set_path(struct join_file *file, const char *start, const char *end)
 {
@@ -206,6 +208,15 @@ static void put_line(struct buffer *out, const char *option, struct bytes value)
 	buffer_append(out, bytes_of_text("\n"));
 }
 
+/* The file of a service that already ran in the network keeps its meaning, and stays readable by the previous version. */
+static bool lacks_require_expect(const struct join_files *files, const struct word_list *words)
+{
+	for (int i = 1; i < words->count; i++)
+		if (strcmp(words->word[i], "--require-expect") == 0)
+			return false;
+	return id_is_zero(&files->existing) || access(SERVICE_STATE, F_OK) != 0;
+}
+
 /* Appends the configuration with its missing lines. Peers that the administrator has chosen stay the only ones. */
 static void put_config(const struct join_files *files, const struct join_content *content, struct buffer *out)
 {
@@ -220,6 +231,8 @@ static void put_config(const struct join_files *files, const struct join_content
 	put_line(out, files->host.option, bytes_of_text(files->host.path));
 	if (content->users.size > 0)
 		put_line(out, files->users.option, bytes_of_text(files->users.path));
+	if (lacks_require_expect(files, &words))
+		buffer_append(out, bytes_of_text("require-expect\n"));
 	const char *option = value_of(&words, "peer") ? NULL : "peer";
 	for (size_t start = 0, at = 0; at < content->peers.size; at++) {
 		if (content->peers.data[at] != '\n')

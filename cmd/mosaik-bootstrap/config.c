@@ -47,6 +47,7 @@
 #define NAME_SIZE 32
 #define OPTION "--config"
 #define PLACE_SIZE 1024
+#define EXAMPLE_SECRET "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 #define NO_BREAK_SPACE "\xC2\xA0"
 #define ZERO_WIDTH_SPACE "\xE2\x80\x8B"
 #define CURLY_QUOTE "\xE2\x80\x9C"
@@ -590,6 +591,15 @@ static bool succeeds_in_child(void (*run)(struct config_source *source), struct 
 
 /* ---- --check ---- */
 
+void config_warn_of_example_secret(const struct common *common)
+{
+	struct id example;
+
+	if (id_from_hex(EXAMPLE_SECRET, &example) == OK && id_equal(&example, &common->network))
+		warn("the network secret is the public example from an earlier package, so anyone can join this network; "
+		     "create a new one with 'mosaik-key network'");
+}
+
 bool config_wants_check(int argc, char **argv)
 {
 	for (int i = 1; i < argc; i++)
@@ -615,6 +625,7 @@ static struct id check_settings(const char *path, struct word_list *words)
 		check_data(settings.data);
 	check_host_files(&checker, &settings);
 	at_line(&checker, 0);
+	config_warn_of_example_secret(&settings.common);
 	bearer = session_check_tickets(&settings.common);
 	checker.settings = &settings;
 	checker.bearer = bearer;

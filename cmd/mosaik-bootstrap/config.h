@@ -13,6 +13,7 @@
 const char *config_path(int argc, char **argv);
 /* Collects the file's options, then those of the command line, which take precedence. An invalid file exits the process. */
 void config_read(const char *path, int argc, char **argv, struct word_list *out);
+void config_warn_of_example_secret(const struct common *common); /* after options_parse */
 /* Returns whether the command line has --check. */
 bool config_wants_check(int argc, char **argv);
 /* Checks the file, if there is one, with the command line and the environment. Returns the exit status: 0 or 78. */

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "cmd/member/configured_stores.h"
 #include "cmd/member/known_stores_file.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/config.h"
@@ -46,6 +47,7 @@ struct bootstrap {
 	struct lock_service *keeper;       /* NULL: we keep no locks */
 	int key_lock;                /* descriptor of the locked key file; -1: none */
 	struct key_watch key_watch;
+	struct stores_setup setup;
 	struct known_stores_file known;
 	const char *name;            /* --advertise, if it names a host; NULL: it does not */
 	struct advertise *advertise; /* NULL: none */
@@ -78,6 +80,9 @@ static void tell_stats(struct bootstrap *bootstrap)
 static void tell_ready(struct bootstrap *bootstrap)
 {
 	if (bootstrap->is_ready || bootstrap->session.leaving || !stores_are_tried(bootstrap->stores))
+		return;
+	if (stores_are_replaying(bootstrap->stores, runtime_now(bootstrap->session.runtime)) ||
+		lock_service_is_replaying(bootstrap->keeper))
 		return;
 	bootstrap->is_ready = true;
 	session_ready(&bootstrap->session);
@@ -165,7 +170,7 @@ static msec deadline(void *self)
 static void serve_anew(struct bootstrap *bootstrap)
 {
 	if (!bootstrap->stores)
-		bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
+		bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch, &bootstrap->setup);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	config_watch_request(bootstrap->config_watch);
 	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores, bootstrap->session.runtime);
@@ -398,6 +403,11 @@ static void keep_locks(struct bootstrap *bootstrap)
 	}
 	home = state_path(&settings->common.network, NULL, path) ? path : NULL;
 	options.replicas = settings->serve.count > 0 ? UINT8_MAX : 0; /* until the lines are parsed */
+	if (settings->expect > options.expect)
+		options.expect = (uint8_t)settings->expect;
+	if (settings->serve.count == 0)
+		options.replicas = (uint8_t)settings->expect;
+	options.requires_expect = settings->requires_expect;
 	options.drain = drain_mode(bootstrap->drain);
 	if (has_lasting_key(bootstrap)) {
 		options.above = settings->data ? settings->data : home;
@@ -408,9 +418,20 @@ static void keep_locks(struct bootstrap *bootstrap)
 
 /* ---- stores ---- */
 
+/* Runs early, so that `drop` refuses the stores of the last run before they are open. */
+static void set_up_stores(struct bootstrap *bootstrap)
+{
+	const struct bootstrap_settings *settings = &bootstrap->settings;
+
+	bootstrap->setup = (struct stores_setup){.config = bootstrap->config,
+		.list_fd = settings->serve.count > 0 ? configured_stores_lock(bootstrap->data) : -1,
+		.expect = (uint8_t)settings->expect,
+		.requires_expect = settings->requires_expect};
+}
+
 static void serve(struct bootstrap *bootstrap)
 {
-	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
+	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch, &bootstrap->setup);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
@@ -515,6 +536,8 @@ int main(int argc, char **argv)
 	if (bootstrap.settings.only_check)   /* by MOSAIK_BOOTSTRAP_CHECK */
 		return config_check(bootstrap.config, argc, argv);
 	find_folders(&bootstrap);
+	set_up_stores(&bootstrap);
+	config_warn_of_example_secret(&bootstrap.settings.common);
 	if (bootstrap.settings.users_host_file)
 		host_access_read_shared(&bootstrap.settings.common, bootstrap.settings.users_host_file, &bootstrap.users_host_file);
 	share_home(&bootstrap.settings);
@@ -554,6 +577,8 @@ int main(int argc, char **argv)
 	status = session_run(&bootstrap.session);
 	if (bootstrap.key_lock >= 0)
 		close(bootstrap.key_lock);
+	if (bootstrap.setup.list_fd >= 0)
+		close(bootstrap.setup.list_fd);
 	options_free(&command, &bootstrap.settings);
 	if (bootstrap.config)
 		words_fini(&words);

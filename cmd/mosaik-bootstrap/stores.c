@@ -3,12 +3,14 @@
  */
 #include "cmd/mosaik-bootstrap/stores.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "cmd/member/configured_stores.h"
 #include "cmd/member/data_key.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_faults.h"
@@ -25,6 +27,7 @@
 #include "store/store_judge_pool.h"
 
 #define OPENING_MAX STORE_JUDGE_POOL_MAX /* stores that are opened concurrently */
+#define REPLAY_STALL_MAX 10000           /* msec; see stores_are_replaying */
 
 static const struct backoff open_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
@@ -55,6 +58,8 @@ struct served_store {
 	bool has_other_rules;        /* than that line */
 	struct store_line corrected; /* replaces `line` before the next attempt to open the store; kind NULL: none */
 	msec backoff, retry_at;
+	uint64_t replayed;           /* the position at replayed_at */
+	msec replayed_at;
 	struct group_removal removal; /* STORE_SERVED, but not configured */
 };
 
@@ -66,16 +71,17 @@ struct stores {
 	enum drain_mode drain;
 	bool has_checked_labels;
 	struct key_watch *key;
+	struct stores_setup *setup;
 	size_t opening;              /* stores in STORE_OPENING */
 	struct store_census *census; /* NULL: no batch is being opened; see begin_batch */
 	bool has_other_key;          /* `data` had a key of `serve` at the time of the census */
 };
 
-struct stores *stores_new(struct session *session, const char *data, struct key_watch *key)
+struct stores *stores_new(struct session *session, const char *data, struct key_watch *key, struct stores_setup *setup)
 {
 	struct stores *stores = memory_new(sizeof *stores);
 
-	*stores = (struct stores){.session = session, .data = data, .key = key, .stop_at = MSEC_NEVER};
+	*stores = (struct stores){.session = session, .data = data, .key = key, .setup = setup, .stop_at = MSEC_NEVER};
 	return stores;
 }
 
@@ -252,12 +258,22 @@ static void detach_stream(void *self)
 	store->stream = NULL;
 }
 
+static bool lacks_expect(const struct served_store *store)
+{
+	const struct stores_setup *setup = store->stores->setup;
+
+	return setup->requires_expect && setup->expect == 0 && store->line.expect == 0 && !store->line.join_only &&
+		store->line.preference != PREFER_OBSERVER;
+}
+
 static struct participant_options options_of(struct served_store *store)
 {
 	struct participant_options options = store_line_options(&store->line);
 
 	options.data = store->stores->data;
-	options.join_only |= store->must_join;
+	options.join_only |= store->must_join || lacks_expect(store);
+	if (options.expect == 0)
+		options.expect = store->stores->setup->expect;
 	options.over = over;
 	options.opened = opened;
 	options.attach = store->line.is_stream ? attach_stream : NULL;
@@ -349,6 +365,23 @@ static void set_rules_fault(const struct served_store *store)
 	node_set_trouble(runtime_node(store->stores->session->runtime), about, has_fault ? text : NULL);
 }
 
+/* The data directory may not exist before the first store has been opened. */
+static void list_configured(const struct stores *stores)
+{
+	struct id_set groups = {0};
+	struct id group;
+
+	for (struct served_store *store = stores->first; store; store = store->next)
+		if (store->is_configured &&
+			store_line_group(store->corrected.kind ? &store->corrected : &store->line, stores->session->common,
+				&group))
+			id_set_add(&groups, &group);
+	int error = configured_stores_write(stores->data, &stores->setup->list_fd, stores->setup->config, &groups);
+	if (error != 0 && error != ENOENT)
+		warn("cannot list the configured stores in '%s': %s; drop may not refuse them", stores->data, strerror(error));
+	id_set_fini(&groups);
+}
+
 static void opened(void *self, int status)
 {
 	struct served_store *store = self;
@@ -364,6 +397,13 @@ static void opened(void *self, int status)
 		warn_of_new_options(store);
 	store_line_fini(&store->corrected);
 	store->phase = STORE_SERVED;
+	store->replayed_at = now;
+	if (store->stores->setup->list_fd < 0 || store->backoff > 0)
+		list_configured(store->stores);
+	if (lacks_expect(store) && !group_role(store->participant.group).has_entries)
+		warn("%s '%s' only joins existing replicas, because of require-expect; to create it, add --expect N to its "
+		     "serve line and restart the daemon",
+			store->line.kind, store->line.name);
 	store->machine = supervisor_new(&store->participant, &store->line);
 	set_trouble(store);
 	set_rules_fault(store);
@@ -481,6 +521,8 @@ void stores_apply(struct stores *stores)
 		store->differs = false;
 	}
 	needs_stores(count);
+	if (count > 0)
+		list_configured(stores);
 	end_batch(stores);
 	begin_batch(stores);
 	stores_turn(stores, now);
@@ -683,6 +725,23 @@ bool stores_are_tried(const struct stores *stores)
 	return true;
 }
 
+bool stores_are_replaying(struct stores *stores, msec now)
+{
+	bool is_replaying = false;
+
+	for (struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
+		const struct group *group = store->phase == STORE_SERVED ? store->participant.group : NULL;
+
+		if (!group || supervisor_is_down(store->machine) || !group_role_awaits_replay(group))
+			continue;
+		if (group_role(group).position != store->replayed)
+			store->replayed_at = now;
+		store->replayed = group_role(group).position;
+		is_replaying |= now - store->replayed_at < REPLAY_STALL_MAX;
+	}
+	return is_replaying;
+}
+
 /* Returns why this node cannot serve the store now, or NULL if it can. */
 static const char *obstacle_of(const struct served_store *store)
 {
@@ -701,7 +760,7 @@ static const char *obstacle_of(const struct served_store *store)
 		return "cannot write to its disk";
 	if (status.health.level == HEALTH_DOWN)
 		return "has no quorum";
-	if (group_is_replaying(store->participant.group))
+	if (group_role_awaits_replay(store->participant.group))
 		return "is replaying its log";
 	if (group_refuses_clients(store->participant.group))
 		return "cannot reach its leader";
@@ -752,7 +811,7 @@ void stores_close(struct stores *stores)
 
 uint8_t stores_largest_expect(const struct stores *stores)
 {
-	uint8_t largest = 0;
+	uint8_t largest = stores->setup->expect;
 
 	for (const struct served_store *store = stores->first; store; store = store->next)
 		if (store->line.expect > largest)

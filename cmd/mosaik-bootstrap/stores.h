@@ -17,14 +17,23 @@
 
 struct stores;
 
-/* data: the data directory. It and the key are borrowed. No store is served yet. */
-struct stores *stores_new(struct session *session, const char *data, struct key_watch *key);
+struct stores_setup {
+	const char *config;   /* the configuration file; NULL: none */
+	int list_fd;          /* see configured_stores.h; the owner closes it */
+	uint8_t expect;       /* for lines without --expect; 0: none */
+	bool requires_expect; /* a store without either is only joined */
+};
+
+/* data: the data directory. All arguments are borrowed. No store is served yet. */
+struct stores *stores_new(struct session *session, const char *data, struct key_watch *key, struct stores_setup *setup);
 /* Replaces the configuration with these --serve lines. An invalid line exits the process. */
 void stores_configure(struct stores *stores, const struct texts *lines);
 /* Opens the configured stores, each in its own thread, and starts to remove the others (groups/group_removal.h). */
 void stores_apply(struct stores *stores);
 /* Returns whether the first attempt to open each configured store has finished. */
 bool stores_are_tried(const struct stores *stores);
+/* Returns whether a store is still replaying its log. One that has made no progress for 10 s no longer counts. */
+bool stores_are_replaying(struct stores *stores, msec now);
 /* Call it for every fact of the node. Returns whether the fact was for a store. Here and below, `stores` may be NULL. */
 bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fact);
 void stores_turn(struct stores *stores, msec now);

@@ -24,6 +24,7 @@
 #include "cmd/options/printed.h"
 #include "cmd/options/rules.h"
 #include "cmd/options/timing.h"
+#include "groups/group_role.h"
 #include "replica/log_state.h"
 #include "os/stdio.h"
 
@@ -109,7 +110,8 @@ static void pull_facts(struct join *join, msec now)
 			applier_on_fact(join->applier, now, &group);
 		blob_drop(group.bytes);
 	}
-	if (join->participant.is_online && !join->ready) {
+	if (join->participant.is_online && !join->ready && join->participant.group &&
+		!group_role_awaits_replay(join->participant.group)) {
 		join->ready = true;
 		session_ready(&join->session);
 	}

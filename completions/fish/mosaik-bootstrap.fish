@@ -24,6 +24,8 @@ complete -c mosaik-bootstrap -l host-file -r -F -d 'read the certificate of this
 complete -c mosaik-bootstrap -l users-host-file -r -F -d 'publish this host file for local users'
 complete -c mosaik-bootstrap -l write-addr -r -F -d 'also write the address to this file'
 complete -c mosaik-bootstrap -l relay -x -d 'relay up to this many bytes per second'
+complete -c mosaik-bootstrap -l expect -x -d 'bootstrap locks and stores with this many members'
+complete -c mosaik-bootstrap -l require-expect -d 'bootstrap nothing without --expect'
 complete -c mosaik-bootstrap -l no-relay -d 'do not relay traffic between other nodes'
 complete -c mosaik-bootstrap -l purge-after -x -d 'remove nodes that are silent for this long'
 complete -c mosaik-bootstrap -l ticket -r -F -d 'present this ticket'

@@ -176,6 +176,8 @@ static void answer(struct group *group, struct pending_query *query)
 
 static bool is_due(const struct group *group, const struct pending_query *query)
 {
+	if (query->level == QUERY_LOCAL && group_role_awaits_replay(group))
+		return false;
 	return query->passed && !group->restoring && !group->ending.is_archiving && group->replica.index >= query->index
 		&& group->replica.position >= query->position;
 }

@@ -3,8 +3,11 @@
  */
 #include "groups/group_role.h"
 
+#include "base/minmax.h"
 #include "groups/group_internal.h"
 #include "raft/raft_tuning.h"
+
+#define REPLAY_ELECTIONS 4
 
 struct group_role group_role(const struct group *group)
 {
@@ -39,6 +42,36 @@ void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes)
 	group->genesis.options.self.expect = vetoes ? GENESIS_EXPECT_VETO : group->options.expect;
 	group->hello_version++;
 	group->dirty = true;
+}
+
+void group_role_set_bootstrap(struct group *group, msec now, enum bootstrap_mode mode)
+{
+	if (group->options.join_only == (mode == BOOTSTRAP_NEVER))
+		return;
+	group->now = group->genesis.started_at = group->genesis.changed_at = now;
+	group->options.join_only = group->genesis.options.self.join_only = mode == BOOTSTRAP_NEVER;
+	group->hello_version++;
+	group->dirty = true;
+}
+
+void group_role_start(struct group *group, msec now)
+{
+	if (group_has_lineage(group))
+		group->now = group->genesis.started_at = now;
+}
+
+bool group_role_awaits_replay(const struct group *group)
+{
+	const struct raft_timing *timing = &group->options.terms.timing;
+	msec patience = timing->election_timeout + timing->election_jitter;
+
+	if (group->replica.index >= u64_min(group->health.last_at_start, raft_last(group->raft)))
+		return false;
+	if (group->replica.index < raft_commit(group->raft))
+		return true;
+	if (group->online || group->storing.count > group->storing.first) /* a commit is likely, but a disk may be full */
+		patience *= REPLAY_ELECTIONS;
+	return group->now - group->genesis.started_at < patience;
 }
 
 bool group_role_is_connected(const struct group *group, const struct id *peer)

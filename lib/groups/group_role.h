@@ -27,6 +27,23 @@ bool group_role_is_connected(const struct group *group, const struct id *peer);
 void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes);
 bool group_role_is_vetoed(const struct group *group);   /* by another member */
 
+enum bootstrap_mode {
+	BOOTSTRAP_REQUESTED,   /* the default */
+	BOOTSTRAP_UNREQUESTED,
+	BOOTSTRAP_NEVER        /* as with group_options.join_only */
+};
+
+/* Overrides group_options.join_only. */
+void group_role_set_bootstrap(struct group *group, msec now, enum bootstrap_mode mode);
+
+/* Begins the wait of group_role_awaits_replay again, for an owner that took long to load the stored state. */
+void group_role_start(struct group *group, msec now);
+/*
+ * Returns whether the state may still lack committed entries of the log that was stored at the start. Local queries wait
+ * meanwhile. Only a leader can tell whether the last entries are committed, so without one that wait ends after an election timeout.
+ */
+bool group_role_awaits_replay(const struct group *group);
+
 /* Sets the factor by which this member multiplies its election timeout while it is reluctant: see raft/raft_tuning.h. */
 void group_role_set_reluctance(struct group *group, unsigned factor);
 void group_role_limit_reluctant(struct group *group); /* to RELUCTANT_VOTERS_ONE of raft/raft_tuning.h */

@@ -373,6 +373,7 @@ try_item() {
 	run ! grep 'raft:' 1.err
 	end TERM 1
 	run -78 mosaik-group drop events -n another-network --data 1
+	sed -i /events/d conf
 	run -0 mosaik-group drop events --data 1
 	run -78 mosaik-group drop events --data 1
 }

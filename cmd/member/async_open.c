@@ -53,6 +53,10 @@ int async_open_report(const struct async_open *async_open, const struct particip
 		return data_label_report(options, &found->rival);
 	if (async_open->trouble != STORE_NO_TROUBLE)
 		return participant_tell_trouble(options, async_open->trouble);
+	if (found->rival.kind == STORE_OTHER_NETWORK && !async_open->other_secret[0]) /* it is empty, or in use */
+		warn("'%s' holds %s '%s' of another network, which is left untouched. In this network the store "
+		     "has no data here yet",
+			options->data, options->kind, options->name);
 	if (found->is_wal_lost)
 		report("damaged", NULL,
 			"the write-ahead log of %s '%s' is missing or damaged. If no other member has the data, "

@@ -90,7 +90,8 @@ static void check_bootstrap(struct lock_bootstrap *bootstrap, msec now, struct g
 
 	if (bootstrap->replicas > 0)
 		mode = BOOTSTRAP_REQUESTED;
-	group_role_set_bootstrap(group, now, bootstrap->server->record.has_left ? BOOTSTRAP_NEVER : mode);
+	group_role_set_bootstrap(group, now,
+		bootstrap->server->record.has_left || bootstrap->has_other_secret ? BOOTSTRAP_NEVER : mode);
 	if (bootstrap->is_new)
 		find_obstacle(bootstrap, group, bootstrap->obstacle);
 	if (bootstrap->vetoes != (bootstrap->obstacle[0] != '\0')) {

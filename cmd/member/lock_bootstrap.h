@@ -17,6 +17,7 @@ struct lock_bootstrap {
 	struct lock_server *server;
 	uint8_t replicas; /* the largest --expect of the node and its stores; 0: the bootstrap was not requested */
 	bool requires_expect; /* the server then only joins */
+	bool has_other_secret; /* it only joins, because the host has the lock group of another secret */
 	bool vetoes;
 	bool is_new; /* the server has no history yet */
 	char obstacle[ENTRY_NAME_MAX]; /* the reason for the veto or suspension; empty: there is none */
@@ -25,7 +26,7 @@ struct lock_bootstrap {
 	bool has_advised; /* to name peers */
 };
 
-/* Call it for each new group, before the group's first turn, with the first four fields set. */
+/* Call it for each new group, before the group's first turn, with the first five fields set. */
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group);
 void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct group *group); /* due at check_at */
 

@@ -280,6 +280,8 @@ static void attach(struct lock_service *lock_service)
 	msec now = runtime_now(lock_service->session->runtime);
 
 	pause_if_copy(lock_service);
+	lock_service->bootstrap.has_other_secret =
+		lock_service->bootstrap.requires_expect && lock_service->participant.other_secret.path;
 	if (lock_service->bootstrap.session)
 		lock_bootstrap_attach(&lock_service->bootstrap, now, lock_service->participant.group);
 	lock_server_attach(&lock_service->server, now, lock_service->participant.group);
@@ -330,6 +332,7 @@ static struct participant_options options_of(struct lock_service *lock_service)
 	options.self = lock_service;
 	options.data = lock_service->data;
 	options.expect = lock_service->expect;
+	options.on_other_secret = lock_service->bootstrap.requires_expect ? OTHER_SECRET_REFUSES : OTHER_SECRET_WARNS;
 	lock_server_prepare(&lock_service->server, &options.preference, &options.join_only);
 	options.join_only |= !lock_service->may_bootstrap;
 	return options;

@@ -274,6 +274,7 @@ static struct participant_options options_of(struct served_store *store)
 	options.join_only |= store->must_join || lacks_expect(store);
 	if (options.expect == 0)
 		options.expect = store->stores->setup->expect;
+	options.on_other_secret = store->stores->setup->requires_expect ? OTHER_SECRET_REFUSES : OTHER_SECRET_WARNS;
 	options.over = over;
 	options.opened = opened;
 	options.attach = store->line.is_stream ? attach_stream : NULL;

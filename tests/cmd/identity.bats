@@ -44,7 +44,7 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 @test "another network may use the directory, with a warning" {
 	written mosaik-map serve conf --lan
 	ready mosaik-map serve conf --lan --data d -n "another-$MOSAIK_NETWORK" <>silence 2>serve.err
-	grep -q "holds map 'conf' of another network secret.*mosaik node rekey" serve.err
+	grep -q "holds map 'conf' of another network" serve.err
 }
 
 @test "a changed --sm-id or key file of a group is refused" {

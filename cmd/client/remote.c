@@ -14,6 +14,7 @@
 
 #include "base/memory.h"
 #include "base/queue.h"
+#include "client/upgrade.h"
 #include "cmd/client/isolation.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
@@ -193,6 +194,13 @@ static void report_older_member(const struct remote *remote)
 	char older[FIND_OLDER_SIZE];
 	size_t count = find_older_members(remote_catalog(remote), &remote->client.last_group, older);
 
+	if (count == 0 && upgrade_is_pending(remote_catalog(remote))) {
+		report("older-member", (const char *const[]){"a downgrade is no longer possible after end-upgrade", NULL},
+			"%s '%s' does not accept this command yet; nothing was changed; if 'mosaik status' shows a voter that "
+			"is down, start it, and otherwise end the upgrade with 'mosaik node end-upgrade'",
+			remote->wanted.kind, remote->wanted.name);
+		return;
+	}
 	report("older-member",
 		(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
 			"a voter that is down counts as older until the other members have seen its version", NULL},

@@ -86,7 +86,9 @@ void channel_error_of_reason(const struct channel *channel, enum error reason, s
 			subject);
 	else if (reason == ERROR_OLDER_MEMBER)
 		api_fail(out, 500, "older-member",
-			"a member of %s runs an older version, or is down and its version is unknown", subject);
+			"a member of %s runs an older version, or is down and its version is unknown, "
+			"or the upgrade has not been ended with 'mosaik node end-upgrade'",
+			subject);
 	else
 		api_fail(out, 503, error_name(reason), "%s: the contacted member %s", subject, error_text(reason));
 }

@@ -1,10 +1,11 @@
 /*
- * mosaik-node - acts on all stores of a host: drains its daemon, removes it after it has died, or recovers its data.
+ * mosaik-node - acts on all stores of a host: drains, removes or recovers it, or ends an upgrade.
  */
 #include <string.h>
 
 #include "cmd/client/remove.h"
 #include "cmd/mosaik-node/drain.h"
+#include "cmd/mosaik-node/end_upgrade.h"
 #include "cmd/mosaik-node/recover.h"
 #include "cmd/options/printed.h"
 #include "cmd/session/host_access.h"
@@ -13,13 +14,16 @@ static int run(const struct node_settings *settings, int count, char **operand)
 {
 	const char *name = options_subcommand(&command, &settings->common, count > 0 ? operand[0] : NULL)->name;
 	int wanted = strcmp(name, "remove") == 0 ? 2 : 1;
+	bool is_local = wanted == 1 && strcmp(name, "end-upgrade") != 0;
 
 	if (count > wanted)
 		usage_error("unexpected operand '%s'%s", operand[wanted],
-			wanted == 1 ? ": run this command on the host of the daemon" : "");
+			is_local ? ": run this command on the host of the daemon" : "");
 	if (strcmp(name, "recover") == 0)
 		return recover_run(settings);
-	if (wanted == 1)
+	if (strcmp(name, "end-upgrade") == 0)
+		return end_upgrade_run(settings);
+	if (is_local)
 		return strcmp(name, "drain") == 0 ? drain_run(settings) : resume_run(settings);
 	if (count < wanted)
 		usage_error("remove needs a host name or an id prefix");

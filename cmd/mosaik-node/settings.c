@@ -18,10 +18,12 @@ static const struct option_row rows[] = {
 
 static const struct subcommand subcommands[] = {{"drain", "[--force]", "make this host's daemon leave every store"},
 	{"resume", "", "undo a drain"}, {"remove", "PEER", "remove a dead host from every store"},
-	{"recover", "", "make this host the only voter, after quorum loss"}, {.name = NULL}};
+	{"recover", "", "make this host the only voter, after quorum loss"},
+	{"end-upgrade", "", "allow new features, and give up the downgrade"}, {.name = NULL}};
 
-static const struct scope scopes[] = {{"data", "drain resume recover"}, {"from-survivors json columns", "recover"},
-	{"force", "drain"}, {"key ticket raw-ticket require-ticket", "remove"}, {.options = NULL}};
+static const struct scope scopes[] = {{"data", "drain resume recover"}, {"from-survivors", "recover"},
+	{"json columns", "recover end-upgrade"}, {"force", "drain"},
+	{"key ticket raw-ticket require-ticket", "remove end-upgrade"}, {.options = NULL}};
 
 static const char *const examples[] = {"mosaik-node drain", "mosaik-node remove web3", NULL};
 

@@ -11,7 +11,8 @@
 #include "base/near.h"
 #include "wire/skill.h"
 
-#define STORE_SKILLS (SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS)
+#define STORE_SKILLS \
+	(SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS | SKILL_GATE)
 #define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
 /* The member with the highest sum is preferred. */

@@ -176,6 +176,8 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 		add_member(replica_of(overview, node, &item->member.group), &item->member);
 	} else if (item->kind == REPORT_EXPECT) {
 		replica_of(overview, node, &item->expect.group)->expect = item->expect.count;
+	} else if (item->kind == REPORT_GATE) {
+		replica_of(overview, node, &item->gate.group)->gate = item->gate.state;
 	} else if (item->kind == REPORT_KEYS) {
 		struct overview_replica *replica = replica_of(overview, node, &item->keys.group);
 

@@ -13,6 +13,7 @@
 #include "client/policy_census.h"
 #include "client/survey.h"
 #include "discovery/group_name.h"
+#include "groups/group_gate.h"
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
 #define OVERVIEW_TICKET_FAULT "is not served: this node's ticket"   /* in the fault of a replica whose own tickets fail */
@@ -47,6 +48,7 @@ struct overview_replica {
 	uint64_t key_count; /* of the issuer keys that it accepts; 0: not reported */
 	struct id key_digest;
 	uint64_t expect; /* its --expect; 0: at most 1, or not reported */
+	uint64_t gate; /* enum gate_state; GATE_UNKNOWN: not reported */
 };
 
 struct overview_store {

@@ -11,6 +11,7 @@
 
 #include "base/memory.h"
 #include "base/minmax.h"
+#include "client/upgrade.h"
 
 #define TEXT_SIZE 1024
 #define VOTERS_CAP 5 /* the default of raft_options.voters_cap; further replicas are standbys */
@@ -88,6 +89,8 @@ static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTH
 static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
 	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
 static const struct problem_kind older_host = {"older-host", OVERVIEW_HEALTHY, "upgrade it, or save backups on another host"};
+static const struct problem_kind upgrade_pending = {"upgrade-pending", OVERVIEW_HEALTHY,
+	"when you no longer need a downgrade, run 'mosaik node end-upgrade'; " GUIDE("Upgrade")};
 static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
 	"replace the file before that ticket expires or the node restarts"};
 static const struct problem_kind policy_problems[] = {
@@ -391,6 +394,8 @@ static bool may_be_excluded(const struct overview_store *store, const struct ove
 {
 	if (replica->report.status.health.is_estimate)
 		return !store->status.health.is_estimate;
+	if (store->source->gate == GATE_OPEN)
+		return (replica->node->skills & SKILL_GATE) == 0;
 	return bytes_equal(overview_store_name(store).kind, bytes_of_text("pqueue")) &&
 		(store->source->node->skills & ~replica->node->skills & SKILL_JOB_STAMPS) != 0;
 }
@@ -586,6 +591,15 @@ static void judge_older_hosts(struct overview *overview)
 			add_problem(overview, &older_host, "%s runs an older version, whose backups omit replicated streams",
 				node_label(&node->peer, node->host, who));
 	}
+}
+
+static void judge_upgrade(struct overview *overview)
+{
+	size_t count = upgrade_count_waiting(overview);
+
+	if (count > 0)
+		add_problem(overview, &upgrade_pending, "all members are upgraded, but %zu group%s cannot use new features yet",
+			count, count == 1 ? "" : "s");
 }
 
 static void judge_stream_names(struct overview *overview)
@@ -830,6 +844,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 		judge_node(&judgement, overview->nodes.slot[i].value);
 	judge_stream_names(overview);
 	judge_older_hosts(overview);
+	judge_upgrade(overview);
 	judge_keys(overview);
 	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);

@@ -142,7 +142,7 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 bool group_has_room(const struct group *group);
 /*
  * The capabilities that commands may use now: those that every member has, including voters that are down, and those that
- * the log or the state already needs.
+ * the log or the state already needs. A closed gate (group_gate.h) removes SKILLS_GATED.
  */
 uint64_t group_capabilities(const struct group *group);
 void group_set_wall(struct group *group, msec now, msec wall);   /* updates group_options.wall_ahead */
@@ -256,6 +256,7 @@ enum group_fact_kind {
 	GROUP_DIVERGED,          /* our state is not the others' at position, or is an older copy: this member starts anew */
 	GROUP_EXCLUDED,          /* peer: it runs a version that cannot apply our log, and takes no part until it is upgraded */
 	GROUP_REPEATED,          /* external groups: ticket, position: a client has resent this applied command; call group_answer */
+	GROUP_GATE_OPENED,       /* see group_gate.h */
 	GROUP_LEFT,
 	GROUP_HALTED             /* reason: storage failed; the group cannot be used any more */
 };

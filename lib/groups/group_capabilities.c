@@ -55,6 +55,7 @@ void group_peer_capabilities(struct group *group, msec now, const struct id *pee
 	*record = skills;
 	group->now = now;
 	group->dirty = true;
+	group_gate_review_genesis(group);
 	group_peers_to_raft(group);
 	group_meeting_soon(group);
 }
@@ -77,6 +78,8 @@ uint64_t group_capabilities(const struct group *group)
 
 	for (size_t i = 0; i < group->peers.count; i++)
 		skills &= recorded(group, &group->peers.slot[i].key, UINT64_MAX);
+	if (!group_gate_admits(group))
+		skills &= ~SKILLS_GATED;
 	return (skills | group->required) & ~group->options.lacks;
 }
 
@@ -110,6 +113,8 @@ static uint64_t entry_needs(const struct group *group, enum entry_kind kind, str
 	struct bytes command;
 	uint64_t needs = 0;
 
+	if (kind == ENTRY_SESSION_EXPIRE)
+		return expiry_opens_gate(payload) ? SKILL_GATE : 0;
 	if (kind != ENTRY_COMMANDS || group->replica.state.ops->needs == NULL || session_command_decode(payload, &batch) != OK)
 		return 0;
 	while (session_command_next(&batch.commands, &command))
@@ -117,18 +122,22 @@ static uint64_t entry_needs(const struct group *group, enum entry_kind kind, str
 	return needs;
 }
 
-static void require(struct group *group, uint64_t skills)
+void group_require(struct group *group, uint64_t skills)
 {
+	if (skills & SKILLS_GATED)
+		skills |= SKILL_GATE;
 	skills &= ~group->options.lacks;
 	if ((skills & ~group->required) == 0)
 		return;
+	if (skills & ~group->required & SKILL_GATE)
+		group_tell(group, GROUP_GATE_OPENED);
 	group->required |= skills;
 	group_peers_to_raft(group);
 }
 
 void group_require_entry(struct group *group, enum entry_kind kind, struct bytes payload)
 {
-	require(group, entry_needs(group, kind, payload));
+	group_require(group, entry_needs(group, kind, payload));
 }
 
 void group_require_content(struct group *group)
@@ -136,7 +145,9 @@ void group_require_content(struct group *group)
 	const struct state *state = &group->replica.state;
 
 	if (state->ops->content_needs != NULL)
-		require(group, state->ops->content_needs(state->self));
+		group_require(group, state->ops->content_needs(state->self));
+	if (group->replica.is_gate_open)
+		group_require(group, SKILL_GATE);
 }
 
 /* A command may have been accepted before this member knew the others, so rule 1 is checked again when it is sent. */

@@ -10,6 +10,7 @@
  *      group_apply.c      committed entries into the replica
  *      group_peers.c      the others: hellos, messages
  *      group_capabilities.c  members of different versions
+ *      group_gate.c       what is newer than 0.4, until the upgrade is ended
  *      group_query.c      reads
  *      group_snapshot.c   snapshots: made, stored, served; compaction
  *      group_fetch.c      snapshots of the others
@@ -260,6 +261,7 @@ struct group {
 	msec now;                        /* of the latest input */
 	struct id_table capabilities;    /* uint64_t *: enum skill, of peers and of voters that are down */
 	uint64_t required;               /* enum skill: needed to apply our log and to restore our state */
+	enum { NETWORK_UPGRADING, NETWORK_SETTLED } network;   /* see group_gate_set_upgrading */
 	bool dirty;                      /* requests were made since the last turn */
 	bool more;                       /* the last turn left work */
 	bool halted;
@@ -435,12 +437,18 @@ bool group_accepts(const struct group *group, struct bytes command);
 /* To be called before an entry enters our log, and after the state was restored from a snapshot. */
 void group_require_entry(struct group *group, enum entry_kind kind, struct bytes payload);
 void group_require_content(struct group *group);
+void group_require(struct group *group, uint64_t skills);
 /*
  * Whether a proposal must not be sent because a member or leader of an older version has appeared since it was accepted.
  * The commands that it does not know are then voided (handle_withhold), and the handle offers the proposal again.
  */
 bool group_withholds(struct group *group, const struct sending *sending);
 void group_capabilities_fini(struct group *group);
+
+/* ---- group_gate.c ---- */
+
+bool group_gate_admits(const struct group *group);      /* gated commands */
+void group_gate_review_genesis(struct group *group);    /* the capabilities of a peer have changed */
 
 /* ---- group_prepare.c ---- */
 

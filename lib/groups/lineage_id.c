@@ -5,6 +5,7 @@
 
 #define MARKER_BOOTSTRAP UINT64_C(0x6d6b4831)
 #define MARKER_FORK UINT64_C(0x6d6b4631)
+#define MARKER_UNGATED UINT64_C(0x6d6b35)
 
 /* A big-endian number inside an id. */
 struct id_field {
@@ -12,6 +13,7 @@ struct id_field {
 	size_t size;
 };
 
+static const struct id_field gate_field = {5, 3};
 static const struct id_field parent_field = {8, 4};
 static const struct id_field point_field = {12, 5};
 static const struct id_field position_field = {17, 5};
@@ -62,9 +64,22 @@ struct id lineage_id_new(const struct id *random, msec wall)
 	return id;
 }
 
+struct id lineage_id_ungated(const struct id *lineage)
+{
+	struct id id = *lineage;
+
+	put(&id, gate_field, MARKER_UNGATED);
+	return id;
+}
+
+bool lineage_id_is_ungated(const struct id *lineage)
+{
+	return get(lineage, gate_field) == MARKER_UNGATED;
+}
+
 struct id lineage_id_fork(const struct id *random, const struct lineage_point *parent)
 {
-	struct id id = *random;
+	struct id id = lineage_id_is_ungated(&parent->lineage) ? lineage_id_ungated(random) : *random;
 
 	put(&id, created_field, (uint64_t)lineage_id_created(&parent->lineage));
 	put(&id, marker_field, MARKER_BOOTSTRAP);

@@ -8,6 +8,8 @@
  *            22-27  creation time                   |       22-27  the parent's creation time
  *            28-31  marker of a bootstrap           |       28-31  marker of a fork
  *
+ * In both forms, bytes 5-7 hold another marker if the history was created outside an upgrade (group_gate.h).
+ *
  * The id reaches every member and every disk, also through older versions, so this needs no new stored record. An id
  * from an older version is random throughout. The hashes guard against accidents only: members trust each other.
  */
@@ -28,6 +30,10 @@ struct lineage_point {
 struct id lineage_id_new(const struct id *random, msec wall);
 /* Returns `random` with the parent's creation time and a record of the fork. */
 struct id lineage_id_fork(const struct id *random, const struct lineage_point *parent);
+
+/* Returns the id with the marker of a history that needs no command to open its gate. A fork inherits it. */
+struct id lineage_id_ungated(const struct id *lineage);
+bool lineage_id_is_ungated(const struct id *lineage);
 
 /* Returns msec since 1970, or 0 for a history that an older version created. */
 msec lineage_id_created(const struct id *lineage);

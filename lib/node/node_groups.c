@@ -6,6 +6,7 @@
  */
 #include "base/check.h"
 #include "base/memory.h"
+#include "node/node_gate.h"
 #include "node/node_internal.h"
 #include "node/node_probe.h"
 #include "service/admit.h"
@@ -61,6 +62,7 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 		return;
 	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++)
 		tell_group(node, now, group, card, departed);
+	node_gate_on_card(node, now, card, departed);
 }
 
 static void introduce_new_group(struct node *node, msec now, const struct id *group)
@@ -104,6 +106,7 @@ void node_introduce_groups(struct node *node, msec now)
 		}
 	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++)
 		forget_refused(node, now, group);
+	node_gate_review(node, now);
 	while ((known = catalog_next(&node->catalog, &at)) != NULL)
 		node_tell_groups(node, now, &known->entry->card, false);
 }
@@ -179,6 +182,7 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 	else
 		node_show_group(node, now, group_id(group), join);
 	introduce_new_group(node, now, group_id(group));
+	node_gate_review(node, now);
 	return OK;
 }
 
@@ -201,6 +205,7 @@ static void quit(struct node *node, msec now, struct id group)
 void node_group_quit(struct node *node, msec now, struct group *group)
 {
 	quit(node, now, *group_id(group));
+	node_gate_review(node, now);
 }
 
 void node_quit_all_groups(struct node *node, msec now)
@@ -247,6 +252,7 @@ bool node_next_group_fact(struct node *node, struct node_fact *fact)
 	} else {
 		fact->kind = NODE_GROUP;
 		fact->group_fact = told.fact;
+		node_gate_on_fact(node, node->now, &told.fact);
 	}
 	return true;
 }

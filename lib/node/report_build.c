@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/group_gate.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
 #include "node/version.h"
@@ -241,6 +242,14 @@ static void add_expect(struct builder *builder, const struct id *group)
 		add_item(builder, &(struct report_item){.kind = REPORT_EXPECT, .expect = {*group, hello.expect}});
 }
 
+static void add_gate(struct builder *builder, const struct id *group)
+{
+	enum gate_state state = group_gate(groups_find(builder->node->groups, group));
+
+	if (state == GATE_CLOSED || state == GATE_OPEN)
+		add_item(builder, &(struct report_item){.kind = REPORT_GATE, .gate = {*group, state}});
+}
+
 static void add_keys(struct builder *builder, const struct id *group)
 {
 	const struct ticket_policy *policy = admit_policy(builder->node->groups, group);
@@ -262,6 +271,7 @@ static void add_groups(struct builder *builder, bool with_members)
 		add_members(builder, groups_find(builder->node->groups, id));
 		add_keys(builder, id);
 		add_expect(builder, id);
+		add_gate(builder, id);
 	}
 }
 

@@ -25,6 +25,7 @@
  *      REFUSALS    [17, sent, received]                                      connections; only with a host file, or if not 0
  *      KNOWN_STORE [18, group, listed name, age]                             see known_stores.h; age 0: a node lists it
  *      EXPECT      [19, group, count]                                        the --expect of the preceding GROUP, if above 1
+ *      GATE        [20, group, state]                                        of the preceding GROUP; see enum gate_state
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
@@ -59,6 +60,7 @@ enum report_kind {
 	REPORT_REFUSALS,
 	REPORT_KNOWN_STORE,
 	REPORT_EXPECT,
+	REPORT_GATE,
 	REPORT_KINDS
 };
 
@@ -152,6 +154,11 @@ struct report_expect {
 	uint64_t count;
 };
 
+struct report_gate {
+	struct id group;
+	uint64_t state;
+};
+
 /* See ticket_policy_keys. */
 struct report_keys {
 	struct id group, digest;
@@ -207,6 +214,7 @@ struct report_item {
 		struct report_seed seed;
 		struct report_keys keys;
 		struct report_expect expect;
+		struct report_gate gate;
 		struct report_access access;
 		struct report_sighting sighting; /* CERTIFIED and UNCERTIFIED */
 		struct report_refusals refusals;

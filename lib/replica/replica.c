@@ -10,6 +10,7 @@
 #include "replica/log_origins.h"
 #include "replica/log_state.h"
 #include "wire/cbor.h"
+#include "wire/skill.h"
 
 void replica_init(struct replica *replica, const struct state *state)
 {
@@ -87,6 +88,18 @@ enum error expiry_decode(struct bytes payload, struct expiry *out)
 	return OK;
 }
 
+bool expiry_opens_gate(struct bytes payload)
+{
+	struct expiry expiry;
+
+	return expiry_decode(payload, &expiry) == OK && expiry.session == REPLICA_GATE_SESSION;
+}
+
+static bool is_gated(const struct state *state, struct bytes command)
+{
+	return state->ops->needs != NULL && (state->ops->needs(state->self, command) & SKILLS_GATED) != 0;
+}
+
 /* Carries out the commands of one entry. Their results become one blob. */
 static struct blob *carry_out(struct replica *replica, const struct log_entry *entry, struct bytes commands,
 	struct buffer *changes)
@@ -97,6 +110,7 @@ static struct blob *carry_out(struct replica *replica, const struct log_entry *e
 
 	while (session_command_next(&commands, &command)) {
 		moment.position++;
+		replica->is_gate_open = replica->is_gate_open || is_gated(&replica->state, command);
 		buffer_clear(&replica->result);
 		buffer_clear(&replica->change);
 		replica->state.ops->apply(replica->state.self, &moment, command, &replica->result,
@@ -136,7 +150,9 @@ static void apply_expiry(struct replica *replica, const struct log_entry *entry)
 {
 	struct expiry expiry;
 
-	if (expiry_decode(blob_bytes(entry->payload), &expiry) == OK)
+	if (expiry_opens_gate(blob_bytes(entry->payload)))
+		replica->is_gate_open = true;
+	else if (expiry_decode(blob_bytes(entry->payload), &expiry) == OK)
 		sessions_expire(&replica->sessions, expiry.session, expiry.if_idle_since);
 }
 

@@ -48,7 +48,7 @@ static void put_head(const struct replica *replica, struct buffer *out)
 
 	replica->state.ops->signature(replica->state.self, &signature);
 	cbor_put_array(&head, 5);
-	cbor_put_uint(&head, SNAPSHOT_VERSION);
+	cbor_put_uint(&head, replica->is_gate_open ? SNAPSHOT_VERSION_OPEN : SNAPSHOT_VERSION);
 	cbor_put_bytes(&head, buffer_bytes(&signature));
 	cbor_put_bool(&head, replica->frozen || replica->dissolved);
 	cbor_put_id(&head, &replica->to.lineage);
@@ -224,7 +224,7 @@ enum error snapshot_signature(struct bytes snapshot, struct bytes *out)
 		return ERROR_MALFORMED;
 	cbor_init(&in, bytes_of(snapshot.data + head, length));
 	cbor_array_of(&in, 5);
-	if (cbor_uint(&in) != SNAPSHOT_VERSION)
+	if (cbor_uint_up_to(&in, SNAPSHOT_VERSION_OPEN) < SNAPSHOT_VERSION)
 		return ERROR_MALFORMED;
 	signature = cbor_bytes(&in);
 	if (in.failed)
@@ -238,19 +238,21 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	struct buffer signature = {0};
 	struct surrender to;
 	struct cbor in;
+	uint64_t version;
 	bool is_ours, frozen;
 
 	cbor_init(&in, item);
 	cbor_array_of(&in, 5);
-	is_ours = cbor_uint(&in) == SNAPSHOT_VERSION;
+	version = cbor_uint_up_to(&in, SNAPSHOT_VERSION_OPEN);
 	into->state.ops->signature(into->state.self, &signature);
-	is_ours = bytes_equal(cbor_bytes(&in), buffer_bytes(&signature)) && is_ours;
+	is_ours = bytes_equal(cbor_bytes(&in), buffer_bytes(&signature)) && version >= SNAPSHOT_VERSION;
 	buffer_fini(&signature);
 	frozen = cbor_bool(&in);
 	to.lineage = cbor_id(&in);
 	to.position = cbor_uint(&in);
 	if (cbor_end(&in) != OK || !is_ours || frozen == id_is_zero(&to.lineage))
 		return ERROR_MALFORMED;
+	into->is_gate_open = version == SNAPSHOT_VERSION_OPEN;
 	into->frozen = frozen;
 	into->to = to;
 	return OK;

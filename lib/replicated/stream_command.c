@@ -2,6 +2,7 @@
 #include "replicated/stream_command.h"
 
 #include "wire/cbor.h"
+#include "wire/skill.h"
 
 enum {
 	ID = 1 << 0,
@@ -82,7 +83,7 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 
 	cbor_init(&in, encoded);
 	size_t count = cbor_array(&in, 1 + FIELDS);
-	read.kind = (enum stream_command_kind)cbor_uint_up_to(&in, STREAM_RESTORE_END);
+	read.kind = (enum stream_command_kind)cbor_uint_up_to(&in, sizeof fields / sizeof fields[0] - 1);
 	unsigned set = fields[read.kind];
 
 	if (set == 0 || count != item_count(set))
@@ -107,6 +108,14 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;
+}
+
+uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
+{
+	struct stream_command command;
+
+	(void)state;
+	return stream_command_decode(encoded, &command) == OK && command.kind > STREAM_RESTORE_END ? SKILL_GATE : 0;
 }
 
 bool stream_command_needs_serve(struct bytes encoded)

@@ -11,7 +11,8 @@
  *     C -> M  QUERY   [2, ticket, level, position, wait, query, snapshot]     snapshot: enum client_snapshot, not 0
  *     C -> M  STATUS  [3, ticket]
  *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
- *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`
+ *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`;
+ *                                                              4 group_gate_open, which needs SKILL_GATE
  *     C -> M  HISTORIES [7, ticket]                            result: [profile ...], see group_histories
  *     C -> M  HEALTH  [8, ticket]                              as STATUS, with health, conditions and host names
  *     C -> M  STAGE   [11, ticket, command]                    a PROPOSE that waits for a SEAL
@@ -117,7 +118,8 @@ enum client_request_kind {
 	REQUEST_HEALTH = 8,
 	REQUEST_SEAL = 12
 };
-enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD };   /* TRANSFER and ADOPT are refused */
+/* TRANSFER and ADOPT are refused. */
+enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD, VERB_OPEN_GATE };
 /* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */
 enum follow_what { FOLLOW_LOG, FOLLOW_CHANGES, FOLLOW_STATUS, FOLLOW_ALL_CHANGES };
 

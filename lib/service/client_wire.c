@@ -140,7 +140,7 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 		request->bytes = cbor_bytes(in);
 		break;
 	case REQUEST_ADMIN:
-		request->verb = (enum client_verb)cbor_uint_up_to(in, VERB_DISCARD);
+		request->verb = (enum client_verb)cbor_uint_up_to(in, VERB_OPEN_GATE);
 		request->peer = cbor_id(in);
 		break;
 	case REQUEST_SEAL:

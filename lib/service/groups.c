@@ -15,6 +15,8 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/group_gate.h"
+#include "service/groups_gate.h"
 #include "service/ticket_wire.h"
 #include "wire/protocol.h"
 
@@ -156,6 +158,7 @@ static void note_fact(struct hosted *hosted, msec now, const struct group_fact *
 	case GROUP_DISSOLVED:
 	case GROUP_DIVERGED:
 	case GROUP_EXCLUDED:
+	case GROUP_GATE_OPENED:
 	case GROUP_HALTED:
 		break;
 	}
@@ -520,6 +523,12 @@ void groups_peer_relay(struct groups *groups, const struct id *peer, const struc
 {
 	for (size_t i = 0; i < groups->hosted.count; i++)
 		group_peer_relay(((struct hosted *)groups->hosted.slot[i].value)->group, peer, relay);
+}
+
+void groups_set_upgrading(struct groups *groups, bool is_upgrading)
+{
+	for (size_t i = 0; i < groups->hosted.count; i++)
+		group_gate_set_upgrading(((struct hosted *)groups->hosted.slot[i].value)->group, is_upgrading);
 }
 
 void groups_peer_host(struct groups *groups, const struct id *group, const struct id *peer, const char *host)

@@ -18,6 +18,7 @@
 #include "access/host_certificate.h"
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/group_gate.h"
 #include "groups/group_role.h"
 #include "replica/log_state.h"
 #include "service/client_limits.h"
@@ -215,6 +216,11 @@ static void obey(struct served *served, msec now, const struct client_request *a
 {
 	if (asked->verb == VERB_DISCARD) {
 		answer(served, asked->ticket, group_discard(served->hosted->group, now, &asked->peer), out);
+		groups_touch(served->hosted);
+		return;
+	}
+	if (asked->verb == VERB_OPEN_GATE) {
+		answer(served, asked->ticket, group_gate_open(served->hosted->group, now), out);
 		groups_touch(served->hosted);
 		return;
 	}

@@ -203,6 +203,7 @@ void follow_note(struct hosted *hosted, const struct group_fact *fact, struct ou
 	case GROUP_CONFLICT:
 	case GROUP_LEFT:
 	case GROUP_EXCLUDED:
+	case GROUP_GATE_OPENED:
 	case GROUP_HALTED:
 		hosted->status_changed = true;
 		break;

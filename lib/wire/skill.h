@@ -33,8 +33,14 @@ enum skill {
 	SKILL_CHAINS = 1 << 22,           /* service/client.h: chained commands */
 	SKILL_SESSIONS = 1 << 23,         /* service/client.h: sessions that clients own */
 	SKILL_JOB_STAMPS = 1 << 24,       /* collections/pqueue_stamp.h, pqueue_intake.h, and the failures of lease.h */
+	SKILL_GATE = 1 << 25,             /* groups/group_gate.h, and all log commands that are newer than 0.4 */
 	SKILL_REPLICATED = 1 << 28,       /* streams/leader.h: replicated streams */
 };
+
+/* The capabilities that are newer than 0.4. A log command that needs one waits for the gate. */
+#define SKILLS_GATED (~((SKILL_GATE - 1ULL) | SKILL_REPLICATED))
+/* Not a capability: the node is a voter of a group whose gate is closed. */
+#define SKILL_GATE_CLOSED (1ULL << 62)
 
 /* Capabilities for groups that every version with host certificates has. Never add to this list. */
 #define SKILLS_OF_CERTIFIED \

@@ -1,0 +1,91 @@
+#!/usr/bin/env bats
+# mosaik-node end-upgrade, on the data of version 0.4. tests/soak/rollback runs that version itself.
+# tests/run: sanitized
+load helper
+
+all_good() { [ "$(mosaik-catalog groups -o health | grep -c good)" = "$1" ]; }
+notes() { mosaik-status -j | jq -r '.notes[] | select(.note == "upgrade-pending") | .text'; }
+reminds_of() { [[ $(notes) == *" $1 group"* ]]; }
+states() { mosaik-node end-upgrade -o state "$@" | sort | uniq -c | xargs; }
+
+sample() {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-1.tar.gz"
+	export MOSAIK_NETWORK=stored
+	MOSAIK_PEERS=$(free_address)
+	export MOSAIK_PEERS
+}
+
+daemon() { # DIRECTORY
+	ready mosaik-bootstrap -b "$MOSAIK_PEERS" --data "$1" --config conf >/dev/null 2>>daemon.err
+	daemon=$pid
+	eventually all_good 9
+}
+
+stop() {
+	kill "$1"
+	status_of "$1"
+}
+
+replica() { # KEY STORE OPTION...
+	[ -e "$1" ] || mosaik-key gen "$1" >/dev/null
+	background mosaik-map serve "$2" --lan -i "$1" --data "$1.d" "${@:3}" </dev/null 2>>replica.err
+}
+
+has_content() {
+	[ "$(mosaik-map get m k) $(mosaik-vec get v 0) $(mosaik-set ls s -k key) $(mosaik-cell get c)" = 'kept kept kept kept' ]
+	[ "$(mosaik-once get o) $(mosaik-pqueue ls q -o key) $(mosaik-group log g)" = 'kept kept kept' ]
+	[ "$(mosaik-consume --peek --from begin --to end r)" = kept ]
+}
+
+@test "every kind of group waits for the command, which lasts across a restart and a recovery" {
+	sample
+	daemon closed
+	has_content
+	eventually reminds_of 9
+	run -0 mosaik-status
+	[[ $output == *"note: "*"mosaik node end-upgrade"* ]]
+	run -77 --separate-stderr mosaik-node end-upgrade -o kind,state
+	[[ $stderr == *"set 's' was skipped: give its key"* ]]
+	[ "$(grep -v ended <<<"$output")" = $'set\tfailed' ]
+	reminds_of 1
+	[ "$(states -k key)" = '1 ended 8 unchanged' ]
+	[ -z "$(notes)" ]
+	stop "$daemon"
+	mosaik-map recover m --lan --data closed --from-survivors
+	daemon closed
+	[ "$(states -k key)" = '9 unchanged' ]
+	has_content
+}
+
+@test "data with an open gate in its log or snapshot opens" {
+	sample
+	daemon open
+	[ "$(states -k key)" = '9 unchanged' ]
+	has_content
+}
+
+@test "a store that is created during the upgrade waits too, and a later one does not" {
+	sample
+	daemon closed
+	replica a during
+	mosaik-map put during k v -w "$(scaled 30)"
+	eventually reminds_of 10
+	[ "$(states -k key)" = '10 ended' ]
+	stop "$pid"
+	stop "$daemon"
+	daemon closed
+	replica b after
+	mosaik-map put after k v -w "$(scaled 30)"
+	[ -z "$(notes)" ]
+}
+
+@test "a new cluster needs no command, and a voter that is down prevents it" {
+	has_voters() { [ "$(mosaik-map status m -o voters,voters_up)" = "3"$'\t'"$1" ]; }
+	for key in a b c; do replica $key m --expect 3; done
+	eventually has_voters 3
+	[ -z "$(notes)" ]
+	kill -KILL "$pid"
+	eventually has_voters 2
+	run -76 mosaik-node end-upgrade
+	[[ $output == *"of map 'm' is down"*"Nothing was changed"* ]]
+}

@@ -10,6 +10,7 @@
 #include "cmd/member/participant.h"
 #include "cmd/options/history_text.h"
 #include "groups/group_admission.h"
+#include "groups/group_annex.h"
 #include "store/store.h"
 
 #define ARCHIVES_MAX 16   /* reported for one store */
@@ -76,12 +77,14 @@ static void report_failure(struct participant *participant, int error)
 static void write_archive(struct participant *participant, msec now)
 {
 	struct participant_history *history = &participant->history;
-	struct archive_name name;
-	int error;
+	struct archive_name name = {""};
+	int error = 0;
 
 	if (!group_is_archiving(participant->group))
 		return; /* a repeated request that was already queued */
-	error = archive_file_write(participant->options.data, participant->group, &name);
+	/* The archive of a stream is its journal, which cmd/replicated/stream_faults.c reports. */
+	if (!group_annex_exists(participant->group))
+		error = archive_file_write(participant->options.data, participant->group, &name);
 	if (error != 0)
 		report_failure(participant, error);
 	history->archive_error = error;
@@ -102,6 +105,8 @@ static void log_dissolved(const struct participant *participant, const struct gr
 	if (archive[0] != '\0')
 		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " commands are archived in '%s/%s'",
 			options->kind, options->name, fact->position, options->data, archive);
+	else if (participant->group && group_annex_exists(participant->group))
+		warn("two histories of %s '%s' met: ours lost", options->kind, options->name);
 	else if (fact->position > 0)
 		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " commands are gone%s", options->kind,
 			options->name, fact->position, options->data ? "" : " (in memory only)");

@@ -10,6 +10,11 @@ void group_annex_attach(struct group *group, const struct annex_ops *ops, void *
 	group->annex = (struct group_annex){.ops = ops, .self = self};
 }
 
+bool group_annex_exists(const struct group *group)
+{
+	return group->annex.ops != NULL;
+}
+
 void group_annex_set_status(struct group *group, msec now, const struct annex_status *status)
 {
 	struct group_annex *annex = &group->annex;

@@ -39,6 +39,7 @@ struct annex_status {
 
 /* Call it before the group's first turn. ops and self are borrowed for as long as the group takes input. */
 void group_annex_attach(struct group *group, const struct annex_ops *ops, void *self);
+bool group_annex_exists(const struct group *group);
 void group_annex_set_status(struct group *group, msec now, const struct annex_status *status);
 /* Only members of our history receive the message. It may be lost. */
 void group_annex_send(struct group *group, const struct id *peer, enum raft_lane lane, struct bytes message);

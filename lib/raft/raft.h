@@ -168,7 +168,7 @@ enum raft_output_kind {
 	RAFT_NEEDS_SNAPSHOT,     /* our log ends before the leader's begins; index: the leader's first */
 	RAFT_REMOVED,            /* we are no voter, by a committed configuration; after raft_leave: we are free to go */
 	RAFT_REGRESSED,          /* others hold acknowledgements of ours that we do not remember: we need a new incarnation */
-	RAFT_DIVERGED,           /* another history has the same index and term: this replica must not go on */
+	RAFT_DIVERGED,           /* the leader contradicts our log; nothing more happens until raft_fork */
 	RAFT_HALTED              /* reason: the disk failed */
 };
 

@@ -323,6 +323,25 @@ static void an_installed_snapshot_is_no_match_until_compared(void **state)
 }
 
 /* What was acknowledged behind a snapshot that arrives late stays, in memory and on disk. */
+static void a_leader_whose_log_ends_before_our_snapshot_can_contradict_it(void **state)
+{
+	struct lone *l = lone_options(2, &(struct raft_options){0});
+	struct snapshot_meta meta = {.index = 120, .term = 2, .position = 90, .chain = {{7}},
+		.configuration = lone_voters(0, 3), .configuration_index = 80};
+	struct raft_message append = {.kind = RAFT_APPEND, .term = 3, .prev_index = 99, .prev_term = 3, .commit = 98};
+
+	(void)state;
+	raft_adopt(l->raft, l->now, &l->lineage);
+	assert_true(raft_install(l->raft, l->now, &meta));
+	lone_drain(l);
+	lone_hear(l, 1, &append);
+	assert_int_equal(l->seen[RAFT_DIVERGED], 0);
+	append.commit = 99;
+	lone_hear(l, 1, &append);
+	assert_int_equal(l->seen[RAFT_DIVERGED], 1);
+	lone_free(l);
+}
+
 static void acknowledged_entries_behind_a_snapshot_stay(void **state)
 {
 	struct lone *l = lone_new(3);
@@ -455,6 +474,7 @@ int main(void)
 		cmocka_unit_test(compaction_keeps_what_is_asked),
 		cmocka_unit_test(a_learner_without_the_beginning_asks_for_a_snapshot),
 		cmocka_unit_test(an_installed_snapshot_is_no_match_until_compared),
+		cmocka_unit_test(a_leader_whose_log_ends_before_our_snapshot_can_contradict_it),
 		cmocka_unit_test(acknowledged_entries_behind_a_snapshot_stay),
 		cmocka_unit_test(a_stored_log_that_does_not_follow_from_the_snapshot_is_forgotten),
 		cmocka_unit_test(a_snapshot_of_a_later_term_takes_the_term_along),

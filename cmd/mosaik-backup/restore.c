@@ -2,6 +2,8 @@
  * restore.c - replaces the content of stores with that of a backup.
  */
 #include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "backup/backup_restore.h"
 #include "base/memory.h"
@@ -55,7 +57,9 @@ static void learn_key(const struct job *job, struct backup_target *target)
 	struct remote *remote;
 	int status;
 
-	if (backup_find(job->request.backup, &target->id) != NULL || !is_requested(&job->request, target->name))
+	if (job->request.into != NULL
+			? strcmp(target->name, job->request.into) != 0
+			: backup_find(job->request.backup, &target->id) != NULL || !is_requested(&job->request, target->name))
 		return;
 	remote = store_open(job->settings, target, &link, &status);
 	if (remote == NULL)
@@ -69,10 +73,12 @@ static void find_targets(struct job *job, const char *path)
 {
 	const struct backup *backup = job->request.backup;
 	struct texts names = {memory_new((backup->count + 1) * sizeof *names.text), 0};
+	char into[BACKUP_NAME_MAX + 1];
 
+	snprintf(into, sizeof into, "%s", job->request.into != NULL ? job->request.into : "");
 	for (size_t i = 0; i < backup->count; i++)
 		if (backup_is_requested(&job->request, &backup->store[i]))
-			names.text[names.count++] = backup->store[i].name;
+			names.text[names.count++] = job->request.into != NULL ? into : backup->store[i].name;
 	if (names.count == 0)
 		fail(EXIT_USAGE, "usage", NULL, "backup '%s' has no store to restore", path);
 	job->listed = stores_find(job->settings, &names);
@@ -293,15 +299,18 @@ static int replace_content(struct job *job, const struct backup_store *saved, co
 }
 
 /* Returns the exit status. */
-static int restore_store(struct job *job, const struct backup_store *saved)
+static int restore_store(struct job *job, const struct backup_store *original)
 {
 	const struct backup_target *target = NULL;
-	enum backup_match match = backup_match(&job->request, saved, &target);
+	enum backup_match match = backup_match(&job->request, original, &target);
+	struct backup_store renamed = *original;
+	const struct backup_store *saved = match == MATCH_NO_KEY || match == MATCH_SEVERAL_SAVED ? original : &renamed;
 	char id[ID_SHORT_SIZE];
 	int status;
 
 	if (match == MATCH_SKIPPED)
 		return EXIT_YES;
+	snprintf(renamed.name, sizeof renamed.name, "%s", backup_target_name(&job->request, original));
 	if (match == MATCH_FOUND && saved->shape.kind == BACKUP_STREAM)
 		status = streams_restore(job->settings, saved, target, &job->unmeasured);
 	else if (match == MATCH_FOUND)
@@ -311,7 +320,7 @@ static int restore_store(struct job *job, const struct backup_store *saved)
 	id_format_short(&saved->id, id);
 	if (status != EXIT_YES && status != EXIT_DEADLINE)
 		report("not-restored", NULL, "%s '%s' is unchanged; its saved id is %s", backup_kind_name(saved->shape.kind),
-			saved->name, id);
+			renamed.name, id);
 	return status;
 }
 
@@ -331,12 +340,17 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 			.operands = names->count,
 			.key = keys,
 			.keys = settings->keys.count,
+			.into = settings->into,
 			.saved_id = settings->saved_id,
 			.target_id = settings->id}};
 	int status = EXIT_YES;
 
 	if (settings->all == (names->count > 0))
 		usage_error("'restore' needs either the names of stores or --all");
+	if (settings->into && names->count != 1)
+		usage_error("--into needs exactly one STORE");
+	if (settings->into && (*settings->into == '\0' || strlen(settings->into) > BACKUP_NAME_MAX))
+		usage_error("--into needs a name of 1 to %d bytes", BACKUP_NAME_MAX);
 	options_require_network(&settings->common);
 	if ((settings->id && *settings->id == '\0') || (settings->saved_id && *settings->saved_id == '\0'))
 		usage_error("--id and --saved-id need at least one digit");

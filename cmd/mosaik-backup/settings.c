@@ -9,6 +9,7 @@ static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", NULL, "try this store key; repeatable"},
 	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "restore every store of the backup"},
 	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "replace FILE even if it has other or later data"},
+	{0, "into", OPTION_TEXT, FIELD(into, const char *), "NAME", NULL, "restore one STORE under another name"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "restore into the store whose id starts with ID"},
 	{0, "saved-id", OPTION_TEXT, FIELD(saved_id, const char *), "ID", NULL,
 		"restore the saved store whose id starts with ID"},
@@ -28,7 +29,7 @@ static const struct scope scopes[] = {
 	{"json columns", "list"},
 	{"key ticket raw-ticket require-ticket", "save restore"},
 	{"force", "save"},
-	{"all id saved-id", "restore"},
+	{"all into id saved-id", "restore"},
 	{.options = NULL},
 };
 

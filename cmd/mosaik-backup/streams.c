@@ -105,11 +105,10 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 
 /* ---- restoring ---- */
 
-static void report_restored(const char *name, struct range records, uint64_t retained)
+static void report_restored(const char *name, bool is_copy, struct range records, uint64_t retained)
 {
-	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64
-	     "; drop it on its former hosts before they start, to avoid a split brain",
-		name, records.end);
+	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64 "%s", name, records.end,
+		is_copy ? "" : "; drop it on its former hosts before they start, to avoid a split brain");
 	if (retained > records.first)
 		warn("the retention of stream '%s' now deletes about %" PRIu64 " of the %" PRIu64
 		     " restored records; to read those, restore into a stream with --keep all",
@@ -118,7 +117,8 @@ static void report_restored(const char *name, struct range records, uint64_t ret
 
 static int report_failure(const struct remote *remote, const char *name, enum stream_restore_step step, enum error reason)
 {
-	static const char *const hints[] = {"stop its publishers, drop it on every host, and serve it again", NULL};
+	static const char *const hints[] = {"stop its publishers, drop it on every host, and serve it again",
+		"or serve a new stream, and restore with --into NAME", NULL};
 
 	if (step == STREAM_RESTORE_NOT_EMPTY) {
 		report("not-empty", hints,
@@ -182,7 +182,7 @@ static int open_and_upload(const struct backup_settings *settings, const struct 
 		else if (stream_info_decode(reply.result, &info) != OK)
 			status = remote_malformed();
 		else if ((status = upload(&settings->common, remote, saved, &stream)) == EXIT_YES)
-			report_restored(saved->name, stream.records,
+			report_restored(saved->name, settings->into != NULL, stream.records,
 				stream_extents_retained(&stream_state_summary(&state)->extents, info.retention,
 					wall_of(remote)));
 		status = remote_free(remote, status);

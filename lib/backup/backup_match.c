@@ -34,6 +34,11 @@ bool backup_is_requested(const struct backup_request *request, const struct back
 	return is_named && has_prefix(&saved->id, request->saved_id);
 }
 
+const char *backup_target_name(const struct backup_request *request, const struct backup_store *saved)
+{
+	return request->into != NULL ? request->into : saved->name;
+}
+
 static enum key_rank rank_key(const struct backup_request *request, const struct backup_store *saved)
 {
 	for (size_t i = 0; i < request->keys; i++)
@@ -50,17 +55,26 @@ static bool same_types(const struct collection_shape *a, const struct collection
 	return a->kind == b->kind;
 }
 
+/* Two stores cannot share a key, so a copy may have any other. It must not lose the protection of a key. */
+static bool accepts_key(const struct backup_request *request, const struct backup_store *saved,
+	const struct backup_target *target)
+{
+	if (strcmp(target->name, saved->name) != 0)
+		return id_is_zero(&saved->key) || !id_is_zero(&target->key);
+	return id_equal(&target->key, &saved->key) && backup_find(request->backup, &target->id) == NULL;
+}
+
 static enum fit fit_of(const struct backup_request *request, const struct backup_store *saved,
 	const struct backup_target *target)
 {
-	if (strcmp(target->name, saved->name) != 0 || !same_types(&target->shape, &saved->shape) ||
+	if (strcmp(target->name, backup_target_name(request, saved)) != 0 || !same_types(&target->shape, &saved->shape) ||
 		!has_prefix(&target->id, request->target_id))
 		return FIT_NONE;
 	if (id_equal(&target->id, &saved->id))
 		return FIT_ID;
 	if (request->saved_id != NULL && request->target_id != NULL)
 		return FIT_KEY;
-	if (!target->is_key_known || !id_equal(&target->key, &saved->key) || backup_find(request->backup, &target->id) != NULL)
+	if (!target->is_key_known || !accepts_key(request, saved, target))
 		return FIT_OTHER_STORE;
 	return target->shape.capacity == saved->shape.capacity ? FIT_CAPACITY : FIT_KEY;
 }

@@ -3,6 +3,7 @@
  *
  * A saved store goes into the store with its id or, failing that, into the only other one with its kind, name, types and key
  * that the backup does not know as a different store. Only a request that gives both ids overrides the key.
+ * With `into`, the target has that name instead. It may have another key, and may itself be in the backup.
  */
 #ifndef BACKUP_BACKUP_MATCH_H
 #define BACKUP_BACKUP_MATCH_H
@@ -25,6 +26,7 @@ struct backup_request {
 	const struct id *key;   /* fingerprints of the user's keys */
 	size_t keys;
 	const char *saved_id, *target_id;   /* prefixes in hex; NULL: any */
+	const char *into;   /* the name of the target; NULL: the saved name */
 	const struct backup_target *target;
 	size_t targets;
 };
@@ -43,6 +45,7 @@ enum backup_match {
 bool backup_operand_names(const char *operand, enum collection_kind kind, const char *name);
 /* Whether the operands and saved_id include this store. Does not use the targets. */
 bool backup_is_requested(const struct backup_request *request, const struct backup_store *saved);
+const char *backup_target_name(const struct backup_request *request, const struct backup_store *saved);
 /* saved: of request->backup. Sets *out for MATCH_FOUND, MATCH_OTHER_STORE and MATCH_SEVERAL_SAVED. */
 enum backup_match backup_match(const struct backup_request *request, const struct backup_store *saved,
 	const struct backup_target **out);

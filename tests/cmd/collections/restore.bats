@@ -232,3 +232,39 @@ agree() {
 	[ "$(mosaik-map ls m | cut -f2 | uniq -c | xargs)" = "30000 1" ]
 	eventually agree a b c
 }
+
+@test "--into restores every kind under another name, and leaves the original alone" {
+	for kind in map set vec cell once pqueue; do
+		replicas $kind live live_$kind
+		replicas $kind copy copy_$kind
+	done
+	mosaik-map put live key value
+	mosaik-set add live member
+	mosaik-vec push live item
+	mosaik-cell set live value
+	mosaik-once set live value
+	mosaik-pqueue push live 1 job data
+	mosaik-backup save all
+	for kind in map set vec cell once pqueue; do mosaik-$kind dump live >$kind.saved; done
+	mosaik-map put live key later
+	for kind in map set vec cell once pqueue; do
+		mosaik-backup restore all $kind:live --into copy
+		mosaik-$kind dump copy | diff - $kind.saved
+	done
+	[ "$(mosaik-map get live key)" = later ]
+	run -69 mosaik-backup restore all map:live --into absent
+	run -64 mosaik-backup restore all --all --into copy
+	run -64 mosaik-backup restore all map:live set:live --into copy
+}
+
+@test "--into moves the data of a keyed store only to a store with a key" {
+	for key in store copy; do mosaik-key gen $key.key >/dev/null; done
+	MOSAIK_GROUP_KEY=store.key replicas map live a
+	MOSAIK_GROUP_KEY=copy.key replicas map copy b
+	replicas map open c
+	mosaik-map put live key value -k store.key
+	mosaik-backup save all live -k store.key
+	run -77 mosaik-backup restore all live --into open -k store.key
+	mosaik-backup restore all live --into copy -k store.key -k copy.key
+	[ "$(mosaik-map get copy key -k copy.key)" = value ]
+}

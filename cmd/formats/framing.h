@@ -93,6 +93,7 @@ struct record_origin {
 	const char *certified_host;  /* the name in the certificate of `from`; NULL: none */
 	const char *certified_source;   /* see wire/stamp.h; NULL: none */
 	uint64_t run;                /* of a replicated stream; 0: not printed */
+	bool has_cursor;             /* print the member "cursor"; see records/resume_cursor.h */
 	msec produced;               /* when it was first read, msec since 1970; 0: unknown */
 };
 

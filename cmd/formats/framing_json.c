@@ -20,13 +20,14 @@
 #include "cmd/formats/jsontext.h"
 #include "node/node.h"
 #include "os/stdio.h"
+#include "records/resume_cursor.h"
 #include "values/document.h"
 #include "wire/json_scan.h"
 
 #define ESCAPE_SLICE (PEN_ROOM / JSONTEXT_ESCAPED_MAX)
 #define BASE64_SLICE (PEN_ROOM / 4 * 3)   /* a multiple of 3, so that slices join without padding */
 #define OTHER_MEMBERS_MAX 65536           /* bytes that a line may hold besides its record */
-#define NUMBERS_MAX 96                    /* length of the text around "seq" and "ts" */
+#define NUMBERS_MAX 160                   /* length of the text around "cursor", "seq" and "ts" */
 
 /* ---- reading ---- */
 
@@ -254,11 +255,18 @@ static void put_front(struct buffer *out, const struct record_origin *origin)
 	put_stamp(out, origin);
 }
 
-static struct bytes numbers_of(const struct record_origin *origin, uint64_t at, char text[NUMBERS_MAX])
+static struct bytes numbers_of(const struct record_origin *origin, uint64_t at, struct bytes record, char text[NUMBERS_MAX])
 {
-	int size = snprintf(text, NUMBERS_MAX, ",\"seq\":%llu,\"ts\":%lld%s", (unsigned long long)(origin->sequence + at),
-		(long long)origin->wall, origin->sequence + at < origin->again ? ",\"again\":true" : "");
+	uint64_t offset = origin->sequence + at;
+	char cursor[RESUME_CURSOR_TEXT_SIZE];
+	int size = 0;
 
+	if (origin->has_cursor) {
+		resume_cursor_format(resume_cursor_after(offset, (uint64_t)origin->produced, record), cursor);
+		size = snprintf(text, NUMBERS_MAX, ",\"cursor\":\"%s\"", cursor);
+	}
+	size += snprintf(text + size, NUMBERS_MAX - (size_t)size, ",\"seq\":%llu,\"ts\":%lld%s", (unsigned long long)offset,
+		(long long)origin->wall, offset < origin->again ? ",\"again\":true" : "");
 	if (origin->status)
 		size += snprintf(text + size, NUMBERS_MAX - (size_t)size, ",\"status\":%u", *origin->status);
 	ASSERT(size > 0 && size < NUMBERS_MAX);
@@ -337,7 +345,7 @@ enum error framing_write_json(
 
 		at = next_picked(origin->picked, at);
 		write_bytes(&pen, buffer_bytes(&front));
-		write_bytes(&pen, numbers_of(origin, at, numbers));
+		write_bytes(&pen, numbers_of(origin, at, record, numbers));
 		write_data(&pen, record);
 	}
 	framing_pen_lift(&pen);
@@ -352,7 +360,7 @@ void framing_put_json(struct buffer *out, struct bytes record, const struct reco
 
 	ASSERT(origin);
 	put_front(out, origin);
-	buffer_append(out, numbers_of(origin, 0, numbers));
+	buffer_append(out, numbers_of(origin, 0, record, numbers));
 	buffer_append(out, name_of(&slices));
 	while (slices.rest.size > 0) {
 		uint8_t *at = buffer_extend(out, slice_room(&slices));

@@ -29,6 +29,13 @@ struct consume_source {
 	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */
 };
 
+/* The check of --from CURSOR; see resume.h. */
+struct consume_resume {
+	enum { RESUME_DONE, RESUME_CHECKING, RESUME_SUBSCRIBING } phase;
+	struct consumer_options reader; /* of the consumer that follows the check */
+	uint64_t run;                   /* in which the check was made */
+};
+
 struct consume {
 	struct consume_settings settings;
 	struct session session;
@@ -51,6 +58,7 @@ struct consume {
 	struct id_table lost;     /* peer -> struct consume_source *: left without an end marker, and has not reconnected */
 	msec awaits_lost_until;   /* until then, a lost producer may only have lost its path */
 	struct id counted;        /* the producer whose offsets --from and --to use */
+	struct consume_resume resume;
 	struct refusals refusals;
 	struct worker worker;
 	const char *data_error;   /* why the output is incomplete or wrong; NULL: it is not */

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/minmax.h"
 #include "cmd/mosaik-consume/replicated.h"
+#include "cmd/mosaik-consume/resume.h"
 #include "cmd/session/refusal.h"
 #include "node/node_refusal.h"
 
@@ -327,6 +328,8 @@ bool intake_pull(struct consume *consume)
 			return false;
 		if (session_hear(&consume->session, &fact))
 			consume_finish(consume, EXIT_REFUSED);
+		if (fact.kind == NODE_STREAM && resume_on_fact(consume, &fact.stream))
+			continue;
 		if (fact.kind == NODE_STREAM && fact.stream.kind == CONSUMER_BATCH)
 			on_batch(consume, &fact.stream);
 		else if (fact.kind == NODE_STREAM)

@@ -16,6 +16,7 @@
 #include "base/memory.h"
 #include "cmd/mosaik-consume/intake.h"
 #include "cmd/mosaik-consume/replicated.h"
+#include "cmd/mosaik-consume/resume.h"
 #include "cmd/mosaik-consume/unserved.h"
 #include "cmd/session/awaited.h"
 #include "cmd/session/refusal.h"
@@ -119,6 +120,7 @@ static void leave(struct consume *consume, int status)
 	if (session_stats_last(&consume->session))
 		print_stats(consume, now);
 	replicated_warn_at_exit(consume, status);
+	resume_warn_at_exit(consume, status);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);
 	for (size_t i = 0; i < consume->source_count; i++)
@@ -613,6 +615,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->progress = argv ? progress_none() : progress_begin(&settings->common, STDOUT_FILENO, consume->session.started_at);
 	consume->source_count = (size_t)count;
 	consume->source = memory_new((size_t)count * sizeof *consume->source);
+	options = resume_begin(consume, &options);
 	for (int i = 0; i < count; i++) {
 		consume->source[i].name = stream[i];
 		consume->source[i].consumer = node_consume(consume_node(consume), consume->session.started_at, stream[i], &options);
@@ -632,6 +635,8 @@ int main(int argc, char **argv)
 	for (int i = first; i < last; i++)
 		options_id("stream", argv[i]);
 	settings_read(&consume.settings);
+	if (consume.settings.cursor.offset > 0 && last - first > 1)
+		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);
 	start(&consume, last - first, argv + first, last < argc ? argv + last : NULL);
 	status = session_run(&consume.session);
 	readings_free(&consume.readings);

@@ -42,6 +42,7 @@ struct provenance *provenance_new(const struct session *session, const struct st
 		.host = host != NULL ? provenance->host : NULL,
 		.sequence = batch->sequence,
 		.run = batch->run,
+		.has_cursor = true,
 		.picked = batch->picked,
 		.wall = runtime_wall(session->runtime),
 		.again = batch->again,

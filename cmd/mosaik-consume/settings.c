@@ -82,9 +82,20 @@ static const char *read_run(struct consume_settings *settings)
 	return colon + 1;
 }
 
+static void read_cursor(struct consume_settings *settings)
+{
+	if (!resume_cursor_parse(bytes_of_text(settings->from_text), &settings->cursor))
+		usage_error("--from: '%s' is not a cursor as -j prints it", settings->from_text);
+	if (settings->as || settings->reply)
+		usage_error("--from CURSOR is for plain consumers: it cannot be used with --as or --reply");
+	settings->from = (struct origin){ORIGIN_RECORD, settings->cursor.offset};
+}
+
 void settings_read(struct consume_settings *settings)
 {
-	if (settings->from_text)
+	if (settings->from_text && strchr(settings->from_text, '@'))
+		read_cursor(settings);
+	else if (settings->from_text)
 		settings->from = stream_offset_parse("--from", read_run(settings));
 	if (!settings->to_text)
 		return;

@@ -6,6 +6,7 @@
 
 #include "cmd/options/options.h"
 #include "node/node.h"
+#include "node/cursor_check.h"
 
 struct consume_settings {
 	struct common common;
@@ -14,6 +15,7 @@ struct consume_settings {
 	bool reply;                    /* what the command prints goes back */
 	const char *from_text;         /* --from; NULL: where we were, or as usual */
 	uint64_t from_run;   /* of --from RUN:OFFSET; 0: none */
+	struct resume_cursor cursor;   /* of --from CURSOR; offset 0: none */
 	struct origin from;            /* from it */
 	const char *to_text;           /* --to; NULL: no limit */
 	struct stream_limit to;        /* parsed from to_text */

@@ -578,6 +578,7 @@ static enum error take_started(struct source *source, msec now, const struct str
 	log_event_of(source, now, "source-started", 0, OK);
 	fact = source_put_fact(source, CONSUMER_SUBSCRIBED);
 	fact->sequence = is_crew ? 0 : message->sequence;
+	fact->run = message->run;
 	fact->count = source->leaders != NULL ? message->sequence : 0; /* for a group member: the end of the stream */
 	fact->again = source->again = message->again;
 	fact->resumes = source->remembers && is_same;

@@ -155,7 +155,7 @@ struct streams_fact {
 	struct id peer;
 	link_id link;
 	struct id replica;         /* in facts of a consumer: the leader of a replicated stream; zero: it is not replicated */
-	uint64_t run;              /* BATCH of a replicated stream: its current run */
+	uint64_t run;              /* CONSUMER_SUBSCRIBED, and BATCH of a replicated stream: the current run */
 	const struct host_certificate *certificate;   /* in facts of a consumer: the producer's, as in struct link */
 	enum error reason;
 	bool acknowledged;         /* UNSUBSCRIBED: END was acknowledged */

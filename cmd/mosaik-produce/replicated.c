@@ -12,6 +12,9 @@
 #include "publisher/forwarder.h"
 
 #define IS_CLOSED "accepts no records until its start or restore has ended"
+#define IS_REPLACED \
+	"stream '%s' was replaced by a new one, so the spool holds its records back until the backup is restored; " \
+	"if no restore will come, run 'mosaik-stream release %s'"
 #define TURN_BYTES ((size_t)MIB) /* read before the network is served again */
 #define OUTAGE_WARNING 5000 /* msec without progress; longer than an election */
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
@@ -37,6 +40,8 @@ struct publication {
 	msec stop_at; /* from -W or a signal */
 	msec warned_of; /* the start of the last outage that got a warning */
 	msec full_quiet_until, outage_quiet_until;
+	msec hold_quiet_until; /* 0: the spool is not known to hold back */
+	uint64_t first_run; /* that the spool has stored */
 	uint64_t losses, damaged; /* that were reported */
 	bool has_earlier_loss; /* likewise */
 };
@@ -149,6 +154,19 @@ static void drop_rest(struct publication *self)
 
 /* ---- the loop ---- */
 
+static void print_hold(struct publication *self, msec now)
+{
+	enum appender_check check = self->forwarder.appender.check;
+
+	if (check == APPENDER_REPLACED && now >= self->hold_quiet_until) {
+		warn(IS_REPLACED, self->stream, self->stream);
+		self->hold_quiet_until = now + WARNING_EVERY;
+	} else if (check == APPENDER_CHECKED && self->hold_quiet_until != 0) {
+		warn("stream '%s' accepts the records of the spool again", self->stream);
+		self->hold_quiet_until = 0;
+	}
+}
+
 static void print_warnings(struct publication *self, msec now)
 {
 	const struct appender *appender = &self->forwarder.appender;
@@ -176,7 +194,8 @@ static void print_warnings(struct publication *self, msec now)
 			appender->is_full ? "the disks of its replicas are full" : "the disk of the spool is full");
 		self->full_quiet_until = now + WARNING_EVERY;
 	}
-	if (!appender_is_done(appender) && now >= appender->progress_at + OUTAGE_WARNING &&
+	if (!appender_is_done(appender) && appender->check != APPENDER_REPLACED &&
+		now >= appender->progress_at + OUTAGE_WARNING &&
 		(self->warned_of != appender->progress_at || now >= self->outage_quiet_until)) {
 		(void)remote_report_refusal(self->remote);
 		warn("stream '%s' %s: %s", self->stream,
@@ -207,6 +226,16 @@ static msec gives_up_at(const struct publication *self)
 	return msec_after(appender->progress_at, wait);
 }
 
+static void store_first_run(struct publication *self)
+{
+	if (!self->settings->data || self->first_run == self->forwarder.appender.first_run)
+		return;
+	struct journal_label label = spool_label(self->settings, self->stream);
+
+	self->first_run = self->forwarder.appender.first_run;
+	journal_label_write_first_run(&label, self->first_run);
+}
+
 static void turn(struct publication *self, msec now)
 {
 	struct appender *appender = &self->forwarder.appender;
@@ -220,10 +249,12 @@ static void turn(struct publication *self, msec now)
 			(void)remote_retry(self->remote, fact.reason);
 	if (was_starting && appender->phase != APPENDER_STARTING)
 		remote_pin_group(self->remote);
+	store_first_run(self);
 	if (self->signal != 0 && !self->admission.is_stopping) {
+		bool can_send = appender->phase != APPENDER_STARTING && appender->check != APPENDER_REPLACED;
+
 		self->admission.is_stopping = true;
-		self->stop_at = msec_min(self->stop_at,
-			now + (appender->phase == APPENDER_STARTING ? PUBLISHER_FINISH_WITHIN : INTERRUPT_WITHIN));
+		self->stop_at = msec_min(self->stop_at, now + (can_send ? INTERRUPT_WITHIN : PUBLISHER_FINISH_WITHIN));
 		intake_stop(&self->intake, now);
 	}
 	forwarder_turn(&self->forwarder, now);
@@ -232,6 +263,7 @@ static void turn(struct publication *self, msec now)
 		read_input(self, now);
 	while (appender_next(appender, now, &request) && (ticket = remote_send(self->remote, &request)) != 0)
 		appender_sent(appender, now, ticket);
+	print_hold(self, now);
 	print_warnings(self, now);
 }
 
@@ -272,6 +304,8 @@ static bool is_over(struct publication *self, msec now)
 		self->is_refused = true;
 	else if (!expects_input(self) && forwarder_has_empty_spool(&self->forwarder))
 		warn("stream '%s' was not reached, but the spool is empty", self->stream);
+	else if (self->forwarder.appender.check == APPENDER_REPLACED)
+		report("replaced", NULL, IS_REPLACED, self->stream, self->stream);
 	else if (now >= self->stop_at && self->signal == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
 	else if (self->forwarder.appender.is_closed)
@@ -325,7 +359,9 @@ static void open_forwarder(struct publication *self, msec now)
 	if (settings->data) {
 		struct journal_found found = spool_open_journal(settings, remote_runtime(self->remote), self->stream,
 			&self->files);
+		struct journal_label label = spool_label(settings, self->stream);
 
+		options.first_run = self->first_run = journal_label_read_first_run(&label);
 		for (size_t i = 0; i < found.runs; i++)
 			self->run[i] = (struct stream_run){found.run[i].number, found.run[i].first};
 		options.past = (struct past){.first = found.first,

@@ -15,7 +15,8 @@ static const struct stream_verb {
 	{"declare-dead", replicas_declare_dead, 1, 1}, {"resolve", replicas_resolve, 0, 0}, {"recover", replicas_recover, 0, 0},
 	{"drop", replicas_drop, 0, 0}, {"info", verbs_info, 0, 0}, {"groups", verbs_groups, 0, 1},
 	{"failed", verbs_failed, 0, 1}, {"rewind", verbs_rewind, 2, 2}, {"retry", verbs_retry, 1, 2},
-	{"delete-group", verbs_delete_group, 1, 1}, {"keep", verbs_keep, 1, 2}, {"trim", verbs_trim, 1, 1}};
+	{"delete-group", verbs_delete_group, 1, 1}, {"keep", verbs_keep, 1, 2}, {"trim", verbs_trim, 1, 1},
+	{"release", verbs_release, 0, 0}};
 
 static int run(struct stream_settings *settings, int count, char **operand)
 {

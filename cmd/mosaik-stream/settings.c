@@ -35,6 +35,7 @@ static const struct subcommand subcommands[] = {{"serve", "STREAM", "run a repli
 	{"retry", "STREAM GROUP [N]", "redeliver all failed records, or offset N"},
 	{"rewind", "STREAM GROUP WHERE", "move a consumer group"}, {"delete-group", "STREAM GROUP", "delete a consumer group"},
 	{"keep", "STREAM LIMIT [LIMIT]", "replace the retention"}, {"trim", "STREAM WHERE", "delete the records before WHERE"},
+	{"release", "STREAM", "let spools send to a replaced stream"},
 	{"status", "STREAM", "print the leader, the voters and the health"}, {"members", "STREAM", "list the replicas"},
 	{"declare-dead", "STREAM PEER", "remove a dead voter"}, {"resolve", "STREAM", "end a split brain"},
 	{"recover", "STREAM", "continue from one replica after quorum loss"}, {"drop", "STREAM", "delete this host's copy"},
@@ -43,7 +44,7 @@ static const struct subcommand subcommands[] = {{"serve", "STREAM", "run a repli
 static const struct scope scopes[] = {{"data lan", "serve recover drop"}, {"keep expect retry keep-vote reader wan", "serve"},
 	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"archive from framing", "dump"},
 	{"follow", "status members"}, {"local columns", "status members info groups failed"},
-	{"id", "status members declare-dead resolve drop info groups failed retry rewind delete-group keep trim"},
+	{"id", "status members declare-dead resolve drop info groups failed retry rewind delete-group keep trim release"},
 	{.options = NULL}};
 
 static const char *const examples[] = {"mosaik-stream serve orders --keep 7d --expect 3 --data orders.d", NULL};

@@ -191,3 +191,21 @@ int verbs_trim(const struct stream_invocation *invocation)
 		verbs_report_rejected(&client);
 	return verbs_close(&client, NULL);
 }
+
+/* Spools hold back only while the stream has a single run. The leader answers a run of another history with one of its own. */
+int verbs_release(const struct stream_invocation *invocation)
+{
+	struct stream_command start = {.kind = STREAM_START_RUN,
+		.id = id_hash(bytes_of_text("release")),
+		.retention = STREAM_KEEP_ALL};
+	struct stream_client client;
+	struct stream_result result;
+
+	if (!verbs_connect(&client, invocation, ACCESS_SERVE))
+		return verbs_close(&client, NULL);
+	if (client.info.intake == STREAM_IS_RESTORING)
+		verbs_report_rejected(&client);
+	else if (client.info.runs == 1)
+		(void)verbs_propose(&client, &start, &result); /* only a duplicate is rejected */
+	return verbs_close(&client, NULL);
+}

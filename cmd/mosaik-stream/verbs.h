@@ -11,6 +11,7 @@
 int verbs_info(const struct stream_invocation *invocation);
 int verbs_keep(const struct stream_invocation *invocation);
 int verbs_trim(const struct stream_invocation *invocation);
+int verbs_release(const struct stream_invocation *invocation);
 int verbs_groups(const struct stream_invocation *invocation);
 int verbs_failed(const struct stream_invocation *invocation);
 int verbs_rewind(const struct stream_invocation *invocation);

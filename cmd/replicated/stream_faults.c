@@ -96,6 +96,23 @@ static void report_intake(struct stream_faults *faults, enum stream_intake intak
 	faults->intake = intake;
 }
 
+/* Publishers are not in the catalog, so the replica that they query reports for them. */
+static void report_held_spools(struct stream_faults *faults, msec now, enum stream_intake intake)
+{
+	const struct state *state = group_state(faults->participant->group);
+	bool is_new = stream_state_summary(state)->runs == 1 && intake != STREAM_IS_RESTORING;
+
+	if (stream_state_take_held_spool(state) && is_new) {
+		if (faults->hold_ends_at == 0)
+			raise_fault(faults, "spools",
+				"was replaced, so spools hold their records back. Restore its backup, or run 'mosaik-stream release'");
+		faults->hold_ends_at = now + STREAM_HOLD_EXPIRES;
+	} else if (faults->hold_ends_at != 0 && (!is_new || now >= faults->hold_ends_at)) {
+		participant_faults_set(faults->participant, "spools", NULL);
+		faults->hold_ends_at = 0;
+	}
+}
+
 static bool is_same(struct stream_retention a, struct stream_retention b)
 {
 	return a.bytes == b.bytes && a.age == b.age;
@@ -149,6 +166,7 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 	if (is_current || status.intake != STREAM_IS_RESTORING)
 		report_intake(faults, status.intake);
 	report_archives(faults, now);
+	report_held_spools(faults, now, status.intake);
 	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
 		report_retention(faults);
 	bool is_copying = status.to_copy > 0 ||
@@ -172,5 +190,6 @@ void stream_faults_clear(const struct stream_faults *faults)
 	participant_faults_set(faults->participant, "damage", NULL);
 	participant_faults_set(faults->participant, "intake", NULL);
 	participant_faults_set(faults->participant, "records", NULL);
+	participant_faults_set(faults->participant, "spools", NULL);
 	participant_faults_set(faults->participant, "stranded", NULL);
 }

@@ -14,6 +14,7 @@ struct stream_faults {
 	uint64_t incarnation;
 	bool is_copying;
 	msec stranded_since; /* 0: it is not stranded; MSEC_NEVER: that was reported */
+	msec hold_ends_at; /* the fault about spools that hold back needs a turn then; 0: there is none */
 	msec list_archives_at, log_pacing_at;
 };
 

@@ -167,8 +167,10 @@ msec stream_member_deadline(const struct stream_member *member)
 {
 	if (!is_running(member))
 		return MSEC_NEVER;
-	return msec_min(msec_min(stream_replica_deadline(member->replica), replica_journal_deadline(member->files)),
+	msec due = msec_min(msec_min(stream_replica_deadline(member->replica), replica_journal_deadline(member->files)),
 		msec_min(delivery_due(member->readers.delivery), ready_check_due(member)));
+
+	return member->faults.hold_ends_at != 0 ? msec_min(due, member->faults.hold_ends_at) : due;
 }
 
 bool stream_member_is_ready(const struct stream_member *member)

@@ -9,7 +9,9 @@
 
 #include "journal/journal_internal.h"
 #include "os/directory.h"
+#include "os/file.h"
 
+#define FIRST_RUN "first-run"
 #define PREFIX "stream."
 #define PREFIX_LENGTH (sizeof PREFIX - 1)
 
@@ -24,6 +26,44 @@ void journal_label_write(const struct journal_label *label)
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd >= 0)
 		close(fd);
+}
+
+static int open_directory(const struct journal_label *label)
+{
+	char journal[ID_TEXT_SIZE], path[PATH_MAX];
+
+	id_format(&label->journal, journal);
+	return directory_join(label->directory, journal, path) == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+}
+
+void journal_label_write_first_run(const struct journal_label *label, uint64_t run)
+{
+	uint8_t number[8];
+	int directory = open_directory(label);
+
+	if (directory < 0)
+		return;
+	bytes_put_be64(number, run);
+	(void)file_replace_at(directory,
+		&(struct file_replacement){FIRST_RUN, FIRST_RUN ".new", 0600, true,
+			.content = bytes_of(number, sizeof number)});
+	close(directory);
+}
+
+uint64_t journal_label_read_first_run(const struct journal_label *label)
+{
+	uint8_t number[8];
+	int directory = open_directory(label);
+
+	if (directory < 0)
+		return 0;
+	int fd = openat(directory, FIRST_RUN, O_RDONLY | O_CLOEXEC);
+	bool is_read = fd >= 0 && read(fd, number, sizeof number) == (ssize_t)sizeof number;
+
+	if (fd >= 0)
+		close(fd);
+	close(directory);
+	return is_read ? bytes_get_be64(number) : 0;
 }
 
 static enum journal_use use_of(DIR *journal)

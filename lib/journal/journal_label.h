@@ -1,7 +1,8 @@
 /*
  * journal_label.h - the empty file DIR/ID/stream.STREAM, which shows the journals of one stream whatever their network is.
+ * The spool of a replicated stream also has DIR/ID/first-run, with the number of that stream's oldest run (8 bytes, big-endian).
  *
- * Both functions block. They ignore errors, because a missing label only disables a check.
+ * All functions block. They ignore errors, because a missing label only disables a check.
  */
 #ifndef JOURNAL_JOURNAL_LABEL_H
 #define JOURNAL_JOURNAL_LABEL_H
@@ -17,5 +18,8 @@ struct journal_label {
 
 void journal_label_write(const struct journal_label *label); /* DIR/ID must exist */
 struct journal_uses journal_label_find_uses(const struct journal_label *label);
+
+void journal_label_write_first_run(const struct journal_label *label, uint64_t run);
+uint64_t journal_label_read_first_run(const struct journal_label *label); /* 0: unknown */
 
 #endif

@@ -9,6 +9,7 @@
 #define BATCH_COST 4096 /* bytes; limits the number of small batches */
 #define RETRY_AFTER 20 /* msec */
 #define RETRY_FULL_AFTER 250 /* msec */
+#define RETRY_REPLACED_AFTER 500 /* msec; well below STREAM_HOLD_EXPIRES */
 #define CHECK_AFTER 1000 /* msec without a result; see appender_finish */
 #define CHECK_WITHIN 5000 /* msec */
 #define MOVE_AFTER 500 /* msec of refusals by one member */
@@ -103,7 +104,7 @@ void appender_add(struct appender *appender, msec now, const struct id *publishe
 
 static bool needs_info(const struct appender *appender)
 {
-	return appender->phase == APPENDER_STARTING || appender->check_until != 0;
+	return appender->phase == APPENDER_STARTING || appender->check != APPENDER_CHECKED || appender->check_until != 0;
 }
 
 /* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits to be the first. */
@@ -139,7 +140,9 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 		return false;
 	buffer_clear(&appender->request);
 	if (needs_info(appender) && appender->in_flight == 0) {
-		stream_query_encode(&(struct stream_query){.kind = STREAM_QUERY_INFO}, &appender->request);
+		struct stream_query query = {STREAM_QUERY_INFO, .number = appender->check == APPENDER_REPLACED};
+
+		stream_query_encode(&query, &appender->request);
 		*out = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
 	} else if (appender->phase == APPENDER_SENDING && may_send_batch(appender)) {
 		encode_batch(appender, pending_of(appender->unsent));
@@ -155,8 +158,10 @@ void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 {
 	if (appender->in_flight++ == 0)
 		appender->heard_at = now;
-	if (needs_info(appender))
+	if (needs_info(appender)) {
+		appender->info_ticket = ticket;
 		return;
+	}
 	pending_of(appender->unsent)->ticket = ticket;
 	appender->unsent = appender->unsent->next;
 }
@@ -171,16 +176,15 @@ static void restart(struct appender *appender, msec at)
 	}
 	appender->unsent = appender->batches.next;
 	appender->in_flight = 0;
+	appender->info_ticket = 0;
 	appender->is_draining = false;
 	appender->retry_at = at;
 }
 
-/* Only the direct successor of a run shows where that run was cut. */
-static void note_position(struct appender *appender, const struct stream_result *result)
+/* kept: where the run of the last position was cut, if it has ended. */
+static void note_position(struct appender *appender, const struct stream_result *result, uint64_t kept)
 {
 	if (result->run != appender->position.run) {
-		uint64_t kept = result->run >> 32 == (appender->position.run >> 32) + 1 ? result->run_first : 0;
-
 		appender->losses += appender->confirmed_end > kept;
 		appender->was_rolled_back = false;
 		appender->last_number = 0;
@@ -197,12 +201,30 @@ static void note_rollback(struct appender *appender)
 	appender->confirmed_end = appender->last_number = 0;
 }
 
-static bool has_reached(const struct stream_info *info, struct stream_position position)
+/* Returns 0 if the stream does not have this run. */
+static uint64_t end_of_run(const struct stream_info *info, uint64_t run)
 {
 	for (size_t i = 0; i < info->runs; i++)
-		if (info->run[i].number == position.run)
-			return position.offset <= (i + 1 < info->runs ? info->run[i + 1].first : info->next);
-	return position.offset == 0;
+		if (info->run[i].number == run)
+			return i + 1 < info->runs ? info->run[i + 1].first : info->next;
+	return 0;
+}
+
+/* Returns whether the stream must get no records yet. An unfinished restore already shows the runs of its backup. */
+static bool hold_for_restore(struct appender *appender, const struct stream_info *info)
+{
+	uint64_t run = info->run[0].number;
+
+	if (!appender->awaits_restore || (appender->position.run == 0 && appender->first_run == 0))
+		return false;
+	if (info->intake == STREAM_IS_RESTORING)
+		appender->check = APPENDER_MUST_CHECK;
+	else if (info->runs == 1 && run != appender->position.run && run != appender->first_run)
+		appender->check = APPENDER_REPLACED;
+	else
+		return false;
+	appender->is_closed = info->intake == STREAM_IS_RESTORING;
+	return true;
 }
 
 static bool on_info(struct appender *appender, struct bytes answer)
@@ -215,14 +237,20 @@ static bool on_info(struct appender *appender, struct bytes answer)
 	}
 	if (info.runs == 0)
 		return false;
+	appender->check_until = 0;
+	if (hold_for_restore(appender, &info))
+		return false;
 	struct stream_run run = info.run[info.runs - 1];
+	uint64_t kept = end_of_run(&info, appender->position.run);
+
 	if (appender->phase == APPENDER_STARTING)
-		appender->has_earlier_loss = !has_reached(&info, appender->position);
-	note_position(appender, &(struct stream_result){.run = run.number, .run_first = run.first, .next = info.next});
+		appender->has_earlier_loss = appender->position.offset > kept;
+	note_position(appender, &(struct stream_result){.run = run.number, .run_first = run.first, .next = info.next}, kept);
 	if (info.next < appender->confirmed_end)
 		note_rollback(appender);
 	appender->phase = APPENDER_SENDING;
-	appender->check_until = 0;
+	appender->check = APPENDER_CHECKED;
+	appender->first_run = info.run[0].number;
 	return true;
 }
 
@@ -265,8 +293,14 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 		appender->phase = APPENDER_REJECTED;
 		return false;
 	}
+	/* Only the direct successor of a run shows where that run was cut. Otherwise the list of runs is needed. */
+	if (result.run != 0 && result.run != appender->position.run && result.run >> 32 != (appender->position.run >> 32) + 1) {
+		pending->is_unknown |= result.kind == STREAM_APPLIED;
+		appender->check = APPENDER_MUST_CHECK;
+		return false;
+	}
 	if (result.run != 0)
-		note_position(appender, &result);
+		note_position(appender, &result, result.run_first);
 	if (result.kind == STREAM_EVICTED && pending->is_unknown)
 		appender->phase = APPENDER_EVICTED;
 	/* Within a run, a publisher's number only grows, until the publisher is evicted. */
@@ -280,7 +314,7 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 
 static bool on_result(struct appender *appender, const struct client_fact *fact)
 {
-	if (needs_info(appender))
+	if (fact->ticket == appender->info_ticket)
 		return fact->reason == OK && on_info(appender, fact->bytes);
 	LIST_EACH (node, &appender->batches)
 		if (pending_of(node)->ticket == fact->ticket)
@@ -288,24 +322,36 @@ static bool on_result(struct appender *appender, const struct client_fact *fact)
 	return true; /* the result of a later batch has confirmed it */
 }
 
+static msec retry_delay(const struct appender *appender)
+{
+	if (appender->check == APPENDER_REPLACED || (appender->check == APPENDER_MUST_CHECK && appender->is_closed))
+		return RETRY_REPLACED_AFTER;
+	return appender->is_full ? RETRY_FULL_AFTER : RETRY_AFTER;
+}
+
 bool appender_on_fact(struct appender *appender, msec now, const struct client_fact *fact)
 {
 	if (fact->kind == CLIENT_UP) {
 		restart(appender, now);
 		appender->moved_at = now;
+		if (appender->awaits_restore && appender->check == APPENDER_CHECKED)
+			appender->check = APPENDER_MUST_CHECK;
 	}
 	if (fact->kind != CLIENT_RESULT || appender->in_flight == 0)
 		return false;
-	bool has_succeeded = on_result(appender, fact);
+	/* A repeated check does not show that the stream accepts records. */
+	bool is_recheck = appender->phase == APPENDER_SENDING && appender->check == APPENDER_MUST_CHECK;
+
 	appender->is_full = fact->reason == ERROR_NO_CAPACITY;
 	appender->is_closed = fact->reason == ERROR_BUSY;
+	bool has_succeeded = on_result(appender, fact);
 	appender->heard_at = now;
-	if (has_succeeded || appender->is_full)
+	if ((has_succeeded && !is_recheck) || appender->is_full)
 		appender->progress_at = now;
 	appender->is_draining |= !has_succeeded;
 	if (--appender->in_flight > 0 || !appender->is_draining)
 		return false;
-	restart(appender, now + (appender->is_full ? RETRY_FULL_AFTER : RETRY_AFTER));
+	restart(appender, now + retry_delay(appender));
 	return is_refusal(fact->reason) && now - msec_max(appender->progress_at, appender->moved_at) >= MOVE_AFTER;
 }
 

@@ -4,6 +4,10 @@
  * The appender first reads the stream's next offset, which every batch names (replicated/stream_command.h). It then pipelines
  * the batches. After any failure it waits for the remaining results, and starts again at the first unconfirmed batch. That is
  * safe because the stream drops the records that it has.
+ *
+ * One record in a redeployed stream prevents the restore of its backup. With `awaits_restore`, the appender therefore checks the
+ * runs at each new member. The stream was replaced if it has only one run, which the appender does not know. Nothing is sent
+ * until it has another one, which a restore, `recover` or `release` starts. Runs do not depend on the name or id of the group.
  */
 #ifndef PUBLISHER_APPENDER_H
 #define PUBLISHER_APPENDER_H
@@ -19,22 +23,27 @@ enum appender_phase {
 	APPENDER_REJECTED /* final: a request or a result was malformed */
 };
 
+enum appender_check { APPENDER_CHECKED, APPENDER_MUST_CHECK, APPENDER_REPLACED };
+
 /* A next offset of the stream, and the run in which it was seen. */
 struct stream_position {
 	uint64_t run, offset;
 };
 
 /*
- * The owner may read the fields, and set `is_held`. Before the first request, it may set `position` to that of an
- * earlier process. The struct must not be moved.
+ * The owner may read the fields, and set `is_held`. Before the first request, it may set `awaits_restore`, and set
+ * `position` and `first_run` to those of an earlier process. The struct must not be moved.
  */
 struct appender {
 	enum appender_phase phase;
+	enum appender_check check; /* batches are sent only with APPENDER_CHECKED */
+	bool awaits_restore;
 	bool is_held; /* no batch is sent */
 	bool is_full; /* the last result was a refusal for lack of disk space */
 	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
 	struct stream_position position; /* the latest one */
 	uint64_t run_first; /* of position.run */
+	uint64_t first_run; /* the oldest one that the stream has listed; 0: unknown */
 	uint64_t confirmed; /* the number of records */
 	uint64_t confirmed_end; /* they are all below this offset */
 	uint64_t losses; /* how often the stream was found to lack confirmed records */
@@ -46,6 +55,7 @@ struct appender {
 	struct list *unsent; /* the next one to send; &batches: none */
 	size_t cost; /* of the batches, in bytes */
 	size_t in_flight;
+	uint64_t info_ticket; /* 0: no query is in flight */
 	struct id last_publisher; /* of the last confirmed batch */
 	uint64_t last_number; /* the end of that batch; 0: none in this run */
 	bool is_draining; /* a request has failed, and others are in flight */

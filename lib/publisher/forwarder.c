@@ -89,8 +89,11 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 	forwarder->queued = u64_max(past->first, u64_min(inherited->confirmed, past->next));
 	forwarder->synced = past->next;
 	forwarder->appender.is_held = true;
-	if (inherited->confirmed > 0)
-		forwarder->appender.position = inherited->sent_after;
+	forwarder->appender.awaits_restore = true;
+	forwarder->appender.first_run = options->first_run;
+	forwarder->appender.position = inherited->sent_after;
+	if (inherited->confirmed == 0)
+		forwarder->appender.position.offset = 0; /* the spool has nothing that the stream could have lost */
 	/* The journal forgets its runs together with its offsets, and the oldest run after many starts. */
 	if (forwarder->queued < u64_min(past->run[0].first, inherited->sent_end))
 		forwarder->fault = FORWARDER_NEEDS_RESEND;
@@ -274,7 +277,7 @@ bool forwarder_has_empty_spool(const struct forwarder *forwarder)
 
 bool forwarder_is_done(const struct forwarder *forwarder)
 {
-	return appender_is_done(&forwarder->appender) &&
+	return (appender_is_done(&forwarder->appender) || forwarder->appender.check == APPENDER_REPLACED) &&
 		(forwarder->options.spool == NULL || forwarder_has_empty_spool(forwarder));
 }
 
@@ -321,6 +324,7 @@ struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, 
 	else if (fault == FORWARDER_TOO_LONG || forwarder->damaged > 0 || (spool != NULL && spool->has_damage))
 		outcome.verdict = FORWARDED_BAD_DATA;
 	else if (fault == FORWARDER_NEEDS_RESEND || forwarder->appender.losses > 0 ||
+		(forwarder->appender.check == APPENDER_REPLACED && outcome.confirmed > 0) ||
 		(spool != NULL ? !is_complete : !is_done && outcome.confirmed + outcome.unknown > 0))
 		outcome.verdict = FORWARDED_UNKNOWN;
 	else if (spool != NULL && !is_done)

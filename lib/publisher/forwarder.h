@@ -26,6 +26,7 @@ struct forwarder_options { /* the pointers are borrowed until forwarder_close */
 	struct bytes origin; /* see wire/stamp.h */
 	struct spool *spool; /* it has a journal and no producer; NULL: none */
 	struct past past; /* of that journal. `offsets` is empty, or can be decoded or adopted */
+	uint64_t first_run; /* of the appender that last used the spool; 0: unknown */
 	bool resends; /* also send the records that the stream may have and cannot recognise */
 	bool skips_long; /* drop spooled records over STREAM_RECORD_MAX, instead of stopping there */
 };

@@ -5,9 +5,12 @@
 #include "replicated/stream_command.h"
 #include "streams/persisted_log.h"
 
+#define STREAM_HOLD_EXPIRES 5000 /* msec after its last query in which a spool counts as holding back */
+
 /* All kinds but the first need the permission `read`. */
 enum stream_query_kind {
-	STREAM_QUERY_INFO = 1, /* answer: struct stream_info */
+	/* number: 1 from a spool that holds back for a restore (publisher/appender.h), else 0. Answer: struct stream_info */
+	STREAM_QUERY_INFO = 1,
 	STREAM_QUERY_GROUP, /* id. Answer: struct stream_checkpoint, or nothing */
 	STREAM_QUERY_NEXT_GROUP, /* the same for the first group with a greater id */
 	/* number: the index of an item. Answer: some items from there on, or nothing. Needs a snapshot read. */

@@ -75,6 +75,14 @@ static enum error answer_query(const void *self, struct bytes encoded, struct bu
 
 	if (stream_query_decode(encoded, &query) != OK || query.kind > STREAM_QUERY_NEXT_GROUP)
 		return ERROR_MALFORMED;
+	if (query.kind == STREAM_QUERY_INFO && query.number == 1) {
+		union {
+			const void *queried;
+			struct stream_state *state;
+		} writable = {self}; /* the flag is no part of the replicated state */
+
+		writable.state->has_held_spool = true;
+	}
 	if (query.kind == STREAM_QUERY_INFO)
 		put_info(self, answer);
 	else
@@ -169,4 +177,12 @@ bool stream_state_group_at(const struct state *state, size_t n, struct stream_ch
 void stream_state_set_gate(const struct state *state, struct stream_gate gate)
 {
 	self_of(state)->gate = gate;
+}
+
+bool stream_state_take_held_spool(const struct state *state)
+{
+	bool has_held_spool = self_of(state)->has_held_spool;
+
+	self_of(state)->has_held_spool = false;
+	return has_held_spool;
 }

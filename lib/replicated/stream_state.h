@@ -45,5 +45,7 @@ bool stream_state_group_at(const struct state *state, size_t n, struct stream_ch
 struct stream_summary *stream_state_decode_summary(struct bytes item);
 
 void stream_state_set_gate(const struct state *state, struct stream_gate gate);
+/* Returns whether a spool has queried this replica, since the last call, while it holds back for a restore. */
+bool stream_state_take_held_spool(const struct state *state);
 
 #endif

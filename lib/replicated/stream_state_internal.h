@@ -29,6 +29,7 @@ struct stream_state {
 	size_t group_bytes;
 	struct id digest; /* the XOR of the checksums of all publishers and groups */
 	struct stream_gate gate;
+	bool has_held_spool; /* not replicated; see stream_state_take_held_spool */
 };
 
 void stream_state_apply(void *self, const struct state_moment *moment, struct bytes encoded, struct buffer *result,

@@ -207,6 +207,85 @@ static void an_idle_appender_finds_its_loss_at_the_end(void **state)
 	assert_int_equal(rig.appender.losses, 1);
 }
 
+static void start_run(uint8_t history)
+{
+	commit((struct stream_command){.kind = STREAM_START_RUN, .id = {{history}}, .retention = STREAM_KEEP_ALL});
+}
+
+static void replace_stream(uint8_t history)
+{
+	rig.stream.ops->free(rig.stream.self);
+	rig.stream = stream_state_new();
+	start_run(history);
+}
+
+static void reconnect(void)
+{
+	(void)appender_on_fact(&rig.appender, rig.now, &(struct client_fact){.kind = CLIENT_UP});
+	settle();
+}
+
+static void a_spool_sends_nothing_to_a_replaced_stream_until_its_restore_has_ended(void **state)
+{
+	(void)state;
+	rig.appender.awaits_restore = true;
+	replace_stream(2);
+	add(1, 0);
+	reconnect();
+	assert_int_equal(rig.appender.check, APPENDER_REPLACED);
+	assert_true(stream_state_take_held_spool(&rig.stream));
+	commit((struct stream_command){.kind = STREAM_RESTORE_BEGIN, .id = {{9}}});
+	settle();
+	assert_true(rig.appender.is_closed);
+	assert_int_equal(rig.log.size, 0);
+	commit((struct stream_command){.kind = STREAM_RESTORE_END, .id = {{9}}});
+	settle();
+	assert_int_equal(rig.log.size, 1);
+	assert_true(appender_is_done(&rig.appender));
+}
+
+static void a_spool_keeps_a_batch_that_has_reached_a_replaced_stream_without_a_reconnection(void **state)
+{
+	(void)state;
+	rig.appender.awaits_restore = true;
+	replace_stream(2);
+	add(1, 0);
+	settle();
+	assert_int_equal(rig.appender.check, APPENDER_REPLACED);
+	assert_int_equal(rig.appender.confirmed, 0);
+	start_run(3);
+	settle();
+	assert_int_equal(rig.appender.confirmed, 1);
+	assert_int_equal(rig.log.size, 1);
+}
+
+static void a_return_to_the_first_run_is_no_replacement(void **state)
+{
+	(void)state;
+	rig.appender.awaits_restore = true;
+	start_run(2);
+	reconnect();
+	replace_stream(1);
+	add(1, 0);
+	reconnect();
+	assert_int_equal(rig.appender.confirmed, 1);
+}
+
+static void two_new_runs_are_no_loss_if_they_have_every_confirmed_record(void **state)
+{
+	(void)state;
+	add(1, 0);
+	settle();
+	start_run(2);
+	start_run(1);
+	add(1, 1);
+	add(1, 2);
+	settle();
+	assert_int_equal(rig.log.size, 3);
+	assert_int_equal(rig.appender.confirmed, 3);
+	assert_int_equal(rig.appender.losses, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -214,6 +293,13 @@ int main(void)
 		cmocka_unit_test_setup_teardown(eviction_stops_only_a_batch_with_an_unknown_outcome, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_idle_appender_finds_its_loss_at_the_end, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_new_run_is_no_loss_if_it_has_every_confirmed_record, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_spool_sends_nothing_to_a_replaced_stream_until_its_restore_has_ended, set_up,
+			tear_down),
+		cmocka_unit_test_setup_teardown(a_spool_keeps_a_batch_that_has_reached_a_replaced_stream_without_a_reconnection,
+			set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_return_to_the_first_run_is_no_replacement, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(two_new_runs_are_no_loss_if_they_have_every_confirmed_record, set_up,
+			tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

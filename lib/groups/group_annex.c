@@ -50,16 +50,29 @@ struct annex_view group_annex_view(const struct group *group)
 {
 	const struct replica *replica = &group->replica;
 	bool leads = group_leads(group) && !group->restoring && !group->redirects && replica->term == raft_term(group->raft);
-	/* A member that needs a snapshot or refuses entries cannot compare logs, and depends on the other annexes to continue. */
-	bool is_verified = raft_fork_agrees_with_leader(group->raft) || group->needs_snapshot ||
-		group->annex.status.refuses_entries;
+	uint64_t term = raft_term(group->raft);
+	bool is_compared = group->restoring || (term > 0 && group->compared_term == term);
+	bool is_verified = raft_fork_agrees_with_leader(group->raft) || is_compared;
+	bool can_compare = group->needs_snapshot && group->lagging_term == term && group->online &&
+		replica->index == raft_commit(group->raft);
 
 	return (struct annex_view){.self = group->self,
 		.voters = group->sync.active ? &group->sync.meta.configuration : group_latest_configuration(group),
 		.leader = group->leader,
 		.lead_term = leads ? replica->term : 0,
 		.needs_snapshot = group->needs_snapshot,
-		.is_unverified = !is_verified || group->ending.is_archiving};
+		.is_unverified = !is_verified || group->ending.is_archiving,
+		.compare_term = can_compare && !is_compared ? term : 0};
+}
+
+void group_annex_compared(struct group *group, msec now, bool agrees)
+{
+	group->now = group->ask_at = now;
+	group->dirty = true;
+	if (agrees)
+		group->compared_term = raft_term(group->raft);
+	else
+		raft_fork_diverge(group->raft, now);
 }
 
 bool group_annex_next_peer(const struct group *group, size_t *cursor, struct member *out)

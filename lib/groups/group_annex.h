@@ -52,11 +52,17 @@ struct annex_view {
 	bool needs_snapshot;
 	/* Our log may contradict that of the other members, so no data or deletion may pass between the annexes now. */
 	bool is_unverified;
+	uint64_t compare_term; /* the annex must be compared with that of this term's leader; otherwise 0 */
 };
 
 struct annex_view group_annex_view(const struct group *group);
 /* Iterates over the connected members of our history. *cursor starts at 0. */
 bool group_annex_next_peer(const struct group *group, size_t *cursor, struct member *out);
 void group_annex_transfer(struct group *group, msec now, const struct id *to); /* hands leadership to this voter */
+/*
+ * A member that needs a snapshot cannot compare its log with the leader's. It accepts one only after the owner has compared
+ * the annexes, because a snapshot does not replace the annex. If they differ, the member forks (group_fork.h).
+ */
+void group_annex_compared(struct group *group, msec now, bool agrees);
 
 #endif

@@ -15,6 +15,7 @@ static uint64_t have(const struct group *group)
 void group_snapshot_needed(struct group *group, uint64_t leader_first)
 {
 	group->leader_first = leader_first;
+	group->lagging_term = raft_term(group->raft);
 	if (group->needs_snapshot)
 		return;
 	group->needs_snapshot = true;
@@ -31,6 +32,8 @@ void group_fetch_offer(struct group *group, const struct group_peer *peer, const
 {
 	if (!group->needs_snapshot || message->meta.index <= have(group) || !id_equal(&peer->id, &group->leader))
 		return;
+	if (group->annex.ops != NULL && !group->restoring && group->compared_term != raft_term(group->raft))
+		return;   /* see group_annex_compared */
 	/*
 	 * Keep the present download while it makes progress. Keep it also if the offer is for the same snapshot:
 	 * starting over would ask the same members for the same chunks.
@@ -55,12 +58,21 @@ static void give_up_fetch(struct group *group)
 	group->ask_at = group->now + GROUP_ASK_EVERY;
 }
 
+/* The snapshot may come from a leader whose successor has lost entries, and has sent us its own log meanwhile. */
+static bool contradicts_log(const struct group *group, const struct snapshot_meta *meta)
+{
+	struct chain ours;
+
+	return meta->index <= raft_commit(group->raft) && raft_chain(group->raft, meta->index, &ours)
+		&& !chain_equal(&ours, &meta->chain);
+}
+
 static void fetched(struct group *group)
 {
 	struct snapshot_meta meta = group->sync.meta;
 	struct id lineage = *raft_lineage(group->raft);
 
-	if (restore_end(&group->restore, &meta, &lineage) != OK) {
+	if (contradicts_log(group, &meta) || restore_end(&group->restore, &meta, &lineage) != OK) {
 		give_up_fetch(group);
 		return;
 	}

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "raft/raft_fork.h"
 #include "wire/cbor.h"
 
 struct group_peer *group_peer_find(const struct group *group, const struct id *peer)
@@ -341,9 +342,11 @@ enum error group_receive(struct group *group, msec now, const struct id *id, enu
 		return OK;
 	group->now = now;
 	group_health_heard(group, peer);
+	raft_fork_refuse_entries(group->raft, group->annex.status.refuses_entries);
 	if (group_wire_is_ours(message))
 		error = receive_ours(group, peer, message);
-	else if (lane == LANE_APPEND && !group->leads && group->annex.status.refuses_entries)
+	else if (lane == LANE_APPEND && !group->leads && group->annex.status.refuses_entries
+		&& raft_fork_agrees_with_leader(group->raft))
 		return OK;   /* the leader detects the loss, and sends the entries again */
 	else if (peer->in_raft && !group->ending.is_archiving)
 		error = raft_receive(group->raft, now, &(struct member){peer->id, peer->hello.incarnation}, message);

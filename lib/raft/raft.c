@@ -55,6 +55,7 @@ void raft_become_follower(struct raft *raft, uint64_t term, const struct member 
 		raft_hard_changed(raft);
 		raft->term_leader = (struct member){0};
 		raft->verified = 0;
+		raft->contradictions = 0;
 		raft->acknowledged = 0;
 		raft->owed = false;
 	}
@@ -132,10 +133,12 @@ static enum error from_leader(struct raft *raft, struct peer *from, const struct
 			answer_old(raft, from);
 		return OK;
 	}
-	/* Election safety: a term has one leader. A second one is lying. */
+	/* A term has one leader, unless a voter was restored from an old copy and voted again. A new term deposes both. */
 	if (message->term == raft->hard.term && (raft->role == RAFT_IS_LEADER ||
-		(!member_is_none(&raft->term_leader) && !member_equal(&raft->term_leader, &from->member))))
+		(!member_is_none(&raft->term_leader) && !member_equal(&raft->term_leader, &from->member)))) {
+		raft_become_follower(raft, raft->hard.term + 1, &(struct member){0});
 		return ERROR_MALFORMED;
+	}
 	return raft_follower_message(raft, from, message);
 }
 

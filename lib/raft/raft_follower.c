@@ -64,12 +64,18 @@ static void follow_commit(struct raft *raft, uint64_t commit)
 	raft_commit_to(raft, commit < raft->verified ? commit : raft->verified);
 }
 
-/* The leader contradicts an entry that is committed here. If it has committed that index too, one of us is damaged. */
+/*
+ * The leader contradicts an entry that is committed here. If it has committed that index too, one of us is damaged.
+ * Otherwise it may be a leader of the past, which loses its quorum within an election timeout. It repeats its append once
+ * for each heartbeat. If that goes on for much longer, it is the present leader, and cannot commit without us.
+ */
 static enum error contradict(struct raft *raft, uint64_t index, const struct raft_message *message)
 {
-	if (message->commit >= index)
+	const struct raft_timing *timing = &raft->options.timing;
+
+	if (message->commit >= index || ++raft->contradictions * timing->heartbeat > 4 * timing->election_timeout)
 		raft_stop(raft, RAFT_DIVERGED, OK, index);
-	return OK;   /* otherwise it is a leader of the past that has not noticed yet: no answer */
+	return OK;
 }
 
 /* The index of our first entry that differs from the message's; 0: none. */
@@ -127,9 +133,10 @@ static enum error on_append_below_base(struct raft *raft, const struct raft_mess
 	uint64_t term = message->count > 0 ? raft_wire_next(&walk).term : message->prev_term;
 	uint64_t index = message->prev_index + (message->count > 0);
 
-	if (term > raft->log.base.term && message->commit >= index)
-		return contradict(raft, index, message);
-	refuse(raft, message->prev_index, raft->log.base.index);
+	if (term > raft->log.base.term)
+		(void)contradict(raft, index, message);
+	if (!raft->stopped)
+		refuse(raft, message->prev_index, raft->log.base.index);
 	return OK;
 }
 
@@ -173,6 +180,15 @@ static enum error on_append(struct raft *raft, const struct raft_message *messag
 	return OK;
 }
 
+static enum error compare_only(struct raft *raft, struct raft_message message)
+{
+	uint64_t last = raft_log_last(&raft->log);
+
+	if (message.prev_index + message.count > last)
+		message.count = message.prev_index < last ? (uint32_t)(last - message.prev_index) : 0;
+	return on_append(raft, &message);
+}
+
 void raft_follower_report(struct raft *raft, uint64_t round)
 {
 	raft_send(raft, &raft->leader, LANE_CONTROL, &(struct raft_message){
@@ -204,7 +220,7 @@ enum error raft_follower_message(struct raft *raft, struct peer *from, const str
 		raft->agreed_term = raft->hard.term;
 	switch ((int)message->kind) {
 	case RAFT_APPEND:
-		return on_append(raft, message);
+		return raft->refuses_entries ? compare_only(raft, *message) : on_append(raft, message);
 	case RAFT_HEARTBEAT:
 		on_heartbeat(raft, message);
 		break;

@@ -30,3 +30,15 @@ bool raft_fork_agrees_with_leader(const struct raft *raft)
 	return raft->role == RAFT_IS_LEADER || raft->agreed_term != 0 ||
 		(!member_is_none(&raft->leader) && raft->verified >= raft->commit);
 }
+
+void raft_fork_refuse_entries(struct raft *raft, bool refuses)
+{
+	raft->refuses_entries = refuses;
+}
+
+void raft_fork_diverge(struct raft *raft, msec now)
+{
+	raft->now = now;
+	if (!raft->stopped)
+		raft_stop(raft, RAFT_DIVERGED, OK, raft->commit);
+}

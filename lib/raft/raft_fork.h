@@ -23,4 +23,10 @@ void raft_fork_force_election(struct raft *raft, msec now, msec until);
  */
 bool raft_fork_agrees_with_leader(const struct raft *raft);
 
+/* While this is set, appends are compared with the log, but do not make it longer. */
+void raft_fork_refuse_entries(struct raft *raft, bool refuses);
+
+/* The owner has found that the leader's data contradicts our committed entries. RAFT_DIVERGED follows. */
+void raft_fork_diverge(struct raft *raft, msec now);
+
 #endif

@@ -192,6 +192,7 @@ static void forget_records(struct stream_replica *replica)
 {
 	release_backlog(replica, UINT64_MAX);
 	stream_fetch_cancel_all(replica);
+	stream_compare_cancel(replica);
 	stream_repair_restart(replica);
 	id_table_free_all(&replica->peers);
 	replica->retained = (struct range){0, 0};
@@ -240,6 +241,7 @@ static enum error on_message(void *self, msec now, const struct id *peer, struct
 
 	if (stream_peer_decode(encoded, &message) != OK)
 		return ERROR_MALFORMED;
+	stream_compare_on_message(replica, now, peer, &message);
 	if (message.kind == STREAM_PEER_STATUS)
 		stream_voters_on_status(replica, now, peer, &message.status);
 	else if (message.kind == STREAM_PEER_VERIFY || message.kind == STREAM_PEER_VERIFIED)
@@ -423,6 +425,7 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall)
 	apply_deletions(replica);
 	release_backlog(replica, stream_replica_disk(replica).synced);
 	prepare_archive(replica);
+	stream_compare_turn(replica);
 	stream_voters_turn(replica);
 	stream_repair_turn(replica);
 	replica->needs_turn = false;
@@ -440,6 +443,8 @@ msec stream_replica_deadline(const struct stream_replica *replica)
 
 	if (replica->needs_turn)
 		return replica->now;
+	if (replica->comparison.term != 0)
+		due = msec_min(due, replica->comparison.due);
 	if (replica->propose_at > replica->now)
 		due = msec_min(due, replica->propose_at);
 	return msec_min(due, msec_min(stream_fetch_deadline(replica), stream_repair_deadline(replica)));

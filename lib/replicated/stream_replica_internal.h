@@ -4,6 +4,7 @@
  *      stream_replica.c          committed commands, the backlog and the journal's end
  *      stream_replica_voters.c   what a quorum decides: the time, the admission of batches, and the leader's commands
  *      stream_replica_fetch.c    finds a record in the backlog, in the journal or at another replica
+ *      stream_replica_compare.c  compares the journal with the leader's before a snapshot is fetched
  *      stream_replica_repair.c   catching up, the scan for damage, and repairs
  */
 #ifndef REPLICATED_STREAM_REPLICA_INTERNAL_H
@@ -62,6 +63,14 @@ struct repair_job {
 /* Before the member erases its Raft log, the journal gets all records of that log, and becomes their archive. */
 enum replica_phase { REPLICA_IS_LIVE, REPLICA_IS_FLUSHING, REPLICA_IS_READING_BACK };
 
+struct journal_comparison {
+	uint64_t term; /* of the leader; 0: no comparison is open */
+	msec due; /* the next attempt */
+	uint64_t offset;
+	struct blob *page; /* ours, from that offset on; NULL: not read yet */
+	uint64_t end_limit; /* the end of the stream in the leader's status; UINT64_MAX: none has arrived */
+};
+
 struct stream_replica {
 	struct stream_replica_options options;
 	msec now, wall, started_at;
@@ -90,6 +99,8 @@ struct stream_replica {
 	struct queue reading; /* struct record_fetch *, in the order of the journal's answers */
 	struct id last_source; /* the peer that sent the last page */
 	msec patience; /* for the answer of a peer */
+
+	struct journal_comparison comparison;
 
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;
@@ -131,6 +142,12 @@ void stream_fetch_on_message(struct stream_replica *replica, const struct id *fr
 void stream_fetch_turn(struct stream_replica *replica);
 msec stream_fetch_deadline(const struct stream_replica *replica);
 void stream_fetch_cancel_all(struct stream_replica *replica);
+
+/* stream_replica_compare.c */
+void stream_compare_on_message(struct stream_replica *replica, msec now, const struct id *from,
+	const struct stream_peer_message *message);
+void stream_compare_turn(struct stream_replica *replica);
+void stream_compare_cancel(struct stream_replica *replica);
 
 /* stream_replica_repair.c */
 void stream_repair_restart(struct stream_replica *replica);

@@ -404,7 +404,7 @@ static void b30_words_to_another_life_are_dropped(void **state)
 	lone_free(l);
 }
 
-static void a_second_leader_of_a_term_is_a_liar(void **state)
+static void a_second_leader_of_a_term_ends_that_term(void **state)
 {
 	struct lone *l = lone_new(3);
 
@@ -413,7 +413,7 @@ static void a_second_leader_of_a_term_is_a_liar(void **state)
 	assert_int_equal(lone_hear(l, 2, &(struct raft_message){.kind = RAFT_HEARTBEAT, .term = 2}), ERROR_MALFORMED);
 	assert_int_equal(lone_hear(l, 2, &(struct raft_message){.kind = RAFT_HEARTBEAT, .term = RAFT_INDEX_MAX}),
 		ERROR_MALFORMED);
-	assert_int_equal(raft_term(l->raft), 2);
+	assert_int_equal(raft_term(l->raft), 3);
 	lone_free(l);
 }
 
@@ -442,7 +442,7 @@ int main(void)
 		cmocka_unit_test(b9_holds_after_a_restart),
 		cmocka_unit_test(b12_who_is_asked_does_not_look_at_its_own_configuration),
 		cmocka_unit_test(b30_words_to_another_life_are_dropped),
-		cmocka_unit_test(a_second_leader_of_a_term_is_a_liar),
+		cmocka_unit_test(a_second_leader_of_a_term_ends_that_term),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

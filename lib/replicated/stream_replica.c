@@ -97,10 +97,38 @@ static struct blob *stored_page(const struct stream_command *command, struct ran
 	return stream_batch_to_page(&batch);
 }
 
+/* A copy can be ahead of the log. After a rollback, the leader of a later term commits other records at those offsets. */
+static void check_copy(struct stream_replica *replica, uint64_t offset)
+{
+	if (offset >= stream_replica_disk(replica).written)
+		replica->copy_term = 0;
+	if (replica->copy_term == 0 || replica->copy_term == raft_term(group_raft(replica->options.group)))
+		return;
+	replica->copy_term = 0;
+	replica->rewrite_from = u64_min(replica->rewrite_from, offset);
+}
+
+static void cut_for_rewrite(struct stream_replica *replica)
+{
+	struct stream_disk_status disk = stream_replica_disk(replica);
+	uint64_t end = u64_max(replica->rewrite_from, replica->retained.first);
+
+	if (replica->rewrite_from == UINT64_MAX || disk.synced < u64_min(end, disk.written) ||
+		!queue_is_empty(&replica->reading))
+		return;
+	if (end < disk.written)
+		replica->options.disk->set_end(replica->options.disk_self, end);
+	ranges_remove(&replica->damaged, end, UINT64_MAX);
+	ranges_remove(&replica->lost, end, UINT64_MAX);
+	replica->scan_end = u64_min(replica->scan_end, end);
+	replica->rewrite_from = UINT64_MAX;
+}
+
 static void add_to_backlog(struct stream_replica *replica, const struct stream_command *command, struct range range)
 {
 	if (stream_replica_backlog_at(replica, range.first))
 		return; /* a fetched snapshot was older than the state that it replaced */
+	check_copy(replica, range.first);
 	struct unsynced_batch added = {range, stored_page(command, range)};
 
 	*(struct unsynced_batch *)queue_put(&replica->backlog, sizeof added) = added;
@@ -182,9 +210,11 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 
 static uint64_t on_snapshot(void *self)
 {
-	const struct stream_extents *extents = &stream_replica_summary(self)->extents;
+	struct stream_replica *replica = self;
+	const struct stream_extents *extents = &stream_replica_summary(replica)->extents;
 
-	stream_replica_learn(self, (struct range){extents->first, extents->next});
+	replica->rewrite_from = u64_max(replica->rewrite_from, extents->next); /* the snapshot may be stored before the cut */
+	stream_replica_learn(replica, (struct range){extents->first, extents->next});
 	return extents->next;
 }
 
@@ -224,7 +254,7 @@ static void prepare_archive(struct stream_replica *replica)
 	struct stream_disk_status disk = stream_replica_disk(replica);
 	const struct unsynced_batch *batch = stream_replica_backlog_at(replica, disk.written);
 
-	if (replica->phase != REPLICA_IS_FLUSHING || disk.synced < disk.written)
+	if (replica->phase != REPLICA_IS_FLUSHING || disk.synced < disk.written || replica->rewrite_from != UINT64_MAX)
 		return;
 	if (!batch) {
 		replica->phase = REPLICA_IS_READING_BACK;
@@ -283,7 +313,7 @@ static void report_to_group(struct stream_replica *replica)
 {
 	struct stream_disk_status disk = stream_replica_disk(replica);
 	/* A member that has just moved here may forward old batches. They must not precede the run that `recover` starts. */
-	struct annex_status status = {.synced = disk.synced,
+	struct annex_status status = {.synced = u64_min(disk.synced, replica->rewrite_from),
 		.refuses_entries = replica->backlog_bytes >= replica->options.backlog_max,
 		.holds_proposals = replica->is_paced,
 		.is_restored = stream_replica_summary(replica)->runs > 1,
@@ -423,13 +453,14 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall)
 	if (replica->needs_archive)
 		claim_journal(replica);
 	apply_deletions(replica);
-	release_backlog(replica, stream_replica_disk(replica).synced);
+	release_backlog(replica, u64_min(stream_replica_disk(replica).synced, replica->rewrite_from));
 	prepare_archive(replica);
 	stream_compare_turn(replica);
 	stream_voters_turn(replica);
 	stream_repair_turn(replica);
 	replica->needs_turn = false;
 	stream_fetch_turn(replica);
+	cut_for_rewrite(replica);
 	flush(replica);
 	report_to_group(replica);
 	bool is_open = replica->gate.intake != STREAM_IS_STARTING && id_is_zero(&stream_replica_summary(replica)->backup);

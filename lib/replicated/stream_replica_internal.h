@@ -105,6 +105,8 @@ struct stream_replica {
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;
 	uint64_t copied; /* records */
+	uint64_t copy_term; /* in which the journal first got copied records that the log has not reached; 0: it has none */
+	uint64_t rewrite_from; /* the journal is to be cut here, and written again from the log; UINT64_MAX: no */
 	uint64_t blocked_at; /* the last offset that all connected replicas lacked in a copy; UINT64_MAX: none */
 	msec scan_started_at;
 	uint64_t scan_end; /* of the present pass */

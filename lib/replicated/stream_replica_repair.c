@@ -22,6 +22,8 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 
 	stream_replica_append(replica, buffer_bytes(&fetch->page));
 	replica->copied += stream_replica_disk(replica).written - disk.written;
+	if (replica->copy_term == 0 && stream_replica_disk(replica).written > disk.written)
+		replica->copy_term = raft_term(group_raft(replica->options.group));
 	if (leaves_hole) {
 		replica->options.disk->set_end(replica->options.disk_self, fetch->end);
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
@@ -108,7 +110,8 @@ void stream_repair_restart(struct stream_replica *replica)
 {
 	ranges_fini(&replica->damaged);
 	ranges_fini(&replica->lost);
-	replica->blocked_at = UINT64_MAX;
+	replica->blocked_at = replica->rewrite_from = UINT64_MAX;
+	replica->copy_term = 0;
 	replica->copy = replica->repair = (struct repair_job){.due = replica->now};
 	replica->scan = (struct repair_job){.due = replica->now + SCAN_START};
 }

@@ -84,7 +84,11 @@ void stream_voters_on_status(struct stream_replica *replica, msec now, const str
 	peer->heard_at = now;
 	if (stream_replica_is_unverified(replica))
 		return;
-	stream_replica_learn(replica, (struct range){status->first, status->first});
+	/* A rollback can undo a deletion that our log lacks. It must not cover the records that then get those offsets. */
+	bool may_skip = group_annex_view(replica->options.group).needs_snapshot || stream_replica_disk(replica).is_full;
+	uint64_t first = may_skip ? status->first : u64_min(status->first, replica->retained.end);
+
+	stream_replica_learn(replica, (struct range){first, first});
 	if (group_annex_view(replica->options.group).needs_snapshot)
 		stream_replica_learn(replica, (struct range){0, status->end}); /* so that the next snapshot need not wait */
 }

@@ -76,10 +76,25 @@ static void recover(struct group_operator *self, size_t place)
 	image_fini(&image);
 }
 
+/* Without one, an order forces an election, which may drop committed entries. rollback_test.c covers that. */
+static bool has_led_successor(const struct group *group, const struct id *discarded)
+{
+	struct profile history[GROUP_HISTORIES_MAX];
+	size_t count = group_histories(group, history);
+
+	for (size_t i = 0; i < count; i++)
+		if (history[i].has_leader && !id_equal(&history[i].lineage, discarded))
+			return true;
+	return false;
+}
+
 /* Makes this member discard one of its conflicting histories. Returns the outcome. */
 static enum error discard(struct group_operator *self, size_t place, const struct id *lineage)
 {
 	struct world *world = self->world;
+
+	if (!has_led_successor(world->place[place].group, lineage))
+		return ERROR_NOT_LEADER;
 	enum error error = group_discard(world->place[place].group, world_clock(world, place), lineage);
 
 	if (error == OK) {

@@ -11,6 +11,7 @@
 #include "replica/snapshot.h"
 
 #define WRITE_MARK UINT64_C(0xa55a575249540000) /* plus the number of the write */
+#define TRIM_DELAY 50 /* writes that may overtake an order to trim */
 #define HINT_EVERY 200 /* msec, as in a real store */
 
 static struct rollback_world *world_of(const struct stream_host *host)
@@ -119,7 +120,7 @@ static void note_offset(struct rollback_world *world, uint64_t write, uint64_t o
 
 static bool is_trimmed(const struct rollback_world *world, size_t write)
 {
-	return world->lowest_offset[write] != 0 && world->lowest_offset[write] <= world->sim.trimmed;
+	return world->lowest_offset[write] != 0 && write <= world->trimmed_up_to[world->lowest_offset[write] - 1];
 }
 
 /* Returns whether the result is that of an APPEND that has stored its record. */
@@ -369,6 +370,13 @@ void rollback_write(struct rollback_world *world, struct stream_host *host)
 		host->has_input = true;
 	}
 	buffer_fini(&encoded);
+}
+
+void rollback_trim(struct rollback_world *world, struct stream_host *host, uint64_t first)
+{
+	for (uint64_t offset = 0; offset < first; offset++)
+		world->trimmed_up_to[offset] = world->writes + TRIM_DELAY;
+	stream_sim_trim(host, first);
 }
 
 static void run_clients(struct stream_world *sim)

@@ -45,6 +45,7 @@ struct rollback_world {
 
 	uint64_t writes, last_confirmed;
 	uint64_t lowest_offset[ROLLBACK_WRITES]; /* plus 1, in any history; 0: none */
+	uint64_t trimmed_up_to[ROLLBACK_WRITES]; /* by offset: the last write that an order to trim it can have deleted */
 	struct write_set confirmed;
 	struct write_set promised; /* a disk owed them when its member erased it */
 	struct write_set restored, unaware, lagging; /* one copy was lost for a reason that the guarantee excludes */
@@ -53,6 +54,7 @@ struct rollback_world {
 void rollback_init(struct rollback_world *world, size_t kind); /* world: zeroed */
 void rollback_fini(struct rollback_world *world);
 void rollback_write(struct rollback_world *world, struct stream_host *host); /* sent once; ignored if the host is not active */
+void rollback_trim(struct rollback_world *world, struct stream_host *host, uint64_t first);
 void rollback_before_restore(struct rollback_world *world, struct stream_host *host);
 /* Checks and counts the fate of every write. server: a member of the only history, which has applied all of it. */
 void rollback_judge(struct rollback_world *world, const struct stream_host *server);

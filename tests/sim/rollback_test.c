@@ -98,7 +98,9 @@ static void stall_disk(struct trial *trial, size_t n)
 
 static void trim(struct trial *trial, size_t n)
 {
-	stream_sim_trim(&trial->world.sim.host[n], below(trial, trial->world.sim.host[n].journal.status.synced / 3 + 1));
+	struct stream_host *host = &trial->world.sim.host[n];
+
+	rollback_trim(&trial->world, host, below(trial, host->journal.status.synced / 3 + 1));
 }
 
 /* Restores this host and some others at once. Each of the rest crashes, is isolated, or keeps running. */
@@ -247,6 +249,9 @@ static const char *host_problem(const struct stream_host *host, const struct str
 	if (host->journal.status.synced != extents->next)
 		return "a journal does not end with the log";
 	for (uint64_t offset = extents->first; offset < extents->next; offset++) {
+		/* A rollback can remove a trim from the log after replicas have carried it out. */
+		if (host->journal.value[offset] == 0 && offset < host->world->trimmed)
+			continue;
 		if (host->journal.value[offset] != leader->journal.value[offset] || host->journal.value[offset] == 0)
 			stream_sim_log(host, "lacks the leader's record", offset);
 		if (host->journal.value[offset] == 0)

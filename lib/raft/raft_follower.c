@@ -220,7 +220,7 @@ enum error raft_follower_message(struct raft *raft, struct peer *from, const str
 		raft->agreed_term = raft->hard.term;
 	switch ((int)message->kind) {
 	case RAFT_APPEND:
-		return raft->refuses_entries ? compare_only(raft, *message) : on_append(raft, message);
+		return raft->appends == APPENDS_ONLY_COMPARE ? compare_only(raft, *message) : on_append(raft, message);
 	case RAFT_HEARTBEAT:
 		on_heartbeat(raft, message);
 		break;

@@ -33,7 +33,7 @@ bool raft_fork_agrees_with_leader(const struct raft *raft)
 
 void raft_fork_refuse_entries(struct raft *raft, bool refuses)
 {
-	raft->refuses_entries = refuses;
+	raft->appends = refuses ? APPENDS_ONLY_COMPARE : APPENDS_EXTEND;
 }
 
 void raft_fork_diverge(struct raft *raft, msec now)

@@ -172,7 +172,7 @@ struct raft {
 	uint64_t verified;
 	uint64_t agreed_term;        /* the last term whose leader had our committed entries; 0: a member has connected since */
 	unsigned contradictions;     /* appends of this term's leader that were ignored: see raft_follower.c */
-	bool refuses_entries;        /* see raft_fork_refuse_entries */
+	enum { APPENDS_EXTEND, APPENDS_ONLY_COMPARE } appends;   /* see raft_fork_refuse_entries */
 	bool owed;                   /* the leader waits for an acknowledgement */
 	uint64_t acknowledged;
 	msec heard_at;               /* when the leader was last heard */

@@ -372,9 +372,38 @@ static void the_default_seeds_pass(void **state)
 	assert_int_equal(seed_runner_main(&runner, 3, argv), 0);
 }
 
+static void assert_seed_passes(uint64_t seed)
+{
+	uint64_t count[ROLLBACK_COUNTERS] = {0};
+	const char *failure = run_seed(seed, false, count);
+
+	assert_string_equal(failure ? failure : "", "");
+}
+
+static void a_member_forks_from_a_leader_that_cannot_commit_without_it(void **state)
+{
+	(void)state;
+	assert_seed_passes(250);
+}
+
+static void a_replica_compares_its_journal_before_it_accepts_a_snapshot(void **state)
+{
+	(void)state;
+	assert_seed_passes(95);
+}
+
+static void records_that_were_copied_ahead_of_the_log_are_written_again(void **state)
+{
+	(void)state;
+	assert_seed_passes(623);
+}
+
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
+		cmocka_unit_test(a_member_forks_from_a_leader_that_cannot_commit_without_it),
+		cmocka_unit_test(a_replica_compares_its_journal_before_it_accepts_a_snapshot),
+		cmocka_unit_test(records_that_were_copied_ahead_of_the_log_are_written_again)};
 
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

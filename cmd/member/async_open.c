@@ -34,7 +34,8 @@ void async_open_run(struct async_open *async_open)
 		state->ops->free(state->self);
 		return;
 	}
-	if (async_open->stored.directory && store_rekey_find_other(&async_open->stored, async_open->scope, async_open->other_secret))
+	if (async_open->stored.directory &&
+		store_rekey_find_other(&async_open->stored, async_open->scope, async_open->other_secret))
 		async_open->options.join_only |= async_open->on_other_secret == OTHER_SECRET_REFUSES;
 	async_open->error = group_new(&async_open->options, &image, async_open->now, &async_open->group);
 	image_fini(&image);

@@ -66,7 +66,8 @@ void other_secret_turn(struct participant *participant, msec now)
 	if ((access(other->path, F_OK) == 0 || errno != ENOENT) && !lock_probe_is_held(other->path, "lock"))
 		return;
 	if (is_refusing(participant)) {
-		participant_faults_set(participant, TOPIC, "had data of another network secret: restart the daemon to bootstrap it");
+		participant_faults_set(participant, TOPIC,
+			"had data of another network secret: restart the daemon to bootstrap it");
 		return;
 	}
 	other_secret_close(participant);

@@ -7,13 +7,15 @@
 #include "cmd/mosaik-node/drain.h"
 #include "cmd/mosaik-node/end_upgrade.h"
 #include "cmd/mosaik-node/recover.h"
+#include "cmd/mosaik-node/rekey.h"
 #include "cmd/options/printed.h"
 #include "cmd/session/host_access.h"
 
 static int run(const struct node_settings *settings, int count, char **operand)
 {
 	const char *name = options_subcommand(&command, &settings->common, count > 0 ? operand[0] : NULL)->name;
-	int wanted = strcmp(name, "remove") == 0 ? 2 : 1;
+	bool is_rekey = strcmp(name, "rekey") == 0;
+	int wanted = is_rekey || strcmp(name, "remove") == 0 ? 2 : 1;
 	bool is_local = wanted == 1 && strcmp(name, "end-upgrade") != 0;
 
 	if (count > wanted)
@@ -26,7 +28,10 @@ static int run(const struct node_settings *settings, int count, char **operand)
 	if (is_local)
 		return strcmp(name, "drain") == 0 ? drain_run(settings) : resume_run(settings);
 	if (count < wanted)
-		usage_error("remove needs a host name or an id prefix");
+		usage_error("%s needs %s", name,
+			is_rekey ? "the file with the old network secret" : "a host name or an id prefix");
+	if (is_rekey)
+		return rekey_run(settings, operand[1]);
 	options_require_network(&settings->common);
 	return remove_everywhere(&settings->common, &settings->keys, operand[1]);
 }

@@ -172,7 +172,8 @@ static bool is_in_the_way(const struct rekey *rekey, const struct rekey_item *it
 	for (size_t i = 0; item->state == REKEY_CURRENT && i < rekey->count; i++) {
 		const struct rekey_item *other = &rekey->item[i];
 
-		if (other->state == REKEY_DUE && id_equal(&other->to, &item->id) && strcmp(other->directory, item->directory) == 0)
+		if (other->state == REKEY_DUE && id_equal(&other->to, &item->id) &&
+			strcmp(other->directory, item->directory) == 0)
 			return true;
 	}
 	return false;
@@ -188,8 +189,8 @@ static void refuse_if_left_behind(const struct host_rekey *run, const struct rek
 	if (item->state == REKEY_FOREIGN ||
 		(run->state[0] && item->kind == REKEY_STORE && store_rekey_find_other(&options, STORE_REKEY_STATE, path)))
 		fail(EXIT_CONFIG, "other-network", NULL,
-			"nothing in '%s' has the old secret, but '%s' has a third one; check the old secret" UNCHANGED, run->root,
-			path);
+			"nothing in '%s' has the old secret, but '%s' has a third one; check the old secret" UNCHANGED,
+			run->root, path);
 }
 
 static void check_items(const struct host_rekey *run)
@@ -199,8 +200,8 @@ static void check_items(const struct host_rekey *run)
 	char path[STORE_PATH_MAX];
 
 	if (found->count == 0)
-		fail(EXIT_CONFIG, "no-data", NULL, "'%s' has no store, spool or lock state; name the data directory with --data",
-			run->root);
+		fail(EXIT_CONFIG, "no-data", NULL,
+			"'%s' has no store, spool or lock state; name the data directory with --data", run->root);
 	for (size_t i = 0; i < found->count; i++) {
 		const struct rekey_item *item = &found->item[i];
 
@@ -253,7 +254,8 @@ static int move_known_stores(const struct host_rekey *run)
 	char path[PATH_MAX];
 	int error = 0;
 
-	if (directory_join(run->root, "known-stores", path) == 0 && file_read_path(path, KNOWN_STORES_SIZE_MAX, &content) == 0 &&
+	if (directory_join(run->root, "known-stores", path) == 0 &&
+		file_read_path(path, KNOWN_STORES_SIZE_MAX, &content) == 0 &&
 		known_stores_decode(buffer_bytes(&content), &run->found.from, &old) == OK) {
 		for (size_t i = 0; i < old.stores.count; i++) {
 			struct seen_store *store = old.stores.slot[i].value;
@@ -305,9 +307,12 @@ static bool report_result(struct host_rekey *run, const char *path, int error, c
 		warn("'%s' is damaged, and is quarantined in '%s'", path, result->damaged);
 	if (error == 0)
 		return true;
-	report(error == EBUSY ? "in-use" : error == ENOTSUP ? "newer" : "storage", NULL,
-		"cannot move '%s': %s. Nothing is lost; correct that, and repeat the command before you start any program", path,
-		error == ENOTSUP ? "a newer version of mosaik wrote it" : strerror(error));
+	report(error == EBUSY              ? "in-use"
+			: error == ENOTSUP ? "newer"
+					   : "storage",
+		NULL,
+		"cannot move '%s': %s. Nothing is lost; correct that, and repeat the command before you start any program",
+		path, error == ENOTSUP ? "a newer version of mosaik wrote it" : strerror(error));
 	run->status = error == EBUSY || error == ENOTSUP ? EXIT_CONFIG : EXIT_IO;
 	return false;
 }

@@ -10,7 +10,7 @@ const struct node_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOU
 
 static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "address the daemon that uses DIR"},
-	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "drain even if a store is left with one voter"},
+	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "drain down to one voter; rekey over new writes"},
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL, "recover, although writes may be lost"},
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", "MOSAIK_GROUP_KEY",
 		"try the store key in FILE; repeatable"},
@@ -19,10 +19,11 @@ static const struct option_row rows[] = {
 static const struct subcommand subcommands[] = {{"drain", "[--force]", "make this host's daemon leave every store"},
 	{"resume", "", "undo a drain"}, {"remove", "PEER", "remove a dead host from every store"},
 	{"recover", "", "make this host the only voter, after quorum loss"},
+	{"rekey", "OLD-FILE", "move stopped data from the old network secret"},
 	{"end-upgrade", "", "allow new features, and give up the downgrade"}, {.name = NULL}};
 
-static const struct scope scopes[] = {{"data", "drain resume recover"}, {"from-survivors", "recover"},
-	{"json columns", "recover end-upgrade"}, {"force", "drain"},
+static const struct scope scopes[] = {{"data", "drain resume recover rekey"}, {"from-survivors", "recover"},
+	{"json columns", "recover rekey end-upgrade"}, {"force", "drain rekey"},
 	{"key ticket raw-ticket require-ticket", "remove end-upgrade"}, {.options = NULL}};
 
 static const char *const examples[] = {"mosaik-node drain", "mosaik-node remove web3", NULL};

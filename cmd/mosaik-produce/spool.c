@@ -131,9 +131,11 @@ static void report_other_secret(struct runtime *runtime, const struct journal_la
 
 	if (is_left || match == NETWORK_DOUBTFUL || match == NETWORK_MISMATCHES)
 		warn("'%s' has stream '%s' for another network, and those records are not served; check the network secret, "
-		     "or move them with 'mosaik node rekey'", is_left ? path : label->directory, stream);
+		     "or move them with 'mosaik node rekey'",
+			is_left ? path : label->directory, stream);
 	snprintf(fault, sizeof fault,
-		"stream '%.100s' has a spool of another network secret: restore that secret, or run 'mosaik node rekey'", stream);
+		"stream '%.100s' has a spool of another network secret: restore that secret, or run 'mosaik node rekey'",
+		stream);
 	if (is_left)
 		node_set_trouble(runtime_node(runtime), fault, fault);
 }

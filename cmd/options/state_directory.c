@@ -33,11 +33,12 @@ static bool has_files_of_root(const char *path)
 	DIR *listing = opendir(path);
 	const struct dirent *entry;
 	bool is_found = false;
+	char file[PATH_MAX];
 	struct stat about;
 
 	while (listing && !is_found && (entry = readdir(listing)) != NULL)
-		is_found = strcmp(entry->d_name, "..") != 0 &&
-			fstatat(dirfd(listing), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0 && about.st_uid == 0;
+		is_found = strcmp(entry->d_name, "..") != 0 && directory_join(path, entry->d_name, file) == 0 &&
+			lstat(file, &about) == 0 && about.st_uid == 0;
 	if (listing)
 		closedir(listing);
 	return is_found;

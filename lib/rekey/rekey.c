@@ -105,7 +105,8 @@ static int scan(struct rekey *rekey, const char *directory, bool is_root)
 		error = directory_join(directory, name, path);
 		if (error == 0 && id_from_hex(name, &id) == OK)
 			error = add_item(rekey, directory, &id, path);
-		else if (error == 0 && is_root && (strcmp(name, "stores") == 0 || strncmp(name, "locks-", strlen("locks-")) == 0))
+		else if (error == 0 && is_root &&
+			(strcmp(name, "stores") == 0 || strncmp(name, "locks-", strlen("locks-")) == 0))
 			error = scan(rekey, path, false);
 	}
 	error = error != 0 ? error : errno;

@@ -5,7 +5,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -213,7 +212,7 @@ static int link_policies(const char *from, const char *to)
 {
 	DIR *listing = opendir(from);
 	const struct dirent *entry;
-	char path[PATH_MAX];
+	char source[PATH_MAX], path[PATH_MAX];
 	int error = 0;
 
 	if (!listing)
@@ -223,8 +222,10 @@ static int link_policies(const char *from, const char *to)
 
 		if (!suffix || strcmp(suffix, ".policy") != 0)
 			continue;
-		error = directory_join(to, entry->d_name, path);
-		if (error == 0 && ((unlink(path) != 0 && errno != ENOENT) || linkat(dirfd(listing), entry->d_name, AT_FDCWD, path, 0) != 0))
+		error = directory_join(from, entry->d_name, source);
+		if (error == 0)
+			error = directory_join(to, entry->d_name, path);
+		if (error == 0 && ((unlink(path) != 0 && errno != ENOENT) || link(source, path) != 0))
 			error = errno;
 	}
 	closedir(listing);

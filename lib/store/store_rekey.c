@@ -84,7 +84,8 @@ static bool is_same_store(const struct store_options *ours, const char *director
 
 /* pattern: one for each level of directories, and then NULL. */
 /* NOLINTNEXTLINE(misc-no-recursion): the patterns limit the depth */
-static bool search(const struct store_options *ours, const char *directory, const char *const *pattern, char out[STORE_PATH_MAX])
+static bool search(const struct store_options *ours, const char *directory, const char *const *pattern,
+	char out[STORE_PATH_MAX])
 {
 	DIR *listing = opendir(directory);
 	const struct dirent *entry;

@@ -15,6 +15,7 @@
 #define CHECK_EVERY 200 /* msec; well below the time for which the candidates of a bootstrap settle */
 #define REPORT_AFTER 3000 /* msec */
 #define DIAL_EVERY 2000 /* msec; a new group grants its first lock 6 s after the start */
+#define WARN_FOR 3600000 /* msec after an unrequested bootstrap */
 #define WAITS "no lock is granted until "
 #define SILENT_PEER WAITS "all peers of this lock server have answered; start or remove: %s"
 
@@ -168,6 +169,15 @@ static void advise_peers(struct lock_bootstrap *bootstrap, const struct group *g
 		     "if it starts with an empty disk while they cannot reach it");
 }
 
+bool lock_bootstrap_warn_if_unrequested(const struct id *lineage)
+{
+	if (!lineage_id_is_unrequested(lineage) || host_wall() - lineage_id_created(lineage) >= WARN_FOR)
+		return false;
+	warn("the lock group is new and was created without --expect; if the network has other lock servers that are "
+	     "out of reach, two hosts can hold one lock");
+	return true;
+}
+
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group)
 {
 	const struct lock_record *record = &bootstrap->server->record;
@@ -188,6 +198,8 @@ void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct grou
 		return;
 	const struct group_role role = group_role(group);
 
+	if (bootstrap->is_new && role.is_voter)
+		(void)lock_bootstrap_warn_if_unrequested(&role.lineage);
 	bootstrap->is_new = id_is_zero(&role.lineage);
 	bootstrap->obstacle[0] = '\0';
 	if (bootstrap->server->is_suspended)

@@ -30,4 +30,7 @@ struct lock_bootstrap {
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group);
 void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct group *group); /* due at check_at */
 
+/* For servers and clients: warns during the first hour of a history that no --expect requested. Returns whether it did. */
+bool lock_bootstrap_warn_if_unrequested(const struct id *lineage);
+
 #endif

@@ -280,8 +280,8 @@ static void attach(struct lock_service *lock_service)
 	msec now = runtime_now(lock_service->session->runtime);
 
 	pause_if_copy(lock_service);
-	lock_service->bootstrap.has_other_secret =
-		lock_service->bootstrap.requires_expect && lock_service->participant.other_secret.path;
+	lock_service->bootstrap.has_other_secret = lock_service->bootstrap.requires_expect &&
+		lock_service->participant.other_secret.path;
 	if (lock_service->bootstrap.session)
 		lock_bootstrap_attach(&lock_service->bootstrap, now, lock_service->participant.group);
 	lock_server_attach(&lock_service->server, now, lock_service->participant.group);

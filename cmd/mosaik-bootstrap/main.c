@@ -510,6 +510,23 @@ static void leave_for_users(struct bootstrap *bootstrap)
 		host_service_publish_data(&bootstrap->settings.common.network, bootstrap->home);
 }
 
+static void check_credentials(struct bootstrap *bootstrap)
+{
+	const struct bootstrap_settings *settings = &bootstrap->settings;
+
+	config_warn_of_example_secret(&settings->common);
+	if (settings->users_host_file)
+		host_access_read_shared(&settings->common, settings->users_host_file, &bootstrap->users_host_file);
+}
+
+static void release_files(const struct bootstrap *bootstrap)
+{
+	if (bootstrap->key_lock >= 0)
+		close(bootstrap->key_lock);
+	if (bootstrap->setup.list_fd >= 0)
+		close(bootstrap->setup.list_fd);
+}
+
 int main(int argc, char **argv)
 {
 	struct bootstrap bootstrap = {.settings = settings_defaults,
@@ -537,9 +554,7 @@ int main(int argc, char **argv)
 		return config_check(bootstrap.config, argc, argv);
 	find_folders(&bootstrap);
 	set_up_stores(&bootstrap);
-	config_warn_of_example_secret(&bootstrap.settings.common);
-	if (bootstrap.settings.users_host_file)
-		host_access_read_shared(&bootstrap.settings.common, bootstrap.settings.users_host_file, &bootstrap.users_host_file);
+	check_credentials(&bootstrap);
 	share_home(&bootstrap.settings);
 	pair = choose_key(&bootstrap);
 	if (pair)
@@ -575,10 +590,7 @@ int main(int argc, char **argv)
 	}
 	tell_ready(&bootstrap);
 	status = session_run(&bootstrap.session);
-	if (bootstrap.key_lock >= 0)
-		close(bootstrap.key_lock);
-	if (bootstrap.setup.list_fd >= 0)
-		close(bootstrap.setup.list_fd);
+	release_files(&bootstrap);
 	options_free(&command, &bootstrap.settings);
 	if (bootstrap.config)
 		words_fini(&words);

@@ -7,10 +7,12 @@
 
 #include "base/memory.h"
 #include "cmd/locks/lock_server_list.h"
+#include "cmd/member/lock_bootstrap.h"
 
 struct lock_trust {
 	struct catalog_client *catalog;
 	struct lock_quorum *named; /* for the servers of -p; NULL: there are none */
+	struct id history;         /* of the last status */
 };
 
 struct lock_trust *lock_trust_new(struct catalog_client *catalog)
@@ -95,6 +97,9 @@ bool lock_trust_accepts(struct lock_trust *trust, struct client_status *status, 
 	missing[0] = '\0';
 	if (!status->status.online || lock_quorum_is_from_observer(status))
 		return false;
+	if (!id_equal(&trust->history, &status->status.lineage))
+		(void)lock_bootstrap_warn_if_unrequested(&status->status.lineage);
+	trust->history = status->status.lineage;
 	if (!trust->named)
 		return accepts_learned(trust->catalog, status, has_lease, missing);
 	return lock_quorum_holds(trust->named, status, missing) || keeps_lease(trust->named, status, has_lease);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "cmd/locks/lock_identity.h"
+#include "cmd/member/lock_bootstrap.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/locks/lock_server_list.h"
 #include "cmd/locks/lock_quorum.h"
@@ -47,6 +48,7 @@ struct remote_lock {
 	msec searching_since;
 	msec introduce_at; /* servers that fail the check may not have discovered each other */
 	bool is_labelled; /* the label was sent since the last check */
+	bool warned_new; /* about a lock group that was created without --expect */
 	bool warned_quorum; /* about the missing quorum */
 	bool warned_retired; /* about renewing without a majority of the named servers */
 	bool warned_queue; /* about clients ahead in the queue */
@@ -244,6 +246,7 @@ static bool accepts(struct remote_lock *run, struct client_status *status)
 		return false;
 	if (has_majority) {
 		remember_servers(run, status);
+		run->warned_new = run->warned_new || lock_bootstrap_warn_if_unrequested(&status->status.lineage);
 		return true;
 	}
 	if (!has_our_lease || lock_quorum_is_elsewhere(run->quorum, status))

@@ -141,6 +141,8 @@ static struct id lineage_of(const struct genesis *genesis, msec now, struct byte
 	random = hash_final(&hash);
 	if (genesis->is_ungated)
 		random = lineage_id_ungated(&random);
+	if (genesis->is_unrequested)
+		random = lineage_id_unrequested(&random);
 	return lineage_id_new(&random, ahead != 0 ? now + ahead : 0);
 }
 

@@ -46,6 +46,7 @@ void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes)
 
 void group_role_set_bootstrap(struct group *group, msec now, enum bootstrap_mode mode)
 {
+	group->genesis.is_unrequested = mode == BOOTSTRAP_UNREQUESTED;
 	if (group->options.join_only == (mode == BOOTSTRAP_NEVER))
 		return;
 	group->now = group->genesis.started_at = group->genesis.changed_at = now;

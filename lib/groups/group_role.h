@@ -29,7 +29,7 @@ bool group_role_is_vetoed(const struct group *group);   /* by another member */
 
 enum bootstrap_mode {
 	BOOTSTRAP_REQUESTED,   /* the default */
-	BOOTSTRAP_UNREQUESTED,
+	BOOTSTRAP_UNREQUESTED, /* a history that this member proposes gets lineage_id_unrequested */
 	BOOTSTRAP_NEVER        /* as with group_options.join_only */
 };
 

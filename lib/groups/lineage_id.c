@@ -4,6 +4,7 @@
 #include "groups/lineage_id.h"
 
 #define MARKER_BOOTSTRAP UINT64_C(0x6d6b4831)
+#define MARKER_UNREQUESTED UINT64_C(0x6d6b5531)
 #define MARKER_FORK UINT64_C(0x6d6b4631)
 #define MARKER_UNGATED UINT64_C(0x6d6b35)
 
@@ -75,6 +76,19 @@ struct id lineage_id_ungated(const struct id *lineage)
 bool lineage_id_is_ungated(const struct id *lineage)
 {
 	return get(lineage, gate_field) == MARKER_UNGATED;
+}
+
+struct id lineage_id_unrequested(const struct id *random)
+{
+	struct id id = *random;
+
+	put(&id, parent_field, MARKER_UNREQUESTED);
+	return id;
+}
+
+bool lineage_id_is_unrequested(const struct id *lineage)
+{
+	return get(lineage, marker_field) == MARKER_BOOTSTRAP && get(lineage, parent_field) == MARKER_UNREQUESTED;
 }
 
 struct id lineage_id_fork(const struct id *random, const struct lineage_point *parent)

@@ -35,6 +35,10 @@ struct id lineage_id_fork(const struct id *random, const struct lineage_point *p
 struct id lineage_id_ungated(const struct id *lineage);
 bool lineage_id_is_ungated(const struct id *lineage);
 
+/* For lineage_id_new: marks, in bytes 8-11, a history that was bootstrapped without an explicit --expect. */
+struct id lineage_id_unrequested(const struct id *random);
+bool lineage_id_is_unrequested(const struct id *lineage);
+
 /* Returns msec since 1970, or 0 for a history that an older version created. */
 msec lineage_id_created(const struct id *lineage);
 /* Whether `fork` was forked from `parent` at `position`. */

@@ -39,6 +39,18 @@ stop() { # SIGNAL
 	[[ $output != *--expect* ]]
 }
 
+@test "a lock group without --expect is reported by its server, and by clients without -q, also after a restart" {
+	a=$(free_address)
+	daemon a "$a"
+	eventually grep 'created without --expect' a.err
+	stop TERM
+	daemon a "$a"
+	run -0 mosaik-group lock l -p "$a" -W "$(scaled 60)" -- true
+	[ "$(grep -c 'created without --expect' <<<"$output")" = 1 ]
+	run -0 mosaik-group -q lock l -p "$a" -W "$(scaled 60)" -- true
+	[ -z "$output" ]
+}
+
 @test "the packaged file is the example of the operations guide" {
 	diff <(sed -nE 's/^#?([a-z])/\1/p' "$package/mosaik.conf") \
 		<(sed -n '/^```ini/,/^```$/p' "$package/../../man/mosaik-operations.7.md" | grep -v '^```')
@@ -87,10 +99,11 @@ stop() { # SIGNAL
 }
 
 @test "a daemon without a quorum becomes ready, and answers local reads" {
-	a=$(free_address) b=$(free_address) c=$(free_address)
-	pids=()
-	for name in a b c; do
-		daemon $name "${!name}" -p "$a" --serve 'map m --lan --expect 3'
+	a=$(free_address)
+	daemon a "$a" --serve 'map m --lan --expect 3'
+	pids=("$pid")
+	for name in b c; do
+		daemon $name "$(free_address)" -p "$a" --serve 'map m --lan --expect 3'
 		pids+=("$pid")
 	done
 	eventually mosaik-map put m k v -p "$a"

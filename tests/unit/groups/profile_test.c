@@ -129,6 +129,19 @@ static void a_profile_survives_encoding_and_later_items(void **unused)
 	buffer_fini(&again);
 }
 
+static void an_unrequested_history_keeps_its_age_and_passes_no_mark_to_a_fork(void **state)
+{
+	const struct id random = id_hash(bytes_of_text("history")), marked = lineage_id_unrequested(&random);
+	const struct id plain = lineage_id_new(&random, 5000);
+	const struct profile unrequested = {.lineage = lineage_id_new(&marked, 5000)}, fork = fork_of(&unrequested);
+
+	(void)state;
+	assert_true(lineage_id_is_unrequested(&unrequested.lineage));
+	assert_int_equal(lineage_id_created(&unrequested.lineage), 5000);
+	assert_false(lineage_id_is_unrequested(&plain));
+	assert_false(lineage_id_is_unrequested(&fork.lineage));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -137,6 +150,7 @@ int main(void)
 		cmocka_unit_test(either_side_of_a_fork_gives_way_while_it_is_unchanged),
 		cmocka_unit_test(more_commands_serve_unless_the_other_is_older_with_as_many_voters),
 		cmocka_unit_test(a_restored_history_serves_unless_it_has_fewer_voters),
+		cmocka_unit_test(an_unrequested_history_keeps_its_age_and_passes_no_mark_to_a_fork),
 		cmocka_unit_test(a_profile_survives_encoding_and_later_items),
 	};
 

@@ -18,7 +18,7 @@ bool state_path(const struct id *network, const char *name, char out[STATE_PATH_
 bool state_directory_of(const struct id *network, char out[STATE_PATH_SIZE]);
 void state_directory_of_service(const struct id *network, char out[STATE_PATH_SIZE]); /* that of the packaged unit */
 struct id state_directory_id(const struct id *network); /* NETWORK in these paths */
-/* For commands that act on a daemon's files: as state_path, but if root has no such directory, it finds that of sudo's caller. */
+/* For commands on a daemon's files: as state_path, but if root has no such directory, it finds that of sudo's caller. */
 bool state_directory_find(const struct id *network, char out[STATE_PATH_SIZE]);
 
 /* Creates the network's directory, for the owner of its parent. Returns 0 or errno. */

@@ -10,7 +10,7 @@
 #include "store/store.h"
 
 /*
- * Rewrites the offsets file, the segments and the inbox, one file at a time and each atomically. Damaged bytes stay as they are.
+ * Rewrites the offsets file, the segments and the inbox, one file at a time and each atomically. Damaged bytes are kept.
  * It needs free space for the largest file, and a second call continues an interrupted one. The caller holds the journal's lock
  * and renames the directory. Returns 0 or errno. ENOTSUP: a file has a newer format.
  */

@@ -54,7 +54,7 @@ struct rekey_result {
 	char damaged[STORE_PATH_MAX];  /* the store is damaged, and was quarantined there; empty: it is not */
 };
 
-/* Moves an item in REKEY_DUE, with its node key, archives and quarantined copies. EBUSY: it is in use. ENOTSUP: newer format. */
+/* Moves an item in REKEY_DUE, with its node key, archives and quarantined copies. EBUSY: in use. ENOTSUP: newer format. */
 int rekey_move(const struct rekey_item *item, struct rekey_result *out);
 
 /* Renames STATE/FROM, the directory of a daemon without --data, to STATE/TO. It keeps the access policies of the latter. */

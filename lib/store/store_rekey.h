@@ -10,7 +10,7 @@
 #include "store/store.h"
 
 /*
- * Replaces the group id in the store at `path`, in one transaction. The caller holds the store's lock and renames the directory.
+ * Replaces the group id of the store `path`, in one transaction. The caller holds the store's lock and renames the directory.
  * Returns 0, also if the store already has the id `to`, or errno. EBADMSG: it is damaged. ENOTSUP: it has a newer format.
  */
 int store_rekey(const char *path, const struct id *from, const struct id *to);

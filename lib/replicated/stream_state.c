@@ -131,6 +131,7 @@ static void free_state(void *self)
 }
 
 static const struct state_ops ops = {.signature = signature,
+	.needs = stream_command_capabilities,
 	.prepare = prepare,
 	.apply = stream_state_apply,
 	.query = answer_query,

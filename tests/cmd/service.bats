@@ -43,7 +43,7 @@ add_fourth_host() {
 	as root@d sed -i /^bogus/d /etc/mosaik/mosaik.conf
 	start_service d
 	[ "$(as alice@d mosaik map get conf motd -w "$patience")" = hello ]
-	run -77 as alice@d mosaik set add other x
+	run -77 as alice@d mosaik set serve other -W "$patience"
 	run ! as alice@d cat /etc/mosaik/network.host
 }
 

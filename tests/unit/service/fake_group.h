@@ -10,6 +10,7 @@
 #include "groups/client_sessions.h"
 #include "groups/group.h"
 #include "groups/group_admission.h"
+#include "groups/group_gate.h"
 #include "groups/group_role.h"
 
 #include <setjmp.h>
@@ -319,6 +320,18 @@ enum error group_discard(struct group *group, msec now, const struct id *lineage
 	(void)now;
 	(void)lineage;
 	return group->verdict;
+}
+
+enum error group_gate_open(struct group *group, msec now)
+{
+	(void)now;
+	return group->verdict;
+}
+
+void group_gate_set_upgrading(struct group *group, bool is_upgrading)
+{
+	(void)group;
+	(void)is_upgrading;
 }
 
 bool group_next_effect(struct group *group, struct group_effect *out)

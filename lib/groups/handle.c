@@ -430,9 +430,8 @@ static struct command_batch *batch_applied(const struct handle *handle, const st
 
 	if (!is_ours(handle, applied) || applied->refused || applied->verdict != SESSION_NEW)
 		return NULL;
-	if (batch == NULL || batch->sequence == 0 || applied->command.sequence < batch->sequence)
-		return NULL;
-	ASSERT(batch->sequence == applied->command.sequence);   /* the replica carries them out without a gap */
+	if (batch == NULL || batch->sequence == 0 || applied->command.sequence != batch->sequence)
+		return NULL;   /* a later one: after a rollback, a snapshot has given the id of our session to another member */
 	return batch;
 }
 
@@ -472,7 +471,7 @@ void handle_applied(struct handle *handle, msec now, const struct applied *appli
 		else
 			fail(handle, batch, ERROR_INDETERMINATE);   /* its sequence is used up: it is never carried out */
 		handle->again_at = handle->flight > 0 ? now + handle->retry : MSEC_NEVER;
-	} else if (applied->verdict == SESSION_NEW && applied->command.sequence > handle->sequence) {
+	} else if (applied->verdict == SESSION_NEW && applied->command.sequence > handle->sequence - handle->flight) {
 		lose_session(handle);   /* somebody else used our session: our next entry would count as done already */
 	} else if (applied->verdict == SESSION_GAP) {
 		handle_again_at(handle, now + handle->retry / 8);

@@ -134,6 +134,8 @@ void drain_marker_read_reasons(int directory, struct buffer *out)
 	close(fd);
 }
 
+#define OFFSETS_END ((off_t)1 << 25) /* keys/duplicate.c locks bytes beyond this */
+
 /* Each daemon holds a read lock on one byte of the directory, at an offset that is derived from its id. */
 void drain_marker_register(int directory, const struct id *peer)
 {
@@ -143,7 +145,7 @@ void drain_marker_register(int directory, const struct id *peer)
 	(void)fcntl(directory, F_OFD_SETLK, &lock);
 }
 
-/* Returns the offset of a lock in the range, or 0. A size of 0 extends to the end. */
+/* Returns the offset of a lock in the range, or 0. */
 static off_t find_lock(int directory, off_t start, off_t size)
 {
 	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = start, .l_len = size};
@@ -153,9 +155,9 @@ static off_t find_lock(int directory, off_t start, off_t size)
 
 unsigned drain_marker_daemons(int directory)
 {
-	off_t first = find_lock(directory, 0, 0);
+	off_t first = find_lock(directory, 0, OFFSETS_END);
 
 	if (first == 0)
 		return 0;
-	return find_lock(directory, 0, first) != 0 || find_lock(directory, first + 1, 0) != 0 ? 2 : 1;
+	return find_lock(directory, 0, first) != 0 || find_lock(directory, first + 1, OFFSETS_END) != 0 ? 2 : 1;
 }

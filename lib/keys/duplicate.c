@@ -66,13 +66,16 @@ bool duplicate_read(const char *directory, const struct id *node, enum duplicate
 	return true;
 }
 
-/* A registration is a read lock on one byte of the directory. It needs no file, and is independent of flock(2). */
+/*
+ * A registration is a read lock on one byte of the directory. It needs no file, and is independent of flock(2).
+ * The offsets begin at 2^32, because cmd/member/drain_marker.c counts the locks at lower ones.
+ */
 static struct flock byte_of(const struct id *node, short type)
 {
 	uint32_t offset;
 
 	memcpy(&offset, node->byte, sizeof offset);
-	return (struct flock){.l_type = type, .l_whence = SEEK_SET, .l_start = offset, .l_len = 1};
+	return (struct flock){.l_type = type, .l_whence = SEEK_SET, .l_start = ((off_t)1 << 32) + offset, .l_len = 1};
 }
 
 int duplicate_register(const char *directory, const struct id *node)

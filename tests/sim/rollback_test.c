@@ -398,9 +398,16 @@ static void records_that_were_copied_ahead_of_the_log_are_written_again(void **s
 	assert_seed_passes(623);
 }
 
+static void a_member_survives_the_reuse_of_its_session(void **state)
+{
+	(void)state;
+	assert_seed_passes(4929);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
+		cmocka_unit_test(a_member_survives_the_reuse_of_its_session),
 		cmocka_unit_test(a_member_forks_from_a_leader_that_cannot_commit_without_it),
 		cmocka_unit_test(a_replica_compares_its_journal_before_it_accepts_a_snapshot),
 		cmocka_unit_test(records_that_were_copied_ahead_of_the_log_are_written_again)};

@@ -21,8 +21,8 @@ struct annex_ops {
 	void (*verify)(void *self, uint64_t token);
 	bool (*is_verified)(const void *self, const struct id *peer); /* for the last token */
 	/*
-	 * The member is about to erase its log. on_commit follows for the rest of it, committed or not. The annex must store all
-	 * that it has received, delete nothing, and then report is_archivable.
+	 * The member is about to erase its log. on_commit follows for the rest of it, committed or not. The annex must store
+	 * all that it has received, delete nothing, and then report is_archivable.
 	 */
 	void (*on_end)(void *self);
 };

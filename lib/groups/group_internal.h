@@ -19,6 +19,7 @@
  *      group_expiry.c        what the state wants because time has passed
  *      group_life.c       beginnings and ends: genesis, a new incarnation, leaving
  *      group_conflict.c    other histories: merges and conflicts
+ *      group_fork.c       a member that a leader contradicts
  *      group_archive.c    the archive that is written before a store is erased
  *      group_health.c     the condition of members, and the health of the group
  *      group_annex.c      data that the owner stores outside the state

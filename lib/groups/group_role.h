@@ -40,7 +40,8 @@ void group_role_set_bootstrap(struct group *group, msec now, enum bootstrap_mode
 void group_role_start(struct group *group, msec now);
 /*
  * Returns whether the state may still lack committed entries of the log that was stored at the start. Local queries wait
- * meanwhile. Only a leader can tell whether the last entries are committed, so without one that wait ends after an election timeout.
+ * meanwhile. Only a leader can tell whether the last entries are committed, so without one that wait ends after an
+ * election timeout.
  */
 bool group_role_awaits_replay(const struct group *group);
 

@@ -1,6 +1,6 @@
 /*
  * journal_label.h - the empty file DIR/ID/stream.STREAM, which shows the journals of one stream whatever their network is.
- * The spool of a replicated stream also has DIR/ID/first-run, with the number of that stream's oldest run (8 bytes, big-endian).
+ * The spool of a replicated stream also has DIR/ID/first-run: the number of that stream's oldest run (8 bytes, big-endian).
  *
  * All functions block. They ignore errors, because a missing label only disables a check.
  */

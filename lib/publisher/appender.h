@@ -5,7 +5,7 @@
  * the batches. After any failure it waits for the remaining results, and starts again at the first unconfirmed batch. That is
  * safe because the stream drops the records that it has.
  *
- * One record in a redeployed stream prevents the restore of its backup. With `awaits_restore`, the appender therefore checks the
+ * One record in a redeployed stream prevents the restore of its backup. With `awaits_restore`, the appender checks the
  * runs at each new member. The stream was replaced if it has only one run, which the appender does not know. Nothing is sent
  * until it has another one, which a restore, `recover` or `release` starts. Runs do not depend on the name or id of the group.
  */

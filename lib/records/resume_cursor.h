@@ -1,7 +1,7 @@
 /*
  * resume_cursor.h - an offset to resume at, with a checksum of the record before it. Its text is OFFSET@CHECKSUM.
  *
- * The checksum covers the record's offset and bytes, and the time at which its batch was produced. It leaves out the rest of the
+ * The checksum covers the record's offset and bytes, and the time at which its batch was produced. It omits the rest of the
  * batch, because a source may split batches, and the name of the stream, because a backup may be restored under another one.
  * Scripts store cursors, so neither the text nor the checksum may change.
  */

@@ -298,7 +298,7 @@ static void describe(const struct stream_host *host)
 	struct group_status status;
 
 	group_status(host->group, &status);
-	printf("host %d: history %d, role %d, term %d, leader %d, voters %d, log %d to %d, commit %d, position %d, journal %d\n",
+	printf("host %d: history %d, role %d, term %d, leader %d, voters %d, log %d-%d, commit %d, position %d, journal %d\n",
 		host->id.byte[0] - 1, status.lineage.byte[ID_SIZE - 1], status.role, (int)status.term,
 		status.leader.byte[0] - 1, status.voters, (int)status.log_first, (int)status.log_last, (int)status.commit,
 		(int)status.position, (int)host->journal.status.synced);

@@ -142,29 +142,40 @@ static int open_directory(struct rekey *rekey, const char *path)
 	if (is_in_use)
 		fail(EXIT_CONFIG, "in-use", NULL, "a daemon, replica or producer is running in '%s'; stop it first" UNCHANGED,
 			path);
+	if (rekey->unfinished[0])
+		fail(EXIT_CONFIG, "other-network", NULL,
+			"'%s' marks an unfinished rekey with other secrets, or in the other direction. Repeat that command "
+			"until it succeeds, and then run this one" UNCHANGED,
+			rekey->unfinished);
 	return lock;
 }
 
 /* ---- refusals ---- */
 
-static void refuse_if_written(const struct host_rekey *run, const struct rekey_item *item)
+/* Returns whether an item that the move sets aside has writes, and then names it. */
+static bool report_if_written(const struct host_rekey *run, const struct rekey_item *item)
 {
-	char path[STORE_PATH_MAX];
-
-	if (run->settings->force)
-		return;
+	char path[STORE_PATH_MAX], old[STORE_PATH_MAX] = "";
 	struct state state = label_state_new(&item->label);
 	bool has_writes = rekey_has_writes(item, state);
 
 	if (state.ops)
 		state.ops->free(state.self);
+	if (!has_writes)
+		return false;
 	rekey_path(item, &item->id, path);
-	if (has_writes)
-		fail(EXIT_CONFIG, "other-network", NULL,
-			"%s '%s' has writes under the new secret, in '%s'. If it already has the old data, delete the old "
-			"directory. Otherwise save those writes, and set them aside with --force" UNCHANGED,
-			item->kind == REKEY_SPOOL ? "spool" : item->label.value[STORE_LABEL_KIND],
-			item->kind == REKEY_SPOOL ? strrchr(path, '/') + 1 : item->label.value[STORE_LABEL_NAME], path);
+	for (const struct rekey_item *other = run->found.item; other < run->found.item + run->found.count; other++)
+		if (id_equal(&other->to, &item->id) && id_equal(&other->id, &other->from))
+			rekey_path(other, &other->id, old);
+	const char *kind = item->kind == REKEY_SPOOL ? "spool" : item->label.value[STORE_LABEL_KIND];
+	const char *name = item->kind == REKEY_SPOOL ? strrchr(path, '/') + 1 : item->label.value[STORE_LABEL_NAME];
+
+	if (run->settings->force)
+		warn("%s '%s' has writes under the new secret, which --force sets aside", kind, name);
+	else
+		report("other-network", NULL, "%s '%s' has writes under the new secret, in '%s'; %s%s%s", kind, name, path,
+			old[0] ? "its old directory is '" : "it has no old directory", old, old[0] ? "'" : "");
+	return true;
 }
 
 static bool is_in_the_way(const struct rekey *rekey, const struct rekey_item *item)
@@ -177,6 +188,21 @@ static bool is_in_the_way(const struct rekey *rekey, const struct rekey_item *it
 			return true;
 	}
 	return false;
+}
+
+static void refuse_if_written(const struct host_rekey *run)
+{
+	bool has_writes = false;
+
+	for (size_t i = 0; i < run->found.count; i++)
+		if (is_in_the_way(&run->found, &run->found.item[i]))
+			has_writes |= report_if_written(run, &run->found.item[i]);
+	for (size_t i = 0; i < run->replaced.count; i++)
+		has_writes |= report_if_written(run, &run->replaced.item[i]);
+	if (has_writes && !run->settings->force)
+		fail(EXIT_CONFIG, "other-network", NULL,
+			"the move would hide those writes. Save them, and set them aside with --force; or, if a store "
+			"already has its old data under the new secret, delete its old directory" UNCHANGED);
 }
 
 /* Without this, a mistyped old secret would look like a completed move once the daemon has created empty stores. */
@@ -211,12 +237,9 @@ static void check_items(const struct host_rekey *run)
 				"'%s' has no label, so its new id is unknown; check the old secret and start its program once "
 				"with it, or move that directory away" UNCHANGED,
 				path);
-		if (is_in_the_way(found, item))
-			refuse_if_written(run, item);
 		has_work |= item->state == REKEY_DUE;
 	}
-	for (size_t i = 0; i < run->replaced.count; i++)
-		refuse_if_written(run, &run->replaced.item[i]);
+	refuse_if_written(run);
 	for (size_t i = 0; !has_work && i < found->count; i++)
 		refuse_if_left_behind(run, &found->item[i]);
 }
@@ -362,6 +385,8 @@ static void move_items(struct host_rekey *run)
 
 		(void)report_result(run, run->root, rekey_move_state(run->state, &from, &to, &result), &result);
 	}
+	if (run->status == EXIT_YES)
+		(void)report_result(run, run->root, rekey_end(&run->found, run->target[0] ? run->target : run->root), NULL);
 	if (listing_finish(listing, &rows) != OK)
 		run->status = printed_not(errno);
 	listing_free(listing);
@@ -383,7 +408,9 @@ int rekey_run(const struct node_settings *settings, const char *old_file)
 
 	options_require_network(&settings->common);
 	listing_check(&settings->common, columns);
-	const struct rekey networks = {network_file_read(old_file, &is_word), settings->common.network, group_of, NULL, 0, 0};
+	const struct rekey networks = {.from = network_file_read(old_file, &is_word),
+		.to = settings->common.network,
+		.group_of = group_of};
 	struct host_rekey run = {.settings = settings, .found = networks, .replaced = networks, .key_lock = {-1, -1}};
 
 	if (id_equal(&networks.from, &networks.to))
@@ -395,7 +422,8 @@ int rekey_run(const struct node_settings *settings, const char *old_file)
 		run.key_lock[1] = open_directory(&run.replaced, run.target);
 	check_items(&run);
 	qsort(run.found.item, run.found.count, sizeof *run.found.item, compare_items);
-	move_items(&run);
+	if (report_result(&run, run.root, rekey_begin(&run.found, run.root), NULL))
+		move_items(&run);
 	for (size_t i = 0; i < 2; i++)
 		if (run.key_lock[i] >= 0)
 			close(run.key_lock[i]);

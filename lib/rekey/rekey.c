@@ -5,6 +5,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -15,6 +16,8 @@
 #include "os/directory.h"
 #include "os/lock_probe.h"
 #include "store/store_rekey.h"
+
+#define MARKER_PREFIX "rekey-unfinished."
 
 int rekey_act_as_owner(const char *path)
 {
@@ -36,6 +39,46 @@ void rekey_path(const struct rekey_item *item, const struct id *id, char out[STO
 	id_format(id, name);
 	if (directory_join(item->directory, name, out) != 0)
 		out[0] = '\0';
+}
+
+/* The name has a hash of both networks, in their order. */
+static int marker_path(const struct rekey *rekey, const char *root, char out[PATH_MAX])
+{
+	const struct id move = id_derive(&rekey->from, bytes_of(rekey->to.byte, ID_SIZE));
+	char name[ID_SHORT_SIZE];
+
+	id_format_short(&move, name);
+	return snprintf(out, PATH_MAX, "%s/" MARKER_PREFIX "%s", root, name) < PATH_MAX ? 0 : ENAMETOOLONG;
+}
+
+int rekey_begin(const struct rekey *rekey, const char *root)
+{
+	char path[PATH_MAX];
+	int error = marker_path(rekey, root, path);
+
+	if (error != 0)
+		return error;
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		close(fd);
+	return fd >= 0 || errno == EEXIST ? directory_sync(root) : errno;
+}
+
+int rekey_end(const struct rekey *rekey, const char *root)
+{
+	char path[PATH_MAX];
+	int error = marker_path(rekey, root, path);
+
+	return error != 0 ? error : unlink(path) == 0 ? directory_sync(root) : errno;
+}
+
+static int note_marker(struct rekey *rekey, const char *root, const char *name)
+{
+	char own[PATH_MAX];
+	int error = marker_path(rekey, root, own);
+
+	return error != 0 || strcmp(strrchr(own, '/') + 1, name) == 0 ? error : directory_join(root, name, rekey->unfinished);
 }
 
 static bool has_file(const char *directory, const char *name)
@@ -105,6 +148,8 @@ static int scan(struct rekey *rekey, const char *directory, bool is_root)
 		error = directory_join(directory, name, path);
 		if (error == 0 && id_from_hex(name, &id) == OK)
 			error = add_item(rekey, directory, &id, path);
+		else if (error == 0 && strncmp(name, MARKER_PREFIX, strlen(MARKER_PREFIX)) == 0)
+			error = note_marker(rekey, directory, name);
 		else if (error == 0 && is_root &&
 			(strcmp(name, "stores") == 0 || strncmp(name, "locks-", strlen("locks-")) == 0))
 			error = scan(rekey, path, false);

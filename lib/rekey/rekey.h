@@ -10,6 +10,8 @@
 #ifndef REKEY_REKEY_H
 #define REKEY_REKEY_H
 
+#include <limits.h>
+
 #include "groups/recovery.h"
 #include "store/store.h"
 
@@ -38,11 +40,19 @@ struct rekey {
 	struct id (*group_of)(const struct id *network, const struct store_label *label);
 	struct rekey_item *item;
 	size_t count, capacity;
+	char unfinished[PATH_MAX]; /* the marker of an unfinished move between other secrets, or the reverse; empty: none */
 };
 
 /* Adds the items of `root` and of its subdirectories "stores" and "locks-*". */
 int rekey_scan(struct rekey *rekey, const char *root);
 void rekey_fini(struct rekey *rekey);
+
+/*
+ * Create and remove the marker of this move in `root`. While it exists, an item may have files of both networks under its old
+ * id, which only the same move completes.
+ */
+int rekey_begin(const struct rekey *rekey, const char *root);
+int rekey_end(const struct rekey *rekey, const char *root);
 
 void rekey_path(const struct rekey_item *item, const struct id *id, char out[STORE_PATH_MAX]); /* its directory under `id` */
 bool rekey_is_in_use(const struct rekey_item *item);

@@ -105,6 +105,59 @@ is_intact() {
 	mosaik-map members conf -o id | cmp - old.id
 }
 
+@test "the refusal and --force name every store with writes under the new secret" {
+	for place in '' '--data data'; do
+		read -ra data <<<"$place"
+		for secret in old new; do
+			use $secret
+			fill "${data[@]}"
+			[ $secret = new ] || old_map=$(grep -rlx 'kind map' --include label "${data[1]:-state}")
+		done
+		run -78 mosaik-node rekey old "${data[@]}"
+		[[ $output == *"map 'conf' has writes"*"its old directory is '"*"${old_map%/label}'"* ]]
+		[[ $output == *"stream 'events' has writes"* ]]
+		run -0 mosaik-node rekey old "${data[@]}" --force
+		[[ $output == *"map 'conf' has writes"* && $output == *"stream 'events' has writes"* ]]
+		rm -rf state
+	done
+}
+
+@test "an unfinished rekey must be completed before it is reversed" {
+	needs_strace
+	fill
+	seq 3 | mosaik-produce edge --data spool --enqueue
+	for place in '' '--data spool'; do
+		read -ra data <<<"$place"
+		if [ "$place" ]; then step=1; else step=2; fi
+		for fault in signal=KILL error=ENOSPC; do
+			use new
+			run ! strace -o trace -e inject="rename,renameat2:$fault:when=$step" mosaik-node rekey old "${data[@]}"
+			before=$(files "${data[1]:-state}")
+			use old
+			run -78 mosaik-node rekey new "${data[@]}" --force
+			[[ $output == *'unfinished rekey'* && $(files "${data[1]:-state}") == "$before" ]]
+			mosaik-node rekey old "${data[@]}" --network-file new
+			mosaik-node rekey new "${data[@]}"
+		done
+	done
+	is_intact
+	ready mosaik-produce edge --data spool <>silence
+	[ "$(mosaik-consume edge --as reader -c 3 "${wait[@]}" | xargs)" = '1 2 3' ]
+}
+
+@test "after a rekey, one backup needs --force" {
+	fill
+	daemon
+	mosaik-backup save all.mosaik conf "${wait[@]}"
+	stop
+	use new
+	mosaik-node rekey old
+	daemon
+	run -65 mosaik-backup save all.mosaik conf "${wait[@]}"
+	mosaik-backup save --force all.mosaik conf "${wait[@]}"
+	mosaik-backup save all.mosaik conf "${wait[@]}"
+}
+
 @test "the fault ends when the old directory is deleted" {
 	ready mosaik-map serve conf --lan --data data
 	mosaik-map put conf k old "${wait[@]}"

@@ -117,12 +117,12 @@ static void report_restored(const char *name, bool is_copy, struct range records
 
 static int report_failure(const struct remote *remote, const char *name, enum stream_restore_step step, enum error reason)
 {
-	static const char *const hints[] = {"stop its publishers, drop it on every host, and serve it again",
-		"or serve a new stream, and restore with --into NAME", NULL};
-
 	if (step == STREAM_RESTORE_NOT_EMPTY) {
-		report("not-empty", hints,
-			"stream '%s' has had records or a part of another backup; only a new stream can be restored", name);
+		report("not-empty", NULL,
+			"stream '%s' has had records or a part of another backup; only a new stream can be restored. "
+			"Serve another stream and restore with --into NAME. Or stop its publishers and replicas, delete its "
+			"records with 'mosaik-stream drop' on each host, and serve it again",
+			name);
 		return EXIT_DATA;
 	}
 	if (reason == ERROR_NO_CAPACITY)

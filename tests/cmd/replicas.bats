@@ -192,7 +192,7 @@ has_all_alone() { # N FILE
 	backup save all.mosaik
 	prints "orders stream 9" mosaik-backup list all.mosaik -o name,kind,entries
 	run -65 backup restore all.mosaik orders
-	[[ $output == *"error[not-empty]"* ]]
+	[[ $output == *"error[not-empty]"*"--into NAME"*"'mosaik-stream drop' on each host"* ]]
 	end TERM 1
 	replica 2
 	run -74 env TMPDIR=absent mosaik-backup list - < <(cat all.mosaik)

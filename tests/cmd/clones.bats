@@ -54,11 +54,21 @@ check_clone() {
 	is_refused original "$@"
 }
 
-@test "a copy of a daemon stays refused until an operator chooses" { check_clone mosaik-bootstrap --serve 'map conf'; }
-@test "a copy of a store's replica stays refused" { check_clone mosaik-map serve conf --lan; }
-@test "a copy of a stream's replica stays refused" { check_clone mosaik-stream serve events --lan --keep 1h; }
-@test "a copy of a group's member stays refused" { check_clone mosaik-group join g --lan; }
-@test "a copy of a producer stays refused" { check_clone mosaik-produce --keep 1h events; }
+@test "a copy of a daemon stays refused until an operator chooses" {
+	check_clone mosaik-bootstrap --serve 'map conf'
+}
+@test "a copy of a store's replica stays refused" {
+	check_clone mosaik-map serve conf --lan
+}
+@test "a copy of a stream's replica stays refused" {
+	check_clone mosaik-stream serve events --lan --keep 1h
+}
+@test "a copy of a group's member stays refused" {
+	check_clone mosaik-group join g --lan
+}
+@test "a copy of a producer stays refused" {
+	check_clone mosaik-produce --keep 1h events
+}
 
 @test "a copy of the lock server that mosaik-group lock starts stays refused" {
 	background mosaik-group lock one --expect 1 -b "$(free_address)" --data original -- cat <input 2>original.err

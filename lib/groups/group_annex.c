@@ -60,6 +60,7 @@ struct annex_view group_annex_view(const struct group *group)
 		.voters = group->sync.active ? &group->sync.meta.configuration : group_latest_configuration(group),
 		.leader = group->leader,
 		.lead_term = leads ? replica->term : 0,
+		.state_term = group->sync.active ? group->sync.meta.term : replica->term,
 		.needs_snapshot = group->needs_snapshot,
 		.is_unverified = !is_verified || group->ending.is_archiving,
 		.compare_term = can_compare && !is_compared ? term : 0};

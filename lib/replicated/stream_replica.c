@@ -25,10 +25,21 @@ bool stream_replica_is_unverified(const struct stream_replica *replica)
 	return group_annex_view(replica->options.group).is_unverified;
 }
 
+uint64_t stream_replica_proven_first(const struct stream_replica *replica)
+{
+	struct annex_view view = group_annex_view(replica->options.group);
+
+	if (view.is_unverified || view.needs_snapshot)
+		return 0;
+	return u64_min(replica->retained.first, stream_replica_summary(replica)->extents.first);
+}
+
 void stream_replica_learn(struct stream_replica *replica, struct range retained)
 {
 	if (replica->phase != REPLICA_IS_LIVE)
 		retained.first = 0;
+	if (retained.first > replica->retained.first)
+		replica->deletion_term = raft_term(group_raft(replica->options.group));
 	replica->needs_turn |= retained.first > replica->retained.first || retained.end > replica->retained.end;
 	replica->retained.first = u64_max(replica->retained.first, retained.first);
 	replica->retained.end = u64_max(replica->retained.end, retained.end);
@@ -106,6 +117,20 @@ static void check_copy(struct stream_replica *replica, uint64_t offset)
 		return;
 	replica->copy_term = 0;
 	replica->rewrite_from = u64_min(replica->rewrite_from, offset);
+}
+
+/* A deletion can be ahead of the log too. If the state of a later term lacks it, a rollback has undone it. */
+static void check_deletion(struct stream_replica *replica, uint64_t first)
+{
+	uint64_t deleted_end = u64_min(replica->retained.first, stream_replica_disk(replica).written);
+
+	if (first >= replica->retained.first || group_annex_view(replica->options.group).state_term <= replica->deletion_term)
+		return;
+	if (first < deleted_end)
+		ranges_add(&replica->damaged, first, deleted_end);
+	if (replica->copy_term == 0)
+		replica->copy_term = replica->deletion_term;
+	replica->retained.first = first;
 }
 
 static void cut_for_rewrite(struct stream_replica *replica)
@@ -195,6 +220,7 @@ static void on_commit(void *self, struct bytes encoded, struct bytes encoded_res
 		result.kind != STREAM_APPLIED)
 		return;
 	replica->needs_turn = true;
+	check_deletion(replica, result.first);
 	replica->retained.end = replica->retained.first; /* the log has resumed, so later records need no copy */
 	stream_replica_learn(replica, (struct range){result.first, result.next});
 	if (command.kind == STREAM_RESTORE_BEGIN || command.kind == STREAM_START_RUN ||
@@ -213,6 +239,7 @@ static uint64_t on_snapshot(void *self)
 	struct stream_replica *replica = self;
 	const struct stream_extents *extents = &stream_replica_summary(replica)->extents;
 
+	check_deletion(replica, extents->first);
 	replica->rewrite_from = u64_max(replica->rewrite_from, extents->next); /* the snapshot may be stored before the cut */
 	stream_replica_learn(replica, (struct range){extents->first, extents->next});
 	return extents->next;
@@ -357,6 +384,8 @@ static void open_journal(struct stream_replica *replica)
 
 	ranges_remove(&replica->damaged, end, UINT64_MAX);
 	replica->needs_archive = is_new && !is_ours;
+	if (is_new && disk.written > 0)
+		replica->copy_term = UINT64_MAX; /* the term of the copy is not known */
 	if (!replica->needs_archive && end < disk.written)
 		options->disk->set_end(options->disk_self, end);
 	if (!is_ours)

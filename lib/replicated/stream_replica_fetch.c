@@ -168,7 +168,8 @@ static void on_answer(struct stream_replica *replica, struct record_fetch *fetch
 
 static void answer_peer(struct stream_replica *replica, const struct record_fetch *fetch)
 {
-	struct stream_peer_message answer = {STREAM_PEER_DECLINED, .offset = fetch->offset, .number = replica->retained.first};
+	struct stream_peer_message answer = {STREAM_PEER_DECLINED, .offset = fetch->offset,
+		.number = stream_replica_proven_first(replica)};
 	struct range lost = ranges_next(&replica->lost, fetch->offset);
 
 	if (stream_replica_is_unverified(replica))

@@ -106,6 +106,7 @@ struct stream_replica {
 	struct repair_job copy, repair, scan;
 	uint64_t copied; /* records */
 	uint64_t copy_term; /* in which the journal first got copied records that the log has not reached; 0: it has none */
+	uint64_t deletion_term; /* our term when `retained.first` last rose */
 	uint64_t rewrite_from; /* the journal is to be cut here, and written again from the log; UINT64_MAX: no */
 	uint64_t blocked_at; /* the last offset that all connected replicas lacked in a copy; UINT64_MAX: none */
 	msec scan_started_at;
@@ -125,6 +126,8 @@ const struct unsynced_batch *stream_replica_backlog_at(const struct stream_repli
 struct range stream_replica_gap(const struct stream_replica *replica); /* between the journal and the backlog; may be empty */
 void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
 bool stream_replica_is_unverified(const struct stream_replica *replica); /* see struct annex_view */
+/* The deletion that peers may learn from us: only one that our own state has, while our log agrees with the leader's. */
+uint64_t stream_replica_proven_first(const struct stream_replica *replica);
 void stream_replica_learn(struct stream_replica *replica, struct range retained);
 void stream_replica_send(struct stream_replica *replica, const struct id *peer, const struct stream_peer_message *message);
 

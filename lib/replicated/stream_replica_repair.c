@@ -22,12 +22,12 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 
 	stream_replica_append(replica, buffer_bytes(&fetch->page));
 	replica->copied += stream_replica_disk(replica).written - disk.written;
-	if (replica->copy_term == 0 && stream_replica_disk(replica).written > disk.written)
-		replica->copy_term = raft_term(group_raft(replica->options.group));
 	if (leaves_hole) {
 		replica->options.disk->set_end(replica->options.disk_self, fetch->end);
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
 	}
+	if (replica->copy_term == 0 && stream_replica_disk(replica).written > disk.written)
+		replica->copy_term = raft_term(group_raft(replica->options.group));
 	if (fetch->outcome == FETCH_UNDECIDED && fetch->asked.count > 0 && fetch->lacking.count == fetch->asked.count)
 		replica->blocked_at = fetch->offset;
 	bool has_advanced = leaves_hole || fetch->page.size > 0 || fetch->outcome == FETCH_DELETED;
@@ -37,7 +37,8 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 
 static void finish_repair(struct stream_replica *replica, const struct record_fetch *fetch)
 {
-	if (fetch->outcome == FETCH_COPIED) {
+	/* The journal may have been cut meanwhile. */
+	if (fetch->outcome == FETCH_COPIED && fetch->end <= stream_replica_disk(replica).synced) {
 		replica->options.disk->patch(replica->options.disk_self, buffer_bytes(&fetch->page));
 		if (ranges_next(&replica->lost, fetch->offset).first < fetch->end)
 			ranges_remove(&replica->lost, 0, UINT64_MAX); /* the new source may have the others too */

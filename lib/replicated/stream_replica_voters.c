@@ -159,7 +159,7 @@ static void forget_disconnected(struct stream_replica *replica)
 static void announce(struct stream_replica *replica)
 {
 	struct range gap = stream_replica_gap(replica);
-	const struct stream_peer_status status = {.first = stream_replica_is_unverified(replica) ? 0 : replica->retained.first,
+	const struct stream_peer_status status = {.first = stream_replica_proven_first(replica),
 		.end = replica->retained.end,
 		.copied = group_role(replica->options.group).preference == PREFER_OBSERVER ? 0 : replica->copied,
 		.wall = replica->wall,

@@ -107,7 +107,10 @@ struct rival *lineage_heard(struct lineage *lineage, msec now, const struct prof
 	if (other->index > rival->index_seen)
 		rival->index_seen = other->index;
 	rival->was_led = rival->was_led || other->has_leader;
-	rival->is_ending = other->ending || (rival->is_ending && !other->confirmed);
+	if (other->ending)
+		rival->ending_until = rival->heard_until;
+	/* A member that restarts forgets that it was leaving. */
+	rival->is_ending = other->ending || (rival->is_ending && !other->confirmed && now < rival->ending_until);
 	return rival;
 }
 

@@ -55,6 +55,7 @@ struct rival {
 	msec modern_until;               /* its leader confirmed a full profile, so statements are ignored */
 	uint64_t index_seen;             /* the highest profile.index */
 	uint64_t index_asked;            /* index_seen when our latest read started */
+	msec ending_until;               /* one of its members could not write its archive */
 	bool was_led;                    /* it has had a leader since `since` */
 	bool we_were_led;                /* so has our history */
 	bool is_ending;

@@ -181,6 +181,19 @@ static void remembers_which_are_over(void **unused)
 	assert_null(lineage_dissolved(&lineage, &to.lineage));
 }
 
+static void a_failed_archive_is_forgotten_when_no_member_reports_it(void **unused)
+{
+	struct profile other = {.lineage = {{2}}, .position = 5, .ending = true};
+	struct lineage lineage;
+
+	(void)unused;
+	lineage_init(&lineage, false);
+	assert_true(lineage_heard(&lineage, 1000, &other, 0)->is_ending);
+	other.ending = false;
+	assert_true(lineage_heard(&lineage, 1500, &other, 0)->is_ending);
+	assert_false(lineage_heard(&lineage, 1000 + LINEAGE_STATEMENT_TTL, &other, 0)->is_ending);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -189,6 +202,7 @@ int main(void)
 		cmocka_unit_test(a_weaker_third_does_not_hide_the_strongest),
 		cmocka_unit_test(an_empty_history_on_disk_thaws_if_a_command_preceded_the_freeze),
 		cmocka_unit_test(a_discarded_history_needs_a_confirmation_from_after_its_freeze),
+		cmocka_unit_test(a_failed_archive_is_forgotten_when_no_member_reports_it),
 		cmocka_unit_test(remembers_which_are_over),
 	};
 

@@ -36,11 +36,19 @@ static struct node *node_of(const struct collector *collector)
 }
 
 /* The group's name derives from the identity and the stream, so each collector gets everything and resumes after a restart. */
+static struct id first_journal_id(const struct produce_settings *settings, const char *stream)
+{
+	if (!settings->data)
+		return spool_journal_id(settings, stream);
+	const struct journal_label label = spool_label(settings, stream);
+
+	return journal_rekey_first_id(&label);
+}
+
 void collector_open(struct collector *collector, struct spool *spool, struct session *session,
 	const struct produce_settings *settings, const char *stream)
 {
-	const struct journal_label label = spool_label(settings, stream);
-	struct id both[2] = {session->identity.public_key, settings->data ? journal_rekey_first_id(&label) : label.journal};
+	struct id both[2] = {session->identity.public_key, first_journal_id(settings, stream)};
 	struct consumer_options options = {.record_max = settings->max_record,
 		.crew = id_hash(bytes_of(both, sizeof both)),
 		.room = IN_FLIGHT_MAX,

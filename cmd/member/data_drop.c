@@ -4,6 +4,7 @@
 #include "cmd/member/data_drop.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,6 +12,7 @@
 
 #include "cmd/member/configured_stores.h"
 #include "cmd/member/daemon_directory.h"
+#include "cmd/member/drain_marker.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/host_config.h"
@@ -76,6 +78,23 @@ _Noreturn static void refuse_served(const struct data_drop *drop)
 		drop->kind, drop->name);
 }
 
+/* A drained daemon serves nothing, and the other hosts have all its data. */
+static bool is_drained(const struct data_drop *drop)
+{
+	char path[STATE_PATH_SIZE];
+	enum drain_marker marker = MARKER_NONE;
+
+	daemon_directory_find(drop->common, drop->data, path);
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd < 0)
+		return false;
+	bool is_done = drain_marker_read(fd, &marker) == 0 && marker == MARKER_DONE && !drain_marker_is_outdated(fd);
+
+	close(fd);
+	return is_done;
+}
+
 /* The daemon would serve the store again, and empty if this was the last copy. Returns 0 or errno. */
 static int drop_unless_configured(const struct data_drop *drop, const char *directory, const struct id *group)
 {
@@ -85,6 +104,8 @@ static int drop_unless_configured(const struct data_drop *drop, const char *dire
 	id_format(group, id);
 	if (snprintf(path, sizeof path, "%s/%s", directory, id) >= (int)sizeof path || access(path, F_OK) != 0)
 		return store_survey_drop(directory, group); /* removes the remains of an interrupted drop */
+	if (is_drained(drop))
+		return store_survey_drop(directory, group);
 	enum configured_by by = configured_stores_find(directory, &store, config);
 	if (by == CONFIGURED_BY_DAEMON)
 		refuse_served(drop);

@@ -35,7 +35,6 @@ static struct node *node_of(const struct collector *collector)
 	return runtime_node(collector->session->runtime);
 }
 
-/* The group's name derives from the identity and the stream, so each collector gets everything and resumes after a restart. */
 static struct id first_journal_id(const struct produce_settings *settings, const char *stream)
 {
 	if (!settings->data)
@@ -45,6 +44,7 @@ static struct id first_journal_id(const struct produce_settings *settings, const
 	return journal_rekey_first_id(&label);
 }
 
+/* The group's name derives from the identity and the stream, so each collector gets everything and resumes after a restart. */
 void collector_open(struct collector *collector, struct spool *spool, struct session *session,
 	const struct produce_settings *settings, const char *stream)
 {

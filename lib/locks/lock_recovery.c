@@ -4,6 +4,7 @@
 #include "locks/lock_recovery.h"
 
 #include "base/rng.h"
+#include "groups/lineage_id.h"
 #include "locks/lock_state.h"
 
 /* A snapshot that cannot be read adds nothing, as after a lost disk. */
@@ -47,6 +48,8 @@ struct persist *lock_recovery_plan(const struct image *image, uint64_t seed, str
 	rng_init(&rng, seed);
 	bytes_put_be64(nonce, rng_next(&rng));
 	record->lineage = id_derive(&record->peer, bytes_of(nonce, sizeof nonce));
+	if (lineage_id_is_ungated(&image->hard.lineage))
+		record->lineage = lineage_id_ungated(&record->lineage);
 	record->is_founder = record->is_named = true;
 	record->has_left = false;
 	request->has_hard = request->has_meta = true;

@@ -47,7 +47,7 @@ says() {
 }
 
 @test "groups: which are healthy, at a glance; in a pipe only where it is asked for" {
-	replicas map conf a b c
+	replicas map conf a b c -- --data %NAME # in memory, the last two would form a pair that survives another crash
 	replicas vec log d
 	mosaik-map load conf <<<$'one\t1\ntwo\t2'
 	[ "$(mosaik-catalog groups -o name,peers | sort | xargs)" = "map conf bytes:bytes 3 vec log bytes 1" ]

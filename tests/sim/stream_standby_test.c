@@ -31,6 +31,7 @@ static int set_up(void **state)
 {
 	(void)state;
 	world = (struct stream_world){.hosts = 2, .compact_entries = 8, .retention = STREAM_KEEP_ALL, .count = counters};
+	world.oracle = &stream_sim_model_oracle;
 	rng_init(&world.rng, 1);
 	*(struct log_model *)queue_put(&world.models, sizeof(struct log_model)) = (struct log_model){0};
 	for (size_t i = 0; i < world.hosts; i++)

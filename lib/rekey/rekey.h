@@ -36,7 +36,7 @@ struct rekey_item {
 
 struct rekey {
 	struct id from, to; /* the networks */
-	/* Returns the id of a store without a key file. An empty label stands for the lock group. */
+	/* Returns the id of a store without a key file. An empty label means the lock group. */
 	struct id (*group_of)(const struct id *network, const struct store_label *label);
 	struct rekey_item *item;
 	size_t count, capacity;

@@ -28,7 +28,7 @@ enum store_rekey_scope {
 
 /*
  * Searches for the same store of another secret that has writes and is not in use, and writes its path to `out`. Uses the
- * directory, group, label and is_clear of `options`. An empty label stands for the lock group.
+ * directory, group, label and is_clear of `options`. An empty label means the lock group.
  */
 bool store_rekey_find_other(const struct store_options *options, enum store_rekey_scope scope, char out[STORE_PATH_MAX]);
 

@@ -51,10 +51,10 @@ struct annex_view group_annex_view(const struct group *group)
 	const struct replica *replica = &group->replica;
 	bool leads = group_leads(group) && !group->restoring && !group->redirects && replica->term == raft_term(group->raft);
 	uint64_t term = raft_term(group->raft);
-	bool is_compared = group->restoring || (term > 0 && group->compared_term == term);
-	bool is_verified = raft_fork_agrees_with_leader(group->raft) || is_compared;
-	bool can_compare = group->needs_snapshot && group->lagging_term == term && group->online &&
-		replica->index == raft_commit(group->raft);
+	bool is_compared = term > 0 && group->compared_term == term;
+	bool is_verified = is_compared || (!group->restoring && raft_fork_agrees_with_leader(group->raft));
+	bool is_lagging = group->needs_snapshot && group->lagging_term == term && replica->index == raft_commit(group->raft);
+	bool can_compare = group->online && !group->leads && (group->restoring || is_lagging);
 
 	return (struct annex_view){.self = group->self,
 		.voters = group->sync.active ? &group->sync.meta.configuration : group_latest_configuration(group),
@@ -62,6 +62,7 @@ struct annex_view group_annex_view(const struct group *group)
 		.lead_term = leads ? replica->term : 0,
 		.state_term = group->sync.active ? group->sync.meta.term : replica->term,
 		.needs_snapshot = group->needs_snapshot,
+		.is_restoring = group->restoring,
 		.is_unverified = !is_verified || group->ending.is_archiving,
 		.compare_term = can_compare && !is_compared ? term : 0};
 }

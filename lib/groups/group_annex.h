@@ -50,6 +50,7 @@ struct annex_view {
 	struct id leader;
 	uint64_t lead_term; /* we lead in this term, and have applied all entries of earlier ones; otherwise 0 */
 	uint64_t state_term; /* of the last entry in the state, or in the snapshot that is being fetched */
+	bool is_restoring; /* the state is incomplete, or is that of a fetched snapshot that is not installed yet */
 	bool needs_snapshot;
 	/* Our log may contradict that of the other members, so no data or deletion may pass between the annexes now. */
 	bool is_unverified;

@@ -32,7 +32,7 @@ void group_fetch_offer(struct group *group, const struct group_peer *peer, const
 {
 	if (!group->needs_snapshot || message->meta.index <= have(group) || !id_equal(&peer->id, &group->leader))
 		return;
-	if (group->annex.ops != NULL && !group->restoring && group->compared_term != raft_term(group->raft))
+	if (group->annex.ops != NULL && group->compared_term != raft_term(group->raft))
 		return;   /* see group_annex_compared */
 	/*
 	 * Keep the present download while it makes progress. Keep it also if the offer is for the same snapshot:

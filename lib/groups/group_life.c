@@ -191,7 +191,7 @@ void group_reborn(struct group *group, const struct id *lineage)
 	forget_leader(group);
 	group_resend(group);
 	group_spares_clear(group);
-	log_event(group->options.log, LOG_WARN, group->now, "group", "reborn incarnation=%016llx",
+	log_event(group->options.log, LOG_INFO, group->now, "group", "reborn incarnation=%016llx",
 		(unsigned long long)group->self.incarnation);
 	adopt(group, &kept);
 	for (size_t i = 0; i < group->query_count; i++) {

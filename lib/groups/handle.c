@@ -488,8 +488,15 @@ void handle_sessions_changed(struct handle *handle, const struct sessions *sessi
 
 void handle_restored(struct handle *handle, const struct sessions *sessions)
 {
+	uint64_t last = sessions_last(sessions, handle->session);
+
 	if (handle->session == 0)
 		return;
+	/* After a rollback, the snapshot can lack entries of our session, or have another member's session under its id. */
+	if (sessions_used(sessions, handle->session) != 0 && (last < handle->sequence - handle->flight || last > handle->sequence)) {
+		handle_reborn(handle, false);
+		return;
+	}
 	LIST_EACH_SAFE(node, after, &handle->batches) {
 		struct command_batch *batch = batch_of(node);
 		struct session_results known;

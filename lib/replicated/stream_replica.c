@@ -25,6 +25,20 @@ bool stream_replica_is_unverified(const struct stream_replica *replica)
 	return group_annex_view(replica->options.group).is_unverified;
 }
 
+bool stream_replica_has_old_copy(const struct stream_replica *replica)
+{
+	return replica->copy_term != 0 && replica->copy_term != raft_term(group_raft(replica->options.group));
+}
+
+uint64_t stream_replica_proven_end(const struct stream_replica *replica)
+{
+	if (stream_replica_is_unverified(replica))
+		return 0;
+	if (stream_replica_has_old_copy(replica))
+		return u64_min(replica->rewrite_from, stream_replica_summary(replica)->extents.next);
+	return replica->rewrite_from;
+}
+
 uint64_t stream_replica_proven_first(const struct stream_replica *replica)
 {
 	struct annex_view view = group_annex_view(replica->options.group);
@@ -113,7 +127,7 @@ static void check_copy(struct stream_replica *replica, uint64_t offset)
 {
 	if (offset >= stream_replica_disk(replica).written)
 		replica->copy_term = 0;
-	if (replica->copy_term == 0 || replica->copy_term == raft_term(group_raft(replica->options.group)))
+	if (!stream_replica_has_old_copy(replica))
 		return;
 	replica->copy_term = 0;
 	replica->rewrite_from = u64_min(replica->rewrite_from, offset);
@@ -240,7 +254,9 @@ static uint64_t on_snapshot(void *self)
 	const struct stream_extents *extents = &stream_replica_summary(replica)->extents;
 
 	check_deletion(replica, extents->first);
-	replica->rewrite_from = u64_max(replica->rewrite_from, extents->next); /* the snapshot may be stored before the cut */
+	/* Our own snapshot may be stored before the cut. A fetched one waits for it. */
+	if (!group_annex_view(replica->options.group).is_restoring)
+		replica->rewrite_from = u64_max(replica->rewrite_from, extents->next);
 	stream_replica_learn(replica, (struct range){extents->first, extents->next});
 	return extents->next;
 }

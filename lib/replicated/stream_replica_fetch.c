@@ -171,16 +171,23 @@ static void answer_peer(struct stream_replica *replica, const struct record_fetc
 	struct stream_peer_message answer = {STREAM_PEER_DECLINED, .offset = fetch->offset,
 		.number = stream_replica_proven_first(replica)};
 	struct range lost = ranges_next(&replica->lost, fetch->offset);
+	uint64_t proven_end = stream_replica_proven_end(replica);
+	enum fetch_outcome outcome = fetch->offset < proven_end ? fetch->outcome : FETCH_UNDECIDED;
+	struct bytes page = buffer_bytes(&fetch->page);
+	struct buffer clipped = {0};
 
-	if (stream_replica_is_unverified(replica))
-		answer.number = 0;
-	else if (fetch->outcome == FETCH_READ)
-		answer = (struct stream_peer_message){STREAM_PEER_PAGE, .page = buffer_bytes(&fetch->page)};
-	else if (fetch->outcome == FETCH_MISSING && lost.first == fetch->offset)
+	if (outcome == FETCH_READ && fetch->end > proven_end) {
+		stream_page_clip(page, (struct range){fetch->offset, proven_end}, &clipped);
+		page = buffer_bytes(&clipped);
+	}
+	if (outcome == FETCH_READ)
+		answer = (struct stream_peer_message){STREAM_PEER_PAGE, .page = page};
+	else if (outcome == FETCH_MISSING && lost.first == fetch->offset)
 		answer = (struct stream_peer_message){STREAM_PEER_LOST, .offset = fetch->offset, .number = lost.end};
-	else if (fetch->outcome == FETCH_MISSING)
+	else if (outcome == FETCH_MISSING)
 		answer = (struct stream_peer_message){STREAM_PEER_MISSING, .offset = fetch->offset, .number = fetch->end};
 	stream_replica_send(replica, &fetch->requester, &answer);
+	buffer_fini(&clipped);
 	stream_voters_inform(replica, &fetch->requester); /* a copy then follows the end of the stream */
 }
 

@@ -66,8 +66,8 @@ enum replica_phase { REPLICA_IS_LIVE, REPLICA_IS_FLUSHING, REPLICA_IS_READING_BA
 struct journal_comparison {
 	uint64_t term; /* of the leader; 0: no comparison is open */
 	msec due; /* the next attempt */
-	uint64_t offset;
-	struct blob *page; /* ours, from that offset on; NULL: not read yet */
+	uint64_t end; /* the record before this offset is compared */
+	struct blob *page; /* ours, from that record on; NULL: not read yet */
 	uint64_t end_limit; /* the end of the stream in the leader's status; UINT64_MAX: none has arrived */
 };
 
@@ -126,6 +126,9 @@ const struct unsynced_batch *stream_replica_backlog_at(const struct stream_repli
 struct range stream_replica_gap(const struct stream_replica *replica); /* between the journal and the backlog; may be empty */
 void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
 bool stream_replica_is_unverified(const struct stream_replica *replica); /* see struct annex_view */
+bool stream_replica_has_old_copy(const struct stream_replica *replica); /* `copy_term` is an earlier term */
+/* Peers get no record from this offset on, because a rollback may have replaced it. UINT64_MAX: no limit. */
+uint64_t stream_replica_proven_end(const struct stream_replica *replica);
 /* The deletion that peers may learn from us: only one that our own state has, while our log agrees with the leader's. */
 uint64_t stream_replica_proven_first(const struct stream_replica *replica);
 void stream_replica_learn(struct stream_replica *replica, struct range retained);

@@ -173,6 +173,9 @@ static void update_owed(struct stream_host *host)
 
 	ASSERT(error == OK);
 	replica.lineage = image.hard.lineage;
+	/* After the snapshot, the log decides which records the disk has committed. */
+	if (world->kind == 0)
+		add_journal(owed, &host->journal, stream_state_summary(&replica.state)->extents.next);
 	for (size_t i = 0; i < image.count && replica.index < commit; i++) {
 		if (image.entry[i].head.index <= replica.index)
 			continue;
@@ -180,9 +183,7 @@ static void update_owed(struct stream_host *host)
 		if (world->kind == 0 && applied.has_commands && !applied.refused && applied.verdict == SESSION_NEW)
 			add_records(world, owed, &applied);
 	}
-	if (world->kind == 0)
-		add_journal(owed, &host->journal, stream_state_summary(&replica.state)->extents.next);
-	else
+	if (world->kind != 0)
 		add_state(owed, &replica.state);
 	replica_fini(&replica);
 }

@@ -398,6 +398,13 @@ static void records_that_were_copied_ahead_of_the_log_are_written_again(void **s
 	assert_seed_passes(623);
 }
 
+static void records_that_were_copied_in_an_earlier_term_are_compared_again(void **state)
+{
+	(void)state;
+	assert_seed_passes(89);
+	assert_seed_passes(4937);
+}
+
 static void a_deletion_that_a_rollback_has_undone_covers_no_new_records(void **state)
 {
 	(void)state;
@@ -409,12 +416,14 @@ static void a_member_survives_the_reuse_of_its_session(void **state)
 {
 	(void)state;
 	assert_seed_passes(4929);
+	assert_seed_passes(502);
 }
 
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
 		cmocka_unit_test(a_deletion_that_a_rollback_has_undone_covers_no_new_records),
+		cmocka_unit_test(records_that_were_copied_in_an_earlier_term_are_compared_again),
 		cmocka_unit_test(a_member_survives_the_reuse_of_its_session),
 		cmocka_unit_test(a_member_forks_from_a_leader_that_cannot_commit_without_it),
 		cmocka_unit_test(a_replica_compares_its_journal_before_it_accepts_a_snapshot),

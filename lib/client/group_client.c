@@ -724,7 +724,7 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	postpone_check(client, now);
 	client->leaderless_since = 0;
 	if (is_result && fact->ticket == client->follow.check_ticket)
-		return group_client_on_history(client, fact);
+		return group_client_on_history(client, now, fact);
 	if (fact->position > client->follow.seen)
 		client->follow.seen = fact->position;
 	if (!is_result)

@@ -118,7 +118,14 @@ struct group_call {
 };
 
 struct group_follow {
-	enum { FOLLOW_OFF, FOLLOW_PENDING, FOLLOW_CHECKING_HISTORY, FOLLOW_CHECKING_END, FOLLOW_ACTIVE } state;
+	enum {
+		FOLLOW_OFF,
+		FOLLOW_PENDING,
+		FOLLOW_CHECKING_HISTORY,
+		FOLLOW_AWAITING_LEADER,
+		FOLLOW_CHECKING_END,
+		FOLLOW_ACTIVE
+	} state;
 	enum follow_what what;
 	struct buffer filter;
 	bool was_accepted; /* by any member so far */

@@ -3,6 +3,8 @@
  */
 #include "client/group_client_internal.h"
 
+#define LEADER_WAIT 1000 /* msec at a member of another history, before the next member is tried */
+
 void group_client_send_follow(struct group_client *client)
 {
 	client->follow.state = FOLLOW_ACTIVE;
@@ -37,11 +39,25 @@ static bool reset_follow(struct group_client *client, uint64_t position, struct 
 	return true;
 }
 
-bool group_client_on_history(struct group_client *client, struct client_fact *fact)
+/* A history without a leader may have been discarded while this member was down. The read ends once the member has a leader. */
+static bool await_leader(struct group_client *client)
+{
+	client->follow.state = FOLLOW_AWAITING_LEADER;
+	client->follow.check_ticket = group_client_ask(client, client->link,
+		(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .wait = LEADER_WAIT});
+	return false;
+}
+
+bool group_client_on_history(struct group_client *client, msec now, struct client_fact *fact)
 {
 	struct id known = client->follow.history;
 	struct group_status status;
 
+	if (client->follow.state == FOLLOW_AWAITING_LEADER) {
+		if (fact->reason == OK || !group_client_move(client, now))
+			group_client_start_follow(client);
+		return false;
+	}
 	if (client->follow.state == FOLLOW_CHECKING_END) {
 		if (fact->reason == OK && fact->position < client->follow.seen)
 			return reset_follow(client, fact->position, fact);
@@ -50,6 +66,8 @@ bool group_client_on_history(struct group_client *client, struct client_fact *fa
 	}
 	if (!group_client_read_status(fact, &status))
 		return false; /* CLIENT_DOWN follows */
+	if (!id_is_zero(&known) && !id_equal(&status.lineage, &known) && !status.online && !group_client_is_local(client))
+		return await_leader(client);
 	client->follow.history = status.lineage;
 	if (!id_is_zero(&known) && !id_equal(&status.lineage, &known))
 		return reset_follow(client, 0, fact);

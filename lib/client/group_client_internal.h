@@ -71,7 +71,7 @@ void group_client_vet_tick(struct group_client *client, msec now);
 void group_client_start_follow(struct group_client *client);   /* checks the member's history first, if necessary */
 void group_client_send_follow(struct group_client *client);
 /* These two return whether *fact is for the caller. */
-bool group_client_on_history(struct group_client *client, struct client_fact *fact);
+bool group_client_on_history(struct group_client *client, msec now, struct client_fact *fact);
 bool group_client_on_event(struct group_client *client, msec now, const struct client_fact *fact);
 
 #endif

@@ -33,8 +33,11 @@ static const struct problem_kind unborn_namesake = {"no-quorum", OVERVIEW_UNAVAI
 	"give that node the same --require-ticket rules, -k, -T and --lan as the others"};
 static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
+static const struct problem_kind no_quorum_emptied = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"too many voters have returned with empty or outdated data to vote again, so " GUIDE("Recover from quorum loss")};
 static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"start the other lock servers, or if their data is lost, " GUIDE("Recover the lock group")};
+static const struct problem_kind no_quorum_split = {"no-quorum", OVERVIEW_UNAVAILABLE, GUIDE("Resolve a split brain")};
 static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"free some space on its voters, or repair their disks"};
 static const struct problem_kind stream_full = {"disk-full", OVERVIEW_UNAVAILABLE,
@@ -400,6 +403,14 @@ static bool may_be_excluded(const struct overview_store *store, const struct ove
 		(store->source->node->skills & ~replica->node->skills & SKILL_JOB_STAMPS) != 0;
 }
 
+/* The problem `split` covers such a replica. */
+static bool is_in_other_history(const struct overview_store *store, const struct id *peer)
+{
+	const struct group_status *status = status_of(store, peer);
+
+	return store->is_split && status && status->position > 0 && !id_equal(&status->lineage, &store->status.lineage);
+}
+
 /* Returns the number of voters that are not up and that the store's source has named. */
 static size_t find_impaired(struct judgement *judgement, const struct overview_store *store)
 {
@@ -409,10 +420,9 @@ static size_t find_impaired(struct judgement *judgement, const struct overview_s
 		struct overview_voter voter = store->source->voter[i];
 
 		voter.condition = condition_of(store, &voter);
-		if (voter.condition != CONDITION_OK) {
+		named += voter.condition != CONDITION_OK;
+		if (voter.condition != CONDITION_OK && !is_in_other_history(store, &voter.peer))
 			impair(judgement, store, &voter);
-			named++;
-		}
 	}
 	for (size_t i = 0; store->status.online && i < store->replicas.count; i++) {
 		const struct overview_replica *replica = store->replicas.slot[i].value;
@@ -433,6 +443,20 @@ static bool is_running(const struct overview *overview, const struct id *peer)
 	const struct overview_node *node = id_table_get(&overview->nodes, peer);
 
 	return node && node->answer != SURVEY_SILENT;
+}
+
+/* A voter that has returned as a new member is listed as a standby, although the voter set still counts it. */
+static bool has_emptied_quorum(const struct overview_store *store)
+{
+	size_t standbys = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		standbys += replica->has_report && !is_own_voter(replica);
+	}
+	return !store->status.health.is_estimate && store->source->node->answer != SURVEY_TRUNCATED &&
+		store->source->voters <= store->status.voters / 2u && store->source->voters + standbys >= store->status.voters;
 }
 
 /* Recovery is advised only if nothing shows that a quorum of the voters still exists. */
@@ -460,6 +484,10 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 		return &no_quorum_network;
 	if (overview_is_lock_group(store))
 		return &no_lock_quorum;
+	if (store->is_split && running >= quorum)
+		return &no_quorum_split;
+	if (has_emptied_quorum(store))
+		return &no_quorum_emptied;
 	return running >= quorum ? &no_quorum_unserved : &no_quorum;
 }
 

@@ -68,7 +68,7 @@ roll_back() {
 	run ! compgen -G 'd?/archive-*'
 	run ! compgen -G 'd?/records-*'
 	run -1 mosaik-status
-	[[ $output == *conflict* ]]
+	[[ $output == *conflict* && $output != *"check its configuration"* ]]
 }
 
 has_leader() { [ "$("mosaik-$1" status "$2" -o voters_up)" = 2 ]; }
@@ -113,4 +113,50 @@ resolve_all() { # fork|parent
 		content "${store%:*}" "${store#*:}" | grep -q later
 		for archive in d2/archive-*; do "mosaik-${store%:*}" dump --archive "$archive" 2>/dev/null || true; done | grep -q paid
 	done
+}
+
+serve_map() { # N...
+	local n
+	for n; do
+		background mosaik-map serve m --lan --expect 3 --keep-vote --data "d$n" 2>>"$n.err"
+		daemons[n]=$pid
+	done
+}
+
+status_has() { [[ $(mosaik-status) == *"$1"* ]]; }
+
+@test "status advises a recovery if most voters return without their data" {
+	serve_map 1 2 3
+	mosaik-map put m key paid -w "$(scaled 60)"
+	eventually has_three_voters map m
+	eventually has_stored 1 d1 mosaik-map recover m --lan
+	kill -KILL "${daemons[2]}" "${daemons[3]}"
+	for n in 2 3; do status_of "${daemons[n]}"; done
+	rm -r d[23]/*/
+	serve_map 2 3
+	eventually status_has "have returned with empty or outdated data"
+}
+
+@test "a watch does not replay a discarded history from a member that was down during resolve" {
+	roll_back
+	down 2
+	cp -a d2 missed
+	up 2
+	eventually has_conflict map m
+	discard fork map m
+	wait "$pid"
+	eventually has_three_voters map m
+	ready mosaik-map watch m --from 1 >events 2>watch.err
+	eventually grep later events
+	down 2
+	rm -r d2
+	mv missed d2
+	kill -KILL "${daemons[1]}" "${daemons[3]}"
+	up 2
+	eventually mosaik-map get m paid -L
+	run ! mosaik-map put m lonely 1 -W 3
+	up 1 3
+	mosaik-map put m last 1 -w "$(scaled 60)"
+	eventually grep last events
+	run -1 grep -E 'paid|reset' events
 }

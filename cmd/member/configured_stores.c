@@ -164,6 +164,8 @@ enum configured_by configured_stores_find(const char *directory, const struct co
 	words_fini(&lines);
 	if (is_listed && is_running)
 		return CONFIGURED_BY_DAEMON;
+	if (is_listed && config[0] && access(config, R_OK) != 0)
+		return CONFIGURED_BY_LOST_FILE;
 	/* A running daemon has read its lines, so one with the same name and another id means another store. */
 	return !is_running && configured_stores_has_line(config, store) ? CONFIGURED_BY_FILE : CONFIGURED_NOT;
 }

@@ -21,7 +21,8 @@ enum configured_by {
 	CONFIGURED_UNKNOWN, /* no daemon has left a list */
 	CONFIGURED_NOT,
 	CONFIGURED_BY_DAEMON, /* one that is running */
-	CONFIGURED_BY_FILE    /* the configuration file of a stopped daemon */
+	CONFIGURED_BY_FILE,   /* the configuration file of a stopped daemon */
+	CONFIGURED_BY_LOST_FILE /* that file had the store at the last start, and cannot be read now */
 };
 
 struct configured_store {
@@ -29,7 +30,7 @@ struct configured_store {
 	const char *kind, *name;
 };
 
-/* Writes the path of the configuration file to `config` for CONFIGURED_BY_FILE. */
+/* Writes the path of the configuration file to `config` for the last two results. */
 enum configured_by configured_stores_find(const char *directory, const struct configured_store *store, char config[PATH_MAX]);
 /* Returns whether the configuration file is readable and has a serve line with the store's kind and name. */
 bool configured_stores_has_line(const char *config, const struct configured_store *store);

@@ -118,6 +118,11 @@ static int drop_unless_configured(const struct data_drop *drop, const char *dire
 	if (by == CONFIGURED_BY_FILE)
 		fail(EXIT_TEMPORARY, "in-use", NULL, "%s '%s' has a serve line in '%s'; remove it first. Nothing was changed",
 			drop->kind, drop->name, config);
+	if (by == CONFIGURED_BY_LOST_FILE)
+		fail(EXIT_TEMPORARY, "in-use", NULL,
+			"%s '%s' had a serve line in '%s', which cannot be read; restore that file without the line, or create "
+			"an empty one. Nothing was changed",
+			drop->kind, drop->name, config);
 	return store_survey_drop(directory, group);
 }
 

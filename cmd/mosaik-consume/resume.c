@@ -15,14 +15,17 @@ static void report_rollback(struct consume *consume, const struct streams_fact *
 {
 	const struct consume_source *source = &consume->source[0];
 	const char *hints[] = {"read again from a time or from 'begin', and discard what was derived from the lost records",
-		NULL, NULL};
+		NULL};
 
 	if (id_is_zero(&fact->replica) && node_producers_listed(consume_node(consume), source->consumer) > 1)
-		hints[1] = "the stream has several producers; give --producer with the one that the cursor came from";
-	report("rolled-back", hints,
-		"stream '%s' was rolled back or replaced: the record before the cursor, at offset %" PRIu64 ", %s",
-		source->name, consume->settings.cursor.offset - 1,
-		verdict == CURSOR_REMOVED ? "no longer exists" : "has changed");
+		report("unchecked", NULL,
+			"stream '%s' has several producers; give --producer with the one that the cursor came from",
+			source->name);
+	else
+		report("rolled-back", hints,
+			"stream '%s' was rolled back or replaced: the record before the cursor, at offset %" PRIu64 ", %s",
+			source->name, consume->settings.cursor.offset - 1,
+			verdict == CURSOR_REMOVED ? "no longer exists" : "has changed");
 	consume_finish(consume, EXIT_DATA);
 }
 

@@ -126,6 +126,18 @@ stop() { # SIGNAL
 	done
 }
 
+@test "drop reads a stored list of configured stores, and refuses while the configuration file is missing" {
+	export MOSAIK_NETWORK=stored
+	daemon a "$(free_address)" --serve 'map m'
+	stop TERM
+	cp "$BATS_TEST_DIRNAME/../stores/configured-1" a/.configured
+	run -75 mosaik-map drop m --data a
+	[[ $output == *"had a serve line in '/nonexistent/mosaik.conf'"* ]]
+	touch empty
+	sed -i "s|^config .*|config $PWD/empty|" a/.configured
+	mosaik-map drop m --data a
+}
+
 @test "drop refuses a store of --serve that the daemon cannot open" {
 	daemon a "$(free_address)" --serve 'map m'
 	stop TERM

@@ -122,6 +122,26 @@ is_intact() {
 	done
 }
 
+@test "a store that has rejoined under the new secret is not replaced by its old directory" {
+	for place in '' '--data data'; do
+		read -ra data <<<"$place"
+		use old
+		fill "${data[@]}"
+		old_map=$(dirname "$(grep -rlx 'kind map' --include label "${data[1]:-state}")")
+		cp -a "$old_map" outdated
+		use new
+		mosaik-node rekey old "${data[@]}"
+		run -0 mosaik-node rekey old "${data[@]}"
+		[[ $output == *"not swapped"* ]]
+		mkdir -p "${old_map%/*}"
+		mv outdated "$old_map"
+		before=$(files "${data[1]:-state}")
+		run -78 mosaik-node rekey old "${data[@]}" --force
+		[[ $output == *"${old_map##*/}' is outdated"* && $(files "${data[1]:-state}") == "$before" ]]
+		rm -rf state
+	done
+}
+
 @test "an unfinished rekey must be completed before it is reversed" {
 	needs_strace
 	fill

@@ -113,6 +113,14 @@ spools_wait_for_the_restore() { # running | restarted
 	prints "one three" read_from begin
 }
 
+@test "a stored spool knows the first run of its stream" {
+	tar --no-same-owner -xf "$BATS_TEST_DIRNAME/../stores/first-run-1.tar.gz"
+	export MOSAIK_NETWORK=stored
+	replica new
+	run -69 publish --data spool -w 2 </dev/null
+	[[ $output == *"was replaced"*"1 stay in 'spool'"* ]]
+}
+
 @test "a stream is restored under another name, where its cursors stay valid" {
 	replica data
 	seq 3 | publish
@@ -200,6 +208,17 @@ cursors_detect_a_rollback() {
 	stream trim end
 	run -0 read_from "$after_c"
 	[[ $output == *"no longer retained"* ]]
+}
+
+@test "a cursor of another producer is not reported as a rollback" {
+	producer one a b
+	cursor=$(cursor_of a)
+	stop "$server" TERM
+	producer two x y
+	producer three x y
+	mosaik-catalog wait --stream orders=2 -W "$(scaled 60)"
+	run -65 read_from "$cursor"
+	[[ $output == *"error[unchecked]"*--producer* ]]
 }
 
 @test "a malformed or misplaced cursor is a usage error" {

@@ -397,6 +397,13 @@ static void say_reports(void)
 	say_item(&(struct report_item){.kind = REPORT_EXPECT, .expect = {named("group"), 3}});
 }
 
+static void say_gate(void)
+{
+	say_item(&(struct report_item){.kind = REPORT_GATE, .gate = {named("group"), 1}});
+	say("request", REQUEST_ADMIN,
+		client_wire_request(&(struct client_request){.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_OPEN_GATE}), read_request);
+}
+
 static void the_bytes_of_version_2_stay_as_they_are(void **state)
 {
 	struct keypair pair = {.seed = {1, 2, 3}};
@@ -417,6 +424,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_outcomes();
 	say_locks();
 	say_reports();
+	say_gate();
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -3,7 +3,8 @@
  *
  *     read the length -> print the last -c N (10) -> track the length through changes, and print inserts at the end
  *
- * After a gap in the changes (a reset), everything beyond the last known length is printed.
+ * After a gap in the changes (a reset), everything beyond the last known length is printed. If the version has gone back, the vec
+ * has another history, and is printed from its start.
  */
 #include "cmd/collections/collection_pages.h"
 #include "cmd/collections/subcommands.h"
@@ -102,6 +103,16 @@ static bool on_change(struct tail *tail, struct bytes bytes)
 	return true;
 }
 
+static int on_reset(struct tail *tail, struct remote *remote, bool is_replaced)
+{
+	remote_unfollow(remote);
+	if (is_replaced) {
+		warn("the vec was rolled back or replaced; printing it from its start");
+		tail->length = 0;
+	}
+	return collection_print(&tail->output);
+}
+
 /* Prints appended values. Returns EXIT_YES after a reset, or else the exit status. */
 static int follow(struct tail *tail, struct remote *remote, uint64_t version)
 {
@@ -111,10 +122,10 @@ static int follow(struct tail *tail, struct remote *remote, uint64_t version)
 	remote_follow(remote, FOLLOW_CHANGES, version + 1, bytes_of(NULL, 0));
 	while (status == EXIT_YES && remote_next(remote, MSEC_NEVER, &fact)) {
 		do {
-			if (fact.kind == CLIENT_EVENT && fact.event == EVENT_RESET) {
-				remote_unfollow(remote);
-				return collection_print(&tail->output);
-			}
+			if (fact.kind == CLIENT_EVENT && fact.event == EVENT_RESET)
+				return on_reset(tail, remote, fact.position < version);
+			if (fact.kind == CLIENT_EVENT)
+				version = fact.position;
 			if (fact.kind == CLIENT_EVENT && !on_change(tail, fact.bytes))
 				return remote_malformed();
 			if (fact.kind == CLIENT_RESULT)

@@ -63,9 +63,11 @@ static void lead(struct stream_readers *readers, msec now, uint64_t term)
 {
 	const struct state *state = group_state(readers->participant->group);
 	const struct stream_summary *summary = stream_state_summary(state);
-	const struct past log = {summary->extents.first, summary->extents.next, .run = summary->run, .runs = summary->runs};
+	struct stream_run run[STREAM_RUNS_MAX];
+	const struct past log = {summary->extents.first, summary->extents.next, .run = run, .runs = summary->runs};
 	struct stream_checkpoint group;
 
+	stream_state_client_runs(summary, run);
 	readers->term = term;
 	delivery_lead(readers->delivery, now, term, &log);
 	for (size_t n = 0; stream_state_group_at(state, n, &group); n++)

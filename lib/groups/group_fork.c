@@ -20,8 +20,7 @@ static struct id fork_id(const struct group *group)
 	struct id random = id_derive(raft_lineage(group->raft), buffer_bytes(&voters));
 
 	buffer_fini(&voters);
-	/* Without a position, the id matches no state of the parent, so neither history gives way to the other. */
-	return lineage_id_fork(&random, &(struct lineage_point){*raft_lineage(group->raft), UINT64_MAX, {{0}}});
+	return lineage_id_contradicted(&random, raft_lineage(group->raft));
 }
 
 static bool has_commands(const struct group *group)

@@ -5,6 +5,7 @@
 
 #define MARKER_BOOTSTRAP UINT64_C(0x6d6b4831)
 #define MARKER_UNREQUESTED UINT64_C(0x6d6b5531)
+#define MARKER_CONTRADICTED UINT64_C(0x6d6b4331)
 #define MARKER_FORK UINT64_C(0x6d6b4631)
 #define MARKER_UNGATED UINT64_C(0x6d6b35)
 
@@ -89,6 +90,20 @@ struct id lineage_id_unrequested(const struct id *random)
 bool lineage_id_is_unrequested(const struct id *lineage)
 {
 	return get(lineage, marker_field) == MARKER_BOOTSTRAP && get(lineage, parent_field) == MARKER_UNREQUESTED;
+}
+
+struct id lineage_id_contradicted(const struct id *random, const struct id *parent)
+{
+	/* Without a position, the id matches no state of the parent, so neither history gives way to the other. */
+	struct id id = lineage_id_fork(random, &(struct lineage_point){*parent, UINT64_MAX, {{0}}});
+
+	put(&id, parent_field, MARKER_CONTRADICTED);
+	return id;
+}
+
+bool lineage_id_is_contradicted(const struct id *lineage)
+{
+	return get(lineage, marker_field) == MARKER_BOOTSTRAP && get(lineage, parent_field) == MARKER_CONTRADICTED;
 }
 
 struct id lineage_id_fork(const struct id *random, const struct lineage_point *parent)

@@ -31,6 +31,10 @@ struct id lineage_id_new(const struct id *random, msec wall);
 /* Returns `random` with the parent's creation time and a record of the fork. */
 struct id lineage_id_fork(const struct id *random, const struct lineage_point *parent);
 
+/* Returns the id of a history that has left `parent` after a rollback. Where the two differ is not known. */
+struct id lineage_id_contradicted(const struct id *random, const struct id *parent);
+bool lineage_id_is_contradicted(const struct id *lineage);
+
 /* Returns the id with the marker of a history that needs no command to open its gate. A fork inherits it. */
 struct id lineage_id_ungated(const struct id *lineage);
 bool lineage_id_is_ungated(const struct id *lineage);

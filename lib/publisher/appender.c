@@ -293,8 +293,8 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 		appender->phase = APPENDER_REJECTED;
 		return false;
 	}
-	/* Only the direct successor of a run shows where that run was cut. Otherwise the list of runs is needed. */
-	if (result.run != 0 && result.run != appender->position.run && result.run >> 32 != (appender->position.run >> 32) + 1) {
+	/* Only the list of runs shows how much of the last run remains. */
+	if (result.run != 0 && result.run != appender->position.run) {
 		pending->is_unknown |= result.kind == STREAM_APPLIED;
 		appender->check = APPENDER_MUST_CHECK;
 		return false;

@@ -2,6 +2,7 @@
 #include "replicated/stream_state.h"
 
 #include "base/memory.h"
+#include "groups/lineage_id.h"
 #include "replicated/stream_state_internal.h"
 
 #define ITEMS_ENOUGH (16u * KIB) /* with the largest item, an answer stays below 1 MiB */
@@ -37,6 +38,14 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 	return OK;
 }
 
+void stream_state_client_runs(const struct stream_summary *summary, struct stream_run out[STREAM_RUNS_MAX])
+{
+	bool is_replaced = lineage_id_is_contradicted(&summary->history);
+
+	for (size_t i = 0; i < summary->runs; i++)
+		out[i] = (struct stream_run){summary->run[i].number, is_replaced ? 0 : summary->run[i].first};
+}
+
 static void put_info(const struct stream_state *state, struct buffer *answer)
 {
 	const struct stream_summary *summary = &state->summary;
@@ -49,7 +58,7 @@ static void put_info(const struct stream_state *state, struct buffer *answer)
 		.intake = intake_of(state),
 		.runs = summary->runs};
 
-	memcpy(info.run, summary->run, sizeof info.run);
+	stream_state_client_runs(summary, info.run);
 	stream_info_encode(&info, answer);
 }
 

@@ -41,6 +41,12 @@ struct state stream_state_new(void);
 const struct stream_summary *stream_state_summary(const struct state *state);
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */
 
+/*
+ * Writes the runs as clients must see them. After a rollback, both histories have the earlier runs, but with different records,
+ * so the present run then replaces all offsets.
+ */
+void stream_state_client_runs(const struct stream_summary *summary, struct stream_run out[STREAM_RUNS_MAX]);
+
 /* Returns NULL unless the item is a valid summary. The caller frees the result. */
 struct stream_summary *stream_state_decode_summary(struct bytes item);
 

@@ -63,7 +63,7 @@ static int refuse_order(const struct resolution *resolution, enum error error)
 {
 	const struct remote_wanted *wanted = resolution->wanted;
 
-	if (error == ERROR_STREAM_NOT_FOUND)
+	if (error == ERROR_STREAM_NOT_FOUND || error == ERROR_STALE)
 		return refuse_unknown(resolution);
 	if (error != ERROR_NOT_LEADER)
 		return remote_outcome(resolution->remote, error);
@@ -80,13 +80,30 @@ static int report_unarchived(const struct resolution *resolution)
 
 	report("archive", NULL,
 		"a member of history %s of %s '%s' cannot write its archive; status names the member and the cause; "
-		"it keeps its data, and joins the other history as soon as the archive is written",
+		"it keeps its data, and joins the other history once the archive is written; repeat the command if it restarts",
 		resolution->discard, wanted->kind, wanted->name);
 	return EXIT_IO;
 }
 
-static int report_done(const struct resolution *resolution)
+static enum error send_order(struct resolution *resolution)
 {
+	struct client_fact answer;
+
+	return remote_ask(resolution->remote,
+		&(struct client_request){.kind = REQUEST_ADMIN, .verb = VERB_DISCARD, .peer = resolution->target.lineage},
+		&answer);
+}
+
+/* A history also disappears from the list if its members stop. */
+static int report_done(struct resolution *resolution)
+{
+	if (send_order(resolution) == ERROR_STALE) {
+		report("no-conflict", NULL,
+			"the members of history %s of %s '%s' stopped answering, and may still have it; repeat the command when "
+			"they are running",
+			resolution->discard, resolution->wanted->kind, resolution->wanted->name);
+		return EXIT_TEMPORARY;
+	}
 	warn("history %s of %s '%s' was discarded; %s", resolution->discard, resolution->wanted->kind, resolution->wanted->name,
 		!resolution->target.on_disk                ? "it was in memory, so there is no archive"
 			: resolution->target.position == 0 ? "it was empty"
@@ -98,7 +115,6 @@ static int report_done(const struct resolution *resolution)
 static int step(struct resolution *resolution)
 {
 	const struct profile *target = find_target(resolution);
-	struct client_fact answer;
 	enum error error;
 
 	if (target == NULL)
@@ -106,8 +122,7 @@ static int step(struct resolution *resolution)
 	if (target->ending)
 		return report_unarchived(resolution);
 	resolution->target = *target;
-	error = remote_ask(resolution->remote,
-		&(struct client_request){.kind = REQUEST_ADMIN, .verb = VERB_DISCARD, .peer = target->lineage}, &answer);
+	error = send_order(resolution);
 	/* Once a request was accepted, a refusal no longer means that nothing was changed. */
 	if (error != OK && (!resolution->is_ordered || error == ERROR_CANCELLED))
 		return refuse_order(resolution, error);

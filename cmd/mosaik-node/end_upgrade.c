@@ -4,6 +4,7 @@
 #include "cmd/mosaik-node/end_upgrade.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "client/upgrade.h"
 #include "cmd/client/tour.h"
@@ -32,6 +33,12 @@ static int refuse_older_nodes(const struct catalog *catalog)
 	return status;
 }
 
+/* Its members with a history may be down. */
+static bool is_unborn(const struct tour_group *group)
+{
+	return group->state == STORE_FINISHED && id_is_zero(&group->link.status.status.lineage);
+}
+
 static int refuse_unseen_voters(const struct tour *tour)
 {
 	int status = EXIT_YES;
@@ -41,7 +48,9 @@ static int refuse_unseen_voters(const struct tour *tour)
 		const struct tour_group *group = tour_at(tour, i);
 		const struct group_member *voter = upgrade_unseen_voter(&group->link.status);
 
-		if (group->state == STORE_DOWN) {
+		if (is_unborn(group) && strcmp(group->kind, "locks") == 0) { /* a network need not have a lock group */
+			warn("%s has no voters; if it has some that are down, repeat the command when they run", group->title);
+		} else if (group->state == STORE_DOWN || is_unborn(group)) {
 			report("no-leader", NULL, "%s has no quorum: start its voters. Nothing was changed", group->title);
 			status = EXIT_UNAVAILABLE;
 		} else if (group->state == STORE_PENDING && voter) {

@@ -29,6 +29,7 @@
 #include "cmd/options/printed.h"
 #include "cmd/replicated/recover_records.h"
 #include "collections/lease.h"
+#include "groups/lineage_id.h"
 #include "os/directory.h"
 #include "store/store_recover.h"
 #include "store/store_survey.h"
@@ -57,7 +58,7 @@ struct host_recovery {
 	char home[STATE_PATH_SIZE], stores[PATH_MAX];
 	struct id peer; /* of the daemon's key file; zero: there is none */
 	int key_lock; /* -1: none */
-	struct id_table led; /* the groups that have a leader */
+	struct id_table led; /* struct id *: for each group that has a leader, that leader's history */
 	struct id_table running; /* the groups of which a replica with a history answers */
 	struct surviving_store *store;
 	size_t count, capacity;
@@ -187,7 +188,7 @@ static void find_leaders(struct host_recovery *run)
 			if (!id_is_zero(&group.status.lineage))
 				id_table_put(&run->running, &group.id, run);
 			if (!id_is_zero(&group.status.leader) && group.status.voters_up > group.status.voters / 2)
-				id_table_put(&run->led, &group.id, run);
+				id_table_put(&run->led, &group.id, memory_copy(&group.status.lineage, sizeof(struct id)));
 		}
 		view_close(&view);
 	} else if (!client.is_refused) {
@@ -221,6 +222,17 @@ static void recover_store(const struct host_recovery *run, struct surviving_stor
 		recovery.state.ops->free(recovery.state.self);
 }
 
+/* The leader of another history does not help this copy. */
+static bool has_quorum(const struct host_recovery *run, const struct id *group)
+{
+	const struct id *led = id_table_get(&run->led, group);
+	struct store_summary summary;
+
+	return led &&
+		(!store_survey_summary(run->stores, group, &summary) || id_is_zero(&summary.lineage) ||
+			id_equal(&summary.lineage, led) || lineage_id_created(&summary.lineage) == lineage_id_created(led));
+}
+
 static void recover_stores(struct host_recovery *run)
 {
 	bool has_leases = false;
@@ -229,7 +241,7 @@ static void recover_stores(struct host_recovery *run)
 		struct surviving_store *store = &run->store[i];
 		const char *kind = store->label.value[STORE_LABEL_KIND];
 
-		if (!id_table_get(&run->led, &store->group))
+		if (!has_quorum(run, &store->group))
 			recover_store(run, store, true);
 		if (store->result.trouble == STORE_IN_USE)
 			fail_in_use(run);
@@ -347,7 +359,7 @@ int recover_run(const struct node_settings *settings)
 			"the one with the highest term, and then index. Writes after its versions are lost");
 	if (run.key_lock >= 0)
 		close(run.key_lock);
-	id_table_fini(&run.led);
+	id_table_free_all(&run.led);
 	id_table_fini(&run.running);
 	memory_free(run.store);
 	return settings->from_survivors ? run.status : EXIT_USAGE;

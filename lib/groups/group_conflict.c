@@ -359,6 +359,14 @@ static void discard_without_leader(struct group *group)
 		group_end(group, &(struct ending){.next = successor->profile.lineage});
 }
 
+static bool has_peer_in(const struct group *group, const struct id *lineage)
+{
+	for (size_t i = 0; i < group->peers.count; i++)
+		if (is_in(peer_at(group, i), lineage))
+			return true;
+	return false;
+}
+
 static enum error check_discard(const struct group *group, const struct id *lineage)
 {
 	struct profile history[GROUP_HISTORIES_MAX];
@@ -371,6 +379,9 @@ static enum error check_discard(const struct group *group, const struct id *line
 		else
 			has_successor = has_successor || history[i].has_leader;
 	}
+	if (!is_known && !id_is_zero(lineage) && id_equal(lineage, &group->lineage.ordered) &&
+		!id_equal(lineage, &group->lineage.vacated))
+		return ERROR_STALE; /* its members fell silent before they left it */
 	if (!is_known || count == 1)
 		return ERROR_STREAM_NOT_FOUND;
 	for (size_t i = 0; i < group->peers.count; i++)
@@ -389,6 +400,9 @@ enum error group_discard(struct group *group, msec now, const struct id *lineage
 	if (error != OK && !elects)
 		return error;
 	group->dirty = true;
+	group->lineage.ordered = *lineage;
+	if (has_peer_in(group, lineage))
+		group->lineage.vacated = (struct id){{0}};
 	for (size_t i = 0; i < group->peers.count; i++)
 		if (is_in(peer_at(group, i), elects ? raft_lineage(group->raft) : lineage))
 			group_say(group, &peer_at(group, i)->id, LANE_CONTROL,
@@ -545,9 +559,10 @@ void group_meeting_soon(struct group *group)
 
 void group_meeting_peer_moved(struct group *group, const struct id *from)
 {
-	for (size_t i = 0; i < group->peers.count; i++)
-		if (is_in(peer_at(group, i), from))
-			return;
+	if (has_peer_in(group, from))
+		return;
+	if (id_equal(from, &group->lineage.ordered))
+		group->lineage.vacated = *from;
 	lineage_forget(&group->lineage, from);
 	judge(group);
 }

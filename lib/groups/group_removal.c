@@ -51,7 +51,7 @@ void group_removal_turn(struct group_removal *removal, msec now, struct group *g
 	}
 	if (!role.has_entries || (role.is_online && (is_empty || own == PREFER_OBSERVER)))
 		removal->phase = REMOVAL_DONE;
-	else if (!role.is_online && (own == PREFER_OBSERVER || is_isolated(group)))
+	else if (!role.is_online && group->conflicts == 0 && (own == PREFER_OBSERVER || is_isolated(group)))
 		removal->phase = REMOVAL_NO_QUORUM;
 	else if (now >= removal->due)
 		removal->phase = hand_over(removal, now, group, own);

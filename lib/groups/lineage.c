@@ -14,6 +14,7 @@ void lineage_init(struct lineage *lineage, bool always_merges)
 void lineage_restart(struct lineage *lineage)
 {
 	lineage->rivals = 0;
+	lineage->ordered = (struct id){{0}};
 	lineage->frozen_at = MSEC_NEVER;
 	lineage->discard_since = lineage->discard_until = 0;
 }

@@ -70,6 +70,8 @@ struct lineage {
 	msec frozen_at;                  /* when we first saw our history frozen; MSEC_NEVER: it is not */
 	uint64_t frozen_index;           /* of that FREEZE */
 	msec discard_since, discard_until;   /* an operator's order to discard our history; 0: none */
+	struct id ordered;               /* the last rival that an operator has discarded through this member */
+	struct id vacated;               /* equals `ordered` once all connected members have left that history */
 	struct dissolved dissolved[LINEAGE_DISSOLVED_MAX];   /* kept so that their members can be told */
 	size_t dissolved_next;
 };

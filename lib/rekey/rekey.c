@@ -16,7 +16,6 @@
 #include "os/directory.h"
 #include "os/lock_probe.h"
 #include "store/store_rekey.h"
-#include "store/store_survey.h"
 
 #define MARKER_PREFIX "rekey-unfinished."
 
@@ -195,15 +194,15 @@ bool rekey_has_writes(const struct rekey_item *item, struct state state)
 
 bool rekey_is_superseded(const struct rekey_item *old, const struct rekey_item *current)
 {
-	struct store_summary before, after;
+	struct store_rekey_end before, after;
 	char path[STORE_PATH_MAX];
 
 	if (old->kind == REKEY_SPOOL)
 		return false;
 	rekey_path(old, &old->id, path);
-	bool is_read = rekey_act_as_owner(path) == 0 && store_survey_summary(old->directory, &old->id, &before) &&
-		store_survey_summary(current->directory, &current->id, &after);
+	bool is_read = rekey_act_as_owner(path) == 0 && store_rekey_read_end(old->directory, &old->id, &before) &&
+		store_rekey_read_end(current->directory, &current->id, &after);
 
-	return rekey_act_as_owner(NULL) == 0 && is_read && !id_is_zero(&before.lineage) &&
-		id_equal(&before.lineage, &after.lineage);
+	return rekey_act_as_owner(NULL) == 0 && is_read && id_equal(&before.lineage, &after.lineage) &&
+		after.term >= before.term && after.index >= before.index;
 }

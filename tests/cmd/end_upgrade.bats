@@ -79,6 +79,13 @@ has_content() {
 	[ -z "$(notes)" ]
 }
 
+@test "a store whose only running member has no history is not reported as ended" {
+	replica a m --expect 3
+	mosaik-catalog wait --group 'map m=1' -W "$(scaled 40)"
+	run -69 mosaik-node end-upgrade
+	[[ $output == *"map 'm' has no quorum"* ]]
+}
+
 @test "a new cluster needs no command, and a voter that is down prevents it" {
 	has_voters() { [ "$(mosaik-map status m -o voters,voters_up)" = "3"$'\t'"$1" ]; }
 	for key in a b c; do replica $key m --expect 3; done

@@ -68,6 +68,16 @@ daemon() {
 	eventually eval 'mosaik-node recover --data 1 2>&1 | grep "still runs on other hosts"'
 }
 
+@test "the quorum of an unrelated history does not prevent a recovery" {
+	for data in old new; do
+		ready mosaik-bootstrap --data $data --serve 'map m --lan --expect 1' >/dev/null 2>$data.err
+		mosaik-map put m k $data -w "$(scaled 30)"
+		[ $data = new ] || { kill "$pid" && status_of "$pid"; }
+	done
+	run -64 --separate-stderr mosaik-node recover --data old -o kind,state
+	[[ $output == *$'map\trecoverable'* ]]
+}
+
 @test "a directory without data is an error" {
 	mkdir empty
 	for directory in empty missing; do

@@ -142,6 +142,28 @@ is_intact() {
 	done
 }
 
+@test "hosts that were started before their rekey have only the history's id, and are still moved" {
+	host() {
+		background mosaik-bootstrap -b 127.0.0.1:0 --require-expect --data "d$1" --serve 'map conf --lan --expect 3' >/dev/null 2>"$1.err"
+		hosts[$1]=$pid
+	}
+	stop_all() { for pid in "${hosts[@]}"; do stop KILL; done; }
+	all_vote() { [ "$(mosaik-map status conf -o voters_up)" = 3 ]; }
+	histories() { [ "$(mosaik-map members conf -L | wc -l)" = 3 ]; }
+	for n in 1 2 3; do host $n; done
+	mosaik-map put conf k old "${wait[@]}"
+	eventually all_vote
+	stop_all
+	use new
+	mosaik-node rekey old --data d1
+	for n in 1 2 3; do host $n; done
+	eventually histories
+	stop_all
+	for n in 2 3; do mosaik-node rekey old --data "d$n"; done
+	for n in 1 2 3; do host $n; done
+	[ "$(mosaik-map get conf k "${wait[@]}")" = old ]
+}
+
 @test "an unfinished rekey must be completed before it is reversed" {
 	needs_strace
 	fill

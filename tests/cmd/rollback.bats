@@ -7,10 +7,10 @@ load helper
 stores=(map:m set:s vec:v cell:c once:o pqueue:q group:g)
 
 up() { # N...
-	local n store serve=(--serve 'stream orders --keep all --lan --expect 3')
-	for store in "${stores[@]}"; do serve+=(--serve "${store/:/ } --lan --expect 3"); done
+	local n
 	for n; do
-		background mosaik-bootstrap --name "host$n" --data "d$n" "${serve[@]}" >/dev/null 2>>"$n.err"
+		printf 'serve %s --lan --expect 3\n' 'stream orders --keep all' "${stores[@]/:/ }" >"$n.conf"
+		background mosaik-bootstrap --name "host$n" --data "d$n" --config "$n.conf" >/dev/null 2>>"$n.err"
 		daemons[n]=$pid
 	done
 }
@@ -94,10 +94,26 @@ resolve_all() { # fork|parent
 
 @test "the only replica with confirmed writes keeps them, and resolve can keep that replica" {
 	roll_back
+	mkfifo input
+	exec 8<>input
+	background mosaik-produce --replicated -w "$(scaled 60)" orders <input 2>publisher.err
+	publisher=$pid
+	background mosaik-consume --from begin orders >consumed 2>consumer.err
+	background mosaik-vec tail -f v >tailed 2>tail.err
+	echo discarded >&8
+	eventually grep discarded consumed
+	eventually grep later tailed
 	resolve_all parent
-	[ "$(records)" = "first paid" ]
+	for reader in consumed tailed; do eventually grep paid $reader; done
+	grep -q warning consumer.err
+	grep -q 'rolled back' tail.err
+	echo last >&8
+	exec 8>&-
+	status_of "$publisher"
+	[ "$exit_status" = 124 ]
+	[ "$(records)" = "first paid last" ]
 	for store in "${stores[@]}"; do content "${store%:*}" "${store#*:}" | grep -q paid; done
-	[ "$(mosaik-stream dump --archive d1/records-* | xargs)" = "first later" ]
+	[ "$(mosaik-stream dump --archive d1/records-* | xargs)" = "first later discarded" ]
 	run ! compgen -G 'd2/archive-*'
 }
 
@@ -106,6 +122,13 @@ resolve_all() { # fork|parent
 	down 2
 	up 2
 	for_all eventually has_conflict
+	cp 2.conf complete.conf
+	sed -i '/^serve set/d' 2.conf
+	kill -HUP "${daemons[2]}"
+	eventually grep "set 's' is still served: it has conflicting histories" 2.err
+	run -75 mosaik-set drop s --data d2
+	cp complete.conf 2.conf
+	kill -HUP "${daemons[2]}"
 	resolve_all fork
 	[ "$(records)" = "first later" ]
 	[ "$(mosaik-stream dump --archive d2/records-* | xargs)" = "first paid" ]
@@ -142,6 +165,10 @@ status_has() { [[ $(mosaik-status) == *"$1"* ]]; }
 	down 2
 	cp -a d2 missed
 	up 2
+	eventually has_conflict map m
+	kill -STOP "${daemons[2]}"
+	run -75 mosaik-map resolve m --discard "$(fork_of map m)" -W "$(scaled 60)"
+	kill -CONT "${daemons[2]}"
 	eventually has_conflict map m
 	discard fork map m
 	wait "$pid"

@@ -99,8 +99,8 @@ static int report_done(struct resolution *resolution)
 {
 	if (send_order(resolution) == ERROR_STALE) {
 		report("no-conflict", NULL,
-			"the members of history %s of %s '%s' stopped answering, and may still have it; repeat the command when "
-			"they are running",
+			"the members of history %s of %s '%s' stopped answering, and may still have it; "
+			"repeat the command when they are running",
 			resolution->discard, resolution->wanted->kind, resolution->wanted->name);
 		return EXIT_TEMPORARY;
 	}

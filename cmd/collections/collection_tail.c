@@ -3,8 +3,8 @@
  *
  *     read the length -> print the last -c N (10) -> track the length through changes, and print inserts at the end
  *
- * After a gap in the changes (a reset), everything beyond the last known length is printed. If the version has gone back, the vec
- * has another history, and is printed from its start.
+ * After a gap in the changes (a reset), everything beyond the last known length is printed. If the version has gone back,
+ * the vec has another history, and is printed from its start.
  */
 #include "cmd/collections/collection_pages.h"
 #include "cmd/collections/subcommands.h"

@@ -120,8 +120,8 @@ static int report_failure(const struct remote *remote, const char *name, enum st
 	if (step == STREAM_RESTORE_NOT_EMPTY) {
 		report("not-empty", NULL,
 			"stream '%s' has had records or a part of another backup; only a new stream can be restored. "
-			"Serve another stream and restore with --into NAME. Or stop its publishers, remove its serve lines, delete "
-			"its records with 'mosaik-stream drop' on each host, and serve it again",
+			"Serve another stream and restore with --into NAME. Or stop its publishers, remove its serve lines, "
+			"delete its records with 'mosaik-stream drop' on each host, and serve it again",
 			name);
 		return EXIT_DATA;
 	}

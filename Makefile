@@ -43,7 +43,8 @@ build_directory = build/$(if $1,san-$(subst $(comma),-,$1),release)$(if $(IS_CLA
 B := $(call build_directory,$(SAN))
 # The second build of make check. With SAN or TEST_WRAPPER, the first build is already checked.
 CHECK_SAN := $(if $(SAN)$(TEST_WRAPPER),,address$(comma)undefined)
-CHECK_B := $(call build_directory,$(CHECK_SAN))
+CHECK_B := $(call build_directory,check)
+CHECK_OPTIONS := SAN=$(CHECK_SAN) B=$(CHECK_B) TRAP=1 WERROR=
 
 # cmd/mosaik-collections is built as mosaik-map. Its other names are hard links to that file.
 # So are the bundled programs, which consist mostly of the same code.
@@ -92,11 +93,12 @@ names = $(foreach p,$1,$(firstword $(subst =, ,$p)))
 packages = $(sort $(foreach p,$1,$(lastword $(subst =, ,$p))))
 
 .PHONY: library-packages all tests dist deb deps deb-deps analyze-deps bench-deps demo check quick run-tests sim sim-groups mutants rewrite analyze bench install uninstall clean help
+.PHONY: tools run-check sanitized-programs sanitized-tests optimised-tests
 .DEFAULT_GOAL := all
 .SECONDARY:
 
 # Goals that only arrange work need no compiler. What they call is a second make, which sees what was just installed.
-OUTER := library-packages dist deb deps deb-deps analyze-deps bench-deps demo check quick uninstall clean help fuzz-%
+OUTER := library-packages dist deb deps deb-deps analyze-deps bench-deps demo check quick uninstall clean help fuzz-% sanitized-%
 INNER := $(filter-out $(OUTER),$(or $(MAKECMDGOALS),all))
 SUBMAKE = $(MAKE) --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
@@ -145,8 +147,12 @@ library-packages:
 
 # Sanitizers cause false warnings that vary with the compiler, so only the build without them has -Werror.
 check: deps
-	+@$(if $(CHECK_SAN),$(SUBMAKE) SAN=$(CHECK_SAN) B=$(CHECK_B) all tests)
-	+@$(SUBMAKE) $(if $(SAN),,WERROR=1) RUN_OPTIONS='$(if $(CHECK_SAN),--sanitized $(CHECK_B))' run-tests
+	+@$(SUBMAKE) $(if $(SAN),,WERROR=1) $(if $(CHECK_SAN),run-check,run-tests)
+# tests/run builds these two goals and optimised-tests while the first tests run.
+sanitized-programs:
+	+@$(SUBMAKE) $(CHECK_OPTIONS) all tools
+sanitized-tests:
+	+@$(SUBMAKE) $(CHECK_OPTIONS) tests
 quick: deps
 	+@$(SUBMAKE) WERROR=1 LTO=0 B=$B-quick T='$(or $(T),unit corpus -sim/)' run-tests
 demo: deps
@@ -190,7 +196,7 @@ uninstall:
 # ---- everything below needs the tools ----
 ifneq ($(INNER),)
 
-MISSING := $(strip $(missing_build) $(if $(filter tests run-tests,$(INNER)),$(missing_tests)))
+MISSING := $(strip $(missing_build) $(if $(filter tests run-tests run-check,$(INNER)),$(missing_tests)))
 ifneq ($(MISSING),)
 $(error missing: $(call names,$(MISSING)) (run: make deps))
 endif
@@ -219,7 +225,9 @@ CFLAGS ?= $(OPTIMISE) $(if $(SAN),-g1,-g -fno-asynchronous-unwind-tables)
 HARDEN := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 # Calls go straight to their library, and a program has only the functions that it uses.
 LEAN := -fno-plt -ffunction-sections -fdata-sections
-SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer)
+# With TRAP=1, UBSan raises SIGILL, and ASan reports the line. The texts of its messages are a third of the time that a start takes.
+SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer) \
+	$(if $(TRAP),-fsanitize-undefined-trap-on-error)
 # GCC's shared UBSan library ignores log_path when ASan is loaded too. Static libraries also let tests use LD_PRELOAD.
 SANLIBS := $(if $(SAN),$(if $(IS_CLANG),,-static-libasan -static-libubsan -static-libtsan))
 # UBSan adds 250,000 relocations to a program. Fixed addresses shorten each start, and gold halves the time of each link.
@@ -244,16 +252,22 @@ TEST_LDLIBS := $(shell $(pkg_config) --libs $(call names,$(TEST_MODULES)) 2>/dev
 
 LIB_SRC := $(wildcard lib/*/*.c)
 LIB := $B/libmosaik.a
+COMMON_SRC := $(filter-out cmd/mosaik%,$(wildcard cmd/*/*.c))
 COMMON := $B/libcommon.a
-SIM_PROGRAMS := tests/sim/swarm.c tests/sim/big.c tests/sim/linearizable.c tests/sim/groups.c
-SIM_SRC := $(filter-out %_test.c $(SIM_PROGRAMS),$(wildcard tests/sim/*.c tests/sim/work/*.c))
+SIM_PROGRAMS := tests/sim/swarm.c tests/sim/big.c tests/sim/groups.c
+SIM_SRC := $(filter-out %_test.c %/linearizable.c $(SIM_PROGRAMS),$(wildcard tests/sim/*.c tests/sim/work/*.c))
 SIM := $(SIM_PROGRAMS:%.c=$B/%)
 UNIT := $(patsubst %.c,$B/%,$(wildcard tests/unit/*/*_test.c tests/sim/*_test.c tests/sim/work/*_test.c tests/net/*_test.c))
 FUZZ := $(patsubst %.c,$B/%,$(wildcard tests/fuzz/fuzz_*.c))
-TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/net/tdx_*.c tests/bench/*.c))
+TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/net/tdx_*.c tests/bench/*.c)) \
+	$B/tests/sim/linearizable
 
 all: $(BINARIES) $(LINKS:%=$B/%) $(GUIDES)
+tools: $(TOOLS)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
+# Simulators run more seeds without sanitizers, and a test that mentions SANITIZED skips a part under them.
+optimised-tests: $(SIM) $(COMMON) $(filter $B/tests/sim/%,$(UNIT)) \
+	$(patsubst %.c,$B/%,$(shell grep -ls SANITIZED tests/unit/*/*_test.c tests/net/*_test.c /dev/null))
 
 $B/man/%: man/%.md cmd/package/guide
 	@mkdir -p $(@D)
@@ -266,7 +280,7 @@ $B/%.o: %.c
 	$Q$(CC) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
 
 # Most unit tests take longer to optimise than to run.
-$B/tests/unit/%.o: ALL_CFLAGS += $(if $(filter file,$(origin CFLAGS)),-Og)
+$B/tests/unit/%.o: ALL_CFLAGS += $(if $(filter file,$(origin CFLAGS)),$(if $(SAN),-O0,-Og))
 
 $B/cmd/mosaik-gateway/page.o: $(wildcard cmd/mosaik-gateway/page/*)
 
@@ -291,20 +305,24 @@ LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
 CORE := $(if $(filter 1,$(LTO)),$B/core.o)
 CORE_SRC := $(filter-out lib/store/% lib/backup/% lib/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
 	$(wildcard cmd/formats/*.c cmd/io/*.c cmd/session/*.c)
+# What programs link. Only tests need the ordinary objects of CORE_SRC, which also get the warnings of the optimiser.
+SHARED := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
 $B/lto/%.o: %.c
 	@mkdir -p $(@D)
+	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -flto -MMD -MP -c -o $@ $<
 $B/core.o: $(CORE_SRC:%.c=$B/lto/%.o)
 	$(if $(V),,@echo "  lto   core.o")
 	$Q$(CC) $(HARDEN) $(LEAN) $(CFLAGS) -flto=auto -flinker-output=nolto-rel -r -Wl,--unique -o $@ $^
 
-$B/lazy_load.o: $(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c)) lib/quic/lazy_load.awk
+$B/lazy_load.o: $(or $(CORE),$(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c))) lib/quic/lazy_load.awk
 	$Q{ nm -D --defined-only $(foreach m,$(LAZY),$(call shared_object,$m)) && nm -u $(filter %.o,$^); } | \
 		awk -v library=$(LAZY_SONAME) -f lib/quic/lazy_load.awk >$(@:.o=.S)
 	$Q$(CC) $(CFLAGS) -c -o $@ $(@:.o=.S)
 
 $(LIB): $(LIB_SRC:%.c=$B/%.o) $(BLAKE3_OBJ)
-$(COMMON): $(patsubst %.c,$B/%.o,$(filter-out cmd/mosaik%,$(wildcard cmd/*/*.c)))
+$(COMMON): $(COMMON_SRC:%.c=$B/%.o)
+$B/librest.a: $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC) $(COMMON_SRC))) $(BLAKE3_OBJ)
 $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
 $B/%.a:
 	@mkdir -p $(@D)
@@ -320,8 +338,7 @@ LINK = $Q$(CC) $(ALL_LDFLAGS) -o $@ $^
 define PROGRAM_RULE
 $B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$(1:mosaik-map=mosaik-collections)/*.c)) \
 		$(if $(filter mosaik-map,$1),$(BUNDLED:%=$B/%.o)) \
-		$(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) \
-		$(if $(filter mosaik mosaik-key mosaik-tdx,$1),,$(CORE)) $(COMMON) $(LIB)
+		$(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) $(SHARED)
 	@mkdir -p $$(@D)
 	$(if $(V),,@echo "  link  $1")
 	$$(LINK) $$(PROGRAM_LDLIBS)
@@ -330,7 +347,9 @@ $(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$p)))
 $(LINKS:%=$B/%): $B/bin/mosaik-map
 	$Qln -f $< $@
 # Only this program links libtasn1, and it always needs GnuTLS.
-$B/bin/mosaik-tdx: PROGRAM_LDLIBS := $(LDLIBS)
+$B/bin/mosaik-tdx: PROGRAM_LDLIBS := $(filter-out -llmdb,$(LDLIBS))
+# These open no store. The linker would keep the library, because it discards the unused code later.
+$B/bin/mosaik $B/bin/mosaik-key: PROGRAM_LDLIBS := $(filter-out -llmdb,$(PROGRAM_LDLIBS))
 
 $(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
@@ -340,13 +359,16 @@ $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(LINK) $(LDLIBS)
 $(FUZZ): %: %.o $B/tests/fuzz/replay.o $(COMMON) $(LIB)
 	$(LINK) $(LDLIBS)
-$(TOOLS): %: %.o $(CORE) $(COMMON) $(LIB)
-	$(LINK) $(LDLIBS)
+$B/tests/sim/linearizable: $B/tests/sim/work/linear.o $B/tests/sim/work/linear_history.o
+$(TOOLS): %: %.o $(SHARED)
+	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(LDLIBS)
 $B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $(COMMON) $(LIB)
 	$(LINK) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests
-	@CC='$(CC)' SAN='$(SAN)' tests/run $(RUN_OPTIONS) $B $(T)
+	@CC='$(CC)' SAN='$(SAN)' tests/run $B $(T)
+run-check: all tools
+	@CC='$(CC)' SAN= tests/run --sanitized $(CHECK_B) --build $B $(T)
 sim: $(SIM)
 	$B/tests/sim/swarm $(if $(SEED),--seed $(SEED) --verbose,--first $(FIRST) --seeds $(SEEDS))
 sim-groups: $(SIM)

@@ -4,9 +4,9 @@ tsan_suppressions=${BASH_SOURCE[0]%/*}/tsan.supp
 [[ $tsan_suppressions == /* ]] || tsan_suppressions=$PWD/$tsan_suppressions
 
 # sanitizers_report_to PREFIX: makes each program that starts from now on write its report to PREFIX.PID.
-# With handle_abort, a failed ASSERT is a report too.
+# With handle_abort, a failed ASSERT is a report too. With handle_sigill, so is a trap of UBSan.
 sanitizers_report_to() {
-	local common=halt_on_error=1:exitcode=99:handle_abort=1:log_path=$1
+	local common=halt_on_error=1:exitcode=99:handle_abort=1:handle_sigill=1:log_path=$1
 	export SANITIZER_LOG=$1
 	export ASAN_OPTIONS=$common:detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1
 	export UBSAN_OPTIONS=$common:print_stacktrace=1

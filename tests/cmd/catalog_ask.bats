@@ -5,7 +5,7 @@ load helper
 @test "wait: true at once, true later, and never" {
 	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
 	mosaik-catalog wait --peers 1
-	background mosaik-catalog wait --peers 3 --tag worker=2 --stream s=1 -W 20s
+	background mosaik-catalog wait --peers 3 --tag worker=2 --stream s=1 -W "$(scaled 20)"
 	waiter=$pid
 	ready mosaik-consume -t worker s >/dev/null
 	kill -0 "$waiter"
@@ -20,7 +20,7 @@ load helper
 
 @test "wait: for a network that does not exist yet" {
 	run -124 mosaik-catalog wait --peers 1 -W 200ms
-	background mosaik-catalog wait --peers 1 -W 20s
+	background mosaik-catalog wait --peers 1 -W "$(scaled 20)"
 	waiter=$pid
 	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
 	status_of "$waiter"
@@ -104,7 +104,7 @@ linked() { [ "$(mosaik-catalog graph | awk -F'\t' '$2 != "" && $3 > 0' | wc -l)"
 
 @test "a short command asks a node of its host without a handshake; with --no-local, over the network" {
 	ready mosaik-bootstrap -b 127.0.0.1:0 --serve 'map m -T str:str' >token
-	mosaik-map put m a b -w 10
+	mosaik-map put m a b -w "$(scaled 10)"
 	run -0 env MOSAIK_LOG=debug mosaik-map get m a
 	[[ $output == *"host: open"* && $output != *"net: proven"* && $output == *b ]]
 	run -0 env MOSAIK_LOG=debug mosaik-catalog --no-local -p "$(cat token)" peers

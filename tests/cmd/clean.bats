@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Every program under valgrind: no error, no leak, whatever way it ends. (uv_loop_close() == 0 is asserted by all of them.)
 # The collections are in clean_collections.bats.
+# tests/run: long
 load helper
 load clean_helper
 

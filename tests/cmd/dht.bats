@@ -22,13 +22,13 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	MOSAIK_NETWORK=$(mosaik-key network)
 	export MOSAIK_NO_LOCAL=1
 	background mosaik-consume --discover dht logs >out 2>consumer.err
-	[ "$(mosaik-catalog -w 30 --discover dht peers | wc -l)" = 1 ]
+	[ "$(mosaik-catalog -w "$(scaled 30)" --discover dht peers | wc -l)" = 1 ]
 	mosaik-catalog --discover dht doctor >checks
 	grep -q '^ok.dht.the DHT sees this host at its own address 127.0.0.1' checks
 	grep -q '^ok.dht.1 nodes are announced in the DHT' checks
 	grep -q '^ok.member.* answers and knows ' checks
 	for _ in {1..20}; do mosaik-catalog --discover dht peers >/dev/null; done # libtorrent would ban 20 lookups
-	mosaik-produce -w 30 --discover mdns,dht -m hello logs
+	mosaik-produce -w "$(scaled 30)" --discover mdns,dht -m hello logs
 	eventually eval 'diff out <(echo hello)'
 	run -69 mosaik-catalog -n "$(mosaik-key network)" --discover dht peers
 	[[ $output == *"error[no-peer]: no node of network "*" was found"* ]]

@@ -54,7 +54,7 @@ three_hosts() {
 	seq 3 >lines
 	eventually length_is 3
 	kill -STOP "$pid_3"
-	eventually client push v 4 -p 10.98.0.1:6677 -w 10
+	eventually client push v 4 -p 10.98.0.1:6677 -w "$(scaled 10)"
 	# The client checks its replica only after 100 ms without a response.
 	idle_at=$(($(date +%s%3N) + 200))
 	is_idle() { [ "$(date +%s%3N)" -gt "$idle_at" ]; }

@@ -1,6 +1,5 @@
 #!/usr/bin/env bats
 # A daemon creates stores and a lock group on request, is ready only after its replay, and protects configured stores from drop.
-# tests/run: mostly idle
 load helper
 
 package=$BATS_TEST_DIRNAME/../../cmd/package

@@ -70,7 +70,7 @@ start_gateway() {
 	eventually shows '#stores tr' '<script>good1 crash3 of 3web'
 	eventually shows '#stores tr' 'confgood1 crash3 of 3web'
 	eventually shows '#stores tr' 'lock groupgood1 crash3 of 3web'
-	background mosaik-group lock --name app1 -w 60s deploy/web -- tail --pid $$ -f /dev/null 2>lock.err
+	background mosaik-group lock --name app1 -w "$(scaled 60)" deploy/web -- tail --pid $$ -f /dev/null 2>lock.err
 	eventually shows '#locks tr' deploy/webapp1
 	eventually shows figcaption '<b>orders / billing no consumer 1,000 records'
 	eventually shows '#hosts line' 'web1 and web2: direct'

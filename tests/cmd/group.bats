@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-group with real processes: members, what they agree on, and what is asked of them from outside.
+# tests/run: long
 load helper
 load group_helper
 
@@ -14,7 +15,7 @@ same_log() { # NAME... have LINES lines each, and the same
 
 @test "three members agree on one log, whoever is asked" {
 	members a b c
-	run -0 mosaik-group propose g hello -w 10
+	run -0 mosaik-group propose g hello -w "$(scaled 10)"
 	[ "$output" = 1 ]
 	run -0 mosaik-group propose g - < <(seq 2 100)
 	[ "${lines[0]}" = 2 ]
@@ -45,14 +46,14 @@ same_log() { # NAME... have LINES lines each, and the same
 	seq 1 3000 | mosaik-group propose g - >/dev/null
 	member d
 	eventually has d.log "$(seq 1 3000)"
-	mosaik-group propose g after -w 10 >/dev/null
+	mosaik-group propose g after -w "$(scaled 10)" >/dev/null
 	eventually has d.log "$(seq 1 3000; echo after)"
 }
 
 @test "an observer follows, and never votes" {
 	members a b c
 	member watcher --observer
-	mosaik-group propose g one -w 10 >/dev/null
+	mosaik-group propose g one -w "$(scaled 10)" >/dev/null
 	eventually has watcher.log one
 	run -0 mosaik-group -j members g
 	[ "$(jq -r 'select(.preference == "observer") | .role' <<<"$output")" = observer ]
@@ -63,12 +64,12 @@ same_log() { # NAME... have LINES lines each, and the same
 @test "the crash of the leader loses nothing that was acknowledged" {
 	members a b c -- --data %NAME.data
 	for round in 1 2 3; do
-		mosaik-group propose g "before $round" -w 10 >/dev/null
+		mosaik-group propose g "before $round" -w "$(scaled 10)" >/dev/null
 		echo "before $round" >>acknowledged
 		name=$(leader_name)
 		victim="pid_$name"
 		kill -KILL "${!victim}"
-		mosaik-group propose g "after $round" -w 10 -W "$(scaled 20)" >/dev/null
+		mosaik-group propose g "after $round" -w "$(scaled 10)" -W "$(scaled 20)" >/dev/null
 		echo "after $round" >>acknowledged
 		member "$name" --expect 3 --data %NAME.data
 		mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
@@ -91,11 +92,11 @@ same_log() { # NAME... have LINES lines each, and the same
 
 @test "a leader that leaves hands over: the next command is committed at once" {
 	members a b c
-	mosaik-group propose g one -w 10 >/dev/null
+	mosaik-group propose g one -w "$(scaled 10)" >/dev/null
 	name=$(leader_name)
 	leaving="pid_$name"
 	kill -TERM "${!leaving}"
-	run -0 mosaik-group propose g two -w 5
+	run -0 mosaik-group propose g two -w "$(scaled 5)"
 	[ "$output" = 2 ]
 	status_of "${!leaving}"
 	[ "$exit_status" = 0 ]
@@ -103,7 +104,7 @@ same_log() { # NAME... have LINES lines each, and the same
 
 @test "a read waits for the next leader; where there is none in time, 69" {
 	members a b c
-	mosaik-group propose g one -w 10 >/dev/null
+	mosaik-group propose g one -w "$(scaled 10)" >/dev/null
 	for expected in 0 69; do
 		victim="pid_$(leader_name)"
 		kill -KILL "${!victim}"
@@ -119,7 +120,7 @@ same_log() { # NAME... have LINES lines each, and the same
 
 @test "a minority commits nothing and answers nothing strong" {
 	members a b c
-	mosaik-group propose g one -w 10 >/dev/null
+	mosaik-group propose g one -w "$(scaled 10)" >/dev/null
 	name=$(leader_name)
 	for other in a b c; do
 		stopped="pid_$other"
@@ -133,7 +134,7 @@ same_log() { # NAME... have LINES lines each, and the same
 		kill -CONT "${!stopped}"
 	done
 	mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
-	run -0 mosaik-group propose g three -w 5
+	run -0 mosaik-group propose g three -w "$(scaled 5)"
 	run -0 mosaik-group log g
 	echo "two ended with $outcome; the log: $output"
 	# Only if the outcome is unknown may "two" be committed after all, by the member that took it, and even after "three".
@@ -239,7 +240,7 @@ picky() { # a machine that refuses what is not a number
 	export -f counter
 	for name in a b c; do member "$name" --expect 3 -- bash -c counter; done
 	mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
-	run -0 mosaik-group propose g 5 -w 10
+	run -0 mosaik-group propose g 5 -w "$(scaled 10)"
 	[ "$output" = $'1\t5' ]
 	run -0 mosaik-group propose g - < <(printf '1\n2\n3\n')
 	[ "${lines[2]}" = $'4\t11' ]
@@ -250,7 +251,7 @@ picky() { # a machine that refuses what is not a number
 	member d -- bash -c counter
 	mosaik-group wait g --members 4 -W "$(scaled 20)"
 	kill -TERM "$pid_a" "$pid_b"
-	run -0 mosaik-group query g total -w 5
+	run -0 mosaik-group query g total -w "$(scaled 5)"
 	[ "$output" = 11 ]
 	member e -- sh -c 'read -r line; exit 7'
 	mosaik-group propose g 0 >/dev/null || true   # perhaps through e itself, which cannot tell
@@ -270,7 +271,7 @@ picky() { # a machine that refuses what is not a number
 	background mosaik-group -q join counter --expect 2 --lan -- ./counter <>silence
 	background mosaik-group -q join counter --expect 2 --lan -- ./counter <>silence
 	for _ in 1 2 3 4; do background mosaik-group -q join counter --observer --lan <>silence >/dev/null; done
-	mosaik-group wait counter --leader --members 6 -w 20
+	mosaik-group wait counter --leader --members 6 -w "$(scaled 20)"
 	for n in 1 2 3 4 5 6 7 8; do
 		run -0 mosaik-group propose counter 1
 		[[ $output == *$'\t'"$n" ]]
@@ -410,13 +411,13 @@ seven_megabytes() {
 	eventually cut_off
 	member d -- env NAME=d bash -c snapshots
 	mosaik-group wait g --members 4 -W "$(scaled 20)"
-	mosaik-group propose g last -w 10 >/dev/null
+	mosaik-group propose g last -w "$(scaled 10)" >/dev/null
 	eventually has said.d "15 yes"
 	kill -KILL "$pid_a" "$pid_b" "$pid_c" "$pid_d"
 	for one in "$pid_a" "$pid_b" "$pid_c"; do status_of "$one" || true; done   # and their locks are gone
 	for name in a b c; do member "$name" --expect 3 --data "$name.data" --snapshot-every 5 -- env NAME="$name" bash -c snapshots; done
 	mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
-	run -0 mosaik-group query g what -w 40 -W "$(scaled 40)"
+	run -0 mosaik-group query g what -w "$(scaled 40)" -W "$(scaled 40)"
 	echo "$output"
 	# Only the first snapshot is known to be on disk, and it covers at least five commands.
 	[[ $output =~ ^15\ seen\ ([0-9]|10)\ restored\ yes$ ]]
@@ -495,7 +496,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	needs_strace
 	member a --data a.data
 	mosaik-group wait g --leader -W "$(scaled 20)"
-	mosaik-group propose g kept -w 10 >/dev/null
+	mosaik-group propose g kept -w "$(scaled 10)" >/dev/null
 	kill "$pid_a"
 	status_of "$pid_a"
 	for lock in a.data/*/lock; do [ -f "$lock" ]; done
@@ -513,7 +514,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	eventually has followed $'one\ntwo'
 	kill "$pid_a" && status_of "$pid_a"
 	members b
-	mosaik-group propose g three -w 10
+	mosaik-group propose g three -w "$(scaled 10)"
 	eventually has followed $'one\ntwo\nthree'
 	grep -q "started a new history" warned
 }
@@ -527,7 +528,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 		one="pid_$name"
 		kill -KILL "${!one}"
 		member "$name" --expect 3 --data "$name.data"
-		mosaik-group propose g "$name" -w 10 -W "$(scaled 20)" >/dev/null
+		mosaik-group propose g "$name" -w "$(scaled 10)" -W "$(scaled 20)" >/dev/null
 		mosaik-group wait g --leader --members 3 -W "$(scaled 20)"
 	done
 	eventually has followed "$(seq 1 10; printf '%s\n' a b c)"
@@ -582,7 +583,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 @test "a voter that is declared dead is not waited for: the group becomes smaller, and does not stop with the next" {
 	members a b c -- --data %NAME.data
 	eventually all_vote 3
-	mosaik-group propose g one -w 10 >/dev/null
+	mosaik-group propose g one -w "$(scaled 10)" >/dev/null
 	run -75 mosaik-group declare-dead g "$(mosaik-key pub c.key)"
 	[[ $output == *"is still up"* ]]
 	run -64 mosaik-group declare-dead g c
@@ -597,7 +598,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 		one="pid_$other"
 		[ "$other" = "$name" ] || kill -KILL "${!one}"
 	done
-	run -0 mosaik-group propose g two -w 5
+	run -0 mosaik-group propose g two -w "$(scaled 5)"
 	[ "$output" = 2 ]
 }
 
@@ -605,8 +606,8 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 @test "a log is read from its beginning, however long it is" {
 	members a b
 	seq 1 70000 >numbers
-	mosaik-group -W 50 propose g - <numbers >/dev/null
-	mosaik-group -W 50 log g | cmp - numbers
+	mosaik-group -W "$(scaled 50)" propose g - <numbers >/dev/null
+	mosaik-group -W "$(scaled 50)" log g | cmp - numbers
 	[ "$(mosaik-group log g --from 4000 -c 3 | paste -sd' ')" = "4000 4001 4002" ]
 }
 

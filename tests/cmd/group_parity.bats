@@ -134,7 +134,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	eventually all_vote 3
 	[ "$(leader_name)" = a ]
 	kill -KILL "$pid_a"
-	mosaik-group propose g after -w 10 -W "$(scaled 20)" >/dev/null
+	mosaik-group propose g after -w "$(scaled 10)" -W "$(scaled 20)" >/dev/null
 	new=$(leader_name)
 	[ "$new" != a ]
 	member d
@@ -169,7 +169,7 @@ one_history() { [ "$(mosaik-group -j -o voters,split status g | jq -c '[.voters,
 	rivals a b c
 	they_meet a b c
 	eventually one_history
-	run -0 mosaik-group propose g first -w 10
+	run -0 mosaik-group propose g first -w "$(scaled 10)"
 	[ "$output" = 1 ]
 	for name in a b c; do eventually eval "[ \"\$(cat $name.log)\" = first ]"; done
 }
@@ -180,7 +180,7 @@ one_history() { [ "$(mosaik-group -j -o voters,split status g | jq -c '[.voters,
 	MOSAIK_RUNTIME_DIR=$PWD/run.b mosaik-group propose g "b one" >/dev/null
 	they_meet a b c
 	eventually one_history
-	mosaik-group propose g last -w 10 >/dev/null
+	mosaik-group propose g last -w "$(scaled 10)" >/dev/null
 	run -0 mosaik-group log g
 	[ "$output" = $'a one\na two\na three\nlast' ]
 	for name in a b c; do eventually eval "tail -n 4 $name.log | cmp - <(mosaik-group log g)"; done

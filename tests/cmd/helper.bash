@@ -15,22 +15,15 @@ scaled() { echo $(($1 * ${TEST_TIME_FACTOR:-1})); }
 poll_interval() { read -r -t "${1:-0.02}" <> <(:) || true; } # poll
 
 # poll_until DEADLINE COMMAND...: repeats COMMAND until it succeeds. Fails once $SECONDS has reached DEADLINE.
-# The pause grows from 20 to 100 ms, so that a long wait leaves the CPU to other tests.
+# The pause grows from 20 to 250 ms, so that a long wait leaves the CPU to other tests.
 poll_until() {
 	local poll_ms=20 poll_seconds
 	until "${@:2}" >/dev/null 2>&1; do
 		[ "$SECONDS" -lt "$1" ] || return 1
 		printf -v poll_seconds '0.%03d' "$poll_ms"
 		poll_interval "$poll_seconds"
-		poll_ms=$((poll_ms < 100 ? poll_ms + 4 : 100))
+		poll_ms=$((poll_ms < 250 ? poll_ms + 5 : 250))
 	done
-}
-
-# untraced FUNCTION...: runs it without the stack trace that bats records before every command, which is most of the cost of a loop.
-untraced() {
-	local -
-	set +o functrace
-	"$@"
 }
 
 # is_running PID: it is a live process of this test. Process ids wrap around within a minute on a busy machine, so the id of a
@@ -50,7 +43,19 @@ is_asleep() {
 	read -r stat <"/proc/$1/stat" && [[ ${stat##*) } == S* ]]
 }
 
+# bats records the call stack before every command, which costs more than most commands. This records it only after a failure.
+trace_failures_only() {
+	local -a on_debug on_error
+	eval "on_debug=($(trap -p DEBUG)) on_error=($(trap -p ERR))"
+	[ ${#on_debug[@]} -gt 0 ] && [ ${#on_error[@]} -gt 0 ] || return 0
+	trap - DEBUG
+	# The handler of bats expects two recordings, and the status of the failed command.
+	# shellcheck disable=SC2064  # the handlers are expanded now
+	trap "failure_status=\$?; ${on_debug[2]}; ${on_debug[2]}; (exit \$failure_status) && :; ${on_error[2]}" ERR
+}
+
 setup_network() {
+	trace_failures_only
 	export MOSAIK_NETWORK="test-$BATS_SUITE_TEST_NUMBER-$$-$RANDOM"
 	export MOSAIK_RUNTIME_DIR="$BATS_TEST_TMPDIR/run" XDG_STATE_HOME="$BATS_TEST_TMPDIR/state"
 	export MOSAIK_BIND="${MOSAIK_BIND:-127.0.0.1:0}"
@@ -70,7 +75,7 @@ stop_programs() {
 	kill -CONT "${programs[@]}" 2>/dev/null || true
 	kill -TERM "${programs[@]}" 2>/dev/null || true
 	for child in "${programs[@]}"; do
-		untraced poll_until "$deadline" is_not_running "$child" || true
+		poll_until "$deadline" is_not_running "$child" || true
 	done
 }
 
@@ -97,8 +102,6 @@ teardown() { teardown_network; }
 
 # background COMMAND...: runs it; its pid is in $pid. Descriptor 8 is the test's own end of a FIFO.
 background() {
-	local -
-	set +o functrace # as in untraced
 	"$@" <&0 3>&- 4>&- 8>&- &
 	pid=$!
 	children+=("$pid")
@@ -127,7 +130,7 @@ ready_before() {
 
 # status_of PID: waits for a child of this shell, bounded, and sets $exit_status.
 status_of() {
-	if ! untraced poll_until $((SECONDS + $(scaled "${2:-40}"))) is_not_running "$1"; then
+	if ! poll_until $((SECONDS + $(scaled "${2:-40}"))) is_not_running "$1"; then
 		echo "still running: $(ps -o args= -p "$1")" >&2
 		return 1
 	fi
@@ -138,7 +141,7 @@ status_of() {
 
 # eventually COMMAND...: until it succeeds, bounded.
 eventually() {
-	untraced poll_until $((SECONDS + $(scaled 40))) "$@" && return 0
+	poll_until $((SECONDS + $(scaled 40))) "$@" && return 0
 	echo "never true: $*" >&2
 	return 1
 }

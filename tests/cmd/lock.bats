@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # mosaik-group lock between hosts: keepers decide, and whoever is silent is waited for. A host here is a runtime folder of its own.
 # lock_here.bats has the lock of one host alone; tests/soak/locks does more of this.
-# tests/run: mostly idle
+# tests/run: long
 load helper
 
 setup() {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # When a new lock server may bootstrap the lock group, and daemons that are cut off from it.
-# tests/run: mostly idle
+# tests/run: long
 load hosts
 
 # server NAME ADDRESS [OPTION...]

@@ -44,7 +44,7 @@ order_is() { [ "$(awk '{ print $1, $2 }' log | xargs)" = "$*" ]; }
 	touch a.go b.go
 	ends_with "$pid_a" 3
 	ends_with "$pid_b" 4
-	run -0 mosaik-group -q lock l --try -W 15 -- true
+	run -0 mosaik-group -q lock l --try -W "$(scaled 15)" -- true
 	order_is begin a end a begin b end b
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Lock servers that come and go, how lock clients identify them, and recovery. A host here is a runtime directory of its own.
-# tests/run: mostly idle
+# tests/run: long
 # tests/run: sanitized
 load hosts
 

@@ -8,8 +8,8 @@ load helper
 	umask 077
 	for form in '%s' '%s\n' '%s\r\n' '\xef\xbb\xbf%s\r\n' '  %s \n\n'; do
 		printf "$form" "$secret" >file
-		echo hello | mosaik-produce -q -W 20 --network-file file s &
-		run -0 mosaik-consume -W 20 -c 1 -n "$secret" s
+		echo hello | mosaik-produce -q -W "$(scaled 20)" --network-file file s &
+		run -0 mosaik-consume -W "$(scaled 20)" -c 1 -n "$secret" s
 		[ "$output" = hello ]
 		wait $!
 	done
@@ -78,8 +78,8 @@ load helper
 	run -74 mosaik-key network new/net
 	[[ "$output" == *"'new/net' exists"* ]]
 	unset MOSAIK_NETWORK
-	echo hello | mosaik-produce -W 20 --network-file net s 2>produced.err &
-	run -0 --separate-stderr mosaik-consume -W 20 -c 1 --network-file net s
+	echo hello | mosaik-produce -W "$(scaled 20)" --network-file net s 2>produced.err &
+	run -0 --separate-stderr mosaik-consume -W "$(scaled 20)" -c 1 --network-file net s
 	[ "$output" = hello ]
 	[ "$stderr" = "" ]
 	wait $!

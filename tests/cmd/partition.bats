@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The short version of tests/net/partition: real members in network namespaces, cut off from each other.
+# tests/run: long
 load helper
 
 @test "a leader that is cut off, or hears nobody: a minority answers nothing, the rest goes on, all is linearizable" {

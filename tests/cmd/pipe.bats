@@ -300,7 +300,7 @@ law() {
 	eventually grep -q 'source-lost .*reason=unexpected-close' consumer.err
 	kill "$pid"
 	status_of "$pid"
-	mosaik-produce -i key -b "$address" -w 10 -m 2 logs
+	mosaik-produce -i key -b "$address" -w "$(scaled 10)" -m 2 logs
 	status_of "$consumer"
 	[ "$exit_status" = 0 ]
 	diff out <(seq 2)

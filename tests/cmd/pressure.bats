@@ -273,7 +273,7 @@ stopped() {
 		mosaik-catalog -W 4 streams
 	done
 	echo one >&8
-	[ "$(mosaik-consume -c 1 -W 30 s)" = one ]
+	[ "$(mosaik-consume -c 1 -W "$(scaled 30)" s)" = one ]
 }
 
 @test "a closed stdout or stdin is an error, not another file" {

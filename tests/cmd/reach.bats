@@ -26,12 +26,12 @@ are_at() { diff <(on 1 0 mosaik-catalog -j peers | grep -o '10\.98\.0\.[0-9]*' |
 	ready mosaik-bootstrap -b "127.0.0.2:$port" >token
 	hub=$pid
 	background unshare -m sh -c "mount --bind hosts /etc/hosts && exec mosaik-consume -p hub.test:$port logs" >out 2>consumer.err
-	mosaik-produce -q -w 10 -p "127.0.0.2:$port" -m before logs
+	mosaik-produce -q -w "$(scaled 10)" -p "127.0.0.2:$port" -m before logs
 	kill "$hub"
 	status_of "$hub"
 	echo "127.0.0.3 hub.test" >hosts
 	ready mosaik-bootstrap -b "127.0.0.3:$port" >token
-	mosaik-produce -q -w 10 -p "127.0.0.3:$port" -m after logs
+	mosaik-produce -q -w "$(scaled 10)" -p "127.0.0.3:$port" -m after logs
 	eventually eval "diff out <(printf 'before\nafter\n')"
 }
 
@@ -51,7 +51,7 @@ lists() { [ "$(mosaik-catalog -p "$1" peers | wc -l)" = "$2" ]; }
 	done
 	for i in 2 3 4 5; do eventually lists "127.0.0.$i:$port" 4; done
 	printf '127.0.0.%d peers.test\n' {10..29} 2 3 4 5 >hosts
-	[ "$(named mosaik-catalog -w 20 -p "peers.test:$port" peers | wc -l)" = 4 ]
+	[ "$(named mosaik-catalog -w "$(scaled 20)" -p "peers.test:$port" peers | wc -l)" = 4 ]
 }
 
 @test "a client without -w tries every address of a name, whether the dead ones refuse or stay silent" {
@@ -186,15 +186,15 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 	MOSAIK_DISCOVER=mdns ready on 1 0 mosaik-consume -n "$MOSAIK_NETWORK-quiet" --discover none logs >quiet 2>quiet.err
 	run ! speaks_mdns 1
 	run ! speaks_mdns 2
-	background on 1 0 mosaik-catalog -n "$MOSAIK_NETWORK-nobody" --discover mdns -w 60 peers 2>vain.err
+	background on 1 0 mosaik-catalog -n "$MOSAIK_NETWORK-nobody" --discover mdns -w "$(scaled 60)" peers 2>vain.err
 	vain=$pid
 	background on 1 0 mosaik-consume -n "$MOSAIK_NETWORK-other" --discover mdns logs >strange 2>strange.err
 	background on 2 0 mosaik-consume --discover mdns logs >out 2>consumer.err
-	on 1 0 mosaik-produce -w 10 --discover mdns -m hello logs 2>producer.err &
+	on 1 0 mosaik-produce -w "$(scaled 10)" --discover mdns -m hello logs 2>producer.err &
 	status_of $!
 	[ "$exit_status" = 0 ]
 	eventually eval 'diff out <(echo hello)'
-	on 1 0 mosaik-catalog --discover mdns -w 5 peers >peers 2>asker.err &
+	on 1 0 mosaik-catalog --discover mdns -w "$(scaled 5)" peers >peers 2>asker.err &
 	status_of $!
 	grep -q 10.98.0.2 peers
 	on 1 0 mosaik-catalog --discover mdns doctor >checks 2>asker.err &
@@ -213,7 +213,7 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 	ip -n "mosaik-$$-2" addr flush dev eth0
 	for i in {100..119} 0; do ip -n "mosaik-$$-2" addr add "10.98.$i.2/24" dev eth0; done
 	ready on 2 0 mosaik-consume --discover mdns logs >out 2>consumer.err
-	on 1 0 mosaik-catalog --discover mdns -w 10 peers >peers 2>asker.err &
+	on 1 0 mosaik-catalog --discover mdns -w "$(scaled 10)" peers >peers 2>asker.err &
 	status_of $!
 	[ "$(wc -l <peers)" = 1 ]
 }
@@ -300,7 +300,7 @@ strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n
 	kill "$(cat far.pid)"
 	seq 1001 2000 >&8
 	eventually arrived 2000
-	MOSAIK_PEERS=$far on 2 0 mosaik-map put users alice 17 -w 10 &
+	MOSAIK_PEERS=$far on 2 0 mosaik-map put users alice 17 -w "$(scaled 10)" &
 	status_of $!
 	[ "$exit_status" = 0 ]
 	[ "$(on 2 0 mosaik-map -p "$far" get users alice)" = 17 ]
@@ -384,7 +384,7 @@ is_advised() { (on 2 0 mosaik-catalog doctor) | grep "^ok.firewall.a NAT or fire
 	ready on 1 6677 mosaik-bootstrap --no-local >hub
 	export MOSAIK_PEERS=10.98.0.1:6677
 	background on 2 0 mosaik-consume logs >out 2>consumer.err
-	(on 3 0 mosaik-produce -w 10 -m hello logs)
+	(on 3 0 mosaik-produce -w "$(scaled 10)" -m hello logs)
 	eventually eval 'diff out <(echo hello)'
 	eventually is_reached firewall
 	eventually is_advised

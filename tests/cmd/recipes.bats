@@ -101,7 +101,7 @@ END
 	local producer=$pid
 	mkdir log
 	printf '%s\n' 'INFO one' 'ERROR two' >log/app.log
-	collected() { [ "$(mosaik-consume --from begin --to end -W 5 all-logs | wc -l)" = 2 ]; }
+	collected() { [ "$(mosaik-consume --from begin --to end -W "$(scaled 5)" all-logs | wc -l)" = 2 ]; }
 	eventually collected
 	stop TERM "$producer"
 	stop TERM "$collector"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bats
 # Changes the secret of three packaged hosts by "Rotate the network secret" in mosaik-security(7), with every kind of data.
-# tests/run: mostly idle
 load service
 load ../roots
 

@@ -28,10 +28,10 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 	ready on 1 6677 mosaik-bootstrap -q >token
 	ready on 3 6677 mosaik-bootstrap -q --no-relay -p '[fd98::1]:6677' --serve 'map conf' >token 2>replica.err
 	export MOSAIK_PEERS=10.98.0.1:6677
-	(on 2 0 mosaik-map put conf key value -w 20)
+	(on 2 0 mosaik-map put conf key value -w "$(scaled 20)")
 	[ "$(on 2 0 mosaik-map get conf key)" = value ]
 	background on 3 0 mosaik-consume -p '[fd98::1]:6677' logs >out 2>consumer.err
-	(on 2 0 mosaik-produce -w 20 -m hello logs)
+	(on 2 0 mosaik-produce -w "$(scaled 20)" -m hello logs)
 	eventually grep -qx hello out
 }
 
@@ -54,9 +54,9 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 	forward 2
 	ready on 2 6677 mosaik-bootstrap -q --advertise 10.98.0.2:6677 >token
 	background on 2 0 mosaik-map serve conf >served 2>replica.err
-	(on 2 0 mosaik-map put conf key value -w 20)
+	(on 2 0 mosaik-map put conf key value -w "$(scaled 20)")
 	ip -n "mosaik-$$-1" route add 10.98.2.0/24 via 10.98.0.2 # the NAT drops these packets, so the address is silent
-	[ "$(on 1 0 mosaik-map -p 10.98.0.2:6677 get conf key -w 20)" = value ]
+	[ "$(on 1 0 mosaik-map -p 10.98.0.2:6677 get conf key -w "$(scaled 20)")" = value ]
 }
 
 @test "relays with --advertise behind NATs list no relay, and serve as home relays" {
@@ -67,9 +67,9 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 		forward "$number"
 		ready on "$number" 6677 mosaik-bootstrap -vv --advertise "10.98.0.$number:6677" >token 2>"relay$number.err"
 	done
-	background on 4 0 mosaik-produce -vv -w 60 -m hello logs 2>producer.err
+	background on 4 0 mosaik-produce -vv -w "$(scaled 60)" -m hello logs 2>producer.err
 	eventually has_homes producer.err 2
-	[ "$(on 1 0 mosaik-consume -w 20 -c 1 logs)" = hello ]
+	[ "$(on 1 0 mosaik-consume -w "$(scaled 20)" -c 1 logs)" = hello ]
 	has_homes relay2.err 0
 	has_homes relay3.err 0
 }
@@ -108,11 +108,11 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 	ready on 1 6677 mosaik-bootstrap -q >token
 	ready on 3 6677 mosaik-bootstrap -q --no-relay -p '[fd98::1]:6677' --serve 'map conf' >token 2>replica.err
 	far="exec:ip netns exec mosaik-$$-2 env MOSAIK_RUNTIME_DIR=$PWD/run2 mosaik-bootstrap -p 10.98.0.1:6677 --stdio"
-	(on 4 0 mosaik-map -p "$far" put conf key value -w 20)
-	background on 4 0 mosaik-produce -vv -p "$far" -w 60 -m hello logs 2>producer.err
+	(on 4 0 mosaik-map -p "$far" put conf key value -w "$(scaled 20)")
+	background on 4 0 mosaik-produce -vv -p "$far" -w "$(scaled 60)" -m hello logs 2>producer.err
 	producer=$pid
 	eventually has_homes producer.err 1
-	[ "$(on 3 0 mosaik-consume -p '[fd98::1]:6677' -W 20 -e logs)" = hello ]
+	[ "$(on 3 0 mosaik-consume -p '[fd98::1]:6677' -W "$(scaled 20)" -e logs)" = hello ]
 	status_of "$producer"
 	[ "$exit_status" = 0 ]
 }

@@ -2,6 +2,7 @@
 # The replicas of a replicated stream: their files, faults and backups. Replica N has the data directory dN.
 # tests/run: sanitized
 # shellcheck disable=SC2154  # helper.bash sets pid and exit_status
+# tests/run: long
 
 load helper
 

@@ -43,7 +43,7 @@ open_publisher() { # [OPTION...]
 	background mosaik-consume --from begin -c 20000 --strict orders >plain 2>plain.err
 	plain=$pid
 	background mosaik-consume --as billing orders >group 2>group.err
-	open_publisher -w 60
+	open_publisher -w "$(scaled 60)"
 	seq 5000 >&8
 	eventually has_lines 5000 plain
 	eventually find_leader
@@ -65,7 +65,7 @@ open_publisher() { # [OPTION...]
 @test "without a quorum nothing is confirmed or delivered, and the publisher reports the unknown records" {
 	three_replicas
 	background mosaik-consume --from begin orders >plain 2>plain.err
-	open_publisher -w 60
+	open_publisher -w "$(scaled 60)"
 	echo one >&8
 	eventually has_lines 1 plain
 	eventually find_leader
@@ -225,7 +225,7 @@ open_publisher() { # [OPTION...]
 	cp -a d1 older
 	replica 1
 	background mosaik-consume --from begin orders >plain 2>plain.err
-	open_publisher -w 60
+	open_publisher -w "$(scaled 60)"
 	echo lost >&8
 	eventually prints "kept lost" cat plain
 	old_run=$(read_all -j --from 1 | jq .run)
@@ -254,7 +254,7 @@ open_publisher() { # [OPTION...]
 	replica 1
 	background mosaik-consume --from begin orders >plain 2>plain.err
 	plain=$pid
-	open_publisher -w 60
+	open_publisher -w "$(scaled 60)"
 	echo lost >&8
 	eventually prints "kept lost" cat plain
 	prints 2 stream info -o next

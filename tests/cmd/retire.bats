@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Draining and removing hosts, and deleting stores. Daemon N has the host name webN and the data directory N.
-# tests/run: mostly idle
+# tests/run: long
 # tests/run: sanitized
 load helper
 load typist
@@ -95,7 +95,7 @@ try_item() {
 	start 1
 	health_is 1 503 'the node is .*drained'
 	# If a new leader cannot use the standby yet, the vote may return, and the next attempt follows after a minute.
-	untraced poll_until $((SECONDS + 60 + $(scaled 40))) test -e 1/drain.done
+	poll_until $((SECONDS + 60 + $(scaled 40))) test -e 1/drain.done
 	end KILL 1
 	export MOSAIK_SERVICE_DIR=$PWD/service.2
 	eventually hosts_are "web2 web3 web4" 3

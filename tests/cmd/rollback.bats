@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # A voter is restored from an old copy while another is down, for every kind. Daemon N has the data directory dN.
 # shellcheck disable=SC2154  # helper.bash sets pid
+# tests/run: long
 
 load helper
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bats
 # The life of a cluster with access control, by the steps of mosaik-operations(7).
-# tests/run: mostly idle
 load service
 load ../roots
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The soak tests, short: see tests/README.md for how they run at full length.
+# tests/run: long
 load helper
 
 @test "nothing is lost at the head or the tail of a stream" {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The data directory of a stream: full disks, failed syncs, damage and retention.
+# tests/run: long
 load helper
 load delivery
 

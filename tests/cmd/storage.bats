@@ -180,6 +180,6 @@ make_refusals() {
 	env --ignore-signal=CHLD true 2>/dev/null || skip "needs env --ignore-signal"
 	filled
 	ready env --ignore-signal=CHLD mosaik-map -q --lan serve bank --data d </dev/null
-	[ "$(mosaik-map get bank alice -w 10)" = 17 ]
+	[ "$(mosaik-map get bank alice -w "$(scaled 10)")" = 17 ]
 	run -3 timeout "$(scaled 20)" env --ignore-signal=CHLD mosaik-group lock alone --try -- sh -c 'exit 3'
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # What an earlier release stored opens whole, under the same names and with the same identities. See tests/stores/make.
-# tests/run: mostly idle
+# tests/run: long
 load helper
 load collections
 

@@ -92,7 +92,7 @@ taken() {
 	[ "$status" = 69 ]
 	[[ $stderr == *"1 of 2 consumers"* ]]
 	ready mosaik-consume -t worker s >two
-	mosaik-produce --min-consumers 2 --consumer-tag worker -w 15 s <in
+	mosaik-produce --min-consumers 2 --consumer-tag worker -w "$(scaled 15)" s <in
 	eventually test -s two   # whoever is not counted may come too late for so short a stream
 }
 

@@ -135,6 +135,13 @@ object() { # PATH: compiles a source where the build would
 	sees headers 'lib/base/b.h: does not compile alone'
 }
 
+@test "warnings: a unit test with a compiler warning" {
+	echo 'int a(void) { return 1; }' >tests/unit/node/a_test.c
+	ALL_CFLAGS=-Wall passes warnings
+	echo 'int b(void) { int unused; return 1; }' >tests/unit/node/b_test.c
+	ALL_CFLAGS=-Wall sees warnings b_test.c
+}
+
 long_function() { # NAME LINES, at least 3
 	printf 'int %s(int a,\n\tint b)\n{\n' "$1"
 	for _ in $(seq $(($2 - 4))); do printf '\ta++;\n'; done

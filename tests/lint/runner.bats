@@ -77,12 +77,11 @@ verdict() { [ "${lines[-1]}" = "$1" ] || { echo "$output"; return 1; }; }
 	verdict "2 passed, 2 failed, 1 skipped"
 }
 
-@test "a background lint takes no job slot, and its failure counts" {
+@test "a lint runs beside a command test, at a lower priority, and its failure counts" {
 	mkfifo meeting
-	printf '#!/bin/sh\necho 1\n' >B/bin/nproc
-	printf '#!/bin/sh\n# tests/run: background\ntimeout 60 cat meeting\nexit 1\n' >tests/lint/long
-	chmod +x B/bin/nproc tests/lint/long
-	unit a 'echo 1..1; echo ok 1 - met | timeout 60 tee meeting'
+	printf '#!/bin/sh\nnice | timeout 60 tee meeting\nexit 1\n' >tests/lint/long
+	chmod +x tests/lint/long
+	printf '@test "x" {\n\t[ "$(timeout 60 cat "%s")" -gt "$(nice)" ]\n}\n' "$PWD/meeting" >tests/cmd/a.bats
 	run -1 "$runner" B
 	[[ $output == *"FAIL  lint long"* ]]
 	verdict "1 passed, 1 failed"
@@ -112,27 +111,17 @@ END
 	verdict "1 passed, 2 failed"
 }
 
-@test "command tests: mostly idle files run once, also beside a full set of other jobs" {
-	mkfifo meeting
-	printf '#!/bin/sh\necho 1\n' >B/bin/nproc
-	printf '#!/bin/sh\ntimeout 60 cat "%s"\n' "$PWD/meeting" >tests/lint/full
-	chmod +x B/bin/nproc tests/lint/full
-	idle() { printf '# tests/run: mostly idle\n@test "x" {\n\t%s\n}\n' "$2" >"tests/cmd/idle_$1.bats"; }
-	idle a true
-	idle b "timeout 60 tee '$PWD/meeting' </dev/null"
-	idle c false
-	idle d true
-	printf '@test "x" {\n\ttrue\n}\n' >tests/cmd/other.bats
-	run -1 "$runner" B
-	verdict "5 passed, 1 failed"
-	run -0 "$runner" B idle_d
-	verdict "1 passed, 0 failed"
+@test "command tests: long files start first, and every file runs once" {
+	file() { printf '%s\n@test "x" {\n\techo "${HOME##*/} %s" >>"%s"\n}\n' "$2" "$1" "$PWD/ran" >"tests/cmd/$1.bats"; }
+	for name in a b c; do file $name '# a comment that makes the file larger'; done
+	file z '# tests/run: long'
+	run -0 "$runner" B
+	verdict "4 passed, 0 failed"
+	[ "$(sort ran | cut -d ' ' -f 2 | xargs)" = "z a b c" ] # HOME begins with the number of the job
 }
 
 @test "unit tests run once, and beside a command test that waits" {
 	mkfifo meeting
-	printf '#!/bin/sh\necho 1\n' >B/bin/nproc
-	chmod +x B/bin/nproc
 	printf '@test "x" {\n\ttimeout 60 cat "%s"\n}\n' "$PWD/meeting" >tests/cmd/a.bats
 	unit a 'echo 1..1; echo ok 1 - first'
 	unit b 'echo 1..1; echo ok 1 - met | timeout 60 tee meeting'
@@ -164,9 +153,8 @@ END
 @test "a test that waits for ever fails, and its file goes on" {
 	cp "$(command -v sleep)" B/bin/mosaik-x     # poll: stands for a program that hangs
 	printf '@test "hangs" {\n\trun mosaik-x 60\n\t[ "$status" = 0 ]\n}\n@test "next" {\n\ttrue\n}\n' >tests/cmd/a.bats
-	sed 's/^\ttest_limit=.*/test_limit=1/' "$runner" >run
-	cp "${runner%/run}/sanitizers.bash" .
-	chmod +x run
+	sed 's/^\ttest_limit=.*/test_limit=1/' "${runner%/run}/jobs.bash" >jobs.bash
+	cp "$runner" "${runner%/run}/sanitizers.bash" .
 	run -1 ./run B
 	[[ $output == *"no result for 1 s"*"not ok 1 hangs"* ]]
 	verdict "2 passed, 1 failed"     # the second one passes, and nothing is left behind
@@ -186,22 +174,44 @@ END
 	verdict "1 passed, 0 failed"
 }
 
-@test "a sanitized build repeats unit tests and marked files, with one verdict" {
+@test "a sanitized build runs the unit tests, and repeats marked files and tests that mention SANITIZED" {
 	unit a 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
+	unit b 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
+	echo 'getenv("SANITIZED")' >tests/unit/base/a_test.c
 	cp -r B S
 	printf '@test "x" {\n\techo "a ${MOSAIK_BIN#"$PWD"/} [$SANITIZED]" >>ran\n}\n' >tests/cmd/a.bats
 	{ echo '# tests/run: sanitized' && sed 's/"a /"b /' tests/cmd/a.bats; } >tests/cmd/b.bats
 	run -0 "$runner" --sanitized S B
-	verdict "5 passed, 0 failed"
+	verdict "6 passed, 0 failed"
 	diff <(sort ran) - <<-END
 		a B/bin []
 		b B/bin []
 		b S/bin [address,undefined]
 		ok 1 - B/tests/unit/base/a_test []
 		ok 1 - S/tests/unit/base/a_test [address,undefined]
+		ok 1 - S/tests/unit/base/b_test [address,undefined]
 	END
 	run -0 "$runner" --sanitized S B sanitized
-	verdict "2 passed, 0 failed"
+	verdict "3 passed, 0 failed"
+}
+
+@test "with --build, a job waits for its build, and a failed build fails the run" {
+	unit a 'echo 1..1; echo ok 1 - x'
+	printf 'sanitized-tests:\n\tcp -r B S\n' >Makefile
+	run -0 env -u MAKEFLAGS "$runner" --sanitized S --build B
+	verdict "1 passed, 0 failed"
+	printf 'sanitized-tests:\n\t@echo no compiler; false\n' >Makefile
+	run -1 env -u MAKEFLAGS "$runner" --sanitized S --build B
+	[[ $output == *"FAIL  build sanitized-tests"*"no compiler"* ]]
+	verdict "0 passed, 1 failed"
+}
+
+@test "a run keeps the time of each job, and prints the 20 slowest" {
+	for n in {1..21}; do unit "a$n" 'echo 1..1; echo ok 1 - x'; done
+	run -0 "$runner" B
+	[ "$(grep -c 'unit base/a' B/times.tsv)" = 21 ]
+	[ "$(grep -c $'\tunit base/a' <<<"$output")" = 20 ]
+	verdict "21 passed, 0 failed"
 }
 
 # Builds S/bin/mosaik-x with the Makefile's rule for programs. It has the fault that its argument names, or none.
@@ -242,10 +252,10 @@ make_faulty_program() {
 		}
 	END
 	# shellcheck disable=SC2016  # make expands it
-	flags=$(env -u MAKEFLAGS make -s -C "${runner%/tests/run}" CC="${CC:-gcc}" SAN=address,undefined \
+	flags=$(env -u MAKEFLAGS make -s -C "${runner%/tests/run}" CC="${CC:-gcc}" SAN=address,undefined TRAP=1 \
 		--eval 'flags: ; @echo $(ALL_LDFLAGS)' flags)
 	# shellcheck disable=SC2086  # one word for each flag
-	${CC:-gcc} -w -fPIE $flags -o S/bin/mosaik-x faulty.c
+	${CC:-gcc} -w -g1 -fPIE $flags -o S/bin/mosaik-x faulty.c
 }
 
 @test "a sanitizer report fails the test whose background process or child wrote it" {
@@ -260,7 +270,7 @@ TEST "clean" { background mosaik-x clean 2>/dev/null; eventually test -e started
 END
 	run -1 "$runner" --sanitized S B sanitized
 	verdict "1 passed, 5 failed"
-	[[ $output == *"not ok 1 child"*heap-use-after-free*"not ok 2 overflow"*"signed integer overflow"*"not ok 3 assert"*ABRT* ]]
+	[[ $output == *"not ok 1 child"*heap-use-after-free*"not ok 2 overflow"*"AddressSanitizer: ILL"*faulty.c:20*"not ok 3 assert"*ABRT* ]]
 	[[ $output == *"not ok 4 shutdown"*heap-use-after-free*"not ok 5 leak"*"detected memory leaks"* ]]
 }
 

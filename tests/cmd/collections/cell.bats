@@ -18,7 +18,7 @@ load ../collections
 	mosaik-cell get c | cmp - <(printf 'a\0b\n')
 	replica cell c late
 	crash a
-	mosaik-cell get c -w 5 -W "$(scaled 20)" | cmp - <(printf 'a\0b\n')
+	mosaik-cell get c -w "$(scaled 5)" -W "$(scaled 20)" | cmp - <(printf 'a\0b\n')
 }
 
 @test "compare and swap in every combination" {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The collections under valgrind, as clean.bats has the other programs: a file of its own, because they take as long.
+# tests/run: long
 load ../helper
 load ../clean_helper
 

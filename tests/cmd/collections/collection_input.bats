@@ -161,8 +161,8 @@ same() {
 	mosaik-once set o y >said || [ $? = 1 ]
 	cmp said x
 	mosaik-once get o | cmp - x
-	mosaik-once get o -w 5 | cmp - x
-	mosaik-once get o -w 5 -j | cmp - <(echo '{"value":"x"}')
+	mosaik-once get o -w "$(scaled 5)" | cmp - x
+	mosaik-once get o -w "$(scaled 5)" -j | cmp - <(echo '{"value":"x"}')
 }
 
 @test "serve -: lines from Windows, and blank ones" {

@@ -344,7 +344,7 @@ says() {
 	mosaik-map put conf a b
 	kill -KILL "${children[@]:0:2}"
 	for _ in 1 2 3; do background mosaik-map -q serve conf -T str:str --lan --expect 3; done
-	mosaik-map put conf a living -w 15
+	mosaik-map put conf a living -w "$(scaled 15)"
 	says 0 living mosaik-map get conf a
 }
 
@@ -402,11 +402,11 @@ says() {
 	status_of "$pid"
 	[ "$exit_status" -eq 0 ]
 	start
-	says 0 $'a\t1\nb\t2' mosaik-map ls m -w 5s
+	says 0 $'a\t1\nb\t2' mosaik-map ls m -w "$(scaled 5)"
 	kill -KILL "$pid"
 	status_of "$pid"
 	start
-	says 0 $'a\t1\nb\t2' mosaik-map ls m -w 5s
+	says 0 $'a\t1\nb\t2' mosaik-map ls m -w "$(scaled 5)"
 }
 
 @test "without -i the identity is kept with the data; data of another one is refused, not put aside" {
@@ -421,7 +421,7 @@ says() {
 	kill -KILL "$pid"
 	status_of "$pid"
 	start
-	says 0 1 mosaik-map get m a -w 5s
+	says 0 1 mosaik-map get m a -w "$(scaled 5)"
 	[ "$(mosaik-catalog -o id peers)" = "$id" ]
 	kill -TERM "$pid"
 	status_of "$pid"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # mosaik-map with real processes; what holds for every collection is tried here.
 # tests/run: sanitized
+# tests/run: long
 load ../helper
 load ../collections
 
@@ -54,7 +55,7 @@ load ../collections
 	status_of "$pid_a"
 	[ "$exit_status" = 0 ]
 	crash b
-	run -0 mosaik-map dump m -L -w 10 -W "$(scaled 20)"
+	run -0 mosaik-map dump m -L -w "$(scaled 10)" -W "$(scaled 20)"
 	[ "$output" = "$(cat entries)" ]
 	run mosaik-map put m x 1 -W 2
 	[ "$status" != 0 ]
@@ -221,11 +222,11 @@ load ../collections
 	watching=$pid
 	n=0
 	for name in a b c; do
-		for _ in $(seq 20); do mosaik-map put m k $((++n)) -w 10 -W "$(scaled 20)"; done
+		for _ in $(seq 20); do mosaik-map put m k $((++n)) -w "$(scaled 10)" -W "$(scaled 20)"; done
 		crash "$name"
-		for _ in $(seq 20); do mosaik-map put m k $((++n)) -w 10 -W "$(scaled 20)"; done
+		for _ in $(seq 20); do mosaik-map put m k $((++n)) -w "$(scaled 10)" -W "$(scaled 20)"; done
 		replica map m "$name" -T str:u64 -i %NAME.key --data %NAME.data
-		for _ in $(seq 20); do mosaik-map put m k $((++n)) -w 10 -W "$(scaled 20)"; done
+		for _ in $(seq 20); do mosaik-map put m k $((++n)) -w "$(scaled 10)" -W "$(scaled 20)"; done
 	done
 	eventually grep -q "^180	put	k	180$" watched
 	kill -TERM "$watching"
@@ -299,7 +300,7 @@ load ../collections
 	again() {
 		kill "$pid_a" && status_of "$pid_a"
 		replica map m a --data a.data -i a.key
-		mosaik-map get m other -w 20 -W "$(scaled 30)" >/dev/null
+		mosaik-map get m other -w "$(scaled 20)" -W "$(scaled 30)" >/dev/null
 	}
 	mosaik-map put m other 1
 	again

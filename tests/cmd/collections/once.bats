@@ -39,7 +39,7 @@ load ../collections
 	[ "$output" = first ]
 	replica once o late
 	crash a
-	run -0 mosaik-once get o -w 5 -W "$(scaled 20)"
+	run -0 mosaik-once get o -w "$(scaled 5)" -W "$(scaled 20)"
 	[ "$output" = first ]
 	run -0 mosaik-once watch o --initial -c 1
 	[ "$output" = $'2\tput\t\tfirst' ]

@@ -115,7 +115,7 @@ worker() {
 		eventually test -s taken.3
 		crash "$name"
 		replica pqueue q "$name" -i %NAME.key --data %NAME.data
-		mosaik-pqueue push q 2000 "after $name" v -w 10 -W "$(scaled 20)"
+		mosaik-pqueue push q 2000 "after $name" v -w "$(scaled 10)" -W "$(scaled 20)"
 	done
 	touch all-are-in
 	kill -KILL "${workers[2]}"

@@ -72,6 +72,6 @@ load ../collections
 	[ "$output" = $'1\tput\tx\t\n1\tput\ty\t\n2\tremove\tx\t' ]
 	ready mosaik-set serve s -q --lan --reader <>silence >/dev/null
 	crash a
-	run -0 mosaik-set ls s -L -w 5 -W "$(scaled 20)"
+	run -0 mosaik-set ls s -L -w "$(scaled 5)" -W "$(scaled 20)"
 	[ "$output" = y ]
 }

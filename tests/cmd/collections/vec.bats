@@ -55,11 +55,11 @@ load ../collections
 	mosaik-vec pop v >/dev/null
 	n=20
 	for name in a b c; do
-		mosaik-vec push v $((++n)) -w 10 -W "$(scaled 20)"
+		mosaik-vec push v $((++n)) -w "$(scaled 10)" -W "$(scaled 20)"
 		crash "$name"
-		mosaik-vec push v $((++n)) -w 10 -W "$(scaled 20)"
+		mosaik-vec push v $((++n)) -w "$(scaled 10)" -W "$(scaled 20)"
 		replica vec v "$name" -i %NAME.key --data %NAME.data
-		mosaik-vec push v $((++n)) -w 10 -W "$(scaled 20)"
+		mosaik-vec push v $((++n)) -w "$(scaled 10)" -W "$(scaled 20)"
 	done
 	eventually holds tailed "$(seq 20 29)"
 }

@@ -153,7 +153,7 @@ void participant_log_fact(struct participant_log *log, msec now, const struct gr
 void participant_log_turn(struct participant_log *log, msec now)
 {
 	struct group_member member;
-	bool is_first;
+	bool is_first, has_voter = false;
 
 	if (!log || !log->participant->group || now < log->poll_at)
 		return;
@@ -161,8 +161,11 @@ void participant_log_turn(struct participant_log *log, msec now)
 	is_first = log->voters.count == 0;
 	for (size_t i = 0; i < log->voters.count; i++)
 		((struct logged_voter *)log->voters.slot[i].value)->is_present = false;
-	for (size_t n = 0; group_member_at(log->participant->group, n, &member); n++)
+	for (size_t n = 0; group_member_at(log->participant->group, n, &member); n++) {
+		has_voter |= member.voter;
 		if (member.voter)
 			poll_voter(log, now, &member);
-	log_changes(log, is_first);
+	}
+	if (has_voter) /* a member that has committed nothing may not know them */
+		log_changes(log, is_first);
 }

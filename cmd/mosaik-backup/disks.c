@@ -53,7 +53,9 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 	if (!replica->has_report)
 		return;
 	if (inquiry->task == COUNT_BEHIND) {
-		inquiry->behind += group->status.position < inquiry->version;
+		/* A replica finds its disk full only when it writes, which may be after it has applied the restore. */
+		inquiry->behind += replica->condition != CONDITION_DISK_FULL &&
+			(group->status.position < inquiry->version || replica->is_storing);
 		return;
 	}
 	if (inquiry->task == REPORT_FULL) {

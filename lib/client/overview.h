@@ -41,6 +41,7 @@ struct overview_voter {
 struct overview_replica {
 	const struct overview_node *node;
 	bool has_report;
+	bool is_storing; /* see struct group_role */
 	struct report_group report;
 	enum member_condition condition; /* of its own entry among the members, voter or not */
 	struct overview_voter *voter;   /* as this replica sees them; older versions report none */

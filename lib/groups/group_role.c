@@ -16,6 +16,7 @@ struct group_role group_role(const struct group *group)
 		.preference = group->options.preference,
 		.has_entries = group_has_lineage(group) && raft_last(group->raft) > 0,
 		.is_online = group->online,
+		.is_storing = raft_durable(group->raft) < group->replica.index,
 		.is_frozen = group->replica.frozen};
 
 	role.is_voter = role.has_entries && configuration_has(group_configuration(group, raft_last(group->raft)), &group->self);

@@ -13,6 +13,7 @@ struct group_role {
 	bool has_entries;
 	bool is_voter;               /* in the last configuration of the log */
 	bool is_online;
+	bool is_storing;             /* it has applied entries that its own disk does not have yet */
 	bool is_frozen;              /* the history applies no command, because it may give way (lineage.h) */
 };
 

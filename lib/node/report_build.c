@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "groups/group_gate.h"
+#include "groups/group_role.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
 #include "node/version.h"
@@ -272,6 +273,8 @@ static void add_groups(struct builder *builder, bool with_members)
 		add_keys(builder, id);
 		add_expect(builder, id);
 		add_gate(builder, id);
+		if (group_role(groups_find(builder->node->groups, id)).is_storing)
+			add_item(builder, &(struct report_item){.kind = REPORT_STORING, .storing_group = *id});
 	}
 }
 

@@ -81,6 +81,7 @@ static const struct report_field {
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
 	[REPORT_EXPECT] = {FIELD(expect.group), FIELD(expect.count)},
 	[REPORT_GATE] = {FIELD(gate.group), FIELD(gate.state)},
+	[REPORT_STORING] = {FIELD(storing_group)},
 	[REPORT_KEYS] = {FIELD(keys.group), FIELD(keys.count), FIELD(keys.digest)},
 	[REPORT_ACCESS] = {FIELD(access.certificate.ca), FIELD(access.certificate.key), FIELD(access.certificate.serial),
 		FIELD_AS(AS_HOST_NAME, access.certificate.name), FIELD_AS(AS_LINES, access.certificate.permissions),

@@ -26,6 +26,7 @@
  *      KNOWN_STORE [18, group, listed name, age]                             see known_stores.h; age 0: a node lists it
  *      EXPECT      [19, group, count]                                        the --expect of the preceding GROUP, if above 1
  *      GATE        [20, group, state]                                        of the preceding GROUP; see enum gate_state
+ *      STORING     [21, group]                                               its disk lacks entries that it has applied
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
@@ -61,6 +62,7 @@ enum report_kind {
 	REPORT_KNOWN_STORE,
 	REPORT_EXPECT,
 	REPORT_GATE,
+	REPORT_STORING,
 	REPORT_KINDS
 };
 
@@ -215,6 +217,7 @@ struct report_item {
 		struct report_keys keys;
 		struct report_expect expect;
 		struct report_gate gate;
+		struct id storing_group;
 		struct report_access access;
 		struct report_sighting sighting; /* CERTIFIED and UNCERTIFIED */
 		struct report_refusals refusals;

@@ -33,7 +33,7 @@ refuses_after_overwrite() {
 
 @test "a member with other replicas quarantines the overwritten files at its next start, and fetches the store" {
 	replicas map bank a b c -- --data d%NAME
-	replicas_vote a b c
+	eventually replicas_vote a b c
 	mosaik-map put bank first 1
 	cp -a da backup
 	mosaik-map put bank second 2

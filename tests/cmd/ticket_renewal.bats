@@ -54,7 +54,7 @@ load tickets
 	stop_writer
 	run -1 grep -v ' 0$' writes
 	[ "$(mosaik-catalog id map prices)" = "$id" ]
-	has_voters "good 3"
+	eventually has_voters "good 3"
 }
 
 @test "a ticket file that is half written or briefly missing interrupts nothing" {

@@ -425,6 +425,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_locks();
 	say_reports();
 	say_gate();
+	say_item(&(struct report_item){.kind = REPORT_STORING, .storing_group = named("group")});
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -190,32 +190,10 @@ static bool is_in_the_way(const struct rekey *rekey, const struct rekey_item *it
 	return false;
 }
 
-/* The move would replace such a member with an outdated copy of itself. Returns whether it has named one. */
-static bool report_superseded(const struct host_rekey *run, const struct rekey *current)
-{
-	char path[STORE_PATH_MAX];
-	bool is_found = false;
-
-	for (const struct rekey_item *old = run->found.item; old < run->found.item + run->found.count; old++) {
-		for (size_t i = 0; old->state == REKEY_DUE && i < current->count; i++) {
-			if (!id_equal(&current->item[i].id, &old->to) || !rekey_is_superseded(old, &current->item[i]))
-				continue;
-			rekey_path(old, &old->id, path);
-			report("other-network", NULL, "'%s' is outdated: its store has already rejoined under the new secret",
-				path);
-			is_found = true;
-		}
-	}
-	return is_found;
-}
-
 static void refuse_if_written(const struct host_rekey *run)
 {
 	bool has_writes = false;
 
-	if (report_superseded(run, run->target[0] ? &run->replaced : &run->found))
-		fail(EXIT_CONFIG, "other-network", NULL,
-			"move those directories out of '%s', and repeat the command if any data remains" UNCHANGED, run->root);
 	for (size_t i = 0; i < run->found.count; i++)
 		if (is_in_the_way(&run->found, &run->found.item[i]))
 			has_writes |= report_if_written(run, &run->found.item[i]);
@@ -223,8 +201,8 @@ static void refuse_if_written(const struct host_rekey *run)
 		has_writes |= report_if_written(run, &run->replaced.item[i]);
 	if (has_writes && !run->settings->force)
 		fail(EXIT_CONFIG, "other-network", NULL,
-			"the move would hide those writes. Save them, and set them aside with --force; or, if a store "
-			"already has its old data under the new secret, delete its old directory" UNCHANGED);
+			"the move would hide those writes. Save them, and set them aside with --force. If this host has "
+			"rejoined the others, it then starts from its old copy, so all other voters must be up" UNCHANGED);
 }
 
 /* Without this, a mistyped old secret would look like a completed move once the daemon has created empty stores. */

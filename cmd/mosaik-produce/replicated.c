@@ -326,7 +326,7 @@ static void check_network(const struct produce_settings *settings, const char *s
 	if (match == NETWORK_MISMATCHES)
 		fail(EXIT_CONFIG, "other-network", NULL,
 			"'%s' is the spool of stream '%s' on another network; "
-			"give that network's secret, or use another directory",
+			"give that network's secret, run 'mosaik node rekey', or use another directory",
 			settings->data, stream);
 	if (match == NETWORK_DOUBTFUL)
 		warn("'%s' also has stream '%s' for another network; those records are not sent", settings->data, stream);

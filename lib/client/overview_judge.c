@@ -38,6 +38,8 @@ static const struct problem_kind no_quorum_emptied = {"no-quorum", OVERVIEW_UNAV
 static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"start the other lock servers, or if their data is lost, " GUIDE("Recover the lock group")};
 static const struct problem_kind no_quorum_split = {"no-quorum", OVERVIEW_UNAVAILABLE, GUIDE("Resolve a split brain")};
+static const struct problem_kind no_quorum_secret = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"run 'mosaik node rekey' on the hosts that have data of another network secret"};
 static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"free some space on its voters, or repair their disks"};
 static const struct problem_kind stream_full = {"disk-full", OVERVIEW_UNAVAILABLE,
@@ -459,6 +461,18 @@ static bool has_emptied_quorum(const struct overview_store *store)
 		store->source->voters <= store->status.voters / 2u && store->source->voters + standbys >= store->status.voters;
 }
 
+static bool awaits_rekey(const struct overview_store *store)
+{
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		for (size_t n = 0; n < replica->node->faults; n++)
+			if (strstr(replica->node->fault[n], OVERVIEW_SECRET_FAULT))
+				return true;
+	}
+	return false;
+}
+
 /* Recovery is advised only if nothing shows that a quorum of the voters still exists. */
 static const struct problem_kind *cause_of_outage(const struct overview *overview, const struct overview_store *store)
 {
@@ -476,6 +490,8 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 	for (size_t i = 0; i < store->replicas.count; i++)
 		if (lacks_ticket(store, &store->replicas.slot[i].key))
 			return &no_quorum_tickets;
+	if (serving < quorum && awaits_rekey(store))
+		return &no_quorum_secret;
 	if (serving >= quorum && faults > 0)
 		return &no_quorum_disks;
 	if (store->status.voters == 1 && store->replicas.count == 1 && serving >= quorum)

@@ -191,18 +191,3 @@ bool rekey_has_writes(const struct rekey_item *item, struct state state)
 
 	return rekey_act_as_owner(NULL) != 0 || has_writes;
 }
-
-bool rekey_is_superseded(const struct rekey_item *old, const struct rekey_item *current)
-{
-	struct store_rekey_end before, after;
-	char path[STORE_PATH_MAX];
-
-	if (old->kind == REKEY_SPOOL)
-		return false;
-	rekey_path(old, &old->id, path);
-	bool is_read = rekey_act_as_owner(path) == 0 && store_rekey_read_end(old->directory, &old->id, &before) &&
-		store_rekey_read_end(current->directory, &current->id, &after);
-
-	return rekey_act_as_owner(NULL) == 0 && is_read && id_equal(&before.lineage, &after.lineage) &&
-		after.term >= before.term && after.index >= before.index;
-}

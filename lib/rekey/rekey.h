@@ -58,8 +58,6 @@ void rekey_path(const struct rekey_item *item, const struct id *id, char out[STO
 bool rekey_is_in_use(const struct rekey_item *item);
 /* Returns whether setting the item aside would hide writes. state: as for store_rekey_has_writes. */
 bool rekey_has_writes(const struct rekey_item *item, struct state state);
-/* Returns whether both are stores of one history, and the log of `current` reaches at least as far. */
-bool rekey_is_superseded(const struct rekey_item *old, const struct rekey_item *current);
 
 struct rekey_result {
 	char replaced[STORE_PATH_MAX]; /* where the data that had the new id is now; empty: there was none */

@@ -67,21 +67,6 @@ bool store_rekey_has_writes(const char *directory, const struct id *group, struc
 	return (result.found.next_offset != STATE_FIGURE_NONE ? result.found.next_offset : result.found.position) > 0;
 }
 
-bool store_rekey_read_end(const char *directory, const struct id *group, struct store_rekey_end *out)
-{
-	struct store_recovery trial = {.directory = directory, .group = *group, .seed = 1, .is_trial = true};
-	struct store_recovery_result result;
-	struct store_summary summary;
-
-	if (!store_survey_summary(directory, group, &summary))
-		return false;
-	trial.peer = summary.peer;
-	if (store_recover(&trial, &result) != STORE_RECOVERED)
-		return false;
-	*out = (struct store_rekey_end){summary.lineage, result.found.term, result.found.index};
-	return true;
-}
-
 /* A store with a key file has the same id in every network, so only a change of directory leaves it behind. */
 static bool is_same_store(const struct store_options *ours, const char *directory, const struct id *group, const char *path)
 {

@@ -21,14 +21,6 @@ int store_rekey(const char *path, const struct id *from, const struct id *to);
  */
 bool store_rekey_has_writes(const char *directory, const struct id *group, struct state state);
 
-struct store_rekey_end {
-	struct id lineage;
-	uint64_t term, index; /* of the last entry */
-};
-
-/* Returns false if the store has no entries, or cannot be read. */
-bool store_rekey_read_end(const char *directory, const struct id *group, struct store_rekey_end *out);
-
 enum store_rekey_scope {
 	STORE_REKEY_DIRECTORY, /* options->directory */
 	STORE_REKEY_STATE /* it is STATE/NETWORK/stores or STATE/NETWORK/locks-NODE: the same place for every NETWORK */

@@ -122,7 +122,7 @@ is_intact() {
 	done
 }
 
-@test "a store that has rejoined under the new secret is not replaced by its old directory" {
+@test "rekey never advises deleting the old directory of a store that has rejoined under the new secret" {
 	for place in '' '--data data'; do
 		read -ra data <<<"$place"
 		use old
@@ -136,8 +136,8 @@ is_intact() {
 		mkdir -p "${old_map%/*}"
 		mv outdated "$old_map"
 		before=$(files "${data[1]:-state}")
-		run -78 mosaik-node rekey old "${data[@]}" --force
-		[[ $output == *"${old_map##*/}' is outdated"* && $(files "${data[1]:-state}") == "$before" ]]
+		run -78 mosaik-node rekey old "${data[@]}"
+		[[ $output == *"all other voters must be up"* && $output != *delete* && $(files "${data[1]:-state}") == "$before" ]]
 		rm -rf state
 	done
 }
@@ -158,6 +158,7 @@ is_intact() {
 	mosaik-node rekey old --data d1
 	for n in 1 2 3; do host $n; done
 	eventually histories
+	eventually status_has "rekey' on the hosts that have"
 	stop_all
 	for n in 2 3; do mosaik-node rekey old --data "d$n"; done
 	for n in 1 2 3; do host $n; done

@@ -129,6 +129,8 @@ without_reader() {
 
 @test "a read whose member goes says who went, and nothing about changes" {
 	local member
+	# A client does that once its read has waited at a member without a leader.
+	looks_for_another() { [[ $(<err) == *alpn=/mosaik/groups*alpn=/mosaik/catalog-sync* ]]; }
 	mkfifo silence
 	for words in "get m k" "has m k" "len m"; do
 		read -r -a arguments <<<"$words"
@@ -136,7 +138,7 @@ without_reader() {
 		member=$pid
 		mosaik-catalog wait --group m -W "$(scaled 10)"
 		background mosaik-map -vvv "${arguments[@]}" 2>err
-		eventually grep -q "\(proven\|shared\|host: open\) .*alpn=/mosaik/groups" err
+		eventually looks_for_another
 		kill "$member"
 		status_of "$pid"
 		[ "$exit_status $(grep -F 'error[' err)" = "75 mosaik-map: error[graceful]: map 'm': the contacted member shut down cleanly" ]

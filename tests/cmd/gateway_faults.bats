@@ -184,7 +184,7 @@ has_new_cursor() { [ "$(sort -u lines | grep -c ready)" -gt 1 ]; }
 	eventually grep -q '"quiet"' lines
 }
 
-has_three_voters() { is_settled 3 mosaik-stream status s; }
+has_three_voters() { has_voter_set 3 mosaik-stream status s; }
 
 @test "an append survives the loss of the replica that has it" {
 	serve() { ready mosaik-stream serve s -q --keep all --lan --keep-vote --data "d$1" 2>>replicas.err; }

@@ -149,9 +149,9 @@ eventually() {
 # remove_in_use DIRECTORY: a running program may create a file in it meanwhile, which makes a single rm fail.
 remove_in_use() { [ -d "$1" ] && eventually rm -rf "$1"; }
 
-# is_settled COUNT STATUS_COMMAND...: a quorum confirms that the group has COUNT voters, that all are up, and that no change is
+# has_voter_set COUNT STATUS_COMMAND...: a quorum confirms that the group has COUNT voters, that all are up, and that no change is
 # under way. Wait for this before you stop a voter. The output of `members` is not enough, because it may be uncommitted.
-is_settled() {
+has_voter_set() {
 	local answer
 	answer=$("${@:2}" -o voters,voters_up,changing) && [ "$answer" = "$1"$'\t'"$1"$'\t'no ]
 }

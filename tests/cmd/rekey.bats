@@ -148,7 +148,7 @@ is_intact() {
 		hosts[$1]=$pid
 	}
 	stop_all() { for pid in "${hosts[@]}"; do stop KILL; done; }
-	all_vote() { is_settled 3 mosaik-map status conf; }
+	all_vote() { has_voter_set 3 mosaik-map status conf; }
 	histories() { [ "$(mosaik-map members conf -L | wc -l)" = 3 ]; }
 	for n in 1 2 3; do host $n; done
 	mosaik-map put conf k old "${wait[@]}"

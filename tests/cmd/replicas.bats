@@ -26,7 +26,7 @@ backup() { mosaik-backup "$@" -w "$(scaled 60)"; }
 megabytes() { seq -f %09999g $(($1 * 100)); }
 journal_has() { cat "d$1"/*/journal/*/0* | grep -aqF "$2"; } # N TEXT
 journal_is_below() { [ "$(cat "d$1"/*/journal/*/0* | wc -c)" -lt "$2" ]; } # N BYTES
-is_healthy() { is_settled 3 stream status; }
+is_healthy() { has_voter_set 3 stream status; }
 has_compacted() { [ "$(stream status -o log_first)" -gt 10 ]; }
 overwrite() { printf damage | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; } # FILE POSITION
 

@@ -14,7 +14,7 @@ replica() { # DIR [STREAM]
 producer() { # DIR RECORD...
 	local record
 	for record in "${@:2}"; do mosaik-produce --data "$1" --enqueue -m "$record" orders 2>/dev/null; done
-	background mosaik-produce --data "$1" --keep 1M --follow orders </dev/null 2>>"$1.err"
+	ready mosaik-produce --data "$1" --keep 1M --follow orders </dev/null 2>>"$1.err"
 	server=$pid
 }
 

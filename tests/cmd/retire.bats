@@ -46,7 +46,7 @@ hosts_are() {
 		[ "$($members -o host | sort | xargs)" = "$1" ] || return 1
 		[ "$($members -o role,up | grep -cE '^(leader|voter).yes')" = "$2" ] || return 1
 	done
-	is_settled "$2" mosaik-map status conf && is_settled "$2" mosaik-group status --locks
+	has_voter_set "$2" mosaik-map status conf && has_voter_set "$2" mosaik-group status --locks
 }
 
 # has_one_voter STATUS_COMMAND...: checks the first confirmed answer, which includes every change that was committed before.

@@ -39,7 +39,7 @@ for_all() { # COMMAND, which gets the kind and the name
 	for store in "${stores[@]}" stream:orders; do "$@" "${store%:*}" "${store#*:}"; done
 }
 
-has_three_voters() { is_settled 3 "mosaik-$1" status "$2"; }
+has_three_voters() { has_voter_set 3 "mosaik-$1" status "$2"; }
 histories_of() { "mosaik-$1" status "$2" | sed -n 's/^conflict.\([0-9a-f]*\):.*/\1/p'; }
 has_conflict() { [ "$(histories_of "$@" | wc -l)" = 2 ]; }
 fork_of() { sed -n "s/.*leader of $1 '$2' lacks writes.* as history //p" 2.err; }

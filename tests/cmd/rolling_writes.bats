@@ -16,7 +16,7 @@ start_host() { # NUMBER
 	host[$1]+=" $pid"
 }
 
-is_whole() { is_settled 3 "mosaik-$1" status s; }
+is_whole() { has_voter_set 3 "mosaik-$1" status s; }
 await_voters() { for kind in vec map group; do eventually is_whole "$kind"; done; }
 
 numbers() { # FILE: gets a copy

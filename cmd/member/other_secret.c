@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "client/overview.h"
 #include "cmd/member/async_open.h"
 #include "cmd/options/state_directory.h"
 #include "groups/group_role.h"
@@ -51,7 +50,7 @@ void other_secret_open(struct participant *participant, msec now, const struct a
 	     "'mosaik node rekey', or delete that directory",
 		opening->other_secret, options->kind, options->name,
 		is_refusing(participant) ? "; no empty one is bootstrapped" : "");
-	participant_faults_set(participant, TOPIC, OVERVIEW_SECRET_FAULT ": restore that secret, or run 'mosaik node rekey'");
+	participant_faults_set(participant, TOPIC, REPORT_SECRET_FAULT ": restore that secret, or run 'mosaik node rekey'");
 }
 
 void other_secret_turn(struct participant *participant, msec now)

@@ -17,7 +17,6 @@
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
 #define OVERVIEW_TICKET_FAULT "is not served: this node's ticket"   /* in the fault of a replica whose own tickets fail */
-#define OVERVIEW_SECRET_FAULT "has data of another network secret"
 #define OVERVIEW_TICKET_FILE "so the previous ticket stays in force" /* in the fault of a node whose ticket file is invalid */
 
 struct overview_node {

@@ -467,7 +467,7 @@ static bool awaits_rekey(const struct overview_store *store)
 		const struct overview_replica *replica = store->replicas.slot[i].value;
 
 		for (size_t n = 0; n < replica->node->faults; n++)
-			if (strstr(replica->node->fault[n], OVERVIEW_SECRET_FAULT))
+			if (strstr(replica->node->fault[n], REPORT_SECRET_FAULT))
 				return true;
 	}
 	return false;

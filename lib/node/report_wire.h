@@ -41,6 +41,8 @@
 
 #define REPORT_SPAN_MAX ((msec)1 << 53)      /* a longer time is malformed */
 
+#define REPORT_SECRET_FAULT "has data of another network secret" /* in the TROUBLE of a node that needs a rekey */
+
 enum report_kind {
 	REPORT_NODE = 1,
 	REPORT_GROUP,

@@ -149,7 +149,7 @@ is_intact() {
 	}
 	stop_all() { for pid in "${hosts[@]}"; do stop KILL; done; }
 	all_vote() { has_voter_set 3 mosaik-map status conf; }
-	histories() { [ "$(mosaik-map members conf -L | wc -l)" = 3 ]; }
+	histories() { [ "$(mosaik-map members conf -L | wc -l)" = 3 ] && [ "$(cat d[23]/*/label | grep -cx 'kind map')" = 4 ]; }
 	for n in 1 2 3; do host $n; done
 	mosaik-map put conf k old "${wait[@]}"
 	eventually all_vote

@@ -169,7 +169,9 @@ status_has() { [[ $(mosaik-status) == *"$1"* ]]; }
 	eventually has_conflict map m
 	kill -STOP "${daemons[2]}"
 	run -75 mosaik-map resolve m --discard "$(fork_of map m)" -W "$(scaled 60)"
-	kill -CONT "${daemons[2]}"
+	kill -KILL "${daemons[2]}" # after SIGCONT it might still read the order
+	status_of "${daemons[2]}"
+	up 2
 	eventually has_conflict map m
 	discard fork map m
 	wait "$pid"

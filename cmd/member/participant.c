@@ -347,8 +347,13 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 		participant->snapshot_version = fact->position;
 		break;
 	case GROUP_HALTED:
+		if (fact->reason == ERROR_STALE)
+			report("conflict", NULL,
+				"the leader of %s '%s' lacks writes of this member, which was fetching a snapshot; "
+				"nothing was erased, and the member must start again to read its data",
+				participant->options.kind, participant->options.name);
 		quit(participant, now);
-		end(participant, EXIT_IO);
+		end(participant, fact->reason == ERROR_STALE ? EXIT_TEMPORARY : EXIT_IO);
 		break;
 	case GROUP_LEFT:
 		quit(participant, now);

@@ -71,7 +71,7 @@ int replicas_dump(const struct stream_settings *settings)
 	if (settings->common.json)
 		usage_error("dump has no JSON output; use -F u32 for binary records");
 	int error = journal_walk(
-		&(struct journal_walk){settings->archive, group_of_archive(settings->archive), print_batch, &dump});
+		&(struct journal_walk){settings->archive, group_of_archive(settings->archive), print_batch, .self = &dump});
 
 	buffer_fini(&dump.framed);
 	if (error != 0) {

@@ -19,7 +19,7 @@ static void remove_intact(const char *store, const struct id *group, struct rang
 	char path[PATH_MAX];
 
 	if (directory_join(store, "journal", path) == 0)
-		(void)journal_walk(&(struct journal_walk){path, *group, on_batch, missing});
+		(void)journal_walk(&(struct journal_walk){path, *group, on_batch, .self = missing});
 }
 
 void recover_records_check(const char *name, const struct store_recovery *recovery, const struct store_recovery_result *result)

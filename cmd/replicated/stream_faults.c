@@ -134,18 +134,26 @@ static void report_retention(struct stream_faults *faults)
 	faults->in_force = retention;
 }
 
-/* Only a new incarnation creates an archive. The directory is then watched until the operator has removed all of them. */
-static void report_archives(struct stream_faults *faults, msec now)
+/*
+ * An archive appears with a new incarnation, or with an archived tail. The directory is then watched until the operator has
+ * removed all of them.
+ */
+static void report_archives(struct stream_faults *faults, msec now, struct range tail)
 {
 	const struct participant *participant = faults->participant;
 	uint64_t incarnation = group_annex_view(participant->group).self.incarnation;
 	char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX], text[ENTRY_NAME_MAX];
+	bool is_new_tail = tail.first != faults->status.archived.first || tail.end != faults->status.archived.end;
 
-	if (incarnation == faults->incarnation && now < faults->list_archives_at)
+	if (!is_new_tail && incarnation == faults->incarnation && now < faults->list_archives_at)
 		return;
 	store_directory_stem(REPLICA_ARCHIVE_STEM, &participant->id, stem);
 	bool exists = store_directory_find_aside(participant->options.data, stem, path);
 
+	if (exists && is_new_tail)
+		warn("stream '%s' no longer has the records that this replica stored at offsets %" PRIu64 " to %" PRIu64
+		     "; 'mosaik-stream dump --archive %s' prints them",
+			participant->options.name, tail.first, tail.end - 1, path);
 	if (exists)
 		snprintf(text, sizeof text, "has archived the records of an earlier copy in '%.160s'", path);
 	if (exists && incarnation != faults->incarnation)
@@ -166,7 +174,7 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 	report_stranded(faults, now, status.is_stranded);
 	if (is_current || status.intake != STREAM_IS_RESTORING)
 		report_intake(faults, status.intake);
-	report_archives(faults, now);
+	report_archives(faults, now, status.archived);
 	report_held_spools(faults, now, status.intake);
 	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
 		report_retention(faults);

@@ -102,8 +102,13 @@ static void request_archive(struct group *group, msec retry_span)
 void group_end(struct group *group, const struct ending *ending)
 {
 	/* A member that is fetching a snapshot has no state, and the lock group has none worth keeping. */
-	bool archives = group->options.durable && !group->options.always_merges && !group->restoring;
+	bool is_kept = group->options.durable && !group->options.always_merges, archives = is_kept && !group->restoring;
 
+	/* Its store may have the last copy of committed entries. The next start reads the state from there. */
+	if (is_kept && group->restoring && ending->is_diverged && raft_last(group->raft) > 0) {
+		group_halt(group, ERROR_STALE);
+		return;
+	}
 	group_tell_outcomes(group); /* results are reported before the end of their history */
 	group->ending = *ending;
 	group->ending.is_archiving = archives;

@@ -32,7 +32,7 @@ static bool has_commands(const struct group *group)
 
 void group_fork(struct group *group)
 {
-	/* A member that is fetching a snapshot has no state to keep, and the leases of the lock group are transient. */
+	/* A member that is fetching a snapshot cannot serve a fork, and the leases of the lock group are transient. */
 	if (group->lineage.always_merges || group->restoring || !has_commands(group)) {
 		group_end(group, &(struct ending){.next = *raft_lineage(group->raft), .is_diverged = true});
 		return;

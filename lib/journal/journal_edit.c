@@ -74,6 +74,11 @@ void journal_edit_set_end(struct journal *journal, uint64_t end)
 	journal_sync(journal);
 }
 
+uint64_t journal_edit_first(const struct journal *journal)
+{
+	return journal_table_count(journal) > 0 ? journal_table_at(journal, 0)->first : 0;
+}
+
 void journal_edit_trim(struct journal *journal, uint64_t first, struct journal_retention retention)
 {
 	journal->state.retention = retention;

@@ -9,6 +9,7 @@
  * damaged. Batches that wait for disk space are dropped. No read may be open if the end moves back.
  */
 void journal_edit_set_end(struct journal *journal, uint64_t end);
+uint64_t journal_edit_first(const struct journal *journal); /* the offset of the oldest segment */
 /* Deletes the segments that end at `first` or earlier. The retention only determines the size of new segments. */
 void journal_edit_trim(struct journal *journal, uint64_t first, struct journal_retention retention);
 /*

@@ -45,7 +45,8 @@ static int walk_segment(const struct journal_walk *walk, int directory, struct r
 	for (; journal_scan_find(&scan, &head); journal_scan_skip(&scan, &head)) {
 		if (!journal_scan_load(&scan, &head, NULL))
 			continue;
-		walk->on_batch(walk->self, &head, buffer_bytes(&scan.scratch));
+		if (head.sequence + head.count > walk->first)
+			walk->on_batch(walk->self, &head, buffer_bytes(&scan.scratch));
 		intact += (uint64_t)head.length + head.size;
 	}
 	journal_scan_close(&scan);
@@ -68,7 +69,7 @@ int journal_walk(const struct journal_walk *walk)
 
 	for (uint64_t first = ranges_lowest(&segments, UINT64_MAX), end; first < UINT64_MAX; first = end) {
 		end = ranges_next(&segments, first + 1).first;
-		int failure = walk_segment(walk, dirfd(list), (struct range){first, end});
+		int failure = end > walk->first ? walk_segment(walk, dirfd(list), (struct range){first, end}) : 0;
 
 		error = error != 0 ? error : failure;
 	}

@@ -9,6 +9,7 @@ struct journal_walk {
 	struct id stream;
 	void (*on_batch)(void *self, const struct journal_head *head, struct bytes records); /* borrows both */
 	void *self;
+	uint64_t first; /* batches that end before this offset are skipped */
 };
 
 /*

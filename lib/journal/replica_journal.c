@@ -10,6 +10,7 @@
 
 #include "base/minmax.h"
 #include "journal/journal_edit.h"
+#include "journal/journal_extract.h"
 #include "os/directory.h"
 #include "store/store_directory.h"
 
@@ -18,6 +19,7 @@
 struct replica_journal {
 	const char *directory;
 	char path[PATH_MAX]; /* DIR/ID/journal */
+	char extract[PATH_MAX]; /* DIR/ID/extract */
 	struct journal_options options;
 	struct journal *journal;
 	uint64_t owner;
@@ -98,6 +100,7 @@ static struct stream_disk_status status(void *self)
 	if (files->error != 0)
 		return (struct stream_disk_status){.is_busy = true};
 	return (struct stream_disk_status){.owner = files->owner,
+		.first = journal_edit_first(files->journal),
 		.written = journal_written(files->journal),
 		.synced = journal_synced(files->journal),
 		.is_busy = !journal_has_room(files->journal),
@@ -131,6 +134,24 @@ static void archive(void *self)
 		files->error = errno != 0 ? errno : EIO;
 	if (files->journal != old)
 		(void)journal_close(old);
+}
+
+static bool archive_from(void *self, uint64_t first)
+{
+	struct replica_journal *files = self;
+	char stem[ID_TEXT_SIZE], archived[STORE_PATH_MAX];
+
+	if (files->error != 0)
+		return false;
+	journal_sync(files->journal);
+	store_directory_stem(REPLICA_ARCHIVE_STEM, &files->options.stream, stem);
+	int error = journal_extract(files->path, files->extract, &files->options.stream, first);
+
+	if (error == 0)
+		error = store_directory_set_aside(files->directory, files->extract, stem, archived);
+	if (error != ENOSPC && error != EDQUOT)
+		files->error = error;
+	return error == 0;
 }
 
 static void append(void *self, const struct stream_batch *batch)
@@ -234,8 +255,8 @@ static uint64_t offset_at(void *self, msec wall)
 	return journal_offset_at(((struct replica_journal *)self)->journal, wall);
 }
 
-const struct stream_disk_ops replica_journal_ops = {status, set_owner, archive, append, set_end, trim, patch, start_read,
-	next_read, next_damage, offset_at};
+const struct stream_disk_ops replica_journal_ops = {status, set_owner, archive, archive_from, append, set_end, trim, patch,
+	start_read, next_read, next_damage, offset_at};
 
 /* ---- the owner's interface ---- */
 
@@ -254,6 +275,8 @@ enum store_trouble replica_journal_open(const char *directory, const struct id *
 
 	if (error == 0)
 		error = directory_join(store, "journal", files->path);
+	if (error == 0)
+		error = directory_join(store, "extract", files->extract);
 	enum store_trouble trouble = error == 0 ? open_journal(files) : store_trouble_of(error);
 
 	if (trouble == STORE_NO_TROUBLE)

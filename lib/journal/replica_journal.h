@@ -4,7 +4,8 @@
  *
  *      DIR/ID/journal/ID/      the journal (journal.h); its consumer offsets are the owner's incarnation [8]
  *      DIR/ID/reserve          preallocated space. It is released on a full disk, so that deletions can still be committed
- *      DIR/records-ID-N/       archived journals
+ *      DIR/ID/extract/         an archive that is being written
+ *      DIR/records-ID-N/       archived journals, and archived ends of journals
  */
 #ifndef JOURNAL_REPLICA_JOURNAL_H
 #define JOURNAL_REPLICA_JOURNAL_H

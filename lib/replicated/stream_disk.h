@@ -1,7 +1,7 @@
 /*
  * stream_disk.h - what a replica needs from its journal. journal/replica_journal.h implements it with files.
  *
- * No operation returns an error. After a fatal one they do nothing, and the owner must stop the replica.
+ * No operation returns a fatal error. After one they do nothing, and the owner must stop the replica.
  */
 #ifndef REPLICATED_STREAM_DISK_H
 #define REPLICATED_STREAM_DISK_H
@@ -10,6 +10,7 @@
 
 struct stream_disk_status {
 	uint64_t owner; /* as given to set_owner; 0: unknown */
+	uint64_t first; /* earlier records were deleted */
 	uint64_t written, synced; /* the offsets after the last appended and the last synced record */
 	bool is_busy; /* too much waits for a sync */
 	bool is_full; /* the disk has no space, apart from a reserve for the Raft log */
@@ -24,6 +25,8 @@ struct stream_disk_ops {
 	struct stream_disk_status (*status)(void *self);
 	void (*set_owner)(void *self, uint64_t incarnation);
 	void (*archive)(void *self); /* continues with an empty journal; open reads get no answer */
+	/* Copies the records from this offset on to an archive, and reads it back. false: the disk has no room for it. */
+	bool (*archive_from)(void *self, uint64_t first);
 
 	void (*append)(void *self, const struct stream_batch *batch); /* at `written` */
 	/* Makes this offset the synced end. Later records are deleted. Earlier unsynced ones may become unreadable. */

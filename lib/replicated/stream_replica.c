@@ -10,11 +10,6 @@
 #define FLUSH_DELAY 50 /* msec */
 #define FLUSH_BYTES (2u * MIB)
 
-struct stream_disk_status stream_replica_disk(const struct stream_replica *replica)
-{
-	return replica->options.disk->status(replica->options.disk_self);
-}
-
 const struct stream_summary *stream_replica_summary(const struct stream_replica *replica)
 {
 	return stream_state_summary(group_state(replica->options.group));
@@ -155,8 +150,7 @@ static void cut_for_rewrite(struct stream_replica *replica)
 	if (replica->rewrite_from == UINT64_MAX || disk.synced < u64_min(end, disk.written) ||
 		!queue_is_empty(&replica->reading))
 		return;
-	if (end < disk.written)
-		replica->options.disk->set_end(replica->options.disk_self, end);
+	stream_tail_hide(replica, end, raft_term(group_raft(replica->options.group)) - 1);
 	ranges_remove(&replica->damaged, end, UINT64_MAX);
 	ranges_remove(&replica->lost, end, UINT64_MAX);
 	replica->scan_end = u64_min(replica->scan_end, end);
@@ -188,25 +182,13 @@ static void release_backlog(struct stream_replica *replica, uint64_t end)
 	}
 }
 
-void stream_replica_append(struct stream_replica *replica, struct bytes page)
-{
-	struct stream_batch batch;
-
-	while (stream_batch_next(&page, &batch)) {
-		uint64_t written = stream_replica_disk(replica).written;
-
-		if (stream_batch_clip(&batch, (struct range){written, UINT64_MAX}) && batch.first == written)
-			replica->options.disk->append(replica->options.disk_self, &batch);
-	}
-}
-
-/* Returns the batch that the journal can take now, or NULL. On a full disk, the remaining space is left to the Raft log. */
+/* Returns the batch that the journal can take now, or NULL. */
 static const struct unsynced_batch *next_to_flush(const struct stream_replica *replica)
 {
 	struct stream_disk_status disk = stream_replica_disk(replica);
 	const struct unsynced_batch *batch = stream_replica_backlog_at(replica, disk.written);
 
-	return batch && batch->range.first <= disk.written && !disk.is_busy && !disk.is_full ? batch : NULL;
+	return batch && batch->range.first <= disk.written && stream_replica_can_append(replica) ? batch : NULL;
 }
 
 static void flush(struct stream_replica *replica)
@@ -266,6 +248,7 @@ static void forget_records(struct stream_replica *replica)
 	release_backlog(replica, UINT64_MAX);
 	stream_fetch_cancel_all(replica);
 	stream_compare_cancel(replica);
+	stream_tail_forget(replica);
 	stream_repair_restart(replica);
 	id_table_free_all(&replica->peers);
 	replica->retained = (struct range){0, 0};
@@ -303,7 +286,7 @@ static void prepare_archive(struct stream_replica *replica)
 		replica->phase = REPLICA_IS_READING_BACK;
 		replica->last_pass = stream_repair_request_scan(replica);
 	} else if (batch->range.first > disk.written) {
-		replica->options.disk->set_end(replica->options.disk_self, batch->range.first);
+		(void)stream_tail_leave_hole(replica, batch->range.first);
 	}
 }
 
@@ -383,8 +366,8 @@ static void claim_journal(struct stream_replica *replica)
 }
 
 /*
- * The Raft log has every acknowledged record after the snapshot, so the journal is cut there. That removes torn writes, and
- * records that the log lacks after `recover` or in a copied directory. Only a new replica keeps what it has copied so far.
+ * The Raft log has every acknowledged record after the snapshot, so the journal's tail starts there. The log may lack its
+ * records after `recover` or in a copied directory. A new replica keeps what it has copied so far. Torn writes are cut.
  */
 static void open_journal(struct stream_replica *replica)
 {
@@ -397,13 +380,18 @@ static void open_journal(struct stream_replica *replica)
 	while (options->disk->next_damage(options->disk_self, &damage))
 		ranges_add(&replica->damaged, damage.first, damage.end);
 	uint64_t end = is_new ? ranges_lowest(&replica->damaged, UINT64_MAX) : on_snapshot(replica);
+	uint64_t torn = ranges_next(&replica->damaged, end).first;
 
 	ranges_remove(&replica->damaged, end, UINT64_MAX);
 	replica->needs_archive = is_new && !is_ours;
 	if (is_new && disk.written > 0)
 		replica->copy_term = UINT64_MAX; /* the term of the copy is not known */
-	if (!replica->needs_archive && end < disk.written)
-		options->disk->set_end(options->disk_self, end);
+	if (!replica->needs_archive && torn < disk.written)
+		options->disk->set_end(options->disk_self, torn);
+	if (!replica->needs_archive)
+		stream_tail_hide(replica, end, raft_term(group_raft(options->group)));
+	if (disk.first > end) /* the snapshot lacks this deletion */
+		stream_replica_learn(replica, (struct range){disk.first, disk.first});
 	if (!is_ours)
 		claim_journal(replica);
 }
@@ -411,11 +399,9 @@ static void open_journal(struct stream_replica *replica)
 static void apply_deletions(struct stream_replica *replica)
 {
 	const struct stream_replica_options *options = &replica->options;
-	struct stream_disk_status disk = stream_replica_disk(replica);
 	uint64_t first = replica->retained.first;
 
-	if (disk.written <= first && disk.synced < first)
-		options->disk->set_end(options->disk_self, first);
+	stream_tail_skip_deleted(replica, first);
 	options->disk->trim(options->disk_self, first, stream_replica_summary(replica)->retention);
 	ranges_remove(&replica->damaged, 0, first);
 	ranges_remove(&replica->lost, 0, first);
@@ -507,6 +493,7 @@ void stream_replica_turn(struct stream_replica *replica, msec now, msec wall)
 	stream_fetch_turn(replica);
 	cut_for_rewrite(replica);
 	flush(replica);
+	stream_tail_turn(replica);
 	report_to_group(replica);
 	bool is_open = replica->gate.intake != STREAM_IS_STARTING && id_is_zero(&stream_replica_summary(replica)->backup);
 
@@ -523,6 +510,7 @@ msec stream_replica_deadline(const struct stream_replica *replica)
 		due = msec_min(due, replica->comparison.due);
 	if (replica->propose_at > replica->now)
 		due = msec_min(due, replica->propose_at);
+	due = msec_min(due, stream_tail_deadline(replica));
 	return msec_min(due, msec_min(stream_fetch_deadline(replica), stream_repair_deadline(replica)));
 }
 
@@ -592,6 +580,7 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.blocked_at = gap.first < gap.end && gap.first == replica->blocked_at ? gap.first : UINT64_MAX,
 		.damaged = ranges_size(&replica->damaged),
 		.lost = ranges_next(&replica->lost, 0),
+		.archived = replica->archived,
 		.backlog = replica->backlog_bytes,
 		.is_stranded = !group_role(replica->options.group).has_entries && stream_replica_disk(replica).written > 0 &&
 			!stream_voters_have_source(replica),

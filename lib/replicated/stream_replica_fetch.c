@@ -57,9 +57,14 @@ static void read_backlog(const struct stream_replica *replica, struct record_fet
 		add_page(fetch, blob_bytes(batch->page), UINT64_MAX);
 }
 
+static struct stream_disk_status disk_for(const struct stream_replica *replica, const struct record_fetch *fetch)
+{
+	return fetch->is_in_tail ? replica->options.disk->status(replica->options.disk_self) : stream_replica_disk(replica);
+}
+
 static void look_here(struct stream_replica *replica, struct record_fetch *fetch)
 {
-	struct stream_disk_status disk = stream_replica_disk(replica);
+	struct stream_disk_status disk = disk_for(replica, fetch);
 
 	if (fetch->offset < disk.synced) {
 		fetch->phase = FETCH_IS_READING;
@@ -80,14 +85,18 @@ static void look_here(struct stream_replica *replica, struct record_fetch *fetch
 
 static void on_read(struct stream_replica *replica, struct record_fetch *fetch, const struct stream_disk_read *read)
 {
+	uint64_t end = u64_max(disk_for(replica, fetch).synced, fetch->offset + 1);
+
 	if (read->page) {
-		add_page(fetch, blob_bytes(read->page), UINT64_MAX);
+		add_page(fetch, blob_bytes(read->page), end);
 		ranges_remove(&replica->damaged, fetch->offset, fetch->end);
 		ranges_remove(&replica->lost, fetch->offset, fetch->end);
 		finish(fetch, FETCH_READ);
 	} else {
-		ranges_add(&replica->damaged, u64_max(fetch->offset, replica->retained.first), read->end);
-		on_unreadable(fetch, read->end);
+		end = u64_min(end, read->end);
+		if (!fetch->is_in_tail)
+			ranges_add(&replica->damaged, u64_max(fetch->offset, replica->retained.first), end);
+		on_unreadable(fetch, end);
 	}
 }
 

@@ -2,6 +2,7 @@
  * stream_replica_internal.h - what the parts of a replica share.
  *
  *      stream_replica.c          committed commands, the backlog and the journal's end
+ *      stream_replica_tail.c     appends to the journal, and cuts it without losing records
  *      stream_replica_voters.c   what a quorum decides: the time, the admission of batches, and the leader's commands
  *      stream_replica_fetch.c    finds a record in the backlog, in the journal or at another replica
  *      stream_replica_compare.c  compares the journal with the leader's before a snapshot is fetched
@@ -38,6 +39,7 @@ struct record_fetch {
 	uint64_t offset;
 	size_t size; /* about the most bytes to return; raised to 1 MiB */
 	bool is_local; /* no other replica is asked */
+	bool is_in_tail; /* it reads the hidden tail of the journal */
 	struct id requester; /* this and the ticket are for `done` */
 	uint64_t ticket;
 
@@ -71,6 +73,26 @@ struct journal_comparison {
 	uint64_t end_limit; /* the end of the stream in the leader's status; UINT64_MAX: none has arrived */
 };
 
+enum tail_phase {
+	TAIL_IS_ABSENT,
+	TAIL_IS_UNREAD,
+	TAIL_IS_READING,
+	TAIL_IS_READ,
+	TAIL_IS_UNREADABLE, /* it is cut, so that the log or another replica can replace the damaged records */
+	TAIL_IS_OBSOLETE, /* it is archived, and then cut */
+	TAIL_IS_OBSOLETE_WITHOUT_ROOM
+};
+
+/* The records at the end of the journal that the stream's present history has not confirmed. */
+struct journal_tail {
+	enum tail_phase phase;
+	uint64_t first;
+	uint64_t term; /* they were committed in this term or earlier */
+	struct blob *page; /* TAIL_IS_READ: has the record at `first` */
+	struct bytes unmatched; /* the batches of the page from that record on */
+	msec retry_at; /* of the archive */
+};
+
 struct stream_replica {
 	struct stream_replica_options options;
 	msec now, wall, started_at;
@@ -101,13 +123,15 @@ struct stream_replica {
 	msec patience; /* for the answer of a peer */
 
 	struct journal_comparison comparison;
+	struct journal_tail tail;
+	struct range archived; /* the last tail */
 
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;
 	uint64_t copied; /* records */
 	uint64_t copy_term; /* in which the journal first got copied records that the log has not reached; 0: it has none */
 	uint64_t deletion_term; /* our term when `retained.first` last rose */
-	uint64_t rewrite_from; /* the journal is to be cut here, and written again from the log; UINT64_MAX: no */
+	uint64_t rewrite_from; /* the journal from here on is to become its tail; UINT64_MAX: no */
 	uint64_t blocked_at; /* the last offset that all connected replicas lacked in a copy; UINT64_MAX: none */
 	msec scan_started_at;
 	uint64_t scan_end; /* of the present pass */
@@ -118,13 +142,11 @@ struct stream_replica {
 };
 
 /* stream_replica.c */
-struct stream_disk_status stream_replica_disk(const struct stream_replica *replica);
 const struct stream_summary *stream_replica_summary(const struct stream_replica *replica);
 bool stream_replica_has_current_run(const struct stream_replica *replica); /* it started in the present history */
 /* Returns the first batch of the backlog that ends after this offset, or NULL. */
 const struct unsynced_batch *stream_replica_backlog_at(const struct stream_replica *replica, uint64_t offset);
 struct range stream_replica_gap(const struct stream_replica *replica); /* between the journal and the backlog; may be empty */
-void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
 bool stream_replica_is_unverified(const struct stream_replica *replica); /* see struct annex_view */
 bool stream_replica_has_old_copy(const struct stream_replica *replica); /* `copy_term` is an earlier term */
 /* Peers get no record from this offset on, because a rollback may have replaced it. UINT64_MAX: no limit. */
@@ -133,6 +155,19 @@ uint64_t stream_replica_proven_end(const struct stream_replica *replica);
 uint64_t stream_replica_proven_first(const struct stream_replica *replica);
 void stream_replica_learn(struct stream_replica *replica, struct range retained);
 void stream_replica_send(struct stream_replica *replica, const struct id *peer, const struct stream_peer_message *message);
+
+/* stream_replica_tail.c */
+struct stream_disk_status stream_replica_disk(const struct stream_replica *replica); /* the journal without its tail */
+/* On a full disk, the remaining space is left to the Raft log. */
+bool stream_replica_can_append(const struct stream_replica *replica);
+void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
+void stream_tail_hide(struct stream_replica *replica, uint64_t first, uint64_t term); /* see struct journal_tail */
+void stream_tail_forget(struct stream_replica *replica);
+void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first); /* the journal then ends there or later */
+/* Moves the end of the journal forward. false: try again after the tail has been archived. */
+bool stream_tail_leave_hole(struct stream_replica *replica, uint64_t end);
+void stream_tail_turn(struct stream_replica *replica);
+msec stream_tail_deadline(const struct stream_replica *replica);
 
 /* stream_replica_voters.c */
 void stream_voters_on_status(struct stream_replica *replica, msec now, const struct id *from,

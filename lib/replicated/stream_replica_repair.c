@@ -22,10 +22,8 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 
 	stream_replica_append(replica, buffer_bytes(&fetch->page));
 	replica->copied += stream_replica_disk(replica).written - disk.written;
-	if (leaves_hole) {
-		replica->options.disk->set_end(replica->options.disk_self, fetch->end);
+	if (leaves_hole && stream_tail_leave_hole(replica, fetch->end))
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
-	}
 	if (replica->copy_term == 0 && stream_replica_disk(replica).written > disk.written)
 		replica->copy_term = raft_term(group_raft(replica->options.group));
 	if (fetch->outcome == FETCH_UNDECIDED && fetch->asked.count > 0 && fetch->lacking.count == fetch->asked.count)
@@ -57,10 +55,9 @@ static void finish_scan(struct stream_replica *replica, const struct record_fetc
 
 static msec copy_due(const struct stream_replica *replica)
 {
-	struct stream_disk_status disk = stream_replica_disk(replica);
 	struct range gap = stream_replica_gap(replica);
 
-	return gap.first < gap.end && !disk.is_busy && !disk.is_full ? replica->copy.due : MSEC_NEVER;
+	return gap.first < gap.end && stream_replica_can_append(replica) ? replica->copy.due : MSEC_NEVER;
 }
 
 static msec repair_due(const struct stream_replica *replica)

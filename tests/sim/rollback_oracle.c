@@ -99,9 +99,9 @@ static void add_state(struct write_set *set, const struct state *state)
 	state->ops->thaw(frozen);
 }
 
-static void add_journal(struct write_set *set, const struct sim_record_journal *journal, uint64_t end)
+static void add_journal(struct write_set *set, const struct sim_record_journal *journal, uint64_t first, uint64_t end)
 {
-	for (uint64_t offset = journal->first; offset < u64_min(end, journal->status.synced); offset++)
+	for (uint64_t offset = u64_max(first, journal->first); offset < u64_min(end, journal->status.synced); offset++)
 		add_value(set, journal->value[offset]);
 }
 
@@ -157,6 +157,14 @@ static struct entry_head committed_head(const struct image *image)
 	return (struct entry_head){.index = image->meta.index, .chain = image->meta.chain};
 }
 
+/* A journal also owes what it has copied ahead of the log, up to a torn write. */
+static uint64_t end_of_copy(const struct stream_host *host, uint64_t end)
+{
+	for (end = u64_max(end, host->journal.first); end < host->journal.status.synced && host->journal.value[end] != 0;)
+		end++;
+	return end;
+}
+
 static void update_owed(struct stream_host *host)
 {
 	struct rollback_world *world = world_of(host);
@@ -173,9 +181,6 @@ static void update_owed(struct stream_host *host)
 
 	ASSERT(error == OK);
 	replica.lineage = image.hard.lineage;
-	/* After the snapshot, the log decides which records the disk has committed. */
-	if (world->kind == 0)
-		add_journal(owed, &host->journal, stream_state_summary(&replica.state)->extents.next);
 	for (size_t i = 0; i < image.count && replica.index < commit; i++) {
 		if (image.entry[i].head.index <= replica.index)
 			continue;
@@ -183,7 +188,9 @@ static void update_owed(struct stream_host *host)
 		if (world->kind == 0 && applied.has_commands && !applied.refused && applied.verdict == SESSION_NEW)
 			add_records(world, owed, &applied);
 	}
-	if (world->kind != 0)
+	if (world->kind == 0)
+		add_journal(owed, &host->journal, 0, end_of_copy(host, stream_state_summary(&replica.state)->extents.next));
+	else
 		add_state(owed, &replica.state);
 	replica_fini(&replica);
 }
@@ -246,7 +253,7 @@ static void check_erasure(struct stream_host *host)
 	world->count[is_ordered ? ROLLBACK_ERASURES_ORDERED : ROLLBACK_ERASURES_UNASKED]++;
 	release_owed(host, &erased);
 	add_set(&world->promised, &erased);
-	add_journal(&kept, &host->journal, UINT64_MAX);
+	add_journal(&kept, &host->journal, 0, UINT64_MAX);
 	for (size_t write = 0; write < ROLLBACK_WRITES; write++)
 		stream_sim_require(host->world, !erased.has[write] || kept.has[write] || is_trimmed(world, write) || is_ordered,
 			"a member erases a committed write that it has not archived");
@@ -284,11 +291,12 @@ static void on_batch(struct stream_host *host, struct stream_batch batch)
 		note_offset(world_of(host), stream_sim_next_value(&batch.records) - WRITE_MARK, batch.first + i);
 }
 
-static void on_journal(struct stream_host *host, enum journal_change change)
+static void on_journal(struct stream_host *host, enum journal_change change, uint64_t first)
 {
 	update_owed(host);
-	if (change == JOURNAL_IS_ARCHIVED)
-		add_journal(&world_of(host)->archive[number_of(host)], &host->journal, UINT64_MAX);
+	world_of(host)->count[ROLLBACK_TAILS] += change == JOURNAL_TAIL_IS_ARCHIVED;
+	if (change != JOURNAL_IS_CUT)
+		add_journal(&world_of(host)->archive[number_of(host)], &host->journal, first, UINT64_MAX);
 }
 
 /* ---- facts and clients ---- */
@@ -323,7 +331,8 @@ static void on_fact(struct stream_host *host, const struct group_fact *fact)
 	struct rollback_world *world = world_of(host);
 	uint64_t write = fact->ticket - WRITE_MARK;
 
-	stream_sim_require(host->world, fact->kind != GROUP_HALTED, "a member has halted");
+	stream_sim_require(host->world, fact->kind != GROUP_HALTED || fact->reason == ERROR_STALE, "a member has halted");
+	host->has_halted |= fact->kind == GROUP_HALTED;
 	world->count[ROLLBACK_INSTALLS] += fact->kind == GROUP_RESTORED;
 	if (fact->kind == GROUP_LEADER && id_equal(&fact->peer, &host->id))
 		stream_sim_log(host, "leads in term", fact->term);
@@ -424,7 +433,7 @@ void rollback_judge(struct rollback_world *world, const struct stream_host *serv
 {
 	struct write_set served = {0}, archived = {0};
 
-	add_journal(&served, &server->journal, UINT64_MAX);
+	add_journal(&served, &server->journal, 0, UINT64_MAX);
 	add_state(&served, group_state(server->group));
 	for (size_t i = 0; i < world->sim.hosts; i++) {
 		release_owed(&world->sim.host[i], &world->promised);

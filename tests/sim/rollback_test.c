@@ -26,7 +26,7 @@
 
 static const char *const counter_name[ROLLBACK_COUNTERS] = {"writes confirmed", "writes served", "writes only in an archive",
 	"writes trimmed", "exempt: every copy was rolled back", "exempt: no remaining holder knew of the commit",
-	"exempt: the holder received a snapshot", "disks restored", "snapshots installed", "forks",
+	"exempt: the holder received a snapshot", "disks restored", "snapshots installed", "forks", "journal tails archived",
 	"stores erased without an order", "stores erased on an order", "orders to keep a history without a leader",
 	"recoveries"};
 
@@ -412,6 +412,19 @@ static void a_deletion_that_a_rollback_has_undone_covers_no_new_records(void **s
 	assert_seed_passes(4275);
 }
 
+static void records_that_were_copied_after_a_deletion_survive_a_restart(void **state)
+{
+	(void)state;
+	assert_seed_passes(967);
+}
+
+static void a_member_that_is_contradicted_during_a_fetch_keeps_its_store(void **state)
+{
+	(void)state;
+	assert_seed_passes(1939);
+	assert_seed_passes(3063);
+}
+
 static void a_member_survives_the_reuse_of_its_session(void **state)
 {
 	(void)state;
@@ -424,6 +437,8 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
 		cmocka_unit_test(a_deletion_that_a_rollback_has_undone_covers_no_new_records),
 		cmocka_unit_test(records_that_were_copied_in_an_earlier_term_are_compared_again),
+		cmocka_unit_test(records_that_were_copied_after_a_deletion_survive_a_restart),
+		cmocka_unit_test(a_member_that_is_contradicted_during_a_fetch_keeps_its_store),
 		cmocka_unit_test(a_member_survives_the_reuse_of_its_session),
 		cmocka_unit_test(a_member_forks_from_a_leader_that_cannot_commit_without_it),
 		cmocka_unit_test(a_replica_compares_its_journal_before_it_accepts_a_snapshot),

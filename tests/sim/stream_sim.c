@@ -168,7 +168,7 @@ void stream_sim_crash(struct stream_host *host, msec downtime)
 	stream_replica_free(host->replica);
 	host->group = NULL;
 	host->replica = NULL;
-	host->serves = false;
+	host->serves = host->has_halted = false;
 	stream_sim_disk_crash(host);
 	update_bonds(host->world);
 }
@@ -263,9 +263,12 @@ static void run_host(struct stream_host *host)
 void stream_sim_step(struct stream_world *world)
 {
 	world->now += STREAM_SIM_STEP;
-	for (size_t i = 0; i < world->hosts; i++)
-		if (!world->host[i].group && world->now >= world->host[i].down_until)
-			start(&world->host[i]);
+	for (struct stream_host *host = world->host; host < world->host + world->hosts; host++) {
+		if (host->has_halted)
+			stream_sim_crash(host, 0);
+		if (!host->group && world->now >= host->down_until)
+			start(host);
+	}
 	update_bonds(world);
 	world->oracle->run_clients(world);
 	for (size_t i = 0; i < world->hosts; i++)

@@ -72,6 +72,7 @@ struct stream_host {
 	bool has_input;
 	uint64_t hello_version;
 	msec skew, down_until, paused_until, isolated_until, slow_until;
+	bool has_halted; /* it restarts in the next step */
 	bool serves;
 	uint64_t served_end; /* the offset of the next batch for its consumers */
 };
@@ -81,7 +82,7 @@ struct log_model {
 	uint64_t number[STREAM_SIM_PUBLISHERS];
 };
 
-enum journal_change { JOURNAL_IS_CUT, JOURNAL_IS_ARCHIVED };
+enum journal_change { JOURNAL_IS_CUT, JOURNAL_IS_ARCHIVED, JOURNAL_TAIL_IS_ARCHIVED };
 
 /* The clients and the checks. A call about a disk precedes the change. Arguments are borrowed. */
 struct stream_sim_oracle {
@@ -91,7 +92,7 @@ struct stream_sim_oracle {
 	void (*on_refusal)(struct stream_host *host); /* of a message; the connection is then closed */
 	void (*on_persist)(struct stream_host *host, const struct persist *persist);
 	void (*on_batch)(struct stream_host *host, struct stream_batch batch);
-	void (*on_journal)(struct stream_host *host, enum journal_change change);
+	void (*on_journal)(struct stream_host *host, enum journal_change change, uint64_t first);
 };
 
 struct stream_world {

@@ -87,6 +87,7 @@ static struct stream_disk_status status(void *self)
 {
 	struct stream_disk_status status = journal_of(self)->status;
 
+	status.first = journal_of(self)->first;
 	status.is_busy = status.written - status.synced >= UNSYNCED_MAX;
 	return status;
 }
@@ -100,8 +101,20 @@ static void archive(void *self)
 {
 	struct stream_host *host = self;
 
-	host->world->oracle->on_journal(host, JOURNAL_IS_ARCHIVED);
+	host->world->oracle->on_journal(host, JOURNAL_IS_ARCHIVED, 0);
 	stream_sim_wipe_journal(host);
+}
+
+static bool archive_from(void *self, uint64_t first)
+{
+	struct stream_host *host = self;
+
+	if (host->journal.status.is_full)
+		return false;
+	stream_sim_log(host, "archives its journal from", first);
+	host->journal.status.synced = host->journal.status.written;
+	host->world->oracle->on_journal(host, JOURNAL_TAIL_IS_ARCHIVED, first);
+	return true;
 }
 
 static void write_batch(struct stream_host *host, struct stream_batch batch)
@@ -126,7 +139,7 @@ static void set_end(void *self, uint64_t end)
 	struct sim_record_journal *journal = &host->journal;
 
 	stream_sim_log(host, "sets the end of its journal to", end);
-	host->world->oracle->on_journal(host, JOURNAL_IS_CUT);
+	host->world->oracle->on_journal(host, JOURNAL_IS_CUT, end);
 	erase(journal, u64_min(end, journal->status.synced), journal->status.written);
 	journal->status.written = journal->status.synced = end;
 	journal->first = u64_min(journal->first, end);
@@ -192,8 +205,8 @@ static bool next_damage(void *self, struct range *out)
 	return out->first < out->end;
 }
 
-const struct stream_disk_ops stream_sim_journal_ops = {status, set_owner, archive, append, set_end, trim, patch, start_read,
-	next_read, next_damage, .offset_at = NULL};
+const struct stream_disk_ops stream_sim_journal_ops = {status, set_owner, archive, archive_from, append, set_end, trim, patch,
+	start_read, next_read, next_damage, .offset_at = NULL};
 
 /* ---- both ---- */
 

@@ -194,8 +194,15 @@ static void on_refusal(struct stream_host *host)
 	stream_sim_require(host->world, false, "a replica refuses a message of another");
 }
 
-static void on_journal(struct stream_host *host, enum journal_change change)
+static void on_journal(struct stream_host *host, enum journal_change change, uint64_t first)
 {
+	const struct stream_summary *summary = stream_state_summary(group_state(host->group));
+
+	(void)first;
+	stream_sim_require(host->world,
+		change != JOURNAL_TAIL_IS_ARCHIVED || summary->runs > 1 ||
+			!id_equal(&summary->history, raft_lineage(group_raft(host->group))),
+		"a replica archives its tail without a recovery");
 	host->world->count[SEEN_ARCHIVES] += change == JOURNAL_IS_ARCHIVED && host->journal.status.written > 0;
 }
 

@@ -3,6 +3,8 @@
 
 #include "base/rng.h"
 #include "journal/journal_edit.h"
+#include "journal/journal_extract.h"
+#include "journal/journal_walk.h"
 
 #define COUNT 5 /* records in a batch */
 #define BATCHES_MAX 256
@@ -72,6 +74,34 @@ static void records_after_a_new_end_do_not_return_without_the_offsets_file(void 
 	assert_int_equal(scene->found.next, COUNT);
 }
 
+static void note_batch(void *self, const struct journal_head *head, struct bytes records)
+{
+	assert_int_equal(records.size, COUNT * RECORD);
+	*(unsigned *)self |= 1u << head->sequence / COUNT;
+}
+
+static void an_extract_has_the_intact_batches_from_an_offset_on_or_nothing(void **state)
+{
+	struct journal_scene *scene = *state;
+	char to[PATH_SIZE];
+	unsigned batches = 0;
+	const struct journal_walk walk = {to, scene->options.stream, note_batch, .self = &batches};
+
+	scene_open_with(scene, KEEP_ALL);
+	put_synced(scene, 6, COUNT, 1);
+	file_flip(path_of(scene, SEGMENT_0), JOURNAL_SEGMENT_HEAD + 4 * BATCH_SIZE(COUNT) - 3, 1);
+	snprintf(to, sizeof to, "%s/extract", scene->options.directory);
+	disk.room = JOURNAL_SEGMENT_HEAD + 2 * BATCH_SIZE(COUNT);
+	disk.is_limited = true;
+	assert_int_equal(journal_extract(scene->options.directory, to, &walk.stream, COUNT + 1), ENOSPC);
+	assert_int_equal(journal_walk(&walk), 0);
+	assert_int_equal(batches, 0);
+	disk.is_limited = false;
+	assert_int_equal(journal_extract(scene->options.directory, to, &walk.stream, COUNT + 1), 0);
+	assert_int_equal(journal_walk(&walk), 0);
+	assert_int_equal(batches, 1u << 1 | 1u << 2 | 1u << 4 | 1u << 5);
+}
+
 /* Counts in batches. */
 struct edit_model {
 	uint64_t first, end;
@@ -126,6 +156,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {SCENE_TEST(a_patch_keeps_the_intact_batches_around_other_damage),
 		SCENE_TEST(a_large_hole_is_filled_with_several_segments),
 		SCENE_TEST(records_after_a_new_end_do_not_return_without_the_offsets_file),
+		SCENE_TEST(an_extract_has_the_intact_batches_from_an_offset_on_or_nothing),
 		SCENE_TEST(random_edits_match_a_model)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -94,10 +94,16 @@ static enum error send_order(struct resolution *resolution)
 		&answer);
 }
 
-/* A history also disappears from the list if its members stop. */
+/* A history also disappears from the list if its members stop. Returns the exit status, or IN_PROGRESS. */
 static int report_done(struct resolution *resolution)
 {
-	if (send_order(resolution) == ERROR_STALE) {
+	enum error error = send_order(resolution);
+
+	if (error == OK || error == ERROR_NOT_LEADER)
+		return IN_PROGRESS; /* it is listed again */
+	if (error != ERROR_STALE && error != ERROR_STREAM_NOT_FOUND)
+		return remote_outcome(resolution->remote, error);
+	if (error == ERROR_STALE) {
 		report("no-conflict", NULL,
 			"the members of history %s of %s '%s' stopped answering, and may still have it; "
 			"repeat the command when they are running",

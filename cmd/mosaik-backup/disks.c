@@ -41,6 +41,13 @@ static uint64_t space_needed(const struct inquiry *inquiry, uint64_t used)
 	return backup_restore_space(inquiry->size, used);
 }
 
+/* A replica finds its disk full only when it writes, which may be after it has applied the restore. */
+static bool is_behind(const struct inquiry *inquiry, const struct overview_replica *replica)
+{
+	return replica->condition != CONDITION_DISK_FULL &&
+		(replica->report.status.position < inquiry->version || replica->is_storing);
+}
+
 static void examine(struct inquiry *inquiry, const struct overview_replica *replica)
 {
 	const struct report_group *group = &replica->report;
@@ -50,12 +57,13 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 	uint64_t needed;
 
 	id_format_short(&replica->node->peer, short_id);
+	if (inquiry->task == REPORT_FULL && inquiry->version > 0 && (!replica->has_report || is_behind(inquiry, replica)))
+		warn("%s '%s' is restored on a quorum, but %s has not confirmed that it stores the data; see 'mosaik status'",
+			kind, name, host);
 	if (!replica->has_report)
 		return;
 	if (inquiry->task == COUNT_BEHIND) {
-		/* A replica finds its disk full only when it writes, which may be after it has applied the restore. */
-		inquiry->behind += replica->condition != CONDITION_DISK_FULL &&
-			(group->status.position < inquiry->version || replica->is_storing);
+		inquiry->behind += is_behind(inquiry, replica);
 		return;
 	}
 	if (inquiry->task == REPORT_FULL) {

@@ -230,7 +230,7 @@ static bool has_quorum(const struct host_recovery *run, const struct id *group)
 
 	return led &&
 		(!store_survey_summary(run->stores, group, &summary) || id_is_zero(&summary.lineage) ||
-			id_equal(&summary.lineage, led) || lineage_id_created(&summary.lineage) == lineage_id_created(led));
+			lineage_id_is_related(&summary.lineage, led));
 }
 
 static void recover_stores(struct host_recovery *run)

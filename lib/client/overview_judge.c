@@ -463,11 +463,16 @@ static bool has_emptied_quorum(const struct overview_store *store)
 
 static bool awaits_rekey(const struct overview_store *store)
 {
+	struct group_name name = overview_store_name(store);
+	char start[2 * ENTRY_NAME_MAX];
+
+	snprintf(start, sizeof start, "%.*s '%.*s' " REPORT_SECRET_FAULT, (int)name.kind.size, (const char *)name.kind.data,
+		(int)name.name.size, (const char *)name.name.data);
 	for (size_t i = 0; i < store->replicas.count; i++) {
 		const struct overview_replica *replica = store->replicas.slot[i].value;
 
 		for (size_t n = 0; n < replica->node->faults; n++)
-			if (strstr(replica->node->fault[n], REPORT_SECRET_FAULT))
+			if (strncmp(replica->node->fault[n], start, strlen(start)) == 0)
 				return true;
 	}
 	return false;

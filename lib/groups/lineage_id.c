@@ -128,6 +128,11 @@ msec lineage_id_created(const struct id *lineage)
 	return marker == MARKER_BOOTSTRAP || marker == MARKER_FORK ? (msec)get(lineage, created_field) : 0;
 }
 
+bool lineage_id_is_related(const struct id *one, const struct id *other)
+{
+	return lineage_id_created(one) == lineage_id_created(other);
+}
+
 bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64_t position)
 {
 	return get(fork, marker_field) == MARKER_FORK && get(fork, position_field) == position &&

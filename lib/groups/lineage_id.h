@@ -45,6 +45,8 @@ bool lineage_id_is_unrequested(const struct id *lineage);
 
 /* Returns msec since 1970, or 0 for a history that an older version created. */
 msec lineage_id_created(const struct id *lineage);
+/* Whether both may stem from one bootstrap. That is assumed if older versions created both. */
+bool lineage_id_is_related(const struct id *one, const struct id *other);
 /* Whether `fork` was forked from `parent` at `position`. */
 bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64_t position);
 /* Whether `lineage` is `other`, or was forked from it at `position` or later. */

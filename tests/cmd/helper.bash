@@ -194,6 +194,24 @@ catches_usr1() { # PID
 	[[ $status =~ SigCgt:[[:space:]]*([0-9a-f]+) ]] && ((16#${BASH_REMATCH[1]} & 0x200))
 }
 
+# Builds hold.so for LD_PRELOAD. Background syncs of the program then wait while the test has a flock on the file "hold".
+build_hold_library() {
+	"${CC:-cc}" -shared -fPIC -o hold.so -xc - <<-'END'
+		#include <sys/file.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		int fdatasync(int fd)
+		{
+			int hold = open("hold", O_RDONLY);
+
+			if (syscall(SYS_gettid) != getpid())
+				flock(hold, LOCK_SH);
+			close(hold);
+			return syscall(SYS_fdatasync, fd);
+		}
+	END
+}
+
 # LeakSanitizer needs to start a process and to trace the program.
 without_leak_check() { export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0; }
 

@@ -235,20 +235,7 @@ try_item() {
 }
 
 @test "a drain ends only after a slow disk has finished its writes" {
-	"${CC:-cc}" -shared -fPIC -o hold.so -xc - <<-'END'
-		#include <sys/file.h>
-		#include <sys/syscall.h>
-		#include <unistd.h>
-		int fdatasync(int fd)
-		{
-			int hold = open("hold", O_RDONLY);
-
-			if (syscall(SYS_gettid) != getpid())
-				flock(hold, LOCK_SH);
-			close(hold);
-			return syscall(SYS_fdatasync, fd);
-		}
-	END
+	build_hold_library
 	start 1 2 3
 	eventually hosts_are "web1 web2 web3" 3
 	wrapper=(env LD_PRELOAD="$PWD/hold.so")

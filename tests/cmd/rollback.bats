@@ -43,6 +43,7 @@ has_three_voters() { has_voter_set 3 "mosaik-$1" status "$2"; }
 histories_of() { "mosaik-$1" status "$2" | sed -n 's/^conflict.\([0-9a-f]*\):.*/\1/p'; }
 has_conflict() { [ "$(histories_of "$@" | wc -l)" = 2 ]; }
 fork_of() { sed -n "s/.*leader of $1 '$2' lacks writes.* as history //p" 2.err; }
+status_has() { [[ $(mosaik-status) == *"$1"* ]]; }
 records() { mosaik-consume --from begin --to end -w "$(scaled 60)" -W "$(scaled 60)" orders | xargs; }
 
 # Only host 2 has the writes "paid". Hosts 1 and 3 have "later" instead.
@@ -139,6 +140,31 @@ resolve_all() { # fork|parent
 	done
 }
 
+serve_stream() { ready mosaik-stream serve orders --lan --keep all --expect 1 --data d 2>>serve.err; }
+stop_stream() { kill "$pid" && status_of "$pid"; }
+
+@test "records that only the journal has are archived, and a plain restart archives nothing" {
+	serve_stream
+	mosaik-produce --replicated orders -m first
+	stop_stream
+	cp -a d copy
+	serve_stream
+	mosaik-produce --replicated orders -m paid
+	eventually grep -qr paid d/*/journal
+	stop_stream
+	run ! compgen -G 'd/records-*'
+	rm -r copy/*/journal
+	mv d/*/journal copy/*/
+	rm -r d
+	mv copy d
+	serve_stream
+	mosaik-produce --replicated orders -m later
+	eventually grep 'no longer has the records that this replica stored at offsets 1 to 1' serve.err
+	[ "$(records)" = "first later" ]
+	[ "$(mosaik-stream dump --archive d/records-*)" = paid ]
+	eventually status_has "has archived the records"
+}
+
 serve_map() { # N...
 	local n
 	for n; do
@@ -146,8 +172,6 @@ serve_map() { # N...
 		daemons[n]=$pid
 	done
 }
-
-status_has() { [[ $(mosaik-status) == *"$1"* ]]; }
 
 @test "status advises a recovery if most voters return without their data" {
 	serve_map 1 2 3
@@ -159,6 +183,22 @@ status_has() { [[ $(mosaik-status) == *"$1"* ]]; }
 	rm -r d[23]/*/
 	serve_map 2 3
 	eventually status_has "have returned with empty or outdated data"
+}
+
+@test "a restore warns of a replica that has not confirmed it" {
+	build_hold_library
+	serve_map 1 2 3
+	mosaik-map put m key paid -w "$(scaled 60)"
+	eventually has_three_voters map m
+	LD_PRELOAD=$PWD/hold.so serve_map 4
+	eventually grep -qr paid d4
+	mosaik-backup save saved
+	mosaik-map clear m
+	exec 8>hold
+	flock 8
+	run -0 mosaik-backup restore saved m -w "$(scaled 60)"
+	[[ $output == *"is restored on a quorum, but "*" has not confirmed"* ]]
+	flock -u 8
 }
 
 @test "a watch does not replay a discarded history from a member that was down during resolve" {

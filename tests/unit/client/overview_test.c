@@ -349,6 +349,23 @@ static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void
 	overview_fini(&network.overview);
 }
 
+static void rekey_is_advised_only_for_the_store_that_has_data_of_another_secret(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].is_silent = network.host[1].is_silent = true;
+	network.host[0].condition = network.host[1].condition = CONDITION_DOWN;
+	network.host[2].report.status.online = false;
+	network.host[2].fault = "map 'conf' " REPORT_SECRET_FAULT;
+	set_voters_up(&network, 1, false);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down fault ");
+	for (size_t i = 0; i < 2; i++)
+		assert_int_equal(strstr(network.overview.problem[i].text, "map 'conf'") != NULL,
+			strstr(network.overview.problem[i].advice, "rekey") != NULL);
+	overview_fini(&network.overview);
+}
+
 static void without_a_leader_the_replica_with_a_ticket_is_believed(void **state)
 {
 	(void)state;
@@ -626,6 +643,7 @@ int main(void)
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),
+		cmocka_unit_test(rekey_is_advised_only_for_the_store_that_has_data_of_another_secret),
 		cmocka_unit_test(without_a_leader_the_replica_with_a_ticket_is_believed),
 		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
 		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),

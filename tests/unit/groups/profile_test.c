@@ -142,9 +142,20 @@ static void an_unrequested_history_keeps_its_age_and_passes_no_mark_to_a_fork(vo
 	assert_false(lineage_id_is_unrequested(&fork.lineage));
 }
 
+static void a_fork_is_related_to_its_parent_but_not_to_a_later_bootstrap(void **state)
+{
+	const struct profile parent = on_disk("first", 5000, 7, 3), fork = fork_of(&parent);
+	const struct profile later = on_disk("second", 6000, 7, 3);
+
+	(void)state;
+	assert_true(lineage_id_is_related(&parent.lineage, &fork.lineage));
+	assert_false(lineage_id_is_related(&later.lineage, &fork.lineage));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_fork_is_related_to_its_parent_but_not_to_a_later_bootstrap),
 		cmocka_unit_test(a_history_on_disk_gives_way_only_if_it_is_empty),
 		cmocka_unit_test(a_history_in_memory_gives_way_unless_it_has_more_voters),
 		cmocka_unit_test(either_side_of_a_fork_gives_way_while_it_is_unchanged),

@@ -26,11 +26,18 @@ struct inquiry {
 
 static void report_quorum(struct inquiry *inquiry, const struct group_status *status)
 {
-	if (inquiry->has_reported_quorum || status->health.level != HEALTH_DOWN || status->voters_up > status->voters / 2)
+	const char *kind = backup_kind_name(inquiry->store->shape.kind), *name = inquiry->store->name;
+
+	if (inquiry->has_reported_quorum)
 		return;
-	report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-operations(7)", NULL},
-		"%s '%s' has no quorum, with %u of %u voters up", backup_kind_name(inquiry->store->shape.kind),
-		inquiry->store->name, status->voters_up, status->voters);
+	if (inquiry->version > 0 && status->role == RAFT_IS_LEADER && status->voters_up < status->voters)
+		warn("%s '%s' is restored on a quorum, but only %u of %u voters are up", kind, name, status->voters_up,
+			status->voters);
+	else if (inquiry->version == 0 && status->health.level == HEALTH_DOWN && status->voters_up <= status->voters / 2)
+		report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-operations(7)", NULL},
+			"%s '%s' has no quorum, with %u of %u voters up", kind, name, status->voters_up, status->voters);
+	else
+		return;
 	inquiry->has_reported_quorum = true;
 }
 
@@ -67,8 +74,7 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 		return;
 	}
 	if (inquiry->task == REPORT_FULL) {
-		if (inquiry->version == 0)
-			report_quorum(inquiry, &group->status);
+		report_quorum(inquiry, &group->status);
 		if (replica->condition != CONDITION_DISK_FULL)
 			return;
 		report("disk-full", NULL, "%s has a full disk, which affects %s '%s'; %s", host, kind, name,

@@ -461,18 +461,14 @@ static bool has_emptied_quorum(const struct overview_store *store)
 		store->source->voters <= store->status.voters / 2u && store->source->voters + standbys >= store->status.voters;
 }
 
+/* A rekey moves all stores of a host, also the lock group and empty stores, which have no fault of their own. */
 static bool awaits_rekey(const struct overview_store *store)
 {
-	struct group_name name = overview_store_name(store);
-	char start[2 * ENTRY_NAME_MAX];
-
-	snprintf(start, sizeof start, "%.*s '%.*s' " REPORT_SECRET_FAULT, (int)name.kind.size, (const char *)name.kind.data,
-		(int)name.name.size, (const char *)name.name.data);
 	for (size_t i = 0; i < store->replicas.count; i++) {
 		const struct overview_replica *replica = store->replicas.slot[i].value;
 
 		for (size_t n = 0; n < replica->node->faults; n++)
-			if (strncmp(replica->node->fault[n], start, strlen(start)) == 0)
+			if (strstr(replica->node->fault[n], REPORT_SECRET_FAULT))
 				return true;
 	}
 	return false;

@@ -10,19 +10,24 @@
 #include "os/directory.h"
 
 struct extraction {
-	DIR *directory;
+	int directory;
 	struct journal_file file; /* fd -1: no segment is open */
 	uint64_t next; /* the offset that continues the segment */
 	uint64_t records; /* copied */
 	int error;
 };
 
-static void delete_files(DIR *directory)
+static int delete_files(const struct extraction *copy, const char *path)
 {
-	rewinddir(directory);
-	for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
-		if (entry->d_name[0] != '.')
-			(void)unlinkat(dirfd(directory), entry->d_name, 0);
+	DIR *list = opendir(path);
+	int error = list ? 0 : errno;
+
+	for (const struct dirent *entry; list && (entry = readdir(list)) != NULL;)
+		if (entry->d_name[0] != '.' && unlinkat(copy->directory, entry->d_name, 0) != 0)
+			error = errno;
+	if (list)
+		closedir(list);
+	return error;
 }
 
 static void close_segment(struct extraction *copy)
@@ -41,7 +46,7 @@ static void open_segment(struct extraction *copy, uint64_t first)
 
 	journal_segment_name(first, name);
 	copy->file.first = first;
-	copy->file.fd = openat(dirfd(copy->directory), name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	copy->file.fd = openat(copy->directory, name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	copy->error = copy->file.fd < 0 ? errno : journal_segment_begin(&copy->file);
 }
 
@@ -93,11 +98,12 @@ int journal_extract(const char *from, const char *to, const struct id *stream, u
 		error = directory_make_all(path);
 	if (error != 0)
 		return error;
-	copy.directory = opendir(path);
-	if (!copy.directory)
+	copy.directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (copy.directory < 0)
 		return errno;
-	delete_files(copy.directory);
-	error = journal_walk(&(struct journal_walk){from, *stream, copy_batch, &copy, first});
+	error = delete_files(&copy, path);
+	if (error == 0)
+		error = journal_walk(&(struct journal_walk){from, *stream, copy_batch, &copy, first});
 	close_segment(&copy);
 	if (error == 0 || error == EBADMSG) /* damaged batches cannot be saved */
 		error = copy.error;
@@ -106,7 +112,7 @@ int journal_extract(const char *from, const char *to, const struct id *stream, u
 	if (error == 0)
 		error = read_back(to, stream, copy.records);
 	if (error != 0)
-		delete_files(copy.directory);
-	closedir(copy.directory);
+		(void)delete_files(&copy, path);
+	close(copy.directory);
 	return error;
 }

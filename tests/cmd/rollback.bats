@@ -185,7 +185,7 @@ serve_map() { # N...
 	eventually status_has "have returned with empty or outdated data"
 }
 
-@test "a restore warns of a replica that has not confirmed it" {
+@test "a restore warns of a replica that has not confirmed it, and of a voter that is down" {
 	build_hold_library
 	serve_map 1 2 3
 	mosaik-map put m key paid -w "$(scaled 60)"
@@ -199,6 +199,11 @@ serve_map() { # N...
 	run -0 mosaik-backup restore saved m -w "$(scaled 60)"
 	[[ $output == *"is restored on a quorum, but "*" has not confirmed"* ]]
 	flock -u 8
+	down 4
+	down 3
+	eventually has_leader map m
+	run -0 mosaik-backup restore saved m -w "$(scaled 60)"
+	[[ $output == *"is restored on a quorum, but only 2 of 3 voters are up"* ]]
 }
 
 @test "a watch does not replay a discarded history from a member that was down during resolve" {

@@ -349,7 +349,7 @@ static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void
 	overview_fini(&network.overview);
 }
 
-static void rekey_is_advised_only_for_the_store_that_has_data_of_another_secret(void **state)
+static void rekey_is_advised_for_every_store_of_a_host_with_data_of_another_secret(void **state)
 {
 	struct network network = healthy();
 
@@ -361,8 +361,7 @@ static void rekey_is_advised_only_for_the_store_that_has_data_of_another_secret(
 	set_voters_up(&network, 1, false);
 	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down fault ");
 	for (size_t i = 0; i < 2; i++)
-		assert_int_equal(strstr(network.overview.problem[i].text, "map 'conf'") != NULL,
-			strstr(network.overview.problem[i].advice, "rekey") != NULL);
+		assert_non_null(strstr(network.overview.problem[i].advice, "rekey"));
 	overview_fini(&network.overview);
 }
 
@@ -643,7 +642,7 @@ int main(void)
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),
-		cmocka_unit_test(rekey_is_advised_only_for_the_store_that_has_data_of_another_secret),
+		cmocka_unit_test(rekey_is_advised_for_every_store_of_a_host_with_data_of_another_secret),
 		cmocka_unit_test(without_a_leader_the_replica_with_a_ticket_is_believed),
 		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
 		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),

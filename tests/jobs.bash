@@ -120,8 +120,10 @@ ours() {
 # them: the test is waiting for one. It then fails by itself and its file goes on. (bats has a limit a test, but it does not reach grandchildren.)
 watch() {
 	local seen=-1 now since=$SECONDS before='' running
-	while sleep 1; do # poll
-		now=$(wc -l <"$1")
+	local -a lines
+	while read -r -t 1 <>"$work/silence" || true; do # poll
+		mapfile lines <"$1" || return
+		now=${#lines[@]}
 		if [ "$now" -ne "$seen" ]; then
 			seen=$now since=$SECONDS
 		elif [ "$SECONDS" -ge $((since + test_limit)) ]; then

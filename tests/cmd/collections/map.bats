@@ -152,7 +152,8 @@ load ../collections
 @test "ten processes that update a hundred times each count to a thousand" {
 	replicas map m a b c -- -T str:u64
 	mosaik-map put m n 0
-	count() { for _ in $(seq 100); do mosaik-map update m n -W "$(scaled 60)" -- awk '{ n = $1 } END { print n + 1 }' || return 1; done; }
+	each=$([ -n "$SANITIZED" ] && echo 25 || echo 100)      # each a process, which starts slowly with sanitizers
+	count() { for _ in $(seq "$each"); do mosaik-map update m n -W "$(scaled 60)" -- awk '{ n = $1 } END { print n + 1 }' || return 1; done; }
 	counting=()
 	for _ in $(seq 10); do
 		count 3>&- &
@@ -160,9 +161,9 @@ load ../collections
 	done
 	for one in "${counting[@]}"; do wait "$one"; done
 	run -0 mosaik-map get m n
-	[ "$output" = 1000 ]
-	run -0 mosaik-map -j get m n --min-version 1001
-	[ "$(jq .value <<<"$output")" = 1000 ]
+	[ "$output" = $((10 * each)) ]
+	run -0 mosaik-map -j get m n --min-version $((10 * each + 1))
+	[ "$(jq .value <<<"$output")" = $((10 * each)) ]
 }
 
 @test "incr: whoever adds gets a sum of his own, and no number goes beyond its type" {

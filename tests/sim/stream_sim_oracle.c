@@ -198,11 +198,10 @@ static void on_journal(struct stream_host *host, enum journal_change change, uin
 {
 	const struct stream_summary *summary = stream_state_summary(group_state(host->group));
 
-	(void)first;
 	stream_sim_require(host->world,
-		change != JOURNAL_TAIL_IS_ARCHIVED || summary->runs > 1 ||
+		change != JOURNAL_TAIL_IS_ARCHIVED || host->world->is_destroyed[first] || summary->runs > 1 ||
 			!id_equal(&summary->history, raft_lineage(group_raft(host->group))),
-		"a replica archives its tail without a recovery");
+		"a replica archives its tail although the stream has lost no record");
 	host->world->count[SEEN_ARCHIVES] += change == JOURNAL_IS_ARCHIVED && host->journal.status.written > 0;
 }
 

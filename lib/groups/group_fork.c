@@ -101,7 +101,7 @@ bool group_fork_elect(struct group *group, const struct id *discarded)
 {
 	const struct id *ours = raft_lineage(group->raft);
 	bool is_related = !id_equal(ours, discarded) && lineage_rival(&group->lineage, discarded) &&
-		lineage_id_created(ours) == lineage_id_created(discarded);
+		lineage_id_is_related(ours, discarded);
 
 	if (!is_related || group->restoring || group->ending.is_archiving || group->options.preference == PREFER_OBSERVER ||
 		!may_force_election(group))

@@ -150,7 +150,7 @@ static void cut_for_rewrite(struct stream_replica *replica)
 	if (replica->rewrite_from == UINT64_MAX || disk.synced < u64_min(end, disk.written) ||
 		!queue_is_empty(&replica->reading))
 		return;
-	stream_tail_hide(replica, end, raft_term(group_raft(replica->options.group)) - 1);
+	stream_tail_hide(replica, end);
 	ranges_remove(&replica->damaged, end, UINT64_MAX);
 	ranges_remove(&replica->lost, end, UINT64_MAX);
 	replica->scan_end = u64_min(replica->scan_end, end);
@@ -388,8 +388,9 @@ static void open_journal(struct stream_replica *replica)
 		replica->copy_term = UINT64_MAX; /* the term of the copy is not known */
 	if (!replica->needs_archive && torn < disk.written)
 		options->disk->set_end(options->disk_self, torn);
+	replica->tail.term = raft_term(group_raft(options->group));
 	if (!replica->needs_archive)
-		stream_tail_hide(replica, end, raft_term(group_raft(options->group)));
+		stream_tail_hide(replica, end);
 	if (disk.first > end) /* the snapshot lacks this deletion */
 		stream_replica_learn(replica, (struct range){disk.first, disk.first});
 	if (!is_ours)

@@ -87,7 +87,7 @@ enum tail_phase {
 struct journal_tail {
 	enum tail_phase phase;
 	uint64_t first;
-	uint64_t term; /* they were committed in this term or earlier */
+	uint64_t term; /* of our start or our last copy: the records were committed by then */
 	struct blob *page; /* TAIL_IS_READ: has the record at `first` */
 	struct bytes unmatched; /* the batches of the page from that record on */
 	msec retry_at; /* of the archive */
@@ -161,7 +161,7 @@ struct stream_disk_status stream_replica_disk(const struct stream_replica *repli
 /* On a full disk, the remaining space is left to the Raft log. */
 bool stream_replica_can_append(const struct stream_replica *replica);
 void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
-void stream_tail_hide(struct stream_replica *replica, uint64_t first, uint64_t term); /* see struct journal_tail */
+void stream_tail_hide(struct stream_replica *replica, uint64_t first); /* the records from here on become the tail */
 void stream_tail_forget(struct stream_replica *replica);
 void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first); /* the journal then ends there or later */
 /* Moves the end of the journal forward. false: try again after the tail has been archived. */

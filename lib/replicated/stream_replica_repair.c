@@ -24,8 +24,11 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 	replica->copied += stream_replica_disk(replica).written - disk.written;
 	if (leaves_hole && stream_tail_leave_hole(replica, fetch->end))
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
-	if (replica->copy_term == 0 && stream_replica_disk(replica).written > disk.written)
-		replica->copy_term = raft_term(group_raft(replica->options.group));
+	if (stream_replica_disk(replica).written > disk.written) {
+		replica->tail.term = raft_term(group_raft(replica->options.group));
+		if (replica->copy_term == 0)
+			replica->copy_term = replica->tail.term;
+	}
 	if (fetch->outcome == FETCH_UNDECIDED && fetch->asked.count > 0 && fetch->lacking.count == fetch->asked.count)
 		replica->blocked_at = fetch->offset;
 	bool has_advanced = leaves_hole || fetch->page.size > 0 || fetch->outcome == FETCH_DELETED;

@@ -59,12 +59,10 @@ bool stream_replica_can_append(const struct stream_replica *replica)
 	return !disk.is_busy && (!disk.is_full || replica->tail.phase == TAIL_IS_READ);
 }
 
-void stream_tail_hide(struct stream_replica *replica, uint64_t first, uint64_t term)
+void stream_tail_hide(struct stream_replica *replica, uint64_t first)
 {
-	if (first >= stream_replica_disk(replica).written)
-		return;
-	replica->tail.term = u64_max(replica->tail.term, term);
-	move_to(replica, first);
+	if (first < stream_replica_disk(replica).written)
+		move_to(replica, first);
 }
 
 void stream_tail_forget(struct stream_replica *replica)

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "backup/backup_stream.h"
+#include "base/minmax.h"
 #include "cmd/client/view.h"
 #include "cmd/options/exit.h"
 #include "journal/replica_journal.h"
@@ -21,23 +22,17 @@ struct inquiry {
 	uint64_t size, unmeasured, version;
 	msec delay;
 	size_t short_of_space, behind;
+	size_t voters, confirmed; /* of the voters, those that have stored `version` */
 	bool has_reported_quorum;
 };
 
 static void report_quorum(struct inquiry *inquiry, const struct group_status *status)
 {
-	const char *kind = backup_kind_name(inquiry->store->shape.kind), *name = inquiry->store->name;
-
-	if (inquiry->has_reported_quorum)
+	if (inquiry->has_reported_quorum || status->health.level != HEALTH_DOWN || status->voters_up > status->voters / 2)
 		return;
-	if (inquiry->version > 0 && status->role == RAFT_IS_LEADER && status->voters_up < status->voters)
-		warn("%s '%s' is restored on a quorum, but only %u of %u voters are up", kind, name, status->voters_up,
-			status->voters);
-	else if (inquiry->version == 0 && status->health.level == HEALTH_DOWN && status->voters_up <= status->voters / 2)
-		report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-operations(7)", NULL},
-			"%s '%s' has no quorum, with %u of %u voters up", kind, name, status->voters_up, status->voters);
-	else
-		return;
+	report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-operations(7)", NULL},
+		"%s '%s' has no quorum, with %u of %u voters up", backup_kind_name(inquiry->store->shape.kind),
+		inquiry->store->name, status->voters_up, status->voters);
 	inquiry->has_reported_quorum = true;
 }
 
@@ -74,7 +69,10 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 		return;
 	}
 	if (inquiry->task == REPORT_FULL) {
-		report_quorum(inquiry, &group->status);
+		if (inquiry->version == 0)
+			report_quorum(inquiry, &group->status);
+		inquiry->voters = u64_max(inquiry->voters, group->status.voters);
+		inquiry->confirmed += group->status.role != RAFT_LEARNER && !is_behind(inquiry, replica);
 		if (replica->condition != CONDITION_DISK_FULL)
 			return;
 		report("disk-full", NULL, "%s has a full disk, which affects %s '%s'; %s", host, kind, name,
@@ -137,6 +135,9 @@ static size_t inquire(const struct backup_settings *settings, struct inquiry inq
 		await_version(&client, inquiry);
 	if (catalog_client_fetch(&client))
 		ask_replicas(&client, &inquiry);
+	if (inquiry.version > 0 && inquiry.confirmed < inquiry.voters)
+		warn("%s '%s' is restored on a quorum, but only %zu of %zu voters have confirmed it; see 'mosaik status'",
+			backup_kind_name(inquiry.store->shape.kind), inquiry.store->name, inquiry.confirmed, inquiry.voters);
 	(void)catalog_client_close(&client, EXIT_YES);
 	return inquiry.short_of_space;
 }

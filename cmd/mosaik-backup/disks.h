@@ -18,7 +18,7 @@ bool disks_have_room(const struct backup_settings *settings, const struct backup
 /*
  * Prints an error for each replica whose disk is full, and returns whether there is one. It first waits a few seconds at most
  * for the other replicas to reach `version`, because a disk counts as full only after a write has failed.
- * It warns of each replica that has not reached it by then.
+ * It warns if a replica or a voter has not confirmed that by then.
  * With `version` 0, which means that the restore has failed, it also reports a missing quorum.
  */
 bool disks_report_full(const struct backup_settings *settings, const struct backup_target *store, uint64_t version);

@@ -274,25 +274,34 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 	return status;
 }
 
-/* Returns the exit status. */
-static int replace_content(struct job *job, const struct backup_store *saved, const struct backup_target *target)
+/* Returns the exit status, and sets *version if the store was replaced. */
+static int replace_collection(struct job *job, const struct backup_store *saved, const struct backup_target *target,
+	uint64_t *version)
 {
 	struct store_link link = {.wanted = {.needs_machine = true,
 					  .permission = ACCESS_WRITE,
 					  .waiting = WAITS_FOR_FAILOVER,
 					  .knows_outcome = true}};
-	struct remote *remote;
-	uint64_t version = 0;
 	int status;
+	struct remote *remote = store_open(job->settings, target, &link, &status);
 
-	if (!disks_have_room(job->settings, target, saved->content.size, &job->unmeasured))
-		return EXIT_TEMPORARY;
-	remote = store_open(job->settings, target, &link, &status);
 	if (remote == NULL)
 		return status;
 	if (!remote_check_capability(remote, SKILL_RESTORE))
 		return remote_free(remote, EXIT_PROTOCOL);
-	status = restore_into(&job->settings->common, remote, saved, &version);
+	return restore_into(&job->settings->common, remote, saved, version);
+}
+
+/* Returns the exit status. */
+static int replace_content(struct job *job, const struct backup_store *saved, const struct backup_target *target)
+{
+	uint64_t version = 0;
+
+	if (!disks_have_room(job->settings, target, saved->content.size, &job->unmeasured))
+		return EXIT_TEMPORARY;
+	int status = saved->shape.kind == BACKUP_STREAM ? streams_restore(job->settings, saved, target, &version)
+							: replace_collection(job, saved, target, &version);
+
 	if (status == EXIT_YES || status == EXIT_TEMPORARY || status == EXIT_DEADLINE || status == EXIT_UNAVAILABLE)
 		job->has_full_disk |= disks_report_full(job->settings, target, version);
 	return status;
@@ -311,9 +320,7 @@ static int restore_store(struct job *job, const struct backup_store *original)
 	if (match == MATCH_SKIPPED)
 		return EXIT_YES;
 	snprintf(renamed.name, sizeof renamed.name, "%s", backup_target_name(&job->request, original));
-	if (match == MATCH_FOUND && saved->shape.kind == BACKUP_STREAM)
-		status = streams_restore(job->settings, saved, target, &job->unmeasured);
-	else if (match == MATCH_FOUND)
+	if (match == MATCH_FOUND)
 		status = replace_content(job, saved, target);
 	else
 		status = match == MATCH_UNSERVED ? report_unserved(job, saved) : report_mismatch(match, saved, target);

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "backup/backup_stream.h"
-#include "cmd/mosaik-backup/disks.h"
 #include "cmd/options/exit.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
@@ -142,7 +141,7 @@ static int status_before_upload(const struct remote *remote, enum error reason)
 }
 
 static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
-	const struct saved_stream *stream)
+	const struct saved_stream *stream, uint64_t *version)
 {
 	enum stream_restore_step step = STREAM_RESTORE_CONTINUES;
 	struct restore_reply reply = {.reason = OK};
@@ -157,11 +156,13 @@ static int upload(const struct common *common, struct remote *remote, const stru
 			step = backup_stream_restore_result(&restore, reply.result);
 	}
 	backup_stream_restore_fini(&restore);
+	if (step == STREAM_RESTORE_DONE)
+		*version = reply.position;
 	return step == STREAM_RESTORE_DONE ? EXIT_YES : report_failure(remote, saved->name, step, reply.reason);
 }
 
-static int open_and_upload(const struct backup_settings *settings, const struct backup_store *saved,
-	const struct backup_target *target)
+int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
+	const struct backup_target *target, uint64_t *version)
 {
 	struct store_link link = {.wanted = {.permission = ACCESS_SERVE, .waiting = WAITS_FOR_FAILOVER, .knows_outcome = true}};
 	struct saved_stream stream;
@@ -181,24 +182,12 @@ static int open_and_upload(const struct backup_settings *settings, const struct 
 			status = status_before_upload(remote, reply.reason);
 		else if (stream_info_decode(reply.result, &info) != OK)
 			status = remote_malformed();
-		else if ((status = upload(&settings->common, remote, saved, &stream)) == EXIT_YES)
+		else if ((status = upload(&settings->common, remote, saved, &stream, version)) == EXIT_YES)
 			report_restored(saved->name, settings->into != NULL, stream.records,
 				stream_extents_retained(&stream_state_summary(&state)->extents, info.retention,
 					wall_of(remote)));
 		status = remote_free(remote, status);
 	}
 	state.ops->free(state.self);
-	return status;
-}
-
-int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
-	const struct backup_target *target, uint64_t *unmeasured)
-{
-	if (!disks_have_room(settings, target, saved->content.size, unmeasured))
-		return EXIT_TEMPORARY;
-	int status = open_and_upload(settings, saved, target);
-
-	if (status == EXIT_DEADLINE || status == EXIT_TEMPORARY)
-		(void)disks_report_full(settings, target, 0);
 	return status;
 }

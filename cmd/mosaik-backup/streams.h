@@ -9,8 +9,11 @@
 /* A failure of the output ends it early, and sets only *output_status. */
 int streams_save(const struct common *common, struct remote *remote, struct backup_save *section, struct backup_output *output,
 	int *output_status);
-/* saved: from backup_input_open. EXIT_DEADLINE: the restore may have begun. After other failures, the stream is unchanged. */
+/*
+ * saved: from backup_input_open. Sets *version on success. EXIT_DEADLINE: the restore may have begun. After other failures,
+ * the stream is unchanged.
+ */
 int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
-	const struct backup_target *target, uint64_t *unmeasured); /* as for disks_have_room */
+	const struct backup_target *target, uint64_t *version);
 
 #endif

@@ -185,7 +185,7 @@ serve_map() { # N...
 	eventually status_has "have returned with empty or outdated data"
 }
 
-@test "a restore warns of a replica that has not confirmed it, and of a voter that is down" {
+@test "a restore warns of a replica that has not confirmed it" {
 	build_hold_library
 	serve_map 1 2 3
 	mosaik-map put m key paid -w "$(scaled 60)"
@@ -199,11 +199,21 @@ serve_map() { # N...
 	run -0 mosaik-backup restore saved m -w "$(scaled 60)"
 	[[ $output == *"is restored on a quorum, but "*" has not confirmed"* ]]
 	flock -u 8
-	down 4
-	down 3
-	eventually has_leader map m
-	run -0 mosaik-backup restore saved m -w "$(scaled 60)"
-	[[ $output == *"is restored on a quorum, but only 2 of 3 voters are up"* ]]
+}
+
+@test "a restore of a store or a stream warns of a voter that has just frozen" {
+	stores=(map:m 'stream:copy --keep all')
+	up 1 2 3
+	mosaik-map put m key paid -w "$(scaled 60)"
+	mosaik-produce --replicated orders -m paid -w "$(scaled 60)"
+	for store in map:m stream:orders stream:copy; do eventually has_three_voters "${store%:*}" "${store#*:}"; done
+	mosaik-backup save saved m orders
+	kill -STOP "${daemons[3]}"
+	for operands in m 'orders --into copy'; do
+		# shellcheck disable=SC2086  # several words
+		run -0 mosaik-backup restore saved $operands -w "$(scaled 60)"
+		[[ $output == *"is restored on a quorum, but only 2 of 3 voters have confirmed it"* ]]
+	done
 }
 
 @test "a watch does not replay a discarded history from a member that was down during resolve" {

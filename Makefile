@@ -240,7 +240,7 @@ ALL_LDFLAGS = $(or $(SANLINK),-pie) -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sec
 # libc comes first, because most of what the loader looks for is there: it asks one library after the other for each symbol.
 libraries = -lc $(shell $(pkg_config) --libs $1) -lm
 LDLIBS := $(call libraries,$(MODULES))
-# Libraries that the programs load on first use: see lib/quic/lazy_load.h.
+# Libraries that the programs load on first use: see lib/io/quic/lazy_load.h.
 # They are linked as usual if pkg-config finds any of them outside the compiler's own directories, or only as an archive.
 LAZY_MODULES := libngtcp2 libngtcp2_crypto_gnutls gnutls
 shared_object = $(shell $(CC) -print-file-name=lib$(1:lib%=%).so)
@@ -250,14 +250,15 @@ LAZY_SONAME = $(shell objdump -p $(call shared_object,libngtcp2_crypto_gnutls) |
 PROGRAM_LDLIBS := $(if $(LAZY),$(call libraries,$(filter-out $(LAZY),$(MODULES))),$(LDLIBS))
 TEST_LDLIBS := $(shell $(pkg_config) --libs $(call names,$(TEST_MODULES)) 2>/dev/null)
 
-LIB_SRC := $(wildcard lib/*/*.c)
+LIB_SRC := $(wildcard lib/*/*.c lib/*/*/*.c)
 LIB := $B/libmosaik.a
-COMMON_SRC := $(filter-out cmd/mosaik%,$(wildcard cmd/*/*.c))
+COMMON_SRC := $(wildcard cmd/shared/*/*.c)
 COMMON := $B/libcommon.a
 SIM_PROGRAMS := tests/sim/swarm.c tests/sim/big.c tests/sim/groups.c
 SIM_SRC := $(filter-out %_test.c %/linearizable.c $(SIM_PROGRAMS),$(wildcard tests/sim/*.c tests/sim/work/*.c))
 SIM := $(SIM_PROGRAMS:%.c=$B/%)
-UNIT := $(patsubst %.c,$B/%,$(wildcard tests/unit/*/*_test.c tests/sim/*_test.c tests/sim/work/*_test.c tests/net/*_test.c))
+UNIT_SRC := $(wildcard tests/unit/*/*_test.c tests/unit/*/*/*_test.c tests/net/*_test.c)
+UNIT := $(patsubst %.c,$B/%,$(UNIT_SRC) $(wildcard tests/sim/*_test.c tests/sim/work/*_test.c))
 FUZZ := $(patsubst %.c,$B/%,$(wildcard tests/fuzz/fuzz_*.c))
 TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/net/tdx_*.c tests/bench/*.c)) \
 	$B/tests/sim/linearizable
@@ -267,7 +268,7 @@ tools: $(TOOLS)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
 # Simulators run more seeds without sanitizers, and a test that mentions SANITIZED skips a part under them.
 optimised-tests: $(SIM) $(COMMON) $(filter $B/tests/sim/%,$(UNIT)) \
-	$(patsubst %.c,$B/%,$(shell grep -ls SANITIZED tests/unit/*/*_test.c tests/net/*_test.c /dev/null))
+	$(patsubst %.c,$B/%,$(shell grep -ls SANITIZED $(UNIT_SRC) /dev/null))
 
 $B/man/%: man/%.md cmd/package/guide
 	@mkdir -p $(@D)
@@ -285,7 +286,7 @@ $B/tests/unit/%.o: ALL_CFLAGS += $(if $(filter file,$(origin CFLAGS)),$(if $(SAN
 $B/cmd/mosaik-gateway/page.o: $(wildcard cmd/mosaik-gateway/page/*)
 
 # Asked for while the program runs: see checksum.c.
-$B/lib/base/checksum_avx2.o: ALL_CFLAGS += $(if $(filter x86_64,$(MACHINE)),-mavx2)
+$B/lib/core/base/checksum_avx2.o: ALL_CFLAGS += $(if $(filter x86_64,$(MACHINE)),-mavx2)
 
 ifeq ($(LIBBLAKE3),)
 BLAKE3_PARTS := blake3 blake3_dispatch blake3_portable $(if $(filter aarch64,$(MACHINE)),blake3_neon) \
@@ -303,8 +304,8 @@ endif
 # --unique keeps static functions of one name in separate sections, so that --gc-sections can drop each of them.
 LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
 CORE := $(if $(filter 1,$(LTO)),$B/core.o)
-CORE_SRC := $(filter-out lib/store/% lib/backup/% lib/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
-	$(wildcard cmd/formats/*.c cmd/io/*.c cmd/session/*.c)
+CORE_SRC := $(filter-out lib/disk/raftlog/% lib/client/backup/% lib/io/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
+	$(wildcard cmd/shared/formats/*.c cmd/shared/stdio/*.c cmd/shared/session/*.c)
 # What programs link. Only tests need the ordinary objects of CORE_SRC, which also get the warnings of the optimiser.
 SHARED := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
 $B/lto/%.o: %.c
@@ -315,15 +316,17 @@ $B/core.o: $(CORE_SRC:%.c=$B/lto/%.o)
 	$(if $(V),,@echo "  lto   core.o")
 	$Q$(CC) $(HARDEN) $(LEAN) $(CFLAGS) -flto=auto -flinker-output=nolto-rel -r -Wl,--unique -o $@ $^
 
-$B/lazy_load.o: $(or $(CORE),$(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c))) lib/quic/lazy_load.awk
+$B/lazy_load.o: $(or $(CORE),$(patsubst %.c,$B/%.o,$(wildcard lib/io/keys/*.c lib/io/quic/*.c))) lib/io/quic/lazy_load.awk
 	$Q{ nm -D --defined-only $(foreach m,$(LAZY),$(call shared_object,$m)) && nm -u $(filter %.o,$^); } | \
-		awk -v library=$(LAZY_SONAME) -f lib/quic/lazy_load.awk >$(@:.o=.S)
+		awk -v library=$(LAZY_SONAME) -f lib/io/quic/lazy_load.awk >$(@:.o=.S)
 	$Q$(CC) $(CFLAGS) -c -o $@ $(@:.o=.S)
 
 $(LIB): $(LIB_SRC:%.c=$B/%.o) $(BLAKE3_OBJ)
 $(COMMON): $(COMMON_SRC:%.c=$B/%.o)
 $B/librest.a: $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC) $(COMMON_SRC))) $(BLAKE3_OBJ)
 $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
+# The part of the gateway that does no I/O, for its tests.
+$B/libapi.a: $(patsubst %.c,$B/%.o,$(wildcard cmd/mosaik-gateway/api_*.c))
 $B/%.a:
 	@mkdir -p $(@D)
 	$Qrm -f $@ && $(AR) rcs $@ $^
@@ -353,16 +356,16 @@ $B/bin/mosaik $B/bin/mosaik-key: PROGRAM_LDLIBS := $(filter-out -llmdb,$(PROGRAM
 
 $(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
-$(UNIT): %: %.o $B/libsim.a $(COMMON) $(LIB)
+$(UNIT): %: %.o $B/libsim.a $B/libapi.a $(COMMON) $(LIB)
 	$(LINK) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(LINK) $(LDLIBS)
-$(FUZZ): %: %.o $B/tests/fuzz/replay.o $(COMMON) $(LIB)
+$(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/libapi.a $(COMMON) $(LIB)
 	$(LINK) $(LDLIBS)
 $B/tests/sim/linearizable: $B/tests/sim/work/linear.o $B/tests/sim/work/linear_history.o
 $(TOOLS): %: %.o $(SHARED)
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(LDLIBS)
-$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $(COMMON) $(LIB)
+$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/libapi.a $(COMMON) $(LIB)
 	$(LINK) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests

@@ -15,14 +15,14 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "access/host_file.h"
-#include "base/memory.h"
+#include "mesh/access/host_file.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-access/ca_log.h"
-#include "cmd/options/exit.h"
-#include "keys/key.h"
+#include "cmd/shared/options/exit.h"
+#include "io/keys/key.h"
 #include "node/node.h"
-#include "os/directory.h"
-#include "os/file.h"
+#include "io/os/directory.h"
+#include "io/os/file.h"
 
 #define FORMAT_FILE "format"
 #define FORMAT_PENDING "format.pending"

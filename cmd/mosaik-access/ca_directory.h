@@ -7,8 +7,8 @@
 #ifndef ACCESS_CA_DIRECTORY_H
 #define ACCESS_CA_DIRECTORY_H
 
-#include "access/ca_records.h"
-#include "cmd/options/options.h"
+#include "mesh/access/ca_records.h"
+#include "cmd/shared/options/options.h"
 
 struct ca_directory {
 	const char *path; /* borrowed */

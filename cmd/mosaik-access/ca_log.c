@@ -11,9 +11,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/options/exit.h"
-#include "os/directory.h"
-#include "os/file.h"
+#include "cmd/shared/options/exit.h"
+#include "io/os/directory.h"
+#include "io/os/file.h"
 
 #define WORD_SIZE 32
 

@@ -6,8 +6,8 @@
 #ifndef ACCESS_CA_LOG_H
 #define ACCESS_CA_LOG_H
 
-#include "access/access_policy.h"
-#include "cmd/options/options.h"
+#include "mesh/access/access_policy.h"
+#include "cmd/shared/options/options.h"
 
 struct ca_event {
 	const char *action;

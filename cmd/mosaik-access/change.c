@@ -4,13 +4,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/memory.h"
-#include "base/near.h"
+#include "core/base/memory.h"
+#include "core/base/near.h"
 #include "cmd/mosaik-access/ca_log.h"
 #include "cmd/mosaik-access/inquiry.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/options/printed.h"
-#include "discovery/group_name.h"
+#include "cmd/shared/options/printed.h"
+#include "mesh/discovery/group_name.h"
 
 #define NAMES_MAX 10 /* in one warning */
 

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "base/memory.h"
-#include "cmd/io/listing.h"
+#include "core/base/memory.h"
+#include "cmd/shared/stdio/listing.h"
 #include "cmd/mosaik-access/inquiry.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/printed.h"
 
 enum { NAME, SERIAL, STATE, NODES, POLICY, MODE, SYNC, SEEN, ADDRESS, PERMISSIONS, PEER };
 

@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "base/memory.h"
-#include "keys/key.h"
+#include "core/base/memory.h"
+#include "io/keys/key.h"
 
 #define PATIENCE_DEFAULT 5000 /* msec */
 #define ROUND_MAX 2000 /* msec until silent nodes are dialled again */

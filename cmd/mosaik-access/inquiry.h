@@ -7,9 +7,9 @@
 #ifndef ACCESS_INQUIRY_H
 #define ACCESS_INQUIRY_H
 
-#include "access/access.h"
-#include "access/census.h"
-#include "cmd/client/view.h"
+#include "mesh/access/access.h"
+#include "mesh/access/census.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-access/ca_directory.h"
 
 #define INQUIRY_LABEL_SIZE (ENTRY_HOST_MAX + HOST_NAME_LENGTH_MAX + 48)

@@ -7,20 +7,20 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "access/invitation.h"
-#include "base/memory.h"
+#include "mesh/access/invitation.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-access/ca_directory.h"
 #include "cmd/mosaik-access/ca_log.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/host_config.h"
-#include "cmd/options/host_service.h"
-#include "cmd/options/notice.h"
-#include "cmd/options/secret_output.h"
-#include "keys/key.h"
-#include "locate/resolve.h"
-#include "os/host.h"
-#include "runtime/bare_links.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/host_config.h"
+#include "cmd/shared/options/host_service.h"
+#include "cmd/shared/options/notice.h"
+#include "cmd/shared/options/secret_output.h"
+#include "io/keys/key.h"
+#include "io/locate/resolve.h"
+#include "io/os/host.h"
+#include "io/runtime/bare_links.h"
 
 #define VALID_FOR ((msec)3600 * 1000)
 #define ADDRESSES_MAX 4

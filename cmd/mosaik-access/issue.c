@@ -6,16 +6,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "access/host_file.h"
-#include "base/memory.h"
+#include "mesh/access/host_file.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-access/ca_directory.h"
 #include "cmd/mosaik-access/join_files.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/host_config.h"
-#include "cmd/options/host_service.h"
-#include "cmd/options/secret_output.h"
-#include "keys/key.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/host_config.h"
+#include "cmd/shared/options/host_service.h"
+#include "cmd/shared/options/secret_output.h"
+#include "io/keys/key.h"
 
 int init_run(const struct access_settings *settings, char **operand)
 {

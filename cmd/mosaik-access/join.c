@@ -13,22 +13,22 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "access/host_file.h"
-#include "access/invitation.h"
-#include "base/memory.h"
+#include "mesh/access/host_file.h"
+#include "mesh/access/invitation.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-access/join_files.h"
 #include "cmd/mosaik-access/service_check.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/notice.h"
-#include "cmd/options/key_file.h"
-#include "keys/key.h"
-#include "local/local.h"
-#include "locate/resolve.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/notice.h"
+#include "cmd/shared/options/key_file.h"
+#include "io/keys/key.h"
+#include "io/local/local.h"
+#include "io/locate/resolve.h"
 #include "node/node.h"
-#include "os/file.h"
-#include "os/host.h"
-#include "runtime/bare_links.h"
+#include "io/os/file.h"
+#include "io/os/host.h"
+#include "io/runtime/bare_links.h"
 
 #define INPUT_MAX 8192
 #define ANSWER_TIMEOUT 4000   /* msec */

@@ -12,15 +12,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/memory.h"
-#include "base/one_line.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/host_config.h"
-#include "cmd/options/network_file.h"
-#include "cmd/options/options.h"
-#include "cmd/options/words.h"
+#include "core/base/memory.h"
+#include "core/base/one_line.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/host_config.h"
+#include "cmd/shared/options/network_file.h"
+#include "cmd/shared/options/options.h"
+#include "cmd/shared/options/words.h"
 #include "node/node.h"
-#include "os/file.h"
+#include "io/os/file.h"
 
 #define CONFIG_SIZE_MAX ((size_t)16 << 20)
 #define SERVICE_STATE "/var/lib/mosaik"

@@ -7,7 +7,7 @@
 #include <limits.h>
 #include <sys/types.h>
 
-#include "base/id.h"
+#include "core/base/id.h"
 
 #define SERVICE_USER "mosaik"
 #define JOIN_SUFFIX_MAX 32 /* bytes that every path leaves free */

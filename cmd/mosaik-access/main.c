@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "core/base/check.h"
 #include "cmd/mosaik-access/subcommands.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/printed.h"
 
 static const struct access_route {
 	const char *name;

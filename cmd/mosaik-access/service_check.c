@@ -8,11 +8,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/options/exit.h"
-#include "cmd/options/host_service.h"
-#include "cmd/options/notice.h"
-#include "cmd/options/options.h"
-#include "os/program_path.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/host_service.h"
+#include "cmd/shared/options/notice.h"
+#include "cmd/shared/options/options.h"
+#include "io/os/program_path.h"
 
 #define DAEMON "mosaik-bootstrap"
 #define CHECK_TIMEOUT 30 /* seconds */

@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "base/table.h"
-#include "cmd/options/state_directory.h"
-#include "cmd/values/values.h"
-#include "os/file.h"
+#include "core/base/table.h"
+#include "cmd/shared/options/state_directory.h"
+#include "cmd/shared/values/values.h"
+#include "io/os/file.h"
 
 #define MARKER "backup-forced" /* an empty file; only its modification time counts */
 

@@ -4,7 +4,7 @@
 #ifndef BACKUP_ABSENT_H
 #define BACKUP_ABSENT_H
 
-#include "client/survey.h"
+#include "client/survey/survey.h"
 #include "cmd/mosaik-backup/stores.h"
 
 /*

@@ -5,11 +5,11 @@
 
 #include <inttypes.h>
 
-#include "backup/backup_stream.h"
-#include "base/minmax.h"
-#include "cmd/client/view.h"
-#include "cmd/options/exit.h"
-#include "journal/replica_journal.h"
+#include "client/backup/backup_stream.h"
+#include "core/base/minmax.h"
+#include "cmd/shared/client/view.h"
+#include "cmd/shared/options/exit.h"
+#include "disk/journal/replica_journal.h"
 
 #define SURVEY_TIMEOUT 2000  /* msec; a suspended node never responds */
 #define MEASURED_WITHIN 3000 /* msec until every replica has measured its disk again */

@@ -6,7 +6,7 @@
 #ifndef BACKUP_DISKS_H
 #define BACKUP_DISKS_H
 
-#include "backup/backup_match.h"
+#include "client/backup/backup_match.h"
 #include "cmd/mosaik-backup/settings.h"
 
 /*

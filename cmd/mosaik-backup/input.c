@@ -12,11 +12,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/backup_stream.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/options.h"
-#include "os/directory.h"
-#include "os/file.h"
+#include "client/backup/backup_stream.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
+#include "io/os/directory.h"
+#include "io/os/file.h"
 
 #define READ_SIZE (1u << 20)
 #define START_SIZE 64   /* bytes that suffice to recognise a backup */

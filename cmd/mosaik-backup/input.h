@@ -4,7 +4,7 @@
 #ifndef BACKUP_INPUT_H
 #define BACKUP_INPUT_H
 
-#include "backup/backup_file.h"
+#include "client/backup/backup_file.h"
 
 struct backup_input {
 	struct buffer file;

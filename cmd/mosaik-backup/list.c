@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <time.h>
 
-#include "cmd/io/listing.h"
+#include "cmd/shared/stdio/listing.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/printed.h"
 
 enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID };
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "core/base/check.h"
 #include "cmd/mosaik-backup/subcommands.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/printed.h"
 
 /* As in the store commands, the variable is one path, which may contain blanks and commas. */
 static int run(const char *name, struct backup_settings settings, const char *path, const struct texts *names)

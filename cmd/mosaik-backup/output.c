@@ -18,12 +18,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/backup_save.h"
-#include "base/memory.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/printed.h"
-#include "cmd/options/secret_output.h"
-#include "os/file.h"
+#include "client/backup/backup_save.h"
+#include "core/base/memory.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/options/secret_output.h"
+#include "io/os/file.h"
 
 #define FILE_MODE 0600
 #define NAME_TRIES 100

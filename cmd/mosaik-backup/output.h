@@ -4,8 +4,8 @@
 #ifndef BACKUP_OUTPUT_H
 #define BACKUP_OUTPUT_H
 
-#include "backup/backup_file.h"
-#include "cmd/client/remote.h"
+#include "client/backup/backup_file.h"
+#include "cmd/shared/client/remote.h"
 
 struct backup_output;
 

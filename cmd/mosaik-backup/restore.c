@@ -5,16 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "backup/backup_restore.h"
-#include "base/memory.h"
+#include "client/backup/backup_restore.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-backup/disks.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/streams.h"
 #include "cmd/mosaik-backup/subcommands.h"
-#include "cmd/options/exit.h"
-#include "collections/pqueue_stamp.h"
-#include "keys/key.h"
+#include "cmd/shared/options/exit.h"
+#include "stores/collections/pqueue_stamp.h"
+#include "io/keys/key.h"
 
 #define STALL_MAX 30000 /* msec to wait for one reply, without -W */
 #define END_WITHIN 2000 /* msec; the store is already restored, so the cleanup must not delay the exit */

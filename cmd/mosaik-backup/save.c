@@ -5,14 +5,14 @@
  */
 #include <string.h>
 
-#include "backup/backup_save.h"
-#include "base/memory.h"
+#include "client/backup/backup_save.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-backup/output.h"
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/streams.h"
 #include "cmd/mosaik-backup/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/group_name.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/group_name.h"
 
 #define STALL_MAX 30000   /* msec to wait for one answer, without -W */
 #define NOT_TRIED (-1)    /* in place of an exit status */

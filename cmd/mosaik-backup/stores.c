@@ -6,16 +6,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/memory.h"
-#include "base/table.h"
-#include "cmd/client/isolation.h"
-#include "cmd/client/view.h"
+#include "core/base/memory.h"
+#include "core/base/table.h"
+#include "cmd/shared/client/isolation.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-backup/absent.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/group_key.h"
-#include "cmd/options/rules.h"
-#include "cmd/values/values.h"
-#include "replicated/stream_state.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/group_key.h"
+#include "cmd/shared/options/rules.h"
+#include "cmd/shared/values/values.h"
+#include "streams/replica/stream_state.h"
 
 #define SEARCH_INTERVAL 100   /* msec */
 #define SURVEY_TIMEOUT 2000   /* msec; a suspended node never responds */

@@ -4,8 +4,8 @@
 #ifndef BACKUP_STORES_H
 #define BACKUP_STORES_H
 
-#include "backup/backup_match.h"
-#include "cmd/client/remote.h"
+#include "client/backup/backup_match.h"
+#include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-backup/settings.h"
 
 struct listed_stores {

@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "backup/backup_stream.h"
-#include "cmd/options/exit.h"
+#include "client/backup/backup_stream.h"
+#include "cmd/shared/options/exit.h"
 
 #define STALL_MAX 30000 /* msec to wait for one answer, without -W */
 #define RETRY_AFTER 200 /* msec */

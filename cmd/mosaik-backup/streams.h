@@ -2,7 +2,7 @@
 #ifndef BACKUP_STREAMS_H
 #define BACKUP_STREAMS_H
 
-#include "backup/backup_save.h"
+#include "client/backup/backup_save.h"
 #include "cmd/mosaik-backup/output.h"
 #include "cmd/mosaik-backup/stores.h"
 

@@ -8,10 +8,10 @@
 
 #include <string.h>
 
-#include "base/memory.h"
-#include "client/diagnosis.h"
-#include "cmd/options/options.h"
-#include "locate/resolve.h"
+#include "core/base/memory.h"
+#include "client/survey/diagnosis.h"
+#include "cmd/shared/options/options.h"
+#include "io/locate/resolve.h"
 
 #define FOUND_MAX 4              /* addresses of the name; our own need room, too */
 #define LOOK_AGAIN 30000         /* msec: a router gets another address, and nobody tells us */

@@ -4,7 +4,7 @@
 #ifndef BOOTSTRAP_ADVERTISE_H
 #define BOOTSTRAP_ADVERTISE_H
 
-#include "runtime/runtime.h"
+#include "io/runtime/runtime.h"
 
 struct advertise;
 

@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-bootstrap/config.h"
-#include "cmd/options/notice.h"
+#include "cmd/shared/options/notice.h"
 
 #define POLL_EVERY 1000     /* msec; a changed file must also rest that long, so that an editor can finish */
 #define REAP_EVERY 100      /* msec */

@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "access/access.h"
-#include "base/memory.h"
-#include "cmd/member/drain_marker.h"
+#include "mesh/access/access.h"
+#include "core/base/memory.h"
+#include "cmd/shared/host/drain_marker.h"
 #include "cmd/mosaik-bootstrap/unserved_votes.h"
-#include "cmd/options/notice.h"
-#include "os/directory.h"
+#include "cmd/shared/options/notice.h"
+#include "io/os/directory.h"
 
 /* All times are in msec. */
 #define POLL_IDLE 1000

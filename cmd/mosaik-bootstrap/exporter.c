@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/memory.h"
-#include "client/survey.h"
-#include "cmd/options/exit.h"
-#include "cmd/metrics/exposition.h"
-#include "cmd/options/options.h"
-#include "os/host.h"
-#include "runtime/http_server.h"
+#include "core/base/memory.h"
+#include "client/survey/survey.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/metrics/exposition.h"
+#include "cmd/shared/options/options.h"
+#include "io/os/host.h"
+#include "io/runtime/http_server.h"
 
 #define POLL_EVERY 2000          /* msec; also the timeout for a producer's response */
 

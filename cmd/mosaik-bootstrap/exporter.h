@@ -7,7 +7,7 @@
 #ifndef BOOTSTRAP_EXPORTER_H
 #define BOOTSTRAP_EXPORTER_H
 
-#include "runtime/runtime.h"
+#include "io/runtime/runtime.h"
 
 struct exporter;
 

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/memory.h"
-#include "cmd/options/key_file.h"
-#include "keys/key.h"
+#include "core/base/memory.h"
+#include "cmd/shared/options/key_file.h"
+#include "io/keys/key.h"
 
 #define CHECK_EVERY 1000 /* msec */
 

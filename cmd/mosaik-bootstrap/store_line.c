@@ -5,18 +5,19 @@
 
 #include <string.h>
 
-#include "base/memory.h"
-#include "cmd/collections/collection_command.h"
-#include "cmd/machine/applier.h"
-#include "cmd/member/participant_data.h"
-#include "cmd/options/words.h"
-#include "cmd/options/group_name.h"
-#include "cmd/options/rule_part.h"
-#include "cmd/options/rules.h"
-#include "cmd/options/timing.h"
-#include "cmd/replicated/retention_text.h"
-#include "replica/log_state.h"
-#include "keys/key.h"
+#include "core/base/memory.h"
+#include "cmd/shared/values/values.h"
+#include "cmd/shared/verbs/shape_text.h"
+#include "cmd/shared/host/applier.h"
+#include "cmd/shared/host/participant_data.h"
+#include "cmd/shared/options/words.h"
+#include "cmd/shared/options/group_name.h"
+#include "cmd/shared/options/rule_part.h"
+#include "cmd/shared/options/rules.h"
+#include "cmd/shared/options/timing.h"
+#include "cmd/shared/host/retention_text.h"
+#include "consensus/state/log_state.h"
+#include "io/keys/key.h"
 
 #define EXPECT_MAX 9
 

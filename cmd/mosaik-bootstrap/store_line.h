@@ -5,10 +5,10 @@
 #ifndef BOOTSTRAP_STORE_LINE_H
 #define BOOTSTRAP_STORE_LINE_H
 
-#include "cmd/member/log_retention.h"
-#include "cmd/member/participant.h"
-#include "cmd/replicated/stream_member.h"
-#include "collections/collection.h"
+#include "cmd/shared/host/log_retention.h"
+#include "cmd/shared/host/participant.h"
+#include "cmd/shared/host/stream_member.h"
+#include "stores/collections/collection.h"
 
 /* The configuration of one store. It owns its strings. */
 struct store_line {

@@ -8,23 +8,23 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "base/backoff.h"
-#include "base/memory.h"
-#include "cmd/member/configured_stores.h"
-#include "cmd/member/data_key.h"
-#include "cmd/member/data_label.h"
-#include "cmd/member/participant_faults.h"
-#include "cmd/member/participant_handover.h"
+#include "core/base/backoff.h"
+#include "core/base/memory.h"
+#include "cmd/shared/host/configured_stores.h"
+#include "cmd/shared/host/data_key.h"
+#include "cmd/shared/host/data_label.h"
+#include "cmd/shared/host/participant_faults.h"
+#include "cmd/shared/host/participant_handover.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
-#include "cmd/options/notice.h"
-#include "collections/pqueue_cleared.h"
-#include "groups/group_removal.h"
-#include "groups/group_role.h"
-#include "os/needs.h"
-#include "store/store_census.h"
-#include "store/store_judge_pool.h"
+#include "cmd/shared/options/notice.h"
+#include "stores/collections/pqueue_cleared.h"
+#include "consensus/member/group_removal.h"
+#include "consensus/member/group_role.h"
+#include "io/os/needs.h"
+#include "disk/raftlog/store_census.h"
+#include "disk/raftlog/store_judge_pool.h"
 
 #define OPENING_MAX STORE_JUDGE_POOL_MAX /* stores that are opened concurrently */
 #define REPLAY_STALL_MAX 10000           /* msec; see stores_are_replaying */

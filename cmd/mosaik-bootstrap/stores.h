@@ -11,9 +11,9 @@
 #ifndef BOOTSTRAP_STORES_H
 #define BOOTSTRAP_STORES_H
 
-#include "cmd/member/drain_survey.h"
+#include "cmd/shared/host/drain_survey.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
-#include "cmd/session/session.h"
+#include "cmd/shared/session/session.h"
 
 struct stores;
 
@@ -28,7 +28,7 @@ struct stores_setup {
 struct stores *stores_new(struct session *session, const char *data, struct key_watch *key, struct stores_setup *setup);
 /* Replaces the configuration with these --serve lines. An invalid line exits the process. */
 void stores_configure(struct stores *stores, const struct texts *lines);
-/* Opens the configured stores, each in its own thread, and starts to remove the others (groups/group_removal.h). */
+/* Opens the configured stores, each in its own thread, and starts to remove the others (member/group_removal.h). */
 void stores_apply(struct stores *stores);
 /* Returns whether the first attempt to open each configured store has finished. */
 bool stores_are_tried(const struct stores *stores);

@@ -3,9 +3,9 @@
  */
 #include "cmd/mosaik-bootstrap/supervisor.h"
 
-#include "base/backoff.h"
-#include "base/memory.h"
-#include "cmd/machine/applier.h"
+#include "core/base/backoff.h"
+#include "core/base/memory.h"
+#include "cmd/shared/host/applier.h"
 #include "node/node_card.h"
 
 #define UP_AFTER 1000      /* msec for which a restarted CMD must run before clients are directed to it */

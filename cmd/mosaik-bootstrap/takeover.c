@@ -8,15 +8,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/memory.h"
-#include "client/group_client.h"
-#include "os/directory.h"
-#include "cmd/member/data_key.h"
-#include "cmd/member/participant_data.h"
+#include "core/base/memory.h"
+#include "client/group/group_client.h"
+#include "io/os/directory.h"
+#include "cmd/shared/host/data_key.h"
+#include "cmd/shared/host/participant_data.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
-#include "keys/key.h"
-#include "store/store_directory.h"
-#include "store/store_survey.h"
+#include "io/keys/key.h"
+#include "disk/raftlog/store_directory.h"
+#include "disk/raftlog/store_survey.h"
 
 #define POLL_EVERY 1000   /* msec between two searches for the leader */
 #define TIMEOUT 5000      /* msec until the next member is tried */

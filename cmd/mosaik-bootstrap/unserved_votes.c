@@ -6,10 +6,10 @@
 #include <dirent.h>
 #include <stdio.h>
 
-#include "base/memory.h"
-#include "client/survey.h"
-#include "discovery/group_name.h"
-#include "store/store_survey.h"
+#include "core/base/memory.h"
+#include "client/survey/survey.h"
+#include "mesh/discovery/group_name.h"
+#include "disk/raftlog/store_survey.h"
 
 #define ASK_EVERY 1000   /* msec */
 #define LEADER_WAIT 4000 /* msec from the start of the drain, after which other evidence than a leader's answer counts */

@@ -4,7 +4,7 @@
 #ifndef BOOTSTRAP_USERS_WATCH_H
 #define BOOTSTRAP_USERS_WATCH_H
 
-#include "access/host_file.h"
+#include "mesh/access/host_file.h"
 #include "node/node.h"
 
 /* A zero-initialised one watches nothing. */

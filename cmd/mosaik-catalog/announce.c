@@ -5,8 +5,8 @@
 #include <signal.h>
 
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/io/command.h"
-#include "cmd/session/session_stats.h"
+#include "cmd/shared/stdio/command.h"
+#include "cmd/shared/session/session_stats.h"
 
 struct announcement {
 	struct common common;

@@ -6,7 +6,7 @@
  */
 #include "cmd/mosaik-catalog/changes.h"
 
-#include "base/check.h"
+#include "core/base/check.h"
 
 static void put(struct changes *changes, enum catalog_event_kind kind, struct entry *entry)
 {

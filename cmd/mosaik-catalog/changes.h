@@ -4,7 +4,7 @@
 #ifndef CATALOG_CHANGES_H
 #define CATALOG_CHANGES_H
 
-#include "base/queue.h"
+#include "core/base/queue.h"
 #include "node/node.h"
 
 struct peer_change {

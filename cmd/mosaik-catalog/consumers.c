@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 

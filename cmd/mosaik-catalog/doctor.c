@@ -11,12 +11,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "keys/key.h"
-#include "local/local.h"
-#include "locate/small_probe.h"
+#include "io/keys/key.h"
+#include "io/local/local.h"
+#include "io/locate/small_probe.h"
 
 #define LOCAL_PROBES 8   /* nodes of this host to ask */
 #define LOCAL_RECHECKED 64

@@ -16,8 +16,8 @@
 #ifndef CATALOG_DOCTOR_H
 #define CATALOG_DOCTOR_H
 
-#include "cmd/io/listing.h"
-#include "cmd/client/catalog_client.h"
+#include "cmd/shared/stdio/listing.h"
+#include "cmd/shared/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
 
 #define DOCTOR_SSH_HINT "If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --network-file FILE --stdio'"
@@ -29,7 +29,7 @@ enum doctor_level { DOCTOR_OK, DOCTOR_WARN, DOCTOR_FAIL };
 struct doctor_claim {
 	struct id peer;
 	uint64_t start;            /* when the peer's process started, as the peer says */
-	msec skew;                 /* a lower bound (client/skew.h); positive: its clock is ahead of ours */
+	msec skew;                 /* a lower bound (survey/skew.h); positive: its clock is ahead of ours */
 };
 
 struct doctor {

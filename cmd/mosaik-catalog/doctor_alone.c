@@ -3,12 +3,12 @@
  */
 #include <stdio.h>
 
-#include "client/diagnosis.h"
-#include "cmd/client/view.h"
+#include "client/survey/diagnosis.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
-#include "locate/small_probe.h"
-#include "locate/tunnel.h"
-#include "os/host.h"
+#include "io/locate/small_probe.h"
+#include "io/locate/tunnel.h"
+#include "io/os/host.h"
 
 #define SEEDS_MAX 16
 #define REPORT_TIMEOUT 1000   /* msec */

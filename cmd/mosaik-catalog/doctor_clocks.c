@@ -3,9 +3,9 @@
  */
 #include <stdlib.h>
 
-#include "base/memory.h"
-#include "client/skew.h"
-#include "cmd/client/view.h"
+#include "core/base/memory.h"
+#include "client/survey/skew.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 
 #define UPTIME_TIMEOUT 2000 /* msec for the reports */

@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#include "cmd/options/discover.h"
-#include "locate/dht_loop.h"
-#include "os/host.h"
-#include "local/local.h"
+#include "cmd/shared/options/discover.h"
+#include "io/locate/dht_loop.h"
+#include "io/os/host.h"
+#include "io/local/local.h"
 
 static bool is_ours(const struct address *seen)
 {

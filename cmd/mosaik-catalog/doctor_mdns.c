@@ -1,12 +1,12 @@
 /*
  * doctor_mdns.c - checks for --discover mdns: finds the network's nodes on this LAN, and probes each of them.
  */
-#include "client/diagnosis.h"
+#include "client/survey/diagnosis.h"
 #include "cmd/mosaik-catalog/doctor.h"
-#include "cmd/options/discover.h"
-#include "os/host.h"
-#include "locate/mdns.h"
-#include "local/local.h"
+#include "cmd/shared/options/discover.h"
+#include "io/os/host.h"
+#include "io/locate/mdns.h"
+#include "io/local/local.h"
 
 #define FOUND_MAX 8
 #define RECHECKED_MAX 256

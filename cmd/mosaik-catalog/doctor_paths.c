@@ -3,15 +3,15 @@
  */
 #include <stdio.h>
 
-#include "base/memory.h"
-#include "client/diagnosis.h"
-#include "cmd/client/view.h"
+#include "core/base/memory.h"
+#include "client/survey/diagnosis.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
-#include "local/local.h"
-#include "locate/resolve.h"
-#include "locate/small_probe.h"
-#include "locate/tunnel.h"
-#include "os/host.h"
+#include "io/local/local.h"
+#include "io/locate/resolve.h"
+#include "io/locate/small_probe.h"
+#include "io/locate/tunnel.h"
+#include "io/os/host.h"
 
 #define PATH_TIMEOUT 5000        /* msec for the catalog, and again for all dials, which may need a relay */
 #define ADDRESS_TIMEOUT 2000     /* msec for one direct dial */

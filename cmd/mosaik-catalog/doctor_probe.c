@@ -1,10 +1,10 @@
 /*
  * doctor_probe.c - asks one member, and says what a missing answer means.
  */
-#include "base/memory.h"
-#include "client/diagnosis.h"
+#include "core/base/memory.h"
+#include "client/survey/diagnosis.h"
 #include "cmd/mosaik-catalog/doctor.h"
-#include "locate/tunnel.h"
+#include "io/locate/tunnel.h"
 
 #define PATIENCE 3000   /* msec for one member; a handshake takes three round trips */
 

@@ -10,9 +10,9 @@
 
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/options/group_name.h"
-#include "base/near.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/group_name.h"
+#include "core/base/near.h"
+#include "cmd/shared/options/printed.h"
 
 static const struct name_kind {
 	const char *name;

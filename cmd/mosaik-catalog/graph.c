@@ -9,11 +9,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/memory.h"
-#include "cmd/client/view.h"
+#include "core/base/memory.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/printed.h"
 
 #define WITHIN 3000     /* msec for all who understand the question; some are reached through others */
 #define PATIENCE 1000   /* msec for each of the others */

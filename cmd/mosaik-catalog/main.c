@@ -9,8 +9,8 @@
 
 #include "cmd/mosaik-catalog/settings.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/printed.h"
 
 #define ANY_NUMBER 0
 

@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/peer_name.h"
-#include "cmd/client/view.h"
+#include "client/survey/peer_name.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/metrics/exposition.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/metrics/exposition.h"
+#include "cmd/shared/options/printed.h"
 
 #define TIMEOUT 2000              /* msec */
 

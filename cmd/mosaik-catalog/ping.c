@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/peer_name.h"
+#include "client/survey/peer_name.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 

@@ -7,15 +7,15 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/memory.h"
-#include "base/table.h"
-#include "cmd/client/view.h"
+#include "core/base/memory.h"
+#include "core/base/table.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/reachability.h"
-#include "client/peer_name.h"
-#include "cmd/options/group_name.h"
-#include "cmd/io/listing.h"
-#include "cmd/options/printed.h"
-#include "cmd/options/secret_output.h"
+#include "client/survey/peer_name.h"
+#include "cmd/shared/options/group_name.h"
+#include "cmd/shared/stdio/listing.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/options/secret_output.h"
 
 #define CERTIFICATE_WAIT 2000   /* msec */
 

@@ -4,10 +4,10 @@
 #ifndef CATALOG_PRINT_H
 #define CATALOG_PRINT_H
 
-#include "cmd/client/catalog_client.h"
+#include "cmd/shared/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
-#include "cmd/options/exit.h"
-#include "cmd/io/listing.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/stdio/listing.h"
 #include "node/node.h"
 
 /* Exits with 64 if -o names a column that this list (or that of "me") does not have. */

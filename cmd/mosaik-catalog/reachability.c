@@ -3,9 +3,9 @@
  */
 #include "cmd/mosaik-catalog/reachability.h"
 
-#include "client/diagnosis.h"
-#include "local/local.h"
-#include "locate/tunnel.h"
+#include "client/survey/diagnosis.h"
+#include "io/local/local.h"
+#include "io/locate/tunnel.h"
 
 #define PROBE_TIMEOUT 2000   /* msec for each member: a handshake, and one second for its dial-back */
 #define DIALBACK_TIMEOUT 1000

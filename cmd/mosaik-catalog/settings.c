@@ -3,7 +3,7 @@
  */
 #include "cmd/mosaik-catalog/settings.h"
 
-#include "cmd/io/hook.h"
+#include "cmd/shared/stdio/hook.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct catalog_settings, member, type)
 

@@ -10,12 +10,12 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "base/memory.h"
-#include "cmd/client/troubles.h"
-#include "cmd/client/view.h"
+#include "core/base/memory.h"
+#include "cmd/shared/client/troubles.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/printed.h"
 
 #define POLL_EVERY 1000     /* msec between polls of the nodes */
 #define KEYBOARD_POLL 100   /* msec between polls of the keyboard */

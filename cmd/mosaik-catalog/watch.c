@@ -13,15 +13,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "cmd/client/catalog_client.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "cmd/shared/client/catalog_client.h"
 #include "cmd/mosaik-catalog/changes.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/io/hook.h"
-#include "cmd/options/printed.h"
-#include "os/stdio.h"
+#include "cmd/shared/stdio/hook.h"
+#include "cmd/shared/options/printed.h"
+#include "io/os/stdio.h"
 
 #define INTERVAL 250       /* msec between questions */
 #define LAG 1000           /* msec between answers above which more may have happened than their difference shows */

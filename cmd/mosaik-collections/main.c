@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/collections/collection_command.h"
+#include "cmd/mosaik-collections/collection_command.h"
 
 /* mosaik-map - keys to values, replicated. */
 static const struct subcommand map_verbs[] = {

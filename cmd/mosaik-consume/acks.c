@@ -6,7 +6,7 @@
  */
 #include "cmd/mosaik-consume/acks.h"
 
-#include "base/backoff.h"
+#include "core/base/backoff.h"
 
 #define BACKOFF_MIN 50 /* msec; the first delay unless acknowledgements are urgent */
 #define AMOUNT_MAX (UINT64_C(1) << 20)

@@ -7,7 +7,7 @@
 #ifndef CONSUME_ACKS_H
 #define CONSUME_ACKS_H
 
-#include "base/queue.h"
+#include "core/base/queue.h"
 #include "cmd/mosaik-consume/readings.h"
 #include "cmd/mosaik-consume/output_batch.h"
 

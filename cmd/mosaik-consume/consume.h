@@ -4,15 +4,15 @@
 #ifndef CONSUME_CONSUME_H
 #define CONSUME_CONSUME_H
 
-#include "base/table.h"
+#include "core/base/table.h"
 #include "cmd/mosaik-consume/refusals.h"
 #include "cmd/mosaik-consume/runner.h"
 #include "cmd/mosaik-consume/settings.h"
 #include "cmd/mosaik-consume/worker.h"
-#include "cmd/options/rules.h"
-#include "cmd/session/session.h"
-#include "cmd/io/stats.h"
-#include "os/named_file.h"
+#include "cmd/shared/options/rules.h"
+#include "cmd/shared/session/session.h"
+#include "cmd/shared/stdio/stats.h"
+#include "io/os/named_file.h"
 
 #define RECONNECT_WITHIN 10000 /* msec for which the exit waits for a producer whose path has failed */
 

@@ -1,11 +1,11 @@
 /* intake.c - see intake.h. */
 #include "cmd/mosaik-consume/intake.h"
 
-#include "base/memory.h"
-#include "base/minmax.h"
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
-#include "cmd/session/refusal.h"
+#include "cmd/shared/session/refusal.h"
 #include "node/node_refusal.h"
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */

@@ -13,15 +13,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-consume/intake.h"
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
 #include "cmd/mosaik-consume/unserved.h"
-#include "cmd/session/awaited.h"
-#include "cmd/session/refusal.h"
-#include "os/stdio.h"
-#include "runtime/runtime_recovery.h"
+#include "cmd/shared/session/awaited.h"
+#include "cmd/shared/session/refusal.h"
+#include "io/os/stdio.h"
+#include "io/runtime/runtime_recovery.h"
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */

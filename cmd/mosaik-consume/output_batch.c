@@ -1,7 +1,7 @@
 /* output_batch.c - see output_batch.h. */
 #include "cmd/mosaik-consume/output_batch.h"
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 /* index: of the record in the batch, counting those that the filter excluded. */
 static size_t framed_size(const struct output_batch *batch, struct bytes record, uint64_t index)

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "access/host_certificate.h"
-#include "base/memory.h"
+#include "mesh/access/host_certificate.h"
+#include "core/base/memory.h"
 
 /*
  * A source counts only if the collector that reports it has a certificate. A replicated stream stores no certified name,

@@ -5,8 +5,8 @@
 
 #include <signal.h>
 
-#include "base/memory.h"
-#include "cmd/options/exit.h"
+#include "core/base/memory.h"
+#include "cmd/shared/options/exit.h"
 
 #define LOST_MAX 256             /* producers that never come back must not add up */
 

@@ -5,9 +5,9 @@
 #ifndef CONSUME_READINGS_H
 #define CONSUME_READINGS_H
 
-#include "base/table.h"
+#include "core/base/table.h"
 #include "node/node.h"
-#include "os/stdio.h"
+#include "io/os/stdio.h"
 
 struct readings {
 	struct number_table running;     /* link -> struct reading */

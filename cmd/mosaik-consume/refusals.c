@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "cmd/options/options.h"
-#include "cmd/options/rules.h"
-#include "cmd/session/refusal.h"
+#include "cmd/shared/options/options.h"
+#include "cmd/shared/options/rules.h"
+#include "cmd/shared/session/refusal.h"
 
 /* What a producer says about us, in words for the user. The close code is printed as well, for looking it up. */
 static struct word {

@@ -5,7 +5,7 @@
 #ifndef CONSUME_REFUSALS_H
 #define CONSUME_REFUSALS_H
 
-#include "base/table.h"
+#include "core/base/table.h"
 #include "node/node.h"
 
 struct refusals {

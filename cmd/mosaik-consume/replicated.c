@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "cmd/session/refusal.h"
+#include "cmd/shared/session/refusal.h"
 #include "node/delivery.h"
 #include "node/resubscribe.h"
 

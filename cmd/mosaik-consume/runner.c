@@ -8,10 +8,10 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/options.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
 
 struct runner {
 	struct runtime *runtime;

@@ -4,9 +4,9 @@
 #ifndef CONSUME_RUNNER_H
 #define CONSUME_RUNNER_H
 
-#include "cmd/formats/framing.h"
+#include "cmd/shared/formats/framing.h"
 #include "cmd/mosaik-consume/acks.h"
-#include "cmd/io/command.h"
+#include "cmd/shared/stdio/command.h"
 
 struct runner;
 

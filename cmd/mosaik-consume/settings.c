@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/options/stream_offset.h"
+#include "cmd/shared/options/stream_offset.h"
 
 #include "cmd/mosaik-consume/worker.h"
 

@@ -4,7 +4,7 @@
 #ifndef CONSUME_SETTINGS_H
 #define CONSUME_SETTINGS_H
 
-#include "cmd/options/options.h"
+#include "cmd/shared/options/options.h"
 #include "node/node.h"
 #include "node/cursor_check.h"
 

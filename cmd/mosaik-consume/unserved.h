@@ -4,8 +4,8 @@
 #ifndef CONSUME_UNSERVED_H
 #define CONSUME_UNSERVED_H
 
-#include "cmd/options/options.h"
-#include "cmd/options/rules.h"
+#include "cmd/shared/options/options.h"
+#include "cmd/shared/options/rules.h"
 #include "node/node.h"
 
 struct unserved {

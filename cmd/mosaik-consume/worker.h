@@ -4,7 +4,7 @@
 #ifndef CONSUME_WORKER_H
 #define CONSUME_WORKER_H
 
-#include "base/table.h"
+#include "core/base/table.h"
 #include "cmd/mosaik-consume/runner.h"
 
 #define GROUP_MEMBER_RECORDS 4096   /* maximum number of records in flight without a command */

@@ -3,12 +3,12 @@
  */
 #include "cmd/mosaik-gateway/channel.h"
 
-#include "base/memory.h"
-#include "cmd/collections/collection_client.h"
-#include "cmd/member/lock_service.h"
+#include "core/base/memory.h"
+#include "cmd/shared/verbs/shape_text.h"
+#include "cmd/shared/locks/lock_service.h"
 #include "cmd/mosaik-gateway/channel_error.h"
-#include "cmd/options/group_key.h"
-#include "cmd/options/rules.h"
+#include "cmd/shared/options/group_key.h"
+#include "cmd/shared/options/rules.h"
 
 /* All times are in msec. */
 #define IDLE_MAX 30000

@@ -1,5 +1,5 @@
 /*
- * channel.h - the gateway's clients of groups (client/group_client.h), on one node and one catalog.
+ * channel.h - the gateway's clients of groups (group/group_client.h), on one node and one catalog.
  *
  * Requests share a channel where they can. A shared channel is retired at its first failure: its users keep it, and the next
  * request starts a new search. So a failure never outlasts its cause, and a write that has timed out is not resent for long.
@@ -7,10 +7,10 @@
 #ifndef GATEWAY_CHANNEL_H
 #define GATEWAY_CHANNEL_H
 
-#include "base/heap.h"
-#include "client/group_client.h"
-#include "cmd/client/catalog_client.h"
-#include "cmd/gateway/api_request.h"
+#include "core/base/heap.h"
+#include "client/group/group_client.h"
+#include "cmd/shared/client/catalog_client.h"
+#include "cmd/mosaik-gateway/api_request.h"
 
 enum channel_use {
 	CHANNEL_READS, /* shared */

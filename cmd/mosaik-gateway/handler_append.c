@@ -4,11 +4,11 @@
  * A request that names no publisher borrows an idle one. A new one for each request would soon evict all others from the
  * stream's table.
  */
-#include "cmd/formats/json_put.h"
-#include "cmd/gateway/api_operands.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "keys/key.h"
-#include "replicated/stream_command.h"
+#include "io/keys/key.h"
+#include "streams/replica/stream_command.h"
 
 #define RETRY_DELAY 100 /* msec */
 

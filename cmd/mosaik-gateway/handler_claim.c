@@ -4,10 +4,10 @@
  * An empty claim is a log entry too, so of the requests that wait for one queue, only the first reacts to a new job.
  * This handler also completes a `take` whose job is too large for the result of a command.
  */
-#include "cmd/formats/json_put.h"
-#include "cmd/lease/lease_holder.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/lease/lease_holder.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "jobs/job_pool.h"
+#include "stores/jobs/job_pool.h"
 
 #define TICKET 1 /* the channel matches answers to calls */
 

@@ -1,9 +1,9 @@
 /*
  * handler_job.c - `renew`, `ack` and `fail` for the lease of a job. Each is one command of collections/lease.h.
  */
-#include "cmd/formats/json_put.h"
+#include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "jobs/job_pool.h"
+#include "stores/jobs/job_pool.h"
 
 static void step(struct task *task)
 {

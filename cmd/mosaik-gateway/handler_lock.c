@@ -4,14 +4,14 @@
  * LOCK_RENEW can take a free lock back, which would revive a lease that has ended. So a lease is first checked with a query.
  * A dead waiter blocks its lock for a whole lease. So waiting requests take turns, and only one is in the servers' queue.
  */
-#include "cmd/formats/json_put.h"
-#include "cmd/locks/lock_identity.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/locks/lock_identity.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/lock_trust.h"
-#include "local/local_lock.h"
-#include "locks/lock_client.h"
-#include "locks/lock_list.h"
-#include "os/host.h"
+#include "io/local/local_lock.h"
+#include "stores/locks/lock_client.h"
+#include "stores/locks/lock_list.h"
+#include "io/os/host.h"
 
 struct lock_task {
 	enum { PLACE_LOCAL_QUEUE, PLACE_SERVER_QUEUE, PLACE_NO_QUEUE } place;

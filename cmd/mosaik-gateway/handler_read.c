@@ -5,11 +5,11 @@
  */
 #include <inttypes.h>
 
-#include "base/minmax.h"
-#include "cmd/formats/json_put.h"
+#include "core/base/minmax.h"
+#include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "records/records.h"
-#include "replicated/stream_query.h"
+#include "streams/records/records.h"
+#include "streams/replica/stream_query.h"
 
 #define RETRY_DELAY 100 /* msec */
 

@@ -1,9 +1,9 @@
 /*
  * handler_txn.c - changes several keys of a map atomically, if all conditions hold.
  */
-#include "cmd/gateway/api_operands.h"
+#include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "values/document.h"
+#include "stores/values/document.h"
 
 static void step(struct task *task)
 {

@@ -3,10 +3,10 @@
  *
  * Requests for one key take turns, because all but one of their swaps would fail in each round.
  */
-#include "cmd/collections/collection_value.h"
-#include "cmd/gateway/api_operands.h"
+#include "cmd/shared/verbs/collection_value.h"
+#include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "collections/lease.h"
+#include "stores/collections/lease.h"
 
 static void start(struct task *task)
 {

@@ -1,11 +1,11 @@
 /*
- * handler_verb.c - runs a verb of cmd/collections/verbs.h. The next page of a list is read when the caller has room for it.
+ * handler_verb.c - runs a verb of cmd/shared/verbs/verbs.h. The next page of a list is read when the caller has room for it.
  */
-#include "cmd/formats/json_put.h"
-#include "cmd/gateway/api_operands.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "collections/pqueue_intake.h"
-#include "collections/sequence.h"
+#include "stores/collections/pqueue_intake.h"
+#include "stores/collections/sequence.h"
 
 #define OUTPUT_MAX (8u << 20) /* bytes of a `get` of several keys, whose status is known only at the end */
 

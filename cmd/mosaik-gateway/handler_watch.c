@@ -9,9 +9,9 @@
  * A watch whose caller lags closes its link, and later resumes at its own cursor. An unread link would use up the flow control
  * window of a connection that other requests share.
  */
-#include "cmd/collections/change_text.h"
-#include "cmd/formats/json_put.h"
-#include "cmd/gateway/api_operands.h"
+#include "cmd/shared/verbs/change_text.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
 
 #define READY_INTERVAL 10000 /* msec */

@@ -5,7 +5,7 @@
 #define GATEWAY_HANDLERS_H
 
 #include "cmd/mosaik-gateway/task.h"
-#include "collections/lease.h"
+#include "stores/collections/lease.h"
 
 #define JOB_LEASE_VALID (LEASE_DURATION - 500) /* msec; the margin is for clocks that run at different rates */
 

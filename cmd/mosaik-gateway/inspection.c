@@ -7,12 +7,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/memory.h"
-#include "base/queue.h"
+#include "core/base/memory.h"
+#include "core/base/queue.h"
 #include "cmd/mosaik-gateway/task.h"
-#include "os/child.h"
-#include "os/file.h"
-#include "os/program_path.h"
+#include "io/os/child.h"
+#include "io/os/file.h"
+#include "io/os/program_path.h"
 
 #define REUSE_TIME 2000 /* msec */
 #define RUN_TIME_MAX 30000 /* msec; the commands have shorter timeouts of their own */

@@ -7,8 +7,8 @@
 #ifndef GATEWAY_INSPECTION_H
 #define GATEWAY_INSPECTION_H
 
-#include "cmd/client/catalog_client.h"
-#include "runtime/http_server.h"
+#include "cmd/shared/client/catalog_client.h"
+#include "io/runtime/http_server.h"
 
 struct inspections;
 

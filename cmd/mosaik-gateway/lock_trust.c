@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "base/memory.h"
-#include "cmd/locks/lock_server_list.h"
-#include "cmd/member/lock_bootstrap.h"
+#include "core/base/memory.h"
+#include "cmd/shared/locks/lock_server_list.h"
+#include "cmd/shared/locks/lock_bootstrap.h"
 
 struct lock_trust {
 	struct catalog_client *catalog;

@@ -1,12 +1,12 @@
 /*
- * lock_trust.h - the quorum check of cmd/locks/lock_quorum.h, for a process that outlives changes of the lock servers.
+ * lock_trust.h - the quorum check of cmd/shared/locks/lock_quorum.h, for a process that outlives changes of the lock servers.
  *
  * As for `mosaik-group lock`, the servers are those of -p, or else the remembered ones, or else those in the catalog.
  */
 #ifndef GATEWAY_LOCK_TRUST_H
 #define GATEWAY_LOCK_TRUST_H
 
-#include "cmd/locks/lock_quorum.h"
+#include "cmd/shared/locks/lock_quorum.h"
 
 struct lock_trust;
 

@@ -1,7 +1,7 @@
 /*
  * mosaik-gateway - an HTTP server that is a client of the network.
  *
- * routes.h admits a request, cmd/gateway parses it, and a task (task.h) runs it on a channel (channel.h). Nothing blocks.
+ * routes.h admits a request, api_request.h parses it, and a task (task.h) runs it on a channel (channel.h). Nothing blocks.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -10,18 +10,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "access/access.h"
-#include "base/memory.h"
-#include "base/minmax.h"
-#include "cmd/formats/text_in.h"
-#include "cmd/gateway/api_guard.h"
+#include "mesh/access/access.h"
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "cmd/shared/formats/text_in.h"
+#include "cmd/mosaik-gateway/api_guard.h"
 #include "cmd/mosaik-gateway/lock_trust.h"
 #include "cmd/mosaik-gateway/routes.h"
-#include "cmd/options/notice.h"
-#include "cmd/options/printed.h"
-#include "cmd/session/refusal.h"
-#include "os/file.h"
-#include "os/host.h"
+#include "cmd/shared/options/notice.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/session/refusal.h"
+#include "io/os/file.h"
+#include "io/os/host.h"
 
 #define IDLE_SECONDS 60
 #define SPARE_CONNECTIONS 64 /* beyond the open requests, so that a further request can be refused with a reason */

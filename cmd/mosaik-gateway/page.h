@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 
 /* The value of Content-Security-Policy for every file. With Trusted Types, the browser refuses to parse a string as HTML. */
 #define PAGE_SECURITY_POLICY \

@@ -3,8 +3,8 @@
  */
 #include "cmd/mosaik-gateway/routes.h"
 
-#include "access/access.h"
-#include "cmd/gateway/api_guard.h"
+#include "mesh/access/access.h"
+#include "cmd/mosaik-gateway/api_guard.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/page.h"
 

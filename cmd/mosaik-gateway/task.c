@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/memory.h"
-#include "cmd/formats/json_put.h"
+#include "core/base/memory.h"
+#include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/channel_error.h"
 
 #define SEARCH_INTERVAL 500 /* msec */

@@ -6,10 +6,10 @@
 #ifndef GATEWAY_TASK_H
 #define GATEWAY_TASK_H
 
-#include "base/queue.h"
-#include "cmd/gateway/api_handle.h"
+#include "core/base/queue.h"
+#include "cmd/mosaik-gateway/api_handle.h"
 #include "cmd/mosaik-gateway/channel.h"
-#include "runtime/http_server.h"
+#include "io/runtime/http_server.h"
 
 #define TASK_LINES_TYPE "application/x-ndjson"
 

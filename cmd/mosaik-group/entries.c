@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "cmd/formats/json_put.h"
-#include "cmd/values/values.h"
-#include "os/stdio.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/values/values.h"
+#include "io/os/stdio.h"
 
 #define ORIGIN_TEXT_SIZE 64
 

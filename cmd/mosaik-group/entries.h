@@ -4,9 +4,9 @@
 #ifndef GROUP_ENTRIES_H
 #define GROUP_ENTRIES_H
 
-#include "base/error.h"
-#include "cmd/formats/framing.h"
-#include "replica/log_origins.h"
+#include "core/base/error.h"
+#include "cmd/shared/formats/framing.h"
+#include "consensus/state/log_origins.h"
 
 struct log_place {
 	uint64_t index;                /* counts users' commands, from 1 on */

@@ -5,14 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/memory.h"
-#include "cmd/client/remove.h"
-#include "cmd/client/resolve.h"
-#include "cmd/member/archive_load.h"
+#include "core/base/memory.h"
+#include "cmd/shared/client/remove.h"
+#include "cmd/shared/client/resolve.h"
+#include "cmd/shared/host/archive_load.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/options/printed.h"
-#include "replica/log_state.h"
+#include "cmd/shared/options/printed.h"
+#include "consensus/state/log_state.h"
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
 

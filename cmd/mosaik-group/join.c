@@ -12,21 +12,21 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/machine/applier.h"
-#include "cmd/member/data_drop.h"
-#include "cmd/member/lock_service.h"
-#include "cmd/member/log_retention.h"
-#include "cmd/member/participant_data.h"
+#include "cmd/shared/host/applier.h"
+#include "cmd/shared/host/data_drop.h"
+#include "cmd/shared/locks/lock_service.h"
+#include "cmd/shared/host/log_retention.h"
+#include "cmd/shared/host/participant_data.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/leader_command.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/io/feed.h"
-#include "cmd/options/printed.h"
-#include "cmd/options/rules.h"
-#include "cmd/options/timing.h"
-#include "groups/group_role.h"
-#include "replica/log_state.h"
-#include "os/stdio.h"
+#include "cmd/shared/stdio/feed.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/options/rules.h"
+#include "cmd/shared/options/timing.h"
+#include "consensus/member/group_role.h"
+#include "consensus/state/log_state.h"
+#include "io/os/stdio.h"
 
 struct join {
 	const struct group_settings *settings;

@@ -8,16 +8,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/member/lock_service.h"
-#include "cmd/locks/lock_server_list.h"
+#include "cmd/shared/locks/lock_service.h"
+#include "cmd/shared/locks/lock_server_list.h"
 #include "cmd/mosaik-group/lock_server_child.h"
 #include "cmd/mosaik-group/lock_remote.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/group_name.h"
-#include "cmd/options/host_config.h"
-#include "cmd/session/host_access.h"
-#include "cmd/session/refusal.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/group_name.h"
+#include "cmd/shared/options/host_config.h"
+#include "cmd/shared/session/host_access.h"
+#include "cmd/shared/session/refusal.h"
 
 #define NAME_SIZE 300
 #define REASON_SIZE 1024

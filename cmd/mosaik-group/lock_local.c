@@ -12,12 +12,12 @@
 #include <string.h>
 #include <sys/time.h>
 
-#include "cmd/locks/lock_identity.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/options.h"
-#include "os/bare_loop.h"
-#include "os/host.h"
-#include "runtime/runtime.h"
+#include "cmd/shared/locks/lock_identity.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
+#include "io/os/bare_loop.h"
+#include "io/os/host.h"
+#include "io/runtime/runtime.h"
 
 /* The host lock is unusable. error: from local_lock_acquire; errno is set for ERROR_SYSTEM. */
 _Noreturn static void fail_local(const struct common *common, enum error error)

@@ -9,15 +9,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/locks/lock_identity.h"
-#include "cmd/member/lock_bootstrap.h"
-#include "cmd/member/lock_service.h"
-#include "cmd/locks/lock_server_list.h"
-#include "cmd/locks/lock_quorum.h"
-#include "cmd/options/notice.h"
-#include "locks/lock_client.h"
-#include "locks/lock_list.h"
-#include "os/host.h"
+#include "cmd/shared/locks/lock_identity.h"
+#include "cmd/shared/locks/lock_bootstrap.h"
+#include "cmd/shared/locks/lock_service.h"
+#include "cmd/shared/locks/lock_server_list.h"
+#include "cmd/shared/locks/lock_quorum.h"
+#include "cmd/shared/options/notice.h"
+#include "stores/locks/lock_client.h"
+#include "stores/locks/lock_list.h"
+#include "io/os/host.h"
 
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */

@@ -13,9 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/member/lock_service.h"
-#include "cmd/options/state_directory.h"
-#include "os/host.h"
+#include "cmd/shared/locks/lock_service.h"
+#include "cmd/shared/options/state_directory.h"
+#include "io/os/host.h"
 
 static pid_t child;                  /* 0: no lock server was started */
 

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cmd/io/listing.h"
-#include "cmd/member/lock_service.h"
+#include "cmd/shared/stdio/listing.h"
+#include "cmd/shared/locks/lock_service.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/options/printed.h"
-#include "locks/lock_list.h"
+#include "cmd/shared/options/printed.h"
+#include "stores/locks/lock_list.h"
 
 enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS, LOCKS_CERTIFIED };
 

@@ -3,12 +3,12 @@
  */
 #include <string.h>
 
-#include "cmd/member/lock_recover.h"
+#include "cmd/shared/locks/lock_recover.h"
 #include "cmd/mosaik-group/settings.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/group_name.h"
-#include "locks/lock_carryover.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/group_name.h"
+#include "stores/locks/lock_carryover.h"
 
 static const struct group_route {
 	const char *name;

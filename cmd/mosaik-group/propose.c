@@ -1,7 +1,7 @@
 /*
  * propose.c - proposes commands to a group as a client: a single one, or one per record of stdin, in order.
  *
- * Indices are printed in command order. Commands are pipelined (client/write_pipeline.h), and retried for as long as that is
+ * Indices are printed in command order. Commands are pipelined (group/write_pipeline.h), and retried for as long as that is
  * safe and -w allows. Otherwise the program reports the outcome and exits. A blocked stdout stops the reading of stdin.
  *
  * A command that the members' CMD refuses is still in the log. Its index is printed, later commands continue, and the exit
@@ -13,16 +13,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/write_pipeline.h"
-#include "cmd/client/remote.h"
-#include "cmd/formats/json_put.h"
-#include "cmd/machine/coprocess.h"
+#include "client/group/write_pipeline.h"
+#include "cmd/shared/client/remote.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/host/coprocess.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/io/feed.h"
-#include "cmd/options/printed.h"
-#include "cmd/values/values.h"
-#include "os/stdio.h"
-#include "service/unit.h"
+#include "cmd/shared/stdio/feed.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/values/values.h"
+#include "io/os/stdio.h"
+#include "consensus/service/unit.h"
 
 #define PENDING_MAX (64u * 1024)   /* bytes buffered for stdout above which proposing pauses */
 

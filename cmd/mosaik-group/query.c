@@ -5,12 +5,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/client/remote.h"
-#include "cmd/formats/json_put.h"
+#include "cmd/shared/client/remote.h"
+#include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/io/feed.h"
-#include "cmd/options/printed.h"
-#include "cmd/values/values.h"
+#include "cmd/shared/stdio/feed.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/values/values.h"
 
 /* Reads all of stdin. Returns the exit status. */
 static int read_query(struct remote *remote, struct buffer *query)

@@ -3,8 +3,8 @@
  */
 #include "cmd/mosaik-group/settings.h"
 
-#include "cmd/machine/applier.h"
-#include "cmd/options/timing.h"
+#include "cmd/shared/host/applier.h"
+#include "cmd/shared/options/timing.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct group_settings, member, type)
 

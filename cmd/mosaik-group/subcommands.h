@@ -5,7 +5,7 @@
 #ifndef GROUP_SUBCOMMANDS_H
 #define GROUP_SUBCOMMANDS_H
 
-#include "cmd/client/remote.h"
+#include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-group/settings.h"
 
 struct invocation {

@@ -12,17 +12,17 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/crypto.h"
-#include "base/memory.h"
-#include "base/one_line.h"
-#include "cmd/formats/json_put.h"
+#include "core/base/crypto.h"
+#include "core/base/memory.h"
+#include "core/base/one_line.h"
+#include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-key/settings.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/key_file.h"
-#include "cmd/options/printed.h"
-#include "cmd/options/secret_output.h"
-#include "tickets/jwt.h"
-#include "keys/key.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/key_file.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/options/secret_output.h"
+#include "mesh/tickets/jwt.h"
+#include "io/keys/key.h"
 
 #define SECRET_INPUT_SIZE 256   /* 64 digits, also in UTF-16, and room to notice that there are more */
 

@@ -10,9 +10,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmd/member/daemon_directory.h"
-#include "cmd/member/drain_marker.h"
-#include "cmd/options/exit.h"
+#include "cmd/shared/host/daemon_directory.h"
+#include "cmd/shared/host/drain_marker.h"
+#include "cmd/shared/options/exit.h"
 
 #define POLL_EVERY 50 /* msec */
 

@@ -6,10 +6,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "client/upgrade.h"
-#include "cmd/client/tour.h"
-#include "cmd/io/listing.h"
-#include "cmd/options/printed.h"
+#include "client/survey/upgrade.h"
+#include "cmd/shared/client/tour.h"
+#include "cmd/shared/stdio/listing.h"
+#include "cmd/shared/options/printed.h"
 
 enum { KIND, NAME, STATE };
 static const struct column columns[] = {{"kind", COLUMN_TEXT}, {"name", COLUMN_NAME}, {"state", COLUMN_TEXT}, {.name = NULL}};

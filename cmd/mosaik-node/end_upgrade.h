@@ -1,5 +1,5 @@
 /*
- * end_upgrade.h - `mosaik node end-upgrade`, which opens the gate of every listed group (groups/group_gate.h).
+ * end_upgrade.h - `mosaik node end-upgrade`, which opens the gate of every listed group (member/group_gate.h).
  */
 #ifndef NODE_END_UPGRADE_H
 #define NODE_END_UPGRADE_H

@@ -5,9 +5,9 @@
 
 #include <stdio.h>
 
-#include "cmd/values/values.h"
-#include "replica/log_state.h"
-#include "replicated/stream_state.h"
+#include "cmd/shared/values/values.h"
+#include "consensus/state/log_state.h"
+#include "streams/replica/stream_state.h"
 
 struct state label_state_new(const struct store_label *label)
 {

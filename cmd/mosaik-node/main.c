@@ -3,13 +3,13 @@
  */
 #include <string.h>
 
-#include "cmd/client/remove.h"
+#include "cmd/shared/client/remove.h"
 #include "cmd/mosaik-node/drain.h"
 #include "cmd/mosaik-node/end_upgrade.h"
 #include "cmd/mosaik-node/recover.h"
 #include "cmd/mosaik-node/rekey.h"
-#include "cmd/options/printed.h"
-#include "cmd/session/host_access.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/session/host_access.h"
 
 static int run(const struct node_settings *settings, int count, char **operand)
 {

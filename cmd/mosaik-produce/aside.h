@@ -4,8 +4,8 @@
 #ifndef PRODUCE_ASIDE_H
 #define PRODUCE_ASIDE_H
 
-#include "base/bytes.h"
-#include "os/stdio.h"
+#include "core/base/bytes.h"
+#include "io/os/stdio.h"
 
 struct aside {
 	struct output *output;       /* NULL: not wanted */

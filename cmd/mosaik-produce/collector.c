@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "access/host_certificate.h"
-#include "base/memory.h"
-#include "client/backlogs.h"
-#include "journal/journal_rekey.h"
+#include "mesh/access/host_certificate.h"
+#include "core/base/memory.h"
+#include "client/survey/backlogs.h"
+#include "disk/journal/journal_rekey.h"
 
 #define IN_FLIGHT_MAX 4096 /* maximum number of records in flight from one producer */
 

@@ -7,11 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/options/exit.h"
-#include "cmd/options/options.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
 #include "node/node.h"
-#include "os/directory.h"
-#include "os/file.h"
+#include "io/os/directory.h"
+#include "io/os/file.h"
 
 #define PENDING_MAX (512 * 1024)
 

@@ -4,8 +4,8 @@
 #ifndef PRODUCE_DEAD_LETTERS_H
 #define PRODUCE_DEAD_LETTERS_H
 
-#include "cmd/formats/framing.h"
-#include "os/stdio.h"
+#include "cmd/shared/formats/framing.h"
+#include "io/os/stdio.h"
 
 /* Zero-initialised: there is no file, and every function does nothing. */
 struct dead_letters {
@@ -17,7 +17,7 @@ struct dead_letters {
 	uint64_t records;        /* given to the file */
 	bool needs_all;          /* set by the owner: a record that the framing cannot hold is a failure of the file */
 	uint64_t unwritable;     /* of these: left out, because the framing cannot hold them */
-	/* Tickets of the producer (streams/streams.h): the last one appended, the last one being synced, and the last one
+	/* Tickets of the producer (protocol/streams.h): the last one appended, the last one being synced, and the last one
 	 * synced. */
 	uint64_t put, syncing, stored;
 	bool has_split;          /* a record with a line feed was written as lines */

@@ -12,10 +12,10 @@
 
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/options/exit.h"
-#include "os/host.h"
-#include "runtime/runtime.h"
-#include "journal/inbox.h"
+#include "cmd/shared/options/exit.h"
+#include "io/os/host.h"
+#include "io/runtime/runtime.h"
+#include "disk/journal/inbox.h"
 
 #define NOTHING "nothing was enqueued"
 

@@ -1,12 +1,12 @@
-/* file_input.h - --file: connects a follower (follow/follower.h) to the publisher and the journal, and prints its warnings. */
+/* file_input.h - --file: connects a follower (follower.h) to the publisher and the journal, and prints its warnings. */
 #ifndef PRODUCE_FILE_INPUT_H
 #define PRODUCE_FILE_INPUT_H
 
 #include "cmd/mosaik-produce/settings.h"
-#include "journal/journal.h"
-#include "publisher/publisher.h"
-#include "runtime/runtime.h"
-#include "watch/watched_files.h"
+#include "disk/journal/journal.h"
+#include "client/publish/publisher.h"
+#include "io/runtime/runtime.h"
+#include "disk/inotify/watched_files.h"
 
 /* The caller sets the first four fields, which are borrowed. While it is not open, the functions do nothing. */
 struct file_input {

@@ -5,13 +5,13 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-produce/spool.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/stream_offset.h"
-#include "journal/inbox.h"
-#include "journal/journal_survey.h"
-#include "os/host.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/stream_offset.h"
+#include "disk/journal/inbox.h"
+#include "disk/journal/journal_survey.h"
+#include "io/os/host.h"
 
 /* A running producer stores the offsets only twice a second. */
 #define RUNNING_NOTE ", less any that it has just acknowledged; the producer logs the final count"

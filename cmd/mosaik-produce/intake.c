@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/one_line.h"
+#include "core/base/one_line.h"
 #include "cmd/mosaik-produce/too_long.h"
 
 #define FINISH_BYTES_MAX ((size_t)256 * 1024)   /* of the rest of a record, in one call of intake_take_rest */

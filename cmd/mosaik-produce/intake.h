@@ -8,7 +8,7 @@
 
 #include "cmd/mosaik-produce/aside.h"
 #include "cmd/mosaik-produce/settings.h"
-#include "publisher/publisher.h"
+#include "client/publish/publisher.h"
 
 struct record_intake {
 	const struct produce_settings *settings;

@@ -1,5 +1,5 @@
 /*
- * mosaik-produce - turns stdin into a stream. This file connects a publisher (publisher/publisher.h) to the input and outputs.
+ * mosaik-produce - turns stdin into a stream. This file connects a publisher (publish/publisher.h) to the input and outputs.
  *
  * The program buffers only one batch at a time: what a consumer cannot take stays in the pipe. Records also go to
  * --tee and --undelivered, and reading waits for both.
@@ -9,16 +9,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "cmd/mosaik-produce/enqueue.h"
 #include "cmd/mosaik-produce/group_command.h"
 #include "cmd/mosaik-produce/produce.h"
 #include "cmd/mosaik-produce/replicated.h"
 #include "cmd/mosaik-produce/router.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/session/awaited.h"
-#include "cmd/io/stats.h"
-#include "cmd/session/refusal.h"
+#include "cmd/shared/session/awaited.h"
+#include "cmd/shared/stdio/stats.h"
+#include "cmd/shared/session/refusal.h"
 #include "node/delivery.h"
 
 #define NAME_CHECK_WITHIN 10000    /* msec after the start in which the catalog may still be arriving */

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/options/exit.h"
-#include "cmd/options/rules.h"
-#include "runtime/runtime_recovery.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/rules.h"
+#include "io/runtime/runtime_recovery.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
 #define HINT_SIZE 512

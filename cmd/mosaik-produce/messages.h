@@ -1,12 +1,12 @@
 /*
- * messages.h - prints the warnings and the outcome of mosaik-produce. streams/outcome.h decides the outcome.
+ * messages.h - prints the warnings and the outcome of mosaik-produce. protocol/outcome.h decides the outcome.
  */
 #ifndef PRODUCE_MESSAGES_H
 #define PRODUCE_MESSAGES_H
 
 #include "cmd/mosaik-produce/settings.h"
-#include "journal/journal.h"
-#include "publisher/spool.h"
+#include "disk/journal/journal.h"
+#include "client/publish/spool.h"
 
 struct runtime;
 

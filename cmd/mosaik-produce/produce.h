@@ -4,14 +4,14 @@
 #ifndef PRODUCE_PRODUCE_H
 #define PRODUCE_PRODUCE_H
 
-#include "cmd/io/stats.h"
+#include "cmd/shared/stdio/stats.h"
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/dead_letters.h"
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
 #include "cmd/mosaik-produce/messages.h"
 #include "cmd/mosaik-produce/replies.h"
-#include "cmd/options/rules.h"
+#include "cmd/shared/options/rules.h"
 
 struct router;
 

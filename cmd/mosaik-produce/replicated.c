@@ -3,13 +3,13 @@
 
 #include <inttypes.h>
 
-#include "cmd/client/remote.h"
+#include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "keys/key.h"
-#include "publisher/forwarder.h"
+#include "io/keys/key.h"
+#include "client/publish/forwarder.h"
 
 #define IS_CLOSED "accepts no records until its start or restore has ended"
 #define IS_REPLACED \

@@ -1,4 +1,4 @@
-/* replicated.h - --replicated: connects the input, a forwarder (publisher/forwarder.h) and a client of the replicas. */
+/* replicated.h - --replicated: connects the input, a forwarder (publish/forwarder.h) and a client of the replicas. */
 #ifndef PRODUCE_REPLICATED_H
 #define PRODUCE_REPLICATED_H
 

@@ -1,7 +1,7 @@
 /* replies.c - see replies.h. */
 #include "cmd/mosaik-produce/replies.h"
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #define IN_FLIGHT_MAX 1024      /* requests whose reply is not printed yet */
 #define BYTES_MAX (64u << 20)   /* of replies that wait for an earlier one */

@@ -4,8 +4,8 @@
 #ifndef PRODUCE_REPLIES_H
 #define PRODUCE_REPLIES_H
 
-#include "base/table.h"
-#include "cmd/formats/framing.h"
+#include "core/base/table.h"
+#include "cmd/shared/formats/framing.h"
 #include "node/node.h"
 
 struct replies {

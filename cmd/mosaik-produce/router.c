@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/memory.h"
-#include "cmd/formats/framing_streams.h"
+#include "core/base/memory.h"
+#include "cmd/shared/formats/framing_streams.h"
 #include "cmd/mosaik-produce/produce.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/session/refusal.h"
+#include "cmd/shared/session/refusal.h"
 
 #define STREAMS_MAX 64
 #define QUEUE_MAX (1u << 20)               /* bytes for one stream, above which stdin is not read */

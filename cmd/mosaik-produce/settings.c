@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "replicated/stream_batch.h"
+#include "streams/replica/stream_batch.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct produce_settings, member, type)
 

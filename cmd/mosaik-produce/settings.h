@@ -4,8 +4,8 @@
 #ifndef PRODUCE_SETTINGS_H
 #define PRODUCE_SETTINGS_H
 
-#include "cmd/formats/framing.h"
-#include "cmd/options/options.h"
+#include "cmd/shared/formats/framing.h"
+#include "cmd/shared/options/options.h"
 #include "node/node.h"
 
 struct produce_settings {

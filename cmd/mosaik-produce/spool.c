@@ -8,14 +8,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "os/directory.h"
-#include "cmd/options/key_file.h"
-#include "journal/journal_rekey.h"
-#include "keys/key.h"
-#include "publisher/forwarder.h"
-#include "store/store_directory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "io/os/directory.h"
+#include "cmd/shared/options/key_file.h"
+#include "disk/journal/journal_rekey.h"
+#include "io/keys/key.h"
+#include "client/publish/forwarder.h"
+#include "disk/raftlog/store_directory.h"
 
 #define CACHE_BYTES (4u << 20)      /* bytes of records that stay in memory as a cache */
 #define NEEDED_BYTES (32u << 20)    /* with --keep: bytes on disk that a slow consumer may lag before the input waits */

@@ -5,10 +5,10 @@
 #define PRODUCE_SPOOL_H
 
 #include "cmd/mosaik-produce/messages.h"
-#include "cmd/session/session.h"
-#include "journal/journal_label.h"
-#include "journal/journal_spool.h"
-#include "publisher/spool.h"
+#include "cmd/shared/session/session.h"
+#include "disk/journal/journal_label.h"
+#include "disk/journal/journal_spool.h"
+#include "client/publish/spool.h"
 
 /* Identifies a stream and its network in a data directory. The name must have passed options_id. */
 struct id spool_journal_id(const struct produce_settings *settings, const char *stream);

@@ -1,7 +1,7 @@
 /* too_long.c - see too_long.h. */
 #include "cmd/mosaik-produce/too_long.h"
 
-#include "cmd/options/options.h"
+#include "cmd/shared/options/options.h"
 
 const char *const too_long_hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
 	"--max-record raises the limit, with --replicated to at most 1023K", NULL};

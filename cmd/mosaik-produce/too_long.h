@@ -4,7 +4,7 @@
 #ifndef PRODUCE_TOO_LONG_H
 #define PRODUCE_TOO_LONG_H
 
-#include "cmd/formats/framing.h"
+#include "cmd/shared/formats/framing.h"
 
 extern const char *const too_long_hints[]; /* for the error */
 

@@ -1,12 +1,12 @@
 /*
- * mosaik-status - prints the health of a whole network. It queries every node, and client/overview.h judges the reports.
+ * mosaik-status - prints the health of a whole network. It queries every node, and survey/overview.h judges the reports.
  */
-#include "cmd/client/isolation.h"
-#include "cmd/client/view.h"
+#include "cmd/shared/client/isolation.h"
+#include "cmd/shared/client/view.h"
 #include "cmd/mosaik-status/lock_check.h"
 #include "cmd/mosaik-status/screen.h"
 #include "cmd/mosaik-status/settings.h"
-#include "cmd/options/printed.h"
+#include "cmd/shared/options/printed.h"
 
 #define CATALOG_TIMEOUT 5000   /* msec for the first node to answer, unless -W is given */
 #define SERVER_TIMEOUT 2000    /* msec for daemons and replicas */

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/memory.h"
-#include "cmd/formats/json_put.h"
-#include "cmd/io/listing.h"
+#include "core/base/memory.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/stdio/listing.h"
 
 #define NODES_SHOWN 10   /* with more nodes, the table has only the servers */
 

@@ -4,7 +4,7 @@
 #ifndef STATUS_SCREEN_H
 #define STATUS_SCREEN_H
 
-#include "client/overview.h"
+#include "client/survey/overview.h"
 
 struct screen {
 	const struct catalog *catalog;   /* borrowed */

@@ -4,7 +4,7 @@
 #ifndef STATUS_SETTINGS_H
 #define STATUS_SETTINGS_H
 
-#include "cmd/options/options.h"
+#include "cmd/shared/options/options.h"
 
 struct status_settings {
 	struct common common;

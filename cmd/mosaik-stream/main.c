@@ -3,9 +3,9 @@
 
 #include "cmd/mosaik-stream/replicas.h"
 #include "cmd/mosaik-stream/verbs.h"
-#include "cmd/options/group_name.h"
-#include "cmd/options/printed.h"
-#include "replicated/stream_state.h"
+#include "cmd/shared/options/group_name.h"
+#include "cmd/shared/options/printed.h"
+#include "streams/replica/stream_state.h"
 
 static const struct stream_verb {
 	const char *name;

@@ -1,13 +1,13 @@
 /* replicas.c - the subcommands that a stream shares with the stores. replicas_serve.c has `serve`. */
 #include "cmd/mosaik-stream/replicas.h"
 
-#include "cmd/client/remove.h"
-#include "cmd/client/resolve.h"
-#include "cmd/client/status.h"
-#include "cmd/member/data_drop.h"
-#include "cmd/options/rules.h"
-#include "cmd/replicated/recover_records.h"
-#include "cmd/replicated/stream_member.h"
+#include "cmd/shared/client/remove.h"
+#include "cmd/shared/client/resolve.h"
+#include "cmd/shared/client/status.h"
+#include "cmd/shared/host/data_drop.h"
+#include "cmd/shared/options/rules.h"
+#include "cmd/shared/host/recover_records.h"
+#include "cmd/shared/host/stream_member.h"
 
 static struct remote_wanted stream_of(const struct stream_invocation *invocation)
 {

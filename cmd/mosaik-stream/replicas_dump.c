@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "cmd/mosaik-stream/replicas.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/printed.h"
-#include "journal/journal_walk.h"
-#include "records/records.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/printed.h"
+#include "disk/journal/journal_walk.h"
+#include "streams/records/records.h"
 
 struct archive_dump {
 	enum framing framing;

@@ -1,13 +1,13 @@
 /* replicas_serve.c - `serve`: runs one replica of a stream until the program is stopped. */
 #include <signal.h>
 
-#include "cmd/member/lock_service.h"
+#include "cmd/shared/locks/lock_service.h"
 #include "cmd/mosaik-stream/replicas.h"
-#include "cmd/options/rules.h"
-#include "cmd/options/timing.h"
-#include "cmd/replicated/retention_text.h"
-#include "cmd/replicated/stream_member.h"
-#include "os/needs.h"
+#include "cmd/shared/options/rules.h"
+#include "cmd/shared/options/timing.h"
+#include "cmd/shared/host/retention_text.h"
+#include "cmd/shared/host/stream_member.h"
+#include "io/os/needs.h"
 
 struct stream_server {
 	struct session session;

@@ -1,7 +1,7 @@
 /* settings.c - see settings.h. */
 #include "cmd/mosaik-stream/settings.h"
 
-#include "cmd/replicated/stream_member.h"
+#include "cmd/shared/host/stream_member.h"
 
 #define TIMEOUT_DEFAULT 10000 /* msec; `serve` and --follow have none */
 #define FIELD(member, type) OPTION_FIELD(struct stream_settings, member, type)

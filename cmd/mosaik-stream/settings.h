@@ -2,8 +2,8 @@
 #ifndef STREAM_SETTINGS_H
 #define STREAM_SETTINGS_H
 
-#include "cmd/options/options.h"
-#include "cmd/options/vote_settings.h"
+#include "cmd/shared/options/options.h"
+#include "cmd/shared/options/vote_settings.h"
 
 struct stream_settings {
 	struct common common;

@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "base/minmax.h"
-#include "cmd/options/printed.h"
-#include "cmd/options/stream_offset.h"
-#include "cmd/replicated/retention_text.h"
-#include "replicated/stream_state.h"
-#include "wire/cbor.h"
+#include "core/base/minmax.h"
+#include "cmd/shared/options/printed.h"
+#include "cmd/shared/options/stream_offset.h"
+#include "cmd/shared/host/retention_text.h"
+#include "streams/replica/stream_state.h"
+#include "core/wire/cbor.h"
 
 #define START_POLL 20 /* msec between requests to a stream that is starting */
 

@@ -2,10 +2,10 @@
 #ifndef STREAM_VERBS_H
 #define STREAM_VERBS_H
 
-#include "cmd/client/remote.h"
-#include "cmd/io/listing.h"
+#include "cmd/shared/client/remote.h"
+#include "cmd/shared/stdio/listing.h"
 #include "cmd/mosaik-stream/settings.h"
-#include "replicated/stream_query.h"
+#include "streams/replica/stream_query.h"
 
 /* Each returns the exit status. */
 int verbs_info(const struct stream_invocation *invocation);

@@ -3,10 +3,10 @@
 
 #include <inttypes.h>
 
-#include "base/minmax.h"
-#include "cmd/options/stream_offset.h"
-#include "keys/key.h"
-#include "ledger/checkpoint.h"
+#include "core/base/minmax.h"
+#include "cmd/shared/options/stream_offset.h"
+#include "io/keys/key.h"
+#include "streams/ledger/checkpoint.h"
 
 /* Over a slow link, a busy group changes faster than a swap. The last attempt overwrites it, which only repeats records. */
 #define SWAP_ATTEMPTS 5

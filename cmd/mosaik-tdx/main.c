@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/printed.h"
-#include "os/file.h"
-#include "tdx/tdx_quote.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/printed.h"
+#include "io/os/file.h"
+#include "io/tdx/tdx_quote.h"
 
 static void read_input(const char *path, struct buffer *out)
 {

@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/options/exit.h"
+#include "cmd/shared/options/exit.h"
 #include "node/node.h"
-#include "tdx/tdx_guest.h"
-#include "tdx/tdx_ticket.h"
+#include "io/tdx/tdx_guest.h"
+#include "io/tdx/tdx_ticket.h"
 
 static void request(const char *directory, const uint8_t *report_data, struct buffer *out)
 {

@@ -3,8 +3,8 @@
  */
 #include "cmd/mosaik-tdx/settings.h"
 
-#include "runtime/validators.h"
-#include "tdx/tdx_guest.h"
+#include "io/runtime/validators.h"
+#include "io/tdx/tdx_guest.h"
 
 #define EXPIRES_DEFAULT INT64_C(3600000)
 #define EXPIRES_MAX (EXPIRES_DEFAULT * 24 * 366)

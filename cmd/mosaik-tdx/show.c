@@ -5,9 +5,9 @@
 #include <time.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/options/exit.h"
-#include "tdx/tdx_tcb.h"
-#include "tdx/tdx_ticket.h"
+#include "cmd/shared/options/exit.h"
+#include "io/tdx/tdx_tcb.h"
+#include "io/tdx/tdx_ticket.h"
 
 static void print_hex(const char *name, const uint8_t *data, size_t size)
 {

@@ -11,12 +11,12 @@
 #include <time.h>
 
 #include "cmd/mosaik-tdx/subcommands.h"
-#include "cmd/options/exit.h"
-#include "cmd/options/validator_rule.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/validator_rule.h"
 #include "node/node.h"
-#include "os/file.h"
-#include "runtime/validators.h"
-#include "tdx/tdx_verify.h"
+#include "io/os/file.h"
+#include "io/runtime/validators.h"
+#include "io/tdx/tdx_verify.h"
 
 #define WARN_BEFORE (INT64_C(7) * 86400)
 

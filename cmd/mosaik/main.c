@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "cmd/mosaik/settings.h"
-#include "cmd/options/exit.h"
-#include "base/near.h"
-#include "os/core_dump.h"
-#include "os/program_path.h"
+#include "cmd/shared/options/exit.h"
+#include "core/base/near.h"
+#include "io/os/core_dump.h"
+#include "io/os/program_path.h"
 
 #define NAME_MAX_SIZE 64   /* of a command's name */
 

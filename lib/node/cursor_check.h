@@ -7,8 +7,8 @@
 #ifndef NODE_CURSOR_CHECK_H
 #define NODE_CURSOR_CHECK_H
 
-#include "records/resume_cursor.h"
-#include "streams/streams.h"
+#include "streams/records/resume_cursor.h"
+#include "streams/protocol/streams.h"
 
 enum cursor_verdict {
 	CURSOR_UNDECIDED,

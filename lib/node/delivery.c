@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "base/memory.h"
-#include "base/minmax.h"
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "node/node_card.h"
 #include "node/node_internal.h"
 

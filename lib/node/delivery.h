@@ -1,7 +1,7 @@
 /*
  * delivery.h - serves the consumers of a replicated stream from one of its replicas.
  *
- * Every replica lists the stream in its catalog entry. While it leads, it also runs a producer (streams/leader.h). The replica
+ * Every replica lists the stream in its catalog entry. While it leads, it also runs a producer (protocol/leader.h). The replica
  * reports what is committed, and carries out the requests of `delivery_ops`. Those functions must not call back. A request may
  * be dropped: reads and checkpoints are repeated, and a consumer whose barrier fails connects again.
  */
@@ -9,8 +9,8 @@
 #define NODE_DELIVERY_H
 
 #include "node/node.h"
-#include "streams/leader.h"
-#include "streams/replica_note.h"
+#include "streams/protocol/leader.h"
+#include "streams/protocol/replica_note.h"
 
 struct stream_delivery;
 

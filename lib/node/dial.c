@@ -10,9 +10,9 @@
  * the peer now lists another port at the address where we met it, it was started again, and the old port comes last. So does a relay, if we
  * met the peer there.
  */
-#include "base/check.h"
+#include "core/base/check.h"
 #include "node/node_internal.h"
-#include "wire/limits.h"
+#include "core/wire/limits.h"
 
 static bool lists(const struct card *card, const struct address *address)
 {

@@ -6,7 +6,7 @@
 #ifndef NODE_GROUP_NAMES_H
 #define NODE_GROUP_NAMES_H
 
-#include "discovery/catalog.h"
+#include "mesh/discovery/catalog.h"
 
 struct group_names {
 	bool has_ours;                   /* a peer lists the group under our name, or without a name */

@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#include "base/memory.h"
-#include "discovery/group_name.h"
+#include "core/base/memory.h"
+#include "mesh/discovery/group_name.h"
 #include "node/node_internal.h"
-#include "wire/cbor.h"
+#include "core/wire/cbor.h"
 
 #define FORMAT 1
 

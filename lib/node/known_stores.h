@@ -6,8 +6,8 @@
 #ifndef NODE_KNOWN_STORES_H
 #define NODE_KNOWN_STORES_H
 
-#include "base/table.h"
-#include "discovery/catalog.h"
+#include "core/base/table.h"
+#include "mesh/discovery/catalog.h"
 
 #define KNOWN_STORES_MAX 2048                        /* at this number, those that have been absent longest are forgotten */
 #define KNOWN_STORES_SPAN ((msec)35 * 24 * 3600000)  /* msec for which an absent store is remembered; covers monthly backups */

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "node/node_asks.h"
 #include "node/node_internal.h"
 #include "node/node_probe.h"

@@ -1,6 +1,6 @@
 /*
  * node.h - a whole node without the world around it: it owns the machines, routes links to them by protocol, and turns what one
- * machine reports into what another should do (wiring.c). Pure: a driver (lib/runtime, or a simulator) hands in events and
+ * machine reports into what another should do (wiring.c). Pure: a driver (lib/io/runtime, or a simulator) hands in events and
  * time, carries out effects, and pulls facts.
  *
  * Order of a turn: events go in; node_tick, if node_deadline has come; then node_next_effect until it returns false. Facts may
@@ -9,16 +9,16 @@
 #ifndef NODE_NODE_H
 #define NODE_NODE_H
 
-#include "discovery/announce.h"
-#include "discovery/catalog.h"
-#include "discovery/exchange.h"
+#include "mesh/discovery/announce.h"
+#include "mesh/discovery/catalog.h"
+#include "mesh/discovery/exchange.h"
 #include "node/report.h"
-#include "service/client.h"
-#include "service/groups.h"
-#include "service/permit.h"
-#include "streams/streams.h"
-#include "wire/limits.h"
-#include "wire/protocol.h"
+#include "consensus/service/client.h"
+#include "consensus/service/groups.h"
+#include "consensus/service/permit.h"
+#include "streams/protocol/streams.h"
+#include "core/wire/limits.h"
+#include "core/wire/protocol.h"
 
 #define NODE_LISTED_MAX ENTRY_SET_MAX   /* tags, streams, groups in the entry of a node, of each; others do not see more */
 

@@ -3,7 +3,7 @@
  */
 #include "node/node_access.h"
 
-#include "base/check.h"
+#include "core/base/check.h"
 #include "node/node_internal.h"
 
 const struct access *node_access(const struct node *node)

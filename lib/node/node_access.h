@@ -4,7 +4,7 @@
 #ifndef NODE_NODE_ACCESS_H
 #define NODE_NODE_ACCESS_H
 
-#include "access/policy_wait.h"
+#include "mesh/access/policy_wait.h"
 #include "node/node.h"
 #include "node/sightings.h"
 

@@ -3,9 +3,9 @@
  */
 #include "node/node_gate.h"
 
-#include "groups/group_gate.h"
+#include "consensus/member/group_gate.h"
 #include "node/node_internal.h"
-#include "service/groups_gate.h"
+#include "consensus/service/groups_gate.h"
 
 static bool shows_upgrade(const struct card *card)
 {

@@ -1,5 +1,5 @@
 /*
- * node_gate.h - tells the groups of this node whether the network is in an upgrade (groups/group_gate.h).
+ * node_gate.h - tells the groups of this node whether the network is in an upgrade (member/group_gate.h).
  *
  * It is while any node hosts a group and either runs 0.4 or older, or announces SKILL_GATE_CLOSED.
  */

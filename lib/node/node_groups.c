@@ -4,13 +4,13 @@
  * Both speak one protocol. A link that a client opened belongs to the client, every other one to the groups machine. The owner
  * of a client's link is remembered until the last event of the link, which may come after the client is gone.
  */
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "node/node_gate.h"
 #include "node/node_internal.h"
 #include "node/node_probe.h"
-#include "service/admit.h"
-#include "service/client_wake.h"
+#include "consensus/service/admit.h"
+#include "consensus/service/client_wake.h"
 
 /* ---- whose link ---- */
 

@@ -4,9 +4,9 @@
 #ifndef NODE_NODE_INTERNAL_H
 #define NODE_NODE_INTERNAL_H
 
-#include "access/access.h"
-#include "base/queue.h"
-#include "base/rng.h"
+#include "mesh/access/access.h"
+#include "core/base/queue.h"
+#include "core/base/rng.h"
 #include "node/known_stores.h"
 #include "node/node.h"
 #include "node/sightings.h"

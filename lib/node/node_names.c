@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "node/group_names.h"
 #include "node/node_probe.h"
 

@@ -3,9 +3,9 @@
  */
 #include "node/node_probe.h"
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "node/node_internal.h"
-#include "service/admit.h"
+#include "consensus/service/admit.h"
 
 struct probe {
 	enum { PROBE_IS_NEW, PROBE_WAS_UNANSWERED, PROBE_WAS_REFUSED, PROBE_WAS_ANSWERED } state;

@@ -1,14 +1,14 @@
 /*
  * node_streams.c - the producers and consumers of this node.
  */
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "node/node_card.h"
 #include "node/node_internal.h"
-#include "streams/roll_call.h"
+#include "streams/protocol/roll_call.h"
 #include "node/node_refusal.h"
 #include "node/resubscribe.h"
-#include "streams/leader.h"
+#include "streams/protocol/leader.h"
 
 struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options)
 {

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "wire/skill.h"
+#include "core/wire/skill.h"
 
 /* A rank is a sum of these. Each outweighs all smaller ones together. */
 #define MERIT_USABLE 1u

@@ -8,8 +8,8 @@
 #ifndef NODE_RELAY_CHOICE_H
 #define NODE_RELAY_CHOICE_H
 
-#include "base/rng.h"
-#include "discovery/catalog.h"
+#include "core/base/rng.h"
+#include "mesh/discovery/catalog.h"
 
 #define RELAY_FALLBACKS_MAX 3
 

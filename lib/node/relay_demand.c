@@ -3,8 +3,8 @@
  */
 #include "node/relay_demand.h"
 
-#include "base/memory.h"
-#include "wire/skill.h"
+#include "core/base/memory.h"
+#include "core/wire/skill.h"
 
 struct demanded {
 	struct id peer;

@@ -7,8 +7,8 @@
 #ifndef NODE_RELAY_DEMAND_H
 #define NODE_RELAY_DEMAND_H
 
-#include "base/table.h"
-#include "discovery/catalog.h"
+#include "core/base/table.h"
+#include "mesh/discovery/catalog.h"
 
 #define RELAY_DEMAND_MEMBERS_MAX 2048      /* dialled or held at a time */
 #define RELAY_DEMAND_REQUESTERS_MAX 4096   /* with a bucket that is not full */

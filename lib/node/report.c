@@ -3,11 +3,11 @@
  */
 #include "node/report.h"
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "base/table.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/table.h"
 #include "node/report_internal.h"
-#include "wire/protocol.h"
+#include "core/wire/protocol.h"
 
 /* Limit on unacknowledged bytes. A peer may send its next request just before it acknowledges the last report. */
 #define OUTSTANDING_MAX (2 * (size_t)REPORT_SIZE_MAX)

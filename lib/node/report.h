@@ -12,7 +12,7 @@
 #ifndef NODE_REPORT_H
 #define NODE_REPORT_H
 
-#include "base/machine.h"
+#include "core/base/machine.h"
 #include "node/report_wire.h"
 
 #define REPORT_LINKS_MAX 4096        /* incoming links, most of which only hold a connection */

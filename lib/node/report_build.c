@@ -3,14 +3,14 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "groups/group_gate.h"
-#include "groups/group_role.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "consensus/member/group_gate.h"
+#include "consensus/member/group_role.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
 #include "node/version.h"
-#include "service/admit.h"
+#include "consensus/service/admit.h"
 
 #define MESSAGE_SIZE (64u << 10)       /* bytes of items after which a new message starts */
 

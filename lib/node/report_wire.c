@@ -5,11 +5,11 @@
 
 #include <string.h>
 
-#include "access/access_policy.h"
-#include "base/check.h"
-#include "discovery/card.h"
-#include "service/client_wire.h"
-#include "wire/limits.h"
+#include "mesh/access/access_policy.h"
+#include "core/base/check.h"
+#include "mesh/discovery/card.h"
+#include "consensus/service/client_wire.h"
+#include "core/wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
 #define LAYOUT_MAX 12 /* fields that this version knows, without the kind */

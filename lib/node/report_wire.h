@@ -35,9 +35,9 @@
 #ifndef NODE_REPORT_WIRE_H
 #define NODE_REPORT_WIRE_H
 
-#include "groups/group.h"
-#include "streams/consumer.h"
-#include "wire/cbor.h"
+#include "consensus/member/group.h"
+#include "streams/protocol/consumer.h"
+#include "core/wire/cbor.h"
 
 #define REPORT_SPAN_MAX ((msec)1 << 53)      /* a longer time is malformed */
 

@@ -3,7 +3,7 @@
  */
 #include "node/sightings.h"
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 static bool is_same(const struct sighting *a, const struct sighting *b)
 {

@@ -7,8 +7,8 @@
 #ifndef NODE_SIGHTINGS_H
 #define NODE_SIGHTINGS_H
 
-#include "base/address.h"
-#include "base/time.h"
+#include "core/base/address.h"
+#include "core/base/time.h"
 
 #define SIGHTING_AGE_MAX ((msec)24 * 3600 * 1000)
 #define SIGHTINGS_CERTIFIED_MAX 1024

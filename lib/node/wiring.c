@@ -19,11 +19,11 @@
  * A verb may cause new facts, so we go on until none is left. The loop ends, because each pass needs news that the catalog
  * took, and it takes each version of a peer once.
  */
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "node/node_internal.h"
 #include "node/node_refusal.h"
-#include "streams/replica_note.h"
+#include "streams/protocol/replica_note.h"
 
 void node_fact_put(struct node *node, const struct node_fact *fact)
 {

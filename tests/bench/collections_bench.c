@@ -6,10 +6,10 @@
  *
  * Processor time, so that a busy machine disturbs little. Memory is that of the tree beyond keys and values.
  */
-#include "base/memory.h"
-#include "base/rng.h"
-#include "collections/collection.h"
-#include "collections/map_wire.h"
+#include "core/base/memory.h"
+#include "core/base/rng.h"
+#include "stores/collections/collection.h"
+#include "stores/collections/map_wire.h"
 
 #include <malloc.h>
 #include <stdio.h>

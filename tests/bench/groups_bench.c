@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "groups/group.h"
-#include "replica/replica.h"
-#include "wire/cbor.h"
-#include "tests/unit/replica/command_entry.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "consensus/member/group.h"
+#include "consensus/state/replica.h"
+#include "core/wire/cbor.h"
+#include "tests/unit/consensus/state/command_entry.h"
 
 #define COMMANDS 1000000
 #define BATCH 64

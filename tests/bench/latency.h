@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 struct latencies {
 	uint64_t *ns;

@@ -1,5 +1,5 @@
 /*
- * links_bench.c - how fast messages pass between two processes over lib/links, on the loopback device.
+ * links_bench.c - how fast messages pass between two processes over lib/io/links, on the loopback device.
  *
  *     links_bench [MEGABYTES [ADDRESS]]      both ends here
  *     links_bench serve ADDRESS              one end, for ever
@@ -8,9 +8,9 @@
  * Prints one line a test: bulk in 64 KiB and 1 MiB messages, small messages, and an echo's round trip. The child
  * answers echoes and counts; the parent keeps LINK_OUTSTANDING_MAX bytes under way, as a protocol would.
  */
-#include "base/memory.h"
-#include "links/links.h"
-#include "wire/limits.h"
+#include "core/base/memory.h"
+#include "io/links/links.h"
+#include "core/wire/limits.h"
 
 #include <signal.h>
 #include <stdio.h>

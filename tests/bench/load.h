@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cmd/options/group_name.h"
-#include "discovery/card.h"
+#include "cmd/shared/options/group_name.h"
+#include "mesh/discovery/card.h"
 
 /* The next of a row of numbers; *state is not 0. */
 static inline uint64_t load_draw(uint64_t *state, uint64_t below)

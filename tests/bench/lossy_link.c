@@ -18,7 +18,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "base/minmax.h"
+#include "core/base/minmax.h"
 #include "tests/bench/latency.h"
 
 #define MTU 1500

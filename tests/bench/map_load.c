@@ -16,12 +16,12 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "cmd/client/catalog_client.h"
-#include "cmd/options/group_key.h"
-#include "collections/map_wire.h"
-#include "collections/result.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "cmd/shared/client/catalog_client.h"
+#include "cmd/shared/options/group_key.h"
+#include "stores/collections/map_wire.h"
+#include "stores/collections/result.h"
 #include "tests/bench/latency.h"
 #include "tests/bench/load.h"
 

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 #include "tests/bench/latency.h"
 #include "tests/bench/load.h"
 #include "tests/bench/rival.h"

@@ -20,7 +20,7 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 @test "a library from PKG_CONFIG_PATH is used for compiling and for linking" {
 	module gnutls 99.0
 	PKG_CONFIG_PATH=$PWD plan CPPFLAGS=-DOWN >commands
-	grep -q -- "-DOWN .*-Ilib .*-isystem $PWD/include .* lib/quic/tls.c" commands
+	grep -q -- "-DOWN .*-Ilib .*-isystem $PWD/include .* lib/io/quic/tls.c" commands
 	grep -- "-o $PWD/build/bin/mosaik-key " commands | grep -- "-L$PWD/lib " | grep -q -- ' -lgnutls '
 }
 

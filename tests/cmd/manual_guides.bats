@@ -103,7 +103,7 @@ has_conflict() {
 	block yaml | grep -o 'mosaik_[a-z_]*' >used
 	[ -s used ]
 	while read -r metric; do
-		grep -qF "\"$metric\"" "$man/../cmd/metrics/exposition.c"
+		grep -qF "\"$metric\"" "$man/../cmd/shared/metrics/exposition.c"
 	done <used
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik status, /health and the daemon's log, on one cluster. tests/unit/client/overview_test.c covers the judgement.
+# mosaik status, /health and the daemon's log, on one cluster. tests/unit/client/survey/overview_test.c covers the judgement.
 # tests/run: sanitized
 load helper
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-tdx and the rule tdx:FILE, against a mock guest. unit/tdx/verify_test.c covers each reason for a refusal.
+# mosaik-tdx and the rule tdx:FILE, against a mock guest. unit/io/tdx/verify_test.c covers each reason for a refusal.
 # shellcheck disable=SC2154  # bats sets $stderr
 # tests/run: sanitized
 load helper

@@ -5,8 +5,8 @@
 #ifndef TESTS_FUZZ_DISCOVERY_INPUT_H
 #define TESTS_FUZZ_DISCOVERY_INPUT_H
 
-#include "base/check.h"
-#include "discovery/catalog.h"
+#include "core/base/check.h"
+#include "mesh/discovery/catalog.h"
 
 #include <string.h>
 

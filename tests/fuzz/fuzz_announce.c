@@ -2,10 +2,10 @@
  * fuzz_announce.c - neighbours that say what they like on several links of one announce machine, come and go, while
  * time passes and the wall clock jumps. See fuzz_exchange.c for the form of the input.
  */
-#include "discovery/announce.h"
+#include "mesh/discovery/announce.h"
 
 #include "discovery_input.h"
-#include "wire/limits.h"
+#include "core/wire/limits.h"
 
 #define LINKS 6
 #define CALLS_MAX 200

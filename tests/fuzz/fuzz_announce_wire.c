@@ -2,8 +2,8 @@
  * fuzz_announce_wire.c - what the decoder of announce takes, the encoder writes again byte for byte: the encoding of
  * a message is the only one. A hop count above the maximum is the exception: it is cut.
  */
-#include "base/check.h"
-#include "discovery/announce_wire.h"
+#include "core/base/check.h"
+#include "mesh/discovery/announce_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,8 +3,8 @@
  *
  * A fuzzer cannot guess hashes, so the input is also tried with a correct file hash, and as the content of a store.
  */
-#include "backup/backup_stream.h"
-#include "base/check.h"
+#include "client/backup/backup_stream.h"
+#include "core/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

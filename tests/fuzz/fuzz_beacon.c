@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "wire/beacon.h"
+#include "core/base/check.h"
+#include "core/wire/beacon.h"
 
 #define WALL 1700000000000
 

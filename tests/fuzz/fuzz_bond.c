@@ -4,13 +4,13 @@
  *
  * Input: calls, each a byte (what, and on which of the links) and what it needs, see call().
  */
-#include "base/check.h"
-#include "base/memory.h"
-#include "replica/log_state.h"
-#include "service/bond_wire.h"
-#include "service/client_wire.h"
-#include "service/groups.h"
-#include "wire/limits.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "consensus/state/log_state.h"
+#include "consensus/service/bond_wire.h"
+#include "consensus/service/client_wire.h"
+#include "consensus/service/groups.h"
+#include "core/wire/limits.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /*
  * fuzz_ca_records.c - the certificates file of a CA directory. Records must survive a round trip.
  */
-#include "access/ca_records.h"
-#include "base/check.h"
+#include "mesh/access/ca_records.h"
+#include "core/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,8 +8,8 @@
  * Walk and skip must agree on what is a message, and what the walk wrote must equal what it read: there is one
  * encoding of everything, and no two messages that a signature could confuse.
  */
-#include "base/check.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "core/wire/cbor.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,13 +3,13 @@
  *
  * Input: calls, each a byte and what it needs, see call().
  */
-#include "base/check.h"
-#include "base/memory.h"
-#include "replica/log_origins.h"
-#include "service/bond_wire.h"
-#include "service/client.h"
-#include "wire/limits.h"
-#include "wire/skill.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "consensus/state/log_origins.h"
+#include "consensus/service/bond_wire.h"
+#include "consensus/service/client.h"
+#include "core/wire/limits.h"
+#include "core/wire/skill.h"
 
 #include <string.h>
 

@@ -6,14 +6,14 @@
  * Two replicas get the same commands and must answer and end alike. One of them is thrown away and restored from the
  * other's snapshot now and then, so that "alike" does not rest on their common past.
  */
-#include "base/check.h"
-#include "base/memory.h"
-#include "collections/change.h"
-#include "collections/collection.h"
-#include "collections/pqueue_intake.h"
-#include "collections/result.h"
-#include "collections/sequence.h"
-#include "wire/limits.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/collections/change.h"
+#include "stores/collections/collection.h"
+#include "stores/collections/pqueue_intake.h"
+#include "stores/collections/result.h"
+#include "stores/collections/sequence.h"
+#include "core/wire/limits.h"
 
 #include <string.h>
 

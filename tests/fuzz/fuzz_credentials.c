@@ -2,8 +2,8 @@
  * fuzz_credentials.c - the credentials in a hello, certificates, policies and permissions. Every signature passes, so that the
  * fuzzer gets past them. The corpus is signed by the CA with the seed 1, for the network 1.
  */
-#include "access/access.h"
-#include "base/check.h"
+#include "mesh/access/access.h"
+#include "core/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

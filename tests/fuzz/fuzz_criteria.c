@@ -4,10 +4,10 @@
  * The first byte is the length of the criteria, then they stand, and the rest is the record. Apart from the raw bytes the
  * rest is looked at as JSON with two paths and values taken from it, so that no input has to guess the encoding.
  */
-#include "base/check.h"
-#include "base/memory.h"
-#include "records/criteria.h"
-#include "records/json_field.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "streams/records/criteria.h"
+#include "streams/records/json_field.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

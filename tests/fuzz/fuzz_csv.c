@@ -1,10 +1,10 @@
 /*
  * fuzz_csv.c - a CSV row: its fields round-trip through quoting, and a failure to detect its separator has an error message.
  */
-#include "base/check.h"
-#include "cmd/values/values_csv.h"
-#include "cmd/values/values_members.h"
-#include "cmd/formats/csv.h"
+#include "core/base/check.h"
+#include "cmd/shared/values/values_csv.h"
+#include "cmd/shared/values/values_members.h"
+#include "cmd/shared/formats/csv.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,10 +6,10 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "dht/bencode.h"
-#include "dht/dht.h"
-#include "dht/dht_lookup.h"
+#include "core/base/check.h"
+#include "mesh/dht/bencode.h"
+#include "mesh/dht/dht.h"
+#include "mesh/dht/dht_lookup.h"
 
 #define NOW 1000
 #define ROUNDS (4 * DHT_QUERIES_MAX)

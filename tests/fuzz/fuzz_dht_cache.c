@@ -1,8 +1,8 @@
 /*
  * fuzz_dht_cache.c - arbitrary DHT cache files. The input is tried as it is, and with a valid hash appended.
  */
-#include "base/check.h"
-#include "dht/dht_rendezvous.h"
+#include "core/base/check.h"
+#include "mesh/dht/dht_rendezvous.h"
 
 #define WALL 1700000000000
 

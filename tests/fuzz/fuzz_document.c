@@ -2,8 +2,8 @@
  * fuzz_document.c - any bytes as a JSON value: what is read reads back as the same, in both forms of numbers, and its
  * members are found.
  */
-#include "base/check.h"
-#include "values/document.h"
+#include "core/base/check.h"
+#include "stores/values/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,11 +2,11 @@
  * fuzz_entry.c - whatever is taken for an entry keeps every bound, says the same when it is encoded again, and was
  * seen the same way by the glance that decides whether it is news.
  */
-#include "discovery/entry.h"
+#include "mesh/discovery/entry.h"
 
-#include "discovery/entry_wire.h"
+#include "mesh/discovery/entry_wire.h"
 #include "discovery_input.h"
-#include "wire/limits.h"
+#include "core/wire/limits.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /*
  * fuzz_entry_state.c - the state of an entry, in a line of dump and in an answer: a job's attempts survive both directions.
  */
-#include "base/check.h"
-#include "cmd/values/values_state.h"
+#include "core/base/check.h"
+#include "cmd/shared/values/values_state.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

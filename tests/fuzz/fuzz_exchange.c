@@ -4,10 +4,10 @@
  * The first byte says whether it is a guest, and knows a few or many. Then the input is a sequence of calls: a byte that chooses the call and the link, then its argument. A link that the
  * machine closes, or on which it returns an error, ends, as a driver would do it.
  */
-#include "discovery/exchange.h"
+#include "mesh/discovery/exchange.h"
 
 #include "discovery_input.h"
-#include "wire/limits.h"
+#include "core/wire/limits.h"
 
 #define LINKS 4
 #define CALLS_MAX 200

@@ -4,8 +4,8 @@
  * The first byte chooses the limit, the rest is what the network delivers. The outcome of one whole piece is
  * compared with that of single bytes and with that of cuts in two.
  */
-#include "base/check.h"
-#include "wire/frame.h"
+#include "core/base/check.h"
+#include "core/wire/frame.h"
 
 #define CUTS_MAX 64   /* every position of a small input, a sample of a large one: all would cost its square */
 

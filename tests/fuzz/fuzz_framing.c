@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "base/rng.h"
-#include "cmd/formats/framing.h"
-#include "cmd/formats/framing_streams.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/rng.h"
+#include "cmd/shared/formats/framing.h"
+#include "cmd/shared/formats/framing_streams.h"
 #include "node/node.h"
 
 #define HEAD 3

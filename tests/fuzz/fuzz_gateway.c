@@ -3,10 +3,10 @@
  *
  * The body also serves as header fields. Every refusal must be valid JSON with a status of 4xx.
  */
-#include "cmd/gateway/api_guard.h"
-#include "cmd/gateway/api_handle.h"
-#include "cmd/gateway/api_operands.h"
-#include "values/document.h"
+#include "cmd/mosaik-gateway/api_guard.h"
+#include "cmd/mosaik-gateway/api_handle.h"
+#include "cmd/mosaik-gateway/api_operands.h"
+#include "stores/values/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

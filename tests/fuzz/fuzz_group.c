@@ -6,11 +6,11 @@
  * behind the first checks; every other message is raw. The target plays the owner; every invariant is checked after
  * every step.
  */
-#include "base/check.h"
-#include "groups/group.h"
-#include "groups/group_wire.h"
-#include "replica/log_state.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "consensus/member/group.h"
+#include "consensus/member/group_wire.h"
+#include "consensus/state/log_state.h"
+#include "core/wire/cbor.h"
 
 #include <string.h>
 

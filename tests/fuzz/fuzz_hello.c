@@ -2,10 +2,10 @@
  * fuzz_hello.c - what decodes as a hello keeps its bounds, says the same when it is encoded again, and opens only if it was
  * sealed for us. The first byte chooses the versions that we speak.
  */
-#include "../unit/links/certified.h"
-#include "base/check.h"
-#include "links/hello.h"
-#include "wire/limits.h"
+#include "../unit/io/links/certified.h"
+#include "core/base/check.h"
+#include "io/links/hello.h"
+#include "core/wire/limits.h"
 
 #define SPOKEN_MAX 4
 

@@ -1,10 +1,10 @@
 /*
  * fuzz_histories.c - the input is read as a list of histories, as an archive, and as an archive with a correct checksum.
  */
-#include "base/check.h"
-#include "replica/log_state.h"
-#include "replica/replica.h"
-#include "service/client.h"
+#include "core/base/check.h"
+#include "consensus/state/log_state.h"
+#include "consensus/state/replica.h"
+#include "consensus/service/client.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

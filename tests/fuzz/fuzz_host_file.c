@@ -1,8 +1,8 @@
 /*
  * fuzz_host_file.c - host files and policy files. fuzz_credentials.c covers the objects behind the checksums.
  */
-#include "access/access.h"
-#include "base/check.h"
+#include "mesh/access/access.h"
+#include "core/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,9 +3,9 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "journal/inbox_name.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "disk/journal/inbox_name.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /*
  * fuzz_invitation.c - the text of an invitation, and its messages.
  */
-#include "access/invitation.h"
-#include "base/check.h"
+#include "mesh/access/invitation.h"
+#include "core/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /*
  * fuzz_jwks.c - a JSON Web Key Set.
  */
-#include "base/check.h"
-#include "keys/jwks.h"
+#include "core/base/check.h"
+#include "io/keys/jwks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

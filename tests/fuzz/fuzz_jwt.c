@@ -9,12 +9,12 @@
  */
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/check.h"
-#include "base/crypto.h"
-#include "base/memory.h"
-#include "tickets/jwt.h"
-#include "wire/json.h"
+#include "core/base/base64.h"
+#include "core/base/check.h"
+#include "core/base/crypto.h"
+#include "core/base/memory.h"
+#include "mesh/tickets/jwt.h"
+#include "core/wire/json.h"
 
 #define SECRET "a secret that is long enough: 32"
 

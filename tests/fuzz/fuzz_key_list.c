@@ -1,8 +1,8 @@
 /*
  * fuzz_key_list.c - the file of a `keys:` rule.
  */
-#include "base/check.h"
-#include "keys/key_list.h"
+#include "core/base/check.h"
+#include "io/keys/key_list.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

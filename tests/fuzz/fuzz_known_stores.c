@@ -1,7 +1,7 @@
 /*
  * fuzz_known_stores.c - a file of known stores is refused as a whole, or survives a round trip.
  */
-#include "base/check.h"
+#include "core/base/check.h"
 #include "node/known_stores.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

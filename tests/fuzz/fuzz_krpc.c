@@ -1,9 +1,9 @@
 /*
  * fuzz_krpc.c - untrusted KRPC packets from the DHT. Every decoded field must lie inside the packet.
  */
-#include "base/check.h"
-#include "dht/bencode.h"
-#include "dht/krpc.h"
+#include "core/base/check.h"
+#include "mesh/dht/bencode.h"
+#include "mesh/dht/krpc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

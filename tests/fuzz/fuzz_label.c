@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "store/store_label.h"
+#include "core/base/check.h"
+#include "disk/raftlog/store_label.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

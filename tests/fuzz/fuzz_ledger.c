@@ -1,8 +1,8 @@
 /*
  * fuzz_ledger.c - the stored ledger of a producer. Any input decodes to a valid ledger, whose encoding round-trips.
  */
-#include "base/check.h"
-#include "ledger/ledger.h"
+#include "core/base/check.h"
+#include "streams/ledger/ledger.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

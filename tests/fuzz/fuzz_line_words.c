@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "cmd/collections/collection_line.h"
+#include "core/base/check.h"
+#include "cmd/shared/verbs/collection_line.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

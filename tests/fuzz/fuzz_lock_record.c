@@ -1,8 +1,8 @@
 /*
  * fuzz_lock_record.c - the stored record of a lock server. The input is a record without its checksum.
  */
-#include "base/check.h"
-#include "locks/lock_record.h"
+#include "core/base/check.h"
+#include "stores/locks/lock_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

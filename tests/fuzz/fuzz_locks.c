@@ -8,10 +8,10 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "locks/lock_list.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/locks/lock_list.h"
+#include "core/wire/cbor.h"
 
 #define LOCKS 4
 #define CALLS_MAX 400

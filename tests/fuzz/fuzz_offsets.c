@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "journal/journal_offsets.h"
+#include "core/base/check.h"
+#include "disk/journal/journal_offsets.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

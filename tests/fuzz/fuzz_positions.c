@@ -1,7 +1,7 @@
 /* fuzz_positions.c - the input as a journal's file `positions`, as the changes inside it, and as the name of a rotated file. */
-#include "follow/follower.h"
-#include "follow/rotated_name.h"
-#include "journal/journal_positions.h"
+#include "client/logfiles/follower.h"
+#include "client/logfiles/rotated_name.h"
+#include "disk/journal/journal_positions.h"
 
 #define NAME_SIZE 256
 

@@ -6,9 +6,9 @@
  * near those that matter, since no input would guess them. After every step all invariants hold; what was committed,
  * and the term, never go back; what is refused as malformed moved neither.
  */
-#include "base/check.h"
-#include "raft/raft.h"
-#include "raft/raft_wire.h"
+#include "core/base/check.h"
+#include "consensus/raft/raft.h"
+#include "consensus/raft/raft_wire.h"
 
 #include <string.h>
 

@@ -3,9 +3,9 @@
  *
  * The first byte is the count that is claimed, the second chooses the largest record allowed, the rest is the part.
  */
-#include "base/check.h"
-#include "records/records.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "streams/records/records.h"
+#include "core/wire/cbor.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,9 +2,9 @@
  * fuzz_replicated.c - every decoder of a replicated stream. The input is a sequence of CBOR byte strings, and each is tried as
  * a command, an item, a query, an answer and a message. The resulting state must survive a snapshot.
  */
-#include "collections/sequence.h"
-#include "replicated/stream_peer_wire.h"
-#include "replicated/stream_state.h"
+#include "stores/collections/sequence.h"
+#include "streams/replica/stream_peer_wire.h"
+#include "streams/replica/stream_state.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
  * fuzz_report.c - requests and responses for node reports. An accepted response can be read to its end, and has the same number
  * of items after encoding and decoding it again.
  */
-#include "base/check.h"
+#include "core/base/check.h"
 #include "node/report_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,6 +1,6 @@
 /* fuzz_resume_cursor.c - the cursor of --from: an accepted text is the one that its cursor prints. */
-#include "base/check.h"
-#include "records/resume_cursor.h"
+#include "core/base/check.h"
+#include "streams/records/resume_cursor.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
  * A packet that is dropped changes nothing; one that passes does not pass again. A frame that nobody may send is found behind
  * whatever else is in the packet, unless the last frame goes on to the end.
  */
-#include "base/check.h"
-#include "quic/quic_screen.h"
+#include "core/base/check.h"
+#include "io/quic/quic_screen.h"
 
 #include <string.h>
 

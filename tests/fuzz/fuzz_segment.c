@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "journal/journal_scan.h"
+#include "core/base/check.h"
+#include "disk/journal/journal_scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

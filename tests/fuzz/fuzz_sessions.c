@@ -3,9 +3,9 @@
  *
  * The first byte chooses. What is accepted is encoded again to the same bytes, and can be worked with.
  */
-#include "base/check.h"
-#include "replica/session.h"
-#include "tests/unit/replica/command_entry.h"
+#include "core/base/check.h"
+#include "consensus/state/session.h"
+#include "tests/unit/consensus/state/command_entry.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,9 +4,9 @@
  *
  * The first byte is the size of the chunks, less one.
  */
-#include "base/check.h"
-#include "replica/log_state.h"
-#include "replica/snapshot.h"
+#include "core/base/check.h"
+#include "consensus/state/log_state.h"
+#include "consensus/state/snapshot.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

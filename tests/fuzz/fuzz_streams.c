@@ -7,10 +7,10 @@
  * it; the machine checks its invariants after every step, and what it asks of the driver is checked here: it speaks
  * only on links that are open, and it gives no more credit than it was sent bytes.
  */
-#include "base/check.h"
-#include "streams/stream_wire.h"
-#include "streams/streams.h"
-#include "wire/skill.h"
+#include "core/base/check.h"
+#include "streams/protocol/stream_wire.h"
+#include "streams/protocol/streams.h"
+#include "core/wire/skill.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /*
  * fuzz_tdx_collateral.c - one file of collateral. The input is also rated as a document, which otherwise needs a signature.
  */
-#include "tdx/tdx_collateral.h"
+#include "io/tdx/tdx_collateral.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

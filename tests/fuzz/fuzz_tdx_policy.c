@@ -1,8 +1,8 @@
 /*
  * fuzz_tdx_policy.c - the policy file of mosaik-tdx. An accepted policy always pins the required registers.
  */
-#include "tdx/tdx_policy.h"
-#include "tdx/tdx_tcb.h"
+#include "io/tdx/tdx_policy.h"
+#include "io/tdx/tdx_tcb.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

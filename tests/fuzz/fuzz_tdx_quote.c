@@ -2,7 +2,7 @@
  * fuzz_tdx_quote.c - TDX tickets and quotes from any peer. The input is tried as a ticket, as a quote and as the extension of a
  * platform's certificate. A quote's own root is trusted, so that the later checks are reached.
  */
-#include "tdx/tdx_verify.h"
+#include "io/tdx/tdx_verify.h"
 
 #define AT 1800000000
 

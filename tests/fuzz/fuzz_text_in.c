@@ -6,9 +6,9 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "base/rng.h"
-#include "cmd/formats/text_in.h"
+#include "core/base/check.h"
+#include "core/base/rng.h"
+#include "cmd/shared/formats/text_in.h"
 
 #define RECORD_MAX 4096
 #define HEAD 2

@@ -2,8 +2,8 @@
  * fuzz_ticket_wire.c - TICKETS and REFUSED on a client's link. Tickets must encode to the same bytes, and a refusal must be
  * safe to print.
  */
-#include "base/check.h"
-#include "service/ticket_wire.h"
+#include "core/base/check.h"
+#include "consensus/service/ticket_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,8 +4,8 @@
  * First byte: whether the steps go by key (even) or by rank (odd). Then two bytes a step: what, and its argument. What
  * is repeated 1 to 16 times with neighbouring arguments, so that few bytes fill and empty whole nodes.
  */
-#include "base/check.h"
-#include "tree/tree.h"
+#include "core/base/check.h"
+#include "stores/tree/tree.h"
 
 #include <string.h>
 

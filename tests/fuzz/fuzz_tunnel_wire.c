@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "wire/tunnel_wire.h"
+#include "core/base/check.h"
+#include "core/wire/tunnel_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

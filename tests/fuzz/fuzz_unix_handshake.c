@@ -1,8 +1,8 @@
 /*
  * fuzz_unix_handshake.c - a local client's first frame: decoded fields lie within it, and it fails without the network secret.
  */
-#include "base/check.h"
-#include "links/unix_handshake.h"
+#include "core/base/check.h"
+#include "io/links/unix_handshake.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

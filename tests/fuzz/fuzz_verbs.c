@@ -4,9 +4,9 @@
  *
  * Three bytes choose kind, verb and types, one more the form of the output; the rest is each of these in turn.
  */
-#include "base/check.h"
-#include "cmd/values/values.h"
-#include "cmd/collections/verbs.h"
+#include "core/base/check.h"
+#include "cmd/shared/values/values.h"
+#include "cmd/shared/verbs/verbs.h"
 
 #include <string.h>
 

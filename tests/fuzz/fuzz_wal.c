@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/checksum.h"
-#include "store/store_wal.h"
+#include "core/base/check.h"
+#include "core/base/checksum.h"
+#include "disk/raftlog/store_wal.h"
 
 #define SALT 5
 #define TRANSACTION 6

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/id.h"
-#include "base/memory.h"
-#include "store/store_wal_legacy.h"
+#include "core/base/check.h"
+#include "core/base/id.h"
+#include "core/base/memory.h"
+#include "disk/raftlog/store_wal_legacy.h"
 
 #define HEAD 32
 #define SUM 8

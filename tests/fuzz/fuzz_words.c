@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/check.h"
-#include "cmd/options/words.h"
+#include "core/base/check.h"
+#include "cmd/shared/options/words.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

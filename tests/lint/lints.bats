@@ -6,7 +6,7 @@ bats_require_minimum_version 1.5.0
 setup() {
 	lint=$PWD/tests/lint
 	cd "$BATS_TEST_TMPDIR" || return
-	mkdir -p lib/base lib/wire lib/net lib/node lib/os lib/runtime cmd/options cmd/formats cmd/mosaik-x tests/cmd tests/unit/node man B
+	mkdir -p lib/core/base lib/core/wire lib/io/udp lib/node lib/io/os lib/io/runtime cmd/shared/options cmd/shared/formats cmd/mosaik-x tests/cmd tests/unit/node man B
 	mkdir -p completions/bash completions/zsh completions/fish tests/lint
 	cp "$lint/../../lib/FLOORS" lib/
 	cp "$lint/symbols" tests/lint/
@@ -31,10 +31,21 @@ object() { # PATH: compiles a source where the build would
 }
 
 @test "floors: includes go down the drawing" {
-	echo '#include "base/id.h"' >lib/wire/a.c
+	echo '#include "core/base/id.h"' >lib/core/wire/a.c
 	passes floors
-	echo '#include "wire/frame.h"' >lib/base/a.c
-	sees floors 'lib/base/a.c:1: "wire/frame.h" is above or beside base'
+	echo '#include "core/wire/frame.h"' >lib/core/base/a.c
+	sees floors 'lib/core/base/a.c:1: "core/wire/frame.h" is above or beside core/base'
+}
+
+@test "floors: a row cannot allow an include from a higher or an independent area" {
+	mkdir -p lib/stores/tree
+	echo 'stores/tree - records node raft' >>lib/FLOORS
+	echo '#include "consensus/raft/raft.h"' >lib/stores/tree/a.c
+	passes floors
+	for header in streams/records/records.h node/node.h; do
+		echo "#include \"$header\"" >lib/stores/tree/a.c
+		sees floors 'is not in an area below stores'
+	done
 }
 
 @test "floors: a folder that the drawing does not know" {
@@ -46,23 +57,23 @@ object() { # PATH: compiles a source where the build would
 }
 
 @test "floors: programs see runtime, node and what they share, not each other" {
-	printf '#include "runtime/runtime.h"\n#include "cmd/options/exit.h"\n#include "cmd/mosaik-x/own.h"\n' >cmd/mosaik-x/main.c
+	printf '#include "io/runtime/runtime.h"\n#include "cmd/shared/options/exit.h"\n#include "cmd/mosaik-x/own.h"\n' >cmd/mosaik-x/main.c
 	passes floors
-	echo '#include "links/links.h"' >cmd/mosaik-x/main.c
-	sees floors '"links/links.h" is above or beside cmd/mosaik-x'
+	echo '#include "io/links/links.h"' >cmd/mosaik-x/main.c
+	sees floors '"io/links/links.h" is above or beside cmd/mosaik-x'
 	echo '#include "cmd/mosaik-y/other.h"' >cmd/mosaik-x/main.c
 	sees floors '"cmd/mosaik-y/other.h" is above or beside cmd/mosaik-x'
-	echo '#include "cmd/options/exit.h"' >lib/node/a.c
+	echo '#include "cmd/shared/options/exit.h"' >lib/node/a.c
 	rm cmd/mosaik-x/main.c
-	sees floors '"cmd/options/exit.h" is above or beside node'
+	sees floors '"cmd/shared/options/exit.h" is above or beside node'
 }
 
 @test "floors: what programs share has floors too" {
-	echo '#include "cmd/formats/framing.h"' >cmd/options/a.c
+	echo '#include "cmd/shared/formats/framing.h"' >cmd/shared/options/a.c
 	passes floors
-	echo '#include "cmd/options/options.h"' >cmd/formats/a.c
-	sees floors '"cmd/options/options.h" is above or beside cmd/formats'
-	echo '#include "cmd/formats/framing_internal.h"' >cmd/options/a.c
+	echo '#include "cmd/shared/options/options.h"' >cmd/shared/formats/a.c
+	sees floors '"cmd/shared/options/options.h" is above or beside cmd/shared/formats'
+	echo '#include "cmd/shared/formats/framing_internal.h"' >cmd/shared/options/a.c
 	sees floors 'private to its folder'
 }
 
@@ -70,19 +81,19 @@ object() { # PATH: compiles a source where the build would
 	echo '#include "node/node_internal.h"' >lib/node/a.c
 	echo '#include "node/node_internal.h"' >tests/unit/node/a_test.c
 	passes floors
-	echo '#include "node/node_internal.h"' >lib/runtime/a.c
+	echo '#include "node/node_internal.h"' >lib/io/runtime/a.c
 	sees floors 'private to its folder'
-	rm lib/runtime/a.c
+	rm lib/io/runtime/a.c
 	mkdir tests/net
-	echo '#include "quic/quic_internal.h"' >tests/net/a.c
+	echo '#include "io/quic/quic_internal.h"' >tests/net/a.c
 	passes floors
-	echo '#include "net/udp_internal.h"' >tests/net/a.c
+	echo '#include "io/udp/udp_internal.h"' >tests/net/a.c
 	sees floors 'private to its folder'
 }
 
 @test "floors: each outside library has its place" {
-	echo '#include <uv.h>' | tee lib/os/a.c >lib/runtime/a.c
-	echo '#include <microhttpd.h>' >lib/runtime/b.c
+	echo '#include <uv.h>' | tee lib/io/os/a.c >lib/io/runtime/a.c
+	echo '#include <microhttpd.h>' >lib/io/runtime/b.c
 	passes floors
 	echo '#include <uv.h>' >lib/node/a.c
 	sees floors '<uv.h> does not belong into node'
@@ -105,34 +116,34 @@ object() { # PATH: compiles a source where the build would
 }
 
 @test "purity: memory is wrapped once; net may do what it likes" {
-	echo 'void *a(void) { extern void *malloc(unsigned long); return malloc(1); }' | tee lib/base/memory.c >lib/net/a.c
-	object lib/base/memory.c
-	object lib/net/a.c
+	echo 'void *a(void) { extern void *malloc(unsigned long); return malloc(1); }' | tee lib/core/base/memory.c >lib/io/udp/a.c
+	object lib/core/base/memory.c
+	object lib/io/udp/a.c
 	passes purity
-	cp lib/base/memory.c lib/base/heap.c
-	object lib/base/heap.c
-	sees purity 'lib/base/heap.c: refers to malloc'
+	cp lib/core/base/memory.c lib/core/base/heap.c
+	object lib/core/base/heap.c
+	sees purity 'lib/core/base/heap.c: refers to malloc'
 }
 
 @test "globals: tables pass, hidden state does not" {
-	echo 'static const char *const t[] = { "a", "b" }; const char *a(int i) { return t[i]; }' >lib/net/a.c
-	CC="$CC -fPIE" object lib/net/a.c
-	echo 'int counter; int a(void) { return counter++; }' >lib/runtime/a.c
-	object lib/runtime/a.c
+	echo 'static const char *const t[] = { "a", "b" }; const char *a(int i) { return t[i]; }' >lib/io/udp/a.c
+	CC="$CC -fPIE" object lib/io/udp/a.c
+	echo 'int counter; int a(void) { return counter++; }' >lib/io/runtime/a.c
+	object lib/io/runtime/a.c
 	passes globals
-	echo 'int a(void) { static int counter; return counter++; }' >lib/net/a.c
-	object lib/net/a.c
+	echo 'int a(void) { static int counter; return counter++; }' >lib/io/udp/a.c
+	object lib/io/udp/a.c
 	sees globals 'is mutable (.bss)'
-	echo 'int state = 3;' >lib/net/a.c
-	object lib/net/a.c
-	sees globals 'lib/net/a.c: state is mutable (.data)'
+	echo 'int state = 3;' >lib/io/udp/a.c
+	object lib/io/udp/a.c
+	sees globals 'lib/io/udp/a.c: state is mutable (.data)'
 }
 
 @test "headers: a header brings what it needs" {
-	printf '#ifndef A\n#define A\n#include <stddef.h>\nsize_t a(void);\n#endif\n' >lib/base/a.h
+	printf '#ifndef A\n#define A\n#include <stddef.h>\nsize_t a(void);\n#endif\n' >lib/core/base/a.h
 	passes headers
-	echo 'size_t b(void);' >lib/base/b.h
-	sees headers 'lib/base/b.h: does not compile alone'
+	echo 'size_t b(void);' >lib/core/base/b.h
+	sees headers 'lib/core/base/b.h: does not compile alone'
 }
 
 @test "warnings: a unit test with a compiler warning" {
@@ -149,61 +160,61 @@ long_function() { # NAME LINES, at least 3
 }
 
 @test "functions: seventy lines" {
-	long_function fits 70 >lib/base/a.c
+	long_function fits 70 >lib/core/base/a.c
 	passes functions
-	long_function large 71 >>lib/base/a.c
-	sees functions 'lib/base/a.c:71: large: 71 lines, more than 70'
+	long_function large 71 >>lib/core/base/a.c
+	sees functions 'lib/core/base/a.c:71: large: 71 lines, more than 70'
 }
 
 @test "functions: exceptions only shrink" {
-	long_function large 75 >lib/base/a.c
-	echo 'lib/base/a.c:large lines 75' >tests/lint/exceptions
+	long_function large 75 >lib/core/base/a.c
+	echo 'lib/core/base/a.c:large lines 75' >tests/lint/exceptions
 	passes functions
-	echo 'lib/base/a.c:large lines 80' >tests/lint/exceptions
+	echo 'lib/core/base/a.c:large lines 80' >tests/lint/exceptions
 	sees functions 'may shrink to 75'
-	echo 'lib/base/a.c:large lines 74' >tests/lint/exceptions
+	echo 'lib/core/base/a.c:large lines 74' >tests/lint/exceptions
 	sees functions 'more than its exception of 74'
-	long_function large 60 >lib/base/a.c
+	long_function large 60 >lib/core/base/a.c
 	sees functions 'no exception any more'
-	rm lib/base/a.c
-	echo >lib/base/b.c
+	rm lib/core/base/a.c
+	echo >lib/core/base/b.c
 	sees functions 'there is no such thing'
 }
 
 @test "functions: five parameters; tables and callbacks of ngtcp2 do not count" {
-	printf 'int a(int b, int (*c)(int, int), int d,\n\tint e, int f)\n{\n}\n' >lib/base/a.c
-	printf 'static int cb(ngtcp2_conn *c, int a, int b, int d, int e, void *user)\n{\n}\n' >>lib/base/a.c
-	printf 'void p(int a, int b, int c, int d, const char *format, ...)\n{\n}\n' >>lib/base/a.c
-	printf 'static const int table[] = {\n\t1, 2,\n};\nvoid q(void)\n{\n}\n' >>lib/base/a.c
+	printf 'int a(int b, int (*c)(int, int), int d,\n\tint e, int f)\n{\n}\n' >lib/core/base/a.c
+	printf 'static int cb(ngtcp2_conn *c, int a, int b, int d, int e, void *user)\n{\n}\n' >>lib/core/base/a.c
+	printf 'void p(int a, int b, int c, int d, const char *format, ...)\n{\n}\n' >>lib/core/base/a.c
+	printf 'static const int table[] = {\n\t1, 2,\n};\nvoid q(void)\n{\n}\n' >>lib/core/base/a.c
 	passes functions
-	printf 'int six(int a, int b, int c, int d, int e, int f)\n{\n}\n' >>lib/base/a.c
+	printf 'int six(int a, int b, int c, int d, int e, int f)\n{\n}\n' >>lib/core/base/a.c
 	sees functions 'six: 6 parameters, more than 5'
 }
 
 @test "functions: a thousand lines a file" {
-	seq 1000 | sed 's/.*/int a;/' >lib/base/a.c
+	seq 1000 | sed 's/.*/int a;/' >lib/core/base/a.c
 	passes functions
-	echo 'int a;' >>lib/base/a.c
+	echo 'int a;' >>lib/core/base/a.c
 	sees functions '1001 lines, more than 1000'
 }
 
 @test "ifdef: guards pass, conditions do not" {
 	printf '#ifndef NODE_A_H\n#define NODE_A_H\n#endif\n' >lib/node/a.h
-	printf '#ifdef __linux__\n#endif\n' >lib/net/a.c
+	printf '#ifdef __linux__\n#endif\n' >lib/io/udp/a.c
 	passes ifdef
 	printf '#ifdef __linux__\n#endif\n' >lib/node/a.c
 	sees ifdef 'lib/node/a.c:1: #ifdef __linux__'
 }
 
 @test "banned: words, also where they hide" {
-	echo '/* cbor_load() is not used here: */ int strcpy_like(void);' >lib/base/a.c
-	printf ' * strcpy(3) is not either\n' >>lib/base/a.c
+	echo '/* cbor_load() is not used here: */ int strcpy_like(void);' >lib/core/base/a.c
+	printf ' * strcpy(3) is not either\n' >>lib/core/base/a.c
 	passes banned
-	echo 'x = cbor_load(a);' >lib/wire/a.c
-	sees banned 'lib/wire/a.c:1'
-	echo '	strcpy(a, b);' >lib/wire/a.c
+	echo 'x = cbor_load(a);' >lib/core/wire/a.c
+	sees banned 'lib/core/wire/a.c:1'
+	echo '	strcpy(a, b);' >lib/core/wire/a.c
 	sees banned 'does not know the size'
-	echo '/* TODO */' >lib/wire/a.c
+	echo '/* TODO */' >lib/core/wire/a.c
 	sees banned 'finish it'
 }
 
@@ -248,20 +259,20 @@ long_function() { # NAME LINES, at least 3
 
 @test "width: new files have at most 128 columns, and a tab counts up to 8" {
 	cp "$lint/../../.clang-format" .
-	echo lib/base/old.c >tests/lint/older
-	printf '%0200d\n' 0 >lib/base/old.c
-	printf 'a\t%0120d\n' 0 >lib/base/a.c
+	echo lib/core/base/old.c >tests/lint/older
+	printf '%0200d\n' 0 >lib/core/base/old.c
+	printf 'a\t%0120d\n' 0 >lib/core/base/a.c
 	passes width
-	printf 'a\t%0121d\n' 0 >lib/base/a.c
-	sees width 'lib/base/a.c:1: 129 columns'
+	printf 'a\t%0121d\n' 0 >lib/core/base/a.c
+	sees width 'lib/core/base/a.c:1: 129 columns'
 }
 
 @test "directories: at most 60 files, and a row in lib/README.md" {
 	cp "$lint/../../lib/README.md" lib/
-	touch lib/base/{1..60}.c
+	touch lib/core/base/{1..60}.c
 	passes directories
-	touch lib/base/61.c
-	sees directories 'lib/base: 61 files'
+	touch lib/core/base/61.c
+	sees directories 'lib/core/base: 61 files'
 	mkdir lib/attic
 	sees directories 'lib/attic: lib/README.md has no row'
 }
@@ -379,25 +390,25 @@ program() { # LISTING
 }
 
 @test "names: one struct, union or enum a name" {
-	printf 'struct peer {\n\tint id;\n};\nstruct peer *find(struct peer *peer);\n' >lib/base/a.h
-	printf 'static const struct row {\n\tstruct peer *peer;\n} rows[1];\n' >lib/base/a.c
+	printf 'struct peer {\n\tint id;\n};\nstruct peer *find(struct peer *peer);\n' >lib/core/base/a.h
+	printf 'static const struct row {\n\tstruct peer *peer;\n} rows[1];\n' >lib/core/base/a.c
 	passes names
 	printf 'enum row { ONE };\n' >cmd/mosaik-x/main.c
-	sees names 'lib/base/a.c:1: row is another thing in cmd/mosaik-x/main.c:1'
+	sees names 'lib/core/base/a.c:1: row is another thing in cmd/mosaik-x/main.c:1'
 	printf 'struct table {\n\tunion peer { int a; } one;\n};\n' >cmd/mosaik-x/main.c
-	sees names 'lib/base/a.h:1: peer is another thing in cmd/mosaik-x/main.c:2'
+	sees names 'lib/core/base/a.h:1: peer is another thing in cmd/mosaik-x/main.c:2'
 }
 
 @test "mutants: a planted bug fits the line that it spoils" {
 	mkdir -p tests/sim/mutants/groups
-	printf 'int a(int b)\n{\n\treturn b > 0;\n}\n' >lib/base/a.c
-	printf '%s\n' 'bug: zero counts' 'run: tests/sim/swarm' '' '--- a/lib/base/a.c' '+++ b/lib/base/a.c' '@@ -1,4 +1,4 @@' \
+	printf 'int a(int b)\n{\n\treturn b > 0;\n}\n' >lib/core/base/a.c
+	printf '%s\n' 'bug: zero counts' 'run: tests/sim/swarm' '' '--- a/lib/core/base/a.c' '+++ b/lib/core/base/a.c' '@@ -1,4 +1,4 @@' \
 		' int a(int b)' ' {' $'-\treturn b > 0;' $'+\treturn b >= 0;' ' }' >tests/sim/mutants/groups/zero.patch
 	passes mutants
-	grep -q 'b > 0' lib/base/a.c
-	sed -i 's/int b/long b/' lib/base/a.c
+	grep -q 'b > 0' lib/core/base/a.c
+	sed -i 's/int b/long b/' lib/core/base/a.c
 	sees mutants 'tests/sim/mutants/groups/zero.patch: does not apply'
-	sed -i 's/long b/int b/' lib/base/a.c
+	sed -i 's/long b/int b/' lib/core/base/a.c
 	sed -i 's/^run:.*/run:/' tests/sim/mutants/groups/zero.patch
 	sees mutants 'tests/sim/mutants/groups/zero.patch: lacks the line run:'
 }
@@ -405,18 +416,18 @@ program() { # LISTING
 @test "style: new files are held against .clang-format and clang-tidy, older ones are not" {
 	{ command -v clang-format-19 && command -v clang-tidy-19; } >/dev/null || skip "clang-format-19 or clang-tidy-19 is not here"
 	cp "$lint"/../../.clang-* .
-	printf 'int  a( void );\n' >lib/base/a.h
-	echo lib/base/a.h >tests/lint/older
-	printf 'int b(int c);            /* 0 or 1 */\nint b(int c)\n{\n\treturn c ? 1 : 0;   /* never 2 */\n}\n' >lib/base/b.c
+	printf 'int  a( void );\n' >lib/core/base/a.h
+	echo lib/core/base/a.h >tests/lint/older
+	printf 'int b(int c);            /* 0 or 1 */\nint b(int c)\n{\n\treturn c ? 1 : 0;   /* never 2 */\n}\n' >lib/core/base/b.c
 	passes style
 	: >tests/lint/older
-	sees style 'lib/base/a.h: .clang-format says otherwise'
+	sees style 'lib/core/base/a.h: .clang-format says otherwise'
 	[[ $output == *'> int a(void);'* ]]
-	echo lib/base/a.h >tests/lint/older
-	printf 'int b(int c);\nint b(int c)\n{\n\tif (c)\n\t\t;\n\treturn 1;\n}\n' >lib/base/b.c
-	sees style 'lib/base/b.c:5:3: warning: potentially unintended semicolon'
-	rm lib/base/a.h lib/base/b.c
-	sees style 'tests/lint/older: there is no lib/base/a.h'
+	echo lib/core/base/a.h >tests/lint/older
+	printf 'int b(int c);\nint b(int c)\n{\n\tif (c)\n\t\t;\n\treturn 1;\n}\n' >lib/core/base/b.c
+	sees style 'lib/core/base/b.c:5:3: warning: potentially unintended semicolon'
+	rm lib/core/base/a.h lib/core/base/b.c
+	sees style 'tests/lint/older: there is no lib/core/base/a.h'
 }
 
 @test "style: where the tools are of another release, that is said" {
@@ -428,16 +439,16 @@ program() { # LISTING
 
 @test "paths: files and names of which pages and comments speak" {
 	rm lib/FLOORS tests/lint/symbols
-	echo 'Ids are in `lib/base/id.h`, made by `id_new` (`id.[ch]`); `thing_x.c` is any.' >lib/README.md
-	printf '/* id.h - see lib/README.md. */\nint id_new(void);\n' >lib/base/id.h
-	echo '#include "base/id.h"' >lib/base/id.c
+	echo 'Ids are in `lib/core/base/id.h`, made by `id_new` (`id.[ch]`); `thing_x.c` is any.' >lib/README.md
+	printf '/* id.h - see lib/README.md. */\nint id_new(void);\n' >lib/core/base/id.h
+	echo '#include "core/base/id.h"' >lib/core/base/id.c
 	passes paths
-	echo 'Colours are in `base/{id,colour}.h` and `base/colour.h`.' >README.md
-	sees paths 'README.md:1: there is no base/colour.h'
+	echo 'Colours are in `base/{id,colour}.h` and `core/base/colour.h`.' >README.md
+	sees paths 'README.md:1: there is no core/base/colour.h'
 	rm README.md
-	echo '/* What follows is explained in colour.c. */' >lib/wire/a.c
-	sees paths 'lib/wire/a.c:1: there is no colour.c'
-	rm lib/wire/a.c
+	echo '/* What follows is explained in colour.c. */' >lib/core/wire/a.c
+	sees paths 'lib/core/wire/a.c:1: there is no colour.c'
+	rm lib/core/wire/a.c
 	echo 'An id is dropped by `id_drop`.' >lib/README.md
 	sees paths 'the code has no id_drop'
 	rm lib/README.md
@@ -509,7 +520,7 @@ program() { # LISTING
 		report(word, NULL, "text");
 		{"mosaik_things_total", "Things."},
 	END
-	echo '[ERROR_A] = {"from-table", "text", 0}, "%s: error[literal]: text"' >lib/base/error.c
+	echo '[ERROR_A] = {"from-table", "text", 0}, "%s: error[literal]: text"' >lib/core/base/error.c
 	local word words=(direct this that variable from-table literal mosaik_things_total)
 	printf '`%s`\n' "${words[@]}" >complete
 	cp complete man/mosaik-reference.7.md
@@ -577,7 +588,7 @@ program() { # LISTING
 }
 
 @test "booleans: a struct has at most nine, and its exception may only shrink" {
-	cat >lib/base/a.h <<-'END'
+	cat >lib/core/base/a.h <<-'END'
 		struct small { bool a; };
 		struct door {   /* a comment */
 		  bool a, b, c,
@@ -590,14 +601,14 @@ program() { # LISTING
 	passes booleans
 	echo 'door 10' >tests/lint/boolean-exceptions
 	sees booleans 'door needs no exception'
-	sed -i 's/bool i;/bool i, j;/' lib/base/a.h
+	sed -i 's/bool i;/bool i, j;/' lib/core/base/a.h
 	passes booleans
 	echo 'door 11' >tests/lint/boolean-exceptions
 	sees booleans 'door may shrink to 10'
-	sed -i 's/bool i,/bool i, k, l,/' lib/base/a.h
+	sed -i 's/bool i,/bool i, k, l,/' lib/core/base/a.h
 	sees booleans 'struct door has 12 booleans, more than 11'
 	: >tests/lint/boolean-exceptions
-	sees booleans 'lib/base/a.h:2: struct door has 12 booleans, more than 9'
+	sees booleans 'lib/core/base/a.h:2: struct door has 12 booleans, more than 9'
 }
 
 @test "words: the manual and the operations guide have limits" {

@@ -6,14 +6,14 @@ bats_require_minimum_version 1.5.0
 setup() {
 	runner=$PWD/tests/run
 	cd "$BATS_TEST_TMPDIR" || return
-	mkdir -p tests/unit/base tests/cmd tests/lint tests/fuzz/corpus B/bin B/tests/unit/base B/tests/fuzz
+	mkdir -p tests/unit/core/base tests/cmd tests/lint tests/fuzz/corpus B/bin B/tests/unit/core/base B/tests/fuzz
 	unset SAN TEST_WRAPPER TEST_TIME_FACTOR
 }
 
 unit() { # NAME SCRIPT: what would be a compiled program of tests
-	: >"tests/unit/base/$1_test.c"
-	printf '#!/bin/sh\n%s\n' "$2" >"B/tests/unit/base/$1_test"
-	chmod +x "B/tests/unit/base/$1_test"
+	: >"tests/unit/core/base/$1_test.c"
+	printf '#!/bin/sh\n%s\n' "$2" >"B/tests/unit/core/base/$1_test"
+	chmod +x "B/tests/unit/core/base/$1_test"
 }
 
 verdict() { [ "${lines[-1]}" = "$1" ] || { echo "$output"; return 1; }; }
@@ -34,8 +34,8 @@ verdict() { [ "${lines[-1]}" = "$1" ] || { echo "$output"; return 1; }; }
 	unit a 'echo 1..2; echo ok 1 - x; echo not ok 2 - y; echo "# 1 != 2"; exit 1'
 	unit b 'echo 1..1; echo ok 1 - z'
 	run -1 "$runner" B
-	[[ $output == *"FAIL  unit base/a (1 passed, 1 failed)"*"not ok 2 - y"*"# 1 != 2"* ]]
-	[[ $output == *"ok    unit base/b"*"Summary of failures:"*"FAIL  unit base/a"*"not ok 2 - y"* ]]
+	[[ $output == *"FAIL  unit core/base/a (1 passed, 1 failed)"*"not ok 2 - y"*"# 1 != 2"* ]]
+	[[ $output == *"ok    unit core/base/b"*"Summary of failures:"*"FAIL  unit core/base/a"*"not ok 2 - y"* ]]
 	verdict "2 passed, 1 failed"
 }
 
@@ -54,7 +54,7 @@ verdict() { [ "${lines[-1]}" = "$1" ] || { echo "$output"; return 1; }; }
 
 @test "a program that was never built failed" {
 	unit a 'true'
-	rm B/tests/unit/base/a_test
+	rm B/tests/unit/core/base/a_test
 	run -1 "$runner" B
 	verdict "0 passed, 1 failed"
 }
@@ -177,7 +177,7 @@ END
 @test "a sanitized build runs the unit tests, and repeats marked files and tests that mention SANITIZED" {
 	unit a 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
 	unit b 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
-	echo 'getenv("SANITIZED")' >tests/unit/base/a_test.c
+	echo 'getenv("SANITIZED")' >tests/unit/core/base/a_test.c
 	cp -r B S
 	printf '@test "x" {\n\techo "a ${MOSAIK_BIN#"$PWD"/} [$SANITIZED]" >>ran\n}\n' >tests/cmd/a.bats
 	{ echo '# tests/run: sanitized' && sed 's/"a /"b /' tests/cmd/a.bats; } >tests/cmd/b.bats
@@ -187,9 +187,9 @@ END
 		a B/bin []
 		b B/bin []
 		b S/bin [address,undefined]
-		ok 1 - B/tests/unit/base/a_test []
-		ok 1 - S/tests/unit/base/a_test [address,undefined]
-		ok 1 - S/tests/unit/base/b_test [address,undefined]
+		ok 1 - B/tests/unit/core/base/a_test []
+		ok 1 - S/tests/unit/core/base/a_test [address,undefined]
+		ok 1 - S/tests/unit/core/base/b_test [address,undefined]
 	END
 	run -0 "$runner" --sanitized S B sanitized
 	verdict "3 passed, 0 failed"
@@ -209,8 +209,8 @@ END
 @test "a run keeps the time of each job, and prints the 20 slowest" {
 	for n in {1..21}; do unit "a$n" 'echo 1..1; echo ok 1 - x'; done
 	run -0 "$runner" B
-	[ "$(grep -c 'unit base/a' B/times.tsv)" = 21 ]
-	[ "$(grep -c $'\tunit base/a' <<<"$output")" = 20 ]
+	[ "$(grep -c 'unit core/base/a' B/times.tsv)" = 21 ]
+	[ "$(grep -c $'\tunit core/base/a' <<<"$output")" = 20 ]
 	verdict "21 passed, 0 failed"
 }
 
@@ -276,10 +276,10 @@ END
 
 @test "a sanitizer report fails a job whose tests all pass" {
 	make_faulty_program
-	mkdir -p S/tests/unit/base
+	mkdir -p S/tests/unit/core/base
 	unit a 'echo 1..1; S/bin/mosaik-x child 2>/dev/null; echo ok 1 - x'
-	cp B/tests/unit/base/a_test S/tests/unit/base
+	cp B/tests/unit/core/base/a_test S/tests/unit/core/base
 	run -1 "$runner" --sanitized S B sanitized
-	[[ $output == *"FAIL  sanitized unit base/a"*heap-use-after-free* ]]
+	[[ $output == *"FAIL  sanitized unit core/base/a"*heap-use-after-free* ]]
 	verdict "1 passed, 1 failed"
 }

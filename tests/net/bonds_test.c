@@ -4,12 +4,12 @@
  * A HOUSE is a member: links, groups and one group of the real kind. Strangers are endpoints of pair.h: they belong to the
  * network, and say on their links what the test wants.
  */
-#include "tests/unit/links/pair.h"
+#include "tests/unit/io/links/pair.h"
 
-#include "replica/log_state.h"
-#include "quic/quic_internal.h"
-#include "service/bond_wire.h"
-#include "service/groups.h"
+#include "consensus/state/log_state.h"
+#include "io/quic/quic_internal.h"
+#include "consensus/service/bond_wire.h"
+#include "consensus/service/groups.h"
 
 #define HOUSES 2
 #define TURN_MS 5

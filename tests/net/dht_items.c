@@ -14,10 +14,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "dht/bencode.h"
-#include "dht/dht.h"
-#include "net/sockaddr.h"
+#include "core/base/check.h"
+#include "mesh/dht/bencode.h"
+#include "mesh/dht/dht.h"
+#include "io/udp/sockaddr.h"
 
 static int udp;
 

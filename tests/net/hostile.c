@@ -3,7 +3,7 @@
  *
  *     hostile ATTACK [--protocol NAME] [--count N] [--timeout SECONDS] PEERID@HOST:PORT NETWORK
  *
- * It speaks through lib/quic's own QUIC layer, but writes hellos, frames and streams by hand. One line comes out:
+ * It speaks through lib/io/quic's own QUIC layer, but writes hellos, frames and streams by hand. One line comes out:
  *
  *     closed: application 413        CONNECTION_CLOSE with an application's code
  *     closed: transport 0x178        CONNECTION_CLOSE with a transport code; 0x100 and above are TLS alerts
@@ -15,12 +15,12 @@
  *
  * and the exit status is 0, whatever happened; 64 for a wrong call.
  */
-#include "base/memory.h"
-#include "links/hello.h"
-#include "links/links_internal.h"
-#include "quic/quic_internal.h"
-#include "keys/key.h"
-#include "wire/cbor.h"
+#include "core/base/memory.h"
+#include "io/links/hello.h"
+#include "io/links/links_internal.h"
+#include "io/quic/quic_internal.h"
+#include "io/keys/key.h"
+#include "core/wire/cbor.h"
 
 #include <getopt.h>
 #include <stdio.h>

@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "keys/key.h"
-#include "runtime/runtime.h"
+#include "core/base/check.h"
+#include "io/keys/key.h"
+#include "io/runtime/runtime.h"
 
 struct liar {
 	struct runtime *runtime;

@@ -12,11 +12,11 @@
  *
  * Runs until it is killed.
  */
-#include "base/memory.h"
-#include "links/hello.h"
-#include "quic/quic_internal.h"
-#include "links/links.h"
-#include "keys/key.h"
+#include "core/base/memory.h"
+#include "io/links/hello.h"
+#include "io/quic/quic_internal.h"
+#include "io/links/links.h"
+#include "io/keys/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,8 +7,8 @@
  *     hostile_tickets none CLAIMS                    alg none, no signature
  *     hostile_tickets head FILE HEADER CLAIMS        any header, coded as by hs256
  */
-#include "base/base64.h"
-#include "base/crypto.h"
+#include "core/base/base64.h"
+#include "core/base/crypto.h"
 
 #include <gnutls/abstract.h>
 #include <gnutls/crypto.h>

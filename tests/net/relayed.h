@@ -4,10 +4,10 @@
 #ifndef TESTS_RELAYED_H
 #define TESTS_RELAYED_H
 
-#include "base/check.h"
-#include "quic/quic_internal.h"
-#include "quic/relay.h"
-#include "links/links_internal.h"
+#include "core/base/check.h"
+#include "io/quic/quic_internal.h"
+#include "io/quic/relay.h"
+#include "io/links/links_internal.h"
 
 #include <string.h>
 

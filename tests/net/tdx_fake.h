@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "tdx/tdx_verify.h"
+#include "io/tdx/tdx_verify.h"
 
 #define FAKE_DAY INT64_C(86400)
 #define FAKE_QE_SIGNER "DC9E2A7C6F948F17474E34A7FC43ED030F7C1563F1BABDDF6340C82E0E54A8C5"

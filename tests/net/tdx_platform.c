@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "os/file.h"
+#include "io/os/file.h"
 #include "tests/net/tdx_fake.h"
 
 #define REQUESTS_MAX 100

@@ -1,13 +1,13 @@
 /*
  * access_test.c - admission and revocation under partitions, restarts and reordered messages; see README.md.
  *
- * Each host runs lib/access. The oracle knows every policy that a CA has signed, as a version, a mode and a mask, and judges
+ * Each host runs mesh/access. The oracle knows every policy that a CA has signed, as a version, a mode and a mask, and judges
  * the hosts by that record alone.
  */
-#include "access/access.h"
-#include "base/check.h"
-#include "base/memory.h"
-#include "base/rng.h"
+#include "mesh/access/access.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/rng.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "discovery/announce.h"
+#include "mesh/discovery/announce.h"
 #include "tests/sim/sim_spread.h"
 
 #define COMPLETE_WITHIN 60000

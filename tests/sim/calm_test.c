@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "discovery/suspicion.h"
+#include "mesh/discovery/suspicion.h"
 #include "tests/sim/sim_spread.h"
 
 #define NODES 40

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "access/host_certificate.h"
-#include "client/group_client.h"
-#include "replica/log_state.h"
+#include "mesh/access/host_certificate.h"
+#include "client/group/group_client.h"
+#include "consensus/state/log_state.h"
 #include "tests/sim/sim.h"
 
 #define TRIP 150      /* msec */
@@ -65,7 +65,7 @@ static struct id key_of(const char *text)
 	return id_hash(bytes_of_text(text ? text : "the key"));
 }
 
-/* ---- the client, driven as cmd/client/remote.c drives it ---- */
+/* ---- the client, driven as cmd/shared/client/remote.c drives it ---- */
 
 static bool predict(void *self, const char *types, struct client_request *out)
 {

@@ -1,9 +1,9 @@
 /*
- * client_test.c - the client machines of lib/client on guest nodes, against a replicated log on whole nodes with faults.
+ * client_test.c - the client machines of lib/client/group on guest nodes, against a replicated log on whole nodes with faults.
  *
  *     client_test [--first N] [--seeds N] [--stop] [--verbose]
  *
- * Each client does what cmd/client/remote.c does. Every write is a unique number, and the oracle is the sequence of commands
+ * Each client does what shared/client/remote.c does. Every write is a unique number, and the oracle is the sequence of commands
  * that the members apply. README.md lists the checks.
  */
 #include <inttypes.h>
@@ -15,9 +15,9 @@
 
 #include <cmocka.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "client/group_client.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "client/group/group_client.h"
 #include "tests/sim/log_cluster.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"

@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "dht/bencode.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "mesh/dht/bencode.h"
 
 #define KNOWN 32    /* size of a routing table: half nearest nodes, half random ones */
 #define NAMED 8     /* nodes in a response */

@@ -6,8 +6,8 @@
 #ifndef SIM_DHT_WORLD_H
 #define SIM_DHT_WORLD_H
 
-#include "base/rng.h"
-#include "dht/dht.h"
+#include "core/base/rng.h"
+#include "mesh/dht/dht.h"
 
 #define DHT_WORLD_NODES_MAX 256
 #define DHT_WORLD_CLIENTS_MAX 16

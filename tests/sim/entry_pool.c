@@ -4,8 +4,8 @@
  */
 #include "tests/sim/entry_pool.h"
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 
 #define SIZE_MIN 1024   /* a power of two, like every size */
 

@@ -6,7 +6,7 @@
 #ifndef SIM_ENTRY_POOL_H
 #define SIM_ENTRY_POOL_H
 
-#include "discovery/catalog.h"
+#include "mesh/discovery/catalog.h"
 
 struct entry_pool;
 

@@ -12,8 +12,8 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "base/rng.h"
-#include "records/records.h"
+#include "core/base/rng.h"
+#include "streams/records/records.h"
 #include "seed_runner.h"
 #include "sim_files.h"
 

@@ -6,7 +6,7 @@
  */
 #include "tests/sim/group_oracle.h"
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #include <string.h>
 

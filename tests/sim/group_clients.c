@@ -11,8 +11,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "tests/sim/work/states.h"
 
 #define BURST_MAX 6

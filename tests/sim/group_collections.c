@@ -6,7 +6,7 @@
 
 #include "tests/sim/lock_sim.h"
 #include "tests/sim/work/states.h"
-#include "wire/skill.h"
+#include "core/wire/skill.h"
 
 #define TEMPORARY_WITHIN 20000000      /* usec in which every unrenewed lease and every entry with a TTL expires */
 

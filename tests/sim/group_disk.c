@@ -9,10 +9,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "groups/genesis.h"
-#include "tests/unit/groups/promise.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "consensus/member/genesis.h"
+#include "tests/unit/consensus/member/promise.h"
 
 static void drop_chunks(struct blob ***chunk, uint32_t count)
 {

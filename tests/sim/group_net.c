@@ -17,9 +17,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "raft/raft_wire.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "consensus/raft/raft_wire.h"
 
 #define REPLAY_WITHIN 60000000
 #define MESSAGE_MAX (4u << 20)

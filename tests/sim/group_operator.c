@@ -3,7 +3,7 @@
  */
 #include "tests/sim/group_operator.h"
 
-#include "groups/recovery.h"
+#include "consensus/member/recovery.h"
 
 #define MISTAKES_MAX 10
 #define PATIENCE 12000000 /* usec without progress before the operator intervenes */

@@ -9,9 +9,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "raft/raft_wire.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "consensus/raft/raft_wire.h"
 #include "tests/sim/work/states.h"
 
 /* ---- facts by number ---- */

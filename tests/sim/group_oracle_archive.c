@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/memory.h"
-#include "groups/recovery.h"
+#include "core/base/memory.h"
+#include "consensus/member/recovery.h"
 
 static struct history *find(struct oracle *oracle, const struct id *lineage)
 {

@@ -7,9 +7,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/memory.h"
-#include "groups/group_wire.h"
-#include "raft/raft_wire.h"
+#include "core/base/memory.h"
+#include "consensus/member/group_wire.h"
+#include "consensus/raft/raft_wire.h"
 
 /* ---- commit ---- */
 

@@ -6,8 +6,8 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "tests/sim/lock_sim.h"
 #include "tests/sim/work/states.h"
 

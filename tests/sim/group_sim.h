@@ -1,5 +1,5 @@
 /*
- * group_sim.h - a group in simulated time: members (the machines of groups/group.h, as they are), their disks, the
+ * group_sim.h - a group in simulated time: members (the machines of member/group.h, as they are), their disks, the
  * network between them, clients, and an oracle that sees everything.
  *
  *      group_swarm.c     what goes wrong, and what must be true in the end
@@ -23,8 +23,8 @@
 
 #include <stdio.h>
 
-#include "base/rng.h"
-#include "groups/group.h"
+#include "core/base/rng.h"
+#include "consensus/member/group.h"
 #include "tests/sim/work/linear.h"
 #include "tests/sim/work/workload.h"
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "tests/sim/group_operator.h"
 
 #define SETTLE_WITHIN 60000000      /* usec after the heal */

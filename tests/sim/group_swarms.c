@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/check.h"
+#include "core/base/check.h"
 
 #define ENOUGH 3000            /* seeds: everything rare must have happened */
 

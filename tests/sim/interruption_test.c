@@ -11,10 +11,10 @@
 
 #include <cmocka.h>
 
-#include "base/minmax.h"
-#include "publisher/publisher.h"
-#include "streams/rewind.h"
-#include "streams/solo.h"
+#include "core/base/minmax.h"
+#include "client/publish/publisher.h"
+#include "streams/protocol/rewind.h"
+#include "streams/protocol/solo.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_journal.h"

@@ -3,7 +3,7 @@
  *
  * A worker runs only after an event or at its pool's deadline. Its guardians also run while it is paused or dead.
  */
-#include "jobs/job_pool.h"
+#include "stores/jobs/job_pool.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -12,15 +12,15 @@
 
 #include <cmocka.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "base/rng.h"
-#include "collections/change.h"
-#include "collections/pqueue_intake.h"
-#include "collections/pqueue_stamp.h"
-#include "collections/pqueue_wire.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/rng.h"
+#include "stores/collections/change.h"
+#include "stores/collections/pqueue_intake.h"
+#include "stores/collections/pqueue_stamp.h"
+#include "stores/collections/pqueue_wire.h"
 #include "tests/sim/seed_runner.h"
-#include "wire/cbor.h"
+#include "core/wire/cbor.h"
 
 #define SEEDS 200
 #define WORKERS_MAX 4

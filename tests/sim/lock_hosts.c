@@ -8,7 +8,7 @@
 
 #include <inttypes.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 static const char *const lock_name[LOCKS_MAX] = {"a", "b", "c"};
 

@@ -5,9 +5,9 @@
  */
 #include "tests/sim/lock_sim.h"
 
-#include "base/memory.h"
-#include "groups/group_role.h"
-#include "wire/cbor.h"
+#include "core/base/memory.h"
+#include "consensus/member/group_role.h"
+#include "core/wire/cbor.h"
 
 #define QUIET_LATENCY_MAX 200000   /* usec: maximum latency in quiet periods; a holder has about a second for two round trips */
 #define RETRANSMIT_DELAY 300000    /* usec until a message blocked by a partition is retransmitted */

@@ -1,13 +1,13 @@
 /*
  * lock_servers.c - see lock_sim.h.
  *
- * Each server runs locks/lock_server.h as cmd/member/lock_service.c does. A server of an older version runs only the clock.
+ * Each server runs locks/lock_server.h as shared/locks/lock_service.c does. A server of an older version runs only the clock.
  */
 #include "tests/sim/lock_sim.h"
 
-#include "base/check.h"
-#include "locks/lock_recovery.h"
-#include "groups/group_role.h"
+#include "core/base/check.h"
+#include "stores/locks/lock_recovery.h"
+#include "consensus/member/group_role.h"
 
 static void store_record(struct lockers *lockers, size_t place)
 {

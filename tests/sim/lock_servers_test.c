@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "groups/group_role.h"
+#include "consensus/member/group_role.h"
 #include "tests/sim/lock_sim.h"
 
 #define SERVERS 3

@@ -10,8 +10,8 @@
 #ifndef TESTS_SIM_LOCK_SIM_H
 #define TESTS_SIM_LOCK_SIM_H
 
-#include "locks/lock_server.h"
-#include "locks/lock_client.h"
+#include "stores/locks/lock_server.h"
+#include "stores/locks/lock_client.h"
 #include "tests/sim/group_swarm.h"
 
 #define LOCKS_MAX 3

@@ -15,7 +15,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #define SAFETY_MAX 400000000      /* usec */
 #define LIVENESS_MAX 3000000000

@@ -3,8 +3,8 @@
  */
 #include "tests/sim/log_cluster.h"
 
-#include "base/memory.h"
-#include "replica/log_state.h"
+#include "core/base/memory.h"
+#include "consensus/state/log_state.h"
 
 #define FINISH_WITHIN 90000 /* msec after the faults */
 

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "base/check.h"
-#include "replica/log_state.h"
+#include "core/base/check.h"
+#include "consensus/state/log_state.h"
 #include "tests/sim/sim.h"
 #include "tests/unit/node/join.h"
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "tests/sim/sim.h"
 
 #define NODES 300

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "client/write_pipeline.h"
+#include "client/group/write_pipeline.h"
 #include "tests/sim/log_cluster.h"
 #include "tests/sim/seed_runner.h"
 

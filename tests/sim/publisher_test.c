@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "publisher/publisher.h"
+#include "client/publish/publisher.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_journal.h"

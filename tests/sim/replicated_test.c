@@ -12,8 +12,8 @@
 
 #include <stdio.h>
 
-#include "base/minmax.h"
-#include "groups/recovery.h"
+#include "core/base/minmax.h"
+#include "consensus/member/recovery.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/stream_sim.h"
 

@@ -1,14 +1,14 @@
 /* rollback_oracle.c - see rollback_oracle.h. */
 #include "tests/sim/rollback_oracle.h"
 
-#include "base/minmax.h"
-#include "collections/collection.h"
-#include "collections/map_wire.h"
-#include "collections/sequence.h"
-#include "collections/set_wire.h"
-#include "collections/vec_wire.h"
-#include "replica/log_state.h"
-#include "replica/snapshot.h"
+#include "core/base/minmax.h"
+#include "stores/collections/collection.h"
+#include "stores/collections/map_wire.h"
+#include "stores/collections/sequence.h"
+#include "stores/collections/set_wire.h"
+#include "stores/collections/vec_wire.h"
+#include "consensus/state/log_state.h"
+#include "consensus/state/snapshot.h"
 
 #define WRITE_MARK UINT64_C(0xa55a575249540000) /* plus the number of the write */
 #define TRIM_DELAY 50 /* writes that may overtake an order to trim */

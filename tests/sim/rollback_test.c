@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-#include "groups/recovery.h"
+#include "consensus/member/recovery.h"
 #include "tests/sim/rollback_oracle.h"
 #include "tests/sim/seed_runner.h"
 

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "tests/sim/sim_scenario.h"
 
 #define FOLDER "tests/sim/scenarios"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 int seed_runner_main(const struct seed_runner *runner, int argc, char **argv)
 {

@@ -12,10 +12,10 @@
 
 #include <cmocka.h>
 
-#include "client/group_client.h"
-#include "client/write_pipeline.h"
-#include "groups/group_internal.h"
-#include "groups/group_role.h"
+#include "client/group/group_client.h"
+#include "client/group/write_pipeline.h"
+#include "consensus/member/group_internal.h"
+#include "consensus/member/group_role.h"
 #include "tests/sim/log_cluster.h"
 #include "tests/sim/seed_runner.h"
 

@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 
 #define SEQUENCE_BITS 40
 #define LEAVE_AFTER 1000       /* msec from goodbye to the end of the process */

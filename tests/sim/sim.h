@@ -16,10 +16,10 @@
 
 #include <stdio.h>
 
-#include "base/heap.h"
-#include "base/list.h"
-#include "base/rng.h"
-#include "base/table.h"
+#include "core/base/heap.h"
+#include "core/base/list.h"
+#include "core/base/rng.h"
+#include "core/base/table.h"
 #include "node/node.h"
 #include "tests/sim/sim_pack.h"
 #include "tests/sim/sim_spool.h"

@@ -7,8 +7,8 @@
  */
 #include "tests/sim/sim_net.h"
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 
 static void step(struct sim *sim, struct sim_link *link, enum dial_step to, msec at)
 {

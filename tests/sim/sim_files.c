@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "follow/rotated_name.h"
+#include "client/logfiles/rotated_name.h"
 
 void sim_files_fini(struct sim_files *files)
 {

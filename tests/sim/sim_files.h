@@ -2,7 +2,7 @@
 #ifndef SIM_SIM_FILES_H
 #define SIM_SIM_FILES_H
 
-#include "follow/follower.h"
+#include "client/logfiles/follower.h"
 
 #define SIM_FILES_MAX 128
 #define SIM_PATH_SIZE 48

@@ -1,7 +1,7 @@
 /* sim_journal.c - see sim_journal.h. */
 #include "tests/sim/sim_journal.h"
 
-#include "wire/cbor.h"
+#include "core/wire/cbor.h"
 
 #define PENDING_MAX 32 /* records that wait for a sync */
 #define PART_MAX 8 /* records of one read or import */

@@ -1,13 +1,13 @@
 /*
- * sim_journal.h - a journal in memory (publisher/spool_journal.h), which can be full, fail, and lose unsynced data in a crash.
+ * sim_journal.h - a journal in memory (publish/spool_journal.h), which can be full, fail, and lose unsynced data in a crash.
  *
  * A record is identified by its number. Appends, offsets and reads complete only in sim_journal_work.
  */
 #ifndef TESTS_SIM_SIM_JOURNAL_H
 #define TESTS_SIM_SIM_JOURNAL_H
 
-#include "base/queue.h"
-#include "publisher/spool_journal.h"
+#include "core/base/queue.h"
+#include "client/publish/spool_journal.h"
 
 #define SIM_JOURNAL_RECORDS 1024 /* limit for numbers and offsets */
 #define SIM_JOURNAL_RECORD_SIZE 256 /* bytes, encoded */

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #define BEGUN (1U << RECORD_PROCESSED | 1U << RECORD_INTERRUPTED)
 

@@ -18,8 +18,8 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 
 #define RETRANSMISSIONS_MAX 6
 #define NOTICE_MAX 5000      /* msec until the kernel of a dead process is asked and says "refused" */

@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 
 #define WORTH_IT 1024   /* bytes of a message */
 #define ENTRY_MIN 128   /* bytes; whatever is shorter stays as it is */

@@ -6,7 +6,7 @@
 #ifndef TESTS_SIM_SIM_PACK_H
 #define TESTS_SIM_SIM_PACK_H
 
-#include "base/blob.h"
+#include "core/base/blob.h"
 #include "tests/sim/entry_pool.h"
 
 /* Numbers ids in the order in which they were added. All zeros is valid and empty. */

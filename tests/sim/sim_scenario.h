@@ -21,7 +21,7 @@
 
 #include <stdio.h>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 
 /*
  * Runs the commands in `text`, and writes the same text with their present output to `out`. Returns 0, or the number

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #define NODES_MAX 30
 #define GROWN_WITHIN 60000

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #define SETTLE 20000           /* msec: views are mixed, the tree is cut */
 #define CHANGES 6

@@ -14,10 +14,10 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "ledger/ranges.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "streams/ledger/ranges.h"
+#include "core/wire/cbor.h"
 
 #define RECORDS_A_BATCH 8
 #define RECORD_SIZE 16         /* at least */

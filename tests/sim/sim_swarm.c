@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 
 #define PLACES_MAX 10
 #define AGREE_WITHIN 12000      /* msec; most agree within 2 s, slow networks with much loss take longer */

@@ -11,10 +11,10 @@
 #ifndef TESTS_SIM_STREAM_SIM_H
 #define TESTS_SIM_STREAM_SIM_H
 
-#include "base/queue.h"
-#include "base/rng.h"
-#include "base/table.h"
-#include "replicated/stream_replica.h"
+#include "core/base/queue.h"
+#include "core/base/rng.h"
+#include "core/base/table.h"
+#include "streams/replica/stream_replica.h"
 
 #define STREAM_SIM_HOSTS 5
 #define STREAM_SIM_PUBLISHERS 3

@@ -1,5 +1,5 @@
 /* stream_sim_disk.c - the Raft store and the journal of a simulated host; see stream_sim.h. Each can stall on its own. */
-#include "base/minmax.h"
+#include "core/base/minmax.h"
 #include "tests/sim/stream_sim.h"
 
 #define PAGE_RECORDS 16

@@ -3,10 +3,10 @@
  *
  * A record's value names its publisher and its number. The model derives the log from the committed commands.
  */
-#include "base/minmax.h"
-#include "records/records.h"
+#include "core/base/minmax.h"
+#include "streams/records/records.h"
 #include "tests/sim/stream_sim.h"
-#include "wire/cbor.h"
+#include "core/wire/cbor.h"
 
 #define TICKET_TRIM (STREAM_REPLICA_TICKET + 1)
 #define RECORDS_EACH 300 /* of one publisher; after a recovery, each may enter the log once more */

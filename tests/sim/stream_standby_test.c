@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "groups/group_drain.h"
-#include "groups/group_role.h"
+#include "consensus/member/group_drain.h"
+#include "consensus/member/group_role.h"
 #include "tests/sim/stream_sim.h"
 
 static uint64_t counters[STREAM_SIM_COUNTERS];

@@ -14,11 +14,11 @@
 
 #include <cmocka.h>
 
-#include "base/memory.h"
-#include "raft/arbiter.h"
-#include "replica/log_state.h"
+#include "core/base/memory.h"
+#include "consensus/raft/arbiter.h"
+#include "consensus/state/log_state.h"
 #include "tests/sim/sim.h"
-#include "tests/unit/tickets/ticket_office.h"
+#include "tests/unit/mesh/tickets/ticket_office.h"
 
 #define MEMBERS_MAX 3
 #define CLIENTS 3

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #define FIELDS 8
 #define WORD_MAX 1000000       /* a list may be long */

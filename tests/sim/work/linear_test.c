@@ -7,9 +7,9 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "base/rng.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/rng.h"
 #include "tests/sim/work/linear.h"
 
 #define MEMORY (64u << 20)

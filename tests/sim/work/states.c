@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 
 #define COMMAND_SIZE 26
 #define RESULT_SIZE 16

@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_STATES_H
 #define TESTS_SIM_STATES_H
 
-#include "replica/state.h"
+#include "consensus/state/state.h"
 #include "tests/sim/work/linear.h"
 
 #define STATES_CELLS 64

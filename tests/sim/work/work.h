@@ -15,11 +15,11 @@
 #ifndef TESTS_SIM_WORK_H
 #define TESTS_SIM_WORK_H
 
-#include "base/rng.h"
-#include "collections/collection.h"
-#include "collections/lease.h"
-#include "collections/pqueue_wire.h"
-#include "collections/result.h"
+#include "core/base/rng.h"
+#include "stores/collections/collection.h"
+#include "stores/collections/lease.h"
+#include "stores/collections/pqueue_wire.h"
+#include "stores/collections/result.h"
 #include "tests/sim/work/linear.h"
 
 #define WORK_NONE LINEAR_NONE

@@ -4,14 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "collections/cell_wire.h"
-#include "collections/map_wire.h"
-#include "collections/once_wire.h"
-#include "collections/sequence.h"
-#include "collections/set_wire.h"
-#include "collections/vec_wire.h"
-#include "tests/unit/collections/unsent_commands.h"
+#include "core/base/check.h"
+#include "stores/collections/cell_wire.h"
+#include "stores/collections/map_wire.h"
+#include "stores/collections/once_wire.h"
+#include "stores/collections/sequence.h"
+#include "stores/collections/set_wire.h"
+#include "stores/collections/vec_wire.h"
+#include "tests/unit/stores/collections/unsent_commands.h"
 
 #define NUMBER_SIZE 8
 #define LONG_VEC 40              /* then rather shorter than longer */

@@ -12,9 +12,9 @@
  */
 #include "tests/sim/work/work.h"
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "collections/sequence.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/collections/sequence.h"
 
 struct view {
 	const struct work_shape *shape;

@@ -7,12 +7,12 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "base/minmax.h"
-#include "collections/map_wire.h"
-#include "collections/sequence.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "stores/collections/map_wire.h"
+#include "stores/collections/sequence.h"
+#include "core/wire/cbor.h"
 
 #define LATE (LEASE_DURATION * INT64_C(1000))   /* usec after a renewal at which the next one races with the expiry */
 #define DELAY_MAX 3000     /* msec */

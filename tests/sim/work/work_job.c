@@ -3,11 +3,11 @@
  */
 #include "tests/sim/work/work_step.h"
 
-#include "base/check.h"
-#include "collections/pqueue_intake.h"
-#include "collections/pqueue_stamp.h"
-#include "collections/sequence.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "stores/collections/pqueue_intake.h"
+#include "stores/collections/pqueue_stamp.h"
+#include "stores/collections/sequence.h"
+#include "core/wire/cbor.h"
 
 #define SKEW_MAX 5000   /* msec between the clocks of two stamps */
 

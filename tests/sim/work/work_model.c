@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "collections/sequence.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/collections/sequence.h"
 
 void work_content_fini(struct work_content *content)
 {

@@ -6,11 +6,11 @@
  */
 #include "tests/sim/work/work_step.h"
 
-#include "base/check.h"
-#include "base/memory.h"
-#include "collections/sequence.h"
-#include "collections/staging.h"
-#include "wire/cbor.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/collections/sequence.h"
+#include "stores/collections/staging.h"
+#include "core/wire/cbor.h"
 
 #define PARTS_OF_BACKUP 3
 #define SAVED_AGE 50000 /* msec */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "base/memory.h"
+#include "core/base/memory.h"
 #include "tests/sim/work/work.h"
 #include "tests/sim/work/workload.h"
 

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/check.h"
-#include "base/memory.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 #include "tests/sim/work/work.h"
 
 #define LINEAGES_MAX 64

@@ -11,8 +11,8 @@
 #ifndef TESTS_SIM_WORKLOAD_H
 #define TESTS_SIM_WORKLOAD_H
 
-#include "base/rng.h"
-#include "replica/state.h"
+#include "core/base/rng.h"
+#include "consensus/state/state.h"
 #include "tests/sim/work/linear.h"
 
 struct workload;

@@ -2,8 +2,8 @@
  * catalog_metrics_test.c - the exit status of `mosaik-catalog metrics`. The network is a mock with one node, because a real
  * report is truncated only above 1 MiB.
  */
-#include "client/peer_name.h"
-#include "cmd/client/view.h"
+#include "client/survey/peer_name.h"
+#include "cmd/shared/client/view.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /*
  * change_text_test.c - what commands change, as it is told to people, programs and commands.
  */
-#include "cmd/collections/change_text.h"
+#include "cmd/shared/verbs/change_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

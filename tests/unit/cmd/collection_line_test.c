@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cmd/collections/collection_line.h"
+#include "cmd/shared/verbs/collection_line.h"
 
 static bool take(enum collection_kind kind, const char *text, struct collection_line *line)
 {

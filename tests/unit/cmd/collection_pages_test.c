@@ -2,15 +2,15 @@
  * collection_pages_test.c - all of a store, page by page, with the collection itself in the place of a member; and single
  * values of it.
  */
-#include "cmd/collections/collection_pages.h"
-#include "cmd/collections/collection_value.h"
+#include "cmd/shared/verbs/collection_pages.h"
+#include "cmd/shared/verbs/collection_value.h"
 
-#include "collections/cell_wire.h"
-#include "collections/map_wire.h"
-#include "collections/pqueue_wire.h"
-#include "collections/set_wire.h"
-#include "collections/vec_wire.h"
-#include "tests/unit/collections/unsent_commands.h"
+#include "stores/collections/cell_wire.h"
+#include "stores/collections/map_wire.h"
+#include "stores/collections/pqueue_wire.h"
+#include "stores/collections/set_wire.h"
+#include "stores/collections/vec_wire.h"
+#include "tests/unit/stores/collections/unsent_commands.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

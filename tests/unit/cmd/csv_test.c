@@ -10,8 +10,8 @@
 
 #include <string.h>
 
-#include "cmd/values/values_csv.h"
-#include "cmd/formats/csv.h"
+#include "cmd/shared/values/values_csv.h"
+#include "cmd/shared/formats/csv.h"
 
 static const struct collection_shape texts = {.kind = COLLECTION_MAP, .type = {[PART_KEY] = TYPE_STR, [PART_VALUE] = TYPE_STR}};
 static const struct collection_shape counts = {.kind = COLLECTION_MAP,

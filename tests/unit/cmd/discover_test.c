@@ -1,7 +1,7 @@
 /*
  * discover_test.c - the values of --discover, and the DHT's bootstrap routers. No packet is sent.
  */
-#include "cmd/options/discover.h"
+#include "cmd/shared/options/discover.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -18,11 +18,11 @@
 
 #include <uv.h>
 
-#include "base/memory.h"
-#include "base/rng.h"
-#include "cmd/formats/framing.h"
+#include "core/base/memory.h"
+#include "core/base/rng.h"
+#include "cmd/shared/formats/framing.h"
 #include "node/node.h"
-#include "os/stdio.h"
+#include "io/os/stdio.h"
 #include "tests/unit/cmd/records.h"
 
 /* ---- writing ---- */

@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "cmd/gateway/api_guard.h"
-#include "cmd/gateway/api_handle.h"
-#include "cmd/gateway/api_operands.h"
+#include "cmd/mosaik-gateway/api_guard.h"
+#include "cmd/mosaik-gateway/api_handle.h"
+#include "cmd/mosaik-gateway/api_operands.h"
 
 /* Gateways of different versions must read each other's leases. */
 #define LEASE "\"lease\":\"hgFYIAEAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAgNBaxriYO1B\""

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cmd/options/group_name.h"
+#include "cmd/shared/options/group_name.h"
 
 static void assert_read(const char *listed, const char *kind, const char *name, const char *types)
 {

@@ -1,7 +1,7 @@
 /*
  * json_put_test.c - the exact bytes of the JSON writer.
  */
-#include "cmd/formats/json_put.h"
+#include "cmd/shared/formats/json_put.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

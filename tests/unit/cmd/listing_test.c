@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/io/listing.h"
-#include "values/document.h"
+#include "cmd/shared/stdio/listing.h"
+#include "stores/values/document.h"
 
 enum { ID, ADDR, TAGS, RTT };
 

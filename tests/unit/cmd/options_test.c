@@ -11,8 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/near.h"
-#include "cmd/options/options.h"
+#include "core/base/near.h"
+#include "cmd/shared/options/options.h"
 #include "node/version.h"
 
 #include <cmocka.h>   /* last: it has a macro that is called fail, too */

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "cmd/formats/framing.h"
+#include "cmd/shared/formats/framing.h"
 #include "node/node.h"
 
 #define TEXT(literal) bytes_of(literal, sizeof(literal) - 1)

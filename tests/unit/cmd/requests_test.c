@@ -1,14 +1,14 @@
 /*
  * requests_test.c - golden test of the requests that each verb sends to a store, byte for byte and in order.
  *
- * tests/unit/collections/spoken_test.c pins the output of each encoder. This test pins which encoders a verb calls, and with
+ * stores/collections/spoken_test.c pins the output of each encoder. This test pins which encoders a verb calls, and with
  * which arguments, so that a script works with the members of both this version and the next. See spoken.h.
  */
-#include "cmd/collections/collection_pages.h"
-#include "cmd/collections/collection_value.h"
-#include "cmd/collections/verbs.h"
-#include "cmd/options/exit.h"
-#include "collections/sequence.h"
+#include "cmd/shared/verbs/collection_pages.h"
+#include "cmd/shared/verbs/collection_value.h"
+#include "cmd/shared/verbs/verbs.h"
+#include "cmd/shared/options/exit.h"
+#include "stores/collections/sequence.h"
 
 #include "spoken_requests.h"
 

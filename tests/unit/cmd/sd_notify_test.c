@@ -1,7 +1,7 @@
 /*
  * sd_notify_test.c - the notifications that a service manager receives.
  */
-#include "cmd/session/sd_notify.h"
+#include "cmd/shared/session/sd_notify.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +16,7 @@
 
 #include <cmocka.h>
 
-#include "base/check.h"
+#include "core/base/check.h"
 
 /* Binds a mock service manager to the path; a leading '@' makes the socket abstract. */
 static int listen_at(const char *path)

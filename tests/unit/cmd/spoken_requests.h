@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_CMD_SPOKEN_REQUESTS_H
 #define TESTS_UNIT_CMD_SPOKEN_REQUESTS_H
 
-#include "tests/unit/wire/spoken.h"
+#include "tests/unit/core/wire/spoken.h"
 
 static const struct spoken spoken_requests[] = {
 	{"map get a b", 0,

@@ -2,7 +2,7 @@
  * text_in_test.c - text as Windows, spreadsheets and editors save it comes out as that of the clean file, however it is
  * cut into pieces.
  */
-#include "cmd/formats/text_in.h"
+#include "cmd/shared/formats/text_in.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 /*
  * values_test.c - typed values as texts, fields, members and entries; what is written reads back.
  */
-#include "cmd/values/values.h"
-#include "cmd/values/values_line.h"
+#include "cmd/shared/values/values.h"
+#include "cmd/shared/values/values_line.h"
 
-#include "base/rng.h"
+#include "core/base/rng.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /*
  * verbs_test.c - the verbs of every collection, with the collection itself in the place of a member.
  */
-#include "cmd/collections/verbs.h"
+#include "cmd/shared/verbs/verbs.h"
 
-#include "cmd/options/exit.h"
+#include "cmd/shared/options/exit.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/options/words.h"
+#include "cmd/shared/options/words.h"
 
 static void expect(const struct word_list *words, const char *joined)
 {

@@ -1,7 +1,7 @@
 /* delivery_test.c - consumers of a replicated stream. The nodes are real, and the test plays the Raft group and the journal. */
 #include "tests/unit/node/world.h"
 
-#include "ledger/checkpoint.h"
+#include "streams/ledger/checkpoint.h"
 #include "node/delivery.h"
 #include "node/node_internal.h"
 

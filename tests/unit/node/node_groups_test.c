@@ -3,7 +3,7 @@
  */
 #include "tests/unit/node/world.h"
 
-#include "replica/log_state.h"
+#include "consensus/state/log_state.h"
 #include "tests/unit/node/join.h"
 
 #define GUEST 2

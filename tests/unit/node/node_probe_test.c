@@ -4,10 +4,10 @@
 #include "tests/unit/node/world.h"
 
 #include "node/node_probe.h"
-#include "replica/log_state.h"
-#include "tests/unit/links/certified.h"
+#include "consensus/state/log_state.h"
+#include "tests/unit/io/links/certified.h"
 #include "tests/unit/node/join.h"
-#include "tests/unit/tickets/ticket_office.h"
+#include "tests/unit/mesh/tickets/ticket_office.h"
 
 enum { OTHER, OURS };
 

@@ -4,7 +4,7 @@
 #include "tests/unit/node/lone.h"
 
 #include "node/node_refusal.h"
-#include "tests/unit/links/certified.h"
+#include "tests/unit/io/links/certified.h"
 
 enum { DIALLED = 1000, ACCEPTED = 1001 }; /* link ids */
 

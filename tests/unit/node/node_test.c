@@ -4,7 +4,7 @@
 #include "tests/unit/node/world.h"
 
 #include "node/node_internal.h"
-#include "service/bond_wire.h"
+#include "consensus/service/bond_wire.h"
 
 #define STREAM "temperature"
 #define CROWD 300                             /* more than CATALOG_EVENTS_MAX events at once */

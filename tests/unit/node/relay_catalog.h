@@ -6,7 +6,7 @@
 
 #include "tests/unit/node/world.h"
 
-#include "wire/skill.h"
+#include "core/wire/skill.h"
 
 #define AS_MEMBER SKILL_REPORTING
 #define AS_RELAY (SKILL_REPORTING | SKILL_RELAYING)

@@ -3,9 +3,9 @@
  */
 #include "tests/unit/node/lone.h"
 
-#include "access/host_certificate.h"
+#include "mesh/access/host_certificate.h"
 #include "node/node_access.h"
-#include "replica/log_state.h"
+#include "consensus/state/log_state.h"
 #include "tests/unit/node/join.h"
 
 #define STREAM "logs"

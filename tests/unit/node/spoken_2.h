@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_NODE_SPOKEN_2_H
 #define TESTS_UNIT_NODE_SPOKEN_2_H
 
-#include "tests/unit/wire/spoken.h"
+#include "tests/unit/core/wire/spoken.h"
 
 static const struct spoken spoken_2[] = {
 	{"announce", 1,

@@ -6,18 +6,18 @@
  * Whoever needs others raises HELLO_HIGHEST, goes on writing these to peers that speak only this version (hello_version), and adds
  * a table for the new one. See spoken.h.
  */
-#include "locks/lock_state.h"
-#include "discovery/announce_wire.h"
-#include "discovery/entry.h"
-#include "discovery/exchange_wire.h"
-#include "discovery/refresh.h"
-#include "groups/group_wire.h"
-#include "links/hello.h"
+#include "stores/locks/lock_state.h"
+#include "mesh/discovery/announce_wire.h"
+#include "mesh/discovery/entry.h"
+#include "mesh/discovery/exchange_wire.h"
+#include "mesh/discovery/refresh.h"
+#include "consensus/member/group_wire.h"
+#include "io/links/hello.h"
 #include "node/report.h"
-#include "raft/raft_wire.h"
-#include "service/bond_wire.h"
-#include "service/client_wire.h"
-#include "streams/stream_wire.h"
+#include "consensus/raft/raft_wire.h"
+#include "consensus/service/bond_wire.h"
+#include "consensus/service/client_wire.h"
+#include "streams/protocol/stream_wire.h"
 
 #include "spoken_2.h"
 

@@ -1,8 +1,8 @@
 /* Tickets and time: who is let in, until when, and that a renewed ticket changes nothing else. */
 #include "tests/unit/node/lone.h"
 
-#include "streams/stream_wire.h"
-#include "tests/unit/tickets/ticket_office.h"
+#include "streams/protocol/stream_wire.h"
+#include "tests/unit/mesh/tickets/ticket_office.h"
 
 #define SECOND 1000
 #define END 60                        /* seconds after LONE_NOW */

@@ -3,8 +3,8 @@
  */
 #include "tests/unit/node/lone.h"
 
-#include "discovery/broadcast.h"
-#include "streams/stream_wire.h"
+#include "mesh/discovery/broadcast.h"
+#include "streams/protocol/stream_wire.h"
 
 #define CROWD 250                             /* more than CATALOG_EVENTS_MAX */
 

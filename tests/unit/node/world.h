@@ -13,9 +13,9 @@
 #ifndef TESTS_NODE_WORLD_H
 #define TESTS_NODE_WORLD_H
 
-#include "tests/unit/discovery/fake.h"
+#include "tests/unit/mesh/discovery/fake.h"
 
-#include "base/list.h"
+#include "core/base/list.h"
 #include "node/node.h"
 
 #define WORLD_NODES 8

@@ -1,0 +1,179 @@
+/*
+ * collection_batch.c - `del --prefix` and `retry`: verbs that list a page, change its entries, and go on to the next page.
+ *
+ * They are not atomic. Without -W, each request has its own timeout. They use no snapshot, whose later pages would list entries
+ * that have changed long since.
+ */
+#include <inttypes.h>
+
+#include "core/base/table.h"
+#include "cmd/shared/verbs/collection_pages.h"
+#include "cmd/mosaik-collections/subcommands.h"
+#include "stores/collections/lease.h"
+#include "stores/collections/sequence.h"
+
+#define DELETE_BATCH 4096   /* keys in one command */
+
+struct bulk_change {
+	const struct collection_settings *settings;
+	struct remote *remote;
+	struct collection_shape shape;
+	bool has_proposed;        /* so entries may have changed, even if no reply has arrived */
+	uint64_t changed;         /* entries */
+	uint64_t version;         /* of the last write; 0: none */
+	struct id_table wanted;   /* retry: the hashes of the keys that were not found yet */
+	uint64_t listed;          /* retry: the wanted jobs that were listed as failed */
+	struct buffer keys;       /* a sequence of the keys to change on the current page */
+};
+
+/* Proposes one command for the keys of the current page, if it has any. Returns the exit status. */
+static int change_keys(struct bulk_change *batch, void (*encode)(struct buffer *out, struct bytes keys))
+{
+	struct buffer command = {0};
+	struct client_fact answer;
+	struct result result;
+	enum error error;
+
+	if (batch->keys.size == 0)
+		return EXIT_YES;
+	encode(&command, buffer_bytes(&batch->keys));
+	buffer_clear(&batch->keys);
+	batch->has_proposed = true;
+	error = remote_ask(batch->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)},
+		&answer);
+	buffer_fini(&command);
+	if (error != OK)
+		return remote_outcome(batch->remote, error);
+	if (result_decode(answer.bytes, &result) != OK || outcome_is_refusal(result.outcome))
+		return remote_malformed();
+	batch->changed += result.count;
+	batch->version = answer.position;
+	remote_renew_timeout(batch->remote);
+	return EXIT_YES;
+}
+
+/* done: for the message after a failure, such as "keys were deleted". */
+static int finish(struct bulk_change *batch, int status, const char *done)
+{
+	struct buffer output = {0};
+
+	if (status != EXIT_YES && status != EXIT_NO && (batch->changed > 0 || (batch->has_proposed && status != EXIT_PROTOCOL)))
+		warn("at least %" PRIu64 " %s before the failure; run the command again for the rest", batch->changed, done);
+	if (status == EXIT_YES && batch->settings->print_version && batch->version > 0)
+		collection_put_version(batch->version, &output);
+	buffer_fini(&batch->keys);
+	return collection_end(batch->remote, &output, status);
+}
+
+/* ---- del --prefix ---- */
+
+static void add_key(void *keys, uint64_t index, const struct bytes part[PARTS])
+{
+	(void)index;
+	sequence_put(keys, part[PART_KEY]);
+}
+
+int collection_delete_prefix_run(const struct collection_invocation *invocation)
+{
+	struct bulk_change batch = {.settings = invocation->settings};
+	struct collection_pages pages = {.shape = &batch.shape,
+		.prefix = bytes_of_text(batch.settings->prefix),
+		.limit = DELETE_BATCH,
+		.only_keys = true,
+		.is_live = true,
+		.entry = add_key,
+		.self = &batch.keys};
+	int status = EXIT_YES;
+
+	if (invocation->count > 0)
+		usage_error("%s takes either keys or --prefix", invocation->verb);
+	if (pages.prefix.size == 0)
+		usage_error("--prefix is empty; use 'clear' to delete all keys");
+	if (batch.settings->prefixes.count > 1)
+		usage_error("%s takes only one --prefix; run it once for each prefix", invocation->verb);
+	batch.remote = collection_find(invocation,
+		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
+	if (batch.shape.type[PART_KEY] != TYPE_BYTES && batch.shape.type[PART_KEY] != TYPE_STR) {
+		report("usage", NULL, "%s --prefix needs keys of type str or bytes, but those of %s '%s' have type %s",
+			invocation->verb, collection_kind_name(invocation->kind), invocation->store,
+			type_name(batch.shape.type[PART_KEY]));
+		return remote_free(batch.remote, EXIT_USAGE);
+	}
+	while (status == EXIT_YES && (status = collection_read_page(batch.remote, batch.settings, &pages)) == EXIT_YES) {
+		remote_renew_timeout(batch.remote);
+		status = change_keys(&batch, verb_find(invocation->kind, invocation->verb)->part);
+	}
+	pages_fini(&pages);
+	return finish(&batch, status == EXIT_NO ? EXIT_YES : status, "keys were deleted");
+}
+
+/* ---- retry ---- */
+
+static void plan_retry(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	struct bulk_change *batch = self;
+	struct id hash = id_hash(part[PART_KEY]);
+
+	(void)index;
+	if (!batch->settings->all && !id_table_get(&batch->wanted, &hash))
+		return;
+	id_table_remove(&batch->wanted, &hash);
+	sequence_put(&batch->keys, part[PART_KEY]);
+	batch->listed++;
+}
+
+static int read_keys(struct bulk_change *batch, const struct collection_invocation *invocation)
+{
+	enum type type = batch->shape.type[PART_KEY];
+	struct buffer key = {0};
+	int status = EXIT_YES;
+
+	for (int i = 0; i < invocation->count && status == EXIT_YES; i++) {
+		struct id hash;
+
+		buffer_clear(&key);
+		if (values_parse_part(PART_KEY, type, bytes_of_text(invocation->operand[i]), &key) != OK)
+			status = collection_refuse(invocation->operand[i], type);
+		hash = id_hash(buffer_bytes(&key));
+		id_table_put(&batch->wanted, &hash, batch);
+	}
+	buffer_fini(&key);
+	return status;
+}
+
+static int retry_failed(struct bulk_change *batch)
+{
+	struct collection_pages pages = {.shape = &batch->shape,
+		.list = PAGES_FAILED,
+		.last_list = PAGES_FAILED,
+		.is_live = true,
+		.entry = plan_retry,
+		.self = batch};
+	int status = EXIT_YES;
+
+	while (status == EXIT_YES && (batch->settings->all || batch->wanted.count > 0)) {
+		status = collection_read_page(batch->remote, batch->settings, &pages);
+		if (status == EXIT_YES)
+			status = change_keys(batch, pqueue_retry);
+	}
+	pages_fini(&pages);
+	if (status == EXIT_YES && batch->changed < batch->listed)
+		status = EXIT_NO;
+	return status == EXIT_NO && batch->settings->all ? EXIT_YES : status;
+}
+
+int collection_retry_run(const struct collection_invocation *invocation)
+{
+	struct bulk_change batch = {.settings = invocation->settings};
+	int status;
+
+	if (batch.settings->all == (invocation->count > 0))
+		usage_error("retry takes STORE, and either KEY... or --all");
+	batch.remote = collection_find(invocation,
+		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
+	status = remote_check_capability(batch.remote, SKILL_RESTORE) ? read_keys(&batch, invocation) : EXIT_PROTOCOL;
+	if (status == EXIT_YES)
+		status = retry_failed(&batch);
+	id_table_fini(&batch.wanted);
+	return finish(&batch, status, "jobs were requeued");
+}

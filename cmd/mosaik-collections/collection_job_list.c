@@ -1,0 +1,119 @@
+/*
+ * collection_job_list.c - `ls` and `len` with --taken or --failed, and the hint that failed jobs fill its capacity.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cmd/mosaik-collections/subcommands.h"
+#include "cmd/shared/verbs/collection_pages.h"
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/values/values.h"
+#include "stores/collections/lease.h"
+
+struct job_list {
+	struct collection_shape shape;
+	struct collection_pages pages;
+	struct verb_options options;
+	struct buffer output;
+};
+
+static void put_field(struct job_list *list, enum type type, struct bytes value, const char *separator)
+{
+	bool has_nul = list->options.form == VERB_NUL;
+
+	(has_nul ? type_print : values_field)(type, value, &list->output);
+	buffer_append(&list->output, bytes_of(has_nul ? "" : separator, 1));
+}
+
+static void put_failure(struct lease_failure failure, struct buffer *output)
+{
+	if (failure.status != LEASE_NO_STATUS)
+		json_put_number(output, "status", (uint64_t)failure.status);
+	else
+		json_put_null(output, "status");
+	if (failure.wall != 0)
+		json_put_number(output, "failed_at", (uint64_t)failure.wall);
+	else
+		json_put_null(output, "failed_at");
+}
+
+static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	struct job_list *list = self;
+	struct buffer *output = &list->output;
+
+	if (list->options.columns.count > 0) {
+		verb_show_entry(&(struct verb_call){.shape = &list->shape, .options = &list->options}, index, part, output);
+		return;
+	}
+	if (list->options.form == VERB_JSON) {
+		values_entry(&list->shape, part, output);
+		output->size--; /* remove the closing brace */
+		buffer_append(output, bytes_of_text(","));
+		values_member("host", TYPE_BYTES, list->pages.host, output);
+		buffer_append(output, bytes_of_text(","));
+		values_member("try", TYPE_U64, list->pages.tries, output);
+		if (list->pages.list == PAGES_FAILED)
+			put_failure(lease_failure_unpack(list->pages.failure), output);
+		buffer_append(output, bytes_of_text("}\n"));
+		return;
+	}
+	for (unsigned i = 0; i < PARTS; i++)
+		put_field(list, list->shape.type[i], part[i], "\t");
+	put_field(list, TYPE_BYTES, list->pages.host, "\t");
+	put_field(list, TYPE_U64, list->pages.tries, "\n");
+}
+
+static void skip_job(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	(void)self;
+	(void)index;
+	(void)part;
+}
+
+int collection_held_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	enum pages_list which = settings->failed ? PAGES_FAILED : PAGES_TAKEN;
+	bool counts = strcmp(invocation->verb, "len") == 0;
+	struct job_list list = {.options = collection_verb_options(settings),
+		.pages = {.shape = &list.shape,
+			.list = which,
+			.last_list = which,
+			.with_failures = settings->failed && settings->common.json && !counts,
+			.entry = counts ? skip_job : show_job,
+			.self = &list}};
+	struct remote *remote;
+	int status = EXIT_YES;
+
+	if (invocation->count != 0 || (settings->taken && settings->failed))
+		usage_error("%s takes STORE and at most one of --taken and --failed", invocation->verb);
+	if (settings->descending)
+		warn("--desc has no effect with --taken or --failed");
+	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
+	if (!remote_check_capability(remote, SKILL_HOLDING))
+		return remote_free(remote, EXIT_PROTOCOL);
+	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
+		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
+	collection_warn_torn(&list.shape, list.pages.first, list.pages.last);
+	if (counts && status == EXIT_NO)
+		verb_show_count(&(struct verb_call){.options = &list.options}, list.pages.index, &list.output);
+	status = collection_end(remote, &list.output, status == EXIT_NO ? EXIT_YES : status);
+	pages_fini(&list.pages);
+	buffer_fini(&list.output);
+	return status;
+}
+
+void collection_explain_full(struct remote *remote, const struct collection_settings *settings,
+	const struct collection_shape *shape)
+{
+	struct collection_pages pages = {.shape = shape, .list = PAGES_FAILED, .last_list = PAGES_FAILED, .entry = skip_job};
+
+	/* One page keeps a refused push quick, however many jobs have failed. */
+	if (remote_has_capabilities(remote, SKILL_HOLDING) && collection_read_page(remote, settings, &pages) == EXIT_YES &&
+		pages.index > 0)
+		report("full", NULL,
+			"the queue is full: %s%" PRIu64 " failed job%s toward its --capacity; see 'ls --failed' and 'rm'",
+			pages.resumes ? "at least " : "", pages.index, pages.index == 1 ? " counts" : "s count");
+	pages_fini(&pages);
+}

@@ -1,0 +1,118 @@
+/*
+ * collection_settings.c - the options of the collection commands.
+ */
+#include "cmd/mosaik-collections/collection_settings.h"
+
+#include "core/base/check.h"
+#include "cmd/shared/stdio/hook.h"
+
+#define FIELD(member, type) OPTION_FIELD(struct collection_settings, member, type)
+
+static const struct option_row rows[] = {
+	{'T', "types", OPTION_TEXT, FIELD(types, const char *), "TYPES", "MOSAIK_TYPES",
+		"set the types: bytes str u64 i64 f64 bool json"},
+	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY",
+		"read the store key from FILE (mosaik-key gen)"},
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new store with N replicas (default 1)"},
+	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a clean stop; needs --data"},
+	{0, "reader", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "run a read-only replica, which never votes"},
+	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "limit the queue to N entries"},
+	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the store whose id starts with ID"},
+	{0, "new-key", OPTION_TEXT, FIELD(new_key, const char *), "FILE", NULL,
+		"replace the lost node key with the one in FILE"},
+	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL,
+		"confirm that the other voters are lost for good"},
+	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},
+	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, "read this history during a split brain"},
+	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "FILE", NULL, "read the archive of a discarded history"},
+	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
+	{0, "min-version", OPTION_NUMBER, FIELD(min_version, uint64_t), "N", NULL, "wait until the replica has version N"},
+	{0, "print-version", OPTION_FLAG, FIELD(print_version, bool), NULL, NULL, "print the store's version after the write"},
+	{0, "prefix", OPTION_TEXTS, FIELD(prefixes, struct texts), "P", NULL, "select the keys that start with P"},
+	{0, "from", OPTION_TEXT, FIELD(from, const char *), "V", NULL, "require that the value is V"},
+	{0, "to", OPTION_TEXT, FIELD(to, const char *), "V", NULL, "write the value V"},
+	{0, "absent", OPTION_FLAG, FIELD(absent, bool), NULL, NULL, "require that the entry does not exist"},
+	{0, "delete", OPTION_FLAG, FIELD(delete, bool), NULL, NULL, "remove the entry instead of writing a value"},
+	{0, "value", OPTION_TEXT, FIELD(value, const char *), "V", NULL, "require that the entry has the value V"},
+	{0, "members", OPTION_POSITIVE, FIELD(members, uint64_t), "N", NULL, "require that N replicas are up"},
+	{0, "by", OPTION_TEXT, FIELD(value, const char *), "N", NULL, "add N, which may be negative (default 1)"},
+	{0, "initial", OPTION_FLAG, FIELD(initial, bool), NULL, NULL, "first report the existing entries"},
+	{0, "outcomes", OPTION_FLAG, FIELD(outcomes, bool), NULL, NULL, "also report how jobs end"},
+	{0, "retry", OPTION_NUMBER, FIELD(retries, uint64_t), "N", NULL, "retry a failed CMD up to N times"},
+	{0, "settle", OPTION_DURATION, FIELD(settle, msec), "DUR", NULL, "run CMD once, after DUR without changes"},
+	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
+	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N changes"},
+	{0, "max", OPTION_FLAG, FIELD(highest, bool), NULL, NULL, "take the highest priority first"},
+	{0, "ttl", OPTION_DURATION, FIELD(ttl, msec), "DUR", NULL, "expire the key after DUR"},
+	{0, "while", OPTION_FLAG, FIELD(holds, bool), NULL, NULL, "keep the key only while -- CMD runs"},
+	{0, "taken", OPTION_FLAG, FIELD(taken, bool), NULL, NULL, "select the running and delayed jobs"},
+	{0, "failed", OPTION_FLAG, FIELD(failed, bool), NULL, NULL, "select the failed jobs"},
+	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "retry every failed job"},
+	{0, "delay", OPTION_DURATION, FIELD(delay, msec), "DUR", NULL, "make the job ready only after DUR"},
+	{0, "if-absent", OPTION_FLAG, FIELD(push.if_absent, bool), NULL, NULL, "leave an existing job with this key alone"},
+	{0, "no-evict", OPTION_FLAG, FIELD(push.no_evict, bool), NULL, NULL, "refuse a new job if the queue is full"},
+	{0, "job-timeout", OPTION_DURATION, FIELD(job_timeout, msec), "DUR", NULL, "stop CMD after DUR, as a failed attempt"},
+	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", NULL, "run up to N jobs at once (default 1)"},
+	{0, "desc", OPTION_FLAG, FIELD(descending, bool), NULL, NULL, "start at the highest priority"},
+	{0, "format", OPTION_TEXT, FIELD(format, const char *), "FORMAT", NULL, "read dump, ls or csv (default: detect)"},
+	{0, "separator", OPTION_TEXT, FIELD(separator, const char *), "CHAR", NULL, "read CSV with this separator, or tab"},
+	{0, "header", OPTION_FLAG, FIELD(header, bool), NULL, NULL, "treat the first row as a header"},
+};
+
+#define ROWS (sizeof rows / sizeof rows[0])
+_Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
+
+/* Verbs of all kinds. A verb that reads first and then writes takes the options of both. */
+#define READS "get has ttl len keys values ls index-of min max subset tail dump watch wait update"
+#define WRITES "put del clear cas incr update txn set add rm push push-front pop pop-front insert swap truncate take reprio retry rm-range"
+
+const struct scope collection_settings_scopes[] = {
+	{"data lan capacity", "serve recover drop"},
+	{"expect keep-vote reader wan", "serve"},
+	{"from-survivors", "recover"},
+	{"new-key", "recover"},
+	{"discard", "resolve"},
+	{"history", "dump status members"},
+	{"archive", "dump"},
+	{"local", READS " status members"},
+	{"min-version", READS},
+	{"id", READS " " WRITES " load work status members resolve declare-dead drop"},
+	{"print-version", WRITES},
+	{"prefix", "len keys values ls dump watch del rm"},
+	{"from", "cas watch"},
+	{"to delete", "cas"},
+	{"absent", "cas wait"},
+	{"value members", "wait"},
+	{"by", "incr"},
+	{"initial settle outcomes", "watch"},
+	{"retry", "watch take work"},
+	{"while", "put add"},
+	{"ttl", "put add cas txn"},
+	{"taken failed", "ls len"},
+	{"all", "retry"},
+	{"delay", "push add"},
+	{"if-absent", "push load"},
+	{"no-evict", "push add load"},
+	{"parallel", "work"},
+	{"follow", "tail status members"},
+	{"count", "watch tail work"},
+	{"max job-timeout", "take work"},
+	{"desc", "ls"},
+	{"format separator header", "load"},
+	{.options = NULL}
+};
+
+const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT), .retries = HOOK_RETRY_NEVER};
+
+void collection_settings_rows(const char *words, struct option_row *out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < ROWS; i++)
+		if (options_has_word(words, rows[i].name))
+			out[count++] = rows[i];
+	out[count] = (struct option_row){.name = NULL};
+}

@@ -1,0 +1,80 @@
+/*
+ * collection_settings.h - the settings of mosaik-map, -vec, -set, -cell, -once and -pqueue, from the command line and
+ * the environment. All six share one table of options; each program names the rows that it takes.
+ */
+#ifndef CMD_COLLECTION_SETTINGS_H
+#define CMD_COLLECTION_SETTINGS_H
+
+#include "cmd/shared/verbs/change_text.h"
+#include "cmd/shared/verbs/verbs.h"
+#include "cmd/shared/options/options.h"
+#include "cmd/shared/options/vote_settings.h"
+
+#define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
+#define COLLECTION_ROWS_MAX 56
+
+struct collection_settings {
+	struct common common;
+	struct columns columns;        /* from -o of common: enum verb_column, or for watch enum change_column */
+	const char *key_path;          /* -k; NULL: none */
+	const char *id;                /* of the store that is asked, or how it begins; NULL: not given */
+	const char *types;             /* -T; NULL: bytes when serving, otherwise the types that the store is listed with */
+	/* serve */
+	const char *data;              /* NULL: in memory */
+	uint64_t expect;
+	uint64_t capacity;             /* pqueue; 0: no limit */
+	struct vote_settings vote;
+	bool lan;
+	const char *new_key;           /* recover */
+	bool wan;
+	bool from_survivors;           /* recover */
+	const char *discard;           /* resolve; this and the next two: NULL if not given */
+	const char *history;           /* dump, status, members */
+	const char *archive;           /* dump */
+	/* reads and writes */
+	bool local;                    /* -L */
+	uint64_t min_version;          /* 0: any; for `wait`, the version to wait for */
+	bool print_version;
+	struct texts prefixes;         /* every --prefix */
+	const char *prefix;            /* the last of them; NULL: all keys */
+	/* cas, wait, watch */
+	const char *from;              /* cas: a value; watch: the first version wanted. NULL: not given */
+	const char *to;                /* cas; NULL: not given */
+	bool absent;
+	bool delete;
+	const char *value;             /* wait, and verbs that need one; NULL: not given */
+	uint64_t members;              /* wait: replicas that are up; 0: not given */
+	bool initial;
+	uint64_t retries;              /* watch: as in hook.h, and the next one; take */
+	msec settle;
+	bool follow;
+	uint64_t count;                /* -c; 0: all */
+	/* load: see input_format.h */
+	const char *format;
+	const char *separator;
+	bool header;
+	/* pqueue */
+	bool highest;                  /* --max */
+	bool descending;               /* --desc */
+	bool taken, failed;            /* ls: those items */
+	bool all;                      /* retry: every failed job */
+	uint64_t parallel;             /* work: -P; 0: not given */
+	msec delay;                    /* push; 0: not given */
+	struct push_conditions push;
+	msec job_timeout;              /* work, take; 0: not given */
+	bool outcomes;                 /* watch: also report how jobs end */
+	bool holds;                    /* put, add: --while */
+	msec ttl;                      /* put, add, cas, txn; 0: not given */
+};
+
+extern const struct collection_settings collection_settings_defaults;
+extern const struct help_note collection_help_notes[];
+extern const struct scope collection_settings_scopes[];     /* which verbs take which options */
+
+/*
+ * Copies the rows whose long names are in `words` ("types data expect") to out[COLLECTION_ROWS_MAX], in the order of
+ * the shared table, and adds the end mark.
+ */
+void collection_settings_rows(const char *words, struct option_row *out);
+
+#endif

@@ -1,0 +1,288 @@
+/*
+ * collection_watch.c - prints the changes of a store as they are committed: each once and in order, even across a failover.
+ *
+ *     --from V                                                    -> follow from V
+ *     default: an empty query, for the version       -> version V -> follow from V + 1
+ *     --initial: pages until all have one version    -> version V -> follow from V + 1
+ *     no member has the next change any more         -> reset; with --initial, read the content again
+ *
+ * A watch of a single value needs no reset: the value is read again, and printed if it differs from the last one printed.
+ */
+#include "core/base/check.h"
+#include "cmd/mosaik-collections/collection_events.h"
+#include "cmd/shared/verbs/collection_pages.h"
+#include "cmd/mosaik-collections/subcommands.h"
+#include "cmd/shared/values/values.h"
+#include "stores/collections/lease.h"
+#include "stores/collections/sequence.h"
+
+#define TRIES_MAX 1000           /* attempts to read the content without a change between its pages */
+
+struct watcher {
+	const struct collection_invocation *invocation;
+	struct remote *remote;
+	struct collection_shape shape;
+	enum follow_what follows;
+	struct buffer filter;   /* in stored form; empty: everything */
+	bool exact;             /* the filter is a whole key, not a prefix */
+	struct collection_events *events;
+	struct buffer entries;  /* the content as a sequence of changes; printed once all pages have the same version */
+	bool is_single;         /* one key, or a cell or once */
+	bool has_last;          /* `last` is what the reader last received */
+	struct buffer last;     /* the change that set the single value; empty: no value */
+};
+
+static bool is_wanted(const struct watcher *watcher, struct bytes key)
+{
+	struct bytes filter = buffer_bytes(&watcher->filter);
+
+	if (watcher->exact)
+		return bytes_equal(key, filter);
+	return key.size >= filter.size && bytes_equal(bytes_of(key.data, filter.size), filter);
+}
+
+/* ---- the starting point ---- */
+
+static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	struct watcher *watcher = self;
+	enum collection_kind kind = watcher->shape.kind;
+	uint8_t stored[TYPE_NUMBER_SIZE];
+	struct change change = change_of_entry(kind, index, part, stored);
+	struct buffer encoded = {0};
+
+	if (collection_has(kind, PART_KEY) && !is_wanted(watcher, part[PART_KEY]))
+		return;
+	change_put(&encoded, &change);
+	sequence_put(&watcher->entries, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+}
+
+/* Reads the whole content, and retries until all pages have the same version. Returns the exit status. */
+static int read_content(struct watcher *watcher, uint64_t *version)
+{
+	int status;
+
+	for (int tries = 0; tries < TRIES_MAX; tries++) {
+		struct collection_pages pages = {.shape = &watcher->shape,
+			.prefix = buffer_bytes(&watcher->filter),
+			.entry = on_entry,
+			.self = watcher};
+
+		while ((status = collection_read_page(watcher->remote, watcher->invocation->settings, &pages)) == EXIT_YES &&
+			pages.first == pages.last)
+			;
+		*version = pages.last;
+		pages_fini(&pages);
+		if (status != EXIT_YES)
+			return status == EXIT_NO ? EXIT_YES : status;
+		buffer_fini(&watcher->entries);
+	}
+	report("busy", NULL, "%s '%s' changes faster than it can be read", collection_kind_name(watcher->shape.kind),
+		watcher->invocation->store);
+	return EXIT_TEMPORARY;
+}
+
+/* Returns the exit status. */
+static int read_version(struct watcher *watcher, uint64_t *version)
+{
+	struct client_request barrier = collection_query(watcher->invocation->settings, bytes_of(NULL, 0));
+	struct client_fact answer;
+	enum error error = remote_ask(watcher->remote, &barrier, &answer);
+
+	if (error != OK)
+		return remote_outcome(watcher->remote, error);
+	*version = answer.position;
+	return EXIT_YES;
+}
+
+/* Returns the change to print for a single value: a put, a removal, or nothing. */
+static struct bytes single_change(struct watcher *watcher, bool is_first, struct buffer *end)
+{
+	struct bytes entries = buffer_bytes(&watcher->entries), now = bytes_of(NULL, 0);
+	bool was_there = watcher->last.size > 0 || (!watcher->has_last && !is_first), is_same;
+
+	(void)sequence_next(&entries, &now);
+	is_same = watcher->has_last && bytes_equal(now, buffer_bytes(&watcher->last));
+	watcher->has_last = true;
+	buffer_clear(&watcher->last);
+	buffer_append(&watcher->last, now);
+	if (is_same || (is_first && !watcher->invocation->settings->initial))
+		return bytes_of(NULL, 0);
+	if (now.size > 0 || !was_there)
+		return now;
+	change_put(end,
+		&(struct change){.op = CHANGE_REMOVE,
+			.has_key = collection_has(watcher->shape.kind, PART_KEY),
+			.key = buffer_bytes(&watcher->filter)});
+	return buffer_bytes(end);
+}
+
+/* Queues the content if it is wanted, and follows later changes. is_first: not after a reset. Returns the exit status. */
+static int begin(struct watcher *watcher, bool is_first)
+{
+	bool reads = watcher->invocation->settings->initial || watcher->is_single;
+	struct buffer end = {0};
+	uint64_t version = 0;
+	int status = reads ? read_content(watcher, &version) : read_version(watcher, &version);
+	struct bytes entries = buffer_bytes(&watcher->entries), change;
+
+	if (status == EXIT_YES && watcher->is_single) {
+		change = single_change(watcher, is_first, &end);
+		if (change.size > 0 && events_add(watcher->events, version, change) != OK)
+			status = remote_malformed();
+	} else {
+		while (status == EXIT_YES && sequence_next(&entries, &change))
+			if (events_add(watcher->events, version, change) != OK)
+				status = remote_malformed();
+	}
+	buffer_fini(&end);
+	buffer_fini(&watcher->entries);
+	if (status == EXIT_YES)
+		remote_follow(watcher->remote, watcher->follows, version + 1, buffer_bytes(&watcher->filter));
+	return status;
+}
+
+/* ---- changes ---- */
+
+/* Returns the exit status. */
+static int on_change(struct watcher *watcher, const struct client_fact *fact)
+{
+	struct change change;
+
+	if (change_decode(fact->bytes, &change) != OK)
+		return remote_malformed();
+	if (change.has_key && !is_wanted(watcher, change.key) && watcher->shape.kind != COLLECTION_VEC)
+		return EXIT_YES;
+	if (!change_is_outcome(change.op)) {
+		watcher->has_last = change.op == CHANGE_PUT || change.op == CHANGE_REMOVE || change.op == CHANGE_CLEAR;
+		buffer_clear(&watcher->last);
+	}
+	if (watcher->is_single && change.op == CHANGE_PUT)
+		buffer_append(&watcher->last, fact->bytes);
+	return events_add(watcher->events, fact->position, fact->bytes) == OK ? EXIT_YES : remote_malformed();
+}
+
+/* Returns the exit status. */
+static int on_fact(struct watcher *watcher, const struct client_fact *fact)
+{
+	enum error error;
+
+	if (fact->kind == CLIENT_RESULT)
+		return remote_outcome(watcher->remote, fact->reason);
+	if (fact->kind != CLIENT_EVENT)
+		return EXIT_YES;
+	if (fact->event == EVENT_CHANGE)
+		return on_change(watcher, fact);
+	if (!watcher->is_single) {
+		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0));
+		ASSERT(error == OK); /* a reset is always valid */
+		if (!watcher->invocation->settings->initial)
+			return EXIT_YES;
+	}
+	remote_unfollow(watcher->remote);
+	return begin(watcher, false);
+}
+
+/* Applies backpressure: while too much output is queued, nothing is read from the member. Returns the exit status. */
+static int watch(struct watcher *watcher)
+{
+	struct client_fact fact;
+	bool has_room;
+	int status = EXIT_YES, exit_status;
+
+	do {
+		while (status == EXIT_YES && events_bytes(watcher->events) < EVENTS_BYTES_MAX &&
+			remote_take(watcher->remote, &fact))
+			status = on_fact(watcher, &fact);
+		if (status != EXIT_YES)
+			return status;
+		if (!events_tell(watcher->events, &exit_status))
+			return exit_status;
+		has_room = events_bytes(watcher->events) < EVENTS_BYTES_MAX;
+	} while (remote_wait(watcher->remote, has_room, events_due(watcher->events)));
+	return remote_outcome(watcher->remote, ERROR_CANCELLED);
+}
+
+/* ---- the command line ---- */
+
+/* Reads KEY or --prefix, in stored form. Returns the exit status. */
+static int read_filter(struct watcher *watcher)
+{
+	const struct collection_invocation *invocation = watcher->invocation;
+	const char *key = invocation->count > 0 ? invocation->operand[0] : NULL, *prefix = invocation->settings->prefix;
+	enum type type = watcher->shape.type[PART_KEY];
+
+	watcher->exact = key != NULL;
+	if (prefix)
+		buffer_append(&watcher->filter, bytes_of_text(prefix));
+	if (key && values_parse_part(PART_KEY, type, bytes_of_text(key), &watcher->filter) != OK)
+		return collection_refuse(key, type);
+	return EXIT_YES;
+}
+
+static uint64_t parse_version(const char *from)
+{
+	struct buffer stored = {0};
+	uint64_t version;
+
+	if (type_from_text(TYPE_U64, bytes_of_text(from), &stored) != OK)
+		usage_error("--from '%s': the version must be a number", from);
+	version = type_get_u64(stored.data);
+	buffer_fini(&stored);
+	return version;
+}
+
+static void check(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	bool has_keys = collection_has(invocation->kind, PART_KEY);
+
+	if (invocation->count > (has_keys ? 1 : 0))
+		usage_error("unexpected operand '%s'", invocation->operand[has_keys ? 1 : 0]);
+	if (invocation->count > 0 && settings->prefix)
+		usage_error("KEY and --prefix cannot be combined");
+	if (invocation->command && settings->common.columns)
+		usage_error("-o cannot be combined with CMD, which always receives the whole change");
+	hook_check(invocation->command, settings->retries, settings->settle);
+	if (settings->initial && settings->from)
+		usage_error("--initial and --from cannot be combined");
+	if (settings->prefix && !has_keys)
+		usage_error("--prefix: a %s has no keys", collection_kind_name(invocation->kind));
+}
+
+int collection_watch_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	struct watcher watcher = {.invocation = invocation,
+		.follows = settings->outcomes ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES};
+	uint64_t from = settings->from ? parse_version(settings->from) : 0;
+	int status;
+
+	check(invocation);
+	watcher.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &watcher.shape);
+	if (settings->outcomes && !remote_check_capability(watcher.remote, SKILL_JOBS))
+		return remote_free(watcher.remote, EXIT_PROTOCOL);
+	watcher.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watcher.remote),
+		.shape = watcher.shape,
+		.form = {collection_verb_options(settings).form, settings->columns},
+		.command = invocation->command,
+		.retries = settings->retries,
+		.settle = settings->settle,
+		.most = settings->count});
+	watcher.is_single = invocation->count > 0 || invocation->kind == COLLECTION_CELL || invocation->kind == COLLECTION_ONCE;
+	status = read_filter(&watcher);
+	if (status == EXIT_YES && settings->from)
+		remote_follow(watcher.remote, watcher.follows, from > 0 ? from : 1, buffer_bytes(&watcher.filter));
+	else if (status == EXIT_YES)
+		status = begin(&watcher, true);
+	if (status == EXIT_YES) {
+		session_ready(remote_session(watcher.remote));
+		status = watch(&watcher);
+	}
+	events_free(watcher.events);
+	status = remote_free(watcher.remote, status);
+	buffer_fini(&watcher.filter);
+	buffer_fini(&watcher.last);
+	return status;
+}

@@ -1,0 +1,296 @@
+/*
+ * collection_work.c - `work`: a job pool (jobs/job_pool.h) that outlasts outages, and runs each job under its own guardian.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "core/base/memory.h"
+#include "cmd/mosaik-collections/subcommands.h"
+#include "cmd/mosaik-collections/job_command.h"
+#include "cmd/shared/options/notice.h"
+#include "io/os/stdio.h"
+
+/* A job needs up to three descriptors, and a guardian closes only the first 1024 of those that it inherits. */
+#define PARALLEL_MAX 256
+
+#define UNANSWERED "succeeded, but the acknowledgement was not answered; it may run again"
+
+struct work {
+	const struct collection_invocation *invocation;
+	struct remote *remote;
+	struct job_claim claim;
+	struct lease_supervisor *command;     /* one for each slot */
+	msec drain_at;                  /* -W, by the remote's clock */
+	int signal;       /* received, and not yet handled */
+	bool was_signalled;
+	int died_of;                    /* the second signal, or SIGPIPE */
+	enum error refusal;             /* the last one that was logged */
+	const char *outage;             /* the same for remote_outage */
+	int status;
+};
+
+static void log_job(const struct work *work, const struct job_slot *slot, const char *event)
+{
+	struct buffer key = {0};
+	char shown[VALUES_SHOWN_SIZE];
+
+	type_print(work->claim.pool.options.shape.type[PART_KEY], buffer_bytes(&slot->part[PART_KEY]), &key);
+	values_quote(buffer_bytes(&key), shown);
+	warn("job '%s', attempt %" PRIu64 ": %s", shown, slot->attempt, event);
+	buffer_fini(&key);
+}
+
+static void stop_without_reader(struct work *work)
+{
+	if (work->died_of == 0)
+		work->died_of = SIGPIPE;
+	job_pool_drain(&work->claim.pool);
+}
+
+/* A worker that is already stopping keeps its exit status, unless a job fails. */
+static void on_reader_gone(void *self)
+{
+	struct work *work = self;
+
+	if (work->claim.pool.phase == JOB_POOL_WORKING)
+		stop_without_reader(work);
+	runtime_again(remote_runtime(work->remote));
+}
+
+/* ---- commands ---- */
+
+static void log_failure(const struct work *work, const struct job_slot *slot, enum job_exit how)
+{
+	uint32_t tries_max = work->claim.pool.options.take.tries_max;
+	char cause[32] = "exceeded --job-timeout", event[96];
+
+	if (how != JOB_EXIT_TIMEOUT)
+		snprintf(cause, sizeof cause, "exit status %d", slot->status);
+	if (tries_max > 0 && slot->attempt >= tries_max)
+		snprintf(event, sizeof event, "%s; marking it as failed", cause);
+	else
+		snprintf(event, sizeof event, "%s; retrying in %" PRIu32 " s", cause, job_backoff(slot->attempt) / 1000);
+	log_job(work, slot, event);
+}
+
+static void on_exit_of(struct work *work, struct job_slot *slot, const struct guardian_end *end)
+{
+	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
+
+	if (how != JOB_EXIT_TIMEOUT && end->status != 0 && end->lease_was_over)
+		how = JOB_EXIT_LEASE_OVER;
+	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how, end->status);
+	if (how == JOB_EXIT_NOT_STARTED && end->status != EXIT_WRAPPER) {
+		work->status = end->status;   /* CMD is missing or not executable, so no other job could run either */
+		job_pool_drain(&work->claim.pool);
+	} else if (how == JOB_EXIT_LEASE_OVER && work->claim.pool.phase != JOB_POOL_ABORTING) {
+		log_job(work, slot,
+			slot->timing.is_lost ? "stopped, because it was changed or removed, or its lease has expired"
+					     : "stopped, because its lease could not be renewed in time");
+	} else if (how == JOB_EXIT_NO_READER) {
+		log_job(work, slot, "failed after the reader of the output had exited; the attempt does not count");
+		stop_without_reader(work);
+	} else if (how != JOB_EXIT_SUCCESS && slot->verdict == JOB_FAILED) {
+		log_failure(work, slot, how);
+	}
+}
+
+static void supervise(struct work *work, struct job_slot *slot, struct lease_supervisor *command)
+{
+	if (slot->state == JOB_RUNNING) {
+		lease_supervisor_renew(command, job_pool_stop_at(&work->claim.pool, slot));
+		if (lease_supervisor_turn(command))
+			on_exit_of(work, slot, &command->end);
+	}
+	if (slot->state != JOB_SWEEPING || !lease_supervisor_dismiss(command, slot->verdict == JOB_DONE))
+		return;
+	lease_supervisor_close(command);
+	if (slot->verdict == JOB_LOST && slot->outcome != OUTCOME_MISMATCH)   /* a job may reschedule or remove itself */
+		log_job(work, slot, "succeeded, but it had been changed or removed, or its lease had expired");
+	else if (slot->verdict == JOB_UNCERTAIN)
+		log_job(work, slot, UNANSWERED);
+	job_pool_on_swept(slot);
+}
+
+/* ---- requests ---- */
+
+static const char *cause_of(enum error reason)
+{
+	switch ((int)reason) {
+	case ERROR_NOT_ALLOWED:
+		return "the replica is read-only or is being drained";
+	case ERROR_GRACEFUL:
+		return "the replica is stopping";
+	case ERROR_INDETERMINATE:
+		return "the replica did not answer";
+	case ERROR_NOT_LEADER:
+		return "it has no leader";
+	default:
+		return error_name(reason);
+	}
+}
+
+static void on_answer(struct work *work, const struct client_fact *fact)
+{
+	if (fact->reason == ERROR_OLDER_MEMBER || fact->reason == ERROR_BUSY)
+		return;
+	if (fact->reason != OK && work->refusal == OK)
+		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, cause_of(fact->reason));
+	work->refusal = fact->reason;
+	if (fact->reason != OK)
+		(void)remote_retry(work->remote, fact->reason);
+}
+
+/* The list of members is as old as the last failover. Members refuse a claim if it is outdated. */
+static void check_members(struct work *work)
+{
+	work->claim.pool.can_claim = remote_members_have(work->remote, SKILL_JOBS) &&
+		remote_member_has(work->remote, SKILL_JOBS);
+	work->claim.pool.can_report_status = remote_member_has(work->remote, SKILL_JOB_STAMPS) &&
+		remote_has_capabilities(work->remote, SKILL_JOB_STAMPS);
+}
+
+static void receive(struct work *work)
+{
+	struct client_fact fact;
+
+	while (job_claim_receive(&work->claim, &fact)) {
+		if (fact.kind == CLIENT_UP)
+			check_members(work);
+		else if (fact.kind == CLIENT_RESULT)
+			on_answer(work, &fact);
+	}
+}
+
+/* ---- the loop ---- */
+
+/* An idle worker has no request that could fail. */
+static void check_outage(struct work *work)
+{
+	const char *outage = remote_outage(work->remote);
+
+	if (outage && outage != work->outage)
+		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, outage);
+	work->outage = outage;
+}
+
+static void check_stop(struct work *work)
+{
+	if (work->signal != 0 && work->was_signalled) {
+		work->died_of = work->signal;
+		job_pool_abort(&work->claim.pool, guardian_clock());
+	} else if (work->signal != 0) {
+		work->was_signalled = true;
+		job_pool_drain(&work->claim.pool);
+		runtime_forget_signals(remote_runtime(work->remote));
+	}
+	work->signal = 0;
+	if (work->claim.pool.phase == JOB_POOL_WORKING && remote_now(work->remote) >= work->drain_at) {
+		report("deadline", NULL, "the timeout has expired; no more jobs are started");
+		work->status = EXIT_DEADLINE;
+		job_pool_drain(&work->claim.pool);
+	}
+}
+
+/* Requests come last, because the end of one slot's job may allow another slot to start or to claim. */
+static void step(struct work *work)
+{
+	struct job_pool *pool = &work->claim.pool;
+
+	for (size_t i = 0; i < pool->options.slots; i++)
+		supervise(work, &pool->slot[i], &work->command[i]);
+	for (size_t i = 0; i < pool->options.slots; i++) {
+		if (!job_pool_start(pool, guardian_clock(), &pool->slot[i]))
+			continue;
+		job_command_start(&work->command[i], &work->claim, &pool->slot[i], work->invocation->command);
+		supervise(work, &pool->slot[i], &work->command[i]);
+	}
+	job_claim_send(&work->claim);
+}
+
+/* Returns false if the client was cancelled, for example because the store now has another key. */
+static bool await_event(struct work *work)
+{
+	msec until = lease_supervisor_loop_time(work->remote, job_pool_deadline(&work->claim.pool));
+
+	return remote_wait(work->remote, true,
+		work->claim.pool.phase == JOB_POOL_WORKING ? msec_min(until, work->drain_at) : until);
+}
+
+/* Ends the commands that are left, and returns the exit status. */
+static int finish(struct work *work)
+{
+	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
+		lease_supervisor_stop(&work->command[i]);
+	for (size_t i = 0; i < work->claim.pool.options.slots; i++) {
+		lease_supervisor_close(&work->command[i]);
+		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
+			continue;
+		log_job(work, &work->claim.pool.slot[i], UNANSWERED);
+		work->status = EXIT_DEADLINE;
+	}
+	if (remote_is_cancelled(work->remote))
+		return remote_outcome(work->remote, ERROR_CANCELLED);
+	return work->claim.pool.fault != OK ? job_claim_fault(&work->claim) : work->status;
+}
+
+static int run_pool(struct work *work, const struct collection_shape *shape)
+{
+	const struct collection_settings *settings = work->invocation->settings;
+	struct job_pool_options options = {.shape = *shape,
+		.slots = settings->parallel > 0 ? settings->parallel : 1,
+		.jobs_max = settings->count,
+		.timeout = settings->job_timeout,
+		.take = job_command_take(settings)};
+	struct reader_watch *reader;
+	int status;
+
+	job_claim_init_pool(&work->claim, work->remote, options);
+	work->command = memory_new(options.slots * sizeof *work->command);
+	check_members(work);
+	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
+	do {
+		receive(work);
+		check_outage(work);
+		check_stop(work);
+		step(work);
+	} while (!job_pool_is_over(&work->claim.pool, guardian_clock()) && await_event(work));
+	reader_watch_close(reader);
+	status = finish(work);
+	memory_free(work->command);
+	job_claim_fini(&work->claim);
+	return status;
+}
+
+int collection_work_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	struct work work = {.invocation = invocation};
+	struct remote_wanted wanted = {.permission = ACCESS_WRITE,
+		.waiting = settings->common.has_wait ? WAITS_FOR_FAILOVER : WAITS_FOR_GROUP};
+	struct collection_shape shape;
+	char missing[ENTRY_NAME_MAX + 64];
+	int status;
+
+	notice_never_block();
+	if (!invocation->command)
+		usage_error("work takes STORE -- CMD");
+	if (settings->parallel > PARALLEL_MAX)
+		usage_error("-P: a worker can run at most %d jobs at once", PARALLEL_MAX);
+	snprintf(missing, sizeof missing, "no replica of pqueue '%s' was found", invocation->store);
+	wanted.missing = wanted.waiting == WAITS_FOR_GROUP ? missing : NULL;
+	work.remote = collection_find(invocation, wanted, &shape);
+	if (!remote_check_capability(work.remote, SKILL_HOLDING))
+		return remote_free(work.remote, EXIT_PROTOCOL);
+	work.drain_at = msec_after(remote_started(work.remote), settings->common.timeout);
+	remote_deadline(work.remote, MSEC_NEVER);
+	remote_set_idempotent(work.remote, true);   /* the pool copes with a failover during any request */
+	remote_capture_signals(work.remote, &work.signal);
+	remote_follow(work.remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
+	status = remote_free(work.remote, run_pool(&work, &shape));
+	if (work.died_of != 0)
+		runtime_die_of(work.died_of);
+	return status;
+}

@@ -1,0 +1,75 @@
+/*
+ * job_command.c - see job_command.h.
+ */
+#include "cmd/mosaik-collections/job_command.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cmd/shared/verbs/change_text.h"
+#include "cmd/shared/stdio/hook.h"
+
+static void set_number(const char *name, uint64_t number)
+{
+	char text[24];
+
+	snprintf(text, sizeof text, "%" PRIu64, number);
+	setenv(name, text, 1);
+}
+
+void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
+	char *const *argv)
+{
+	struct buffer value = {0};
+	struct bytes input;
+	struct guardian_options options = {.argv = argv,
+		.input = &input,
+		.lease_until = job_pool_stop_at(&claim->pool, slot),
+		.grace = LEASE_CLIENT_GRACE,
+		.has_strict_grace = true,
+		.may_spare = true};
+
+	change_text_entry_environment(&claim->pool.options.shape,
+		&(struct change){.has_key = true,
+			.has_value = true,
+			.has_priority = true,
+			.key = buffer_bytes(&slot->part[PART_KEY]),
+			.value = buffer_bytes(&slot->part[PART_VALUE]),
+			.priority = buffer_bytes(&slot->part[PART_PRIORITY])},
+		&value);
+	set_number("MOSAIK_TRY", slot->attempt);
+	set_number("MOSAIK_TOKEN", slot->version);
+	input = buffer_bytes(&value);
+	lease_supervisor_start(command, runtime_loop(remote_runtime(claim->remote)), &options);
+	buffer_fini(&value);
+}
+
+/* Whether the reader of stdout or stderr has exited. Jobs inherit both, so a job that fails then may not be at fault. */
+static bool has_lost_reader(void)
+{
+	struct pollfd output[] = {{.fd = STDOUT_FILENO}, {.fd = STDERR_FILENO}};
+
+	return poll(output, 2, 0) > 0 && ((output[0].revents | output[1].revents) & (POLLERR | POLLHUP)) != 0;
+}
+
+struct lease_take job_command_take(const struct collection_settings *settings)
+{
+	uint32_t tries = settings->retries < UINT32_MAX ? (uint32_t)settings->retries + 1 : UINT32_MAX;
+
+	return (struct lease_take){.highest = settings->highest,
+		.tries_max = settings->retries == HOOK_RETRY_NEVER ? 0 : tries};
+}
+
+enum job_exit job_command_exit(const struct job_pool *pool, const struct job_slot *slot, const struct guardian_end *end)
+{
+	if (end->lease_was_over && job_pool_has_timed_out(pool, guardian_clock(), slot))
+		return JOB_EXIT_TIMEOUT;
+	if (end->was_not_started)
+		return JOB_EXIT_NOT_STARTED;
+	if (end->status == 0)
+		return JOB_EXIT_SUCCESS;
+	return has_lost_reader() ? JOB_EXIT_NO_READER : JOB_EXIT_FAILURE;
+}

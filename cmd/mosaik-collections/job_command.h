@@ -1,0 +1,19 @@
+/*
+ * job_command.h - starts the command of a job, for `take -- CMD` and `work`.
+ */
+#ifndef CMD_JOB_COMMAND_H
+#define CMD_JOB_COMMAND_H
+
+#include "cmd/mosaik-collections/collection_settings.h"
+#include "cmd/shared/lease/job_claim.h"
+#include "cmd/shared/lease/lease_supervisor.h"
+
+/* Starts the command of a RUNNING slot, as lease_supervisor_start does. Sets the job's variables in this process. */
+void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
+	char *const *argv);
+/* Returns the claim that --max and --retry ask for. */
+struct lease_take job_command_take(const struct collection_settings *settings);
+/* Classifies the end of a job's command, regardless of its lease. */
+enum job_exit job_command_exit(const struct job_pool *pool, const struct job_slot *slot, const struct guardian_end *end);
+
+#endif

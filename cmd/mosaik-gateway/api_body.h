@@ -1,0 +1,73 @@
+/*
+ * api_body.h - the members of the JSON object in a gateway request.
+ */
+#ifndef CMD_GATEWAY_API_BODY_H
+#define CMD_GATEWAY_API_BODY_H
+
+#include "cmd/mosaik-gateway/api_error.h"
+#include "stores/values/type.h"
+
+enum api_member {
+	API_OP,
+	API_PRIORITY,
+	API_KEY,
+	API_KEYS,
+	API_INDEX,
+	API_INDEXES,
+	API_OTHER,
+	API_LENGTH,
+	API_VALUE,
+	API_VALUES,
+	API_RANGE,
+	API_FROM,
+	API_ABSENT,
+	API_TO,
+	API_DELETE,
+	API_BY,
+	API_PREFIX,
+	API_STEPS,
+	API_TTL,
+	API_DELAY,
+	API_IF_ABSENT,
+	API_NO_EVICT,
+	API_MAX,
+	API_DESC,
+	API_INITIAL,
+	API_OUTCOMES,
+	API_CURSOR,
+	API_WAIT,
+	API_RETRY,
+	API_LEASE,
+	API_STATUS,
+	API_DATA,
+	API_RECORDS,
+	API_PUBLISHER,
+	API_NUMBER,
+	API_AFTER,
+	API_FROM_OFFSET,
+	API_TO_OFFSET,
+	API_RUN,
+	API_MEMBERS,
+};
+#define API_BIT(member) (UINT64_C(1) << (member))
+
+struct api_value {
+	const char *name; /* NULL: the member is absent. An option that is null or false counts as absent */
+	struct bytes json; /* borrowed from the object */
+	bool is_base64; /* it was given as NAME_b64 */
+	uint64_t number; /* of a number; msec of a duration; the elements of an array; 1 for true */
+};
+
+struct api_form {
+	uint64_t required, optional; /* sets of API_BIT */
+};
+
+/* object: in the form of values/document.h. `member` must be zeroed. Returns false if the object does not have this form. */
+bool api_body_read(struct bytes object, struct api_form form, struct api_value member[API_MEMBERS], struct api_error *error);
+/* Returns false unless exactly one of the two members is present. */
+bool api_body_has_either(const struct api_value member[API_MEMBERS], enum api_member a, enum api_member b,
+	struct api_error *error);
+/* Appends a key, value or priority as it would be typed on the command line. Returns false if its JSON type does not fit. */
+bool api_value_text(const struct api_value *value, enum type type, struct buffer *out, struct api_error *error);
+
+#endif

@@ -1,0 +1,31 @@
+/*
+ * api_operands.h - converts the members of a request for a store of known types. The functions return false for invalid data.
+ */
+#ifndef CMD_GATEWAY_API_OPERANDS_H
+#define CMD_GATEWAY_API_OPERANDS_H
+
+#include "cmd/mosaik-gateway/api_request.h"
+
+struct api_operands {
+	struct verb_call call; /* ready for verb_next */
+	struct verb_options options;
+	char **text; /* the operands, and then the options' texts */
+	size_t *size;
+	size_t count;
+};
+
+/* For a request with a verb. *out borrows `shape`, must not be moved, and always needs api_operands_fini. */
+bool api_operands_read(const struct api_request *request, const struct collection_shape *shape, struct api_operands *out,
+	struct api_error *error);
+void api_operands_fini(struct api_operands *operands); /* accepts a zeroed one */
+
+/* Appends the stored form of a key or value. */
+bool api_operands_part(const struct api_value *value, const struct collection_shape *shape, enum part part, struct buffer *out,
+	struct api_error *error);
+/* Appends the command of a `txn`. */
+bool api_operands_transaction(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
+	struct api_error *error);
+/* Fills an empty buffer with the records of an `append`, in the form of records/records.h. */
+bool api_operands_records(const struct api_request *request, struct buffer *out, struct api_error *error);
+
+#endif

@@ -1,0 +1,275 @@
+/*
+ * remove.c - see remove.h.
+ *
+ *      find each leader ---> choose the peers ---> refuse a live node ---> declare it dead, until no group has its vote
+ */
+#include "cmd/shared/client/remove.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/memory.h"
+#include "client/survey/removal.h"
+#include "cmd/shared/client/tour.h"
+#include "cmd/shared/client/view.h"
+#include "cmd/shared/options/group_key.h"
+
+/* All times are in msec. */
+#define SILENCE_WAIT 15000  /* for a leader to notice that a voter has stopped */
+#define REPORT_TIMEOUT 1500
+
+struct remove_run {
+	struct tour tour;
+	struct removal removal;
+	const char *peer;
+};
+
+static msec now_of(const struct remove_run *run)
+{
+	return catalog_client_now(run->tour.search.client);
+}
+
+/* ---- the peers ---- */
+
+static void learn_peers(struct remove_run *run)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(run->tour.search.client), &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		if (card->groups.count > 0)
+			removal_learn(&run->removal, &card->peer, bytes_of_text(card->host ? card->host : ""));
+	}
+	for (size_t i = 0; i < run->tour.groups.count; i++) {
+		const struct client_status *status = &tour_at(&run->tour, i)->link.status;
+
+		for (size_t n = 0; n < status->member_count; n++)
+			removal_learn(&run->removal, &status->member[n].member.peer, bytes_of_text(status->member[n].host));
+	}
+}
+
+/* A node may have lost its vote already, to a replacement or together with another dead voter. */
+static void learn_former_members(struct remove_run *run)
+{
+	struct network_view view = view_open(run->tour.search.client, REPORT_OF_HOSTS);
+
+	for (size_t i = 0; i < run->removal.hosts.count; i++)
+		if (catalog_find(catalog_client_catalog(run->tour.search.client), &run->removal.hosts.slot[i].key))
+			(void)survey_want(view.survey, &run->removal.hosts.slot[i].key);
+	view_ask(&view, REPORT_TIMEOUT);
+	for (struct survey_cursor at = {.kind = REPORT_MEMBER}; survey_next(view.survey, &at);)
+		if (id_table_get(&run->tour.groups, &at.item.member.group))
+			removal_learn(&run->removal, &at.item.member.peer, at.item.member.host);
+	view_close(&view);
+}
+
+static int refuse_ambiguous(const struct remove_run *run)
+{
+	char ids[4 * (ID_SHORT_SIZE + 1) + 1] = "", id[ID_SHORT_SIZE];
+	size_t count = run->removal.named.count, size = 0;
+
+	for (size_t i = 0; i < count && i < 4; i++) {
+		id_format_short(&run->removal.named.slot[i].key, id);
+		size += (size_t)snprintf(ids + size, sizeof ids - size, " %s", id);
+	}
+	report("ambiguous", NULL, "'%s' names %zu nodes:%s%s; give the id of one. Nothing was changed", run->peer, count, ids,
+		count > 4 ? " ..." : "");
+	return EXIT_USAGE;
+}
+
+/* A node that is cut off from the leaders, or cannot open its stores, still answers. */
+static bool is_answering(struct remove_run *run)
+{
+	const struct catalog *catalog = catalog_client_catalog(run->tour.search.client);
+	struct network_view view = view_open(run->tour.search.client, REPORT_OF_NODE);
+
+	for (size_t i = 0; i < run->removal.named.count; i++) {
+		const struct id *id = &run->removal.named.slot[i].key;
+		const struct catalog_peer *peer = catalog_find(catalog, id);
+
+		/* For declare-dead, a node that no longer serves the store is dead. */
+		if (peer && (!run->tour.named || id_set_has(&peer->entry->card.groups, &tour_at(&run->tour, 0)->link.group)))
+			(void)survey_want(view.survey, id);
+	}
+	view_ask(&view, REPORT_TIMEOUT);
+	bool has_item = survey_next(view.survey, &(struct survey_cursor){0});
+	view_close(&view);
+	return has_item;
+}
+
+/* Returns a group whose leader reports the named member as up, or NULL. */
+static struct tour_group *find_alive(const struct remove_run *run)
+{
+	struct id peer;
+
+	for (size_t i = 0; i < run->tour.groups.count; i++) {
+		struct tour_group *group = tour_at(&run->tour, i);
+		enum removal_verdict verdict = removal_judge(&run->removal, &group->link.status, &peer);
+
+		if (group->state == STORE_PENDING &&
+			(verdict == REMOVAL_ALIVE || (verdict == REMOVAL_STANDBY && !run->tour.named)))
+			return group;
+	}
+	return NULL;
+}
+
+static int refuse_if_alive(struct remove_run *run)
+{
+	msec until = now_of(run) + SILENCE_WAIT;
+	struct tour_group *group;
+
+	if (is_answering(run)) {
+		report("alive", (const char *const[]){"a node without a valid ticket cannot be drained: stop it first", NULL},
+			"'%s' is still up: stop it, or run 'mosaik node drain' on its host. Nothing was changed", run->peer);
+		return EXIT_TEMPORARY;
+	}
+	while ((group = find_alive(run)) != NULL && now_of(run) < until && tour_pause(&run->tour))
+		(void)tour_refresh(&run->tour, group);
+	if (!group)
+		return EXIT_YES;
+	report("alive", NULL, "'%s' is still up according to the leader of %s. Nothing was changed", run->peer, group->title);
+	return EXIT_TEMPORARY;
+}
+
+/* ---- the removal ---- */
+
+static void step(void *self, struct tour_group *group)
+{
+	struct remove_run *run = self;
+	struct client_request request = {.kind = REQUEST_ADMIN, .verb = VERB_DECLARE_DEAD};
+	enum removal_verdict verdict = removal_judge(&run->removal, &group->link.status, &request.peer);
+
+	if (verdict == REMOVAL_DECLARE) {
+		group->was_asked = true;
+		(void)tour_ask(&run->tour, group, request);
+	} else if (verdict == REMOVAL_ALIVE) {
+		group->state = STORE_FAILED;
+	} else if (verdict != REMOVAL_CHANGING) {
+		group->state = STORE_FINISHED;
+		if (group->was_asked && group->link.status.status.voters == 1)
+			warn("%s now has one voter and survives no crash: it needs three replicas", group->title);
+	}
+}
+
+static int report_group(const struct remove_run *run, const struct tour_group *group)
+{
+	if (group->state == STORE_FAILED) {
+		report("alive", NULL, "'%s' has come back, and remains a voter of %s", run->peer, group->title);
+		return EXIT_TEMPORARY;
+	}
+	if (group->state == STORE_PENDING) {
+		report("deadline", NULL, "%s has not committed its new voters yet: run the command again", group->title);
+		return EXIT_DEADLINE;
+	}
+	return tour_report(&run->tour, group);
+}
+
+/* Names each group that is not finished. A group without a quorum decides the exit status. */
+static int report_groups(const struct remove_run *run)
+{
+	int status = EXIT_YES;
+
+	for (size_t i = 0; i < run->tour.groups.count; i++) {
+		int own = report_group(run, tour_at(&run->tour, i));
+
+		if (status == EXIT_YES || own == EXIT_UNAVAILABLE)
+			status = own;
+	}
+	return status;
+}
+
+static int refuse_unknown(struct remove_run *run)
+{
+	int status;
+
+	for (size_t i = 0; i < run->tour.groups.count; i++)
+		if (tour_at(&run->tour, i)->state == STORE_PENDING)
+			tour_at(&run->tour, i)->state = STORE_FINISHED;
+	status = report_groups(run);
+	report("no-peer", NULL,
+		"no member has the host name '%s', or an id that begins with it (%d digits or more); "
+		"members lists them",
+		run->peer, REMOVAL_PREFIX_MIN);
+	return status != EXIT_YES ? status : run->tour.named ? EXIT_USAGE : EXIT_UNAVAILABLE;
+}
+
+static bool is_all_denied(const struct remove_run *run)
+{
+	for (size_t i = 0; i < run->tour.groups.count; i++)
+		if (tour_at(&run->tour, i)->state != STORE_DENIED)
+			return false;
+	return run->tour.groups.count > 0;
+}
+
+static int remove_peer(struct remove_run *run)
+{
+	enum removal_choice choice;
+	bool had_vote = false;
+	int status;
+
+	tour_find_leaders(&run->tour);
+	learn_peers(run);
+	if (run->tour.search.client->over != 0)
+		return run->tour.search.client->over;
+	if (is_all_denied(run))
+		return report_groups(run);
+	choice = removal_choose(&run->removal, run->peer);
+	if (choice == REMOVAL_UNKNOWN) {
+		learn_former_members(run);
+		choice = removal_choose(&run->removal, run->peer);
+	}
+	for (size_t i = 0; i < run->tour.groups.count; i++)
+		if (removal_is_ambiguous(&run->removal, &tour_at(&run->tour, i)->link.status))
+			choice = REMOVAL_AMBIGUOUS;
+	if (choice != REMOVAL_CHOSEN)
+		return choice == REMOVAL_UNKNOWN ? refuse_unknown(run) : refuse_ambiguous(run);
+	if (run->tour.named && tour_at(&run->tour, 0)->state == STORE_PENDING &&
+		removal_judge(&run->removal, &tour_at(&run->tour, 0)->link.status, &(struct id){{0}}) == REMOVAL_STANDBY)
+		return EXIT_NO;
+	status = refuse_if_alive(run);
+	if (status != EXIT_YES)
+		return status;
+	tour_repeat(&run->tour, step, run);
+	status = run->tour.search.client->over != 0 ? run->tour.search.client->over : report_groups(run);
+	for (size_t i = 0; i < run->tour.groups.count; i++)
+		had_vote |= tour_at(&run->tour, i)->was_asked;
+	if (status == EXIT_YES && !had_vote && !run->tour.named)
+		warn("'%s' has no vote in any listed store", run->peer);
+	return status == EXIT_YES && !had_vote && run->tour.named ? EXIT_NO : status;
+}
+
+static int run_removal(struct remove_run *run)
+{
+	int status = remove_peer(run);
+
+	tour_fini(&run->tour);
+	removal_fini(&run->removal);
+	return status;
+}
+
+int remove_everywhere(const struct common *common, const struct texts *key_paths, const char *peer)
+{
+	struct catalog_client client = {.common = *common};
+	struct remove_run run = {.tour.search.client = &client, .peer = peer};
+
+	if (!tour_open(&run.tour, key_paths))
+		return catalog_client_close_or_fail(&client, EXIT_UNAVAILABLE);
+	return catalog_client_close(&client, run_removal(&run));
+}
+
+int remove_from_group(struct remote_wanted wanted, const char *peer)
+{
+	struct remove_run run = {.peer = peer, .tour.named = &wanted};
+	struct remote *remote;
+	struct id group, *key;
+
+	wanted.permission = ACCESS_SERVE;
+	wanted.is_brief = true;
+	remote = remote_find(&wanted);
+	key = memory_new(sizeof *key);
+	*key = group_key(wanted.common, wanted.kind, wanted.name, wanted.key_path);
+	run.tour.search.client = remote_detach(remote, &group);
+	tour_begin(&run.tour, &group, key, wanted.key_path ? 1 : 0);
+	return remote_free(remote, run_removal(&run));
+}

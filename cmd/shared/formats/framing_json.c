@@ -1,0 +1,371 @@
+/*
+ * framing_json.c - a record as one JSON object per line.
+ *
+ *     {"stream":"logs","from":"<64 digits>","seq":17,"ts":1700000000000,"data":"hello"}
+ *
+ * The member is "data" if the bytes are UTF-8, and "data_b64" otherwise, so that every record survives a trip through
+ * text unchanged. What is written can be read back. The members that say where a record came from are then ignored: a
+ * consumer learns that from the network, not from the data.
+ */
+#include "cmd/shared/formats/framing_internal.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/base64.h"
+#include "core/base/check.h"
+#include "cmd/shared/formats/framing_streams.h"
+#include "cmd/shared/formats/jsontext.h"
+#include "node/node.h"
+#include "io/os/stdio.h"
+#include "streams/records/resume_cursor.h"
+#include "stores/values/document.h"
+#include "core/wire/json_scan.h"
+
+#define ESCAPE_SLICE (PEN_ROOM / JSONTEXT_ESCAPED_MAX)
+#define BASE64_SLICE (PEN_ROOM / 4 * 3)   /* a multiple of 3, so that slices join without padding */
+#define OTHER_MEMBERS_MAX 65536           /* bytes that a line may hold besides its record */
+#define NUMBERS_MAX 160                   /* length of the text around "cursor", "seq" and "ts" */
+
+/* ---- reading ---- */
+
+/* Decodes the member that holds the record into reader->decoded. object: in the stored form of document.h. */
+static enum error decode_member(struct record_reader *reader, struct bytes object)
+{
+	struct bytes data, base64;
+	bool is_text = document_member(object, "data", &data);
+
+	if (is_text == document_member(object, "data_b64", &base64))
+		return framing_fail(reader, ERROR_MALFORMED, "needs one of the members \"data\" and \"data_b64\"");
+	if ((is_text ? data : base64).data[0] != '"')
+		return framing_fail(reader, ERROR_MALFORMED, "\"%s\" is not a string", is_text ? "data" : "data_b64");
+	buffer_clear(&reader->decoded);
+	if (is_text)
+		return document_text(data, &reader->decoded) ? OK : ERROR_MALFORMED;
+	/* The stored form escapes no character of base64. */
+	if (!base64_decode(bytes_of(base64.data + 1, base64.size - 2), &reader->decoded))
+		return framing_fail(reader, ERROR_MALFORMED, "\"data_b64\" is not base64");
+	return OK;
+}
+
+void record_reader_collect_streams(struct record_reader *reader, struct buffer *names)
+{
+	ASSERT(reader->framing == FRAMING_JSON);
+	reader->streams = names;
+}
+
+static enum error decode_stream(struct record_reader *reader, struct bytes object)
+{
+	struct buffer *names = reader->streams;
+	size_t start = names->size;
+	struct bytes member;
+
+	if (!document_member(object, "stream", &member))
+		return framing_fail(reader, ERROR_MALFORMED, "needs the member \"stream\"");
+	if (!document_text(member, names) || names->size == start || memchr(names->data + start, 0, names->size - start)) {
+		names->size = start;
+		return framing_fail(reader, ERROR_MALFORMED, "\"stream\" is not a name");
+	}
+	buffer_append(names, bytes_of("", 1));
+	if (reader->decoded.size > reader->record_max && reader->on_long != LONG_CUT)
+		names->size = start;   /* the record will not be returned */
+	return OK;
+}
+
+/* Skips the next token of a valid object. Returns NULL, or why the format refuses that token. */
+static const char *skip_token(struct json_scan *scan)
+{
+	const uint8_t *from = scan->at;
+	uint8_t escaped[4];
+	bool has_nul = false;
+
+	if (*from >= '0' && *from <= '9') {
+		(void)json_number(scan);
+		return isinf(strtod((const char *)from, NULL)) ? "a number is too large" : NULL;   /* a delimiter follows */
+	}
+	if (*scan->at++ != '"')
+		return NULL;
+	while (!json_take_here(scan, '"'))
+		if (*scan->at++ == '\\')
+			has_nul |= json_escape(scan, escaped) == 1 && escaped[0] == '\0';
+	return has_nul && json_take(scan, ':') ? "the name of a member contains a NUL" : NULL;
+}
+
+static enum error check_tokens(struct record_reader *reader, struct bytes object)
+{
+	struct json_scan scan = {object.data, object.data + object.size};
+	const char *fault = NULL;
+
+	while (!fault && scan.at < scan.end)
+		fault = skip_token(&scan);
+	return fault ? framing_fail(reader, ERROR_MALFORMED, "%s (column %td)", fault, scan.at - object.data) : OK;
+}
+
+/* Returns how many bytes at the start of the text are valid UTF-8. */
+static size_t utf8_prefix(struct bytes text)
+{
+	size_t valid = 0;
+
+	for (size_t end = 1; end <= text.size && end - valid <= 4; end++)
+		if (bytes_are_utf8(bytes_of(text.data + valid, end - valid)))
+			valid = end;
+	return valid;
+}
+
+static enum error decode(struct record_reader *reader, struct bytes text)
+{
+	struct document_fault fault;
+	struct buffer stored = {0};
+	enum error error;
+
+	if (!bytes_are_utf8(text))
+		error = framing_fail(reader, ERROR_MALFORMED, "it is not UTF-8 (column %zu)", utf8_prefix(text));
+	else if (!document_read(text, DOCUMENT_AS_GIVEN, &stored, &fault))
+		error = framing_fail(reader, ERROR_MALFORMED, "not JSON: %s (column %zu)", fault.what, fault.at);
+	else if (stored.data[0] != '{')
+		error = framing_fail(reader, ERROR_MALFORMED, "not a JSON object");
+	else
+		error = check_tokens(reader, text);
+	if (error == OK)
+		error = decode_member(reader, buffer_bytes(&stored));
+	if (error == OK && reader->streams)
+		error = decode_stream(reader, buffer_bytes(&stored));
+	buffer_fini(&stored);
+	return error;
+}
+
+size_t framing_json_line_max(size_t record_max)
+{
+	return record_max * JSONTEXT_ESCAPED_MAX + OTHER_MEMBERS_MAX;
+}
+
+static enum text_status next_text(struct record_reader *reader, struct bytes *text)
+{
+	struct bytes here = framing_here(reader);
+
+	if (here.size > 0) {
+		text_in_put(reader->text, here);
+		reader->text_left = here.size;
+		framing_skip(reader, here.size);
+	}
+	if (reader->ended && !reader->text_ended) {
+		text_in_end(reader->text);
+		reader->text_ended = true;
+	}
+	return text_in_next(reader->text, text);
+}
+
+/* The text is wrong, or too long to be decoded. Then there is nothing to cut, and it can only be left out. */
+static enum error refuse_text(struct record_reader *reader, struct found *found)
+{
+	enum error error;
+
+	if (!text_in_pass_long(reader->text))
+		return framing_fail(reader, ERROR_MALFORMED, "%s", text_in_problem(reader->text));
+	error = framing_fail(reader, ERROR_FRAME_TOO_LARGE, "the JSON text exceeds %zu bytes; the maximum record size is %zu",
+		framing_json_line_max(reader->record_max), reader->record_max);
+	found->is_whole = true;
+	found->fate = LONG_SKIP;
+	return reader->on_long == LONG_FAIL ? error : OK;
+}
+
+static enum error look(struct record_reader *reader, struct found *found)
+{
+	struct bytes text;
+	enum error error;
+
+	if (!reader->is_decoded) {
+		enum text_status status = next_text(reader, &text);
+
+		if (status == TEXT_BAD)
+			return refuse_text(reader, found);
+		if (status != TEXT_RECORD)
+			return OK;
+		reader->text_left -= text.size < reader->text_left ? text.size : reader->text_left;
+		error = decode(reader, text);
+		if (error != OK)
+			return error;
+		reader->is_decoded = true;
+	}
+	found->is_whole = true;
+	found->record = buffer_bytes(&reader->decoded);
+	return found->record.size <= reader->record_max ? OK : framing_long(reader, found->record.size, found);
+}
+
+/* The text that was looked at is gone. So what was found in it is kept until it is taken, and a mistake for ever. */
+enum error framing_scan_json(struct record_reader *reader, struct found *found)
+{
+	if (reader->failed == OK)
+		reader->failed = look(reader, found);
+	return reader->failed;
+}
+
+/* ---- writing ---- */
+
+static void put_stamp(struct buffer *out, const struct record_origin *origin)
+{
+	char peer[ID_TEXT_SIZE], produced[NUMBERS_MAX];
+
+	if (origin->origin) {
+		id_format(origin->origin, peer);
+		buffer_append(out, bytes_of_text(",\"origin\":"));
+		jsontext_quote(out, bytes_of_text(peer));
+	}
+	if (origin->origin_host) {
+		buffer_append(out, bytes_of_text(",\"origin_host\":"));
+		jsontext_quote(out, bytes_of_text(origin->origin_host));
+	}
+	if (origin->certified_host) {
+		buffer_append(out, bytes_of_text(",\"certified_host\":"));
+		jsontext_quote(out, bytes_of_text(origin->certified_host));
+	}
+	if (origin->certified_source) {
+		buffer_append(out, bytes_of_text(",\"certified_source\":"));
+		jsontext_quote(out, bytes_of_text(origin->certified_source));
+	}
+	if (origin->run > 0) {
+		char run[32];
+
+		snprintf(run, sizeof run, ",\"run\":%llu", (unsigned long long)origin->run);
+		buffer_append(out, bytes_of_text(run));
+	}
+	if (origin->produced > 0) {
+		snprintf(produced, sizeof produced, ",\"produced\":%lld", (long long)origin->produced);
+		buffer_append(out, bytes_of_text(produced));
+	}
+}
+
+/* How the line of a record begins; the same for all records of a batch. */
+static void put_front(struct buffer *out, const struct record_origin *origin)
+{
+	char from[ID_TEXT_SIZE];
+
+	id_format(&origin->from, from);
+	buffer_append(out, bytes_of_text("{\"stream\":"));
+	jsontext_quote(out, bytes_of_text(origin->stream));
+	buffer_append(out, bytes_of_text(",\"from\":\""));
+	buffer_append(out, bytes_of_text(from));
+	buffer_append(out, bytes_of_text("\""));
+	if (origin->host) {
+		buffer_append(out, bytes_of_text(",\"host\":"));
+		jsontext_quote(out, bytes_of_text(origin->host));
+	}
+	put_stamp(out, origin);
+}
+
+static struct bytes numbers_of(const struct record_origin *origin, uint64_t at, struct bytes record, char text[NUMBERS_MAX])
+{
+	uint64_t offset = origin->sequence + at;
+	char cursor[RESUME_CURSOR_TEXT_SIZE];
+	int size = 0;
+
+	if (origin->has_cursor) {
+		resume_cursor_format(resume_cursor_after(offset, (uint64_t)origin->produced, record), cursor);
+		size = snprintf(text, NUMBERS_MAX, ",\"cursor\":\"%s\"", cursor);
+	}
+	size += snprintf(text + size, NUMBERS_MAX - (size_t)size, ",\"seq\":%llu,\"ts\":%lld%s", (unsigned long long)offset,
+		(long long)origin->wall, offset < origin->again ? ",\"again\":true" : "");
+	if (origin->status)
+		size += snprintf(text + size, NUMBERS_MAX - (size_t)size, ",\"status\":%u", *origin->status);
+	ASSERT(size > 0 && size < NUMBERS_MAX);
+	return bytes_of(text, (size_t)size);
+}
+
+/* The record in slices, so that 16 MiB of control characters do not need 96 MiB of room at once. */
+struct slices {
+	struct bytes rest;
+	bool is_utf8;
+};
+
+static struct slices slices_of(struct bytes record)
+{
+	return (struct slices){record, bytes_are_utf8(record)};
+}
+
+static struct bytes name_of(const struct slices *slices)
+{
+	return bytes_of_text(slices->is_utf8 ? ",\"data\":\"" : ",\"data_b64\":\"");
+}
+
+/* Writes the next slice, at most PEN_ROOM bytes, and returns the position after it. */
+static uint8_t *write_slice(uint8_t *at, struct slices *slices)
+{
+	size_t most = slices->is_utf8 ? ESCAPE_SLICE : BASE64_SLICE;
+	struct bytes slice = {slices->rest.data, slices->rest.size < most ? slices->rest.size : most};
+
+	slices->rest = (struct bytes){slice.data + slice.size, slices->rest.size - slice.size};
+	return slices->is_utf8 ? jsontext_escape(at, slice) : base64_encode(at, slice);
+}
+
+/* Most that write_slice will write next. */
+static size_t slice_room(const struct slices *slices)
+{
+	size_t most = slices->is_utf8 ? slices->rest.size * JSONTEXT_ESCAPED_MAX : base64_size(slices->rest.size);
+
+	return most < PEN_ROOM ? most : PEN_ROOM;
+}
+
+static void write_bytes(struct pen *pen, struct bytes data)
+{
+	memcpy(framing_pen_room(pen, data.size), data.data, data.size);
+	pen->at += data.size;
+}
+
+static void write_data(struct pen *pen, struct bytes record)
+{
+	struct slices slices = slices_of(record);
+
+	write_bytes(pen, name_of(&slices));
+	while (slices.rest.size > 0)
+		pen->at = write_slice(framing_pen_room(pen, slice_room(&slices)), &slices);
+	write_bytes(pen, bytes_of_text("\"}\n"));
+}
+
+/* Returns the offset, from `at` on, of the next record that is in the batch. */
+static uint64_t next_picked(struct bytes picked, uint64_t at)
+{
+	while (at / 8 < picked.size && !picking_bit(picked, at))
+		at++;
+	return at;
+}
+
+enum error framing_write_json(
+	struct output *output, struct bytes records, const struct record_origin *origin, uint64_t most)
+{
+	struct pen pen = {.output = output};
+	struct buffer front = {0};
+	struct bytes record;
+
+	ASSERT(origin);
+	put_front(&front, origin);
+	for (uint64_t i = 0, at = 0; i < most && records_next(&records, &record); i++, at++) {
+		char numbers[NUMBERS_MAX];
+
+		at = next_picked(origin->picked, at);
+		write_bytes(&pen, buffer_bytes(&front));
+		write_bytes(&pen, numbers_of(origin, at, record, numbers));
+		write_data(&pen, record);
+	}
+	framing_pen_lift(&pen);
+	buffer_fini(&front);
+	return OK;
+}
+
+void framing_put_json(struct buffer *out, struct bytes record, const struct record_origin *origin)
+{
+	struct slices slices = slices_of(record);
+	char numbers[NUMBERS_MAX];
+
+	ASSERT(origin);
+	put_front(out, origin);
+	buffer_append(out, numbers_of(origin, 0, record, numbers));
+	buffer_append(out, name_of(&slices));
+	while (slices.rest.size > 0) {
+		uint8_t *at = buffer_extend(out, slice_room(&slices));
+
+		out->size = (size_t)(write_slice(at, &slices) - out->data);
+	}
+	buffer_append(out, bytes_of_text("\"}\n"));
+}

@@ -1,0 +1,26 @@
+/*
+ * data_drop.h - `drop`: deletes this host's copy of a collection or a plain group.
+ */
+#ifndef CMD_MEMBER_DATA_DROP_H
+#define CMD_MEMBER_DATA_DROP_H
+
+#include "cmd/shared/host/participant_data.h"
+#include "disk/raftlog/store_label.h"
+
+struct data_drop {
+	const struct common *common;
+	const char *data; /* NULL: the directory of the host's daemon */
+	const char *kind, *name;
+	const char *key_path; /* may be NULL, as may the next two */
+	const char *types;
+	const char *id;       /* a prefix */
+	struct id unlabelled; /* the id that follows from the command line alone */
+	/* Computes the id of a store that has this label, in our network and with our key. Returns false if there is none. */
+	bool (*group_of)(const void *self, const struct store_label *label, struct id *out);
+	const void *self;
+};
+
+/* Blocks. On failure, prints an error and exits. */
+void data_drop(const struct data_drop *drop);
+
+#endif

@@ -1,0 +1,108 @@
+/*
+ * known_stores_file.c - see known_stores_file.h.
+ */
+#include "cmd/shared/host/known_stores_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/memory.h"
+#include "node/known_stores.h"
+#include "io/os/async_job.h"
+#include "io/os/directory.h"
+#include "io/os/file.h"
+
+#define NAME "known-stores"
+#define RETRY_AFTER 5000 /* msec */
+
+/* An abandoned write outlives `file`, so the thread uses only the other fields. */
+struct known_stores_write {
+	struct known_stores_file *file;
+	char *directory;
+	char node[ID_SHORT_SIZE]; /* names the temporary file, because nodes may share the directory */
+	struct buffer content;
+	uint64_t changes;
+	int error;
+};
+
+static void run_write(void *self)
+{
+	struct known_stores_write *write = self;
+	char temporary[sizeof NAME + ID_SHORT_SIZE];
+
+	snprintf(temporary, sizeof temporary, NAME ".%s", write->node);
+	write->error = file_replace(write->directory,
+		&(struct file_replacement){.name = NAME,
+			.temporary = temporary,
+			.mode = 0600,
+			.is_synced = true,
+			.content = buffer_bytes(&write->content)});
+}
+
+static void free_write(void *self)
+{
+	struct known_stores_write *write = self;
+
+	memory_free(write->directory);
+	buffer_fini(&write->content);
+	memory_free(write);
+}
+
+static void end_write(void *self)
+{
+	struct known_stores_write *write = self;
+
+	write->file->job = NULL;
+	if (write->error == 0) {
+		write->file->written = write->changes;
+		write->file->retry_at = 0;
+	}
+	free_write(write);
+}
+
+void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory)
+{
+	struct known_stores *known = node_known_stores(runtime_node(session->runtime));
+	struct buffer content = {0};
+	char path[PATH_MAX];
+	int error = directory[0] ? directory_join(directory, NAME, path) : ENOENT;
+
+	if (error == 0)
+		error = file_read_path(path, KNOWN_STORES_SIZE_MAX, &content);
+	if (error == 0 && known_stores_decode(buffer_bytes(&content), &session->common->network, known) == ERROR_MALFORMED)
+		error = EBADMSG;
+	if (error != 0 && error != ENOENT && error != ENOTDIR)
+		warn("cannot read '%s/" NAME "': %s; a backup may not warn of stores that stopped before this start", directory,
+			error == EBADMSG ? "its format is invalid" : strerror(error));
+	buffer_fini(&content);
+	*file = (struct known_stores_file){.session = session, .directory = directory, .written = known->changes};
+}
+
+void known_stores_file_turn(struct known_stores_file *file, msec now)
+{
+	static const struct async_job_ops ops = {run_write, end_write, free_write};
+	struct node *node = runtime_node(file->session->runtime);
+	struct known_stores *known = node_known_stores(node);
+	struct known_stores_write *write;
+
+	known_stores_observe(known, now, node_catalog(node));
+	if (known->changes == file->written || !file->directory[0] || file->job || now < file->retry_at)
+		return;
+	write = memory_new(sizeof *write);
+	*write = (struct known_stores_write){.file = file,
+		.directory = memory_copy_text(file->directory),
+		.changes = known->changes};
+	id_format_short(&node_catalog(node)->self, write->node);
+	known_stores_encode(known, &file->session->common->network, &write->content);
+	file->retry_at = now + RETRY_AFTER;
+	file->job = async_job_start(runtime_loop(file->session->runtime), &ops, write);
+	if (!file->job)
+		free_write(write);
+}
+
+void known_stores_file_close(struct known_stores_file *file)
+{
+	async_job_abandon(file->job);
+	file->job = NULL;
+}

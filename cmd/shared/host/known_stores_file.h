@@ -1,0 +1,23 @@
+/*
+ * known_stores_file.h - fills the node's table of known stores (node/known_stores.h), and keeps it on disk.
+ */
+#ifndef CMD_KNOWN_STORES_FILE_H
+#define CMD_KNOWN_STORES_FILE_H
+
+#include "cmd/shared/session/session.h"
+
+struct known_stores_file {
+	struct session *session;
+	const char *directory; /* borrowed; empty: the table stays in memory */
+	struct async_job *job; /* the write in progress, or NULL */
+	uint64_t written;      /* known_stores.changes of the file's content */
+	msec retry_at;
+};
+
+/* Reads the file. One that is unusable is replaced, with a warning. */
+void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory);
+/* Writes in a thread, and retries a failed write. */
+void known_stores_file_turn(struct known_stores_file *file, msec now);
+void known_stores_file_close(struct known_stores_file *file);
+
+#endif

@@ -1,0 +1,405 @@
+/*
+ * participant_faults.c - see participant_faults.h.
+ */
+#include "cmd/shared/host/participant_faults.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/shared/host/participant.h"
+#include "cmd/shared/options/history_text.h"
+#include "consensus/member/group_admission.h"
+#include "consensus/member/group_annex.h"
+#include "disk/raftlog/store.h"
+
+#define ARCHIVES_MAX 16   /* reported for one store */
+#define LIST_EVERY 500    /* msec */
+#define MEASURE_EVERY 2000 /* msec */
+
+/* The faults about the histories of one store. The archives follow these. */
+enum { FAULT_CONFLICT, FAULT_ARCHIVING, FAULT_FIRST_ARCHIVE };
+
+void participant_faults_set(const struct participant *participant, const char *topic, const char *text)
+{
+	char key[ID_TEXT_SIZE + 32], group[ID_TEXT_SIZE], line[ENTRY_NAME_MAX + 1];
+
+	id_format(&participant->id, group);
+	snprintf(key, sizeof key, "%s %s", group, topic);
+	if (text != NULL &&
+		snprintf(line, sizeof line, "%s '%s' %s", participant->options.kind, participant->options.name, text) < 0)
+		return;
+	node_set_trouble(runtime_node(participant->session->runtime), key, text != NULL ? line : NULL);
+}
+
+static void set_history_fault(const struct participant *participant, size_t number, const char *text)
+{
+	char topic[30];
+
+	snprintf(topic, sizeof topic, "history %zu", number);
+	participant_faults_set(participant, topic, text);
+}
+
+/* ---- archives ---- */
+
+static void list_archives(struct participant *participant, msec now)
+{
+	struct participant_history *history = &participant->history;
+	struct archive_name name[ARCHIVES_MAX];
+	size_t count = archive_file_list(participant->options.data, &participant->id, name, ARCHIVES_MAX);
+	char text[ARCHIVE_NAME_SIZE + ENTRY_NAME_MAX];
+
+	for (size_t i = 0; i < count; i++) {
+		snprintf(text, sizeof text, "has an archive: %.*s in '%.200s'", ARCHIVE_NAME_SIZE, name[i].text,
+			participant->options.data);
+		set_history_fault(participant, FAULT_FIRST_ARCHIVE + i, text);
+	}
+	for (size_t i = count; i < history->archives; i++)
+		set_history_fault(participant, FAULT_FIRST_ARCHIVE + i, NULL);
+	history->archives = count;
+	history->list_at = now + LIST_EVERY;
+}
+
+static void report_failure(struct participant *participant, int error)
+{
+	const struct participant_options *options = &participant->options;
+	char text[ENTRY_NAME_MAX];
+
+	if (error == participant->history.archive_error)
+		return;
+	report("archive", NULL,
+		"cannot archive %s '%s' in '%s': %s; nothing was erased, and this member retries until it succeeds",
+		options->kind, options->name, options->data, strerror(error));
+	snprintf(text, sizeof text, "cannot be archived: %s in '%.160s'", strerror(error), options->data);
+	set_history_fault(participant, FAULT_ARCHIVING, text);
+}
+
+static void write_archive(struct participant *participant, msec now)
+{
+	struct participant_history *history = &participant->history;
+	struct archive_name name = {""};
+	int error = 0;
+
+	if (!group_is_archiving(participant->group))
+		return; /* a repeated request that was already queued */
+	/* The archive of a stream is its journal, which cmd/shared/host/stream_faults.c reports. */
+	if (!group_annex_exists(participant->group))
+		error = archive_file_write(participant->options.data, participant->group, &name);
+	if (error != 0)
+		report_failure(participant, error);
+	history->archive_error = error;
+	if (error != 0)
+		return;
+	history->written = name;
+	set_history_fault(participant, FAULT_ARCHIVING, NULL);
+	list_archives(participant, now);
+	group_archived(participant->group, now);
+	runtime_again(participant->session->runtime);
+}
+
+static void log_dissolved(const struct participant *participant, const struct group_fact *fact)
+{
+	const struct participant_options *options = &participant->options;
+	const char *archive = participant->history.written.text;
+
+	if (archive[0] != '\0')
+		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " commands are archived in '%s/%s'",
+			options->kind, options->name, fact->position, options->data, archive);
+	else if (participant->group && group_annex_exists(participant->group))
+		warn("two histories of %s '%s' met: ours lost", options->kind, options->name);
+	else if (fact->position > 0)
+		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " commands are gone%s", options->kind,
+			options->name, fact->position, options->data ? "" : " (in memory only)");
+}
+
+static void log_diverged(const struct participant *participant)
+{
+	const struct participant_options *options = &participant->options;
+	const char *archive = participant->history.written.text;
+
+	if (archive[0] != '\0')
+		warn("this member's copy of %s '%s' differs from the other members': it is archived in '%s/%s' and "
+		     "fetched again",
+			options->kind, options->name, options->data, archive);
+	else
+		warn("this member's copy of %s '%s' differs from the other members': it is fetched again", options->kind,
+			options->name);
+}
+
+/* ---- conflicts ---- */
+
+static void report_conflict(struct participant *participant)
+{
+	const struct participant_options *options = &participant->options;
+	struct profile history[GROUP_HISTORIES_MAX];
+	size_t count = group_histories(participant->group, history);
+	char ours[HISTORY_TEXT_SIZE], other[HISTORY_TEXT_SIZE], id[ID_SHORT_SIZE];
+
+	if (count == 1 && participant->history.has_conflict)
+		warn("%s '%s' no longer sees a conflicting history", options->kind, options->name);
+	participant->history.has_conflict = count > 1;
+	history_text(&history[0], ours);
+	for (size_t i = 1; i < count; i++) {
+		history_text(&history[i], other);
+		report("conflict", NULL,
+			"%s '%s' has conflicting histories, and both keep their data: this member's (%s) and another (%s); "
+			"end the conflict with: mosaik-%s resolve %s --discard HISTORY",
+			options->kind, options->name, ours, other, options->kind, options->name);
+	}
+	id_format_short(&history[0].lineage, id);
+	snprintf(ours, sizeof ours, "has conflicting histories; this member is in %s", id);
+	set_history_fault(participant, FAULT_CONFLICT, count > 1 ? ours : NULL);
+}
+
+static void report_contradiction(const struct participant *participant, const struct group_fact *fact)
+{
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(&fact->lineage, id);
+	report("conflict", NULL,
+		"the leader of %s '%s' lacks writes that this member has committed, probably because a voter was restored from "
+		"an old copy; this member has left that leader, and keeps its data as history %s",
+		participant->options.kind, participant->options.name, id);
+}
+
+static void warn_if_peers_are_silent(const struct participant *participant)
+{
+	size_t named = participant->session->common->peers.count;
+	size_t answered = node_bootstraps_reached(runtime_node(participant->session->runtime));
+
+	if (answered < named && !participant->options.is_lock_group)
+		warn("bootstrapped a new, empty %s '%s' although %zu of %zu named peers did not answer; if they have this %s, "
+		     "writes here cause a conflict%s",
+			participant->options.kind, participant->options.name, named - answered, named,
+			participant->options.kind, participant->options.expect > 1 ? "" : " (--expect N prevents that)");
+}
+
+static void warn_excluded(const struct participant *participant, const struct id *peer)
+{
+	char member[ID_SHORT_SIZE];
+
+	id_format_short(peer, member);
+	warn("member %s of %s '%s' runs an older version that cannot apply the log; it receives no data until it is upgraded",
+		member, participant->options.kind, participant->options.name);
+}
+
+/* ---- the disk ---- */
+
+static void report_disk(const struct participant *participant, enum member_condition fault)
+{
+	const char *kind = participant->options.kind, *name = participant->options.name, *data = participant->options.data;
+
+	if (fault == CONDITION_DISK_FULL) {
+		warn("%s '%s' cannot write: the disk of '%s' is full: waiting for free space", kind, name, data);
+		participant_faults_set(participant, "disk", "cannot write: its disk is full. Free some space");
+	} else if (fault == CONDITION_DISK_STALLED && group_disk(participant->group)->is_missing) {
+		warn("the files of %s '%s' in '%s' were removed or replaced: the next write will fail", kind, name, data);
+		participant_faults_set(participant, "disk", "has lost its files, which were removed or replaced");
+	} else if (fault == CONDITION_DISK_STALLED) {
+		warn("%s '%s' cannot write: a write to '%s' has not finished in %d s: check the disk", kind, name, data,
+			HEALTH_PATIENCE / 1000);
+		participant_faults_set(participant, "disk", "cannot write: its disk does not respond. Check the disk");
+	} else {
+		warn("%s '%s' can write: the disk of '%s' %s again", kind, name, data,
+			participant->told_disk == CONDITION_DISK_FULL ? "has free space" : "responds");
+		participant_faults_set(participant, "disk", NULL);
+	}
+}
+
+void participant_faults_update_members(struct participant *participant)
+{
+	struct group_member second;
+
+	store_set_replicated(participant->store, group_member_at(participant->group, 1, &second));
+}
+
+static void check_disk(struct participant *participant, msec now)
+{
+	struct group_disk disk;
+	enum member_condition fault;
+	bool is_full, is_stalled;
+
+	if (participant->store == NULL || participant->group == NULL)
+		return;
+	disk = *group_disk(participant->group);
+	is_full = store_is_full(participant->store);
+	/* Measuring a stalled disk could block the event loop. */
+	is_stalled = participant->told_disk == CONDITION_DISK_STALLED && !disk.is_missing;
+	if (is_full != disk.is_full || (now >= participant->measure_at && !is_stalled)) {
+		participant_faults_update_members(participant);
+		disk.is_full = is_full;
+		/* The replica keeps running until a write fails, because its memory may hold the last copy. */
+		disk.is_missing = store_is_missing(participant->store);
+		disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
+		disk.used += disk.is_measured ? participant->annex_bytes : 0;
+		participant->measure_at = now + MEASURE_EVERY;
+		group_set_disk(participant->group, &disk);
+	}
+	fault = group_own_condition(participant->group);
+	if (!condition_is_disk_fault(fault))
+		fault = CONDITION_OK;
+	/* Writes that waited for free space are overdue until they have finished. */
+	if (fault == participant->told_disk || (fault == CONDITION_DISK_STALLED && participant->told_disk != CONDITION_OK))
+		return;
+	report_disk(participant, fault);
+	participant->told_disk = fault;
+}
+
+void participant_faults_measure(struct participant *participant)
+{
+	struct group_disk disk = *group_disk(participant->group);
+
+	disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
+	group_set_disk(participant->group, &disk);
+}
+
+/* ---- tickets ---- */
+
+static const struct admission *admission_of(const struct participant *participant)
+{
+	if (!participant->group || !participant->options.policy)
+		return NULL;
+	return node_group_admission(runtime_node(participant->session->runtime), &participant->id);
+}
+
+bool participant_faults_lacks_ticket(const struct participant *participant)
+{
+	const struct admission *own = admission_of(participant);
+
+	return own && own->state != ADMISSION_GRANTED;
+}
+
+/* text NULL: there is no fault. */
+static void set_ticket_fault(struct participant *participant, const char *text)
+{
+	char about[ENTRY_NAME_MAX + 16];
+
+	snprintf(about, sizeof about, "ticket %s", participant->listed);
+	node_set_trouble(runtime_node(participant->session->runtime), about, text);
+	participant->is_ticket_refused = text != NULL;
+}
+
+/* text NULL: there is no such fault. */
+static void set_peer_fault(const struct participant *participant, const char *topic, const char *text)
+{
+	char about[ENTRY_NAME_MAX + 16];
+
+	snprintf(about, sizeof about, "%s %s", topic, participant->listed);
+	node_set_trouble(runtime_node(participant->session->runtime), about, text);
+	if (text)
+		warn("%s", text);
+}
+
+static void report_refused_peers(struct participant *participant, bool is_granted)
+{
+	const struct id_table *refused = group_refused(participant->group);
+	size_t count = is_granted ? refused->count : 0;
+	char text[2 * ENTRY_NAME_MAX], peer[ID_SHORT_SIZE];
+
+	if (count == participant->refused_peers)
+		return;
+	participant->refused_peers = count;
+	if (count > 0) {
+		id_format_short(&refused->slot[0].key, peer);
+		snprintf(text, sizeof text, "%s '%s' refuses the ticket of node %s%s; check the tickets and the key lists",
+			participant->options.kind, participant->options.name, peer, count > 1 ? " and others" : "");
+	}
+	set_peer_fault(participant, "refused", count > 0 ? text : NULL);
+}
+
+static void report_obstacles(struct participant *participant, bool is_granted)
+{
+	msec now = runtime_now(participant->session->runtime);
+	size_t count = is_granted ? group_bootstrap_obstacles(participant->group, now) : 0;
+	char text[2 * ENTRY_NAME_MAX];
+
+	if (count == participant->obstacles)
+		return;
+	participant->obstacles = count;
+	snprintf(text, sizeof text,
+		"%s '%s' is not bootstrapped: %zu of its members may have data, but are refused or do not admit this node",
+		participant->options.kind, participant->options.name, count);
+	set_peer_fault(participant, "bootstrap", count > 0 ? text : NULL);
+}
+
+static void check_tickets(struct participant *participant)
+{
+	const struct participant_options *options = &participant->options;
+	const struct admission *own = admission_of(participant);
+	char words[POLICY_WORDS_SIZE], fault[2 * ENTRY_NAME_MAX];
+
+	if (!own || own->state == ADMISSION_PENDING)
+		return;
+	report_refused_peers(participant, own->state == ADMISSION_GRANTED);
+	report_obstacles(participant, own->state == ADMISSION_GRANTED);
+	if (own->state == ADMISSION_GRANTED && participant->is_ticket_refused) {
+		warn("%s '%s' is served again: this node has a valid ticket", options->kind, options->name);
+		set_ticket_fault(participant, NULL);
+	}
+	if (own->state == ADMISSION_GRANTED || (participant->is_ticket_refused && participant->ticket_fault == own->fault))
+		return;
+	admission_words(own, options->policy, "this node's", words);
+	report("ticket-refused", NULL, "%s '%s' is not served until this node has a valid ticket (--ticket): %s", options->kind,
+		options->name, words);
+	/* status recognises this text: see OVERVIEW_TICKET_FAULT. */
+	snprintf(fault, sizeof fault, "%s '%s' is not served: this node's ticket %s", options->kind, options->name,
+		jwt_fault_text(own->fault));
+	set_ticket_fault(participant, fault);
+	participant->ticket_fault = own->fault;
+}
+
+/* ---- all faults ---- */
+
+void participant_faults_find_archives(struct participant *participant, msec now)
+{
+	if (participant->options.data)
+		list_archives(participant, now);
+}
+
+void participant_faults_fact(struct participant *participant, msec now, const struct group_fact *fact)
+{
+	if (fact->kind == GROUP_ARCHIVE && participant->group)
+		write_archive(participant, now);
+	else if (fact->kind == GROUP_CONFLICT && fact->reason != OK)
+		report_contradiction(participant, fact);
+	else if (fact->kind == GROUP_CONFLICT && participant->group)
+		report_conflict(participant);
+	else if (fact->kind == GROUP_SPLIT)
+		warn("%s '%s' has two histories: selecting the one to keep", participant->options.kind,
+			participant->options.name);
+	else if (fact->kind == GROUP_DISSOLVED)
+		log_dissolved(participant, fact);
+	else if (fact->kind == GROUP_DIVERGED)
+		log_diverged(participant);
+	else if (fact->kind == GROUP_BOOTSTRAPPED)
+		warn_if_peers_are_silent(participant);
+	else if (fact->kind == GROUP_EXCLUDED)
+		warn_excluded(participant, &fact->peer);
+	if (fact->kind == GROUP_DISSOLVED || fact->kind == GROUP_DIVERGED)
+		participant->history.written.text[0] = '\0';
+}
+
+void participant_faults_turn(struct participant *participant, msec now)
+{
+	check_disk(participant, now);
+	if (participant->group && participant->history.archives > 0 && now >= participant->history.list_at)
+		list_archives(participant, now);
+	check_tickets(participant);
+}
+
+void participant_faults_close(struct participant *participant)
+{
+	participant_faults_set(participant, "quarantine", NULL);
+	if (participant->told_disk != CONDITION_OK)
+		participant_faults_set(participant, "disk", NULL);
+	if (participant->is_ticket_refused)
+		set_ticket_fault(participant, NULL);
+	if (participant->refused_peers > 0)
+		set_peer_fault(participant, "refused", NULL);
+	if (participant->obstacles > 0)
+		set_peer_fault(participant, "bootstrap", NULL);
+	participant->refused_peers = participant->obstacles = 0;
+	for (size_t i = 0; i < FAULT_FIRST_ARCHIVE + participant->history.archives; i++)
+		set_history_fault(participant, i, NULL);
+	participant->history = (struct participant_history){.archives = 0};
+}

@@ -1,0 +1,39 @@
+/*
+ * participant_faults.h - watches a member's disk, its tickets and the histories of its group, and writes its archives.
+ *
+ * Each fault is printed on stderr and set on the node (node_set_trouble), so `status` and `mosaik-catalog top` list it.
+ */
+#ifndef CMD_PARTICIPANT_FAULTS_H
+#define CMD_PARTICIPANT_FAULTS_H
+
+#include "cmd/shared/session/session.h"
+#include "disk/raftlog/archive_file.h"
+
+struct participant;
+
+struct participant_history {
+	struct archive_name written;   /* the archive of the state that is being discarded; empty: none */
+	int archive_error;             /* errno of the latest attempt to write it; 0: none failed */
+	size_t archives;               /* reported as faults */
+	msec list_at;                  /* when to check next whether they have been removed */
+	bool has_conflict;
+};
+
+void participant_faults_find_archives(struct participant *participant, msec now);
+/* Handles the facts about histories and versions, and ignores all others. */
+void participant_faults_fact(struct participant *participant, msec now, const struct group_fact *fact);
+/* Also passes the state of the disk to the group, so call it before node_group_turn. */
+void participant_faults_turn(struct participant *participant, msec now);
+/* Passes the free disk space to the group now. The store must be open. */
+void participant_faults_measure(struct participant *participant);
+/* Withdraws the faults. Call it when the node leaves the group. */
+void participant_faults_close(struct participant *participant);
+
+/* Replaces the store's fault on this topic. text: follows the kind and name of the store; NULL withdraws the fault. */
+void participant_faults_set(const struct participant *participant, const char *topic, const char *text);
+/* Tells the store whether the group has other members. Both must be open. */
+void participant_faults_update_members(struct participant *participant);
+/* Whether the member takes no part, because its tickets are refused or still being validated. */
+bool participant_faults_lacks_ticket(const struct participant *participant);
+
+#endif

@@ -1,0 +1,194 @@
+/* stream_readers.c - see stream_readers.h. */
+#include "cmd/shared/host/stream_readers.h"
+
+#define BARRIER_TIMEOUT 10000 /* msec */
+
+enum { TICKET_CHECKPOINT = STREAM_READERS_TICKETS, TICKET_BARRIERS };
+
+static msec now_of(const struct stream_readers *readers)
+{
+	return runtime_now(readers->participant->session->runtime);
+}
+
+/* ---- requests of the delivery ---- */
+
+static void start_read(void *self, uint64_t offset)
+{
+	stream_replica_read(((struct stream_readers *)self)->replica, offset);
+}
+
+static void start_barrier(void *self, uint64_t token)
+{
+	struct stream_readers *readers = self;
+	msec now = now_of(readers);
+
+	ASSERT(token < GROUPS_TICKET - TICKET_BARRIERS);
+	group_query(readers->participant->group, now,
+		&(struct group_query){.ticket = TICKET_BARRIERS + token,
+			.level = QUERY_STRONG,
+			.deadline = now + BARRIER_TIMEOUT});
+}
+
+static void put_group(void *self, const struct stored_group *group, uint64_t expected)
+{
+	struct stream_readers *readers = self;
+	const struct stream_command command = {.kind = STREAM_PUT_GROUP,
+		.id = group->name,
+		.term = readers->term,
+		.expected = expected,
+		.version = group->version,
+		.bytes = group->checkpoint};
+	struct buffer encoded = {0};
+
+	if (!readers->participant->group || readers->participant->session->leaving)
+		return;
+	stream_command_encode(&command, &encoded);
+	group_propose(readers->participant->group, now_of(readers), TICKET_CHECKPOINT, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+}
+
+static uint64_t offset_at(void *self, msec age)
+{
+	return stream_replica_offset_at(((struct stream_readers *)self)->replica, now_of(self), age);
+}
+
+static struct backlog_size measure(void *self, msec now, uint64_t offset)
+{
+	return stream_replica_measure(((struct stream_readers *)self)->replica, now, offset);
+}
+
+/* ---- events of the replica ---- */
+
+static void lead(struct stream_readers *readers, msec now, uint64_t term)
+{
+	const struct state *state = group_state(readers->participant->group);
+	const struct stream_summary *summary = stream_state_summary(state);
+	struct stream_run run[STREAM_RUNS_MAX];
+	const struct past log = {summary->extents.first, summary->extents.next, .run = run, .runs = summary->runs};
+	struct stream_checkpoint group;
+
+	stream_state_client_runs(summary, run);
+	readers->term = term;
+	delivery_lead(readers->delivery, now, term, &log);
+	for (size_t n = 0; stream_state_group_at(state, n, &group); n++)
+		delivery_on_group(readers->delivery, now, &(struct stored_group){group.name, group.version, group.bytes});
+}
+
+static void on_batches(struct stream_readers *readers, msec now, struct bytes page)
+{
+	struct stream_batch batch;
+
+	while (stream_batch_next(&page, &batch)) {
+		struct stamp stamp = stream_batch_stamp(&batch);
+
+		delivery_on_batch(readers->delivery, now, batch.records, batch.count, &stamp);
+		stamp_drop(&stamp);
+	}
+}
+
+static void on_group(struct stream_readers *readers, msec now, struct bytes encoded)
+{
+	struct stream_command put;
+
+	if (stream_command_decode(encoded, &put) == OK)
+		delivery_on_group(readers->delivery, now,
+			&(struct stored_group){put.id, put.bytes.size > 0 ? put.version : 0, put.bytes});
+}
+
+static void supply(struct stream_readers *readers, msec now, struct bytes page)
+{
+	struct range range = stream_page_range(page);
+	struct blob *records = blob_new(BATCH_HEADROOM, page.size);
+	struct stamp_span span, *last = NULL;
+	struct queue stamps = {0};
+	struct stream_batch batch;
+
+	while (stream_batch_next(&page, &batch)) {
+		memcpy(records->data + records->end, batch.records.data, batch.records.size);
+		records->end += batch.records.size;
+		span = (struct stamp_span){batch.first, stream_batch_stamp(&batch)};
+		if (last && stamp_equal(&last->stamp, &span.stamp)) {
+			stamp_drop(&span.stamp);
+		} else {
+			last = queue_put(&stamps, sizeof span);
+			*last = span;
+		}
+	}
+	delivery_supply(readers->delivery, now, (struct supply){records, range.end - range.first, range.first, &stamps});
+	while (queue_take(&stamps, &span, sizeof span))
+		stamp_drop(&span.stamp);
+	queue_fini(&stamps);
+}
+
+static void take_events(struct stream_readers *readers, msec now)
+{
+	struct stream_event event;
+
+	while (stream_replica_next_event(readers->replica, &event)) {
+		switch (event.kind) {
+		case STREAM_EVENT_LEAD:
+			lead(readers, now, event.term);
+			break;
+		case STREAM_EVENT_BATCH:
+			on_batches(readers, now, blob_bytes(event.bytes));
+			break;
+		case STREAM_EVENT_TRIM:
+			delivery_on_trim(readers->delivery, now, event.range.first);
+			break;
+		case STREAM_EVENT_GROUP:
+			on_group(readers, now, blob_bytes(event.bytes));
+			break;
+		case STREAM_EVENT_FOLLOW:
+			delivery_follow(readers->delivery, now);
+			break;
+		case STREAM_EVENT_PAGE:
+			supply(readers, now, blob_bytes(event.bytes));
+			break;
+		case STREAM_EVENT_LOST:
+			delivery_on_damage(readers->delivery, now, event.range);
+			break;
+		}
+		blob_drop(event.bytes);
+	}
+}
+
+/* ---- the interface ---- */
+
+bool stream_readers_open(struct stream_readers *readers, uint64_t attempts_max)
+{
+	static const struct delivery_ops ops = {start_read, start_barrier, put_group, offset_at, measure};
+	const struct participant *participant = readers->participant;
+	const struct ticket_policy *policy = participant->options.policy;
+	const struct delivery_options options = {.node = runtime_node(participant->session->runtime),
+		.name = participant->options.name,
+		.group = participant->id,
+		.accept = {readers->ticket, policy ? policy->count : 0},
+		.attempts_max = attempts_max,
+		.ops = &ops,
+		.self = readers};
+
+	for (size_t i = 0; policy && i < policy->count; i++)
+		readers->ticket[i] = (struct peer_condition){.kind = PEER_HAS_TICKET, .ticket = policy->rule[i]};
+	readers->delivery = delivery_new(&options, now_of(readers));
+	return readers->delivery != NULL;
+}
+
+void stream_readers_close(struct stream_readers *readers)
+{
+	if (readers->delivery)
+		delivery_free(readers->delivery, now_of(readers));
+	readers->delivery = NULL;
+}
+
+void stream_readers_on_answer(struct stream_readers *readers, msec now, const struct group_fact *answer)
+{
+	take_events(readers, now);
+	if (answer->reason == OK && answer->ticket >= TICKET_BARRIERS)
+		delivery_on_barrier(readers->delivery, now, answer->ticket - TICKET_BARRIERS);
+}
+
+void stream_readers_turn(struct stream_readers *readers, msec now)
+{
+	take_events(readers, now);
+	delivery_turn(readers->delivery, now);
+}

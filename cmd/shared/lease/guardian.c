@@ -1,0 +1,410 @@
+/*
+ * guardian.c - see guardian.h.
+ */
+#include "cmd/shared/lease/guardian.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cmd/shared/stdio/command.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
+#include "io/os/core_dump.h"
+#include "io/os/descendants.h"
+#include "io/os/terminal.h"
+
+#define DEAD_WITHIN 10000   /* msec after SIGKILL; any process still in the group by then is an unreaped zombie */
+#define KILL_INTERVAL 50    /* msec between SIGKILLs for descendants that have left the group */
+#define OWN_FD_MAX 1024     /* the descriptors that this program opens have low numbers */
+
+struct guard {
+	const struct guardian_options *options;
+	pid_t command;
+	msec lease_until;
+	msec kill_at;          /* when to send SIGKILL; MSEC_NEVER: not scheduled */
+	msec killed_at;        /* 0: it was not killed */
+	bool lease_was_over;
+	bool has_ended;        /* the command has exited; other processes of its group may remain */
+	bool left_others;
+	bool was_stopped;      /* the caller passed on a signal that asks the command to end */
+	bool awaits_verdict;   /* the command succeeded and its end was reported; the rest of its group still runs */
+	bool is_spared;
+	bool cannot_end;       /* the command runs as another user */
+	bool has_warned;       /* that error was printed */
+	bool shares_terminal;
+	int status;            /* of the command, once it has ended */
+	int orders;            /* -1: the caller has closed the pipe */
+	int reports;
+	int children;          /* a signalfd */
+	int timer;
+	int kill_switch[2];    /* a pipe; see arm_kill_switch */
+};
+
+msec guardian_clock(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_BOOTTIME, &now);
+	return (msec)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void send_report(const struct guard *guard, const struct guardian_report *report)
+{
+	(void)!write(guard->reports, report, sizeof *report);
+}
+
+/*
+ * Makes the kernel kill the group when the guardian dies, even if the caller dies with it. Only the guardian keeps this pipe
+ * open. When either end is closed, the other end signals its owner; see O_ASYNC in fcntl(2). Group 0 disarms the switch.
+ */
+static void arm_kill_switch(const struct guard *guard, pid_t group)
+{
+	for (size_t i = 0; i < 2; i++) {
+		(void)fcntl(guard->kill_switch[i], F_SETSIG, SIGKILL);
+		(void)fcntl(guard->kill_switch[i], F_SETOWN, -group);
+		(void)fcntl(guard->kill_switch[i], F_SETFL, group != 0 ? O_ASYNC : 0);
+	}
+}
+
+_Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bool is_foreground)
+{
+	const struct guardian_options *options = guard->options;
+	sigset_t none;
+	int status;
+
+	setpgid(0, 0);
+	send_report(guard, &(struct guardian_report){.event = GUARDIAN_STARTED, .detail = getpid()});
+	if (is_foreground)
+		terminal_give(getpid());
+	for (int number = 1; number < NSIG; number++)
+		signal(number, SIG_DFL);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != guardian)
+		_exit(EXIT_WRAPPER);                                 /* the guardian died before the death signal was set */
+	if (options->host_lock && options->host_lock->file >= 0)
+		(void)fcntl(options->host_lock->file, F_SETFD, 0);   /* keeps the lock held if the command outlives us */
+	if (options->token)
+		setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
+	unsetenv("NOTIFY_SOCKET");
+	core_dump_restore();
+	execvp(options->argv[0], options->argv);
+	status = command_failed(options->argv[0]);
+	send_report(guard, &(struct guardian_report){.event = GUARDIAN_EXEC_FAILED});
+	_exit(status);
+}
+
+/* A command under sudo runs as another user and cannot be signalled. Report that early, before the lock is released. */
+static bool group_exists(struct guard *guard)
+{
+	if (kill(-guard->command, 0) == 0)
+		return true;
+	if (errno != EPERM)
+		return false;
+	if (!guard->cannot_end)
+		send_report(guard, &(struct guardian_report){.event = GUARDIAN_CANNOT_END});
+	guard->cannot_end = true;
+	return true;
+}
+
+/* Signals the command's process group. */
+static void send_signal(struct guard *guard, int number)
+{
+	if (kill(-guard->command, number) == 0 || !group_exists(guard) || !guard->cannot_end || guard->has_warned)
+		return;
+	guard->has_warned = true;
+	report("not-ended", NULL, "cannot stop '%s', because it runs as another user: %s", guard->options->argv[0],
+		guard->options->host_lock ? "the lock stays held until it exits"
+					  : "it may still run when its lease has expired");
+}
+
+/* A lock's command may leave descendants outside its group only if it exits under its lease, and not because of a signal. */
+static size_t signal_escaped(const struct guard *guard, int number)
+{
+	bool was_interrupted = guard->lease_was_over || guard->was_stopped || (guard->has_ended && guard->status > 128);
+
+	return was_interrupted || guard->options->may_spare ? descendants_signal(guard->command, number) : 0;
+}
+
+static void end_group(struct guard *guard, msec now)
+{
+	msec grace = guard->options->grace;
+	msec from = guard->options->has_strict_grace ? msec_min(now, guard->lease_until) : now;
+
+	guard->kill_at = grace == MSEC_NEVER ? MSEC_NEVER : from + grace;
+	send_signal(guard, SIGTERM);
+	(void)signal_escaped(guard, SIGTERM);
+	(void)kill(-guard->command, SIGCONT);
+	(void)signal_escaped(guard, SIGCONT);
+}
+
+/* Returns whether the group has been sent SIGTERM. */
+static bool is_ending(const struct guard *guard)
+{
+	return guard->lease_was_over || guard->left_others;
+}
+
+static void expire_lease(struct guard *guard, msec now)
+{
+	if (is_ending(guard))
+		return;
+	guard->lease_was_over = true;
+	end_group(guard, now);
+}
+
+static void kill_group(struct guard *guard, msec now)
+{
+	guard->killed_at = now;
+	guard->kill_at = MSEC_NEVER;
+	send_signal(guard, SIGKILL);
+}
+
+static void read_order(struct guard *guard, msec now)
+{
+	struct guardian_order order;
+	ssize_t size = read(guard->orders, &order, sizeof order);
+
+	if (size < 0 && (errno == EINTR || errno == EAGAIN))
+		return;
+	if (size != (ssize_t)sizeof order) {
+		guard->orders = -1; /* the caller has died, or has dismissed the guardian */
+		expire_lease(guard, now);
+		return;
+	}
+	if (order.lease_until != 0 && now < guard->lease_until)
+		guard->lease_until = order.lease_until; /* a late renewal does not revive the lease */
+	(void)group_exists(guard);
+	if (order.signal != 0)
+		send_signal(guard, order.signal);
+	guard->was_stopped |= order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP;
+	guard->is_spared |= order.spares && !is_ending(guard);
+}
+
+/* Reports the stop, so that the shell's job control sees it. The lease keeps running, and expires unless it is renewed. */
+static void command_stopped(const struct guard *guard, int signal_number)
+{
+	if (!guard->lease_was_over)
+		send_report(guard, &(struct guardian_report){.event = GUARDIAN_STOPPED, .detail = signal_number});
+}
+
+/* Reaps the command and its orphaned descendants; see PR_SET_CHILD_SUBREAPER. */
+static void reap(struct guard *guard)
+{
+	struct signalfd_siginfo info;
+	int status;
+	pid_t pid;
+
+	(void)!read(guard->children, &info, sizeof info);
+	while ((pid = waitpid(-1, &status, WNOHANG | (guard->shares_terminal ? WUNTRACED : 0))) > 0) {
+		if (pid == guard->command && WIFSTOPPED(status)) {
+			command_stopped(guard, WSTOPSIG(status));
+		} else if (pid == guard->command) {
+			guard->has_ended = true;
+			guard->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+		}
+	}
+}
+
+/* An unreaped zombie still counts as a member of the group, so the wait ends DEAD_WITHIN after SIGKILL. */
+static bool must_await_group(struct guard *guard, msec now)
+{
+	if (!group_exists(guard) && signal_escaped(guard, 0) == 0)
+		return false;
+	return guard->cannot_end || guard->killed_at == 0 || now < guard->killed_at + DEAD_WITHIN;
+}
+
+static msec next_step(const struct guard *guard, msec now)
+{
+	if (guard->killed_at != 0)
+		return now < guard->killed_at + DEAD_WITHIN ? now + KILL_INTERVAL : MSEC_NEVER;
+	return is_ending(guard) ? guard->kill_at : guard->lease_until;
+}
+
+/* Uses a timerfd because, unlike the timeout of poll(2), it advances while the host is suspended. */
+static void wait_for_events(struct guard *guard, msec due)
+{
+	struct pollfd wait[3] = {{.fd = guard->orders, .events = POLLIN}, {.fd = guard->children, .events = POLLIN},
+		{.fd = guard->timer, .events = POLLIN}};
+	struct itimerspec at = {.it_value = {0}};
+
+	if (due != MSEC_NEVER)
+		at.it_value = (struct timespec){due / 1000, due % 1000 * 1000000 + 1};
+	(void)timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &at, NULL);
+	(void)poll(wait, 3, -1);
+	if (wait[0].revents != 0)
+		read_order(guard, guardian_clock());
+	if (wait[1].revents != 0)
+		reap(guard);
+}
+
+/* The command has exited under its lease, but its group is not empty. */
+static void handle_leftovers(struct guard *guard, msec now)
+{
+	if (guard->options->may_spare && guard->status == 0) {
+		guard->awaits_verdict = true;
+		send_report(guard, &(struct guardian_report){.event = GUARDIAN_ENDED});
+		return;
+	}
+	guard->left_others = true;
+	end_group(guard, now);
+}
+
+/* Returns when the command's group is empty or spared. */
+static void guard_command(struct guard *guard)
+{
+	msec now = guardian_clock();
+
+	while (!guard->has_ended || (!guard->is_spared && must_await_group(guard, now))) {
+		if (guard->has_ended && !is_ending(guard) && !guard->awaits_verdict) {
+			handle_leftovers(guard, now);
+		} else if (now >= guard->kill_at) {
+			kill_group(guard, now);
+		} else if (now >= guard->lease_until && !is_ending(guard)) {
+			expire_lease(guard, now);
+		} else {
+			if (guard->killed_at != 0)
+				(void)signal_escaped(guard, SIGKILL);
+			wait_for_events(guard, next_step(guard, now));
+		}
+		now = guardian_clock();
+	}
+}
+
+/* Closes the caller's descriptors, so that its port and data directory are free once it dies. Inheritable ones stay open. */
+static void close_own_fds(int orders, int reports, const struct local_lock *host_lock)
+{
+	for (int fd = STDERR_FILENO + 1; fd < OWN_FD_MAX; fd++) {
+		int flags = fcntl(fd, F_GETFD);
+		bool is_needed = fd == orders || fd == reports || (host_lock && local_lock_owns_fd(host_lock, fd));
+
+		if (!is_needed && flags >= 0 && (flags & FD_CLOEXEC))
+			close(fd);
+	}
+}
+
+static int watch_children(void)
+{
+	sigset_t all, children;
+
+	sigfillset(&all);
+	sigprocmask(SIG_SETMASK, &all, NULL);
+	sigemptyset(&children);
+	sigaddset(&children, SIGCHLD);
+	prctl(PR_SET_CHILD_SUBREAPER, 1);
+	return signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Makes the input our stdin. A file in memory blocks no writer if the command never reads it. */
+static bool replace_stdin(struct bytes input)
+{
+	int fd = memfd_create("input", MFD_CLOEXEC);
+
+	return fd >= 0 && write(fd, input.data, input.size) == (ssize_t)input.size && lseek(fd, 0, SEEK_SET) == 0 &&
+		dup2(fd, STDIN_FILENO) >= 0;
+}
+
+/* Returns false if the command was not started; *end then has the reason. */
+static bool start_command(struct guard *guard, bool is_foreground, struct guardian_end *end)
+{
+	const struct guardian_options *options = guard->options;
+	bool has_input = !options->input || replace_stdin(*options->input);
+	pid_t guardian = getpid();
+	bool is_ready = false;
+
+	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
+	if (has_input) {
+		close_own_fds(guard->orders, guard->reports, options->host_lock);
+		guard->children = watch_children();
+		guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+		is_ready = guard->children >= 0 && guard->timer >= 0 && pipe2(guard->kill_switch, O_CLOEXEC) == 0;
+	}
+	end->lease_was_over = guardian_clock() >= guard->lease_until;
+	if (end->lease_was_over)
+		return false;
+	guard->command = is_ready ? fork() : -1;
+	if (guard->command == 0)
+		exec_command(guard, guardian, is_foreground);
+	if (guard->command < 0) {
+		(void)command_failed(options->argv[0]);
+		return false;
+	}
+	setpgid(guard->command, guard->command); /* the command may not have done so yet, and signals need the group */
+	arm_kill_switch(guard, guard->command);
+	return true;
+}
+
+_Noreturn static void guardian_main(const struct guardian_options *options, int orders, int reports)
+{
+	struct guard guard = {.options = options,
+		.lease_until = options->lease_until,
+		.kill_at = MSEC_NEVER,
+		.shares_terminal = !options->input && isatty(STDIN_FILENO),
+		.orders = orders,
+		.reports = reports};
+	bool is_foreground = guard.shares_terminal && terminal_is_ours();
+	pid_t job = getpgrp();
+	struct guardian_report report = {.event = GUARDIAN_ENDED};
+
+	setpgid(0, 0);
+	prctl(PR_SET_NAME, "mosaik-guardian"); /* killing the caller by name must not kill the guardian */
+	if (start_command(&guard, is_foreground, &report.end)) {
+		guard_command(&guard);
+		arm_kill_switch(&guard, 0);
+		report.end = (struct guardian_end){.status = guard.status,
+			.lease_was_over = guard.lease_was_over,
+			.left_others = guard.left_others};
+	}
+	if (options->host_lock)
+		local_lock_release(options->host_lock);
+	if (guard.shares_terminal && guard.command > 0)
+		terminal_return(guard.command, job);
+	if (!guard.awaits_verdict)
+		send_report(&guard, &report);
+	_exit(0);
+}
+
+enum error guardian_start(const struct guardian_options *options, struct guardian *out)
+{
+	int orders[2], reports[2];
+	sigset_t all, before;
+	pid_t pid;
+
+	if (pipe2(orders, O_CLOEXEC) != 0)
+		return ERROR_SYSTEM;
+	if (pipe2(reports, O_CLOEXEC) != 0) {
+		close(orders[0]);
+		close(orders[1]);
+		return ERROR_SYSTEM;
+	}
+	sigfillset(&all);
+	sigprocmask(SIG_SETMASK, &all, &before); /* the loop's handlers would write to pipes that both processes share */
+	pid = fork();
+	if (pid == 0) {
+		close(orders[1]);
+		close(reports[0]);
+		guardian_main(options, orders[0], reports[1]);
+	}
+	sigprocmask(SIG_SETMASK, &before, NULL);
+	close(orders[0]);
+	close(reports[1]);
+	if (pid < 0) {
+		close(orders[1]);
+		close(reports[0]);
+		return ERROR_SYSTEM;
+	}
+	if (options->host_lock)
+		local_lock_close(options->host_lock);
+	*out = (struct guardian){.pid = pid, .orders = orders[1], .reports = reports[0]};
+	return OK;
+}

@@ -1,0 +1,214 @@
+/*
+ * lock_bootstrap.c - see lock_bootstrap.h.
+ */
+#include "cmd/shared/locks/lock_bootstrap.h"
+
+#include <stdio.h>
+
+#include "cmd/shared/locks/lock_notes.h"
+#include "consensus/member/group_role.h"
+#include "consensus/member/lineage_id.h"
+#include "node/node_refusal.h"
+#include "io/os/host.h"
+#include "io/runtime/runtime_reach.h"
+
+#define CHECK_EVERY 200 /* msec; well below the time for which the candidates of a bootstrap settle */
+#define REPORT_AFTER 3000 /* msec */
+#define DIAL_EVERY 2000 /* msec; a new group grants its first lock 6 s after the start */
+#define WARN_FOR 3600000 /* msec after an unrequested bootstrap */
+#define WAITS "no lock is granted until "
+#define SILENT_PEER WAITS "all peers of this lock server have answered; start or remove: %s"
+
+/* ---- a server without a history ---- */
+
+/* Our own name can lead to a NAT without hairpinning, or by /etc/hosts to a loopback address that we are not bound to. */
+static bool is_own(const struct session *session, const struct address *address)
+{
+	const struct catalog *catalog = node_catalog(runtime_node(session->runtime));
+	const struct dial own = runtime_token(session->runtime);
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (lock_notes_names_at(&peer->entry->card, &catalog->self, address))
+			return true;
+	return address_is_loopback(address) && !address_is_loopback(&own.address[0]) && address->port == own.address[0].port;
+}
+
+/* Returns NULL if all peers have answered. The result may be in `text`. */
+static const char *find_silent_peer(const struct session *session, char text[ADDRESS_TEXT_SIZE])
+{
+	const struct dial silent = node_silent_addresses(runtime_node(session->runtime));
+	const struct texts *peers = &session->common->peers;
+
+	for (size_t i = 0; i < peers->count; i++)
+		if (runtime_named_peer(session->runtime, i).count == 0)
+			return strncmp(peers->text[i], "exec:", strlen("exec:")) == 0 ? "an exec: command" : peers->text[i];
+	for (size_t i = 0; i < silent.count; i++) {
+		address_format(&silent.address[i], text);
+		if (!is_own(session, &silent.address[i]))
+			return text;
+	}
+	return NULL;
+}
+
+static void find_obstacle(const struct lock_bootstrap *bootstrap, const struct group *group, char out[ENTRY_NAME_MAX])
+{
+	const struct session *session = bootstrap->session;
+	const struct catalog *catalog = node_catalog(runtime_node(session->runtime));
+	bool only_discovers = session->common->ways != 0 && session->common->peers.count == 0;
+	char address[ADDRESS_TEXT_SIZE], unreached[ID_SHORT_SIZE] = "";
+	const char *silent = find_silent_peer(session, address);
+	const struct catalog_peer *peer;
+	size_t members = 1, others = 0;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		if (id_equal(&card->peer, &catalog->self))
+			continue;
+		members += card->groups.count > 0;
+		if (group_role_is_connected(group, &card->peer))
+			others++;
+		else if (lock_notes_is_server(card) && lock_notes_is_elsewhere(card, &(struct id){{0}}))
+			id_format_short(&card->peer, unreached);
+	}
+	if (silent)
+		snprintf(out, ENTRY_NAME_MAX, SILENT_PEER, silent);
+	else if (unreached[0])
+		snprintf(out, ENTRY_NAME_MAX, WAITS "this new lock server reaches node %s, which is in a lock group",
+			unreached);
+	else if (members < bootstrap->replicas)
+		snprintf(out, ENTRY_NAME_MAX, WAITS "the %u nodes of --expect are up; this new lock server sees %zu",
+			bootstrap->replicas, members);
+	else if (only_discovers && others == 0 && !runtime_has_met_other_host(session->runtime))
+		snprintf(out, ENTRY_NAME_MAX,
+			WAITS "this new lock server discovers another host; if it is the only one, name it as its own peer");
+}
+
+static void check_bootstrap(struct lock_bootstrap *bootstrap, msec now, struct group *group)
+{
+	enum bootstrap_mode mode = bootstrap->requires_expect ? BOOTSTRAP_NEVER : BOOTSTRAP_UNREQUESTED;
+
+	if (bootstrap->replicas > 0)
+		mode = BOOTSTRAP_REQUESTED;
+	group_role_set_bootstrap(group, now,
+		bootstrap->server->record.has_left || bootstrap->has_other_secret ? BOOTSTRAP_NEVER : mode);
+	if (bootstrap->is_new)
+		find_obstacle(bootstrap, group, bootstrap->obstacle);
+	if (bootstrap->vetoes != (bootstrap->obstacle[0] != '\0')) {
+		bootstrap->vetoes = !bootstrap->vetoes;
+		group_role_veto_bootstrap(group, now, bootstrap->vetoes);
+	}
+	/* No veto: other servers may have been asked to bootstrap. */
+	if (bootstrap->is_new && !bootstrap->vetoes && mode == BOOTSTRAP_NEVER)
+		snprintf(bootstrap->obstacle, ENTRY_NAME_MAX,
+			WAITS "this server joins a lock group; to create one, start the daemon with --expect N");
+}
+
+static void check_suspension(struct lock_bootstrap *bootstrap, msec now)
+{
+	const struct catalog *catalog = node_catalog(runtime_node(bootstrap->session->runtime));
+	char address[ADDRESS_TEXT_SIZE];
+	const char *silent = find_silent_peer(bootstrap->session, address);
+	bool has_rival = lock_notes_has_other_history(catalog, &bootstrap->server->record.lineage);
+
+	if (silent && !has_rival)
+		snprintf(bootstrap->obstacle, ENTRY_NAME_MAX, SILENT_PEER, silent);
+	else
+		lock_server_resume(bootstrap->server, now, has_rival);
+}
+
+static void report_obstacle(struct lock_bootstrap *bootstrap, msec now)
+{
+	if (!bootstrap->obstacle[0]) {
+		bootstrap->report_at = now + REPORT_AFTER;
+	} else if (now >= bootstrap->report_at) {
+		bootstrap->report_at = MSEC_NEVER;
+		warn("%s", bootstrap->obstacle);
+	}
+	node_set_trouble(runtime_node(bootstrap->session->runtime), "lock bootstrap",
+		bootstrap->report_at == MSEC_NEVER ? bootstrap->obstacle : NULL);
+}
+
+/* ---- a voter ---- */
+
+/* Gossip backs off for too long, and insists on the key of a token, which a reinstalled host has lost. */
+static void dial_absent_peers(const struct session *session, msec now, const struct group *group)
+{
+	struct node *node = runtime_node(session->runtime);
+
+	for (size_t i = 0; i < session->common->peers.count; i++) {
+		const struct dial named = runtime_named_peer(session->runtime, i);
+		const struct id occupant = runtime_named_occupant(session->runtime, i);
+		const struct id *key = id_is_zero(&occupant) ? &named.peer : &occupant;
+		const struct catalog_peer *listed = catalog_find(node_catalog(node), key);
+		struct dial dial = {.count = 0};
+
+		if (id_equal(key, &session->identity.public_key) || group_role_is_connected(group, key) ||
+			group_role_is_connected(group, &named.peer) || (listed && !lock_notes_is_server(&listed->entry->card)))
+			continue;
+		for (size_t j = 0; j < named.count; j++)
+			if (named.address[j].detour == 0 && !is_own(session, &named.address[j]))
+				dial_add(&dial, &named.address[j]);
+		if (dial.count > 0)
+			node_add_hint(node, now, &dial);
+	}
+}
+
+static void advise_peers(struct lock_bootstrap *bootstrap, const struct group *group)
+{
+	const struct session *session = bootstrap->session;
+	struct group_status status;
+
+	if (bootstrap->has_advised || session->common->peers.count > 0 || session->common->ways != 0 || bootstrap->replicas > 1)
+		return;
+	group_status(group, &status);
+	bootstrap->has_advised = status.voters >= 3 && lock_notes_is_named(node_catalog(runtime_node(session->runtime)));
+	if (bootstrap->has_advised)
+		warn("name the other lock servers as peers of this node; otherwise it can grant their locks again "
+		     "if it starts with an empty disk while they cannot reach it");
+}
+
+bool lock_bootstrap_warn_if_unrequested(const struct id *lineage)
+{
+	if (!lineage_id_is_unrequested(lineage) || host_wall() - lineage_id_created(lineage) >= WARN_FOR)
+		return false;
+	warn("the lock group is new and was created without --expect; if the network has other lock servers that are "
+	     "out of reach, two hosts can hold one lock");
+	return true;
+}
+
+void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group)
+{
+	const struct lock_record *record = &bootstrap->server->record;
+	struct group_status status;
+
+	group_status(group, &status);
+	if (status.voters == 1 && group_role(group).is_voter && record->is_founder && !record->is_named)
+		lock_server_suspend(bootstrap->server);
+	bootstrap->vetoes = bootstrap->is_new = false;
+	bootstrap->check_at = now;
+	bootstrap->report_at = now + REPORT_AFTER;
+	lock_bootstrap_turn(bootstrap, now, group);
+}
+
+void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct group *group)
+{
+	if (now < bootstrap->check_at)
+		return;
+	const struct group_role role = group_role(group);
+
+	if (bootstrap->is_new && role.is_voter)
+		(void)lock_bootstrap_warn_if_unrequested(&role.lineage);
+	bootstrap->is_new = id_is_zero(&role.lineage);
+	bootstrap->obstacle[0] = '\0';
+	if (bootstrap->server->is_suspended)
+		check_suspension(bootstrap, now);
+	bootstrap->check_at = now + (id_is_zero(&role.lineage) || bootstrap->server->is_suspended ? CHECK_EVERY : DIAL_EVERY);
+	check_bootstrap(bootstrap, now, group);
+	report_obstacle(bootstrap, now);
+	if (role.is_voter && role.is_online) {
+		dial_absent_peers(bootstrap->session, now, group);
+		advise_peers(bootstrap, group);
+	}
+}

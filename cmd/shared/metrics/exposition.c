@@ -1,0 +1,281 @@
+/*
+ * exposition.c - see exposition.h.
+ */
+#include "cmd/shared/metrics/exposition.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "mesh/access/access_policy.h"
+#include "core/base/memory.h"
+#include "cmd/shared/options/group_name.h"
+
+struct exposed {
+	struct report_item item;
+	struct id subject; /* the group, stream or CA in its labels */
+	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
+	uint64_t uptime;             /* seconds */
+	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.group.status */
+	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
+};
+
+/* ---- metrics ---- */
+
+struct metric {
+	enum report_kind of;
+	const char *name, *help;
+	size_t field; /* offset of the value in struct exposed; a value of UINT64_MAX is omitted */
+};
+
+#define FIELD(member) _Generic(((struct exposed *)NULL)->member, uint64_t: offsetof(struct exposed, member))
+
+/* Names that end with _total are counters; the others are gauges. */
+static const struct metric metrics[] = {
+	{REPORT_NODE, "mosaik_uptime_seconds", "Time since the node started.", FIELD(uptime)},
+	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", FIELD(item.node.peers)},
+	{REPORT_NODE, "mosaik_neighbours", "Gossip neighbours of this node.", FIELD(item.node.neighbours)},
+	{REPORT_NODE, "mosaik_sent_bytes_total", "UDP payload bytes sent.", FIELD(item.node.sent)},
+	{REPORT_NODE, "mosaik_received_bytes_total", "UDP payload bytes received.", FIELD(item.node.received)},
+	{REPORT_COUNTS, "mosaik_connections_total", "Connections that were opened, by either side.",
+		FIELD(item.counted[COUNT_CONNECTIONS])},
+	{REPORT_NODE, "mosaik_discovery_messages_total", "Discovery messages sent.", FIELD(item.node.messages)},
+	{REPORT_COUNTS, "mosaik_comparisons_total", "Catalog comparisons that found a difference.",
+		FIELD(item.counted[COUNT_COMPARISONS])},
+	{REPORT_NODE, "mosaik_news_total", "Announcements received.", FIELD(item.node.news)},
+	{REPORT_COUNTS, "mosaik_peers_discovered_total", "Nodes that joined.", FIELD(item.counted[COUNT_DISCOVERED])},
+	{REPORT_COUNTS, "mosaik_peers_updated_total", "Updates of catalog entries.", FIELD(item.counted[COUNT_UPDATED])},
+	{REPORT_COUNTS, "mosaik_peers_departed_total", "Nodes that left or were lost.", FIELD(item.counted[COUNT_DEPARTED])},
+	{REPORT_NODE, "mosaik_refused_entries_total", "Catalog entries refused as malformed or badly signed.",
+		FIELD(item.node.refused)},
+	{REPORT_COUNTS, "mosaik_member_messages_sent_total", "Messages sent to other store members.",
+		FIELD(item.counted[COUNT_MEMBER_MESSAGES_SENT])},
+	{REPORT_COUNTS, "mosaik_member_messages_received_total", "Messages received from other store members.",
+		FIELD(item.counted[COUNT_MEMBER_MESSAGES_RECEIVED])},
+	{REPORT_COUNTS, "mosaik_member_sent_bytes_total", "Bytes sent to other store members.",
+		FIELD(item.counted[COUNT_MEMBER_BYTES_SENT])},
+	{REPORT_COUNTS, "mosaik_member_received_bytes_total", "Bytes received from other store members.",
+		FIELD(item.counted[COUNT_MEMBER_BYTES_RECEIVED])},
+	{REPORT_NODE, "mosaik_troubles", "Stores that cannot be served, or were damaged; mosaik-catalog top names them.",
+		FIELD(parts)},
+	{REPORT_ACCESS, "mosaik_access_policy_version", "Version of the access policy in force.", FIELD(policy_version)},
+	{REPORT_ACCESS, "mosaik_access_stored_policy_version", "Version of the access policy that survives a restart.",
+		FIELD(item.access.stored_version)},
+	{REPORT_ACCESS, "mosaik_access_enforcing", "Whether the policy refuses peers without a certificate.",
+		FIELD(is_enforcing)},
+	{REPORT_REFUSALS, "mosaik_access_refusals_sent_total", "Connections that this node refused.",
+		FIELD(item.refusals.sent)},
+	{REPORT_REFUSALS, "mosaik_access_refusals_received_total", "Links that ended because a peer refused this host.",
+		FIELD(item.refusals.received)},
+	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", FIELD(online)},
+	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", FIELD(leads)},
+	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", FIELD(voters)},
+	{REPORT_GROUP, "mosaik_store_voters_up", "Voters that are up.", FIELD(voters_up)},
+	{REPORT_GROUP, "mosaik_store_members", "Members.", FIELD(item.group.members)},
+	{REPORT_GROUP, "mosaik_store_members_up", "Members that are up.", FIELD(item.group.members_up)},
+	{REPORT_GROUP, "mosaik_store_term", "Raft term; grows with every election.", FIELD(item.group.status.term)},
+	{REPORT_GROUP, "mosaik_store_version", "Commands that were committed and applied on this node.",
+		FIELD(item.group.status.position)},
+	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", FIELD(item.group.entries)},
+	{REPORT_GROUP, "mosaik_store_crashes_tolerated", "Further voters that may fail without a loss of quorum.",
+		FIELD(survives)},
+	{REPORT_GROUP, "mosaik_store_disk_fault", "Whether the disk of this replica is full or stalled.", FIELD(disk_fault)},
+	{REPORT_GROUP, "mosaik_store_disk_used_bytes", "Size of the files of this replica.", FIELD(item.group.disk_used)},
+	{REPORT_GROUP, "mosaik_store_disk_free_bytes", "Space available on the file system of this replica.",
+		FIELD(item.group.disk_free)},
+	{REPORT_GROUP, "mosaik_store_jobs_ready", "Jobs that a worker can take now.", FIELD(item.group.jobs_ready)},
+	{REPORT_GROUP, "mosaik_store_jobs_running", "Jobs that workers hold.", FIELD(item.group.jobs_running)},
+	{REPORT_GROUP, "mosaik_store_jobs_failed", "Jobs that reached the retry limit.", FIELD(item.group.jobs_failed)},
+	{REPORT_GROUP, "mosaik_store_locks_held", "Network-wide locks that have a holder.", FIELD(item.group.locks_held)},
+	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.",
+		FIELD(item.producer.records)},
+	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", FIELD(item.producer.subscribers)},
+	{REPORT_PRODUCER, "mosaik_produced_waiting", "Consumers that wait for a free slot.", FIELD(item.producer.waiting)},
+	{REPORT_CONSUMER, "mosaik_consumed_producers", "Producers that the stream is read from.", FIELD(parts)},
+};
+
+static const struct backlog_metric {
+	const char *name, *help;
+} backlog_metrics[] = {
+	{"mosaik_backlog_records", "Records that the consumer group has not finished."},
+	{"mosaik_backlog_bytes", "Approximate size of the records from the group's offset on."},
+	{"mosaik_backlog_oldest_age_seconds", "Age of the group's oldest unfinished record."},
+	{"mosaik_backlog_in_flight_records", "Records that the group's members hold."},
+	{"mosaik_backlog_failed_records", "Records that reached the retry limit; falls when a producer exits."},
+	{"mosaik_backlog_members", "Connected members of the group."},
+	{"mosaik_backlog_archive", "1 if the stream is retained and has no consumer group."},
+};
+
+/* n: an index into backlog_metrics. */
+static uint64_t backlog_value(const struct backlog_row *row, size_t n)
+{
+	const uint64_t values[] = {row->records, row->bytes, (uint64_t)row->oldest_age / 1000, row->in_flight, row->failed,
+		row->members, row->is_archive};
+
+	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
+		"one value for each metric");
+	return values[n];
+}
+
+static struct exposed exposed_group(const struct report_group *group)
+{
+	const struct group_status *status = &group->status;
+
+	return (struct exposed){.subject = group->id,
+		.online = status->online,
+		.leads = status->role == RAFT_IS_LEADER,
+		.disk_fault = status->health.is_estimate ? UINT64_MAX : condition_is_disk_fault(status->health.own),
+		.survives = status->health.survives,
+		.voters = status->voters,
+		.voters_up = status->voters_up};
+}
+
+/* Faults and channels are only counted, in the item that precedes them. */
+void exposition_add(void *self, const struct id *peer, const struct report_item *item)
+{
+	struct exposition *exposition = self;
+	struct exposed *last = exposition->count > 0 ? &exposition->item[exposition->count - 1] : NULL;
+	struct exposed added = {.parts = 0};
+	struct access_policy policy;
+
+	if (item->kind == REPORT_BACKLOG) {
+		backlogs_add(&exposition->backlogs, peer, &item->backlog);
+		return;
+	}
+	if (item->kind == REPORT_TROUBLE || item->kind == REPORT_CHANNEL) {
+		if (last)
+			last->parts += item->kind == REPORT_TROUBLE || item->channel.state == CHANNEL_RUNNING;
+		return;
+	}
+	if (item->kind == REPORT_NODE)
+		added.uptime = (uint64_t)(item->node.uptime / 1000);
+	else if (item->kind == REPORT_GROUP)
+		added = exposed_group(&item->group);
+	else if (item->kind == REPORT_PRODUCER)
+		added.subject = item->producer.stream;
+	else if (item->kind == REPORT_CONSUMER)
+		added.subject = item->consumed_stream;
+	else if (item->kind == REPORT_ACCESS && access_policy_decode(item->access.policy, &policy) == OK)
+		added = (struct exposed){.subject = policy.ca,
+			.policy_version = policy.version,
+			.is_enforcing = policy.is_enforcing};
+	else if (item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
+		return;
+	added.item = *item;
+	exposition->item = memory_grow(exposition->item, &exposition->capacity, exposition->count + 1,
+		sizeof *exposition->item);
+	exposition->item[exposition->count++] = added;
+}
+
+void exposition_fini(struct exposition *exposition)
+{
+	memory_free(exposition->item);
+	backlogs_fini(&exposition->backlogs);
+	*exposition = (struct exposition){.count = 0};
+}
+
+/* ---- printing ---- */
+
+static void print_label(const char *name, struct bytes value, FILE *out)
+{
+	fprintf(out, "%s=\"", name);
+	for (size_t i = 0; i < value.size; i++) {
+		if (value.data[i] == '\\' || value.data[i] == '"')
+			putc('\\', out);
+		putc(value.data[i] == '\n' ? ' ' : value.data[i], out);
+	}
+	putc('"', out);
+}
+
+/* Uses the short id if there is no name, as with --no-names. */
+static void print_labels(const struct card *card, enum report_kind kind, const struct id *id, FILE *out)
+{
+	const char *name = card_name(card, id);
+	char short_id[ID_SHORT_SIZE];
+
+	id_format_short(id, short_id);
+	if (kind == REPORT_ACCESS) {
+		print_label("{ca", bytes_of_text(short_id), out);
+	} else if (kind == REPORT_GROUP) {
+		struct group_name read = group_name_read(name ? name : short_id);
+
+		print_label("{kind", read.kind, out);
+		print_label(",store", read.name, out);
+	} else {
+		print_label("{stream", bytes_of_text(name ? name : short_id), out);
+	}
+	putc('}', out);
+}
+
+/* Label sets must be unique, so of stores that differ only in their types or keys, only the first is printed. */
+static bool is_duplicate(const struct exposition *exposition, const struct card *card, size_t at)
+{
+	const char *name = card_name(card, &exposition->item[at].subject), *other;
+	struct group_name read = group_name_read(name ? name : ""), earlier;
+
+	for (size_t i = 0; name && i < at; i++) {
+		other = exposition->item[i].item.kind == REPORT_GROUP ? card_name(card, &exposition->item[i].subject) : NULL;
+		earlier = group_name_read(other ? other : "");
+		if (other && bytes_equal(read.kind, earlier.kind) && bytes_equal(read.name, earlier.name))
+			return true;
+	}
+	return false;
+}
+
+static void print_metric(const struct exposition *exposition, const struct metric *metric, const struct card *card, FILE *out)
+{
+	size_t size = strlen(metric->name), total = sizeof "_total" - 1;
+	bool is_counter = size > total && strcmp(metric->name + size - total, "_total") == 0, is_first = true;
+
+	for (size_t i = 0; i < exposition->count; i++) {
+		const struct report_item *item = &exposition->item[i].item;
+		uint64_t value;
+
+		memcpy(&value, (const char *)&exposition->item[i] + metric->field, sizeof value);
+		if (item->kind != metric->of || value == UINT64_MAX ||
+			(item->kind == REPORT_GROUP && is_duplicate(exposition, card, i)))
+			continue;
+		if (is_first)
+			fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metric->name, metric->help, metric->name,
+				is_counter ? "counter" : "gauge");
+		is_first = false;
+		fputs(metric->name, out);
+		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
+			print_labels(card, item->kind, &exposition->item[i].subject, out);
+		fprintf(out, " %" PRIu64 "\n", value);
+	}
+}
+
+static void print_backlog_labels(const struct catalog *catalog, const struct backlog_row *row, FILE *out)
+{
+	const char *name = backlogs_stream_name(catalog, row);
+	char stream[ID_SHORT_SIZE], group[ID_SHORT_SIZE] = "";
+
+	id_format_short(&row->stream, stream);
+	if (!id_is_zero(&row->group))
+		id_format_short(&row->group, group);
+	print_label("{stream", bytes_of_text(name ? name : stream), out);
+	print_label(",group", bytes_of_text(row->label[0] ? row->label : group), out);
+	putc('}', out);
+}
+
+static void print_backlog_metric(const struct backlogs *backlogs, const struct catalog *catalog, size_t n, FILE *out)
+{
+	const struct backlog_metric *metric = &backlog_metrics[n];
+
+	if (backlogs->count > 0)
+		fprintf(out, "# HELP %s %s\n# TYPE %s gauge\n", metric->name, metric->help, metric->name);
+	for (size_t i = 0; i < backlogs->count; i++) {
+		fputs(metric->name, out);
+		print_backlog_labels(catalog, &backlogs->row[i], out);
+		fprintf(out, " %" PRIu64 "\n", backlog_value(&backlogs->row[i], n));
+	}
+}
+
+void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out)
+{
+	for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++)
+		print_metric(exposition, &metrics[i], card, out);
+	backlogs_sum(&exposition->backlogs);
+	for (size_t i = 0; i < sizeof backlog_metrics / sizeof *backlog_metrics; i++)
+		print_backlog_metric(&exposition->backlogs, catalog, i, out);
+}

@@ -1,0 +1,25 @@
+/*
+ * exposition.h - prints a node's metrics in the Prometheus text format. Labels name stores, streams, consumer groups and
+ * CAs, and never a network, a secret or a peer.
+ */
+#ifndef CMD_EXPOSITION_H
+#define CMD_EXPOSITION_H
+
+#include <stdio.h>
+
+#include "client/survey/backlogs.h"
+
+struct exposed;
+struct exposition {                 /* zero-initialised: empty */
+	struct exposed *item;
+	size_t count, capacity;
+	struct backlogs backlogs;   /* may come from several producers */
+};
+
+/* Adds an item of a node's report; items must come in the report's order. self: the exposition. */
+void exposition_add(void *self, const struct id *peer, const struct report_item *item);
+/* card: of that node, for the names. The backlog is summed for each stream and consumer group, and named from the catalog. */
+void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out);
+void exposition_fini(struct exposition *exposition);
+
+#endif

@@ -1,0 +1,193 @@
+/*
+ * network_file.c - see network_file.h.
+ */
+#include "cmd/shared/options/network_file.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/base/memory.h"
+#include "core/base/one_line.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
+#include "io/locate/tunnel.h"
+#include "io/os/file.h"
+
+#define PEERS_FILE_MAX 65536
+#define FILE_SIZE_MAX 4096           /* a name is a word or 64 digits; a larger file was meant for something else */
+
+_Noreturn static void refuse(const char *path, const char *why)
+{
+	static const char *const hints[] = {"create a network secret with: mosaik-key network FILE", NULL};
+
+	fail(EXIT_CONFIG, "network-file", hints, "network file '%s': %s", path, why);
+}
+
+/* Fills FILE_SIZE_MAX bytes with the file, at most. Returns its size. */
+static size_t read_whole(const char *path, uint8_t *text)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct stat about;
+	size_t size = 0;
+	ssize_t got = -1;
+
+	if (fd < 0 || fstat(fd, &about) != 0)
+		refuse(path, strerror(errno));
+	while (size < FILE_SIZE_MAX && ((got = read(fd, text + size, FILE_SIZE_MAX - size)) > 0 || (got < 0 && errno == EINTR)))
+		size += got > 0 ? (size_t)got : 0;
+	if (got < 0)
+		refuse(path, strerror(errno));
+	if (size == FILE_SIZE_MAX)
+		refuse(path, "it is too large for a network secret");
+	if (S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0)
+		warn("all users of this host can read the network file '%s' and join the network; run chmod o-r on it", path);
+	if (S_ISREG(about.st_mode) && (about.st_mode & S_IWOTH) != 0)
+		warn("all users of this host can change the secret in the network file '%s'; run chmod o-w on it", path);
+	close(fd);
+	return size;
+}
+
+/* Returns whether an id stands among other text, such as quotes or NAME=. All of it would be another name. */
+static bool has_id_inside(const char *name)
+{
+	for (;;) {
+		size_t digits = strspn(name, "0123456789abcdefABCDEF");
+
+		if (digits == 2 * ID_SIZE)
+			return true;
+		if (name[digits] == '\0')
+			return false;
+		name += digits + 1;
+	}
+}
+
+/* Returns NULL, or why the text is no secret. name: zeroed room for FILE_SIZE_MAX + 1 bytes, which the caller wipes. */
+static const char *parse_secret(struct bytes line, char *name, struct id *out, bool *is_word)
+{
+	if (line.size == 0)
+		return "it is empty";
+	memcpy(name, line.data, line.size);
+	if (strlen(name) < line.size)
+		return "it is not plain text: it contains a NUL byte";
+	if (strpbrk(name, "\r\n"))
+		return "it has several lines, but must contain only the network secret";   /* a comment in front would be a name that others guess */
+	*is_word = id_from_hex(name, out) != OK;
+	if (*is_word && id_from_text(name, out) != OK)
+		return "a hexadecimal network secret must have exactly 64 digits";
+	if (*is_word && has_id_inside(name))
+		return "it contains other text, such as quotes, around the 64 digits of the network secret";
+	return NULL;
+}
+
+struct id network_file_read(const char *path, bool *is_word)
+{
+	uint8_t text[FILE_SIZE_MAX];
+	char name[FILE_SIZE_MAX + 1] = "";
+	struct id id;
+	const char *why = parse_secret(one_line(text, read_whole(path, text)), name, &id, is_word);
+
+	if (why)
+		refuse(path, why);
+	memory_wipe(text, sizeof text);
+	memory_wipe(name, sizeof name);
+	return id;
+}
+
+const char *network_file_try(const char *path, struct id *out, bool *is_word)
+{
+	char name[FILE_SIZE_MAX + 1] = "";
+	struct buffer text = {0};
+	struct stat about;
+
+	if (stat(path, &about) == 0 && (!S_ISREG(about.st_mode) || about.st_size >= FILE_SIZE_MAX))
+		return S_ISREG(about.st_mode) ? "it is too large for a network secret" : "it is not a regular file";
+	int error = file_read_path(path, FILE_SIZE_MAX, &text);
+	const char *why = error != 0 ? strerror(error) : parse_secret(one_line(text.data, text.size), name, out, is_word);
+	memory_wipe(text.data, text.size);
+	memory_wipe(name, sizeof name);
+	buffer_fini(&text);
+	return why;
+}
+
+_Noreturn static void refuse_peers(const char *path, const char *why)
+{
+	fail(EXIT_CONFIG, "network-file", NULL, "peers file '%s': %s", path, why);
+}
+
+static void read_peers(const char *path, struct buffer *out)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct stat about;
+
+	if (fd < 0 && errno == ENOENT)
+		return;
+	if (fd < 0 || fstat(fd, &about) != 0)
+		refuse_peers(path, strerror(errno));
+	int error = file_read(fd, PEERS_FILE_MAX + 1, out);
+	if (error != 0 || out->size > PEERS_FILE_MAX)
+		refuse_peers(path, error != 0 ? strerror(error) : "it is too large");
+	if ((about.st_mode & (S_IWGRP | S_IWOTH)) != 0 || (about.st_uid != geteuid() && about.st_uid != 0))
+		refuse_peers(path, "other users can change it; run chown and chmod go-w on it");
+	close(fd);
+}
+
+/* A host name may end in "exec". */
+static bool has_command(const char *list)
+{
+	for (const char *at = list; (at = strstr(at, TUNNEL_PREFIX)) != NULL; at++)
+		if (at == list || !(isalnum((unsigned char)at[-1]) || strchr("-._", at[-1])))
+			return true;
+	return false;
+}
+
+static bool has_host_file(const char *path)
+{
+	const char *variable = getenv("MOSAIK_HOST_FILE");
+	char name[PATH_MAX];
+
+	return (variable && *variable) ||
+		(snprintf(name, sizeof name, "%s.host", path) < (int)sizeof name && access(name, F_OK) == 0);
+}
+
+static bool has_header(const char *name)
+{
+	const struct bytes header = bytes_of_text(PEERS_FILE_HEADER);
+	struct buffer start = {0};
+	struct stat about;
+	bool has = stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, header.size, &start) == 0 &&
+		bytes_equal(buffer_bytes(&start), header);
+
+	buffer_fini(&start);
+	return has;
+}
+
+void network_file_peers(const char *path, struct buffer *out)
+{
+	char name[PATH_MAX];
+	struct buffer text = {0};
+	bool is_comment = false;
+
+	/* Without a host file or our header, a file of this name belongs to the user's own scripts. */
+	if (snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name ||
+		(!has_host_file(path) && !has_header(name)))
+		return;
+	read_peers(name, &text);
+	struct bytes list = text.size > 0 ? one_line(text.data, text.size) : buffer_bytes(&text);
+	for (size_t i = 0; i < list.size; i++) {
+		is_comment = list.data[i] == '#' || (is_comment && list.data[i] != '\n');
+		if (!is_comment)
+			buffer_append(out, bytes_of(&list.data[i], 1));
+	}
+	if (out->size > 0)
+		buffer_append(out, bytes_of("", 1));
+	if (out->size > 0 && has_command((const char *)out->data))
+		refuse_peers(name, "it must not contain exec: commands; give those with -p or MOSAIK_PEERS");
+	buffer_fini(&text);
+}

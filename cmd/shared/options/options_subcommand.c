@@ -1,0 +1,86 @@
+/*
+ * options_subcommand.c - finds a subcommand by its name or synonym, and checks that it takes the options that were given.
+ */
+#include "cmd/shared/options/options_internal.h"
+
+#include <string.h>
+
+#include "core/base/check.h"
+#include "core/base/near.h"
+
+static const struct synonym {
+	const char *word;
+	const char *verb;
+} synonyms[] = {{"rm", "del"}, {"del", "rm"}, {"set", "put"}};
+
+const char *options_synonym(const char *word)
+{
+	for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++)
+		if (strcmp(synonyms[i].word, word) == 0)
+			return synonyms[i].verb;
+	return NULL;
+}
+
+static const struct subcommand *find_by_name(const struct command *command, const char *name)
+{
+	for (const struct subcommand *row = command->subcommands; name && row && row->name; row++)
+		if (strcmp(row->name, name) == 0)
+			return row;
+	return NULL;
+}
+
+const struct subcommand *options_find_subcommand(const struct command *command, const char *word)
+{
+	const struct subcommand *row = find_by_name(command, word);
+
+	return row || !word ? row : find_by_name(command, options_synonym(word));
+}
+
+const char *options_synonym_of(const struct command *command, const struct subcommand *verb)
+{
+	for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++)
+		if (strcmp(synonyms[i].verb, verb->name) == 0 && !find_by_name(command, synonyms[i].word))
+			return synonyms[i].word;
+	return NULL;
+}
+
+const struct scope *options_scope(const struct command *command, const char *option)
+{
+	for (const struct scope *scope = command->scopes; scope && scope->options; scope++)
+		if (options_has_word(scope->options, option))
+			return scope;
+	return NULL;
+}
+
+static void refuse_out_of_scope(const struct command *command, const struct common *common, const char *word)
+{
+	const char *name = options_find_subcommand(command, word)->name;
+	struct option_rows rows;
+
+	options_rows(command, &rows);
+	for (size_t i = 0; i < rows.count; i++) {
+		const struct scope *scope = options_scope(command, rows.row[i]->name);
+
+		if ((common->said[i / 64] >> i % 64 & 1) != 0 && scope && !options_has_word(scope->subcommands, name))
+			usage_error("'%s' does not accept --%s", word, rows.row[i]->name);
+	}
+}
+
+const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word)
+{
+	const struct subcommand *found = options_find_subcommand(command, word);
+	struct near near = near_to(word ? word : "");
+
+	ASSERT(command->subcommands);
+	if (!word)
+		usage_error("missing subcommand; usage: %s %s", command->name, command->usage);
+	if (found) {
+		refuse_out_of_scope(command, common, word);
+		return found;
+	}
+	for (const struct subcommand *row = command->subcommands; row->name; row++)
+		near_offer(&near, row->name);
+	if (near.best)
+		usage_error("unknown subcommand '%s'; did you mean '%s'?", word, near.best);
+	usage_error("unknown subcommand '%s'", word);
+}

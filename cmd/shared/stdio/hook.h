@@ -1,0 +1,50 @@
+/*
+ * hook.h - runs a watcher's CMD for each event, or once for a burst (debouncing). One CMD runs at a time, with retries.
+ *
+ *       hook_add --> pending --(no new event for --settle)--> CMD runs --> idle
+ *                                                              ^   | failed
+ *                                                              +---+ backoff, up to --retry times
+ */
+#ifndef CMD_HOOK_H
+#define CMD_HOOK_H
+
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "io/runtime/runtime.h"
+
+#define HOOK_RETRY_NEVER UINT64_MAX
+
+struct hook;
+
+struct hook_options {
+	struct runtime *runtime;
+	char *const *argv;
+	const char *const *variables;   /* NULL-terminated names of the environment variables that describe an event */
+	uint64_t retries;               /* HOOK_RETRY_NEVER: a failure of CMD only causes a warning */
+	msec settle;                    /* debounce interval; 0: one run for each event */
+};
+
+/* Exits the process if --retry or --settle is invalid, or is given without a CMD. argv: NULL if there is no CMD. */
+void hook_check(char *const *argv, uint64_t retries, msec settle);
+struct hook *hook_new(const struct hook_options *options);   /* options: copied; what they point to is borrowed */
+/* A running CMD gets SIGTERM and one second to exit. The loop must run once more. Accepts NULL. */
+void hook_free(struct hook *hook);
+
+/* Returns whether an event can be added now. With --settle, that is also possible while CMD runs. */
+bool hook_has_room(const struct hook *hook);
+/* Adds an event, and copies its variables from our environment. input: for CMD's stdin, copied. A run for several events gets
+ * the input of all of them and the variables of the last; MOSAIK_EVENTS is their number. */
+void hook_add(struct hook *hook, msec now, struct bytes input);
+
+/* Call it once per turn. Returns false if the program must exit: *status is 125 to 127 if CMD could not be started, or CMD's
+ * exit status if the retries are exhausted. */
+bool hook_turn(struct hook *hook, msec now, int *status);
+msec hook_due(const struct hook *hook);          /* MSEC_NEVER: not before the next event or the exit of CMD */
+bool hook_is_idle(const struct hook *hook);      /* CMD has run for everything that was added */
+/* Starts no more commands. Forwards the signal to a running CMD, and waits for it to exit. */
+void hook_stop(struct hook *hook, int signal_number);
+
+/* Returns the status of the last CMD that failed without a retry, or 0. Use it as the exit status after a normal end. */
+int hook_failure(const struct hook *hook);
+
+#endif

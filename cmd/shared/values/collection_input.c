@@ -1,0 +1,748 @@
+/*
+ * collection_input.c - see collection_input.h.
+ *
+ *      first line -> FORM_COLUMNS, FORM_CSV, FORM_JSON, or FORM_LIST?: whether [... is a list shows only when all of it is there
+ *
+ * A blank line is no entry, except where it can be one: an empty value in a vec, and the empty key, which stands first
+ * in a list that a store prints. An empty line after others comes from an editor.
+ */
+#include "cmd/shared/values/collection_input.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/backup/backup_file.h"
+#include "core/base/memory.h"
+#include "cmd/shared/values/field.h"
+#include "cmd/shared/values/unused_members.h"
+#include "cmd/shared/values/values_csv.h"
+#include "cmd/shared/values/values_members.h"
+#include "cmd/shared/values/values_state.h"
+#include "cmd/shared/formats/csv.h"
+#include "cmd/shared/options/options.h"
+#include "cmd/shared/stdio/text_feed.h"
+#include "stores/values/document.h"
+#include "stores/collections/result.h"
+
+#define LINE_MAX_BYTES (8u << 20)
+#define WHOLE_INPUT "'set STORE -' stores the whole input"
+
+enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
+
+/* What is taken as it stands, although it may be a mistake. Each is told once. */
+enum input_doubt {
+	DOUBT_COLUMNS,
+	DOUBT_SEVERAL,
+	DOUBT_EMPTY,
+	DOUBT_NAMES,
+	DOUBT_ARRAY,
+	DOUBT_ENTRY,
+	DOUBT_MEMBERS,
+	DOUBT_STATE,
+	DOUBT_OPEN_QUOTE,
+	DOUBTS
+};
+
+struct collection_input {
+	struct collection_shape shape; /* of what is read: of a set, if only keys are */
+	enum collection_kind kind;     /* of the store */
+	bool has_keys;                 /* only they are read, and one may be any text */
+	struct text_feed *text;        /* NULL: has_nul */
+	struct feed *feed;
+	struct input_format format;
+	enum form form;
+	struct values_csv csv; /* FORM_CSV; its separator is 0 until the first row is complete */
+	struct csv_scan scan;  /* of the record that is being joined */
+	bool has_rows;         /* the first row, which may be a header, is past */
+	uint64_t line;
+	uint64_t count;   /* of entries so far */
+	uint64_t skipped; /* the first blank line that was no entry; 0: none */
+	uint64_t bare;    /* the first entry's line, if that has a key and an empty value; 0: it has not */
+	bool has_quotes;  /* a number stood in quotes, so they are a spreadsheet's */
+	bool is_told[DOUBTS];
+	unsigned warned;  /* see field_warn */
+	struct unused_members unused;
+	struct buffer object; /* of the last JSON entry; see values_read_object */
+	uint64_t held;    /* the line of a once's value, which waits for the end of the input; 0: none */
+	struct entry_state state; /* of the last entry */
+};
+
+struct collection_input *collection_input_open(const struct collection_input_options *options)
+{
+	struct collection_input *input = memory_new(sizeof *input);
+
+	input->shape = *options->shape;
+	input->kind = options->shape->kind;
+	input->has_keys = options->has_keys;
+	if (options->has_keys)
+		input->shape.kind = COLLECTION_SET;
+	input->format = options->format;
+	input->csv = values_csv_new(&input->shape, options->format.separator);
+	if (options->has_nul)
+		input->feed = feed_open(options->loop, FRAMING_NULL, LINE_MAX_BYTES);
+	else
+		input->text = text_feed_open(options->loop, TEXT_LINES, LINE_MAX_BYTES);
+	return input;
+}
+
+void collection_input_close(struct collection_input *input)
+{
+	if (!input)
+		return;
+	feed_close(input->feed);
+	text_feed_close(input->text);
+	unused_members_fini(&input->unused);
+	buffer_fini(&input->object);
+	memory_free(input);
+}
+
+struct entry_state collection_input_state(const struct collection_input *input)
+{
+	return input->state;
+}
+
+uint64_t collection_input_line(const struct collection_input *input)
+{
+	return input->line;
+}
+
+/* ---- the shape of an entry ---- */
+
+static enum part first_part(const struct collection_input *input)
+{
+	unsigned first = 0;
+
+	while (!collection_has(input->shape.kind, (enum part)first))
+		first++;
+	return (enum part)first;
+}
+
+static bool is_alone(const struct collection_input *input)
+{
+	return input->shape.kind != COLLECTION_MAP && input->shape.kind != COLLECTION_PQUEUE;
+}
+
+/* ---- what is wrong ---- */
+
+static enum feed_status refuse(const struct collection_input *input, const char *problem)
+{
+	struct collection_shape store = input->shape;
+	struct buffer types = {0};
+
+	store.kind = input->kind;
+	collection_types_print(&store, &types);
+	report("entry", NULL, "%s: line %" PRIu64 " is not a valid %s for a %s of types %.*s", problem, input->line,
+		input->has_keys ? "key" : "entry", collection_kind_name(input->kind), (int)types.size,
+		(const char *)types.data);
+	buffer_fini(&types);
+	return FEED_BAD;
+}
+
+/* Any entry that a store accepts fits into a command of its own. */
+static bool is_too_large(const struct collection_input *input, const struct buffer part[PARTS])
+{
+	size_t size = 0;
+
+	for (unsigned i = 0; i < PARTS; i++)
+		if (collection_has(input->shape.kind, (enum part)i))
+			size += part[i].size;
+	return size > COLLECTION_ENTRY_MAX;
+}
+
+static enum feed_status refuse_with_advice(const struct collection_input *input, const char *problem, const char *advice)
+{
+	char text[2 * VALUES_PROBLEM_SIZE];
+
+	snprintf(text, sizeof text, "%s (%s)", problem, advice);
+	return refuse(input, text);
+}
+
+/* ---- what may be wrong ---- */
+
+static void tell(struct collection_input *input, enum input_doubt doubt, const char *what)
+{
+	if (!input->is_told[doubt])
+		warn("line %" PRIu64 " %s", input->line, what);
+	input->is_told[doubt] = true;
+}
+
+static bool is_text(const struct collection_input *input, enum part part)
+{
+	enum type type = input->shape.type[part];
+
+	return collection_has(input->shape.kind, part) && type_size(type) == 0 && type != TYPE_JSON;
+}
+
+static bool is_word(struct bytes text, const char *word)
+{
+	return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
+}
+
+/* An array that is all of the input has been read as one: this is none, or has other lines beside it. */
+static bool looks_like_array(struct bytes line)
+{
+	return line.size > 0 && line.data[0] == '[' && (line.size == 1 || line.data[line.size - 1] == ']');
+}
+
+static bool looks_like_entry(struct bytes line)
+{
+	static const char head[] = "{\"key\":";
+
+	return line.size > strlen(head) && memcmp(line.data, head, strlen(head)) == 0;
+}
+
+static bool is_blank(struct bytes line, bool *has_tab)
+{
+	*has_tab = false;
+	for (size_t i = 0; i < line.size; i++) {
+		if (line.data[i] != ' ' && line.data[i] != '\t')
+			return false;
+		*has_tab = *has_tab || line.data[i] == '\t';
+	}
+	return true;
+}
+
+/* A spreadsheet often has a title above its columns. */
+static void doubt_title(struct collection_input *input, struct bytes value)
+{
+	if (input->count == 0 && value.size == 0)
+		input->bare = input->line;
+	if (input->count == 1 && value.size > 0 && input->bare > 0)
+		warn("line %" PRIu64
+			" has an empty value, unlike the next line: if it is a title, remove its key from the store",
+			input->bare);
+}
+
+static void doubt_fields(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
+{
+	unsigned doubts = field_doubts_of_line(line);
+
+	for (unsigned i = 0; i < PARTS; i++)
+		if (collection_has(input->shape.kind, (enum part)i))
+			doubts |= field_doubts_of_text((enum part)i, input->shape.type[i], buffer_bytes(&part[i]));
+	if (input->form == FORM_CSV)
+		doubts &= ~(unsigned)(FIELD_QUOTES | FIELD_ESCAPE);
+	if (is_alone(input) || input->has_quotes || text_in_is_foreign(text_feed_text(input->text)))
+		doubts &= ~(unsigned)FIELD_ESCAPE;
+	field_warn(input->line, doubts, &input->warned);
+}
+
+/* A header may also follow a title, or come from a second file that was appended to the first. */
+static bool looks_like_header(const struct collection_input *input, struct bytes key, struct bytes value)
+{
+	bool is_first = input->count == 0 && !input->format.has_header && !input->csv.has_names;
+
+	if (is_alone(input))
+		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
+	if (is_word(key, "value"))
+		return is_first || is_word(value, "key");
+	return (is_first && is_word(value, "key")) || (is_word(key, "key") && is_word(value, "value"));
+}
+
+static void doubt(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
+{
+	struct bytes key = buffer_bytes(&part[PART_KEY]), value = buffer_bytes(&part[PART_VALUE]);
+	bool has_key = is_text(input, PART_KEY), has_value = is_text(input, PART_VALUE) && !is_alone(input);
+	bool has_tab;
+
+	if (looks_like_header(input, key, value))
+		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips a first line");
+	if (has_key && has_value)
+		doubt_title(input, value);
+	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->count == 0 && is_word(line, "[]"))
+		tell(input, DOUBT_ARRAY, "looks like a JSON array, but is loaded as text; --format dump reads it as no entries");
+	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
+		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the whole input is not one: the line is read as text");
+	if (input->has_keys && has_key && looks_like_entry(line))
+		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
+	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && is_blank(line, &has_tab))
+		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
+	doubt_fields(input, line, part);
+}
+
+/* ---- blank lines ---- */
+
+/* Returns whether a line says nothing. */
+static bool is_nothing(struct collection_input *input, struct bytes line)
+{
+	enum type type = input->shape.type[first_part(input)];
+	bool has_tab;
+
+	if (!is_blank(line, &has_tab))
+		return false;
+	if (type_size(type) > 0 || type == TYPE_JSON)
+		return true;
+	if (is_alone(input))
+		return input->shape.kind != COLLECTION_VEC && line.size == 0 && input->count > 0;
+	return !has_tab || (input->count > 0 && (input->format.kind != INPUT_LS || line.data[0] != ' '));
+}
+
+/* Separators alone are a spreadsheet's empty row, but spaces could be a key or a value. */
+static void doubt_skipped(struct collection_input *input, struct bytes row)
+{
+	if (row.size > 0 && memchr(row.data, ' ', row.size) && is_text(input, first_part(input)))
+		tell(input, DOUBT_EMPTY, "has only whitespace and is skipped");
+}
+
+/* ---- the first line ---- */
+
+/* Returns whether an array could be a list of entries, and nothing else. */
+static bool is_list(const struct collection_input *input, struct bytes array)
+{
+	enum part first = first_part(input);
+	enum type type = input->shape.type[first];
+	struct bytes rest = array, element, member;
+
+	while (document_element(&rest, &element)) {
+		bool is_entry = document_member(element, first == PART_KEY ? "key" : "value", &member) ||
+				document_member(element, first == PART_KEY ? "key_b64" : "value_b64", &member);
+
+		if (!is_entry && (type == TYPE_JSON || (type_size(type) == 0 && element.data[0] != '"')))
+			return false;
+	}
+	return array.size > 2;
+}
+
+/* All of the input is one array, or its lines are keys or values that look like one. */
+static enum feed_status decide_list(struct collection_input *input)
+{
+	struct document_fault fault;
+	struct buffer array = {0};
+	struct bytes all;
+	enum feed_status status = text_feed_all(input->text, &all);
+	bool is_json;
+
+	if (status != FEED_RECORD)
+		return status;
+	is_json = document_read(all, DOCUMENT_AS_GIVEN, &array, &fault) && is_list(input, buffer_bytes(&array));
+	input->form = is_json ? FORM_JSON : FORM_COLUMNS;
+	/* `ls` prints a single text that looks like an array in the same way. */
+	if (is_json && !input->has_keys && is_text(input, first_part(input)) && array.data[1] == '"' &&
+			!memchr(all.data, '\n', all.size - 1))
+		tell(input, DOUBT_ARRAY,
+			"is a JSON array: each element is loaded as an entry; --format ls loads it as one entry");
+	text_in_again(text_feed_text(input->text), is_json ? TEXT_JSON : TEXT_LINES);
+	buffer_fini(&array);
+	return FEED_RECORD;
+}
+
+/* Returns whether a line is the beginning of a JSON text. *is_whole: it is all of one. */
+static bool begins_json(struct bytes line, bool *is_whole)
+{
+	struct document_fault fault;
+	struct buffer value = {0};
+
+	*is_whole = document_read(line, DOCUMENT_AS_GIVEN, &value, &fault);
+	buffer_fini(&value);
+	return *is_whole || fault.at == line.size;
+}
+
+static bool has_byte(struct bytes line, char byte)
+{
+	return line.size > 0 && memchr(line.data, byte, line.size);
+}
+
+/* Excel reads a first line such as "sep=;" as the name of the separator. */
+static bool names_separator(struct bytes line)
+{
+	return line.size == strlen("sep=;") && memcmp(line.data, "sep=", strlen("sep=")) == 0 && line.data[line.size - 1] != '"';
+}
+
+/* A line without a TAB cannot be a line of columns. */
+static enum form choose_table(struct collection_input *input, struct bytes line)
+{
+	const uint8_t *tab = line.size > 0 ? memchr(line.data, '\t', line.size) : NULL;
+	bool is_csv = !is_alone(input) && !tab &&
+		      (has_byte(line, ',') || has_byte(line, ';') || names_separator(line));
+
+	if (tab && !is_alone(input) && line.data[0] != '"' &&
+			csv_is_open(&(struct csv_scan){0}, bytes_of(line.data, (size_t)(tab - line.data)), ",;"))
+		tell(input, DOUBT_OPEN_QUOTE, "looks like CSV with a TAB in quotes: it is split at the TAB; --format csv reads CSV");
+	return is_csv ? FORM_CSV : FORM_COLUMNS;
+}
+
+static enum form choose(struct collection_input *input, struct bytes line, struct buffer part[PARTS])
+{
+	bool is_json = input->shape.type[first_part(input)] == TYPE_JSON, is_whole, begins;
+	char problem[VALUES_PROBLEM_SIZE];
+
+	if (input->format.kind != INPUT_DETECT)
+		return input->format.kind == INPUT_DUMP ? FORM_JSON : input->format.kind == INPUT_LS ? FORM_COLUMNS : FORM_CSV;
+	if (line.size == 0 || (line.data[0] != '{' && line.data[0] != '[') || input->format.has_header)
+		return choose_table(input, line);
+	begins = begins_json(line, &is_whole);
+	if (line.data[0] == '{') {
+		if (input->has_keys)
+			return FORM_COLUMNS;
+		/* A first column of type json may begin like an entry, but then it has other members. */
+		return is_json && !(begins && !is_whole) && values_read_entry(&input->shape, line, part, problem) != OK
+			       ? FORM_COLUMNS
+			       : FORM_JSON;
+	}
+	if (is_alone(input))
+		return begins && !(is_json && is_whole) ? FORM_LIST : FORM_COLUMNS;
+	return values_read_columns(&input->shape, VALUES_QUOTES_STAY, line, part, problem) == OK ? FORM_COLUMNS
+												 : FORM_JSON;
+}
+
+/* ---- entries ---- */
+
+/* Quotes around a number are a spreadsheet's, and so are those around the texts beside it. */
+static enum error read_columns(struct collection_input *input, struct bytes record, struct buffer part[PARTS],
+	char problem[VALUES_PROBLEM_SIZE])
+{
+	bool has_quotes = input->has_quotes || text_in_is_foreign(text_feed_text(input->text));
+	char other[VALUES_PROBLEM_SIZE];
+	enum error error;
+
+	if (input->format.kind == INPUT_LS)
+		return values_read_columns(&input->shape, VALUES_QUOTES_STAY, record, part, problem);
+	if (has_quotes)
+		return values_read_columns(&input->shape, VALUES_QUOTES_GO, record, part, problem);
+	error = values_read_columns(&input->shape, VALUES_QUOTES_STAY, record, part, problem);
+	if (error == OK)
+		return OK;
+	input->has_quotes = values_read_columns(&input->shape, VALUES_QUOTES_GO, record, part, other) == OK;
+	return input->has_quotes ? OK : error;
+}
+
+/* Returns whether `ls` could have printed the JSON record as one key or value. */
+static bool may_be_ls(const struct collection_input *input)
+{
+	return input->format.kind == INPUT_DETECT && is_alone(input) && !input->has_keys &&
+	       type_size(input->shape.type[first_part(input)]) == 0;
+}
+
+/* Returns false if reading the object as an entry may drop members of a value that `ls` printed. */
+static bool check_members(struct collection_input *input, struct bytes record)
+{
+	enum values_members members =
+		may_be_ls(input) ? values_members_of(record, first_part(input), input->count) : VALUES_MEMBERS_EXACT;
+	bool has_lines = text_in_has_json_lines(text_feed_text(input->text));
+
+	if (members == VALUES_MEMBERS_FOREIGN && has_lines)
+		return false;
+	if (has_lines && may_be_ls(input) && input->count > 0 && record.data[0] != '{')
+		tell(input, DOUBT_MEMBERS,
+			"is a bare value, but earlier lines were read as lines of dump; --format ls keeps whole lines");
+	if (members != VALUES_MEMBERS_EXACT)
+		tell(input, DOUBT_MEMBERS,
+			"is read as a line of dump, and its other members are dropped; --format ls keeps whole lines");
+	return true;
+}
+
+static enum feed_status read_state(struct collection_input *input, struct bytes record)
+{
+	char problem[VALUES_PROBLEM_SIZE];
+	bool is_dropped = false;
+
+	if (!input->has_keys && values_state_read(input->kind, record, &input->state, &is_dropped, problem) != OK)
+		return refuse(input, problem);
+	if (is_dropped)
+		tell(input, DOUBT_STATE, "has a member \"mosaik\" of another kind of store, which is ignored");
+	return FEED_RECORD;
+}
+
+static enum feed_status read_json(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
+{
+	char problem[VALUES_PROBLEM_SIZE];
+	enum part first = first_part(input);
+	enum error error = is_alone(input) && record.size > 0 && record.data[0] != '{'
+				   ? values_read_alone(&input->shape, first, record, &part[first], problem)
+				   : values_read_object(&input->shape, record, part, &input->object, problem);
+
+	if (error != OK && may_be_ls(input))
+		return refuse_with_advice(input, problem, "if ls printed these lines, use --format ls");
+	if (error != OK)
+		return refuse(input, problem);
+	if (check_members(input, record)) {
+		unused_members_warn(&input->unused, &(struct json_entry){.kind = input->kind, .object = buffer_bytes(&input->object),
+			.line = input->line, .index = input->count});
+		buffer_clear(&input->object);
+		return read_state(input, record);
+	}
+	snprintf(problem, sizeof problem, "it has members besides \"%s\", so it could come from ls or from dump",
+		values_part_name(first));
+	return refuse_with_advice(input, problem, "--format ls keeps the whole line, --format dump only that member");
+}
+
+/* Returns whether a first row that fits the types could still be a header. */
+static bool has_only_texts(const struct collection_input *input)
+{
+	for (unsigned i = 0; i < PARTS; i++)
+		if (collection_has(input->shape.kind, (enum part)i) && !is_text(input, (enum part)i))
+			return false;
+	return true;
+}
+
+static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
+{
+	bool may_be_header = input->count == 0 && !input->has_rows && !input->has_keys;
+	char problem[VALUES_PROBLEM_SIZE];
+	enum error error = input->form == FORM_CSV ? values_csv_read(&input->csv, record, part, problem)
+						   : read_columns(input, record, part, problem);
+
+	input->has_rows = true;
+	if (error == ERROR_BAD_TEXT && may_be_header)
+		return refuse_with_advice(input, problem, "if the line is a header, use --header");
+	if (error != OK)
+		return refuse(input, problem);
+	if (input->form == FORM_CSV && input->format.kind == INPUT_DETECT && may_be_header && has_only_texts(input))
+		tell(input, DOUBT_NAMES,
+			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
+	if (input->format.kind != INPUT_LS)
+		doubt(input, record, part);
+	return FEED_RECORD;
+}
+
+static enum feed_status take(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
+{
+	enum feed_status status = input->form == FORM_JSON ? read_json(input, record, part) : read_row(input, record, part);
+	char limit[VALUES_LIMIT_SIZE];
+
+	if (status != FEED_RECORD)
+		return status;
+	if (is_too_large(input, part)) {
+		values_limit(input->kind, limit);
+		report("entry", NULL, "line %" PRIu64 ": %s", input->line, limit);
+		return FEED_BAD;
+	}
+	if (input->count > 0 && input->kind == COLLECTION_ONCE) {
+		report("entry", NULL, "line %" PRIu64 " is a second value, but a once holds one value; " WHOLE_INPUT, input->line);
+		return FEED_BAD;
+	}
+	if (input->count > 0 && input->kind == COLLECTION_CELL)
+		tell(input, DOUBT_SEVERAL, "is a second value, but a cell holds one value: only the last remains; " WHOLE_INPUT);
+	input->count++;
+	return FEED_RECORD;
+}
+
+/* ---- rows of tables ---- */
+
+enum row_step { ROW_TAKE, ROW_SKIP, ROW_BAD };
+
+/* line: the last one of a quoted field. A separator that a blank follows is punctuation. */
+static bool looks_like_row(struct bytes line, char separator)
+{
+	const uint8_t *found = line.size > 1 ? memchr(line.data, separator, line.size - 1) : NULL;
+
+	return found && found[1] != ' ' && !memchr(line.data, '"', (size_t)(found - line.data));
+}
+
+/* Joins the next line to a record that ends inside quotes, as a cell of a spreadsheet may. ROW_SKIP: it did. */
+static enum row_step join_lines(struct collection_input *input, struct bytes record)
+{
+	struct text_in *text = text_feed_text(input->text);
+	const char known[] = {input->form == FORM_CSV ? input->csv.separator : '\t', '\0'};
+	const char *separators = known[0] ? known : ",;";
+	bool is_joined = input->scan.scanned > 0, was_broken = input->scan.is_broken;
+	struct bytes added = bytes_of(record.data + input->scan.scanned, record.size - input->scan.scanned);
+	bool is_open = csv_is_open(&input->scan, record, separators);
+
+	if (is_joined && input->scan.is_broken && !was_broken) {
+		(void)refuse(input, "a quote opens a field, and the next quote, in a later line, does not end it");
+		return ROW_BAD;
+	}
+	/* Inside a cell, spreadsheets end lines with LF alone: nothing foreign may have come yet. */
+	if (is_open && (input->form == FORM_CSV || text_in_is_foreign(text) || text_in_sees_crlf(text))) {
+		input->has_quotes = true;
+		text_in_join(text);
+		return ROW_SKIP;
+	}
+	if (is_open && !is_alone(input))
+		tell(input, DOUBT_OPEN_QUOTE,
+			"has a quote that is not closed: it is read as text; --separator tab reads quoted fields");
+	if (is_joined && (added.data[0] == '\r' || (!is_alone(input) && looks_like_row(added, separators[0]))))
+		tell(input, DOUBT_OPEN_QUOTE, "has a quoted field with lines that look like rows: they are read as one field");
+	input->scan = (struct csv_scan){0};
+	return ROW_TAKE;
+}
+
+static bool find_separator(struct collection_input *input, struct bytes row)
+{
+	char problem[VALUES_PROBLEM_SIZE], pair[] = ", ";
+
+	if (is_alone(input)) {
+		input->csv.separator = ',';
+		return true;
+	}
+	input->csv.separator = pair[0] = values_csv_detect(&input->shape, row, problem);
+	if (pair[0] == '\0') {
+		(void)refuse(input, problem);
+		return false;
+	}
+	/* In "alice Hello, world" the comma is punctuation. Spreadsheets write no blank after a separator. */
+	if (input->format.kind == INPUT_CSV || has_byte(row, '"') || !memmem(row.data, row.size, pair, 2))
+		return true;
+	(void)refuse(input, "it has no TAB, and a space follows its comma or semicolon (if it is CSV, use --format csv)");
+	return false;
+}
+
+/* A first line of columns that names the parts is a header, unless it can be an entry and leaves the columns as they are. */
+static bool has_tab_header(struct collection_input *input, struct bytes row)
+{
+	struct values_csv plain = values_csv_new(&input->shape, '\t'), named = plain;
+	char unused[VALUES_SHOWN_SIZE];
+
+	if (input->format.kind != INPUT_DETECT || is_alone(input) || !values_csv_use_header(&named, row))
+		return false;
+	if (input->format.has_header || !has_only_texts(input) || values_csv_find_unused(&named, row, unused))
+		return true;
+	if (!values_csv_has_misplaced_name(&plain, row))
+		return false;
+	warn("line %" PRIu64 " is read as a header, which selects the columns: --header confirms that, and --format ls "
+	     "loads it as an entry", input->line);
+	return true;
+}
+
+static void doubt_columns(struct collection_input *input, struct bytes row)
+{
+	char unused[VALUES_SHOWN_SIZE], text[VALUES_PROBLEM_SIZE];
+
+	if (input->is_told[DOUBT_COLUMNS] || !values_csv_find_unused(&input->csv, row, unused))
+		return;
+	snprintf(text, sizeof text, "has columns that are not loaded: %s", unused);
+	tell(input, DOUBT_COLUMNS, text);
+}
+
+/* A title above a table fills only its first column. */
+static void doubt_header(struct collection_input *input, struct bytes row)
+{
+	struct csv_fields fields = {.rest = row, .separator = input->form == FORM_CSV ? input->csv.separator : '\t'};
+	struct buffer text = {0};
+	struct values_csv plain = values_csv_new(&input->shape, fields.separator);
+	size_t names = 0;
+
+	if (values_csv_has_misplaced_name(&plain, row))
+		tell(input, DOUBT_NAMES, "is a header with names in another order, but the columns are read by position");
+	while (csv_next_field(&fields, &text))
+		names += text.size > 0;
+	buffer_fini(&text);
+	if (names < input->csv.columns)
+		tell(input, DOUBT_NAMES,
+			"is skipped as the header but lacks a column name: if it is a title, the header is loaded as an entry");
+}
+
+/* Skips what is no entry: the name of the separator, empty rows and the header. */
+static enum row_step sort_row(struct collection_input *input, struct bytes row)
+{
+	bool is_header = input->format.has_header && !input->has_rows;
+
+	if (input->form == FORM_COLUMNS && !input->has_rows && has_tab_header(input, row)) {
+		input->form = FORM_CSV;
+		input->csv.separator = '\t';
+	}
+	if (input->form == FORM_CSV) {
+		if (!input->has_rows && names_separator(row)) {
+			input->csv.separator = input->format.separator ? input->format.separator : (char)row.data[row.size - 1];
+			return ROW_SKIP;
+		}
+		if (!input->csv.separator && !find_separator(input, row))
+			return ROW_BAD;
+		if (values_csv_is_empty(&input->csv, row) && !is_alone(input)) {
+			doubt_skipped(input, row);
+			return ROW_SKIP;
+		}
+		if (!input->has_rows && (is_header || !is_alone(input)))
+			is_header |= values_csv_use_header(&input->csv, row);
+	}
+	if (is_header && !input->csv.has_names)
+		doubt_header(input, row);
+	if (input->csv.has_names)
+		doubt_columns(input, row);
+	input->has_rows |= is_header;
+	return is_header ? ROW_SKIP : ROW_TAKE;
+}
+
+static enum row_step prepare_row(struct collection_input *input, struct bytes record)
+{
+	enum row_step step = input->format.kind == INPUT_LS ? ROW_TAKE : join_lines(input, record);
+
+	return step == ROW_TAKE ? sort_row(input, record) : step;
+}
+
+/* With NUL between them, keys are taken byte for byte. */
+static enum feed_status next_key(struct collection_input *input, struct buffer part[PARTS])
+{
+	enum type type = input->shape.type[PART_KEY];
+	char problem[VALUES_PROBLEM_SIZE];
+	struct bytes record;
+	enum feed_status status = feed_next(input->feed, &record);
+
+	if (status != FEED_RECORD)
+		return status;
+	input->line++;
+	buffer_clear(&part[PART_KEY]);
+	if (values_parse_part(PART_KEY, type, record, &part[PART_KEY]) == OK)
+		return FEED_RECORD;
+	values_explain("the key ", type, record, problem);
+	return refuse(input, problem);
+}
+
+static enum feed_status next_entry(struct collection_input *input, struct buffer part[PARTS])
+{
+	struct bytes record;
+
+	for (;;) {
+		enum feed_status status = input->form == FORM_LIST ? decide_list(input) : FEED_RECORD;
+		enum row_step step;
+
+		if (status == FEED_RECORD)
+			status = text_feed_next(input->text, &record);
+		if (status != FEED_RECORD)
+			return status;
+		input->line = text_in_line(text_feed_text(input->text));
+		if (input->line == 1 && input->format.kind != INPUT_LS && backup_is_first_line(record)) {
+			report("entry", NULL, "the input is a backup file, not a list of entries; use 'mosaik backup restore'");
+			return FEED_BAD;
+		}
+		if (input->form != FORM_JSON && is_nothing(input, record)) {
+			input->skipped = input->skipped > 0 ? input->skipped : input->line;
+			if (has_byte(record, '\t'))
+				doubt_skipped(input, record);
+			continue;
+		}
+		if (input->form == FORM_OPEN) {
+			input->form = choose(input, record, part);
+			if (input->form == FORM_JSON || input->form == FORM_LIST) {
+				text_in_again(
+					text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
+				continue;
+			}
+		}
+		step = input->form == FORM_JSON ? ROW_TAKE : prepare_row(input, record);
+		if (step == ROW_BAD)
+			return FEED_BAD;
+		if (step == ROW_SKIP)
+			continue;
+		if (input->skipped > 0 && is_text(input, PART_KEY) && input->shape.kind == COLLECTION_SET) {
+			input->line = input->skipped;
+			tell(input, DOUBT_EMPTY, "is blank and is skipped");
+			input->line = text_in_line(text_feed_text(input->text));
+		}
+		return take(input, record, part);
+	}
+}
+
+/* A once cannot be corrected, so its value is returned only when no second one can follow. */
+static enum feed_status next_sole_entry(struct collection_input *input, struct buffer part[PARTS])
+{
+	enum feed_status status;
+
+	while ((status = next_entry(input, part)) == FEED_RECORD)
+		input->held = input->line;
+	if (status != FEED_END || input->held == 0)
+		return status;
+	input->line = input->held;
+	input->held = 0;
+	return FEED_RECORD;
+}
+
+enum feed_status collection_input_next(struct collection_input *input, struct buffer part[PARTS])
+{
+	if (input->feed)
+		return next_key(input, part);
+	return input->kind == COLLECTION_ONCE ? next_sole_entry(input, part) : next_entry(input, part);
+}

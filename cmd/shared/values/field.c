@@ -1,0 +1,201 @@
+/*
+ * field.c - see field.h.
+ */
+#include "cmd/shared/values/field.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/shared/options/options.h"
+
+static bool unescape(struct bytes field, struct buffer *out)
+{
+	static const char letter[] = "\\tnr0", meant[] = "\\\t\n\r"; /* the final NUL of `meant` belongs to \0 */
+
+	for (size_t i = 0; i < field.size; i++) {
+		const char *found;
+
+		if (field.data[i] != '\\') {
+			buffer_append(out, bytes_of(field.data + i, 1));
+			continue;
+		}
+		i++;
+		if (i == field.size || field.data[i] == '\0' || !(found = strchr(letter, field.data[i])))
+			return false;
+		buffer_append(out, bytes_of(meant + (found - letter), 1));
+	}
+	return true;
+}
+
+/* Returns the size of a field in quotes at the front, with them. 0: there is none. text.size + 1: it has no end. */
+static size_t quoted_size(struct bytes text)
+{
+	size_t at = 1;
+
+	if (text.size == 0 || text.data[0] != '"')
+		return 0;
+	for (; at < text.size; at++) {
+		if (text.data[at] != '"')
+			continue;
+		if (at + 1 < text.size && text.data[at + 1] == '"')
+			at++;
+		else
+			return at + 1 == text.size || text.data[at + 1] == '\t' ? at + 1 : 0;
+	}
+	return text.size + 1;
+}
+
+static void unquote(struct bytes field, struct buffer *out)
+{
+	for (size_t i = 1; i + 1 < field.size; i++) {
+		buffer_append(out, bytes_of(field.data + i, 1));
+		i += field.data[i] == '"';
+	}
+}
+
+struct bytes field_take(enum values_quotes quotes, struct bytes *line)
+{
+	size_t size = quotes == VALUES_QUOTES_GO ? quoted_size(*line) : 0;
+	struct bytes field;
+
+	if (size == 0 || size > line->size) {
+		const uint8_t *end = line->size > 0 ? memchr(line->data, '\t', line->size) : NULL;
+
+		size = end ? (size_t)(end - line->data) : line->size;
+	}
+	field = bytes_of(line->data, size);
+	*line = bytes_of(line->data + size, line->size - size);
+	return field;
+}
+
+enum error field_read(const struct input_field *field, struct buffer *text, char problem[VALUES_PROBLEM_SIZE])
+{
+	bool has_quotes = field->quotes == VALUES_QUOTES_GO;
+	struct bytes raw = field->raw;
+	char shown[VALUES_SHOWN_SIZE];
+
+	/* A field that is valid JSON with its quotes is a JSON string. */
+	if (has_quotes && field->type == TYPE_JSON && values_parse(TYPE_JSON, raw, text) == OK)
+		return OK;
+	if (has_quotes && raw.size > 0 && quoted_size(raw) == raw.size) {
+		unquote(raw, text);
+		return OK;
+	}
+	if (field->is_alone || raw.size == 0 || !memchr(raw.data, '\\', raw.size)) {
+		buffer_append(text, raw);
+		return OK;
+	}
+	if (!has_quotes && unescape(raw, text))
+		return OK;
+	values_quote(raw, shown);
+	snprintf(problem, VALUES_PROBLEM_SIZE, "'%s' has %s", shown,
+		has_quotes ? "a backslash, which is ambiguous in a file from Windows or a spreadsheet: "
+			     "--separator tab reads it literally"
+			   : "an invalid escape: \\\\ is a backslash, and \\t \\n \\r \\0 are TAB, LF, CR, NUL");
+	return ERROR_MALFORMED;
+}
+
+/* ---- doubts ---- */
+
+static bool begins_with(struct bytes text, const char *start)
+{
+	return text.size >= strlen(start) && memcmp(text.data, start, strlen(start)) == 0;
+}
+
+bool field_ends_with(struct bytes text, const char *end)
+{
+	return text.size >= strlen(end) && memcmp(text.data + text.size - strlen(end), end, strlen(end)) == 0;
+}
+
+const char *field_closing_quote(struct bytes text)
+{
+	if (begins_with(text, "\""))
+		return "\"";
+	if (begins_with(text, "'"))
+		return "'";
+	if (begins_with(text, "\u201c"))
+		return "\u201d";
+	return begins_with(text, "\u2018") ? "\u2019" : NULL;
+}
+
+bool field_is_quoted(struct bytes text)
+{
+	const char *closing = field_closing_quote(text);
+
+	return closing && text.size > 1 && field_ends_with(text, closing);
+}
+
+/* A doubled backslash is a deliberate escape, except at the start of a field, as in \\server. */
+static bool may_have_path(struct bytes line)
+{
+	if (line.size == 0 || !memchr(line.data, '\\', line.size))
+		return false;
+	for (size_t i = 0; i + 1 < line.size; i++) {
+		if (line.data[i] != '\\')
+			continue;
+		if (line.data[i + 1] != '\\' || i == 0 || line.data[i - 1] == '\t' || line.data[i - 1] == ' ')
+			return true;
+		i++;
+	}
+	return false;
+}
+
+/* Line breaks do not count, because a cell of a spreadsheet may have them. */
+static bool has_control(struct bytes line)
+{
+	for (size_t i = 0; i < line.size; i++) {
+		uint8_t byte = line.data[i];
+
+		if (byte == 0x7F ||
+			(byte < 0x20 && byte != '\t' && byte != '\n' &&
+				!begins_with(bytes_of(line.data + i, line.size - i), "\r\n")))
+			return true;
+	}
+	return false;
+}
+
+unsigned field_doubts_of_line(struct bytes line)
+{
+	return (may_have_path(line) ? FIELD_ESCAPE : 0) | (has_control(line) ? FIELD_CONTROL : 0) |
+		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING);
+}
+
+/* Also finds a no-break space, and the byte-order mark of a second file that was appended to the first. */
+static bool has_blank_end(struct bytes text)
+{
+	return begins_with(text, " ") || field_ends_with(text, " ") || begins_with(text, "\u00a0") ||
+		field_ends_with(text, "\u00a0") || begins_with(text, "\ufeff");
+}
+
+unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text)
+{
+	if (type != TYPE_BYTES && type != TYPE_STR)
+		return 0;
+	if (text.size == 0)
+		return part == PART_KEY ? FIELD_EMPTY_KEY : 0;
+	return (field_is_quoted(text) ? FIELD_QUOTES : 0) | (part != PART_VALUE && has_blank_end(text) ? FIELD_BLANKS : 0);
+}
+
+void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
+{
+	static const struct {
+		enum field_doubt doubt;
+		const char *text;
+	} warnings[] = {{FIELD_ENCODING, "is not valid UTF-8: its bytes are used unchanged"},
+		{FIELD_CONTROL, "has control characters: they are used unchanged"},
+		{FIELD_ESCAPE,
+			"has a backslash that is read as an escape, such as \\n or \\t: in a path, double each backslash"},
+		{FIELD_BLANKS, "has a key that begins or ends with whitespace: the whitespace is part of the key"},
+		{FIELD_EMPTY_KEY, "has an empty key: it is used like any other key"},
+		{FIELD_QUOTES, "has a field in quotes: the quotes are part of the data"},
+		{FIELD_OPEN_QUOTE, "has a quote that is not closed: it is part of the data"},
+		{FIELD_SYNTAX, "has a word that looks like an option or a comment: it is used as a key or value"},
+		{FIELD_PADDING, "has an extra TAB: the empty word is used as a key or value"}};
+
+	doubts &= ~*warned;
+	*warned |= doubts;
+	for (size_t i = 0; doubts != 0 && i < sizeof warnings / sizeof warnings[0]; i++)
+		if (doubts & warnings[i].doubt)
+			warn("line %" PRIu64 " %s", line, warnings[i].text);
+}

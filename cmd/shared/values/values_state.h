@@ -1,0 +1,24 @@
+/*
+ * values_state.h - the member "mosaik" of a line of `dump`, which holds the state of an entry (collections/export.h).
+ *
+ *      {"ttl_ms":4200}                                       map, set: the remaining TTL
+ *      {"state":"leased"}                                    map, set: written with --while
+ *      {"state":"delayed","attempts":2,"delay_ms":8000}      pqueue: the state is ready, running, delayed or failed
+ */
+#ifndef CMD_VALUES_STATE_H
+#define CMD_VALUES_STATE_H
+
+#include "cmd/shared/values/values.h"
+#include "stores/collections/export.h"
+
+/* Inserts the member into the object at the end of *out, unless the entry has no state. */
+void values_state_add(enum collection_kind kind, const struct entry_state *state, struct buffer *out);
+
+/*
+ * Reads the member from a JSON object. Without it, *out is all zero. Unknown members inside it are ignored, and so are those
+ * that this kind of store cannot keep; the latter set *is_dropped. ERROR_BAD_TEXT: `problem` has the reason.
+ */
+MUST_CHECK enum error values_state_read(enum collection_kind kind, struct bytes line, struct entry_state *out, bool *is_dropped,
+	char problem[VALUES_PROBLEM_SIZE]);
+
+#endif

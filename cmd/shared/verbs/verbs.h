@@ -1,0 +1,159 @@
+/*
+ * verbs.h - the one-shot verbs of the collections: what a word and its operands ask for, and what the answer means
+ * for stdout and the exit status. Nothing here knows about networks. The caller sends each request that verb_next
+ * makes to a member, as a command if the verb writes and as a query otherwise, and passes the answer to verb_answer.
+ *
+ *      while (verb_next(&call, &request))          one request after the other; a list goes on page by page
+ *              status = verb_answer(&call, answer of the request, &output);
+ */
+#ifndef CMD_VERBS_H
+#define CMD_VERBS_H
+
+#include "cmd/shared/verbs/collection_pages.h"
+#include "cmd/shared/values/values.h"
+#include "cmd/shared/formats/columns.h"
+#include "stores/collections/collection.h"
+#include "stores/collections/pqueue_wire.h"
+#include "stores/collections/result.h"
+
+enum verb_form {
+	VERB_TEXT,           /* one per line: a single value unescaped; several as columns between TABs, escaped */
+	VERB_NUL,            /* unescaped, each ended by NUL */
+	VERB_JSON            /* one object per line */
+};
+
+/* The columns that -o can name. A vec has an index; the other columns are stored parts. */
+enum verb_column { COLUMN_OF_PRIORITY = PART_PRIORITY, COLUMN_OF_KEY = PART_KEY, COLUMN_OF_VALUE = PART_VALUE, COLUMN_OF_INDEX = PARTS };
+
+/* Returns false if this kind of collection has no such column; see columns.h. */
+bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown);
+
+struct row_field {
+	bool is_there;
+	enum type type;
+	struct bytes stored;
+	const char *name;            /* the name in JSON */
+};
+
+/* Appends one row of an entry or a change. The columns are indices into `field`. */
+void verb_put_row(enum verb_form form, const struct columns *columns, const struct row_field *field, struct buffer *out);
+
+/* For push, add and load of a pqueue. */
+struct push_conditions {
+	bool if_absent, no_evict;
+};
+
+struct verb_options {
+	const char *from, *to;       /* cas; NULL: not given */
+	const char *prefix;          /* of keys; NULL: all */
+	size_t from_size, to_size, prefix_size;   /* of those that may contain NUL; 0: up to the first NUL */
+	const char *value;           /* what else the verb needs to know; NULL: not given */
+	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
+	msec delay;                  /* push to a pqueue: until the job is ready; 0: none */
+	struct push_conditions push;
+	bool highest;                /* take the highest, not the lowest */
+	bool descending;
+	const struct bytes *input;   /* what `-` as the last operand stands for; NULL: `-` itself */
+	enum verb_form form;
+	struct columns columns;      /* enum verb_column; count 0: all */
+};
+
+enum verb_shown {                    /* what to print of a positive answer */
+	SHOWN_NOTHING,
+	SHOWN_VALUE,
+	SHOWN_COUNT,
+	SHOWN_TTL,
+	SHOWN_NEW_KEY,               /* of a job that was added */
+	SHOWN_ENTRIES,               /* for a pqueue or a list */
+	SHOWN_STANDING               /* for a once: the value that is set, also if somebody else set it */
+};
+
+struct verb_call;
+
+struct verb {
+	const char *name;
+	const char *usage;           /* of its operands */
+	const char *spec;            /* each operand a letter: k v p key, value, priority; n a number; r a range */
+	bool repeats;                /* the last operand may be repeated: a request each or, if the verb writes, one for all */
+	bool writes;
+	bool minds;                  /* OUTCOME_NOTHING is a no; otherwise a write that had nothing to do counts as done */
+	enum verb_shown shown;
+	/*
+	 * The request: one of these. part: the operand; all of them as a sequence, if the verb repeats and writes; without
+	 * operands, --prefix. parts, numbers: two operands in their order.
+	 */
+	void (*bare)(struct buffer *out);
+	void (*part)(struct buffer *out, struct bytes part);
+	void (*parts)(struct buffer *out, struct bytes first, struct bytes second);
+	void (*number)(struct buffer *out, uint64_t number);
+	void (*numbers)(struct buffer *out, uint64_t first, uint64_t second);
+	void (*other)(const struct verb_call *call, struct buffer *out);
+	/*
+	 * No request: appends the value that comes after the one of the key, both in stored form. It is shown, and stored if nobody
+	 * was faster; else the verb is asked again. before: NULL if there is none. false: problem says why there is no next one.
+	 */
+	bool (*next)(const struct verb_call *call, const struct bytes *before, struct buffer *after, char problem[VALUES_PROBLEM_SIZE]);
+};
+
+/* verb_find: NULL if the kind has no such verb. verb_list: the n-th verb; NULL after the last. */
+const struct verb *verb_find(enum collection_kind kind, const char *name);
+const struct verb *verb_list(enum collection_kind kind, size_t n);
+
+#define VERB_OPERANDS_MAX 3
+#define VERB_NO_NEW_KEYS "add cannot generate keys of type bool; use push"
+
+struct verb_call {
+	/* Filled in by the caller; borrowed. */
+	const struct collection_shape *shape;
+	const struct verb *verb;
+	const struct verb_options *options;
+	char *const *operand;
+	const size_t *operand_size;  /* for operands that may contain NUL; NULL: none does */
+	size_t count;
+
+	/* Operands of the current request, in stored form. */
+	struct buffer part[PARTS];
+	enum part given[2];          /* which of them the first two operands are */
+	struct buffer many;          /* a sequence (collections/sequence.h) */
+	uint64_t number[2];
+	struct pqueue_range range;
+	struct buffer from, to;      /* for cas and for ranges */
+
+	/* State of the call. */
+	bool ended;
+	size_t asked;                /* how many requests were made */
+	struct collection_pages pages;   /* of a list */
+
+	/* Tells the user what is wrong: after verb_next with an operand, after verb_answer with the command. */
+	char problem[VALUES_PROBLEM_SIZE];
+};
+
+/* Returns whether the verb reads page by page. */
+bool verb_is_list(const struct verb *verb);
+/* Returns whether the verb pushes or adds a job to a pqueue. */
+bool verb_is_push(const struct verb *verb);
+/* Returns the conditions for that: enum pqueue_condition (collections/pqueue_intake.h). */
+unsigned verb_conditions(const struct verb_options *options);
+/* Returns the capabilities (enum skill) that every member needs for this call. */
+uint64_t verb_capabilities(const struct verb_call *call);
+/* Returns whether the verb takes this many operands. */
+bool verb_takes(const struct verb *verb, size_t count);
+
+/*
+ * Appends the next request. Returns false if there is none, or if an operand is invalid. In that case call->problem
+ * is not empty, and it is a usage error.
+ */
+bool verb_next(struct verb_call *call, struct buffer *request);
+/* Appends what is to be printed. Returns the exit status so far; if that is neither yes nor no, call->problem says why. */
+int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output);
+/* Appends a value as the options want it shown. */
+void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output);
+/* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
+void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
+/* Appends a key as `add` prints it. Only call->shape and call->options are used. */
+void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buffer *output);
+/* Appends a number as `len` prints it. Only call->options is used. */
+void verb_show_count(const struct verb_call *call, uint64_t count, struct buffer *output);
+void verb_fini(struct verb_call *call);
+
+#endif

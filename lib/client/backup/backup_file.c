@@ -1,0 +1,314 @@
+/*
+ * backup_file.c - see backup_file.h.
+ */
+#include "client/backup/backup_file.h"
+
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/collections/sequence.h"
+#include "core/wire/cbor.h"
+
+#define FIRST_LINE BACKUP_MAGIC "1\n"
+#define STREAMS_LINE BACKUP_MAGIC "2\n"
+#define HEADER_FIELDS 8
+#define MARK_END 0x40         /* CBOR: the empty byte string */
+#define MARK_ABANDONED 0xf6   /* CBOR: null */
+
+struct id backup_key_fingerprint(const struct id *group_key)
+{
+	return id_derive(group_key, bytes_of_text("backup fingerprint"));
+}
+
+/* ---- reading ---- */
+
+static bool skip_prefix(struct bytes *rest, struct bytes prefix)
+{
+	if (rest->size < prefix.size || !bytes_equal(bytes_of(rest->data, prefix.size), prefix))
+		return false;
+	*rest = bytes_of(rest->data + prefix.size, rest->size - prefix.size);
+	return true;
+}
+
+static bool skip_mark(struct bytes *rest, uint8_t mark)
+{
+	return skip_prefix(rest, bytes_of(&mark, 1));
+}
+
+static bool is_name(struct bytes name)
+{
+	for (size_t i = 0; i < name.size; i++)
+		if (name.data[i] < ' ')
+			return false;
+	return name.size > 0 && name.size <= BACKUP_NAME_MAX;
+}
+
+static bool read_header(struct bytes header, struct backup_store *store)
+{
+	struct bytes kind, name, types;
+	struct cbor in;
+	size_t fields;
+
+	cbor_init(&in, header);
+	fields = cbor_array(&in, HEADER_FIELDS + 1);
+	if (fields < HEADER_FIELDS)
+		return false;
+	kind = cbor_text(&in);
+	name = cbor_bytes(&in);
+	types = cbor_text(&in);
+	store->shape.capacity = cbor_uint(&in);
+	store->version = cbor_uint(&in);
+	store->saved_at = cbor_uint(&in);
+	store->id = cbor_id(&in);
+	store->key = cbor_id(&in);
+	if (fields > HEADER_FIELDS)
+		store->history = cbor_id(&in);
+	if (cbor_end(&in) != OK || !is_name(name) || backup_kind_from_name(kind, &store->shape.kind) != OK ||
+		backup_types_from_text(types, &store->shape) != OK)
+		return false;
+	memcpy(store->name, name.data, name.size);
+	return store->shape.kind == COLLECTION_PQUEUE || store->shape.capacity == 0;
+}
+
+/* An item is an array. Those of leases and TTLs begin with null. */
+static bool is_entry(struct bytes item)
+{
+	struct cbor in;
+
+	cbor_init(&in, item);
+	cbor_array(&in, SIZE_MAX);
+	return cbor_peek(&in) == CBOR_BYTES;
+}
+
+/* Reads the items up to the mark that ends them. Returns false if there is no such mark. */
+static bool read_content(struct bytes *rest, struct backup_store *store)
+{
+	struct bytes start = *rest, item;
+
+	while (rest->size > 0 && rest->data[0] != MARK_END && rest->data[0] != MARK_ABANDONED) {
+		if (!sequence_next(rest, &item))
+			return false;
+		store->entries += is_entry(item);
+	}
+	store->content = bytes_of(start.data, start.size - rest->size);
+	return rest->size > 0;
+}
+
+static bool read_sections(struct bytes rest, struct backup *backup)
+{
+	size_t capacity = 0;
+
+	while (!skip_mark(&rest, MARK_END)) {
+		struct backup_store store = {0};
+		struct bytes header;
+
+		if (!sequence_next(&rest, &header) || !read_header(header, &store) || !read_content(&rest, &store))
+			return false;
+		if (skip_mark(&rest, MARK_ABANDONED))
+			continue;
+		store.hash = id_hash(store.content);
+		if (!skip_mark(&rest, MARK_END) || !skip_prefix(&rest, bytes_of(store.hash.byte, ID_SIZE)) ||
+			backup->count == BACKUP_STORES_MAX)
+			return false;
+		backup->store = memory_grow(backup->store, &capacity, backup->count + 1, sizeof store);
+		backup->store[backup->count++] = store;
+	}
+	return rest.size == 0;
+}
+
+bool backup_may_have_streams(struct bytes start)
+{
+	return skip_prefix(&start, bytes_of_text(STREAMS_LINE));
+}
+
+bool backup_is_first_line(struct bytes line)
+{
+	size_t digits = 0;
+
+	if (!skip_prefix(&line, bytes_of_text(BACKUP_MAGIC)))
+		return false;
+	while (digits < line.size && line.data[digits] >= '0' && line.data[digits] <= '9')
+		digits++;
+	return digits > 0 && digits == line.size;
+}
+
+/* For a file that does not begin with FIRST_LINE. */
+static enum error judge_first_line(struct bytes file)
+{
+	struct bytes line = bytes_of_text(FIRST_LINE);
+	size_t digits = 0;
+
+	if (file.size > 0 && skip_prefix(&line, file))
+		return ERROR_BAD_SIGNATURE;
+	if (!skip_prefix(&file, bytes_of_text(BACKUP_MAGIC)))
+		return ERROR_MALFORMED;
+	while (digits < file.size && file.data[digits] >= '0' && file.data[digits] <= '9')
+		digits++;
+	if (digits == 0 || digits == file.size || file.data[0] == '0' || file.data[digits] != '\n')
+		return ERROR_BAD_SIGNATURE;
+	return ERROR_NEWER_RELEASE;
+}
+
+enum error backup_open(struct bytes file, struct backup *out)
+{
+	struct backup backup = {0};
+	struct bytes rest = file;
+	struct id hash;
+
+	if (!skip_prefix(&rest, bytes_of_text(FIRST_LINE)) && !skip_prefix(&rest, bytes_of_text(STREAMS_LINE)))
+		return judge_first_line(file);
+	if (rest.size < ID_SIZE)
+		return ERROR_BAD_SIGNATURE;
+	rest.size -= ID_SIZE;
+	hash = id_hash(bytes_of(file.data, file.size - ID_SIZE));
+	if (memcmp(hash.byte, rest.data + rest.size, ID_SIZE) != 0 || !read_sections(rest, &backup)) {
+		backup_fini(&backup);
+		return ERROR_BAD_SIGNATURE;
+	}
+	*out = backup;
+	return OK;
+}
+
+void backup_fini(struct backup *backup)
+{
+	memory_free(backup->store);
+	*backup = (struct backup){0};
+}
+
+const struct backup_store *backup_find(const struct backup *backup, const struct id *id)
+{
+	for (size_t i = 0; i < backup->count; i++)
+		if (id_equal(&backup->store[i].id, id))
+			return &backup->store[i];
+	return NULL;
+}
+
+enum error backup_load(const struct backup_store *store, struct state *out)
+{
+	struct state state = collection_new(&store->shape);
+	struct bytes rest = store->content, item;
+
+	while (rest.size > 0) {
+		if (!sequence_next(&rest, &item) || state.ops->restore(state.self, item) != OK) {
+			state.ops->free(state.self);
+			return ERROR_MALFORMED;
+		}
+	}
+	*out = state;
+	return OK;
+}
+
+/* ---- writing ---- */
+
+static void put(struct backup_writer *writer, struct bytes data)
+{
+	hash_update(&writer->file, data);
+	buffer_append(&writer->output, data);
+}
+
+static void put_mark(struct backup_writer *writer, uint8_t mark)
+{
+	put(writer, bytes_of(&mark, 1));
+}
+
+static void put_end(struct backup_writer *writer, const struct hash *hash)
+{
+	struct id digest;
+
+	put_mark(writer, MARK_END);
+	digest = hash_final(hash);
+	put(writer, bytes_of(digest.byte, ID_SIZE));
+}
+
+static void abandon_section(struct backup_writer *writer)
+{
+	if (writer->is_in_section)
+		put_mark(writer, MARK_ABANDONED);
+	writer->is_in_section = false;
+	buffer_clear(&writer->partial);
+}
+
+static void begin_file(struct backup_writer *writer, const char *line)
+{
+	*writer = (struct backup_writer){.is_in_section = false};
+	hash_init(&writer->file);
+	put(writer, bytes_of_text(line));
+}
+
+void backup_writer_init(struct backup_writer *writer)
+{
+	begin_file(writer, FIRST_LINE);
+}
+
+void backup_writer_init_for_streams(struct backup_writer *writer)
+{
+	begin_file(writer, STREAMS_LINE);
+}
+
+void backup_writer_fini(struct backup_writer *writer)
+{
+	buffer_fini(&writer->output);
+	buffer_fini(&writer->partial);
+}
+
+void backup_write_header(struct backup_writer *writer, const struct backup_store *store)
+{
+	struct buffer types = {0}, header = {0}, framed = {0};
+	bool has_history = !id_is_zero(&store->history);
+
+	ASSERT(is_name(bytes_of_text(store->name)));
+	abandon_section(writer);
+	backup_types_print(&store->shape, &types);
+	cbor_put_array(&header, HEADER_FIELDS + has_history);
+	cbor_put_text(&header, bytes_of_text(backup_kind_name(store->shape.kind)));
+	cbor_put_bytes(&header, bytes_of_text(store->name));
+	cbor_put_text(&header, buffer_bytes(&types));
+	cbor_put_uint(&header, store->shape.capacity);
+	cbor_put_uint(&header, store->version);
+	cbor_put_uint(&header, store->saved_at);
+	cbor_put_id(&header, &store->id);
+	cbor_put_id(&header, &store->key);
+	if (has_history)
+		cbor_put_id(&header, &store->history);
+	sequence_put(&framed, buffer_bytes(&header));
+	put(writer, buffer_bytes(&framed));
+	hash_init(&writer->content);
+	writer->is_in_section = true;
+	buffer_fini(&types);
+	buffer_fini(&header);
+	buffer_fini(&framed);
+}
+
+enum error backup_write_content(struct backup_writer *writer, struct bytes part)
+{
+	struct bytes rest, item, whole;
+
+	ASSERT(writer->is_in_section);
+	buffer_append(&writer->partial, part);
+	rest = buffer_bytes(&writer->partial);
+	while (sequence_next(&rest, &item))
+		if (item.size == 0)
+			return ERROR_MALFORMED;
+	if (rest.size > STATE_ITEM_MAX)
+		return ERROR_MALFORMED;
+	whole = bytes_of(writer->partial.data, writer->partial.size - rest.size);
+	hash_update(&writer->content, whole);
+	put(writer, whole);
+	buffer_drop_front(&writer->partial, whole.size);
+	return OK;
+}
+
+enum error backup_write_section_end(struct backup_writer *writer)
+{
+	ASSERT(writer->is_in_section);
+	if (writer->partial.size > 0)
+		return ERROR_MALFORMED;
+	put_end(writer, &writer->content);
+	writer->is_in_section = false;
+	return OK;
+}
+
+void backup_write_end(struct backup_writer *writer)
+{
+	abandon_section(writer);
+	put_end(writer, &writer->file);
+}

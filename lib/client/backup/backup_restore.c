@@ -1,0 +1,105 @@
+/*
+ * backup_restore.c - see backup_restore.h.
+ */
+#include "client/backup/backup_restore.h"
+
+#include "core/base/check.h"
+#include "core/base/minmax.h"
+
+#define RETRY_INTERVAL 200 /* msec */
+#define SPACE_RESERVE (1u << 20) /* bytes */
+
+static void next_command(struct backup_restore *restore)
+{
+	size_t size = (size_t)u64_min(restore->unsent.size, STAGING_PART_MAX);
+
+	buffer_clear(&restore->command);
+	restore->give_up_at = MSEC_NEVER;
+	if (restore->effect == RESTORE_REPLACED) {
+		restore->step = RESTORE_STEP_END;
+		staging_end(&restore->command, &restore->upload);
+	} else if (size > 0) {
+		restore->step = RESTORE_STEP_PART;
+		staging_part(&restore->command, &restore->upload, bytes_of(restore->unsent.data, size));
+		restore->unsent = bytes_of(restore->unsent.data + size, restore->unsent.size - size);
+	} else {
+		restore->step = RESTORE_STEP_COMMIT;
+		staging_commit(&restore->command, &restore->upload);
+	}
+}
+
+static void on_result(struct backup_restore *restore, const struct result *result, uint64_t position)
+{
+	restore->verdict = staging_judge(restore->kind, result, restore->effect == RESTORE_UNKNOWN);
+	restore->count = result->count;
+	if (restore->verdict != STAGING_ACCEPTED) {
+		restore->effect = restore->verdict == STAGING_UNKNOWN ? RESTORE_UNKNOWN : RESTORE_UNCHANGED;
+		restore->step = RESTORE_STEP_FINISHED;
+		return;
+	}
+	if (restore->step == RESTORE_STEP_COMMIT) {
+		restore->effect = RESTORE_REPLACED;
+		restore->version = position;
+	}
+	next_command(restore);
+}
+
+static bool is_permanent(enum error reason)
+{
+	return reason == ERROR_CANCELLED || reason == ERROR_OLDER_MEMBER || reason == ERROR_MALFORMED ||
+		reason == ERROR_NOT_ALLOWED;
+}
+
+static bool may_have_applied(enum error reason)
+{
+	return reason == ERROR_INDETERMINATE || reason == ERROR_TIMEOUT || reason == ERROR_CANCELLED;
+}
+
+/* At worst the upload is in the log and in two successive snapshots, and the newer one has another copy of the old content. */
+uint64_t backup_restore_space(uint64_t size, uint64_t used)
+{
+	uint64_t upload = 3 * size + SPACE_RESERVE;
+
+	return upload + u64_min(used, UINT64_MAX - upload);
+}
+
+void backup_restore_init(struct backup_restore *restore, const struct backup_store *store, const struct id *id)
+{
+	*restore = (struct backup_restore){.kind = store->shape.kind,
+		.unsent = store->content,
+		.upload = {.id = *id},
+		.give_up_at = MSEC_NEVER};
+	staging_begin(&restore->command, &restore->upload);
+}
+
+void backup_restore_fini(struct backup_restore *restore)
+{
+	buffer_fini(&restore->command);
+}
+
+msec backup_restore_reply(struct backup_restore *restore, msec now, const struct restore_reply *reply)
+{
+	enum error error = reply->reason;
+	struct result result;
+	bool is_garbled = error == OK && result_decode(reply->result, &result) != OK;
+
+	ASSERT(restore->step != RESTORE_STEP_FINISHED);
+	if (restore->step == RESTORE_STEP_END) { /* if END is lost, the leader discards the staging area later */
+		restore->step = RESTORE_STEP_FINISHED;
+		return now;
+	}
+	if (restore->step == RESTORE_STEP_COMMIT && (reply->was_repeated || is_garbled || may_have_applied(error)))
+		restore->effect = RESTORE_UNKNOWN;
+	if (is_garbled) {
+		error = ERROR_MALFORMED;
+	} else if (error == OK) {
+		on_result(restore, &result, reply->position);
+		return now;
+	}
+	restore->give_up_at = msec_min(restore->give_up_at, now + BACKUP_RESTORE_PATIENCE);
+	if (!is_permanent(error) && now < restore->give_up_at)
+		return now + RETRY_INTERVAL;
+	restore->error = error;
+	restore->step = RESTORE_STEP_FINISHED;
+	return now;
+}

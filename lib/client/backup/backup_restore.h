@@ -1,0 +1,60 @@
+/*
+ * backup_restore.h - the client's side of restoring one store (collections/staging.h), without I/O.
+ *
+ *      backup_restore_init(&restore, store, &id);
+ *      while (restore.step != RESTORE_STEP_FINISHED)
+ *              propose restore.command, call backup_restore_reply, and wait until the time that it returns
+ *
+ * A command that fails for a temporary reason, such as an election, is sent again.
+ */
+#ifndef BACKUP_BACKUP_RESTORE_H
+#define BACKUP_BACKUP_RESTORE_H
+
+#include "client/backup/backup_file.h"
+#include "stores/collections/staging.h"
+
+#define BACKUP_RESTORE_PATIENCE 20000 /* msec from a command's first failure until the client gives up */
+
+enum restore_step { RESTORE_STEP_BEGIN, RESTORE_STEP_PART, RESTORE_STEP_COMMIT, RESTORE_STEP_END, RESTORE_STEP_FINISHED };
+
+enum restore_effect {
+	RESTORE_UNCHANGED,
+	RESTORE_UNKNOWN, /* a COMMIT was sent, and its outcome is not known */
+	RESTORE_REPLACED
+};
+
+struct backup_restore {
+	enum restore_step step;
+	struct buffer command;
+	enum restore_effect effect;
+	uint64_t version; /* REPLACED: a version of the store that includes the restore */
+
+	/* Why it finished without REPLACED: an error, or else a verdict with its count. */
+	enum error error;
+	enum staging_verdict verdict;
+	uint64_t count;
+
+	/* Private. */
+	enum collection_kind kind;
+	struct bytes unsent;
+	struct staging_upload upload;
+	msec give_up_at; /* MSEC_NEVER: the command has not failed yet */
+};
+
+struct restore_reply {
+	enum error reason; /* as in CLIENT_RESULT (service/client.h), or ERROR_CANCELLED */
+	struct bytes result;
+	uint64_t position;
+	bool was_repeated; /* the command was sent more than once for this reply */
+};
+
+/* The free bytes that a replica needs to restore `size` bytes of content, if its files now have `used` bytes. */
+uint64_t backup_restore_space(uint64_t size, uint64_t used);
+
+/* store->content must outlive the restore. id: random. */
+void backup_restore_init(struct backup_restore *restore, const struct backup_store *store, const struct id *id);
+void backup_restore_fini(struct backup_restore *restore);
+/* Returns when to send restore->command. */
+msec backup_restore_reply(struct backup_restore *restore, msec now, const struct restore_reply *reply);
+
+#endif

@@ -1,0 +1,249 @@
+/* backup_stream.c - see backup_stream.h. */
+#include "client/backup/backup_stream.h"
+
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "stores/collections/sequence.h"
+
+#define LOG_MAX (16u * MIB) /* bytes in the Raft log between two snapshots */
+#define PART_MAX (STREAM_BATCH_HEAD + STAMP_ORIGIN_MAX + STREAM_BATCH_MAX) /* bytes; any batch or item fits */
+
+static bool next_page(struct bytes *rest, struct bytes *page)
+{
+	struct bytes after = *rest, item;
+
+	if (!sequence_next(&after, &item) || item.size == 0 || item.data[0] != BACKUP_STREAM_PAGE)
+		return false;
+	*page = bytes_of(item.data + 1, item.size - 1);
+	*rest = after;
+	return true;
+}
+
+/* ---- reading ---- */
+
+static bool read_pages(struct bytes rest, const struct stream_extents *extents, struct saved_stream *saved)
+{
+	struct bytes page;
+
+	saved->pages = rest;
+	saved->records = (struct range){extents->first, extents->first};
+	for (struct bytes from = rest; next_page(&rest, &page); from = rest) {
+		if (!stream_page_is_valid(page))
+			return false;
+		struct range range = stream_page_range(page);
+
+		if (range.first < saved->records.end)
+			return false;
+		if (range.first > saved->records.end) {
+			saved->records.first = range.first;
+			saved->pages = from;
+		}
+		saved->records.end = range.end;
+	}
+	return rest.size == 0 && saved->records.end == extents->next;
+}
+
+enum error backup_stream_read(struct bytes content, struct saved_stream *out, struct state *state)
+{
+	struct saved_stream saved = {.items = {content.data, 0}};
+	struct state loaded = stream_state_new();
+	struct bytes rest = content, item;
+
+	while (sequence_next(&rest, &item) && loaded.ops->restore(loaded.self, item) == OK)
+		saved.items.size = content.size - rest.size;
+	bool is_valid = saved.items.size > 0 &&
+		read_pages(bytes_of(content.data + saved.items.size, content.size - saved.items.size),
+			&stream_state_summary(&loaded)->extents, &saved);
+
+	if (!is_valid) {
+		loaded.ops->free(loaded.self);
+		return ERROR_MALFORMED;
+	}
+	*state = loaded;
+	*out = saved;
+	return OK;
+}
+
+/* ---- saving ---- */
+
+static enum stream_save_phase start_again(struct stream_save *save)
+{
+	save->section->offset = 0;
+	return ++save->section->failures < BACKUP_SAVE_TRIES ? STREAM_SAVE_ITEMS : STREAM_SAVE_UNSTABLE;
+}
+
+static enum stream_save_phase after_records(const struct stream_save *save)
+{
+	return save->unsaved.first < save->unsaved.end ? STREAM_SAVE_RECORDS : STREAM_SAVE_CHECK;
+}
+
+static enum stream_save_phase begin_section(struct stream_save *save, uint64_t wall, const struct restore_reply *reply)
+{
+	struct bytes rest = reply->result, item;
+	struct stream_summary *summary = sequence_next(&rest, &item) ? stream_state_decode_summary(item) : NULL;
+
+	if (!summary)
+		return STREAM_SAVE_MALFORMED;
+	enum stream_save_phase phase = id_is_zero(&summary->backup) ? STREAM_SAVE_ITEMS : STREAM_SAVE_RESTORING;
+
+	save->unsaved = (struct range){summary->extents.first, summary->extents.next};
+	save->run = summary->runs > 0 ? summary->run[summary->runs - 1].number : 0;
+	save->section->store.history = summary->history;
+	save->section->store.version = reply->position;
+	save->section->store.saved_at = wall;
+	backup_write_header(save->section->writer, &save->section->store);
+	memory_free(summary);
+	return phase;
+}
+
+static enum stream_save_phase on_items(struct stream_save *save, uint64_t wall, const struct restore_reply *reply)
+{
+	struct bytes rest = reply->result, item;
+
+	if (reply->reason != OK)
+		return start_again(save);
+	enum stream_save_phase phase = save->section->offset == 0 ? begin_section(save, wall, reply) : STREAM_SAVE_ITEMS;
+
+	if (phase != STREAM_SAVE_ITEMS)
+		return phase;
+	if (rest.size == 0)
+		return after_records(save);
+	while (sequence_next(&rest, &item))
+		save->section->offset++;
+	return rest.size == 0 && backup_write_content(save->section->writer, reply->result) == OK ? phase
+												  : STREAM_SAVE_MALFORMED;
+}
+
+static enum stream_save_phase on_records(struct stream_save *save, const struct restore_reply *reply)
+{
+	struct buffer item = {0}, framed = {0};
+
+	if (reply->reason != OK)
+		return reply->reason == ERROR_STALE ? STREAM_SAVE_CHECK : STREAM_SAVE_LOST;
+	if (!stream_page_is_valid(reply->result) || stream_page_range(reply->result).first != save->unsaved.first)
+		return STREAM_SAVE_MALFORMED;
+	*buffer_extend(&item, 1) = BACKUP_STREAM_PAGE;
+	stream_page_clip(reply->result, save->unsaved, &item);
+	sequence_put(&framed, buffer_bytes(&item));
+	enum error error = backup_write_content(save->section->writer, buffer_bytes(&framed));
+
+	save->unsaved.first = stream_page_range(reply->result).end;
+	buffer_fini(&item);
+	buffer_fini(&framed);
+	return error == OK ? after_records(save) : STREAM_SAVE_MALFORMED;
+}
+
+/* A new run may have used offsets again, so the pages could belong to two different logs. */
+static enum stream_save_phase on_info(struct stream_save *save, const struct restore_reply *reply)
+{
+	struct stream_info info;
+
+	if (stream_info_decode(reply->result, &info) != OK)
+		return STREAM_SAVE_MALFORMED;
+	if (save->run != (info.runs > 0 ? info.run[info.runs - 1].number : 0))
+		return start_again(save);
+	if (save->unsaved.first >= save->unsaved.end)
+		return backup_write_section_end(save->section->writer) == OK ? STREAM_SAVE_DONE : STREAM_SAVE_MALFORMED;
+	if (info.first <= save->unsaved.first || info.first >= save->unsaved.end)
+		return start_again(save);
+	save->unsaved.first = info.first;
+	return STREAM_SAVE_RECORDS;
+}
+
+struct stream_query backup_stream_ask(const struct stream_save *save)
+{
+	ASSERT(save->phase < STREAM_SAVE_DONE);
+	if (save->phase == STREAM_SAVE_ITEMS)
+		return (struct stream_query){STREAM_QUERY_ITEMS, .number = save->section->offset};
+	if (save->phase == STREAM_SAVE_RECORDS)
+		return (struct stream_query){STREAM_QUERY_RECORDS, .number = save->unsaved.first};
+	return (struct stream_query){.kind = STREAM_QUERY_INFO};
+}
+
+bool backup_stream_answer(struct stream_save *save, uint64_t wall, const struct restore_reply *reply)
+{
+	if (reply->reason != OK && reply->reason != ERROR_STALE && reply->reason != ERROR_STREAM_NOT_FOUND)
+		return false;
+	if (save->phase == STREAM_SAVE_ITEMS)
+		save->phase = on_items(save, wall, reply);
+	else if (save->phase == STREAM_SAVE_RECORDS)
+		save->phase = on_records(save, reply);
+	else
+		save->phase = on_info(save, reply);
+	return true;
+}
+
+/* ---- restoring ---- */
+
+static bool skip_batch(struct bytes *rest)
+{
+	return stream_batch_next(rest, &(struct stream_batch){0});
+}
+
+static bool skip_item(struct bytes *rest)
+{
+	return sequence_next(rest, &(struct bytes){0});
+}
+
+/* Removes as many batches or items from *rest as fit in a command. */
+static struct bytes take_part(struct bytes *rest, bool (*skip)(struct bytes *rest))
+{
+	struct bytes start = *rest, after = *rest;
+
+	while (skip(&after) && start.size - after.size <= PART_MAX)
+		*rest = after;
+	ASSERT(rest->size < start.size);
+	return bytes_of(start.data, start.size - rest->size);
+}
+
+static void set_command(struct stream_restore *restore, struct stream_command command)
+{
+	command.id = restore->backup;
+	restore->kind = command.kind;
+	buffer_clear(&restore->command);
+	stream_command_encode(&command, &restore->command);
+}
+
+uint64_t backup_stream_restore_space(uint64_t size, uint64_t reserve, uint64_t used)
+{
+	uint64_t total = size + reserve + backup_restore_space(u64_min(size, LOG_MAX), 0);
+
+	return total - u64_min(total, used);
+}
+
+void backup_stream_restore_init(struct stream_restore *restore, const struct saved_stream *saved, const struct id *backup)
+{
+	*restore = (struct stream_restore){.unsent = *saved, .backup = *backup};
+	set_command(restore, (struct stream_command){STREAM_RESTORE_BEGIN, .offset = saved->records.first});
+}
+
+void backup_stream_restore_fini(struct stream_restore *restore)
+{
+	buffer_fini(&restore->command);
+}
+
+enum stream_restore_step backup_stream_restore_result(struct stream_restore *restore, struct bytes encoded)
+{
+	struct saved_stream *unsent = &restore->unsent;
+	struct stream_result result;
+
+	if (stream_result_decode(encoded, &result) != OK)
+		return STREAM_RESTORE_FAILED;
+	/* A repeated END is rejected, but finds the run that the first one has started. */
+	if (restore->kind == STREAM_RESTORE_END)
+		return result.run_first == unsent->records.end ? STREAM_RESTORE_DONE : STREAM_RESTORE_FAILED;
+	if (result.kind != STREAM_APPLIED)
+		return restore->kind == STREAM_RESTORE_BEGIN ? STREAM_RESTORE_NOT_EMPTY : STREAM_RESTORE_FAILED;
+	while (restore->page.size == 0 && next_page(&unsent->pages, &restore->page))
+		if (stream_page_range(restore->page).end <= result.next)
+			restore->page.size = 0; /* an earlier attempt has restored it */
+	if (restore->page.size > 0)
+		set_command(restore,
+			(struct stream_command){STREAM_RESTORE_PAGE, .bytes = take_part(&restore->page, skip_batch)});
+	else if (unsent->items.size > 0)
+		set_command(restore,
+			(struct stream_command){STREAM_RESTORE_ITEMS, .bytes = take_part(&unsent->items, skip_item)});
+	else
+		set_command(restore, (struct stream_command){STREAM_RESTORE_END, .offset = unsent->records.end});
+	return STREAM_RESTORE_CONTINUES;
+}

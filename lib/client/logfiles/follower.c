@@ -1,0 +1,255 @@
+/* follower.c - see follower.h. follower_internal.h lists the other parts. */
+#include "client/logfiles/follower.h"
+
+#include <fnmatch.h>
+
+#include "client/logfiles/follower_internal.h"
+#include "client/logfiles/rotated_name.h"
+
+#define SCAN_PAUSE 10 /* msec between two scans, at least */
+#define FILES_PER_MSEC 10 /* the pause grows with the number of files, which limits the share of time that scans take */
+#define POLL_EVERY 1000 /* msec */
+#define REPORT_AFTER 1000 /* msec; a rotation leaves a file missing or unreadable for a moment */
+#define RETRY_EVERY 5000 /* msec; most repairs also cause an event */
+
+struct follower_problem {
+	enum follower_notice_kind kind;
+	char *path;
+	uint64_t scan; /* the last one that found it */
+	msec report_at; /* MSEC_NEVER: it was reported */
+};
+
+/* ---- the table ---- */
+
+struct followed *follower_add(struct follower *follower)
+{
+	struct followed *file = memory_new(sizeof *file);
+
+	file->handle = -1;
+	follower->file = memory_grow(follower->file, &follower->capacity, follower->files + 1, sizeof(struct followed *));
+	follower->file[follower->files++] = file;
+	return file;
+}
+
+void follower_close(struct follower *follower, msec now, struct followed *file, enum followed_state state)
+{
+	ASSERT(state > FOLLOWED_OPEN && (file->id != 0 || state == FOLLOWED_DROPPED));
+	if (file->handle >= 0)
+		follower->options.ops->close(follower->options.files, file->handle);
+	file->handle = -1;
+	file->state = state;
+	file->changed_at = now;
+	file->searched = 0;
+	file->is_ready = false;
+	if (file->id != 0 && state != FOLLOWED_MISSING)
+		follower_store_file(follower, file);
+}
+
+void follower_sweep(struct follower *follower)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *file = follower->file[i];
+
+		ASSERT((file->handle >= 0) == (file->state <= FOLLOWED_OPEN));
+		if (file->state != FOLLOWED_DROPPED) {
+			follower->file[kept++] = file;
+			continue;
+		}
+		memory_free(file->path);
+		memory_free(file->origin);
+		memory_free(file);
+	}
+	follower->files = kept;
+}
+
+void follower_set_name(char **name, const char *text)
+{
+	char *copy = memory_copy_text(text);
+
+	memory_free(*name);
+	*name = copy;
+}
+
+bool follower_matches(const char *const *pattern, size_t count, const char *path)
+{
+	for (size_t i = 0; i < count; i++)
+		if (fnmatch(pattern[i], path, FNM_PATHNAME | FNM_PERIOD) == 0)
+			return true;
+	return false;
+}
+
+bool follower_wants(const struct follower *follower, const char *path)
+{
+	return follower_matches(follower->options.pattern, follower->options.patterns, path);
+}
+
+char *follower_origin_of(const struct follower *follower, const char *path)
+{
+	char *origin;
+
+	for (size_t n = 0; (origin = rotated_name_origin(path, n)) && !follower_wants(follower, origin); n++)
+		memory_free(origin);
+	return origin;
+}
+
+void follower_note_move(struct follower *follower, struct followed *file)
+{
+	file->review_scan = follower->scans + 1;
+	follower_scan_by(follower, 0);
+}
+
+bool follower_is_rotated(const struct followed *file)
+{
+	return file->role != NAME_MATCHED || strcmp(file->path, file->origin) != 0;
+}
+
+bool follower_is_sought(const struct followed *file)
+{
+	return file->state == FOLLOWED_MISSING || file->state == FOLLOWED_TRUNCATED;
+}
+
+const char *follower_real_path(const struct listed_file *listed)
+{
+	return listed->real_path ? listed->real_path : listed->path;
+}
+
+bool follower_has_waited(struct follower *follower, msec now, const struct followed *file, msec span)
+{
+	if (file->changed_at == MSEC_NEVER)
+		return false;
+	if (now < file->changed_at + span)
+		follower_scan_by(follower, file->changed_at + span);
+	return now >= file->changed_at + span;
+}
+
+void follower_scan_by(struct follower *follower, msec when)
+{
+	follower->scan_at = msec_min(follower->scan_at, when);
+}
+
+/* ---- problems ---- */
+
+void follower_note_problem(struct follower *follower, msec now, struct follower_notice notice)
+{
+	struct follower_problem *all = follower->problems.item, *problem = NULL;
+
+	for (size_t i = 0; i < follower->problems.count && !problem; i++)
+		if (all[i].kind == notice.kind && strcmp(all[i].path, notice.path) == 0)
+			problem = &all[i];
+	if (!problem) {
+		problem = queue_put(&follower->problems, sizeof *problem);
+		*problem = (struct follower_problem){notice.kind, memory_copy_text(notice.path),
+			.report_at = follower->scans > 1 ? now + REPORT_AFTER : now};
+	}
+	problem->scan = follower->scans;
+	if (now >= problem->report_at) {
+		problem->report_at = MSEC_NEVER;
+		follower->options.notify(follower->options.listener, &notice);
+	}
+	follower_scan_by(follower, problem->report_at);
+	if (notice.kind != FOLLOWER_COMPRESSED)
+		follower_scan_by(follower, now + RETRY_EVERY);
+}
+
+static void forget_problems_before(struct follower *follower, uint64_t scan)
+{
+	struct follower_problem *problem = follower->problems.item;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < follower->problems.count; i++) {
+		if (problem[i].scan >= scan)
+			problem[kept++] = problem[i];
+		else
+			memory_free(problem[i].path);
+	}
+	follower->problems.count = kept;
+}
+
+bool follower_check_error(struct follower *follower, msec now, struct followed *file)
+{
+	if (follower->error == 0)
+		return false;
+	follower_note_problem(follower, now, (struct follower_notice){FOLLOWER_UNREADABLE, file->path, 0, follower->error});
+	follower_close(follower, now, file, file->id != 0 ? FOLLOWED_MISSING : FOLLOWED_DROPPED);
+	follower->error = 0;
+	return true;
+}
+
+/* ---- the interface ---- */
+
+struct follower *follower_new(const struct follower_options *options, struct bytes stored)
+{
+	struct follower *follower = memory_new(sizeof *follower);
+
+	follower->options = *options;
+	if (follower_restore(follower, stored))
+		return follower;
+	follower_free(follower);
+	return NULL;
+}
+
+void follower_free(struct follower *follower)
+{
+	char *pattern;
+
+	if (!follower)
+		return;
+	for (size_t i = 0; i < follower->files; i++)
+		follower_close(follower, 0, follower->file[i], FOLLOWED_DROPPED);
+	follower_sweep(follower);
+	forget_problems_before(follower, UINT64_MAX);
+	while (queue_take(&follower->known, &pattern, sizeof pattern))
+		memory_free(pattern);
+	queue_fini(&follower->known);
+	queue_fini(&follower->problems);
+	buffer_fini(&follower->window);
+	buffer_fini(&follower->sample);
+	buffer_fini(&follower->changes);
+	buffer_fini(&follower->taken);
+	memory_free(follower->file);
+	memory_free(follower);
+}
+
+void follower_on_write(struct follower *follower, int handle)
+{
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *file = follower->file[i];
+
+		if (file->handle != handle)
+			continue;
+		if (file->state != FOLLOWED_OPEN || file->has_unread_copy || (file->position.offset == 0 && !file->is_ready))
+			follower_scan_by(follower, 0);
+		if (file->state == FOLLOWED_OPEN)
+			file->is_ready = follower->has_input = true;
+	}
+}
+
+void follower_on_rename(struct follower *follower)
+{
+	follower_scan_by(follower, 0);
+}
+
+void follower_turn(struct follower *follower, msec now)
+{
+	if (now < follower_deadline(follower))
+		return;
+	forget_problems_before(follower, follower->scans++);
+	follower->scan_at = MSEC_NEVER;
+	follower->scan_not_before = now + SCAN_PAUSE + (msec)(follower_scan(follower, now) / FILES_PER_MSEC);
+	follower->has_input = true;
+	follower_sweep(follower);
+	if (follower->options.ops->needs_polling(follower->options.files))
+		follower_scan_by(follower, now + POLL_EVERY);
+}
+
+msec follower_deadline(const struct follower *follower)
+{
+	return msec_max(follower->scan_at, follower->scan_not_before);
+}
+
+bool follower_has_input(const struct follower *follower)
+{
+	return follower->has_input;
+}

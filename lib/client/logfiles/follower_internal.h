@@ -1,0 +1,181 @@
+/*
+ * follower_internal.h - the state that the parts of the follower share.
+ *
+ *      follower.c           the table of files, events and warnings
+ *      follower_content.c   compares files with positions and with each other
+ *      follower_scan.c      matches the table with the directories
+ *      follower_rotation.c  decides where a new file starts, and when an old one is given up
+ *      follower_moved.c     finds generations in other directories and under other names
+ *      follower_namesake.c  recognises other logs whose names look rotated
+ *      follower_repeat.c    recognises backups and unpacked archives
+ *      follower_missed.c    warns of lines that no position accounts for
+ *      follower_read.c      turns lines into batches
+ *      follower_stored.c    the stored form of the table
+ */
+#ifndef FOLLOW_FOLLOWER_INTERNAL_H
+#define FOLLOW_FOLLOWER_INTERNAL_H
+
+#include "core/base/checksum.h"
+#include "client/logfiles/follower.h"
+
+#define FOLLOWER_SAMPLE FOLLOWER_READ_MIN /* bytes that are compared at each end of the part that was read */
+#define FOLLOWER_WINDOW ((size_t)64 * 1024) /* bytes in one read */
+#define FOLLOWER_SEARCH 200 /* msec until a second scan confirms that a file is gone; a listing can miss a renamed file */
+
+struct file_position {
+	uint64_t start; /* bytes of NUL before the first line */
+	uint64_t offset; /* of the next line */
+	uint64_t modified; /* the file's time when the offset was reached */
+	struct checksum tail; /* of the sample before `offset` */
+	size_t head_size;
+	uint8_t head[FOLLOWER_SAMPLE]; /* the bytes from `start` on; not a checksum, because a copy may be shorter */
+};
+
+enum followed_state {
+	FOLLOWED_NEW, /* open, without a position */
+	FOLLOWED_COPY, /* the same, and so far it only repeats another file */
+	FOLLOWED_OPEN,
+	FOLLOWED_MISSING, /* closed; sought by its inode and by its content */
+	FOLLOWED_TRUNCATED, /* closed; its inode has other content now, so only a copy is sought */
+	FOLLOWED_GONE, /* no longer sought, but recognised if it returns; with inode 0, only by its content */
+	FOLLOWED_DROPPED /* freed at the end of the scan */
+};
+
+/* Ascending by the claim that a name gives a file. */
+enum name_role { NAME_NONE, NAME_OTHER, NAME_ROTATED, NAME_MATCHED };
+
+struct followed {
+	uint64_t id; /* ascending with the age of the content; 0: not stored */
+	enum followed_state state;
+	enum name_role role; /* of `path`, in the last scan */
+	char *path; /* its last known name */
+	char *origin; /* its name before any rotation */
+	int handle; /* -1: closed */
+	struct file_facts facts; /* the device is not stored, because its number can change with a reboot */
+	struct file_position position;
+	uint64_t searched; /* no line feed is between the position and this offset */
+	uint64_t end; /* where the last read without a result began; beyond the position only after a hole */
+	uint64_t archived; /* at offset 0: the time of its newest compressed form */
+	uint64_t begun; /* a time at which it already had its first line */
+	uint64_t namesake_size; /* if it grows to this size, it is a log of its own; 0: never */
+	uint64_t listed_scan; /* the last scan that found its name */
+	uint64_t review_scan; /* the scan after follower_note_move */
+	msec changed_at; /* when it last grew, or changed its name or state; MSEC_NEVER: at the next scan */
+	bool has_unread_copy; /* at the last scan; the position may then be too short to reveal the truncation */
+	bool has_archive; /* it appeared beside an older compressed file of its name, so it may be half unpacked */
+	bool is_ready; /* a read may find something */
+	bool is_finished; /* it was read to its end after its rotation, so its deletion is no loss */
+};
+
+struct follower {
+	struct follower_options options;
+	struct followed **file;
+	size_t files, capacity;
+	size_t cursor; /* for round-robin reading */
+	uint64_t last_id;
+	struct queue known; /* char *: the patterns of this run and earlier ones whose old files were skipped */
+	struct queue problems; /* struct follower_problem */
+	uint64_t scans;
+	msec scan_at, scan_not_before;
+	bool has_input;
+	int error; /* errno of a failed read since follower_check_error */
+	struct buffer window, sample;
+	struct buffer changes, taken;
+	size_t snapshot_size, changes_size; /* bytes of the last snapshot, and of what was stored after it */
+};
+
+struct scanned_name {
+	struct listed_file listed;
+	enum name_role role;
+	char *origin; /* the matching path of which this is a rotated form; NULL: none */
+	bool is_taken;
+};
+
+struct directory_scan {
+	struct follower *follower;
+	msec now;
+	struct scanned_name *name; /* by inode, and the best name of each file first */
+	size_t names, capacity;
+	uint64_t last_id; /* before this scan */
+	size_t known; /* patterns, before this scan */
+	bool is_stale; /* a name has changed since the listing */
+};
+
+/* follower.c */
+bool follower_wants(const struct follower *follower, const char *path); /* a pattern of this run matches it */
+/* The wanted path of which this is a rotated form, or NULL. The caller frees it. */
+char *follower_origin_of(const struct follower *follower, const char *path);
+/* The file has turned up under an unexpected name. The next scan looks for later generations there. */
+void follower_note_move(struct follower *follower, struct followed *file);
+struct followed *follower_add(struct follower *follower); /* new and closed, without names */
+void follower_close(struct follower *follower, msec now, struct followed *file, enum followed_state state); /* stores that */
+void follower_sweep(struct follower *follower); /* frees dropped files */
+void follower_set_name(char **name, const char *text);
+bool follower_is_rotated(const struct followed *file); /* or deleted */
+bool follower_is_sought(const struct followed *file);
+const char *follower_real_path(const struct listed_file *listed);
+/* Whether the file has not changed for `span`. If not, a scan follows when that time is over. */
+bool follower_has_waited(struct follower *follower, msec now, const struct followed *file, msec span);
+void follower_scan_by(struct follower *follower, msec when);
+/* Reports the condition once for as long as every scan finds it. */
+void follower_note_problem(struct follower *follower, msec now, struct follower_notice notice);
+/* Returns true if a read has failed. The file is then closed, and a later scan opens it again. */
+bool follower_check_error(struct follower *follower, msec now, struct followed *file);
+
+/* follower_content.c: a failed read sets follower->error, and returns no bytes. */
+struct bytes follower_load(struct follower *follower, int handle, uint64_t offset, size_t size); /* into the window */
+void follower_describe(struct follower *follower, msec now, struct followed *file);
+uint64_t follower_find_start(struct follower *follower, int handle);
+/* Moves a position forward. `data` begins at its old offset. false: the file no longer has that content. */
+bool follower_advance(struct follower *follower, int handle, struct bytes data, uint64_t offset, struct file_position *at);
+struct file_position follower_end_of(struct follower *follower, const struct followed *file);
+bool follower_continues(struct follower *follower, int handle, const struct file_position *position);
+bool follower_is_short_copy(struct follower *follower, const struct followed *copy, const struct file_position *position);
+bool follower_is_prefix(struct follower *follower, const struct followed *part, const struct followed *whole);
+bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
+
+/* follower_moved.c */
+void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */
+void follower_adopt_names(struct directory_scan *scan); /* gives later generations of moved files the role NAME_ROTATED */
+void follower_search(const struct directory_scan *scan, struct queue *out); /* appends struct scanned_name */
+/* Whether a file was created after `moved`, and before the file that now has the name of that log. */
+bool follower_lies_between(const struct directory_scan *scan, const struct followed *moved, const struct file_facts *facts);
+
+/* follower_namesake.c */
+bool follower_is_younger_than_log(const struct follower *follower, const struct followed *file); /* so it was not renamed */
+void follower_check_namesake(struct follower *follower, msec now, struct followed *file); /* just placed by its name */
+/* Makes the file a log of its own. Unless a pattern matches it, it is closed and reported. */
+void follower_separate(struct follower *follower, msec now, struct followed *file);
+bool follower_is_separated(const struct followed *file); /* and closed */
+
+/* follower_repeat.c */
+bool follower_is_set_aside(const struct followed *file); /* by an editor, which then writes the log again */
+/* Whether an unplaced file is a backup of known lines, or a log that an editor is still writing. */
+bool follower_only_repeats(struct follower *follower, msec now, const struct followed *file);
+/* Moves *start past the lines of a new rotated file that are known. false: a later scan decides. */
+bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
+
+/* follower_missed.c */
+void follower_check_chain(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
+void follower_check_gap(const struct follower *follower, const struct followed *file); /* after the files are placed */
+void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);
+void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
+void follower_check_unread(struct follower *follower, struct followed *file); /* after all archives of a scan */
+
+/* follower_scan.c */
+size_t follower_scan(struct follower *follower, msec now); /* returns the number of files that it examined */
+/* Returns the best name of the file, or NULL. */
+struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts);
+
+/* follower_rotation.c */
+bool follower_is_in_transit(const struct followed *file);
+void follower_place_new(struct follower *follower, msec now);
+void follower_retire_old(struct follower *follower, msec now);
+
+/* follower_stored.c */
+bool follower_restore(struct follower *follower, struct bytes stored);
+void follower_store_file(struct follower *follower, const struct followed *file);
+void follower_store_offset(struct follower *follower, const struct followed *file);
+void follower_store_pattern(struct follower *follower, const char *pattern); /* unless it is known */
+
+#endif

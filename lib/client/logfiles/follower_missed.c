@@ -1,0 +1,186 @@
+/* follower_missed.c - warns of lines that no position accounts for, from the times of the files that are not read. */
+#include "core/base/minmax.h"
+#include "client/logfiles/follower_internal.h"
+#include "client/logfiles/rotated_name.h"
+
+#define GAP_MIN 15000000 /* nanoseconds; a shorter gap can fall between two scans of a running follower */
+#define EMPTY_GZIP_SIZE 20 /* bytes */
+
+static void notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
+{
+	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, path, 0, 0});
+}
+
+/* Whether the archive has the time of a known file, or the name of an open one. */
+static bool has_known_source(const struct follower *follower, const struct listed_file *archive, const char *origin)
+{
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (strcmp(file->origin, origin) != 0 || !follower_is_rotated(file))
+			continue;
+		if (archive->facts.modified == (file->handle >= 0 ? file->facts.modified : file->position.modified))
+			return true;
+		if (file->handle >= 0 && rotated_name_derives(archive->path, file->path))
+			return true;
+	}
+	return false;
+}
+
+/* If this scan finds the log deleted and no scan saw it renamed, later generations may have passed unseen too. */
+static bool was_overtaken(const struct followed *file, msec now, const struct listed_file *archive, const char *origin)
+{
+	return file->state == FOLLOWED_OPEN && file->facts.is_deleted && file->changed_at == now &&
+		archive->facts.modified > file->facts.modified && strcmp(file->path, origin) == 0;
+}
+
+/* Whether the log was created, rotated and compressed since the last scan. */
+static bool is_of_unseen_log(const struct directory_scan *scan, const struct listed_file *archive, const char *origin)
+{
+	const struct follower *follower = scan->follower;
+	bool is_new = follower->scans == 1;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+		bool is_of_log = strcmp(file->origin, origin) == 0;
+
+		if (file->id <= scan->last_id && (is_of_log || file->position.modified >= archive->facts.modified))
+			return false;
+		is_new |= is_of_log;
+	}
+	return is_new && follower_matches(follower->known.item, scan->known, origin);
+}
+
+/* No other warning covers a log from which nothing was read, or a finished file that grew while it was closed. */
+void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin)
+{
+	const struct follower *follower = scan->follower;
+	bool is_missed = is_of_unseen_log(scan, archive, origin);
+
+	if (archive->facts.size == 0 || archive->facts.size == EMPTY_GZIP_SIZE)
+		return;
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *file = follower->file[i];
+		bool is_unread = file->state == FOLLOWED_OPEN && file->position.offset == 0 && !follower_is_rotated(file);
+		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
+
+		is_missed = is_missed || was_overtaken(file, scan->now, archive, origin);
+		if (is_unread && strcmp(file->origin, origin) == 0)
+			file->archived = u64_max(file->archived, archive->facts.modified);
+		if (!(is_unread || was_closed) || archive->facts.modified <= file->position.modified ||
+			strcmp(file->origin, origin) != 0)
+			continue;
+		is_missed = is_missed || !has_known_source(follower, archive, origin);
+	}
+	if (is_missed)
+		notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
+}
+
+/* If a file of the log got a name of an unknown style, such as app.log.Monday, its neighbours may be later generations. */
+void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed)
+{
+	const struct follower *follower = scan->follower;
+
+	for (size_t i = 0; listed->facts.size > 0 && i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (file->review_scan != follower->scans || listed->facts.modified < file->facts.modified ||
+			!rotated_name_shares_directory(listed->path, file->path))
+			continue;
+		if (rotated_name_derives(listed->path, file->origin) ||
+			(strcmp(rotated_name_extension(listed->path), rotated_name_extension(file->path)) == 0 &&
+				follower_lies_between(scan, file, &listed->facts))) {
+			notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+			return;
+		}
+	}
+}
+
+/* No scan saw the time between the log's removal and the creation of its present file, so other files may have had the name. */
+static bool has_gap_after(const struct follower *follower, const struct followed *file)
+{
+	if (file->state != FOLLOWED_OPEN || file->role != NAME_NONE || file->listed_scan + 1 != follower->scans ||
+		strcmp(file->path, file->origin) != 0)
+		return false;
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *next = follower->file[i];
+
+		if (strcmp(next->path, file->path) == 0 && next->facts.born > file->facts.changed + GAP_MIN)
+			return true;
+	}
+	return false;
+}
+
+void follower_check_gap(const struct follower *follower, const struct followed *file)
+{
+	if (has_gap_after(follower, file))
+		notify(follower, FOLLOWER_UNVERIFIED, file->path);
+}
+
+/* Rotation deletes the oldest files first. If no known generation is left before a new one, unknown ones may be gone too. */
+void follower_check_chain(const struct directory_scan *scan, const struct followed *file)
+{
+	const struct follower *follower = scan->follower;
+	bool has_lost_link = false;
+	uint64_t known_until = 0;
+
+	if (file->id <= scan->last_id || file->position.offset > 0 || file->facts.size == 0 ||
+		strcmp(file->path, file->origin) == 0)
+		return;
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *older = follower->file[i];
+		bool is_listed = older->handle >= 0 && older->role != NAME_NONE;
+
+		if (older->id == 0 || older->id >= file->id || strcmp(older->origin, file->origin) != 0)
+			continue;
+		if ((is_listed && follower_is_rotated(older)) || (follower_is_sought(older) && !older->is_finished))
+			return;
+		if (has_gap_after(follower, older))
+			return;
+		has_lost_link |= !is_listed && older->state != FOLLOWED_GONE;
+		known_until = u64_max(known_until, older->position.modified);
+	}
+	for (const struct scanned_name *name = scan->name; has_lost_link && name < scan->name + scan->names; name++)
+		if (name->origin && strcmp(name->origin, file->origin) == 0 && name->listed.facts.modified <= known_until)
+			return;
+	if (has_lost_link)
+		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
+}
+
+static bool was_truncated_without_copy(const struct follower *follower, const struct followed *file)
+{
+	const struct followed *last = NULL;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *other = follower->file[i];
+
+		if (other->id < file->id && (!last || other->id > last->id) && strcmp(other->origin, file->origin) == 0)
+			last = other;
+	}
+	return last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0;
+}
+
+static bool has_other_generation(const struct follower *follower, const struct followed *file)
+{
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i] != file && follower->file[i]->id != 0 &&
+			strcmp(follower->file[i]->origin, file->origin) == 0)
+			return true;
+	return file->archived != 0;
+}
+
+void follower_check_unread(struct follower *follower, struct followed *file)
+{
+	if (file->state != FOLLOWED_OPEN || file->position.offset > 0)
+		return;
+	if (file->archived > file->position.modified) {
+		file->position.modified = file->archived;
+		follower_store_offset(follower, file);
+	} else if (follower->scans == 1 && file->facts.modified > file->position.modified) {
+		/* An empty log that was copied to an unknown place and truncated looks like one that has only grown. */
+		if (was_truncated_without_copy(follower, file))
+			notify(follower, FOLLOWER_UNVERIFIED, file->path);
+		else if (!follower_is_rotated(file) && !has_other_generation(follower, file))
+			notify(follower, FOLLOWER_UNANCHORED, file->path);
+	}
+}

@@ -1,0 +1,298 @@
+/*
+ * follower_moved.c - finds the generations of a log that are not beside it, or that do not have its name.
+ *
+ * A file that left the log's name shows where the later generations go: logrotate's olddir, or the next targets of a link.
+ * Its stored path keeps that knowledge across restarts. A file that is not listed is located by its descriptor, or is sought
+ * by its inode and content in the neighbouring directories.
+ */
+#include "core/base/minmax.h"
+#include "client/logfiles/follower_internal.h"
+#include "client/logfiles/rotated_name.h"
+
+/* Takes `text`. */
+static void add_unique(struct queue *texts, char *text)
+{
+	char **known = texts->item;
+
+	for (size_t i = 0; i < texts->count; i++) {
+		if (strcmp(known[i], text) == 0) {
+			memory_free(text);
+			return;
+		}
+	}
+	*(char **)queue_put(texts, sizeof text) = text;
+}
+
+/* Returns `name` in the directory of `path`. The caller frees it. */
+static char *beside(const char *path, const char *name)
+{
+	struct buffer out = {0};
+
+	buffer_append(&out, bytes_of(path, (size_t)(rotated_name_base(path) - path)));
+	buffer_append(&out, bytes_of(name, strlen(name) + 1));
+	return (char *)out.data;
+}
+
+static char *parent_directory(const char *path)
+{
+	char *directory = beside(path, "");
+
+	if (strlen(directory) > 1)
+		directory[strlen(directory) - 1] = '\0';
+	char *parent = beside(directory, "");
+	memory_free(directory);
+	return parent;
+}
+
+static bool is_in_olddir(const struct followed *file)
+{
+	return !rotated_name_shares_directory(file->path, file->origin) && rotated_name_derives(file->path, file->origin);
+}
+
+static const struct file_facts *facts_at(const struct directory_scan *scan, const char *path)
+{
+	for (size_t i = 0; i < scan->names; i++)
+		if (scan->name[i].role == NAME_MATCHED && strcmp(scan->name[i].listed.path, path) == 0)
+			return &scan->name[i].listed.facts;
+	return NULL;
+}
+
+static uint64_t creation_time(const struct file_facts *facts)
+{
+	return facts->born != 0 ? facts->born : facts->modified;
+}
+
+/* ---- known places ---- */
+
+/* It reaches the directory of `path`, and matches no file. */
+static char *directory_pattern(const char *path)
+{
+	struct buffer out = {0};
+
+	for (const char *end = rotated_name_base(path); path < end; path++) {
+		if (strchr("*?[\\", *path))
+			buffer_append(&out, bytes_of_text("\\"));
+		buffer_append(&out, bytes_of(path, 1));
+	}
+	buffer_append(&out, bytes_of("", 1));
+	return (char *)out.data;
+}
+
+void follower_list(const struct follower *follower, struct queue *out)
+{
+	const struct follower_options *options = &follower->options;
+	struct queue patterns = {0};
+	char *pattern;
+
+	for (size_t i = 0; i < options->patterns; i++)
+		*(char **)queue_put(&patterns, sizeof pattern) = memory_copy_text(options->pattern[i]);
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (file->path[0] == '/' && is_in_olddir(file) && follower_wants(follower, file->origin))
+			add_unique(&patterns, directory_pattern(file->path));
+	}
+	options->ops->list(options->files, patterns.item, patterns.count, out);
+	while (queue_take(&patterns, &pattern, sizeof pattern))
+		memory_free(pattern);
+	queue_fini(&patterns);
+}
+
+/* The log in the directory of `neighbour` of which `path` has a rotated name, or NULL. The caller frees it. */
+static char *origin_beside(const struct follower *follower, const char *neighbour, const char *path)
+{
+	char *moved_back = beside(neighbour, rotated_name_base(path)), *origin = follower_origin_of(follower, moved_back);
+
+	memory_free(moved_back);
+	return origin;
+}
+
+bool follower_lies_between(const struct directory_scan *scan, const struct followed *moved, const struct file_facts *facts)
+{
+	const struct file_facts *live = facts_at(scan, moved->origin);
+
+	return live && creation_time(facts) >= moved->facts.born && creation_time(facts) <= creation_time(live);
+}
+
+/* The log that the file belongs to, if it took the same way as `moved` after it. The caller frees the result. */
+static char *origin_by_example(const struct directory_scan *scan, const struct followed *moved, const struct listed_file *file)
+{
+	const struct file_facts *facts = &file->facts;
+
+	if (!is_in_olddir(moved)) {
+		bool is_next = creation_time(facts) >= moved->position.modified &&
+			rotated_name_differs_in_digits(file->path, moved->path) && follower_lies_between(scan, moved, facts);
+
+		return is_next ? memory_copy_text(moved->origin) : NULL;
+	}
+	bool is_newer = facts->modified >= moved->position.modified;
+	if (rotated_name_derives(file->path, moved->origin))
+		return is_newer || (moved->facts.born != 0 && facts->born >= moved->facts.born)
+			? origin_beside(scan->follower, moved->origin, file->path)
+			: NULL;
+	/* An olddir may also hold the logs of other directories. */
+	char *origin = is_newer ? origin_beside(scan->follower, moved->origin, file->path) : NULL;
+	if (origin && facts_at(scan, origin))
+		return origin;
+	memory_free(origin);
+	return NULL;
+}
+
+void follower_adopt_names(struct directory_scan *scan)
+{
+	for (size_t i = 0; i < scan->follower->files; i++) {
+		const struct followed *moved = scan->follower->file[i];
+
+		if (strcmp(moved->path, moved->origin) == 0 || !follower_wants(scan->follower, moved->origin))
+			continue;
+		for (struct scanned_name *name = scan->name; name < scan->name + scan->names; name++) {
+			if (name->role != NAME_OTHER || !rotated_name_shares_directory(name->listed.path, moved->path))
+				continue;
+			name->origin = origin_by_example(scan, moved, &name->listed);
+			name->role = name->origin ? NAME_ROTATED : NAME_OTHER;
+		}
+	}
+}
+
+/* ---- unknown places ---- */
+
+static bool is_lost(const struct directory_scan *scan, const struct followed *file)
+{
+	if ((file->is_finished && !follower_is_in_transit(file)) || !follower_wants(scan->follower, file->origin))
+		return false;
+	return file->state == FOLLOWED_TRUNCATED ||
+		((file->state == FOLLOWED_MISSING || file->state == FOLLOWED_OPEN) && !follower_find_name(scan, &file->facts));
+}
+
+/* Of a log whose way of rotation is still unknown. */
+static bool was_written_unread(const struct directory_scan *scan, const struct followed *file)
+{
+	const struct follower *follower = scan->follower;
+	const struct scanned_name *name = file->id != 0 && file->position.offset == 0 ? follower_find_name(scan, &file->facts)
+										      : NULL;
+
+	if (!name || name->role != NAME_MATCHED ||
+		name->listed.facts.modified <= u64_max(file->facts.modified, file->position.modified))
+		return false;
+	for (size_t i = 0; i < follower->files; i++)
+		if (strcmp(follower->file[i]->origin, file->origin) == 0 && strcmp(follower->file[i]->path, file->origin) != 0)
+			return false;
+	return true;
+}
+
+/* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file nearby
+ * counts as a generation, unless the log has a position and is known to rotate in its own directory. */
+static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct file_facts *facts)
+{
+	uint64_t of_log = 0, of_all = 0;
+	bool has_position = false, rotates_in_place = false;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		of_all = u64_max(of_all, file->position.modified);
+		if (strcmp(file->origin, origin) != 0)
+			continue;
+		if (strcmp(file->path, origin) == 0)
+			has_position |= file->state != FOLLOWED_GONE && file->position.offset > 0;
+		else
+			rotates_in_place |= !is_in_olddir(file);
+		of_log = u64_max(of_log, file->position.modified);
+	}
+	return !(has_position && rotates_in_place) && facts->modified > (of_log != 0 ? of_log : of_all) &&
+		follower_matches(follower->known.item, follower->known.count, origin);
+}
+
+static bool is_positioned(const struct follower *follower, const struct file_facts *facts)
+{
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i]->facts.inode == facts->inode && follower->file[i]->facts.born == facts->born &&
+			follower->file[i]->position.offset > 0)
+			return true;
+	return false;
+}
+
+/* A sibling directory may be that of another program. So the log must exist, be the newer file, and be unread. */
+static const char *unread_log_of(const struct directory_scan *scan, const char *parent, const struct listed_file *file)
+{
+	for (const struct scanned_name *log = scan->name; log < scan->name + scan->names; log++) {
+		if (log->role != NAME_MATCHED || !rotated_name_derives(file->path, log->listed.path) ||
+			log->listed.facts.modified < file->facts.modified || is_positioned(scan->follower, &log->listed.facts))
+			continue;
+		char *above = parent_directory(log->listed.path);
+		bool is_sibling = strcmp(above, parent) == 0;
+		memory_free(above);
+		if (is_sibling)
+			return log->listed.path;
+	}
+	return NULL;
+}
+
+/* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
+static struct scanned_name classify_found(const struct directory_scan *scan, struct listed_file listed)
+{
+	const struct follower *follower = scan->follower;
+	char *parent = parent_directory(listed.path), *origin = origin_beside(follower, parent, listed.path);
+	const char *sibling = origin ? NULL : unread_log_of(scan, parent, &listed);
+
+	origin = sibling ? memory_copy_text(sibling) : origin;
+	memory_free(parent);
+	if (origin && is_unseen_generation(follower, origin, &listed.facts))
+		return (struct scanned_name){listed, NAME_ROTATED, origin, false};
+	memory_free(origin);
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+		bool may_be_short_copy = file->state == FOLLOWED_TRUNCATED && listed.facts.size < file->position.offset;
+
+		if ((listed.facts.modified >= file->position.modified || may_be_short_copy) &&
+			rotated_name_derives(listed.path, file->origin) && is_lost(scan, file))
+			return (struct scanned_name){listed, NAME_OTHER, memory_copy_text(file->origin), false};
+	}
+	return (struct scanned_name){.listed = listed};
+}
+
+void follower_search(const struct directory_scan *scan, struct queue *out)
+{
+	const struct follower *follower = scan->follower;
+	const struct follower_options *options = &follower->options;
+	bool is_restart = follower->scans == 1 && follower->known.count > 0;
+	struct queue directories = {0}, found = {0};
+	struct listed_file listed;
+	char *directory;
+
+	for (size_t i = 0; is_restart && i < options->patterns; i++)
+		add_unique(&directories, beside(options->pattern[i], ""));
+	for (const struct scanned_name *name = scan->name; is_restart && name < scan->name + scan->names; name++) {
+		if (name->role == NAME_MATCHED)
+			add_unique(&directories, beside(name->listed.path, ""));
+		if (name->role == NAME_MATCHED && !is_positioned(follower, &name->listed.facts))
+			add_unique(&directories, parent_directory(name->listed.path));
+	}
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+		bool is_missing = is_lost(scan, file);
+
+		if (is_missing && file->handle >= 0)
+			options->ops->list_around(options->files, file->handle, &found);
+		if (is_missing || was_written_unread(scan, file)) {
+			add_unique(&directories, beside(file->origin, ""));
+			add_unique(&directories, parent_directory(file->origin));
+		}
+	}
+	while (queue_take(&directories, &directory, sizeof directory)) {
+		options->ops->list_below(options->files, directory, &found);
+		memory_free(directory);
+	}
+	while (queue_take(&found, &listed, sizeof listed)) {
+		struct scanned_name name = {.role = NAME_NONE};
+
+		if (listed.error == 0 && !follower_find_name(scan, &listed.facts))
+			name = classify_found(scan, listed);
+		if (name.role != NAME_NONE)
+			*(struct scanned_name *)queue_put(out, sizeof name) = name;
+		else
+			memory_free(listed.path);
+	}
+	queue_fini(&directories);
+	queue_fini(&found);
+}

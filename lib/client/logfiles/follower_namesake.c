@@ -1,0 +1,65 @@
+/*
+ * follower_namesake.c - distinguishes a log such as worker.2.log from a rotated form of worker.log.
+ *
+ * The name allows both, so the file's behaviour decides: a rotation takes its lines from the log, and a copy does not grow.
+ */
+#include "client/logfiles/follower_internal.h"
+#include "client/logfiles/rotated_name.h"
+
+static const struct followed *live_file(const struct follower *follower, const char *origin)
+{
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i]->handle >= 0 && strcmp(follower->file[i]->path, origin) == 0)
+			return follower->file[i];
+	return NULL;
+}
+
+bool follower_is_younger_than_log(const struct follower *follower, const struct followed *file)
+{
+	const struct followed *live = live_file(follower, file->origin);
+
+	return live && live->facts.born < file->facts.born;
+}
+
+/* Whether the log has kept its content since before the file was created, and that content begins differently. */
+static bool appeared_without_rotation(struct follower *follower, const struct followed *file)
+{
+	const struct followed *live = live_file(follower, file->origin);
+
+	if (!live || live->position.offset == 0 || file->facts.born <= live->begun || file->facts.modified < file->facts.born)
+		return false;
+	struct bytes head = follower_load(follower, file->handle, live->position.start, live->position.head_size);
+	return !bytes_equal(head, bytes_of(live->position.head, head.size));
+}
+
+void follower_check_namesake(struct follower *follower, msec now, struct followed *file)
+{
+	if (!rotated_name_derives(file->path, file->origin) || !rotated_name_shares_directory(file->path, file->origin) ||
+		strncmp(file->path, file->origin, strlen(file->origin)) == 0)
+		return;
+	if (!follower_matches(follower->known.item, follower->known.count, file->origin) ||
+		follower_is_younger_than_log(follower, file))
+		file->namesake_size = file->facts.size + 1;
+	bool is_namesake = appeared_without_rotation(follower, file);
+	if (!follower_check_error(follower, now, file) && is_namesake)
+		follower_separate(follower, now, file);
+}
+
+void follower_separate(struct follower *follower, msec now, struct followed *file)
+{
+	file->namesake_size = 0;
+	file->is_finished = false;
+	follower_set_name(&file->origin, file->path);
+	if (file->role == NAME_MATCHED) {
+		follower_store_file(follower, file);
+		return;
+	}
+	follower->options.notify(follower->options.listener, &(struct follower_notice){FOLLOWER_UNMATCHED, file->path, 0, 0});
+	file->position = (struct file_position){.modified = file->facts.modified};
+	follower_close(follower, now, file, FOLLOWED_GONE);
+}
+
+bool follower_is_separated(const struct followed *file)
+{
+	return file->state == FOLLOWED_GONE && file->position.offset == 0;
+}

@@ -1,0 +1,242 @@
+/* follower_read.c - turns lines into batches. A batch counts only if the file still has the old position after the read. */
+#include "client/logfiles/follower_internal.h"
+#include "core/wire/cbor.h"
+
+#define CHARACTER_MAX 4 /* bytes in UTF-8 */
+
+enum read_outcome {
+	READ_LINES,
+	READ_LONG_LINE,
+	READ_SEARCHING, /* for the end of a line that exceeds the window */
+	READ_END, /* no complete line is left */
+	READ_CHANGED /* the file was rewritten meanwhile */
+};
+
+struct line_reading {
+	struct followed *file;
+	struct file_position position;
+	uint64_t end; /* offset after the lines */
+	struct follower_batch batch;
+};
+
+/* ---- choosing a file ---- */
+
+static bool precedes(const struct followed *a, const struct followed *b)
+{
+	if (follower_is_rotated(a) != follower_is_rotated(b))
+		return follower_is_rotated(a);
+	/* A file that got its id while it was empty may have been copied and truncated since. */
+	if ((a->id < b->id ? a : b)->position.offset == 0 && a->facts.modified != b->facts.modified)
+		return a->facts.modified < b->facts.modified;
+	return a->id < b->id;
+}
+
+/* The files of one log are read from the oldest to the newest. NULL: a scan may find an older one. */
+static struct followed *oldest_ready(const struct follower *follower, struct followed *file)
+{
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *other = follower->file[i];
+
+		if (other->is_ready && strcmp(other->origin, file->origin) == 0 && precedes(other, file))
+			file = other;
+	}
+	return file->position.offset == 0 && follower->scan_at == 0 ? NULL : file;
+}
+
+static struct followed *next_ready(struct follower *follower)
+{
+	for (size_t i = 0; follower->has_input && i < follower->files; i++) {
+		struct followed *file = follower->file[follower->cursor++ % follower->files];
+
+		file = file->is_ready ? oldest_ready(follower, file) : NULL;
+		if (file)
+			return file;
+	}
+	follower->has_input = false;
+	return NULL;
+}
+
+/* ---- lines ---- */
+
+/* A record's head is longer than a line feed only from 24 bytes on, so a sixteenth more than the text is enough. */
+static struct blob *new_records(const struct follower *follower, size_t text_size)
+{
+	return blob_new(follower->options.headroom, text_size + text_size / 16 + CBOR_HEAD_MAX);
+}
+
+static void add_record(struct follower_batch *batch, const uint8_t *line, size_t size)
+{
+	struct blob *records = batch->records;
+
+	ASSERT(records->capacity - records->end >= size + CBOR_HEAD_MAX);
+	records->end += cbor_bytes_head(records->data + records->end, size);
+	memcpy(records->data + records->end, line, size);
+	records->end += size;
+	batch->count++;
+}
+
+static void split_lines(const struct follower *follower, struct bytes text, uint64_t most, struct line_reading *reading)
+{
+	size_t at = 0;
+
+	while (at < text.size && reading->batch.count < most) {
+		const uint8_t *line = text.data + at, *end = memchr(line, '\n', text.size - at);
+
+		if (!end || (size_t)(end - line) > follower->options.line_max)
+			break;
+		if (!reading->batch.records)
+			reading->batch.records = new_records(follower, text.size);
+		add_record(&reading->batch, line, (size_t)(end - line));
+		at += (size_t)(end - line) + 1;
+	}
+	reading->end = reading->position.offset + at;
+	/* With a rate limit, thousands of short batches can be in memory. */
+	if (reading->batch.records && at < text.size / 2) {
+		struct blob *large = reading->batch.records, *small = blob_new(follower->options.headroom, blob_size(large));
+
+		memcpy(small->data + small->start, large->data + large->start, blob_size(large));
+		small->end += blob_size(large);
+		blob_drop(large);
+		reading->batch.records = small;
+	}
+}
+
+/* The line has more than `most` bytes. A character of UTF-8 stays whole. */
+static size_t cut_size(const uint8_t *line, size_t most)
+{
+	size_t size = most;
+
+	while (size > 0 && most - size < CHARACTER_MAX - 1 && (line[size] & 0xC0) == 0x80)
+		size--;
+	return line[size] < 0xC0 ? most : size;
+}
+
+static enum read_outcome load_line(struct follower *follower, struct line_reading *reading, uint64_t size)
+{
+	size_t most = follower->options.line_max, needed = size > most ? most + 1 : (size_t)size;
+	struct bytes line = follower_load(follower, reading->file->handle, reading->position.offset, needed + FOLLOWER_SAMPLE);
+
+	if (needed == 0 || line.size < needed || memchr(line.data, '\n', needed))
+		return READ_CHANGED;
+	if (size <= most && reading->end > reading->position.offset + size && (line.size == size || line.data[size] != '\n'))
+		return READ_CHANGED;
+	if (size <= most || follower->options.on_long == FOLLOWER_LONG_CUT) {
+		reading->batch.records = new_records(follower, needed);
+		add_record(&reading->batch, line.data, size > most ? cut_size(line.data, most) : needed);
+	}
+	return size > most ? READ_LONG_LINE : READ_LINES;
+}
+
+/* For a line that exceeds the window or the limit, or has no line feed yet. */
+static enum read_outcome read_one_line(struct follower *follower, msec now, struct line_reading *reading)
+{
+	struct followed *file = reading->file;
+	uint64_t first = reading->position.offset, from = file->searched > first ? file->searched : first;
+	struct bytes text = follower_load(follower, file->handle, from, FOLLOWER_WINDOW);
+	const uint8_t *end = text.size > 0 ? memchr(text.data, '\n', text.size) : NULL;
+
+	file->searched = from + (end ? (size_t)(end - text.data) : text.size);
+	reading->end = file->searched + (end != NULL);
+	uint64_t size = file->searched - first;
+	if (end || (size > follower->options.line_max && follower->options.on_long == FOLLOWER_LONG_FAIL))
+		return load_line(follower, reading, size);
+	if (text.size == FOLLOWER_WINDOW)
+		return READ_SEARCHING;
+	if (follower_is_rotated(file) && file->searched == file->facts.size && now - file->changed_at >= FOLLOWER_QUIET)
+		return load_line(follower, reading, size);
+	return READ_END;
+}
+
+static enum read_outcome read_lines(struct follower *follower, msec now, struct follower_limit limit,
+	struct line_reading *reading)
+{
+	struct followed *file = reading->file;
+	struct file_position *position = &reading->position;
+
+	if (position->offset == 0)
+		position->start = position->offset = follower_find_start(follower, file->handle);
+	size_t size = limit.bytes < FOLLOWER_WINDOW ? limit.bytes : FOLLOWER_WINDOW;
+	struct bytes text = follower_load(follower, file->handle, position->offset, size);
+	split_lines(follower, text, limit.lines, reading);
+	enum read_outcome outcome = reading->batch.count > 0 ? READ_LINES : READ_END;
+	if (outcome == READ_END && text.size > 0)
+		outcome = read_one_line(follower, now, reading);
+	follower_describe(follower, now, file);
+	position->modified = file->facts.modified;
+	if ((outcome == READ_LINES || outcome == READ_LONG_LINE) &&
+		!follower_advance(follower, file->handle, buffer_bytes(&follower->window), reading->end, position))
+		return READ_CHANGED;
+	return follower_continues(follower, file->handle, &file->position) ? outcome : READ_CHANGED;
+}
+
+/* ---- positions ---- */
+
+static void reach_end(struct follower *follower, msec now, const struct line_reading *reading)
+{
+	struct followed *file = reading->file;
+	bool is_finished = follower_is_rotated(file) && reading->position.offset >= file->facts.size;
+
+	file->is_ready = false;
+	file->end = reading->position.offset;
+	if (file->position.offset == 0)
+		file->searched = 0; /* a truncation would go unnoticed */
+	if (is_finished != file->is_finished) {
+		if (is_finished)
+			file->position.modified = file->facts.modified;
+		file->is_finished = is_finished;
+		follower_store_offset(follower, file);
+	}
+	if (file->role == NAME_NONE || (follower_is_rotated(file) && !is_finished))
+		follower_scan_by(follower, msec_min(now, file->changed_at) + FOLLOWER_QUIET);
+}
+
+static void commit(struct follower *follower, const struct line_reading *reading)
+{
+	struct followed *file = reading->file;
+	bool has_new_head = reading->position.head_size != file->position.head_size;
+
+	if (file->position.offset == 0)
+		file->begun = reading->position.modified;
+	file->position = reading->position;
+	file->is_finished = false;
+	if (has_new_head)
+		follower_store_file(follower, file);
+	else
+		follower_store_offset(follower, file);
+}
+
+enum follower_status follower_read(struct follower *follower, msec now, struct follower_limit limit, struct follower_batch *out)
+{
+	struct followed *file = next_ready(follower);
+
+	ASSERT(limit.lines > 0 && limit.bytes >= FOLLOWER_READ_MIN);
+	*out = (struct follower_batch){NULL, 0};
+	if (!file)
+		return FOLLOWER_IDLE;
+	struct line_reading reading = {.file = file, .position = file->position};
+	enum read_outcome outcome = read_lines(follower, now, limit, &reading);
+	if (follower_check_error(follower, now, file) || outcome == READ_SEARCHING) {
+		blob_drop(reading.batch.records);
+	} else if (outcome == READ_CHANGED) {
+		blob_drop(reading.batch.records);
+		file->is_ready = false;
+		file->searched = 0;
+		follower_scan_by(follower, 0);
+	} else if (file->namesake_size != 0 && file->facts.size >= file->namesake_size) {
+		blob_drop(reading.batch.records);
+		follower_separate(follower, now, file);
+	} else if (outcome == READ_END) {
+		reach_end(follower, now, &reading);
+	} else {
+		if (outcome == READ_LONG_LINE)
+			follower->options.notify(follower->options.listener,
+				&(struct follower_notice){FOLLOWER_LONG_LINE, file->path, file->position.offset, 0});
+		if (outcome == READ_LONG_LINE && follower->options.on_long == FOLLOWER_LONG_FAIL)
+			return FOLLOWER_FAILED;
+		commit(follower, &reading);
+		*out = reading.batch;
+	}
+	if (follower->window.capacity > 2 * FOLLOWER_WINDOW)
+		buffer_fini(&follower->window);
+	return FOLLOWER_BUSY;
+}

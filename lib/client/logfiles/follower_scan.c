@@ -1,0 +1,318 @@
+/* follower_scan.c - lists the directories, finds the known files by their inodes, and opens the new ones. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "client/logfiles/follower_internal.h"
+#include "client/logfiles/rotated_name.h"
+
+static bool is_same_file(const struct file_facts *known, const struct file_facts *found)
+{
+	return known->inode == found->inode && known->born == found->born &&
+		(known->device == 0 || known->device == found->device);
+}
+
+/* ---- the listing ---- */
+
+static struct scanned_name classify(const struct follower *follower, struct listed_file listed)
+{
+	struct scanned_name name = {.listed = listed, .origin = follower_origin_of(follower, listed.path)};
+
+	name.role = follower_wants(follower, listed.path) ? NAME_MATCHED : name.origin ? NAME_ROTATED : NAME_OTHER;
+	return name;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+	const struct scanned_name *one = a, *other = b;
+
+	if (one->listed.facts.inode != other->listed.facts.inode)
+		return one->listed.facts.inode < other->listed.facts.inode ? -1 : 1;
+	return one->role != other->role ? (int)other->role - (int)one->role : strcmp(one->listed.path, other->listed.path);
+}
+
+static void add_names(struct directory_scan *scan, const struct queue *names)
+{
+	scan->name = memory_grow(scan->name, &scan->capacity, scan->names + names->count + 1, sizeof *scan->name);
+	for (size_t i = 0; i < names->count; i++)
+		scan->name[scan->names++] = ((const struct scanned_name *)names->item)[i];
+	qsort(scan->name, scan->names, sizeof *scan->name, compare_names);
+}
+
+static void list_names(struct directory_scan *scan)
+{
+	struct queue listing = {0}, names = {0}, found = {0};
+	struct listed_file listed;
+
+	follower_list(scan->follower, &listing);
+	while (queue_take(&listing, &listed, sizeof listed))
+		*(struct scanned_name *)queue_put(&names, sizeof *scan->name) = classify(scan->follower, listed);
+	add_names(scan, &names);
+	follower_adopt_names(scan);
+	follower_search(scan, &found);
+	add_names(scan, &found);
+	queue_fini(&listing);
+	queue_fini(&names);
+	queue_fini(&found);
+}
+
+struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts)
+{
+	size_t low = 0, high = scan->names;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (scan->name[middle].listed.facts.inode < facts->inode)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (; low < scan->names && scan->name[low].listed.facts.inode == facts->inode; low++)
+		if (is_same_file(facts, &scan->name[low].listed.facts))
+			return &scan->name[low];
+	return NULL;
+}
+
+/* A failure is left in name->listed.error, or makes the scan stale. */
+static bool open_name(struct directory_scan *scan, struct scanned_name *name, int *handle)
+{
+	const struct follower_options *options = &scan->follower->options;
+	struct file_facts facts;
+	int error = options->ops->open(options->files, follower_real_path(&name->listed), handle);
+
+	name->is_taken = true;
+	if (error == 0) {
+		error = options->ops->describe(options->files, *handle, &facts);
+		if (error == 0 && is_same_file(&name->listed.facts, &facts))
+			return true;
+		options->ops->close(options->files, *handle);
+	}
+	if (error == 0 || error == ENOENT)
+		scan->is_stale = true;
+	else
+		name->listed.error = error;
+	return false;
+}
+
+/* ---- known files ---- */
+
+static void take_name(const struct directory_scan *scan, struct followed *file, struct scanned_name *name)
+{
+	enum name_role role = name ? name->role : NAME_NONE;
+
+	if (role != file->role)
+		file->changed_at = scan->now;
+	file->role = role;
+	if (!name)
+		return;
+	name->is_taken = true;
+	file->listed_scan = scan->follower->scans;
+	if (strcmp(file->path, name->listed.path) == 0)
+		return;
+	file->changed_at = scan->now;
+	if (role == NAME_OTHER)
+		follower_note_move(scan->follower, file);
+	follower_set_name(&file->path, name->listed.path);
+	if (role == NAME_ROTATED)
+		follower_set_name(&file->origin, name->origin);
+	else if (role == NAME_MATCHED && !rotated_name_derives(file->path, file->origin))
+		follower_set_name(&file->origin, file->path);
+	if (file->id != 0)
+		follower_store_file(scan->follower, file);
+}
+
+static void reopen(struct directory_scan *scan, struct followed *file)
+{
+	struct follower *follower = scan->follower;
+	struct scanned_name *name = file->facts.inode != 0 ? follower_find_name(scan, &file->facts) : NULL;
+	bool was_gone = file->state == FOLLOWED_GONE;
+	int handle;
+
+	if (!name || name->is_taken || (name->role == NAME_OTHER && !follower_wants(follower, file->origin)))
+		return;
+	if (follower_is_separated(file) && name->role != NAME_MATCHED && strcmp(file->path, name->listed.path) == 0) {
+		name->is_taken = true;
+		return;
+	}
+	/* Without content or a time of birth, nothing would reveal that the inode was reused. */
+	if (file->position.offset == 0 && file->facts.born == 0 && strcmp(file->origin, name->listed.path) != 0) {
+		follower_close(follower, scan->now, file, FOLLOWED_DROPPED);
+		return;
+	}
+	if (!open_name(scan, name, &handle))
+		return;
+	file->handle = handle;
+	bool continues = follower_continues(follower, handle, &file->position);
+	name->listed.error = follower->error;
+	if (follower_check_error(follower, scan->now, file))
+		return;
+	if (!continues) {
+		follower_close(follower, scan->now, file, was_gone ? FOLLOWED_DROPPED : FOLLOWED_TRUNCATED);
+		follower_scan_by(follower, 0); /* the copy may be in another directory */
+		name->is_taken = false;
+		return;
+	}
+	file->state = FOLLOWED_OPEN;
+	file->begun = file->position.modified;
+	file->facts = name->listed.facts;
+	take_name(scan, file, name);
+	if (was_gone)
+		follower_store_file(follower, file);
+}
+
+/* ---- other names ---- */
+
+/* Whether the content of a sought file may be under this name. */
+static bool may_hold(const struct scanned_name *name, const struct followed *file)
+{
+	const char *path = name->listed.path;
+
+	if (!follower_is_sought(file))
+		return false;
+	if (name->listed.is_directory)
+		return strncmp(file->path, path, strlen(path)) == 0;
+	return strcmp(path, file->path) == 0 || rotated_name_derives(path, file->origin);
+}
+
+static bool has_archive(const struct directory_scan *scan, const struct listed_file *file)
+{
+	size_t size = strlen(file->path);
+
+	for (size_t i = 0; i < scan->names; i++) {
+		const struct listed_file *other = &scan->name[i].listed;
+
+		if (strncmp(other->path, file->path, size) == 0 && strrchr(other->path, '.') == other->path + size &&
+			rotated_name_is_compressed(other->path) && other->facts.modified < file->facts.modified)
+			return true;
+	}
+	return false;
+}
+
+static uint64_t newest_archive(const struct directory_scan *scan, const char *log)
+{
+	uint64_t newest = 0;
+
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+		if (name->origin && name->listed.facts.modified > newest && strcmp(name->origin, log) == 0 &&
+			rotated_name_is_compressed(name->listed.path))
+			newest = name->listed.facts.modified;
+	return newest;
+}
+
+static void open_new(struct directory_scan *scan, struct scanned_name *name)
+{
+	struct follower *follower = scan->follower;
+	bool is_needed = name->role >= NAME_ROTATED;
+	int handle;
+
+	for (size_t i = 0; i < follower->files && !is_needed; i++)
+		is_needed = may_hold(name, follower->file[i]) && follower_wants(follower, follower->file[i]->origin);
+	if (!is_needed || !open_name(scan, name, &handle))
+		return;
+	struct followed *file = follower_add(follower);
+	file->handle = handle;
+	file->facts = name->listed.facts;
+	file->role = name->role;
+	file->listed_scan = follower->scans;
+	file->archived = name->role == NAME_MATCHED ? newest_archive(scan, name->listed.path) : 0;
+	file->has_archive = follower->scans > 1 && name->origin && has_archive(scan, &name->listed);
+	file->changed_at = scan->now;
+	follower_set_name(&file->path, name->listed.path);
+	follower_set_name(&file->origin, name->role == NAME_ROTATED ? name->origin : name->listed.path);
+}
+
+static void note_unread(const struct directory_scan *scan, const struct scanned_name *name)
+{
+	if (!rotated_name_is_compressed(name->listed.path)) {
+		if (name->role == NAME_OTHER && !name->is_taken && follower_find_name(scan, &name->listed.facts) == name)
+			follower_check_unmatched(scan, &name->listed);
+	} else if (name->role == NAME_MATCHED) {
+		follower_note_problem(scan->follower, scan->now,
+			(struct follower_notice){FOLLOWER_COMPRESSED, follower_real_path(&name->listed), 0, 0});
+	} else if (name->origin) {
+		follower_check_archive(scan, &name->listed, name->origin);
+	}
+}
+
+/* The search for a file continues while it may be behind an error. */
+static void note_unreadable(const struct directory_scan *scan, const struct scanned_name *name)
+{
+	struct follower *follower = scan->follower;
+
+	if (name->role == NAME_OTHER && !name->is_taken && !name->listed.is_directory)
+		return;
+	follower_note_problem(follower, scan->now,
+		(struct follower_notice){FOLLOWER_UNREADABLE, follower_real_path(&name->listed), 0, name->listed.error});
+	for (size_t i = 0; i < follower->files; i++)
+		if (may_hold(name, follower->file[i]))
+			follower->file[i]->changed_at = MSEC_NEVER;
+}
+
+static void check_pattern(const struct directory_scan *scan, const char *pattern)
+{
+	bool has_match = false, is_hidden = false;
+
+	for (size_t i = 0; i < scan->names && !has_match; i++) {
+		const struct listed_file *listed = &scan->name[i].listed;
+
+		has_match = scan->name[i].role == NAME_MATCHED && follower_matches(&pattern, 1, listed->path);
+		is_hidden = is_hidden || (listed->is_directory && strncmp(pattern, listed->path, strlen(listed->path)) == 0);
+	}
+	if (!has_match && is_hidden)
+		return;
+	if (!has_match)
+		follower_note_problem(scan->follower, scan->now, (struct follower_notice){FOLLOWER_NO_MATCH, pattern, 0, 0});
+	follower_store_pattern(scan->follower, pattern);
+}
+
+size_t follower_scan(struct follower *follower, msec now)
+{
+	struct directory_scan scan = {.follower = follower,
+		.now = now,
+		.last_id = follower->last_id,
+		.known = follower->known.count};
+
+	list_names(&scan);
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *file = follower->file[i];
+
+		file->changed_at = msec_min(file->changed_at, now);
+		file->has_unread_copy = false;
+		if (file->handle >= 0)
+			take_name(&scan, file, follower_find_name(&scan, &file->facts));
+	}
+	for (size_t i = follower->files; i-- > 0;)
+		if (follower->file[i]->state == FOLLOWED_MISSING || follower->file[i]->state == FOLLOWED_GONE)
+			reopen(&scan, follower->file[i]);
+	for (struct scanned_name *name = scan.name; name < scan.name + scan.names; name++) {
+		if (!rotated_name_is_compressed(name->listed.path) && !name->is_taken && name->listed.error == 0 &&
+			follower_find_name(&scan, &name->listed.facts) == name)
+			open_new(&scan, name);
+		if (name->listed.error != 0)
+			note_unreadable(&scan, name);
+	}
+	if (scan.is_stale) {
+		follower_scan_by(follower, 0);
+	} else {
+		follower_place_new(follower, now);
+		for (size_t i = 0; i < follower->files; i++) {
+			follower_check_gap(follower, follower->file[i]);
+			follower_check_chain(&scan, follower->file[i]);
+		}
+		follower_retire_old(follower, now);
+		for (size_t i = 0; i < follower->options.patterns; i++)
+			check_pattern(&scan, follower->options.pattern[i]);
+	}
+	for (size_t i = 0; i < scan.names; i++)
+		if (i == 0 || strcmp(scan.name[i].listed.path, scan.name[i - 1].listed.path) != 0)
+			note_unread(&scan, &scan.name[i]);
+	for (size_t i = 0; i < scan.names; i++) {
+		memory_free(scan.name[i].listed.real_path);
+		memory_free(scan.name[i].listed.path);
+		memory_free(scan.name[i].origin);
+	}
+	for (size_t i = 0; i < follower->files; i++)
+		follower_check_unread(follower, follower->file[i]);
+	memory_free(scan.name);
+	return scan.names;
+}

@@ -1,0 +1,144 @@
+/* rotated_name.c - see rotated_name.h. */
+#include "client/logfiles/rotated_name.h"
+
+#include <string.h>
+
+#include "core/base/memory.h"
+
+#define DIGITS "0123456789"
+#define SEPARATORS ".-_"
+#define DATE_DIGITS_MIN 6 /* with fewer, as in worker-2.log, the name is that of another log */
+
+const char *rotated_name_base(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash ? slash + 1 : path;
+}
+
+const char *rotated_name_extension(const char *path)
+{
+	const char *dot = strrchr(rotated_name_base(path), '.');
+
+	return dot ? dot : path + strlen(path);
+}
+
+bool rotated_name_shares_directory(const char *a, const char *b)
+{
+	while (*a && *a == *b) {
+		a++;
+		b++;
+	}
+	return !strchr(a, '/') && !strchr(b, '/');
+}
+
+bool rotated_name_differs_in_digits(const char *a, const char *b)
+{
+	for (;; a++, b++) {
+		size_t a_digits = strspn(a, DIGITS), b_digits = strspn(b, DIGITS);
+
+		a += a_digits;
+		b += b_digits;
+		if ((a_digits == 0) != (b_digits == 0) || *a != *b)
+			return false;
+		if (*a == '\0')
+			return true;
+	}
+}
+
+bool rotated_name_is_backup(const char *path, const char *origin)
+{
+	static const char *const word[] = {"~", "backup", "bak", "copy", "Copy", "old", "orig", "save"};
+	size_t stem = (size_t)(rotated_name_extension(origin) - origin);
+
+	if (strncmp(path, origin, stem) != 0 || !strchr(SEPARATORS " ~", path[stem]) || strchr(path + stem, '/'))
+		return false;
+	for (size_t i = 0; i < sizeof word / sizeof word[0]; i++)
+		if (strstr(path + stem, word[i]) && !strstr(origin + stem, word[i]))
+			return true;
+	return false;
+}
+
+bool rotated_name_is_compressed(const char *path)
+{
+	static const char *const suffix[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z", ".lzma", ".lz", ".lzo", ".br",
+		".7z", ".zstd"};
+	const char *dot = strrchr(rotated_name_base(path), '.');
+
+	for (size_t i = 0; dot && i < sizeof suffix / sizeof suffix[0]; i++)
+		if (strcmp(dot, suffix[i]) == 0)
+			return true;
+	return false;
+}
+
+/* Returns the size of the month's name at the start of `text`, or 0. */
+static size_t month_size(const char *text)
+{
+	for (const char *month = "JanFebMarAprMayJunJulAugSepOctNovDec"; *month; month += 3)
+		if (strncmp(text, month, 3) == 0)
+			return 3;
+	return 0;
+}
+
+static bool is_number_or_date(const char *text, size_t size)
+{
+	size_t digits = 0;
+
+	if (size < 2 || !strchr(SEPARATORS, text[0]) || !(strchr(DIGITS, text[1]) || month_size(text + 1) > 0))
+		return false;
+	for (size_t i = 0; i < size; i++) {
+		if (month_size(text + i) > 0)
+			i += month_size(text + i) - 1;
+		else if (!strchr(DIGITS SEPARATORS "TZ:+", text[i]))
+			return false;
+		digits += strchr(DIGITS, text[i]) != NULL;
+	}
+	return digits >= DATE_DIGITS_MIN || (text[0] == '.' && digits == size - 1);
+}
+
+char *rotated_name_origin(const char *path, size_t n)
+{
+	char *origin = memory_copy_text(path), *name = origin + (rotated_name_base(path) - path);
+
+	if (rotated_name_is_compressed(name))
+		*strrchr(name, '.') = '\0';
+	char *end = name + strlen(name), *extension = strrchr(name, '.');
+	if (extension && !strchr(DIGITS, end[-1]) && !(end[-1] == 'Z' && strchr(DIGITS, end[-2])))
+		end = extension;
+	if (strcmp(end, ".old") == 0 || strcmp(end, ".bak") == 0)
+		*end = '\0';
+	for (char *at = end; at > name; at--) {
+		if (is_number_or_date(at, (size_t)(end - at)) && n-- == 0) {
+			memmove(at, end, strlen(end) + 1);
+			return origin;
+		}
+	}
+	memory_free(origin);
+	return NULL;
+}
+
+bool rotated_name_derives(const char *path, const char *origin)
+{
+	const char *name = rotated_name_base(path), *base = rotated_name_base(origin), *extension = strrchr(base, '.');
+	size_t size = strlen(name), base_size = strlen(base), stem = extension ? (size_t)(extension - base) : base_size;
+
+	if (size <= base_size || strncmp(name, base, stem) != 0)
+		return false;
+	if (strncmp(name, base, base_size) == 0 && (name[base_size] == '.' || (extension && strchr("-_~", name[base_size]))))
+		return true;
+	return is_number_or_date(name + stem, size - base_size) && strcmp(name + stem + size - base_size, base + stem) == 0;
+}
+
+int rotated_name_compare(const char *a, const char *b)
+{
+	size_t at = 0;
+
+	while (a[at] && a[at] == b[at])
+		at++;
+	while (at > 0 && strchr(DIGITS, a[at - 1]))
+		at--;
+	size_t a_digits = strspn(a + at, DIGITS), b_digits = strspn(b + at, DIGITS);
+	if (at == 0 || a[at - 1] != '.' || a_digits > 3 || b_digits > 3)
+		return strcmp(a, b);
+	return a_digits == b_digits ? strcmp(b, a) : a_digits > b_digits ? -1 : 1;
+}

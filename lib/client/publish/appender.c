@@ -1,0 +1,393 @@
+/* appender.c - see appender.h. */
+#include "client/publish/appender.h"
+
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "streams/replica/stream_query.h"
+
+#define WINDOW_BYTES ((size_t)3 * MIB) /* below the client's limit, so that a request is rarely encoded and then refused */
+#define BATCH_COST 4096 /* bytes; limits the number of small batches */
+#define RETRY_AFTER 20 /* msec */
+#define RETRY_FULL_AFTER 250 /* msec */
+#define RETRY_REPLACED_AFTER 500 /* msec; well below STREAM_HOLD_EXPIRES */
+#define CHECK_AFTER 1000 /* msec without a result; see appender_finish */
+#define CHECK_WITHIN 5000 /* msec */
+#define MOVE_AFTER 500 /* msec of refusals by one member */
+#define SILENCE_MAX 250 /* msec without a result until sending pauses; each request postpones the client's health check */
+
+struct pending_batch {
+	struct list place;
+	struct id publisher;
+	struct stream_batch batch; /* points into `data` */
+	struct stream_position sent_after;
+	uint64_t ticket; /* 0: it is not in flight */
+	bool is_unknown; /* an attempt that has ended may have stored it */
+	uint8_t data[];
+};
+
+static struct pending_batch *pending_of(struct list *node)
+{
+	return LIST_OF(node, struct pending_batch, place);
+}
+
+static uint64_t end_of(const struct pending_batch *pending)
+{
+	return pending->batch.first + pending->batch.count;
+}
+
+void appender_init(struct appender *appender, msec now)
+{
+	*appender = (struct appender){.unsent = &appender->batches, .progress_at = now};
+	list_init(&appender->batches);
+}
+
+void appender_fini(struct appender *appender)
+{
+	LIST_EACH_SAFE (node, after, &appender->batches)
+		memory_free(pending_of(node));
+	buffer_fini(&appender->request);
+}
+
+bool appender_has_room(const struct appender *appender)
+{
+	return appender->phase == APPENDER_SENDING && appender->cost < WINDOW_BYTES;
+}
+
+bool appender_is_done(const struct appender *appender)
+{
+	return appender->phase == APPENDER_SENDING && list_is_empty(&appender->batches);
+}
+
+/* Removes as many records from *rest as one batch holds. */
+static struct stream_batch take_batch(struct stream_batch *rest)
+{
+	struct stream_batch batch = *rest;
+
+	if (rest->records.size > STREAM_BATCH_MAX) {
+		struct bytes after = rest->records, record;
+
+		for (batch.count = 0; records_next(&after, &record) && rest->records.size - after.size <= STREAM_BATCH_MAX;
+			batch.count++)
+			batch.records.size = rest->records.size - after.size;
+	}
+	ASSERT(batch.count > 0);
+	rest->first += batch.count;
+	rest->count -= batch.count;
+	rest->records = bytes_of(rest->records.data + batch.records.size, rest->records.size - batch.records.size);
+	return batch;
+}
+
+void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
+	const struct stream_position *sent_after)
+{
+	if (appender_is_done(appender))
+		appender->progress_at = now;
+	while (records.count > 0) {
+		struct stream_batch batch = take_batch(&records);
+		struct pending_batch *pending = memory_new(sizeof *pending + batch.records.size + batch.origin.size);
+
+		batch.records.data = memcpy(pending->data, batch.records.data, batch.records.size);
+		if (batch.origin.size > 0)
+			batch.origin.data = memcpy(pending->data + batch.records.size, batch.origin.data, batch.origin.size);
+		pending->publisher = *publisher;
+		pending->batch = batch;
+		pending->is_unknown = sent_after != NULL;
+		pending->sent_after = sent_after != NULL ? *sent_after : appender->position;
+		list_append(&appender->batches, &pending->place);
+		appender->cost += BATCH_COST + batch.records.size;
+		if (appender->unsent == &appender->batches)
+			appender->unsent = &pending->place;
+	}
+}
+
+/* ---- requests ---- */
+
+static bool needs_info(const struct appender *appender)
+{
+	return appender->phase == APPENDER_STARTING || appender->check != APPENDER_CHECKED || appender->check_until != 0;
+}
+
+/* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits to be the first. */
+static bool may_send_batch(const struct appender *appender)
+{
+	if (needs_info(appender) || appender->is_held || appender->unsent == &appender->batches)
+		return false;
+	if (appender->unsent == appender->batches.next)
+		return true;
+	const struct pending_batch *pending = pending_of(appender->unsent), *before = pending_of(appender->unsent->prev);
+	return !appender->is_full && id_equal(&before->publisher, &pending->publisher) &&
+		end_of(before) == pending->batch.first;
+}
+
+static void encode_batch(struct appender *appender, struct pending_batch *pending)
+{
+	if (!pending->is_unknown)
+		pending->sent_after = appender->position;
+	struct stream_command command = {.kind = STREAM_APPEND,
+		.id = pending->publisher,
+		.offset = pending->sent_after.offset,
+		.confirmed = pending_of(appender->batches.next)->batch.first,
+		.batch = pending->batch};
+	if (pending->sent_after.run != appender->position.run)
+		command.offset = u64_min(command.offset, appender->run_first);
+	stream_command_encode(&command, &appender->request);
+}
+
+bool appender_next(struct appender *appender, msec now, struct client_request *out)
+{
+	if (appender->is_draining || now < appender->retry_at ||
+		(appender->in_flight > 0 && now - appender->heard_at > SILENCE_MAX))
+		return false;
+	buffer_clear(&appender->request);
+	if (needs_info(appender) && appender->in_flight == 0) {
+		struct stream_query query = {STREAM_QUERY_INFO, .number = appender->check == APPENDER_REPLACED};
+
+		stream_query_encode(&query, &appender->request);
+		*out = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
+	} else if (appender->phase == APPENDER_SENDING && may_send_batch(appender)) {
+		encode_batch(appender, pending_of(appender->unsent));
+		*out = (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true};
+	} else {
+		return false;
+	}
+	out->bytes = buffer_bytes(&appender->request);
+	return true;
+}
+
+void appender_sent(struct appender *appender, msec now, uint64_t ticket)
+{
+	if (appender->in_flight++ == 0)
+		appender->heard_at = now;
+	if (needs_info(appender)) {
+		appender->info_ticket = ticket;
+		return;
+	}
+	pending_of(appender->unsent)->ticket = ticket;
+	appender->unsent = appender->unsent->next;
+}
+
+/* ---- results ---- */
+
+static void restart(struct appender *appender, msec at)
+{
+	LIST_EACH (node, &appender->batches) {
+		pending_of(node)->is_unknown |= pending_of(node)->ticket != 0;
+		pending_of(node)->ticket = 0;
+	}
+	appender->unsent = appender->batches.next;
+	appender->in_flight = 0;
+	appender->info_ticket = 0;
+	appender->is_draining = false;
+	appender->retry_at = at;
+}
+
+/* kept: where the run of the last position was cut, if it has ended. */
+static void note_position(struct appender *appender, const struct stream_result *result, uint64_t kept)
+{
+	if (result->run != appender->position.run) {
+		appender->losses += appender->confirmed_end > kept;
+		appender->was_rolled_back = false;
+		appender->last_number = 0;
+		appender->confirmed_end = u64_min(appender->confirmed_end, kept);
+	}
+	appender->position = (struct stream_position){result->run, result->next};
+	appender->run_first = result->run_first;
+}
+
+static void note_rollback(struct appender *appender)
+{
+	appender->losses++;
+	appender->was_rolled_back = true;
+	appender->confirmed_end = appender->last_number = 0;
+}
+
+/* Returns 0 if the stream does not have this run. */
+static uint64_t end_of_run(const struct stream_info *info, uint64_t run)
+{
+	for (size_t i = 0; i < info->runs; i++)
+		if (info->run[i].number == run)
+			return i + 1 < info->runs ? info->run[i + 1].first : info->next;
+	return 0;
+}
+
+/* Returns whether the stream must get no records yet. An unfinished restore already shows the runs of its backup. */
+static bool hold_for_restore(struct appender *appender, const struct stream_info *info)
+{
+	uint64_t run = info->run[0].number;
+
+	if (!appender->awaits_restore || (appender->position.run == 0 && appender->first_run == 0))
+		return false;
+	if (info->intake == STREAM_IS_RESTORING)
+		appender->check = APPENDER_MUST_CHECK;
+	else if (info->runs == 1 && run != appender->position.run && run != appender->first_run)
+		appender->check = APPENDER_REPLACED;
+	else
+		return false;
+	appender->is_closed = info->intake == STREAM_IS_RESTORING;
+	return true;
+}
+
+static bool on_info(struct appender *appender, struct bytes answer)
+{
+	struct stream_info info;
+
+	if (stream_info_decode(answer, &info) != OK) {
+		appender->phase = APPENDER_REJECTED;
+		return false;
+	}
+	if (info.runs == 0)
+		return false;
+	appender->check_until = 0;
+	if (hold_for_restore(appender, &info))
+		return false;
+	struct stream_run run = info.run[info.runs - 1];
+	uint64_t kept = end_of_run(&info, appender->position.run);
+
+	if (appender->phase == APPENDER_STARTING)
+		appender->has_earlier_loss = appender->position.offset > kept;
+	note_position(appender, &(struct stream_result){.run = run.number, .run_first = run.first, .next = info.next}, kept);
+	if (info.next < appender->confirmed_end)
+		note_rollback(appender);
+	appender->phase = APPENDER_SENDING;
+	appender->check = APPENDER_CHECKED;
+	appender->first_run = info.run[0].number;
+	return true;
+}
+
+/* The stream stores a batch only after all earlier ones. */
+static void confirm(struct appender *appender, uint64_t end)
+{
+	LIST_EACH_SAFE (node, after, &appender->batches) {
+		struct pending_batch *pending = pending_of(node);
+
+		if (pending->batch.first >= end)
+			break;
+		appender->last_publisher = pending->publisher;
+		appender->last_number = end_of(pending);
+		appender->confirmed += pending->batch.count;
+		appender->cost -= BATCH_COST + pending->batch.records.size;
+		list_remove(node);
+		memory_free(pending);
+	}
+	appender->confirmed_end = appender->position.offset;
+}
+
+static bool is_refusal(enum error reason)
+{
+	return reason == ERROR_NO_CAPACITY || reason == ERROR_BUSY || reason == ERROR_NOT_LEADER || reason == ERROR_FROZEN ||
+		reason == ERROR_NOT_ALLOWED;
+}
+
+/* Returns whether the batch is confirmed. */
+static bool on_batch_result(struct appender *appender, struct pending_batch *pending, const struct client_fact *fact)
+{
+	struct stream_result result;
+
+	pending->ticket = 0;
+	if (fact->reason != OK) {
+		pending->is_unknown |= !is_refusal(fact->reason);
+		return false;
+	}
+	if (stream_result_decode(fact->bytes, &result) != OK || result.kind == STREAM_INVALID) {
+		pending->is_unknown = true;
+		appender->phase = APPENDER_REJECTED;
+		return false;
+	}
+	/* Only the list of runs shows how much of the last run remains. */
+	if (result.run != 0 && result.run != appender->position.run) {
+		pending->is_unknown |= result.kind == STREAM_APPLIED;
+		appender->check = APPENDER_MUST_CHECK;
+		return false;
+	}
+	if (result.run != 0)
+		note_position(appender, &result, result.run_first);
+	if (result.kind == STREAM_EVICTED && pending->is_unknown)
+		appender->phase = APPENDER_EVICTED;
+	/* Within a run, a publisher's number only grows, until the publisher is evicted. */
+	if (result.kind == STREAM_APPLIED && id_equal(&pending->publisher, &appender->last_publisher) &&
+		result.number_before < appender->last_number && (result.number_before > 0 || result.evicted == 0))
+		note_rollback(appender);
+	if (result.kind == STREAM_APPLIED)
+		confirm(appender, end_of(pending));
+	return result.kind == STREAM_APPLIED;
+}
+
+static bool on_result(struct appender *appender, const struct client_fact *fact)
+{
+	if (fact->ticket == appender->info_ticket)
+		return fact->reason == OK && on_info(appender, fact->bytes);
+	LIST_EACH (node, &appender->batches)
+		if (pending_of(node)->ticket == fact->ticket)
+			return on_batch_result(appender, pending_of(node), fact);
+	return true; /* the result of a later batch has confirmed it */
+}
+
+static msec retry_delay(const struct appender *appender)
+{
+	if (appender->check == APPENDER_REPLACED || (appender->check == APPENDER_MUST_CHECK && appender->is_closed))
+		return RETRY_REPLACED_AFTER;
+	return appender->is_full ? RETRY_FULL_AFTER : RETRY_AFTER;
+}
+
+bool appender_on_fact(struct appender *appender, msec now, const struct client_fact *fact)
+{
+	if (fact->kind == CLIENT_UP) {
+		restart(appender, now);
+		appender->moved_at = now;
+		if (appender->awaits_restore && appender->check == APPENDER_CHECKED)
+			appender->check = APPENDER_MUST_CHECK;
+	}
+	if (fact->kind != CLIENT_RESULT || appender->in_flight == 0)
+		return false;
+	/* A repeated check does not show that the stream accepts records. */
+	bool is_recheck = appender->phase == APPENDER_SENDING && appender->check == APPENDER_MUST_CHECK;
+
+	appender->is_full = fact->reason == ERROR_NO_CAPACITY;
+	appender->is_closed = fact->reason == ERROR_BUSY;
+	bool has_succeeded = on_result(appender, fact);
+	appender->heard_at = now;
+	if ((has_succeeded && !is_recheck) || appender->is_full)
+		appender->progress_at = now;
+	appender->is_draining |= !has_succeeded;
+	if (--appender->in_flight > 0 || !appender->is_draining)
+		return false;
+	restart(appender, now + retry_delay(appender));
+	return is_refusal(fact->reason) && now - msec_max(appender->progress_at, appender->moved_at) >= MOVE_AFTER;
+}
+
+bool appender_finish(struct appender *appender, msec now)
+{
+	if (appender->check_until == 0 && appender->confirmed > 0 && appender->in_flight == 0 &&
+		now - appender->heard_at > CHECK_AFTER) {
+		appender->check_until = now + CHECK_WITHIN;
+		appender->retry_at = now + 1; /* the request needs a turn */
+	}
+	return now >= appender->check_until;
+}
+
+msec appender_deadline(const struct appender *appender, msec now)
+{
+	if (appender->retry_at > now)
+		return appender->retry_at;
+	return appender->check_until > now ? appender->check_until : MSEC_NEVER;
+}
+
+struct appender_backlog appender_backlog(const struct appender *appender)
+{
+	struct appender_backlog backlog = {.first = UINT64_MAX, .sent_after = appender->position};
+	uint64_t count = 0;
+
+	LIST_EACH (node, &appender->batches) {
+		const struct pending_batch *pending = pending_of(node);
+
+		backlog.first = u64_min(backlog.first, pending->batch.first);
+		count += pending->batch.count;
+		if (!pending->is_unknown && pending->ticket == 0)
+			continue;
+		backlog.unknown = count;
+		backlog.unknown_end = end_of(pending);
+		if (pending->sent_after.offset < backlog.sent_after.offset)
+			backlog.sent_after = pending->sent_after;
+	}
+	return backlog;
+}

@@ -1,0 +1,99 @@
+/*
+ * appender.h - sends records to a replicated stream in order, and resends them until they are confirmed.
+ *
+ * The appender first reads the stream's next offset, which every batch names (replica/stream_command.h). It then pipelines
+ * the batches. After any failure it waits for the remaining results, and starts again at the first unconfirmed batch. That is
+ * safe because the stream drops the records that it has.
+ *
+ * One record in a redeployed stream prevents the restore of its backup. With `awaits_restore`, the appender checks the
+ * runs at each new member. The stream was replaced if it has only one run, which the appender does not know. Nothing is sent
+ * until it has another one, which a restore, `recover` or `release` starts. Runs do not depend on the name or id of the group.
+ */
+#ifndef PUBLISHER_APPENDER_H
+#define PUBLISHER_APPENDER_H
+
+#include "core/base/list.h"
+#include "node/node.h"
+#include "streams/replica/stream_command.h"
+
+enum appender_phase {
+	APPENDER_STARTING,
+	APPENDER_SENDING,
+	APPENDER_EVICTED, /* final: the stream cannot tell whether it has the next record */
+	APPENDER_REJECTED /* final: a request or a result was malformed */
+};
+
+enum appender_check { APPENDER_CHECKED, APPENDER_MUST_CHECK, APPENDER_REPLACED };
+
+/* A next offset of the stream, and the run in which it was seen. */
+struct stream_position {
+	uint64_t run, offset;
+};
+
+/*
+ * The owner may read the fields, and set `is_held`. Before the first request, it may set `awaits_restore`, and set
+ * `position` and `first_run` to those of an earlier process. The struct must not be moved.
+ */
+struct appender {
+	enum appender_phase phase;
+	enum appender_check check; /* batches are sent only with APPENDER_CHECKED */
+	bool awaits_restore;
+	bool is_held; /* no batch is sent */
+	bool is_full; /* the last result was a refusal for lack of disk space */
+	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
+	struct stream_position position; /* the latest one */
+	uint64_t run_first; /* of position.run */
+	uint64_t first_run; /* the oldest one that the stream has listed; 0: unknown */
+	uint64_t confirmed; /* the number of records */
+	uint64_t confirmed_end; /* they are all below this offset */
+	uint64_t losses; /* how often the stream was found to lack confirmed records */
+	bool was_rolled_back; /* the last loss came without a new run */
+	bool has_earlier_loss; /* the stream was cut before the position that the owner had set */
+	msec progress_at; /* when the current wait for the stream began */
+
+	struct list batches; /* unconfirmed, in order */
+	struct list *unsent; /* the next one to send; &batches: none */
+	size_t cost; /* of the batches, in bytes */
+	size_t in_flight;
+	uint64_t info_ticket; /* 0: no query is in flight */
+	struct id last_publisher; /* of the last confirmed batch */
+	uint64_t last_number; /* the end of that batch; 0: none in this run */
+	bool is_draining; /* a request has failed, and others are in flight */
+	msec retry_at, heard_at, moved_at;
+	msec check_until; /* of appender_finish; 0: no check is running */
+	struct buffer request;
+};
+
+void appender_init(struct appender *appender, msec now);
+void appender_fini(struct appender *appender);
+
+bool appender_has_room(const struct appender *appender);
+bool appender_is_done(const struct appender *appender); /* it has reached the stream, and every record is confirmed */
+/*
+ * Queues a copy of the records, which may exceed the size of a batch. records.first is the publisher's number for the first;
+ * numbers only increase. sent_after: if an earlier process may have sent them, a position from before that; otherwise NULL.
+ */
+void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
+	const struct stream_position *sent_after);
+
+/* Returns whether a request is due; it is borrowed until the next call. Call appender_sent if the client takes it. */
+bool appender_next(struct appender *appender, msec now, struct client_request *out);
+void appender_sent(struct appender *appender, msec now, uint64_t ticket);
+/* For the facts of the group client. Returns true if the client should try another member. */
+bool appender_on_fact(struct appender *appender, msec now, const struct client_fact *fact);
+/*
+ * Call it when the input has ended and is confirmed, until it returns true. After an idle time, it first checks for a new run,
+ * which may count as a loss. An unreachable stream delays it by at most 5 seconds.
+ */
+bool appender_finish(struct appender *appender, msec now);
+msec appender_deadline(const struct appender *appender, msec now);
+
+struct appender_backlog {
+	uint64_t first; /* the number of the first unconfirmed record; UINT64_MAX: there is none */
+	uint64_t unknown,
+		unknown_end; /* so many from there on may be in the stream, all with lower numbers than `unknown_end` */
+	struct stream_position sent_after; /* a position from before any of them was sent */
+};
+struct appender_backlog appender_backlog(const struct appender *appender);
+
+#endif

@@ -1,0 +1,334 @@
+/* forwarder.c - see forwarder.h. */
+#include "client/publish/forwarder.h"
+
+#include "core/base/minmax.h"
+#include "streams/ledger/ledger.h"
+#include "core/wire/cbor.h"
+
+#define MAGIC "replicated"
+#define FORMAT 1
+#define FIELDS 7
+#define MAINTAIN_EVERY 500 /* msec */
+#define MAINTAIN_SOON 50 /* msec, while the input waits for a deletion */
+
+static struct spool_journal_state state_of(const struct spool *spool)
+{
+	return spool->ops->state(spool->journal);
+}
+
+/* ---- the stored state ---- */
+
+bool forwarder_state_decode(struct bytes stored, struct forwarder_state *out)
+{
+	struct forwarder_state state;
+	struct cbor in;
+
+	cbor_init(&in, stored);
+	cbor_array_of(&in, FIELDS);
+	if (!bytes_equal(cbor_text(&in), bytes_of_text(MAGIC)) || cbor_uint(&in) != FORMAT)
+		return false;
+	state.spool = cbor_id(&in);
+	state.confirmed = cbor_uint(&in);
+	state.sent_end = cbor_uint(&in);
+	state.sent_after.run = cbor_uint(&in);
+	state.sent_after.offset = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+	if (cbor_end(&in) != OK)
+		return false;
+	*out = state;
+	return true;
+}
+
+bool forwarder_can_adopt(struct bytes stored)
+{
+	struct ledger ledger;
+
+	ledger_init(&ledger, 0, INT64_MAX);
+	bool is_unused = stored.size > 0 && ledger_decode(&ledger, stored) && list_is_empty(&ledger.accounts) &&
+		ledger.finished.count == 0 && ledger.absent.count == 0;
+	ledger_fini(&ledger);
+	return is_unused;
+}
+
+/* Returns the offset of the first unconfirmed record. */
+static uint64_t store_state(struct forwarder *forwarder, bool is_sending)
+{
+	const struct forwarder_state *inherited = &forwarder->inherited;
+	struct appender_backlog backlog = appender_backlog(&forwarder->appender);
+	uint64_t confirmed = u64_min(backlog.first, forwarder->queued);
+	struct stream_position sent_after = confirmed < inherited->sent_end ? inherited->sent_after : backlog.sent_after;
+	struct spool *spool = forwarder->options.spool;
+	struct buffer out = {0};
+
+	cbor_put_array(&out, FIELDS);
+	cbor_put_text(&out, bytes_of_text(MAGIC));
+	cbor_put_uint(&out, FORMAT);
+	cbor_put_id(&out, &inherited->spool);
+	cbor_put_uint(&out, confirmed);
+	cbor_put_uint(&out, is_sending ? UINT64_MAX : u64_max(inherited->sent_end, backlog.unknown_end));
+	cbor_put_uint(&out, sent_after.run);
+	cbor_put_uint(&out, sent_after.offset);
+	if (!bytes_equal(buffer_bytes(&out), buffer_bytes(&spool->offsets)))
+		spool->ops->put_offsets(spool->journal, buffer_bytes(&out));
+	buffer_fini(&spool->offsets);
+	spool->offsets = out;
+	return confirmed;
+}
+
+void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarder_options *options)
+{
+	const struct past *past = &options->past;
+	struct forwarder_state *inherited = &forwarder->inherited;
+
+	*forwarder = (struct forwarder){.options = *options, .inherited = {.spool = options->random, .sent_end = UINT64_MAX}};
+	appender_init(&forwarder->appender, now);
+	if (options->spool == NULL)
+		return;
+	(void)forwarder_state_decode(past->offsets, inherited);
+	inherited->sent_end = options->resends || forwarder_can_adopt(past->offsets) ? 0
+										     : u64_min(inherited->sent_end, past->next);
+	forwarder->queued = u64_max(past->first, u64_min(inherited->confirmed, past->next));
+	forwarder->synced = past->next;
+	forwarder->appender.is_held = true;
+	forwarder->appender.awaits_restore = true;
+	forwarder->appender.first_run = options->first_run;
+	forwarder->appender.position = inherited->sent_after;
+	if (inherited->confirmed == 0)
+		forwarder->appender.position.offset = 0; /* the spool has nothing that the stream could have lost */
+	/* The journal forgets its runs together with its offsets, and the oldest run after many starts. */
+	if (forwarder->queued < u64_min(past->run[0].first, inherited->sent_end))
+		forwarder->fault = FORWARDER_NEEDS_RESEND;
+	(void)store_state(forwarder, false);
+}
+
+/* ---- from the journal to the appender ---- */
+
+/* Returns the publisher of the next record, and lowers *end to where another one begins. */
+static struct id next_publisher(const struct forwarder *forwarder, uint64_t *end)
+{
+	const struct past *past = &forwarder->options.past;
+	size_t later = past->runs;
+	uint8_t number[8];
+
+	while (later > 0 && past->run[later - 1].first > forwarder->queued)
+		*end = u64_min(*end, past->run[--later].first);
+	bytes_put_be64(number, later > 0 ? past->run[later - 1].number : 0);
+	return id_derive(&forwarder->inherited.spool, bytes_of(number, sizeof number));
+}
+
+/* Returns the offset of the first record that the stream would refuse, or the end of the batch. */
+static uint64_t first_too_long(struct stream_batch batch)
+{
+	struct bytes record;
+
+	for (uint64_t n = 0; batch.records.size > STREAM_RECORD_MAX && records_next(&batch.records, &record); n++)
+		if (record.size > STREAM_RECORD_MAX)
+			return batch.first + n;
+	return batch.first + batch.count;
+}
+
+/* Queues the records of *rest before `limit`, and removes them from it. *rest starts at forwarder->queued. */
+static void queue_records(struct forwarder *forwarder, msec now, struct stream_batch *rest, uint64_t limit)
+{
+	while (forwarder->queued < limit && forwarder->fault == FORWARDER_OK) {
+		bool was_sent = forwarder->queued < forwarder->inherited.sent_end;
+		uint64_t end = u64_min(was_sent ? u64_min(limit, forwarder->inherited.sent_end) : limit, first_too_long(*rest));
+		struct id publisher = next_publisher(forwarder, &end);
+		struct stream_batch piece = *rest;
+
+		if (stream_batch_clip(&piece, (struct range){forwarder->queued, end})) {
+			appender_add(&forwarder->appender, now, &publisher, piece,
+				was_sent ? &forwarder->inherited.sent_after : NULL);
+		} else if (forwarder->options.skips_long) {
+			forwarder->skipped++;
+			end++;
+		} else {
+			forwarder->fault = FORWARDER_TOO_LONG;
+		}
+		forwarder->queued = end;
+		(void)stream_batch_clip(rest, (struct range){end, UINT64_MAX});
+	}
+}
+
+static struct stream_batch next_batch(const struct forwarder *forwarder, const struct spool_batch *batch)
+{
+	return (struct stream_batch){.first = forwarder->queued,
+		.count = batch->count,
+		.produced = batch->stamp.produced,
+		.origin = forwarder->options.origin,
+		.records = blob_bytes(batch->records)};
+}
+
+static void queue_part(struct forwarder *forwarder, msec now, const struct supply *part)
+{
+	uint64_t end = part->sequence + part->count;
+
+	if (part->blob == NULL) {
+		forwarder->damaged += end - u64_min(forwarder->queued, end);
+		forwarder->queued = u64_max(forwarder->queued, end);
+		return;
+	}
+	const struct stamp_span *span = part->stamps->item;
+	struct stream_batch rest = next_batch(forwarder, &(struct spool_batch){.records = part->blob, .count = part->count});
+	rest.first = part->sequence;
+	(void)stream_batch_clip(&rest, (struct range){forwarder->queued, end});
+	for (size_t i = part->stamps->first; i < part->stamps->count; i++) {
+		rest.produced = span[i].stamp.produced;
+		queue_records(forwarder, now, &rest, i + 1 < part->stamps->count ? span[i + 1].first : end);
+	}
+	blob_drop(part->blob);
+}
+
+static bool wants_records(const struct forwarder *forwarder)
+{
+	return forwarder->fault == FORWARDER_OK && !forwarder->is_reading && appender_has_room(&forwarder->appender);
+}
+
+/* A synced batch goes on from memory if it is the next one. Otherwise it is read back later. */
+static void feed_appender(struct forwarder *forwarder, msec now)
+{
+	struct spool *spool = forwarder->options.spool;
+	struct spool_batch batch;
+	struct supply part;
+
+	while (spool->ops->next_read(spool->journal, &part)) {
+		forwarder->is_reading = false;
+		queue_part(forwarder, now, &part);
+	}
+	while (spool->ops->next_synced(spool->journal, &batch)) {
+		struct stream_batch rest = next_batch(forwarder, &batch);
+
+		if (forwarder->queued == forwarder->synced && wants_records(forwarder))
+			queue_records(forwarder, now, &rest, rest.first + rest.count);
+		forwarder->synced += batch.count;
+		spool->unsynced -= u64_min(spool->unsynced, blob_size(batch.records));
+		blob_drop(batch.records);
+		stamp_drop(&batch.stamp);
+	}
+	if (forwarder->queued < forwarder->synced && wants_records(forwarder)) {
+		forwarder->is_reading = true;
+		spool->ops->read(spool->journal, forwarder->queued);
+	}
+}
+
+void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch batch)
+{
+	if (forwarder->options.spool != NULL) {
+		spool_write(forwarder->options.spool, now, batch);
+		return;
+	}
+	appender_add(&forwarder->appender, now, &forwarder->options.random, next_batch(forwarder, &batch), NULL);
+	forwarder->queued += batch.count;
+	blob_drop(batch.records);
+}
+
+/* ---- turns ---- */
+
+static uint64_t store_and_trim(struct forwarder *forwarder, msec now, bool is_sending)
+{
+	struct spool *spool = forwarder->options.spool;
+	uint64_t confirmed = store_state(forwarder, is_sending);
+	bool is_over;
+
+	(void)spool->ops->trim(spool->journal, now, (struct deletion_limits){confirmed, confirmed}, spool->lacks_space,
+		&is_over);
+	ranges_remove(&spool->sole_copies, 0, forwarder->synced);
+	return confirmed;
+}
+
+void forwarder_turn(struct forwarder *forwarder, msec now)
+{
+	struct spool *spool = forwarder->options.spool;
+	uint64_t first, count;
+
+	if (spool == NULL)
+		return;
+	if (forwarder->sending_version == 0 && forwarder->appender.phase == APPENDER_SENDING) {
+		(void)store_state(forwarder, true);
+		forwarder->sending_version = state_of(spool).offsets_put;
+	}
+	forwarder->appender.is_held = forwarder->sending_version == 0 ||
+		state_of(spool).offsets_synced < forwarder->sending_version;
+	feed_appender(forwarder, now);
+	if (now >= spool->due) {
+		spool->ops->scan(spool->journal);
+		(void)store_and_trim(forwarder, now, forwarder->sending_version != 0);
+		spool->due = now + (spool->lacks_space || state_of(spool).is_full ? MAINTAIN_SOON : MAINTAIN_EVERY);
+	}
+	if (state_of(spool).is_importing)
+		(void)spool->ops->import(spool->journal);
+	while (spool->ops->next_damage(spool->journal, &first, &count))
+		spool->has_damage |= count > 0 && first == UINT64_MAX; /* in the inbox */
+}
+
+msec forwarder_deadline(const struct forwarder *forwarder, msec now)
+{
+	const struct spool *spool = forwarder->options.spool;
+
+	return msec_min(appender_deadline(&forwarder->appender, now), spool != NULL ? spool->due : MSEC_NEVER);
+}
+
+bool forwarder_has_empty_spool(const struct forwarder *forwarder)
+{
+	const struct spool *spool = forwarder->options.spool;
+
+	return spool != NULL && list_is_empty(&forwarder->appender.batches) && forwarder->queued == state_of(spool).written &&
+		!state_of(spool).is_importing;
+}
+
+bool forwarder_is_done(const struct forwarder *forwarder)
+{
+	return (appender_is_done(&forwarder->appender) || forwarder->appender.check == APPENDER_REPLACED) &&
+		(forwarder->options.spool == NULL || forwarder_has_empty_spool(forwarder));
+}
+
+enum forwarder_fault forwarder_fault(const struct forwarder *forwarder)
+{
+	if (forwarder->options.spool != NULL && state_of(forwarder->options.spool).error != 0)
+		return FORWARDER_STORAGE;
+	if (forwarder->appender.phase == APPENDER_REJECTED)
+		return FORWARDER_REJECTED;
+	if (forwarder->appender.phase == APPENDER_EVICTED)
+		return FORWARDER_NEEDS_RESEND;
+	return list_is_empty(&forwarder->appender.batches) ? forwarder->fault : FORWARDER_OK;
+}
+
+static void close_spool(struct forwarder *forwarder, msec now, struct forwarder_outcome *outcome)
+{
+	struct spool *spool = forwarder->options.spool;
+	uint64_t confirmed = store_and_trim(forwarder, now, false);
+	int error = state_of(spool).error;
+	struct spool_journal_end end = spool->ops->close(spool->journal);
+
+	spool->journal = NULL;
+	ranges_remove(&spool->sole_copies, 0, end.synced);
+	outcome->lost = ranges_size(&spool->sole_copies);
+	outcome->spooled = end.synced - confirmed + end.enqueued;
+	outcome->error = error != 0 ? error : end.error;
+}
+
+struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, bool is_complete)
+{
+	const struct spool *spool = forwarder->options.spool;
+	enum forwarder_fault fault = forwarder_fault(forwarder);
+	bool is_done = is_complete && (forwarder_is_done(forwarder) || forwarder_has_empty_spool(forwarder));
+	struct forwarder_outcome outcome = {.verdict = is_done ? FORWARDED_ALL : FORWARDED_NONE,
+		.confirmed = forwarder->appender.confirmed,
+		.unknown = appender_backlog(&forwarder->appender).unknown};
+
+	if (spool != NULL)
+		close_spool(forwarder, now, &outcome);
+	if (outcome.lost > 0 || outcome.error != 0)
+		outcome.verdict = FORWARDED_UNSTORED;
+	else if (fault == FORWARDER_REJECTED)
+		outcome.verdict = FORWARDED_MALFORMED;
+	else if (fault == FORWARDER_TOO_LONG || forwarder->damaged > 0 || (spool != NULL && spool->has_damage))
+		outcome.verdict = FORWARDED_BAD_DATA;
+	else if (fault == FORWARDER_NEEDS_RESEND || forwarder->appender.losses > 0 ||
+		(forwarder->appender.check == APPENDER_REPLACED && outcome.confirmed > 0) ||
+		(spool != NULL ? !is_complete : !is_done && outcome.confirmed + outcome.unknown > 0))
+		outcome.verdict = FORWARDED_UNKNOWN;
+	else if (spool != NULL && !is_done)
+		outcome.verdict = FORWARDED_SPOOLED;
+	appender_fini(&forwarder->appender);
+	return outcome;
+}

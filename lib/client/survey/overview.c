@@ -1,0 +1,286 @@
+/*
+ * overview.c - see overview.h. It collects the cards and reports; overview_judge.c evaluates them.
+ */
+#include "client/survey/overview.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/memory.h"
+
+static void keep_text(char *out, size_t size, struct bytes text)
+{
+	snprintf(out, size, "%.*s", (int)text.size, text.size > 0 ? (const char *)text.data : "");
+}
+
+static struct overview_store *store_of(struct overview *overview, const struct id *id)
+{
+	struct overview_store *store = id_table_get(&overview->stores, id);
+
+	if (!store) {
+		store = memory_new(sizeof *store);
+		store->id = *id;
+		id_table_put(&overview->stores, id, store);
+	}
+	return store;
+}
+
+/* A node may report a group that its card does not list, for example while it sends clients elsewhere. */
+static struct overview_replica *replica_of(struct overview *overview, struct overview_node *node, const struct id *group)
+{
+	struct overview_store *store = store_of(overview, group);
+	struct overview_replica *replica = id_table_get(&store->replicas, &node->peer);
+
+	if (!replica) {
+		replica = memory_new(sizeof *replica);
+		replica->node = node;
+		id_table_put(&store->replicas, &node->peer, replica);
+	}
+	node->is_lock_server |= overview_is_lock_group(store);
+	node->is_replica |= !overview_is_lock_group(store);
+	return replica;
+}
+
+static void add_member(struct overview_replica *replica, const struct report_member *member)
+{
+	struct overview_voter *voter;
+
+	if (id_equal(&member->peer, &replica->node->peer))
+		replica->condition = member->condition;
+	if (!member->is_voter)
+		return;
+	replica->voter = memory_grow(replica->voter, &replica->voter_capacity, replica->voters + 1, sizeof *replica->voter);
+	voter = &replica->voter[replica->voters++];
+	*voter = (struct overview_voter){.peer = member->peer, .condition = member->condition};
+	keep_text(voter->host, sizeof voter->host, member->host);
+}
+
+static void add_fault(struct overview_node *node, struct bytes text)
+{
+	node->fault = memory_grow(node->fault, &node->fault_capacity, node->faults + 1, sizeof *node->fault);
+	node->fault[node->faults] = memory_new(text.size + 1);
+	keep_text(node->fault[node->faults++], text.size + 1, text);
+}
+
+static void add_seed(struct overview_node *node, const struct report_seed *reported)
+{
+	struct diagnosis_seed seed = {.is_missed = reported->is_missed, .failure = reported->failure};
+	char text[ADDRESS_TEXT_SIZE];
+
+	keep_text(text, sizeof text, reported->address);
+	if (text[0] && address_parse(text, &seed.address) != OK)
+		return;
+	node->seed = memory_grow(node->seed, &node->seed_capacity, node->seeds + 1, sizeof seed);
+	node->seed[node->seeds++] = seed;
+}
+
+static void store_free(struct overview_store *store)
+{
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		struct overview_replica *replica = store->replicas.slot[i].value;
+
+		memory_free(replica->voter);
+		memory_free(replica);
+	}
+	id_table_fini(&store->replicas);
+	memory_free(store->listed);
+	memory_free(store);
+}
+
+static void node_drop(struct overview_node *node)
+{
+	for (size_t i = 0; i < node->faults; i++)
+		memory_free(node->fault[i]);
+	memory_free(node->fault);
+	memory_free(node->seed);
+	memory_free(node);
+}
+
+void overview_fini(struct overview *overview)
+{
+	for (size_t i = 0; i < overview->stores.count; i++)
+		store_free(overview->stores.slot[i].value);
+	for (size_t i = 0; i < overview->nodes.count; i++)
+		node_drop(overview->nodes.slot[i].value);
+	for (size_t i = 0; i < overview->problems; i++)
+		memory_free(overview->problem[i].text);
+	for (size_t i = 0; i < overview->notes; i++)
+		memory_free(overview->note[i].text);
+	backlogs_fini(&overview->backlogs);
+	policy_census_fini(&overview->census);
+	id_table_fini(&overview->stores);
+	id_table_fini(&overview->nodes);
+	memory_free(overview->problem);
+	memory_free(overview->note);
+	*overview = (struct overview){.problems = 0};
+}
+
+void overview_reset(struct overview *overview, const struct catalog *catalog)
+{
+	const struct catalog_peer *peer;
+
+	overview_fini(overview);
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		overview_add_node(overview, &peer->entry->card);
+}
+
+void overview_add_report(struct overview *overview, const struct survey_report *report)
+{
+	struct report_item item;
+
+	if (report->failure != OK || report->answer == SURVEY_SILENT)
+		return;
+	for (struct bytes rest = report->items; report_take_item(&rest, &item);)
+		overview_add_item(overview, &report->peer, &item);
+	overview_end_report(overview, &report->peer, report->answer == SURVEY_COMPLETE);
+}
+
+void overview_add_node(struct overview *overview, const struct card *card)
+{
+	struct overview_node *node = memory_new(sizeof *node);
+
+	*node = (struct overview_node){.peer = card->peer,
+		.skills = card->skills,
+		.is_daemon = overview_is_daemon(card),
+		.is_producer = card->streams.count > 0};
+	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
+	id_table_put(&overview->nodes, &card->peer, node);
+	for (size_t i = 0; i < card->groups.count; i++) {
+		struct overview_store *store = store_of(overview, &card->groups.id[i]);
+		const char *name = card_name(card, &store->id);
+
+		if (name && !store->listed)
+			store->listed = memory_copy_text(name);
+		store->listed_replicas++;
+		(void)replica_of(overview, node, &store->id);
+	}
+}
+
+void overview_add_item(struct overview *overview, const struct id *peer, const struct report_item *item)
+{
+	struct overview_node *node = id_table_get(&overview->nodes, peer);
+
+	if (!node)
+		return;
+	if (item->kind == REPORT_NODE) {
+		keep_text(node->version, sizeof node->version, item->node.version);
+	} else if (item->kind == REPORT_TROUBLE) {
+		add_fault(node, item->trouble);
+	} else if (item->kind == REPORT_SEED) {
+		add_seed(node, &item->seed);
+	} else if (item->kind == REPORT_BACKLOG) {
+		backlogs_add(&overview->backlogs, peer, &item->backlog);
+	} else if (item->kind == REPORT_ACCESS) {
+		policy_census_add(&overview->census, peer, item);
+	} else if (item->kind == REPORT_MEMBER) {
+		add_member(replica_of(overview, node, &item->member.group), &item->member);
+	} else if (item->kind == REPORT_EXPECT) {
+		replica_of(overview, node, &item->expect.group)->expect = item->expect.count;
+	} else if (item->kind == REPORT_GATE) {
+		replica_of(overview, node, &item->gate.group)->gate = item->gate.state;
+	} else if (item->kind == REPORT_STORING) {
+		replica_of(overview, node, &item->storing_group)->is_storing = true;
+	} else if (item->kind == REPORT_KEYS) {
+		struct overview_replica *replica = replica_of(overview, node, &item->keys.group);
+
+		replica->key_count = item->keys.count;
+		replica->key_digest = item->keys.digest;
+	} else if (item->kind == REPORT_GROUP) {
+		struct overview_replica *replica = replica_of(overview, node, &item->group.id);
+
+		replica->has_report = true;
+		replica->report = item->group;
+	}
+}
+
+void overview_end_report(struct overview *overview, const struct id *peer, bool is_complete)
+{
+	struct overview_node *node = id_table_get(&overview->nodes, peer);
+
+	if (node)
+		node->answer = is_complete ? SURVEY_COMPLETE : SURVEY_TRUNCATED;
+}
+
+/* An older version does not report its voters, so each of its listed replicas may be one. */
+struct group_member *overview_members(const struct overview_store *store, size_t *count)
+{
+	const struct overview_replica *source = store->source;
+	struct group_member *member = memory_new((source->voters + store->replicas.count) * sizeof *member);
+
+	for (size_t i = 0; i < source->voters; i++)
+		member[i] = (struct group_member){.member.peer = source->voter[i].peer,
+			.voter = true,
+			.up = condition_is_alive(source->voter[i].condition)};
+	*count = source->voters;
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		const struct group_status *status = &replica->report.status;
+		bool is_added = replica->has_report ? status->online && id_equal(&status->lineage, &store->status.lineage)
+						    : source->voters == 0;
+
+		for (size_t n = 0; n < source->voters; n++)
+			is_added &= !id_equal(&source->voter[n].peer, &replica->node->peer);
+		if (is_added)
+			member[(*count)++] = (struct group_member){.member.peer = replica->node->peer, .up = true, .match = 1};
+	}
+	return member;
+}
+
+bool overview_freshest(const struct overview_store *store, struct report_group *out)
+{
+	bool is_found = false;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		if (!replica->has_report || (is_found && !health_is_fresher(&replica->report.status, &out->status)))
+			continue;
+		is_found = true;
+		*out = replica->report;
+		health_limit(&out->status, store->listed_replicas);
+	}
+	return is_found;
+}
+
+bool overview_is_protected(const struct report_group *report)
+{
+	return report->entries == UINT64_MAX && id_is_zero(&report->status.state_hash);
+}
+
+bool overview_is_daemon(const struct card *card)
+{
+	struct id tag = id_hash(bytes_of_text("bootstrap"));
+
+	return id_set_has(&card->tags, &tag) || (card->skills & SKILL_RELAYING) != 0;
+}
+
+bool overview_read_unserved(struct bytes fault, struct group_name *out)
+{
+	static const char suffix[] = "' is not served: ";
+	const uint8_t *start = fault.size > 0 ? memmem(fault.data, fault.size, " '", 2) : NULL, *end;
+
+	if (start == NULL)
+		return false;
+	end = memmem(start + 2, fault.size - (size_t)(start + 2 - fault.data), suffix, sizeof suffix - 1);
+	if (end == NULL)
+		return false;
+	*out = (struct group_name){.kind = bytes_of(fault.data, (size_t)(start - fault.data)),
+		.name = bytes_of(start + 2, (size_t)(end - start - 2)),
+		.types = ""};
+	return true;
+}
+
+bool overview_is_server(const struct overview_node *node)
+{
+	return node->is_daemon || node->is_replica || node->is_lock_server;
+}
+
+struct group_name overview_store_name(const struct overview_store *store)
+{
+	return group_name_read(store->listed ? store->listed : "");
+}
+
+bool overview_is_lock_group(const struct overview_store *store)
+{
+	return bytes_equal(overview_store_name(store).kind, bytes_of_text("locks"));
+}

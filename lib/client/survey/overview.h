@@ -1,0 +1,124 @@
+/*
+ * overview.h - the nodes, stores, voters and backlogs of a network, from its catalog and the reports of its nodes.
+ *
+ *      overview_reset          lists the nodes and stores of the catalog
+ *      overview_add_report     for each report of a survey
+ *      overview_judge          optional, once; fills in the summary of each store, and the problems
+ */
+#ifndef CLIENT_OVERVIEW_H
+#define CLIENT_OVERVIEW_H
+
+#include "client/survey/backlogs.h"
+#include "client/survey/diagnosis.h"
+#include "client/survey/policy_census.h"
+#include "client/survey/survey.h"
+#include "mesh/discovery/group_name.h"
+#include "consensus/member/group_gate.h"
+
+#define OVERVIEW_UNKNOWN UINT64_MAX
+#define OVERVIEW_TICKET_FAULT "is not served: this node's ticket"   /* in the fault of a replica whose own tickets fail */
+#define OVERVIEW_TICKET_FILE "so the previous ticket stays in force" /* in the fault of a node whose ticket file is invalid */
+
+struct overview_node {
+	struct id peer;
+	char host[ENTRY_HOST_MAX + 1];      /* empty: not published */
+	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
+	bool is_daemon, is_replica, is_lock_server, is_producer;
+	uint64_t skills; /* enum skill */
+	enum survey_answer answer;
+	char **fault;
+	size_t faults, fault_capacity;
+	struct diagnosis_seed *seed; /* its peers of -p */
+	size_t seeds, seed_capacity;
+};
+
+struct overview_voter {
+	struct id peer;
+	enum member_condition condition;
+	char host[ENTRY_HOST_MAX + 1];   /* empty: unknown */
+};
+
+struct overview_replica {
+	const struct overview_node *node;
+	bool has_report;
+	bool is_storing; /* see struct group_role */
+	struct report_group report;
+	enum member_condition condition; /* of its own entry among the members, voter or not */
+	struct overview_voter *voter;   /* as this replica sees them; older versions report none */
+	size_t voters, voter_capacity;
+	uint64_t key_count; /* of the issuer keys that it accepts; 0: not reported */
+	struct id key_digest;
+	uint64_t expect; /* its --expect; 0: at most 1, or not reported */
+	uint64_t gate; /* enum gate_state; GATE_UNKNOWN: not reported */
+};
+
+struct overview_store {
+	struct id id;
+	char *listed;                /* see group_name.h; NULL: not published */
+	struct id_table replicas;    /* struct overview_replica, by peer */
+	size_t listed_replicas; /* those whose card lists the store */
+	/* The summary. */
+	const struct overview_replica *source;   /* has the most authoritative report; NULL: no replica has answered */
+	struct group_status status;         /* of that report, corrected by the others */
+	bool is_split;
+	bool is_hearsay;             /* the source follows a leader that has not answered */
+	uint64_t lag;                /* commands that the slowest replica has not applied; or OVERVIEW_UNKNOWN */
+	uint64_t disk_bytes;         /* of the largest replica; or OVERVIEW_UNKNOWN */
+};
+
+enum overview_verdict { OVERVIEW_HEALTHY, OVERVIEW_DEGRADED, OVERVIEW_UNAVAILABLE };
+
+struct overview_problem {
+	enum overview_verdict verdict;
+	const char *word;            /* stable; mosaik-status(1) lists them */
+	char *text;                  /* what is wrong */
+	const char *advice;          /* what to do */
+};
+
+struct overview {      /* zero-initialised: empty */
+	struct id_table nodes;       /* struct overview_node */
+	struct id_table stores;      /* struct overview_store, including the lock group */
+	struct backlogs backlogs; /* the owner sorts or sums them */
+	struct policy_census census; /* of the nodes; the owner may add its own policies */
+	const char *isolation;       /* set by the owner if the catalog covers only one host: the cause; borrowed */
+	struct overview_problem *problem;   /* the most severe first */
+	size_t problems, problem_capacity;
+	struct overview_problem *note; /* these impair no store now, so their verdict is OVERVIEW_HEALTHY */
+	size_t notes, note_capacity;
+	enum overview_verdict verdict;
+	uint64_t locks;              /* that are held; or OVERVIEW_UNKNOWN */
+};
+
+void overview_fini(struct overview *overview);
+
+/* Arguments are borrowed. A report with a failure is ignored, and so is that of a peer that was not listed. */
+void overview_reset(struct overview *overview, const struct catalog *catalog);
+void overview_add_report(struct overview *overview, const struct survey_report *report);
+/* The steps of these two functions. */
+void overview_add_node(struct overview *overview, const struct card *card);
+void overview_add_item(struct overview *overview, const struct id *peer, const struct report_item *item);
+void overview_end_report(struct overview *overview, const struct id *peer, bool is_complete);
+
+/* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
+void overview_judge(struct overview *overview, char *const *required, size_t count);
+/* After overview_judge, for a store with a source: a list of its voters and its leader's followers. The caller frees it. */
+struct group_member *overview_members(const struct overview_store *store, size_t *count);
+/* After overview_judge: the reasons why a lock client on this host would get no lock. servers: those that the group lacks. */
+void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered);
+void overview_add_no_lock_server(struct overview *overview);
+void overview_add_lock_pause(struct overview *overview);
+
+/* Copies the store's most recent report; see health_is_fresher. Returns false if no replica has answered. */
+bool overview_freshest(const struct overview_store *store, struct report_group *out);
+/* Whether a REPORT_GROUP is of a group that requires tickets. Such a report has nothing that is computed from the content. */
+bool overview_is_protected(const struct report_group *report);
+bool overview_is_daemon(const struct card *card);
+/* Returns whether a fault is of the form "KIND 'NAME' is not served: ...". *out borrows from it, and has no types. */
+bool overview_read_unserved(struct bytes fault, struct group_name *out);
+/* Whether the network's health depends on this node. Consumers and producers come and go, so their silence is no problem. */
+bool overview_is_server(const struct overview_node *node);
+/* The result is borrowed from the store. A store without a published name has an empty name. */
+struct group_name overview_store_name(const struct overview_store *store);
+bool overview_is_lock_group(const struct overview_store *store);
+
+#endif

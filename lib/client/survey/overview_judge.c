@@ -1,0 +1,913 @@
+/*
+ * overview_judge.c - see overview.h. It summarises each store and lists the problems.
+ *
+ * One cause gives one problem: a dead host is reported once, and not once for each of its stores.
+ */
+#include "client/survey/overview.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "client/survey/upgrade.h"
+
+#define TEXT_SIZE 1024
+#define VOTERS_CAP 5 /* the default of raft_options.voters_cap; further replicas are standbys */
+#define LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
+
+struct problem_kind {
+	const char *word;
+	enum overview_verdict verdict;
+	const char *advice;
+};
+
+#define ISOLATED_ADVICE "other hosts are missing from this report, so repair the path, or correct -p"
+#define GUIDE(section) "see '" section "' in mosaik-operations(7)"
+
+static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE, "check the name, and start its replicas"};
+static const struct problem_kind no_answer = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the hosts of its replicas"};
+static const struct problem_kind unborn = {"no-quorum", OVERVIEW_UNAVAILABLE, "start as many replicas as --expect requires"};
+static const struct problem_kind unborn_namesake = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"give that node the same --require-ticket rules, -k, -T and --lan as the others"};
+static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
+static const struct problem_kind no_quorum_emptied = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"too many voters have returned with empty or outdated data to vote again, so " GUIDE("Recover from quorum loss")};
+static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"start the other lock servers, or if their data is lost, " GUIDE("Recover the lock group")};
+static const struct problem_kind no_quorum_split = {"no-quorum", OVERVIEW_UNAVAILABLE, GUIDE("Resolve a split brain")};
+static const struct problem_kind no_quorum_secret = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"run 'mosaik node rekey' on the hosts that have data of another network secret"};
+static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"free some space on its voters, or repair their disks"};
+static const struct problem_kind stream_full = {"disk-full", OVERVIEW_UNAVAILABLE,
+	"free some space on its voters, or delete records with 'mosaik stream keep' or 'trim'"};
+static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"its replicas are running but may not reach each other, so check the network between them"};
+static const struct problem_kind no_quorum_alone = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"its only voter may be starting, so try again, or read its log"};
+static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"its other voters are running without it, so read their logs, or if it was deleted, " GUIDE("Delete a store")};
+static const struct problem_kind no_quorum_tickets = {"no-quorum", OVERVIEW_UNAVAILABLE, "renew the tickets of its replicas"};
+static const struct problem_kind no_ticket = {"voter-down", OVERVIEW_DEGRADED, "give that node a valid ticket"};
+static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
+static const struct problem_kind unprotected = {"unprotected", OVERVIEW_DEGRADED,
+	"stop that replica, drop its data, and give it the --require-ticket rules of the others"};
+static const struct problem_kind stream_namesake = {"fault", OVERVIEW_DEGRADED,
+	"clients choose a stream by its name, so give all replicas the same --lan and --require-ticket rules"};
+static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
+static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
+	"read the log of its leader, and restart the standbys one at a time"};
+static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
+	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
+static const struct problem_kind former_voter = {"voter-down", OVERVIEW_DEGRADED,
+	"another node of that host is up; start this one, or if it is gone, run 'mosaik node remove ID' with its id"};
+static const struct problem_kind unserved = {"voter-down", OVERVIEW_DEGRADED,
+	"read the log of that node, and check its configuration and data directory"};
+static const struct problem_kind disk_full = {"disk-full", OVERVIEW_DEGRADED, "free some space on that host"};
+static const struct problem_kind disk_stalled = {"disk-stalled", OVERVIEW_DEGRADED, "check the disk of that host"};
+static const struct problem_kind lagging = {"lagging", OVERVIEW_DEGRADED,
+	"wait for it to catch up, and check its disk and network"};
+static const struct problem_kind partitioned = {"partitioned", OVERVIEW_DEGRADED,
+	"open or forward a UDP port between the voters, because a path through a third voter does not count; " GUIDE(
+		"How health is determined")};
+static const struct problem_kind isolated[] = {{"isolated", OVERVIEW_UNAVAILABLE, ISOLATED_ADVICE},
+	{"isolated", OVERVIEW_DEGRADED, ISOLATED_ADVICE}}; /* by whether a server is listed */
+static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRADED,
+	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " GUIDE("Upgrade")};
+static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
+static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
+static const struct problem_kind duplicate = {"fault", OVERVIEW_DEGRADED,
+	"choose the copy that stays; " GUIDE("Resolve a duplicate identity")};
+static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
+	"check its stores with their 'status' subcommand"};
+static const struct problem_kind no_majority = {"no-majority", OVERVIEW_DEGRADED,
+	"start those servers, or if they were retired, update -p or MOSAIK_PEERS"};
+static const struct problem_kind no_remembered_majority = {"no-majority", OVERVIEW_DEGRADED,
+	"start those servers, or if they were retired, run 'mosaik group lock' once with --forget-keepers"};
+static const struct problem_kind no_lock_server = {"no-lock-server", OVERVIEW_HEALTHY, GUIDE("Lock servers")};
+static const struct problem_kind locks_paused = {"locks-paused", OVERVIEW_HEALTHY, GUIDE("Recover the lock group")};
+static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTHY,
+	"start more replicas, so that an odd number of them is running, or lower --expect"};
+static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
+	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
+static const struct problem_kind older_host = {"older-host", OVERVIEW_HEALTHY, "upgrade it, or save backups on another host"};
+static const struct problem_kind upgrade_pending = {"upgrade-pending", OVERVIEW_HEALTHY,
+	"when you no longer need a downgrade, run 'mosaik node end-upgrade'; " GUIDE("Upgrade")};
+static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
+	"replace the file before that ticket expires or the node restarts"};
+static const struct problem_kind policy_problems[] = {
+	[POLICY_BEHIND] = {"policy-behind", OVERVIEW_DEGRADED, "if that lasts, append the CA's policy file to its host file"},
+	[POLICY_CONFLICTS] = {"policy-conflict", OVERVIEW_DEGRADED, "run 'mosaik access hosts' where the CA is"},
+	[POLICY_UNSTORED] = {"policy-unstored", OVERVIEW_HEALTHY, "check its state directory and disk space"}};
+
+static const struct {
+	const struct problem_kind *kind;
+	const char *text;
+} conditions[] = {[CONDITION_DOWN] = {&voter_down, "is down"},
+	[CONDITION_SILENT] = {&voter_down, "does not answer"},
+	[CONDITION_DISK_FULL] = {&disk_full, "has a full disk"},
+	[CONDITION_DISK_STALLED] = {&disk_stalled, "cannot write to its disk"},
+	[CONDITION_LAGGING] = {&lagging, "is behind the leader, or is replaying its log"},
+	[CONDITION_PARTITIONED] = {&partitioned, "cannot reach all other members"},
+	[CONDITION_OTHER] = {&fault, "is not up"}};
+
+/* A node that has the same condition in one or more stores. */
+struct impaired {
+	struct overview_voter node;
+	const struct overview_store *first;
+	size_t stores;
+	bool is_older;   /* it runs an older version, and has no leader in a store whose upgraded replicas have one */
+};
+
+struct judgement {
+	struct overview *overview;
+	struct id_table impaired;   /* struct impaired; only a node's first condition is kept */
+};
+
+__attribute__((format(printf, 3, 4))) static void add_problem(struct overview *overview, const struct problem_kind *kind,
+	const char *format, ...)
+{
+	size_t at = overview->problems;
+	char text[TEXT_SIZE];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+	if (kind->verdict == OVERVIEW_HEALTHY) {
+		overview->note = memory_grow(overview->note, &overview->note_capacity, overview->notes + 1,
+			sizeof *overview->note);
+		overview->note[overview->notes++] = (struct overview_problem){kind->verdict, kind->word, memory_copy_text(text),
+			kind->advice};
+		return;
+	}
+	overview->problem = memory_grow(overview->problem, &overview->problem_capacity, ++overview->problems,
+		sizeof *overview->problem);
+	for (; at > 0 && overview->problem[at - 1].verdict < kind->verdict; at--)
+		overview->problem[at] = overview->problem[at - 1];
+	overview->problem[at] = (struct overview_problem){kind->verdict, kind->word, memory_copy_text(text), kind->advice};
+	overview->verdict = overview->problem[0].verdict;
+}
+
+static const char *store_label(const struct overview_store *store, char out[LABEL_SIZE])
+{
+	struct group_name name = overview_store_name(store);
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(&store->id, id);
+	if (overview_is_lock_group(store))
+		return "the lock group";
+	if (store->listed)
+		snprintf(out, LABEL_SIZE, "%.*s '%.*s'", (int)name.kind.size, (const char *)name.kind.data, (int)name.name.size,
+			(const char *)name.name.data);
+	else
+		snprintf(out, LABEL_SIZE, "store #%s", id);
+	return out;
+}
+
+static const char *node_label(const struct id *peer, const char *host, char out[LABEL_SIZE])
+{
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(peer, id);
+	snprintf(out, LABEL_SIZE, "%s (%s)", host[0] ? host : "a node", id);
+	return out;
+}
+
+/* ---- stores ---- */
+
+/* Returns the replica's own status, or NULL if it has not answered. */
+static const struct group_status *status_of(const struct overview_store *store, const struct id *peer)
+{
+	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+
+	return replica && replica->has_report ? &replica->report.status : NULL;
+}
+
+/* A standby may go on reporting a leader that has stepped down. The leader's own report decides. */
+static struct group_status corrected_status(const struct overview_store *store, const struct overview_replica *replica)
+{
+	struct group_status status = replica->report.status;
+	const struct group_status *leader = status_of(store, &status.leader);
+
+	if (status.online && leader && !leader->online && leader->role != RAFT_IS_LEADER && leader->term >= status.term &&
+		id_equal(&leader->lineage, &status.lineage)) {
+		status.online = false;
+		status.leader = (struct id){{0}};
+		status.health.level = HEALTH_DOWN;
+		status.health.survives = 0;
+	}
+	return status;
+}
+
+/* Such a replica answers and has no leader, like one that is partitioned. Only its fault tells them apart. */
+static bool lacks_ticket(const struct overview_store *store, const struct id *peer)
+{
+	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+	struct group_name name = overview_store_name(store), unserved_name;
+
+	for (size_t i = 0; replica && i < replica->node->faults; i++) {
+		const char *text = replica->node->fault[i];
+
+		if (strstr(text, OVERVIEW_TICKET_FAULT) && overview_read_unserved(bytes_of_text(text), &unserved_name) &&
+			bytes_equal(unserved_name.kind, name.kind) && bytes_equal(unserved_name.name, name.name))
+			return true;
+	}
+	return false;
+}
+
+/* Corrects the source's view of a voter by that voter's own report. */
+static enum member_condition condition_of(const struct overview_store *store, const struct overview_voter *voter)
+{
+	const struct group_status *own = status_of(store, &voter->peer);
+
+	if (!own || !id_equal(&own->lineage, &store->status.lineage))
+		return voter->condition;
+	if (condition_is_disk_fault(own->health.own))
+		return own->health.own;
+	return condition_is_alive(voter->condition) ? voter->condition : CONDITION_PARTITIONED;
+}
+
+/* A source that is no voter, or has no leader, does not learn of the voters' disks. */
+static void limit_by_disks(struct overview_store *store)
+{
+	struct group_status *status = &store->status;
+	size_t quorum = status->voters / 2u + 1, faults = 0, up = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++) {
+		faults += condition_is_disk_fault(condition_of(store, &store->source->voter[i]));
+		up += condition_of(store, &store->source->voter[i]) == CONDITION_OK;
+	}
+	if (faults == 0 || up >= status->voters_up)
+		return;
+	status->voters_up = (uint8_t)up;
+	status->health.survives = (uint8_t)u64_min(status->health.survives, up > quorum ? up - quorum : 0);
+	if (store->source->voters - faults < quorum)
+		status->health.level = HEALTH_DOWN;
+	else if (status->health.level == HEALTH_GOOD)
+		status->health.level = HEALTH_WEAK;
+}
+
+/* A follower that can receive but not send learns that late. Without the leader, only the voters that answered count. */
+static void limit_hearsay(struct overview_store *store)
+{
+	struct health *health = &store->status.health;
+	size_t quorum = store->status.voters / 2u + 1, confirmed = 0;
+
+	store->is_hearsay = health->level != HEALTH_DOWN && !health->is_estimate && store->status.role != RAFT_IS_LEADER &&
+		!status_of(store, &store->status.leader);
+	if (!store->is_hearsay)
+		return;
+	for (size_t i = 0; i < store->source->voters; i++)
+		confirmed += store->source->voter[i].condition == CONDITION_OK &&
+			status_of(store, &store->source->voter[i].peer);
+	health->level = HEALTH_WEAK;
+	health->survives = (uint8_t)u64_min(health->survives, confirmed > quorum ? confirmed - quorum : 0);
+}
+
+static size_t replicas_in(const struct overview_store *store, const struct id *lineage)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct group_status *status = status_of(store, &store->replicas.slot[i].key);
+
+		count += status && id_equal(&status->lineage, lineage);
+	}
+	return count;
+}
+
+static bool is_own_voter(const struct overview_replica *replica)
+{
+	for (size_t i = 0; i < replica->voters; i++)
+		if (id_equal(&replica->voter[i].peer, &replica->node->peer))
+			return true;
+	return false;
+}
+
+/* A replica reports this condition of itself only if its history does not serve clients. */
+static bool redirects(const struct group_status *status)
+{
+	return status->health.own == CONDITION_OTHER;
+}
+
+/*
+ * Terms of different histories cannot be compared. Of two that have a leader, the one that serves clients is shown, or else the
+ * one with more replicas. Without a leader, a standby hears from no voter, so a voter's view is preferred.
+ * A replica without a valid ticket hears from no other.
+ */
+static bool is_better_source(const struct overview_store *store, const struct overview_replica *replica,
+	const struct group_status *status)
+{
+	bool has_ticket = !lacks_ticket(store, &replica->node->peer);
+
+	if (!status->online && !store->status.online && has_ticket == lacks_ticket(store, &store->source->node->peer))
+		return has_ticket;
+	if (!status->online && !store->status.online && replica->voters > 0 && store->source->voters > 0 &&
+		is_own_voter(replica) != is_own_voter(store->source))
+		return is_own_voter(replica);
+	if (status->online && store->status.online && !id_equal(&status->lineage, &store->status.lineage)) {
+		size_t its = replicas_in(store, &status->lineage), ours = replicas_in(store, &store->status.lineage);
+
+		if (redirects(status) != redirects(&store->status))
+			return !redirects(status);
+		if (its != ours)
+			return its > ours;
+	}
+	return health_is_fresher(status, &store->status);
+}
+
+static void summarise(struct overview_store *store)
+{
+	uint64_t lowest = UINT64_MAX, highest = 0;
+	size_t answers = 0;
+
+	store->lag = store->disk_bytes = OVERVIEW_UNKNOWN;
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		struct group_status status = corrected_status(store, replica);
+
+		if (replica->has_report && (!store->source || is_better_source(store, replica, &status))) {
+			store->source = replica;
+			store->status = status;
+		}
+	}
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		const struct report_group *report = &replica->report;
+
+		if (!replica->has_report)
+			continue;
+		answers++;
+		if (report->disk_used != UINT64_MAX &&
+			(store->disk_bytes == OVERVIEW_UNKNOWN || report->disk_used > store->disk_bytes))
+			store->disk_bytes = report->disk_used;
+		if ((report->status.position > 0 || report->status.online) &&
+			!id_equal(&report->status.lineage, &store->status.lineage)) {
+			store->is_split = true;
+			continue;
+		}
+		lowest = u64_min(lowest, report->status.position);
+		highest = u64_max(highest, report->status.position);
+		store->lag = highest - lowest;
+	}
+	store->is_split |= store->status.frozen;
+	/* An older version counts a frozen voter as up for a minute. */
+	health_limit(&store->status, answers);
+	limit_hearsay(store);
+	if (store->source)
+		limit_by_disks(store);
+	if (store->is_split && store->status.health.level == HEALTH_GOOD)
+		store->status.health.level = HEALTH_WEAK;
+}
+
+static struct impaired *impair(struct judgement *judgement, const struct overview_store *store,
+	const struct overview_voter *node)
+{
+	struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
+	const struct overview_node *listed = id_table_get(&judgement->overview->nodes, &node->peer);
+
+	if (!impaired) {
+		impaired = memory_new(sizeof *impaired);
+		*impaired = (struct impaired){.node = *node, .first = store};
+		if (listed && !node->host[0])
+			memcpy(impaired->node.host, listed->host, sizeof listed->host);
+		id_table_put(&judgement->impaired, &node->peer, impaired);
+	}
+	if (overview_is_lock_group(impaired->first) ||
+		condition_is_disk_fault(node->condition) > condition_is_disk_fault(impaired->node.condition)) {
+		impaired->node.condition = node->condition;
+		impaired->first = store;
+	}
+	impaired->stores++;
+	return impaired;
+}
+
+static bool is_impaired_voter(const struct overview_store *store, const struct id *peer)
+{
+	for (size_t i = 0; i < store->source->voters; i++)
+		if (id_equal(&store->source->voter[i].peer, peer))
+			return condition_of(store, &store->source->voter[i]) != CONDITION_OK;
+	return false;
+}
+
+/* Whether the replica is too old for features that the store's other replicas use. */
+static bool may_be_excluded(const struct overview_store *store, const struct overview_replica *replica)
+{
+	if (replica->report.status.health.is_estimate)
+		return !store->status.health.is_estimate;
+	if (store->source->gate == GATE_OPEN)
+		return (replica->node->skills & SKILL_GATE) == 0;
+	return bytes_equal(overview_store_name(store).kind, bytes_of_text("pqueue")) &&
+		(store->source->node->skills & ~replica->node->skills & SKILL_JOB_STAMPS) != 0;
+}
+
+/* The problem `split` covers such a replica. */
+static bool is_in_other_history(const struct overview_store *store, const struct id *peer)
+{
+	const struct group_status *status = status_of(store, peer);
+
+	return store->is_split && status && status->position > 0 && !id_equal(&status->lineage, &store->status.lineage);
+}
+
+/* Returns the number of voters that are not up and that the store's source has named. */
+static size_t find_impaired(struct judgement *judgement, const struct overview_store *store)
+{
+	size_t named = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++) {
+		struct overview_voter voter = store->source->voter[i];
+
+		voter.condition = condition_of(store, &voter);
+		named += voter.condition != CONDITION_OK;
+		if (voter.condition != CONDITION_OK && !is_in_other_history(store, &voter.peer))
+			impair(judgement, store, &voter);
+	}
+	for (size_t i = 0; store->status.online && i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		struct overview_voter node = {.peer = replica->node->peer, .condition = CONDITION_PARTITIONED};
+
+		memcpy(node.host, replica->node->host, sizeof node.host);
+		if (condition_is_disk_fault(replica->report.status.health.own))
+			node.condition = replica->report.status.health.own;
+		if (replica->has_report && !replica->report.status.online && !store->is_split &&
+			!is_impaired_voter(store, &node.peer))
+			impair(judgement, store, &node)->is_older |= may_be_excluded(store, replica);
+	}
+	return named;
+}
+
+static bool is_running(const struct overview *overview, const struct id *peer)
+{
+	const struct overview_node *node = id_table_get(&overview->nodes, peer);
+
+	return node && node->answer != SURVEY_SILENT;
+}
+
+/* A voter that has returned as a new member is listed as a standby, although the voter set still counts it. */
+static bool has_emptied_quorum(const struct overview_store *store)
+{
+	size_t standbys = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		standbys += replica->has_report && !is_own_voter(replica);
+	}
+	return !store->status.health.is_estimate && store->source->node->answer != SURVEY_TRUNCATED &&
+		store->source->voters <= store->status.voters / 2u && store->source->voters + standbys >= store->status.voters;
+}
+
+/* A rekey moves all stores of a host, also the lock group and empty stores, which have no fault of their own. */
+static bool awaits_rekey(const struct overview_store *store)
+{
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		for (size_t n = 0; n < replica->node->faults; n++)
+			if (strstr(replica->node->fault[n], REPORT_SECRET_FAULT))
+				return true;
+	}
+	return false;
+}
+
+/* Recovery is advised only if nothing shows that a quorum of the voters still exists. */
+static const struct problem_kind *cause_of_outage(const struct overview *overview, const struct overview_store *store)
+{
+	size_t quorum = store->status.voters / 2u + 1, serving = 0, running = 0, faults = 0, cut_off = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++) {
+		const struct overview_voter *voter = &store->source->voter[i];
+		enum member_condition condition = condition_of(store, voter);
+
+		serving += condition_is_alive(condition);
+		running += condition_is_alive(condition) || is_running(overview, &voter->peer);
+		faults += condition_is_disk_fault(condition);
+		cut_off += condition == CONDITION_PARTITIONED;
+	}
+	for (size_t i = 0; i < store->replicas.count; i++)
+		if (lacks_ticket(store, &store->replicas.slot[i].key))
+			return &no_quorum_tickets;
+	if (serving < quorum && awaits_rekey(store))
+		return &no_quorum_secret;
+	if (serving >= quorum && faults > 0)
+		return &no_quorum_disks;
+	if (store->status.voters == 1 && store->replicas.count == 1 && serving >= quorum)
+		return &no_quorum_alone;
+	if (serving >= quorum || cut_off > 0)
+		return &no_quorum_network;
+	if (overview_is_lock_group(store))
+		return &no_lock_quorum;
+	if (store->is_split && running >= quorum)
+		return &no_quorum_split;
+	if (has_emptied_quorum(store))
+		return &no_quorum_emptied;
+	return running >= quorum ? &no_quorum_unserved : &no_quorum;
+}
+
+static bool are_namesakes(const struct overview_store *a, const struct overview_store *b)
+{
+	struct group_name one = overview_store_name(a), other = overview_store_name(b);
+
+	return a != b && a->listed && bytes_equal(one.kind, other.kind) && bytes_equal(one.name, other.name);
+}
+
+/* A replica with a mistyped option forms a store of its own, and more replicas of that store would not help. */
+static void judge_unborn(struct overview *overview, const struct overview_store *store, const char *label)
+{
+	char who[LABEL_SIZE];
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *other = overview->stores.slot[i].value;
+
+		if (!are_namesakes(store, other) ||
+			(other->status.voters == 0 && other->replicas.count < store->replicas.count))
+			continue;
+		add_problem(overview, &unborn_namesake,
+			"%s on %s has no voters yet, and differs from another store of that name", label,
+			node_label(&store->source->node->peer, store->source->node->host, who));
+		return;
+	}
+	add_problem(overview, &unborn, "%s has no voters yet", label);
+}
+
+static bool is_stream(const struct overview_store *store)
+{
+	return bytes_equal(overview_store_name(store).kind, bytes_of_text("stream"));
+}
+
+/* The reserves of a stream keep its quorum working on full disks, except for new records. */
+static void judge_outage(struct overview *overview, const struct overview_store *store, const char *label)
+{
+	const struct problem_kind *cause = cause_of_outage(overview, store);
+	const struct group_status *status = &store->status;
+	size_t full = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++)
+		full += condition_of(store, &store->source->voter[i]) == CONDITION_DISK_FULL;
+	if (cause == &no_quorum_disks && full > 0 && status->online && is_stream(store))
+		add_problem(overview, &stream_full, "%s accepts no records, because %zu of %u voters have a full disk", label,
+			full, status->voters);
+	else
+		add_problem(overview, cause, "%s has no %s, with %u of %u voters up%s", label,
+			status->online ? "quorum" : "leader", status->voters_up, status->voters,
+			cause == &no_quorum_disks && full > 0 ? ", because of full disks" : "");
+}
+
+static void judge_store(struct judgement *judgement, const struct overview_store *store)
+{
+	const struct group_status *status = &store->status;
+	struct overview *overview = judgement->overview;
+	char text[LABEL_SIZE];
+	const char *label = store_label(store, text);
+	size_t named = store->source ? find_impaired(judgement, store) : 0;
+	bool is_locks = overview_is_lock_group(store);
+	bool is_unexplained = status->health.level == HEALTH_WEAK && named == 0 && !store->is_split && !store->is_hearsay;
+
+	if (!store->source)
+		add_problem(overview, &no_answer, "no replica of %s answers", label);
+	else if (status->voters == 0 && is_locks)
+		add_problem(overview, &no_lock_quorum, "%s has no voters yet", label);
+	else if (status->voters == 0)
+		judge_unborn(overview, store, label);
+	else if (status->health.level == HEALTH_DOWN)
+		judge_outage(overview, store, label);
+	else if (status->voters_up < status->voters && named == 0)
+		add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
+			status->voters);
+	else if (store->is_hearsay && !id_table_get(&store->replicas, &status->leader))
+		add_problem(overview, &silent, "the leader of %s does not answer", label);
+	else if (is_unexplained && !status->joint && store->source->report.members_up >= ((status->voters + 1u) | 1))
+		add_problem(overview, &few_voters, "%s does not promote its standbys, with %u of %llu replicas voting", label,
+			status->voters, (unsigned long long)store->source->report.members_up);
+	else if (is_unexplained)
+		add_problem(overview, &changing, "the voters of %s are changing", label);
+	if (store->is_split)
+		add_problem(overview, &split, "%s has more than one history", label);
+}
+
+/* A replica that stops cleanly gives up its vote, so the store is healthy but survives fewer crashes than was planned. */
+static void judge_size(struct overview *overview, const struct overview_store *store)
+{
+	unsigned voters = store->status.voters;
+	uint64_t expect = 0;
+	char label[LABEL_SIZE];
+
+	for (size_t i = 0; i < store->replicas.count; i++)
+		expect = u64_max(expect, ((const struct overview_replica *)store->replicas.slot[i].value)->expect);
+	if (voters > 0 && voters < u64_min(expect, VOTERS_CAP) && !overview_is_lock_group(store))
+		add_problem(overview, &below_expect, "%s has %u voter%s, but --expect is %llu", store_label(store, label),
+			voters, voters == 1 ? "" : "s", (unsigned long long)expect);
+}
+
+static void judge_namesakes(struct overview *overview, const struct overview_store *store)
+{
+	char label[LABEL_SIZE], who[LABEL_SIZE];
+
+	if (!store->listed || !store->source || overview_is_protected(&store->source->report))
+		return;
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *other = overview->stores.slot[i].value;
+
+		if (other->source && overview_is_protected(&other->source->report) && are_namesakes(store, other)) {
+			add_problem(overview, &unprotected,
+				"%s requires tickets, but %s serves an unprotected store of that name",
+				store_label(store, label),
+				node_label(&store->source->node->peer, store->source->node->host, who));
+			return;
+		}
+	}
+}
+
+static void judge_older_hosts(struct overview *overview)
+{
+	bool has_stream = false;
+	char who[LABEL_SIZE];
+
+	for (size_t i = 0; i < overview->stores.count; i++)
+		has_stream |= is_stream(overview->stores.slot[i].value);
+	for (size_t i = 0; has_stream && i < overview->nodes.count; i++) {
+		const struct overview_node *node = overview->nodes.slot[i].value;
+
+		if ((node->skills & SKILL_REPLICATED) == 0)
+			add_problem(overview, &older_host, "%s runs an older version, whose backups omit replicated streams",
+				node_label(&node->peer, node->host, who));
+	}
+}
+
+static void judge_upgrade(struct overview *overview)
+{
+	size_t count = upgrade_count_waiting(overview);
+
+	if (count > 0)
+		add_problem(overview, &upgrade_pending, "all members are upgraded, but %zu group%s cannot use new features yet",
+			count, count == 1 ? "" : "s");
+}
+
+static void judge_stream_names(struct overview *overview)
+{
+	char label[LABEL_SIZE], who[LABEL_SIZE], whom[LABEL_SIZE];
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+
+		if (!store->source || !is_stream(store))
+			continue;
+		for (size_t n = 0; n < i; n++) {
+			const struct overview_store *other = overview->stores.slot[n].value;
+
+			if (other->source && store->status.voters > 0 && other->status.voters > 0 &&
+				are_namesakes(store, other))
+				add_problem(overview, &stream_namesake, "%s exists twice, on %s and on %s",
+					store_label(store, label),
+					node_label(&store->source->node->peer, store->source->node->host, who),
+					node_label(&other->source->node->peer, other->source->node->host, whom));
+		}
+	}
+}
+
+static size_t replicas_with(const struct overview_store *store, const struct id *key_digest)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		count += id_equal(&replica->key_digest, key_digest);
+	}
+	return count;
+}
+
+/*
+ * Returns a replica with the most common set of keys, or NULL if none reports keys. Of equally common sets it picks the
+ * smallest, because a larger one may still contain a retired key.
+ */
+static const struct overview_replica *usual_keys(const struct overview_store *store)
+{
+	const struct overview_replica *usual = NULL;
+	size_t most = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		size_t count;
+
+		if (replica->key_count == 0)
+			continue;
+		count = replicas_with(store, &replica->key_digest);
+		if (!usual || count > most || (count == most && replica->key_count < usual->key_count)) {
+			usual = replica;
+			most = count;
+		}
+	}
+	return usual;
+}
+
+/* Returns whether both replicas report keys, and not the same ones. */
+static bool have_other_keys(const struct overview_replica *a, const struct overview_replica *b)
+{
+	return a->key_count > 0 && b->key_count > 0 && !id_equal(&a->key_digest, &b->key_digest);
+}
+
+/* Returns the number of stores in which this peer's keys differ from the usual ones. */
+static size_t count_unusual_stores(const struct overview *overview, const struct id *peer)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+		const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+		const struct overview_replica *usual = usual_keys(store);
+
+		count += replica && usual && have_other_keys(replica, usual);
+	}
+	return count;
+}
+
+static void note_keys(struct overview *overview, const struct overview_store *store, const struct overview_replica *replica,
+	const struct overview_replica *usual)
+{
+	size_t stores = count_unusual_stores(overview, &replica->node->peer);
+	char who[LABEL_SIZE], other[LABEL_SIZE], label[LABEL_SIZE], more[64] = "";
+
+	if (stores > 1)
+		snprintf(more, sizeof more, ", and this affects %zu stores", stores);
+	add_problem(overview, &keys_differ, "%s accepts other issuer keys for %s than %s (%llu and %llu keys)%s",
+		node_label(&replica->node->peer, replica->node->host, who), store_label(store, label),
+		node_label(&usual->node->peer, usual->node->host, other), (unsigned long long)replica->key_count,
+		(unsigned long long)usual->key_count, more);
+}
+
+/* The stores of a daemon usually share one key list, so each node is noted once. */
+static void judge_keys(struct overview *overview)
+{
+	struct id_table noted = {0};
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+		const struct overview_replica *usual = usual_keys(store);
+
+		for (size_t n = 0; usual && n < store->replicas.count; n++) {
+			struct overview_replica *replica = store->replicas.slot[n].value;
+
+			if (!have_other_keys(replica, usual) || id_table_get(&noted, &replica->node->peer))
+				continue;
+			id_table_put(&noted, &replica->node->peer, replica);
+			note_keys(overview, store, replica, usual);
+		}
+	}
+	id_table_fini(&noted);
+}
+
+static bool is_named(const struct overview_store *store, const char *text)
+{
+	struct group_name name = overview_store_name(store), wanted = group_name_read(text);
+	char id[ID_TEXT_SIZE];
+
+	id_format(&store->id, id);
+	if (strlen(text) >= ID_SHORT_SIZE - 1 && strncmp(id, text, strlen(text)) == 0)
+		return true;
+	return store->listed && bytes_equal(wanted.name, name.name) &&
+		(!strchr(text, ' ') || bytes_equal(wanted.kind, name.kind));
+}
+
+static void require_store(struct overview *overview, const char *name)
+{
+	for (size_t i = 0; i < overview->stores.count; i++)
+		if (is_named(overview->stores.slot[i].value, name))
+			return;
+	add_problem(overview, &missing, "no node serves '%s'", card_is_name(bytes_of_text(name)) ? name : "(an invalid name)");
+}
+
+/* ---- nodes ---- */
+
+/* For example, the daemon of that host has a new key. */
+static bool is_host_up(const struct overview *overview, const char *host)
+{
+	for (size_t i = 0; host[0] && i < overview->nodes.count; i++) {
+		const struct overview_node *node = overview->nodes.slot[i].value;
+
+		if (node->answer != SURVEY_SILENT && strcmp(node->host, host) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void judge_impaired(struct overview *overview, const struct impaired *impaired)
+{
+	const struct overview_voter *node = &impaired->node;
+	char who[LABEL_SIZE], store[LABEL_SIZE], more[48] = "";
+	bool is_older = impaired->is_older && node->condition == CONDITION_PARTITIONED;
+	bool is_refused = !condition_is_disk_fault(node->condition) && lacks_ticket(impaired->first, &node->peer);
+	const struct problem_kind *kind = is_older ? &older_member : conditions[node->condition].kind;
+
+	if (impaired->stores > 1)
+		snprintf(more, sizeof more, " and %zu more", impaired->stores - 1);
+	if (is_refused || (kind == &voter_down && is_running(overview, &node->peer))) {
+		add_problem(overview, is_refused ? &no_ticket : &unserved, "%s is running, but does not serve %s%s",
+			node_label(&node->peer, node->host, who), store_label(impaired->first, store), more);
+		return;
+	}
+	if (kind == &voter_down && is_host_up(overview, node->host))
+		kind = &former_voter;
+	add_problem(overview, kind, "%s %s, which affects %s%s", node_label(&node->peer, node->host, who),
+		is_older ? "runs an older version and receives no data" : conditions[node->condition].text,
+		store_label(impaired->first, store), more);
+}
+
+static const struct problem_kind *kind_of_fault(const char *text)
+{
+	if (strstr(text, "duplicate identity: ") == text)
+		return &duplicate;
+	return strstr(text, OVERVIEW_TICKET_FILE) ? &ticket_file : &fault;
+}
+
+static void judge_node(const struct judgement *judgement, const struct overview_node *node)
+{
+	const struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
+	bool has_disk_problem = impaired && condition_is_disk_fault(impaired->node.condition);
+	char who[LABEL_SIZE];
+
+	node_label(&node->peer, node->host, who);
+	if (node->answer == SURVEY_SILENT && overview_is_server(node) && !impaired)
+		add_problem(judgement->overview, &silent, "%s does not answer", who);
+	if (node->answer == SURVEY_TRUNCATED)
+		add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
+	for (size_t i = 0; i < node->faults; i++)
+		if (!has_disk_problem || !strstr(node->fault[i], "' cannot write: "))
+			add_problem(judgement->overview, kind_of_fault(node->fault[i]), "%s: %s", who, node->fault[i]);
+}
+
+static void judge_policies(struct overview *overview)
+{
+	struct policy_finding finding;
+	char who[LABEL_SIZE];
+
+	for (size_t at = 0; policy_census_next(&overview->census, &at, &finding);) {
+		const struct overview_node *node = id_table_get(&overview->nodes, &finding.peer);
+
+		add_problem(overview, &policy_problems[finding.kind], "%s %s",
+			node ? node_label(&node->peer, node->host, who) : "this host", finding.text);
+	}
+}
+
+static void judge_isolation(struct overview *overview)
+{
+	bool has_server = false;
+
+	for (size_t i = 0; i < overview->nodes.count; i++)
+		has_server |= overview_is_server(overview->nodes.slot[i].value);
+	if (overview->isolation)
+		add_problem(overview, &isolated[has_server], "%s", overview->isolation);
+}
+
+void overview_judge(struct overview *overview, char *const *required, size_t count)
+{
+	struct judgement judgement = {.overview = overview};
+
+	overview->locks = OVERVIEW_UNKNOWN;
+	judge_isolation(overview);
+	for (size_t i = 0; i < count; i++)
+		require_store(overview, required[i]);
+	for (size_t i = 0; i < overview->stores.count; i++)
+		summarise(overview->stores.slot[i].value);
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+
+		judge_store(&judgement, store);
+		judge_size(overview, store);
+		if (overview_is_lock_group(store) && store->status.online)
+			overview->locks = store->source->report.locks_held;
+	}
+	for (size_t i = 0; i < overview->stores.count; i++)
+		judge_namesakes(overview, overview->stores.slot[i].value);
+	for (size_t i = 0; i < judgement.impaired.count; i++)
+		judge_impaired(overview, judgement.impaired.slot[i].value);
+	for (size_t i = 0; i < overview->nodes.count; i++)
+		judge_node(&judgement, overview->nodes.slot[i].value);
+	judge_stream_names(overview);
+	judge_older_hosts(overview);
+	judge_upgrade(overview);
+	judge_keys(overview);
+	judge_policies(overview);
+	id_table_free_all(&judgement.impaired);
+}
+
+void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered)
+{
+	add_problem(overview, are_remembered ? &no_remembered_majority : &no_majority,
+		"this client gets no lock: more than half of its %s lock servers must be in the lock group, which lacks %s",
+		are_remembered ? "remembered" : "named", servers);
+}
+
+void overview_add_no_lock_server(struct overview *overview)
+{
+	add_problem(overview, &no_lock_server, "this client gets no lock, because no lock server is running");
+}
+
+void overview_add_lock_pause(struct overview *overview)
+{
+	add_problem(overview, &locks_paused, "no new lock is granted until earlier leases have ended");
+}

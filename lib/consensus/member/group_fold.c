@@ -1,0 +1,85 @@
+/*
+ * group_fold.c - puts into the log what the commands of an external group came to. The leader proposes it part by
+ * part, each when the previous one has been applied here. The next leader begins anew.
+ */
+#include "consensus/member/group_internal.h"
+
+#include "core/base/check.h"
+#include "consensus/state/log_base.h"
+
+void group_fold_fini(struct group *group)
+{
+	blob_drop(group->fold.content);
+	group->fold = (struct fold){0};
+}
+
+bool group_fold(struct group *group, msec now, uint64_t position, struct bytes content)
+{
+	ASSERT(content.size <= LOG_BASE_MAX);
+	group->now = now;
+	if (!group_is_operational(group) || group->fold.content != NULL || position == 0 || position > group->replica.position)
+		return false;
+	group->fold = (struct fold){.content = blob_copy(content), .position = position, .term = group->leader_term};
+	group->dirty = true;
+	return true;
+}
+
+bool group_is_folding(const struct group *group)
+{
+	return group->fold.content != NULL;
+}
+
+/* Whether the fold is given up. The parts proposed so far have no effect then, as nobody completes them. */
+static bool is_over(const struct group *group)
+{
+	return !group->leads || group->leader_term != group->fold.term || group->replica.dissolved || group->halted;
+}
+
+static bool propose_part(struct group *group, uint32_t count)
+{
+	struct fold *fold = &group->fold;
+	struct proposal proposal = {.kind = ENTRY_FOLD};
+	struct buffer payload = {0};
+
+	log_part_encode(&(struct log_part){fold->position, fold->term, fold->next, count,
+		log_part_cut(blob_bytes(fold->content), fold->next)}, &payload);
+	proposal.payload = blob_from_buffer(&payload);
+	if (raft_propose(group->raft, group->now, &proposal, &fold->index) != OK)
+		return false;
+	fold->next++;
+	return true;
+}
+
+bool group_fold_turn(struct group *group)
+{
+	struct fold *fold = &group->fold;
+	uint32_t count;
+
+	if (fold->content == NULL)
+		return false;
+	count = log_part_count(blob_size(fold->content));
+	if (is_over(group) || (fold->next == count && group->replica.index >= fold->index)) {
+		group_fold_fini(group);
+		return false;
+	}
+	if (fold->next == count || group->replica.index < fold->index || group->now < fold->again_at)
+		return false;
+	if (propose_part(group, count))
+		return true;
+	fold->again_at = group->now + group->options.terms.timing.heartbeat;
+	return false;
+}
+
+msec group_fold_deadline(const struct group *group)
+{
+	return group->fold.content != NULL && group->fold.again_at > group->now ? group->fold.again_at : MSEC_NEVER;
+}
+
+/* The commands that a fold stands for need not stay in the log: a newcomer gets what they came to. */
+void group_folded(struct group *group, const struct log_entry *entry)
+{
+	struct log_part part;
+
+	if (log_part_decode(blob_bytes(entry->payload), &part) == OK && part.number + 1 == part.count)
+		group->compact_now = true;
+}

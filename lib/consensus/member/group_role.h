@@ -1,0 +1,76 @@
+/*
+ * group_role.h - the role of this member in its group, for owners that change their preference while they run.
+ */
+#ifndef GROUPS_GROUP_ROLE_H
+#define GROUPS_GROUP_ROLE_H
+
+#include "consensus/member/group.h"
+
+struct group_role {
+	struct id lineage;           /* zero: none yet */
+	uint64_t position;           /* users' commands applied here */
+	enum preference preference;
+	bool has_entries;
+	bool is_voter;               /* in the last configuration of the log */
+	bool is_online;
+	bool is_storing;             /* it has applied entries that its own disk does not have yet */
+	bool is_frozen;              /* the history applies no command, because it may give way (lineage.h) */
+};
+
+struct group_role group_role(const struct group *group);   /* O(1), unlike group_status */
+
+/* Changes the preference and announces it to the other members. The leader adjusts the voters. */
+void group_role_prefer(struct group *group, msec now, enum preference preference);
+
+bool group_role_is_connected(const struct group *group, const struct id *peer);
+
+/* While it vetoes, this member joins a history, but neither it nor a member that is connected to it bootstraps one. */
+void group_role_veto_bootstrap(struct group *group, msec now, bool vetoes);
+bool group_role_is_vetoed(const struct group *group);   /* by another member */
+
+enum bootstrap_mode {
+	BOOTSTRAP_REQUESTED,   /* the default */
+	BOOTSTRAP_UNREQUESTED, /* a history that this member proposes gets lineage_id_unrequested */
+	BOOTSTRAP_NEVER        /* as with group_options.join_only */
+};
+
+/* Overrides group_options.join_only. */
+void group_role_set_bootstrap(struct group *group, msec now, enum bootstrap_mode mode);
+
+/* Begins the wait of group_role_awaits_replay again, for an owner that took long to load the stored state. */
+void group_role_start(struct group *group, msec now);
+/*
+ * Returns whether the state may still lack committed entries of the log that was stored at the start. Local queries wait
+ * meanwhile. Only a leader can tell whether the last entries are committed, so without one that wait ends after an
+ * election timeout.
+ */
+bool group_role_awaits_replay(const struct group *group);
+
+/* Sets the factor by which this member multiplies its election timeout while it is reluctant: see raft/raft_tuning.h. */
+void group_role_set_reluctance(struct group *group, unsigned factor);
+void group_role_limit_reluctant(struct group *group); /* to RELUCTANT_VOTERS_ONE of raft/raft_tuning.h */
+
+/*
+ * Makes the next `count` calls of group_propose, whose encoded commands total `size` bytes, share one log entry. The calls
+ * must follow at once. Returns false if there is no room for all of them. The limits are those of one entry in handle.h.
+ */
+MUST_CHECK bool group_role_begin_unit(struct group *group, size_t count, size_t size);
+
+/* For an observer: sets whether group_propose refuses commands (group_options.observers_read). */
+void group_role_refuse_commands(struct group *group, bool refuses);
+/* Answers all commands that have not been sent to a leader of the present history with ERROR_NOT_ALLOWED. */
+void group_role_refuse_unsent(struct group *group);
+
+/*
+ * Returns whether this member bootstrapped its history: it is one of the first voters, and no other first voter that is
+ * connected has PREFER_NORMAL. If the first entry has been compacted, returns whether it is a voter.
+ */
+bool group_role_is_founder(const struct group *group);
+
+/* Whether the voters are about to shrink, so that a fresh group_set_disk must precede group_persisted. */
+bool group_role_needs_disk_state(const struct group *group);
+
+/* Like group_status, but leaves state_hash zero, so the cost does not grow with the changes since the last call. */
+void group_status_unhashed(const struct group *group, struct group_status *out);
+
+#endif

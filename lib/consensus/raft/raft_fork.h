@@ -1,0 +1,32 @@
+/*
+ * raft_fork.h - how a log continues after a leader has contradicted its committed entries.
+ *
+ * That happens when a voter is restored from an old copy and helps to elect a leader that lacks those entries.
+ */
+#ifndef RAFT_RAFT_FORK_H
+#define RAFT_RAFT_FORK_H
+
+#include "consensus/raft/raft.h"
+
+/* After RAFT_DIVERGED: continues in another history, with the same log, voters and incarnation. All peers count as down. */
+void raft_fork(struct raft *raft, msec now, const struct id *lineage);
+
+/*
+ * Until the instant `until`, a member needs no quorum to be elected, but the votes of all connected members except observers.
+ * The winner becomes the only voter. This gives up the guarantees of Raft, so only an operator may request it.
+ */
+void raft_fork_force_election(struct raft *raft, msec now, msec until);
+
+/*
+ * Whether our committed entries are known to be in the leader's log. That knowledge outlasts an election if no member has
+ * connected meanwhile, because a restored member has to connect again.
+ */
+bool raft_fork_agrees_with_leader(const struct raft *raft);
+
+/* While this is set, appends are compared with the log, but do not make it longer. */
+void raft_fork_refuse_entries(struct raft *raft, bool refuses);
+
+/* The owner has found that the leader's data contradicts our committed entries. RAFT_DIVERGED follows. */
+void raft_fork_diverge(struct raft *raft, msec now);
+
+#endif

@@ -1,0 +1,37 @@
+/*
+ * raft_tuning.h - settings of a single member. Members of one group may differ in them.
+ */
+#ifndef RAFT_RAFT_TUNING_H
+#define RAFT_RAFT_TUNING_H
+
+#include "consensus/raft/raft.h"
+
+#define RAFT_RELUCTANCE_DEFAULT 2
+#define RAFT_RELUCTANCE_MAX 100
+#define RAFT_ENTRY_COST 160 /* bytes of memory for a log entry beside its payload */
+
+/* For slow links. Its heartbeats are frequent enough for a follower with raft_timing_default, so the two can be mixed. */
+extern const struct raft_timing raft_timing_wan;
+
+/* Sets the factor by which a reluctant member multiplies its election timeout, from 2 to RAFT_RELUCTANCE_MAX. */
+void raft_election_set_reluctance(struct raft *raft, unsigned factor);
+
+enum raft_space { RAFT_SPACE_AMPLE, RAFT_SPACE_LOW };
+/* Reports the free disk space. When the voters shrink, a leader with little space gives up its own vote first. */
+void raft_autopilot_set_space(struct raft *raft, enum raft_space space);
+bool raft_autopilot_is_probing(const struct raft *raft); /* the next finished write may begin such a change */
+
+/*
+ * With ONE, a leader whose group has two or more members of PREFER_NORMAL lets at most one reluctant member vote: to make the
+ * number odd, or in place of a silent voter. A majority of the normal members is then a quorum.
+ */
+enum raft_reluctant_voters { RELUCTANT_VOTERS_ANY, RELUCTANT_VOTERS_ONE };
+void raft_autopilot_limit_reluctant(struct raft *raft, enum raft_reluctant_voters limit);
+
+/*
+ * Drops the oldest entries from memory, but not from storage, until the log takes at most `size_max` bytes. It keeps every
+ * entry that is not yet applied and durable. A leader also keeps the entries that a connected member lacks.
+ */
+void raft_evict(struct raft *raft, uint64_t size_max);
+
+#endif

@@ -1,0 +1,66 @@
+/*
+ * reply_cache.c - see reply_cache.h.
+ */
+#include "consensus/state/reply_cache.h"
+
+#define OVERHEAD 96 /* bytes for a slot and the head of a blob */
+
+struct cached_reply {
+	uint64_t position;
+	enum error outcome;
+	struct blob *text;
+};
+
+static void shrink(struct reply_cache *cache, size_t size)
+{
+	struct cached_reply oldest;
+
+	while (cache->size > size && queue_take(&cache->replies, &oldest, sizeof oldest)) {
+		cache->floor = oldest.position;
+		cache->size -= OVERHEAD + blob_size(oldest.text);
+		blob_drop(oldest.text);
+	}
+}
+
+void reply_cache_reset(struct reply_cache *cache, uint64_t position)
+{
+	shrink(cache, 0);
+	queue_fini(&cache->replies);
+	cache->floor = cache->newest = position;
+}
+
+void reply_cache_put(struct reply_cache *cache, uint64_t position, enum error outcome, struct bytes text)
+{
+	struct cached_reply *reply;
+
+	if (position <= cache->newest)
+		return;
+	cache->newest = position;
+	if (outcome == OK && text.size == 0)
+		return;
+	reply = queue_put(&cache->replies, sizeof *reply);
+	*reply = (struct cached_reply){position, outcome, blob_copy(text)};
+	cache->size += OVERHEAD + text.size;
+	shrink(cache, REPLY_CACHE_SIZE);
+}
+
+enum error reply_cache_get(const struct reply_cache *cache, uint64_t position, struct bytes *text)
+{
+	const struct cached_reply *reply = cache->replies.item;
+	size_t low = cache->replies.first, high = cache->replies.count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (reply[middle].position == position) {
+			*text = blob_bytes(reply[middle].text);
+			return reply[middle].outcome;
+		}
+		if (reply[middle].position < position)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	*text = (struct bytes){0};
+	return position <= cache->floor ? ERROR_INDETERMINATE : OK;
+}

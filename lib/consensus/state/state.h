@@ -1,0 +1,135 @@
+/*
+ * state.h - what a group can replicate: a deterministic machine that gets the same commands in the
+ * same order on every member.
+ *
+ * Equal commands in equal order make equal content on every replica. Equal content makes equal items in equal order,
+ * so that snapshots can be compared by hash. No command, whatever its bytes, may crash a replica or make it diverge. A
+ * command that cannot be carried out is answered, and changes nothing.
+ */
+#ifndef GROUPS_STATE_H
+#define GROUPS_STATE_H
+
+#include "core/base/blob.h"
+#include "core/base/error.h"
+#include "core/base/id.h"
+#include "core/base/time.h"
+
+#define STATE_RESULT_MAX (64u << 10)    /* bytes; the state itself refuses a command whose result would be longer */
+#define STATE_ITEM_MAX (16u << 20)      /* bytes, encoded */
+/* A change whose first item is a number of at least this value is sent only to clients that request all changes. */
+#define STATE_CHANGE_OPTIONAL 64
+/* The only change of a command that replaces the whole content: a CBOR null. Clients get a reset in its place. */
+#define STATE_CHANGE_RESET bytes_of("\xf6", 1)
+
+/* The place of a command in the history. */
+struct state_moment {
+	uint64_t position;               /* 1 for the first command of the group: the version of what it changes */
+	uint64_t term;
+};
+
+/* What the member that accepts a command knows at that time. */
+struct state_proposer {
+	msec wall;                       /* since 1970 */
+	uint64_t skills;                 /* the capabilities that commands may use */
+	msec since_rival;                /* since another history of the group may have served clients; MSEC_NEVER: none has */
+	msec now;
+};
+
+struct state;
+
+/* What a state contains, for reports. A figure that does not apply to the state is STATE_FIGURE_NONE. */
+#define STATE_FIGURE_NONE UINT64_MAX
+struct state_figures {
+	uint64_t entries;                /* what `len` prints */
+	uint64_t jobs_ready, jobs_running, jobs_failed;
+	uint64_t locks_held;
+	uint64_t next_offset;            /* of a stream */
+};
+
+struct state_ops {
+	/* Kind and parameters ("map str u64"): part of the group's identity, so that unlike states never meet. */
+	void (*signature)(const void *self, struct buffer *out);
+
+	/* What every member must understand to carry out this command: enum skill (wire/skill.h), added up. NULL: nothing new. */
+	uint64_t (*needs)(const void *self, struct bytes command);
+	/* The capabilities that a member needs to restore a snapshot of the present content. NULL: none. */
+	uint64_t (*content_needs)(const void *self);
+
+	/*
+	 * Runs only at the member that accepts a command. Appends the command to propose in its place, or nothing. An error is
+	 * sent to the client, which may try again later. May be NULL.
+	 */
+	enum error (*prepare)(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out);
+	/* Removes a fencing token from a result; 0: it has none. The client receives it instead of the position. May be NULL. */
+	uint64_t (*take_token)(struct bytes *result);
+
+	/*
+	 * Carries out one command. Appends its result to *result, and to *changes one CBOR item for each change (NULL:
+	 * nobody watches). An empty result is an answer too.
+	 */
+	void (*apply)(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
+		struct buffer *changes);
+
+	/*
+	 * Commands that nobody asked for, because time has passed: the leader calls `due` at `due_at`, and again until it returns
+	 * false; it appends one command a call. What it remembers for that is not part of the content. `idle`: we lead no more, and it
+	 * forgets; also after a pause of ours. All three or none.
+	 */
+	bool (*due)(void *self, msec now, struct buffer *command);
+	msec (*due_at)(const void *self);          /* MSEC_NEVER: not before the next command */
+	void (*idle)(void *self);
+
+	/* Passes the member's time before commands and queries. Only answers to queries may depend on it. May be NULL. */
+	void (*set_time)(void *self, msec now);
+
+	/* Takes a part of what the commands came to outside: see log_base.h. NULL: nothing of this state is outside. */
+	void (*fold)(void *self, struct bytes part);
+
+	/* Answers a query. ERROR_MALFORMED: it is not a query of this state. */
+	enum error (*query)(const void *self, struct bytes query, struct buffer *answer);
+
+	/*
+	 * Answers a query from the snapshot *view, into an empty buffer. If *view is NULL, first takes a snapshot of `state`, which
+	 * is otherwise unused. If no further page follows, releases it and sets *view to NULL; else `read_end` does. Both or neither.
+	 */
+	enum error (*read)(const struct state *state, void **view, struct bytes query, struct buffer *answer);
+	void (*read_end)(void *view);
+
+	/* The content at this moment, unaffected by later commands; O(1) or nearly. Released by `thaw`. */
+	void *(*freeze)(const void *self);
+	/*
+	 * Appends items of a frozen content to *out in canonical order, each encoded as a CBOR byte string, until at
+	 * least `enough` bytes were appended. Begins at `*cursor` (0 at first), and moves it. false: no items were left.
+	 */
+	bool (*items)(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
+	/* The items before `cursor` will not be requested again, so their memory may be released. May be NULL. */
+	void (*forget)(void *frozen, uint64_t cursor);
+	void (*thaw)(void *frozen);
+	/* Does a short step of freeing unused memory, without changing the content. true: more steps follow. May be NULL. */
+	bool (*defragment)(void *self);
+
+	/*
+	 * `clear` empties the state. Then `restore` gets every item in canonical order. ERROR_MALFORMED:
+	 * not an item of this state.
+	 */
+	void (*clear)(void *self);
+	enum error (*restore)(void *self, struct bytes item);
+
+	/* Hash of the content, kept up to date with every command: equal content, equal hash. */
+	struct id (*hash)(const void *self);
+
+	/* How many items the content has; O(1). NULL: nobody knows. */
+	uint64_t (*count)(const void *self);
+	/* Sets the figures that apply to this state, and leaves the others. NULL: none apply. */
+	void (*figures)(const void *self, struct state_figures *out);
+
+	void (*free)(void *self);        /* NULL is fine */
+};
+
+/* A state and its operations. Whoever is handed one by value takes `self`. */
+struct state {
+	const struct state_ops *ops;
+	void *self;
+};
+
+#endif

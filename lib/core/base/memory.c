@@ -1,0 +1,89 @@
+/*
+ * memory.c - malloc that never returns NULL.
+ *
+ * Running out of memory ends the process at once. Carrying the failure through every protocol would double the number
+ * of paths, and the added half would never run. Sizes are bounded earlier, where they are decoded.
+ */
+#include "core/base/memory.h"
+
+#include "core/base/check.h"
+
+#include <errno.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Small enough for a pair of links, large enough that a byte buffer does not crawl through 1, 2, 4, 8. */
+#define FIRST_CAPACITY 16
+#define CACHED_MAX 1024 /* bytes of the largest block in glibc's per-thread cache */
+
+/* malloc(0) may give NULL, which callers must never see. */
+static size_t at_least_one(size_t size)
+{
+	return size > 0 ? size : 1;
+}
+
+/* Before glibc 2.41, calloc bypasses the per-thread cache and takes the arena's lock. */
+void *memory_new(size_t size)
+{
+	void *data = size <= CACHED_MAX ? malloc(at_least_one(size)) : calloc(1, size);
+
+	if (!data)
+		check_refused("allocate memory", ENOMEM);
+	if (size <= CACHED_MAX)
+		memory_wipe(data, size); /* the compiler would merge malloc and memset into calloc */
+	return data;
+}
+
+void *memory_resize(void *old, size_t size)
+{
+	void *data = realloc(old, at_least_one(size));
+
+	if (!data)
+		check_refused("allocate memory", ENOMEM);
+	return data;
+}
+
+void *memory_copy(const void *data, size_t size)
+{
+	void *copy = memory_resize(NULL, size);
+
+	ASSERT(data != NULL || size == 0);
+	if (size > 0)
+		memcpy(copy, data, size);
+	return copy;
+}
+
+char *memory_copy_text(const char *text)
+{
+	ASSERT(text != NULL);
+	return memory_copy(text, strlen(text) + 1);
+}
+
+void memory_free(void *data)
+{
+	free(data);
+}
+
+void memory_wipe(void *data, size_t size)
+{
+	if (size > 0)
+		explicit_bzero(data, size);
+}
+
+void *memory_grow(void *array, size_t *capacity, size_t wanted, size_t element_size)
+{
+	size_t doubled = *capacity;
+
+	ASSERT(element_size > 0);
+	/* More than half of the address space is refused, so that neither the doubling nor the product below can wrap. */
+	ASSERT(wanted <= SIZE_MAX / 2 / element_size);
+	if (wanted <= doubled && array != NULL)
+		return array;
+	if (doubled < FIRST_CAPACITY)
+		doubled = FIRST_CAPACITY;
+	while (doubled < wanted)
+		doubled *= 2;
+	*capacity = doubled;
+	return memory_resize(array, doubled * element_size);
+}

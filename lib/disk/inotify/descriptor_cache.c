@@ -1,0 +1,195 @@
+/* descriptor_cache.c - see descriptor_cache.h. */
+#include "disk/inotify/descriptor_cache.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define RESERVE 48 /* descriptors for the journal and the consumers, in addition to a quarter of the limit */
+#define OPEN_MIN 4
+#define NANOSECONDS 1000000000u
+
+struct cached_file {
+	char *path; /* NULL: the handle is free */
+	int fd; /* -1: evicted */
+	struct file_facts facts;
+};
+
+static uint64_t nanoseconds_of(struct statx_timestamp time)
+{
+	return (uint64_t)time.tv_sec * NANOSECONDS + time.tv_nsec;
+}
+
+int file_facts_at(int fd, const char *path, struct file_facts *out)
+{
+	struct statx about;
+
+	if (statx(fd, path, AT_EMPTY_PATH | AT_NO_AUTOMOUNT, STATX_BASIC_STATS | STATX_BTIME, &about) != 0)
+		return errno;
+	*out = (struct file_facts){.device = (uint64_t)about.stx_dev_major << 32 | about.stx_dev_minor,
+		.inode = about.stx_ino,
+		.born = about.stx_mask & STATX_BTIME ? nanoseconds_of(about.stx_btime) : 0,
+		.modified = nanoseconds_of(about.stx_mtime),
+		.changed = nanoseconds_of(about.stx_ctime),
+		.owner = about.stx_uid,
+		.size = about.stx_size,
+		.is_deleted = about.stx_nlink == 0};
+	return S_ISREG(about.stx_mode) ? 0 : EISDIR;
+}
+
+static bool is_same_file(const struct file_facts *a, const struct file_facts *b)
+{
+	return a->inode == b->inode && a->device == b->device && a->born == b->born;
+}
+
+static void set_path(struct cached_file *file, const char *path)
+{
+	memory_free(file->path);
+	file->path = memory_copy_text(path);
+}
+
+static void release(struct descriptor_cache *cache, struct cached_file *file)
+{
+	if (file->fd < 0)
+		return;
+	close(file->fd);
+	file->fd = -1;
+	cache->open--;
+}
+
+/* A deleted file could not be opened again, so it stays. */
+static bool evict(struct descriptor_cache *cache)
+{
+	char link[sizeof "/proc/self/fd/-2147483648"], path[PATH_MAX] = "";
+	struct cached_file *oldest = NULL;
+
+	for (struct cached_file *file = cache->file; file < cache->file + cache->files; file++)
+		if (file->fd >= 0 && !file->facts.is_deleted && (!oldest || file->facts.modified < oldest->facts.modified))
+			oldest = file;
+	if (!oldest)
+		return false;
+	if (file_facts_at(oldest->fd, "", &oldest->facts) == 0 && oldest->facts.is_deleted)
+		return true;
+	snprintf(link, sizeof link, "/proc/self/fd/%d", oldest->fd);
+	if (readlink(link, path, sizeof path - 1) > 0)
+		set_path(oldest, path);
+	release(cache, oldest);
+	return true;
+}
+
+static int acquire(struct descriptor_cache *cache, const char *path, struct cached_file *out)
+{
+	while (cache->open >= cache->open_max)
+		if (!evict(cache))
+			return EMFILE;
+	out->fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	if (out->fd < 0)
+		return errno;
+	cache->open++;
+	int error = file_facts_at(out->fd, "", &out->facts);
+	if (error != 0)
+		release(cache, out);
+	return error;
+}
+
+int descriptor_cache_open(struct descriptor_cache *cache, const char *path, int *handle, int *fd)
+{
+	struct cached_file file = {.fd = -1};
+	int error = acquire(cache, path, &file);
+	size_t at = 0;
+
+	if (error != 0)
+		return error;
+	while (at < cache->files && cache->file[at].path)
+		at++;
+	if (at == cache->files)
+		cache->file = memory_grow(cache->file, &cache->capacity, ++cache->files, sizeof file);
+	set_path(&file, path);
+	cache->file[at] = file;
+	*handle = (int)at;
+	*fd = file.fd;
+	return 0;
+}
+
+int descriptor_cache_get(struct descriptor_cache *cache, int handle, int *fd)
+{
+	struct cached_file *file = &cache->file[handle], found = {.fd = -1};
+
+	if (file->fd < 0) {
+		int error = acquire(cache, file->path, &found);
+
+		if (error != 0 || !is_same_file(&file->facts, &found.facts)) {
+			release(cache, &found);
+			return error == 0 || error == ENOENT ? ESTALE : error;
+		}
+		file->fd = found.fd;
+	}
+	*fd = file->fd;
+	return 0;
+}
+
+/* A read lease is refused while the file has a writer. Only the owner may try. SIGURG replaces SIGIO, which would be fatal. */
+static enum file_writers writers_of(int fd)
+{
+	if (fcntl(fd, F_SETSIG, SIGURG) != 0 || fcntl(fd, F_SETLEASE, F_RDLCK) != 0)
+		return errno == EAGAIN ? WRITERS_SOME : WRITERS_UNKNOWN;
+	(void)fcntl(fd, F_SETLEASE, F_UNLCK);
+	return WRITERS_NONE;
+}
+
+int descriptor_cache_describe(struct descriptor_cache *cache, int handle, struct file_facts *out)
+{
+	struct file_facts *facts = &cache->file[handle].facts;
+	int fd = -1, error = descriptor_cache_get(cache, handle, &fd);
+
+	if (error == 0)
+		error = file_facts_at(fd, "", facts);
+	if (error == 0 && facts->is_deleted)
+		facts->writers = writers_of(fd);
+	*out = *facts;
+	return error;
+}
+
+void descriptor_cache_close(struct descriptor_cache *cache, int handle)
+{
+	release(cache, &cache->file[handle]);
+	memory_free(cache->file[handle].path);
+	cache->file[handle].path = NULL;
+}
+
+void descriptor_cache_find_renamed(struct descriptor_cache *cache, const struct listed_file *listed, size_t count)
+{
+	for (size_t handle = 0; handle < cache->files; handle++) {
+		struct cached_file *file = &cache->file[handle];
+		struct file_facts found = {0};
+
+		if (!file->path || file->fd >= 0 ||
+			(file_facts_at(AT_FDCWD, file->path, &found) == 0 && is_same_file(&file->facts, &found)))
+			continue;
+		for (size_t i = 0; i < count; i++)
+			if (is_same_file(&file->facts, &listed[i].facts))
+				set_path(file, listed[i].real_path ? listed[i].real_path : listed[i].path);
+	}
+}
+
+void descriptor_cache_init(struct descriptor_cache *cache)
+{
+	struct rlimit limit = {0, 0};
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max}) == 0)
+		limit.rlim_cur = limit.rlim_max;
+	size_t share = limit.rlim_cur - limit.rlim_cur / 4;
+	*cache = (struct descriptor_cache){.open_max = share > RESERVE + OPEN_MIN ? share - RESERVE : OPEN_MIN};
+}
+
+void descriptor_cache_fini(struct descriptor_cache *cache)
+{
+	ASSERT(cache->open == 0);
+	memory_free(cache->file);
+}

@@ -1,0 +1,32 @@
+/*
+ * descriptor_cache.h - handles for more files than the process may have open.
+ *
+ * At the limit, the file with the oldest content gives up its descriptor, and is opened again by its name when it is used.
+ * Functions return 0 or errno. ESTALE: that name is now missing, or belongs to another file.
+ */
+#ifndef WATCH_DESCRIPTOR_CACHE_H
+#define WATCH_DESCRIPTOR_CACHE_H
+
+#include "client/logfiles/file_system.h"
+
+struct descriptor_cache {
+	struct cached_file *file; /* by handle */
+	size_t files, capacity;
+	size_t open, open_max; /* descriptors */
+};
+
+void descriptor_cache_init(struct descriptor_cache *cache); /* raises the limit of open files to the hard limit */
+void descriptor_cache_fini(struct descriptor_cache *cache); /* all handles are closed */
+
+/* *fd is borrowed until the next call. `path` is copied. */
+int descriptor_cache_open(struct descriptor_cache *cache, const char *path, int *handle, int *fd);
+int descriptor_cache_get(struct descriptor_cache *cache, int handle, int *fd);
+int descriptor_cache_describe(struct descriptor_cache *cache, int handle, struct file_facts *out);
+void descriptor_cache_close(struct descriptor_cache *cache, int handle);
+/* Updates the names of the files without a descriptor. */
+void descriptor_cache_find_renamed(struct descriptor_cache *cache, const struct listed_file *listed, size_t count);
+
+/* As statx(2) with AT_EMPTY_PATH. EISDIR: it is not a regular file, but *out is set. */
+int file_facts_at(int fd, const char *path, struct file_facts *out);
+
+#endif

@@ -1,0 +1,121 @@
+/* journal_label.c - see journal_label.h. */
+#include "disk/journal/journal_label.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "disk/journal/journal_internal.h"
+#include "io/os/directory.h"
+#include "io/os/file.h"
+
+#define FIRST_RUN "first-run"
+#define PREFIX "stream."
+#define PREFIX_LENGTH (sizeof PREFIX - 1)
+
+void journal_label_write(const struct journal_label *label)
+{
+	char journal[ID_TEXT_SIZE], stream[ID_TEXT_SIZE], path[PATH_MAX];
+
+	id_format(&label->journal, journal);
+	id_format(&label->stream, stream);
+	if (snprintf(path, sizeof path, "%s/%s/" PREFIX "%s", label->directory, journal, stream) >= PATH_MAX)
+		return;
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd >= 0)
+		close(fd);
+}
+
+static int open_directory(const struct journal_label *label)
+{
+	char journal[ID_TEXT_SIZE], path[PATH_MAX];
+
+	id_format(&label->journal, journal);
+	return directory_join(label->directory, journal, path) == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+}
+
+void journal_label_write_first_run(const struct journal_label *label, uint64_t run)
+{
+	uint8_t number[8];
+	int directory = open_directory(label);
+
+	if (directory < 0)
+		return;
+	bytes_put_be64(number, run);
+	(void)file_replace_at(directory,
+		&(struct file_replacement){FIRST_RUN, FIRST_RUN ".new", 0600, true,
+			.content = bytes_of(number, sizeof number)});
+	close(directory);
+}
+
+uint64_t journal_label_read_first_run(const struct journal_label *label)
+{
+	uint8_t number[8];
+	int directory = open_directory(label);
+
+	if (directory < 0)
+		return 0;
+	int fd = openat(directory, FIRST_RUN, O_RDONLY | O_CLOEXEC);
+	bool is_read = fd >= 0 && read(fd, number, sizeof number) == (ssize_t)sizeof number;
+
+	if (fd >= 0)
+		close(fd);
+	close(directory);
+	return is_read ? bytes_get_be64(number) : 0;
+}
+
+static enum journal_use use_of(DIR *journal)
+{
+	int fd = dirfd(journal);
+
+	if (fd < 0 || faccessat(fd, JOURNAL_OFFSETS_NAME, F_OK, 0) != 0)
+		return JOURNAL_USE_ENQUEUED;
+	return faccessat(fd, JOURNAL_CLEAN_NAME, F_OK, 0) == 0 ? JOURNAL_USE_STOPPED : JOURNAL_USE_RUNNING;
+}
+
+static bool read_label(DIR *journal, struct id *stream)
+{
+	const struct dirent *entry;
+
+	while ((entry = readdir(journal)) != NULL)
+		if (strncmp(entry->d_name, PREFIX, PREFIX_LENGTH) == 0 &&
+			id_from_hex(entry->d_name + PREFIX_LENGTH, stream) == OK)
+			return true;
+	return false;
+}
+
+static void add_use(const struct journal_label *label, const char *name, struct journal_uses *uses)
+{
+	char path[PATH_MAX];
+	struct id id, stream;
+
+	if (id_from_hex(name, &id) != OK || directory_join(label->directory, name, path) != 0)
+		return;
+	DIR *journal = opendir(path);
+	if (journal == NULL)
+		return;
+	enum journal_use use = use_of(journal);
+	if (id_equal(&id, &label->journal))
+		uses->own = use;
+	else if (!read_label(journal, &stream))
+		uses->unlabelled = use > uses->unlabelled ? use : uses->unlabelled;
+	else if (id_equal(&stream, &label->stream) && use > uses->other)
+		uses->other = use;
+	closedir(journal);
+}
+
+struct journal_uses journal_label_find_uses(const struct journal_label *label)
+{
+	struct journal_uses uses = {.own = JOURNAL_USE_NONE};
+	DIR *directory = opendir(label->directory);
+	const struct dirent *entry;
+
+	if (directory == NULL)
+		return uses;
+	while ((entry = readdir(directory)) != NULL)
+		add_use(label, entry->d_name, &uses);
+	closedir(directory);
+	return uses;
+}

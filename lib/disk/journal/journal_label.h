@@ -1,0 +1,25 @@
+/*
+ * journal_label.h - the empty file DIR/ID/stream.STREAM, which shows the journals of one stream whatever their network is.
+ * The spool of a replicated stream also has DIR/ID/first-run: the number of that stream's oldest run (8 bytes, big-endian).
+ *
+ * All functions block. They ignore errors, because a missing label only disables a check.
+ */
+#ifndef JOURNAL_JOURNAL_LABEL_H
+#define JOURNAL_JOURNAL_LABEL_H
+
+#include "core/base/id.h"
+#include "client/publish/network_match.h"
+
+struct journal_label {
+	const char *directory; /* borrowed */
+	struct id journal;     /* depends on the network */
+	struct id stream;      /* does not */
+};
+
+void journal_label_write(const struct journal_label *label); /* DIR/ID must exist */
+struct journal_uses journal_label_find_uses(const struct journal_label *label);
+
+void journal_label_write_first_run(const struct journal_label *label, uint64_t run);
+uint64_t journal_label_read_first_run(const struct journal_label *label); /* 0: unknown */
+
+#endif

@@ -1,0 +1,273 @@
+/*
+ * journal_read.c - reading, one request at a time in the thread pool.
+ *
+ *     journal_read -> requests -> reading -> parts -> journal_next_part
+ */
+#include <errno.h>
+
+#include "core/base/check.h"
+#include "disk/journal/journal_internal.h"
+
+void journal_part_fini(struct journal_part *part)
+{
+	struct stamp_span span;
+
+	while (queue_take(&part->stamps, &span, sizeof span))
+		stamp_drop(&span.stamp);
+	queue_fini(&part->stamps);
+	queue_fini(&part->batches);
+	blob_drop(part->records);
+	part->records = NULL;
+}
+
+static int open_segment(struct journal_scan *scan, const struct journal_reading *reading)
+{
+	char name[JOURNAL_NAME_SIZE];
+	int error;
+
+	journal_segment_name(reading->segment.first, name);
+	error = journal_scan_open(scan, reading->directory, name, &reading->stream, reading->segment.first);
+	if (error != 0)
+		return error;
+	if (scan->file.size > reading->segment.size)
+		scan->file.size = reading->segment.size;
+	scan->end = reading->end;
+	scan->at = reading->cursor;
+	return 0;
+}
+
+/* ---- in the thread ---- */
+
+static void add_stamp(struct journal_part *part, const struct journal_head *head)
+{
+	const struct stamp_span *span = part->stamps.item;
+	const struct stamp *last = part->stamps.count > 0 ? &span[part->stamps.count - 1].stamp : NULL;
+	struct bytes origin = bytes_of(head->origin, head->origin_size);
+	struct stamp stamp = {.produced = head->produced, .again = head->again};
+
+	if (origin.size > 0 && last && last->origin && bytes_equal(blob_bytes(last->origin), origin))
+		stamp.origin = blob_keep(last->origin);
+	else if (origin.size > 0)
+		stamp.origin = blob_copy(origin);
+	if (last && stamp_equal(last, &stamp))
+		stamp_drop(&stamp);
+	else
+		*(struct stamp_span *)queue_put(&part->stamps, sizeof *span) = (struct stamp_span){head->sequence, stamp};
+}
+
+/* Merges consecutive intact batches, beginning with `head`. Returns false if that batch is damaged. */
+static bool gather(struct journal_scan *scan, struct journal_head *head, size_t size, struct journal_part *part)
+{
+	uint64_t start = head->position, left = scan->file.size - start;
+	size_t room = left < size ? (size_t)left : size;
+
+	room = room < head->size ? head->size : room;
+	*part = (struct journal_part){.records = blob_new(JOURNAL_HEADROOM, room), .sequence = head->sequence};
+	while (journal_scan_load(scan, head, part->records->data + part->records->end)) {
+		part->records->end += head->size;
+		part->count += head->count;
+		add_stamp(part, head);
+		*(struct journal_bounds *)queue_put(&part->batches,
+			sizeof(struct journal_bounds)) = (struct journal_bounds){head->count, head->size, head->wall};
+		journal_scan_skip(scan, head);
+		/* Headers count towards the limit, which bounds the stamps of many tiny batches. */
+		if (!journal_scan_find(scan, head) || head->sequence != scan->at.sequence ||
+			head->position + head->size - start > room)
+			break;
+	}
+	if (part->count == 0)
+		journal_part_fini(part);
+	return part->count > 0;
+}
+
+static void read_part(struct journal_scan *scan, uint64_t sequence, size_t size, struct journal_part *part)
+{
+	struct journal_head head;
+	bool is_found;
+	uint64_t first;
+
+	while ((is_found = journal_scan_find(scan, &head)) && head.sequence + head.count <= sequence)
+		journal_scan_skip(scan, &head);
+	first = scan->at.sequence;
+	if (is_found && head.sequence <= sequence) {
+		if (gather(scan, &head, size, part))
+			return;
+		first = head.sequence;
+	}
+	/* The damage extends to the next intact batch. */
+	while (is_found && !(head.sequence > sequence && journal_scan_load(scan, &head, NULL))) {
+		journal_scan_skip(scan, &head);
+		is_found = journal_scan_find(scan, &head);
+	}
+	if (is_found)
+		scan->at = (struct journal_cursor){head.position, head.sequence};
+	*part = (struct journal_part){.sequence = first, .count = (is_found ? head.sequence : scan->end) - first};
+}
+
+/* Other errors, such as EMFILE or EACCES, must not make intact records count as lost. */
+bool journal_read_is_damage(int error)
+{
+	return error == ENOENT || error == EINVAL || error == EIO || error == EBADMSG || error == EUCLEAN;
+}
+
+static void read_segment(struct journal_reading *reading)
+{
+	struct journal_scan scan;
+	int error = open_segment(&scan, reading);
+
+	if (error == 0) {
+		read_part(&scan, reading->sequence, reading->size, &reading->part);
+		reading->cursor = scan.at;
+		reading->has_bad_header = scan.has_bad_header;
+		error = scan.error;
+		journal_scan_close(&scan);
+	} else {
+		reading->part = (struct journal_part){.sequence = reading->segment.first,
+			.count = reading->end - reading->segment.first};
+	}
+	reading->error = journal_read_is_damage(error) ? 0 : error;
+}
+
+static bool is_in_segment(const struct journal_reading *reading)
+{
+	return reading->sequence >= reading->segment.first && reading->sequence < reading->end;
+}
+
+static void in_thread(uv_work_t *work)
+{
+	struct journal *journal = work->data;
+
+	if (!queue_is_empty(&journal->reading.patch.batches))
+		journal_patch_run(&journal->reading);
+	else if (is_in_segment(&journal->reading))
+		read_segment(&journal->reading);
+	uv_sem_post(&journal->reader.done);
+}
+
+/* ---- in the loop ---- */
+
+static void put_part(struct journal *journal, struct journal_part part)
+{
+	*(struct journal_part *)queue_put(&journal->parts, sizeof part) = part;
+}
+
+static struct journal_reading plan(const struct journal *journal, size_t n, uint64_t sequence)
+{
+	struct journal_reading reading = {.directory = journal->directory,
+		.stream = journal->options.stream,
+		.segment = *journal_table_at(journal, n),
+		.end = journal_table_end(journal, n),
+		.sequence = sequence};
+
+	reading.cursor = (struct journal_cursor){JOURNAL_SEGMENT_HEAD, reading.segment.first};
+	for (size_t i = 0; i < JOURNAL_CURSORS; i++) {
+		struct journal_cursor at = journal->cursor[i].at;
+
+		if (journal->cursor[i].segment == reading.segment.first && at.sequence <= sequence &&
+			at.sequence > reading.cursor.sequence)
+			reading.cursor = at;
+	}
+	return reading;
+}
+
+static void collect(struct journal *journal)
+{
+	struct journal_reading *reading = &journal->reading;
+	struct journal_part part = reading->part;
+	bool is_deleted = reading->segment.first < journal_table_at(journal, 0)->first;
+
+	reading->part = (struct journal_part){.records = NULL};
+	if (!is_in_segment(reading)) {
+		part.sequence = reading->sequence;
+		part.count = reading->sequence < reading->segment.first ? reading->segment.first - reading->sequence : 0;
+		put_part(journal, part);
+		return;
+	}
+	if (reading->error != 0) {
+		journal->error = journal->error != 0 ? journal->error : reading->error;
+		journal_part_fini(&part);
+		return;
+	}
+	if (reading->has_bad_header && !is_deleted && part.records)
+		journal_report_header(journal, journal_table_at(journal, journal_table_find(journal, reading->sequence)));
+	if (!part.records) {
+		uint64_t end = part.sequence + part.count;
+
+		ASSERT(part.sequence <= reading->sequence && reading->sequence < end && end <= journal->state.next);
+		if (!is_deleted)
+			journal_report_damage(journal, reading->segment.first, (struct journal_range){part.sequence, end});
+		part = (struct journal_part){.sequence = reading->sequence, .count = end - reading->sequence};
+	}
+	put_part(journal, part);
+	journal->cursor[journal->next_cursor].segment = reading->segment.first;
+	journal->cursor[journal->next_cursor].at = reading->cursor;
+	journal->next_cursor = (journal->next_cursor + 1) % JOURNAL_CURSORS;
+}
+
+static void after_thread(uv_work_t *work, int status);
+
+/* Every request goes through the thread pool, even one without records, so that each answer wakes the loop. */
+static void start(struct journal *journal)
+{
+	struct journal_request request;
+
+	if (journal->reader.is_running || !queue_take(&journal->requests, &request, sizeof request))
+		return;
+	if (!queue_is_empty(&request.patch))
+		journal_patch_prepare(journal, request.sequence);
+	journal->reading = plan(journal, journal_table_find(journal, request.sequence), request.sequence);
+	journal->reading.patch.batches = request.patch;
+	journal->reading.size = request.size;
+	journal_task_start(journal, &journal->reader, in_thread, after_thread);
+}
+
+static void after_thread(uv_work_t *work, int status)
+{
+	struct journal *journal = work->data;
+
+	(void)status;
+	if (!journal_task_end(journal, &journal->reader))
+		return;
+	if (queue_is_empty(&journal->reading.patch.batches))
+		collect(journal);
+	else
+		journal_patch_collect(journal);
+	start(journal);
+}
+
+void journal_read_request(struct journal *journal, struct journal_request request)
+{
+	ASSERT(!journal->is_closed);
+	*(struct journal_request *)queue_put(&journal->requests, sizeof request) = request;
+	start(journal);
+}
+
+void journal_read(struct journal *journal, uint64_t sequence)
+{
+	journal_read_request(journal, (struct journal_request){.sequence = sequence, .size = JOURNAL_PART_MAX});
+}
+
+bool journal_next_part(struct journal *journal, struct journal_part *out)
+{
+	return queue_take(&journal->parts, out, sizeof *out);
+}
+
+uint64_t journal_offset_at(const struct journal *journal, msec wall)
+{
+	struct journal_reading reading;
+	struct journal_scan scan;
+	struct journal_head head;
+	size_t n = 0;
+
+	while (n < journal_table_count(journal) && journal_table_at(journal, n)->until < wall)
+		n++;
+	if (n == journal_table_count(journal))
+		return journal->state.next;
+	reading = plan(journal, n, 0);
+	if (open_segment(&scan, &reading) != 0)
+		return reading.segment.first;
+	while (journal_scan_find(&scan, &head) && head.wall < wall)
+		journal_scan_skip(&scan, &head);
+	journal_scan_close(&scan);
+	return scan.at.sequence;
+}

@@ -1,0 +1,19 @@
+/* journal_spool.h - implements the journal interface of a spool (publish/spool_journal.h) with local files. */
+#ifndef JOURNAL_JOURNAL_SPOOL_H
+#define JOURNAL_JOURNAL_SPOOL_H
+
+#include "disk/journal/inbox.h"
+#include "client/publish/spool_journal.h"
+
+/* The first argument of journal_spool_ops. Its `close` closes the journal and the inbox. */
+struct journal_spool {
+	const char *directory; /* borrowed */
+	struct journal *journal;
+	struct inbox *inbox;
+	void (*on_notice)(const struct journal_notice *notice);
+	struct journal_part part; /* internal, initially zero: holds the stamps of the last read */
+};
+
+extern const struct spool_journal_ops journal_spool_ops;
+
+#endif

@@ -1,0 +1,35 @@
+/*
+ * replica_journal.h - the files of a stream's replica (replica/stream_disk.h). They are inside the directory of its Raft
+ * store, so they are quarantined and dropped with it.
+ *
+ *      DIR/ID/journal/ID/      the journal (journal.h); its consumer offsets are the owner's incarnation [8]
+ *      DIR/ID/reserve          preallocated space. It is released on a full disk, so that deletions can still be committed
+ *      DIR/ID/extract/         an archive that is being written
+ *      DIR/records-ID-N/       archived journals, and archived ends of journals
+ */
+#ifndef JOURNAL_REPLICA_JOURNAL_H
+#define JOURNAL_REPLICA_JOURNAL_H
+
+#include "disk/journal/journal.h"
+#include "streams/replica/stream_disk.h"
+
+#define REPLICA_RESERVE (32u * MIB) /* bytes */
+#define REPLICA_FREE_MIN (REPLICA_RESERVE + 4u * MIB) /* bytes that must be free before the reserve is allocated */
+#define REPLICA_ARCHIVE_STEM "records" /* see store_directory_stem */
+
+struct replica_journal;
+
+extern const struct stream_disk_ops replica_journal_ops; /* their first argument is the struct replica_journal */
+
+/* Blocks. The store must be open. directory: borrowed until the journal is closed. Sets errno on failure. */
+MUST_CHECK enum store_trouble replica_journal_open(const char *directory, const struct id *group, struct uv_loop_s *loop,
+	struct replica_journal **out);
+void replica_journal_close(struct replica_journal *files); /* blocks; accepts NULL */
+
+/* Call it before each turn of the replica. is_store_full: the Raft store waits for space. */
+void replica_journal_turn(struct replica_journal *files, msec now, bool is_store_full);
+msec replica_journal_deadline(const struct replica_journal *files);
+int replica_journal_error(const struct replica_journal *files); /* errno of a fatal error; 0: none */
+uint64_t replica_journal_bytes(const struct replica_journal *files); /* in its segments */
+
+#endif

@@ -1,0 +1,110 @@
+/*
+ * store_label.c - see store_label.h.
+ */
+#include "disk/raftlog/store_label.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "core/base/check.h"
+#include "io/keys/key.h"
+#include "io/os/file.h"
+#include "disk/raftlog/store_directory.h"
+
+#define FILE_MAX 4096   /* bytes */
+
+const char *store_label_word(enum store_label_field field)
+{
+	static const char *const words[STORE_LABEL_FIELDS] = {"kind", "name", "types", "capacity", "lan", "sm-id", "key",
+		"require-ticket"};
+
+	ASSERT(field < STORE_LABEL_FIELDS);
+	return words[field];
+}
+
+void store_label_set(struct store_label *label, enum store_label_field field, struct bytes value)
+{
+	char *out = label->value[field];
+
+	memset(out, 0, STORE_LABEL_VALUE_SIZE);
+	for (size_t i = 0; i < value.size && i < STORE_LABEL_VALUE_SIZE - 1; i++)
+		out[i] = (char)(value.data[i] < 0x20 || value.data[i] == 0x7f ? '?' : value.data[i]);
+}
+
+bool store_label_same_name(const struct store_label *a, const struct store_label *b)
+{
+	return strcmp(a->value[STORE_LABEL_KIND], b->value[STORE_LABEL_KIND]) == 0 &&
+		strcmp(a->value[STORE_LABEL_NAME], b->value[STORE_LABEL_NAME]) == 0;
+}
+
+void store_label_encode(const struct store_label *label, struct buffer *out)
+{
+	for (enum store_label_field field = 0; field < STORE_LABEL_FIELDS; field++) {
+		if (label->value[field][0] == '\0')
+			continue;
+		buffer_append(out, bytes_of_text(store_label_word(field)));
+		buffer_append(out, bytes_of_text(" "));
+		buffer_append(out, bytes_of_text(label->value[field]));
+		buffer_append(out, bytes_of_text("\n"));
+	}
+}
+
+static void decode_line(struct bytes line, struct store_label *out)
+{
+	if (line.size > 0 && line.data[line.size - 1] == '\r')
+		line.size--;
+	for (enum store_label_field field = 0; field < STORE_LABEL_FIELDS; field++) {
+		const char *word = store_label_word(field);
+		size_t size = strlen(word);
+
+		if (line.size > size && memcmp(line.data, word, size) == 0 && line.data[size] == ' ')
+			store_label_set(out, field, bytes_of(line.data + size + 1, line.size - size - 1));
+	}
+}
+
+bool store_label_decode(struct bytes text, struct store_label *out)
+{
+	*out = (struct store_label){0};
+	for (size_t at = 0; at < text.size;) {
+		const uint8_t *newline = memchr(text.data + at, '\n', text.size - at);
+		size_t end = newline ? (size_t)(newline - text.data) : text.size;
+
+		decode_line(bytes_of(text.data + at, end - at), out);
+		at = end + 1;
+	}
+	return out->value[STORE_LABEL_KIND][0] != '\0' && out->value[STORE_LABEL_NAME][0] != '\0';
+}
+
+bool store_label_read(const char *path, struct store_label *out)
+{
+	struct buffer text = {0};
+	char name[PATH_MAX];
+	bool is_valid = snprintf(name, sizeof name, "%s/" STORE_LABEL_FILE, path) < (int)sizeof name &&
+		key_read_file(name, false, FILE_MAX, &text) == OK && store_label_decode(buffer_bytes(&text), out);
+
+	buffer_fini(&text);
+	return is_valid;
+}
+
+int store_label_write(const char *path, const struct store_label *label)
+{
+	struct file_replacement file = {.name = STORE_LABEL_FILE,
+		.temporary = STORE_LABEL_FILE ".new",
+		.mode = 0600,
+		.is_synced = true};
+	struct store_label present;
+	struct buffer text = {0};
+	int error;
+
+	if (store_label_read(path, &present) && memcmp(&present, label, sizeof present) == 0)
+		return 0;
+	store_label_encode(label, &text);
+	file.content = buffer_bytes(&text);
+	error = file_replace(path, &file);
+	buffer_fini(&text);
+	return error;
+}

@@ -1,0 +1,83 @@
+/*
+ * hello.h - the first message on a connection, in both directions: [lowest, highest, proof, sealed entry, seen?, sealed credentials?].
+ *
+ *     proof  = BLAKE3-keyed(key = derive(network id, "proof"), exporter || role || peer id of the prover)
+ *     sealed = crypto_seal(key = BLAKE3-keyed(key = derive(network id, "seal"), the same), size || entry || padding)
+ *
+ * The proof shows that the sender knows the network id, without revealing it. The exporter binds it to this TLS
+ * session, so a recorded or relayed proof is worthless. Role and peer id make a reflected proof fail. The dialer speaks first,
+ * and whoever answers at that address has proven nothing yet: to a stranger the entry is noise of one of a few lengths.
+ * The acceptor also says at which address it sees the dialer: 16 bytes and a port.
+ *
+ * A sender with a host file adds its credentials (access/access.h). They are sealed like the entry, under the key "credentials".
+ * If such a hello has no `seen`, an empty byte string takes its place.
+ *
+ * lowest and highest say which versions of the protocols the sender speaks. Both sides go on with the highest that they have in
+ * common, so a release can talk to the one before it. What a later release adds stands behind the entry, and is stepped over.
+ * The range itself stays where it is in every release. The first release had a hello [1, proof, entry], which counts as a range
+ * of 1 to 1; it takes any later hello for malformed.
+ */
+#ifndef NET_HELLO_H
+#define NET_HELLO_H
+
+#include "core/base/address.h"
+#include "core/base/blob.h"
+#include "core/base/id.h"
+
+#define HELLO_EXPORTER "EXPORTER-mosaik-proof"
+#define HELLO_EXPORTER_SIZE 32
+
+/* Versions of the protocols: those that a node speaks. The tests spoken_test.c keep what each of them says. */
+struct hello_range {
+	uint16_t lowest, highest;
+};
+#define HELLO_LOWEST 2           /* what this release speaks */
+#define HELLO_HIGHEST 4
+#define HELLO_NAMES_STREAMS 3    /* from this version on, the first byte of each stream but that of the hello is its enum protocol */
+#define HELLO_CREDENTIALS 4      /* from this version on, the hello may carry credentials, and policies may follow it */
+
+enum hello_role { HELLO_DIALER, HELLO_ACCEPTOR };   /* as the byte in the proof */
+
+/* Who says a hello, and in which TLS session. */
+struct hello_speaker {
+	uint8_t exporter[HELLO_EXPORTER_SIZE];
+	enum hello_role role;
+	struct id peer;
+};
+
+struct hello_keys {                  /* of a network; secret */
+	struct id proof, seal, credentials, host_binding;
+};
+
+struct hello {
+	struct hello_range speaks;
+	struct id proof;
+	struct bytes sealed;         /* borrowed from the message */
+	struct address seen;         /* where the sender sees us; port 0: it does not say */
+	struct bytes credentials;    /* sealed, and borrowed from the message; empty: none */
+};
+
+struct hello_keys hello_keys(const struct id *network);
+struct id hello_proof(const struct hello_keys *keys, const struct hello_speaker *speaker);
+/* entry: at most ENTRY_SIZE_MAX bytes; empty: a guest. To be called once for each speaker, because a key seals only once. */
+struct blob *hello_seal(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes entry);
+/* Appends the entry to `out`. ERROR_MALFORMED. */
+MUST_CHECK enum error hello_open(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed,
+	struct buffer *out);
+/* The same pair for credentials, which have at most ACCESS_CREDENTIALS_MAX bytes. */
+struct blob *hello_seal_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes credentials);
+MUST_CHECK enum error hello_open_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker,
+	struct bytes sealed, struct buffer *out);
+/* The value that the speaker's host key signs. */
+struct id hello_host_binding(const struct hello_keys *keys, const struct hello_speaker *speaker);
+
+struct blob *hello_encode(const struct hello *hello);
+/*
+ * ERROR_MALFORMED. ERROR_OLDER_RELEASE, ERROR_NEWER_RELEASE: the sender speaks no version that we speak, and the rest of its
+ * hello was not read.
+ */
+MUST_CHECK enum error hello_decode(struct bytes message, struct hello_range ours, struct hello *out);
+/* The version that two ranges have in common; there is one, once hello_decode has accepted the peer's. */
+unsigned hello_version(struct hello_range ours, struct hello_range theirs);
+
+#endif

@@ -1,0 +1,163 @@
+/*
+ * allocator.c - see allocator.h.
+ */
+#include "io/os/allocator.h"
+
+#include <malloc.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "io/os/file.h"
+
+#define IDLE_MAX 20  /* msec of CPU time between two calls */
+#define WORK_MIN 50  /* msec of CPU time between two trims */
+#define STEP_TIME 5 /* msec of CPU time */
+#define STEP_FREES 512 /* blocks */
+#define MISSES_MAX 16 /* blocks */
+
+/* In bytes. */
+#define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
+#define BLOCK_MIN ((size_t)32 << 10)
+#define STEP_SIZE ((size_t)32 << 20)
+
+/* 64 KiB blobs come and go at a high rate. By default, glibc would return their pages and fault them in again. */
+void allocator_tune(void)
+{
+#ifdef __GLIBC__
+	mallopt(M_MMAP_THRESHOLD, 4 * 1024 * 1024);
+	mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
+	/* A thread loads a store. With an arena of its own, the loop could not reuse the memory of replaced entries. */
+	mallopt(M_ARENA_MAX, 1);
+#endif
+}
+
+#ifdef __GLIBC__
+/* Returns the bytes of resident anonymous memory, or 0 if they are unknown. */
+static size_t resident_size(void)
+{
+	struct buffer status = {0};
+	const char *field = NULL;
+	size_t size;
+
+	if (file_read_path("/proc/self/status", 65536, &status) == 0) {
+		buffer_append(&status, bytes_of("", 1));
+		field = strstr((const char *)status.data, "RssAnon:");
+	}
+	size = field ? strtoul(field + strlen("RssAnon:"), NULL, 10) * 1024 : 0;
+	buffer_fini(&status);
+	return size;
+}
+#endif
+
+/* mallinfo2 could tell how much is free, but it visits every free chunk, which takes 0.1 s in a large heap. */
+void allocator_trim_begin(struct allocator_trim *trim)
+{
+	if (trim->is_running)
+		return;
+#ifdef __GLIBC__
+	*trim = (struct allocator_trim){.is_running = true, .block_size = resident_size() > STEP_SIZE ? BLOCK_MAX : 0};
+#endif
+}
+
+/* Allocates a block and releases its pages. Returns false if the heap has no more resident, free blocks of that size. */
+static bool release_block(struct allocator_trim *trim)
+{
+	const size_t page = (size_t)sysconf(_SC_PAGESIZE), size = trim->block_size;
+	const void *heap_end = sbrk(0);
+	char *block = size >= 4 * page ? malloc(size) : NULL, *pages;
+	unsigned char status = 0;
+
+	if (!block)
+		return false;
+	pages = block + page - (uintptr_t)block % page;
+	(void)mincore(pages + size / 2, 1, &status);
+	trim->misses = status & 1 ? 0 : trim->misses + 1;
+	(void)madvise(pages, size - page, MADV_DONTNEED);
+	*(void **)block = (void *)trim->blocks;
+	trim->blocks = (void **)block;
+	return trim->misses < MISSES_MAX && (uintptr_t)block + size <= (uintptr_t)heap_end;
+}
+
+static void release_blocks(struct allocator_trim *trim)
+{
+	const msec until = allocator_cpu_time() + STEP_TIME;
+
+	for (size_t size = 0; trim->block_size >= BLOCK_MIN && size < STEP_SIZE && allocator_cpu_time() < until;) {
+		size += trim->block_size;
+		if (!release_block(trim)) {
+			trim->block_size /= 2;
+			trim->misses = 0;
+		}
+	}
+}
+
+static void free_blocks(struct allocator_trim *trim, size_t most)
+{
+	for (; trim->blocks && most > 0; most--) {
+		void *block = trim->blocks;
+
+		trim->blocks = *trim->blocks;
+		free(block);
+	}
+}
+
+/* The next large allocation sorts all freed blocks into bins, so each step pays for its own. */
+static void sort_free_blocks(void)
+{
+	void *volatile block = malloc(BLOCK_MAX);
+
+	free(block);
+}
+
+/*
+ * malloc_trim takes about 0.3 s for each resident GiB, and holds the allocator's lock, so another thread would not help. The
+ * free areas are therefore released first, from large to small. They stay allocated until the end, so each is visited once.
+ */
+bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *load)
+{
+	if (!trim->is_running)
+		return false;
+	if (trim->block_size >= BLOCK_MIN) {
+		release_blocks(trim);
+		return true;
+	}
+	if (trim->blocks) {
+		free_blocks(trim, STEP_FREES);
+		sort_free_blocks();
+		return true;
+	}
+	trim->is_running = false;
+#ifdef __GLIBC__
+	malloc_trim(0);
+#endif
+	load->trimmed = allocator_cpu_time();
+	return false;
+}
+
+void allocator_trim_fini(struct allocator_trim *trim)
+{
+	free_blocks(trim, SIZE_MAX);
+	trim->is_running = false;
+}
+
+msec allocator_cpu_time(void)
+{
+	struct timespec used = {0};
+
+	(void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+	return (msec)used.tv_sec * 1000 + used.tv_nsec / 1000000;
+}
+
+bool allocator_should_trim(struct allocator_load *load, msec cpu_time)
+{
+	bool is_due = cpu_time - load->seen <= IDLE_MAX && cpu_time - load->trimmed >= WORK_MIN;
+
+	load->seen = cpu_time;
+	if (is_due)
+		load->trimmed = cpu_time;
+	return is_due;
+}

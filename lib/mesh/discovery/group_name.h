@@ -1,0 +1,27 @@
+/*
+ * group_name.h - the name under which the members of a group list it: "KIND NAME TYPES" for a collection ("map users
+ * str:u64", "pqueue jobs u64:str:bytes 1000"), NAME for a plain group.
+ */
+#ifndef DISCOVERY_GROUP_NAME_H
+#define DISCOVERY_GROUP_NAME_H
+
+#include "core/base/bytes.h"
+
+struct group_name {
+	struct bytes kind;               /* "group" for a plain one */
+	struct bytes name;
+	const char *types;               /* "" for a plain one */
+};
+
+/* Borrowed from `listed`, which may be any text: other peers wrote it. */
+struct group_name group_name_read(const char *listed);
+
+/* Returns whether `listed` is a group of this kind and name; *types: what follows, or "". */
+bool group_name_matches(const char *listed, const char *kind, const char *name, const char **types);
+/*
+ * Returns whether a store listed with `types` is one that -T `wanted` means. -T does not mention the capacity, which
+ * may follow the types.
+ */
+bool group_name_types_match(const char *types, const char *wanted);
+
+#endif

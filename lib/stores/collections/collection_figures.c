@@ -1,0 +1,27 @@
+/*
+ * collection_figures.c - counts the content of a collection for reports. The cost is linear in the number of leases of a queue.
+ */
+#include "stores/collections/collection_internal.h"
+
+#include "stores/collections/lease.h"
+
+void collection_figures(const void *self, struct state_figures *out)
+{
+	const struct collection *collection = self;
+	uint64_t all = tree_count(&collection->tree);
+
+	out->entries = all;
+	if (collection->shape.kind != COLLECTION_PQUEUE)
+		return;
+	out->entries = out->jobs_ready = tree_count(&collection->order);
+	out->jobs_running = out->jobs_failed = 0;
+	for (uint64_t at = 0; at < tree_count(&collection->holds); at++) {
+		struct bytes key = tree_entry_key(tree_at(&collection->holds, at));
+		struct lease lease;
+
+		if (tree_get(&collection->tree, key) == NULL || !hold_find(collection, key, &lease))
+			continue;
+		out->jobs_running += lease.state == LEASE_ACTIVE;
+		out->jobs_failed += lease.state == LEASE_FAILED;
+	}
+}

@@ -1,0 +1,95 @@
+/*
+ * map_wire.c - see map_wire.h.
+ */
+#include "stores/collections/map_wire.h"
+
+#include "stores/collections/collection_internal.h"
+#include "stores/collections/sequence.h"
+
+_Static_assert(MAP_KEYS == WITH_KEY && MAP_VALUES == WITH_VALUE, "a list names parts as the state does");
+
+void map_put(struct buffer *out, struct bytes key, struct bytes value)
+{
+	command_head(out, MAP_PUT, 2);
+	cbor_put_bytes(out, key);
+	cbor_put_bytes(out, value);
+}
+
+void map_put_many(struct buffer *out, struct bytes pairs)
+{
+	command_with_bytes(out, MAP_PUT_MANY, pairs);
+}
+
+void map_remove_many(struct buffer *out, struct bytes keys)
+{
+	command_with_bytes(out, MAP_REMOVE_MANY, keys);
+}
+
+void map_clear(struct buffer *out)
+{
+	command_head(out, MAP_CLEAR, 0);
+}
+
+void map_cas(struct buffer *out, const struct map_swap *swap)
+{
+	command_head(out, MAP_CAS, 3);
+	cbor_put_bytes(out, swap->key);
+	command_optional(out, swap->has_expected, swap->expected);
+	command_optional(out, swap->has_replacement, swap->replacement);
+}
+
+/* A step is a string of the kind and the key, and one of the value if it has one. */
+static bool has_value(enum map_step_kind kind)
+{
+	return kind == MAP_STEP_IS || kind == MAP_STEP_PUT;
+}
+
+void map_step_put(struct buffer *steps, const struct map_step *step)
+{
+	uint8_t kind = (uint8_t)step->kind;
+	struct buffer head = {0};
+
+	buffer_append(&head, bytes_of(&kind, 1));
+	buffer_append(&head, step->key);
+	sequence_put(steps, buffer_bytes(&head));
+	if (has_value(step->kind))
+		sequence_put(steps, step->value);
+	buffer_fini(&head);
+}
+
+bool map_step_next(struct bytes *steps, struct map_step *out)
+{
+	struct bytes rest = *steps, head, value = {0};
+
+	if (!sequence_next(&rest, &head) || head.size == 0 || head.data[0] > MAP_STEP_DELETE)
+		return false;
+	if (has_value((enum map_step_kind)head.data[0]) && !sequence_next(&rest, &value))
+		return false;
+	*out = (struct map_step){(enum map_step_kind)head.data[0], bytes_of(head.data + 1, head.size - 1), value};
+	*steps = rest;
+	return true;
+}
+
+void map_transaction(struct buffer *out, struct bytes steps)
+{
+	command_with_bytes(out, MAP_TRANSACTION, steps);
+}
+
+void map_get(struct buffer *out, struct bytes key)
+{
+	command_with_bytes(out, KEYED_GET, key);
+}
+
+void map_len(struct buffer *out, struct bytes prefix)
+{
+	command_with_bytes(out, KEYED_LEN, prefix);
+}
+
+void map_list(struct buffer *out, const struct map_list *list)
+{
+	command_head(out, KEYED_LIST, 4);
+	cbor_put_bytes(out, list->prefix);
+	command_optional(out, list->resumes, list->after);
+	cbor_put_uint(out, list->limit);
+	cbor_put_uint(out, list->parts);
+}

@@ -1,0 +1,72 @@
+/*
+ * map_wire.h - builders for the commands and queries of a map, ready to be proposed or asked.
+ *
+ * Each function appends one command or query to a buffer. Answers are results (result.h). Keys and values are
+ * in their stored form (type.h).
+ */
+#ifndef COLLECTIONS_MAP_WIRE_H
+#define COLLECTIONS_MAP_WIRE_H
+
+#include "core/base/bytes.h"
+#include "core/wire/skill.h"
+
+/* Commands. DONE; count is 1 if the key was new, else 0 with the value that was replaced. */
+void map_put(struct buffer *out, struct bytes key, struct bytes value);
+/* pairs: a sequence (sequence.h) of alternating keys and values; the last of equal keys wins. count: keys that were new. */
+void map_put_many(struct buffer *out, struct bytes pairs);
+void map_remove_many(struct buffer *out, struct bytes keys);     /* count: keys that were present */
+void map_clear(struct buffer *out);                              /* count: entries removed */
+
+struct map_swap {
+	struct bytes key;
+	bool has_expected;               /* else: the key must be absent */
+	bool has_replacement;            /* else: the key is removed */
+	struct bytes expected;
+	struct bytes replacement;
+};
+/* DONE: the entry was as expected; count is 1 unless it was absent and stays so. MISMATCH: with the present value, if any. */
+void map_cas(struct buffer *out, const struct map_swap *swap);
+
+/* One line of a transaction. */
+enum map_step_kind {
+	MAP_STEP_IS,                     /* conditions: the key has this value, */
+	MAP_STEP_HAS,                    /* is there, */
+	MAP_STEP_ABSENT,                 /* is not */
+	MAP_STEP_PUT,                    /* changes */
+	MAP_STEP_DELETE
+};
+struct map_step {
+	enum map_step_kind kind;
+	struct bytes key;
+	struct bytes value;              /* IS, PUT */
+};
+static inline bool map_step_changes(enum map_step_kind kind)
+{
+	return kind >= MAP_STEP_PUT;
+}
+void map_step_put(struct buffer *steps, const struct map_step *step);
+/* Takes the first step off. false: the end; if *steps is not empty then, the rest is malformed. */
+bool map_step_next(struct bytes *steps, struct map_step *out);
+/*
+ * steps: conditions, then changes, which all happen in one moment if all conditions hold. DONE; count: changes that were not there
+ * already. MISMATCH; count: how many conditions held before the one that did not, with the present value, if any.
+ * Every member needs SKILL_TRANSACTIONS.
+ */
+void map_transaction(struct buffer *out, struct bytes steps);
+
+/* Queries. */
+void map_get(struct buffer *out, struct bytes key);              /* DONE with the value, or NOTHING */
+void map_len(struct buffer *out, struct bytes prefix);           /* count: keys with this prefix */
+
+enum map_parts { MAP_KEYS = 2, MAP_VALUES = 4, MAP_PAIRS = MAP_KEYS | MAP_VALUES };
+struct map_list {
+	struct bytes prefix;             /* of keys; empty: all */
+	bool resumes;                    /* begins after the key `after` */
+	struct bytes after;
+	uint64_t limit;                  /* of entries; 0: as many as an answer holds */
+	enum map_parts parts;
+};
+/* DONE with one value: a sequence (sequence.h) in key order. count: 1 if there are more entries. */
+void map_list(struct buffer *out, const struct map_list *list);
+
+#endif

@@ -1,0 +1,46 @@
+/*
+ * pqueue_intake.h - conditional pushes, jobs with generated keys, and the report of what they have stored and evicted.
+ *
+ * Every member needs SKILL_JOB_STAMPS. A member that accepts a plain push for a queue with a capacity then wraps it in
+ * pqueue_push_with, so that its client gets a report too.
+ *
+ * The outcome is DONE if any job was stored, otherwise FULL if any was refused, and otherwise NOTHING.
+ */
+#ifndef COLLECTIONS_PQUEUE_INTAKE_H
+#define COLLECTIONS_PQUEUE_INTAKE_H
+
+#include "stores/collections/result.h"
+
+#define PQUEUE_NAMED_MAX 500      /* jobs that a report names; send no more jobs at once to a queue with a capacity */
+#define PQUEUE_NAME_SIZE_MAX 128  /* bytes; a report has only the start of a longer key */
+
+enum pqueue_condition {
+	PQUEUE_IF_ABSENT = 1,   /* skip a job whose key is in the queue, in any state */
+	PQUEUE_NO_EVICT = 2     /* a full queue refuses every new key */
+};
+
+/* Wraps pqueue_push, pqueue_push_many or pqueue_push_jobs. conditions: a set of enum pqueue_condition. */
+void pqueue_push_with(struct buffer *out, unsigned conditions, struct bytes push);
+
+struct pqueue_addition {
+	unsigned conditions;
+	struct bytes priority;
+	uint64_t delay;        /* as in struct pqueue_job_state */
+	struct bytes values;   /* a sequence (sequence.h) */
+};
+/*
+ * Adds a job for each value, until the queue refuses one. Their keys are consecutive serial numbers (pqueue_stamp.h) that no
+ * job in the queue has. TYPE: also if the keys have the type bool.
+ */
+void pqueue_add(struct buffer *out, const struct pqueue_addition *addition);
+
+/* In a result: the count `stored`, and the values `names` and [skipped, evicted, first_serial]. */
+struct pqueue_report {
+	uint64_t stored, skipped, evicted;   /* jobs */
+	uint64_t first_serial;               /* of pqueue_add */
+	struct bytes names;                  /* a sequence of the evicted keys, then a batch's refused ones; borrowed */
+};
+/* Returns false and leaves *out unchanged if the result has no report. */
+bool pqueue_report_read(const struct result *result, struct pqueue_report *out);
+
+#endif

@@ -1,0 +1,383 @@
+/*
+ * pqueue_lease.c - the jobs of a pqueue that are leased to workers; see lease.h.
+ *
+ *      queued --take--> ACTIVE --end--> removed
+ *         ^               |  requeue, or release after the lease has expired
+ *         +-------<-------+--> BACKOFF --(after the delay)--> queued
+ *                         +--> FAILED, after tries_max attempts
+ *
+ * A job that was pushed with a delay has no lease. It is in `due` (collection_expiry.c), and is queued when that time has come.
+ *
+ * A revoked claim is ACTIVE too. When it ends, the changed job is queued as a new one.
+ *
+ * Watchers see what `ls` shows: a job that is taken is removed, and one that returns is put. Outcomes (change.h) report the
+ * rest.
+ */
+#include "stores/collections/lease.h"
+#include "stores/collections/pqueue_internal.h"
+
+#include "core/base/check.h"
+#include "stores/collections/sequence.h"
+
+#define LISTED_MAX (COLLECTION_ANSWER_MAX - 24u)     /* bytes of listed jobs that fit an answer */
+#define SPAN_CLAIM_EXPIRED UINT32_MAX                /* marks a FAILED lease, whose span is otherwise unused */
+
+/* Returns the lowest job, or else the first or last by key of those with the highest priority. */
+static const struct tree_entry *next_job(const struct collection *self, bool highest, bool last_key)
+{
+	uint64_t count = tree_count(&self->order), rank = 0;
+
+	if (count > 0 && highest && last_key) {
+		rank = count - 1;
+	} else if (count > 0 && highest) {
+		struct parts last = pqueue_parts(pqueue_at(self, count - 1));
+		struct buffer prefix = {0};
+
+		pqueue_order_prefix(self, last.part[PART_PRIORITY], &prefix);
+		rank = tree_rank(&self->order, buffer_bytes(&prefix));
+		buffer_fini(&prefix);
+	}
+	return count > 0 ? pqueue_at(self, rank) : NULL;
+}
+
+static void begin_lease(struct call *call, enum lease_form form)
+{
+	struct lease lease = {.state = LEASE_ACTIVE, .form = form, .span = LEASE_DURATION, .holder = cbor_id(&call->in)},
+		     before;
+	bool highest = cbor_bool(&call->in);
+	uint64_t tries_max = cbor_uint_up_to(&call->in, UINT32_MAX);
+	const struct tree_entry *entry;
+	struct result result;
+	struct parts parts;
+	bool last_key;
+
+	lease.host = cbor_bytes(&call->in);
+	last_key = form == LEASE_CLAIMED && cbor_bool(&call->in);
+	if (lease.host.size > LEASE_HOST_MAX)
+		cbor_fail(&call->in);
+	if (cbor_end(&call->in) != OK)
+		return;
+	entry = next_job(call->self, highest, last_key);
+	if (entry == NULL) {
+		call_outcome(call, OUTCOME_NOTHING, 0);
+		return;
+	}
+	parts = pqueue_parts(entry);
+	lease.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + (before.tries < UINT32_MAX) : 1;
+	lease.tries_max = (uint32_t)tries_max;
+	result = pqueue_found(entry, lease.tries);
+	if (form != LEASE_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
+		call_outcome(call, OUTCOME_LARGE, 0);
+		return;
+	}
+	if (call->self->serial != 0)   /* the token fits, because result_fits assumes the longest head for each value */
+		cbor_put_uint(call->result, pqueue_next_serial(call->self));
+	call_answer(call, &result);
+	pqueue_leave(call->self, &parts);
+	hold_set(call->self, parts.part[PART_KEY], &lease);
+	parts.mask = WITH_KEY;
+	call_changed(call, CHANGE_REMOVE, &parts);
+}
+
+static void take(struct call *call)
+{
+	begin_lease(call, LEASE_SINGLE);
+}
+
+static void claim(struct call *call)
+{
+	begin_lease(call, LEASE_CLAIMED);
+}
+
+/* Answers the call. Returns whether the holder has a lease on the job, which may be a revoked claim. */
+static bool check_holder(struct call *call, struct bytes key, const struct id *holder, struct lease *out)
+{
+	bool holds;
+
+	if (cbor_end(&call->in) != OK)
+		return false;
+	holds = hold_is_of(call->self, key, holder, out);
+	if (holds && out->form == LEASE_REVOKED)
+		call_outcome(call, OUTCOME_MISMATCH, 0);
+	else
+		call_outcome(call, holds ? OUTCOME_DONE : OUTCOME_NOTHING, holds);
+	return holds;
+}
+
+static void end(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	struct parts parts = parts_of_key(key);
+	struct lease lease;
+
+	/* A revoked claim stays: the worker must first end the job's child processes, and then calls give_back. */
+	if (!check_holder(call, key, &holder, &lease) || lease.form == LEASE_REVOKED)
+		return;
+	hold_forget(call->self, key);
+	tree_entry_drop(tree_remove(&call->self->tree, key));
+	call_changed(call, CHANGE_DONE, &parts);
+}
+
+/* Queues a job that is out of the order, unless a lease or a delay still keeps it out. */
+static void enter_if_ready(struct call *call, const struct parts *parts)
+{
+	if (hold_takes_out(call->self, parts->part[PART_KEY]))
+		return;
+	pqueue_enter(call->self, parts);
+	call_changed(call, CHANGE_PUT, parts);
+}
+
+static bool is_last_attempt(const struct lease *lease)
+{
+	return lease->tries_max > 0 && lease->tries >= lease->tries_max;
+}
+
+/* Ends a job's lease or backoff. Depending on its attempts and `delay`, the job fails, backs off or is queued. */
+static void requeue(struct call *call, struct bytes key, struct lease *lease, uint32_t delay, int status)
+{
+	const struct tree_entry *entry = tree_get(&call->self->tree, key);
+	struct parts parts;
+
+	if (entry == NULL) {
+		hold_forget(call->self, key);
+		return;
+	}
+	parts = pqueue_parts(entry);
+	if (lease->form == LEASE_REVOKED) {
+		lease->tries = 0;     /* a changed job is a new job */
+		delay = 0;
+	}
+	lease->form = LEASE_SINGLE;
+	lease->renewals++;
+	lease->span = delay;
+	if (is_last_attempt(lease))
+		lease->state = LEASE_FAILED;
+	else
+		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
+	if (lease->state == LEASE_FAILED && call->wall != 0)
+		lease->renewals = lease_failure_pack((struct lease_failure){call->wall, status});
+	if (lease->state == LEASE_QUEUED && lease->tries == 0)
+		hold_remove(call->self, key);
+	else
+		hold_set(call->self, key, lease);
+	if (lease->state == LEASE_FAILED)
+		call_changed(call, CHANGE_FAILED, &parts);
+	enter_if_ready(call, &parts);
+}
+
+void pqueue_delay_ends(struct call *call, struct bytes key)
+{
+	struct parts parts = pqueue_parts(tree_get(&call->self->tree, key));
+
+	expiry_forget(call->self, key);
+	enter_if_ready(call, &parts);
+}
+
+/*
+ * A worker that could not reach the queue returns its job late, and the expiry may have used up the last attempt. This applies
+ * only to claims: version 0.2 applies the same commands for lease_take, and ignores a late return.
+ */
+static bool has_failed_under(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out)
+{
+	return hold_find(self, key, out) && out->state == LEASE_FAILED && id_equal(&out->holder, holder) &&
+		out->span == SPAN_CLAIM_EXPIRED && out->tries == out->tries_max;
+}
+
+static void give_back(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	uint64_t delay = cbor_uint_up_to(&call->in, UINT32_MAX);
+	bool undone = cbor_bool(&call->in);
+	struct lease lease;
+
+	if (cbor_end(&call->in) != OK)
+		return;
+	if (!check_holder(call, key, &holder, &lease) && !(undone && has_failed_under(call->self, key, &holder, &lease)))
+		return;
+	lease.tries -= undone;
+	requeue(call, key, &lease, (uint32_t)delay, LEASE_NO_STATUS);
+}
+
+void pqueue_fails(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	uint64_t delay = cbor_uint_up_to(&call->in, UINT32_MAX), status = cbor_uint_up_to(&call->in, UINT8_MAX);
+	struct lease lease;
+
+	if (check_holder(call, key, &holder, &lease))
+		requeue(call, key, &lease, (uint32_t)delay, (int)status);
+}
+
+static void release(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	uint64_t renewals = cbor_uint(&call->in);
+	struct lease lease;
+	bool is_expired;
+
+	if (cbor_end(&call->in) != OK)
+		return;
+	is_expired = hold_find(call->self, key, &lease) && (lease.state == LEASE_ACTIVE || lease.state == LEASE_BACKOFF) &&
+		id_equal(&lease.holder, &holder) && lease.renewals == renewals;
+	call_outcome(call, is_expired ? OUTCOME_DONE : OUTCOME_NOTHING, is_expired);
+	if (!is_expired)
+		return;
+	if (lease.form == LEASE_CLAIMED && lease.tries_max > 0 && lease.renewals == 0 && lease.tries > 0)
+		lease.tries--;     /* the job has not started; see lease_claim */
+	requeue(call, key, &lease, lease.form == LEASE_CLAIMED && is_last_attempt(&lease) ? SPAN_CLAIM_EXPIRED : 0,
+		LEASE_NO_STATUS);
+}
+
+static void retry(struct call *call)
+{
+	uint64_t count = 0;
+	struct parts parts;
+	struct walk keys;
+
+	if (!call_reads_many(call, WITH_KEY, &keys))
+		return;
+	while (walk_next(&keys, &parts)) {
+		struct bytes key = parts.part[PART_KEY];
+		struct lease lease;
+
+		if (!hold_find(call->self, key, &lease) || lease.state != LEASE_FAILED)
+			continue;
+		lease.tries = 0;
+		requeue(call, key, &lease, 0, LEASE_NO_STATUS);
+		count++;
+	}
+	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
+}
+
+command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
+	[HOLD_RENEW - HOLD_PUT] = hold_renews,
+	[HOLD_RELEASE - HOLD_PUT] = release,
+	[HOLD_END - HOLD_PUT] = end,
+	[HOLD_TAKE - HOLD_PUT] = take,
+	[HOLD_BACK - HOLD_PUT] = give_back,
+	[HOLD_CLAIM - HOLD_PUT] = claim,
+	[HOLD_PASS - HOLD_PUT] = expiry_passes,
+	[HOLD_PUSH_JOBS - HOLD_PUT] = pqueue_pushes_jobs,
+	[HOLD_RETRY - HOLD_PUT] = retry,
+};
+
+enum held_list { LIST_TAKEN, LIST_FAILED, LIST_FAILURES };
+
+/* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without its host. */
+static bool list_job(enum held_list list, const struct parts *parts, const struct lease *lease, struct buffer *found)
+{
+	uint8_t tries[TYPE_NUMBER_SIZE], failure[TYPE_NUMBER_SIZE];
+	struct bytes host = lease->host;
+	size_t size = found->size + (list == LIST_FAILURES ? 2 : 1) * sequence_size(bytes_of(tries, sizeof tries));
+
+	type_put_u64(lease->tries, tries);
+	for (unsigned part = 0; part < PARTS; part++)
+		size += sequence_size(parts->part[part]);
+	if (size + sequence_size(host) > LISTED_MAX) {
+		if (found->size > 0)
+			return false;
+		host.size = 0;
+	}
+	for (unsigned part = 0; part < PARTS; part++)
+		sequence_put(found, parts->part[part]);
+	sequence_put(found, host);
+	sequence_put(found, bytes_of(tries, sizeof tries));
+	if (list == LIST_FAILURES) {
+		type_put_u64(lease->renewals, failure);
+		sequence_put(found, bytes_of(failure, sizeof failure));
+	}
+	return true;
+}
+
+/* The keys that have a lease or, if wanted, a delay, in ascending order. */
+struct held_keys {
+	const struct tree *tree[2];
+	uint64_t at[2];
+};
+
+static bool next_held(struct held_keys *keys, struct bytes *out)
+{
+	struct bytes key[2] = {{0}};
+	bool has[2];
+	int order;
+
+	for (size_t i = 0; i < 2; i++) {
+		has[i] = keys->tree[i] != NULL && keys->at[i] < tree_count(keys->tree[i]);
+		if (has[i])
+			key[i] = tree_entry_key(tree_at(keys->tree[i], keys->at[i]));
+	}
+	if (!has[0] && !has[1])
+		return false;
+	order = !has[1] ? -1 : !has[0] ? 1 : bytes_compare(key[0], key[1]);
+	keys->at[0] += order <= 0;
+	keys->at[1] += order >= 0;
+	*out = key[order > 0];
+	return true;
+}
+
+/* after: the last key that was listed; NULL: none. */
+static void list_held(const struct collection *self, enum held_list list, const struct bytes *after, struct buffer *answer)
+{
+	bool failed = list != LIST_TAKEN, has_more = false;
+	struct held_keys keys = {.tree = {&self->holds, failed ? NULL : &self->due}};
+	struct buffer found = {0};
+	struct bytes key;
+
+	for (size_t i = 0; i < 2 && keys.tree[i] != NULL && after != NULL; i++)
+		keys.at[i] = tree_rank(keys.tree[i], *after) + (tree_get(keys.tree[i], *after) != NULL);
+	while (!has_more && next_held(&keys, &key)) {
+		const struct tree_entry *entry = tree_get(&self->tree, key);
+		struct lease lease = {.state = LEASE_QUEUED};
+		struct parts parts;
+
+		(void)hold_find(self, key, &lease);
+		if (entry == NULL || !hold_takes_out(self, key) || (lease.state == LEASE_FAILED) != failed)
+			continue;
+		parts = pqueue_parts(entry);
+		has_more = found.size > COLLECTION_ENTRY_MAX / 2 || !list_job(list, &parts, &lease, &found);
+	}
+	answer_put(answer,
+		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1});
+	buffer_fini(&found);
+}
+
+/* [failed, the last key that was listed]; the empty key means the start, and null means the empty key. */
+void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	bool failed = cbor_bool(in), has_after;
+	struct bytes after = call_optional(in, &has_after);
+
+	if (cbor_end(in) == OK)
+		list_held(self, failed ? LIST_FAILED : LIST_TAKEN, after.size > 0 || !has_after ? &after : NULL, answer);
+}
+
+/* [the last key that was listed, or null] */
+void pqueue_query_failures(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	bool has_after;
+	struct bytes after = call_optional(in, &has_after);
+
+	if (cbor_end(in) == OK)
+		list_held(self, LIST_FAILURES, has_after ? &after : NULL, answer);
+}
+
+/* [holder]. The key cannot select the job, because it may itself be too long for the result of the claim. */
+void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	struct id holder = cbor_id(in);
+	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+	struct result result = {.outcome = OUTCOME_NOTHING};
+	const struct tree_entry *entry;
+	struct lease lease;
+
+	if (cbor_end(in) != OK)
+		return;
+	while (result.outcome == OUTCOME_NOTHING && (entry = tree_next(&cursor)) != NULL)
+		if (hold_is_of(self, tree_entry_key(entry), &holder, &lease) && lease.form == LEASE_CLAIMED)
+			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)), lease.tries);
+	answer_put(answer, &result);
+}

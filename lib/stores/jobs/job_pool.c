@@ -1,0 +1,387 @@
+/*
+ * job_pool.c - see job_pool.h.
+ *
+ * An empty claim is a log entry too. So the pool sends one claim at a time, and after an empty one it waits for a change.
+ */
+#include "stores/jobs/job_pool.h"
+
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/collections/change.h"
+
+#define START_PAUSE 1000   /* msec without a claim after a command could not be started */
+
+static const struct backoff retry_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
+
+void job_pool_init(struct job_pool *pool, const struct job_pool_options *options)
+{
+	ASSERT(options->slots > 0);
+	*pool = (struct job_pool){.options = *options, .may_have_jobs = true};
+	pool->aborted_at = pool->give_up_at = MSEC_NEVER;
+	pool->slot = memory_new(options->slots * sizeof *pool->slot);
+}
+
+void job_pool_fini(struct job_pool *pool)
+{
+	for (size_t i = 0; i < pool->options.slots; i++)
+		for (unsigned part = 0; part < PARTS; part++)
+			buffer_fini(&pool->slot[i].part[part]);
+	memory_free(pool->slot);
+}
+
+/* Counts the slots in the states from `first` to `last`. */
+static size_t count_slots(const struct job_pool *pool, enum job_state first, enum job_state last)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < pool->options.slots; i++)
+		count += pool->slot[i].state >= first && pool->slot[i].state <= last;
+	return count;
+}
+
+/* The answer to a request of the previous state is ignored. */
+static void enter(struct job_slot *slot, enum job_state state)
+{
+	slot->state = state;
+	slot->ticket = 0;
+	slot->send_at = 0;
+	slot->was_repeated = false;
+}
+
+static void conclude(struct job_slot *slot, enum job_verdict verdict, enum job_state state)
+{
+	slot->verdict = verdict;
+	enter(slot, state);
+}
+
+/* ---- requests ---- */
+
+static bool wants_job(const struct job_pool *pool)
+{
+	uint64_t most = pool->options.jobs_max;
+
+	return pool->phase == JOB_POOL_WORKING && pool->may_have_jobs && count_slots(pool, JOB_CLAIMING, JOB_FETCHING) == 0 &&
+		(most == 0 || pool->started + count_slots(pool, JOB_WAITING, JOB_WAITING) < most);
+}
+
+static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
+{
+	struct lease_take take = pool->options.take;
+
+	bytes_put_be64(take.holder.byte, bytes_get_be64(take.holder.byte) + ++pool->claims);
+	enter(slot, JOB_CLAIMING);
+	slot->holder = take.holder;
+	slot->version = 0;
+	slot->is_claim = pool->can_claim && !pool->was_refused;
+	lease_client_init(&slot->timing, true, now);
+	if (slot->is_claim && take.tries_max > 0)
+		lease_client_require_renewal(&slot->timing);
+	pool->may_have_jobs = false;
+	if (slot->is_claim)
+		lease_claim(out, &take, pool->options.last_key);
+	else
+		lease_take(out, &take);
+}
+
+static void put_return(const struct job_pool *pool, const struct job_slot *slot, struct buffer *out)
+{
+	struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
+
+	if (slot->verdict != JOB_FAILED)
+		lease_requeue(out, key, &slot->holder, 0, true);
+	else if (pool->can_report_status && slot->status != LEASE_NO_STATUS)
+		lease_fail(out, key, &slot->holder, job_backoff(slot->attempt), (uint8_t)slot->status);
+	else
+		lease_requeue(out, key, &slot->holder, job_backoff(slot->attempt), false);
+}
+
+enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
+{
+	struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
+
+	if (slot->state == JOB_WAITING && (slot->timing.is_lost || pool->phase != JOB_POOL_WORKING))
+		conclude(slot, JOB_UNDONE, JOB_RETURNING);
+	if (slot->ticket != 0 || now < slot->send_at)
+		return JOB_REQUEST_NONE;
+	switch (slot->state) {
+	case JOB_FREE:
+		if (now < pool->claim_at || !wants_job(pool))
+			break;
+		begin_claim(pool, now, slot, out);
+		return JOB_REQUEST_COMMAND;
+	case JOB_FETCHING:
+		lease_get_claimed(out, &slot->holder);
+		return JOB_REQUEST_QUERY;
+	case JOB_WAITING:
+	case JOB_RUNNING:
+		if (lease_client_next(&slot->timing, now) == LEASE_CLIENT_WAIT)
+			break;
+		lease_renew(out, key, &slot->holder);
+		return JOB_REQUEST_COMMAND;
+	case JOB_ACKNOWLEDGING:
+		lease_end(out, key, &slot->holder);
+		return JOB_REQUEST_COMMAND;
+	case JOB_RETURNING:
+		put_return(pool, slot, out);
+		return JOB_REQUEST_COMMAND;
+	case JOB_CLAIMING:
+	case JOB_SWEEPING:
+		break;
+	}
+	return JOB_REQUEST_NONE;
+}
+
+static void on_no_effect(struct job_pool *pool, msec now, struct job_slot *slot)
+{
+	slot->ticket = 0;
+	if (slot->state == JOB_CLAIMING) {
+		enter(slot, JOB_FREE);
+		pool->may_have_jobs = true;
+		pool->claim_at = now + LEASE_CLIENT_RETRY;
+	} else if (slot->state == JOB_WAITING || slot->state == JOB_RUNNING) {
+		lease_client_unsent(&slot->timing, now);
+	} else {
+		slot->send_at = now + LEASE_CLIENT_RETRY;
+	}
+}
+
+/* An unanswered lease_take cannot be looked up. If it was applied, its lease expires. */
+static void on_unknown(struct job_pool *pool, msec now, struct job_slot *slot)
+{
+	slot->ticket = 0;
+	slot->was_repeated = true;
+	if (slot->state == JOB_CLAIMING) {
+		enter(slot, slot->is_claim ? JOB_FETCHING : JOB_FREE);
+		pool->may_have_jobs = true;
+	} else if (slot->state == JOB_WAITING || slot->state == JOB_RUNNING) {
+		lease_client_unanswered(&slot->timing, now);
+	}
+}
+
+void job_pool_sent(struct job_pool *pool, msec now, struct job_slot *slot, uint64_t ticket)
+{
+	slot->ticket = ticket;
+	if (ticket == 0)
+		on_no_effect(pool, now, slot);
+}
+
+/* ---- answers ---- */
+
+static void fail(struct job_pool *pool, enum error fault)
+{
+	pool->fault = fault;
+	job_pool_drain(pool);
+}
+
+static bool store_job(const struct job_pool *pool, struct job_slot *slot, const struct result *result)
+{
+	if (result->outcome != OUTCOME_DONE || result->values != PARTS)
+		return false;
+	for (unsigned part = 0; part < PARTS; part++) {
+		if (!type_holds(pool->options.shape.type[part], result->value[part]))
+			return false;
+		buffer_clear(&slot->part[part]);
+		buffer_append(&slot->part[part], result->value[part]);
+	}
+	slot->attempt = result->count;
+	return true;
+}
+
+/* Handles the answer in CLAIMING or FETCHING. */
+static void on_job(struct job_pool *pool, struct job_slot *slot, const struct result *result)
+{
+	pool->may_have_jobs |= result->outcome != OUTCOME_NOTHING;
+	if (result->outcome == OUTCOME_NOTHING) {
+		enter(slot, JOB_FREE);
+	} else if (result->left_out && slot->state == JOB_CLAIMING) {
+		enter(slot, JOB_FETCHING);
+	} else if (!store_job(pool, slot, result)) {
+		enter(slot, JOB_FREE);
+		fail(pool, result->outcome == OUTCOME_LARGE ? ERROR_OLDER_MEMBER : ERROR_MALFORMED);
+	} else if (slot->version == 0) {
+		conclude(slot, JOB_UNDONE, JOB_RETURNING);   /* it has no fencing token, so it must be claimed again */
+	} else {
+		enter(slot, JOB_WAITING);
+	}
+}
+
+static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
+{
+	/* While the lease cannot have expired, only an earlier copy of the acknowledgement or return can have ended it. */
+	bool was_ended = result->outcome == OUTCOME_NOTHING && slot->was_repeated &&
+		lease_client_phase(&slot->timing, now) == LEASE_CLIENT_RUN;
+
+	slot->ticket = 0;
+	slot->outcome = was_ended ? OUTCOME_DONE : result->outcome;
+	if (slot->state == JOB_CLAIMING || slot->state == JOB_FETCHING)
+		on_job(pool, slot, result);
+	else if (slot->state == JOB_ACKNOWLEDGING && slot->outcome == OUTCOME_NOTHING && slot->was_repeated)
+		conclude(slot, JOB_UNCERTAIN, JOB_SWEEPING);
+	else if (slot->state == JOB_ACKNOWLEDGING)
+		conclude(slot, slot->outcome == OUTCOME_DONE ? JOB_DONE : JOB_LOST, JOB_SWEEPING);
+	else if (slot->state == JOB_RETURNING)
+		enter(slot, JOB_FREE);
+	else
+		lease_client_answered(&slot->timing, now, result->outcome == OUTCOME_DONE);
+}
+
+void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer *answer)
+{
+	struct job_slot *slot = NULL;
+	struct result result;
+
+	for (size_t i = 0; i < pool->options.slots; i++)
+		if (pool->slot[i].ticket == answer->ticket && answer->ticket != 0)
+			slot = &pool->slot[i];
+	if (!slot)
+		return;
+	slot->was_repeated |= answer->was_repeated;
+	slot->answer_version = answer->version;
+	if (slot->state == JOB_CLAIMING) {
+		pool->was_refused = answer->reason == ERROR_OLDER_MEMBER;
+		slot->version = answer->reason == OK ? answer->version : 0;
+	}
+	if (answer->reason == ERROR_TIMEOUT || answer->reason == ERROR_INDETERMINATE) {
+		on_unknown(pool, now, slot);
+	} else if (answer->reason == ERROR_MALFORMED && slot->state == JOB_FETCHING) {
+		enter(slot, JOB_FREE);   /* the failover was to an older member; the claim expires */
+	} else if (answer->reason == ERROR_OLDER_MEMBER && slot->state == JOB_RETURNING && slot->status != LEASE_NO_STATUS) {
+		slot->status = LEASE_NO_STATUS;
+		slot->ticket = 0;
+	} else if (answer->reason != OK) {
+		on_no_effect(pool, now, slot);
+		if (answer->reason == ERROR_OLDER_MEMBER && slot->is_claim)
+			pool->claim_at = now;
+	} else if (result_decode(answer->result, &result) == OK) {
+		on_result(pool, now, slot, &result);
+	} else {
+		on_no_effect(pool, now, slot);
+		fail(pool, ERROR_MALFORMED);
+	}
+}
+
+void job_pool_on_failover(struct job_pool *pool, msec now)
+{
+	pool->may_have_jobs = true;
+	for (size_t i = 0; i < pool->options.slots; i++)
+		if (pool->slot[i].ticket != 0)
+			on_unknown(pool, now, &pool->slot[i]);
+}
+
+void job_pool_on_change(struct job_pool *pool, struct bytes change)
+{
+	struct change decoded;
+
+	pool->may_have_jobs |= change_decode(change, &decoded) != OK || decoded.op == CHANGE_PUT;
+}
+
+/* ---- commands ---- */
+
+/* Older replicas queue a changed job at once, while its previous attempt may still run here. */
+static bool has_running_twin(const struct job_pool *pool, const struct job_slot *slot)
+{
+	for (size_t i = 0; i < pool->options.slots; i++) {
+		const struct job_slot *other = &pool->slot[i];
+
+		if (other->state >= JOB_RUNNING && other->state <= JOB_SWEEPING &&
+			bytes_equal(buffer_bytes(&other->part[PART_KEY]), buffer_bytes(&slot->part[PART_KEY])))
+			return true;
+	}
+	return false;
+}
+
+bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
+{
+	if (slot->state != JOB_WAITING || pool->phase != JOB_POOL_WORKING || slot->timing.is_lost ||
+		!lease_client_may_begin(&slot->timing, now) || has_running_twin(pool, slot))
+		return false;
+	slot->state = JOB_RUNNING;
+	slot->timeout_at = pool->options.timeout > 0 ? msec_after(now, pool->options.timeout) : MSEC_NEVER;
+	if (++pool->started == pool->options.jobs_max)
+		job_pool_drain(pool);
+	return true;
+}
+
+msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot)
+{
+	return msec_min(lease_client_stop_at(&slot->timing), msec_min(pool->aborted_at, slot->timeout_at));
+}
+
+bool job_pool_has_timed_out(const struct job_pool *pool, msec now, const struct job_slot *slot)
+{
+	return now >= slot->timeout_at && job_pool_stop_at(pool, slot) == slot->timeout_at;
+}
+
+void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status)
+{
+	bool counts = how == JOB_EXIT_TIMEOUT || (how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING);
+
+	ASSERT(slot->state == JOB_RUNNING);
+	slot->status = how == JOB_EXIT_TIMEOUT ? JOB_TIMEOUT_STATUS : status;
+	if (how == JOB_EXIT_NOT_STARTED)
+		pool->claim_at = now + START_PAUSE;
+	if (how == JOB_EXIT_NO_READER)
+		job_pool_drain(pool);
+	if (how == JOB_EXIT_SUCCESS)
+		enter(slot, JOB_ACKNOWLEDGING);
+	else
+		conclude(slot, counts ? JOB_FAILED : JOB_UNDONE, JOB_SWEEPING);
+}
+
+void job_pool_on_swept(struct job_slot *slot)
+{
+	ASSERT(slot->state == JOB_SWEEPING);
+	enter(slot, slot->verdict == JOB_DONE ? JOB_FREE : JOB_RETURNING);
+}
+
+uint32_t job_backoff(uint64_t attempt)
+{
+	return (uint32_t)backoff_after(&retry_backoff, attempt);
+}
+
+/* ---- stopping ---- */
+
+void job_pool_drain(struct job_pool *pool)
+{
+	if (pool->phase == JOB_POOL_WORKING)
+		pool->phase = JOB_POOL_DRAINING;
+}
+
+void job_pool_abort(struct job_pool *pool, msec now)
+{
+	pool->aborted_at = msec_min(pool->aborted_at, now);
+	pool->phase = JOB_POOL_ABORTING;
+}
+
+bool job_pool_is_over(struct job_pool *pool, msec now)
+{
+	if (pool->phase == JOB_POOL_WORKING)
+		return false;
+	if (count_slots(pool, JOB_RUNNING, JOB_RUNNING) + count_slots(pool, JOB_SWEEPING, JOB_SWEEPING) > 0)
+		pool->give_up_at = MSEC_NEVER;
+	else if (pool->give_up_at == MSEC_NEVER)
+		pool->give_up_at = now + JOB_POOL_PATIENCE;
+	return count_slots(pool, JOB_FREE, JOB_FREE) == pool->options.slots || now >= pool->give_up_at;
+}
+
+msec job_pool_deadline(const struct job_pool *pool)
+{
+	msec at = pool->give_up_at;
+
+	if (wants_job(pool) && count_slots(pool, JOB_FREE, JOB_FREE) > 0)
+		at = msec_min(at, pool->claim_at);
+	for (size_t i = 0; i < pool->options.slots; i++) {
+		const struct job_slot *slot = &pool->slot[i];
+
+		if (slot->ticket != 0 || slot->state == JOB_FREE || slot->state == JOB_SWEEPING)
+			continue;
+		if (slot->state != JOB_WAITING && slot->state != JOB_RUNNING)
+			at = msec_min(at, slot->send_at);
+		else if (!slot->timing.is_lost)
+			at = msec_min(at, slot->timing.next_at);
+		else if (slot->state == JOB_WAITING)
+			at = msec_min(at, slot->timing.lost_at);   /* it must be returned */
+	}
+	return at;
+}

@@ -1,0 +1,138 @@
+/*
+ * job_pool.h - the decisions of a worker that runs one or more jobs of a pqueue at once, each under a lease.
+ *
+ * The inputs are answers, changes, exits of commands and the time, by a clock that advances during suspend. The driver sends
+ * the requests and runs the commands. Each slot has at most one request in flight, and goes through these states:
+ *
+ *      FREE -> CLAIMING -> FETCHING -> WAITING -> RUNNING -> ACKNOWLEDGING -> SWEEPING -> RETURNING -> FREE
+ *
+ * FETCHING reads a job that did not fit the result, or whose claim was not answered. SWEEPING lasts until the command's child
+ * processes have ended or were spared, so that no process of an attempt is left when the job returns to the queue.
+ * A claim is never sent twice. All other requests are idempotent, and are repeated until they are answered.
+ */
+#ifndef JOBS_JOB_POOL_H
+#define JOBS_JOB_POOL_H
+
+#include "stores/collections/collection.h"
+#include "stores/collections/lease.h"
+#include "stores/collections/lease_client.h"
+#include "stores/collections/result.h"
+
+#define JOB_POOL_PATIENCE 5000   /* msec that a stopping pool waits for answers after its last command has ended */
+#define JOB_TIMEOUT_STATUS 124   /* of an attempt that has timed out, as in timeout(1) */
+
+enum job_state {
+	JOB_FREE,
+	JOB_CLAIMING,
+	JOB_FETCHING,
+	JOB_WAITING,
+	JOB_RUNNING,
+	JOB_ACKNOWLEDGING,
+	JOB_SWEEPING,
+	JOB_RETURNING
+};
+
+enum job_verdict {
+	JOB_DONE,       /* acknowledged */
+	JOB_FAILED,     /* the attempt counts, and the job backs off */
+	JOB_UNDONE,     /* the job is not at fault: it returns at once, and the attempt does not count */
+	JOB_UNCERTAIN,  /* the command succeeded; an unanswered acknowledgement ended the lease, or it has expired */
+	JOB_LOST        /* the command succeeded, but the job had been changed or removed, or its lease had expired */
+};
+
+struct job_slot {      /* the driver may read every field */
+	enum job_state state;
+	struct id holder;
+	struct lease_client timing;
+	struct buffer part[PARTS];   /* from WAITING on; in stored form */
+	uint64_t attempt;            /* from 1 */
+	uint64_t version;            /* of the claim's answer, which is the fencing token; 0: the claim was not answered */
+	msec timeout_at;             /* from RUNNING on; MSEC_NEVER: the attempt has no limit */
+	int status;                  /* to report with JOB_FAILED; or LEASE_NO_STATUS */
+	enum job_verdict verdict;    /* from SWEEPING on */
+	enum outcome outcome;        /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
+	uint64_t answer_version;     /* of the store at the last answer */
+	uint64_t ticket;             /* of the request in flight; 0: none */
+	msec send_at;                /* when the request of this state is due */
+	bool is_claim;               /* the lease is from lease_claim, not from lease_take */
+	bool was_repeated;           /* an earlier copy of the request may have been applied */
+};
+
+struct job_pool_options {
+	struct collection_shape shape;
+	size_t slots;
+	uint64_t jobs_max;           /* the pool drains after it has started this many; 0: no limit */
+	msec timeout;                /* of each attempt; 0 or MSEC_NEVER: none */
+	struct lease_take take;      /* `holder` is a random seed; `host` is borrowed */
+	bool last_key;               /* see lease_claim */
+};
+
+struct job_pool {      /* the driver may read every field */
+	struct job_pool_options options;
+	struct job_slot *slot;
+	bool can_claim;              /* every member has SKILL_JOBS; the driver may set it at any time */
+	bool can_report_status;      /* the same for SKILL_JOB_STAMPS */
+	bool was_refused;            /* the last claim was refused because of an older member */
+	bool may_have_jobs;
+	msec claim_at;
+	uint64_t claims, started;
+	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING } phase;
+	msec aborted_at, give_up_at;
+	enum error fault; /* why it drains by itself. ERROR_MALFORMED; ERROR_OLDER_MEMBER: the next job is too large */
+};
+
+void job_pool_init(struct job_pool *pool, const struct job_pool_options *options);
+void job_pool_fini(struct job_pool *pool);
+
+/* ---- requests ---- */
+
+enum job_request { JOB_REQUEST_NONE, JOB_REQUEST_COMMAND, JOB_REQUEST_QUERY };
+/* Appends the request that is due for this slot, if any. The driver must then call job_pool_sent. */
+enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out);
+void job_pool_sent(struct job_pool *pool, msec now, struct job_slot *slot, uint64_t ticket); /* ticket 0: it was not sent */
+
+struct job_answer {
+	uint64_t ticket, version;
+	enum error reason; /* ERROR_TIMEOUT, ERROR_INDETERMINATE: the outcome is unknown. Other errors: no effect */
+	struct bytes result; /* borrowed */
+	bool was_repeated; /* the driver has sent the request more than once */
+};
+void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer *answer);
+/* The requests in flight will not be answered, and changes may have been missed. */
+void job_pool_on_failover(struct job_pool *pool, msec now);
+/* change: see collections/change.h; empty: a reset. */
+void job_pool_on_change(struct job_pool *pool, struct bytes change);
+
+/* ---- commands ---- */
+
+/* Returns true if the slot has entered RUNNING. The driver starts the command. */
+bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot);
+/* Returns when the slot's command must get SIGTERM. SIGKILL must follow within LEASE_CLIENT_GRACE. */
+msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot);
+/* Returns whether that time has come, and is the timeout of the attempt. */
+bool job_pool_has_timed_out(const struct job_pool *pool, msec now, const struct job_slot *slot);
+
+enum job_exit {
+	JOB_EXIT_SUCCESS,
+	JOB_EXIT_FAILURE,
+	JOB_EXIT_TIMEOUT,    /* it was stopped at its timeout. That is a failure, whatever its status */
+	JOB_EXIT_LEASE_OVER, /* it failed, or was not started, because of that deadline */
+	JOB_EXIT_NO_READER,  /* it failed after the reader of its output had exited; the pool drains */
+	JOB_EXIT_NOT_STARTED /* the pool pauses before its next claim */
+};
+/* status: the exit status of the command, from 0 to 255. */
+void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status);
+/* In SWEEPING: the command's child processes have ended or, with JOB_DONE, were spared. */
+void job_pool_on_swept(struct job_slot *slot);
+/* Returns the msec for which a job backs off after this attempt has failed. */
+uint32_t job_backoff(uint64_t attempt);
+
+/* ---- stopping ---- */
+
+void job_pool_drain(struct job_pool *pool); /* starts no more jobs */
+void job_pool_abort(struct job_pool *pool, msec now); /* also: the commands must stop now, and their failures do not count */
+/* Returns whether a stopping pool has finished, or has waited JOB_POOL_PATIENCE. Then no command runs. */
+bool job_pool_is_over(struct job_pool *pool, msec now);
+msec job_pool_deadline(const struct job_pool *pool);
+
+#endif

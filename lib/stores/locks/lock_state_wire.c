@@ -1,0 +1,46 @@
+/*
+ * lock_state_wire.c - encodes and decodes the commands of lock_state.h.
+ */
+#include "stores/locks/lock_state.h"
+
+#include "core/wire/cbor.h"
+
+void lock_command_encode(const struct lock_command *command, struct buffer *out)
+{
+	cbor_put_array(out, 6);
+	cbor_put_uint(out, command->verb);
+	cbor_put_bytes(out, command->name);
+	cbor_put_id(out, &command->owner);
+	cbor_put_uint(out, command->token_min);
+	cbor_put_uint(out, command->grace);
+	cbor_put_uint(out, command->renewals);
+}
+
+enum error lock_command_decode(struct bytes encoded, struct lock_command *out)
+{
+	struct lock_command read;
+	struct cbor in;
+	uint64_t verb;
+
+	cbor_init(&in, encoded);
+	cbor_array_of(&in, 6);
+	verb = cbor_uint(&in);
+	read.name = cbor_bytes(&in);
+	read.owner = cbor_id(&in);
+	read.token_min = cbor_uint(&in);
+	read.grace = cbor_uint(&in);
+	read.renewals = cbor_uint(&in);
+	/* Tokens are counted up from here, so there must be room above. Half of the range is more than any clock needs. */
+	if (cbor_end(&in) != OK || verb > LOCK_RESUME || read.name.size > LOCK_NAME_MAX || read.token_min > UINT64_MAX / 2)
+		return ERROR_MALFORMED;
+	read.verb = (enum lock_verb)verb;
+	*out = read;
+	return OK;
+}
+
+bool lock_command_is_of_server(struct bytes encoded)
+{
+	struct lock_command command;
+
+	return lock_command_decode(encoded, &command) == OK && command.verb > LOCK_RELEASE && command.verb != LOCK_FREE;
+}

@@ -1,0 +1,62 @@
+/*
+ * tree_defragment.c - moves the entries of a tree out of sparse slabs, a few leaves at a time. See tree_pool.h.
+ */
+#include "stores/tree/tree_internal.h"
+
+#include "core/base/check.h"
+#include "stores/tree/tree_pool.h"
+
+static void move_entries(struct tree_pool *pool, struct tree_leaf *leaf)
+{
+	for (size_t i = 0; i < leaf->head.used; i++)
+		__builtin_prefetch(leaf->entry[i]);
+	for (size_t i = 0; i < leaf->head.used; i++)
+		leaf->entry[i] = tree_pool_move(pool, leaf->entry[i]);
+}
+
+/*
+ * Moves the entries from the leaf that holds `rank` to the end of that leaf's parent. Returns the rank after them, relative to
+ * the node. The content does not change, so sums and key heads stay valid.
+ */
+static uint64_t move_below(struct tree_pool *pool, struct tree_node *node, uint64_t rank)
+{
+	struct tree_branch *branch = tree_branch_of(node);
+	uint64_t first = 0;
+
+	ASSERT(rank < node->count);
+	if (node->references > 1) /* shared with a snapshot that is older than the pool, so no entry is in a slab */
+		return node->count;
+	if (node->height == 0) {
+		move_entries(pool, tree_leaf_of(node));
+		return node->count;
+	}
+	for (size_t at = 0; at < node->used; first += branch->count[at++]) {
+		struct tree_node *child = branch->child[at];
+
+		if (rank >= first + branch->count[at])
+			continue;
+		rank = first + move_below(pool, child, rank - first);
+		branch->least[at] = child->height > 0 ? tree_branch_of(child)->least[0] : tree_leaf_of(child)->entry[0];
+		if (node->height > 1)
+			break;
+	}
+	return rank;
+}
+
+bool tree_defragment(struct tree *tree)
+{
+	struct tree_pool *pool = tree->pool;
+
+	if (pool != NULL && pool->retired_count > 0) {
+		tree_sweep(pool, TREE_SWEEP_STEP);
+		return true;
+	}
+	if (pool == NULL || pool->trees > 1 || (!pool->is_in_pass && !tree_pool_begin_pass(pool)))
+		return false;
+	if (pool->pass_rank < tree_count(tree)) {
+		pool->pass_rank = move_below(pool, tree->root, pool->pass_rank);
+		return true;
+	}
+	tree_pool_end_pass(pool);
+	return tree_pool_begin_pass(pool);
+}

@@ -1,0 +1,278 @@
+/*
+ * tree_pool.c - see tree_pool.h.
+ *
+ * A slab has slots of one size class. A full slab is on no list, and an empty one is freed at once. During a pass, the slabs
+ * to be emptied are on the list `draining`, and new entries go to the others.
+ */
+#include "stores/tree/tree_pool.h"
+
+#include <string.h>
+
+#include "core/base/list.h"
+#include "core/base/memory.h"
+
+#ifdef TREE_POOL_POISONS
+#include <sanitizer/asan_interface.h>
+#else
+#define ASAN_POISON_MEMORY_REGION(start, size) ((void)(start), (void)(size))
+#define ASAN_UNPOISON_MEMORY_REGION(start, size) ((void)(start), (void)(size))
+#endif
+
+/* Bytes. With malloc's header a slab takes 64 KiB, so four of them fill the gap that a chunk of a snapshot leaves. */
+#define SLAB_SIZE (65536 - 16)
+#define SLOT_STEP 16    /* bytes between two size classes */
+#define CLASSES 64
+#define UNUSED_SHARE 32 /* a pass begins when this further fraction of the pool is unused */
+#define FILL_STEPS 4
+
+_Static_assert(SLAB_SIZE <= UINT16_MAX, "an entry stores its offset in 16 bits");
+
+struct tree_class {
+	struct list open; /* slabs with a free slot */
+	struct list draining;
+};
+
+struct tree_slab {
+	struct list link;
+	struct tree_pool *pool;
+	uint32_t slot_size;
+	uint32_t slots;
+	uint32_t used;  /* slots */
+	uint32_t fresh; /* offset of the first slot that was never used */
+	uint32_t freed; /* offset of a freed slot, whose key_size is the offset of the next; 0: none */
+	bool is_draining;
+};
+
+struct tree_pool *tree_pool_new(void)
+{
+	struct tree_pool *pool = memory_new(sizeof *pool);
+
+	pool->trees = 1;
+	pool->class = memory_new(CLASSES * sizeof *pool->class);
+	for (size_t i = 0; i < CLASSES; i++) {
+		list_init(&pool->class[i].open);
+		list_init(&pool->class[i].draining);
+	}
+	return pool;
+}
+
+static void free_if_unused(struct tree_pool *pool)
+{
+	if (pool->trees > 0 || pool->size > 0)
+		return;
+	ASSERT(pool->retired_count == 0);
+	memory_free(pool->retired);
+	memory_free(pool->class);
+	memory_free(pool);
+}
+
+void tree_pool_drop(struct tree_pool *pool)
+{
+	if (pool == NULL)
+		return;
+	ASSERT(pool->trees > 0);
+	pool->trees--;
+	free_if_unused(pool);
+}
+
+/* ---- slabs ---- */
+
+static struct tree_class *class_of(const struct tree_pool *pool, size_t size)
+{
+	ASSERT(size > 0 && size <= (size_t)CLASSES * SLOT_STEP);
+	return &pool->class[(size - 1) / SLOT_STEP];
+}
+
+static struct tree_slab *slab_of(struct tree_entry *entry)
+{
+	return (struct tree_slab *)(void *)((char *)entry - entry->slab_offset);
+}
+
+static void set_draining(struct tree_slab *slab, bool is_draining)
+{
+	struct tree_class *class = class_of(slab->pool, slab->slot_size);
+
+	slab->is_draining = is_draining;
+	list_remove(&slab->link);
+	list_append(is_draining ? &class->draining : &class->open, &slab->link);
+}
+
+/* Returns a slab with a free slot for that many bytes. */
+static struct tree_slab *open_slab(struct tree_pool *pool, size_t size)
+{
+	struct tree_class *class = class_of(pool, size);
+	struct tree_slab *slab;
+
+	if (list_is_empty(&class->open) && !list_is_empty(&class->draining))
+		set_draining(LIST_OF(class->draining.prev, struct tree_slab, link), false);
+	if (!list_is_empty(&class->open))
+		return LIST_OF(class->open.next, struct tree_slab, link);
+	size = (size + SLOT_STEP - 1) / SLOT_STEP * SLOT_STEP;
+	slab = memory_resize(NULL, SLAB_SIZE);
+	*slab = (struct tree_slab){
+		.pool = pool,
+		.slot_size = (uint32_t)size,
+		.slots = (uint32_t)((SLAB_SIZE - sizeof *slab) / size),
+		.fresh = sizeof *slab,
+	};
+	ASAN_POISON_MEMORY_REGION(slab + 1, SLAB_SIZE - sizeof *slab);
+	list_append(&class->open, &slab->link);
+	pool->size += (uint64_t)slab->slots * size;
+	return slab;
+}
+
+static struct tree_entry *take_slot(struct tree_slab *slab, size_t size)
+{
+	uint32_t offset = slab->freed != 0 ? slab->freed : slab->fresh;
+	struct tree_entry *entry = (struct tree_entry *)(void *)((char *)slab + offset);
+
+	ASSERT(offset >= sizeof *slab && offset <= SLAB_SIZE - slab->slot_size);
+	ASAN_UNPOISON_MEMORY_REGION(entry, size);
+	if (slab->freed != 0) {
+		ASSERT(entry->references == 0);
+		slab->freed = entry->key_size;
+	} else {
+		slab->fresh += slab->slot_size;
+	}
+	if (++slab->used == slab->slots)
+		list_remove(&slab->link);
+	slab->pool->used += slab->slot_size;
+	entry->slab_offset = (uint16_t)offset;
+	return entry;
+}
+
+static void free_slot(struct tree_entry *entry)
+{
+	struct tree_slab *slab = slab_of(entry);
+	struct tree_pool *pool = slab->pool;
+
+	ASSERT(slab->used > 0);
+	entry->key_size = slab->freed;
+	slab->freed = entry->slab_offset;
+	ASAN_POISON_MEMORY_REGION(entry, slab->slot_size);
+	pool->used -= slab->slot_size;
+	if (slab->used-- == slab->slots)
+		list_append(&class_of(pool, slab->slot_size)->open, &slab->link);
+	if (slab->used > 0)
+		return;
+	list_remove(&slab->link);
+	pool->size -= (uint64_t)slab->slots * slab->slot_size;
+	memory_free(slab);
+	free_if_unused(pool);
+}
+
+/* ---- entries ---- */
+
+struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value)
+{
+	size_t size = offsetof(struct tree_entry, data) + key.size + value.size;
+	struct tree_entry *entry;
+
+	ASSERT(key.size <= UINT32_MAX && value.size <= UINT32_MAX);
+	if (pool != NULL && size <= (size_t)CLASSES * SLOT_STEP) {
+		entry = take_slot(open_slab(pool, size), size);
+	} else {
+		entry = memory_resize(NULL, size > sizeof *entry ? size : sizeof *entry);
+		entry->slab_offset = 0;
+	}
+	entry->references = 1;
+	entry->key_size = (uint32_t)key.size;
+	entry->value_size = (uint32_t)value.size;
+	if (key.size > 0)
+		memcpy(entry->data, key.data, key.size);
+	if (value.size > 0)
+		memcpy(entry->data + key.size, value.data, value.size);
+	return entry;
+}
+
+void tree_entry_drop(struct tree_entry *entry)
+{
+	if (entry == NULL)
+		return;
+	ASSERT(entry->references > 0);
+	if (--entry->references > 0)
+		return;
+	if (entry->slab_offset != 0)
+		free_slot(entry);
+	else
+		memory_free(entry);
+}
+
+/* ---- defragmentation ---- */
+
+/* Selects as many slabs as the free slots of the others can replace, roughly the emptiest first. */
+static void select_slabs(struct tree_class *class)
+{
+	uint64_t spare = 0;
+
+	LIST_EACH (link, &class->open) {
+		const struct tree_slab *slab = LIST_OF(link, struct tree_slab, link);
+
+		spare += slab->slots - slab->used;
+	}
+	for (uint32_t step = 1; step <= FILL_STEPS; step++) {
+		LIST_EACH_SAFE (link, after, &class->open) {
+			struct tree_slab *slab = LIST_OF(link, struct tree_slab, link);
+
+			if (spare < slab->slots)
+				return;
+			if (slab->used * FILL_STEPS > slab->slots * step)
+				continue;
+			spare -= slab->slots;
+			set_draining(slab, true);
+		}
+	}
+}
+
+bool tree_pool_begin_pass(struct tree_pool *pool)
+{
+	uint64_t unused = pool->size - pool->used;
+
+	ASSERT(!pool->is_in_pass);
+	if (unused < pool->unused_least)
+		pool->unused_least = unused;
+	if (unused - pool->unused_least <= pool->size / UNUSED_SHARE)
+		return false;
+	pool->unused_least = unused;
+	pool->used_at_begin = pool->used;
+	pool->pass_rank = 0;
+	for (size_t i = 0; i < CLASSES; i++) {
+		select_slabs(&pool->class[i]);
+		pool->is_in_pass = pool->is_in_pass || !list_is_empty(&pool->class[i].draining);
+	}
+	return pool->is_in_pass;
+}
+
+struct tree_entry *tree_pool_move(struct tree_pool *pool, struct tree_entry *entry)
+{
+	struct tree_entry *copy;
+
+	if (entry->slab_offset == 0 || !slab_of(entry)->is_draining)
+		return entry;
+	ASSERT(entry->references == 1);
+	copy = tree_pool_entry(pool, tree_entry_key(entry), tree_entry_value(entry));
+	tree_entry_drop(entry);
+	return copy;
+}
+
+/*
+ * Removals during the pass leave new gaps. They also shift ranks, so the pass may have missed entries, whose slabs stay. Both
+ * count towards the next pass. Without a change they do not, so passes end.
+ */
+void tree_pool_end_pass(struct tree_pool *pool)
+{
+	uint64_t unused = pool->size - pool->used;
+	uint64_t left = pool->used < pool->used_at_begin ? pool->used_at_begin - pool->used : 0;
+
+	for (size_t i = 0; i < CLASSES; i++) {
+		LIST_EACH_SAFE (link, after, &pool->class[i].draining) {
+			struct tree_slab *slab = LIST_OF(link, struct tree_slab, link);
+
+			if (pool->used != pool->used_at_begin)
+				left += (uint64_t)(slab->slots - slab->used) * slab->slot_size;
+			set_draining(slab, false);
+		}
+	}
+	pool->is_in_pass = false;
+	pool->unused_least = unused > left ? unused - left : 0;
+}

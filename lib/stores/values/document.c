@@ -1,0 +1,498 @@
+/*
+ * document.c - see document.h.
+ *
+ * A text is read once, forward, and written at the same time. An object whose members are not in order yet is put into
+ * order when its end is reached; its members wait on a stack, above those of the objects around it.
+ */
+#include "stores/values/document.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "stores/values/type.h"
+#include "core/wire/json_scan.h"
+
+#define DIGITS_MIN 15 /* of a number as people write it */
+#define DIGITS_MAX 17 /* tell every number from every other */
+#define NUMBER_SIZE 40u
+
+struct document_member {
+	size_t name_at;    /* in `names` */
+	struct bytes name; /* decoded; valid while members are sorted */
+	size_t start, end; /* of "name":value in the output */
+};
+
+struct reader {
+	struct json_scan scan;
+	const uint8_t *text;
+	enum document_numbers numbers;
+	struct buffer *out;
+	struct buffer names;
+	struct document_member *member;
+	size_t members, members_room;
+	unsigned depth;
+	struct document_fault *fault;
+};
+
+static bool fail(struct reader *reader, const char *what)
+{
+	reader->fault->what = what;
+	reader->fault->at = (size_t)(reader->scan.at - reader->text);
+	return false;
+}
+
+static void put(struct reader *reader, const char *text)
+{
+	buffer_append(reader->out, bytes_of_text(text));
+}
+
+/* ---- numbers ---- */
+
+static bool read_double(struct bytes text, double *out)
+{
+	struct buffer stored = {0};
+	bool fits = type_from_text(TYPE_F64, text, &stored) == OK;
+
+	if (fits)
+		*out = type_get_f64(stored.data);
+	buffer_fini(&stored);
+	return fits;
+}
+
+/* A number without a point or an exponent would be a whole one. printf writes e+05, JSON libraries e5. */
+static void print_double(double value, int digits, char out[NUMBER_SIZE])
+{
+	size_t size = (size_t)snprintf(out, NUMBER_SIZE, "%.*g", digits, value);
+	char *exponent = strchr(out, 'e'), *from;
+
+	ASSERT(size + 2 < NUMBER_SIZE);
+	if (out[strcspn(out, ".e")] == '\0')
+		memcpy(out + size, ".0", 3);
+	if (!exponent)
+		return;
+	exponent += exponent[1] == '-' ? 2 : 1;
+	for (from = exponent; *from == '+' || *from == '0'; from++)
+		;
+	memmove(exponent, from, strlen(from) + 1);
+}
+
+static bool is_whole(struct bytes number)
+{
+	for (size_t i = 0; i < number.size; i++)
+		if (number.data[i] == '.' || (number.data[i] | 0x20) == 'e')
+			return false;
+	return true;
+}
+
+/* Writes a fraction with the fewest digits, from `digits` on, that stand for the same number. */
+static void put_number(struct bytes number, int digits, struct buffer *out)
+{
+	bool is_negative = number.data[0] == '-';
+	struct bytes positive = {number.data + is_negative, number.size - is_negative};
+	char text[NUMBER_SIZE];
+	double value, again;
+
+	if (is_whole(number) || !read_double(positive, &value)) {
+		buffer_append(out, is_whole(number) && bytes_equal(number, bytes_of_text("-0")) ? positive : number);
+		return;
+	}
+	do
+		print_double(value, digits, text);
+	while (digits++ < DIGITS_MAX && read_double(bytes_of_text(text), &again) && (again < value || again > value));
+	if (is_negative)
+		buffer_append(out, bytes_of_text("-"));
+	buffer_append(out, bytes_of_text(text));
+}
+
+static bool read_number(struct reader *reader)
+{
+	const uint8_t *from = reader->scan.at;
+	const char *problem = json_number(&reader->scan);
+	struct bytes number = {from, (size_t)(reader->scan.at - from)};
+
+	if (problem)
+		return fail(reader, problem);
+	if (reader->numbers == DOCUMENT_ONE_FORM)
+		put_number(number, DIGITS_MAX, reader->out);
+	else
+		buffer_append(reader->out, number);
+	return true;
+}
+
+/* ---- strings ---- */
+
+/* Other writers of JSON escape the same bytes in the same way; what was stored before has to stay equal. */
+static void put_escaped(struct bytes text, struct buffer *out)
+{
+	static const char special[] = "\"\\\b\f\n\r\t", letter[] = "\"\\bfnrt";
+
+	for (size_t i = 0; i < text.size; i++) {
+		size_t from = i;
+		const char *found;
+		char escape[8];
+
+		while (i < text.size && text.data[i] >= 0x20 && text.data[i] != '"' && text.data[i] != '\\')
+			i++;
+		buffer_append(out, bytes_of(text.data + from, i - from));
+		if (i == text.size)
+			break;
+		found = text.data[i] != '\0' ? strchr(special, text.data[i]) : NULL;
+		if (found)
+			snprintf(escape, sizeof escape, "\\%c", letter[found - special]);
+		else
+			snprintf(escape, sizeof escape, "\\u%04X", text.data[i]);
+		buffer_append(out, bytes_of_text(escape));
+	}
+}
+
+/* Decodes a string, from behind its first quote to behind its last. */
+static bool read_string(struct reader *reader, struct buffer *out)
+{
+	struct json_scan *scan = &reader->scan;
+
+	for (;;) {
+		const uint8_t *from = scan->at, *to = from;
+		uint8_t decoded[4];
+		size_t size;
+
+		while (to < scan->end && *to >= 0x20 && *to != '"' && *to != '\\')
+			to++;
+		scan->at = to;
+		buffer_append(out, bytes_of(from, (size_t)(to - from)));
+		if (scan->at == scan->end)
+			return fail(reader, "a string has no closing quote");
+		if (json_take_here(scan, '"'))
+			return true;
+		if (!json_take_here(scan, '\\'))
+			return fail(reader, "a string has a control character that is not escaped");
+		size = json_escape(scan, decoded);
+		if (size == 0)
+			return fail(reader, "a string has an invalid escape");
+		buffer_append(out, bytes_of(decoded, size));
+	}
+}
+
+/* Decodes and writes a string. `names` holds the decoded one, from *at on. */
+static bool copy_string(struct reader *reader, size_t *at)
+{
+	*at = reader->names.size;
+	if (!read_string(reader, &reader->names))
+		return false;
+	put(reader, "\"");
+	put_escaped(
+		bytes_of(reader->names.data ? reader->names.data + *at : NULL, reader->names.size - *at), reader->out);
+	put(reader, "\"");
+	return true;
+}
+
+/* ---- objects ---- */
+
+static int compare_members(const void *a, const void *b)
+{
+	return bytes_compare(((const struct document_member *)a)->name, ((const struct document_member *)b)->name);
+}
+
+/* Writes the members anew, in their order now. `from`: where the first one was written. */
+static void rearrange(struct reader *reader, size_t first, size_t from)
+{
+	struct buffer old = {0};
+
+	buffer_append(&old, bytes_of(reader->out->data + from, reader->out->size - from));
+	reader->out->size = from;
+	for (size_t i = first; i < reader->members; i++) {
+		const struct document_member *member = &reader->member[i];
+
+		if (i > first)
+			put(reader, ",");
+		buffer_append(reader->out, bytes_of(old.data + member->start - from, member->end - member->start));
+	}
+	buffer_fini(&old);
+}
+
+/* Sorts the members from `first` on and takes them off the stack. */
+static bool end_object(struct reader *reader, size_t first)
+{
+	size_t count = reader->members - first, names_before = count > 0 ? reader->member[first].name_at : reader->names.size;
+	bool is_sorted = true;
+
+	for (size_t i = first; i < reader->members; i++) {
+		struct document_member *member = &reader->member[i];
+		size_t end = i + 1 < reader->members ? member[1].name_at : reader->names.size;
+
+		member->name = bytes_of(
+			reader->names.data ? reader->names.data + member->name_at : NULL, end - member->name_at);
+		is_sorted = is_sorted && (i == first || compare_members(&member[-1], member) < 0);
+	}
+	if (!is_sorted) {
+		size_t from = reader->member[first].start;
+
+		qsort(reader->member + first, count, sizeof *reader->member, compare_members);
+		for (size_t i = first + 1; i < reader->members; i++)
+			if (compare_members(&reader->member[i - 1], &reader->member[i]) == 0)
+				return fail(reader, "an object has two members with the same name");
+		rearrange(reader, first, from);
+	}
+	reader->names.size = names_before;
+	reader->members = first;
+	put(reader, "}");
+	return true;
+}
+
+static bool read_value(struct reader *reader);
+
+static bool read_member(struct reader *reader)
+{
+	struct document_member member = {.start = reader->out->size};
+	size_t at = reader->members;
+
+	if (!json_take(&reader->scan, '"'))
+		return fail(reader, "a member of an object has no name in quotes");
+	if (!copy_string(reader, &member.name_at))
+		return false;
+	if (!json_take(&reader->scan, ':'))
+		return fail(reader, "a colon is missing after a member name");
+	put(reader, ":");
+	reader->member = memory_grow(reader->member, &reader->members_room, at + 1, sizeof member);
+	reader->member[reader->members++] = member;
+	if (!read_value(reader))
+		return false;
+	reader->member[at].end = reader->out->size;
+	return true;
+}
+
+static bool read_object(struct reader *reader)
+{
+	size_t first = reader->members;
+
+	put(reader, "{");
+	if (json_take(&reader->scan, '}'))
+		return end_object(reader, first);
+	do {
+		if (reader->members > first)
+			put(reader, ",");
+		if (!read_member(reader))
+			return false;
+	} while (json_take(&reader->scan, ','));
+	return json_take(&reader->scan, '}') ? end_object(reader, first) : fail(reader, "expected ',' or '}' in an object");
+}
+
+static bool read_array(struct reader *reader)
+{
+	put(reader, "[");
+	if (!json_take(&reader->scan, ']')) {
+		do {
+			if (reader->out->data[reader->out->size - 1] != '[')
+				put(reader, ",");
+			if (!read_value(reader))
+				return false;
+		} while (json_take(&reader->scan, ','));
+		if (!json_take(&reader->scan, ']'))
+			return fail(reader, "expected ',' or ']' in an array");
+	}
+	put(reader, "]");
+	return true;
+}
+
+/* ---- values ---- */
+
+static bool read_word(struct reader *reader)
+{
+	const uint8_t *from = reader->scan.at;
+
+	if (!json_word(&reader->scan))
+		return read_number(reader);
+	buffer_append(reader->out, bytes_of(from, (size_t)(reader->scan.at - from)));
+	return true;
+}
+
+/* The recursion ends at DOCUMENT_DEPTH_MAX. */
+static bool read_value(struct reader *reader)
+{
+	bool is_fine;
+	size_t at;
+
+	json_skip_space(&reader->scan);
+	if (json_take_here(&reader->scan, '"')) {
+		if (!copy_string(reader, &at))
+			return false;
+		reader->names.size = at;
+		return true;
+	}
+	if (reader->scan.at == reader->scan.end || (*reader->scan.at != '{' && *reader->scan.at != '['))
+		return read_word(reader);
+	if (reader->depth == DOCUMENT_DEPTH_MAX)
+		return fail(reader, "arrays and objects are nested more than 2048 deep");
+	reader->depth++;
+	is_fine = *reader->scan.at++ == '{' ? read_object(reader) : read_array(reader);
+	reader->depth--;
+	return is_fine;
+}
+
+bool document_read(struct bytes text, enum document_numbers numbers, struct buffer *out, struct document_fault *fault)
+{
+	struct reader reader = {.scan = {text.data, text.data + text.size},
+		.text = text.data,
+		.numbers = numbers,
+		.out = out,
+		.fault = fault};
+	size_t before = out->size;
+	bool is_fine;
+
+	if (text.size == 0 || !bytes_are_utf8(text)) {
+		*fault =
+			(struct document_fault){text.size == 0 ? "there is no JSON value" : "the text is not UTF-8", 0};
+		return false;
+	}
+	is_fine = read_value(&reader);
+	json_skip_space(&reader.scan);
+	if (is_fine && reader.scan.at != reader.scan.end)
+		is_fine = fail(&reader, "unexpected text follows the JSON value");
+	if (!is_fine)
+		out->size = before;
+	buffer_fini(&reader.names);
+	memory_free(reader.member);
+	return is_fine;
+}
+
+/* ---- stored forms ---- */
+
+/* Returns the size of what a number may consist of at the front, or an e of something else. */
+static size_t number_size(struct bytes text)
+{
+	size_t size = 0;
+
+	while (size < text.size && ((text.data[size] >= '0' && text.data[size] <= '9') || memchr("-+.eE", text.data[size], 5)))
+		size++;
+	return size;
+}
+
+/* Returns false if two texts differ in more than their numbers: the quick answer for most. */
+static bool may_be_same(struct bytes a, struct bytes b)
+{
+	size_t at = 0, other = 0;
+
+	for (;;) {
+		at += number_size(bytes_of(a.data + at, a.size - at));
+		other += number_size(bytes_of(b.data + other, b.size - other));
+		if (at == a.size || other == b.size)
+			return at == a.size && other == b.size;
+		if (a.data[at++] != b.data[other++])
+			return false;
+	}
+}
+
+bool document_same(struct bytes a, struct bytes b)
+{
+	struct buffer one = {0}, other = {0};
+	struct document_fault fault;
+	bool is_same = bytes_equal(a, b);
+
+	if (!is_same && may_be_same(a, b) && document_read(a, DOCUMENT_ONE_FORM, &one, &fault) &&
+		document_read(b, DOCUMENT_ONE_FORM, &other, &fault))
+		is_same = bytes_equal(buffer_bytes(&one), buffer_bytes(&other));
+	buffer_fini(&one);
+	buffer_fini(&other);
+	return is_same;
+}
+
+/* Returns the size of the string at the front, quotes included. */
+static size_t string_size(struct bytes text)
+{
+	size_t size = 1;
+
+	while (size < text.size && text.data[size] != '"')
+		size += text.data[size] == '\\' ? 2 : 1;
+	return size < text.size ? size + 1 : text.size;
+}
+
+/* Returns the size of the value at the front. */
+static size_t value_size(struct bytes text)
+{
+	size_t depth = 0, at = 0;
+
+	while (at < text.size) {
+		uint8_t byte = text.data[at];
+
+		if (depth == 0 && at > 0 && (byte == ',' || byte == '}' || byte == ']'))
+			break;
+		at += byte == '"' ? string_size(bytes_of(text.data + at, text.size - at)) : 1;
+		depth += byte == '{' || byte == '[';
+		depth -= depth > 0 && (byte == '}' || byte == ']');
+	}
+	return at;
+}
+
+void document_print(struct bytes stored, struct buffer *out)
+{
+	size_t at = 0, size;
+
+	for (; at < stored.size; at += size) {
+		struct bytes rest = {stored.data + at, stored.size - at};
+
+		size = rest.data[0] == '"' ? string_size(rest) : 1;
+		if (rest.data[0] != '-' && (rest.data[0] < '0' || rest.data[0] > '9')) {
+			buffer_append(out, bytes_of(rest.data, size));
+			continue;
+		}
+		size = value_size(rest);
+		put_number(bytes_of(rest.data, size), DIGITS_MIN, out);
+	}
+}
+
+bool document_next_member(struct bytes *rest, struct bytes *name, struct bytes *value)
+{
+	size_t quoted, at;
+
+	if (rest->size < 2 || (rest->data[0] != '{' && rest->data[0] != ',') || rest->data[1] != '"')
+		return false;
+	quoted = string_size(bytes_of(rest->data + 1, rest->size - 1));
+	at = quoted + 2;
+	if (quoted < 2 || at > rest->size)
+		return false;
+	*name = bytes_of(rest->data + 2, quoted - 2);
+	*value = bytes_of(rest->data + at, value_size(bytes_of(rest->data + at, rest->size - at)));
+	*rest = bytes_of(value->data + value->size, rest->size - at - value->size);
+	return true;
+}
+
+bool document_member(struct bytes object, const char *name, struct bytes *value)
+{
+	struct bytes wanted = bytes_of_text(name), found, content;
+
+	while (document_next_member(&object, &found, &content)) {
+		if (bytes_equal(found, wanted)) {
+			*value = content;
+			return true;
+		}
+	}
+	return false;
+}
+
+bool document_element(struct bytes *rest, struct bytes *element)
+{
+	struct bytes left = *rest;
+	size_t size;
+
+	if (left.size < 3 ||
+		(left.data[0] != '[' && left.data[0] != ',')) /* the shortest array with an element is [1] */
+		return false;
+	left = bytes_of(left.data + 1, left.size - 1);
+	size = value_size(left);
+	*element = bytes_of(left.data, size);
+	*rest = bytes_of(left.data + size, left.size - size);
+	return true;
+}
+
+bool document_text(struct bytes string, struct buffer *out)
+{
+	struct document_fault fault;
+	struct reader reader = {.text = string.data, .fault = &fault};
+
+	if (string.size < 2 || string.data[0] != '"')
+		return false;
+	reader.scan = (struct json_scan){string.data + 1, string.data + string.size};
+	return read_string(&reader, out);
+}

@@ -1,0 +1,190 @@
+/* checkpoint.c - see checkpoint.h. */
+#include "streams/ledger/checkpoint.h"
+
+#include <string.h>
+
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "mesh/discovery/card.h"
+#include "streams/records/criteria.h"
+#include "core/wire/cbor.h"
+
+#define FORMAT 1
+#define FIELDS 9
+#define RUN_SIZE 26
+
+void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record)
+{
+	size_t at = records->count++;
+
+	records->record = memory_grow(records->record, &records->capacity, records->count, sizeof record);
+	for (; at > 0 && records->record[at - 1].offset > record.offset; at--)
+		records->record[at] = records->record[at - 1];
+	ASSERT(at == 0 || records->record[at - 1].offset < record.offset);
+	records->record[at] = record;
+}
+
+void checkpoint_records_expire(struct checkpoint_records *records, uint64_t first)
+{
+	size_t expired = 0;
+
+	while (expired < records->count && records->record[expired].offset < first)
+		expired++;
+	records->count -= expired;
+	if (expired > 0)
+		memmove(records->record, records->record + expired, records->count * sizeof *records->record);
+}
+
+void checkpoint_records_fini(struct checkpoint_records *records)
+{
+	memory_free(records->record);
+	*records = (struct checkpoint_records){.record = NULL};
+}
+
+static bool continues(const struct checkpoint_record *last, const struct checkpoint_record *record)
+{
+	return record->offset == last->offset + 1 && record->holder == last->holder && record->attempts == last->attempts &&
+		record->status == last->status && record->state == last->state;
+}
+
+static void put_records(struct buffer *out, const struct checkpoint_records *records)
+{
+	struct buffer runs = {0};
+
+	for (size_t first = 0, end = 1; first < records->count; first = end++) {
+		const struct checkpoint_record *record = &records->record[first];
+		uint8_t *run = buffer_extend(&runs, RUN_SIZE);
+
+		while (end < records->count && continues(&records->record[end - 1], &records->record[end]))
+			end++;
+		bytes_put_be64(run, record->offset);
+		bytes_put_be64(run + 8, record->holder);
+		bytes_put_be32(run + 16, (uint32_t)(end - first));
+		bytes_put_be32(run + 20, record->attempts);
+		run[24] = record->status;
+		run[25] = record->state;
+	}
+	cbor_put_bytes(out, buffer_bytes(&runs));
+	buffer_fini(&runs);
+}
+
+void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)
+{
+	ASSERT(checkpoint->records.count <= CHECKPOINT_RECORDS_MAX);
+	cbor_put_array(out, FIELDS);
+	cbor_put_uint(out, FORMAT);
+	cbor_put_text(out, checkpoint->label);
+	cbor_put_bytes(out, checkpoint->criteria);
+	cbor_put_uint(out, checkpoint->cursor);
+	cbor_put_uint(out, checkpoint->exposed);
+	cbor_put_uint(out, checkpoint->missed);
+	cbor_put_uint(out, checkpoint->epoch);
+	cbor_put_uint(out, checkpoint->members);
+	put_records(out, &checkpoint->records);
+}
+
+static bool get_records(struct bytes runs, uint64_t cursor, struct checkpoint_records *out)
+{
+	uint64_t end = 0;
+
+	for (size_t at = 0; at + RUN_SIZE <= runs.size; at += RUN_SIZE) {
+		const uint8_t *run = runs.data + at;
+		uint64_t count = bytes_get_be32(run + 16);
+		struct checkpoint_record record = {.offset = bytes_get_be64(run),
+			.holder = bytes_get_be64(run + 8),
+			.attempts = bytes_get_be32(run + 20),
+			.status = run[24],
+			.state = run[25]};
+
+		if (record.offset < end || record.offset > cursor || count > cursor - record.offset ||
+			count > CHECKPOINT_RECORDS_MAX - out->count || record.state > CHECKPOINT_FAILED)
+			return false;
+		for (end = record.offset + count; record.offset < end; record.offset++)
+			checkpoint_records_add(out, record);
+	}
+	return runs.size % RUN_SIZE == 0;
+}
+
+static bool is_filter(struct bytes encoded)
+{
+	struct criteria *criteria = NULL;
+	bool is_valid = encoded.size == 0 || (encoded.size <= CRITERIA_SIZE_MAX && criteria_new(encoded, &criteria) == OK);
+
+	criteria_free(criteria);
+	return is_valid;
+}
+
+enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
+{
+	struct group_checkpoint checkpoint = {.cursor = 0};
+	struct cbor in;
+
+	cbor_init(&in, stored);
+	cbor_array_of(&in, FIELDS);
+	if (cbor_uint(&in) != FORMAT)
+		return ERROR_MALFORMED;
+	checkpoint.label = cbor_text(&in);
+	checkpoint.criteria = cbor_bytes(&in);
+	checkpoint.cursor = cbor_uint_up_to(&in, INT64_MAX);
+	checkpoint.exposed = cbor_uint(&in);
+	checkpoint.missed = cbor_uint_up_to(&in, INT64_MAX);
+	checkpoint.epoch = cbor_uint(&in);
+	checkpoint.members = cbor_uint(&in);
+	if (!get_records(cbor_bytes(&in), checkpoint.cursor, &checkpoint.records) || cbor_end(&in) != OK ||
+		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !is_filter(checkpoint.criteria)) {
+		checkpoint_records_fini(&checkpoint.records);
+		return ERROR_MALFORMED;
+	}
+	*out = checkpoint;
+	return OK;
+}
+
+struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next)
+{
+	uint64_t cursor = u64_max(checkpoint->cursor, first);
+	struct checkpoint_summary summary = {.offset = cursor, .backlog = next - u64_min(cursor, next)};
+
+	for (size_t i = 0; i < checkpoint->records.count; i++) {
+		const struct checkpoint_record *record = &checkpoint->records.record[i];
+
+		if (record->offset < first)
+			continue;
+		if (record->state == CHECKPOINT_FAILED) {
+			summary.failed++;
+		} else {
+			summary.backlog++;
+			summary.offset = u64_min(summary.offset, record->offset);
+		}
+	}
+	return summary;
+}
+
+void checkpoint_rewind(struct group_checkpoint *checkpoint, uint64_t offset, uint64_t epoch)
+{
+	struct checkpoint_records *records = &checkpoint->records;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < records->count; i++)
+		if (records->record[i].state == CHECKPOINT_FAILED && records->record[i].offset < offset)
+			records->record[kept++] = records->record[i];
+	records->count = kept;
+	checkpoint->cursor = offset;
+	checkpoint->missed = 0;
+	checkpoint->epoch = epoch | 1;
+}
+
+uint64_t checkpoint_retry(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < checkpoint->records.count; i++) {
+		struct checkpoint_record *record = &checkpoint->records.record[i];
+
+		if (record->state == CHECKPOINT_FAILED && record->offset >= first && record->offset < end) {
+			*record = (struct checkpoint_record){.offset = record->offset};
+			count++;
+		}
+	}
+	return count;
+}

@@ -1,0 +1,66 @@
+/*
+ * checkpoint.h - the committed state of one consumer group of a replicated stream.
+ *
+ *      [1, label, criteria, cursor, exposed, missed, epoch, members, records]
+ *
+ * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
+ * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
+ */
+#ifndef LEDGER_CHECKPOINT_H
+#define LEDGER_CHECKPOINT_H
+
+#include "core/base/bytes.h"
+#include "core/base/error.h"
+
+#define CHECKPOINT_RECORDS_MAX 32768 /* keeps a checkpoint below the size limit of a command */
+
+enum checkpoint_state { CHECKPOINT_OPEN, CHECKPOINT_SUSPECT, CHECKPOINT_FAILED };
+
+/* The fields are those of struct open_record. */
+struct checkpoint_record {
+	uint64_t offset;
+	uint64_t holder;
+	uint32_t attempts;
+	uint8_t status;
+	uint8_t state; /* enum checkpoint_state */
+};
+
+/* Sorted by offset. Zero-initialised is empty and valid. */
+struct checkpoint_records {
+	struct checkpoint_record *record;
+	size_t count, capacity;
+};
+
+/* The fields are those of struct account. `label` and `criteria` are borrowed, and may be empty. */
+struct group_checkpoint {
+	struct bytes label, criteria;
+	uint64_t cursor;
+	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */
+	uint64_t missed;
+	uint64_t epoch;
+	uint64_t members; /* connected at that time */
+	struct checkpoint_records records;
+};
+
+struct checkpoint_summary {
+	uint64_t offset; /* of the first record that is neither acknowledged nor failed */
+	uint64_t backlog; /* the number of such records; with a filter, an upper bound */
+	uint64_t failed;
+};
+
+void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record); /* its offset must be new */
+void checkpoint_records_expire(struct checkpoint_records *records, uint64_t first); /* removes those below `first` */
+void checkpoint_records_fini(struct checkpoint_records *records);
+
+void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);
+/* *out borrows from `stored`, and the caller frees out->records. ERROR_MALFORMED. */
+MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out);
+
+/* Counts only the retained records, which are those from `first` up to `next`. */
+struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next);
+/* Moves the group to `offset`. Failed records below it stay failed. epoch: a new random number. */
+void checkpoint_rewind(struct group_checkpoint *checkpoint, uint64_t offset, uint64_t epoch);
+/* Gives the failed records from `first` up to `end` all their attempts again, and returns their number. */
+uint64_t checkpoint_retry(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end);
+
+#endif

@@ -1,0 +1,481 @@
+/*
+ * ledger.c - see ledger.h.
+ *
+ * Delivering and acknowledging change only one account. The sets over all accounts are computed on demand: about once a second,
+ * and when a consumer connects or leaves.
+ */
+#include "streams/ledger/ledger.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+
+/* Limit for `finished`. Beyond it, the newest ranges are forgotten, so their records are redelivered. */
+#define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
+
+static void raise_to(uint64_t *value, uint64_t least)
+{
+	if (*value < least)
+		*value = least;
+}
+
+/* ---- accounts ---- */
+
+void account_set_criteria(struct account *account, const struct criteria *criteria)
+{
+	criteria_free(account->criteria);
+	account->criteria = criteria_copy(criteria);
+}
+
+void account_set_label(struct account *account, struct bytes label)
+{
+	if (label.size == 0)
+		return;
+	memory_free(account->label);
+	account->label = memory_new(label.size + 1);
+	memcpy(account->label, label.data, label.size);
+}
+
+uint64_t account_offset(const struct account *account)
+{
+	return account->open_count > 0 ? open_record_of(account->open.next)->offset : account->cursor;
+}
+
+uint64_t account_backlog(const struct account *account, uint64_t next)
+{
+	return account->open_count + (next - account->cursor);
+}
+
+struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded)
+{
+	struct open_record *record = memory_new(sizeof *record + encoded.size);
+
+	ASSERT(account->is_group && account->open_count < LEDGER_OPEN_MAX);
+	ASSERT(account->open_count == 0 || open_record_of(account->open.prev)->offset < offset);
+	record->offset = offset;
+	record->is_marked = offset < account->exposed;
+	if (encoded.size > 0)
+		memcpy(record->own, encoded.data, encoded.size);
+	record->encoded = bytes_of(record->own, encoded.size);
+	list_init(&record->queue);
+	list_append(&account->open, &record->place);
+	account->open_count++;
+	account->open_bytes += encoded.size;
+	return record;
+}
+
+void account_load(struct account *account, struct open_record *record, struct bytes encoded)
+{
+	ASSERT(record->encoded.size == 0 && encoded.size > 0);
+	record->loaded = memory_copy(encoded.data, encoded.size);
+	record->encoded = bytes_of(record->loaded, encoded.size);
+	account->open_bytes += encoded.size;
+}
+
+void account_finish(struct account *account, struct open_record *record)
+{
+	ASSERT(account->open_count > 0 && account->open_bytes >= record->encoded.size);
+	list_remove(&record->place);
+	list_remove(&record->queue);
+	account->open_count--;
+	account->open_bytes -= record->encoded.size;
+	stamp_drop(&record->stamp);
+	memory_free(record->loaded);
+	memory_free(record);
+}
+
+static void finish_all(struct account *account)
+{
+	LIST_EACH_SAFE (node, after, &account->open)
+		account_finish(account, open_record_of(node));
+}
+
+static void add_done_from(const struct account *account, uint64_t from, struct ranges *set)
+{
+	struct ranges done = {.range = NULL};
+	uint64_t first = account->first;
+
+	LIST_EACH (node, &account->open) {
+		ranges_add(&done, first, open_record_of(node)->offset);
+		first = open_record_of(node)->offset + 1;
+	}
+	ranges_add(&done, first, account->cursor);
+	ranges_remove(&done, 0, from);
+	ranges_unite(set, &done);
+	ranges_fini(&done);
+}
+
+void account_add_done(const struct account *account, struct ranges *set)
+{
+	add_done_from(account, 0, set);
+}
+
+/* The same, but only under the account's present filter. */
+static void add_covered(const struct account *account, struct ranges *set)
+{
+	add_done_from(account, account->criteria_from, set);
+}
+
+static uint64_t first_covered(const struct account *account)
+{
+	return u64_max(account->first, account->criteria_from);
+}
+
+bool account_has_all(const struct account *account)
+{
+	return account->criteria == NULL && !account->has_gaps;
+}
+
+static void free_account(struct account *account)
+{
+	finish_all(account);
+	list_remove(&account->place);
+	criteria_free(account->criteria);
+	memory_free(account->label);
+	memory_free(account);
+}
+
+struct account *ledger_open_account(struct ledger *ledger, uint64_t first, const struct criteria *criteria)
+{
+	struct account *account = memory_new(sizeof *account);
+
+	ASSERT(first <= ledger->next);
+	account->first = account->cursor = first;
+	account->criteria = criteria_copy(criteria);
+	list_init(&account->open);
+	list_append(&ledger->accounts, &account->place);
+	return account;
+}
+
+static void limit(struct ranges *set)
+{
+	if (set->count > FINISHED_RANGES_MAX)
+		set->count = FINISHED_RANGES_MAX;
+}
+
+static void add_passed(struct ledger *ledger, const struct account *account)
+{
+	account_add_done(account, &ledger->finished);
+	if (account_has_all(account))
+		add_covered(account, &ledger->acknowledged);
+	else
+		account_add_done(account, &ledger->filtered);
+}
+
+void ledger_add_done(struct ledger *ledger, const struct account *account)
+{
+	add_passed(ledger, account);
+	if (account->is_group)
+		raise_to(&ledger->exposed, account->cursor > account->exposed ? account->cursor : account->exposed);
+	else if (account->cursor > account->first)
+		raise_to(&ledger->consumed, account->cursor);
+	if (account->has_successors)
+		succession_add(&ledger->succession, account->criteria, (struct range){account->first, account->cursor});
+}
+
+static void serve_absent(struct ledger *ledger, const struct account *account)
+{
+	struct ranges done = {.range = NULL};
+
+	if (ledger->absent.count == 0)
+		return;
+	add_covered(account, &done);
+	absent_readers_serve(&ledger->absent, account->criteria, &done);
+	ranges_fini(&done);
+}
+
+void ledger_close_account(struct ledger *ledger, struct account *account)
+{
+	ledger_add_done(ledger, account);
+	serve_absent(ledger, account);
+	limit(&ledger->filtered);
+	limit(&ledger->finished);
+	free_account(account);
+}
+
+struct account *ledger_find_group(const struct ledger *ledger, const struct id *name)
+{
+	LIST_EACH (node, &ledger->accounts)
+		if (account_of(node)->is_group && id_equal(&account_of(node)->name, name))
+			return account_of(node);
+	return NULL;
+}
+
+void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset)
+{
+	ASSERT(account->is_group && offset <= ledger->next);
+	account_add_done(account, &ledger->finished);
+	ranges_add(&ledger->finished, account->first, offset);
+	if (account->criteria != NULL)
+		account_add_done(account, &ledger->filtered);
+	else
+		ranges_remove(&ledger->filtered, first_covered(account), offset);
+	limit(&ledger->finished);
+	finish_all(account);
+	raise_to(&account->exposed, account->cursor);
+	account->first = account->cursor = offset;
+	account->missed = account->criteria_from = 0;
+}
+
+void ledger_end_criteria(struct ledger *ledger, struct account *account)
+{
+	add_passed(ledger, account);
+	account->first = account_offset(account);
+	if (account->criteria != NULL)
+		account->criteria_from = account->cursor;
+}
+
+/* ---- derived sets ---- */
+
+void ledger_unfinished(const struct ledger *ledger, struct ranges *out)
+{
+	struct ranges done = {.range = NULL};
+
+	ASSERT(out->count == 0);
+	LIST_EACH (node, &ledger->accounts)
+		account_add_done(account_of(node), &done);
+	ranges_add(out, ledger->first, ledger->next);
+	ranges_subtract(out, &ledger->finished);
+	ranges_subtract(out, &done);
+	ranges_fini(&done);
+}
+
+uint64_t ledger_first_unfinished(const struct ledger *ledger)
+{
+	struct ranges unfinished = {.range = NULL};
+	uint64_t first;
+
+	ledger_unfinished(ledger, &unfinished);
+	first = ranges_lowest(&unfinished, ledger->next);
+	ranges_fini(&unfinished);
+	return first;
+}
+
+/* A group can still deliver the open records that it has a copy of. */
+static void remove_copies(const struct ledger *ledger, struct ranges *set)
+{
+	LIST_EACH (node, &ledger->accounts) {
+		struct ranges copies = {.range = NULL};
+
+		if (set->count == 0)
+			return;
+		LIST_EACH (open, &account_of(node)->open)
+			if (open_record_of(open)->encoded.size > 0)
+				ranges_add(&copies, open_record_of(open)->offset, open_record_of(open)->offset + 1);
+		ranges_subtract(set, &copies);
+		ranges_fini(&copies);
+	}
+}
+
+void ledger_expire(struct ledger *ledger, uint64_t first)
+{
+	struct ranges unfinished = {.range = NULL};
+
+	ASSERT(first >= ledger->first && first <= ledger->next);
+	ledger_unfinished(ledger, &unfinished);
+	ranges_remove(&unfinished, first, UINT64_MAX);
+	remove_copies(ledger, &unfinished);
+	ledger->expired += ranges_size(&unfinished);
+	ranges_fini(&unfinished);
+	ranges_remove(&ledger->finished, 0, first);
+	ranges_remove(&ledger->acknowledged, 0, first);
+	ranges_remove(&ledger->filtered, 0, first);
+	ranges_remove(&ledger->stranded, 0, first);
+	absent_readers_expire(&ledger->absent, first);
+	succession_expire(&ledger->succession, first);
+	ledger->first = first;
+}
+
+static void add_backlog(const struct account *group, uint64_t next, struct ranges *set)
+{
+	struct ranges backlog = {.range = NULL};
+
+	LIST_EACH (node, &group->open)
+		ranges_add(&backlog, open_record_of(node)->offset, open_record_of(node)->offset + 1);
+	ranges_add(&backlog, group->cursor, next);
+	ranges_unite(set, &backlog);
+	ranges_fini(&backlog);
+}
+
+/* An element of the array that ledger_only_copies sorts. */
+struct filtered {
+	struct bytes filter;
+	const struct account *account;
+};
+
+static int compare_filters(const void *a, const void *b)
+{
+	return bytes_compare(((const struct filtered *)a)->filter, ((const struct filtered *)b)->filter);
+}
+
+/* Adds the backlogs of accounts that have the same filter, without the records that one of them has acknowledged. */
+static void add_only_copies(const struct ledger *ledger, enum presence presence, const struct filtered *same, size_t count,
+	struct ranges *set)
+{
+	struct ranges backlog = {.range = NULL}, done = {.range = NULL};
+
+	for (size_t i = 0; i < count; i++)
+		if (same[i].account->is_group && same[i].account->presence >= presence)
+			add_backlog(same[i].account, ledger->next, &backlog);
+	for (size_t i = 0; i < count && backlog.count > 0; i++)
+		if (!same[i].account->has_gaps)
+			add_covered(same[i].account, &done);
+	ranges_subtract(&backlog, &done);
+	ranges_unite(set, &backlog);
+	ranges_fini(&backlog);
+	ranges_fini(&done);
+}
+
+void ledger_only_copies(const struct ledger *ledger, enum presence presence, struct ranges *out)
+{
+	struct ranges done = {.range = NULL};
+	struct filtered *sorted = NULL;
+	size_t count = 0, capacity = 0;
+
+	ASSERT(out->count == 0);
+	LIST_EACH (node, &ledger->accounts) {
+		sorted = memory_grow(sorted, &capacity, count + 1, sizeof *sorted);
+		sorted[count++] = (struct filtered){criteria_bytes(account_of(node)->criteria), account_of(node)};
+	}
+	if (count > 0)
+		qsort(sorted, count, sizeof *sorted, compare_filters);
+	for (size_t first = 0, end = 0; first < count; first = end) {
+		while (end < count && bytes_equal(sorted[end].filter, sorted[first].filter))
+			end++;
+		add_only_copies(ledger, presence, sorted + first, end - first, out);
+	}
+	memory_free(sorted);
+	LIST_EACH (node, &ledger->accounts)
+		if (out->count > 0 && account_has_all(account_of(node)))
+			add_covered(account_of(node), &done);
+	ranges_subtract(out, &done);
+	ranges_subtract(out, &ledger->acknowledged);
+	ranges_remove(out, 0, ledger->first);
+	ranges_fini(&done);
+}
+
+/* Returns the first retained record of the set that no reader with these criteria, or with none, has acknowledged or will
+ * get. Frees the set. */
+static uint64_t first_uncovered(const struct ledger *ledger, const struct criteria *criteria, struct ranges *set)
+{
+	LIST_EACH (node, &ledger->accounts) {
+		const struct account *account = account_of(node);
+
+		if (account->criteria == NULL ? !account->has_gaps : criteria_equal(account->criteria, criteria))
+			ranges_remove(set, first_covered(account),
+				account->presence == PRESENCE_CONNECTED ? UINT64_MAX : account_offset(account));
+	}
+	ranges_subtract(set, &ledger->acknowledged);
+	if (criteria != NULL && criteria_equal(ledger->succession.criteria, criteria))
+		ranges_subtract(set, &ledger->succession.done);
+	ranges_remove(set, 0, ledger->first);
+	uint64_t first = ranges_lowest(set, ledger->next);
+	ranges_fini(set);
+	return first;
+}
+
+uint64_t ledger_first_unclaimed(const struct ledger *ledger, const struct criteria *criteria)
+{
+	struct ranges filtered = {.range = NULL};
+
+	ranges_unite(&filtered, &ledger->filtered);
+	LIST_EACH (node, &ledger->accounts)
+		if (!account_has_all(account_of(node)))
+			ranges_add(&filtered, account_of(node)->first, ledger->next);
+	return first_uncovered(ledger, criteria, &filtered);
+}
+
+uint64_t ledger_first_unserved(const struct ledger *ledger, const struct criteria *criteria)
+{
+	struct ranges unserved = {.range = NULL};
+
+	for (size_t i = 0; i < ledger->absent.count; i++)
+		if (criteria_equal(ledger->absent.reader[i].criteria, criteria))
+			ranges_unite(&unserved, &ledger->absent.reader[i].unserved);
+	return first_uncovered(ledger, criteria, &unserved);
+}
+
+void ledger_serve_absent(struct ledger *ledger)
+{
+	absent_readers_serve(&ledger->absent, NULL, &ledger->acknowledged);
+	absent_readers_serve(&ledger->absent, ledger->succession.criteria, &ledger->succession.done);
+	LIST_EACH (node, &ledger->accounts)
+		serve_absent(ledger, account_of(node));
+}
+
+uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence)
+{
+	uint64_t lowest = UINT64_MAX;
+
+	LIST_EACH (node, &ledger->accounts)
+		if (account_of(node)->presence <= presence && account_offset(account_of(node)) < lowest)
+			lowest = account_offset(account_of(node));
+	return lowest;
+}
+
+void ledger_mark_all(struct ledger *ledger)
+{
+	ledger->exposed = ledger->next;
+	LIST_EACH (node, &ledger->accounts) {
+		account_of(node)->exposed = ledger->next;
+		LIST_EACH (open, &account_of(node)->open)
+			open_record_of(open)->is_marked = true;
+	}
+}
+
+/* ---- lifecycle ---- */
+
+void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next)
+{
+	ASSERT(first <= next);
+	*ledger = (struct ledger){.first = first, .next = next, .interrupted = UINT64_MAX};
+	list_init(&ledger->accounts);
+}
+
+void ledger_fini(struct ledger *ledger)
+{
+	LIST_EACH_SAFE (node, after, &ledger->accounts)
+		free_account(account_of(node));
+	ranges_fini(&ledger->acknowledged);
+	ranges_fini(&ledger->finished);
+	succession_fini(&ledger->succession);
+	absent_readers_fini(&ledger->absent);
+	ranges_fini(&ledger->filtered);
+	ranges_fini(&ledger->stranded);
+	ranges_fini(&ledger->owed);
+	ranges_fini(&ledger->owed_excused);
+}
+
+static void check_account(const struct account *account, uint64_t next)
+{
+	uint64_t least = account->first;
+	size_t count = 0, bytes = 0;
+
+	LIST_EACH (node, &account->open) {
+		ASSERT(open_record_of(node)->offset >= least);
+		least = open_record_of(node)->offset + 1;
+		bytes += open_record_of(node)->encoded.size;
+		count++;
+	}
+	ASSERT(least <= account->cursor && account->cursor <= next);
+	ASSERT(count == account->open_count && bytes == account->open_bytes && count <= LEDGER_OPEN_MAX);
+	ASSERT(account->is_group || (count == 0 && account->presence != PRESENCE_ABSENT));
+}
+
+void ledger_check(const struct ledger *ledger)
+{
+	ASSERT(ledger->first <= ledger->next && ledger->exposed <= ledger->next && ledger->consumed <= ledger->next);
+	ranges_check(&ledger->acknowledged);
+	ranges_check(&ledger->finished);
+	ranges_check(&ledger->filtered);
+	ranges_check(&ledger->stranded);
+	ranges_check(&ledger->succession.done);
+	ranges_check(&ledger->succession.skips);
+	ranges_check(&ledger->owed);
+	ranges_check(&ledger->owed_excused);
+	LIST_EACH (node, &ledger->accounts)
+		check_account(account_of(node), ledger->next);
+}

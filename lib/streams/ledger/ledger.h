@@ -1,0 +1,180 @@
+/*
+ * ledger.h - consumer offsets and acknowledgements of a stream. A producer derives its exit status, the deletion of segments,
+ * dead letters, stored offsets and the backlog from the ledger.
+ *
+ * Each consumer group and each plain consumer has an account:
+ *
+ *      first                                      cursor
+ *        | done | done | open | done | open | done |  not delivered yet ...  | next
+ *
+ * A plain consumer acknowledges in order, so it has no open records and its cursor is its first unacknowledged record. A
+ * group's cursor is the next record to deliver for the first time. A record before the cursor stays open until a member
+ * acknowledges it, or until it is dead-lettered or counted as lost.
+ *
+ * When an account is closed, the ledger keeps what it finished in sets of offsets. A record is
+ *
+ *      acknowledged   if a reader without a filter is done with it; this makes it safe to drop for an absent group
+ *      finished       if any reader is done with it or filtered it out; it does not delay the exit
+ *      unclaimed      if only readers with a filter have passed it; a spool holds it for a new group while there is room
+ *
+ * The ledger is only data: it has no links, no timers and no records except the copies in open records.
+ */
+#ifndef LEDGER_LEDGER_H
+#define LEDGER_LEDGER_H
+
+#include "core/base/list.h"
+#include "streams/records/criteria.h"
+#include "streams/ledger/absent_readers.h"
+#include "streams/ledger/ranges.h"
+#include "streams/ledger/succession.h"
+#include "core/wire/stamp.h"
+
+#define LEDGER_OPEN_MAX 65536 /* open records per group; at this limit, its cursor stops advancing */
+
+struct open_record {
+	struct list place;      /* in account.open */
+	uint64_t offset;
+	uint64_t holder;        /* key of the member that had it when its link ended, and may still have it; 0: none */
+	uint32_t attempts;      /* failed attempts */
+	uint8_t status;         /* exit status of the last attempt; 0: unknown */
+	bool is_marked;         /* a member may have seen it, so it is marked as redelivered */
+	bool is_suspect;        /* it may have crashed its last member, so it is retried alone. Implies is_marked */
+	/* The rest is not stored. */
+	bool is_held;
+	uint64_t member;        /* held: the key of its member */
+	struct list queue;      /* in one of the lists of its group or member */
+	uint64_t turn;          /* held: its position on the member's link. Dead-lettered: its ticket */
+	msec due;               /* of the next attempt */
+	msec written_at;        /* on the monotonic clock, if it was opened from memory */
+	struct stamp stamp;
+	struct bytes encoded;   /* as in a batch; empty: it has to be read from the disk */
+	void *loaded;           /* holds `encoded` after account_load */
+	uint8_t own[];          /* holds `encoded` otherwise */
+};
+
+enum presence {
+	PRESENCE_CONNECTED,
+	PRESENCE_AWAITED, /* not connected, but expected back */
+	PRESENCE_ABSENT   /* groups only */
+};
+
+struct account {
+	struct list place;           /* in ledger.accounts */
+	enum presence presence;
+	struct criteria *criteria;   /* NULL: no filter */
+	uint64_t first;
+	uint64_t cursor;
+	bool has_gaps; /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
+	bool has_successors; /* a plain consumer that counts in ledger.succession */
+	uint64_t key; /* of a plain consumer that is stored (absent_readers.h); 0: it is not stored */
+	/* Groups only. */
+	bool is_group;
+	struct id name;
+	char *label; /* the name as text; NULL: unknown */
+	uint64_t epoch; /* see struct stream_session */
+	struct list open; /* struct open_record, by offset */
+	size_t open_count;
+	size_t open_bytes;
+	uint64_t exposed; /* records before this offset are marked when they are delivered */
+	uint64_t criteria_from; /* records before this offset may have been left out by an earlier filter */
+	uint64_t failed; /* records that reached the retry limit */
+	uint64_t missed; /* records dropped before delivery and not yet reported to a member */
+};
+
+static inline struct account *account_of(struct list *node)
+{
+	return LIST_OF(node, struct account, place);
+}
+
+static inline struct open_record *open_record_of(struct list *node)
+{
+	return LIST_OF(node, struct open_record, place);
+}
+
+struct ledger {
+	uint64_t first; /* the oldest retained record */
+	uint64_t next;
+	struct list accounts;
+	/* Of closed accounts. */
+	struct ranges acknowledged;
+	struct ranges finished;
+	struct ranges filtered; /* a subset: finished by readers with a filter */
+	uint64_t exposed; /* a consumer that is gone may have seen unacknowledged records before this offset */
+	uint64_t consumed; /* plain consumers acknowledged no record from this offset on */
+	uint64_t excused; /* a plain consumer chose to leave the records before this offset */
+	struct succession succession; /* only with retention */
+	struct absent_readers absent; /* only with a journal */
+	uint64_t interrupted; /* the lowest offset of the backlogs that the last stop interrupted; UINT64_MAX: none */
+	/* Records that closed plain accounts left unacknowledged, and that other readers may acknowledge (dead_letter.c). Not
+	 * stored. */
+	struct ranges owed;
+	struct ranges owed_excused; /* a subset: left by choice */
+	struct ranges stranded; /* with a journal: owed records that other readers only filtered out */
+	uint64_t expired; /* records that retention dropped before any reader finished them */
+	uint64_t unnumbered; /* records that were damaged before they got an offset */
+	uint64_t unnumbered_reported; /* of these: a consumer has acknowledged an END that reported them. The rest is stored */
+};
+
+void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next);
+void ledger_fini(struct ledger *ledger);
+void ledger_check(const struct ledger *ledger);
+
+/* ---- accounts ---- */
+
+/* Opens an account at `first`. criteria: copied; NULL: no filter. */
+struct account *ledger_open_account(struct ledger *ledger, uint64_t first, const struct criteria *criteria);
+/* Enters what the account has finished in the sets of closed accounts. */
+void ledger_add_done(struct ledger *ledger, const struct account *account);
+/* Calls ledger_add_done, then frees the account and its open records. */
+void ledger_close_account(struct ledger *ledger, struct account *account);
+struct account *ledger_find_group(const struct ledger *ledger, const struct id *name); /* NULL: unknown */
+/* Moves a group to `offset` and frees its open records. Records that it skips count as finished. */
+void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset);
+/* Call it before a group's filter changes, so that no record that it has passed counts as passed under the next filter. */
+void ledger_end_criteria(struct ledger *ledger, struct account *account);
+
+void account_set_criteria(struct account *account, const struct criteria *criteria); /* copied */
+void account_set_label(struct account *account, struct bytes label); /* copied; empty: unchanged */
+uint64_t account_offset(const struct account *account); /* its first unfinished record */
+uint64_t account_backlog(const struct account *account, uint64_t next); /* its unfinished records */
+
+/* Opens a record above all open ones. encoded: copied; it may be empty. */
+struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
+void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
+void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
+
+/* Adds the records that the account is done with, including those that its filter left out. */
+void account_add_done(const struct account *account, struct ranges *set);
+bool account_has_all(const struct account *account); /* true without a filter and without gaps */
+
+/* ---- derived sets ---- */
+
+/* Records before `first` are no longer retained. The caller moves the groups that had not reached it. */
+void ledger_expire(struct ledger *ledger, uint64_t first);
+/* Sets *out, which must be empty, to the retained records that no reader has finished. */
+void ledger_unfinished(const struct ledger *ledger, struct ranges *out);
+uint64_t ledger_first_unfinished(const struct ledger *ledger); /* `next` if there is none */
+/* Sets *out, which must be empty, to the retained backlogs of the groups whose presence is `presence` or worse, without
+ * the records that a reader with no filter, or with the group's filter, has acknowledged. */
+void ledger_only_copies(const struct ledger *ledger, enum presence presence, struct ranges *out);
+/* The first unclaimed record that is not left to another reader with these criteria; `next` if there is none. */
+uint64_t ledger_first_unclaimed(const struct ledger *ledger, const struct criteria *criteria);
+/* The first record that absent readers with these criteria left and no connected reader gets; `next` if there is none. */
+uint64_t ledger_first_unserved(const struct ledger *ledger, const struct criteria *criteria);
+void ledger_serve_absent(struct ledger *ledger); /* applies the progress of all accounts to the absent readers */
+/* The lowest offset of the accounts whose presence is `presence` or better; UINT64_MAX if there is none. */
+uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence);
+
+/* ---- stored form: ledger_stored.c ---- */
+
+/* Appends what the next start needs. Accounts of plain consumers are stored as closed, and as awaited readers. */
+void ledger_encode(const struct ledger *ledger, struct buffer *out);
+/* Whether that output fits into `limit` bytes with one more group, and with a reserve for the progress of all groups. */
+bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria, size_t limit);
+/* Reads any stored format into a newly initialised ledger; empty input is a new ledger. Offsets above `next` are clamped.
+ * Groups are PRESENCE_AWAITED. Returns false if the input is malformed; the ledger then holds the part before the error. */
+bool ledger_decode(struct ledger *ledger, struct bytes stored);
+/* After a crash: every unfinished record may have been delivered. */
+void ledger_mark_all(struct ledger *ledger);
+
+#endif

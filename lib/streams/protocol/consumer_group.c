@@ -1,0 +1,418 @@
+/*
+ * consumer_group.c - consumer group membership. A group is called a crew in the code, and has an account in the ledger.
+ *
+ *      connected --- the last member leaves ---> awaited --- timeout ---> absent
+ *
+ * A member that connects makes the group connected again. While a group is awaited, its records stay, and after the end of the
+ * stream the producer waits for it. An absent group keeps its offset. With retention it also keeps its backlog. Without
+ * retention, the backlog is dead-lettered or lost, and the next member receives the number of missed records.
+ */
+#include "streams/protocol/streams_internal.h"
+
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/wire/limits.h"
+
+#define AHEAD_BYTES (1u * MIB) /* without retention: a group's lag at which backpressure starts */
+#define RECLAIM_WITHIN 2000    /* msec after a restart in which members can claim the records that they held */
+
+bool crew_is_done(const struct crew *crew)
+{
+	return account_backlog(crew->account, crew->producer->next) == 0;
+}
+
+/* With a disk, a group without members can read from there later. */
+static bool is_served_from_memory(const struct crew *crew)
+{
+	return crew->account->presence != PRESENCE_ABSENT && (crew->producer->past == NULL || crew->workers > 0);
+}
+
+void crew_note_cursor(struct crew *crew)
+{
+	if (is_served_from_memory(crew))
+		heap_set(&crew->producer->cursors, &crew->cursor_node, crew->account->cursor);
+	else
+		heap_remove(&crew->producer->cursors, &crew->cursor_node);
+}
+
+uint64_t crews_behind(const struct producer *producer)
+{
+	const struct heap_node *slowest = heap_first(&producer->cursors);
+
+	return slowest != NULL ? slowest->key : UINT64_MAX;
+}
+
+bool crews_are_full(const struct producer *producer)
+{
+	const struct backlog *backlog = &producer->backlog;
+
+	return producer->options.keep == 0 && !list_is_empty(&producer->crews) &&
+		backlog_record_bytes_from(backlog, crews_behind(producer)) >= AHEAD_BYTES;
+}
+
+size_t crews_away(const struct producer *producer)
+{
+	size_t away = 0;
+
+	LIST_EACH (node, &producer->crews)
+		away += crew_of(node)->workers == 0 && !crew_is_done(crew_of(node));
+	return away;
+}
+
+struct crew *crew_after(const struct producer *producer, const struct crew *previous)
+{
+	struct list *node = previous != NULL ? previous->place.next : producer->crews.next;
+
+	if (node == &producer->crews)
+		node = producer->absent.next;
+	return node != &producer->absent ? crew_of(node) : NULL;
+}
+
+struct crew *crew_find(const struct producer *producer, const struct id *name)
+{
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		if (id_equal(&crew->account->name, name))
+			return crew;
+	return NULL;
+}
+
+/* ---- creating and deleting ---- */
+
+static uint64_t new_epoch(struct producer *producer)
+{
+	return rng_next(&producer->streams->keys) | 1;
+}
+
+static struct crew *crew_new(struct producer *producer, msec now, struct account *account)
+{
+	struct crew *crew = memory_new(sizeof *crew);
+
+	crew->producer = producer;
+	crew->account = account;
+	crew->pace = pace_new(producer->options.rate, now);
+	crew->size.written_at = now;
+	crew->timer.kind = TIMER_CREW;
+	list_init(&crew->members);
+	list_init(&crew->unloaded);
+	list_init(&crew->ready);
+	list_init(&crew->suspects);
+	list_init(&crew->resting);
+	list_init(&crew->dead);
+	list_append(&producer->crews, &crew->place);
+	if (account->epoch == 0)
+		account->epoch = new_epoch(producer);
+	return crew;
+}
+
+/* Leaves the account in the ledger. */
+static void crew_free(struct crew *crew)
+{
+	struct list *const lists[] = {&crew->unloaded, &crew->ready, &crew->suspects, &crew->resting, &crew->dead};
+
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+		LIST_EACH_SAFE (node, after, lists[i])
+			list_remove(node);
+	ASSERT(list_is_empty(&crew->members));
+	heap_remove(&crew->producer->cursors, &crew->cursor_node);
+	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
+	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
+	list_remove(&crew->place);
+	buffer_fini(&crew->commit.encoded);
+	checkpoint_records_fini(&crew->commit.failed);
+	record_cursor_fini(&crew->fresh);
+	memory_free(crew);
+}
+
+static void crew_delete(struct crew *crew)
+{
+	struct producer *producer = crew->producer;
+	struct account *account = crew->account;
+
+	ASSERT(crew->workers == 0);
+	crew_free(crew);
+	ledger_close_account(&producer->ledger, account);
+}
+
+/* ---- without members ---- */
+
+static void await_members(struct crew *crew, msec now)
+{
+	struct producer *producer = crew->producer;
+
+	ASSERT(crew->workers == 0);
+	crew->account->presence = PRESENCE_AWAITED;
+	crew_note_cursor(crew);
+	stream_timer_set(producer->streams, &crew->timer, msec_after(now, readers_patience(producer)));
+}
+
+static void evict_longest_absent(struct producer *producer)
+{
+	struct crew *crew = crew_of(producer->absent.next);
+	struct streams_fact *fact = producer_put_fact(producer, PRODUCER_EVICTED);
+
+	fact->group = crew->account->name;
+	fact->untaken = account_backlog(crew->account, producer->next);
+	crew_delete(crew);
+}
+
+static void stop_waiting(struct crew *crew)
+{
+	struct producer *producer = crew->producer;
+	uint64_t lost = producer->counts.lost;
+
+	ASSERT(crew->account->presence == PRESENCE_AWAITED);
+	stream_timer_set(producer->streams, &crew->timer, MSEC_NEVER);
+	record_cursor_fini(&crew->fresh);
+	crew->asks = false;
+	if (producer->options.keep == 0) {
+		producer_put_fact(producer, PRODUCER_FORGOT)->group = crew->account->name;
+		write_off_group(producer, crew->account);
+		producer->counts.vanished += producer->ended && producer->counts.lost > lost;
+	}
+	crew->account->presence = PRESENCE_ABSENT;
+	crew_note_cursor(crew);
+	list_remove(&crew->place);
+	list_append(&producer->absent, &crew->place);
+	if (++producer->absent_count > STREAM_NAMES_MAX && !producer->options.is_leader)
+		evict_longest_absent(producer);
+	window_update(producer);
+}
+
+struct crew *crew_restore(struct producer *producer, msec now, struct account *account)
+{
+	struct crew *crew = crew_new(producer, now, account);
+
+	LIST_EACH (open, &account->open) {
+		struct open_record *record = open_record_of(open);
+
+		list_append(&crew->unloaded, &record->queue);
+		if (record->holder != 0)
+			crew->reclaim_until = now + RECLAIM_WITHIN;
+	}
+	await_members(crew, now);
+	return crew;
+}
+
+void crews_restore(struct producer *producer, msec now)
+{
+	LIST_EACH (node, &producer->ledger.accounts)
+		(void)crew_restore(producer, now, account_of(node));
+}
+
+void crew_tick(struct crew *crew, msec now, struct outbox *out)
+{
+	if (crew->workers == 0)
+		stop_waiting(crew);
+	else
+		crew_feed(crew, now, out);
+}
+
+void crews_arm(struct producer *producer, msec now)
+{
+	LIST_EACH (node, &producer->crews)
+		if (crew_of(node)->workers == 0)
+			await_members(crew_of(node), now);
+}
+
+void crews_give_up(struct producer *producer)
+{
+	LIST_EACH_SAFE (node, after, &producer->crews)
+		if (crew_of(node)->workers == 0)
+			stop_waiting(crew_of(node));
+}
+
+/* ---- members ---- */
+
+bool crew_accepts(const struct producer *producer, const struct wish *wish)
+{
+	const struct crew *crew = wish->room > 0 ? crew_find(producer, &wish->name) : NULL;
+
+	if (wish->answers != producer->options.wants_answers)
+		return false;
+	/* Every election empties the groups of a replicated stream, so their filters are fixed. */
+	return crew == NULL || (crew->workers == 0 && !producer->options.is_leader) ||
+		criteria_equal(crew->account->criteria, wish->criteria);
+}
+
+bool crew_can_be_stored(const struct producer *producer, const struct wish *wish)
+{
+	if (producer->options.is_leader)
+		return crew_find(producer, &wish->name) != NULL || leader_has_room_for_group(producer);
+	return wish->room == 0 || producer->offsets_limit == 0 || crew_find(producer, &wish->name) != NULL ||
+		ledger_fits_new_group(&producer->ledger, wish->label, wish->criteria, producer->offsets_limit);
+}
+
+static struct crew *create_group(const struct subscription *worker, msec now, const struct wish *wish)
+{
+	struct producer *producer = worker->producer;
+	struct beginning begin = producer->options.is_leader ? leader_start_offset(producer, wish)
+							     : start_offset_choose(worker, now, wish);
+	struct account *account = ledger_open_account(&producer->ledger, begin.next, worker->criteria);
+
+	account->is_group = true;
+	account->name = wish->name;
+	account->missed = begin.missed;
+	account->exposed = begin.again;
+	struct crew *crew = crew_new(producer, now, account);
+	if (producer->options.stores_groups)
+		crew->number = ++producer->groups_created;
+	return crew;
+}
+
+/* The first member of an empty group sets the filter. Open records that do not match it are finished. */
+static void change_criteria(struct crew *crew, const struct criteria *criteria)
+{
+	uint64_t backlog = account_backlog(crew->account, crew->producer->next);
+
+	if (criteria != NULL && backlog > 0) {
+		struct streams_fact *fact = producer_put_fact(crew->producer, PRODUCER_FILTER_CHANGED);
+
+		fact->group = crew->account->name;
+		fact->untaken = backlog;
+	}
+	if (crew->producer->past != NULL)
+		ledger_end_criteria(&crew->producer->ledger, crew->account);
+	account_set_criteria(crew->account, criteria);
+	LIST_EACH_SAFE (node, after, &crew->account->open) {
+		struct open_record *open = open_record_of(node);
+		struct bytes rest = open->encoded, record;
+
+		if (records_next(&rest, &record) && !criteria_match(criteria, record))
+			account_finish(crew->account, open);
+	}
+}
+
+void crew_join(struct subscription *worker, msec now, const struct wish *wish)
+{
+	struct producer *producer = worker->producer;
+	struct crew *crew = crew_find(producer, &wish->name);
+	bool is_new = crew == NULL;
+
+	if (is_new)
+		crew = create_group(worker, now, wish);
+	if (crew->account->presence == PRESENCE_ABSENT) {
+		list_remove(&crew->place);
+		list_append(&producer->crews, &crew->place);
+		producer->absent_count--;
+	}
+	if (!criteria_equal(crew->account->criteria, worker->criteria))
+		change_criteria(crew, worker->criteria);
+	crew->account->presence = PRESENCE_CONNECTED;
+	account_set_label(crew->account, bytes_of_text(wish->label));
+	crew->workers++;
+	crew->commit.has_new_members = true;
+	list_append(&crew->members, &worker->member_place);
+	crew_note_cursor(crew);
+	criteria_free(worker->criteria);
+	worker->criteria = NULL;
+	worker->crew = crew;
+	worker->account = crew->account;
+	worker->room = wish->room;
+	worker->key = wish->reader.key;
+	worker->reached = producer->next;
+	worker->reclaims = worker->has_intro;
+	if (is_new && producer->subscriptions.count == 1)
+		readers_relieve(producer, crew->account->criteria);
+}
+
+uint64_t crew_leave(struct subscription *worker, msec now, const struct departure *how)
+{
+	struct crew *crew = worker->crew;
+	uint64_t left;
+
+	if (how->has_parted)
+		crew_take(worker, how->given);
+	left = worker->held_count;
+	crew_take_back(worker, now, how);
+	outcome_count_departure(worker, how);
+	list_remove(&worker->member_place);
+	if (--crew->workers == 0)
+		await_members(crew, now);
+	return left;
+}
+
+/* ---- operator commands ---- */
+
+static void disconnect_members(struct crew *crew, msec now, struct outbox *out)
+{
+	while (!list_is_empty(&crew->members))
+		subscription_close(crew_member_of(crew->members.prev), now,
+			(struct departure){.reason = ERROR_CANCELLED, .is_ours = true}, out);
+}
+
+bool producer_change_group(struct streams *streams, msec now, struct producer *producer, const struct group_change *change,
+	struct outbox *out)
+{
+	struct crew *crew = crew_find(producer, &change->name);
+	uint64_t first = producer_first(producer), offset = change->offset > first ? change->offset : first;
+
+	ASSERT(producer->streams == streams && producer->options.keep > 0);
+	if (crew == NULL)
+		return false;
+	disconnect_members(crew, now, out);
+	if (change->deletes) {
+		crew_delete(crew);
+	} else {
+		ledger_rewind(&producer->ledger, crew->account, offset < producer->next ? offset : producer->next);
+		record_cursor_fini(&crew->fresh);
+		crew->asks = false;
+		crew->account->epoch = new_epoch(producer);
+		crew_note_cursor(crew);
+	}
+	window_update(producer);
+	producer_admit(producer, now, out);
+	return true;
+}
+
+void crews_fini(struct producer *producer)
+{
+	while (!list_is_empty(&producer->crews))
+		crew_free(crew_of(producer->crews.next));
+	while (!list_is_empty(&producer->absent))
+		crew_free(crew_of(producer->absent.next));
+	heap_fini(&producer->cursors);
+}
+
+static size_t length_of(const struct list *list)
+{
+	size_t length = 0;
+
+	LIST_EACH (node, list)
+		length++;
+	return length;
+}
+
+static void check_crew(const struct crew *crew)
+{
+	const struct producer *producer = crew->producer;
+	const struct account *account = crew->account;
+	size_t workers = 0, held = 0;
+
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		const struct subscription *worker = subscription_at(producer, i);
+
+		workers += worker->crew == crew;
+		held += worker->crew == crew ? worker->held_count : 0;
+	}
+	ASSERT(workers == crew->workers && held == crew->held && (workers > 0) == (account->presence == PRESENCE_CONNECTED));
+	ASSERT(account->open_count ==
+		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
+			length_of(&crew->suspects) + length_of(&crew->dead));
+	ASSERT(workers == length_of(&crew->members) && (crew->cursor_node.place != 0) == is_served_from_memory(crew));
+	ASSERT(crew->cursor_node.place == 0 || crew->cursor_node.key == account->cursor);
+	ASSERT(account->cursor >= producer_first(producer));
+	ASSERT(record_cursor_is_empty(&crew->fresh) || crew->fresh.offset == account->cursor);
+}
+
+void crews_check(const struct producer *producer)
+{
+	LIST_EACH (node, &producer->crews) {
+		ASSERT(crew_of(node)->account->presence != PRESENCE_ABSENT);
+		check_crew(crew_of(node));
+	}
+	LIST_EACH (node, &producer->absent) {
+		ASSERT(crew_of(node)->account->presence == PRESENCE_ABSENT && !stream_timer_is_set(&crew_of(node)->timer));
+		check_crew(crew_of(node));
+	}
+	ASSERT(length_of(&producer->absent) == producer->absent_count);
+}

@@ -1,0 +1,473 @@
+/*
+ * consumer_group_delivery.c - assigns each record to one group member, and handles acknowledgements, retries and dead letters.
+ *
+ *      backlog ---> ready ---> held by a member ---> finished
+ *                     ^             |      |
+ *                     +-------------+      | failed
+ *                     | returned           v
+ *                     +--------------- resting (backoff), or dead (retry limit) ---> finished, once its dead letter is stored
+ *
+ * A member holds a record until it reports a result or its link ends. If a member that runs commands loses its link, any of
+ * its records may have crashed it. They become suspects, and each is retried alone. A crash counts as an attempt only for a
+ * record that ran alone. A member that reconnects gets its own records back first: it may still be processing them, or have
+ * their results.
+ */
+#include "streams/protocol/streams_internal.h"
+
+#include "core/base/backoff.h"
+#include "core/base/check.h"
+#include "core/base/checksum.h"
+#include "core/wire/limits.h"
+
+#define MESSAGE_BYTES (64u * KIB)   /* limit for one message, unless a single record is larger */
+#define HELD_BYTES_MAX (8u * MIB)   /* in flight to a member that runs no commands */
+#define STATUS_OVERSIZED 65         /* reported for a record above a member's maximum size */
+
+static const struct backoff retry_backoff = {.min = 1000, .max = 60000, .growth_percent = 100};
+
+/* ---- queues ---- */
+
+static void dead_letter(struct crew *crew, struct open_record *record)
+{
+	struct producer *producer = crew->producer;
+	struct streams_fact *fact = write_off_record(producer, record, PRODUCER_GAVE_UP);
+
+	fact->group = crew->account->name;
+	producer->counts.lost += !producer->options.tell_undelivered;
+	/* On a disk, the record stays open until its dead letter is synced, so a crash or a full disk cannot lose it. */
+	if (producer->options.tell_undelivered && producer->past != NULL) {
+		record->turn = fact->ticket;
+		record->holder = 0;
+		list_append(&crew->dead, &record->queue);
+		return;
+	}
+	crew->account->failed++;
+	account_finish(crew->account, record);
+}
+
+static bool is_exhausted(const struct crew *crew, const struct open_record *record)
+{
+	return crew->producer->options.tries_max > 0 && record->attempts >= crew->producer->options.tries_max;
+}
+
+void crew_make_ready(struct crew *crew, struct open_record *record)
+{
+	struct list *queue = record->is_suspect ? &crew->suspects : &crew->ready, *before;
+
+	list_remove(&record->queue);
+	if (crew->producer->options.is_leader && record->offset < producer_first(crew->producer)) {
+		crew->account->missed++;
+		account_finish(crew->account, record);
+		return;
+	}
+	if (is_exhausted(crew, record)) {
+		if (crew->producer->options.is_leader)
+			crew_note_failed(crew, record);
+		else
+			dead_letter(crew, record);
+		return;
+	}
+	before = queue->prev;
+	while (before != queue && crew_record_of(before)->offset > record->offset)
+		before = before->prev;
+	list_append(before->next, &record->queue);
+}
+
+static void schedule_retry(struct crew *crew, struct open_record *record, msec due)
+{
+	struct list *before = crew->resting.prev;
+
+	list_remove(&record->queue);
+	record->due = due;
+	while (before != &crew->resting && crew_record_of(before)->due > due)
+		before = before->prev;
+	list_append(before->next, &record->queue);
+}
+
+static void fail(struct crew *crew, msec now, struct open_record *record)
+{
+	record->attempts += record->attempts < UINT32_MAX;
+	record->is_marked = true;
+	if (is_exhausted(crew, record)) {
+		crew_make_ready(crew, record);
+		return;
+	}
+	schedule_retry(crew, record, now + backoff_after(&retry_backoff, record->attempts));
+}
+
+/* ---- assignment ---- */
+
+/* The field `tries` of GIVEN. Unless it is 0, the member marks the records as redelivered. */
+static uint64_t tries_of(const struct open_record *record)
+{
+	if (record->is_suspect)
+		return STREAM_TRIES_ALONE | record->attempts;
+	return record->attempts > 0 ? record->attempts : record->is_marked || record->stamp.again;
+}
+
+static size_t size_of(const struct open_record *open)
+{
+	struct bytes rest = open->encoded, record = {0};
+
+	(void)records_next(&rest, &record);
+	return record.size;
+}
+
+static bool is_oversized(const struct subscription *worker, const struct open_record *record)
+{
+	return record->encoded.size > worker->record_max && size_of(record) > worker->record_max;
+}
+
+static bool has_room(const struct subscription *worker)
+{
+	if (worker->held_count == 1 && crew_record_of(worker->held.next)->is_suspect)
+		return false;
+	return worker->held_count < worker->room && (worker->runs_commands || worker->held_bytes < HELD_BYTES_MAX);
+}
+
+/* A GIVEN message under construction. Its records are consecutive. */
+struct assignment {
+	const struct open_record *first;
+	uint64_t count;
+	struct buffer records;
+};
+
+static bool fits(const struct subscription *worker, const struct assignment *assignment, const struct open_record *record)
+{
+	const struct open_record *first = assignment->first;
+
+	return record != NULL && record->offset == first->offset + assignment->count &&
+		assignment->records.size + record->encoded.size <= MESSAGE_BYTES && tries_of(record) == tries_of(first) &&
+		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
+}
+
+static void hold(struct subscription *worker, struct assignment *assignment, struct open_record *record)
+{
+	assignment->first = assignment->count++ == 0 ? record : assignment->first;
+	buffer_append(&assignment->records, record->encoded);
+	list_remove(&record->queue);
+	list_append(&worker->held, &record->queue);
+	record->is_held = true;
+	record->member = worker->key;
+	record->holder = 0;
+	record->turn = worker->given++;
+	worker->held_count++;
+	worker->held_bytes += record->encoded.size;
+	worker->crew->held++;
+}
+
+static void send_given(struct subscription *worker, msec now, struct assignment *assignment, struct outbox *out)
+{
+	const struct open_record *first = assignment->first;
+	struct bytes records = buffer_bytes(&assignment->records);
+	struct offer offer = {.message = stream_wire_given(first->offset, assignment->count, tries_of(first), records),
+		.digest = checksum_of(records),
+		.bytes = records.size,
+		.records = assignment->count,
+		.is_late = true,
+		.stamp = &first->stamp};
+
+	worker->turn = ++worker->crew->turns;
+	worker->reached = first->offset + assignment->count;
+	(void)subscription_offer(worker, now, &offer, out);
+	blob_drop(offer.message);
+	buffer_fini(&assignment->records);
+	*assignment = (struct assignment){.first = NULL};
+}
+
+/* An oversized record counts as a failed attempt, unless another member accepts its size. */
+static void refuse_oversized(struct subscription *worker, msec now, struct open_record *record, struct outbox *out)
+{
+	struct crew *crew = worker->crew;
+
+	worker->turn = ++crew->turns;
+	LIST_EACH (node, &crew->members) {
+		if (!is_oversized(crew_member_of(node), record)) {
+			schedule_retry(crew, record, now + retry_backoff.min);
+			return;
+		}
+	}
+	subscription_send(worker, now, stream_wire_oversized(record->offset, size_of(record)), out);
+	record->status = STATUS_OVERSIZED;
+	fail(crew, now, record);
+}
+
+/* Assigns up to `max` consecutive records, starting with `record`. */
+static void assign(struct subscription *worker, msec now, struct open_record *record, uint64_t max, struct outbox *out)
+{
+	struct crew *crew = worker->crew;
+	struct assignment assignment = {.first = NULL};
+
+	if (is_oversized(worker, record)) {
+		refuse_oversized(worker, now, record, out);
+		return;
+	}
+	do
+		hold(worker, &assignment, record);
+	while (assignment.count < max && has_room(worker) && fits(worker, &assignment, record = crew_next_record(crew, now)));
+	pace_spend(&crew->pace, assignment.count);
+	send_given(worker, now, &assignment, out);
+}
+
+/* Redelivers the records that a member held on its previous link, ignoring its in-flight limit and the rate limit. */
+static void reassign_held(struct subscription *worker, msec now, struct outbox *out)
+{
+	struct assignment assignment = {.first = NULL};
+
+	worker->reclaims = false;
+	LIST_EACH (node, &worker->account->open) {
+		struct open_record *record = open_record_of(node);
+
+		if (record->holder != worker->key || worker->key == 0 || record->is_held || is_oversized(worker, record))
+			continue;
+		record->is_suspect = false; /* the member has survived */
+		if (assignment.count > 0 && !fits(worker, &assignment, record))
+			send_given(worker, now, &assignment, out);
+		hold(worker, &assignment, record);
+	}
+	if (assignment.count > 0)
+		send_given(worker, now, &assignment, out);
+}
+
+static bool has_holder(const struct list *queue)
+{
+	LIST_EACH (node, queue)
+		if (crew_record_of(node)->holder != 0)
+			return true;
+	return false;
+}
+
+/* After a restart, delivery waits for members that held records. Otherwise other members would get those records, or later ones
+ * out of order. */
+static bool awaits_holders(struct crew *crew, msec now)
+{
+	if (now < crew->reclaim_until && (has_holder(&crew->ready) || has_holder(&crew->suspects)))
+		return true;
+	crew->reclaim_until = 0;
+	return false;
+}
+
+/* Picks the member with the fewest records in flight; ties are broken round-robin. except: may be NULL. */
+static struct subscription *next_worker(const struct crew *crew, const struct subscription *except)
+{
+	struct subscription *best = NULL;
+
+	LIST_EACH (node, &crew->members) {
+		struct subscription *worker = crew_member_of(node);
+
+		if (worker == except || worker->ended || worker->is_busy || !has_room(worker))
+			continue;
+		if (best == NULL || worker->held_count < best->held_count ||
+			(worker->held_count == best->held_count && worker->turn < best->turn))
+			best = worker;
+	}
+	return best;
+}
+
+/* Returns when delivery can continue without another event, or MSEC_NEVER. */
+static msec deliver(struct crew *crew, msec now, struct outbox *out)
+{
+	struct subscription *worker, *draining = NULL;
+
+	if (crew->producer->is_paused || crew->number > crew->producer->groups_stored || !crew_is_committed(crew, now) ||
+		!crew_load(crew))
+		return MSEC_NEVER;
+	LIST_EACH (node, &crew->members) {
+		worker = crew_member_of(node);
+		if (worker->reclaims && !worker->ended)
+			reassign_held(worker, now, out);
+	}
+	if (awaits_holders(crew, now))
+		return crew->reclaim_until;
+	while ((worker = next_worker(crew, draining)) != NULL) {
+		bool is_suspect_next = draining == NULL && !list_is_empty(&crew->suspects);
+
+		/* The least busy member gets nothing until it is idle, while the others continue with the backlog. */
+		if (is_suspect_next && worker->held_count > 0) {
+			draining = worker;
+			continue;
+		}
+		struct open_record *record = is_suspect_next ? crew_record_of(crew->suspects.next)
+							     : crew_next_record(crew, now);
+		if (record == NULL)
+			break;
+		uint64_t max = pace_allows(&crew->pace, now);
+		if (max == 0)
+			return pace_due(&crew->pace);
+		assign(worker, now, record, max, out);
+	}
+	return MSEC_NEVER;
+}
+
+/* Members cannot see a gap in the offsets that they get, so the producer reports it to one of them. */
+static void send_gap_and_end(struct crew *crew, msec now, struct outbox *out)
+{
+	bool has_ended = crew->producer->ended && crew_is_done(crew);
+
+	if (crew->account->missed == 0 && !has_ended)
+		return;
+	LIST_EACH (node, &crew->members) {
+		struct subscription *worker = crew_member_of(node);
+
+		if (worker->ended)
+			continue;
+		if (crew->account->missed > 0) {
+			worker->reached += crew->account->missed;
+			crew->account->missed = 0;
+			subscription_send(worker, now, stream_wire_next(worker->reached, 0), out);
+		}
+		if (has_ended)
+			subscription_end(worker, now, out);
+	}
+}
+
+void crew_feed(struct crew *crew, msec now, struct outbox *out)
+{
+	msec due;
+
+	ASSERT(crew->workers > 0);
+	while (!list_is_empty(&crew->resting) && crew_record_of(crew->resting.next)->due <= now)
+		crew_make_ready(crew, crew_record_of(crew->resting.next));
+	due = deliver(crew, now, out);
+	crew_note_cursor(crew);
+	window_update(crew->producer);
+	send_gap_and_end(crew, now, out);
+	if (!list_is_empty(&crew->resting))
+		due = msec_min(due, crew_record_of(crew->resting.next)->due);
+	stream_timer_set(crew->producer->streams, &crew->timer, due);
+}
+
+void crews_feed(struct producer *producer, msec now, struct outbox *out)
+{
+	LIST_EACH (node, &producer->crews)
+		if (crew_of(node)->workers > 0)
+			crew_feed(crew_of(node), now, out);
+}
+
+/* ---- results ---- */
+
+static struct open_record *find_held(const struct subscription *worker, uint64_t offset)
+{
+	LIST_EACH (node, &worker->held)
+		if (crew_record_of(node)->offset == offset)
+			return crew_record_of(node);
+	return NULL;
+}
+
+static void release(struct subscription *worker, struct open_record *record)
+{
+	list_remove(&record->queue);
+	record->is_held = false;
+	worker->held_count--;
+	worker->held_bytes -= record->encoded.size;
+	worker->crew->held--;
+}
+
+bool crew_answer(const struct subscription *worker, const struct stream_message *answer)
+{
+	struct streams_fact *fact;
+
+	if (find_held(worker, answer->sequence) == NULL)
+		return false;
+	fact = producer_put_fact(worker->producer, PRODUCER_ANSWER);
+	fact->sequence = answer->sequence;
+	fact->answer_offset = answer->offset;
+	fact->message = blob_copy(answer->records);
+	fact->answer = blob_bytes(fact->message);
+	return true;
+}
+
+void crew_note_status(struct subscription *worker, const struct stream_message *status)
+{
+	struct open_record *record = find_held(worker, status->sequence);
+
+	if (record != NULL)
+		record->status = (uint8_t)status->status;
+}
+
+bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done)
+{
+	struct open_record *record = find_held(worker, done->sequence);
+
+	if (record == NULL)
+		return false;
+	release(worker, record);
+	worker->is_busy = done->outcome == TASK_NOT_STARTED || done->outcome == TASK_INTERRUPTED;
+	record->is_marked |= done->outcome == TASK_INTERRUPTED;
+	record->is_suspect &= done->outcome != TASK_FAILED;
+	if (done->outcome == TASK_DONE && worker->producer->options.wants_answers)
+		producer_put_fact(worker->producer, PRODUCER_ANSWERED)->sequence = done->sequence;
+	if (done->outcome == TASK_DONE)
+		account_finish(worker->account, record);
+	else if (done->outcome == TASK_FAILED)
+		fail(worker->crew, now, record);
+	else
+		crew_make_ready(worker->crew, record);
+	return true;
+}
+
+void crew_take(struct subscription *worker, struct given_count given)
+{
+	while (!list_is_empty(&worker->held) && crew_record_of(worker->held.next)->turn < given.records) {
+		struct open_record *record = crew_record_of(worker->held.next);
+
+		release(worker, record);
+		account_finish(worker->account, record);
+	}
+}
+
+/* Did the member disappear, as opposed to being stopped, reconnecting, or being disconnected by us? */
+static bool has_crashed(const struct departure *how)
+{
+	return !how->has_parted && !how->returns && !how->is_ours && how->reason != ERROR_READER_STOPPED &&
+		how->reason != ERROR_TOO_SLOW && how->reason != ERROR_NOT_ALLOWED;
+}
+
+/* Other producers may use the spare capacity of a member, except beside a suspect. A record that the transport has
+ * not acknowledged may have been sent after the crash; that excuses it once. */
+static bool runs_one_record(const struct subscription *worker)
+{
+	return worker->held_count == 1 &&
+		((worker->room == 1 && worker->outstanding == 0) || crew_record_of(worker->held.next)->is_suspect);
+}
+
+void crew_take_back(struct subscription *worker, msec now, const struct departure *how)
+{
+	bool is_crash = worker->runs_commands && has_crashed(how), is_attempt = is_crash && runs_one_record(worker);
+
+	while (!list_is_empty(&worker->held)) {
+		struct open_record *record = crew_record_of(worker->held.next);
+
+		release(worker, record);
+		record->is_marked |= !how->has_parted || record->turn < worker->exposed;
+		if (worker->has_intro && !how->has_parted && how->reason != ERROR_REFUSED)
+			record->holder = worker->key;
+		record->is_suspect |= is_crash;
+		if (is_attempt)
+			fail(worker->crew, now, record);
+		else if (is_crash)
+			schedule_retry(worker->crew, record, now + retry_backoff.min);
+		else
+			crew_make_ready(worker->crew, record);
+	}
+}
+
+static void finish_dead(struct crew *crew, uint64_t ticket)
+{
+	while (!list_is_empty(&crew->dead) && crew_record_of(crew->dead.next)->turn <= ticket) {
+		crew->account->failed++;
+		account_finish(crew->account, crew_record_of(crew->dead.next));
+	}
+}
+
+void producer_dead_letters_stored(struct streams *streams, msec now, struct producer *producer, uint64_t ticket,
+	struct outbox *out)
+{
+	ASSERT(producer->streams == streams && ticket <= producer->counts.dead_letters);
+	if (ticket <= producer->counts.dead_letters_stored)
+		return;
+	producer->counts.dead_letters_stored = ticket;
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		finish_dead(crew, ticket);
+	crews_feed(producer, now, out);
+}

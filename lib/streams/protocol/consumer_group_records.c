@@ -1,0 +1,193 @@
+/*
+ * consumer_group_records.c - fetches the records that a group delivers, from the backlog in memory or from disk.
+ *
+ * A record is opened and copied only just before it is assigned. After a restart, the open records are read from disk before
+ * anything else is delivered.
+ */
+#include "streams/protocol/streams_internal.h"
+
+#include "core/base/check.h"
+#include "core/wire/limits.h"
+
+#define OPEN_BYTES_MAX (256u * MIB) /* per group; at this limit, its cursor stops advancing */
+
+static void request_read(struct crew *crew, uint64_t offset)
+{
+	if (crew->asks)
+		return;
+	crew->asks = true;
+	crew->wanted = offset;
+	producer_want(crew->producer, offset);
+}
+
+static void copy_stamp(struct open_record *open, struct record_cursor *record_cursor)
+{
+	uint64_t end;
+
+	open->stamp = stamp_keep(record_cursor_stamp(record_cursor, &end));
+}
+
+bool crew_load(struct crew *crew)
+{
+	if (list_is_empty(&crew->unloaded))
+		return true;
+	request_read(crew, crew_record_of(crew->unloaded.next)->offset);
+	return false;
+}
+
+/* Makes `fresh` hold the record at the cursor. Returns false if there is none, or if the disk has to be read first. */
+static bool fetch(struct crew *crew)
+{
+	struct producer *producer = crew->producer;
+	uint64_t cursor = crew->account->cursor;
+
+	if (!record_cursor_is_empty(&crew->fresh))
+		return true;
+	record_cursor_fini(&crew->fresh);
+	if (cursor == producer->next)
+		return false;
+	if (cursor < backlog_first(&producer->backlog, producer->next)) {
+		request_read(crew, cursor);
+		return false;
+	}
+	crew->fresh = backlog_cursor(&producer->backlog, cursor);
+	return true;
+}
+
+struct open_record *crew_next_record(struct crew *crew, msec now)
+{
+	struct account *account = crew->account;
+
+	while (list_is_empty(&crew->ready)) {
+		struct bytes encoded;
+
+		if (account->open_count == LEDGER_OPEN_MAX || account->open_bytes >= OPEN_BYTES_MAX ||
+			!crew_may_advance(crew) || !fetch(crew))
+			return NULL;
+		if (criteria_match(crew->account->criteria, record_cursor_peek(&crew->fresh, &encoded))) {
+			struct open_record *open = account_open(account, account->cursor, encoded);
+
+			copy_stamp(open, &crew->fresh);
+			if (crew->producer->options.keep == 0)
+				open->written_at = backlog_written_at(&crew->producer->backlog, now, account->cursor);
+			list_append(&crew->ready, &open->queue);
+		}
+		record_cursor_advance(&crew->fresh, 1);
+		account->cursor++;
+	}
+	return crew_record_of(crew->ready.next);
+}
+
+/* ---- expired and unreadable records ---- */
+
+/* Skips the records in the range that the group has no copy of. Returns their number. */
+static uint64_t skip(struct crew *crew, struct range range)
+{
+	struct account *account = crew->account;
+	uint64_t count = 0;
+
+	LIST_EACH_SAFE (node, after, &crew->unloaded) {
+		if (crew_record_of(node)->offset >= range.end)
+			break;
+		if (crew_record_of(node)->offset >= range.first) {
+			account_finish(account, crew_record_of(node));
+			count++;
+		}
+	}
+	if (account->cursor >= range.first && account->cursor < range.end) {
+		count += range.end - account->cursor;
+		account->cursor = range.end;
+		crew_note_cursor(crew);
+		record_cursor_fini(&crew->fresh);
+	}
+	if (crew->wanted >= range.first && crew->wanted < range.end)
+		crew->asks = false;
+	account->missed += count;
+	return count;
+}
+
+static void report_expired(struct crew *crew)
+{
+	struct streams_fact *fact;
+
+	if (crew->expired == crew->expired_reported)
+		return;
+	fact = producer_put_fact(crew->producer, PRODUCER_EXPIRED);
+	fact->group = crew->account->name;
+	fact->missed = crew->expired - crew->expired_reported;
+	crew->expired_reported = crew->expired;
+}
+
+/* Retention can drop records with every write, so a report waits until the total has doubled. */
+void crews_expire(struct producer *producer)
+{
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		crew->expired += skip(crew, (struct range){0, producer->ledger.first});
+		if (crew->expired >= 2 * crew->expired_reported)
+			report_expired(crew);
+	}
+}
+
+/* Copies in memory of records that the journal has deleted end with this run. */
+static void expire_copies(struct crew *crew)
+{
+	struct list *const lists[] = {&crew->ready, &crew->suspects, &crew->resting};
+
+	for (size_t i = 0; crew->producer->past != NULL && i < sizeof lists / sizeof lists[0]; i++) {
+		LIST_EACH_SAFE (node, after, lists[i]) {
+			if (crew_record_of(node)->offset >= crew->producer->ledger.first)
+				continue;
+			account_finish(crew->account, crew_record_of(node));
+			crew->account->missed++;
+			crew->expired++;
+		}
+	}
+}
+
+void crews_report_expired(struct producer *producer)
+{
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		expire_copies(crew);
+		report_expired(crew);
+	}
+}
+
+/* ---- disk reads ---- */
+
+static void load_open(struct crew *crew, const struct record_cursor *part)
+{
+	struct record_cursor record_cursor = record_cursor_share(part, part->offset);
+
+	LIST_EACH_SAFE (node, after, &crew->unloaded) {
+		struct open_record *open = crew_record_of(node);
+		struct bytes encoded;
+
+		if (open->offset < record_cursor.offset || open->offset >= record_cursor.end)
+			break;
+		record_cursor_advance(&record_cursor, open->offset - record_cursor.offset);
+		if (!criteria_match(crew->account->criteria, record_cursor_peek(&record_cursor, &encoded))) {
+			account_finish(crew->account, open);
+			continue;
+		}
+		account_load(crew->account, open, encoded);
+		copy_stamp(open, &record_cursor);
+		crew_make_ready(crew, open);
+	}
+	record_cursor_fini(&record_cursor);
+}
+
+void crew_supply(struct crew *crew, const struct record_cursor *part, struct range range)
+{
+	uint64_t cursor = crew->account->cursor;
+
+	crew->asks = false;
+	if (part == NULL) {
+		(void)skip(crew, range);
+		return;
+	}
+	load_open(crew, part);
+	if (record_cursor_is_empty(&crew->fresh) && cursor >= range.first && cursor < range.end) {
+		record_cursor_fini(&crew->fresh);
+		crew->fresh = record_cursor_share(part, cursor);
+	}
+}

@@ -1,0 +1,48 @@
+/*
+ * leader.h - a producer with options.is_leader, which serves a replicated stream for one term.
+ *
+ * It differs from a producer that owns its stream:
+ *
+ *   - Every subscription first waits for PRODUCER_END_SOUGHT. The owner answers after a linearizable read, so a deposed
+ *     leader accepts no consumer.
+ *   - Plain consumers peek (peek.c). They start at the end, and groups start at the oldest record.
+ *   - Readers wait at unreadable records instead of skipping them.
+ *   - Each consumer group is stored by itself, as a checkpoint (ledger/checkpoint.h).
+ */
+#ifndef STREAMS_LEADER_H
+#define STREAMS_LEADER_H
+
+#include "streams/ledger/checkpoint.h"
+#include "streams/protocol/streams.h"
+
+#define CHECKPOINT_EVERY 250 /* msec */
+#define CHECKPOINT_AGE_MAX 1000 /* msec; a group whose committed state is older gets no records */
+
+struct stored_group {
+	struct id name;
+	uint64_t version; /* a random number that the writer chooses; 0: the group is deleted */
+	struct bytes checkpoint; /* borrowed */
+};
+
+/* Like producer_write, for committed records, which are copied. */
+void leader_write(struct producer *producer, msec now, struct bytes records, uint64_t count, struct outbox *out);
+void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);
+bool leader_awaits_record(const struct producer *producer, uint64_t offset); /* its PRODUCER_WANTED still needs an answer */
+/* Sends DAMAGED to the consumers that wait for one of these records. */
+void leader_report_damage(struct producer *producer, msec now, struct range lost, struct outbox *out);
+
+/*
+ * Reports a committed checkpoint. Unless this producer made it, it replaces the group, whose members then connect again.
+ * Returns false if it is malformed; the group then starts again at the oldest record.
+ */
+bool leader_on_checkpoint(struct producer *producer, msec now, const struct stored_group *group, struct outbox *out);
+
+/* put: proposes a checkpoint that replaces the version `expected`. It must not call the producer. */
+typedef void checkpoint_sink(void *self, const struct stored_group *group, uint64_t expected);
+/* Proposes the checkpoints that are due. Call it in every turn, and at the time that it returns. */
+msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink *put, void *self, struct outbox *out);
+
+/* At a consumer: ends its subscription to the leader, and starts another. Returns false if none was running. */
+bool consumer_resubscribe(struct consumer *consumer, msec now, struct outbox *out);
+
+#endif

@@ -1,0 +1,231 @@
+/*
+ * leader_groups.c - commits and restores the consumer groups of a replicated stream.
+ *
+ * A group has at most one checkpoint in flight. Each one reserves the offsets up to a horizon, and only reserved records are
+ * delivered. The next leader therefore marks the records below the horizon as redelivered, and not the whole backlog. The
+ * reservation grows with the group's speed, and is renewed when half of it is used.
+ */
+#include "streams/protocol/leader.h"
+
+#include "core/base/minmax.h"
+#include "streams/protocol/streams_internal.h"
+
+#define RESERVE_MIN 64 /* records */
+#define RESERVE_MAX (1u << 22)
+#define RESERVE_GROWTH 8 /* times the progress since the last checkpoint */
+#define RESEND_AFTER 1000 /* msec */
+#define REJOIN_WITHIN 3000 /* msec after which a restored group stores that its members have not returned */
+
+bool crew_is_committed(const struct crew *crew, msec now)
+{
+	return !crew->producer->options.is_leader || now < crew->commit.valid_until;
+}
+
+bool crew_may_advance(const struct crew *crew)
+{
+	const struct account *account = crew->account;
+
+	return !crew->producer->options.is_leader ||
+		(account->cursor < crew->commit.horizon &&
+			account->open_count + crew->commit.failed.count < CHECKPOINT_RECORDS_MAX);
+}
+
+void crew_note_failed(struct crew *crew, struct open_record *record)
+{
+	checkpoint_records_add(&crew->commit.failed,
+		(struct checkpoint_record){.offset = record->offset,
+			.attempts = record->attempts,
+			.status = record->status,
+			.state = CHECKPOINT_FAILED});
+	crew->account->failed = crew->commit.failed.count;
+	account_finish(crew->account, record);
+}
+
+/* ---- committing ---- */
+
+/* Merges the open and the failed records. Each held record names its member, which gets it back from the next leader. */
+static void list_records(const struct crew *crew, struct checkpoint_records *out)
+{
+	const struct checkpoint_records *failed = &crew->commit.failed;
+	size_t at = 0;
+
+	LIST_EACH (node, &crew->account->open) {
+		const struct open_record *record = open_record_of(node);
+
+		while (at < failed->count && failed->record[at].offset < record->offset)
+			checkpoint_records_add(out, failed->record[at++]);
+		checkpoint_records_add(out,
+			(struct checkpoint_record){.offset = record->offset,
+				.holder = record->is_held ? record->member : record->holder,
+				.attempts = record->attempts,
+				.status = record->status,
+				.state = record->is_suspect ? CHECKPOINT_SUSPECT : CHECKPOINT_OPEN});
+	}
+	while (at < failed->count)
+		checkpoint_records_add(out, failed->record[at++]);
+}
+
+static void encode(const struct crew *crew, struct buffer *out)
+{
+	const struct account *account = crew->account;
+	struct group_checkpoint checkpoint = {.label = bytes_of_text(account->label != NULL ? account->label : ""),
+		.criteria = criteria_bytes(account->criteria),
+		.cursor = account->cursor,
+		.exposed = u64_max(account->exposed, crew->commit.next_horizon),
+		.missed = account->missed,
+		.epoch = account->epoch,
+		.members = crew->workers};
+
+	list_records(crew, &checkpoint.records);
+	checkpoint_encode(&checkpoint, out);
+	checkpoint_records_fini(&checkpoint.records);
+}
+
+static void confirm(struct crew *crew, msec now, struct outbox *out)
+{
+	struct crew_commit *commit = &crew->commit;
+
+	commit->version = commit->next_version;
+	commit->horizon = commit->next_horizon;
+	commit->valid_until = commit->encoded_at + CHECKPOINT_AGE_MAX;
+	commit->due = commit->members > 0 ? commit->encoded_at + CHECKPOINT_EVERY : MSEC_NEVER;
+	if (crew->workers > 0)
+		crew_feed(crew, now, out);
+}
+
+static uint64_t reservation(const struct crew *crew)
+{
+	uint64_t progress = crew->commit.members > 0 ? crew->account->cursor - crew->commit.cursor : 0;
+
+	return crew->workers > 0 ? u64_max(RESERVE_MIN, u64_min(progress, RESERVE_MAX / RESERVE_GROWTH) * RESERVE_GROWTH) : 0;
+}
+
+/* Encodes the group. If it has changed, that is a new version to commit. */
+static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
+{
+	struct crew_commit *commit = &crew->commit;
+	struct buffer previous = commit->encoded;
+
+	commit->next_horizon = crew->account->cursor + reservation(crew);
+	commit->horizon = u64_min(commit->horizon, commit->next_horizon);
+	commit->cursor = crew->account->cursor;
+	commit->members = crew->workers;
+	commit->has_new_members = false;
+	commit->encoded_at = commit->due = now;
+	commit->encoded = (struct buffer){0};
+	encode(crew, &commit->encoded);
+	if (bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
+		confirm(crew, now, out);
+	else
+		commit->next_version = rng_next(&crew->producer->streams->keys) >> 1 | 1;
+	buffer_fini(&previous);
+}
+
+static bool is_in_flight(const struct crew *crew)
+{
+	return crew->commit.next_version != crew->commit.version;
+}
+
+static bool needs_checkpoint(const struct crew *crew, msec now)
+{
+	const struct crew_commit *commit = &crew->commit;
+
+	return now >= commit->due || commit->has_new_members || commit->members != crew->workers ||
+		(crew->workers > 0 && crew->account->cursor > commit->cursor + (commit->horizon - commit->cursor) / 2);
+}
+
+msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink *put, void *self, struct outbox *out)
+{
+	msec due = MSEC_NEVER;
+
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		struct crew_commit *commit = &crew->commit;
+
+		while (!is_in_flight(crew) && needs_checkpoint(crew, now))
+			take_checkpoint(crew, now, out);
+		if (is_in_flight(crew) && now >= commit->due) {
+			put(self,
+				&(struct stored_group){crew->account->name, commit->next_version,
+					buffer_bytes(&commit->encoded)},
+				commit->version);
+			commit->due = now + RESEND_AFTER;
+		}
+		due = msec_min(due, commit->due);
+	}
+	return due;
+}
+
+/* ---- restoring ---- */
+
+static void restore_record(struct account *account, const struct checkpoint_record *stored)
+{
+	struct open_record *record = account_open(account, stored->offset, bytes_of(NULL, 0));
+
+	record->holder = stored->holder;
+	record->attempts = stored->attempts;
+	record->status = stored->status;
+	record->is_marked = true;
+	record->is_suspect = stored->state == CHECKPOINT_SUSPECT;
+}
+
+static struct crew *restore(struct producer *producer, msec now, const struct id *name,
+	const struct group_checkpoint *checkpoint)
+{
+	struct account *account = ledger_open_account(&producer->ledger, 0, NULL);
+	struct checkpoint_records failed = {.record = NULL};
+
+	account->is_group = true;
+	account->name = *name;
+	account->cursor = u64_min(checkpoint->cursor, producer->next);
+	account->exposed = u64_min(checkpoint->exposed, producer->next);
+	account->missed = checkpoint->missed;
+	account->epoch = checkpoint->epoch;
+	account_set_label(account, checkpoint->label);
+	enum error error = checkpoint->criteria.size > 0 ? criteria_new(checkpoint->criteria, &account->criteria) : OK;
+	ASSERT(error == OK);
+	for (size_t i = 0; i < checkpoint->records.count && checkpoint->records.record[i].offset < account->cursor; i++) {
+		if (checkpoint->records.record[i].state == CHECKPOINT_FAILED)
+			checkpoint_records_add(&failed, checkpoint->records.record[i]);
+		else
+			restore_record(account, &checkpoint->records.record[i]);
+	}
+	checkpoint_records_expire(&failed, producer_first(producer));
+	account->failed = failed.count;
+	struct crew *crew = crew_restore(producer, now, account);
+	crew->commit.failed = failed;
+	crew->commit.due = checkpoint->members > 0 || checkpoint->exposed > producer->next ? now + REJOIN_WITHIN : MSEC_NEVER;
+	return crew;
+}
+
+bool leader_on_checkpoint(struct producer *producer, msec now, const struct stored_group *group, struct outbox *out)
+{
+	struct group_checkpoint checkpoint = {.cursor = producer_first(producer), .exposed = producer->next};
+	struct crew *crew = crew_find(producer, &group->name);
+
+	if (crew != NULL && group->version == crew->commit.version)
+		return true;
+	if (crew != NULL && group->version == crew->commit.next_version) {
+		confirm(crew, now, out);
+		return true;
+	}
+	(void)producer_change_group(producer->streams, now, producer,
+		&(struct group_change){.name = group->name, .deletes = true}, out);
+	if (group->version == 0)
+		return true;
+	bool is_valid = checkpoint_decode(group->checkpoint, &checkpoint) == OK;
+	crew = restore(producer, now, &group->name, &checkpoint);
+	crew->commit.version = crew->commit.next_version = group->version;
+	checkpoint_records_fini(&checkpoint.records);
+	crews_expire(producer);
+	window_update(producer);
+	return is_valid;
+}
+
+bool leader_has_room_for_group(const struct producer *producer)
+{
+	size_t count = producer->absent_count;
+
+	LIST_EACH (node, &producer->crews)
+		count++;
+	return count < STREAM_NAMES_MAX;
+}

@@ -1,0 +1,82 @@
+/*
+ * source_request.c - the messages with which a source asks for a subscription.
+ */
+#include "streams/protocol/source.h"
+
+/* The request to a producer that cannot resume has only the stream and the filter. That producer sends only new records. */
+static struct blob *make_request(const struct source *source)
+{
+	const struct consumer_options *options = &source->consumer->options;
+	struct reader_claim reader = {.key = source->consumer->key};
+
+	if (options->room > 0)
+		return stream_wire_join(&(struct stream_message){.stream = options->stream,
+			.criteria = options->criteria,
+			.name = options->crew,
+			.reader = reader,
+			.room = options->room,
+			.answers = options->answers});
+	if (!source->remembers)
+		return stream_wire_subscribe(&options->stream, options->criteria);
+	if (source->knows_next || source_is_repeating_end(source) || stream_run_is_persistent(source->read->run)) {
+		reader.run = source->read->run;
+		reader.next = source->next;
+	}
+	return stream_wire_attach(&options->stream, options->criteria, &reader);
+}
+
+/* The message carries an age instead of a time, because clocks differ. */
+static struct blob *make_since(const struct consumer *consumer, msec now)
+{
+	struct origin from = consumer->options.from;
+
+	if (from.kind == ORIGIN_AGE)
+		from.value += (uint64_t)(now - consumer->since);
+	return stream_wire_since(from);
+}
+
+static struct blob *make_intro(const struct source *source, msec now)
+{
+	const struct consumer_options *options = &source->consumer->options;
+	const struct read_state *read = source->read;
+	struct stream_intro intro = {.uptime = now - source->consumer->since,
+		.record_max = options->record_max,
+		.wants_stamps = options->wants_stamps,
+		.runs_commands = options->runs_commands,
+		.to = options->to,
+		.run = read->run,
+		.first = read->first,
+		.acknowledged = read->acknowledged,
+		.next = read->next};
+
+	if (options->label != NULL)
+		intro.label = bytes_of_text(options->label);
+	if (options->to.kind == LIMIT_END && read->limit <= INT64_MAX)
+		intro.to = (struct stream_limit){LIMIT_OFFSET, read->limit};
+	return stream_wire_intro(&intro);
+}
+
+static void send_others(const struct source *source, struct outbox *out)
+{
+	const struct consumer *consumer = source->consumer;
+	struct buffer list = {0};
+
+	if (consumer->streams->catalog != NULL)
+		roll_call_list(consumer->streams->catalog, &consumer->options, &list);
+	if (list.size > 0)
+		outbox_send(out, source->link->id, stream_wire_others(&consumer->options.stream, buffer_bytes(&list)));
+	buffer_fini(&list);
+}
+
+void source_send_request(const struct source *source, msec now, struct outbox *out)
+{
+	if (source->has_accounting)
+		outbox_send(out, source->link->id, make_intro(source, now));
+	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
+		outbox_send(out, source->link->id, make_since(source->consumer, now));
+	if (source->consumer->options.peeks)
+		outbox_send(out, source->link->id, stream_wire_peek());
+	else if (source->skills & SKILL_ROLL_CALL)
+		send_others(source, out);
+	outbox_send(out, source->link->id, make_request(source));
+}

@@ -1,0 +1,656 @@
+/*
+ * stream_wire.c - encodes and decodes the messages, each a CBOR array that starts with its kind.
+ *
+ * Only a BATCH is large, and it is never copied: its head is built in front of the records, where their maker left room for
+ * it, and a received one is handed on as borrowed bytes.
+ *
+ *      [ headroom ...... | records ]         before
+ *      [ .... | 84 03 seq count bytes(n) | records ]      after: start moved down
+ */
+#include "streams/protocol/stream_wire.h"
+
+#include "core/base/check.h"
+#include "streams/protocol/roll_call.h"
+#include "core/wire/cbor.h"
+#include "core/wire/skill.h"
+
+#include <string.h>
+
+#define FIELDS_MAX 12
+
+/* The number of items in the array of each kind. 0: no such kind. */
+static size_t fields_of(uint64_t kind)
+{
+	static const uint8_t fields[] = {
+		[STREAM_SUBSCRIBE] = 3,
+		[STREAM_STARTED] = 2,
+		[STREAM_BATCH] = 4,
+		[STREAM_END] = 4,
+		[STREAM_END_ACK] = 2,
+		[STREAM_QUEUED] = 1,
+		[STREAM_PICKED] = 6,
+		[STREAM_NEXT] = 3,
+		[STREAM_REFUSED] = 5,
+		[STREAM_LEFT] = 3,
+		[STREAM_ATTACH] = 6,
+		[STREAM_PLACED] = 4,
+		[STREAM_TAKEN] = 2,
+		[STREAM_PARTED] = 4,
+		[STREAM_JOIN] = 7,
+		[STREAM_GIVEN] = 5,
+		[STREAM_DONE] = 3,
+		[STREAM_ASK] = 1,
+		[STREAM_ANSWER] = 4,
+		[STREAM_SINCE] = 3,
+		[STREAM_STATUS] = 3,
+		[STREAM_INTRO] = 12,
+		[STREAM_SESSION] = 4,
+		[STREAM_STAMP] = 4,
+		[STREAM_OVERSIZED] = 3,
+		[STREAM_EXPOSED] = 2,
+		[STREAM_PEEK] = 1,
+		[STREAM_OTHERS] = 3,
+		[STREAM_DAMAGED] = 3,
+	};
+
+	return kind < sizeof(fields) ? fields[kind] : 0;
+}
+
+static void put_kind(struct buffer *out, enum stream_message_kind kind)
+{
+	cbor_put_array(out, fields_of(kind));
+	cbor_put_uint(out, kind);
+}
+
+/* Encodes a message whose fields are all unsigned integers. number: one for each field after the kind. */
+static struct blob *of_numbers(enum stream_message_kind kind, const uint64_t *number)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, kind);
+	for (size_t i = 0; i + 1 < fields_of(kind); i++)
+		cbor_put_uint(&out, number[i]);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteria)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_SUBSCRIBE);
+	cbor_put_id(&out, stream);
+	cbor_put_bytes(&out, criteria);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_attach(const struct id *stream, struct bytes criteria, const struct reader_claim *reader)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_ATTACH);
+	cbor_put_id(&out, stream);
+	cbor_put_bytes(&out, criteria);
+	cbor_put_uint(&out, reader->key);
+	cbor_put_uint(&out, reader->run);
+	cbor_put_uint(&out, reader->next);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_placed(uint64_t sequence, uint64_t run, uint64_t again)
+{
+	ASSERT(run != 0);
+	return of_numbers(STREAM_PLACED, (uint64_t[]){sequence, run, again});
+}
+
+struct blob *stream_wire_taken(uint64_t sequence)
+{
+	return of_numbers(STREAM_TAKEN, (uint64_t[]){sequence});
+}
+
+struct blob *stream_wire_parted(uint64_t sequence, bool content, bool stopped)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_PARTED);
+	cbor_put_uint(&out, sequence);
+	cbor_put_bool(&out, content);
+	cbor_put_bool(&out, stopped);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_join(const struct stream_message *message)
+{
+	struct buffer out = {0};
+
+	ASSERT(message->room > 0);
+	put_kind(&out, STREAM_JOIN);
+	cbor_put_id(&out, &message->stream);
+	cbor_put_bytes(&out, message->criteria);
+	cbor_put_id(&out, &message->name);
+	cbor_put_uint(&out, message->reader.key);
+	cbor_put_uint(&out, message->room);
+	cbor_put_bool(&out, message->answers);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_given(uint64_t sequence, uint64_t count, uint64_t tries, struct bytes records)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_GIVEN);
+	cbor_put_uint(&out, sequence);
+	cbor_put_uint(&out, count);
+	cbor_put_uint(&out, tries);
+	cbor_put_bytes(&out, records);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_done(uint64_t sequence, enum task_outcome outcome)
+{
+	return of_numbers(STREAM_DONE, (uint64_t[]){sequence, outcome});
+}
+
+struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes part)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_ANSWER);
+	cbor_put_uint(&out, sequence);
+	cbor_put_uint(&out, offset);
+	cbor_put_bytes(&out, part);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_ask(void)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_ASK);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_status(uint64_t sequence, uint64_t status)
+{
+	return of_numbers(STREAM_STATUS, (uint64_t[]){sequence, status});
+}
+
+struct blob *stream_wire_since(struct origin from)
+{
+	return of_numbers(STREAM_SINCE, (uint64_t[]){from.kind, from.value});
+}
+
+struct blob *stream_wire_intro(const struct stream_intro *intro)
+{
+	struct buffer out = {0};
+
+	ASSERT(intro->uptime >= 0 && intro->record_max > 0);
+	put_kind(&out, STREAM_INTRO);
+	cbor_put_uint(&out, (uint64_t)intro->uptime);
+	cbor_put_uint(&out, intro->record_max);
+	cbor_put_bool(&out, intro->wants_stamps);
+	cbor_put_bool(&out, intro->runs_commands);
+	cbor_put_text(&out, intro->label);
+	cbor_put_uint(&out, intro->to.kind);
+	cbor_put_uint(&out, intro->to.offset);
+	cbor_put_uint(&out, intro->run);
+	cbor_put_uint(&out, intro->first);
+	cbor_put_uint(&out, intro->acknowledged);
+	cbor_put_uint(&out, intro->next);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_session(const struct stream_session *session)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_SESSION);
+	cbor_put_uint(&out, session->epoch);
+	cbor_put_uint(&out, session->limit);
+	cbor_put_bool(&out, session->is_restored);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_stamp(const struct stamp *stamp, uint64_t skills)
+{
+	struct bytes origin = stamp->origin != NULL ? blob_bytes(stamp->origin) : bytes_of(NULL, 0);
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_STAMP);
+	cbor_put_uint(&out, stamp->produced > 0 ? (uint64_t)stamp->produced : 0);
+	cbor_put_bool(&out, stamp->again);
+	cbor_put_bytes(&out, (skills & SKILL_CERTIFIED_NAMES) != 0 ? origin : stamp_origin_claim(origin));
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count)
+{
+	return of_numbers(STREAM_DAMAGED, (uint64_t[]){sequence, count});
+}
+
+struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
+{
+	return of_numbers(STREAM_OVERSIZED, (uint64_t[]){sequence, size});
+}
+
+struct blob *stream_wire_exposed(uint64_t position)
+{
+	return of_numbers(STREAM_EXPOSED, (uint64_t[]){position});
+}
+
+struct blob *stream_wire_peek(void)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_PEEK);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_others(const struct id *stream, struct bytes list)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_OTHERS);
+	cbor_put_id(&out, stream);
+	cbor_put_bytes(&out, list);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_started(uint64_t sequence)
+{
+	return of_numbers(STREAM_STARTED, (uint64_t[]){sequence});
+}
+
+struct blob *stream_wire_end(const struct stream_sum *sum)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_END);
+	cbor_put_uint(&out, sum->count);
+	cbor_put_uint(&out, sum->bytes);
+	cbor_put_id(&out, &sum->hash);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_end_ack(bool verified)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_END_ACK);
+	cbor_put_bool(&out, verified);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_left(uint64_t sequence, bool content)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_LEFT);
+	cbor_put_uint(&out, sequence);
+	cbor_put_bool(&out, content);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_queued(void)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_QUEUED);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_refused(const struct peer_lack *lack)
+{
+	struct buffer out = {0};
+
+	ASSERT(lack->fault < JWT_FINE);
+	put_kind(&out, STREAM_REFUSED);
+	cbor_put_uint(&out, lack->kind);
+	cbor_put_uint(&out, lack->kind == PEER_HAS_TICKET ? lack->fault : lack->rtt_us);
+	cbor_put_text(&out, lack->issuer);
+	cbor_put_text(&out, lack->audience);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_next(uint64_t sequence, uint64_t skipped)
+{
+	ASSERT(skipped <= sequence);
+	return of_numbers(STREAM_NEXT, (uint64_t[]){sequence, skipped});
+}
+
+struct blob *stream_wire_picked(const struct stream_message *message)
+{
+	struct buffer out = {0};
+
+	ASSERT(message->skipped <= message->sequence && message->picked.size == (message->span + 7) / 8);
+	put_kind(&out, STREAM_PICKED);
+	cbor_put_uint(&out, message->sequence);
+	cbor_put_uint(&out, message->span);
+	cbor_put_uint(&out, message->skipped);
+	cbor_put_bytes(&out, message->picked);
+	cbor_put_bytes(&out, message->records);
+	return blob_from_buffer(&out);
+}
+
+void stream_wire_batch(struct blob *records, uint64_t sequence, uint64_t count)
+{
+	struct buffer out = {0};
+	uint8_t head[CBOR_HEAD_MAX];
+
+	ASSERT(records->references == 1);
+	ASSERT(count > 0 && sequence <= UINT64_MAX - count);
+	put_kind(&out, STREAM_BATCH);
+	cbor_put_uint(&out, sequence);
+	cbor_put_uint(&out, count);
+	buffer_append(&out, bytes_of(head, cbor_bytes_head(head, blob_size(records))));
+	ASSERT(out.size <= STREAM_BATCH_HEAD_MAX && out.size <= records->start);
+	records->start -= (uint32_t)out.size;
+	memcpy(records->data + records->start, out.data, out.size);
+	buffer_fini(&out);
+}
+
+static uint64_t count_bits(struct bytes bits)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < bits.size; i++)
+		for (unsigned left = bits.data[i]; left != 0; left &= left - 1)
+			count++;
+	return count;
+}
+
+static void decode_picked(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->span = cbor_uint(in);
+	message->skipped = cbor_uint(in);
+	message->picked = cbor_bytes(in);
+	message->records = cbor_bytes(in);
+	message->count = count_bits(message->picked);
+	/* There are exactly as many bits as the span needs, and none is set beyond it. */
+	if (message->picked.size != message->span / 8 + (message->span % 8 != 0))
+		cbor_fail(in);
+	else if (message->span % 8 != 0 && message->picked.data[message->picked.size - 1] >> message->span % 8 != 0)
+		cbor_fail(in);
+}
+
+/* An empty batch would be work without progress, and other code adds to sequence numbers without checking for overflow. */
+static void check_numbers(struct cbor *in, const struct stream_message *message)
+{
+	if (message->count == 0 || message->sequence > UINT64_MAX - message->span || message->skipped > message->sequence)
+		cbor_fail(in);
+}
+
+/* A name that people will be shown. */
+static struct bytes decode_name(struct cbor *in)
+{
+	struct bytes name = cbor_text(in);
+
+	if (name.size > 0 && !card_is_name(name))
+		cbor_fail(in);
+	return name;
+}
+
+static void decode_refused(struct cbor *in, struct peer_lack *lack)
+{
+	uint64_t kind = cbor_uint(in), detail = cbor_uint(in);
+
+	if (kind > PEER_HAS_TICKET || (kind == PEER_HAS_TICKET && detail >= JWT_FINE))
+		cbor_fail(in);
+	lack->kind = (enum peer_condition_kind)kind;
+	if (kind == PEER_HAS_TICKET)
+		lack->fault = (enum jwt_fault)detail;
+	else
+		lack->rtt_us = detail;
+	lack->issuer = decode_name(in);
+	lack->audience = decode_name(in);
+}
+
+static void decode_attach(struct cbor *in, struct stream_message *message)
+{
+	message->stream = cbor_id(in);
+	message->criteria = cbor_bytes(in);
+	message->reader.key = cbor_uint(in);
+	message->reader.run = cbor_uint(in);
+	message->reader.next = cbor_uint(in);
+}
+
+static void decode_join(struct cbor *in, struct stream_message *message)
+{
+	message->stream = cbor_id(in);
+	message->criteria = cbor_bytes(in);
+	message->name = cbor_id(in);
+	message->reader.key = cbor_uint(in);
+	message->room = cbor_uint(in);
+	message->answers = cbor_bool(in);
+	if (message->room == 0)
+		cbor_fail(in);
+}
+
+static void decode_given(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->span = message->count = cbor_uint(in);
+	message->tries = cbor_uint(in);
+	message->records = cbor_bytes(in);
+	check_numbers(in, message);
+}
+
+static void decode_done(struct cbor *in, struct stream_message *message)
+{
+	uint64_t outcome;
+
+	message->sequence = cbor_uint(in);
+	outcome = cbor_uint(in);
+	if (outcome > TASK_INTERRUPTED)
+		cbor_fail(in);
+	else
+		message->outcome = (enum task_outcome)outcome;
+}
+
+/* SINCE or STATUS. */
+static void decode_since(struct cbor *in, struct stream_message *message)
+{
+	uint64_t first = cbor_uint(in), value = cbor_uint(in);
+
+	if (message->kind == STREAM_STATUS) {
+		message->sequence = first;
+		message->status = value;
+		if (value > UINT8_MAX)
+			cbor_fail(in);
+	} else if (first > ORIGIN_AGE || value > INT64_MAX) {
+		cbor_fail(in);
+	} else {
+		message->from = (struct origin){(enum origin_kind)first, value};
+	}
+}
+
+static void decode_of_crew(struct cbor *in, struct stream_message *message)
+{
+	if (message->kind == STREAM_JOIN) {
+		decode_join(in, message);
+	} else if (message->kind == STREAM_GIVEN) {
+		decode_given(in, message);
+	} else if (message->kind == STREAM_DONE) {
+		decode_done(in, message);
+	} else {
+		message->sequence = cbor_uint(in);
+		message->offset = cbor_uint(in);
+		message->records = cbor_bytes(in);
+	}
+}
+
+static void decode_intro(struct cbor *in, struct stream_intro *intro)
+{
+	intro->uptime = (msec)cbor_uint_up_to(in, INT64_MAX);
+	intro->record_max = cbor_uint(in);
+	intro->wants_stamps = cbor_bool(in);
+	intro->runs_commands = cbor_bool(in);
+	intro->label = decode_name(in);
+	intro->to.kind = (enum stream_limit_kind)cbor_uint_up_to(in, LIMIT_OFFSET);
+	intro->to.offset = cbor_uint_up_to(in, INT64_MAX);
+	intro->run = cbor_uint(in);
+	intro->first = cbor_uint(in);
+	intro->acknowledged = cbor_uint(in);
+	intro->next = cbor_uint(in);
+	if (intro->record_max == 0 || intro->first > intro->acknowledged || intro->acknowledged > intro->next)
+		cbor_fail(in);
+}
+
+/* The messages of SKILL_ACCOUNTING, and DAMAGED. */
+static void decode_accounting(struct cbor *in, struct stream_message *message)
+{
+	if (message->kind == STREAM_INTRO) {
+		decode_intro(in, &message->intro);
+	} else if (message->kind == STREAM_SESSION) {
+		message->session.epoch = cbor_uint(in);
+		message->session.limit = cbor_uint(in);
+		message->session.is_restored = cbor_bool(in);
+	} else if (message->kind == STREAM_STAMP) {
+		message->produced = (msec)cbor_uint_up_to(in, INT64_MAX);
+		message->is_marked = cbor_bool(in);
+		message->origin = cbor_bytes(in);
+		if (!stamp_origin_is_valid(message->origin))
+			cbor_fail(in);
+	} else if (message->kind == STREAM_DAMAGED) {
+		message->sequence = cbor_uint_up_to(in, INT64_MAX);
+		message->count = cbor_uint_up_to(in, INT64_MAX);
+		if (message->count == 0)
+			cbor_fail(in);
+	} else if (message->kind == STREAM_OVERSIZED) {
+		message->sequence = cbor_uint(in);
+		message->size = cbor_uint(in);
+	} else {
+		message->position = cbor_uint(in);
+	}
+}
+
+static void decode_placed(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->run = cbor_uint(in);
+	message->again = cbor_uint(in);
+	if (message->run == 0)
+		cbor_fail(in);
+}
+
+static void decode_next(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->skipped = cbor_uint(in);
+	if (message->skipped > message->sequence)
+		cbor_fail(in);
+}
+
+static void decode_others(struct cbor *in, struct stream_message *message)
+{
+	message->stream = cbor_id(in);
+	message->others = cbor_bytes(in);
+	if (message->others.size % ROLL_CALL_ITEM_SIZE != 0 || message->others.size / ROLL_CALL_ITEM_SIZE > ROLL_CALL_LIST_MAX)
+		cbor_fail(in);
+}
+
+static void decode_batch(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->span = message->count = cbor_uint(in);
+	message->records = cbor_bytes(in);
+	check_numbers(in, message);
+}
+
+static void decode_sum(struct cbor *in, struct stream_sum *sum)
+{
+	sum->count = cbor_uint(in);
+	sum->bytes = cbor_uint(in);
+	sum->hash = cbor_id(in);
+}
+
+static void decode_fields(struct cbor *in, struct stream_message *message)
+{
+	switch (message->kind) {
+	case STREAM_SUBSCRIBE:
+		message->stream = cbor_id(in);
+		message->criteria = cbor_bytes(in);
+		break;
+	case STREAM_TAKEN:
+	case STREAM_STARTED:
+		message->sequence = cbor_uint(in);
+		break;
+	case STREAM_BATCH:
+		decode_batch(in, message);
+		break;
+	case STREAM_PICKED:
+		decode_picked(in, message);
+		check_numbers(in, message);
+		break;
+	case STREAM_JOIN:
+	case STREAM_GIVEN:
+	case STREAM_DONE:
+	case STREAM_ANSWER:
+		decode_of_crew(in, message);
+		break;
+	case STREAM_OTHERS:
+		decode_others(in, message);
+		break;
+	case STREAM_PEEK:
+	case STREAM_ASK:
+	case STREAM_QUEUED:
+		break;
+	case STREAM_STATUS:
+	case STREAM_SINCE:
+		decode_since(in, message);
+		break;
+	case STREAM_NEXT:
+		decode_next(in, message);
+		break;
+	case STREAM_END:
+		decode_sum(in, &message->sum);
+		break;
+	case STREAM_REFUSED:
+		decode_refused(in, &message->lack);
+		break;
+	case STREAM_END_ACK:
+		message->verified = cbor_bool(in);
+		break;
+	case STREAM_PARTED:
+	case STREAM_LEFT:
+		message->sequence = cbor_uint(in);
+		message->content = cbor_bool(in);
+		message->stopped = message->kind == STREAM_PARTED && cbor_bool(in);
+		break;
+	case STREAM_ATTACH:
+		decode_attach(in, message);
+		break;
+	case STREAM_PLACED:
+		decode_placed(in, message);
+		break;
+	case STREAM_INTRO:
+	case STREAM_SESSION:
+	case STREAM_STAMP:
+	case STREAM_OVERSIZED:
+	case STREAM_EXPOSED:
+	case STREAM_DAMAGED:
+		decode_accounting(in, message);
+		break;
+	}
+}
+
+enum error stream_wire_decode(struct bytes body, struct stream_message *out)
+{
+	struct stream_message message = {0};
+	struct cbor in;
+	size_t fields;
+	uint64_t kind;
+	enum error error;
+
+	cbor_init(&in, body);
+	fields = cbor_array(&in, FIELDS_MAX);
+	kind = cbor_uint(&in);
+	if (fields == 0 || fields != fields_of(kind))
+		return ERROR_MALFORMED;
+	message.kind = (enum stream_message_kind)kind;
+	decode_fields(&in, &message);
+	error = cbor_end(&in);
+	if (error == OK)
+		*out = message;
+	return error;
+}

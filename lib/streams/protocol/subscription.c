@@ -1,0 +1,402 @@
+/*
+ * subscription.c - one subscriber of one producer.
+ *
+ *      new: STARTED --> batches ... --> END --> END_ACK: departed, acknowledged
+ *           \_____________\___________\______ LEFT, link lost, or nothing acknowledged for too long: departed
+ *
+ * Patience. While bytes are outstanding, the subscriber has max_stall from one acknowledgement of the transport to the next.
+ * When everything is acknowledged and END was sent, it has producer_final_patience between TAKENs, and until END_ACK.
+ * Acknowledgements come without a time
+ * (machine.h: sent), so they only leave a mark, and a timer that fires every quarter of the patience gives the mark its time. A
+ * stall is therefore never noticed early, and at most a quarter late.
+ *
+ * Queue. Where a slow subscriber must not hold up the others (policies disconnect and drop), messages for a full link wait
+ * here, and follow as the link is acknowledged; and so does what a subscriber gets from the backlog, whatever the policy. But for
+ * that, the queue is bounded in bytes, and as soon as the subscriber has caught up in records, too. It always takes an END and what belongs to it; and while it is empty it takes
+ * any batch, or one larger than the bound could never pass.
+ */
+#include "streams/protocol/streams_internal.h"
+
+#include "core/base/check.h"
+#include "core/base/memory.h"
+#include "core/wire/limits.h"
+
+
+#define PATIENCE_SLICES 4
+
+msec producer_final_patience(const struct producer *producer)
+{
+	const struct producer_options *options = &producer->options;
+
+	return options->is_linger_default ? msec_max(options->linger, options->max_stall) : options->linger;
+}
+
+static msec patience(const struct subscription *subscription)
+{
+	const struct producer_options *options = &subscription->producer->options;
+
+	if (subscription->outstanding > 0)
+		return options->max_stall;
+	/* A subscriber with a limit can get END while the input goes on. Nothing waits for it then. */
+	if (!subscription->ended || !subscription->producer->ended)
+		return MSEC_NEVER;
+	/* A group member gets END only when it holds no record. */
+	return subscription->crew != NULL ? options->linger : producer_final_patience(subscription->producer);
+}
+
+static void arm(struct subscription *subscription, msec now)
+{
+	msec limit = patience(subscription);
+	msec due = MSEC_NEVER;
+
+	if (limit != MSEC_NEVER && !subscription_peeks(subscription)) {
+		msec slice = limit / PATIENCE_SLICES > 0 ? limit / PATIENCE_SLICES : 1;
+
+		due = msec_min(msec_after(now, slice), msec_after(subscription->quiet_since, limit));
+	}
+	stream_timer_set(subscription->producer->streams, &subscription->timer, due);
+}
+
+struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
+{
+	struct subscription *subscription = memory_new(sizeof(*subscription));
+
+	ASSERT((link->role == LINK_GUEST || link->role == LINK_WAITING) && link->subscription == NULL);
+	ASSERT(link->waits_for == NULL);
+	subscription->criteria = wish->criteria;
+	subscription->producer = producer;
+	subscription->link = link;
+	subscription->has_intro = wish->has_intro;
+	subscription->wants_stamps = wish->has_intro && wish->intro.wants_stamps;
+	subscription->runs_commands = !wish->has_intro || wish->intro.runs_commands;
+	subscription->record_max = wish->has_intro ? wish->intro.record_max : UINT64_MAX;
+	subscription->limit = UINT64_MAX;
+	subscription->stops_at_end = wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_END;
+	if (subscription->stops_at_end)
+		subscription->limit = wish->end > producer->next ? wish->end : producer->next;
+	else if (wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_OFFSET)
+		subscription->limit = wish->intro.to.offset;
+	subscription->unnumbered = (struct range){producer->ledger.unnumbered_reported, producer->ledger.unnumbered_reported};
+	subscription->pace = pace_new(wish->peeks ? (struct rate){0} : producer->options.rate, now);
+	subscription->answered_probe = producer->probes;
+	subscription->pace_timer.kind = TIMER_PACE;
+	subscription->since = subscription->quiet_since = now;
+	subscription->timer.kind = TIMER_SUBSCRIPTION;
+	list_init(&subscription->held);
+	list_init(&subscription->member_place);
+	list_init(&subscription->lagging_place);
+	stream_tally_init(&subscription->tally);
+	link->role = LINK_SUBSCRIBER;
+	link->subscription = subscription;
+	return subscription;
+}
+
+void subscription_drop(struct subscription *subscription)
+{
+	struct queued queued;
+
+	ASSERT(subscription->link->subscription == subscription);
+	LIST_EACH_SAFE(node, after, &subscription->held)
+		list_remove(node);
+	list_remove(&subscription->member_place);
+	list_remove(&subscription->lagging_place);
+	record_cursor_fini(&subscription->excerpt);
+	stamp_drop(&subscription->stamp);
+	stream_timer_set(subscription->producer->streams, &subscription->pace_timer, MSEC_NEVER);
+	subscription->link->subscription = NULL;
+	stream_timer_set(subscription->producer->streams, &subscription->timer, MSEC_NEVER);
+	while (queue_take(&subscription->queue, &queued, sizeof queued))
+		blob_drop(queued.message);
+	queue_fini(&subscription->queue);
+	criteria_free(subscription->criteria);
+	ranges_fini(&subscription->finished);
+	memory_free(subscription);
+}
+
+void subscription_set_lags(struct subscription *subscription, bool lags)
+{
+	subscription->lags = lags;
+	list_remove(&subscription->lagging_place);
+	if (lags)
+		list_append(&subscription->producer->lagging, &subscription->lagging_place);
+}
+
+bool subscription_is_full(const struct subscription *subscription)
+{
+	return subscription->outstanding >= LINK_OUTSTANDING_MAX;
+}
+
+bool subscription_holds_up(const struct subscription *subscription)
+{
+	return subscription_is_full(subscription) && subscription->producer->options.keep == 0 && !subscription_peeks(subscription);
+}
+
+/* records: how many are in the message. */
+static void put_on_link(struct subscription *subscription, struct blob *message, uint64_t records, struct outbox *out)
+{
+	size_t size = blob_size(message);
+
+	inflight_send(&subscription->transit, subscription->outstanding, size, records);
+	subscription->outstanding += size;
+	outbox_send(out, subscription->link->id, message);
+}
+
+void subscription_wake(struct subscription *subscription, msec now)
+{
+	subscription->quiet_since = now;   /* idle time is no stall */
+	subscription->progressed = false;
+	arm(subscription, now);
+}
+
+static void send(struct subscription *subscription, msec now, const struct queued *next, struct outbox *out)
+{
+	bool was_full = subscription_holds_up(subscription);
+	bool was_quiet = subscription->outstanding == 0;
+
+	ASSERT(subscription->link->role == LINK_SUBSCRIBER);
+	ASSERT(!subscription->ended);
+	put_on_link(subscription, next->message, next->records, out);
+	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
+	if (was_quiet)
+		subscription_wake(subscription, now);
+}
+
+/* ---- the queue ---- */
+
+static void enqueue(struct subscription *subscription, const struct queued *next)
+{
+	*(struct queued *)queue_put(&subscription->queue, sizeof *next) = *next;
+	subscription->queued_records += next->records;
+	subscription->queued_bytes += blob_size(next->message);
+	subscription->late_bytes += next->is_late ? blob_size(next->message) : 0;
+}
+
+void subscription_send(struct subscription *subscription, msec now, struct blob *message, struct outbox *out)
+{
+	if (queue_is_empty(&subscription->queue))
+		send(subscription, now, &(struct queued){.message = message}, out);
+	else
+		enqueue(subscription, &(struct queued){.message = message});
+}
+
+void subscription_queue(struct subscription *subscription, struct blob *message)
+{
+	enqueue(subscription, &(struct queued){.message = message});
+}
+
+static bool queue_takes(const struct subscription *subscription, const struct offer *offer)
+{
+	if (queue_is_empty(&subscription->queue))
+		return true;
+	if (!subscription->catches_up && subscription->queued_records + offer->records > subscription->producer->options.buffer)
+		return false;
+	return subscription->queued_bytes - subscription->late_bytes + blob_size(offer->message) <= STREAM_QUEUE_BYTES_MAX;
+}
+
+/* As much of the queue as the link has room for. The patience timer is running, or subscription_wake follows. */
+void subscription_push(struct subscription *subscription, struct outbox *out)
+{
+	struct queued next;
+
+	while (!subscription_is_full(subscription) && queue_take(&subscription->queue, &next, sizeof next)) {
+		subscription->queued_records -= next.records;
+		subscription->queued_bytes -= blob_size(next.message);
+		subscription->late_bytes -= next.is_late ? blob_size(next.message) : 0;
+		put_on_link(subscription, next.message, next.records, out);
+	}
+	if (queue_is_empty(&subscription->queue) && !subscription_is_full(subscription))
+		subscription->catches_up = false;
+}
+
+bool subscription_offer(struct subscription *subscription, msec now, const struct offer *offer, struct outbox *out)
+{
+	bool waits = offer->is_queued || subscription_is_full(subscription) || !queue_is_empty(&subscription->queue);
+
+	ASSERT(!waits || offer->is_late || subscription->producer->options.on_slow != SLOW_BLOCK);
+	if (waits && !offer->is_late && !queue_takes(subscription, offer)) {
+		subscription->dropped += offer->records;
+		return false;
+	}
+	stream_tally_add(&subscription->tally, &offer->digest, offer->bytes, offer->records);
+	subscription->catches_up = subscription->catches_up || (waits && offer->is_late);
+	if (subscription->wants_stamps && offer->stamp != NULL && !stamp_equal(offer->stamp, &subscription->stamp)) {
+		stamp_drop(&subscription->stamp);
+		subscription->stamp = stamp_keep(offer->stamp);
+		if (waits)
+			subscription_queue(subscription, stream_wire_stamp(offer->stamp, subscription->link->skills));
+		else
+			subscription_send(subscription, now, stream_wire_stamp(offer->stamp, subscription->link->skills), out);
+	}
+	if (waits)
+		enqueue(subscription, &(struct queued){blob_keep(offer->message), offer->records, offer->is_late});
+	else
+		send(subscription, now, &(struct queued){.message = blob_keep(offer->message), .records = offer->records}, out);
+	return true;
+}
+
+/* Damaged records without an offset leave no gap, so they are reported by a sum that does not match. */
+static void report_unnumbered(const struct subscription *subscription, struct stream_sum *sum)
+{
+	if (subscription->link->skills & SKILL_DAMAGE_COUNT)
+		sum->count += subscription->unnumbered.end - subscription->unnumbered.first;
+	else
+		sum->hash.byte[0] ^= 1;
+}
+
+void subscription_queue_end(struct subscription *subscription)
+{
+	struct stream_sum sum = stream_tally_sum(&subscription->tally);
+
+	/* Without a later record, the subscriber would not see that the last ones were left out. */
+	if (subscription->dropped > 0)
+		enqueue(subscription,
+			&(struct queued){.message = stream_wire_next(subscription_reach(subscription), subscription->skipped)});
+	if (subscription->stops_at_end || subscription->limit == UINT64_MAX)
+		subscription->unnumbered.end = subscription->producer->ledger.unnumbered;
+	if (subscription->unnumbered.end > subscription->unnumbered.first)
+		report_unnumbered(subscription, &sum);
+	enqueue(subscription, &(struct queued){.message = stream_wire_end(&sum)});
+	subscription->ended = true;
+}
+
+void subscription_end(struct subscription *subscription, msec now, struct outbox *out)
+{
+	bool was_full = subscription_holds_up(subscription);
+	bool was_quiet = subscription->outstanding == 0;
+
+	subscription_queue_end(subscription);
+	subscription_push(subscription, out);
+	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
+	if (was_quiet)
+		subscription_wake(subscription, now);
+}
+
+void subscription_sent(struct subscription *subscription, size_t bytes, struct outbox *out)
+{
+	bool was_full = subscription_holds_up(subscription);
+
+	ASSERT(bytes <= subscription->outstanding);
+	subscription->outstanding -= bytes;
+	subscription->answered_probe = subscription->producer->probes;
+	subscription->progressed = true;
+	subscription_push(subscription, out);
+	if (subscription->lags)
+		producer_follow_up(subscription, out);
+	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
+	/* From here on the other patience counts, and the timer may be far away: it has to look at the clock now. */
+	if (subscription->outstanding == 0 && subscription->ended && !subscription_peeks(subscription))
+		stream_timer_set(subscription->producer->streams, &subscription->timer, 0);
+}
+
+void subscription_close(struct subscription *subscription, msec now, struct departure how, struct outbox *out)
+{
+	struct producer *producer = subscription->producer;
+	struct stream_link *link = subscription->link;
+
+	producer_depart(producer, now, subscription, how);
+	streams_close_link(producer->streams, link, how.reason, out);
+}
+
+void subscription_tick(struct subscription *subscription, msec now, struct outbox *out)
+{
+	struct producer *producer = subscription->producer;
+	msec limit = patience(subscription);
+	bool is_left_behind = subscription->lags && !subscription->ended && producer->options.on_slow == SLOW_DISCONNECT &&
+		subscription->unsent < producer_first(producer);
+
+	if (subscription->progressed) {
+		subscription->progressed = false;
+		subscription->quiet_since = now;
+	}
+	ASSERT(now >= subscription->quiet_since);
+	if (!is_left_behind && (limit == MSEC_NEVER || now - subscription->quiet_since < limit)) {
+		arm(subscription, now);
+		return;
+	}
+	subscription_close(subscription, now, (struct departure){.reason = ERROR_TOO_SLOW}, out);
+	producer_admit(producer, now, out);
+}
+
+/* Why a reader left: it had enough, was stopped before that, or failed. */
+static enum error reason_of(const struct stream_message *parted)
+{
+	if (parted->stopped)
+		return ERROR_READER_STOPPED;
+	return parted->content ? ERROR_CANCELLED : ERROR_READER_FAILED;
+}
+
+/* LEFT may have crossed our END. What is still on its way to the subscriber belongs to nobody any more. */
+static void part(struct subscription *subscription, msec now, const struct stream_message *message, struct outbox *out)
+{
+	struct producer *producer = subscription->producer;
+	struct stream_link *link = subscription->link;
+	struct departure how = {.has_parted = true, .reason = reason_of(message)};
+
+	if (subscription->crew != NULL)
+		how.given = (struct given_count){message->sequence};
+	else
+		how.next = message->sequence > subscription->account->first ? message->sequence : subscription->account->first;
+	producer_depart(producer, now, subscription, how);
+	streams_close_link(producer->streams, link, ERROR_CANCELLED, out);
+	producer_admit(producer, now, out);
+}
+
+/* Of a crew, a worker says what became of its records. */
+static enum error hear_worker(struct subscription *worker, msec now, const struct stream_message *message, struct outbox *out)
+{
+	struct crew *crew = worker->crew;
+
+	if (message->kind == STREAM_PARTED) {
+		part(worker, now, message, out);
+		return OK;
+	}
+	worker->progressed = true;
+	if (message->kind == STREAM_TAKEN)
+		crew_take(worker, (struct given_count){message->sequence});
+	else if (message->kind == STREAM_ASK)
+		worker->is_busy = false;
+	else if (message->kind == STREAM_STATUS)
+		crew_note_status(worker, message);
+	else if (message->kind == STREAM_ANSWER && worker->producer->options.wants_answers)
+		return crew_answer(worker, message) ? OK : ERROR_MALFORMED;
+	else if (message->kind != STREAM_DONE || !crew_hear(worker, now, message))
+		return ERROR_MALFORMED;
+	crew_feed(crew, now, out);
+	return OK;
+}
+
+enum error subscription_receive(struct subscription *subscription, msec now, const struct stream_message *message,
+	struct outbox *out)
+{
+	struct producer *producer = subscription->producer;
+
+	/* It may still be at work on records of an earlier link, from before those that it was to get on this one. */
+	bool is_position = message->sequence <= producer->next;
+
+	if (subscription_peeks(subscription))
+		return peek_receive(subscription, now, message, out);
+	subscription->answered_probe = producer->probes;
+	if (message->kind == STREAM_EXPOSED && subscription->has_intro) {
+		subscription->exposed = message->position;
+		return OK;
+	}
+	if (subscription->crew != NULL && message->kind != STREAM_END_ACK)
+		return hear_worker(subscription, now, message, out);
+	if (message->kind == (subscription->reader != NULL ? STREAM_PARTED : STREAM_LEFT) && is_position) {
+		part(subscription, now, message, out);
+		return OK;
+	}
+	if (message->kind == STREAM_TAKEN && subscription->reader != NULL && is_position) {
+		subscription->progressed |= message->sequence > subscription->account->cursor;
+		reader_take(subscription->reader, message->sequence);
+		return OK;
+	}
+	if (message->kind != STREAM_END_ACK || !subscription->ended)
+		return ERROR_MALFORMED;
+	subscription->dropped += subscription->unnumbered.end - subscription->unnumbered.first;
+	if (subscription->unnumbered.end > producer->ledger.unnumbered_reported)
+		producer->ledger.unnumbered_reported = subscription->unnumbered.end;
+	subscription_close(subscription, now, (struct departure){.reason = OK, .acknowledged = true, .verified = message->verified}, out);
+	producer_admit(producer, now, out);
+	return OK;
+}

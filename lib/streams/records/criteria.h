@@ -1,0 +1,43 @@
+/*
+ * criteria.h - which records of a stream a subscriber wants. The consumer writes them into its SUBSCRIBE, and the producer
+ * reads and applies them, so that unwanted records never travel.
+ *
+ *     [[1, prefix], [2, path, value], ...]      all of them have to hold
+ */
+#ifndef STREAMS_CRITERIA_H
+#define STREAMS_CRITERIA_H
+
+#include "core/base/bytes.h"
+#include "core/base/error.h"
+
+#define CRITERIA_MAX 8             /* conditions */
+#define CRITERIA_SIZE_MAX 4096     /* bytes of all conditions together, encoded */
+
+enum criterion_kind {
+	CRITERION_PREFIX = 1,      /* the record begins with `value` */
+	CRITERION_FIELD = 2        /* json_field_equals(record, path, value); neither is empty */
+};
+
+struct criterion {
+	enum criterion_kind kind;
+	struct bytes path;
+	struct bytes value;
+};
+
+/* Appends 1 to CRITERIA_MAX conditions. ERROR_FULL: more than CRITERIA_SIZE_MAX bytes. */
+MUST_CHECK enum error criteria_encode(const struct criterion *criterion, size_t count, struct buffer *out);
+
+struct criteria;
+
+/* encoded: copied, not empty. ERROR_MALFORMED: not of the form above, or of a kind that we do not know. */
+MUST_CHECK enum error criteria_new(struct bytes encoded, struct criteria **out);
+void criteria_free(struct criteria *criteria);   /* NULL is fine */
+
+struct criteria *criteria_copy(const struct criteria *criteria);  /* NULL gives NULL */
+struct bytes criteria_bytes(const struct criteria *criteria);     /* encoded, borrowed; NULL gives none */
+
+bool criteria_equal(const struct criteria *a, const struct criteria *b);   /* NULL: everything */
+
+bool criteria_match(const struct criteria *criteria, struct bytes record);   /* NULL matches every record */
+
+#endif

@@ -1,0 +1,19 @@
+/*
+ * json_field.h - does a JSON record say that a field has a value? This works without a tree, an allocation or recursion: it
+ * runs once for each record at a producer, on records that anybody may have written.
+ */
+#ifndef STREAMS_JSON_FIELD_H
+#define STREAMS_JSON_FIELD_H
+
+#include "core/base/bytes.h"
+
+/*
+ * record: RFC 8259 text whose outermost value is an object. path: names of members, outermost first, joined by dots; a
+ * member of the outermost object that has the whole path for its name counts first. True if the member is there and is
+ * the string `value` (with escapes in the record resolved), or is a number, true, false or null that is written exactly
+ * as `value`. Of several members with one name, the first counts. What follows the member is not looked at. If anything
+ * on the way to it cannot be read, the result is false.
+ */
+bool json_field_equals(struct bytes record, struct bytes path, struct bytes value);
+
+#endif

@@ -1,0 +1,103 @@
+/* record_cursor.c - see record_cursor.h. */
+#include "streams/records/record_cursor.h"
+
+#include "core/base/check.h"
+#include "streams/records/records.h"
+
+static void drop_span(struct record_cursor *record_cursor)
+{
+	struct stamp_span span;
+
+	if (queue_take(&record_cursor->stamps, &span, sizeof span))
+		stamp_drop(&span.stamp);
+}
+
+void record_cursor_fini(struct record_cursor *record_cursor)
+{
+	while (!queue_is_empty(&record_cursor->stamps))
+		drop_span(record_cursor);
+	queue_fini(&record_cursor->stamps);
+	blob_drop(record_cursor->message);
+	*record_cursor = (struct record_cursor){.message = NULL};
+}
+
+void record_cursor_add_stamps(struct record_cursor *record_cursor, const struct queue *spans)
+{
+	const struct stamp_span *span = spans->item;
+	size_t low = spans->first, high = spans->count;
+
+	while (high - low > 1) {
+		size_t middle = low + (high - low) / 2;
+
+		if (span[middle].first <= record_cursor->offset)
+			low = middle;
+		else
+			high = middle;
+	}
+	for (size_t i = low; i < spans->count && span[i].first < record_cursor->end; i++) {
+		struct stamp_span *copy = queue_put(&record_cursor->stamps, sizeof *copy);
+
+		*copy = (struct stamp_span){span[i].first, stamp_keep(&span[i].stamp)};
+	}
+}
+
+struct record_cursor record_cursor_share(const struct record_cursor *record_cursor, uint64_t offset)
+{
+	struct record_cursor copy = *record_cursor;
+
+	ASSERT(offset >= record_cursor->offset && offset < record_cursor->end);
+	blob_keep(copy.message);
+	copy.stamps = (struct queue){0};
+	record_cursor_advance(&copy, offset - copy.offset);
+	record_cursor_add_stamps(&copy, &record_cursor->stamps);
+	return copy;
+}
+
+const struct stamp *record_cursor_stamp(struct record_cursor *record_cursor, uint64_t *end)
+{
+	static const struct stamp none = {.origin = NULL};
+	const struct stamp_span *span;
+
+	*end = record_cursor->end;
+	while ((span = queue_first(&record_cursor->stamps, sizeof *span)) != NULL) {
+		bool is_last = record_cursor->stamps.count - record_cursor->stamps.first == 1;
+
+		if (is_last)
+			return &span->stamp;
+		if (span[1].first > record_cursor->offset) {
+			*end = span[1].first;
+			return &span->stamp;
+		}
+		drop_span(record_cursor);
+	}
+	return &none;
+}
+
+struct bytes record_cursor_peek(const struct record_cursor *record_cursor, struct bytes *encoded)
+{
+	struct bytes rest = record_cursor->rest, record;
+	bool exists = records_next(&rest, &record);
+
+	ASSERT(exists);
+	*encoded = bytes_of(record_cursor->rest.data, record_cursor->rest.size - rest.size);
+	return record;
+}
+
+struct bytes record_cursor_advance(struct record_cursor *record_cursor, uint64_t count)
+{
+	struct bytes passed = record_cursor->rest, record;
+
+	ASSERT(count <= record_cursor->end - record_cursor->offset);
+	record_cursor->offset += count;
+	if (record_cursor_is_empty(record_cursor)) {
+		record_cursor->rest = bytes_of(NULL, 0);
+		return passed;
+	}
+	for (; count > 0; count--) {
+		bool exists = records_next(&record_cursor->rest, &record);
+
+		ASSERT(exists);
+	}
+	passed.size -= record_cursor->rest.size;
+	return passed;
+}

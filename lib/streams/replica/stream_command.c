@@ -1,0 +1,180 @@
+/* stream_command.c - see stream_command.h. A command is [kind, fields ...], in the order of struct stream_command. */
+#include "streams/replica/stream_command.h"
+
+#include "core/wire/cbor.h"
+#include "core/wire/skill.h"
+
+enum {
+	ID = 1 << 0,
+	TERM = 1 << 1,
+	OFFSET = 1 << 2,
+	CONFIRMED = 1 << 3,
+	EXPECTED = 1 << 4,
+	VERSION = 1 << 5,
+	RETENTION = 1 << 6,
+	TIME = 1 << 7,
+	BATCH = 1 << 8,
+	BYTES = 1 << 9,
+	FIELDS = 10
+};
+
+static const unsigned fields[] = {
+	[STREAM_APPEND] = ID | OFFSET | CONFIRMED | BATCH,
+	[STREAM_PUT_GROUP] = ID | TERM | EXPECTED | VERSION | BYTES,
+	[STREAM_KEEP] = RETENTION,
+	[STREAM_TRIM] = OFFSET,
+	[STREAM_START_RUN] = ID | TERM | RETENTION,
+	[STREAM_EXPIRE] = TERM | OFFSET | TIME,
+	[STREAM_RESTORE_BEGIN] = ID | OFFSET,
+	[STREAM_RESTORE_PAGE] = ID | BYTES,
+	[STREAM_RESTORE_ITEMS] = ID | BYTES,
+	[STREAM_RESTORE_END] = ID | OFFSET,
+};
+
+static size_t item_count(unsigned set)
+{
+	size_t count = 1;
+
+	for (; set != 0; set >>= 1)
+		count += set & 1;
+	return count;
+}
+
+static void put_batch(struct buffer *out, const struct stream_batch *batch)
+{
+	uint8_t head[CBOR_HEAD_MAX];
+	size_t size = cbor_bytes_head(head, STREAM_BATCH_HEAD + batch->origin.size + batch->records.size);
+
+	buffer_append(out, bytes_of(head, size));
+	stream_batch_encode(batch, out);
+}
+
+void stream_command_encode(const struct stream_command *command, struct buffer *out)
+{
+	const uint64_t number[] = {command->term, command->offset, command->confirmed, command->expected, command->version};
+
+	ASSERT(command->kind >= STREAM_APPEND && command->kind <= STREAM_RESTORE_END);
+	unsigned set = fields[command->kind];
+
+	cbor_put_array(out, item_count(set));
+	cbor_put_uint(out, command->kind);
+	if (set & ID)
+		cbor_put_id(out, &command->id);
+	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
+		if (set & (unsigned)TERM << i)
+			cbor_put_uint(out, number[i]);
+	if (set & RETENTION)
+		stream_retention_put(out, command->retention);
+	if (set & TIME) {
+		cbor_put_array(out, 2);
+		cbor_put_int(out, command->time.earliest);
+		cbor_put_int(out, command->time.latest);
+	}
+	if (set & BATCH)
+		put_batch(out, &command->batch);
+	if (set & BYTES)
+		cbor_put_bytes(out, command->bytes);
+}
+
+enum error stream_command_decode(struct bytes encoded, struct stream_command *out)
+{
+	struct stream_command read = {0};
+	struct cbor in;
+
+	cbor_init(&in, encoded);
+	size_t count = cbor_array(&in, 1 + FIELDS);
+	read.kind = (enum stream_command_kind)cbor_uint_up_to(&in, sizeof fields / sizeof fields[0] - 1);
+	unsigned set = fields[read.kind];
+
+	if (set == 0 || count != item_count(set))
+		return ERROR_MALFORMED;
+	if (set & ID)
+		read.id = cbor_id(&in);
+	read.term = set & TERM ? cbor_uint(&in) : 0;
+	read.offset = set & OFFSET ? cbor_uint(&in) : 0;
+	read.confirmed = set & CONFIRMED ? cbor_uint_up_to(&in, STREAM_NUMBER_MAX) : 0;
+	read.expected = set & EXPECTED ? cbor_uint(&in) : 0;
+	read.version = set & VERSION ? cbor_uint(&in) : 0;
+	if (set & RETENTION)
+		read.retention = stream_retention_get(&in);
+	if (set & TIME) {
+		cbor_array_of(&in, 2);
+		read.time.earliest = (msec)cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+		read.time.latest = (msec)cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+	}
+	if (set & (BATCH | BYTES))
+		read.bytes = cbor_bytes(&in);
+	if (cbor_end(&in) != OK || (set & BATCH && (!stream_batch_next(&read.bytes, &read.batch) || read.bytes.size > 0)))
+		return ERROR_MALFORMED;
+	*out = read;
+	return OK;
+}
+
+uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
+{
+	struct stream_command command;
+
+	(void)state;
+	return stream_command_decode(encoded, &command) == OK && command.kind > STREAM_RESTORE_END ? SKILL_GATE : 0;
+}
+
+bool stream_command_needs_serve(struct bytes encoded)
+{
+	struct stream_command command;
+
+	return stream_command_decode(encoded, &command) != OK || command.kind != STREAM_APPEND;
+}
+
+bool stream_command_needs_work(struct bytes encoded)
+{
+	struct stream_command command;
+
+	return stream_command_decode(encoded, &command) == OK && command.kind == STREAM_PUT_GROUP && command.term == 0;
+}
+
+void stream_result_encode(const struct stream_result *result, struct buffer *out)
+{
+	const uint64_t number[] = {result->kind, result->first, result->next, result->added, result->run, result->run_first,
+		result->number_before, result->number, result->evicted};
+
+	cbor_put_array(out, sizeof number / sizeof number[0]);
+	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
+		cbor_put_uint(out, number[i]);
+}
+
+enum error stream_result_decode(struct bytes encoded, struct stream_result *out)
+{
+	struct stream_result read;
+	uint64_t *const number[] = {&read.first, &read.next, &read.added, &read.run, &read.run_first, &read.number_before,
+		&read.number, &read.evicted};
+	struct cbor in;
+
+	cbor_init(&in, encoded);
+	cbor_array_of(&in, 1 + sizeof number / sizeof number[0]);
+	read.kind = (enum stream_result_kind)cbor_uint_up_to(&in, STREAM_OVER_LIMIT);
+	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
+		*number[i] = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+	if (cbor_end(&in) != OK)
+		return ERROR_MALFORMED;
+	*out = read;
+	return OK;
+}
+
+void stream_retention_put(struct buffer *out, struct stream_retention retention)
+{
+	cbor_put_array(out, 2);
+	cbor_put_uint(out, retention.bytes);
+	cbor_put_int(out, retention.age);
+}
+
+struct stream_retention stream_retention_get(struct cbor *in)
+{
+	struct stream_retention retention;
+
+	cbor_array_of(in, 2);
+	retention.bytes = cbor_uint(in);
+	retention.age = (msec)cbor_uint_up_to(in, MSEC_NEVER);
+	if (retention.bytes == 0 || retention.age == 0)
+		cbor_fail(in);
+	return retention;
+}

@@ -1,0 +1,97 @@
+/*
+ * stream_command.h - the commands of a replicated stream, and their results. Each is a CBOR array.
+ *
+ * APPEND needs the permission `write`, PUT_GROUP needs `work`, and `serve` allows all. A stream grants no client sessions.
+ *
+ * A replica may refuse APPEND before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space. ERROR_BUSY
+ * means that the stream is starting or being restored. The publisher can retry after both.
+ */
+#ifndef REPLICATED_STREAM_COMMAND_H
+#define REPLICATED_STREAM_COMMAND_H
+
+#include "streams/replica/stream_batch.h"
+
+#define STREAM_PUBLISHERS_MAX 16384
+#define STREAM_CHECKPOINT_MAX (1000u * KIB) /* bytes for one consumer group */
+#define STREAM_CHECKPOINTS_MAX (64u * MIB) /* bytes for all of them; no further group is created beyond that */
+#define STREAM_ANY_VERSION UINT64_MAX
+
+struct cbor;
+
+/* Records are deleted when they exceed either limit. */
+struct stream_retention {
+	uint64_t bytes; /* UINT64_MAX: no limit */
+	msec age; /* MSEC_NEVER: no limit */
+};
+
+#define STREAM_KEEP_ALL ((struct stream_retention){UINT64_MAX, MSEC_NEVER})
+
+/* Bounds on the current time, in msec since 1970, which hold if a quorum of the voters has correct clocks. */
+struct stream_time {
+	msec earliest, latest;
+};
+
+enum stream_command_kind {
+	/*
+	 * id: the publisher. batch: its `first` is the publisher's number for the first record, and its origin has no source.
+	 * confirmed: the publisher will not send the numbers below this one again. offset: the stream's next offset at some
+	 * time before these records were first sent. The stream expects the greater of `confirmed` and the number after the
+	 * last record that it has, and drops the records before that. An empty batch only requests the result.
+	 */
+	STREAM_APPEND = 1,
+	/* id: the consumer group. term: 0 for any. expected: its version, 0 if absent. version. bytes: empty deletes it. */
+	STREAM_PUT_GROUP,
+	STREAM_KEEP, /* retention */
+	STREAM_TRIM, /* offset: the records before it are deleted. Rejected if it is beyond the next offset */
+	STREAM_START_RUN, /* id: the history. term. retention: applies only in the first run */
+	STREAM_EXPIRE, /* term. offset: the next offset at that time. time */
+	STREAM_RESTORE_BEGIN, /* id: identifies the backup. offset: its first. Repeating it resumes the restore */
+	STREAM_RESTORE_PAGE, /* id. bytes: a page. Records that the stream has are dropped */
+	STREAM_RESTORE_ITEMS, /* id. bytes: items of the saved state, each as a CBOR byte string */
+	STREAM_RESTORE_END /* id. offset: the backup's next */
+};
+
+/* Each kind uses only the fields that its comment names. The bytes are borrowed. */
+struct stream_command {
+	enum stream_command_kind kind;
+	struct id id;
+	uint64_t term, offset, confirmed, expected, version;
+	struct stream_retention retention;
+	struct stream_time time;
+	struct stream_batch batch;
+	struct bytes bytes;
+};
+
+enum stream_result_kind {
+	STREAM_APPLIED, /* APPEND: every record is stored, by this command or an earlier one */
+	STREAM_INVALID,
+	STREAM_REJECTED, /* a condition of the command does not hold. APPEND: retry, because the stream is not open */
+	STREAM_OUT_OF_ORDER, /* an earlier record is missing */
+	STREAM_EVICTED, /* the publisher may have been evicted, so the records may already be stored */
+	STREAM_OVER_LIMIT /* there are too many consumer groups */
+};
+
+struct stream_result {
+	enum stream_result_kind kind;
+	uint64_t first, next; /* the retained offsets after the command */
+	uint64_t added; /* the number of records that it has stored; they end at `next` */
+	uint64_t run, run_first; /* the number and the first offset of the current run */
+	/* APPEND: the publisher's next number before and after the command; 0: unknown. Only a new run lowers it. */
+	uint64_t number_before, number;
+	uint64_t evicted; /* no evicted publisher has a record from this offset on */
+};
+
+void stream_command_encode(const struct stream_command *command, struct buffer *out); /* appends */
+MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_command *out); /* does not check records */
+/* As `needs` of state/state.h. Every kind after STREAM_RESTORE_END is gated. */
+uint64_t stream_command_capabilities(const void *state, struct bytes encoded);
+bool stream_command_needs_serve(struct bytes encoded);
+bool stream_command_needs_work(struct bytes encoded);
+
+void stream_result_encode(const struct stream_result *result, struct buffer *out);
+MUST_CHECK enum error stream_result_decode(struct bytes encoded, struct stream_result *out);
+
+void stream_retention_put(struct buffer *out, struct stream_retention retention); /* as one CBOR item */
+struct stream_retention stream_retention_get(struct cbor *in);
+
+#endif

@@ -1,0 +1,45 @@
+/*
+ * stream_disk.h - what a replica needs from its journal. journal/replica_journal.h implements it with files.
+ *
+ * No operation returns a fatal error. After one they do nothing, and the owner must stop the replica.
+ */
+#ifndef REPLICATED_STREAM_DISK_H
+#define REPLICATED_STREAM_DISK_H
+
+#include "streams/replica/stream_command.h"
+
+struct stream_disk_status {
+	uint64_t owner; /* as given to set_owner; 0: unknown */
+	uint64_t first; /* earlier records were deleted */
+	uint64_t written, synced; /* the offsets after the last appended and the last synced record */
+	bool is_busy; /* too much waits for a sync */
+	bool is_full; /* the disk has no space, apart from a reserve for the Raft log */
+};
+
+struct stream_disk_read {
+	struct blob *page; /* has the requested record; the caller drops it. NULL: unreadable */
+	uint64_t end; /* without a page: the end of the unreadable records */
+};
+
+struct stream_disk_ops {
+	struct stream_disk_status (*status)(void *self);
+	void (*set_owner)(void *self, uint64_t incarnation);
+	void (*archive)(void *self); /* continues with an empty journal; open reads get no answer */
+	/* Copies the records from this offset on to an archive, and reads it back. false: the disk has no room for it. */
+	bool (*archive_from)(void *self, uint64_t first);
+
+	void (*append)(void *self, const struct stream_batch *batch); /* at `written` */
+	/* Makes this offset the synced end. Later records are deleted. Earlier unsynced ones may become unreadable. */
+	void (*set_end)(void *self, uint64_t end);
+	/* The records before `first` may be deleted. The retention only determines the size of files. Call it in every turn. */
+	void (*trim)(void *self, uint64_t first, struct stream_retention retention);
+	/* Replaces records that one read has found unreadable. It may fail; later reads show the result. page: borrowed. */
+	void (*patch)(void *self, struct bytes page);
+
+	void (*read)(void *self, uint64_t offset, size_t size); /* offset: below `synced`. size: about the most bytes to read */
+	bool (*next_read)(void *self, struct stream_disk_read *out); /* in the order of the requests */
+	bool (*next_damage)(void *self, struct range *out); /* found when the journal was opened; includes all torn writes */
+	uint64_t (*offset_at)(void *self, msec wall); /* the first record written then or later, or an earlier one */
+};
+
+#endif

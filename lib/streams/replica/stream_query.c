@@ -1,0 +1,113 @@
+/* stream_query.c - see stream_query.h. */
+#include "streams/replica/stream_query.h"
+
+#include "core/wire/cbor.h"
+
+void stream_query_encode(const struct stream_query *query, struct buffer *out)
+{
+	cbor_put_array(out, 3);
+	cbor_put_uint(out, query->kind);
+	cbor_put_id(out, &query->id);
+	cbor_put_uint(out, query->number);
+}
+
+enum error stream_query_decode(struct bytes encoded, struct stream_query *out)
+{
+	struct stream_query read;
+	struct cbor in;
+
+	cbor_init(&in, encoded);
+	cbor_array_of(&in, 3);
+	read.kind = (enum stream_query_kind)cbor_uint_up_to(&in, STREAM_QUERY_RECORDS);
+	read.id = cbor_id(&in);
+	read.number = cbor_uint_up_to(&in, MSEC_NEVER);
+	if (cbor_end(&in) != OK || read.kind < STREAM_QUERY_INFO)
+		return ERROR_MALFORMED;
+	*out = read;
+	return OK;
+}
+
+bool stream_query_needs_read(struct bytes encoded)
+{
+	struct stream_query query;
+
+	return encoded.size > 0 && (stream_query_decode(encoded, &query) != OK || query.kind != STREAM_QUERY_INFO);
+}
+
+void stream_info_encode(const struct stream_info *info, struct buffer *out)
+{
+	cbor_put_array(out, 8);
+	cbor_put_uint(out, info->first);
+	cbor_put_uint(out, info->next);
+	cbor_put_uint(out, info->bytes);
+	cbor_put_uint(out, info->publishers);
+	cbor_put_uint(out, info->groups);
+	stream_retention_put(out, info->retention);
+	cbor_put_uint(out, info->intake);
+	stream_runs_put(out, info->run, info->runs);
+}
+
+enum error stream_info_decode(struct bytes encoded, struct stream_info *out)
+{
+	struct cbor in;
+
+	cbor_init(&in, encoded);
+	cbor_array_of(&in, 8);
+	out->first = cbor_uint(&in);
+	out->next = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+	out->bytes = cbor_uint(&in);
+	out->publishers = cbor_uint(&in);
+	out->groups = cbor_uint(&in);
+	out->retention = stream_retention_get(&in);
+	out->intake = (enum stream_intake)cbor_uint_up_to(&in, STREAM_IS_RESTORING);
+	out->runs = stream_runs_get(&in, out->run);
+	return out->first <= out->next ? cbor_end(&in) : ERROR_MALFORMED;
+}
+
+void stream_checkpoint_encode(const struct stream_checkpoint *checkpoint, struct buffer *out)
+{
+	cbor_put_array(out, 3);
+	cbor_put_id(out, &checkpoint->name);
+	cbor_put_uint(out, checkpoint->version);
+	cbor_put_bytes(out, checkpoint->bytes);
+}
+
+enum error stream_checkpoint_decode(struct bytes encoded, struct stream_checkpoint *out)
+{
+	struct stream_checkpoint read;
+	struct cbor in;
+
+	cbor_init(&in, encoded);
+	cbor_array_of(&in, 3);
+	read.name = cbor_id(&in);
+	read.version = cbor_uint(&in);
+	read.bytes = cbor_bytes(&in);
+	if (cbor_end(&in) != OK || read.version == 0 || read.bytes.size == 0 || read.bytes.size > STREAM_CHECKPOINT_MAX)
+		return ERROR_MALFORMED;
+	*out = read;
+	return OK;
+}
+
+void stream_runs_put(struct buffer *out, const struct stream_run *run, size_t count)
+{
+	cbor_put_array(out, count);
+	for (size_t i = 0; i < count; i++) {
+		cbor_put_array(out, 2);
+		cbor_put_uint(out, run[i].number);
+		cbor_put_uint(out, run[i].first);
+	}
+}
+
+size_t stream_runs_get(struct cbor *in, struct stream_run out[STREAM_RUNS_MAX])
+{
+	size_t count = cbor_array(in, STREAM_RUNS_MAX);
+
+	for (size_t i = 0; i < count; i++) {
+		cbor_array_of(in, 2);
+		out[i].number = cbor_uint(in);
+		out[i].first = cbor_uint_up_to(in, STREAM_NUMBER_MAX);
+		if (!stream_run_is_persistent(out[i].number) || (i > 0 && out[i].first < out[i - 1].first))
+			cbor_fail(in);
+	}
+	return count;
+}

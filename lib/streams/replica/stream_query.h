@@ -1,0 +1,68 @@
+/* stream_query.h - the queries of a replicated stream, and their answers. A query is the CBOR array [kind, id, number]. */
+#ifndef REPLICATED_STREAM_QUERY_H
+#define REPLICATED_STREAM_QUERY_H
+
+#include "streams/replica/stream_command.h"
+#include "streams/protocol/persisted_log.h"
+
+#define STREAM_HOLD_EXPIRES 5000 /* msec after its last query in which a spool counts as holding back */
+
+/* All kinds but the first need the permission `read`. */
+enum stream_query_kind {
+	/* number: 1 from a spool that holds back for a restore (publish/appender.h), else 0. Answer: struct stream_info */
+	STREAM_QUERY_INFO = 1,
+	STREAM_QUERY_GROUP, /* id. Answer: struct stream_checkpoint, or nothing */
+	STREAM_QUERY_NEXT_GROUP, /* the same for the first group with a greater id */
+	/* number: the index of an item. Answer: some items from there on, or nothing. Needs a snapshot read. */
+	STREAM_QUERY_ITEMS,
+	/* number: an age in msec. Answer, as a CBOR number: the first offset of that age, or an earlier one. */
+	STREAM_QUERY_OFFSET_AT,
+	/*
+	 * number: an offset below the next one. Answer: a page that starts there (stream_batch.h). ERROR_STALE: the record was
+	 * deleted. ERROR_STREAM_NOT_FOUND: no replica has it.
+	 */
+	STREAM_QUERY_RECORDS
+};
+
+struct stream_query {
+	enum stream_query_kind kind;
+	struct id id;
+	uint64_t number;
+};
+
+/* Whether a replica accepts records. */
+enum stream_intake { STREAM_IS_STARTING, STREAM_IS_OPEN, STREAM_IS_FULL, STREAM_IS_RESTORING };
+
+struct stream_info {
+	uint64_t first, next;
+	uint64_t bytes; /* that the retained batches take in a journal; an estimate after a trim */
+	uint64_t publishers, groups;
+	struct stream_retention retention;
+	enum stream_intake intake; /* at the replica that answers */
+	size_t runs; /* 0 until the first leader has started the stream */
+	struct stream_run run[STREAM_RUNS_MAX];
+};
+
+/* The stored state of a consumer group. The bytes are borrowed, and opaque here. */
+struct stream_checkpoint {
+	struct id name;
+	uint64_t version;
+	struct bytes bytes;
+};
+
+/* The encoders append. */
+void stream_query_encode(const struct stream_query *query, struct buffer *out);
+MUST_CHECK enum error stream_query_decode(struct bytes encoded, struct stream_query *out);
+bool stream_query_needs_read(struct bytes encoded);
+
+void stream_info_encode(const struct stream_info *info, struct buffer *out);
+MUST_CHECK enum error stream_info_decode(struct bytes encoded, struct stream_info *out); /* may change *out on failure */
+
+void stream_checkpoint_encode(const struct stream_checkpoint *checkpoint, struct buffer *out);
+MUST_CHECK enum error stream_checkpoint_decode(struct bytes encoded, struct stream_checkpoint *out);
+
+/* A list of runs as one CBOR item. stream_runs_get returns their number. */
+void stream_runs_put(struct buffer *out, const struct stream_run *run, size_t count);
+size_t stream_runs_get(struct cbor *in, struct stream_run out[STREAM_RUNS_MAX]);
+
+#endif

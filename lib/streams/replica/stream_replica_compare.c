@@ -1,0 +1,114 @@
+/*
+ * stream_replica_compare.c - compares our last record with the leader's record at that offset (group_annex_compared).
+ *
+ * They differ only if a restored voter has made the stream lose records. A record that either side has deleted or cannot
+ * read counts as equal.
+ */
+#include "core/base/minmax.h"
+#include "streams/replica/stream_replica_internal.h"
+
+#define COMPARE_RETRY 500 /* msec */
+
+void stream_compare_cancel(struct stream_replica *replica)
+{
+	blob_drop(replica->comparison.page);
+	replica->comparison = (struct journal_comparison){0};
+}
+
+static bool is_open(const struct stream_replica *replica)
+{
+	return replica->comparison.term != 0 &&
+		replica->comparison.term == group_annex_view(replica->options.group).compare_term;
+}
+
+/* The end of the records that our own log has committed. */
+static uint64_t committed_end(const struct stream_replica *replica)
+{
+	return group_annex_view(replica->options.group).is_restoring ? 0 : stream_replica_summary(replica)->extents.next;
+}
+
+static void conclude(struct stream_replica *replica, msec now, bool agrees)
+{
+	/* The comparison proves nothing about later records that were copied in an earlier term. */
+	if (agrees && stream_replica_has_old_copy(replica)) {
+		replica->rewrite_from = u64_min(replica->rewrite_from, replica->comparison.end);
+		replica->copy_term = replica->comparison.term;
+	}
+	stream_compare_cancel(replica);
+	group_annex_compared(replica->options.group, now, agrees);
+	replica->needs_turn = true;
+}
+
+static bool first_record(struct bytes page, uint64_t offset, struct stream_batch *out)
+{
+	return stream_batch_next(&page, out) && stream_batch_clip(out, (struct range){offset, offset + 1});
+}
+
+static void ask_leader(struct stream_replica *replica, const struct record_fetch *fetch)
+{
+	struct journal_comparison *comparison = &replica->comparison;
+	struct id leader = group_annex_view(replica->options.group).leader;
+
+	if (!is_open(replica) || fetch->offset + 1 != comparison->end || fetch->outcome == FETCH_UNDECIDED)
+		return;
+	if (fetch->outcome != FETCH_READ) {
+		conclude(replica, replica->now, true);
+		return;
+	}
+	blob_drop(comparison->page);
+	comparison->page = blob_copy(buffer_bytes(&fetch->page));
+	stream_replica_send(replica, &leader,
+		&(struct stream_peer_message){STREAM_PEER_FETCH, .offset = fetch->offset, .number = 1});
+}
+
+void stream_compare_on_message(struct stream_replica *replica, msec now, const struct id *from,
+	const struct stream_peer_message *message)
+{
+	struct journal_comparison *comparison = &replica->comparison;
+	struct id leader = group_annex_view(replica->options.group).leader;
+	struct stream_batch ours, theirs;
+
+	if (!is_open(replica) || !id_equal(from, &leader))
+		return;
+	if (message->kind == STREAM_PEER_STATUS) {
+		comparison->end_limit = message->status.end;
+		/* The leader has applied more entries than we have, so it cannot have fewer records. */
+		if (message->status.end < committed_end(replica))
+			conclude(replica, now, false);
+	} else if (message->kind == STREAM_PEER_PAGE) {
+		if (comparison->page && first_record(blob_bytes(comparison->page), comparison->end - 1, &ours) &&
+			first_record(message->page, comparison->end - 1, &theirs))
+			conclude(replica, now, bytes_equal(ours.records, theirs.records));
+	} else if (message->kind == STREAM_PEER_MISSING || message->kind == STREAM_PEER_LOST ||
+		message->kind == STREAM_PEER_DECLINED) {
+		if (comparison->page && message->offset == comparison->end - 1 && message->number > message->offset)
+			conclude(replica, now, true);
+	}
+}
+
+void stream_compare_turn(struct stream_replica *replica)
+{
+	struct journal_comparison *comparison = &replica->comparison;
+
+	if (!is_open(replica)) {
+		stream_compare_cancel(replica);
+		comparison->term = group_annex_view(replica->options.group).compare_term;
+		comparison->end_limit = UINT64_MAX;
+	}
+	if (comparison->term == 0 || replica->now < comparison->due)
+		return;
+	/* A journal that was copied from another replica may be ahead of our state, and of a leader that has restarted. */
+	uint64_t end = u64_max(committed_end(replica), u64_min(stream_replica_disk(replica).synced, comparison->end_limit));
+
+	if (comparison->end != end) {
+		blob_drop(comparison->page);
+		comparison->page = NULL;
+	}
+	comparison->end = end;
+	if (end == 0) {
+		conclude(replica, replica->now, true);
+		return;
+	}
+	comparison->due = replica->now + COMPARE_RETRY;
+	stream_fetch_start(replica, &(struct record_fetch){.done = ask_leader, .offset = end - 1, .is_local = true});
+}

@@ -1,0 +1,206 @@
+/*
+ * stream_replica_tail.c - cuts the journal without losing records.
+ *
+ * The journal can be ahead of the Raft log: after a start, and after a copy from other replicas. The records of this tail
+ * were committed, but a rollback of other members may have removed them from the stream. The tail is therefore hidden, and
+ * compared with the records that are then appended. If those differ, the rest of the tail is archived before it is cut.
+ *
+ *      UNREAD --> READING --> READ --(page used up)--> UNREAD
+ *                    |          '---(other records)--> OBSOLETE <--> OBSOLETE_WITHOUT_ROOM
+ *                    '--(damage)--> UNREADABLE
+ */
+#include "core/base/minmax.h"
+#include "streams/replica/stream_replica_internal.h"
+
+#define ARCHIVE_RETRY 1000 /* msec */
+
+static struct stream_disk_status whole_journal(const struct stream_replica *replica)
+{
+	return replica->options.disk->status(replica->options.disk_self);
+}
+
+static void enter(struct stream_replica *replica, enum tail_phase phase)
+{
+	blob_drop(replica->tail.page);
+	replica->tail.page = NULL;
+	replica->tail.phase = phase;
+	replica->needs_turn = true;
+}
+
+static bool is_obsolete(const struct journal_tail *tail)
+{
+	return tail->phase == TAIL_IS_OBSOLETE || tail->phase == TAIL_IS_OBSOLETE_WITHOUT_ROOM;
+}
+
+static void move_to(struct stream_replica *replica, uint64_t first)
+{
+	replica->tail.first = first;
+	enter(replica, first < whole_journal(replica).written ? TAIL_IS_UNREAD : TAIL_IS_ABSENT);
+}
+
+struct stream_disk_status stream_replica_disk(const struct stream_replica *replica)
+{
+	struct stream_disk_status disk = whole_journal(replica);
+	const struct journal_tail *tail = &replica->tail;
+
+	if (tail->phase == TAIL_IS_ABSENT)
+		return disk;
+	disk.written = u64_min(disk.written, tail->first);
+	disk.synced = u64_min(disk.synced, tail->first);
+	disk.is_busy = tail->phase != TAIL_IS_READ;
+	disk.is_full |= tail->phase == TAIL_IS_OBSOLETE_WITHOUT_ROOM;
+	return disk;
+}
+
+bool stream_replica_can_append(const struct stream_replica *replica)
+{
+	struct stream_disk_status disk = stream_replica_disk(replica);
+
+	return !disk.is_busy && (!disk.is_full || replica->tail.phase == TAIL_IS_READ);
+}
+
+void stream_tail_hide(struct stream_replica *replica, uint64_t first)
+{
+	if (first < stream_replica_disk(replica).written)
+		move_to(replica, first);
+}
+
+void stream_tail_forget(struct stream_replica *replica)
+{
+	enter(replica, TAIL_IS_ABSENT);
+}
+
+void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first)
+{
+	if (replica->tail.phase != TAIL_IS_ABSENT && first > replica->tail.first && !is_obsolete(&replica->tail))
+		move_to(replica, first);
+	struct stream_disk_status disk = stream_replica_disk(replica);
+
+	if (replica->tail.phase == TAIL_IS_OBSOLETE_WITHOUT_ROOM && first >= whole_journal(replica).written)
+		stream_tail_forget(replica);
+	if (replica->tail.phase == TAIL_IS_ABSENT && disk.written <= first && disk.synced < first)
+		replica->options.disk->set_end(replica->options.disk_self, first);
+}
+
+bool stream_tail_leave_hole(struct stream_replica *replica, uint64_t end)
+{
+	if (replica->tail.phase == TAIL_IS_ABSENT)
+		replica->options.disk->set_end(replica->options.disk_self, end);
+	else if (!is_obsolete(&replica->tail))
+		enter(replica, TAIL_IS_OBSOLETE);
+	return replica->tail.phase == TAIL_IS_ABSENT;
+}
+
+/* Compares the batch, which starts where the tail does, with the tail's first batch. */
+static void compare(struct stream_replica *replica, struct stream_batch batch)
+{
+	struct journal_tail *tail = &replica->tail;
+	struct bytes later = tail->unmatched;
+	struct stream_batch ours;
+	bool has_batch = stream_batch_next(&later, &ours);
+
+	ASSERT(has_batch);
+	uint64_t our_end = ours.first + ours.count;
+	struct range both = {tail->first, u64_min(our_end, batch.first + batch.count)};
+
+	if (!stream_batch_clip(&ours, both) || !stream_batch_clip(&batch, both) || !bytes_equal(ours.records, batch.records)) {
+		enter(replica, TAIL_IS_OBSOLETE);
+		return;
+	}
+	tail->first = both.end;
+	if (both.end == our_end)
+		tail->unmatched = later;
+	if (tail->unmatched.size == 0)
+		move_to(replica, both.end);
+}
+
+void stream_replica_append(struct stream_replica *replica, struct bytes page)
+{
+	struct stream_batch batch;
+
+	while (stream_batch_next(&page, &batch)) {
+		uint64_t written = stream_replica_disk(replica).written;
+
+		while (replica->tail.phase == TAIL_IS_READ && stream_batch_clip(&batch, (struct range){written, UINT64_MAX}) &&
+			batch.first == written) {
+			compare(replica, batch);
+			written = stream_replica_disk(replica).written;
+		}
+		if (replica->tail.phase != TAIL_IS_ABSENT && replica->tail.phase != TAIL_IS_READ)
+			return;
+		if (batch.count > 0 && stream_batch_clip(&batch, (struct range){written, UINT64_MAX}) && batch.first == written)
+			replica->options.disk->append(replica->options.disk_self, &batch);
+	}
+}
+
+static void on_page(struct stream_replica *replica, const struct record_fetch *fetch)
+{
+	struct journal_tail *tail = &replica->tail;
+
+	if (tail->phase != TAIL_IS_READING || fetch->offset != tail->first)
+		return;
+	if (fetch->outcome == FETCH_READ) {
+		enter(replica, TAIL_IS_READ);
+		tail->page = blob_copy(buffer_bytes(&fetch->page));
+		tail->unmatched = blob_bytes(tail->page);
+	} else if (fetch->outcome != FETCH_MISSING) {
+		enter(replica, TAIL_IS_UNREAD);
+	} else if (tail->first < whole_journal(replica).first) {
+		enter(replica, TAIL_IS_OBSOLETE); /* a rollback has undone a deletion that came with the tail */
+	} else {
+		enter(replica, TAIL_IS_UNREADABLE);
+	}
+}
+
+/* An entry of a later term follows every entry that was committed when the tail was written. */
+static bool is_missing_from_log(const struct stream_replica *replica)
+{
+	struct annex_view view = group_annex_view(replica->options.group);
+
+	return !view.is_restoring && !view.needs_snapshot && view.state_term > replica->tail.term &&
+		stream_replica_summary(replica)->extents.next <= replica->tail.first;
+}
+
+static void cut(struct stream_replica *replica)
+{
+	const struct stream_replica_options *options = &replica->options;
+	struct journal_tail *tail = &replica->tail;
+
+	if (is_obsolete(tail) && !options->disk->archive_from(options->disk_self, tail->first)) {
+		tail->phase = TAIL_IS_OBSOLETE_WITHOUT_ROOM;
+		tail->retry_at = replica->now + ARCHIVE_RETRY;
+		return;
+	}
+	if (is_obsolete(tail))
+		replica->archived = (struct range){tail->first, whole_journal(replica).written};
+	options->disk->set_end(options->disk_self, tail->first);
+	stream_tail_forget(replica);
+}
+
+void stream_tail_turn(struct stream_replica *replica)
+{
+	struct journal_tail *tail = &replica->tail;
+
+	if (tail->phase == TAIL_IS_UNREAD && tail->first < whole_journal(replica).synced) {
+		tail->phase = TAIL_IS_READING;
+		stream_fetch_start(replica,
+			&(struct record_fetch){.done = on_page,
+				.offset = tail->first,
+				.size = FETCH_BULK,
+				.is_local = true,
+				.is_in_tail = true});
+	}
+	if (tail->phase == TAIL_IS_READ && is_missing_from_log(replica))
+		enter(replica, TAIL_IS_OBSOLETE);
+	if (tail->phase == TAIL_IS_OBSOLETE_WITHOUT_ROOM && replica->now < tail->retry_at)
+		return;
+	if ((is_obsolete(tail) || tail->phase == TAIL_IS_UNREADABLE) && queue_is_empty(&replica->reading))
+		cut(replica);
+}
+
+msec stream_tail_deadline(const struct stream_replica *replica)
+{
+	bool waits = replica->tail.phase == TAIL_IS_OBSOLETE_WITHOUT_ROOM && queue_is_empty(&replica->reading);
+
+	return waits ? replica->tail.retry_at : MSEC_NEVER;
+}

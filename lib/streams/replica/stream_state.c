@@ -1,0 +1,198 @@
+/* stream_state.c - see stream_state.h. stream_state_internal.h lists the other parts. */
+#include "streams/replica/stream_state.h"
+
+#include "core/base/memory.h"
+#include "consensus/member/lineage_id.h"
+#include "streams/replica/stream_state_internal.h"
+
+#define ITEMS_ENOUGH (16u * KIB) /* with the largest item, an answer stays below 1 MiB */
+
+static void signature(const void *self, struct buffer *out)
+{
+	(void)self;
+	buffer_append(out, bytes_of_text(STREAM_KIND));
+}
+
+static enum stream_intake intake_of(const struct stream_state *state)
+{
+	return id_is_zero(&state->summary.backup) ? state->gate.intake : STREAM_IS_RESTORING;
+}
+
+static enum error prepare(const void *self, const struct state_proposer *proposer, struct bytes encoded, struct buffer *out)
+{
+	const struct stream_state *state = self;
+	struct stream_command command;
+
+	if (stream_command_decode(encoded, &command) != OK || command.term != 0)
+		return OK;
+	if (state->gate.intake == STREAM_IS_STARTING)
+		return state->gate.is_cut_off ? ERROR_NOT_LEADER : ERROR_BUSY;
+	if (state->gate.intake == STREAM_IS_FULL && (command.batch.records.size > 0 || command.kind == STREAM_RESTORE_PAGE))
+		return ERROR_NO_CAPACITY;
+	if (command.kind != STREAM_APPEND)
+		return OK;
+	if (intake_of(state) == STREAM_IS_RESTORING)
+		return ERROR_BUSY;
+	command.batch.written = msec_max(0, proposer->now + state->gate.clock_ahead);
+	stream_command_encode(&command, out);
+	return OK;
+}
+
+void stream_state_client_runs(const struct stream_summary *summary, struct stream_run out[STREAM_RUNS_MAX])
+{
+	bool is_replaced = lineage_id_is_contradicted(&summary->history);
+
+	for (size_t i = 0; i < summary->runs; i++)
+		out[i] = (struct stream_run){summary->run[i].number, is_replaced ? 0 : summary->run[i].first};
+}
+
+static void put_info(const struct stream_state *state, struct buffer *answer)
+{
+	const struct stream_summary *summary = &state->summary;
+	struct stream_info info = {.first = summary->extents.first,
+		.next = summary->extents.next,
+		.bytes = summary->extents.bytes,
+		.publishers = state->publishers.count,
+		.groups = state->groups.count,
+		.retention = summary->retention,
+		.intake = intake_of(state),
+		.runs = summary->runs};
+
+	stream_state_client_runs(summary, info.run);
+	stream_info_encode(&info, answer);
+}
+
+static void put_group(const struct stream_state *state, const struct stream_query *query, struct buffer *answer)
+{
+	const struct blob *item = id_table_get(&state->groups, &query->id);
+
+	if (query->kind == STREAM_QUERY_NEXT_GROUP) {
+		size_t next = id_table_lower(&state->groups, &query->id) + (item != NULL);
+
+		item = next < state->groups.count ? state->groups.slot[next].value : NULL;
+	}
+	if (item) {
+		struct stream_checkpoint checkpoint = stream_state_checkpoint_of(item);
+
+		stream_checkpoint_encode(&checkpoint, answer);
+	}
+}
+
+static enum error answer_query(const void *self, struct bytes encoded, struct buffer *answer)
+{
+	struct stream_query query;
+
+	if (stream_query_decode(encoded, &query) != OK || query.kind > STREAM_QUERY_NEXT_GROUP)
+		return ERROR_MALFORMED;
+	if (query.kind == STREAM_QUERY_INFO && query.number == 1) {
+		union {
+			const void *queried;
+			struct stream_state *state;
+		} writable = {self}; /* the flag is no part of the replicated state */
+
+		writable.state->has_held_spool = true;
+	}
+	if (query.kind == STREAM_QUERY_INFO)
+		put_info(self, answer);
+	else
+		put_group(self, &query, answer);
+	return OK;
+}
+
+static enum error read_items(const struct state *state, void **view, struct bytes encoded, struct buffer *answer)
+{
+	struct stream_query query;
+
+	if (stream_query_decode(encoded, &query) != OK || query.kind != STREAM_QUERY_ITEMS)
+		return ERROR_MALFORMED;
+	if (!*view && query.number > 0)
+		return ERROR_STALE; /* the client has moved here from another replica */
+	if (!*view)
+		*view = stream_state_freeze(state->self);
+	if (!stream_state_items(*view, &query.number, ITEMS_ENOUGH, answer)) {
+		stream_state_thaw(*view);
+		*view = NULL;
+	}
+	return OK;
+}
+
+/* A stream that ever had a record is not empty, because its offsets must not be used again. */
+static uint64_t count(const void *self)
+{
+	const struct stream_state *state = self;
+
+	return (state->summary.extents.next > 0) + state->publishers.count + state->groups.count;
+}
+
+static void figures(const void *self, struct state_figures *out)
+{
+	const struct stream_state *state = self;
+
+	out->entries = state->summary.extents.next - state->summary.extents.first;
+	out->next_offset = state->summary.extents.next;
+}
+
+static void free_state(void *self)
+{
+	if (self)
+		stream_state_clear(self);
+	memory_free(self);
+}
+
+static const struct state_ops ops = {.signature = signature,
+	.needs = stream_command_capabilities,
+	.prepare = prepare,
+	.apply = stream_state_apply,
+	.query = answer_query,
+	.read = read_items,
+	.read_end = stream_state_thaw,
+	.freeze = stream_state_freeze,
+	.items = stream_state_items,
+	.thaw = stream_state_thaw,
+	.clear = stream_state_clear,
+	.restore = stream_state_restore,
+	.hash = stream_state_hash,
+	.count = count,
+	.figures = figures,
+	.free = free_state};
+
+static struct stream_state *self_of(const struct state *state)
+{
+	ASSERT(state->ops == &ops);
+	return state->self;
+}
+
+struct state stream_state_new(void)
+{
+	struct stream_state *state = memory_new(sizeof *state);
+
+	stream_state_clear(state);
+	return (struct state){&ops, state};
+}
+
+const struct stream_summary *stream_state_summary(const struct state *state)
+{
+	return &self_of(state)->summary;
+}
+
+bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out)
+{
+	const struct id_table *groups = &self_of(state)->groups;
+
+	if (n < groups->count)
+		*out = stream_state_checkpoint_of(groups->slot[n].value);
+	return n < groups->count;
+}
+
+void stream_state_set_gate(const struct state *state, struct stream_gate gate)
+{
+	self_of(state)->gate = gate;
+}
+
+bool stream_state_take_held_spool(const struct state *state)
+{
+	bool has_held_spool = self_of(state)->has_held_spool;
+
+	self_of(state)->has_held_spool = false;
+	return has_held_spool;
+}

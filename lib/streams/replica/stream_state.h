@@ -1,0 +1,57 @@
+/*
+ * stream_state.h - the replicated state machine of a stream. It assigns offsets to records, but does not hold them.
+ *
+ * Its items start with one byte for their type:
+ *
+ *      0  [history, backup, checksum, evicted, retention, runs, extents]
+ *      1  [publisher, next number, offset after its last record]             least recently used first
+ *      2  [name, version, checkpoint]                                         consumer groups, by name
+ */
+#ifndef REPLICATED_STREAM_STATE_H
+#define REPLICATED_STREAM_STATE_H
+
+#include "consensus/state/state.h"
+#include "streams/replica/stream_extents.h"
+#include "streams/replica/stream_query.h"
+
+#define STREAM_KIND "stream" /* of the group, which is listed as "stream NAME" */
+
+/* The state without its publishers and consumer groups. */
+struct stream_summary {
+	struct id history; /* in which the current run started */
+	struct id backup; /* that is being restored; zero: none */
+	struct id checksum; /* of all batches so far */
+	uint64_t evicted; /* see stream_result */
+	struct stream_retention retention;
+	size_t runs;
+	struct stream_run run[STREAM_RUNS_MAX];
+	struct stream_extents extents;
+};
+
+/* What one replica knows when it accepts a batch. It is not replicated. */
+struct stream_gate {
+	enum stream_intake intake;
+	msec clock_ahead; /* the time for new records, minus `now` */
+	bool is_cut_off; /* it has no leader, or is far behind; a client should try another replica */
+};
+
+struct state stream_state_new(void);
+
+/* The results are borrowed until the next command. */
+const struct stream_summary *stream_state_summary(const struct state *state);
+bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */
+
+/*
+ * Writes the runs as clients must see them. After a rollback, both histories have the earlier runs, but with different records,
+ * so the present run then replaces all offsets.
+ */
+void stream_state_client_runs(const struct stream_summary *summary, struct stream_run out[STREAM_RUNS_MAX]);
+
+/* Returns NULL unless the item is a valid summary. The caller frees the result. */
+struct stream_summary *stream_state_decode_summary(struct bytes item);
+
+void stream_state_set_gate(const struct state *state, struct stream_gate gate);
+/* Returns whether a spool has queried this replica, since the last call, while it holds back for a restore. */
+bool stream_state_take_held_spool(const struct state *state);
+
+#endif

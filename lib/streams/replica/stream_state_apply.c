@@ -1,0 +1,246 @@
+/* stream_state_apply.c - applies the commands of stream_command.h. */
+#include "core/base/checksum.h"
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "streams/replica/stream_state_internal.h"
+#include "core/wire/cbor.h"
+
+#define RUN_COUNT_MAX ((1u << 20) - 1) /* see stream_run_is_persistent */
+
+static bool is_restoring(const struct stream_summary *summary)
+{
+	return !id_is_zero(&summary->backup);
+}
+
+/* ---- records ---- */
+
+/* Stores the records from `expected` on, which counts as batch.first does. Adds to result->added. */
+static enum stream_result_kind add_records(struct stream_summary *summary, struct stream_batch batch, uint64_t expected,
+	struct stream_result *result)
+{
+	if (batch.first > expected)
+		return STREAM_OUT_OF_ORDER;
+	if (stream_batch_clip(&batch, (struct range){expected, UINT64_MAX})) {
+		struct checksum sum = checksum_of(batch.records);
+
+		summary->checksum = id_derive(&summary->checksum, bytes_of(sum.byte, CHECKSUM_SIZE));
+		stream_extents_append(&summary->extents, &batch, summary->retention);
+		result->added += batch.count;
+	}
+	return STREAM_APPLIED;
+}
+
+static enum stream_result_kind append(struct stream_state *state, const struct stream_command *command,
+	struct stream_result *result)
+{
+	const struct known_publisher *known = id_table_get(&state->publishers, &command->id);
+	struct stream_summary *summary = &state->summary;
+
+	result->number_before = result->number = known ? known->number : 0;
+	if (stamp_origin_source(command->batch.origin).size > 0)
+		return STREAM_INVALID; /* a publisher must not choose a certified name */
+	if (!stream_batch_has_valid_records(&command->batch) ||
+		summary->extents.next + command->batch.count > STREAM_NUMBER_MAX)
+		return STREAM_INVALID;
+	if (summary->runs == 0 || is_restoring(summary))
+		return STREAM_REJECTED;
+	if (command->batch.count == 0)
+		return STREAM_APPLIED;
+	if (!known && command->offset < summary->evicted)
+		return STREAM_EVICTED;
+	uint64_t expected = u64_max(result->number, command->confirmed);
+	enum stream_result_kind kind = add_records(summary, command->batch, expected, result);
+
+	if (result->added > 0) {
+		result->number = expected + result->added;
+		stream_state_put_publisher(state,
+			&(struct known_publisher){.id = command->id, .number = result->number, .end = summary->extents.next});
+	}
+	return kind;
+}
+
+static enum stream_result_kind trim(struct stream_summary *summary, uint64_t first)
+{
+	if (first > summary->extents.next)
+		return STREAM_REJECTED;
+	stream_extents_trim(&summary->extents, first);
+	return STREAM_APPLIED;
+}
+
+static enum stream_result_kind expire(struct stream_summary *summary, const struct stream_command *command)
+{
+	if (is_restoring(summary))
+		return STREAM_REJECTED;
+	stream_extents_limit_times(&summary->extents, command->offset, command->time.latest);
+	return trim(summary, stream_extents_retained(&summary->extents, summary->retention, command->time.earliest));
+}
+
+/* ---- consumer groups and runs ---- */
+
+static enum stream_result_kind put_group(struct stream_state *state, const struct stream_command *command)
+{
+	const struct stream_checkpoint checkpoint = {command->id, command->version, command->bytes};
+	const struct blob *stored = id_table_get(&state->groups, &command->id);
+	uint64_t version = stored ? stream_state_checkpoint_of(stored).version : 0;
+
+	if (command->bytes.size > STREAM_CHECKPOINT_MAX || (command->bytes.size > 0 && command->version == 0))
+		return STREAM_INVALID;
+	if (is_restoring(&state->summary) || (command->expected != STREAM_ANY_VERSION && command->expected != version))
+		return STREAM_REJECTED;
+	return stream_state_put_group(state, &checkpoint) ? STREAM_APPLIED : STREAM_OVER_LIMIT;
+}
+
+static void add_run(struct stream_summary *summary)
+{
+	uint64_t count = summary->runs > 0 ? summary->run[summary->runs - 1].number >> 32 : 0;
+	struct id random = id_derive(&summary->history, bytes_of(summary->checksum.byte, ID_SIZE));
+
+	if (summary->runs == STREAM_RUNS_MAX)
+		memmove(summary->run, summary->run + 1, --summary->runs * sizeof summary->run[0]);
+	summary->run[summary->runs++] = (struct stream_run){
+		u64_min(count + 1, RUN_COUNT_MAX) << 32 | bytes_get_be32(random.byte), summary->extents.next};
+}
+
+static enum stream_result_kind start_run(struct stream_summary *summary, const struct stream_command *command)
+{
+	if (id_equal(&summary->history, &command->id))
+		return STREAM_REJECTED;
+	if (id_is_zero(&summary->history))
+		summary->retention = command->retention;
+	summary->history = command->id;
+	add_run(summary);
+	return STREAM_APPLIED;
+}
+
+/* ---- restoring a backup ---- */
+
+static enum stream_result_kind begin_restore(struct stream_summary *summary, const struct stream_command *command)
+{
+	if (id_is_zero(&command->id) || command->offset > STREAM_NUMBER_MAX)
+		return STREAM_INVALID;
+	if (id_equal(&summary->backup, &command->id))
+		return STREAM_APPLIED;
+	if (summary->runs == 0 || summary->extents.next > 0)
+		return STREAM_REJECTED;
+	summary->backup = command->id;
+	summary->extents.first = summary->extents.next = command->offset;
+	return STREAM_APPLIED;
+}
+
+static enum stream_result_kind restore_page(struct stream_summary *summary, struct bytes page, struct stream_result *result)
+{
+	enum stream_result_kind kind = stream_page_is_valid(page) ? STREAM_APPLIED : STREAM_INVALID;
+	struct stream_batch batch;
+
+	while (kind == STREAM_APPLIED && stream_batch_next(&page, &batch))
+		kind = add_records(summary, batch, summary->extents.next, result);
+	return kind;
+}
+
+/* The items follow the records. The stream keeps its own history and retention. */
+static enum stream_result_kind restore_item(struct stream_state *state, struct bytes item)
+{
+	struct stream_summary *summary = &state->summary, *saved = stream_state_decode_summary(item);
+
+	if (!saved)
+		return stream_state_restore(state, item) == OK ? STREAM_APPLIED : STREAM_INVALID;
+	bool is_in_order = saved->extents.next == summary->extents.next;
+
+	if (is_in_order && saved->runs > 0) {
+		summary->evicted = saved->evicted;
+		summary->runs = saved->runs;
+		memcpy(summary->run, saved->run, sizeof summary->run);
+	}
+	memory_free(saved);
+	return is_in_order ? STREAM_APPLIED : STREAM_OUT_OF_ORDER;
+}
+
+/* The items before an invalid one stay, which is harmless while the stream is closed. */
+static enum stream_result_kind restore_items(struct stream_state *state, struct bytes rest)
+{
+	enum stream_result_kind kind = STREAM_APPLIED;
+
+	while (kind == STREAM_APPLIED && rest.size > 0) {
+		size_t size = 0, head = cbor_bytes_head_read(rest, &size);
+
+		if (head == 0 || size > rest.size - head)
+			return STREAM_INVALID;
+		kind = restore_item(state, bytes_of(rest.data + head, size));
+		rest = bytes_of(rest.data + head + size, rest.size - head - size);
+	}
+	return kind;
+}
+
+static enum stream_result_kind continue_restore(struct stream_state *state, const struct stream_command *command,
+	struct stream_result *result)
+{
+	struct stream_summary *summary = &state->summary;
+
+	if (!is_restoring(summary) || !id_equal(&summary->backup, &command->id))
+		return STREAM_REJECTED;
+	if (command->kind == STREAM_RESTORE_PAGE)
+		return restore_page(summary, command->bytes, result);
+	if (command->kind == STREAM_RESTORE_ITEMS)
+		return restore_items(state, command->bytes);
+	if (command->offset != summary->extents.next)
+		return STREAM_OUT_OF_ORDER;
+	summary->backup = (struct id){{0}};
+	add_run(summary);
+	return STREAM_APPLIED;
+}
+
+/* ---- all commands ---- */
+
+static enum stream_result_kind dispatch(struct stream_state *state, const struct stream_command *command,
+	struct stream_result *result)
+{
+	switch (command->kind) {
+	case STREAM_APPEND:
+		return append(state, command, result);
+	case STREAM_PUT_GROUP:
+		return put_group(state, command);
+	case STREAM_KEEP:
+		if (state->summary.runs == 0)
+			return STREAM_REJECTED;
+		state->summary.retention = command->retention;
+		return STREAM_APPLIED;
+	case STREAM_TRIM:
+		return trim(&state->summary, command->offset);
+	case STREAM_START_RUN:
+		return start_run(&state->summary, command);
+	case STREAM_EXPIRE:
+		return expire(&state->summary, command);
+	case STREAM_RESTORE_BEGIN:
+		return begin_restore(&state->summary, command);
+	case STREAM_RESTORE_PAGE:
+	case STREAM_RESTORE_ITEMS:
+	case STREAM_RESTORE_END:
+		break;
+	}
+	return continue_restore(state, command, result);
+}
+
+void stream_state_apply(void *self, const struct state_moment *moment, struct bytes encoded, struct buffer *result,
+	struct buffer *changes)
+{
+	struct stream_state *state = self;
+	const struct stream_summary *summary = &state->summary;
+	struct stream_result outcome = {0};
+	struct stream_command command;
+
+	(void)changes;
+	if (stream_command_decode(encoded, &command) != OK)
+		outcome.kind = STREAM_INVALID;
+	else if (command.term != 0 && command.term != moment->term)
+		outcome.kind = STREAM_REJECTED;
+	else
+		outcome.kind = dispatch(state, &command, &outcome);
+	outcome.first = summary->extents.first;
+	outcome.next = summary->extents.next;
+	outcome.evicted = summary->evicted;
+	if (summary->runs > 0) {
+		outcome.run = summary->run[summary->runs - 1].number;
+		outcome.run_first = summary->run[summary->runs - 1].first;
+	}
+	stream_result_encode(&outcome, result);
+}

@@ -1,0 +1,52 @@
+/*
+ * stream_state_internal.h - what the parts of the state machine share.
+ *
+ *      stream_state.c         creation, queries, and the admission of batches
+ *      stream_state_apply.c   commands
+ *      stream_state_items.c   publishers and consumer groups, snapshots and the hash
+ */
+#ifndef REPLICATED_STREAM_STATE_INTERNAL_H
+#define REPLICATED_STREAM_STATE_INTERNAL_H
+
+#include "core/base/list.h"
+#include "core/base/table.h"
+#include "streams/replica/stream_state.h"
+
+enum stream_item_type { STREAM_ITEM_SUMMARY, STREAM_ITEM_PUBLISHER, STREAM_ITEM_GROUP };
+
+struct known_publisher {
+	struct list use;
+	struct id id;
+	uint64_t number; /* of its next record */
+	uint64_t end; /* the offset after its last record */
+};
+
+struct stream_state {
+	struct stream_summary summary;
+	struct id_table publishers; /* struct known_publisher * */
+	struct list by_use; /* the publishers, least recently used first */
+	struct id_table groups; /* struct blob *: the item */
+	size_t group_bytes;
+	struct id digest; /* the XOR of the checksums of all publishers and groups */
+	struct stream_gate gate;
+	bool has_held_spool; /* not replicated; see stream_state_take_held_spool */
+};
+
+void stream_state_apply(void *self, const struct state_moment *moment, struct bytes encoded, struct buffer *result,
+	struct buffer *changes);
+
+/* Adds or updates the publisher as the most recently used one. May evict another. */
+void stream_state_put_publisher(struct stream_state *state, const struct known_publisher *publisher);
+/* An empty checkpoint deletes the group. false: a new group would exceed the limits. */
+bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint);
+struct stream_checkpoint stream_state_checkpoint_of(const struct blob *item);
+
+/* See struct state_ops. */
+void *stream_state_freeze(const void *self);
+bool stream_state_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
+void stream_state_thaw(void *frozen);
+void stream_state_clear(void *self);
+enum error stream_state_restore(void *self, struct bytes item);
+struct id stream_state_hash(const void *self);
+
+#endif

@@ -1,0 +1,274 @@
+/* stream_state_items.c - the publishers and consumer groups of a stream's state, its snapshots and its hash. */
+#include "core/base/checksum.h"
+#include "core/base/minmax.h"
+#include "core/base/queue.h"
+#include "streams/replica/stream_state_internal.h"
+#include "core/wire/cbor.h"
+
+static struct buffer begin_item(enum stream_item_type type)
+{
+	struct buffer item = {0};
+
+	*buffer_extend(&item, 1) = (uint8_t)type;
+	return item;
+}
+
+static struct bytes body_of(struct bytes item)
+{
+	return bytes_of(item.data + 1, item.size - 1);
+}
+
+/* Adds the item to the digest, or removes it. */
+static void toggle(struct stream_state *state, const struct blob *item)
+{
+	struct checksum sum = checksum_of(blob_bytes(item));
+
+	for (size_t i = 0; i < CHECKSUM_SIZE; i++)
+		state->digest.byte[i] ^= sum.byte[i];
+}
+
+/* ---- publishers ---- */
+
+static struct blob *encode_publisher(const struct known_publisher *publisher)
+{
+	struct buffer item = begin_item(STREAM_ITEM_PUBLISHER);
+
+	cbor_put_array(&item, 3);
+	cbor_put_id(&item, &publisher->id);
+	cbor_put_uint(&item, publisher->number);
+	cbor_put_uint(&item, publisher->end);
+	return blob_from_buffer(&item);
+}
+
+static void toggle_publisher(struct stream_state *state, const struct known_publisher *publisher)
+{
+	struct blob *item = encode_publisher(publisher);
+
+	toggle(state, item);
+	blob_drop(item);
+}
+
+static void evict_oldest(struct stream_state *state)
+{
+	struct known_publisher *oldest = LIST_OF(state->by_use.next, struct known_publisher, use);
+
+	state->summary.evicted = u64_max(state->summary.evicted, oldest->end);
+	toggle_publisher(state, oldest);
+	list_remove(&oldest->use);
+	memory_free(id_table_remove(&state->publishers, &oldest->id));
+}
+
+void stream_state_put_publisher(struct stream_state *state, const struct known_publisher *publisher)
+{
+	struct known_publisher *entry = id_table_get(&state->publishers, &publisher->id);
+
+	if (entry) {
+		toggle_publisher(state, entry);
+		list_remove(&entry->use);
+	} else {
+		entry = memory_new(sizeof *entry);
+		id_table_put(&state->publishers, &publisher->id, entry);
+	}
+	*entry = *publisher;
+	list_append(&state->by_use, &entry->use);
+	toggle_publisher(state, entry);
+	if (state->publishers.count > STREAM_PUBLISHERS_MAX)
+		evict_oldest(state);
+}
+
+static enum error restore_publisher(struct stream_state *state, struct bytes body)
+{
+	struct known_publisher publisher = {0};
+	struct cbor in;
+
+	cbor_init(&in, body);
+	cbor_array_of(&in, 3);
+	publisher.id = cbor_id(&in);
+	publisher.number = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+	publisher.end = cbor_uint_up_to(&in, state->summary.extents.next);
+	if (cbor_end(&in) != OK)
+		return ERROR_MALFORMED;
+	stream_state_put_publisher(state, &publisher);
+	return OK;
+}
+
+/* ---- consumer groups ---- */
+
+static void replace_group(struct stream_state *state, const struct id *name, struct blob *item)
+{
+	struct blob *old = id_table_remove(&state->groups, name);
+
+	if (old) {
+		toggle(state, old);
+		state->group_bytes -= blob_size(old);
+		blob_drop(old);
+	}
+	if (item) {
+		toggle(state, item);
+		state->group_bytes += blob_size(item);
+		id_table_put(&state->groups, name, item);
+	}
+}
+
+static bool has_slot_for(const struct stream_state *state, const struct id *name)
+{
+	return state->groups.count < STREAM_NAMES_MAX || id_table_get(&state->groups, name);
+}
+
+bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint)
+{
+	if (checkpoint->bytes.size == 0) {
+		replace_group(state, &checkpoint->name, NULL);
+		return true;
+	}
+	if (!has_slot_for(state, &checkpoint->name) ||
+		(state->group_bytes >= STREAM_CHECKPOINTS_MAX && !id_table_get(&state->groups, &checkpoint->name)))
+		return false;
+	struct buffer item = begin_item(STREAM_ITEM_GROUP);
+
+	stream_checkpoint_encode(checkpoint, &item);
+	replace_group(state, &checkpoint->name, blob_from_buffer(&item));
+	return true;
+}
+
+struct stream_checkpoint stream_state_checkpoint_of(const struct blob *item)
+{
+	struct stream_checkpoint checkpoint;
+	enum error error = stream_checkpoint_decode(body_of(blob_bytes(item)), &checkpoint);
+
+	ASSERT(error == OK);
+	return checkpoint;
+}
+
+static enum error restore_group(struct stream_state *state, struct bytes item)
+{
+	struct stream_checkpoint checkpoint;
+
+	if (stream_checkpoint_decode(body_of(item), &checkpoint) != OK || !has_slot_for(state, &checkpoint.name))
+		return ERROR_MALFORMED;
+	replace_group(state, &checkpoint.name, blob_copy(item));
+	return OK;
+}
+
+/* ---- the summary ---- */
+
+static struct blob *encode_summary(const struct stream_summary *summary)
+{
+	struct buffer item = begin_item(STREAM_ITEM_SUMMARY);
+
+	cbor_put_array(&item, 7);
+	cbor_put_id(&item, &summary->history);
+	cbor_put_id(&item, &summary->backup);
+	cbor_put_id(&item, &summary->checksum);
+	cbor_put_uint(&item, summary->evicted);
+	stream_retention_put(&item, summary->retention);
+	stream_runs_put(&item, summary->run, summary->runs);
+	stream_extents_put(&item, &summary->extents);
+	return blob_from_buffer(&item);
+}
+
+struct stream_summary *stream_state_decode_summary(struct bytes item)
+{
+	struct cbor in;
+
+	if (item.size == 0 || item.data[0] != STREAM_ITEM_SUMMARY)
+		return NULL;
+	struct stream_summary *summary = memory_new(sizeof *summary);
+
+	cbor_init(&in, body_of(item));
+	cbor_array_of(&in, 7);
+	summary->history = cbor_id(&in);
+	summary->backup = cbor_id(&in);
+	summary->checksum = cbor_id(&in);
+	summary->evicted = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
+	summary->retention = stream_retention_get(&in);
+	summary->runs = stream_runs_get(&in, summary->run);
+	stream_extents_get(&in, &summary->extents);
+	if (cbor_end(&in) == OK && (summary->runs == 0 || summary->run[summary->runs - 1].first <= summary->extents.next))
+		return summary;
+	memory_free(summary);
+	return NULL;
+}
+
+/* ---- the whole state ---- */
+
+static void add_item(struct queue *items, struct blob *item)
+{
+	*(struct blob **)queue_put(items, sizeof(struct blob *)) = item;
+}
+
+void *stream_state_freeze(const void *self)
+{
+	const struct stream_state *state = self;
+	struct queue *items = memory_new(sizeof *items);
+
+	add_item(items, encode_summary(&state->summary));
+	LIST_EACH (use, &state->by_use)
+		add_item(items, encode_publisher(LIST_OF(use, struct known_publisher, use)));
+	for (size_t i = 0; i < state->groups.count; i++)
+		add_item(items, blob_keep(state->groups.slot[i].value));
+	return items;
+}
+
+bool stream_state_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
+{
+	const struct queue *items = frozen;
+	struct blob *const *item = items->item;
+	size_t start = out->size;
+
+	while (*cursor < items->count && out->size - start < enough)
+		cbor_put_bytes(out, blob_bytes(item[(*cursor)++]));
+	return out->size > start;
+}
+
+void stream_state_thaw(void *frozen)
+{
+	struct blob *item;
+
+	while (queue_take(frozen, &item, sizeof(struct blob *)))
+		blob_drop(item);
+	queue_fini(frozen);
+	memory_free(frozen);
+}
+
+void stream_state_clear(void *self)
+{
+	struct stream_state *state = self;
+	struct stream_gate gate = state->gate;
+
+	for (size_t i = 0; i < state->groups.count; i++)
+		blob_drop(state->groups.slot[i].value);
+	id_table_fini(&state->groups);
+	id_table_free_all(&state->publishers);
+	memset(state, 0, sizeof *state);
+	list_init(&state->by_use);
+	state->summary.retention = STREAM_KEEP_ALL;
+	state->gate = gate;
+}
+
+enum error stream_state_restore(void *self, struct bytes item)
+{
+	struct stream_state *state = self;
+
+	if (item.size > 0 && item.data[0] == STREAM_ITEM_PUBLISHER)
+		return restore_publisher(state, body_of(item));
+	if (item.size > 0 && item.data[0] == STREAM_ITEM_GROUP)
+		return restore_group(state, item);
+	struct stream_summary *summary = state->publishers.count == 0 ? stream_state_decode_summary(item) : NULL;
+
+	if (!summary)
+		return ERROR_MALFORMED;
+	state->summary = *summary;
+	memory_free(summary);
+	return OK;
+}
+
+struct id stream_state_hash(const void *self)
+{
+	const struct stream_state *state = self;
+	struct blob *summary = encode_summary(&state->summary);
+	struct id hash = id_derive(&state->digest, blob_bytes(summary));
+
+	blob_drop(summary);
+	return hash;
+}

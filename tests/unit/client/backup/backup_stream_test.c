@@ -1,0 +1,136 @@
+/* backup_stream_test.c - saves and restores a replicated stream while it changes. */
+#include "tests/unit/streams/replica/stream_bench.h"
+
+#include "client/backup/backup_stream.h"
+
+struct stream_backup {
+	struct state source;
+	void *view;
+	struct backup_writer writer;
+	struct backup_save section;
+	struct stream_save save;
+	struct backup file;
+	struct saved_stream saved;
+};
+
+/* Answers one query. A page has three records. */
+static void answer_next(struct stream_backup *bench)
+{
+	const struct state *source = &bench->source;
+	struct stream_query query = backup_stream_ask(&bench->save);
+	struct stream_batch batch = batch_of(query.number, 3);
+	struct buffer encoded = {0}, answer = {0};
+	enum error reason = OK;
+
+	stream_query_encode(&query, &encoded);
+	if (query.kind == STREAM_QUERY_ITEMS)
+		reason = source->ops->read(source, &bench->view, buffer_bytes(&encoded), &answer);
+	else if (query.kind == STREAM_QUERY_INFO)
+		reason = source->ops->query(source->self, buffer_bytes(&encoded), &answer);
+	else if (query.number < stream_state_summary(source)->extents.first)
+		reason = ERROR_STALE;
+	else
+		stream_batch_encode(&batch, &answer);
+	assert_true(backup_stream_answer(&bench->save, 0,
+		&(struct restore_reply){.reason = reason, .result = buffer_bytes(&answer)}));
+	buffer_fini(&encoded);
+	buffer_fini(&answer);
+}
+
+/* Saves ten records. After the first page, the stream gets five more, and then this command. */
+static void save_with(struct stream_backup *bench, struct stream_command command)
+{
+	struct state state;
+
+	*bench = (struct stream_backup){.source = started(1, STREAM_KEEP_ALL),
+		.section = {.writer = &bench->writer, .store = {.shape.kind = BACKUP_STREAM, .name = "s"}},
+		.save.section = &bench->section};
+	backup_writer_init_for_streams(&bench->writer);
+	apply(&bench->source, append_of(1, 0, 10));
+	while (bench->save.unsaved.first == 0)
+		answer_next(bench);
+	apply(&bench->source, append_of(1, 10, 5));
+	assert_int_equal(apply(&bench->source, command).kind, STREAM_APPLIED);
+	while (bench->save.phase != STREAM_SAVE_DONE)
+		answer_next(bench);
+	backup_write_end(&bench->writer);
+	assert_int_equal(backup_open(buffer_bytes(&bench->writer.output), &bench->file), OK);
+	assert_int_equal(bench->file.count, 1);
+	assert_int_equal(backup_stream_read(bench->file.store[0].content, &bench->saved, &state), OK);
+	state.ops->free(state.self);
+}
+
+static void finish(struct stream_backup *bench)
+{
+	bench->source.ops->free(bench->source.self);
+	backup_writer_fini(&bench->writer);
+	backup_fini(&bench->file);
+}
+
+static void expect_saved(struct stream_command command, uint64_t first, uint64_t end)
+{
+	struct stream_backup bench;
+
+	save_with(&bench, command);
+	assert_int_equal(bench.saved.records.first, first);
+	assert_int_equal(bench.saved.records.end, end);
+	finish(&bench);
+}
+
+static void a_backup_has_consecutive_records_of_one_run(void **unused)
+{
+	(void)unused;
+	expect_saved((struct stream_command){STREAM_TRIM, .offset = 3}, 0, 10);
+	expect_saved((struct stream_command){STREAM_TRIM, .offset = 5}, 5, 10);
+	expect_saved((struct stream_command){STREAM_TRIM, .offset = 12}, 12, 15);
+	expect_saved((struct stream_command){STREAM_START_RUN, id_of(2), .retention = STREAM_KEEP_ALL}, 0, 15);
+}
+
+/* Applies each command twice, as after a lost reply. */
+static enum stream_restore_step restore(const struct state *target, const struct saved_stream *saved, struct id backup,
+	int commands)
+{
+	enum stream_restore_step step = STREAM_RESTORE_CONTINUES;
+	struct stream_restore upload;
+	struct buffer result = {0};
+
+	backup_stream_restore_init(&upload, saved, &backup);
+	while (step == STREAM_RESTORE_CONTINUES && commands-- > 0) {
+		for (int copy = 0; copy < 2; copy++) {
+			buffer_clear(&result);
+			target->ops->apply(target->self, &(struct state_moment){0}, buffer_bytes(&upload.command), &result,
+				NULL);
+		}
+		step = backup_stream_restore_result(&upload, buffer_bytes(&result));
+	}
+	backup_stream_restore_fini(&upload);
+	buffer_fini(&result);
+	return step;
+}
+
+static void an_interrupted_restore_keeps_the_stream_closed_and_resumes(void **unused)
+{
+	struct state target = started(2, STREAM_KEEP_ALL);
+	struct stream_backup bench;
+
+	(void)unused;
+	save_with(&bench, (struct stream_command){STREAM_TRIM, .offset = 5});
+	assert_int_equal(restore(&target, &bench.saved, id_of(7), 2), STREAM_RESTORE_CONTINUES);
+	assert_int_equal(apply(&target, append_of(2, 0, 1)).kind, STREAM_REJECTED);
+	assert_int_equal(restore(&target, &bench.saved, id_of(8), 9), STREAM_RESTORE_NOT_EMPTY);
+	assert_int_equal(restore(&target, &bench.saved, id_of(7), 4), STREAM_RESTORE_DONE);
+	assert_int_equal(restore(&target, &bench.saved, id_of(7), 9), STREAM_RESTORE_NOT_EMPTY);
+	struct stream_result result = apply(&target, append_of(1, 8, 3));
+
+	assert_true(result.first == 5 && result.next == 11 && result.run >> 32 == 2 && result.run_first == 10);
+	target.ops->free(target.self);
+	finish(&bench);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_backup_has_consecutive_records_of_one_run),
+		cmocka_unit_test(an_interrupted_restore_keeps_the_stream_closed_and_resumes)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,306 @@
+/* appender_test.c - an appender and the real state machine of a stream, with requests that are refused, lost and repeated. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/base/rng.h"
+#include "client/publish/appender.h"
+#include "streams/replica/stream_state.h"
+
+#define RECORDS 120
+
+struct sent_request {
+	uint64_t ticket;
+	struct blob *bytes;
+	bool is_query;
+};
+
+static struct {
+	struct state stream;
+	struct appender appender;
+	struct queue sent;
+	uint64_t ticket;
+	msec now;
+	struct buffer log; /* each record is one byte */
+} rig;
+
+static void apply(struct bytes encoded, struct buffer *answer)
+{
+	struct stream_command command;
+	struct stream_result result;
+
+	rig.stream.ops->apply(rig.stream.self, &(struct state_moment){1, 1}, encoded, answer, NULL);
+	assert_int_equal(stream_command_decode(encoded, &command), OK);
+	assert_int_equal(stream_result_decode(buffer_bytes(answer), &result), OK);
+	for (uint64_t n = command.batch.count - result.added; n < command.batch.count; n++)
+		buffer_append(&rig.log, bytes_of(command.batch.records.data + 2 * n + 1, 1));
+}
+
+static void commit(struct stream_command command)
+{
+	struct buffer encoded = {0}, answer = {0};
+
+	stream_command_encode(&command, &encoded);
+	apply(buffer_bytes(&encoded), &answer);
+	buffer_fini(&encoded);
+	buffer_fini(&answer);
+}
+
+static void add(uint8_t publisher, uint8_t number)
+{
+	const uint8_t record[] = {0x41, number};
+
+	appender_add(&rig.appender, rig.now, &(struct id){{publisher}},
+		(struct stream_batch){.first = number, .count = 1, .records = bytes_of(record, sizeof record)}, NULL);
+}
+
+static void send_all(void)
+{
+	struct client_request request;
+
+	for (rig.now += 250; appender_next(&rig.appender, rig.now, &request);) {
+		*(struct sent_request *)queue_put(&rig.sent, sizeof(struct sent_request)) = (struct sent_request){++rig.ticket,
+			blob_copy(request.bytes), request.kind == REQUEST_QUERY};
+		appender_sent(&rig.appender, rig.now, rig.ticket);
+	}
+}
+
+/* Ends the oldest request. ERROR_CANCELLED: it gets no result. */
+static void answer_one(bool is_applied, enum error reason)
+{
+	struct sent_request request;
+	struct buffer answer = {0};
+
+	if (!queue_take(&rig.sent, &request, sizeof request))
+		return;
+	if (request.is_query)
+		assert_int_equal(rig.stream.ops->query(rig.stream.self, blob_bytes(request.bytes), &answer), OK);
+	else if (is_applied)
+		apply(blob_bytes(request.bytes), &answer);
+	if (reason != ERROR_CANCELLED)
+		(void)appender_on_fact(&rig.appender, rig.now,
+			&(struct client_fact){.kind = CLIENT_RESULT,
+				.ticket = request.ticket,
+				.reason = reason,
+				.bytes = buffer_bytes(&answer)});
+	buffer_fini(&answer);
+	blob_drop(request.bytes);
+}
+
+static void settle(void)
+{
+	for (int step = 0; step < 4 * RECORDS; step++) {
+		send_all();
+		answer_one(true, OK);
+	}
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	memset(&rig, 0, sizeof rig);
+	rig.stream = stream_state_new();
+	commit((struct stream_command){.kind = STREAM_START_RUN, .id = {{1}}, .retention = STREAM_KEEP_ALL});
+	appender_init(&rig.appender, 0);
+	settle();
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	assert_true(queue_is_empty(&rig.sent));
+	rig.stream.ops->free(rig.stream.self);
+	appender_fini(&rig.appender);
+	queue_fini(&rig.sent);
+	buffer_fini(&rig.log);
+	return 0;
+}
+
+static void random_step(struct rng *rng)
+{
+	static const enum error reasons[] = {OK, OK, OK, OK, OK, ERROR_NOT_LEADER, ERROR_NO_CAPACITY, ERROR_INDETERMINATE};
+	enum error reason = reasons[rng_below(rng, sizeof reasons / sizeof reasons[0])];
+
+	send_all();
+	answer_one(reason == OK || (reason == ERROR_INDETERMINATE && rng_below(rng, 2)), reason);
+	if (rng_below(rng, 15) == 0) {
+		while (!queue_is_empty(&rig.sent))
+			answer_one(rng_below(rng, 4) > 0, ERROR_CANCELLED);
+		(void)appender_on_fact(&rig.appender, rig.now, &(struct client_fact){.kind = CLIENT_UP});
+	}
+	assert_in_range(rig.log.size, rig.appender.confirmed, rig.appender.confirmed + appender_backlog(&rig.appender).unknown);
+}
+
+static void every_record_is_stored_once_and_in_order_across_publishers(void **state)
+{
+	for (uint64_t seed = 1; seed <= 100; seed++) {
+		struct rng rng;
+
+		rng_init(&rng, seed);
+		set_up(state);
+		for (uint8_t number = 0; number < RECORDS; number++) {
+			add(1 + number / 10, number);
+			while (rng_below(&rng, 4) > 0)
+				random_step(&rng);
+		}
+		settle();
+		assert_true(appender_is_done(&rig.appender));
+		assert_int_equal(rig.log.size, RECORDS);
+		for (size_t i = 0; i < RECORDS; i++)
+			assert_int_equal(rig.log.data[i], i);
+		tear_down(state);
+	}
+}
+
+static void evict_all(void)
+{
+	for (uint32_t n = 0; n <= STREAM_PUBLISHERS_MAX; n++)
+		commit((struct stream_command){.kind = STREAM_APPEND,
+			.id = {{0xff, (uint8_t)(n >> 8), (uint8_t)n}},
+			.offset = rig.log.size,
+			.batch = {.count = 1, .records = bytes_of("Ax", 2)}});
+}
+
+static void eviction_stops_only_a_batch_with_an_unknown_outcome(void **state)
+{
+	(void)state;
+	struct stream_position before = rig.appender.position;
+	evict_all();
+	add(1, 0);
+	settle();
+	assert_int_equal(rig.appender.confirmed, 1);
+	appender_add(&rig.appender, rig.now, &(struct id){{2}},
+		(struct stream_batch){.first = 1, .count = 1, .records = bytes_of("Ax", 2)}, &before);
+	settle();
+	assert_int_equal(rig.appender.phase, APPENDER_EVICTED);
+	assert_int_equal(appender_backlog(&rig.appender).unknown, 1);
+}
+
+static void a_new_run_is_no_loss_if_it_has_every_confirmed_record(void **state)
+{
+	(void)state;
+	add(1, 0);
+	settle();
+	commit((struct stream_command){.kind = STREAM_START_RUN, .id = {{2}}, .retention = STREAM_KEEP_ALL});
+	add(1, 1);
+	settle();
+	assert_int_equal(rig.appender.confirmed, 2);
+	assert_int_equal(rig.appender.losses, 0);
+}
+
+static void an_idle_appender_finds_its_loss_at_the_end(void **state)
+{
+	(void)state;
+	add(1, 0);
+	settle();
+	rig.stream.ops->free(rig.stream.self);
+	rig.stream = stream_state_new();
+	commit((struct stream_command){.kind = STREAM_START_RUN, .id = {{2}}, .retention = STREAM_KEEP_ALL});
+	assert_false(appender_finish(&rig.appender, rig.now));
+	send_all();
+	answer_one(true, OK);
+	assert_true(appender_finish(&rig.appender, rig.now));
+	assert_int_equal(rig.appender.losses, 1);
+}
+
+static void start_run(uint8_t history)
+{
+	commit((struct stream_command){.kind = STREAM_START_RUN, .id = {{history}}, .retention = STREAM_KEEP_ALL});
+}
+
+static void replace_stream(uint8_t history)
+{
+	rig.stream.ops->free(rig.stream.self);
+	rig.stream = stream_state_new();
+	start_run(history);
+}
+
+static void reconnect(void)
+{
+	(void)appender_on_fact(&rig.appender, rig.now, &(struct client_fact){.kind = CLIENT_UP});
+	settle();
+}
+
+static void a_spool_sends_nothing_to_a_replaced_stream_until_its_restore_has_ended(void **state)
+{
+	(void)state;
+	rig.appender.awaits_restore = true;
+	replace_stream(2);
+	add(1, 0);
+	reconnect();
+	assert_int_equal(rig.appender.check, APPENDER_REPLACED);
+	assert_true(stream_state_take_held_spool(&rig.stream));
+	commit((struct stream_command){.kind = STREAM_RESTORE_BEGIN, .id = {{9}}});
+	settle();
+	assert_true(rig.appender.is_closed);
+	assert_int_equal(rig.log.size, 0);
+	commit((struct stream_command){.kind = STREAM_RESTORE_END, .id = {{9}}});
+	settle();
+	assert_int_equal(rig.log.size, 1);
+	assert_true(appender_is_done(&rig.appender));
+}
+
+static void a_spool_keeps_a_batch_that_has_reached_a_replaced_stream_without_a_reconnection(void **state)
+{
+	(void)state;
+	rig.appender.awaits_restore = true;
+	replace_stream(2);
+	add(1, 0);
+	settle();
+	assert_int_equal(rig.appender.check, APPENDER_REPLACED);
+	assert_int_equal(rig.appender.confirmed, 0);
+	start_run(3);
+	settle();
+	assert_int_equal(rig.appender.confirmed, 1);
+	assert_int_equal(rig.log.size, 1);
+}
+
+static void a_return_to_the_first_run_is_no_replacement(void **state)
+{
+	(void)state;
+	rig.appender.awaits_restore = true;
+	start_run(2);
+	reconnect();
+	replace_stream(1);
+	add(1, 0);
+	reconnect();
+	assert_int_equal(rig.appender.confirmed, 1);
+}
+
+static void two_new_runs_are_no_loss_if_they_have_every_confirmed_record(void **state)
+{
+	(void)state;
+	add(1, 0);
+	settle();
+	start_run(2);
+	start_run(1);
+	add(1, 1);
+	add(1, 2);
+	settle();
+	assert_int_equal(rig.log.size, 3);
+	assert_int_equal(rig.appender.confirmed, 3);
+	assert_int_equal(rig.appender.losses, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(every_record_is_stored_once_and_in_order_across_publishers),
+		cmocka_unit_test_setup_teardown(eviction_stops_only_a_batch_with_an_unknown_outcome, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(an_idle_appender_finds_its_loss_at_the_end, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_new_run_is_no_loss_if_it_has_every_confirmed_record, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_spool_sends_nothing_to_a_replaced_stream_until_its_restore_has_ended, set_up,
+			tear_down),
+		cmocka_unit_test_setup_teardown(a_spool_keeps_a_batch_that_has_reached_a_replaced_stream_without_a_reconnection,
+			set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_return_to_the_first_run_is_no_replacement, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(two_new_runs_are_no_loss_if_they_have_every_confirmed_record, set_up,
+			tear_down),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

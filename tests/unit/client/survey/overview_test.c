@@ -1,0 +1,657 @@
+/*
+ * overview_test.c - the problems and the verdict that follow from the cards and reports of a network.
+ */
+#include "client/survey/overview.h"
+
+#include <string.h>
+
+#include "tests/unit/mesh/discovery/fake.h"
+
+#define CONF "map conf bytes:bytes"
+#define LOCKS "locks all"
+#define HOSTS 3
+
+/* Three daemons, each with the map and the lock group. A test changes it, and then calls judge(). */
+struct network {
+	struct host {
+		bool is_silent, is_unlisted, is_truncated, serves_nothing;
+		enum member_condition condition;   /* as all hosts report it */
+		const char *fault;
+		uint64_t expect, skills;
+		const char *keys; /* one letter for each issuer key; NULL: none */
+		struct report_group report;   /* for both groups */
+	} host[HOSTS];
+	const char *listed; /* replaces CONF; may be NULL */
+	bool has_frozen_consumer;
+	char *required[2];
+	struct overview overview;
+};
+
+static const char *const hosts[] = {"web0", "web1", "web2"};
+static const char *const groups[] = {CONF, LOCKS};
+
+static struct id peer(unsigned n)
+{
+	return fake_pair(n + 1).public_key;
+}
+
+static struct network healthy(void)
+{
+	struct network network = {.has_frozen_consumer = false};
+
+	for (unsigned n = 0; n < HOSTS; n++)
+		network.host[n].report = (struct report_group){.disk_used = 1000 * (n + 1),
+			.locks_held = 2,
+			.status = {.lineage = fake_id("history"),
+				.role = n == 0 ? RAFT_IS_LEADER : RAFT_FOLLOWER,
+				.term = 1,
+				.leader = peer(0),
+				.position = 50,
+				.voters = 3,
+				.voters_up = 3,
+				.online = true,
+				.health = {.level = HEALTH_GOOD, .survives = 1}}};
+	return network;
+}
+
+static void set_voters_up(struct network *network, uint8_t up, bool is_older)
+{
+	for (unsigned n = 0; n < HOSTS; n++) {
+		struct group_status *status = &network->host[n].report.status;
+
+		status->voters_up = up;
+		status->health = health_estimate(status);
+		status->health.is_estimate = is_older;
+	}
+}
+
+static void add_card(struct network *network, unsigned n)
+{
+	struct card card = {.peer = peer(n)};
+
+	for (size_t i = 0; n < HOSTS && i < 2; i++) {
+		struct id group = fake_id(groups[i]);
+
+		id_set_add(&card.groups, &group);
+		card_set_name(&card, &group, i == 0 && network->listed ? network->listed : groups[i]);
+		card.skills = network->host[n].skills;
+		card_set_host(&card, hosts[n]);
+	}
+	overview_add_node(&network->overview, &card);
+	card_fini(&card);
+}
+
+static void add_report(struct network *network, unsigned n)
+{
+	struct report_group report = network->host[n].report;
+	struct id from = peer(n);
+
+	if (network->host[n].fault)
+		overview_add_item(&network->overview, &from,
+			&(struct report_item){.kind = REPORT_TROUBLE, .trouble = bytes_of_text(network->host[n].fault)});
+	for (size_t i = 0; i < 2 && !network->host[n].serves_nothing; i++) {
+		report.id = fake_id(groups[i]);
+		overview_add_item(&network->overview, &from, &(struct report_item){.kind = REPORT_GROUP, .group = report});
+		overview_add_item(&network->overview, &from,
+			&(struct report_item){.kind = REPORT_EXPECT, .expect = {report.id, network->host[n].expect}});
+		if (network->host[n].keys)
+			overview_add_item(&network->overview, &from,
+				&(struct report_item){.kind = REPORT_KEYS,
+					.keys = {.group = report.id,
+						.count = strlen(network->host[n].keys),
+						.digest = fake_id(network->host[n].keys)}});
+		for (unsigned m = 0; m < HOSTS && !report.status.health.is_estimate; m++)
+			overview_add_item(&network->overview, &from,
+				&(struct report_item){.kind = REPORT_MEMBER,
+					.member = {.group = report.id,
+						.peer = peer(m),
+						.is_voter = true,
+						.condition = network->host[m].condition,
+						.host = bytes_of_text(hosts[m])}});
+	}
+	overview_end_report(&network->overview, &from, !network->host[n].is_truncated);
+}
+
+/* words: those of the problems, in their order, each followed by a space. */
+static void judge(struct network *network, enum overview_verdict verdict, const char *words)
+{
+	char found[256] = "";
+	size_t size = 0;
+
+	overview_fini(&network->overview);
+	for (unsigned n = 0; n < HOSTS; n++)
+		if (!network->host[n].is_unlisted)
+			add_card(network, n);
+	if (network->has_frozen_consumer)
+		add_card(network, HOSTS);
+	for (unsigned n = 0; n < HOSTS; n++)
+		if (!network->host[n].is_silent)
+			add_report(network, n);
+	overview_judge(&network->overview, network->required, (size_t)(!!network->required[0] + !!network->required[1]));
+	for (size_t i = 0; i < network->overview.problems; i++)
+		size += (size_t)snprintf(found + size, sizeof found - size, "%s ", network->overview.problem[i].word);
+	assert_string_equal(found, words);
+	assert_int_equal(network->overview.verdict, verdict);
+}
+
+static const struct overview_store *conf_of(const struct network *network)
+{
+	struct id id = fake_id(CONF);
+
+	return id_table_get(&network->overview.stores, &id);
+}
+
+static void assert_mentions(const struct network *network, const char *text)
+{
+	assert_non_null(strstr(network->overview.problem[0].text, text));
+}
+
+static void a_healthy_network_has_figures_and_no_problem(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].report.status.position = 43;
+	network.has_frozen_consumer = true;
+	judge(&network, OVERVIEW_HEALTHY, "");
+	assert_int_equal(conf_of(&network)->lag, 7);
+	assert_int_equal(conf_of(&network)->disk_bytes, 3000);
+	assert_int_equal(network.overview.locks, 2);
+	overview_fini(&network.overview);
+}
+
+static void a_dead_host_is_one_problem_and_keeps_its_name(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].is_silent = true;
+	judge(&network, OVERVIEW_DEGRADED, "silent ");
+	network.host[2].condition = CONDITION_SILENT;
+	set_voters_up(&network, 2, false);
+	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
+	network.host[2].is_unlisted = true;
+	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
+	assert_mentions(&network, "web2 (");
+	assert_mentions(&network, "map 'conf' and 1 more");
+	overview_fini(&network.overview);
+}
+
+static void older_versions_cannot_count_frozen_voters(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	set_voters_up(&network, 3, true);
+	judge(&network, OVERVIEW_HEALTHY, "");
+	network.host[2].is_silent = network.host[2].is_unlisted = true;
+	judge(&network, OVERVIEW_DEGRADED, "voter-down voter-down ");
+	assert_int_equal(conf_of(&network)->status.voters_up, 2);
+	network.host[1].is_silent = true;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum silent ");
+	overview_fini(&network.overview);
+}
+
+static void a_store_without_a_leader_or_an_answer_is_unavailable(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].is_silent = network.host[1].is_silent = true;
+	network.host[0].condition = network.host[1].condition = CONDITION_DOWN;
+	network.host[2].report.status.online = false;
+	set_voters_up(&network, 1, false);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
+	assert_true(network.overview.locks == OVERVIEW_UNKNOWN);
+	network.host[2].is_silent = true;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum silent silent silent ");
+	overview_fini(&network.overview);
+}
+
+static void an_isolated_replica_does_not_speak_for_the_store(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[1].report.status = (struct group_status){.lineage = fake_id("history"), .term = 9, .voters = 3};
+	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
+	assert_mentions(&network, "web1 (");
+	assert_non_null(strstr(network.overview.problem[0].advice, "UDP port"));
+	network.host[1].report.status.health.is_estimate = true;
+	judge(&network, OVERVIEW_DEGRADED, "older-member ");
+	assert_mentions(&network, "web1 (");
+	set_voters_up(&network, 3, true);   /* among older replicas, the version cannot be the cause */
+	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
+	overview_fini(&network.overview);
+}
+
+static void a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].is_silent = true;
+	judge(&network, OVERVIEW_DEGRADED, "silent ");
+	assert_int_equal(conf_of(&network)->status.health.survives, 0);
+	network.host[0].is_unlisted = network.host[1].is_unlisted = true;
+	judge(&network, OVERVIEW_DEGRADED, "silent silent ");
+	assert_mentions(&network, "the leader of ");
+	assert_int_equal(conf_of(&network)->status.health.level, HEALTH_WEAK);
+	assert_int_equal(conf_of(&network)->status.health.survives, 0);
+	overview_fini(&network.overview);
+}
+
+static void a_full_disk_is_one_problem_and_hides_no_other_fault(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[1].fault = "map 'conf' cannot write: its disk is full";
+	judge(&network, OVERVIEW_DEGRADED, "fault ");
+	network.host[1].condition = CONDITION_DISK_FULL;
+	set_voters_up(&network, 2, false);
+	judge(&network, OVERVIEW_DEGRADED, "disk-full ");
+	network.host[1].fault = "set 'users' is not served: its data cannot be used";
+	judge(&network, OVERVIEW_DEGRADED, "disk-full fault ");
+	overview_fini(&network.overview);
+}
+
+static void two_histories_changing_voters_and_cut_reports_degrade(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].is_truncated = true;
+	judge(&network, OVERVIEW_DEGRADED, "truncated ");
+	network.host[2].is_truncated = false;
+	network.host[0].report.status.health.level = HEALTH_WEAK;
+	judge(&network, OVERVIEW_DEGRADED, "changing changing ");
+	network.host[0].report.status.health.level = HEALTH_GOOD;
+	network.host[2].report.status.lineage = fake_id("another history");
+	judge(&network, OVERVIEW_DEGRADED, "split split ");
+	assert_int_equal(conf_of(&network)->status.health.level, HEALTH_WEAK);
+	overview_fini(&network.overview);
+}
+
+static void a_second_history_without_writes_is_a_split_and_the_larger_one_is_shown(void **state)
+{
+	(void)state;
+	for (unsigned n = 1; n < HOSTS; n++) {
+		struct network network = healthy();
+		struct group_status *lone = &network.host[n].report.status;
+
+		lone->lineage = fake_id("another history");
+		lone->role = RAFT_IS_LEADER;
+		lone->leader = peer(n);
+		lone->term = 2;
+		lone->position = 0;
+		lone->voters = lone->voters_up = 1;
+		judge(&network, OVERVIEW_DEGRADED, "split split ");
+		assert_int_equal(conf_of(&network)->status.voters, 3);
+		overview_fini(&network.overview);
+	}
+}
+
+static void a_named_store_must_exist(void **state)
+{
+	char present[][ID_TEXT_SIZE] = {"conf", "map conf", ""}, absent[][16] = {"con", "set conf", "map", "\033[2J"};
+	struct network network = healthy();
+	struct id id = fake_id(CONF);
+
+	(void)state;
+	id_format_short(&id, present[2]);
+	for (size_t i = 0; i < sizeof present / sizeof *present; i++) {
+		network.required[0] = present[i];
+		judge(&network, OVERVIEW_HEALTHY, "");
+	}
+	network.host[2].is_silent = true;
+	for (size_t i = 0; i < sizeof absent / sizeof *absent; i++) {
+		network.required[1] = absent[i];
+		judge(&network, OVERVIEW_UNAVAILABLE, "missing silent ");
+		assert_null(strchr(network.overview.problem[0].text, '\033'));
+	}
+	overview_fini(&network.overview);
+}
+
+static void a_running_node_that_cannot_open_a_store_is_not_to_be_removed(void **state)
+{
+	struct network network = healthy();
+	struct group_name name;
+
+	(void)state;
+	set_voters_up(&network, 2, false);
+	network.host[2].serves_nothing = true;
+	network.host[2].condition = CONDITION_DOWN;
+	network.host[2].fault = "map 'conf' is not served: its data cannot be used";
+	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
+	assert_non_null(strstr(network.overview.problem[0].text, "is running, but does not serve map 'conf'"));
+	assert_null(strstr(network.overview.problem[0].advice, "remove"));
+	assert_true(overview_read_unserved(bytes_of_text(network.host[2].fault), &name));
+	assert_true(bytes_equal(name.kind, bytes_of_text("map")) && bytes_equal(name.name, bytes_of_text("conf")));
+	assert_false(overview_read_unserved(bytes_of_text("map 'conf' cannot write: its disk is full"), &name));
+	assert_false(overview_read_unserved(bytes_of_text("map ' is not served: "), &name));
+	overview_fini(&network.overview);
+}
+
+static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	set_voters_up(&network, 2, false);
+	network.host[2].condition = CONDITION_DOWN;
+	network.host[2].report.status.online = false;
+	network.host[2].fault = "map 'conf' " OVERVIEW_TICKET_FAULT " has expired";
+	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
+	assert_string_equal(network.overview.problem[0].advice, "give that node a valid ticket");
+	network.host[2].fault = "map 'other' " OVERVIEW_TICKET_FAULT " has expired";
+	judge(&network, OVERVIEW_DEGRADED, "partitioned fault ");
+	overview_fini(&network.overview);
+}
+
+static void rekey_is_advised_for_every_store_of_a_host_with_data_of_another_secret(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].is_silent = network.host[1].is_silent = true;
+	network.host[0].condition = network.host[1].condition = CONDITION_DOWN;
+	network.host[2].report.status.online = false;
+	network.host[2].fault = "map 'conf' " REPORT_SECRET_FAULT;
+	set_voters_up(&network, 1, false);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down fault ");
+	for (size_t i = 0; i < 2; i++)
+		assert_non_null(strstr(network.overview.problem[i].advice, "rekey"));
+	overview_fini(&network.overview);
+}
+
+static void without_a_leader_the_replica_with_a_ticket_is_believed(void **state)
+{
+	(void)state;
+	for (unsigned valid = 0; valid < HOSTS; valid++) {
+		struct network network = healthy();
+		const struct id conf = fake_id(CONF);
+
+		for (unsigned n = 0; n < HOSTS; n++) {
+			network.host[n].report.status = (struct group_status){.voters = 3, .voters_up = n == valid};
+			network.host[n].report.status.term = n == valid ? 1 : 2;
+			network.host[n].fault = n == valid ? NULL : "map 'conf' " OVERVIEW_TICKET_FAULT " has expired";
+			add_card(&network, n);
+			add_report(&network, n);
+		}
+		overview_judge(&network.overview, NULL, 0);
+		const struct overview_store *store = id_table_get(&network.overview.stores, &conf);
+		assert_int_equal(store->status.voters_up, 1);
+		overview_fini(&network.overview);
+	}
+}
+
+static void other_issuer_keys_are_one_note_for_each_unusual_node(void **state)
+{
+	static const struct {
+		const char *keys[HOSTS], *noted;
+	} cases[] = {{{"a", "a", "a"}, NULL}, {{"a", NULL, "a"}, NULL}, {{"b", "b", "ab"}, "web2"}, {{"a", "ab", "ab"}, "web0"},
+		{{"ab", "ac", "ab"}, "web1"}, {{"ab", "b", NULL}, "web0"}, {{"b", "ab", NULL}, "web1"}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct network network = healthy();
+
+		for (unsigned n = 0; n < HOSTS; n++)
+			network.host[n].keys = cases[i].keys[n];
+		judge(&network, OVERVIEW_HEALTHY, "");
+		assert_int_equal(network.overview.notes, cases[i].noted != NULL);
+		if (cases[i].noted)
+			assert_memory_equal(network.overview.note[0].text, cases[i].noted, strlen(cases[i].noted));
+		assert_true(!cases[i].noted || strstr(network.overview.note[0].text, "affects 2 stores"));
+		overview_fini(&network.overview);
+	}
+}
+
+static void the_lock_group_has_its_own_recovery(void **state)
+{
+	(void)state;
+	for (uint8_t voters = 0; voters <= 3; voters += 3) {
+		struct network network = healthy();
+
+		for (unsigned n = 0; n < HOSTS; n++)
+			network.host[n].report.status.voters = voters;
+		for (unsigned n = 1; n < HOSTS; n++) {
+			network.host[n].is_silent = true;
+			network.host[n].condition = CONDITION_DOWN;
+		}
+		set_voters_up(&network, voters > 0, false);
+		judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
+		for (size_t i = 0; i < 2; i++)
+			assert_int_equal(strstr(network.overview.problem[i].text, "the lock group") != NULL,
+				strstr(network.overview.problem[i].advice, "Recover the lock group") != NULL);
+		overview_fini(&network.overview);
+	}
+}
+
+static void lose_leader(struct network *network, unsigned n, enum member_condition own)
+{
+	struct group_status *status = &network->host[n].report.status;
+
+	status->online = false;
+	status->role = RAFT_FOLLOWER;
+	status->leader = (struct id){{0}};
+	status->health = (struct health){.level = HEALTH_DOWN, .own = own};
+}
+
+static void expect_advice(struct network *network, const char *wanted)
+{
+	assert_non_null(strstr(network->overview.problem[0].advice, wanted));
+	for (size_t i = 0; i < network->overview.problems; i++) {
+		assert_null(strstr(network->overview.problem[i].advice, "Recover"));
+		assert_null(strstr(network->overview.problem[i].advice, "remove"));
+		assert_null(strstr(network->overview.problem[i].text, "is down"));
+	}
+	overview_fini(&network->overview);
+}
+
+static void a_leader_that_has_stepped_down_outweighs_its_follower(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	lose_leader(&network, 0, CONDITION_DISK_FULL);
+	lose_leader(&network, 1, CONDITION_DISK_FULL);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum disk-full disk-full ");
+	assert_non_null(strstr(network.overview.problem[0].text, "full disks"));
+	expect_advice(&network, "free some space");
+}
+
+static void a_host_whose_backups_omit_streams_gets_a_note(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.listed = "stream orders";
+	network.host[0].skills = network.host[2].skills = SKILL_REPLICATED;
+	judge(&network, OVERVIEW_HEALTHY, "");
+	assert_int_equal(network.overview.notes, 1);
+	assert_non_null(strstr(network.overview.note[0].text, "web1"));
+	overview_fini(&network.overview);
+}
+
+static void voters_that_answer_are_partitioned_and_not_down(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[1].condition = CONDITION_DOWN;
+	network.host[2].condition = CONDITION_SILENT;
+	for (unsigned n = 0; n < HOSTS; n++)
+		lose_leader(&network, n, CONDITION_OK);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum partitioned partitioned ");
+	expect_advice(&network, "check the network");
+}
+
+static void a_sole_voter_without_a_leader_has_no_network_fault(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	lose_leader(&network, 0, CONDITION_OK);
+	network.host[0].report.status.voters = network.host[0].report.status.voters_up = 1;
+	for (unsigned n = 1; n < HOSTS; n++)
+		network.host[n].is_unlisted = network.host[n].is_silent = true;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum ");
+	expect_advice(&network, "may be starting");
+}
+
+static void the_running_voters_of_a_deleted_store_are_not_down(void **state)
+{
+	struct network network = healthy();
+	bool mentions_deletion = false;
+
+	(void)state;
+	lose_leader(&network, 0, CONDITION_OK);
+	for (unsigned n = 1; n < HOSTS; n++) {
+		network.host[n].condition = CONDITION_DOWN;
+		network.host[n].serves_nothing = true;
+	}
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
+	for (size_t i = 0; i < 2; i++) {
+		mentions_deletion |= strstr(network.overview.problem[i].advice, "Delete a store") != NULL;
+		assert_non_null(strstr(network.overview.problem[2 + i].text, "is running"));
+	}
+	assert_true(mentions_deletion);
+	overview_fini(&network.overview);
+}
+
+static void standbys_that_are_not_promoted_degrade(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].report.status.health.level = HEALTH_WEAK;
+	network.host[0].report.members_up = 5;
+	judge(&network, OVERVIEW_DEGRADED, "few-voters few-voters ");
+	overview_fini(&network.overview);
+}
+
+static void the_history_that_serves_clients_is_shown(void **state)
+{
+	(void)state;
+	for (unsigned alone_serves = 0; alone_serves < 2; alone_serves++) {
+		struct network network = healthy();
+		struct group_status *alone = &network.host[2].report.status;
+
+		alone->lineage = fake_id("recovered");
+		alone->role = RAFT_IS_LEADER;
+		alone->leader = peer(2);
+		alone->term = alone_serves ? 1 : 9;
+		for (unsigned n = 0; n < HOSTS; n++)
+			if ((n == 2) != alone_serves)
+				network.host[n].report.status.health.own = CONDITION_OTHER;
+		judge(&network, OVERVIEW_DEGRADED, "split split ");
+		assert_int_equal(id_equal(&conf_of(&network)->status.lineage, &alone->lineage), alone_serves);
+		overview_fini(&network.overview);
+	}
+}
+
+/* Two daemons came back with new keys. They are standbys, and the third, intact one sends them nothing. */
+static void without_a_leader_a_voter_outweighs_a_standby(void **state)
+{
+	(void)state;
+	for (unsigned intact = 0; intact < HOSTS; intact++) {
+		struct network network = healthy();
+		struct id group = fake_id(CONF);
+
+		for (unsigned n = 0; n < HOSTS; n++) {
+			struct report_group *report = &network.host[n].report;
+			struct id from = peer(n);
+
+			add_card(&network, n);
+			lose_leader(&network, n, CONDITION_OK);
+			report->id = group;
+			report->status.voters_up = n == intact;
+			overview_add_item(&network.overview, &from,
+				&(struct report_item){.kind = REPORT_GROUP, .group = *report});
+			for (unsigned m = 0; m < HOSTS; m++)
+				overview_add_item(&network.overview, &from,
+					&(struct report_item){.kind = REPORT_MEMBER,
+						.member = {.group = group,
+							.peer = peer(m == intact ? m : HOSTS + m),
+							.is_voter = true,
+							.condition = m == intact && n == intact ? CONDITION_OK
+												: CONDITION_SILENT}});
+			overview_end_report(&network.overview, &from, true);
+		}
+		overview_judge(&network.overview, NULL, 0);
+		assert_int_equal(conf_of(&network)->status.voters_up, 1);
+		for (size_t i = 0; i < network.overview.problems; i++) {
+			assert_string_not_equal(network.overview.problem[i].word, "partitioned");
+			assert_null(strstr(network.overview.problem[i].advice, "network"));
+		}
+		overview_fini(&network.overview);
+	}
+}
+
+static void fewer_voters_than_any_replica_expects_are_noted(void **state)
+{
+	static const struct {
+		uint8_t voters, expect, notes;
+	} cases[] = {{3, 0, 0}, {3, 3, 0}, {1, 2, 1}, {3, 5, 1}, {5, 9, 0}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct network network = healthy();
+
+		for (unsigned n = 0; n < HOSTS; n++)
+			network.host[n].report.status.voters = network.host[n].report.status.voters_up = cases[i].voters;
+		network.host[2].expect = cases[i].expect;
+		judge(&network, OVERVIEW_HEALTHY, "");
+		assert_int_equal(network.overview.notes, cases[i].notes); /* none for the lock group */
+		overview_fini(&network.overview);
+	}
+}
+
+static void a_queue_replica_without_stamps_is_reported_as_older(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].skills = network.host[2].skills = SKILL_JOB_STAMPS;
+	network.host[1].report.status = (struct group_status){0};
+	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
+	network.listed = "pqueue conf i64:str:str";
+	judge(&network, OVERVIEW_DEGRADED, "older-member ");
+	overview_fini(&network.overview);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_sole_voter_without_a_leader_has_no_network_fault),
+		cmocka_unit_test(a_queue_replica_without_stamps_is_reported_as_older),
+		cmocka_unit_test(a_healthy_network_has_figures_and_no_problem),
+		cmocka_unit_test(a_dead_host_is_one_problem_and_keeps_its_name),
+		cmocka_unit_test(older_versions_cannot_count_frozen_voters),
+		cmocka_unit_test(a_store_without_a_leader_or_an_answer_is_unavailable),
+		cmocka_unit_test(an_isolated_replica_does_not_speak_for_the_store),
+		cmocka_unit_test(a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash),
+		cmocka_unit_test(a_full_disk_is_one_problem_and_hides_no_other_fault),
+		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
+		cmocka_unit_test(a_second_history_without_writes_is_a_split_and_the_larger_one_is_shown),
+		cmocka_unit_test(standbys_that_are_not_promoted_degrade),
+		cmocka_unit_test(the_history_that_serves_clients_is_shown),
+		cmocka_unit_test(without_a_leader_a_voter_outweighs_a_standby),
+		cmocka_unit_test(a_named_store_must_exist),
+		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
+		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),
+		cmocka_unit_test(rekey_is_advised_for_every_store_of_a_host_with_data_of_another_secret),
+		cmocka_unit_test(without_a_leader_the_replica_with_a_ticket_is_believed),
+		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
+		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),
+		cmocka_unit_test(the_lock_group_has_its_own_recovery),
+		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
+		cmocka_unit_test(a_host_whose_backups_omit_streams_gets_a_note),
+		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),
+		cmocka_unit_test(the_running_voters_of_a_deleted_store_are_not_down),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,233 @@
+/*
+ * The gate: when a command that is newer than 0.4 is accepted, and what the members store until then.
+ */
+#include "tests/unit/consensus/member/groups_cluster.h"
+
+#include "consensus/member/group_gate.h"
+#include "consensus/member/recovery.h"
+#include "core/wire/skill.h"
+
+#define SKILL_FUTURE (UINT64_C(1) << 40)
+#define VOTERS 3
+#define JOINER 3
+
+static struct state_ops gated_ops;
+
+static uint64_t needs(const void *self, struct bytes command)
+{
+	(void)self;
+	return command.size > 0 && command.data[0] == '!' ? SKILL_FUTURE : 0;
+}
+
+static struct state gated_state(void)
+{
+	struct state state = log_state_new();
+
+	gated_ops = *state.ops;
+	gated_ops.needs = needs;
+	state.ops = &gated_ops;
+	return state;
+}
+
+static void set_upgrading(struct cluster *c, bool is_upgrading)
+{
+	for (size_t n = 0; n <= JOINER; n++)
+		if (c->node[n].group)
+			group_gate_set_upgrading(c->node[n].group, is_upgrading);
+}
+
+/* The network is no longer in an upgrade afterwards, so only the history itself can keep the gate closed. */
+static void bootstrap(struct cluster *c, bool is_upgrading, uint64_t third_lacks)
+{
+	cluster_init_empty(c, JOINER + 1);
+	c->new_state = gated_state;
+	c->node[2].lacks = third_lacks;
+	if (third_lacks != 0)
+		c->node[2].preference = PREFER_RELUCTANT; /* an older version could not open the gate as the leader */
+	for (size_t n = 0; n < VOTERS; n++) {
+		c->node[n].durable = true;
+		c->node[n].expect = VOTERS;
+		c->node[n].compact_entries = 20;
+		cluster_start(c, n);
+	}
+	set_upgrading(c, is_upgrading);
+	CLUSTER_UNTIL(c, cluster_has_voters(c, VOTERS), 10000);
+	set_upgrading(c, false);
+}
+
+static enum error outcome(struct cluster *c, size_t n, const char *command)
+{
+	uint64_t ticket = cluster_propose(c, n, command);
+
+	CLUSTER_UNTIL(c, c->node[n].result[ticket].answers == 1, 10000);
+	return c->node[n].result[ticket].reason;
+}
+
+static void restart_voters(struct cluster *c)
+{
+	cluster_run(c, 200);
+	for (size_t n = 0; n < VOTERS; n++) {
+		cluster_stop(c, n);
+		cluster_start(c, n);
+	}
+	set_upgrading(c, false);
+	CLUSTER_UNTIL(c, cluster_has_voters(c, VOTERS), 10000);
+}
+
+static void compact(struct cluster *c)
+{
+	for (int i = 0; i < 60; i++)
+		assert_int_equal(outcome(c, 0, "plain"), OK);
+	restart_voters(c);
+	assert_true(cluster_status(c, 0).log_first > 10);
+}
+
+static enum error open_gate(struct cluster *c)
+{
+	struct group *leader = c->node[cluster_leader(c)].group;
+	enum error error = group_gate_open(leader, c->now);
+
+	cluster_run(c, 200);
+	return error == ERROR_BUSY ? group_gate_open(leader, c->now) : error;
+}
+
+static void expect_gate(struct cluster *c, enum gate_state state)
+{
+	cluster_run(c, 200);
+	for (size_t n = 0; n < VOTERS; n++) {
+		assert_int_equal(group_gate(c->node[n].group), state);
+		assert_int_equal(c->node[n].disk.needs & SKILL_GATE, state == GATE_OPEN ? SKILL_GATE : 0);
+	}
+}
+
+static bool can_join(struct cluster *c, uint64_t lacks)
+{
+	c->node[JOINER].lacks = lacks;
+	cluster_start(c, JOINER);
+	assert_int_equal(outcome(c, 0, "plain"), OK);
+	cluster_run(c, 6000);
+	return cluster_status(c, JOINER).position > 0;
+}
+
+static void a_closed_gate_refuses_gated_commands_until_it_is_opened(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	bootstrap(&c, true, 0);
+	compact(&c);
+	for (size_t n = 0; n < VOTERS; n++)
+		assert_int_equal(outcome(&c, n, "!new"), ERROR_OLDER_MEMBER);
+	expect_gate(&c, GATE_CLOSED);
+	assert_int_equal(group_gate_open(c.node[(cluster_leader(&c) + 1) % VOTERS].group, c.now), ERROR_NOT_LEADER);
+	assert_int_equal(open_gate(&c), OK);
+	expect_gate(&c, GATE_OPEN);
+	set_upgrading(&c, true);
+	for (size_t n = 0; n < VOTERS; n++)
+		assert_int_equal(outcome(&c, n, "!new"), OK);
+	cluster_fini(&c);
+}
+
+static void a_history_of_mixed_versions_opens_only_with_all_voters_upgraded_and_up(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	bootstrap(&c, false, SKILLS_GATED);
+	assert_int_equal(outcome(&c, 0, "plain"), OK);
+	assert_int_equal(open_gate(&c), ERROR_OLDER_MEMBER);
+	c.node[2].lacks = 0;
+	restart_voters(&c);
+	assert_int_equal(outcome(&c, 0, "!new"), ERROR_OLDER_MEMBER);
+	cluster_stop(&c, 2);
+	assert_int_equal(outcome(&c, 0, "plain"), OK);
+	assert_int_equal(open_gate(&c), ERROR_OLDER_MEMBER);
+	cluster_start(&c, 2);
+	expect_gate(&c, GATE_CLOSED);
+	assert_int_equal(open_gate(&c), OK);
+	cluster_fini(&c);
+}
+
+static void a_new_cluster_admits_older_members_until_the_first_gated_command(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	bootstrap(&c, false, 0);
+	compact(&c);
+	assert_true(can_join(&c, SKILLS_GATED));
+	assert_int_equal(outcome(&c, 0, "!new"), ERROR_OLDER_MEMBER);
+	assert_int_equal(open_gate(&c), ERROR_OLDER_MEMBER);
+	cluster_stop(&c, JOINER);
+	assert_true(can_join(&c, 0));
+	set_upgrading(&c, true);
+	assert_int_equal(outcome(&c, 0, "!new"), ERROR_OLDER_MEMBER);
+	expect_gate(&c, GATE_ON_USE);
+	set_upgrading(&c, false);
+	assert_int_equal(outcome(&c, 0, "!new"), OK);
+	cluster_stop(&c, JOINER);
+	compact(&c);
+	expect_gate(&c, GATE_OPEN);
+	cluster_fini(&c);
+}
+
+static void an_open_gate_reaches_new_members_through_the_log_or_a_snapshot(void **unused)
+{
+	(void)unused;
+	for (int has_snapshot = 0; has_snapshot < 2; has_snapshot++) {
+		struct cluster c;
+
+		bootstrap(&c, true, 0);
+		assert_int_equal(open_gate(&c), OK);
+		if (has_snapshot)
+			compact(&c);
+		restart_voters(&c);
+		expect_gate(&c, GATE_OPEN);
+		assert_false(can_join(&c, SKILLS_GATED));
+		cluster_stop(&c, JOINER);
+		assert_true(can_join(&c, 0));
+		assert_int_equal(group_gate(c.node[JOINER].group), GATE_OPEN);
+		assert_int_equal(outcome(&c, JOINER, "!new"), OK);
+		cluster_fini(&c);
+	}
+}
+
+static void recover_keeps_the_state_of_the_gate(void **unused)
+{
+	(void)unused;
+	for (enum gate_state state = GATE_CLOSED; state <= GATE_OPEN; state++) {
+		struct persist *request = NULL;
+		struct recovered found;
+		struct cluster c;
+
+		bootstrap(&c, state != GATE_ON_USE, 0);
+		if (state == GATE_OPEN)
+			assert_int_equal(open_gate(&c), OK);
+		compact(&c);
+		for (size_t n = 0; n < VOTERS; n++)
+			cluster_stop(&c, n);
+		struct image image = disk_image(&c.node[0].disk);
+		struct recovery_input input = {.image = &image, .peer = c.node[0].id};
+
+		assert_int_equal(recovery_fork(&input, &found, &request), RECOVERY_POSSIBLE);
+		disk_write(&c.node[0].disk, request);
+		persist_free(request);
+		cluster_start(&c, 0);
+		set_upgrading(&c, false);
+		assert_int_equal(outcome(&c, 0, "plain"), OK);
+		assert_int_equal(group_gate(c.node[0].group), state);
+		assert_int_equal(outcome(&c, 0, "!new"), state == GATE_CLOSED ? ERROR_OLDER_MEMBER : OK);
+		cluster_fini(&c);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_closed_gate_refuses_gated_commands_until_it_is_opened),
+		cmocka_unit_test(a_history_of_mixed_versions_opens_only_with_all_voters_upgraded_and_up),
+		cmocka_unit_test(a_new_cluster_admits_older_members_until_the_first_gated_command),
+		cmocka_unit_test(an_open_gate_reaches_new_members_through_the_log_or_a_snapshot),
+		cmocka_unit_test(recover_keeps_the_state_of_the_gate)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

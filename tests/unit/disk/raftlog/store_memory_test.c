@@ -1,0 +1,252 @@
+/*
+ * store_memory_test.c - a store keeps little of its file in memory.
+ */
+#include "store_bench.h"
+
+#include <libgen.h>
+
+#include "core/base/memory.h"
+#include "disk/raftlog/store_file.h"
+#include "disk/raftlog/store_mapping.h"
+
+#define CHUNKS 70 /* enough for the pages to be released twice while they are read */
+#define CHUNK_SIZE (64 * 1024)
+#define RESIDENT_MAX 1024 /* KiB */
+
+static struct blob *chunk_of(uint32_t number)
+{
+	struct blob *chunk = blob_new(0, CHUNK_SIZE);
+
+	memset(chunk->data, (int)number + 1, CHUNK_SIZE);
+	chunk->end = CHUNK_SIZE;
+	return chunk;
+}
+
+static void assert_chunk(const struct blob *chunk, uint32_t number)
+{
+	struct blob *expected = chunk_of(number);
+
+	assert_non_null(chunk);
+	assert_true(bytes_equal(blob_bytes(chunk), blob_bytes(expected)));
+	blob_drop(expected);
+}
+
+static void put_large_snapshot(struct bench *bench, uint64_t index)
+{
+	for (uint32_t i = 0; i < CHUNKS; i++) {
+		struct persist *persist = request(bench);
+
+		persist->chunk_of = index;
+		persist->chunk_number = i;
+		persist->chunk = chunk_of(i);
+		store_put(bench->store, persist);
+	}
+	put_meta(bench, index, CHUNKS, index + 1);
+}
+
+static void fill(struct bench *bench)
+{
+	bench_init(bench);
+	put_entries(bench, 1, 30, 1);
+	put_large_snapshot(bench, 10);
+}
+
+/* Returns the KiB of LMDB's file that are resident in this process. */
+static unsigned long resident(const struct bench *bench)
+{
+	FILE *maps = fopen("/proc/self/smaps", "r");
+	char path[256], line[512];
+	bool is_found = false;
+
+	assert_non_null(maps);
+	data_path(bench, path);
+	while (maps != NULL && fgets(line, sizeof line, maps) != NULL && !(is_found && strncmp(line, "Rss:", 4) == 0))
+		is_found = is_found || strstr(line, path) != NULL;
+	if (maps != NULL)
+		fclose(maps);
+	assert_true(is_found);
+	return strtoul(line + 4, NULL, 10);
+}
+
+static void pages_are_released_after_the_start(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench_again(&bench);
+	assert_in_range(resident(&bench), 0, RESIDENT_MAX);
+	for (uint32_t i = 0; i < CHUNKS; i++)
+		assert_chunk(bench.image.chunk[i], i);
+	assert_int_equal(bench.image.count, 20);
+	bench_fini(&bench);
+}
+
+static void pages_are_released_after_a_snapshot_is_replaced(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	put_large_snapshot(&bench, 20);
+	put_entries(&bench, 31, 32, 1); /* waits for the work that follows a snapshot */
+	assert_in_range(resident(&bench), 0, CHUNKS * (CHUNK_SIZE / 1024) * 3 / 4);
+	bench_again(&bench);
+	assert_int_equal(bench.image.meta.index, 20);
+	assert_int_equal(bench.image.count, 12);
+	bench_fini(&bench);
+}
+
+static void a_snapshot_is_read_on_demand(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	bench_again(&bench);
+	assert_null(bench.image.chunk);
+	assert_int_equal(bench.image.meta.chunks, CHUNKS);
+	assert_int_equal(bench.image.count, 20);
+	for (uint32_t i = 0; i < CHUNKS; i++) {
+		struct blob *chunk = image_chunk(&bench.image, i);
+
+		assert_chunk(chunk, i);
+		blob_drop(chunk);
+	}
+	assert_int_equal(store_stream_trouble(bench.store), STORE_NO_TROUBLE);
+	put_entries(&bench, 31, 32, 1);
+	bench_again(&bench);
+	assert_int_equal(bench.image.count, 22);
+	bench_fini(&bench);
+}
+
+/* Changes one byte of a chunk in the file. */
+static void damage_chunk(const struct bench *bench, uint32_t number)
+{
+	struct blob *chunk = chunk_of(number);
+	uint8_t block[512];
+	char path[256];
+	off_t at = 0;
+	int fd;
+
+	data_path(bench, path);
+	fd = open(path, O_RDWR);
+	do {
+		at += (off_t)sizeof block;
+		assert_int_equal(pread(fd, block, sizeof block, at), sizeof block);
+	} while (memcmp(block, chunk->data, sizeof block) != 0);
+	assert_int_equal(pwrite(fd, "", 1, at), 1);
+	close(fd);
+	blob_drop(chunk);
+}
+
+static void a_streamed_chunk_is_checked_at_the_start_and_when_it_is_read(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	bench_again(&bench);
+	damage_chunk(&bench, CHUNKS - 1);
+	assert_null(image_chunk(&bench.image, CHUNKS - 1));
+	assert_int_equal(store_stream_trouble(bench.store), STORE_FAILED);
+	assert_int_equal(errno, EIO);
+	bench_again(&bench);
+	assert_int_equal(bench.found.state, STORE_SET_ASIDE);
+	bench_fini(&bench);
+}
+
+static void reading_ahead_stops_at_a_damaged_chunk(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	bench_again(&bench);
+	damage_chunk(&bench, CHUNKS / 2);
+	for (uint32_t i = 0; i < CHUNKS / 2; i++) {
+		struct blob *chunk = image_chunk(&bench.image, i);
+
+		assert_chunk(chunk, i);
+		blob_drop(chunk);
+	}
+	assert_null(image_chunk(&bench.image, CHUNKS / 2));
+	assert_int_equal(store_stream_trouble(bench.store), STORE_FAILED);
+	assert_int_equal(errno, EIO);
+	bench_again(&bench);
+	assert_int_equal(bench.found.state, STORE_SET_ASIDE);
+	bench_fini(&bench);
+}
+
+static void reading_ahead_may_be_abandoned(void **state)
+{
+	static const uint32_t order[] = {0, 1, CHUNKS - 2, 0, 0, 1};
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	for (uint64_t written = 0; written < 2; written++) {
+		bench_again(&bench);
+		for (size_t i = 0; i < sizeof order / sizeof order[0]; i++) {
+			struct blob *chunk = image_chunk(&bench.image, order[i]);
+
+			assert_chunk(chunk, order[i]);
+			blob_drop(chunk);
+		}
+		if (written)
+			put_entries(&bench, 31, 32, 1);
+	}
+	bench_again(&bench);
+	assert_int_equal(bench.image.count, 22);
+	bench_fini(&bench);
+}
+
+static void pages_are_released_within_a_transaction(void **state)
+{
+	struct store_mapping mapping = {0};
+	struct store_file file;
+	struct bench bench;
+	unsigned long before;
+	char path[256];
+	MDB_txn *txn;
+	uint8_t *copy;
+	size_t size;
+
+	(void)state;
+	fill(&bench);
+	bench_close(&bench);
+	data_path(&bench, path);
+	assert_int_equal(store_file_open(dirname(path), &file), 0);
+	assert_int_equal(mdb_txn_begin(file.env, NULL, 0, &txn), 0);
+	assert_int_equal(store_mapping_add(&mapping, txn, file.chunk), 0);
+	size = (size_t)(mapping.last - mapping.first);
+	assert_true(size >= (size_t)(CHUNKS - 1) * (size_t)CHUNK_SIZE);
+	copy = memory_copy(mapping.first, size);
+	before = resident(&bench);
+	store_mapping_visit(&mapping, &(MDB_val){.mv_size = STORE_MAPPING_STEP});
+	assert_in_range(resident(&bench), 0, before / 2);
+	assert_memory_equal(copy, mapping.first, size);
+	memory_free(copy);
+	mdb_txn_abort(txn);
+	store_file_close(&file);
+	bench_fini(&bench);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(pages_are_released_within_a_transaction),
+		cmocka_unit_test(pages_are_released_after_the_start),
+		cmocka_unit_test(pages_are_released_after_a_snapshot_is_replaced),
+		cmocka_unit_test(a_snapshot_is_read_on_demand),
+		cmocka_unit_test(a_streamed_chunk_is_checked_at_the_start_and_when_it_is_read),
+		cmocka_unit_test(reading_ahead_stops_at_a_damaged_chunk),
+		cmocka_unit_test(reading_ahead_may_be_abandoned),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,124 @@
+/*
+ * allocator_test.c - freed memory is reused or returned to the kernel.
+ */
+#include "io/os/allocator.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <malloc.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "core/base/memory.h"
+
+#define BLOCKS 20000
+#define BLOCK_SIZE 200
+#define LARGE_BLOCKS 100
+#define LARGE_SIZE ((size_t)1000000)
+
+static void allocate_all(void *self)
+{
+	void **block = self;
+
+	for (size_t i = 0; i < BLOCKS; i++)
+		block[i] = memory_resize(NULL, BLOCK_SIZE);
+}
+
+static void memory_from_another_thread_is_reused(void **state)
+{
+	(void)state;
+#ifdef __GLIBC__
+	static void *block[BLOCKS];
+	uv_thread_t thread;
+	size_t before;
+
+	allocator_tune();
+	assert_int_equal(uv_thread_create(&thread, allocate_all, block), 0);
+	assert_int_equal(uv_thread_join(&thread), 0);
+	before = mallinfo2().arena;
+	for (size_t i = 0; i < BLOCKS; i += 2) /* all at once: the thread's cache would pass on single blocks */
+		memory_free(block[i]);
+	for (size_t i = 0; i < BLOCKS; i += 2)
+		block[i] = memory_resize(NULL, BLOCK_SIZE);
+	assert_true(mallinfo2().arena <= before + BLOCKS * BLOCK_SIZE / 4);
+	for (size_t i = 0; i < BLOCKS; i++)
+		memory_free(block[i]);
+#else
+	skip();
+#endif
+}
+
+static void a_trim_follows_work_once_the_process_is_idle(void **state)
+{
+	struct allocator_load load = {0};
+
+	(void)state;
+	assert_false(allocator_should_trim(&load, 5));    /* idle, but nothing was done */
+	assert_false(allocator_should_trim(&load, 900));  /* busy */
+	assert_false(allocator_should_trim(&load, 1000)); /* still busy */
+	assert_true(allocator_should_trim(&load, 1002));
+	assert_false(allocator_should_trim(&load, 1004));
+	assert_false(allocator_should_trim(&load, 1500));
+	assert_true(allocator_should_trim(&load, 1500));
+}
+
+/* Counts the blocks whose middle page is resident. */
+static size_t count_resident(uint8_t *const *block)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < LARGE_BLOCKS; i++) {
+		uint8_t *middle = block[i] + LARGE_SIZE / 2, status = 0;
+
+		assert_int_equal(mincore(middle - (uintptr_t)middle % (size_t)sysconf(_SC_PAGESIZE), 1, &status), 0);
+		count += status & 1;
+	}
+	return count;
+}
+
+static void each_step_of_a_trim_releases_a_part_of_the_free_memory(void **state)
+{
+	struct allocator_trim trim = {0};
+	struct allocator_load load = {0};
+	uint8_t *block[LARGE_BLOCKS + 1]; /* the last one keeps the heap from shrinking */
+	size_t resident = LARGE_BLOCKS;
+	bool has_more;
+
+	(void)state;
+	allocator_tune();
+	for (size_t i = 0; i <= LARGE_BLOCKS; i++)
+		block[i] = memset(memory_resize(NULL, LARGE_SIZE), 1, LARGE_SIZE);
+	for (size_t i = 0; i < LARGE_BLOCKS; i++)
+		memory_free(block[i]);
+	allocator_trim_begin(&trim);
+	has_more = mallinfo2().fordblks >= LARGE_BLOCKS * LARGE_SIZE; /* false if a sanitizer replaces glibc's malloc */
+	while (has_more) {
+		size_t before = resident;
+
+		has_more = allocator_trim_step(&trim, &load);
+		resident = count_resident(block);
+		assert_true(resident + LARGE_BLOCKS / 2 > before);
+		assert_true(has_more || (resident <= 1 && load.trimmed > 0));
+	}
+	assert_null(trim.blocks);
+	assert_int_equal(block[LARGE_BLOCKS][0], 1);
+	memory_free(block[LARGE_BLOCKS]);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(each_step_of_a_trim_releases_a_part_of_the_free_memory),
+		cmocka_unit_test(memory_from_another_thread_is_reused),
+		cmocka_unit_test(a_trim_follows_work_once_the_process_is_idle),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,153 @@
+/* stream_state_test.c - the state machine of a replicated stream. */
+#include "tests/unit/streams/replica/stream_bench.h"
+
+#include "stores/collections/sequence.h"
+
+static struct state copy_by_snapshot(const struct state *state)
+{
+	struct state copy = stream_state_new();
+	void *frozen = state->ops->freeze(state->self);
+	struct buffer items = {0};
+	struct bytes item;
+
+	for (uint64_t cursor = 0; state->ops->items(frozen, &cursor, 1000, &items);)
+		continue;
+	for (struct bytes rest = buffer_bytes(&items); sequence_next(&rest, &item);)
+		assert_int_equal(copy.ops->restore(copy.self, item), OK);
+	struct id hash = state->ops->hash(state->self), copied = copy.ops->hash(copy.self);
+
+	assert_true(id_equal(&hash, &copied));
+	state->ops->thaw(frozen);
+	buffer_fini(&items);
+	return copy;
+}
+
+static void only_the_next_numbers_of_a_publisher_are_stored(void **unused)
+{
+	struct state state = started(1, STREAM_KEEP_ALL);
+	struct stream_command after_loss = append_of(1, 9, 1);
+
+	(void)unused;
+	assert_int_equal(apply(&state, append_of(1, 1, 1)).kind, STREAM_OUT_OF_ORDER);
+	assert_int_equal(apply(&state, append_of(1, 0, 3)).added, 3);
+	assert_int_equal(apply(&state, append_of(1, 0, 2)).added, 0);
+	assert_int_equal(apply(&state, append_of(1, 1, 4)).added, 2);
+	assert_int_equal(apply(&state, append_of(2, 0, 1)).next, 6);
+	assert_int_equal(apply(&state, after_loss).kind, STREAM_OUT_OF_ORDER);
+	after_loss.confirmed = 9;
+	struct stream_result result = apply(&state, after_loss);
+
+	assert_true(result.added == 1 && result.number_before == 5 && result.number == 10);
+	state.ops->free(state.self);
+}
+
+static void a_publisher_cannot_miscount_records_or_claim_a_certified_name(void **unused)
+{
+	static const char origin[] = "0123456789abcdef0123456789abcdefhost\0source";
+	struct state state = started(1, STREAM_KEEP_ALL);
+	struct stream_command miscounted = append_of(1, 0, 2), named = miscounted;
+
+	(void)unused;
+	miscounted.batch.count = 3;
+	named.batch.origin = bytes_of(origin, sizeof origin - 1);
+	assert_int_equal(apply(&state, miscounted).kind, STREAM_INVALID);
+	assert_int_equal(apply(&state, named).kind, STREAM_INVALID);
+	named.batch.origin = bytes_of_text(origin);
+	assert_int_equal(apply(&state, named).next, 2);
+	state.ops->free(state.self);
+}
+
+static void the_retry_of_an_evicted_publisher_is_refused(void **unused)
+{
+	struct state original = started(1, STREAM_KEEP_ALL);
+	struct stream_command later = append_of(1, 1, 1);
+
+	(void)unused;
+	for (uint64_t publisher = 0; publisher < STREAM_PUBLISHERS_MAX; publisher++)
+		apply(&original, append_of(publisher, 0, 1));
+	apply(&original, append_of(0, 1, 1));
+	struct state state = copy_by_snapshot(&original);
+
+	assert_int_equal(apply(&state, append_of(STREAM_PUBLISHERS_MAX, 0, 1)).evicted, 2);
+	assert_int_equal(apply(&state, append_of(0, 0, 1)).kind, STREAM_APPLIED);
+	assert_int_equal(apply(&state, append_of(1, 0, 1)).kind, STREAM_EVICTED);
+	later.confirmed = 1;
+	later.offset = 2;
+	assert_int_equal(apply(&state, later).added, 1);
+	state.ops->free(state.self);
+	original.ops->free(original.self);
+}
+
+static void a_checkpoint_needs_its_term_and_the_expected_version(void **unused)
+{
+	struct state state = started(1, STREAM_KEEP_ALL);
+	struct stream_command put = {STREAM_PUT_GROUP, id_of(0), TERM - 1, .version = 7, .bytes = bytes_of_text("x")};
+	struct stream_checkpoint stored;
+
+	(void)unused;
+	assert_int_equal(apply(&state, put).kind, STREAM_REJECTED);
+	put.term = TERM;
+	assert_int_equal(apply(&state, put).kind, STREAM_APPLIED);
+	assert_int_equal(apply(&state, put).kind, STREAM_REJECTED);
+	for (uint64_t name = 1; name <= STREAM_NAMES_MAX; name++) {
+		put.id = id_of(name);
+		assert_int_equal(apply(&state, put).kind, name < STREAM_NAMES_MAX ? STREAM_APPLIED : STREAM_OVER_LIMIT);
+	}
+	apply(&state, (struct stream_command){STREAM_PUT_GROUP, id_of(0), .expected = 7});
+	struct state copy = copy_by_snapshot(&state);
+
+	assert_true(stream_state_group_at(&copy, 0, &stored));
+	assert_true(bytes_get_be64(stored.name.byte + 1) == 1 && stored.version == 7 && bytes_equal(stored.bytes, put.bytes));
+	copy.ops->free(copy.self);
+	state.ops->free(state.self);
+}
+
+static uint64_t expire(const struct state *state, msec earliest, msec latest)
+{
+	return apply(state, (struct stream_command){STREAM_EXPIRE, .offset = UINT64_MAX, .time = {earliest, latest}}).first;
+}
+
+static void retention_keeps_its_limit_and_little_more(void **unused)
+{
+	struct state state = started(1, (struct stream_retention){UINT64_MAX, 5000});
+
+	(void)unused;
+	for (uint64_t n = 0; n < 10000; n++) {
+		struct stream_command command = append_of(1, n, 1);
+
+		command.batch.written = (msec)n;
+		apply(&state, command);
+	}
+	assert_int_equal(expire(&state, 5000, 99999), 0);
+	assert_in_range(expire(&state, 10000, 10000), 4900, 5000);
+	apply(&state, (struct stream_command){STREAM_KEEP, .retention = {59 * 2000, MSEC_NEVER}});
+	assert_in_range(expire(&state, 99999, 99999), 7900, 8000);
+	assert_int_equal(apply(&state, (struct stream_command){STREAM_TRIM, .offset = 10001}).kind, STREAM_REJECTED);
+	apply(&state, (struct stream_command){STREAM_TRIM, .offset = 9999});
+	assert_int_equal(stream_state_summary(&state)->extents.bytes, 59);
+	state.ops->free(state.self);
+}
+
+static void a_new_run_keeps_the_retention(void **unused)
+{
+	struct state state = started(1, STREAM_KEEP_ALL);
+
+	(void)unused;
+	apply(&state, append_of(1, 0, 4));
+	struct stream_result result = apply(&state, (struct stream_command){STREAM_START_RUN, id_of(2), .retention = {1, 1}});
+
+	assert_true(result.run >> 32 == 2 && result.run_first == 4);
+	assert_int_equal(expire(&state, 99999, 99999), 0);
+	state.ops->free(state.self);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(only_the_next_numbers_of_a_publisher_are_stored),
+		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
+		cmocka_unit_test(the_retry_of_an_evicted_publisher_is_refused),
+		cmocka_unit_test(a_checkpoint_needs_its_term_and_the_expected_version),
+		cmocka_unit_test(retention_keeps_its_limit_and_little_more), cmocka_unit_test(a_new_run_keeps_the_retention)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

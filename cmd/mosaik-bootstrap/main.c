@@ -60,7 +60,7 @@ struct bootstrap {
 	bool is_ready;               /* and who waits for that knows it */
 	bool is_stopping;
 	bool is_late;                /* -W has passed */
-	char data[STATE_PATH_SIZE];  /* where they are kept; "": nowhere */
+	char *data;                  /* where they are kept; "": nowhere */
 	char key[STATE_PATH_SIZE];   /* and our key */
 	const char *config;          /* the file that SIGHUP reads again; NULL: none */
 	struct config_watch *config_watch;
@@ -273,7 +273,7 @@ static void find_folders(struct bootstrap *bootstrap)
 	const struct id *network = &settings->common.network;
 
 	if (settings->data) {
-		snprintf(bootstrap->data, sizeof bootstrap->data, "%s", settings->data);
+		snprintf(bootstrap->data, STATE_PATH_SIZE, "%s", settings->data);
 		if (snprintf(bootstrap->key, sizeof bootstrap->key, "%s/bootstrap.key", settings->data) >= STATE_PATH_SIZE)
 			usage_error("--data: the path '%s' is too long", settings->data);
 		if (settings->serve.count > 0)
@@ -527,9 +527,13 @@ static void release_files(const struct bootstrap *bootstrap)
 		close(bootstrap->setup.list_fd);
 }
 
+/* A thread that is opening a store may still read this after main has returned. */
+static char data_path[STATE_PATH_SIZE];
+
 int main(int argc, char **argv)
 {
 	struct bootstrap bootstrap = {.settings = settings_defaults,
+		.data = data_path,
 		.key_lock = -1,
 		.config = config_path(argc, argv),
 		.argc = argc,

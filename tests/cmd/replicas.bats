@@ -95,6 +95,7 @@ has_all_alone() { # N FILE
 	truncate -s 100 d3/*/wal
 	three_replicas
 	prints "first second" read_all
+	eventually grep -q 'damaged record at offset 0, and replaces its copy up to offset 1' 2.err
 	grep -rq second d3/damaged-*/journal
 	run ! ls d3/damaged-*/reserve
 	for n in 1 2 3; do eventually journal_has $n second; done
@@ -245,7 +246,7 @@ has_all_alone() { # N FILE
 
 @test "the stored sample of a backup is restored" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/published-1.tar.gz" spool
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	replica 1
 	backup restore "$BATS_TEST_DIRNAME/../stores/stream-backup-1.mosaik" --all
 	publish --data spool </dev/null

@@ -31,6 +31,10 @@ static void report_damage(const struct stream_faults *faults, const struct strea
 	const struct stream_replica_status *before = &faults->status;
 	char text[ENTRY_NAME_MAX];
 
+	if (status->rewritten.first != before->rewritten.first || status->rewritten.end != before->rewritten.end)
+		warn("stream '%s' has a damaged record at offset %" PRIu64 ", and replaces its copy up to offset %" PRIu64
+		     " with the group's. Check the disk",
+			faults->participant->options.name, status->rewritten.first, status->rewritten.end - 1);
 	if (status->lost.first < status->lost.end) {
 		if (status->lost.first == before->lost.first && status->lost.end == before->lost.end)
 			return;
@@ -152,7 +156,7 @@ static void report_archives(struct stream_faults *faults, msec now, struct range
 
 	if (exists && is_new_tail)
 		warn("stream '%s' no longer has the records that this replica stored at offsets %" PRIu64 " to %" PRIu64
-		     "; 'mosaik-stream dump --archive %s' prints them",
+		     "; 'mosaik-stream dump --archive %s' prints the undamaged ones",
 			participant->options.name, tail.first, tail.end - 1, path);
 	if (exists)
 		snprintf(text, sizeof text, "has archived the records of an earlier copy in '%.160s'", path);

@@ -386,8 +386,10 @@ static void open_journal(struct stream_replica *replica)
 	replica->needs_archive = is_new && !is_ours;
 	if (is_new && disk.written > 0)
 		replica->copy_term = UINT64_MAX; /* the term of the copy is not known */
-	if (!replica->needs_archive && torn < disk.written)
+	if (!replica->needs_archive && torn < disk.written) {
+		replica->rewritten = (struct range){torn, disk.written};
 		options->disk->set_end(options->disk_self, torn);
+	}
 	replica->tail.term = raft_term(group_raft(options->group));
 	if (!replica->needs_archive)
 		stream_tail_hide(replica, end);
@@ -582,6 +584,7 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.damaged = ranges_size(&replica->damaged),
 		.lost = ranges_next(&replica->lost, 0),
 		.archived = replica->archived,
+		.rewritten = replica->rewritten,
 		.backlog = replica->backlog_bytes,
 		.is_stranded = !group_role(replica->options.group).has_entries && stream_replica_disk(replica).written > 0 &&
 			!stream_voters_have_source(replica),

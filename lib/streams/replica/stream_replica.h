@@ -72,6 +72,7 @@ struct stream_replica_status {
 	uint64_t damaged; /* retained records that the journal cannot read */
 	struct range lost; /* the first of these that no voter has; empty: none */
 	struct range archived; /* the last records that it has archived because the stream no longer has them; empty: none */
+	struct range rewritten; /* the last records that it has cut without a comparison, because the first is damaged */
 	size_t backlog; /* bytes */
 	bool is_stranded; /* its first copy is incomplete, and no replica with a complete one answers */
 	bool slows_publishers; /* so that another replica can catch up */

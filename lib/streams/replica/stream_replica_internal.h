@@ -124,7 +124,7 @@ struct stream_replica {
 
 	struct journal_comparison comparison;
 	struct journal_tail tail;
-	struct range archived; /* the last tail */
+	struct range archived, rewritten; /* see stream_replica_status */
 
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;

@@ -171,8 +171,12 @@ static void cut(struct stream_replica *replica)
 		tail->retry_at = replica->now + ARCHIVE_RETRY;
 		return;
 	}
+	struct range removed = {tail->first, whole_journal(replica).written};
+
 	if (is_obsolete(tail))
-		replica->archived = (struct range){tail->first, whole_journal(replica).written};
+		replica->archived = removed;
+	else
+		replica->rewritten = removed;
 	options->disk->set_end(options->disk_self, tail->first);
 	stream_tail_forget(replica);
 }

@@ -135,7 +135,10 @@ static size_t inquire(const struct backup_settings *settings, struct inquiry inq
 		await_version(&client, inquiry);
 	if (catalog_client_fetch(&client))
 		ask_replicas(&client, &inquiry);
-	if (inquiry.version > 0 && inquiry.confirmed < inquiry.voters)
+	if (inquiry.version > 0 && inquiry.voters == 0)
+		warn("%s '%s' is restored on a quorum, but no voter has answered since; see 'mosaik status'",
+			backup_kind_name(inquiry.store->shape.kind), inquiry.store->name);
+	else if (inquiry.version > 0 && inquiry.confirmed < inquiry.voters)
 		warn("%s '%s' is restored on a quorum, but only %zu of %zu voters have confirmed it; see 'mosaik status'",
 			backup_kind_name(inquiry.store->shape.kind), inquiry.store->name, inquiry.confirmed, inquiry.voters);
 	(void)catalog_client_close(&client, EXIT_YES);

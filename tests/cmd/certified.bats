@@ -28,7 +28,7 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 
 @test "stored certified names open, and a lock holder is identified" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/certified-1.tar.gz" --no-same-owner
-	export MOSAIK_NETWORK=sample
+	use_sample_network sample
 	mosaik-access issue ca hub --allow all >hub.host
 	[ "$(wc -l <ca/log)" = 3 ]
 	ready mosaik-produce --data collected --keep 1M --collect logs all

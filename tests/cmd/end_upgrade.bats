@@ -10,7 +10,7 @@ states() { mosaik-node end-upgrade -o state "$@" | sort | uniq -c | xargs; }
 
 sample() {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-1.tar.gz"
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	MOSAIK_PEERS=$(free_address)
 	export MOSAIK_PEERS
 }

@@ -234,7 +234,7 @@ has() { printf '%s\n' "$@" | cmp - out; }
 @test "positions of format 1 are opened" {
 	tar -xf "$BATS_TEST_DIRNAME/../stores/positions-1.tar.gz"
 	unshare -rm mount --bind logs /var/log 2>/dev/null || skip "needs a mount namespace"
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	run -0 --separate-stderr unshare -rm bash -c 'mount --bind logs /var/log
 		mosaik-produce --data data --file /var/log/app.log logs >&2 &
 		mosaik-consume --from begin -c 1004 -W 2m logs; kill $!; wait' 3>&-

@@ -126,7 +126,7 @@ stop() { # SIGNAL
 }
 
 @test "drop reads a stored list of configured stores, and refuses while the configuration file is missing" {
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	daemon a "$(free_address)" --serve 'map m'
 	stop TERM
 	cp "$BATS_TEST_DIRNAME/../stores/configured-1" a/.configured

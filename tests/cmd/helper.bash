@@ -64,6 +64,14 @@ setup_network() {
 	cd "$BATS_TEST_TMPDIR" || return 1
 }
 
+# use_sample_network SECRET: joins the network of a stored sample, and waits until no other test is in it. A node's Unix socket is
+# named after the secret and its key, so two tests that run one sample would reach each other's nodes.
+use_sample_network() {
+	export MOSAIK_NETWORK=$1
+	exec {sample_lock}>"${TEST_PORTS:-$BATS_RUN_TMPDIR}/network.$1"
+	flock "$sample_lock"
+}
+
 # stop_programs: ends the children that run a program of this build with SIGTERM, so that the sanitizers check their shutdown.
 # Returns after 5 s at the latest, because a program may rightly wait for a peer that the test has frozen.
 stop_programs() {
@@ -94,6 +102,7 @@ teardown_network() {
 		kill -KILL "$child" 2>/dev/null || true
 		wait "$child" 2>/dev/null || true
 	done
+	[ -z "${sample_lock:-}" ] || flock -u "$sample_lock" # a grandchild may still have the descriptor
 	[ -z "${SANITIZER_LOG:-}" ] || ! sanitizers_take_reports "$SANITIZER_LOG"
 }
 

@@ -110,7 +110,7 @@ stopped_between_records() {
 @test "a stored spool keeps its label, and retries the jobs of a crashed worker alone" {
 	tar -xf "$BATS_TEST_DIRNAME/../stores/suspects-1.tar.gz" --no-same-owner
 	run -78 enqueue -m lost
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	close_gate
 	background mosaik-consume -e --as g -P 4 s -- sh -c 'cat >>out; flock -s gate true'
 	serve --data d

@@ -148,7 +148,7 @@ warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning
 }
 
 @test "a daemon remembers stores across restarts, also from the stored sample" {
-	export MOSAIK_NETWORK=sample
+	use_sample_network sample
 	mkdir -m 700 d
 	cp "$BATS_TEST_DIRNAME/../stores/known-stores-1" d/known-stores
 	ready mosaik-bootstrap -q --data d --serve 'set gone --lan' >/dev/null

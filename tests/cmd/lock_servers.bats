@@ -196,7 +196,7 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 }
 
 @test "the daemon moves the lock state of an earlier version below --data, also from another file system" {
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/locks-1.tar.gz" --strip-components=1 --no-same-owner
 	homes=$PWD
 	if [ -w /dev/shm ]; then homes+=" $(mktemp -d /dev/shm/mosaik-test.XXXXXX)"; fi

@@ -241,7 +241,7 @@ producers() {
 
 @test "the file first-id of a stored sample is read" {
 	tar --no-same-owner -xf "$BATS_TEST_DIRNAME/../stores/rekeyed-1.tar.gz"
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	producers
 	[ "$(mosaik-consume all --as reader -c 1 "${wait[@]}")" = 4 ]
 }

@@ -345,7 +345,7 @@ open_publisher() { # [OPTION...]
 }
 
 @test "a stored consumer group and spool of format 1 continue" {
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/published-1.tar.gz"
 	replica 1
 	publish --data spool </dev/null

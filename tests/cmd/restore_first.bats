@@ -115,7 +115,7 @@ spools_wait_for_the_restore() { # running | restarted
 
 @test "a stored spool knows the first run of its stream" {
 	tar --no-same-owner -xf "$BATS_TEST_DIRNAME/../stores/first-run-1.tar.gz"
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	replica new
 	run -69 publish --data spool -w 2 </dev/null
 	[[ $output == *"was replaced"*"1 stay in 'spool'"* ]]

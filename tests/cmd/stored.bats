@@ -6,7 +6,7 @@ load collections
 
 setup() {
 	setup_network
-	export MOSAIK_NETWORK=stored
+	use_sample_network stored
 	mkfifo silence
 }
 

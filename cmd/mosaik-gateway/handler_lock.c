@@ -7,7 +7,7 @@
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/locks/lock_identity.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "cmd/mosaik-gateway/lock_trust.h"
+#include "cmd/mosaik-gateway/lock_peers.h"
 #include "io/local/local_lock.h"
 #include "stores/locks/lock_client.h"
 #include "stores/locks/lock_list.h"
@@ -147,7 +147,7 @@ static void on_status(struct task *task, struct lock_task *lock, const struct cl
 	if (fact->reason == OK && client_status_decode(fact->bytes, &status) == OK) {
 		bool has_lease = lock_client_on_history(&lock->client, &status.status.lineage);
 
-		is_trusted = lock_trust_accepts(task->runner->lock_trust, &status, has_lease, lock->missing);
+		is_trusted = lock_trust_accepts(lock_peers_judge(task->runner->lock_peers, &status, has_lease, lock->missing));
 		client_status_fini(&status);
 	}
 	lock_client_on_status(&lock->client, is_trusted);

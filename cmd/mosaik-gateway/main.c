@@ -15,7 +15,7 @@
 #include "core/base/minmax.h"
 #include "cmd/shared/formats/text_in.h"
 #include "cmd/mosaik-gateway/api_guard.h"
-#include "cmd/mosaik-gateway/lock_trust.h"
+#include "cmd/mosaik-gateway/lock_peers.h"
 #include "cmd/mosaik-gateway/routes.h"
 #include "cmd/shared/options/notice.h"
 #include "cmd/shared/options/printed.h"
@@ -194,14 +194,14 @@ static int run(struct gateway *gateway, struct http_server_options *options)
 	catalog_client_open(catalog);
 	catalog->fetch.is_persistent = true;
 	node_stay(catalog->node);
-	runner->lock_trust = lock_trust_new(catalog);
+	runner->lock_peers = lock_peers_new(catalog);
 	gateway->inspections = inspections_new(catalog);
 	status = open_server(gateway, options);
 	if (status == EXIT_YES)
 		serve(gateway);
 	http_server_close(gateway->server);
 	inspections_free(gateway->inspections);
-	lock_trust_free(runner->lock_trust);
+	lock_peers_free(runner->lock_peers);
 	channel_pool_fini(&runner->channels);
 	return catalog_client_close(catalog, status);
 }

@@ -17,7 +17,7 @@ struct task;
 
 struct task_runner {
 	struct channel_pool channels;
-	struct lock_trust *lock_trust;
+	struct lock_peers *lock_peers;
 	msec timeout; /* of a request, apart from its `wait` */
 	bool is_stopping;
 	struct list tasks;

@@ -236,72 +236,59 @@ static void remember_servers(const struct remote_lock *run, const struct client_
 		lock_server_list_remember(&servers, lock->are_listed ? status : NULL);
 }
 
-/* Returns whether commands may be sent to the server that reported this status. */
-static bool accepts(struct remote_lock *run, struct client_status *status)
+static void note_trusted(struct remote_lock *run, const struct client_status *status, enum lock_verdict verdict)
 {
-	bool has_our_lease = lock_client_on_history(&run->lock_client, &status->status.lineage);
-	bool has_majority = lock_quorum_holds(run->quorum, status, run->missing);
-
-	if (!status->status.online || (has_our_lease && lock_quorum_is_from_observer(status)))
-		return false;
-	if (has_majority) {
+	run->is_labelled = false;
+	if (verdict == LOCK_TRUSTED) {
 		remember_servers(run, status);
 		run->warned_new = run->warned_new || lock_bootstrap_warn_if_unrequested(&status->status.lineage);
-		return true;
+		return;
 	}
-	if (!has_our_lease || lock_quorum_is_elsewhere(run->quorum, status))
-		return false;
 	if (!run->warned_retired)
 		warn("the lock is still held, but a new one would not be granted: the lock group lacks %s%s", run->missing,
 			retirement_advice(run->lock));
 	run->warned_retired = true;
 	run->missing[0] = '\0';
-	return true;
 }
 
-/* Returns whether the server's leader cannot commit, because too many voters cannot write. */
-static bool note_disks(struct remote_lock *run, const struct client_status *status)
+/* Records why the search continues, for the messages. */
+static void note_quorum(struct remote_lock *run, const struct client_status *status)
 {
-	bool has_bad_disk = false;
+	struct lock_evidence evidence = lock_quorum_evidence(status);
+	bool is_unstarted = id_is_zero(&status->status.lineage) ||
+		(status->member_count == 1 && lock_trust_is_from_observer(&evidence));
 
 	for (size_t i = 0; i < status->member_count; i++) {
 		const struct group_member *member = &status->member[i];
 
-		if (!member->voter || !condition_is_disk_fault(member->condition))
-			continue;
-		snprintf(run->bad_disk, sizeof run->bad_disk, "%s", member->host[0] ? member->host : "a voter");
-		has_bad_disk = true;
+		if (member->voter && condition_is_disk_fault(member->condition))
+			snprintf(run->bad_disk, sizeof run->bad_disk, "%s", member->host[0] ? member->host : "a voter");
 	}
-	return has_bad_disk && !status->status.health.is_estimate && status->status.health.level == HEALTH_DOWN;
-}
-
-static bool is_unstarted(const struct client_status *status)
-{
-	return id_is_zero(&status->status.lineage) || (status->member_count == 1 && lock_quorum_is_from_observer(status));
+	if (!lock_trust_has_quorum(&evidence))
+		advance_search(run, is_unstarted ? SEARCH_NO_GROUP : SEARCH_NO_QUORUM);
+	else if (run->search == SEARCH_NO_GROUP)
+		run->search = SEARCH_ACTIVE;
 }
 
 static void on_status(struct remote_lock *run, const struct client_fact *fact)
 {
 	struct client_status status;
-	bool is_trusted, is_stalled;
 
 	run->is_untrusted = fact->reason == OK && client_status_decode(fact->bytes, &status) == OK;
 	if (!run->is_untrusted) {
 		lock_client_on_status(&run->lock_client, false);
 		return;
 	}
-	is_stalled = note_disks(run, &status);
-	if (!status.status.online || is_stalled)
-		advance_search(run, is_unstarted(&status) ? SEARCH_NO_GROUP : SEARCH_NO_QUORUM);
-	else if (run->search == SEARCH_NO_GROUP)
-		run->search = SEARCH_ACTIVE;
-	is_trusted = accepts(run, &status) && !is_stalled;
-	if (is_trusted)
-		run->is_labelled = false;
+	bool has_lease = lock_client_on_history(&run->lock_client, &status.status.lineage);
+	enum lock_verdict verdict = lock_quorum_judge(run->quorum, &status, has_lease, run->missing);
+
+	note_quorum(run, &status);
+	run->is_untrusted = !lock_trust_accepts(verdict);
+	if (!run->is_untrusted)
+		note_trusted(run, &status, verdict);
 	client_status_fini(&status);
-	lock_client_on_status(&run->lock_client, is_trusted);
+	lock_client_on_status(&run->lock_client, !run->is_untrusted);
 	lock_client_on_version(&run->lock_client, !remote_members_have(run->remote, SKILL_LOCK_SERVERS));
-	run->is_untrusted = !is_trusted;
 }
 
 #define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"

@@ -23,7 +23,7 @@ static void check_majority(struct network_view *view, struct catalog_client *cli
 	char missing[LOCK_QUORUM_MISSING_SIZE];
 
 	status.member = overview_members(locks, &status.member_count);
-	while (!lock_quorum_holds(quorum, &status, missing)) {
+	while (lock_quorum_judge(quorum, &status, false, missing) == LOCK_NO_MAJORITY) {
 		now = catalog_client_now(client);
 		if (now >= until || !catalog_client_wait(client, false, msec_min(until, now + POLL_EVERY))) {
 			overview_add_no_majority(&view->overview, missing, client != view->client);

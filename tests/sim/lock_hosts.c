@@ -291,7 +291,9 @@ void lock_host_on_reply(struct lockers *lockers, const struct lock_message *mess
 		return;
 	if (!message->is_proposal)
 		lock_client_on_status(&host->lock_client,
-			lock_client_on_history(&host->lock_client, &message->history) || message->is_trusted);
+			lock_trust_accepts(lock_client_on_history(&host->lock_client, &message->history)
+					? message->for_holder
+					: message->for_waiter));
 	else
 		event = lock_client_on_reply(&host->lock_client, now, message->is_known ? &message->standing : NULL);
 	lock_client_on_version(&host->lock_client, lockers->world->has_older);

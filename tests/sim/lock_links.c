@@ -9,8 +9,8 @@
 #include "consensus/member/group_role.h"
 #include "core/wire/cbor.h"
 
-#define QUIET_LATENCY_MAX 200000   /* usec: maximum latency in quiet periods; a holder has about a second for two round trips */
-#define RETRANSMIT_DELAY 300000    /* usec until a message blocked by a partition is retransmitted */
+#define QUIET_LATENCY_MAX 200000 /* usec: maximum latency in quiet periods; a holder has about a second for two round trips */
+#define RETRANSMIT_DELAY 300000 /* usec until a message blocked by a partition is retransmitted */
 
 /* ---- events ---- */
 
@@ -79,32 +79,41 @@ static bool is_delivered(struct lockers *lockers, size_t at, enum lock_event eve
 	return false;
 }
 
-/* Whether the catalog shows a server in another history. The catalog lists the servers bonded with the queried one. */
-static bool is_elsewhere(const struct lockers *lockers, size_t server_id, const struct group_member *member)
-{
-	const struct world *world = lockers->world;
-	size_t place = world_place_of(world, &member->member.peer);
-	const struct simulated_server *server = &lockers->server[place];
+struct asked_server {
+	const struct lockers *lockers;
+	size_t place;
+};
 
-	return !member->up && world->place[server_id].side[place].up && server->is_running &&
+/* The catalog lists the servers bonded with the queried one. */
+static bool is_elsewhere(const struct lock_evidence *evidence, const struct id *peer)
+{
+	const struct asked_server *asked = evidence->self;
+	const struct world *world = asked->lockers->world;
+	size_t place = world_place_of(world, peer);
+	const struct simulated_server *server = &asked->lockers->server[place];
+
+	return world->place[asked->place].side[place].up && server->is_running &&
 		!id_is_zero(&server->machine.record.lineage) &&
-		!id_equal(&server->machine.record.lineage, raft_lineage(group_raft(world->place[server_id].group)));
+		!id_equal(&server->machine.record.lineage, &evidence->status->lineage);
 }
 
-static bool has_quorum(const struct lockers *lockers, size_t server_id)
+enum lock_verdict lock_link_judge(const struct lockers *lockers, size_t server_id, uint64_t names, bool has_lease)
 {
-	const struct group *group = lockers->world->place[server_id].group;
+	const struct place *place = lockers->world->place;
 	struct group_member member[GROUP_PLACES_MAX * 2];
 	struct id named[GROUP_PLACES_MAX];
 	struct group_status status;
-	size_t members = 0, missing;
+	struct lock_evidence evidence = {place[server_id].peer, &status, member, 0, named, 0, is_elsewhere,
+		&(struct asked_server){lockers, server_id}, has_lease};
 
-	for (size_t i = 0; i < lockers->named; i++)
-		named[i] = lockers->world->place[i].peer;
-	for (; members < GROUP_PLACES_MAX * 2 && group_member_at(group, members, &member[members]); members++)
-		member[members].voter &= !is_elsewhere(lockers, server_id, &member[members]);
-	group_status(group, &status);
-	return lock_client_trusts(named, lockers->named, member, members, &missing) && status.online;
+	for (size_t i = 0; i < GROUP_PLACES_MAX; i++)
+		if (names >> i & 1)
+			named[evidence.count++] = place[i].peer;
+	while (evidence.members < GROUP_PLACES_MAX * 2 &&
+		group_member_at(place[server_id].group, evidence.members, &member[evidence.members]))
+		evidence.members++;
+	group_status(place[server_id].group, &status);
+	return lock_trust_judge(&evidence);
 }
 
 static void answer(struct lockers *lockers, size_t at)
@@ -126,10 +135,11 @@ void lock_link_deliver(struct lockers *lockers, size_t at)
 		return;
 	}
 	if (!message->is_proposal) {
-		struct group_role role = group_role(member->group);
+		uint64_t names = (UINT64_C(1) << lockers->named) - 1;
 
-		message->is_trusted = has_quorum(lockers, message->server_id);
-		message->history = role.is_online ? role.lineage : (struct id){{0}};
+		message->for_waiter = lock_link_judge(lockers, message->server_id, names, false);
+		message->for_holder = lock_link_judge(lockers, message->server_id, names, true);
+		message->history = group_role(member->group).lineage;
 		answer(lockers, at);
 		return;
 	}

@@ -211,12 +211,7 @@ static struct world *open_apart(bool has_older)
 
 static bool is_trusted(const struct world *world, size_t asked, size_t named)
 {
-	struct group_member member[SERVERS];
-	size_t members = 0, missing;
-
-	while (members < SERVERS && group_member_at(world->place[asked].group, members, &member[members]))
-		members++;
-	return lock_client_trusts(&world->place[named].peer, 1, member, members, &missing);
+	return lock_link_judge(world->lockers, asked, UINT64_C(1) << named, false) != LOCK_NO_MAJORITY;
 }
 
 /* Returns how long it takes until clients that name server 1 trust the history of server 0. */

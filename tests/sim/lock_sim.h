@@ -12,6 +12,7 @@
 
 #include "stores/locks/lock_server.h"
 #include "stores/locks/lock_client.h"
+#include "stores/locks/lock_trust.h"
 #include "tests/sim/group_swarm.h"
 
 #define LOCKS_MAX 3
@@ -52,15 +53,15 @@ struct lock_host {
 
 /* A request in flight, or its reply. */
 struct lock_message {
-	size_t host;                     /* LOCK_NONE: free slot */
+	size_t host;		     /* LOCK_NONE: free slot */
 	uint32_t life, request_id;
 	size_t server_id;
 	uint32_t server_life;
 	bool is_proposal, is_proposed;   /* is_proposed: the server is processing it */
 	struct lock_command proposal;
 	bool is_known;                   /* in the reply: `standing` is valid */
-	bool is_trusted;
-	struct id history;               /* of a server that has a leader; otherwise zero */
+	enum lock_verdict for_waiter, for_holder;
+	struct id history;
 	struct lock_standing standing;
 };
 
@@ -86,7 +87,7 @@ struct lockers {
 	usec latency, think, work;   /* means */
 	usec quiet_until;            /* no faults or slow messages until then, so that holders can reclaim their locks */
 	msec grace_max;
-	bool held;                   /* no new client starts */
+	bool held;		   /* no new client starts */
 
 	uint64_t token[LOCKS_MAX];   /* the last fencing token given to a command */
 	size_t runner[LOCKS_MAX];    /* the host that last started a command, or LOCK_NONE */
@@ -118,17 +119,19 @@ msec lock_host_clock(const struct lockers *lockers, size_t number);
 /* Returns whether the host can reach a running server. Connecting takes no time. */
 bool lock_link_is_up(const struct lockers *lockers, size_t number, size_t server_id);
 void lock_link_send(struct lockers *lockers, size_t number, const struct lock_command *proposal);   /* NULL: status request */
+/* The verdict of a client on a running server. names: the servers that the client names, one bit each. */
+enum lock_verdict lock_link_judge(const struct lockers *lockers, size_t server_id, uint64_t names, bool has_lease);
 void lock_link_deliver(struct lockers *lockers, size_t message);
-bool lockers_lead(struct lockers *lockers, size_t server_id);               /* call in each turn; true: it proposed something */
+bool lockers_lead(struct lockers *lockers, size_t server_id); /* call in each turn; true: it proposed something */
 msec lockers_deadline(const struct lockers *lockers, size_t server_id);
-bool lockers_fact(struct lockers *lockers, size_t server_id, const struct group_fact *fact);        /* false: not handled */
+bool lockers_fact(struct lockers *lockers, size_t server_id, const struct group_fact *fact); /* false: not handled */
 void lockers_life_ended(struct lockers *lockers, size_t server_id);
 
 bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group_fact *fact); /* false: not handled */
 void lock_servers_life_ended(struct lockers *lockers, size_t place);
-void lock_servers_stop(struct lockers *lockers, size_t place, bool retires);   /* gracefully; LOCK_EXIT follows */
+void lock_servers_stop(struct lockers *lockers, size_t place, bool retires); /* gracefully; LOCK_EXIT follows */
 void lock_servers_exit(struct lockers *lockers, size_t place);
-void lock_servers_wipe(struct lockers *lockers, size_t place);                 /* the server must be down */
+void lock_servers_wipe(struct lockers *lockers, size_t place); /* the server must be down */
 /* Runs `recover` on a server that is down. Returns the grace that its pause covers. */
 msec lock_servers_recover(struct lockers *lockers, size_t place);
 

@@ -10,7 +10,6 @@
 #include "cmd/shared/locks/lock_service.h"
 #include "cmd/shared/locks/lock_notes.h"
 #include "cmd/shared/options/group_key.h"
-#include "stores/locks/lock_client.h"
 
 #define PROBE_AGAIN 2500   /* msec */
 
@@ -168,23 +167,17 @@ static void probe(struct lock_quorum *quorum, size_t number)
 
 /* ---- the check ---- */
 
-/* A history keeps a voter that `recover` has moved to another history, until the two meet. */
-static void clear_moved_votes(struct client_status *status, const struct catalog *catalog)
+static bool is_elsewhere(const struct lock_evidence *evidence, const struct id *server)
 {
-	for (size_t i = 0; i < status->member_count; i++) {
-		struct group_member *member = &status->member[i];
-		const struct catalog_peer *peer = catalog_find(catalog, &member->member.peer);
+	const struct catalog_peer *peer = catalog_find(evidence->self, server);
 
-		if (!member->up && peer && lock_notes_is_elsewhere(&peer->entry->card, &status->status.lineage))
-			member->voter = false;
-	}
+	return peer && lock_notes_is_elsewhere(&peer->entry->card, &evidence->status->lineage);
 }
 
-static bool is_member(const struct client_status *status, const struct id *peer)
+struct lock_evidence lock_quorum_evidence(const struct client_status *status)
 {
-	size_t missing;
-
-	return lock_client_trusts(peer, 1, status->member, status->member_count, &missing);
+	return (struct lock_evidence){status->peer, &status->status, status->member, status->member_count,
+		.is_elsewhere = is_elsewhere};
 }
 
 static bool is_listed(const struct client_status *status, const struct id *peer)
@@ -211,13 +204,14 @@ static struct id occupant_of(const struct lock_quorum *quorum, const struct clie
 }
 
 /* A member replaces at most one server, so the size of a majority stays the same. */
-static void follow_replacements(struct lock_quorum *quorum, const struct client_status *status)
+static void follow_replacements(struct lock_quorum *quorum, const struct client_status *status,
+	const struct lock_evidence *evidence)
 {
 	for (size_t i = 0; i < quorum->common->peers.count; i++) {
 		struct named_server *server = &quorum->server[i];
 		const struct id occupant = occupant_of(quorum, status, i);
 
-		server->is_replaced = !is_member(status, &server->key) && is_member(status, &occupant) &&
+		server->is_replaced = !lock_trust_counts(evidence, &server->key) && lock_trust_counts(evidence, &occupant) &&
 			!is_taken(quorum, &occupant) && has_learned_key(quorum, i) && owns_first_address(quorum, i);
 		if (server->is_replaced)
 			server->key = occupant;
@@ -241,30 +235,6 @@ bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct clie
 	return false;
 }
 
-bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct client_status *status)
-{
-	size_t here = 0, elsewhere = 0;
-
-	for (size_t i = 0; i < quorum->common->peers.count; i++) {
-		const struct id *key = &quorum->server[i].key;
-		const struct catalog_peer *peer = catalog_find(quorum->catalog, key);
-
-		if (is_member(status, key))
-			here++;
-		else if (peer && lock_notes_is_elsewhere(&peer->entry->card, &status->status.lineage))
-			elsewhere++;
-	}
-	return elsewhere > here;
-}
-
-bool lock_quorum_is_from_observer(const struct client_status *status)
-{
-	for (size_t i = 0; i < status->member_count; i++)
-		if (id_equal(&status->member[i].member.peer, &status->peer))
-			return status->member[i].preference == PREFER_OBSERVER;
-	return false;
-}
-
 /* A token is shortened to its addresses. A list that does not fit ends with "...". */
 static void add_missing(char list[LOCK_QUORUM_MISSING_SIZE], const char *named)
 {
@@ -276,38 +246,40 @@ static void add_missing(char list[LOCK_QUORUM_MISSING_SIZE], const char *named)
 		memcpy(list + LOCK_QUORUM_MISSING_SIZE - sizeof "...", "...", sizeof "...");
 }
 
-bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, char missing[LOCK_QUORUM_MISSING_SIZE])
+enum lock_verdict lock_quorum_judge(struct lock_quorum *quorum, const struct client_status *status, bool has_lease,
+	char missing[LOCK_QUORUM_MISSING_SIZE])
 {
-	const struct catalog *catalog = quorum->catalog;
 	const struct texts *named = &quorum->common->peers;
 	struct id *counted = memory_new((named->count + 1) * sizeof *counted);
-	char **text = quorum->counted.text;
-	size_t count = 0, at;
-	bool holds;
+	struct lock_evidence evidence = lock_quorum_evidence(status);
 
+	evidence.self = quorum->catalog;
+	evidence.named = counted;
+	evidence.has_lease = has_lease;
 	identify(quorum);
-	clear_moved_votes(status, catalog);
-	follow_replacements(quorum, status);
+	follow_replacements(quorum, status, &evidence);
 	for (size_t i = 0; i < named->count; i++) {
 		const struct id *key = &quorum->server[i].key;
-		const struct catalog_peer *peer = catalog_find(catalog, key);
+		const struct catalog_peer *peer = catalog_find(quorum->catalog, key);
 
-		if (peer && !lock_notes_is_server(&peer->entry->card) && !is_member(status, key))
+		if (peer && !lock_notes_is_server(&peer->entry->card) && !lock_trust_counts(&evidence, key))
 			continue;   /* only a bootstrap node */
-		counted[count] = *key;
-		text[count++] = named->text[i];
+		counted[evidence.count] = *key;
+		quorum->counted.text[evidence.count++] = named->text[i];
 	}
-	holds = lock_client_trusts(counted, count, status->member, status->member_count, &at);
+	quorum->counted.count = evidence.count;
+	enum lock_verdict verdict = lock_trust_judge(&evidence);
+	bool has_majority = lock_trust_has_majority(&evidence);
+
 	missing[0] = '\0';
-	for (size_t i = at; i < count && !holds; i++)
-		if (!is_member(status, &counted[i]))
-			add_missing(missing, text[i]);
-	for (size_t i = 0; i < named->count && !holds && quorum->runtime; i++)
-		if (!is_member(status, &quorum->server[i].key))
+	for (size_t i = 0; i < evidence.count && !has_majority; i++)
+		if (!lock_trust_counts(&evidence, &counted[i]))
+			add_missing(missing, quorum->counted.text[i]);
+	for (size_t i = 0; i < named->count && !has_majority && quorum->runtime; i++)
+		if (!lock_trust_counts(&evidence, &quorum->server[i].key))
 			probe(quorum, i);
 	memory_free(counted);
-	quorum->counted.count = count;
-	return holds;
+	return verdict;
 }
 
 struct texts lock_quorum_counted(const struct lock_quorum *quorum)

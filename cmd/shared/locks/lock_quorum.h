@@ -1,5 +1,5 @@
 /*
- * lock_quorum.h - checks that most named lock servers share one history, which prevents split brain between histories.
+ * lock_quorum.h - identifies the named lock servers, for the quorum check of stores/locks/lock_trust.h.
  *
  * A named peer is identified by the key in its token, or by the key that answered at its address. Until one has answered, the
  * only catalog entry that lists the address stands in for it.
@@ -8,6 +8,7 @@
 #define CMD_LOCK_QUORUM_H
 
 #include "cmd/shared/client/remote.h"
+#include "stores/locks/lock_trust.h"
 
 #define LOCK_QUORUM_MISSING_SIZE 1024
 
@@ -24,18 +25,18 @@ struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catal
 	enum lock_quorum_keys keys);
 void lock_quorum_close(struct lock_quorum *quorum);
 
-/* Returns whether more than half of the named servers are in the group that a member reports. Named nodes that are up but are
- * not lock servers do not count. missing: those that are not in the group, separated by commas; empty with a majority.
- * Without a majority, dials the missing servers to learn their keys. Clears the votes in *status of servers that have moved to
- * another history. */
-bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, char missing[LOCK_QUORUM_MISSING_SIZE]);
-/* After lock_quorum_holds: the named peers without those that are no lock servers. Borrowed until the next check. */
+/* The reported part of the evidence. It borrows *status. */
+struct lock_evidence lock_quorum_evidence(const struct client_status *status);
+/*
+ * Judges the server that reported this status. Named nodes that are up but are not lock servers do not count. has_lease: see
+ * lock_client_on_history. missing: the servers that are not in the group, separated by commas; empty with a majority. Without a
+ * majority, dials the missing servers to learn their keys.
+ */
+enum lock_verdict lock_quorum_judge(struct lock_quorum *quorum, const struct client_status *status, bool has_lease,
+	char missing[LOCK_QUORUM_MISSING_SIZE]);
+/* After lock_quorum_judge: the named peers without those that are no lock servers. Borrowed until the next check. */
 struct texts lock_quorum_counted(const struct lock_quorum *quorum);
-/* After lock_quorum_holds: returns whether the catalog shows more named servers in other histories than in this one. */
-bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct client_status *status);
-/* After lock_quorum_holds: returns whether a named server is certainly no member any more. */
+/* After lock_quorum_judge: returns whether a named server is certainly no member any more. */
 bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct client_status *status);
-/* An observer, such as a server that is being drained, refuses commands. */
-bool lock_quorum_is_from_observer(const struct client_status *status);
 
 #endif

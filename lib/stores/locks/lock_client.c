@@ -122,42 +122,6 @@ void lock_client_woken(struct lock_client *lock_client)
 	lock_client->send_at = 0;
 }
 
-/* A standby with an empty log joins any other group that it discovers, so it could count towards a majority in both. */
-static bool is_counted(const struct group_member *member, size_t members, const struct id *peer)
-{
-	for (size_t i = 0; i < members; i++)
-		if (id_equal(&member[i].member.peer, peer) && member[i].preference != PREFER_OBSERVER)
-			return member[i].voter || (member[i].up && member[i].match > 0);
-	return false;
-}
-
-static bool is_repeated(const struct id *named, size_t at)
-{
-	for (size_t i = 0; i < at && !id_is_zero(&named[at]); i++)
-		if (id_equal(&named[i], &named[at]))
-			return true;
-	return false;
-}
-
-bool lock_client_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members,
-	size_t *missing)
-{
-	size_t agreed = 0, servers = 0;
-
-	*missing = count;
-	for (size_t i = 0; i < count; i++) {
-		bool is_trusted = is_counted(member, members, &named[i]);
-
-		if (is_repeated(named, i))
-			continue;
-		servers++;
-		agreed += is_trusted;
-		if (!is_trusted && *missing == count)
-			*missing = i;
-	}
-	return agreed * 2 > servers || servers == 0;
-}
-
 void lock_client_on_status(struct lock_client *lock_client, bool is_trusted)
 {
 	lock_client->in_flight = false;

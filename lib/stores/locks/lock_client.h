@@ -10,14 +10,13 @@
  *
  * One request is in flight at a time. Every reply carries the lock's full state, so a lost request is simply retried:
  *
- *     quorum check (lock_client_trusts)  ->  ACQUIRE, until granted  ->  RENEW  ->  RELEASE
+ *     quorum check (lock_trust.h)  ->  ACQUIRE, until granted  ->  RENEW  ->  RELEASE
  *
  * After each quorum check, a client whose command is not running starts again with ACQUIRE. The caller's clock must keep
  * running while the host is suspended.
  *
- * The quorum check selects the history in which a command may start. A client whose command has started needs no check to renew
- * and release in that history (lock_client_on_history). A renewal needs a quorum of that history, and starts no command. The
- * check never limited how long a holder stays in a history, because a client does not repeat it while its server answers.
+ * The quorum check does not limit how long a holder stays in a history, because a client does not repeat it while its server
+ * answers.
  */
 #ifndef LOCKS_LOCK_CLIENT_H
 #define LOCKS_LOCK_CLIENT_H
@@ -95,14 +94,9 @@ void lock_client_send_failed(struct lock_client *lock_client);
 void lock_client_connected(struct lock_client *lock_client);   /* to another server; cancels the request in flight */
 void lock_client_failed_over(struct lock_client *lock_client, msec now, bool is_another); /* false: no untried server is left */
 void lock_client_woken(struct lock_client *lock_client); /* the lock was granted to us */
-/* The quorum check: returns whether more than half of the named lock servers are among the members. named: their ids; zero if
- * unknown. *missing: index of the first that is not, or `count`. A standby counts once it has log entries, which only it and
- * the leader can report. An observer does not count (lock_server.h). A duplicate id counts once. */
-bool lock_client_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members,
-	size_t *missing);
-/* Takes the history of each status. Returns whether it holds our command's lease, which replaces the quorum check. */
+/* Takes the history of each status. Returns whether it holds our command's lease. */
 bool lock_client_on_history(struct lock_client *lock_client, const struct id *history);
-/* the quorum check passed, and there is a leader */
+/* is_trusted: see lock_trust_accepts. */
 void lock_client_on_status(struct lock_client *lock_client, bool is_trusted);
 /* Older lock servers clear a wait only after a client has sat it out. With them, a client with `is_try` must wait too. */
 void lock_client_on_version(struct lock_client *lock_client, bool has_old_server);

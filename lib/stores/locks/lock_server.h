@@ -6,7 +6,7 @@
  * server is a visitor: it has PREFER_RELUCTANT, and it leaves the group when it stops.
  *
  * A server that moves to another history owes a pause, unless the old history certainly had no holder. Until the pause is
- * committed, the server is an observer: it refuses the commands of lock clients, and they do not count it (lock_client_trusts).
+ * committed, the server is an observer: it refuses the commands of lock clients, and they do not count it (lock_trust.h).
  * A client trusts a history only if most of its named servers are in it. So before a client can trust the new history, a server
  * that made it trust the old one has paused the new one. If older members prevent the pause, the server stays an observer for
  * as long as the pause would have lasted. Where no pause is committed, the server raises the new history's fencing token to

@@ -279,40 +279,6 @@ static void a_lost_lease_stops_the_command_and_sends_no_release(void **unused)
 	assert_int_equal(lock_client.phase, LOCK_PHASE_OVER);
 }
 
-static void a_majority_of_named_servers_must_be_in_the_group(void **unused)
-{
-	static const struct id named[] = {{{1}}, {{2}}, {{0}}, {{4}}};
-	struct group_member member[] = {{.member = {.peer = {{1}}}, .voter = true},
-		{.member = {.peer = {{2}}}, .up = true, .match = 1}, {.member = {.peer = {{4}}}}};
-	size_t missing;
-
-	(void)unused;
-	assert_true(lock_client_trusts(named, 3, member, 3, &missing));
-	assert_int_equal(missing, 2);
-	assert_false(lock_client_trusts(named, 4, member, 3, &missing));   /* only half: one is unknown and one is down */
-	assert_false(lock_client_trusts(named, 2, member, 1, &missing));
-	assert_int_equal(missing, 1);
-	assert_true(lock_client_trusts(named, 2, member, 2, &missing));
-	assert_int_equal(missing, 2);
-	member[1].match = 0;            /* it has just joined */
-	assert_false(lock_client_trusts(named, 2, member, 2, &missing));
-}
-
-static void a_server_counts_once_and_an_observer_does_not_count(void **unused)
-{
-	const struct id twice[] = {self, self, other}, silent[] = {self, {{0}}, {{0}}};
-	struct group_member member = {.member.peer = self, .up = true, .match = 1};
-	size_t missing;
-
-	(void)unused;
-	assert_true(lock_client_trusts(twice, 2, &member, 1, &missing));
-	assert_false(lock_client_trusts(twice, 3, &member, 1, &missing));
-	assert_int_equal(missing, 2);
-	assert_false(lock_client_trusts(silent, 3, &member, 1, &missing));
-	member.preference = PREFER_OBSERVER;
-	assert_false(lock_client_trusts(twice, 1, &member, 1, &missing));
-}
-
 static enum lock_client_event try_with(const struct lock_standing *standing, bool has_old_server)
 {
 	struct lock_client lock_client = begin(0);
@@ -386,8 +352,6 @@ int main(void)
 		cmocka_unit_test(the_next_holder_polls_more_often_than_other_waiters),
 		cmocka_unit_test(a_waiter_near_the_front_polls_almost_as_often_as_the_next_holder),
 		cmocka_unit_test(a_lost_lease_stops_the_command_and_sends_no_release),
-		cmocka_unit_test(a_majority_of_named_servers_must_be_in_the_group),
-		cmocka_unit_test(a_server_counts_once_and_an_observer_does_not_count),
 		cmocka_unit_test(a_try_does_not_wait_for_a_long_grace_or_a_pause),
 		cmocka_unit_test(only_a_started_command_skips_the_quorum_check_and_only_in_its_history),
 		cmocka_unit_test(no_command_starts_while_the_history_is_closed),

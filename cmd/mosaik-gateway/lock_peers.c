@@ -1,7 +1,7 @@
 /*
- * lock_trust.c - see lock_trust.h.
+ * lock_peers.c - see lock_peers.h.
  */
-#include "cmd/mosaik-gateway/lock_trust.h"
+#include "cmd/mosaik-gateway/lock_peers.h"
 
 #include <stdio.h>
 
@@ -9,33 +9,28 @@
 #include "cmd/shared/locks/lock_server_list.h"
 #include "cmd/shared/locks/lock_bootstrap.h"
 
-struct lock_trust {
+struct lock_peers {
 	struct catalog_client *catalog;
 	struct lock_quorum *named; /* for the servers of -p; NULL: there are none */
-	struct id history;         /* of the last status */
+	struct id history;         /* the last trusted one */
 };
 
-struct lock_trust *lock_trust_new(struct catalog_client *catalog)
+struct lock_peers *lock_peers_new(struct catalog_client *catalog)
 {
-	struct lock_trust *trust = memory_new(sizeof *trust);
+	struct lock_peers *peers = memory_new(sizeof *peers);
 
-	trust->catalog = catalog;
+	peers->catalog = catalog;
 	if (catalog->common.peers.count > 0)
-		trust->named = lock_quorum_open(catalog->runtime, catalog_client_catalog(catalog), &catalog->common,
+		peers->named = lock_quorum_open(catalog->runtime, catalog_client_catalog(catalog), &catalog->common,
 			LOCK_KEYS_PINNED);
-	return trust;
+	return peers;
 }
 
-void lock_trust_free(struct lock_trust *trust)
+void lock_peers_free(struct lock_peers *peers)
 {
-	if (trust->named)
-		lock_quorum_close(trust->named);
-	memory_free(trust);
-}
-
-static bool keeps_lease(const struct lock_quorum *quorum, const struct client_status *status, bool has_lease)
-{
-	return has_lease && !lock_quorum_is_elsewhere(quorum, status);
+	if (peers->named)
+		lock_quorum_close(peers->named);
+	memory_free(peers);
 }
 
 static bool have_keys(const struct texts *servers)
@@ -54,17 +49,17 @@ static bool have_keys(const struct texts *servers)
  */
 static void substitute_listed(const struct catalog *catalog, struct texts *servers)
 {
-	size_t count = servers->count;
+	size_t count = servers->count > 0 ? servers->count : 1;
 
 	lock_server_list_free(servers);
 	lock_server_list_add_listed(catalog, servers);
 	if (servers->count < count)
 		servers->text = memory_resize(servers->text, count * sizeof *servers->text);
 	while (servers->count < count)
-		servers->text[servers->count++] = memory_copy_text("a remembered server that is not listed");
+		servers->text[servers->count++] = memory_copy_text("a server that is not listed");
 }
 
-static bool accepts_learned(struct catalog_client *client, struct client_status *status, bool has_lease,
+static enum lock_verdict judge_learned(struct catalog_client *client, const struct client_status *status, bool has_lease,
 	char missing[LOCK_QUORUM_MISSING_SIZE])
 {
 	const struct catalog *catalog = catalog_client_catalog(client);
@@ -78,29 +73,29 @@ static bool accepts_learned(struct catalog_client *client, struct client_status 
 	if (!have_keys(&common.peers))
 		substitute_listed(catalog, &common.peers);
 	struct lock_quorum *quorum = lock_quorum_open(NULL, catalog, &common, LOCK_KEYS_LEARNED);
-	bool has_majority = common.peers.count > 0 && lock_quorum_holds(quorum, status, missing);
-	bool accepts = has_majority || keeps_lease(quorum, status, has_lease);
+	enum lock_verdict verdict = lock_quorum_judge(quorum, status, has_lease, missing);
 
 	servers.peers = lock_quorum_counted(quorum);
-	if (has_majority && !are_remembered)
+	if (verdict == LOCK_TRUSTED && !are_remembered)
 		lock_server_list_remember(&servers, status);
-	else if (has_majority && lock_quorum_has_retired(quorum, status))
+	else if (verdict == LOCK_TRUSTED && lock_quorum_has_retired(quorum, status))
 		(void)lock_server_list_renew(&common, status, catalog);
 	lock_quorum_close(quorum);
 	lock_server_list_free(&common.peers);
-	return accepts;
+	return verdict;
 }
 
-bool lock_trust_accepts(struct lock_trust *trust, struct client_status *status, bool has_lease,
+enum lock_verdict lock_peers_judge(struct lock_peers *peers, const struct client_status *status, bool has_lease,
 	char missing[LOCK_QUORUM_MISSING_SIZE])
 {
-	missing[0] = '\0';
-	if (!status->status.online || lock_quorum_is_from_observer(status))
-		return false;
-	if (!id_equal(&trust->history, &status->status.lineage))
+	enum lock_verdict verdict = peers->named ? lock_quorum_judge(peers->named, status, has_lease, missing)
+						 : judge_learned(peers->catalog, status, has_lease, missing);
+
+	if (verdict == LOCK_TRUSTED && !id_equal(&peers->history, &status->status.lineage)) {
 		(void)lock_bootstrap_warn_if_unrequested(&status->status.lineage);
-	trust->history = status->status.lineage;
-	if (!trust->named)
-		return accepts_learned(trust->catalog, status, has_lease, missing);
-	return lock_quorum_holds(trust->named, status, missing) || keeps_lease(trust->named, status, has_lease);
+		peers->history = status->status.lineage;
+	}
+	if (!status->status.online)
+		missing[0] = '\0'; /* the missing leader is the cause */
+	return verdict;
 }

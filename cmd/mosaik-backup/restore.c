@@ -229,7 +229,7 @@ static void warn_of_lower_version(const struct backup_store *saved, uint64_t ver
 }
 
 /* Returns the exit status of a restore that has had no effect. */
-static int report_unchanged(const struct remote *remote, const struct backup_restore *restore, const struct backup_store *saved)
+static int report_unchanged(struct remote *remote, const struct backup_restore *restore, const struct backup_store *saved)
 {
 	const char *kind = collection_kind_name(saved->shape.kind);
 

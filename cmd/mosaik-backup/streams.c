@@ -114,7 +114,7 @@ static void report_restored(const char *name, bool is_copy, struct range records
 			name, retained - records.first, records.end - records.first);
 }
 
-static int report_failure(const struct remote *remote, const char *name, enum stream_restore_step step, enum error reason)
+static int report_failure(struct remote *remote, const char *name, enum stream_restore_step step, enum error reason)
 {
 	if (step == STREAM_RESTORE_NOT_EMPTY) {
 		report("not-empty", NULL,
@@ -133,7 +133,7 @@ static int report_failure(const struct remote *remote, const char *name, enum st
 	return EXIT_DEADLINE;
 }
 
-static int status_before_upload(const struct remote *remote, enum error reason)
+static int status_before_upload(struct remote *remote, enum error reason)
 {
 	int status = remote_outcome(remote, reason);
 

@@ -115,7 +115,7 @@ static void settle(struct channel *channel)
 		channel->key++;
 		start_client(channel);
 	} else if (channel->client.state == MEMBER_FAILED && channel->failure.status == 0) {
-		channel_error_of_action(channel, action, &channel->failure);
+		channel_error_of(channel, group_outcome_of_client(&channel->client), &channel->failure);
 	}
 	if (channel->failure.status == 0)
 		return;

@@ -4,11 +4,10 @@
 #ifndef GATEWAY_CHANNEL_ERROR_H
 #define GATEWAY_CHANNEL_ERROR_H
 
+#include "client/group/group_outcome.h"
 #include "cmd/mosaik-gateway/channel.h"
 
-void channel_error_of_action(const struct channel *channel, enum group_client_action action,
-	struct api_error *out); /* a final one */
-/* reason: of a call. ERROR_CANCELLED: the time is up, or the channel has failed, and the request had no effect. */
-void channel_error_of_reason(const struct channel *channel, enum error reason, struct api_error *out);
+/* outcome: a failure. Once the channel has failed, that error applies to every request whose outcome is known. */
+void channel_error_of(const struct channel *channel, struct group_outcome outcome, struct api_error *out);
 
 #endif

@@ -123,9 +123,7 @@ static void follow(struct task *task, struct watch_task *watch)
 	watch->cursor_state = CURSOR_SET;
 	group_client_follow(client, task->request.member[API_OUTCOMES].name ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES,
 		watch->cursor.number, buffer_bytes(&watch->filter));
-	/* The client checks the history before it sends the follow, so these take effect in time. */
-	client->follow.history = watch->cursor.id;
-	client->follow.resume.delivered = watch->cursor.count;
+	group_client_resume_follow(client, &watch->cursor.id, watch->cursor.count);
 	channel_touch(task->user.channel);
 }
 

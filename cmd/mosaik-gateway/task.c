@@ -110,10 +110,16 @@ void task_finish(struct task *task)
 
 void task_explain(struct task *task, enum error reason)
 {
-	if (task->request.writes && (reason == ERROR_INDETERMINATE || reason == ERROR_TIMEOUT || reason == ERROR_MALFORMED))
+	const struct group_client *client = &task->user.channel->client;
+	struct group_outcome outcome = group_outcome_of_request(client, reason, task->request.writes);
+
+	if (outcome.effect == OUTCOME_UNKNOWN)
 		task->effect = API_MAYBE_APPLIED;
-	channel_error_of_reason(task->user.channel, task->effect == API_MAYBE_APPLIED ? ERROR_INDETERMINATE : reason,
-		&task->error);
+	if (task->effect == API_MAYBE_APPLIED)
+		outcome.cause = CAUSE_INDETERMINATE;
+	else if (reason == ERROR_CANCELLED)
+		outcome = group_outcome_of_client(client);
+	channel_error_of(task->user.channel, outcome, &task->error);
 	if (reason != ERROR_CANCELLED || task->phase == TASK_CONNECTING)
 		channel_retire(task->user.channel);
 }

@@ -17,7 +17,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
-#include "client/group/group_client.h"
+#include "client/group/group_outcome.h"
 #include "tests/sim/log_cluster.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
@@ -31,8 +31,6 @@
 #define FAULTS_FROM 10000    /* msec; the group has formed by then */
 #define FAULTS_UNTIL 50000
 #define FINISH_WITHIN 90000  /* msec after the faults; a dead link times out after 30 s */
-
-enum outcome { PENDING, ACKNOWLEDGED, NOT_APPLIED, UNKNOWN };
 
 enum counter {
 	ACKNOWLEDGED_WRITES,
@@ -80,6 +78,7 @@ struct user {
 	struct user_call call[CALLS];
 	size_t open, open_max;   /* calls */
 	uint64_t next_event;
+	uint64_t unknown_write; /* the last one, unless a request has succeeded since */
 	struct {
 		uint64_t write, ticket;   /* ticket 0: not in flight */
 	} piped[PIPELINE];
@@ -92,7 +91,7 @@ struct run {
 	struct log_cluster cluster;
 	struct user user[CLIENTS];
 	uint64_t writes, position, observed, term;
-	enum outcome outcome[WRITES_MAX];   /* by number */
+	bool is_disowned[WRITES_MAX]; /* by number: its effect was reported as OUTCOME_NOT_APPLIED */
 	uint64_t applied_at[WRITES_MAX];    /* by number; 0: not applied */
 	uint64_t log[WRITES_MAX];           /* numbers, by position */
 	uint64_t *count;
@@ -187,6 +186,7 @@ static void start_user(struct user *user)
 	if (user->follows)
 		group_client_follow(&user->client, FOLLOW_LOG, user->next_event, bytes_of(NULL, 0));
 	user->state = USER_IDLE;
+	user->unknown_write = 0;
 	user->open_max = user->pipelines || draw(run, 2) == 0 ? 1 : CALLS;
 }
 
@@ -219,12 +219,16 @@ static void begin_call(struct user *user, msec now)
 	group_client_call(&user->client, now, &own->call);
 }
 
-static void record_write(struct user *user, uint64_t write, enum outcome outcome)
+static void record_write(struct user *user, uint64_t write, enum error reason)
 {
-	user->run->outcome[write] = outcome;
-	user->run->count[outcome == ACKNOWLEDGED ? ACKNOWLEDGED_WRITES
-			: outcome == UNKNOWN     ? UNKNOWN_WRITES
-						 : REFUSED_WRITES]++;
+	enum outcome_effect effect = group_outcome_of_request(&user->client, reason, true).effect;
+
+	user->run->is_disowned[write] |= effect == OUTCOME_NOT_APPLIED;
+	if (effect != OUTCOME_NOT_APPLIED)
+		user->unknown_write = effect == OUTCOME_UNKNOWN ? write : 0;
+	user->run->count[effect == OUTCOME_APPLIED  ? ACKNOWLEDGED_WRITES
+			: effect == OUTCOME_UNKNOWN ? UNKNOWN_WRITES
+						    : REFUSED_WRITES]++;
 }
 
 /* A client is done when a write that began after the faults has been acknowledged. */
@@ -232,7 +236,6 @@ static void end_call(struct user *user, msec now, struct user_call *own)
 {
 	struct run *run = user->run;
 	struct client_fact result = group_client_end_call(&user->client, &own->call);
-	bool is_unknown = result.reason == ERROR_INDETERMINATE || result.reason == ERROR_TIMEOUT;
 
 	run->count[RESENDS] += own->call.sends > 1;
 	run->count[EXPIRED_CALLS] += now == own->call.deadline;
@@ -248,9 +251,10 @@ static void end_call(struct user *user, msec now, struct user_call *own)
 	own->called_at = 0;
 	user->next_at = now + 1 + (msec)draw(run, 600);
 	if (own->write != 0)
-		record_write(user, own->write, result.reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
+		record_write(user, own->write, result.reason);
 	if (result.reason != OK)
 		return;
+	user->unknown_write = 0;
 	run->count[READS] += own->write == 0;
 	if (own->write != 0)
 		expect(run, run->applied_at[own->write] == result.position, "an acknowledged write is not at its position");
@@ -286,7 +290,6 @@ static void begin_pipeline(struct user *user, msec now)
 
 static void on_piped_result(struct user *user, msec now, const struct client_fact *result)
 {
-	bool is_unknown = result->reason == ERROR_INDETERMINATE || result->reason == ERROR_TIMEOUT;
 	struct run *run = user->run;
 	size_t i = 0;
 
@@ -294,11 +297,11 @@ static void on_piped_result(struct user *user, msec now, const struct client_fac
 		i++;
 	ASSERT(i < PIPELINE);
 	user->piped[i].ticket = 0;
-	record_write(user, user->piped[i].write, result->reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
+	record_write(user, user->piped[i].write, result->reason);
 	if (result->reason == OK)
 		expect(run, run->applied_at[user->piped[i].write] == result->position,
 			"an acknowledged write is not at its position");
-	else if (!is_unknown)
+	else if (run->is_disowned[user->piped[i].write])
 		user->refusal = result->reason;
 	run->count[PIPELINED_WRITES]++;
 	if (user->client.in_flight > 0)
@@ -318,9 +321,13 @@ static void check_pipeline(struct user *user, msec now)
 /* With no request in flight, the programs report that no write is pending. */
 static void give_up(struct user *user, msec now)
 {
+	bool is_unchanged = group_outcome_of_client(&user->client).effect == OUTCOME_NOT_APPLIED;
+
+	user->run->is_disowned[user->unknown_write] |= is_unchanged;
 	for (struct user_call *own = user->call; own < user->call + CALLS; own++) {
 		if (own->called_at == 0)
 			continue;
+		user->run->is_disowned[own->write] |= is_unchanged;
 		expect(user->run, own->call.state != CALL_PINNED || user->client.in_flight > 0,
 			"a pending write is not counted");
 		end_call(user, now, own);
@@ -328,6 +335,16 @@ static void give_up(struct user *user, msec now)
 	user->run->count[GIVE_UPS]++;
 	user->state = USER_FAILED;
 	user->next_at = now + 500;
+}
+
+/* As -W does, at a random moment. */
+static void time_out(struct user *user, msec now)
+{
+	if (user->state != USER_CALLING || now >= FAULTS_UNTIL || draw(user->run, 40) != 0)
+		return;
+	for (struct user_call *own = user->call; own < user->call + CALLS; own++)
+		own->call.deadline = now;
+	give_up(user, now);
 }
 
 static void on_event(struct user *user, const struct client_fact *event, bool is_injected)
@@ -378,6 +395,8 @@ static void on_client_fact(struct user *user, msec now, const struct client *lin
 	}
 	count[STANDBY_FAILOVERS] += fact.kind == CLIENT_UP && user->client.options.wait == 0 && user->client.reroutes > 0 &&
 		id_equal(&user->client.member, &user->client.standby);
+	if (fact.kind == CLIENT_RESULT && fact.reason == OK)
+		user->unknown_write = 0; /* also the late result of a call that has expired */
 	if (fact.kind == CLIENT_EVENT)
 		on_event(user, &fact, is_injected);
 	else if (user->state == USER_PIPELINING && fact.kind == CLIENT_RESULT)
@@ -421,6 +440,7 @@ static void on_timer(struct sim *sim, void *subject)
 	end_done_calls(user, now);
 	if (group_client_next(&user->client) != GROUP_CLIENT_WAIT)
 		give_up(user, now);
+	time_out(user, now);
 	if (user->state == USER_FAILED) {
 		sim_at(sim, &user->timer, user->next_at);
 		return;
@@ -494,7 +514,7 @@ static void play(struct run *run)
 	expect(run, is_finished(run), "a client did not finish after the faults");
 	sim_run_until(sim, sim->now + 2000);
 	for (uint64_t number = 1; number <= run->writes; number++)
-		expect(run, run->outcome[number] != NOT_APPLIED || run->applied_at[number] == 0,
+		expect(run, !run->is_disowned[number] || run->applied_at[number] == 0,
 			"a write was applied although it was reported as not applied");
 }
 

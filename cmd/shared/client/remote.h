@@ -102,7 +102,7 @@ void remote_ask_troubles(struct remote *remote, const struct id *peer, size_t co
 /* Fetches the histories of the group; the member needs SKILL_HISTORIES. Returns the exit status, as remote_outcome does. */
 int remote_histories(struct remote *remote, struct client_histories *out);
 /* Prints an error unless `reason` is OK. Returns the exit status. */
-int remote_outcome(const struct remote *remote, enum error reason);
+int remote_outcome(struct remote *remote, enum error reason);
 /*
  * Like remote_outcome, after a part of the input was applied. An outage gives EXIT_TEMPORARY, which promises that the command
  * is safe to repeat, if is_idempotent, and otherwise EXIT_DEADLINE.
@@ -140,7 +140,7 @@ int remote_print(struct remote *remote, struct bytes data);
 const char *remote_outage(const struct remote *remote);
 bool remote_is_cancelled(const struct remote *remote);
 /* If the client is waiting because a ticket was refused, prints that error and returns true. */
-bool remote_report_refusal(const struct remote *remote);
+bool remote_report_refusal(struct remote *remote);
 bool remote_is_denied(const struct remote *remote); /* it is cancelled because of a host certificate */
 
 /* ---- pipelined requests ---- */

@@ -182,7 +182,7 @@ static bool reports_leader(const struct client_fact *fact)
 static void fail(struct group_client *client, enum group_client_action action)
 {
 	client->state = MEMBER_FAILED;
-	client->action = action;
+	client->action = client->ending = action;
 }
 
 static void warn_once(struct group_client *client, enum group_client_action warning)
@@ -943,6 +943,11 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 void group_client_require(struct group_client *client, uint64_t skills)
 {
 	client->options.query.skills |= skills;
+}
+
+void group_client_pin(struct group_client *client, const char *id)
+{
+	client->options.query.id = id;
 }
 
 void group_client_await_ticket(struct group_client *client, bool awaits)

@@ -150,12 +150,12 @@ enum group_client_action {
 	GROUP_CLIENT_NO_LEADER    /* final */
 };
 
-struct group_client {                  /* the driver may read every field */
+struct group_client {                  /* the driver only reads; for the reasons of a failure, see group_outcome.h */
 	struct group_client_options options;
 	struct node *node;
 	struct catalog_fetch *fetch;   /* NULL: the target is the leader or one peer */
 	const struct ticket_policy *policy;   /* for new links */
-	enum group_client_action action;
+	enum group_client_action action, ending; /* ending: the final one; GROUP_CLIENT_WAIT: none yet */
 	enum { MEMBER_SEARCHING, MEMBER_DIALLING, MEMBER_PROBING, MEMBER_VETTING, MEMBER_CONNECTED, MEMBER_FAILED } state;
 	struct client *link, *scout;   /* NULL: none */
 	struct id member, scouted;     /* their peers */
@@ -242,6 +242,7 @@ void group_client_init_direct(struct group_client *client, msec now, struct node
 	const struct group_client_options *options);
 void group_client_fini(struct group_client *client);   /* end all calls first; zeroes the client, and accepts a zeroed one */
 void group_client_require(struct group_client *client, uint64_t skills);   /* members without them are no longer dialled */
+void group_client_pin(struct group_client *client, const char *id);        /* nor groups without this id prefix; borrowed */
 void group_client_await_ticket(struct group_client *client, bool awaits);  /* indefinitely, if it is refused */
 
 void group_client_on_hello(struct group_client *client, msec now, const struct id *peer);   /* for NODE_GREETED */
@@ -275,5 +276,7 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 bool group_client_move(struct group_client *client, msec now);
 void group_client_follow(struct group_client *client, enum follow_what what, uint64_t from, struct bytes filter);
 void group_client_unfollow(struct group_client *client, msec now);
+/* Directly after group_client_follow: an earlier client has delivered so many events of the first position, in this history. */
+void group_client_resume_follow(struct group_client *client, const struct id *history, uint64_t delivered);
 
 #endif

@@ -34,6 +34,7 @@ static void abandon(struct group_client *client, struct group_call *call)
 	bool is_unknown = call->state == CALL_PINNED ||
 		(request->is_idempotent && !client_is_read(request->kind) && call->sends > 0);
 
+	client->has_unknown_write |= is_unknown;
 	set_result(call,
 		&(struct client_fact){.kind = CLIENT_RESULT, .reason = is_unknown ? ERROR_INDETERMINATE : ERROR_CANCELLED});
 	enter(client, call, CALL_DONE);

@@ -44,7 +44,7 @@ static void fail(struct group_client *client, enum error reason)
 {
 	group_client_disconnect(client);
 	client->state = MEMBER_FAILED;
-	client->action = GROUP_CLIENT_NO_MEMBER;
+	client->action = client->ending = GROUP_CLIENT_NO_MEMBER;
 	client->failure = reason;
 }
 

@@ -118,6 +118,13 @@ void group_client_follow(struct group_client *client, enum follow_what what, uin
 		group_client_start_follow(client);
 }
 
+/* The client checks the history before it sends the follow, so these take effect in time. */
+void group_client_resume_follow(struct group_client *client, const struct id *history, uint64_t delivered)
+{
+	client->follow.history = *history;
+	client->follow.resume.delivered = delivered;
+}
+
 void group_client_unfollow(struct group_client *client, msec now)
 {
 	client->follow.state = FOLLOW_OFF;

@@ -1,0 +1,32 @@
+/*
+ * remote_internal.h - shared by remote.c, which runs the client, and remote_report.c, which reports its outcome.
+ */
+#ifndef CMD_REMOTE_INTERNAL_H
+#define CMD_REMOTE_INTERNAL_H
+
+#include "client/group/group_outcome.h"
+#include "cmd/shared/client/remote.h"
+#include "core/base/queue.h"
+
+struct remote {
+	struct remote_wanted wanted;
+	struct catalog_client catalog;
+	struct group_client client;
+	struct blob *message;   /* of the fact that the caller has borrowed */
+	struct queue events;    /* struct client_fact: those that arrived during remote_ask */
+	struct group_call call; /* of the last remote_ask */
+	unsigned breaks;        /* of the session's trail that were reported */
+	uint64_t stored_until;  /* see remote_note_stored */
+	uint64_t lost_until;    /* stored_until at the last break */
+	char pinned[ID_TEXT_SIZE]; /* see remote_pin_group */
+	bool is_idempotent;     /* see remote_set_idempotent */
+	bool has_more_keys;     /* a wrong key is no error yet */
+	bool has_reported;      /* the reason for the cancellation was printed */
+};
+
+/* Each prints the cause, and returns the exit status. */
+int remote_report_failed(struct remote *remote); /* the client has returned a final action */
+int remote_report_cancelled(struct remote *remote); /* by the deadline or the catalog; a signal prints nothing */
+void remote_report_warning(struct remote *remote, enum group_client_action warning);
+
+#endif

@@ -160,7 +160,7 @@ void file_input_open(struct file_input *input, const struct id *stream)
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored positions in '%s' are malformed; remove its file 'positions' to read the files again",
 			settings->data);
-	input->publisher->spool.can_reread = true;
+	input->gate->spool->can_reread = true;
 	/* If a crash lost the first scan, the next start would skip the files that were rotated meanwhile. */
 	file_input_turn(input, runtime_now(input->runtime));
 	journal_sync(input->journal);
@@ -188,32 +188,29 @@ void file_input_turn(struct file_input *input, msec now)
 	store_positions(input, 0);
 }
 
-void file_input_feed(struct file_input *input, msec now)
+bool file_input_feed(struct file_input *input, msec now)
 {
-	struct publisher *publisher = input->publisher;
-
 	for (int reads = 0; input->follower && follower_has_input(input->follower); reads++) {
-		struct follower_limit limit = {publisher_admits(publisher, now), publisher_may_read(publisher, false)};
+		struct follower_limit limit = {input_gate_admits(input->gate, now), input_gate_may_read(input->gate, false)};
 		struct follower_batch batch;
 
 		if (limit.lines == 0 || limit.bytes < FOLLOWER_READ_MIN)
-			return;
+			break;
 		if (reads == READS_PER_TURN) {
 			runtime_again(input->runtime);
-			return;
+			break;
 		}
 		enum follower_status status = follower_read(input->follower, now, limit, &batch);
 		store_positions(input, batch.count);
 		if (batch.records)
-			publisher_write(publisher, now,
+			input_gate_write(input->gate, now,
 				(struct spool_batch){.records = batch.records,
 					.count = batch.count,
 					.stamp.produced = runtime_wall(input->runtime)});
-		if (status == FOLLOWER_FAILED) {
-			publisher_fail(publisher, now, PUBLISHER_BAD_INPUT);
-			return;
-		}
+		if (status == FOLLOWER_FAILED)
+			return false;
 	}
+	return true;
 }
 
 msec file_input_deadline(const struct file_input *input)

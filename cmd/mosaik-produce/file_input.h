@@ -1,10 +1,10 @@
-/* file_input.h - --file: connects a follower (follower.h) to the publisher and the journal, and prints its warnings. */
+/* file_input.h - --file: connects a follower (follower.h) to the spool and its journal, and prints its warnings. */
 #ifndef PRODUCE_FILE_INPUT_H
 #define PRODUCE_FILE_INPUT_H
 
 #include "cmd/mosaik-produce/settings.h"
 #include "disk/journal/journal.h"
-#include "client/publish/publisher.h"
+#include "client/publish/input_gate.h"
 #include "io/runtime/runtime.h"
 #include "disk/inotify/watched_files.h"
 
@@ -12,7 +12,7 @@
 struct file_input {
 	const struct produce_settings *settings;
 	struct runtime *runtime;
-	struct publisher *publisher;
+	struct input_gate *gate;
 	struct journal *journal;
 
 	struct follower *follower;
@@ -26,7 +26,7 @@ void file_input_open(struct file_input *input, const struct id *stream);
 void file_input_close(struct file_input *input); /* call it before the journal is closed */
 
 void file_input_turn(struct file_input *input, msec now);
-void file_input_feed(struct file_input *input, msec now); /* for publisher_ops.feed */
+MUST_CHECK bool file_input_feed(struct file_input *input, msec now); /* false: a line is too long, which was reported */
 msec file_input_deadline(const struct file_input *input);
 
 #endif

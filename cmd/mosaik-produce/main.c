@@ -50,8 +50,8 @@ void produce_print_stats(struct produce *produce, msec now)
 		backlog = producer_backlog(produce->producer, now);
 	if (produce->router)
 		stats_word(&stats, "stream", produce->stream);
-	stats_number(&stats, "records", produce->publisher.records + produce->hub.records);
-	stats_number(&stats, "bytes", produce->publisher.bytes + produce->hub.bytes);
+	stats_number(&stats, "records", produce->publisher.input.records + produce->hub.records);
+	stats_number(&stats, "bytes", produce->publisher.input.bytes + produce->hub.bytes);
 	stats_number(&stats, "consumers", produce->producer ? producer_subscribers(produce->producer) : 0);
 	stats_number(&stats, "waiting", produce->producer ? producer_waiting(produce->producer) : 0);
 	stats_number(&stats, "refused", produce->messages.refused);
@@ -248,10 +248,10 @@ static bool send_batches(struct produce *produce, msec now)
 	struct spool_batch batch;
 
 	for (;;) {
-		uint64_t most = publisher_admits(publisher, now);
+		uint64_t most = input_gate_admits(&publisher->input, now);
 
-		if (produce->settings.replies && replies_allow(&produce->replies, publisher->records) < most)
-			most = replies_allow(&produce->replies, publisher->records);
+		if (produce->settings.replies && replies_allow(&produce->replies, publisher->input.records) < most)
+			most = replies_allow(&produce->replies, publisher->input.records);
 		if (most == 0)
 			return false;
 		if (!intake_take(&produce->intake, most, &batch.records, &batch.count)) {
@@ -274,7 +274,7 @@ static size_t may_read(struct produce *produce)
 		return 0;
 	if (!produce->intake.is_readable)
 		return SIZE_MAX;
-	return publisher_may_read(&produce->publisher, record_reader_is_empty(produce->intake.reader));
+	return input_gate_may_read(&produce->publisher.input, record_reader_is_empty(produce->intake.reader));
 }
 
 static enum publisher_fed feed(void *self, msec now)
@@ -284,8 +284,8 @@ static enum publisher_fed feed(void *self, msec now)
 	size_t work = 0;
 
 	collector_turn(&produce->hub, now);
-	if (!produce->intake.has_ended && !dead_letters_are_full(&produce->dead_letters))
-		file_input_feed(&produce->file_input, now);
+	if (!produce->intake.has_ended && !dead_letters_are_full(&produce->dead_letters) && !file_input_feed(&produce->file_input, now))
+		publisher_fail(&produce->publisher, now, PUBLISHER_BAD_INPUT);
 	while (status == STDIO_OK && work < TURN_BYTES) {
 		size_t most = send_batches(produce, now) ? may_read(produce) : 0;
 
@@ -387,8 +387,8 @@ static void turn(void *self, msec now)
 	file_input_turn(&produce->file_input, now);
 	if (!produce->router && session_stats_due(produce->session, now))
 		produce_print_stats(produce, now);
-	progress_show(&produce->progress, now, &(struct progress_now){produce->publisher.records + produce->hub.records,
-		produce->publisher.bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
+	progress_show(&produce->progress, now, &(struct progress_now){produce->publisher.input.records + produce->hub.records,
+		produce->publisher.input.bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
 	if (runtime_holds_links(produce->session->runtime))
 		producer_extend_roll_call(produce->producer, now);
 	if (!publisher_turn(&produce->publisher, now))
@@ -476,7 +476,7 @@ static void open_files(struct produce *produce)
 	struct id stream = spool_journal_id(&produce->settings, produce->stream);
 
 	produce->file_input = (struct file_input){.settings = &produce->settings, .runtime = produce->session->runtime,
-		.publisher = &produce->publisher, .journal = produce->files.journal};
+		.gate = &produce->publisher.input, .journal = produce->files.journal};
 	file_input_open(&produce->file_input, &stream);
 }
 

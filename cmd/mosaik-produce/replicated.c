@@ -27,7 +27,7 @@ struct publication {
 	struct common common; /* of the client */
 	struct remote *remote;
 	struct forwarder forwarder;
-	struct publisher admission; /* limits the input to the rate and to the room in the spool; it has no producer */
+	struct spool spool; /* only with --data; it has no producer */
 	struct journal_spool files;
 	struct stream_run run[STREAM_RUNS_MAX];
 	struct blob *origin;
@@ -55,15 +55,6 @@ static void end_input(struct publication *self, int status)
 	intake_close(&self->intake);
 }
 
-static void on_admission_event(void *self, msec now, enum publisher_event event)
-{
-	(void)now;
-	if (event == PUBLISHER_BROKE) /* --file has found a line that is too long */
-		end_input(self, EXIT_DATA);
-}
-
-static const struct publisher_ops admission_ops = {.notify = on_admission_event};
-
 static void write_batch(struct publication *self, msec now, struct blob *records, uint64_t count)
 {
 	forwarder_write(&self->forwarder, now,
@@ -73,25 +64,19 @@ static void write_batch(struct publication *self, msec now, struct blob *records
 /* Returns whether all whole records that were read are written. At a stop, the rate does not apply. */
 static bool write_batches(struct publication *self, msec now)
 {
-	while (self->settings->data ? spool_has_room(&self->admission.spool, self->signal != 0)
-				    : appender_has_room(&self->forwarder.appender)) {
-		uint64_t most = self->signal != 0 ? UINT64_MAX : pace_allows(&self->admission.pace, now), count;
-		struct blob *records;
+	uint64_t most, count;
+	struct blob *records;
 
-		if (most == 0) {
-			self->admission.is_rate_limited = true;
-			return intake_is_exhausted(&self->intake);
-		}
+	while ((most = forwarder_admits(&self->forwarder, now)) > 0) {
 		if (!intake_take(&self->intake, most, &records, &count)) {
 			end_input(self, EXIT_DATA);
 			return false;
 		}
 		if (records == NULL)
 			return true;
-		pace_spend(&self->admission.pace, self->signal != 0 ? 0 : count);
 		write_batch(self, now, records, count);
 	}
-	return false;
+	return self->forwarder.input.is_rate_limited && intake_is_exhausted(&self->intake);
 }
 
 static void read_input(struct publication *self, msec now)
@@ -100,14 +85,14 @@ static void read_input(struct publication *self, msec now)
 	enum stdio_status status = STDIO_OK;
 
 	file_input_turn(&self->file_input, now);
-	if (self->signal == 0)
-		file_input_feed(&self->file_input, now);
+	if (self->signal == 0 && !file_input_feed(&self->file_input, now))
+		end_input(self, EXIT_DATA);
 	for (size_t work = 0; status == STDIO_OK && work < TURN_BYTES;) {
 		if (self->has_ended || !write_batches(self, now))
 			return;
 		size_t most = intake->has_ended || !intake->is_readable
 			? SIZE_MAX
-			: publisher_may_read(&self->admission, record_reader_is_empty(intake->reader));
+			: input_gate_may_read(&self->forwarder.input, record_reader_is_empty(intake->reader));
 		status = most > 0 ? intake_read(intake, now, most, &work) : STDIO_AGAIN;
 	}
 	if (status == STDIO_OK)
@@ -122,8 +107,9 @@ static void spool_rest(struct publication *self, msec now)
 	uint64_t count, lost = 0;
 	struct blob *records;
 
+	self->forwarder.input.is_urgent = true;
 	while ((records = intake_take_rest(&self->intake, &count)) != NULL) {
-		if (spool_has_room(&self->admission.spool, true)) {
+		if (forwarder_admits(&self->forwarder, now) > 0) {
 			write_batch(self, now, records, count);
 		} else {
 			lost += count;
@@ -189,7 +175,7 @@ static void print_warnings(struct publication *self, msec now)
 		report("damaged", NULL, "%" PRIu64 " unconfirmed records in '%s' are unreadable and are skipped",
 			self->forwarder.damaged - self->damaged, self->settings->data);
 	self->damaged = self->forwarder.damaged;
-	if ((appender->is_full || self->admission.spool.lacks_space) && now >= self->full_quiet_until) {
+	if ((appender->is_full || self->spool.lacks_space) && now >= self->full_quiet_until) {
 		warn("stream '%s': %s; waiting for space, which only -W limits", self->stream,
 			appender->is_full ? "the disks of its replicas are full" : "the disk of the spool is full");
 		self->full_quiet_until = now + WARNING_EVERY;
@@ -250,15 +236,14 @@ static void turn(struct publication *self, msec now)
 	if (was_starting && appender->phase != APPENDER_STARTING)
 		remote_pin_group(self->remote);
 	store_first_run(self);
-	if (self->signal != 0 && !self->admission.is_stopping) {
+	if (self->signal != 0 && !self->forwarder.input.is_urgent) {
 		bool can_send = appender->phase != APPENDER_STARTING && appender->check != APPENDER_REPLACED;
 
-		self->admission.is_stopping = true;
+		self->forwarder.input.is_urgent = true;
 		self->stop_at = msec_min(self->stop_at, now + (can_send ? INTERRUPT_WITHIN : PUBLISHER_FINISH_WITHIN));
 		intake_stop(&self->intake, now);
 	}
 	forwarder_turn(&self->forwarder, now);
-	self->admission.is_rate_limited = false;
 	if (!self->has_ended)
 		read_input(self, now);
 	while (appender_next(appender, now, &request) && (ticket = remote_send(self->remote, &request)) != 0)
@@ -275,8 +260,6 @@ static msec deadline(const struct publication *self, msec now)
 
 	for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)
 		first = msec_min(first, due[i] > now ? due[i] : MSEC_NEVER);
-	if (self->admission.is_rate_limited)
-		first = msec_min(first, pace_due(&self->admission.pace));
 	return self->has_ended ? first : msec_min(first, file_input_deadline(&self->file_input));
 }
 
@@ -346,16 +329,15 @@ static void on_journal_notice(const struct journal_notice *notice)
 static void open_forwarder(struct publication *self, msec now)
 {
 	const struct produce_settings *settings = self->settings;
-	struct forwarder_options options = {.resends = settings->resend, .skips_long = settings->on_long == LONG_SKIP};
+	struct forwarder_options options = {.rate = settings->rate,
+		.resends = settings->resend,
+		.skips_long = settings->on_long == LONG_SKIP};
 	char host[ENTRY_HOST_MAX + 1];
 
 	self->origin = stamp_origin_new(&remote_session(self->remote)->identity.public_key,
 		session_host_name(&settings->common, host));
 	options.origin = blob_bytes(self->origin);
 	key_entropy(&options.random, sizeof options.random);
-	self->admission = (struct publisher){.options = {.ops = &admission_ops, .self = self},
-		.phase = PUBLISHER_RUNNING,
-		.pace = pace_new(settings->rate, now)};
 	if (settings->data) {
 		struct journal_found found = spool_open_journal(settings, remote_runtime(self->remote), self->stream,
 			&self->files);
@@ -369,9 +351,9 @@ static void open_forwarder(struct publication *self, msec now)
 			.run = self->run,
 			.runs = found.runs,
 			.offsets = found.offsets};
-		self->admission.spool = (struct spool){.ops = &journal_spool_ops, .journal = &self->files};
+		self->spool = (struct spool){.ops = &journal_spool_ops, .journal = &self->files};
 		self->files.on_notice = on_journal_notice;
-		options.spool = &self->admission.spool;
+		options.spool = &self->spool;
 	}
 	forwarder_init(&self->forwarder, now, &options);
 	if (settings->data)
@@ -385,7 +367,7 @@ static void open_input(struct publication *self)
 
 	self->file_input = (struct file_input){.settings = self->settings,
 		.runtime = runtime,
-		.publisher = &self->admission,
+		.gate = &self->forwarder.input,
 		.journal = self->files.journal};
 	if (self->settings->files.count > 0)
 		file_input_open(&self->file_input, &journal);
@@ -439,7 +421,7 @@ static int finish(struct publication *self, msec now)
 		print_outcome(self, &outcome);
 	intake_close(&self->intake);
 	intake_free(&self->intake);
-	publisher_fini(&self->admission);
+	spool_fini(&self->spool);
 	blob_drop(self->origin);
 	remote_session(self->remote)->died_of = self->signal;
 	return status;

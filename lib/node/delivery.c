@@ -1,4 +1,10 @@
-/* delivery.c - see delivery.h. */
+/*
+ * delivery.c - see delivery.h.
+ *
+ *      D1  Each term has its own producer, which has every committed record and no other.
+ *      D2  A read is repeated for as long as a consumer waits for its record.
+ *      D3  The end that a consumer gets is read after its barrier, not before.
+ */
 #include "node/delivery.h"
 
 #include <stdio.h>
@@ -100,7 +106,7 @@ void delivery_lead(struct stream_delivery *delivery, msec now, uint64_t term, co
 		.linger = MSEC_NEVER};
 
 	ASSERT(term > 0);
-	unlist(delivery, now);
+	unlist(delivery, now); /* D1 */
 	delivery->producer = node_produce(delivery->options.node, now, delivery->options.name, &options);
 	delivery->due = now;
 	list(delivery, now, term);
@@ -167,6 +173,7 @@ void delivery_on_damage(struct stream_delivery *delivery, msec now, struct range
 	delivery_supply(delivery, now, (struct supply){.sequence = lost.first, .count = lost.end - lost.first});
 }
 
+/* D3 */
 void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t token)
 {
 	if (delivery->producer != NULL)
@@ -204,6 +211,7 @@ bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct s
 	return true;
 }
 
+/* D2 */
 static void start_reads(struct stream_delivery *delivery, msec now)
 {
 	for (size_t i = delivery->reads.count; i-- > 0;) {
@@ -252,4 +260,10 @@ void delivery_turn(struct stream_delivery *delivery, msec now)
 msec delivery_due(const struct stream_delivery *delivery)
 {
 	return delivery->producer != NULL ? msec_min(delivery->due, delivery->measure_at) : MSEC_NEVER;
+}
+
+void delivery_check(const struct stream_delivery *delivery, const uint64_t *committed_end)
+{
+	ASSERT((delivery->producer != NULL) == (committed_end != NULL));
+	ASSERT(committed_end ? producer_written(delivery->producer) == *committed_end : delivery->reads.count == 0);
 }

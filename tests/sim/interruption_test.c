@@ -145,7 +145,7 @@ static enum publisher_fed feed(void *self, msec now)
 	struct site *site = self;
 	struct spool_batch batch;
 
-	while (publisher_admits(&site->publisher, now) > 0 && take_rest(site, &batch))
+	while (input_gate_admits(&site->publisher.input, now) > 0 && take_rest(site, &batch))
 		publisher_write(&site->publisher, now, batch);
 	if (is_exhausted(site) && site->is_input_invalid)
 		publisher_fail(&site->publisher, now, PUBLISHER_BAD_INPUT);

@@ -29,7 +29,7 @@ static void store(struct log_host *host, const struct persist *persist)
 	}
 }
 
-static void start_member(struct log_cluster *cluster, size_t place)
+static void start_log(struct log_cluster *cluster, size_t place)
 {
 	struct log_host *host = &cluster->host[place];
 	struct group_options options = {.terms = {.key = log_cluster_key(), .timing = raft_timing_default},
@@ -43,13 +43,18 @@ static void start_member(struct log_cluster *cluster, size_t place)
 	struct node_group join = {.name = "log", .options = &options};
 	enum error error;
 
-	sim_start(cluster->sim, place, true);
 	options = node_group_options(cluster->sim->node[place].node, &options);
 	error = group_new(&options, host->disk.count > 0 ? &host->disk : NULL, cluster->sim->now, &host->group);
 	ASSERT(error == OK);
 	error = node_group_adopt(cluster->sim->node[place].node, cluster->sim->now, &join, host->group);
 	ASSERT(error == OK);
-	cluster->group = *group_id(host->group);
+}
+
+static void start_member(struct log_cluster *cluster, size_t place)
+{
+	sim_start(cluster->sim, place, true);
+	(cluster->start ? cluster->start : start_log)(cluster, place);
+	cluster->group = *group_id(cluster->host[place].group);
 	for (size_t other = 0; other < cluster->members; other++)
 		if (other != place)
 			sim_bootstrap(cluster->sim, place, other);
@@ -95,6 +100,8 @@ uint64_t log_cluster_draw(struct log_cluster *cluster, uint64_t below)
 
 void log_cluster_crash(struct log_cluster *cluster, size_t place)
 {
+	if (cluster->stop && cluster->host[place].group)
+		cluster->stop(cluster, place);
 	sim_crash(cluster->sim, place, draw(cluster, 2) == 0);
 	cluster->host[place].group = NULL;
 }

@@ -22,6 +22,9 @@ struct log_cluster {
 	size_t members;
 	struct id group;
 	struct log_host host[LOG_CLUSTER_MEMBERS_MAX];
+	/* For a group other than the log: `start` sets host[].group on a new node, and `stop` precedes the node's crash. */
+	void (*start)(struct log_cluster *cluster, size_t place);
+	void (*stop)(struct log_cluster *cluster, size_t place);
 	const char *failure; /* the first violated check; NULL: none */
 };
 

@@ -217,7 +217,7 @@ static enum publisher_fed feed(void *self, msec now)
 	struct publisher *publisher = &world->run->publisher;
 	uint64_t most;
 
-	while (!is_exhausted(world) && (most = publisher_admits(publisher, now)) > 0) {
+	while (!is_exhausted(world) && (most = input_gate_admits(&publisher->input, now)) > 0) {
 		if (world->taken < world->read) {
 			publisher_write(publisher, now, take(world, most));
 			continue;
@@ -226,7 +226,7 @@ static enum publisher_fed feed(void *self, msec now)
 			publisher_fail(publisher, now, PUBLISHER_BAD_INPUT);
 			break;
 		}
-		most = publisher_may_read(publisher, true) / SIM_JOURNAL_RECORD_SIZE;
+		most = input_gate_may_read(&publisher->input, true) / SIM_JOURNAL_RECORD_SIZE;
 		most = most < READ_MAX ? most : READ_MAX;
 		world->read = world->read + most < world->available ? world->read + most : world->available;
 		if (world->taken == world->read)

@@ -102,6 +102,7 @@ struct stream_world {
 	msec now;
 	size_t hosts;
 	uint32_t compact_entries;
+	size_t record_size; /* bytes that a journal returns: the value, followed by zeros; 0: only the value */
 	struct stream_retention retention;
 	struct stream_host host[STREAM_SIM_HOSTS];
 	const char *failure;

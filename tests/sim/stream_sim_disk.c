@@ -1,8 +1,10 @@
 /* stream_sim_disk.c - the Raft store and the journal of a simulated host; see stream_sim.h. Each can stall on its own. */
 #include "core/base/minmax.h"
+#include "core/wire/cbor.h"
 #include "tests/sim/stream_sim.h"
 
 #define PAGE_RECORDS 16
+#define RECORD_SIZE_MAX 256 /* bytes */
 #define UNSYNCED_MAX 40 /* records */
 
 /* ---- the Raft store ---- */
@@ -174,8 +176,10 @@ static void start_read(void *self, uint64_t offset, size_t size)
 }
 
 /* As in a real journal, a page may start before the requested record. */
-static struct stream_disk_read read_page(const struct sim_record_journal *journal, uint64_t offset)
+static struct stream_disk_read read_page(const struct stream_host *host, uint64_t offset)
 {
+	const struct sim_record_journal *journal = &host->journal;
+	uint8_t record[RECORD_SIZE_MAX] = {0};
 	uint64_t first = offset - (offset > 0 && journal->value[offset - 1] != 0), end = offset;
 	struct buffer records = {0};
 
@@ -183,8 +187,10 @@ static struct stream_disk_read read_page(const struct sim_record_journal *journa
 		end++;
 	if (end > offset)
 		return (struct stream_disk_read){.end = end};
-	for (end = first; end < u64_min(journal->status.synced, first + PAGE_RECORDS) && journal->value[end] != 0; end++)
-		stream_sim_put_record(&records, journal->value[end]);
+	for (end = first; end < u64_min(journal->status.synced, first + PAGE_RECORDS) && journal->value[end] != 0; end++) {
+		bytes_put_be64(record, journal->value[end]);
+		cbor_put_bytes(&records, bytes_of(record, u64_max(host->world->record_size, sizeof(uint64_t))));
+	}
 	struct blob *page = stream_batch_to_page(&(struct stream_batch){first, end - first, .records = buffer_bytes(&records)});
 
 	buffer_fini(&records);
@@ -229,7 +235,7 @@ void stream_sim_disk_step(struct stream_host *host)
 		host->has_input = true;
 	}
 	while (queue_take(&journal->requests, &offset, sizeof offset)) {
-		*(struct stream_disk_read *)queue_put(&journal->answers, sizeof(struct stream_disk_read)) = read_page(journal,
+		*(struct stream_disk_read *)queue_put(&journal->answers, sizeof(struct stream_disk_read)) = read_page(host,
 			offset);
 		host->has_input = true;
 	}

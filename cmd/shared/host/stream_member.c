@@ -6,8 +6,8 @@
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/host/stream_faults.h"
-#include "cmd/shared/host/stream_readers.h"
 #include "disk/journal/replica_journal.h"
+#include "node/stream_readers.h"
 
 #define READY_TICKET (STREAM_REPLICA_TICKET + 1)
 #define READY_RETRY 100 /* msec */
@@ -70,9 +70,12 @@ int stream_member_open(struct participant *participant, struct group *group, con
 	member->participant = participant;
 	member->files = files;
 	member->replica = stream_replica_new(&replica, runtime_now(runtime));
-	member->readers = (struct stream_readers){.participant = participant, .replica = member->replica};
+	member->readers = (struct stream_readers){.group = group, .replica = member->replica};
 	member->faults = (struct stream_faults){.participant = participant, .configured = options->retention};
-	if (!stream_readers_open(&member->readers, options->attempts_max)) {
+	const struct delivery_options delivery = {runtime_node(runtime), participant->options.name,
+		.attempts_max = options->attempts_max};
+
+	if (!stream_readers_open(&member->readers, runtime_now(runtime), delivery, participant->options.policy)) {
 		report("in-use", NULL, "this node already has the stream '%s'", participant->options.name);
 		stream_member_close(member);
 		return EXIT_CONFIG;
@@ -85,7 +88,8 @@ void stream_member_close(struct stream_member *member)
 {
 	if (!member)
 		return;
-	stream_readers_close(&member->readers);
+	if (member->readers.delivery) /* otherwise the runtime may be closed */
+		stream_readers_close(&member->readers, runtime_now(member->participant->session->runtime));
 	stream_faults_clear(&member->faults);
 	stream_replica_free(member->replica);
 	replica_journal_close(member->files);
@@ -119,7 +123,7 @@ bool stream_member_fact(struct stream_member *member, msec now, const struct nod
 	if (!is_running(member))
 		return false;
 	if (fact->kind == NODE_STREAM)
-		return delivery_on_fact(member->readers.delivery, now, &fact->stream);
+		return stream_readers_on_fact(&member->readers, now, &fact->stream);
 	if (fact->kind != NODE_GROUP || !id_equal(&fact->group, &member->participant->id))
 		return false;
 	stream_replica_on_fact(member->replica, now, &fact->group_fact);
@@ -139,7 +143,7 @@ void stream_member_turn(struct stream_member *member, msec now)
 {
 	if (!is_running(member)) {
 		if (member)
-			stream_readers_close(&member->readers);
+			stream_readers_close(&member->readers, now);
 		return;
 	}
 	struct participant *participant = member->participant;
@@ -150,7 +154,7 @@ void stream_member_turn(struct stream_member *member, msec now)
 	if (error != 0) {
 		report("storage", NULL, "cannot use the journal of stream '%s' in '%s': %s", participant->options.name,
 			participant->options.data, error == ENOENT ? "a file was removed or replaced" : strerror(error));
-		stream_readers_close(&member->readers);
+		stream_readers_close(&member->readers, now);
 		participant_halt(participant, EXIT_IO);
 		return;
 	}

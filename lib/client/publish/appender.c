@@ -1,4 +1,10 @@
-/* appender.c - see appender.h. */
+/*
+ * appender.c - see appender.h.
+ *
+ *      A1  A batch is confirmed only by STREAM_APPLIED, for it or for a later one, in the run that the appender knows.
+ *      A2  After a failure, nothing is sent until all results are in. Sending then starts at the first unconfirmed batch.
+ *      A3  A batch that may be stored keeps the position from before its first attempt, by which the stream recognises it.
+ */
 #include "client/publish/appender.h"
 
 #include "core/base/memory.h"
@@ -121,7 +127,7 @@ static bool may_send_batch(const struct appender *appender)
 
 static void encode_batch(struct appender *appender, struct pending_batch *pending)
 {
-	if (!pending->is_unknown)
+	if (!pending->is_unknown) /* A3 */
 		pending->sent_after = appender->position;
 	struct stream_command command = {.kind = STREAM_APPEND,
 		.id = pending->publisher,
@@ -168,6 +174,7 @@ void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 
 /* ---- results ---- */
 
+/* A2 */
 static void restart(struct appender *appender, msec at)
 {
 	LIST_EACH (node, &appender->batches) {
@@ -307,7 +314,7 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 	if (result.kind == STREAM_APPLIED && id_equal(&pending->publisher, &appender->last_publisher) &&
 		result.number_before < appender->last_number && (result.number_before > 0 || result.evicted == 0))
 		note_rollback(appender);
-	if (result.kind == STREAM_APPLIED)
+	if (result.kind == STREAM_APPLIED) /* A1 */
 		confirm(appender, end_of(pending));
 	return result.kind == STREAM_APPLIED;
 }
@@ -390,4 +397,24 @@ struct appender_backlog appender_backlog(const struct appender *appender)
 			backlog.sent_after = pending->sent_after;
 	}
 	return backlog;
+}
+
+void appender_check_invariants(const struct appender *appender)
+{
+	size_t cost = 0, in_flight = 0;
+	uint64_t end = 0;
+	bool is_unsent = false;
+
+	LIST_EACH (node, &appender->batches) {
+		const struct pending_batch *pending = pending_of(node);
+
+		is_unsent |= node == appender->unsent;
+		ASSERT(pending->batch.first >= end && !(is_unsent && pending->ticket != 0));
+		end = end_of(pending);
+		cost += BATCH_COST + pending->batch.records.size;
+		in_flight += pending->ticket != 0;
+	}
+	ASSERT(is_unsent || appender->unsent == &appender->batches);
+	ASSERT(cost == appender->cost && in_flight <= appender->in_flight);
+	ASSERT(appender->in_flight > 0 || !appender->is_draining);
 }

@@ -95,5 +95,6 @@ struct appender_backlog {
 	struct stream_position sent_after; /* a position from before any of them was sent */
 };
 struct appender_backlog appender_backlog(const struct appender *appender);
+void appender_check_invariants(const struct appender *appender);
 
 #endif

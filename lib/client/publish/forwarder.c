@@ -1,4 +1,10 @@
-/* forwarder.c - see forwarder.h. */
+/*
+ * forwarder.c - see forwarder.h.
+ *
+ *      F1  A spooled record has the same publisher and number at every start.
+ *      F2  Nothing is sent until the spool has synced that it is sending.
+ *      F3  Only synced records are sent, and only confirmed ones are deleted.
+ */
 #include "client/publish/forwarder.h"
 
 #include "core/base/minmax.h"
@@ -80,6 +86,7 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 	struct forwarder_state *inherited = &forwarder->inherited;
 
 	*forwarder = (struct forwarder){.options = *options, .inherited = {.spool = options->random, .sent_end = UINT64_MAX}};
+	forwarder->input = (struct input_gate){.spool = options->spool, .pace = pace_new(options->rate, now)};
 	appender_init(&forwarder->appender, now);
 	if (options->spool == NULL)
 		return;
@@ -102,7 +109,7 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 
 /* ---- from the journal to the appender ---- */
 
-/* Returns the publisher of the next record, and lowers *end to where another one begins. */
+/* F1: returns the publisher of the next record, and lowers *end to where another one begins. */
 static struct id next_publisher(const struct forwarder *forwarder, uint64_t *end)
 {
 	const struct past *past = &forwarder->options.past;
@@ -183,7 +190,7 @@ static bool wants_records(const struct forwarder *forwarder)
 	return forwarder->fault == FORWARDER_OK && !forwarder->is_reading && appender_has_room(&forwarder->appender);
 }
 
-/* A synced batch goes on from memory if it is the next one. Otherwise it is read back later. */
+/* F3: a synced batch goes on from memory if it is the next one. Otherwise it is read back later. */
 static void feed_appender(struct forwarder *forwarder, msec now)
 {
 	struct spool *spool = forwarder->options.spool;
@@ -210,12 +217,17 @@ static void feed_appender(struct forwarder *forwarder, msec now)
 	}
 }
 
+uint64_t forwarder_admits(struct forwarder *forwarder, msec now)
+{
+	return forwarder->options.spool || appender_has_room(&forwarder->appender) ? input_gate_admits(&forwarder->input, now)
+										   : 0;
+}
+
 void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch batch)
 {
-	if (forwarder->options.spool != NULL) {
-		spool_write(forwarder->options.spool, now, batch);
+	input_gate_write(&forwarder->input, now, batch);
+	if (forwarder->options.spool != NULL)
 		return;
-	}
 	appender_add(&forwarder->appender, now, &forwarder->options.random, next_batch(forwarder, &batch), NULL);
 	forwarder->queued += batch.count;
 	blob_drop(batch.records);
@@ -240,12 +252,14 @@ void forwarder_turn(struct forwarder *forwarder, msec now)
 	struct spool *spool = forwarder->options.spool;
 	uint64_t first, count;
 
+	forwarder->input.is_rate_limited = false;
 	if (spool == NULL)
 		return;
 	if (forwarder->sending_version == 0 && forwarder->appender.phase == APPENDER_SENDING) {
 		(void)store_state(forwarder, true);
 		forwarder->sending_version = state_of(spool).offsets_put;
 	}
+	/* F2 */
 	forwarder->appender.is_held = forwarder->sending_version == 0 ||
 		state_of(spool).offsets_synced < forwarder->sending_version;
 	feed_appender(forwarder, now);
@@ -263,8 +277,9 @@ void forwarder_turn(struct forwarder *forwarder, msec now)
 msec forwarder_deadline(const struct forwarder *forwarder, msec now)
 {
 	const struct spool *spool = forwarder->options.spool;
+	msec due = msec_min(appender_deadline(&forwarder->appender, now), input_gate_deadline(&forwarder->input));
 
-	return msec_min(appender_deadline(&forwarder->appender, now), spool != NULL ? spool->due : MSEC_NEVER);
+	return msec_min(due, spool != NULL ? spool->due : MSEC_NEVER);
 }
 
 bool forwarder_has_empty_spool(const struct forwarder *forwarder)
@@ -290,6 +305,21 @@ enum forwarder_fault forwarder_fault(const struct forwarder *forwarder)
 	if (forwarder->appender.phase == APPENDER_EVICTED)
 		return FORWARDER_NEEDS_RESEND;
 	return list_is_empty(&forwarder->appender.batches) ? forwarder->fault : FORWARDER_OK;
+}
+
+void forwarder_check(const struct forwarder *forwarder)
+{
+	const struct spool *spool = forwarder->options.spool;
+	struct appender_backlog backlog = appender_backlog(&forwarder->appender);
+
+	appender_check_invariants(&forwarder->appender);
+	ASSERT(backlog.first == UINT64_MAX || backlog.first < forwarder->queued);
+	if (spool == NULL)
+		return;
+	bool may_send = forwarder->sending_version != 0 && state_of(spool).offsets_synced >= forwarder->sending_version;
+
+	ASSERT(forwarder->queued <= state_of(spool).synced);
+	ASSERT(may_send || (forwarder->appender.confirmed == 0 && backlog.unknown_end <= forwarder->inherited.sent_end));
 }
 
 static void close_spool(struct forwarder *forwarder, msec now, struct forwarder_outcome *outcome)

@@ -12,7 +12,7 @@
 #define PUBLISHER_FORWARDER_H
 
 #include "client/publish/appender.h"
-#include "client/publish/spool.h"
+#include "client/publish/input_gate.h"
 
 struct forwarder_state {
 	struct id spool; /* random, because the run numbers of two spools can be equal */
@@ -27,6 +27,7 @@ struct forwarder_options { /* the pointers are borrowed until forwarder_close */
 	struct spool *spool; /* it has a journal and no producer; NULL: none */
 	struct past past; /* of that journal. `offsets` is empty, or can be decoded or adopted */
 	uint64_t first_run; /* of the appender that last used the spool; 0: unknown */
+	struct rate rate;
 	bool resends; /* also send the records that the stream may have and cannot recognise */
 	bool skips_long; /* drop spooled records over STREAM_RECORD_MAX, instead of stopping there */
 };
@@ -42,6 +43,7 @@ enum forwarder_fault {
 /* The owner may read the fields. It connects the appender to a group client. The struct must not be moved. */
 struct forwarder {
 	struct forwarder_options options;
+	struct input_gate input; /* the owner sets is_urgent */
 	struct appender appender;
 	struct forwarder_state inherited; /* from the last start */
 	enum forwarder_fault fault; /* of reading the journal */
@@ -59,13 +61,15 @@ bool forwarder_can_adopt(struct bytes stored);
 
 /* With a spool, sync the journal before the first record is written. */
 void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarder_options *options);
-/* Takes the records. Without a spool, call it only while the appender has room. */
+uint64_t forwarder_admits(struct forwarder *forwarder, msec now); /* the most records that the next batch may have */
+/* Takes the records. */
 void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch batch);
 void forwarder_turn(struct forwarder *forwarder, msec now);
 msec forwarder_deadline(const struct forwarder *forwarder, msec now);
 bool forwarder_is_done(const struct forwarder *forwarder); /* every record that was written or enqueued is confirmed */
 bool forwarder_has_empty_spool(const struct forwarder *forwarder); /* the same, even if the stream was never reached */
 enum forwarder_fault forwarder_fault(const struct forwarder *forwarder); /* any fault is final */
+void forwarder_check(const struct forwarder *forwarder); /* asserts the invariants, also of the appender */
 
 /* The first that applies. */
 enum forwarder_verdict {

@@ -17,16 +17,10 @@ static bool input_is(const struct publisher *publisher, enum publisher_input sta
 	return publisher->options.ops->input(publisher->options.self) == state;
 }
 
-/* At a stop, accepted records go to the journal regardless of consumers, rate and retention. */
-static bool is_urgent(const struct publisher *publisher)
-{
-	return publisher->is_stopping && publisher->spool.journal;
-}
-
 void publisher_init(struct publisher *publisher, msec now, const struct publisher_options *options, struct spool spool)
 {
 	*publisher = (struct publisher){.options = *options, .spool = spool, .waiting_since = now};
-	publisher->pace = pace_new(options->rate, now);
+	publisher->input = (struct input_gate){.spool = &publisher->spool, .pace = pace_new(options->rate, now)};
 	publisher->has_accepted = options->is_read_ahead;
 	publisher->drained_at = publisher->pause_at = publisher->warn_at = publisher->finish_by = MSEC_NEVER;
 	producer_gather(spool.producer, spool.journal && options->consumers_min > 1);
@@ -42,29 +36,10 @@ void publisher_fini(struct publisher *publisher)
 	spool_fini(&publisher->spool);
 }
 
-/* ---- admission ---- */
-
-size_t publisher_may_read(struct publisher *publisher, bool is_between_records)
-{
-	return publisher->is_stopping ? SIZE_MAX : spool_may_read(&publisher->spool, is_between_records);
-}
-
-uint64_t publisher_admits(struct publisher *publisher, msec now)
-{
-	if (!spool_has_room(&publisher->spool, is_urgent(publisher)))
-		return 0;
-	uint64_t most = is_urgent(publisher) ? UINT64_MAX : pace_allows(&publisher->pace, now);
-	publisher->is_rate_limited = most == 0;
-	return most;
-}
-
 void publisher_write(struct publisher *publisher, msec now, struct spool_batch batch)
 {
 	ASSERT(publisher->phase == PUBLISHER_RUNNING);
-	pace_spend(&publisher->pace, is_urgent(publisher) ? 0 : batch.count);
-	publisher->records += batch.count;
-	publisher->bytes += blob_size(batch.records);
-	spool_write(&publisher->spool, now, batch);
+	input_gate_write(&publisher->input, now, batch);
 }
 
 /* ---- phases ---- */
@@ -130,7 +105,7 @@ static void import(struct publisher *publisher, msec now)
 {
 	uint64_t imported = spool_import(&publisher->spool);
 
-	publisher->records += imported;
+	publisher->input.records += imported;
 	if (imported > 0)
 		notify(publisher, now, PUBLISHER_NEEDS_TURN);
 }
@@ -186,7 +161,7 @@ static void wait_for_consumers(struct publisher *publisher, msec now)
 	if (may_import_early(publisher) && producer_owes_peekers(publisher->spool.producer))
 		import(publisher, now);
 	/* No input is left for a new consumer. Records that the last one did not acknowledge wait for the linger time. */
-	if (publisher->has_accepted && publisher->records > 0 && producer_was_left(publisher->spool.producer) &&
+	if (publisher->has_accepted && publisher->input.records > 0 && producer_was_left(publisher->spool.producer) &&
 		options->ops->is_exhausted(options->self) && try_end(publisher, now, PUBLISHER_FED_ALL))
 		return;
 	if (input_is(publisher, PUBLISHER_INPUT_FAILED)) {
@@ -233,7 +208,7 @@ static msec closes_at(const struct publisher *publisher)
 			? 0
 			: msec_after(publisher->drained_at, producer_final_patience(producer));
 	/* At a stop, records in the journal need not wait for a later consumer. */
-	if (is_urgent(publisher) &&
+	if (publisher->input.is_urgent &&
 		(producer_subscribers(producer) == 0 || (publisher->is_paused && producer_is_acknowledged(producer))))
 		return 0;
 	return is_archive ? MSEC_NEVER : msec_max(producer_finishes_at(producer), awaits_discovery_until(publisher));
@@ -289,7 +264,7 @@ bool publisher_turn(struct publisher *publisher, msec now)
 	spool_turn(&publisher->spool, now);
 	if (publisher->spool.phase == SPOOL_FAILED)
 		publisher_fail_storage(publisher, now);
-	publisher->is_rate_limited = false;
+	publisher->input.is_rate_limited = false;
 	if (now >= publisher->pause_at) {
 		publisher->is_paused = true;
 		producer_pause(publisher->spool.producer);
@@ -301,7 +276,7 @@ bool publisher_turn(struct publisher *publisher, msec now)
 	call_roll(publisher, now);
 	if (publisher->phase == PUBLISHER_ENDING || publisher->phase == PUBLISHER_BROKEN)
 		return linger(publisher, now) || finish(publisher, now);
-	if (!has_consumers(publisher, now) && !is_urgent(publisher))
+	if (!has_consumers(publisher, now) && !publisher->input.is_urgent)
 		wait_for_consumers(publisher, now);
 	else if (!awaits_roll_call(publisher))
 		run(publisher, now);
@@ -311,6 +286,7 @@ bool publisher_turn(struct publisher *publisher, msec now)
 bool publisher_stop(struct publisher *publisher, msec now, msec deadline)
 {
 	publisher->is_stopping = true;
+	publisher->input.is_urgent = publisher->spool.journal != NULL; /* accepted records then also wait for no consumer */
 	publisher->finish_by = msec_min(publisher->finish_by, now + PUBLISHER_FINISH_WITHIN);
 	publisher->options.deadline = msec_min(publisher->options.deadline, deadline);
 	if (publisher->spool.journal)
@@ -331,8 +307,7 @@ msec publisher_deadline(const struct publisher *publisher, msec now)
 		due = msec_min(due, msec_after(publisher->waiting_since, publisher->options.wait));
 	if (publisher->phase == PUBLISHER_ENDING || publisher->phase == PUBLISHER_BROKEN)
 		due = msec_min(due, closes_at(publisher));
-	if (publisher->is_rate_limited)
-		due = msec_min(due, pace_due(&publisher->pace));
+	due = msec_min(due, input_gate_deadline(&publisher->input));
 	if (publisher->warn_at > now)
 		due = msec_min(due, publisher->warn_at);
 	return publisher->is_paused ? due : msec_min(due, publisher->pause_at);

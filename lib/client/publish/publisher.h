@@ -12,7 +12,7 @@
 #define PUBLISHER_PUBLISHER_H
 
 #include "core/base/queue.h"
-#include "client/publish/spool.h"
+#include "client/publish/input_gate.h"
 
 #define PUBLISHER_FINISH_WITHIN 1000 /* msec for the rest of the current record at a stop */
 
@@ -59,7 +59,7 @@ enum publisher_event {
 };
 
 struct publisher_ops {
-	/* Reads and writes as far as publisher_may_read and publisher_admits allow, and may call publisher_fail. */
+	/* Reads and writes as far as publisher.input allows, and may call publisher_fail. */
 	enum publisher_fed (*feed)(void *self, msec now);
 	enum publisher_input (*input)(void *self);
 	bool (*is_exhausted)(void *self); /* the input is empty and at its end; consumes no record */
@@ -86,14 +86,13 @@ struct publisher_options {
 	bool is_read_ahead; /* the owner reads input even before the publisher first runs */
 };
 
-/* The owner may read the fields. */
+/* The owner may read the fields. The struct must not be moved. */
 struct publisher {
 	struct publisher_options options;
 	struct spool spool;
 	enum publisher_phase phase;
 	enum publisher_cause cause;
-	uint64_t records, bytes; /* written so far; imports count only as records */
-	struct pace pace;
+	struct input_gate input; /* imports count only as its records */
 	msec waiting_since;
 	msec roll_call_until; /* see producer_call_roll */
 	msec drained_at; /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is missing */
@@ -104,7 +103,6 @@ struct publisher {
 	msec warn_at; /* when PUBLISHER_LINGERS is due */
 	bool was_found; /* by a consumer */
 	bool has_accepted; /* input may have been read, so a stop has to account for it */
-	bool is_rate_limited;
 	bool is_stopping;
 	bool is_paused;
 };
@@ -118,10 +116,7 @@ struct publisher_closed {
 void publisher_init(struct publisher *publisher, msec now, const struct publisher_options *options, struct spool spool);
 void publisher_fini(struct publisher *publisher);
 
-size_t publisher_may_read(struct publisher *publisher, bool is_between_records); /* bytes */
-uint64_t publisher_admits(struct publisher *publisher, msec now); /* the most records that the next batch may have */
-void publisher_write(struct publisher *publisher, msec now, struct spool_batch batch); /* see spool_write */
-
+void publisher_write(struct publisher *publisher, msec now, struct spool_batch batch); /* see input_gate_write */
 void publisher_on_fact(struct publisher *publisher, msec now, const struct streams_fact *fact); /* borrowed */
 void publisher_fail(struct publisher *publisher, msec now, enum publisher_cause cause); /* the first cause counts */
 void publisher_fail_storage(struct publisher *publisher, msec now); /* dead letters cannot be stored */

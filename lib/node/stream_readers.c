@@ -1,14 +1,16 @@
-/* stream_readers.c - see stream_readers.h. */
-#include "cmd/shared/host/stream_readers.h"
+/*
+ * stream_readers.c - see stream_readers.h.
+ *
+ *      R1  The delivery has exactly the committed records, and only while the replica serves.
+ *      R2  A consumer learns the end of the stream only after a successful linearizable read, and after the events before it.
+ *      R3  A new leader restores every consumer group before it accepts a consumer.
+ *      R4  A checkpoint applies only in the term in which it was taken.
+ */
+#include "node/stream_readers.h"
 
 #define BARRIER_TIMEOUT 10000 /* msec */
 
 enum { TICKET_CHECKPOINT = STREAM_READERS_TICKETS, TICKET_BARRIERS };
-
-static msec now_of(const struct stream_readers *readers)
-{
-	return runtime_now(readers->participant->session->runtime);
-}
 
 /* ---- requests of the delivery ---- */
 
@@ -20,10 +22,10 @@ static void start_read(void *self, uint64_t offset)
 static void start_barrier(void *self, uint64_t token)
 {
 	struct stream_readers *readers = self;
-	msec now = now_of(readers);
+	msec now = readers->now;
 
 	ASSERT(token < GROUPS_TICKET - TICKET_BARRIERS);
-	group_query(readers->participant->group, now,
+	group_query(readers->group, now,
 		&(struct group_query){.ticket = TICKET_BARRIERS + token,
 			.level = QUERY_STRONG,
 			.deadline = now + BARRIER_TIMEOUT});
@@ -34,22 +36,22 @@ static void put_group(void *self, const struct stored_group *group, uint64_t exp
 	struct stream_readers *readers = self;
 	const struct stream_command command = {.kind = STREAM_PUT_GROUP,
 		.id = group->name,
-		.term = readers->term,
+		.term = readers->term, /* R4 */
 		.expected = expected,
 		.version = group->version,
 		.bytes = group->checkpoint};
 	struct buffer encoded = {0};
 
-	if (!readers->participant->group || readers->participant->session->leaving)
-		return;
 	stream_command_encode(&command, &encoded);
-	group_propose(readers->participant->group, now_of(readers), TICKET_CHECKPOINT, buffer_bytes(&encoded));
+	group_propose(readers->group, readers->now, TICKET_CHECKPOINT, buffer_bytes(&encoded));
 	buffer_fini(&encoded);
 }
 
 static uint64_t offset_at(void *self, msec age)
 {
-	return stream_replica_offset_at(((struct stream_readers *)self)->replica, now_of(self), age);
+	const struct stream_readers *readers = self;
+
+	return stream_replica_offset_at(readers->replica, readers->now, age);
 }
 
 static struct backlog_size measure(void *self, msec now, uint64_t offset)
@@ -61,7 +63,7 @@ static struct backlog_size measure(void *self, msec now, uint64_t offset)
 
 static void lead(struct stream_readers *readers, msec now, uint64_t term)
 {
-	const struct state *state = group_state(readers->participant->group);
+	const struct state *state = group_state(readers->group);
 	const struct stream_summary *summary = stream_state_summary(state);
 	struct stream_run run[STREAM_RUNS_MAX];
 	const struct past log = {summary->extents.first, summary->extents.next, .run = run, .runs = summary->runs};
@@ -70,7 +72,7 @@ static void lead(struct stream_readers *readers, msec now, uint64_t term)
 	stream_state_client_runs(summary, run);
 	readers->term = term;
 	delivery_lead(readers->delivery, now, term, &log);
-	for (size_t n = 0; stream_state_group_at(state, n, &group); n++)
+	for (size_t n = 0; stream_state_group_at(state, n, &group); n++) /* R3 */
 		delivery_on_group(readers->delivery, now, &(struct stored_group){group.name, group.version, group.bytes});
 }
 
@@ -124,6 +126,7 @@ static void take_events(struct stream_readers *readers, msec now)
 {
 	struct stream_event event;
 
+	readers->now = now;
 	while (stream_replica_next_event(readers->replica, &event)) {
 		switch (event.kind) {
 		case STREAM_EVENT_LEAD:
@@ -139,6 +142,7 @@ static void take_events(struct stream_readers *readers, msec now)
 			on_group(readers, now, blob_bytes(event.bytes));
 			break;
 		case STREAM_EVENT_FOLLOW:
+			readers->term = 0;
 			delivery_follow(readers->delivery, now);
 			break;
 		case STREAM_EVENT_PAGE:
@@ -154,35 +158,36 @@ static void take_events(struct stream_readers *readers, msec now)
 
 /* ---- the interface ---- */
 
-bool stream_readers_open(struct stream_readers *readers, uint64_t attempts_max)
+bool stream_readers_open(struct stream_readers *readers, msec now, struct delivery_options options,
+	const struct ticket_policy *policy)
 {
 	static const struct delivery_ops ops = {start_read, start_barrier, put_group, offset_at, measure};
-	const struct participant *participant = readers->participant;
-	const struct ticket_policy *policy = participant->options.policy;
-	const struct delivery_options options = {.node = runtime_node(participant->session->runtime),
-		.name = participant->options.name,
-		.group = participant->id,
-		.accept = {readers->ticket, policy ? policy->count : 0},
-		.attempts_max = attempts_max,
-		.ops = &ops,
-		.self = readers};
 
 	for (size_t i = 0; policy && i < policy->count; i++)
 		readers->ticket[i] = (struct peer_condition){.kind = PEER_HAS_TICKET, .ticket = policy->rule[i]};
-	readers->delivery = delivery_new(&options, now_of(readers));
+	options.group = *group_id(readers->group);
+	options.accept = (struct peer_rule){readers->ticket, policy ? policy->count : 0};
+	options.ops = &ops;
+	options.self = readers;
+	readers->delivery = delivery_new(&options, now);
 	return readers->delivery != NULL;
 }
 
-void stream_readers_close(struct stream_readers *readers)
+void stream_readers_close(struct stream_readers *readers, msec now)
 {
-	if (readers->delivery)
-		delivery_free(readers->delivery, now_of(readers));
+	delivery_free(readers->delivery, now);
 	readers->delivery = NULL;
+}
+
+bool stream_readers_on_fact(struct stream_readers *readers, msec now, const struct streams_fact *fact)
+{
+	readers->now = now;
+	return delivery_on_fact(readers->delivery, now, fact);
 }
 
 void stream_readers_on_answer(struct stream_readers *readers, msec now, const struct group_fact *answer)
 {
-	take_events(readers, now);
+	take_events(readers, now); /* R2 */
 	if (answer->reason == OK && answer->ticket >= TICKET_BARRIERS)
 		delivery_on_barrier(readers->delivery, now, answer->ticket - TICKET_BARRIERS);
 }
@@ -191,4 +196,12 @@ void stream_readers_turn(struct stream_readers *readers, msec now)
 {
 	take_events(readers, now);
 	delivery_turn(readers->delivery, now);
+}
+
+/* R1 */
+void stream_readers_check(const struct stream_readers *readers)
+{
+	uint64_t end = stream_state_summary(group_state(readers->group))->extents.next;
+
+	delivery_check(readers->delivery, readers->term != 0 ? &end : NULL);
 }

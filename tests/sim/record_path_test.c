@@ -1,0 +1,515 @@
+/*
+ * record_path_test.c - a replicated record from its publisher to its consumers, on whole nodes with faults.
+ *
+ *     record_path_test [--first N] [--seeds N] [--stop] [--verbose]
+ *
+ * The members run what cmd/shared/host/stream_member.c runs, on the disks of stream_sim.h. README.md lists the checks.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "client/group/group_client.h"
+#include "client/publish/forwarder.h"
+#include "core/base/minmax.h"
+#include "node/stream_readers.h"
+#include "tests/sim/log_cluster.h"
+#include "tests/sim/seed_runner.h"
+#include "tests/sim/sim_journal.h"
+#include "tests/sim/stream_sim.h"
+
+#define SEEDS 16
+#define STREAM "orders"
+#define TICK 20 /* msec */
+#define NUMBERS 1000 /* of each publisher; a record is a number, and those of publisher n follow n * NUMBERS */
+
+/* The clients, in the order of their places. */
+enum role { SPOOLING_PUBLISHER, DIRECT_PUBLISHER, PLAIN_CONSUMER, END_READER, WORKER, OTHER_WORKER, ROLES };
+#define PUBLISHERS 2
+
+enum path_counter { STORED, RESTARTS, RESENT_SPOOLS, REDELIVERIES, READS_TO_END, FAILOVERS, COUNTERS };
+
+static const char *const counter_name[COUNTERS] = {"stored records", "restarts of the spool",
+	"restarts with unconfirmed records", "redeliveries", "reads to the end", "failovers of publishers"};
+
+struct path_publisher {
+	struct catalog_fetch fetch;
+	struct group_client client;
+	struct forwarder forwarder;
+	struct spool spool;
+	uint64_t written;
+};
+
+struct path_world {
+	struct stream_world disks; /* first, so that a stream_host leads here */
+	struct log_cluster cluster;
+	struct stream_readers readers[LOG_CLUSTER_MEMBERS_MAX];
+	struct path_publisher publisher[PUBLISHERS];
+	struct sim_journal journal;
+	struct spool_journal_ops journal_ops;
+	struct sim_event tick;
+
+	uint64_t number[STREAM_SIM_RECORDS]; /* by offset, as a journal or a consumer has first seen it */
+	uint64_t end; /* after the last of those */
+	uint64_t confirmed_end; /* the highest offset that a publisher was told */
+	uint64_t plain_next;
+	bool was_delivered[STREAM_SIM_RECORDS]; /* to a worker */
+	struct consumer *end_reader; /* NULL: the next read begins at the next tick */
+	uint64_t read_floor, read_next;
+	bool is_done;
+	uint64_t *count;
+};
+
+static void expect(struct path_world *world, bool holds, const char *failure)
+{
+	log_cluster_expect(&world->cluster, holds, failure);
+}
+
+static struct sim_node *node_of(struct path_world *world, enum role role)
+{
+	return &world->cluster.sim->node[world->cluster.members + role];
+}
+
+/* ---- the oracle ---- */
+
+static void note_record(struct path_world *world, uint64_t offset, struct bytes *records)
+{
+	uint64_t number = stream_sim_next_value(records) >> 32;
+
+	expect(world, world->number[offset] == 0 || world->number[offset] == number, "an offset has two different records");
+	world->number[offset] = number;
+	world->end = u64_max(world->end, offset + 1);
+}
+
+static void on_journal_batch(struct stream_host *host, struct stream_batch batch)
+{
+	for (uint64_t i = 0; i < batch.count; i++)
+		note_record((struct path_world *)host->world, batch.first + i, &batch.records);
+}
+
+static void on_journal_change(struct stream_host *host, enum journal_change change, uint64_t first)
+{
+	(void)first;
+	expect((struct path_world *)host->world, change != JOURNAL_TAIL_IS_ARCHIVED,
+		"records were archived without a rollback");
+}
+
+static void on_persist(struct stream_host *host, const struct persist *persist)
+{
+	(void)host;
+	(void)persist;
+}
+
+static const struct stream_sim_oracle oracle = {
+	.on_persist = on_persist, .on_batch = on_journal_batch, .on_journal = on_journal_change};
+
+static void check_stream(struct path_world *world)
+{
+	uint64_t stored[PUBLISHERS] = {0};
+
+	for (uint64_t offset = 0; offset < world->end; offset++) {
+		uint64_t publisher = world->number[offset] / NUMBERS;
+
+		expect(world, world->number[offset] % NUMBERS == ++stored[publisher],
+			"a record is missing, repeated or out of order");
+		expect(world, world->was_delivered[offset], "the consumer group has skipped a record");
+	}
+	for (size_t n = 0; n < PUBLISHERS; n++)
+		expect(world, stored[n] == world->publisher[n].written, "a confirmed record is not in the stream");
+	world->count[STORED] += world->end;
+}
+
+/* ---- members ---- */
+
+static void start_member(struct log_cluster *cluster, size_t place)
+{
+	struct sim *sim = cluster->sim;
+	struct path_world *world = sim->observer;
+	struct stream_host *host = &world->disks.host[place];
+	struct blob *chunk;
+	struct image image = stream_sim_image(host, &chunk);
+	struct group_options options = {.terms = {.key = log_cluster_key(), .timing = raft_timing_lan},
+		.state = stream_state_new(),
+		.incarnation = place + 1,
+		.expect = (uint8_t)cluster->members,
+		.durable = true,
+		.compact_entries = world->disks.compact_entries,
+		.seed = log_cluster_draw(cluster, UINT32_MAX)};
+
+	options = node_group_options(sim->node[place].node, &options);
+	ASSERT(group_new(&options, &image, sim->now, &host->group) == OK);
+	host->world = &world->disks;
+	host->replica = stream_replica_new(
+		&(struct stream_replica_options){host->group, &stream_sim_journal_ops, host, .retention = STREAM_KEEP_ALL},
+		sim->now);
+	world->readers[place] = (struct stream_readers){.group = host->group, .replica = host->replica};
+	ASSERT(stream_readers_open(&world->readers[place], sim->now,
+		(struct delivery_options){.node = sim->node[place].node, .name = STREAM}, NULL));
+	ASSERT(node_group_adopt(sim->node[place].node, sim->now,
+		       &(struct node_group){.name = "stream " STREAM, .options = &options}, host->group) == OK);
+	cluster->host[place].group = host->group;
+}
+
+static void stop_member(struct log_cluster *cluster, size_t place)
+{
+	struct path_world *world = cluster->sim->observer;
+	struct stream_host *host = &world->disks.host[place];
+
+	stream_readers_close(&world->readers[place], cluster->sim->now);
+	stream_replica_free(host->replica);
+	host->replica = NULL;
+	host->group = NULL;
+	stream_sim_disk_crash(host);
+}
+
+static void on_member_fact(struct path_world *world, size_t place, struct node_fact *fact)
+{
+	struct stream_host *host = &world->disks.host[place];
+	msec now = world->cluster.sim->now;
+
+	if (fact->kind == NODE_STREAM && stream_readers_on_fact(&world->readers[place], now, &fact->stream))
+		fact->stream.message = NULL;
+	if (fact->kind == NODE_GROUP_PERSIST) {
+		*(struct persist **)queue_put(&host->store.waiting, sizeof(struct persist *)) = fact->persist;
+		fact->persist = NULL;
+	}
+	if (fact->kind != NODE_GROUP)
+		return;
+	stream_replica_on_fact(host->replica, now, &fact->group_fact);
+	if (fact->group_fact.kind == GROUP_ANSWER) {
+		stream_replica_turn(host->replica, now, SIM_WALL_ZERO + now);
+		stream_readers_on_answer(&world->readers[place], now, &fact->group_fact);
+	}
+}
+
+static void turn_member(struct path_world *world, size_t place)
+{
+	struct sim *sim = world->cluster.sim;
+
+	stream_replica_turn(world->disks.host[place].replica, sim->now, SIM_WALL_ZERO + sim->now);
+	stream_readers_turn(&world->readers[place], sim->now);
+	stream_readers_check(&world->readers[place]);
+	node_group_turn(sim->node[place].node, sim->now, &world->cluster.group);
+}
+
+/* ---- publishers ---- */
+
+/* The journal of sim_journal.h has no stamps, which a forwarder needs. */
+static bool next_read_with_stamp(void *journal, struct supply *out)
+{
+	static struct stamp_span span;
+	static const struct queue stamps = {.item = &span, .count = 1};
+
+	if (!sim_journal_ops.next_read(journal, out))
+		return false;
+	span.first = out->sequence;
+	out->stamps = &stamps;
+	return true;
+}
+
+static void start_publisher(struct path_world *world, enum role role)
+{
+	struct sim *sim = world->cluster.sim;
+	struct path_publisher *publisher = &world->publisher[role];
+	struct sim_node *node = node_of(world, role);
+	struct forwarder_options options = {.random = {{(uint8_t)role, (uint8_t)node->life}}, .rate = {0}};
+
+	node->is_guest = true;
+	sim_start(sim, node->place, false);
+	publisher->fetch = (struct catalog_fetch){.node = node->node, .started_at = sim->now, .retry_until = MSEC_NEVER};
+	group_client_init(&publisher->client, &publisher->fetch,
+		&(struct group_client_options){.query = {.kind = "stream", .name = STREAM},
+			.key = log_cluster_key(),
+			.waiting = WAITS_FOR_GROUP,
+			.has_deadline = true,
+			.writes = true});
+	if (role == SPOOLING_PUBLISHER) {
+		options.past = sim_journal_open(&world->journal);
+		publisher->spool = (struct spool){.ops = &world->journal_ops, .journal = &world->journal};
+		publisher->written = options.past.next; /* the input repeats what was not synced */
+		options.spool = &publisher->spool;
+	}
+	forwarder_init(&publisher->forwarder, sim->now, &options);
+	world->count[RESENT_SPOOLS] += publisher->forwarder.queued < options.past.next;
+}
+
+static void kill_publisher(struct path_world *world, enum role role)
+{
+	struct path_publisher *publisher = &world->publisher[role];
+
+	group_client_fini(&publisher->client);
+	appender_fini(&publisher->forwarder.appender);
+	spool_fini(&publisher->spool);
+	sim_crash(world->cluster.sim, node_of(world, role)->place, false);
+}
+
+static void on_publisher_fact(struct path_world *world, struct path_publisher *publisher, const struct node_fact *fact)
+{
+	struct client_fact result = fact->client_fact;
+	msec now = world->cluster.sim->now;
+
+	if (fact->kind == NODE_CLIENT && group_client_on_fact(&publisher->client, now, fact->client, &result)) {
+		world->count[FAILOVERS] += result.kind == CLIENT_UP && publisher->client.connections > 1;
+		if (appender_on_fact(&publisher->forwarder.appender, now, &result))
+			(void)group_client_retry(&publisher->client, now, result.reason);
+	} else if (fact->kind == NODE_LIST_FAILED) {
+		(void)catalog_fetch_on_failure(&publisher->fetch, now, fact->reason);
+	} else if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&publisher->fetch, now, &fact->peer)) {
+		group_client_on_catalog(&publisher->client, now);
+	}
+}
+
+static void turn_publisher(struct path_world *world, struct path_publisher *publisher)
+{
+	struct appender *appender = &publisher->forwarder.appender;
+	msec now = world->cluster.sim->now;
+	struct client_request request;
+	uint64_t ticket;
+
+	group_client_tick(&publisher->client, now);
+	if (catalog_fetch_next(&publisher->fetch, now) == CATALOG_FETCH_ASK_SEEDS)
+		for (size_t place = 0; place < world->cluster.members; place++)
+			node_ask(publisher->fetch.node, now, &(struct dial){.count = 1, .address = {sim_address(place)}});
+	forwarder_turn(&publisher->forwarder, now);
+	while (appender_next(appender, now, &request) && (ticket = group_client_send(&publisher->client, now, &request)) != 0)
+		appender_sent(appender, now, ticket);
+	forwarder_check(&publisher->forwarder);
+	world->confirmed_end = u64_max(world->confirmed_end, appender->confirmed_end);
+	expect(world,
+		forwarder_fault(&publisher->forwarder) == FORWARDER_OK && appender->losses == 0 && !appender->has_earlier_loss,
+		"a publisher reports a fault or a loss");
+}
+
+static void read_input(struct path_world *world, enum role role)
+{
+	struct path_publisher *publisher = &world->publisher[role];
+	uint64_t count = 1 + log_cluster_draw(&world->cluster, 4);
+	msec now = world->cluster.sim->now;
+
+	if (now >= LOG_CLUSTER_FAULTS_UNTIL || log_cluster_draw(&world->cluster, 5) > 0 ||
+		publisher->written + count >= NUMBERS || forwarder_admits(&publisher->forwarder, now) < count)
+		return;
+	forwarder_write(&publisher->forwarder, now, sim_journal_batch(role * NUMBERS + publisher->written + 1, count));
+	publisher->written += count;
+}
+
+/* ---- consumers ---- */
+
+static struct consumer *consume(struct path_world *world, enum role role, struct consumer_options options)
+{
+	options.record_max = SIM_JOURNAL_RECORD_SIZE;
+	return node_consume(node_of(world, role)->node, world->cluster.sim->now, STREAM, &options);
+}
+
+static void start_consumer(struct path_world *world, enum role role)
+{
+	size_t place = node_of(world, role)->place;
+
+	sim_start(world->cluster.sim, place, false);
+	for (size_t member = 0; member < world->cluster.members; member++)
+		sim_bootstrap(world->cluster.sim, place, member);
+	if (role == PLAIN_CONSUMER)
+		(void)consume(world, role, (struct consumer_options){.from.kind = ORIGIN_OLDEST});
+	else if (role != END_READER)
+		(void)consume(world, role, (struct consumer_options){.crew = {{1}}, .room = 8});
+}
+
+static void begin_read_to_end(struct path_world *world)
+{
+	world->read_floor = world->confirmed_end;
+	world->read_next = 0;
+	world->end_reader = consume(world, END_READER,
+		(struct consumer_options){.from.kind = ORIGIN_OLDEST, .to.kind = LIMIT_END});
+}
+
+static void on_record(struct path_world *world, enum role role, const struct streams_fact *fact, uint64_t offset)
+{
+	if (role == PLAIN_CONSUMER || role == END_READER) {
+		uint64_t *next = role == PLAIN_CONSUMER ? &world->plain_next : &world->read_next;
+
+		expect(world, offset == (*next)++, "a plain consumer has a gap or a duplicate");
+		return;
+	}
+	expect(world, !world->was_delivered[offset] || offset < fact->again, "a redelivery is not marked");
+	world->count[REDELIVERIES] += world->was_delivered[offset];
+	world->was_delivered[offset] = true;
+	node_done(node_of(world, role)->node, fact->link, offset, TASK_DONE);
+}
+
+static void on_consumer_fact(struct path_world *world, enum role role, const struct streams_fact *fact)
+{
+	struct node *node = node_of(world, role)->node;
+	struct bytes records = fact->records;
+
+	expect(world, fact->kind != CONSUMER_GAP && fact->kind != CONSUMER_DAMAGED, "a consumer has missed records");
+	for (uint64_t i = 0; fact->kind == CONSUMER_BATCH && i < fact->count; i++) {
+		note_record(world, fact->sequence + i, &records);
+		on_record(world, role, fact, fact->sequence + i);
+	}
+	if (fact->kind == CONSUMER_BATCH)
+		node_consumed(node, fact->link, blob_size(fact->message));
+	if (fact->kind != CONSUMER_ENDED || fact->consumer != world->end_reader)
+		return;
+	expect(world, world->read_next >= world->read_floor,
+		"a read to the end lacks a record that was confirmed before it began");
+	world->count[READS_TO_END]++;
+	node_stop_consuming(node, world->cluster.sim->now, world->end_reader);
+	world->end_reader = NULL;
+}
+
+/* ---- a run ---- */
+
+static bool run_node(struct sim *sim, struct sim_node *node)
+{
+	struct path_world *world = sim->observer;
+	size_t role = node->place - world->cluster.members;
+	bool is_member = node->place < world->cluster.members, had_facts = false;
+	struct node_fact fact;
+
+	if (is_member ? !world->disks.host[node->place].replica : role < PUBLISHERS && !world->publisher[role].client.node)
+		return false; /* it is starting */
+	while (node_next_fact(node->node, &fact)) {
+		if (is_member)
+			on_member_fact(world, node->place, &fact);
+		else if (role < PUBLISHERS)
+			on_publisher_fact(world, &world->publisher[role], &fact);
+		else if (fact.kind == NODE_STREAM)
+			on_consumer_fact(world, (enum role)role, &fact.stream);
+		blob_drop(fact.stream.message);
+		blob_drop(fact.group_fact.bytes);
+		blob_drop(fact.client_fact.message);
+		persist_free(fact.persist);
+		had_facts = true;
+	}
+	if (is_member)
+		turn_member(world, node->place);
+	else if (role < PUBLISHERS)
+		turn_publisher(world, &world->publisher[role]);
+	return had_facts;
+}
+
+static bool has_finished(const struct path_world *world)
+{
+	bool has_all = world->plain_next >= world->confirmed_end;
+
+	for (uint64_t offset = 0; offset < world->confirmed_end; offset++)
+		has_all &= world->was_delivered[offset];
+	return has_all && forwarder_is_done(&world->publisher[0].forwarder) &&
+		forwarder_is_done(&world->publisher[1].forwarder);
+}
+
+static void on_tick(struct sim *sim, void *subject)
+{
+	struct path_world *world = subject;
+
+	world->disks.now = sim->now;
+	for (size_t place = 0; place < world->cluster.members; place++)
+		if (world->disks.host[place].group && sim->node[place].paused_until <= sim->now)
+			stream_sim_disk_step(&world->disks.host[place]);
+	if (sim->now >= LOG_CLUSTER_FAULTS_FROM) {
+		read_input(world, SPOOLING_PUBLISHER);
+		read_input(world, DIRECT_PUBLISHER);
+		if (!world->end_reader && log_cluster_draw(&world->cluster, 10) == 0)
+			begin_read_to_end(world);
+	}
+	if (log_cluster_draw(&world->cluster, 3) == 0)
+		sim_journal_work(&world->journal);
+	for (struct sim_node *node = sim->node; node < sim->node + sim->options.places; node++)
+		if (node->paused_until <= sim->now)
+			sim_turn(sim, node);
+	world->is_done = world->cluster.failure || (sim->now >= LOG_CLUSTER_FAULTS_UNTIL && has_finished(world));
+	sim_at(sim, &world->tick, sim->now + TICK);
+}
+
+static void cause_fault(struct path_world *world)
+{
+	uint64_t kind = log_cluster_draw(&world->cluster, 6);
+
+	if (kind == 0 && world->journal.runs < STREAM_RUNS_MAX) {
+		kill_publisher(world, SPOOLING_PUBLISHER);
+		start_publisher(world, SPOOLING_PUBLISHER);
+		world->count[RESTARTS]++;
+	} else if (kind == 1) {
+		sim_crash(world->cluster.sim, node_of(world, WORKER)->place, false);
+		start_consumer(world, WORKER);
+	}
+	log_cluster_cause_fault(&world->cluster, LOG_CLUSTER_FAULTS_UNTIL);
+}
+
+static void play(struct path_world *world)
+{
+	struct log_cluster *cluster = &world->cluster;
+	struct sim *sim = cluster->sim;
+
+	log_cluster_repair(cluster);
+	for (enum role role = 0; role < ROLES; role++)
+		(role < PUBLISHERS ? start_publisher : start_consumer)(world, role);
+	sim_at(sim, &world->tick, 0);
+	sim_run_until(sim, LOG_CLUSTER_FAULTS_FROM);
+	while (sim->now < LOG_CLUSTER_FAULTS_UNTIL && !cluster->failure) {
+		sim_run_until(sim, msec_min(sim->now + 200 + (msec)log_cluster_draw(cluster, 2000), LOG_CLUSTER_FAULTS_UNTIL));
+		cause_fault(world);
+	}
+	log_cluster_repair(cluster);
+	log_cluster_await(cluster, &world->is_done);
+	sim_run_until(sim, sim->now + 1000);
+	check_stream(world);
+}
+
+/* Returns the violated check, or NULL. */
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
+{
+	struct path_world *world = memory_new(sizeof *world);
+	struct log_cluster *cluster = &world->cluster;
+	uint64_t disk_count[STREAM_SIM_COUNTERS] = {0};
+
+	world->count = count;
+	world->disks.oracle = &oracle;
+	world->disks.count = disk_count;
+	world->disks.record_size = SIM_JOURNAL_RECORD_SIZE - 2;
+	world->disks.compact_entries = seed % 2 == 0 ? 100 : 0;
+	rng_init(&world->disks.rng, seed);
+	world->journal.capacity = UINT32_MAX;
+	world->journal_ops = sim_journal_ops;
+	world->journal_ops.next_read = next_read_with_stamp;
+	world->tick = (struct sim_event){.happen = on_tick, .subject = world};
+	*cluster = (struct log_cluster){.start = start_member, .stop = stop_member};
+	log_cluster_open(cluster, seed, ROLES, is_verbose);
+	cluster->sim->program = run_node;
+	cluster->sim->observer = world;
+	cluster->sim->options.check_every = 1024;
+	play(world);
+	sim_cancel(cluster->sim, &world->tick);
+	for (enum role role = 0; role < PUBLISHERS; role++)
+		kill_publisher(world, role);
+	for (size_t place = 0; place < cluster->members; place++) {
+		log_cluster_crash(cluster, place);
+		stream_sim_wipe(&world->disks.host[place]);
+	}
+	sim_journal_fini(&world->journal);
+	expect(world, !world->disks.failure, world->disks.failure);
+	const char *failure = log_cluster_close(cluster);
+
+	memory_free(world);
+	return failure;
+}
+
+static const struct seed_runner runner = {run_seed, SEEDS, counter_name, COUNTERS};
+
+static void the_default_seeds_pass(void **state)
+{
+	char name[] = "record_path_test", *argv[] = {name, NULL};
+
+	(void)state;
+	assert_int_equal(seed_runner_main(&runner, 1, argv), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
+
+	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
+}

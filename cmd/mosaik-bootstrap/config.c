@@ -26,7 +26,7 @@
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/settings.h"
-#include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/mosaik-bootstrap/serve_line.h"
 #include "cmd/shared/options/discover.h"
 #include "cmd/shared/options/key_file.h"
 #include "cmd/shared/options/options_words.h"
@@ -215,7 +215,7 @@ static const char *surprise_in_serve(const char *value)
 		if (starts_with_other_dash(word))
 			surprise = "a word starts with a dash that is not ASCII, so it is a store's name; an option needs '--'";
 		else if (i > 2 && strcmp(words.word[i - 1], "-k") != 0 && strcmp(words.word[i - 1], "--key") != 0 &&
-			store_line_is_option(word))
+			serve_line_is_option(word))
 			surprise = "the name of an option without '--' is a store's name";
 	}
 	words_fini(&words);
@@ -353,7 +353,7 @@ static void check_stores(struct config_checker *checker, const struct texts *ser
 		while (at < words->count && words->line[at] > 0 && !words_value(words->owned[at], "serve"))
 			at++;
 		at_line(checker, at < words->count ? words->line[at] : 0);
-		store_line_read(serve->text[i], check_store, checker);
+		serve_line_read(serve->text[i], check_store, checker);
 	}
 	id_table_fini(&checker->stores);
 	id_table_fini(&checker->keyed);

@@ -13,7 +13,7 @@ struct bootstrap_settings {
 	msec purge_after;
 	uint64_t relay;                /* bytes a second */
 	bool no_relay;
-	struct texts serve;            /* see store_line.h */
+	struct texts serve;            /* see serve_line.h */
 	uint64_t expect;               /* for the lock group, and the default of the serve lines; 0: not given */
 	bool requires_expect;          /* a group without an explicit --expect is only joined, never bootstrapped */
 	const char *data;              /* NULL: beside the key */

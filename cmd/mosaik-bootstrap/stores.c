@@ -15,9 +15,10 @@
 #include "cmd/shared/host/data_label.h"
 #include "cmd/shared/host/participant_faults.h"
 #include "cmd/shared/host/participant_handover.h"
-#include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/mosaik-bootstrap/serve_line.h"
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
+#include "cmd/shared/kinds/store_host.h"
 #include "cmd/shared/options/notice.h"
 #include "stores/collections/pqueue_cleared.h"
 #include "consensus/member/group_removal.h"
@@ -42,13 +43,11 @@ enum store_phase {
 };
 
 struct served_store {
-	struct store_line line;      /* must be first: make_state receives this struct as a store_line */
+	struct store_host host; /* first: see store_host_options */
 	struct served_store *next;
 	struct stores *stores;
-	struct participant participant;
 	struct takeover *takeover;   /* STORE_TAKEN_OVER */
 	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
-	struct stream_member *stream; /* NULL: the store is closed, or is no stream */
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
 	bool is_denied;              /* STORE_CLOSED: the last attempt to open it lacked a permission */
@@ -133,41 +132,44 @@ static void set_trouble(const struct served_store *store)
 	char text[ENTRY_NAME_MAX + 1] = "";
 
 	if (store->phase == STORE_CLOSED && store->backoff > 0)
-		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->line.kind, store->line.name,
+		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->host.line.kind, store->host.line.name,
 			store->is_denied ? "the host certificate does not allow it" : why_unusable(store->stores));
 	else if (is_queued(store))
-		snprintf(text, sizeof text, "%s '%s' is not served: it is being opened", store->line.kind, store->line.name);
+		snprintf(text, sizeof text, "%s '%s' is not served: it is being opened", store->host.line.kind,
+			store->host.line.name);
 	else if (store->phase == STORE_TAKEN_OVER)
 		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
-			store->line.kind, store->line.name);
+			store->host.line.kind, store->host.line.name);
 	else if (supervisor_is_down(store->machine))
-		snprintf(text, sizeof text, "%s '%s' has no running state machine", store->line.kind, store->line.name);
+		snprintf(text, sizeof text, "%s '%s' has no running state machine", store->host.line.kind,
+			store->host.line.name);
 	else if (store->removal.phase == REMOVAL_BLOCKED)
 		snprintf(text, sizeof text, "%s '%s' has no serve line, and is served only until the daemon restarts",
-			store->line.kind, store->line.name);
-	node_set_trouble(runtime_node(store->stores->session->runtime), store->line.listed, text[0] ? text : NULL);
+			store->host.line.kind, store->host.line.name);
+	node_set_trouble(runtime_node(store->stores->session->runtime), store->host.line.listed, text[0] ? text : NULL);
 }
 
 static bool is_empty(const struct served_store *store)
 {
-	const struct state *state = group_state(store->participant.group);
+	const struct state *state = group_state(store->host.participant.group);
 
-	return store->line.is_log ? group_role(store->participant.group).position == 0 : state->ops->count(state->self) == 0;
+	return store->host.line.family == FAMILY_LOG ? group_role(store->host.participant.group).position == 0
+						     : state->ops->count(state->self) == 0;
 }
 
 /* A queue whose workers keep up is usually empty. */
 static bool is_unused(const struct served_store *store)
 {
-	const struct group *group = store->participant.group;
+	const struct group *group = store->host.participant.group;
 
 	return is_empty(store) &&
-		(strcmp(store->line.kind, "pqueue") != 0 || group_role(group).position == 0 ||
+		(strcmp(store->host.line.kind, "pqueue") != 0 || group_role(group).position == 0 ||
 			pqueue_is_cleared(group_state(group)));
 }
 
 static void log_removal(const struct served_store *store)
 {
-	notice("leaving %s '%s', because the configuration no longer has it", store->line.kind, store->line.name);
+	notice("leaving %s '%s', because the configuration no longer has it", store->host.line.kind, store->host.line.name);
 }
 
 static void warn_still_served(const struct served_store *store)
@@ -175,7 +177,7 @@ static void warn_still_served(const struct served_store *store)
 	bool is_last = store->removal.drain == DRAIN_ONLY_COPY;
 
 	warn("%s '%s' is still served: %s%s. Restore its serve line, or see 'Delete a store' in mosaik-operations(7)",
-		store->line.kind, store->line.name, is_last ? "no other member has its data on disk" : "it ",
+		store->host.line.kind, store->host.line.name, is_last ? "no other member has its data on disk" : "it ",
 		is_last ? "" : group_drain_text(store->removal.drain));
 }
 
@@ -190,9 +192,9 @@ static void remove_store(struct served_store *store, msec now)
 		log_removal(store);
 		store->phase = STORE_OVER;
 	}
-	if (store->phase != STORE_SERVED || !store->participant.group)
+	if (store->phase != STORE_SERVED || !store->host.participant.group)
 		return;
-	group_removal_turn(&store->removal, now, store->participant.group, store->line.preference, is_unused(store));
+	group_removal_turn(&store->removal, now, store->host.participant.group, store->host.line.preference, is_unused(store));
 	if (store->removal.phase == before)
 		return;
 	set_trouble(store);
@@ -200,28 +202,28 @@ static void remove_store(struct served_store *store, msec now)
 		warn_still_served(store);
 	if (store->removal.phase == REMOVAL_NO_QUORUM)
 		warn("%s '%s' has no quorum, so it is closed without a handover: its copy in '%s' may be the last one",
-			store->line.kind, store->line.name, store->stores->data);
+			store->host.line.kind, store->host.line.name, store->stores->data);
 	if (store->removal.phase == REMOVAL_DONE || store->removal.phase == REMOVAL_NO_QUORUM) {
 		log_removal(store);
 		store->phase = STORE_LEAVING;
-		participant_leave(&store->participant, now, EXIT_YES);
+		participant_leave(&store->host.participant, now, EXIT_YES);
 	}
 }
 
 static enum drain_state drain_state_of(const struct served_store *store, msec now, bool is_forced)
 {
 	const struct drain_terms terms = {.is_forced = is_forced,
-		.is_reader = store->line.preference == PREFER_OBSERVER,
+		.is_reader = store->host.line.preference == PREFER_OBSERVER,
 		.is_empty = is_empty(store)};
 
-	return group_drain_state(store->participant.group, now, &terms);
+	return group_drain_state(store->host.participant.group, now, &terms);
 }
 
 /* Advances a drain, or undoes a drain or removal that was cancelled. */
 static void drain_store(struct served_store *store, msec now)
 {
-	struct group *group = store->participant.group;
-	enum preference preference = store->line.preference;
+	struct group *group = store->host.participant.group;
+	enum preference preference = store->host.line.preference;
 
 	if (store->phase != STORE_SERVED || !group)
 		return;
@@ -232,7 +234,7 @@ static void drain_store(struct served_store *store, msec now)
 			store->is_drained = true;
 			store->must_join |= !is_empty(store);
 			store->phase = STORE_LEAVING;
-			participant_leave(&store->participant, now, EXIT_YES);
+			participant_leave(&store->host.participant, now, EXIT_YES);
 			return;
 		}
 		preference = group_drain_preference(state, preference);
@@ -243,32 +245,17 @@ static void drain_store(struct served_store *store, msec now)
 
 static void opened(void *self, int status);
 
-static int attach_stream(void *self, struct group *group)
-{
-	struct served_store *store = self;
-
-	return stream_member_open(&store->participant, group, &store->line.stream, &store->stream);
-}
-
-static void detach_stream(void *self)
-{
-	struct served_store *store = self;
-
-	stream_member_close(store->stream);
-	store->stream = NULL;
-}
-
 static bool lacks_expect(const struct served_store *store)
 {
 	const struct stores_setup *setup = store->stores->setup;
 
-	return setup->requires_expect && setup->expect == 0 && store->line.expect == 0 && !store->line.join_only &&
-		store->line.preference != PREFER_OBSERVER;
+	return setup->requires_expect && setup->expect == 0 && store->host.line.expect == 0 && !store->host.line.join_only &&
+		store->host.line.preference != PREFER_OBSERVER;
 }
 
 static struct participant_options options_of(struct served_store *store)
 {
-	struct participant_options options = store_line_options(&store->line);
+	struct participant_options options = store_host_options(&store->host);
 
 	options.data = store->stores->data;
 	options.join_only |= store->must_join || lacks_expect(store);
@@ -277,9 +264,6 @@ static struct participant_options options_of(struct served_store *store)
 	options.on_other_secret = store->stores->setup->requires_expect ? OTHER_SECRET_REFUSES : OTHER_SECRET_WARNS;
 	options.over = over;
 	options.opened = opened;
-	options.attach = store->line.is_stream ? attach_stream : NULL;
-	options.detach = detach_stream;
-	options.self = store;
 	return options;
 }
 
@@ -289,8 +273,8 @@ static void retry_later(struct served_store *store, msec now)
 	store->backoff = backoff_next(&open_backoff, store->backoff);
 	store->retry_at = now + store->backoff;
 	set_trouble(store);
-	warn("%s '%s' is not served: retrying in %lld s; other stores are not affected", store->line.kind, store->line.name,
-		(long long)store->backoff / 1000);
+	warn("%s '%s' is not served: retrying in %lld s; other stores are not affected", store->host.line.kind,
+		store->host.line.name, (long long)store->backoff / 1000);
 }
 
 static bool find_other_key(const struct stores *stores)
@@ -327,7 +311,7 @@ static bool begin_takeover(struct served_store *store)
 	struct session *session = store->stores->session;
 	struct id group;
 
-	if (!store->is_configured || !store_line_group(&store->line, session->common, &group))
+	if (!store->is_configured || !store_line_group(&store->host.line, session->common, &group))
 		return false;
 	if (takeover_must_wait(session, &options)) {
 		retry_later(store, runtime_now(session->runtime));
@@ -351,7 +335,7 @@ static void warn_of_new_options(const struct served_store *store)
 {
 	warn("%s '%s' keeps its current options: the new ones apply after a restart, but a change of -T, --capacity, --lan, "
 	     "--sm-id, -k or --require-ticket needs a migration; see 'Change the options of a store' in mosaik-operations(7)",
-		store->line.kind, store->line.name);
+		store->host.line.kind, store->host.line.name);
 }
 
 /* The operator may believe that the store is protected as the configuration says. */
@@ -360,9 +344,9 @@ static void set_rules_fault(const struct served_store *store)
 	char about[ENTRY_NAME_MAX + 16], text[ENTRY_NAME_MAX + 96];
 	bool has_fault = store->is_configured && store->has_other_rules && is_open(store);
 
-	snprintf(about, sizeof about, "rules %s", store->line.listed);
+	snprintf(about, sizeof about, "rules %s", store->host.line.listed);
 	snprintf(text, sizeof text, "%s '%s' does not enforce the --require-ticket rules of the reloaded configuration",
-		store->line.kind, store->line.name);
+		store->host.line.kind, store->host.line.name);
 	node_set_trouble(runtime_node(store->stores->session->runtime), about, has_fault ? text : NULL);
 }
 
@@ -374,7 +358,7 @@ static void list_configured(const struct stores *stores)
 
 	for (struct served_store *store = stores->first; store; store = store->next)
 		if (store->is_configured &&
-			store_line_group(store->corrected.kind ? &store->corrected : &store->line, stores->session->common,
+			store_line_group(store->corrected.kind ? &store->corrected : &store->host.line, stores->session->common,
 				&group))
 			id_set_add(&groups, &group);
 	int error = configured_stores_write(stores->data, &stores->setup->list_fd, stores->setup->config, &groups);
@@ -401,15 +385,15 @@ static void opened(void *self, int status)
 	store->replayed_at = now;
 	if (store->stores->setup->list_fd < 0 || store->backoff > 0)
 		list_configured(store->stores);
-	if (lacks_expect(store) && !group_role(store->participant.group).has_entries)
+	if (lacks_expect(store) && !group_role(store->host.participant.group).has_entries)
 		warn("%s '%s' only joins existing replicas, because of require-expect; to create it, add --expect N to its "
 		     "serve line and restart the daemon",
-			store->line.kind, store->line.name);
-	store->machine = supervisor_new(&store->participant, &store->line);
+			store->host.line.kind, store->host.line.name);
+	store->machine = supervisor_new(&store->host.participant, &store->host.line);
 	set_trouble(store);
 	set_rules_fault(store);
 	if (store->backoff > 0)
-		warn("%s '%s' is served again", store->line.kind, store->line.name);
+		warn("%s '%s' is served again", store->host.line.kind, store->host.line.name);
 }
 
 static void open_store(struct served_store *store)
@@ -427,7 +411,7 @@ static void open_store(struct served_store *store)
 	key_watch_check(stores->key);   /* no data may be stored without its key */
 	store->phase = STORE_OPENING;
 	stores->opening++;
-	status = participant_try(&store->participant, stores->session, &options, census);
+	status = participant_try(&store->host.participant, stores->session, &options, census);
 	if (status != EXIT_YES)
 		opened(store, status);
 }
@@ -448,13 +432,13 @@ static void add(void *self, const struct store_line *line)
 
 	for (; *slot; slot = &(*slot)->next) {
 		store = *slot;
-		if (strcmp(store->line.kind, line->kind) != 0 || strcmp(store->line.name, line->name) != 0)
+		if (strcmp(store->host.line.kind, line->kind) != 0 || strcmp(store->host.line.name, line->name) != 0)
 			continue;
 		if (store->is_configured)
 			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
-		store->differs = !store_line_equal(&store->line, line);
-		store->has_other_rules = strcmp(store->line.rules ? store->line.rules : "", line->rules ? line->rules : "") !=
-			0;
+		store->differs = !store_line_equal(&store->host.line, line);
+		store->has_other_rules = strcmp(store->host.line.rules ? store->host.line.rules : "",
+						 line->rules ? line->rules : "") != 0;
 		store->is_configured = true;
 		store_line_fini(&store->corrected);
 		if (store->differs && !is_open(store))
@@ -464,7 +448,7 @@ static void add(void *self, const struct store_line *line)
 		return;
 	}
 	store = memory_new(sizeof *store);
-	*store = (struct served_store){.line = taken, .stores = stores, .is_configured = true};
+	*store = (struct served_store){.host.line = taken, .stores = stores, .is_configured = true};
 	*slot = store;
 }
 
@@ -474,7 +458,7 @@ static void refuse_shared_keys(const struct stores *stores)
 	struct id_table seen = {0};
 
 	for (struct served_store *store = stores->first; store; store = store->next) {
-		struct store_line *line = store->corrected.kind ? &store->corrected : &store->line;
+		struct store_line *line = store->corrected.kind ? &store->corrected : &store->host.line;
 		const struct served_store *other;
 		struct id group;
 
@@ -484,7 +468,7 @@ static void refuse_shared_keys(const struct stores *stores)
 		if (other)
 			usage_error("--serve: '%s' and '%s' would be one store, because both use the key in '%s' (-k, "
 				    "MOSAIK_GROUP_KEY); give each its own key",
-				other->line.name, line->name, line->key_path);
+				other->host.line.name, line->name, line->key_path);
 		id_table_put(&seen, &group, store);
 	}
 	id_table_fini(&seen);
@@ -497,7 +481,7 @@ void stores_configure(struct stores *stores, const struct texts *lines)
 	for (struct served_store *store = stores->first; store; store = store->next)
 		store->is_configured = false;
 	for (size_t i = 0; i < lines->count; i++)
-		store_line_read(lines->text[i], add, stores);
+		serve_line_read(lines->text[i], add, stores);
 	/* Removed stores count too: each stays listed until it has left, which a last replica never does. */
 	for (const struct served_store *store = stores->first; store; store = store->next)
 		count++;
@@ -540,9 +524,7 @@ bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fac
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		if (store->takeover && takeover_on_fact(store->takeover, fact))
 			return true;
-		if (stream_member_fact(store->stream, now, fact))
-			return true;
-		if (!is_open(store) || !participant_fact(&store->participant, now, fact, &event))
+		if (!is_open(store) || !store_host_fact(&store->host, now, fact, &event))
 			continue;
 		supervisor_on_fact(store->machine, now, &event);
 		blob_drop(event.bytes);
@@ -555,9 +537,9 @@ bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fac
 static void correct_line(struct served_store *store, msec now)
 {
 	end_takeover(store);
-	node_set_trouble(runtime_node(store->stores->session->runtime), store->line.listed, NULL);
-	store_line_fini(&store->line);
-	store->line = store->corrected;
+	node_set_trouble(runtime_node(store->stores->session->runtime), store->host.line.listed, NULL);
+	store_line_fini(&store->host.line);
+	store->host.line = store->corrected;
 	store->corrected = (struct store_line){0};
 	store->has_other_rules = false;
 	store->phase = STORE_CLOSED;
@@ -580,13 +562,10 @@ static void store_turn(struct served_store *store, msec now)
 		drain_store(store, now);
 	if (supervisor_turn(store->machine, now))
 		set_trouble(store);
-	stream_member_turn(store->stream, now);
 	if (is_open(store))
-		participant_turn(&store->participant, now);
-	if (is_open(store) && store->participant.is_online)
+		store_host_turn(&store->host, now);
+	if (is_open(store) && store->host.participant.is_online)
 		store->backoff = 0;
-	if (is_open(store) && store->line.is_log && log_retention_turn(&store->line.keep, store->participant.group, now))
-		participant_turn(&store->participant, now);
 }
 
 static void close_machine(struct served_store *store)
@@ -612,15 +591,15 @@ void stores_turn(struct stores *stores, msec now)
 		if (store->phase == STORE_OVER || has_failed) {
 			end_takeover(store);
 			close_machine(store);
-			if (store->participant.session)
-				participant_close(&store->participant);
-			store->participant = (struct participant){0};
+			if (store->host.participant.session)
+				participant_close(&store->host.participant);
+			store->host.participant = (struct participant){0};
 			store->phase = STORE_CLOSED;
 			store->retry_at = now + open_backoff.min;
 			if (!store->is_configured) {
-				node_set_trouble(runtime_node(stores->session->runtime), store->line.listed, NULL);
+				node_set_trouble(runtime_node(stores->session->runtime), store->host.line.listed, NULL);
 				*slot = store->next;
-				store_line_fini(&store->line);
+				store_line_fini(&store->host.line);
 				store_line_fini(&store->corrected);
 				memory_free(store);
 				continue;
@@ -651,10 +630,10 @@ bool stores_stop(struct stores *stores, msec now)
 		node_refuse_clients(node, now);
 	}
 	for (struct served_store *store = stores->first; store; store = store->next) {
-		if (store->phase != STORE_SERVED || !store->participant.group)
+		if (store->phase != STORE_SERVED || !store->host.participant.group)
 			continue;
-		is_done &= participant_handover_turn(&store->participant, now);
-		participant_turn(&store->participant, now);
+		is_done &= participant_handover_turn(&store->host.participant, now);
+		participant_turn(&store->host.participant, now);
 	}
 	return is_done && node_has_answered(node);
 }
@@ -676,20 +655,20 @@ static void survey_served(const struct served_store *store, msec now, struct dra
 {
 	enum drain_state state = drain_state_of(store, now, survey->is_forced);
 
-	if (state != DRAIN_DONE && state != DRAIN_CONFLICT && participant_faults_lacks_ticket(&store->participant))
-		drain_survey_add_no_ticket(survey, store->line.kind, store->line.name);
+	if (state != DRAIN_DONE && state != DRAIN_CONFLICT && participant_faults_lacks_ticket(&store->host.participant))
+		drain_survey_add_no_ticket(survey, store->host.line.kind, store->host.line.name);
 	else
-		drain_survey_add(survey, store->line.kind, store->line.name, state);
+		drain_survey_add(survey, store->host.line.kind, store->host.line.name, state);
 }
 
 void stores_survey(const struct stores *stores, msec now, struct drain_survey *survey)
 {
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
-		const struct store_line *line = &store->line;
+		const struct store_line *line = &store->host.line;
 
-		if (store->phase == STORE_SERVED && store->participant.group) {
+		if (store->phase == STORE_SERVED && store->host.participant.group) {
 			if (store->is_configured) /* a removal sends its own probes */
-				group_drain_probe(store->participant.group, now, survey->began_at);
+				group_drain_probe(store->host.participant.group, now, survey->began_at);
 			survey_served(store, now, survey);
 		} else if (!store->is_drained) {
 			drain_survey_add_closed(survey, line->kind, line->name);
@@ -708,12 +687,12 @@ msec stores_deadline(const struct stores *stores)
 			due = msec_min(due, store->retry_at);
 		else if (store->phase == STORE_TAKEN_OVER)
 			due = msec_min(due, takeover_deadline(store->takeover));
-		else if (store->phase == STORE_SERVED && store->participant.group && !store->is_configured)
+		else if (store->phase == STORE_SERVED && store->host.participant.group && !store->is_configured)
 			due = msec_min(due, store->removal.due);
 		else
-			due = msec_min(due, participant_deadline(&store->participant));
+			due = msec_min(due, participant_deadline(&store->host.participant));
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		due = msec_min(due, msec_min(supervisor_deadline(store->machine), stream_member_deadline(store->stream)));
+		due = msec_min(due, msec_min(supervisor_deadline(store->machine), stream_member_deadline(store->host.stream)));
 	return due;
 }
 
@@ -731,7 +710,7 @@ bool stores_are_replaying(struct stores *stores, msec now)
 	bool is_replaying = false;
 
 	for (struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
-		const struct group *group = store->phase == STORE_SERVED ? store->participant.group : NULL;
+		const struct group *group = store->phase == STORE_SERVED ? store->host.participant.group : NULL;
 
 		if (!group || supervisor_is_down(store->machine) || !group_role_awaits_replay(group))
 			continue;
@@ -748,24 +727,24 @@ static const char *obstacle_of(const struct served_store *store)
 {
 	struct group_status status;
 
-	if (store->phase != STORE_SERVED || !store->participant.group)
+	if (store->phase != STORE_SERVED || !store->host.participant.group)
 		return "is not served";
-	if (participant_faults_lacks_ticket(&store->participant))
+	if (participant_faults_lacks_ticket(&store->host.participant))
 		return "is not served: this node has no valid ticket";
-	if (store->participant.quarantine.phase == QUARANTINE_WAITING)
+	if (store->host.participant.quarantine.phase == QUARANTINE_WAITING)
 		return "is not served: its data is damaged";
 	if (supervisor_is_down(store->machine))
 		return "has no running state machine";
-	group_status(store->participant.group, &status);
+	group_status(store->host.participant.group, &status);
 	if (condition_is_disk_fault(status.health.own))
 		return "cannot write to its disk";
 	if (status.health.level == HEALTH_DOWN)
 		return "has no quorum";
-	if (group_role_awaits_replay(store->participant.group))
+	if (group_role_awaits_replay(store->host.participant.group))
 		return "is replaying its log";
-	if (group_refuses_clients(store->participant.group))
+	if (group_refuses_clients(store->host.participant.group))
 		return "cannot reach its leader";
-	return group_redirects(store->participant.group) ? "is served by another history" : NULL;
+	return group_redirects(store->host.participant.group) ? "is served by another history" : NULL;
 }
 
 bool stores_can_serve(const struct stores *stores, struct buffer *obstacles)
@@ -778,7 +757,7 @@ bool stores_can_serve(const struct stores *stores, struct buffer *obstacles)
 
 		if (!obstacle)
 			continue;
-		snprintf(line, sizeof line, "%s '%s' %s\n", store->line.kind, store->line.name, obstacle);
+		snprintf(line, sizeof line, "%s '%s' %s\n", store->host.line.kind, store->host.line.name, obstacle);
 		buffer_append(obstacles, bytes_of_text(line));
 	}
 	return obstacles->size == before;
@@ -788,7 +767,7 @@ void stores_stats(struct stores *stores)
 {
 	for (struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
 		if (is_open(store))
-			participant_stats(&store->participant);
+			participant_stats(&store->host.participant);
 }
 
 void stores_close(struct stores *stores)
@@ -799,10 +778,10 @@ void stores_close(struct stores *stores)
 		next = store->next;
 		end_takeover(store);
 		supervisor_free(store->machine);
-		store->participant.group = NULL;         /* the node has already left the network and all its groups */
-		if (store->participant.session)
-			participant_close(&store->participant);
-		store_line_fini(&store->line);
+		store->host.participant.group = NULL;         /* the node has already left the network and all its groups */
+		if (store->host.participant.session)
+			participant_close(&store->host.participant);
+		store_line_fini(&store->host.line);
 		store_line_fini(&store->corrected);
 		memory_free(store);
 	}
@@ -815,7 +794,7 @@ uint8_t stores_largest_expect(const struct stores *stores)
 	uint8_t largest = stores->setup->expect;
 
 	for (const struct served_store *store = stores->first; store; store = store->next)
-		if (store->line.expect > largest)
-			largest = (uint8_t)store->line.expect;
+		if (store->host.line.expect > largest)
+			largest = (uint8_t)store->host.line.expect;
 	return largest;
 }

@@ -6,7 +6,7 @@
 #ifndef BOOTSTRAP_SUPERVISOR_H
 #define BOOTSTRAP_SUPERVISOR_H
 
-#include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/shared/kinds/store_line.h"
 
 struct supervisor;
 

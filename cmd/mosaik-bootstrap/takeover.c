@@ -13,7 +13,7 @@
 #include "io/os/directory.h"
 #include "cmd/shared/host/data_key.h"
 #include "cmd/shared/host/participant_data.h"
-#include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/mosaik-bootstrap/serve_line.h"
 #include "io/keys/key.h"
 #include "disk/raftlog/store_directory.h"
 #include "disk/raftlog/store_survey.h"
@@ -63,7 +63,7 @@ void takeover_key(const struct common *common, const struct texts *lines, const 
 	if (access(key, F_OK) == 0)
 		return;
 	for (size_t i = 0; i < lines->count; i++)
-		store_line_read(lines->text[i], note_owner, &search);
+		serve_line_read(lines->text[i], note_owner, &search);
 	if (search.has_several || !data_key_of_serve(data, &search.owner, path) || !link_or_copy(path, key))
 		return;
 	(void)directory_sync(data);   /* if a crash loses the link, the next start creates it again */

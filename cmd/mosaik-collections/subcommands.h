@@ -5,6 +5,7 @@
 #define CMD_COLLECTION_SUBCOMMANDS_H
 
 #include "cmd/mosaik-collections/collection_client.h"
+#include "cmd/shared/kinds/repair.h"
 
 typedef int collection_run(const struct collection_invocation *invocation);
 
@@ -32,6 +33,8 @@ collection_run collection_delete_prefix_run;   /* map, set: del and rm with --pr
 collection_run collection_tail_run;            /* vec */
 collection_run collection_subset_run;          /* set; STORE is compared with another set */
 int collection_dump_archive(enum collection_kind kind, const struct collection_settings *settings);   /* dump --archive */
+
+struct repair collection_repair(const struct collection_invocation *invocation); /* borrows from the invocation */
 
 /* After a full pqueue has refused a push: reports the failed jobs that occupy it, if there are any. */
 void collection_explain_full(struct remote *remote, const struct collection_settings *settings,

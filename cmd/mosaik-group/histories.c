@@ -6,8 +6,6 @@
 #include <string.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/client/remove.h"
-#include "cmd/shared/client/resolve.h"
 #include "cmd/shared/host/archive_load.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
@@ -16,20 +14,37 @@
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
 
-static struct remote_wanted group_of(const struct invocation *invocation)
+struct repair invocation_repair(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
 
-	return (struct remote_wanted){.common = &settings->common,
-		.kind = "group",
-		.name = invocation->group,
-		.key_path = settings->key_path,
-		.id = settings->id};
+	return (struct repair){.common = &settings->common,
+		.store = {"group", invocation->group, settings->key_path, .machine = settings->machine, .lan = settings->lan},
+		.id = settings->id,
+		.history = settings->history,
+		.discard = settings->discard,
+		.new_key = settings->new_key,
+		.data = settings->data,
+		.from_survivors = settings->from_survivors,
+		.is_local = settings->local,
+		.follows = settings->follow};
+}
+
+int recover_run(const struct invocation *invocation)
+{
+	if (invocation->count > 0)
+		usage_error("recover takes one group");
+	return repair_recover(invocation_repair(invocation));
+}
+
+int drop_run(const struct invocation *invocation)
+{
+	return repair_drop(invocation_repair(invocation));
 }
 
 int resolve_run(const struct invocation *invocation)
 {
-	return resolve_discard(group_of(invocation), invocation->settings->discard, 0);
+	return repair_resolve(invocation_repair(invocation));
 }
 
 int declare_dead_run(const struct invocation *invocation)
@@ -38,7 +53,7 @@ int declare_dead_run(const struct invocation *invocation)
 		return lock_free_run(invocation);
 	if (invocation->count != 1)
 		usage_error("declare-dead needs the host name or id of one voter; 'mosaik-group members GROUP' lists them");
-	return remove_from_group(group_of(invocation), invocation->operand[0]);
+	return repair_declare_dead(invocation_repair(invocation), invocation->operand[0]);
 }
 
 static bool make_state(void *self, struct bytes signature, struct state *out)

@@ -13,50 +13,37 @@
 #include <unistd.h>
 
 #include "cmd/shared/host/applier.h"
-#include "cmd/shared/host/data_drop.h"
-#include "cmd/shared/locks/lock_service.h"
-#include "cmd/shared/host/log_retention.h"
-#include "cmd/shared/host/participant_data.h"
+#include "cmd/shared/kinds/host_loop.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/leader_command.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/shared/stdio/feed.h"
 #include "cmd/shared/options/printed.h"
-#include "cmd/shared/options/rules.h"
 #include "cmd/shared/options/timing.h"
-#include "consensus/member/group_role.h"
-#include "consensus/state/log_state.h"
 #include "io/os/stdio.h"
 
 struct join {
 	const struct group_settings *settings;
-	struct session session;
-	struct lock_service *locks;   /* NULL: this node is no lock server */
-	struct participant participant;
-	struct log_retention keep;              /* without CMD */
+	struct host_loop loop;
+	struct participant *participant;   /* of that loop */
 	struct feed *feed;                 /* NULL: stdin has ended */
 	struct output *output;             /* NULL with CMD */
 	struct applier *applier;
 	char *const *argv;                 /* the words of the state machine; NULL: none */
 	struct leader_command leading;     /* --while-leader */
 	uint64_t sent;                     /* how many records of stdin were proposed; their tickets count from 1 */
-	bool ready;
-	bool is_stopping;                  /* the member leaves as soon as the command of --while-leader has ended, */
-	int status;                        /* with this exit status */
 };
 
-static struct node *node_of(struct join *join)
-{
-	return runtime_node(join->session.runtime);
-}
-
+/* What fails after a stop has begun is a result of that stop. */
 static void stop(struct join *join, int status)
 {
-	if (!join->is_stopping)
-		join->status = status;
-	join->is_stopping = true;
-	if (leader_command_stop(&join->leading))
-		participant_leave(&join->participant, runtime_now(join->session.runtime), join->status);
+	if (!join->loop.is_stopping || status == 128 + SIGPIPE)
+		host_loop_stop(&join->loop, status);
+}
+
+static bool may_leave(void *self)
+{
+	return leader_command_stop(&((struct join *)self)->leading);
 }
 
 /* ---- what was applied ---- */
@@ -94,27 +81,14 @@ static void on_result(struct join *join, const struct group_fact *fact)
 	stop(join, fact->reason == ERROR_INDETERMINATE ? EXIT_DEADLINE : EXIT_TEMPORARY);
 }
 
-static void pull_facts(struct join *join, msec now)
+static void on_fact(void *self, msec now, const struct group_fact *fact)
 {
-	struct node_fact fact;
-	struct group_fact group;
+	struct join *join = self;
 
-	while (node_next_fact(node_of(join), &fact)) {
-		if (session_hear(&join->session, &fact))
-			stop(join, EXIT_REFUSED);
-		if (lock_service_on_fact(join->locks, now, &fact) || !participant_fact(&join->participant, now, &fact, &group))
-			continue;
-		if (join->participant.group && group.kind == GROUP_RESULT)
-			on_result(join, &group);
-		else if (join->participant.group)
-			applier_on_fact(join->applier, now, &group);
-		blob_drop(group.bytes);
-	}
-	if (join->participant.is_online && !join->ready && join->participant.group &&
-		!group_role_awaits_replay(join->participant.group)) {
-		join->ready = true;
-		session_ready(&join->session);
-	}
+	if (join->participant->group && fact->kind == GROUP_RESULT)
+		on_result(join, fact);
+	else if (join->participant->group)
+		applier_on_fact(join->applier, now, fact);
 }
 
 /* ---- stdin, stdout, CMD ---- */
@@ -129,10 +103,10 @@ static void propose(struct join *join, msec now)
 {
 	struct bytes record;
 
-	while (join->feed && join->participant.group && !join->is_stopping && group_has_room(join->participant.group)) {
+	while (join->feed && join->participant->group && !join->loop.is_stopping && group_has_room(join->participant->group)) {
 		switch (feed_next(join->feed, &record)) {
 		case FEED_RECORD:
-			group_propose(join->participant.group, now, ++join->sent, record);
+			group_propose(join->participant->group, now, ++join->sent, record);
 			break;
 		case FEED_WAIT:
 			return;
@@ -155,8 +129,6 @@ static void flush(struct join *join)
 
 	if (status == EXIT_YES)
 		return;
-	if (status == 128 + SIGPIPE)
-		join->session.died_of = SIGPIPE;
 	stop(join, status);
 	output_close(join->output);
 	join->output = NULL;
@@ -167,56 +139,29 @@ static void talk(struct join *join, msec now)
 	int status = EXIT_YES;
 
 	if (applier_turn(join->applier, now, &status)) {
-		if (!join->is_stopping)
+		if (!join->loop.is_stopping)
 			warn("'%s' exited with status %d: this member %s", join->argv[0], status,
 				join->settings->vote.is_kept ? "stops" : "leaves the group");
 		stop(join, status);
 	}
-	if (leader_command_turn(&join->leading, &join->participant, now, &status) || join->is_stopping)
+	if (leader_command_turn(&join->leading, join->participant, now, &status))
 		stop(join, status);
 }
 
 static void turn(void *self, msec now)
 {
-	struct join *join = self;
-
-	pull_facts(join, now);
-	talk(join, now);
-	flush(join);
-	if (!join->session.leaving && session_is_late(&join->session, now)) {
-		join->session.deadline = MSEC_NEVER;
-		stop(join, EXIT_DEADLINE);
-	}
-	propose(join, now);
-	lock_service_turn(join->locks, now);
-	participant_turn(&join->participant, now);
-	if (log_retention_turn(&join->keep, join->participant.group, now))
-		participant_turn(&join->participant, now);
-	if (applier_can_continue(join->applier) || leader_command_is_due(&join->leading, &join->participant))
-		runtime_again(join->session.runtime);      /* flushing made room, or leadership has changed */
+	talk(self, now);
+	flush(self);
+	propose(self, now);
 }
 
 static msec deadline(void *self)
 {
 	const struct join *join = self;
-	msec due = msec_min(session_deadline(&join->session), leader_command_deadline(&join->leading));
 
-	due = msec_min(due, participant_deadline(&join->participant));
-	return join->applier ? msec_min(due, applier_deadline(join->applier)) : due;
-}
-
-static void on_signal(void *self, int number)
-{
-	struct join *join = self;
-
-	if (number == SIGUSR1) {
-		participant_stats(&join->participant);
-	} else if (number == SIGPIPE) {
-		join->session.died_of = SIGPIPE;
-		stop(join, 128 + SIGPIPE);
-	} else {
-		stop(join, EXIT_YES);
-	}
+	if (applier_can_continue(join->applier) || leader_command_is_due(&join->leading, join->participant))
+		return 0;      /* flushing made room, or leadership has changed */
+	return msec_min(leader_command_deadline(&join->leading), applier_deadline(join->applier));
 }
 
 static void closing(void *self)
@@ -224,47 +169,31 @@ static void closing(void *self)
 	struct join *join = self;
 
 	leader_command_close(&join->leading);
-	lock_service_close(join->locks);
-	participant_close(&join->participant);
 	applier_free(join->applier);
-	join->applier = NULL;
 	feed_close(join->feed);
 	output_close(join->output);
+	join->loop.ops = (struct host_loop_ops){0};
 }
 
-static struct state make_state(void *self)
-{
-	const struct group_settings *settings = self;
-
-	return log_state_named(settings->machine);
-}
-
-/* The options that are the same whether the member runs or not. */
-static struct participant_options member_of(const struct group_settings *settings, const char *group)
-{
-	return (struct participant_options){.kind = "group", .name = group, .listed = group, .key_path = settings->key_path,
-		.policy = rule_policy(&settings->common),
-		.data = settings->data, .state = make_state, .self = (void *)(uintptr_t)settings, .lan = settings->lan};
-}
-
-static void start(struct join *join, const char *group)
+static void start(struct join *join, const struct invocation *invocation)
 {
 	const struct group_settings *settings = join->settings;
-	static const struct program program = {turn, deadline, on_signal};
-	struct participant_options options = member_of(settings, group);
+	const struct store_identity identity = invocation_repair(invocation).store;
+	struct store_line line = store_line_new(&identity);
 
-	options.external = options.tell_applied = true;
-	options.has_machine = join->argv != NULL;
-	options.join_only = settings->join_only;
-	options.on_stop = settings->vote.is_kept ? STOP_KEEPS_VOTE : STOP_LEAVES;
-	options.wan = settings->wan;
-	options.reluctance = timing_reluctance(settings->reluctant);
-	options.expect = (uint8_t)settings->expect;
-	options.preference = settings->vote.never ? PREFER_OBSERVER : settings->reluctant ? PREFER_RELUCTANT : PREFER_NORMAL;
-	participant_open(&join->participant, &join->session, &(struct session_options){.common = &settings->common, .program = &program,
-		.self = join, .closing = closing}, &options);
-	join->locks = lock_service_open_beside(&join->participant);
-	join->applier = applier_new(&(struct applier_options){.participant = &join->participant, .argv = join->argv,
+	line.keep = log_retention_parse(settings->keep);
+	line.reader = join->argv ? LOG_HAS_MACHINE : LOG_IS_PRINTED;
+	line.join_only = settings->join_only;
+	line.wan = settings->wan;
+	line.reluctance = timing_reluctance(settings->reluctant);
+	line.expect = (uint8_t)settings->expect;
+	line.preference = settings->reluctant ? PREFER_RELUCTANT : PREFER_NORMAL;
+	join->loop = (struct host_loop){&settings->common, settings->data, settings->vote, {on_fact, turn, deadline, may_leave, closing},
+		.self = join};
+	host_loop_add(&join->loop, line);
+	host_loop_open(&join->loop);
+	join->participant = &join->loop.replica->host.participant;
+	join->applier = applier_new(&(struct applier_options){.participant = join->participant, .argv = join->argv,
 		.snapshot_every = settings->snapshot_every, .print = print, .pending = pending, .self = join});
 	if (join->argv) {
 		int status = applier_start(join->applier);
@@ -272,10 +201,10 @@ static void start(struct join *join, const char *group)
 		if (status != EXIT_YES)
 			exit(status);
 	} else if (!settings->while_leader) {
-		join->output = output_open(runtime_loop(join->session.runtime), STDOUT_FILENO, printed_wake, NULL);
-		runtime_mind_reader(join->session.runtime);
+		join->output = output_open(runtime_loop(join->loop.session.runtime), STDOUT_FILENO, printed_wake, NULL);
+		runtime_mind_reader(join->loop.session.runtime);
 	}
-	join->feed = feed_open(runtime_loop(join->session.runtime), settings->common.framing, GROUP_COMMAND_MAX);
+	join->feed = feed_open(runtime_loop(join->loop.session.runtime), settings->common.framing, GROUP_COMMAND_MAX);
 }
 
 int join_run(const struct invocation *invocation)
@@ -293,41 +222,6 @@ int join_run(const struct invocation *invocation)
 	}
 	if (join.argv && join.settings->keep)
 		usage_error("--keep cannot be used with CMD, whose snapshots compact the log (--snapshot-every)");
-	join.keep = log_retention_parse(join.settings->keep);
-	start(&join, invocation->group);
-	return session_run(&join.session);
-}
-
-int recover_run(const struct invocation *invocation)
-{
-	const struct group_settings *settings = invocation->settings;
-	struct participant_options options = member_of(settings, invocation->group);
-
-	if (invocation->count > 0)
-		usage_error("recover takes one group");
-	return participant_recover(&settings->common, &options, settings->new_key, settings->from_survivors);
-}
-
-static bool group_of_label(const void *self, const struct store_label *label, struct id *out)
-{
-	const struct invocation *invocation = self;
-	struct group_settings settings = *invocation->settings;
-	struct participant_options options;
-
-	settings.lan = label->value[STORE_LABEL_LAN][0];
-	settings.machine = label->value[STORE_LABEL_SM_ID][0] ? label->value[STORE_LABEL_SM_ID] : NULL;
-	options = member_of(&settings, invocation->group);
-	*out = participant_group(&settings.common, &options);
-	return true;
-}
-
-int drop_run(const struct invocation *invocation)
-{
-	const struct group_settings *settings = invocation->settings;
-	struct participant_options options = member_of(settings, invocation->group);
-
-	data_drop(&(struct data_drop){.common = &settings->common, .data = settings->data, .kind = "group",
-		.name = invocation->group, .key_path = settings->key_path, .id = settings->id,
-		.unlabelled = participant_group(&settings->common, &options), .group_of = group_of_label, .self = invocation});
-	return EXIT_YES;
+	start(&join, invocation);
+	return host_loop_run(&join.loop);
 }

@@ -13,24 +13,19 @@ static int show(const struct invocation *invocation, enum status_shown shown)
 		.shown = shown,
 		.is_local = settings->local,
 		.follows = settings->follow};
-	struct remote *remote;
 
+	if (!settings->locks)
+		return repair_status(invocation_repair(invocation), shown);
 	status_check(&request);
-	if (settings->locks)
-		remote = remote_find(&(struct remote_wanted){.common = &settings->common,
-			.kind = LOCK_GROUP_KIND,
-			.name = LOCK_GROUP_NAME,
-			.history = settings->history,
-			.missing = "no lock server can be reached",
-			.target = TARGET_SEED,
-			.is_brief = true,
-			.waiting = WAITS_FOR_FAILOVER});
-	else
-		remote = invocation_find(invocation,
-			(struct remote_wanted){.target = TARGET_SEED,
-				.access = REMOTE_PREFER_SERVING,
-				.waiting = WAITS_FOR_FAILOVER,
-				.is_brief = true});
+	struct remote *remote = remote_find(&(struct remote_wanted){.common = &settings->common,
+		.kind = LOCK_GROUP_KIND,
+		.name = LOCK_GROUP_NAME,
+		.history = settings->history,
+		.missing = "no lock server can be reached",
+		.target = TARGET_SEED,
+		.is_brief = true,
+		.waiting = WAITS_FOR_FAILOVER});
+
 	return remote_free(remote, status_show(&request, remote));
 }
 

@@ -5,7 +5,7 @@
 #ifndef GROUP_SUBCOMMANDS_H
 #define GROUP_SUBCOMMANDS_H
 
-#include "cmd/shared/client/remote.h"
+#include "cmd/shared/kinds/repair.h"
 #include "cmd/mosaik-group/settings.h"
 
 struct invocation {
@@ -17,6 +17,7 @@ struct invocation {
 
 /* Calls remote_find for the invocation's group. wanted: what differs from the command line; the settings fill in the rest. */
 struct remote *invocation_find(const struct invocation *invocation, struct remote_wanted wanted);
+struct repair invocation_repair(const struct invocation *invocation);   /* borrows from the invocation */
 
 typedef int subcommand_run(const struct invocation *invocation);
 

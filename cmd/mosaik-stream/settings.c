@@ -23,6 +23,7 @@ static const struct option_row rows[] = {
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL,
 		"confirm that the other voters are lost for good"},
 	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},
+	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, "read this history during a split brain"},
 	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "DIR", NULL, "read the archive DIR"},
 	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "N", NULL, "start at offset N"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
@@ -43,7 +44,7 @@ static const struct subcommand subcommands[] = {{"serve", "STREAM", "run a repli
 
 static const struct scope scopes[] = {{"data lan", "serve recover drop"}, {"keep expect retry keep-vote reader wan", "serve"},
 	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"archive from framing", "dump"},
-	{"follow", "status members"}, {"local columns", "status members info groups failed"},
+	{"follow history", "status members"}, {"local columns", "status members info groups failed"},
 	{"id", "status members declare-dead resolve drop info groups failed retry rewind delete-group keep trim release"},
 	{.options = NULL}};
 

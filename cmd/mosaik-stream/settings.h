@@ -8,7 +8,7 @@
 struct stream_settings {
 	struct common common;
 	struct texts keep;
-	const char *data, *id, *new_key, *discard, *archive;
+	const char *data, *id, *history, *new_key, *discard, *archive;
 	uint64_t expect, retry, from;
 	struct vote_settings vote;
 	bool lan, wan, from_survivors, local, follow;

@@ -59,6 +59,7 @@ struct path_world {
 	bool was_delivered[STREAM_SIM_RECORDS]; /* to a worker */
 	struct consumer *end_reader; /* NULL: the next read begins at the next tick */
 	uint64_t read_floor, read_next;
+	uint64_t last_floor; /* of the last read that has ended */
 	bool is_done;
 	uint64_t *count;
 };
@@ -355,6 +356,7 @@ static void on_consumer_fact(struct path_world *world, enum role role, const str
 		return;
 	expect(world, world->read_next >= world->read_floor,
 		"a read to the end lacks a record that was confirmed before it began");
+	world->last_floor = world->read_floor;
 	world->count[READS_TO_END]++;
 	node_stop_consuming(node, world->cluster.sim->now, world->end_reader);
 	world->end_reader = NULL;
@@ -393,7 +395,7 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 
 static bool has_finished(const struct path_world *world)
 {
-	bool has_all = world->plain_next >= world->confirmed_end;
+	bool has_all = world->plain_next >= world->confirmed_end && world->last_floor == world->confirmed_end;
 
 	for (uint64_t offset = 0; offset < world->confirmed_end; offset++)
 		has_all &= world->was_delivered[offset];

@@ -24,25 +24,6 @@ struct stream_member {
 	bool is_ready;
 };
 
-static struct state make_state(void *self)
-{
-	(void)self;
-	return stream_state_new();
-}
-
-void stream_member_configure(struct participant_options *options)
-{
-	static const struct group_permit permit = {.is_member_command = stream_command_needs_serve,
-		.needs_read = stream_query_needs_read,
-		.needs_work = stream_command_needs_work};
-
-	options->kind = STREAM_KIND;
-	options->state = make_state;
-	options->permit = &permit;
-	options->tell_changes = false;
-	options->observers_read = true;
-}
-
 char *stream_member_listed(const char *name)
 {
 	struct buffer listed = {0};

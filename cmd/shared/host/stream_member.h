@@ -14,8 +14,6 @@ struct stream_member_options {
 	uint64_t attempts_max; /* --retry */
 };
 
-/* Sets the kind, the state and the permissions of a stream. */
-void stream_member_configure(struct participant_options *options);
 /* Returns the name that replicas list; the caller frees it. An invalid name exits with status 64. */
 char *stream_member_listed(const char *name);
 

@@ -1,23 +1,18 @@
 /*
- * store_line.c - see store_line.h.
+ * serve_line.c - see serve_line.h.
  */
-#include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/mosaik-bootstrap/serve_line.h"
 
 #include <string.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/values/values.h"
-#include "cmd/shared/verbs/shape_text.h"
 #include "cmd/shared/host/applier.h"
-#include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/options/words.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/rule_part.h"
 #include "cmd/shared/options/rules.h"
 #include "cmd/shared/options/timing.h"
 #include "cmd/shared/host/retention_text.h"
-#include "consensus/state/log_state.h"
-#include "io/keys/key.h"
 
 #define EXPECT_MAX 9
 
@@ -74,23 +69,14 @@ static const struct command command = {.name = "mosaik-bootstrap --serve",
 
 /* ---- one store ---- */
 
-static char *listed_name(const struct collection_shape *shape, const char *name)
-{
-	struct buffer listed = {0};
-
-	values_listed(shape, bytes_of_text(name), &listed);
-	buffer_append(&listed, bytes_of("\0", 1));
-	return (char *)listed.data;
-}
-
 static void read_rules(const struct texts *rules, struct store_line *line)
 {
 	struct buffer all = {0};
 
 	if (rules->count == 0)
 		return;
-	line->policy = memory_new(sizeof *line->policy);
-	rule_read_policy(rules, line->policy);
+	line->policy = line->own_policy = memory_new(sizeof *line->own_policy);
+	rule_read_policy(rules, line->own_policy);
 	for (size_t i = 0; i < rules->count; i++) {
 		buffer_append(&all, bytes_of_text(rules->text[i]));
 		buffer_append(&all, bytes_of(i + 1 < rules->count ? "\n" : "", 1));
@@ -113,33 +99,23 @@ static char **copy_words(char *const *word)
 
 static struct store_line line_of(const char *kind, const char *name, const struct store_words *words)
 {
-	bool is_stream = strcmp(kind, STREAM_KIND) == 0;
-	struct store_line line = {.kind = memory_copy_text(kind),
-		.name = memory_copy_text(name),
-		.key_path = words->key_path && !is_stream ? memory_copy_text(words->key_path) : NULL,
-		.is_log = strcmp(kind, "group") == 0,
-		.expect = (uint8_t)words->expect,
-		.is_stream = is_stream,
-		.keep = log_retention_parse(
-			words->keep.count > 0 && !is_stream ? words->keep.text[words->keep.count - 1] : NULL),
-		.join_only = words->join_only || words->reader,
-		.lan = words->lan,
-		.wan = words->wan,
-		.reluctance = timing_reluctance(words->reluctant),
-		.machine = words->machine ? memory_copy_text(words->machine) : NULL,
-		.argv = words->argv ? copy_words(words->argv) : NULL,
-		.snapshot_every = words->snapshot_every};
+	struct store_line line = store_line_new(&(
+		struct store_identity){kind, name, words->key_path, words->types, words->machine, words->capacity, words->lan});
 
+	line.expect = (uint8_t)words->expect;
+	line.join_only = words->join_only || words->reader;
+	line.wan = words->wan;
+	line.reluctance = timing_reluctance(words->reluctant);
 	line.preference = words->reader || words->observer ? PREFER_OBSERVER
 		: words->reluctant                         ? PREFER_RELUCTANT
 							   : PREFER_NORMAL;
-	if (collection_kind_from_name(bytes_of_text(kind), &line.shape.kind) == OK)
-		line.shape = collection_shape_of(line.shape.kind, words->types, words->capacity);
-	if (is_stream)
+	line.reader = words->argv ? LOG_HAS_MACHINE : LOG_HAS_NO_READER;
+	line.argv = words->argv ? copy_words(words->argv) : NULL;
+	line.snapshot_every = words->snapshot_every;
+	if (line.family == FAMILY_STREAM)
 		line.stream = (struct stream_member_options){retention_text_parse(&words->keep), words->retry};
-	line.listed = is_stream ? stream_member_listed(name)
-		: line.is_log   ? memory_copy_text(name)
-				: listed_name(&line.shape, name);
+	else if (words->keep.count > 0)
+		line.keep = log_retention_parse(words->keep.text[words->keep.count - 1]);
 	read_rules(&words->common.rules, &line);
 	return line;
 }
@@ -188,7 +164,7 @@ static void refuse_stray_limits(const char *kind, char *const *name, int count)
 				name[i]);
 }
 
-void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
+void serve_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
 {
 	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER),
 		.snapshot_every = APPLIER_SNAPSHOT_EVERY,
@@ -219,96 +195,10 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 	words_fini(&words);
 }
 
-bool store_line_is_option(const char *word)
+bool serve_line_is_option(const char *word)
 {
 	for (const struct option_row *row = rows; row->name; row++)
 		if (strcmp(row->name, word) == 0)
 			return true;
 	return options_has_word(command.common, word);
-}
-
-static bool texts_equal(const char *a, const char *b)
-{
-	return a && b ? strcmp(a, b) == 0 : a == b;
-}
-
-static bool commands_equal(char *const *a, char *const *b)
-{
-	for (; a && b && *a && texts_equal(*a, *b); a++, b++)
-		continue;
-	return a && b ? !*a && !*b : a == b;
-}
-
-bool store_line_equal(const struct store_line *a, const struct store_line *b)
-{
-	return strcmp(a->kind, b->kind) == 0 && strcmp(a->listed, b->listed) == 0 && texts_equal(a->key_path, b->key_path) &&
-		a->keep.commands == b->keep.commands && a->keep.bytes == b->keep.bytes && a->expect == b->expect &&
-		memcmp(&a->stream, &b->stream, sizeof a->stream) == 0 && a->preference == b->preference &&
-		a->join_only == b->join_only && a->lan == b->lan && a->wan == b->wan && a->reluctance == b->reluctance &&
-		a->snapshot_every == b->snapshot_every && texts_equal(a->machine, b->machine) &&
-		commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules);
-}
-
-void store_line_fini(struct store_line *line)
-{
-	memory_free(line->kind);
-	memory_free(line->name);
-	memory_free(line->listed);
-	memory_free(line->key_path);
-	if (line->policy)
-		ticket_policy_fini(line->policy);
-	memory_free(line->policy);
-	memory_free(line->rules);
-	memory_free(line->machine);
-	for (char **word = line->argv; word && *word; word++)
-		memory_free(*word);
-	memory_free(line->argv);
-	*line = (struct store_line){0};
-}
-
-/* ---- the member ---- */
-
-static struct state make_state(void *self)
-{
-	const struct store_line *line = self;
-
-	return line->is_log ? log_state_named(line->machine) : collection_new(&line->shape);
-}
-
-struct participant_options store_line_options(struct store_line *line)
-{
-	struct participant_options options = {.kind = line->kind,
-		.name = line->name,
-		.listed = line->listed,
-		.key_path = line->key_path,
-		.policy = line->policy,
-		.state = make_state,
-		.tell_applied = line->is_log,
-		.tell_changes = !line->is_log,
-		.observers_read = !line->is_log,
-		.lan = line->lan,
-		.wan = line->wan,
-		.reluctance = line->reluctance,
-		.external = line->argv != NULL,
-		.has_machine = line->argv != NULL,
-		.expect = line->expect,
-		.preference = line->preference,
-		.join_only = line->join_only};
-
-	if (line->is_stream)
-		stream_member_configure(&options);
-	return options;
-}
-
-bool store_line_group(struct store_line *line, const struct common *common, struct id *out)
-{
-	struct participant_options options = store_line_options(line);
-	struct keypair pair;
-	bool has_key = !line->key_path || key_load(line->key_path, &pair) == OK;
-
-	memory_wipe(&pair, sizeof pair);
-	options.self = line;
-	if (has_key)
-		*out = participant_group(common, &options);
-	return has_key;
 }

@@ -1,0 +1,15 @@
+/*
+ * serve_line.h - parses the argument of --serve: 'map conf users -T str:json --expect 3', 'group log'. The options are those of
+ * `mosaik-map serve` and the other collections, and of `mosaik-group join`.
+ */
+#ifndef BOOTSTRAP_SERVE_LINE_H
+#define BOOTSTRAP_SERVE_LINE_H
+
+#include "cmd/shared/kinds/store_line.h"
+
+/* Calls `each` for every store in the text; the callback takes ownership of the strings. Invalid text exits the process. */
+void serve_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self);
+/* Returns whether the word is the long name of an option of a serve line, without the dashes. */
+bool serve_line_is_option(const char *word);
+
+#endif

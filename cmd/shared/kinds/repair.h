@@ -1,0 +1,26 @@
+/* repair.h - the subcommands that inspect or repair a group of any kind. Each returns the exit status, or exits. */
+#ifndef CMD_REPAIR_H
+#define CMD_REPAIR_H
+
+#include "cmd/shared/client/status.h"
+#include "cmd/shared/kinds/store_line.h"
+
+struct repair { /* the pointers are borrowed */
+	const struct common *common;
+	struct store_identity store;
+	const char *id, *history, *discard, *new_key; /* the options; NULL: not given */
+	const char *data; /* NULL: the directory of the host's daemon */
+	bool from_survivors;
+	bool is_local, follows; /* see status_options */
+};
+
+/* Through a member. */
+int repair_status(struct repair repair, enum status_shown shown);
+int repair_resolve(struct repair repair);
+int repair_declare_dead(struct repair repair, const char *peer);
+
+/* On this host's data directory. */
+int repair_recover(struct repair repair);
+int repair_drop(struct repair repair);
+
+#endif

@@ -1,0 +1,45 @@
+/* store_host.c - see store_host.h. */
+#include "cmd/shared/kinds/store_host.h"
+
+static int attach_stream(void *self, struct group *group)
+{
+	struct store_host *host = self;
+
+	return stream_member_open(&host->participant, group, &host->line.stream, &host->stream);
+}
+
+static void detach_stream(void *self)
+{
+	struct store_host *host = self;
+
+	stream_member_close(host->stream);
+	host->stream = NULL;
+}
+
+struct participant_options store_host_options(struct store_host *host)
+{
+	struct participant_options options = store_line_options(&host->line);
+
+	options.attach = host->line.family == FAMILY_STREAM ? attach_stream : NULL;
+	options.detach = detach_stream;
+	return options;
+}
+
+bool store_host_fact(struct store_host *host, msec now, const struct node_fact *fact, struct group_fact *out)
+{
+	*out = (struct group_fact){.kind = GROUP_ROOM};
+	return stream_member_fact(host->stream, now, fact) || participant_fact(&host->participant, now, fact, out);
+}
+
+void store_host_turn(struct store_host *host, msec now)
+{
+	stream_member_turn(host->stream, now);
+	participant_turn(&host->participant, now);
+	if (host->line.family == FAMILY_LOG && log_retention_turn(&host->line.keep, host->participant.group, now))
+		participant_turn(&host->participant, now);
+}
+
+msec store_host_deadline(const struct store_host *host)
+{
+	return msec_min(stream_member_deadline(host->stream), participant_deadline(&host->participant));
+}

@@ -1,0 +1,22 @@
+/* store_host.h - one replica of any kind in a running program: its participant, and what its kind adds to that. */
+#ifndef CMD_STORE_HOST_H
+#define CMD_STORE_HOST_H
+
+#include "cmd/shared/kinds/store_line.h"
+
+/* The owner sets `line`, and opens `participant` with store_host_options. The struct must not be moved. */
+struct store_host {
+	struct store_line line; /* first: see store_line_options */
+	struct participant participant;
+	struct stream_member *stream; /* NULL: it is closed, or is no stream */
+};
+
+/* `self` is the host, so the owner's callbacks may take it for a struct that starts with the host. */
+struct participant_options store_host_options(struct store_host *host);
+
+/* Only while the participant is open. They replace its functions of the same names. */
+bool store_host_fact(struct store_host *host, msec now, const struct node_fact *fact, struct group_fact *out);
+void store_host_turn(struct store_host *host, msec now);
+msec store_host_deadline(const struct store_host *host);
+
+#endif

@@ -3,6 +3,10 @@
  */
 #include "cmd/mosaik-access/settings.h"
 
+#include <limits.h>
+
+#include "cmd/mosaik-access/subcommands.h"
+
 #define FIELD(member, type) OPTION_FIELD(struct access_settings, member, type)
 
 const struct access_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER)};
@@ -19,26 +23,23 @@ static const struct option_row rows[] = {
 	{.name = NULL},
 };
 
-static const struct subcommand subcommands[] = {
-	{"init", "CA", "create a certificate authority in the directory CA"},
-	{"issue", "CA NAME", "print a host file with a new key and certificate"},
-	{"invite", "CA NAME", "print an invitation, and wait for the new host"},
-	{"join", "[FILE]", "use the invitation on stdin; write a network file"},
-	{"hosts", "CA", "list certificates, and peers that have none"},
-	{"enforce", "CA", "refuse peers that have no certificate"},
-	{"revoke", "CA [NAME]", "revoke all certificates of a host, or --serial N"},
-	{.name = NULL},
-};
-
-static const struct scope scopes[] = {
-	{"enforce", "init"},
-	{"allow", "issue invite"},
-	{"advertise users", "invite"},
-	{"service", "join"},
-	{"undo force", "enforce"},
-	{"serial", "revoke"},
-	{"json columns", "hosts"},
-	{.options = NULL},
+static const struct access_row subcommands[] = {
+	{{"init", "CA", "create a certificate authority in the directory CA", .options = "enforce"}, init_run, 1, 1,
+		"the path of a new CA directory"},
+	{{"issue", "CA NAME", "print a host file with a new key and certificate", .options = "allow"}, issue_run, 2, 2,
+		"a CA directory and a host name"},
+	{{"invite", "CA NAME", "print an invitation, and wait for the new host", .options = "allow advertise users"},
+		invite_run, 2, 2, "a CA directory and a host name"},
+	/* join refuses further operands itself, without printing them. */
+	{{"join", "[FILE]", "use the invitation on stdin; write a network file", .options = "service"}, join_run, 0, INT_MAX,
+		"the path of a new network file"},
+	{{"hosts", "CA", "list certificates, and peers that have none", .options = "json columns"}, hosts_run, 1, 1,
+		"a CA directory"},
+	{{"enforce", "CA", "refuse peers that have no certificate", .options = "undo force"}, enforce_run, 1, 1,
+		"a CA directory"},
+	{{"revoke", "CA [NAME]", "revoke all certificates of a host, or --serial N", .options = "serial"}, revoke_run, 1, 2,
+		"a CA directory"},
+	{.row.name = NULL},
 };
 
 static const struct help_note notes[] = {
@@ -69,8 +70,8 @@ const struct command command = {
 	.usage = "[options] SUBCOMMAND CA [NAME]",
 	.examples = examples,
 	.options = rows,
-	.subcommands = subcommands,
-	.scopes = scopes,
+	.subcommands = &subcommands[0].row,
+	.subcommand_size = sizeof subcommands[0],
 	.notes = notes,
 	.common = "network network-file peer identity bind no-local discover timeout wait json columns quiet verbose",
 	.network_optional = true,

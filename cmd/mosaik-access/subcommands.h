@@ -6,8 +6,15 @@
 
 #include "cmd/mosaik-access/settings.h"
 
-/* operand: those after the subcommand, as many as main.c allows, followed by NULL. Returns the exit status. */
+/* operand: those after the subcommand, as many as its row allows, followed by NULL. Returns the exit status. */
 typedef int subcommand_run(const struct access_settings *settings, char **operand);
+
+struct access_row {
+	struct subcommand row;
+	subcommand_run *run;
+	int operands_min, operands_max;
+	const char *needs; /* for the error if they are missing */
+};
 
 subcommand_run init_run, issue_run;
 subcommand_run invite_run, join_run;

@@ -3,6 +3,8 @@
  */
 #include "cmd/mosaik-backup/settings.h"
 
+#include "cmd/mosaik-backup/subcommands.h"
+
 #define FIELD(member, type) OPTION_FIELD(struct backup_settings, member, type)
 
 static const struct option_row rows[] = {
@@ -18,28 +20,22 @@ static const struct option_row rows[] = {
 
 const struct backup_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER)};
 
-static const struct subcommand subcommands[] = {
-	{"save", "FILE [STORE...]", "save all collections, or those named; - is stdout"},
-	{"list", "FILE", "verify a backup and list its stores; - is stdin"},
-	{"restore", "FILE [STORE...]", "replace the content of these stores, or of --all"},
-	{.name = NULL},
-};
-
-static const struct scope scopes[] = {
-	{"json columns", "list"},
-	{"key ticket raw-ticket require-ticket", "save restore"},
-	{"force", "save"},
-	{"all into id saved-id", "restore"},
-	{.options = NULL},
+static const struct backup_row subcommands[] = {
+	{{"save", "FILE [STORE...]", "save all collections, or those named; - is stdout",
+		 .options = "key ticket raw-ticket require-ticket force",
+		 .page = "Save all collections, or each STORE (NAME or KIND:NAME). FILE - is stdout.\n"
+			 "Example: mosaik-backup -n demo save all.mosaik map:conf jobs"},
+		save_run},
+	{{"list", "FILE", "verify a backup and list its stores; - is stdin", .options = "json columns"}, list_run},
+	{{"restore", "FILE [STORE...]", "replace the content of these stores, or of --all",
+		 .options = "key ticket raw-ticket require-ticket all into id saved-id",
+		 .page = "Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
+			 "Example: mosaik-backup -n demo restore all.mosaik conf"},
+		restore_run},
+	{.row.name = NULL},
 };
 
 static const struct help_note notes[] = {
-	{NULL, "save", NULL,
-		"Save all collections, or each STORE (NAME or KIND:NAME). FILE - is stdout.\n"
-		"Example: mosaik-backup -n demo save all.mosaik map:conf jobs"},
-	{NULL, "restore", NULL,
-		"Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
-		"Example: mosaik-backup -n demo restore all.mosaik conf"},
 	{NULL, "list", "--network", NULL},
 	{NULL, "list", "--network-file", NULL},
 	{NULL, "list", "--peer", NULL},
@@ -64,8 +60,8 @@ const struct command command = {
 	.usage = "-n NETWORK [options] SUBCOMMAND FILE [STORE...]",
 	.examples = examples,
 	.options = rows,
-	.subcommands = subcommands,
-	.scopes = scopes,
+	.subcommands = &subcommands[0].row,
+	.subcommand_size = sizeof subcommands[0],
 	.notes = notes,
 	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover timeout wait "
 		  "json columns quiet verbose",

@@ -9,6 +9,11 @@
 /* path: the backup file, or "-". names: the operands after it. */
 typedef int subcommand_run(const struct backup_settings *settings, const char *path, const struct texts *names);
 
+struct backup_row {
+	struct subcommand row;
+	subcommand_run *run;
+};
+
 subcommand_run save_run;
 subcommand_run list_run;
 subcommand_run restore_run;

@@ -15,6 +15,7 @@
 #include "cmd/shared/host/retention_text.h"
 
 #define EXPECT_MAX 9
+#define COLLECTION_HELP "run a replica of each collection"
 
 struct store_words {
 	struct common common;
@@ -50,22 +51,24 @@ static const struct option_row rows[] = {
 	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "group: lead only if no other member can"},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "group: never bootstrap the group"}, {.name = NULL}};
 
-static const struct subcommand kinds[] = {{"map", "STORE...", NULL}, {"vec", "STORE...", NULL}, {"set", "STORE...", NULL},
-	{"cell", "STORE...", NULL}, {"once", "STORE...", NULL}, {"pqueue", "STORE...", "run a replica of each collection"},
-	{"stream", "STREAM...", "run a replica of each stream"}, {"group", "GROUP...", "run a member of each replicated log"},
-	{.name = NULL}};
-
-static const struct scope scopes[] = {{"types", "map vec set cell once pqueue"},
-	{"reader", "map vec set cell once pqueue stream"}, {"key", "map vec set cell once pqueue group"},
-	{"keep", "group stream"}, {"retry", "stream"}, {"capacity", "pqueue"},
-	{"observer reluctant join-only sm-id snapshot-every", "group"}, {.options = NULL}};
+static const struct subcommand kinds[] = {
+	{"map", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
+	{"vec", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
+	{"set", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
+	{"cell", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
+	{"once", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
+	{"pqueue", "STORE...", COLLECTION_HELP, .options = "types reader key capacity"},
+	{"stream", "STREAM...", "run a replica of each stream", .options = "reader keep retry"},
+	{"group", "GROUP...", "run a member of each replicated log",
+		.options = "key keep observer reluctant join-only sm-id snapshot-every"},
+	{.name = NULL},
+};
 
 static const struct command command = {.name = "mosaik-bootstrap --serve",
 	.usage = "'KIND STORE... [options]'",
 	.options = rows,
 	.common = "require-ticket",
-	.subcommands = kinds,
-	.scopes = scopes};
+	.subcommands = kinds};
 
 /* ---- one store ---- */
 

@@ -1,5 +1,5 @@
 /*
- * subcommands.h - the functions in main's table. Each takes the operands, of which the first is its own name, and
+ * subcommands.h - the functions in the table of settings.c. Each takes the operands, of which the first is its own name, and
  * returns the exit status.
  */
 #ifndef CATALOG_SUBCOMMANDS_H
@@ -12,6 +12,16 @@
 const struct catalog *subcommand_connect(struct catalog_client *guest);
 
 typedef int subcommand_run(const struct catalog_settings *settings, int count, char **operand);
+
+#define ANY_NUMBER 0
+
+struct catalog_row {
+	struct subcommand row;
+	subcommand_run *run;
+	int operands_max;           /* including the subcommand's own name */
+	/* OFFLINE needs no network. ENDLESS has no deadline unless -W says so. */
+	enum { CATALOG_BRIEF, CATALOG_OFFLINE, CATALOG_ENDLESS } span;
+};
 
 subcommand_run list_run;        /* peers, tags, streams */
 subcommand_run groups_run;

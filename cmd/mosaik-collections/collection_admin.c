@@ -23,8 +23,12 @@ struct repair collection_repair(const struct collection_invocation *invocation)
 
 int collection_status_run(const struct collection_invocation *invocation)
 {
-	return repair_status(collection_repair(invocation),
-		strcmp(invocation->verb, "members") == 0 ? STATUS_MEMBERS : STATUS_WHOLE);
+	return repair_status(collection_repair(invocation), STATUS_WHOLE);
+}
+
+int collection_members_run(const struct collection_invocation *invocation)
+{
+	return repair_status(collection_repair(invocation), STATUS_MEMBERS);
 }
 
 int collection_resolve_run(const struct collection_invocation *invocation)

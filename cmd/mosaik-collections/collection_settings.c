@@ -65,54 +65,22 @@ static const struct option_row rows[] = {
 #define ROWS (sizeof rows / sizeof rows[0])
 _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 
-/* Verbs of all kinds. A verb that reads first and then writes takes the options of both. */
-#define READS "get has ttl len keys values ls index-of min max subset tail dump watch wait update"
-#define WRITES "put del clear cas incr update txn set add rm push push-front pop pop-front insert swap truncate take reprio retry rm-range"
-
-const struct scope collection_settings_scopes[] = {
-	{"data lan capacity", "serve recover drop"},
-	{"expect keep-vote reader wan", "serve"},
-	{"from-survivors", "recover"},
-	{"new-key", "recover"},
-	{"discard", "resolve"},
-	{"history", "dump status members"},
-	{"archive", "dump"},
-	{"local", READS " status members"},
-	{"min-version", READS},
-	{"id", READS " " WRITES " load work status members resolve declare-dead drop"},
-	{"print-version", WRITES},
-	{"prefix", "len keys values ls dump watch del rm"},
-	{"from", "cas watch"},
-	{"to delete", "cas"},
-	{"absent", "cas wait"},
-	{"value members", "wait"},
-	{"by", "incr"},
-	{"initial settle outcomes", "watch"},
-	{"retry", "watch take work"},
-	{"while", "put add"},
-	{"ttl", "put add cas txn"},
-	{"taken failed", "ls len"},
-	{"all", "retry"},
-	{"delay", "push add"},
-	{"if-absent", "push load"},
-	{"no-evict", "push add load"},
-	{"parallel", "work"},
-	{"follow", "tail status members"},
-	{"count", "watch tail work"},
-	{"max job-timeout", "take work"},
-	{"desc", "ls"},
-	{"format separator header", "load"},
-	{.options = NULL}
-};
-
 const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT), .retries = HOOK_RETRY_NEVER};
 
-void collection_settings_rows(const char *words, struct option_row *out)
+static bool is_used(enum collection_kind kind, const char *option)
+{
+	for (const struct verb *verb = verb_table(kind); verb->row.name; verb++)
+		if (options_has_word(verb->row.options, option))
+			return true;
+	return options_has_word("types key", option);
+}
+
+void collection_settings_rows(enum collection_kind kind, struct option_row *out)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < ROWS; i++)
-		if (options_has_word(words, rows[i].name))
+		if (is_used(kind, rows[i].name))
 			out[count++] = rows[i];
 	out[count] = (struct option_row){.name = NULL};
 }

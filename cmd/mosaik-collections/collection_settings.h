@@ -69,12 +69,8 @@ struct collection_settings {
 
 extern const struct collection_settings collection_settings_defaults;
 extern const struct help_note collection_help_notes[];
-extern const struct scope collection_settings_scopes[];     /* which verbs take which options */
 
-/*
- * Copies the rows whose long names are in `words` ("types data expect") to out[COLLECTION_ROWS_MAX], in the order of
- * the shared table, and adds the end mark.
- */
-void collection_settings_rows(const char *words, struct option_row *out);
+/* Copies the options that the verbs of this kind take to out[COLLECTION_ROWS_MAX], and adds the end mark. */
+void collection_settings_rows(enum collection_kind kind, struct option_row *out);
 
 #endif

@@ -58,7 +58,7 @@ static bool shows_one_value(const struct verb_call *call)
 
 	if (call->options->form != VERB_TEXT || call->options->columns.count > 0 || call->count > strlen(verb->spec))
 		return false;
-	return strcmp(verb->name, "cas") == 0 || verb->shown == SHOWN_STANDING || (verb->shown == SHOWN_VALUE && !verb->writes);
+	return verb_is_swap(verb) || verb->shown == SHOWN_STANDING || (verb->shown == SHOWN_VALUE && !verb->writes);
 }
 
 /* A single value of type bytes or str goes to a file or pipe unchanged, so this removes its line feed. */
@@ -112,7 +112,7 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 	bool is_queue = call->shape->kind == COLLECTION_PQUEUE && result_decode(answer->bytes, &result) == OK;
 	int status;
 
-	if (is_queue && result.outcome == OUTCOME_LARGE && strcmp(call->verb->name, "take") == 0)
+	if (is_queue && result.outcome == OUTCOME_LARGE && strcmp(call->verb->row.name, "take") == 0)
 		return take_large(remote, settings, call, output);
 	status = show_answer(settings, call, answer->bytes, answer->position, output);
 	job_report_answer(call, answer->bytes);
@@ -228,12 +228,12 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	struct buffer input = {0}, output = {0};
 	struct bytes whole;
 	struct remote *remote;
-	bool is_swap = strcmp(invocation->verb, "cas") == 0;
+	bool is_swap = verb && verb_is_swap(verb);
 	int status, printed = EXIT_YES;
 
 	ASSERT(verb);
 	if (!verb_takes(verb, call.count))
-		usage_error("%s takes STORE%s%s", verb->name, *verb->usage ? " " : "", verb->usage);
+		usage_error("%s takes STORE%s%s", verb->row.name, *verb->usage ? " " : "", verb->usage);
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {
@@ -254,7 +254,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	if (output.size > 0)
 		printed = collection_print(&output);
 	if (printed != EXIT_YES && status == EXIT_YES && verb->writes && !settings->print_version)
-		warn("'%s' changed the store, but its result could not be printed", verb->name);
+		warn("'%s' changed the store, but its result could not be printed", verb->row.name);
 	status = remote_free(remote, printed != EXIT_YES ? printed : status);
 	verb_fini(&call);
 	buffer_fini(&output);

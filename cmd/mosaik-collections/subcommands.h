@@ -17,7 +17,8 @@ collection_run collection_drop_run;
 collection_run collection_verb_run;
 collection_run collection_watch_run;
 collection_run collection_wait_run;
-collection_run collection_status_run;          /* and members */
+collection_run collection_status_run;
+collection_run collection_members_run;
 collection_run collection_patient_run;         /* take, and get of a once, with -w */
 collection_run collection_update_run;
 collection_run collection_load_run;            /* also for verbs that take keys, with - */

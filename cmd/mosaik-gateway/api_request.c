@@ -37,18 +37,20 @@ static const struct api_route {
 	{"stream", "info", API_DO_INFO, {0, 0}},
 };
 
-static const struct {
-	const char *kinds, *verbs;
-	uint64_t members;
-} verb_options[] = {
-	{"map set", "len keys values ls", API_BIT(API_PREFIX)},
-	{"map set", "put add cas", API_BIT(API_TTL)},
-	{"map cell pqueue", "cas", API_BIT(API_FROM) | API_BIT(API_ABSENT) | API_BIT(API_TO) | API_BIT(API_DELETE)},
-	{"map", "incr", API_BIT(API_BY)},
-	{"pqueue", "push add", API_BIT(API_DELAY) | API_BIT(API_NO_EVICT)},
-	{"pqueue", "push", API_BIT(API_IF_ABSENT)},
-	{"pqueue", "take", API_BIT(API_MAX)},
-	{"pqueue", "ls", API_BIT(API_DESC)},
+/* The options of the command line that a request can have too. */
+static const char *const option_of[API_MEMBERS] = {
+	[API_FROM] = "from",
+	[API_ABSENT] = "absent",
+	[API_TO] = "to",
+	[API_DELETE] = "delete",
+	[API_BY] = "by",
+	[API_PREFIX] = "prefix",
+	[API_TTL] = "ttl",
+	[API_DELAY] = "delay",
+	[API_IF_ABSENT] = "if-absent",
+	[API_NO_EVICT] = "no-evict",
+	[API_MAX] = "max",
+	[API_DESC] = "desc",
 };
 
 enum api_member api_operand_member(const struct verb *verb, size_t position)
@@ -63,7 +65,7 @@ enum api_member api_operand_member(const struct verb *verb, size_t position)
 	case 'r':
 		return API_RANGE;
 	default:
-		if (strcmp(verb->name, "truncate") == 0)
+		if (strcmp(verb->row.name, "truncate") == 0)
 			return API_LENGTH;
 		return position == 0 ? API_INDEX : API_OTHER;
 	}
@@ -76,7 +78,7 @@ const char *api_kind_name(unsigned kind)
 	return kind == API_LOCK ? "lock" : kind == API_STREAM ? "stream" : collection_kind_name(kind);
 }
 
-static struct api_form form_of(unsigned kind, const struct verb *verb)
+static struct api_form form_of(const struct verb *verb)
 {
 	struct api_form form = {0, 0};
 
@@ -84,10 +86,9 @@ static struct api_form form_of(unsigned kind, const struct verb *verb)
 		form.required |= API_BIT(api_operand_member(verb, i));
 	if (verb->repeats)
 		form = (struct api_form){.optional = form.required | API_BIT(api_operand_member(verb, 0) + 1)};
-	for (size_t i = 0; i < sizeof verb_options / sizeof *verb_options; i++)
-		if (options_has_word(verb_options[i].verbs, verb->name) &&
-			options_has_word(verb_options[i].kinds, api_kind_name(kind)))
-			form.optional |= verb_options[i].members;
+	for (unsigned member = 0; member < API_MEMBERS; member++)
+		if (option_of[member] && verb_has_option(verb, option_of[member]))
+			form.optional |= API_BIT(member);
 	return form;
 }
 
@@ -102,7 +103,7 @@ static bool refuse_verb(unsigned kind, const char *name, struct api_error *error
 	struct buffer known = {0};
 
 	for (size_t i = 0; kind < COLLECTION_KINDS && verb_list(kind, i); i++)
-		add_word(&known, verb_list(kind, i)->name);
+		add_word(&known, verb_list(kind, i)->row.name);
 	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
 		if (options_has_word(routes[i].kinds, api_kind_name(kind)))
 			add_word(&known, routes[i].verb);
@@ -118,7 +119,7 @@ static bool read_verb(const char *name, struct api_request *request, struct api_
 	if (request->verb) {
 		request->action = verb_is_list(request->verb) ? API_DO_LIST : request->verb->next ? API_DO_UPDATE : API_DO_VERB;
 		request->writes = request->verb->writes;
-		*form = form_of(request->kind, request->verb);
+		*form = form_of(request->verb);
 		return true;
 	}
 	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
@@ -189,7 +190,7 @@ static bool check_combinations(const struct api_request *request, struct api_err
 		return api_body_has_either(member, API_DATA, API_RECORDS, error);
 	if (verb && verb->repeats)
 		return api_body_has_either(member, api_operand_member(verb, 0), api_operand_member(verb, 0) + 1, error);
-	if (verb && strcmp(verb->name, "cas") == 0)
+	if (verb && verb_is_swap(verb))
 		return api_body_has_either(member, API_FROM, API_ABSENT, error) &&
 			api_body_has_either(member, API_TO, API_DELETE, error);
 	return true;

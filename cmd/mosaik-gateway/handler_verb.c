@@ -75,7 +75,7 @@ static void explain_no(struct task *task, enum outcome outcome)
 		api_fail(&task->error, 404, "not-found", "there is no such entry");
 	else if (outcome == OUTCOME_FULL)
 		api_fail(&task->error, 409, "full", "the queue is full, so the job was not stored");
-	else if (strcmp(task->request.verb->name, "cas") == 0)
+	else if (verb_is_swap(task->request.verb))
 		api_fail(&task->error, 409, "mismatch", "the comparison failed");
 	else
 		api_fail(&task->error, 409, "mismatch", "the entry already exists");
@@ -125,7 +125,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		task_fail(task, ERROR_MALFORMED);
 		return;
 	}
-	if (result.outcome == OUTCOME_LARGE && strcmp(call->verb->name, "take") == 0) {
+	if (result.outcome == OUTCOME_LARGE && strcmp(call->verb->row.name, "take") == 0) {
 		task_hand_over(task, &handler_claim);
 		return;
 	}

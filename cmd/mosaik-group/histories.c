@@ -111,12 +111,13 @@ static bool print_page(const struct state *state, uint64_t *next)
 	return has_any;
 }
 
-int dump_run(const struct group_settings *settings, int operands)
+int dump_run(const struct invocation *invocation)
 {
+	const struct group_settings *settings = invocation->settings;
 	struct replica replica;
 	uint64_t next = 1;
 
-	if (settings->archive == NULL || operands > 0)
+	if (settings->archive == NULL || invocation->group)
 		usage_error("dump takes --archive FILE and no operand; log prints the commands of a running group");
 	archive_load(&(struct archive_request){.path = settings->archive, .kind = "group", .state = make_state}, &replica);
 	print_base(log_state_base(&replica.state));

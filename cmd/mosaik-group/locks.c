@@ -75,11 +75,12 @@ static int list(const struct common *common, struct remote *remote)
 	return error == OK ? print_locks(common, answer.bytes) : remote_outcome(remote, error);
 }
 
-int locks_run(const struct group_settings *settings, int operands)
+int locks_run(const struct invocation *invocation)
 {
+	const struct group_settings *settings = invocation->settings;
 	struct remote *remote;
 
-	if (operands > 0)
+	if (invocation->group)
 		usage_error("locks takes no operand");
 	listing_check(&settings->common, columns);
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,

@@ -1,37 +1,12 @@
 /*
  * mosaik-group - consensus from the shell: be a member, ask a member from outside, or run a command under a lock.
  */
-#include <string.h>
-
 #include "cmd/shared/locks/lock_recover.h"
 #include "cmd/mosaik-group/settings.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/group_name.h"
 #include "stores/locks/lock_carryover.h"
-
-static const struct group_route {
-	const char *name;
-	subcommand_run *run;
-	bool endless;            /* no deadline unless -W says so */
-	bool only_group;         /* takes no other operand */
-} routes[] = {
-	{"join", join_run, true, false},
-	{"propose", propose_run, false, false},
-	{"query", query_run, false, false},
-	{"log", log_run, false, true},
-	{"status", status_run, false, true},
-	{"members", members_run, false, true},
-	{"leader", leader_run, false, true},
-	{"wait", wait_run, false, true},
-	{"lock", lock_run, true, false},
-	{"declare-dead", declare_dead_run, false, false},
-	{"recover", recover_run, false, false},
-	{"drop", drop_run, false, true},
-	{"resolve", resolve_run, false, true},
-	{"dump", NULL, false, false},
-	{"locks", NULL, false, false},
-};
 
 struct remote *invocation_find(const struct invocation *invocation, struct remote_wanted wanted)
 {
@@ -47,15 +22,6 @@ struct remote *invocation_find(const struct invocation *invocation, struct remot
 	return remote_find(&wanted);
 }
 
-static const struct group_route *route_of(const char *name)
-{
-	const struct group_route *route = routes;
-
-	while (strcmp(route->name, name) != 0)
-		route++;   /* the name is there: options_subcommand has found it in a table with the same names */
-	return route;
-}
-
 static int lock_recover_run(const struct group_settings *settings)
 {
 	if (settings->new_key)
@@ -66,15 +32,12 @@ static int lock_recover_run(const struct group_settings *settings)
 
 static int run(struct group_settings *settings, int count, char **operand)
 {
-	const char *name = options_subcommand(&command, &settings->common, count > 0 ? operand[0] : NULL)->name;
-	const struct group_route *route = route_of(name);
+	const struct group_row *route = (const void *)options_subcommand(&command, &settings->common, operand[0]);
 	struct invocation invocation = {.settings = settings, .group = operand[1], .operand = operand + 2, .count = count - 2};
 
-	if (strcmp(name, "dump") == 0)
-		return dump_run(settings, count - 1);
 	settings->common.json = settings->common.json || settings->common.framing == FRAMING_JSON;
-	if (strcmp(name, "locks") == 0)
-		return locks_run(settings, count - 1);
+	if (route->operands == GROUP_NOT_NAMED)
+		return route->run(&invocation);
 	settings->has_grace = settings->grace != GRACE_NOT_GIVEN;
 	if (!settings->has_grace)
 		settings->grace = LOCK_GRACE_DEFAULT;
@@ -87,9 +50,9 @@ static int run(struct group_settings *settings, int count, char **operand)
 	if (settings->locks)
 		return route->run == recover_run ? lock_recover_run(settings) : route->run(&invocation);
 	if (count < 2)
-		usage_error("%s: missing operand: GROUP", route->name);
+		usage_error("%s: missing operand: GROUP", route->row.name);
 	group_name_check("group", invocation.group);
-	if (route->only_group && count > 2)
+	if (route->operands == GROUP_ALONE && count > 2)
 		usage_error("unexpected operand '%s'", operand[2]);
 	return route->run(&invocation);
 }

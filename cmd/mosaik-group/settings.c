@@ -3,6 +3,7 @@
  */
 #include "cmd/mosaik-group/settings.h"
 
+#include "cmd/mosaik-group/subcommands.h"
 #include "cmd/shared/host/applier.h"
 #include "cmd/shared/options/timing.h"
 
@@ -75,74 +76,75 @@ static void check(const void *of)
 const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .grace = GRACE_NOT_GIVEN,
 	.snapshot_every = APPLIER_SNAPSHOT_EVERY};
 
-static const struct subcommand subcommands[] = {
-	{"join", "GROUP [--data DIR] [-- CMD]", "run a member: propose stdin, print the log"},
-	{"propose", "GROUP TEXT|- [--feed]", "append a command and print its index"},
-	{"query", "GROUP TEXT [--strong|-L]", "query the members' state machine (CMD)"},
-	{"log", "GROUP [--from I] [-c N] [-f]", "print committed commands; -f follows the log"},
-	{"status", "GROUP [-f]", "show the leader, term, index and fault tolerance"},
-	{"dump", "--archive FILE", "print the commands in an archive"},
-	{"resolve", "GROUP --discard HISTORY", "end a split brain"},
-	{"members", "GROUP", NULL},
-	{"leader", "GROUP", "list the members; print the leader"},
-	{"wait", "GROUP --leader", "wait for a leader, --members N or --committed I"},
-	{"locks", "", NULL},
-	{"lock", "GROUP[/NAME] -- CMD", "list locks; run CMD under a lock (--try)"},
-	{"declare-dead", "GROUP PEER | LOCK", "remove a lost voter, or unblock a lock"},
-	{"drop", "GROUP", NULL},
-	{"recover", "GROUP|--locks", "delete a copy; recover from quorum loss"},
-	{.name = NULL}
-};
-
-static const struct scope scopes[] = {
-	{"data", "join lock recover drop"},
-	{"expect", "join lock"},
-	{"from-survivors", "recover"},
-	{"new-key", "recover"},
-	{"discard", "resolve"},
-	{"history", "log status members leader"},
-	{"archive", "dump"},
-	{"lan", "join lock recover drop"},
-	{"observer reluctant join-only keep-vote snapshot-every keep wan while-leader", "join"},
-	{"sm-id", "join recover"},
-	{"id", "propose query log status members leader wait declare-dead resolve drop"},
-	{"require-ticket", "join recover propose query log status members leader wait declare-dead resolve drop"},
-	{"feed print-index atomic", "propose"},
-	{"strong", "query"},
-	{"local", "query log status members leader"},
-	{"follow", "log status members leader"},
-	{"from count proposer", "log"},
-	{"leader leader-is members committed", "wait"},
-	{"try forget-keepers", "lock"},
-	{"grace", "join lock recover"},
-	{"locks", "status members recover"},
-	{"columns", "status members locks"},
-	{.options = NULL}
+static const struct group_row subcommands[] = {
+	{{"join", "GROUP [--data DIR] [-- CMD]", "run a member: propose stdin, print the log",
+		.options = "data expect lan observer reluctant join-only keep-vote snapshot-every keep wan while-leader sm-id require-ticket grace", .page_operands = "GROUP [-- CMD...]",
+		.page = "Run a member of a group: propose the records on stdin, and print the committed\n"
+			"commands. With CMD, pass them to CMD, which is the group's state machine."},
+		join_run, GROUP_AND_MORE, true},
+	{{"propose", "GROUP TEXT|- [--feed]", "append a command and print its index",
+		.options = "id require-ticket feed print-index atomic", .page_operands = "GROUP TEXT|-",
+		.page = "Append a command to the log, and print its index. With -, read stdin."},
+		propose_run, GROUP_AND_MORE, false},
+	{{"query", "GROUP TEXT [--strong|-L]", "query the members' state machine (CMD)",
+		.options = "id require-ticket strong local", .page_operands = "GROUP TEXT",
+		.page = "Send a query to the state machine (CMD) of a member, and print its answer."},
+		query_run, GROUP_AND_MORE, false},
+	{{"log", "GROUP [--from I] [-c N] [-f]", "print committed commands; -f follows the log",
+		.options = "history id require-ticket local follow from count proposer", .page_operands = "GROUP",
+		.page = "Print the committed commands."},
+		log_run, GROUP_ALONE, false},
+	{{"status", "GROUP [-f]", "show the leader, term, index and fault tolerance",
+		.options = "history id require-ticket local follow locks columns", .page_operands = "GROUP",
+		.page = "Print the leader, term, index and fault tolerance, as one member sees them."},
+		status_run, GROUP_ALONE, false},
+	{{"dump", "--archive FILE", "print the commands in an archive",
+		.options = "archive", .page_operands = "",
+		.page = "Print the commands in the file that --archive names. No member needs to run."},
+		dump_run, GROUP_NOT_NAMED, false},
+	{{"resolve", "GROUP --discard HISTORY", "end a split brain",
+		.options = "discard id require-ticket", .page_operands = "GROUP",
+		.page = "End a split brain by discarding the history that --discard names."},
+		resolve_run, GROUP_ALONE, false},
+	{{"members", "GROUP", NULL, .options = "history id require-ticket local follow locks columns", .page_operands = "GROUP",
+		.page = "List the members, with their roles and whether they are up."},
+		members_run, GROUP_ALONE, false},
+	{{"leader", "GROUP", "list the members; print the leader",
+		.options = "history id require-ticket local follow", .page_operands = "GROUP",
+		.page = "Print the peer id of the leader. Exit with status 1 if there is none."},
+		leader_run, GROUP_ALONE, false},
+	{{"wait", "GROUP --leader", "wait for a leader, --members N or --committed I",
+		.options = "id require-ticket leader leader-is members committed", .page_operands = "GROUP",
+		.page = "Wait until the conditions of all options hold."},
+		wait_run, GROUP_ALONE, false},
+	{{"locks", "", NULL, .options = "columns", .page_operands = "",
+		.page = "List the locks that are held across hosts, with the holder's host, the fencing\n"
+			"token and the number of waiters."},
+		locks_run, GROUP_NOT_NAMED, false},
+	{{"lock", "GROUP[/NAME] -- CMD", "list locks; run CMD under a lock (--try)",
+		.options = "data expect lan try forget-keepers grace", .page_operands = "GROUP[/NAME] -- CMD...",
+		.page = "Acquire a lock, run CMD, and release the lock when CMD exits.\n"
+			"If the lock is lost, stop CMD and exit with status 123."},
+		lock_run, GROUP_AND_MORE, true},
+	{{"declare-dead", "GROUP PEER | LOCK", "remove a lost voter, or unblock a lock",
+		.options = "id require-ticket"},
+		declare_dead_run, GROUP_AND_MORE, false},
+	{{"drop", "GROUP", NULL, .options = "data lan id require-ticket", .page_operands = "GROUP",
+		.page = "Delete this host's copy of a group that it no longer serves."},
+		drop_run, GROUP_ALONE, false},
+	{{"recover", "GROUP|--locks", "delete a copy; recover from quorum loss",
+		.options = "data from-survivors new-key lan sm-id require-ticket grace locks", .page_operands = "GROUP",
+		.page = "Recover from a permanent loss of quorum: start a new history from the data of\n"
+			"one stopped member. Commands that this member lacks are lost."},
+		recover_run, GROUP_AND_MORE, false},
+	{.row.name = NULL},
 };
 
 static const struct help_note notes[] = {
-	{NULL, "join", "GROUP [-- CMD...]", "Run a member of a group: propose the records on stdin, and print the committed\n"
-		"commands. With CMD, pass them to CMD, which is the group's state machine."},
-	{NULL, "propose", "GROUP TEXT|-", "Append a command to the log, and print its index. With -, read stdin."},
-	{NULL, "query", "GROUP TEXT", "Send a query to the state machine (CMD) of a member, and print its answer."},
-	{NULL, "log", "GROUP", "Print the committed commands."},
-	{NULL, "status", "GROUP", "Print the leader, term, index and fault tolerance, as one member sees them."},
-	{NULL, "dump", "", "Print the commands in the file that --archive names. No member needs to run."},
-	{NULL, "resolve", "GROUP", "End a split brain by discarding the history that --discard names."},
-	{NULL, "members", "GROUP", "List the members, with their roles and whether they are up."},
-	{NULL, "leader", "GROUP", "Print the peer id of the leader. Exit with status 1 if there is none."},
-	{NULL, "wait", "GROUP", "Wait until the conditions of all options hold."},
-	{NULL, "lock", "GROUP[/NAME] -- CMD...", "Acquire a lock, run CMD, and release the lock when CMD exits.\n"
-		"If the lock is lost, stop CMD and exit with status 123."},
 	{NULL, "lock", "--wait DUR", "with --try: wait up to DUR for the lock servers"},
 	{NULL, "lock", "--timeout DUR", "wait up to DUR for the lock (default: no limit)"},
-	{NULL, "locks", "", "List the locks that are held across hosts, with the holder's host, the fencing\n"
-		"token and the number of waiters."},
-	{NULL, "drop", "GROUP", "Delete this host's copy of a group that it no longer serves."},
-	{NULL, "recover", "GROUP", "Recover from a permanent loss of quorum: start a new history from the data of\n"
-		"one stopped member. Commands that this member lacks are lost."},
 	{NULL, "recover", "--grace", "with --locks: the longest --grace of any holder"},
-	{.subcommands = NULL}
+	{.subcommands = NULL},
 };
 
 static const char *const examples[] = {
@@ -162,8 +164,8 @@ const struct command command = {
 	.usage = "-n NETWORK [options] SUBCOMMAND GROUP [OPERAND...]",
 	.examples = examples,
 	.options = rows,
-	.subcommands = subcommands,
-	.scopes = scopes,
+	.subcommands = &subcommands[0].row,
+	.subcommand_size = sizeof subcommands[0],
 	.notes = notes,
 	.common = "network network-file peer tag identity ticket raw-ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
 	.framing_of_input = true,

@@ -1,5 +1,5 @@
 /*
- * subcommands.h - the functions in main's table. Each takes its operands, of which the first is the group, and
+ * subcommands.h - the functions in the table of settings.c. Each takes its operands, of which the first is the group, and
  * returns the exit status.
  */
 #ifndef GROUP_SUBCOMMANDS_H
@@ -21,6 +21,13 @@ struct repair invocation_repair(const struct invocation *invocation);   /* borro
 
 typedef int subcommand_run(const struct invocation *invocation);
 
+struct group_row {
+	struct subcommand row;
+	subcommand_run *run;
+	enum { GROUP_ALONE, GROUP_AND_MORE, GROUP_NOT_NAMED } operands;   /* NOT_NAMED: invocation.group is NULL, or a mistake */
+	bool endless;                  /* no deadline unless -W says so */
+};
+
 subcommand_run join_run;
 subcommand_run propose_run;
 subcommand_run query_run;
@@ -35,7 +42,7 @@ subcommand_run declare_dead_run;
 subcommand_run recover_run;
 subcommand_run drop_run;
 subcommand_run resolve_run;
-int dump_run(const struct group_settings *settings, int operands);   /* it takes no group */
-int locks_run(const struct group_settings *settings, int operands);  /* likewise */
+subcommand_run dump_run;
+subcommand_run locks_run;
 
 #endif

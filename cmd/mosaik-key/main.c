@@ -157,38 +157,51 @@ static void print_ticket(const struct key_settings *settings, const struct keypa
 	buffer_fini(&token);
 }
 
+/* ---- subcommands ---- */
+
+void gen_run(const struct key_settings *settings, char **operand, struct keypair *pair)
+{
+	(void)settings;
+	if (generate(operand[0], "move the file away first; a lost key cannot be recovered", pair))
+		print_peer_id(pair);
+}
+
+void pub_run(const struct key_settings *settings, char **operand, struct keypair *pair)
+{
+	(void)settings;
+	if (strcmp(operand[0], "-") == 0)
+		read_secret(pair);
+	else
+		load(operand[0], pair);
+	print_peer_id(pair);
+}
+
+void network_run(const struct key_settings *settings, char **operand, struct keypair *pair)
+{
+	(void)settings;
+	(void)generate(operand[0], "move the file away first; no node can join a network without its secret", pair);
+}
+
+void ticket_run(const struct key_settings *settings, char **operand, struct keypair *pair)
+{
+	struct id subject = options_peer(operand[1]);
+
+	load(operand[0], pair);
+	print_ticket(settings, pair, &subject);
+}
+
 int main(int argc, char **argv)
 {
 	struct key_settings settings = settings_defaults;
-	int first = options_parse(&command, argc, argv, &settings);
-	const char *word = options_subcommand(&command, &settings.common, first < argc ? argv[first] : NULL)->name;
-	const char *path = first + 1 < argc ? argv[first + 1] : NULL;
-	bool is_ticket = strcmp(word, "ticket") == 0;
+	int first = options_parse(&command, argc, argv, &settings), count = argc - first - 1;
+	const struct key_row *verb = (const void *)options_subcommand(&command, &settings.common, argv[first]);
 	struct keypair pair;
-	struct id subject;
 
-	if (first + 2 + is_ticket < argc)
-		usage_error("unexpected operand '%s'; give only one file", argv[first + 2 + is_ticket]);
-	if (is_ticket) {
-		if (first + 2 >= argc)
-			usage_error("ticket needs the issuer's key file and a peer id");
-		subject = options_peer(argv[first + 2]);
-		load(path, &pair);
-		print_ticket(&settings, &pair, &subject);
-	} else if (strcmp(word, "gen") == 0) {
-		if (generate(path, "move the file away first; a lost key cannot be recovered", &pair))
-			print_peer_id(&pair);
-	} else if (strcmp(word, "network") == 0) {
-		(void)generate(path, "move the file away first; no node can join a network without its secret", &pair);
-	} else if (!path) {
-		usage_error("pub needs a key file, or - for stdin");
-	} else if (strcmp(path, "-") == 0) {
-		read_secret(&pair);
-		print_peer_id(&pair);
-	} else {
-		load(path, &pair);
-		print_peer_id(&pair);
-	}
+	if (count > verb->operands_max)
+		usage_error("unexpected operand '%s'; give only one file", argv[first + 1 + verb->operands_max]);
+	if (count < verb->operands_min)
+		usage_error("%s needs %s", verb->row.name, verb->needs);
+	verb->run(&settings, argv + first + 1, &pair);
 	memory_wipe(&pair, sizeof pair);
 	options_free(&command, &settings);
 	return EXIT_YES;

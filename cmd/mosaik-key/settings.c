@@ -15,26 +15,25 @@ static const struct option_row rows[] = {
 
 const struct key_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER), .expires = EXPIRES_DEFAULT};
 
-static const struct subcommand subcommands[] = {
-	{"gen", "[FILE|-]", "generate a key; with FILE, print its peer id"},
-	{"pub", "FILE|-", "print the peer id of the key in FILE or on stdin"},
-	{"network", "[FILE|-]", "generate a network secret, for --network-file"},
-	{"ticket", "FILE PEER", "print a ticket for PEER, signed with the key FILE"},
-	{.name = NULL}
-};
-
-static const struct scope scopes[] = {
-	{"expires iss aud", "ticket"},
-	{.options = NULL}
-};
-
-static const struct help_note notes[] = {
-	{NULL, "gen", NULL, "Generate a key, and print it. With FILE, create that file with mode 0600, and\n"
-		"print the key's peer id."},
-	{NULL, "pub", NULL, "Print the peer id of the key in FILE, or on stdin."},
-	{NULL, "network", NULL, "Generate a network secret for --network-file. Print it, or create FILE."},
-	{NULL, "ticket", NULL, "Print a ticket for the peer id PEER, signed with the key in FILE."},
-	{.subcommands = NULL}
+static const struct key_row subcommands[] = {
+	{{"gen", "[FILE|-]", "generate a key; with FILE, print its peer id",
+		.options = "",
+		.page = "Generate a key, and print it. With FILE, create that file with mode 0600, and\n"
+			"print the key's peer id."},
+		gen_run, 0, 1, NULL},
+	{{"pub", "FILE|-", "print the peer id of the key in FILE or on stdin",
+		.options = "",
+		.page = "Print the peer id of the key in FILE, or on stdin."},
+		pub_run, 1, 1, "a key file, or - for stdin"},
+	{{"network", "[FILE|-]", "generate a network secret, for --network-file",
+		.options = "",
+		.page = "Generate a network secret for --network-file. Print it, or create FILE."},
+		network_run, 0, 1, NULL},
+	{{"ticket", "FILE PEER", "print a ticket for PEER, signed with the key FILE",
+		.options = "expires iss aud",
+		.page = "Print a ticket for the peer id PEER, signed with the key in FILE."},
+		ticket_run, 2, 2, "the issuer's key file and a peer id"},
+	{.row.name = NULL},
 };
 
 static const char *const examples[] = {
@@ -59,8 +58,7 @@ const struct command command = {
 	.usage = "SUBCOMMAND [options] [FILE [PEER]]",
 	.examples = examples,
 	.options = rows,
-	.subcommands = subcommands,
-	.scopes = scopes,
-	.notes = notes,
+	.subcommands = &subcommands[0].row,
+	.subcommand_size = sizeof subcommands[0],
 	.check = check,
 };

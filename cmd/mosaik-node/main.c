@@ -1,39 +1,22 @@
 /*
  * mosaik-node - acts on all stores of a host: drains, removes or recovers it, or ends an upgrade.
  */
-#include <string.h>
-
-#include "cmd/shared/client/remove.h"
-#include "cmd/mosaik-node/drain.h"
-#include "cmd/mosaik-node/end_upgrade.h"
-#include "cmd/mosaik-node/recover.h"
-#include "cmd/mosaik-node/rekey.h"
+#include "cmd/mosaik-node/settings.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/session/host_access.h"
 
-static int run(const struct node_settings *settings, int count, char **operand)
+static int run(struct node_settings *settings, int count, char **operand)
 {
-	const char *name = options_subcommand(&command, &settings->common, count > 0 ? operand[0] : NULL)->name;
-	bool is_rekey = strcmp(name, "rekey") == 0;
-	int wanted = is_rekey || strcmp(name, "remove") == 0 ? 2 : 1;
-	bool is_local = wanted == 1 && strcmp(name, "end-upgrade") != 0;
+	const struct node_row *verb = (const void *)options_subcommand(&command, &settings->common, operand[0]);
+	int wanted = verb->target == NODE_HAS_OPERAND ? 2 : 1;
 
 	if (count > wanted)
 		usage_error("unexpected operand '%s'%s", operand[wanted],
-			is_local ? ": run this command on the host of the daemon" : "");
-	if (strcmp(name, "recover") == 0)
-		return recover_run(settings);
-	if (strcmp(name, "end-upgrade") == 0)
-		return end_upgrade_run(settings);
-	if (is_local)
-		return strcmp(name, "drain") == 0 ? drain_run(settings) : resume_run(settings);
+			verb->target == NODE_IS_LOCAL ? ": run this command on the host of the daemon" : "");
 	if (count < wanted)
-		usage_error("%s needs %s", name,
-			is_rekey ? "the file with the old network secret" : "a host name or an id prefix");
-	if (is_rekey)
-		return rekey_run(settings, operand[1]);
-	options_require_network(&settings->common);
-	return remove_everywhere(&settings->common, &settings->keys, operand[1]);
+		usage_error("%s needs %s", verb->row.name, verb->needs);
+	settings->operand = operand[1];
+	return verb->run(settings);
 }
 
 int main(int argc, char **argv)

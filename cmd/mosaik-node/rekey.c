@@ -405,8 +405,9 @@ static int compare_items(const void *a, const void *b)
 	return order != 0 ? order : id_compare(&left->stream, &right->stream);
 }
 
-int rekey_run(const struct node_settings *settings, const char *old_file)
+int rekey_run(const struct node_settings *settings)
 {
+	const char *old_file = settings->operand;
 	bool is_word;
 
 	options_require_network(&settings->common);

@@ -6,7 +6,7 @@
 
 #include "cmd/mosaik-node/settings.h"
 
-/* old_file: a network file with the old secret. Returns the exit status, or ends the process. */
-int rekey_run(const struct node_settings *settings, const char *old_file);
+/* settings->operand: a network file with the old secret. Returns the exit status, or ends the process. */
+int rekey_run(const struct node_settings *settings);
 
 #endif

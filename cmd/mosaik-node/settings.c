@@ -3,6 +3,12 @@
  */
 #include "cmd/mosaik-node/settings.h"
 
+#include "cmd/mosaik-node/drain.h"
+#include "cmd/mosaik-node/end_upgrade.h"
+#include "cmd/mosaik-node/recover.h"
+#include "cmd/mosaik-node/rekey.h"
+#include "cmd/shared/client/remove.h"
+
 #define TIMEOUT_DEFAULT 60000 /* msec */
 #define FIELD(member, type) OPTION_FIELD(struct node_settings, member, type)
 
@@ -16,15 +22,27 @@ static const struct option_row rows[] = {
 		"try the store key in FILE; repeatable"},
 	{.name = NULL}};
 
-static const struct subcommand subcommands[] = {{"drain", "[--force]", "make this host's daemon leave every store"},
-	{"resume", "", "undo a drain"}, {"remove", "PEER", "remove a dead host from every store"},
-	{"recover", "", "make this host the only voter, after quorum loss"},
-	{"rekey", "OLD-FILE", "move stopped data from the old network secret"},
-	{"end-upgrade", "", "allow new features, and give up the downgrade"}, {.name = NULL}};
+static int remove_run(const struct node_settings *settings)
+{
+	options_require_network(&settings->common);
+	return remove_everywhere(&settings->common, &settings->keys, settings->operand);
+}
 
-static const struct scope scopes[] = {{"data", "drain resume recover rekey"}, {"from-survivors", "recover"},
-	{"json columns", "recover rekey end-upgrade"}, {"force", "drain rekey"},
-	{"key ticket raw-ticket require-ticket", "remove end-upgrade"}, {.options = NULL}};
+static const struct node_row subcommands[] = {
+	{{"drain", "[--force]", "make this host's daemon leave every store", .options = "data force"}, drain_run, NODE_IS_LOCAL,
+		NULL},
+	{{"resume", "", "undo a drain", .options = "data"}, resume_run, NODE_IS_LOCAL, NULL},
+	{{"remove", "PEER", "remove a dead host from every store", .options = "key ticket raw-ticket require-ticket"},
+		remove_run, NODE_HAS_OPERAND, "a host name or an id prefix"},
+	{{"recover", "", "make this host the only voter, after quorum loss", .options = "data from-survivors json columns"},
+		recover_run, NODE_IS_LOCAL, NULL},
+	{{"rekey", "OLD-FILE", "move stopped data from the old network secret", .options = "data json columns force"},
+		rekey_run, NODE_HAS_OPERAND, "the file with the old network secret"},
+	{{"end-upgrade", "", "allow new features, and give up the downgrade",
+		 .options = "json columns key ticket raw-ticket require-ticket"},
+		end_upgrade_run, NODE_IS_NETWORK_WIDE, NULL},
+	{.row.name = NULL},
+};
 
 static const char *const examples[] = {"mosaik-node drain", "mosaik-node remove web3", NULL};
 
@@ -32,8 +50,8 @@ const struct command command = {.name = "mosaik-node",
 	.usage = "[options] SUBCOMMAND [PEER]",
 	.examples = examples,
 	.options = rows,
-	.subcommands = subcommands,
-	.scopes = scopes,
+	.subcommands = &subcommands[0].row,
+	.subcommand_size = sizeof subcommands[0],
 	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover timeout wait "
 		  "json columns quiet verbose",
 	.network_optional = true};

@@ -9,8 +9,16 @@
 struct node_settings {
 	struct common common;
 	const char *data; /* NULL: that of the host's service, or the default */
+	const char *operand; /* of the subcommand; NULL: it has none */
 	struct texts keys;
 	bool force, from_survivors;
+};
+
+struct node_row {
+	struct subcommand row;
+	int (*run)(const struct node_settings *settings);
+	enum { NODE_IS_LOCAL, NODE_IS_NETWORK_WIDE, NODE_HAS_OPERAND } target;
+	const char *needs; /* that operand, for the error if it is missing */
 };
 
 extern const struct node_settings settings_defaults;

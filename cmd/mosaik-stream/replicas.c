@@ -45,7 +45,12 @@ int replicas_serve(const struct stream_invocation *invocation)
 
 int replicas_status(const struct stream_invocation *invocation)
 {
-	return repair_status(repair_of(invocation), strcmp(invocation->verb, "members") == 0 ? STATUS_MEMBERS : STATUS_WHOLE);
+	return repair_status(repair_of(invocation), STATUS_WHOLE);
+}
+
+int replicas_members(const struct stream_invocation *invocation)
+{
+	return repair_status(repair_of(invocation), STATUS_MEMBERS);
 }
 
 int replicas_declare_dead(const struct stream_invocation *invocation)

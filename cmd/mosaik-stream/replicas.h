@@ -5,11 +5,12 @@
 #include "cmd/mosaik-stream/settings.h"
 
 int replicas_serve(const struct stream_invocation *invocation);
-int replicas_status(const struct stream_invocation *invocation); /* also `members` */
+int replicas_status(const struct stream_invocation *invocation);
+int replicas_members(const struct stream_invocation *invocation);
 int replicas_declare_dead(const struct stream_invocation *invocation); /* needs one operand */
 int replicas_resolve(const struct stream_invocation *invocation);
 int replicas_recover(const struct stream_invocation *invocation);
 int replicas_drop(const struct stream_invocation *invocation);
-int replicas_dump(const struct stream_settings *settings);
+int replicas_dump(const struct stream_invocation *invocation); /* takes no stream */
 
 #endif

@@ -61,8 +61,9 @@ static void print_batch(void *self, const struct journal_head *head, struct byte
 	}
 }
 
-int replicas_dump(const struct stream_settings *settings)
+int replicas_dump(const struct stream_invocation *invocation)
 {
+	const struct stream_settings *settings = invocation->settings;
 	struct archive_dump dump = {settings->common.framing, settings->from,
 		.next = settings->from > 0 ? settings->from : UINT64_MAX};
 

@@ -1,6 +1,8 @@
 /* settings.c - see settings.h. */
 #include "cmd/mosaik-stream/settings.h"
 
+#include "cmd/mosaik-stream/replicas.h"
+#include "cmd/mosaik-stream/verbs.h"
 #include "cmd/shared/host/stream_member.h"
 
 #define TIMEOUT_DEFAULT 10000 /* msec; `serve` and --follow have none */
@@ -29,24 +31,30 @@ static const struct option_row rows[] = {
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"}, {.name = NULL}};
 
-static const struct subcommand subcommands[] = {{"serve", "STREAM", "run a replica"},
-	{"info", "STREAM", "print the offsets, the size and the retention"},
-	{"groups", "STREAM [GROUP]", "list the consumer groups"},
-	{"failed", "STREAM [GROUP]", "list the records that have failed"},
-	{"retry", "STREAM GROUP [N]", "redeliver all failed records, or offset N"},
-	{"rewind", "STREAM GROUP WHERE", "move a consumer group"}, {"delete-group", "STREAM GROUP", "delete a consumer group"},
-	{"keep", "STREAM LIMIT [LIMIT]", "replace the retention"}, {"trim", "STREAM WHERE", "delete the records before WHERE"},
-	{"release", "STREAM", "let spools send to a replaced stream"},
-	{"status", "STREAM", "print the leader, the voters and the health"}, {"members", "STREAM", "list the replicas"},
-	{"declare-dead", "STREAM PEER", "remove a dead voter"}, {"resolve", "STREAM", "end a split brain"},
-	{"recover", "STREAM", "continue from one replica after quorum loss"}, {"drop", "STREAM", "delete this host's copy"},
-	{"dump", "--archive DIR", "print the records of a discarded history"}, {.name = NULL}};
-
-static const struct scope scopes[] = {{"data lan", "serve recover drop"}, {"keep expect retry keep-vote reader wan", "serve"},
-	{"from-survivors new-key", "recover"}, {"discard", "resolve"}, {"archive from framing", "dump"},
-	{"follow history", "status members"}, {"local columns", "status members info groups failed"},
-	{"id", "status members declare-dead resolve drop info groups failed retry rewind delete-group keep trim release"},
-	{.options = NULL}};
+static const struct stream_row subcommands[] = {
+	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote reader wan"}, replicas_serve, 1,
+		1},
+	{{"info", "STREAM", "print the offsets, the size and the retention", .options = "local columns id"}, verbs_info, 1, 1},
+	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
+	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "local columns id"}, verbs_failed, 1, 2},
+	{{"retry", "STREAM GROUP [N]", "redeliver all failed records, or offset N", .options = "id"}, verbs_retry, 2, 3},
+	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id"}, verbs_rewind, 3, 3},
+	{{"delete-group", "STREAM GROUP", "delete a consumer group", .options = "id"}, verbs_delete_group, 2, 2},
+	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id"}, verbs_keep, 2, 3},
+	{{"trim", "STREAM WHERE", "delete the records before WHERE", .options = "id"}, verbs_trim, 2, 2},
+	{{"release", "STREAM", "let spools send to a replaced stream", .options = "id"}, verbs_release, 1, 1},
+	{{"status", "STREAM", "print the leader, the voters and the health", .options = "follow history local columns id"},
+		replicas_status, 1, 1},
+	{{"members", "STREAM", "list the replicas", .options = "follow history local columns id"}, replicas_members, 1, 1},
+	{{"declare-dead", "STREAM PEER", "remove a dead voter", .options = "id"}, replicas_declare_dead, 2, 2},
+	{{"resolve", "STREAM", "end a split brain", .options = "discard id"}, replicas_resolve, 1, 1},
+	{{"recover", "STREAM", "continue from one replica after quorum loss", .options = "data lan from-survivors new-key"},
+		replicas_recover, 1, 1},
+	{{"drop", "STREAM", "delete this host's copy", .options = "data lan id"}, replicas_drop, 1, 1},
+	{{"dump", "--archive DIR", "print the records of a discarded history", .options = "archive from framing"},
+		replicas_dump, 0, 0},
+	{.row.name = NULL},
+};
 
 static const char *const examples[] = {"mosaik-stream serve orders --keep 7d --expect 3 --data orders.d", NULL};
 
@@ -54,8 +62,8 @@ const struct command command = {.name = "mosaik-stream",
 	.usage = "[options] SUBCOMMAND STREAM",
 	.examples = examples,
 	.options = rows,
-	.subcommands = subcommands,
-	.scopes = scopes,
+	.subcommands = &subcommands[0].row,
+	.subcommand_size = sizeof subcommands[0],
 	.framings = "lines null u32 cbor raw",
 	.common = "network network-file peer tag name identity ticket raw-ticket require-ticket bind no-local discover "
 		  "timeout wait framing json columns quiet verbose ready-fd stats"};

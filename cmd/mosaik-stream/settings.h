@@ -22,6 +22,12 @@ struct stream_invocation {
 	char **operand;
 };
 
+struct stream_row {
+	struct subcommand row;
+	int (*run)(const struct stream_invocation *invocation);
+	int operands_min, operands_max; /* including the name of the stream */
+};
+
 extern const struct command command;
 extern const struct stream_settings settings_defaults;
 

@@ -27,24 +27,18 @@ int main(int argc, char **argv)
 {
 	struct tdx_settings settings = settings_defaults;
 	int first = options_parse(&command, argc, argv, &settings), count = argc - first - 1, status;
-	const char *word = options_subcommand(&command, &settings.common, first < argc ? argv[first] : NULL)->name;
+	const struct tdx_row *verb = (const void *)options_subcommand(&command, &settings.common, argv[first]);
+	int least = verb->needs != NULL, most = least + (verb->input == TDX_READS_TICKET);
 	char **operand = argv + first + 1;
-	bool is_verify = strcmp(word, "verify") == 0;
 	struct buffer input = {0};
 
-	if (count > 1 + is_verify)
-		usage_error("unexpected operand '%s'", operand[1 + is_verify]);
-	if (strcmp(word, "show") == 0) {
-		read_input(count > 0 ? operand[0] : NULL, &input);
-		status = show_run(buffer_bytes(&input));
-	} else if (count == 0) {
-		usage_error("%s needs %s", word, is_verify ? "a policy file" : "a peer id");
-	} else if (is_verify) {
-		read_input(count > 1 ? operand[1] : NULL, &input);
-		status = verify_run(&settings, operand[0], buffer_bytes(&input));
-	} else {
-		status = quote_run(&settings, operand[0]);
-	}
+	if (count > most)
+		usage_error("unexpected operand '%s'", operand[most]);
+	if (count < least)
+		usage_error("%s needs %s", verb->row.name, verb->needs);
+	if (verb->input == TDX_READS_TICKET)
+		read_input(operand[least], &input);
+	status = verb->run(&(struct tdx_call){&settings, operand[0], buffer_bytes(&input)});
 	if (fflush(stdout) != 0 || ferror(stdout))
 		fail(EXIT_IO, "stdout", NULL, "cannot write to stdout: %s", strerror(errno));
 	buffer_fini(&input);

@@ -32,8 +32,10 @@ static void request(const char *directory, const uint8_t *report_data, struct bu
 	}
 }
 
-int quote_run(const struct tdx_settings *settings, const char *peer)
+int quote_run(const struct tdx_call *call)
 {
+	const struct tdx_settings *settings = call->settings;
+	const char *peer = call->operand;
 	struct tdx_subject subject = {.peer = options_peer(peer)};
 	struct tdx_ticket ticket = {.issued = time(NULL)};
 	uint8_t report_data[TDX_REPORT_DATA_SIZE];

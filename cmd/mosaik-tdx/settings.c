@@ -3,6 +3,7 @@
  */
 #include "cmd/mosaik-tdx/settings.h"
 
+#include "cmd/mosaik-tdx/subcommands.h"
 #include "io/runtime/validators.h"
 #include "io/tdx/tdx_guest.h"
 
@@ -25,18 +26,15 @@ static const struct option_row rows[] = {
 const struct tdx_settings settings_defaults = {
 	.common = COMMON_DEFAULTS(MSEC_NEVER), .expires = EXPIRES_DEFAULT, .tsm = TDX_GUEST_DIRECTORY};
 
-static const struct subcommand subcommands[] = {
-	{"quote", "PEER", "print a ticket that attests PEER on this TDX guest"},
-	{"show", "[FILE]", "print the fields of a ticket or quote, unverified"},
-	{"verify", "POLICY [FILE]", "verify a ticket or quote against POLICY"},
-	{.name = NULL},
-};
-
-static const struct scope scopes[] = {
-	{"expires tsm", "quote"},
-	{"subject report-data at", "verify"},
-	{"network network-file", "quote verify"},
-	{.options = NULL},
+static const struct tdx_row subcommands[] = {
+	{{"quote", "PEER", "print a ticket that attests PEER on this TDX guest", .options = "expires tsm network network-file"},
+		quote_run, "a peer id", TDX_READS_NOTHING},
+	{{"show", "[FILE]", "print the fields of a ticket or quote, unverified", .options = ""}, show_run, NULL,
+		TDX_READS_TICKET},
+	{{"verify", "POLICY [FILE]", "verify a ticket or quote against POLICY",
+		 .options = "subject report-data at network network-file"},
+		verify_run, "a policy file", TDX_READS_TICKET},
+	{.row.name = NULL},
 };
 
 static const char *const examples[] = {
@@ -59,8 +57,8 @@ const struct command command = {
 	.usage = "SUBCOMMAND [options] [operands]",
 	.examples = examples,
 	.options = rows,
-	.subcommands = subcommands,
-	.scopes = scopes,
+	.subcommands = &subcommands[0].row,
+	.subcommand_size = sizeof subcommands[0],
 	.common = "network network-file quiet",
 	.network_optional = true,
 	.check = check,

@@ -47,8 +47,9 @@ const char *show_time(int64_t seconds, char out[TIME_TEXT_SIZE])
 	return out;
 }
 
-int show_run(struct bytes input)
+int show_run(const struct tdx_call *call)
 {
+	struct bytes input = call->input;
 	struct tdx_ticket ticket;
 	bool is_ticket = tdx_ticket_decode(input, &ticket);
 	char time[TIME_TEXT_SIZE];

@@ -145,8 +145,11 @@ static int report_refusal(const struct tdx_result *result, const char *collatera
 	return result->fault == TDX_EARLY ? EXIT_TEMPORARY : EXIT_NO;
 }
 
-int verify_run(const struct tdx_settings *settings, const char *policy_path, struct bytes input)
+int verify_run(const struct tdx_call *call)
 {
+	const struct tdx_settings *settings = call->settings;
+	const char *policy_path = call->operand;
+	struct bytes input = call->input;
 	struct tdx_policy policy;
 	struct tdx_verifier verifier = {.policy = &policy, .at = time_of(settings->at)};
 	char directory[PATH_MAX] = "", time[TIME_TEXT_SIZE];

@@ -105,24 +105,22 @@ static inline bool common_waits_bounded(const struct common *common)
 #define COMMON_DEFAULTS(deadline) \
 	{.timeout = (deadline), .framing = FRAMING_LINES, .ready_fd = UINT64_MAX, .stats = MSEC_NEVER}
 
+/* A program with subcommands has one table, whose rows start with this struct and continue with the function that runs. */
 struct subcommand {
 	const char *name;                      /* NULL ends a table */
 	const char *operands;                  /* "[PEER]"; "" for none */
-	const char *help;                      /* one line; NULL: shares the line of the next one, and needs a help_note */
+	const char *help;                      /* one line; NULL: shares the line of the next one, and needs a page */
+	const char *options;                   /* long names, separated by blanks. An option in no row belongs to all subcommands */
+	const char *page_operands;             /* for its own -h; NULL: `operands` */
+	const char *page;                      /* for the same: lines of up to 78 columns; NULL: `help` */
 };
 
-/* Options that only some subcommands take. An option in no row belongs to all subcommands. */
-struct scope {
-	const char *options;                   /* long names, separated by blanks; NULL ends a table */
-	const char *subcommands;
-};
-
-/* Replaces, in the help for one subcommand, the text of its row or of an option's row. The first note that matches applies. */
+/* Replaces the text of an option in the help for some subcommands. The first note that matches applies. */
 struct help_note {
 	const char *programs;                  /* names without "mosaik-", separated by blanks; NULL: any */
 	const char *subcommands;               /* separated by blanks; NULL ends a table */
-	const char *subject;                   /* "--from VERSION": that option; otherwise the subcommand's operands; NULL: its row's */
-	const char *text;                      /* lines of up to 78 columns; an option has one of 50, or NULL to be left out */
+	const char *subject;                   /* "--from", or "--from VERSION" to rename its value too */
+	const char *text;                      /* one line of up to 50 columns; NULL: the option is left out */
 };
 
 struct command {
@@ -131,7 +129,7 @@ struct command {
 	const char *const *examples;           /* lines, ending with NULL; -h shows them first */
 	const struct option_row *options;      /* its own rows; may be NULL */
 	const struct subcommand *subcommands;  /* NULL: none */
-	const struct scope *scopes;            /* NULL: every subcommand takes every option */
+	size_t subcommand_size;                /* of a row of that table; 0: it is only a struct subcommand */
 	const struct help_note *notes;         /* NULL: none */
 	const char *common;                    /* long names of the common options that it takes: "network peer no-local" */
 	const char *framings;                  /* names of the framings that it takes; NULL: all */
@@ -197,6 +195,10 @@ struct id options_peer(const char *text);
  * option would do something else than the user asked for.
  */
 const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word);
+/* Returns that row without any check; NULL if there is none, or if `word` is NULL. */
+const struct subcommand *options_find_subcommand(const struct command *command, const char *word);
+/* Returns the row after this one, or the first one for NULL. Returns NULL at the end of the table. */
+const struct subcommand *options_next_subcommand(const struct command *command, const struct subcommand *row);
 /* Returns the verb that `word` stands for where no verb has that name: del for rm, rm for del, put for set; otherwise NULL. */
 const char *options_synonym(const char *word);
 

@@ -57,19 +57,12 @@ static bool page_has_room(const struct help_page *page)
 
 /* ---- notes ---- */
 
-static bool is_about_option(const struct help_note *note)
-{
-	return note->subject && strncmp(note->subject, "--", 2) == 0;
-}
-
 static bool is_about(const struct help_note *note, const char *option)
 {
-	if (!option || !is_about_option(note))
-		return !option && !is_about_option(note);
 	return strcspn(note->subject + 2, " ") == strlen(option) && strncmp(note->subject + 2, option, strlen(option)) == 0;
 }
 
-/* Returns the note on an option of the subcommand or, if `option` is NULL, on the subcommand itself; NULL if there is none. */
+/* Returns the note on an option of the subcommand; NULL if there is none. */
 static const struct help_note *find_note(const struct command *command, const struct subcommand *verb, const char *option)
 {
 	for (const struct help_note *note = command->notes; verb && note && note->subcommands; note++)
@@ -83,7 +76,6 @@ static const struct help_note *find_note(const struct command *command, const st
 static bool row_for(const struct command *command, const struct subcommand *verb, const struct option_row *row,
 	struct option_row *out)
 {
-	const struct scope *scope = options_scope(command, row->name);
 	const struct help_note *note = find_note(command, verb, row->name);
 
 	*out = *row;
@@ -93,7 +85,7 @@ static bool row_for(const struct command *command, const struct subcommand *verb
 		out->value = value ? value + 1 : row->value;
 		out->help = note->text;
 	}
-	return (!note || note->text) && (!verb || !scope || options_has_word(scope->subcommands, verb->name));
+	return (!note || note->text) && (!verb || options_is_taken(command, verb, row->name));
 }
 
 /* ---- options ---- */
@@ -116,11 +108,11 @@ static enum rank rank_of(const struct command *command, const struct option_rows
 {
 	const char *name = rows->row[i]->name;
 
-	if (i >= rows->own && verb && (options_has_word(COMMON_FIRST, name) || options_scope(command, name)))
+	if (i >= rows->own && verb && (options_has_word(COMMON_FIRST, name) || options_is_scoped(command, name)))
 		return RANK_COMMON_FIRST;
 	if (i >= rows->own)
 		return verb && options_has_word(COMMON_LAST, name) ? RANK_COMMON_LAST : RANK_COMMON;
-	if (!options_scope(command, name))
+	if (!options_is_scoped(command, name))
 		return RANK_OWN;
 	return verb ? RANK_OF_VERB : RANK_OF_SOME_VERB;
 }
@@ -148,14 +140,15 @@ static void add_options(struct help_page *page, const struct command *command, c
 /* ---- pages ---- */
 
 /* Subcommands without help of their own share the line of the next one that has it: "tags|streams|groups". Returns that one. */
-static const struct subcommand *add_subcommand(struct help_page *page, const struct subcommand *row)
+static const struct subcommand *add_subcommand(struct help_page *page, const struct command *command, const struct subcommand *row)
 {
 	char left[LINE_MAX_SIZE];
 	size_t size = 0;
 
-	for (; !row->help; row++) {
-		ASSERT(row->name);
+	while (!row->help) {
 		size += (size_t)snprintf(left + size, sizeof left - size, "%s|", row->name);
+		row = options_next_subcommand(command, row);
+		ASSERT(row);
 	}
 	snprintf(left + size, sizeof left - size, "%s %s", row->name, row->operands);
 	page_add(page, "  %-*s %s\n", LEFT_COLUMN, left, row->help);
@@ -168,8 +161,8 @@ static void add_program(struct help_page *page, const struct command *command)
 	struct help_page list = {.size = 0};
 
 	page_add(&list, "\n");
-	for (const struct subcommand *row = command->subcommands; row && row->name; row++)
-		row = add_subcommand(&list, row);
+	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
+		row = add_subcommand(&list, command, row);
 	page_add(page, "usage: %s %s\n", command->name, command->usage);
 	for (size_t i = 0; command->examples && command->examples[i]; i++)
 		if (page_lines(page) + page_lines(&list) + FOOT_LINES < OPTIONS_HELP_LINES_MAX)
@@ -179,15 +172,12 @@ static void add_program(struct help_page *page, const struct command *command)
 
 static void add_verb(struct help_page *page, const struct command *command, const struct subcommand *verb)
 {
-	const struct help_note *note = find_note(command, verb, NULL);
-	const char *operands = note && note->subject ? note->subject : verb->operands;
+	const char *operands = verb->page_operands ? verb->page_operands : verb->operands;
 	const char *synonym = options_synonym_of(command, verb);
-	const struct subcommand *shared = verb;
 
-	while (!shared->help)
-		shared++;
+	ASSERT(verb->page || verb->help);
 	page_add(page, "usage: %s %s [options]%s%s\n", command->name, verb->name, *operands ? " " : "", operands);
-	for (const char *line = note ? note->text : shared->help; *line;) {
+	for (const char *line = verb->page ? verb->page : verb->help; *line;) {
 		int size = (int)strcspn(line, "\n");
 
 		page_add(page, "  %.*s\n", size, line);
@@ -231,7 +221,7 @@ void options_print_list(const struct command *command, const struct option_rows 
 			printf(row.kind == OPTION_OPTIONAL_DURATION ? "[=%s]" : options_has_optional_text(&row) ? "%s" : " %s", row.value);
 		printf("\n");
 	}
-	for (const struct subcommand *row = command->subcommands; !verb && row && row->name; row++) {
+	for (const struct subcommand *row = NULL; !verb && (row = options_next_subcommand(command, row)) != NULL;) {
 		const char *synonym = options_synonym_of(command, row);
 
 		printf("subcommand %s\n", row->name);

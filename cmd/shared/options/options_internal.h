@@ -38,12 +38,11 @@ bool options_has_flag(const char *variable);
 
 void options_drop_network(struct common *common);
 
-/* Returns the subcommand with this name or synonym; NULL if there is none, or if `word` is NULL. */
-const struct subcommand *options_find_subcommand(const struct command *command, const char *word);
 /* Returns the other name under which the command accepts `verb`, or NULL. */
 const char *options_synonym_of(const struct command *command, const struct subcommand *verb);
-/* Returns the scope that lists the option; NULL: all subcommands take it. */
-const struct scope *options_scope(const struct command *command, const char *option);
+/* Returns whether a row lists the option, so that only such subcommands take it. */
+bool options_is_scoped(const struct command *command, const char *option);
+bool options_is_taken(const struct command *command, const struct subcommand *verb, const char *option);
 
 /* verb: the subcommand to describe; NULL: the whole program. */
 void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb);

@@ -21,9 +21,17 @@ const char *options_synonym(const char *word)
 	return NULL;
 }
 
+const struct subcommand *options_next_subcommand(const struct command *command, const struct subcommand *row)
+{
+	size_t size = command->subcommand_size > 0 ? command->subcommand_size : sizeof *row;
+
+	row = row ? (const void *)((const char *)row + size) : command->subcommands;
+	return row && row->name ? row : NULL;
+}
+
 static const struct subcommand *find_by_name(const struct command *command, const char *name)
 {
-	for (const struct subcommand *row = command->subcommands; name && row && row->name; row++)
+	for (const struct subcommand *row = NULL; name && (row = options_next_subcommand(command, row)) != NULL;)
 		if (strcmp(row->name, name) == 0)
 			return row;
 	return NULL;
@@ -44,26 +52,33 @@ const char *options_synonym_of(const struct command *command, const struct subco
 	return NULL;
 }
 
-const struct scope *options_scope(const struct command *command, const char *option)
+static bool lists(const struct subcommand *row, const char *option)
 {
-	for (const struct scope *scope = command->scopes; scope && scope->options; scope++)
-		if (options_has_word(scope->options, option))
-			return scope;
-	return NULL;
+	return row->options && options_has_word(row->options, option);
+}
+
+bool options_is_scoped(const struct command *command, const char *option)
+{
+	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
+		if (lists(row, option))
+			return true;
+	return false;
+}
+
+bool options_is_taken(const struct command *command, const struct subcommand *verb, const char *option)
+{
+	return lists(verb, option) || !options_is_scoped(command, option);
 }
 
 static void refuse_out_of_scope(const struct command *command, const struct common *common, const char *word)
 {
-	const char *name = options_find_subcommand(command, word)->name;
+	const struct subcommand *verb = options_find_subcommand(command, word);
 	struct option_rows rows;
 
 	options_rows(command, &rows);
-	for (size_t i = 0; i < rows.count; i++) {
-		const struct scope *scope = options_scope(command, rows.row[i]->name);
-
-		if ((common->said[i / 64] >> i % 64 & 1) != 0 && scope && !options_has_word(scope->subcommands, name))
+	for (size_t i = 0; i < rows.count; i++)
+		if ((common->said[i / 64] >> i % 64 & 1) != 0 && !options_is_taken(command, verb, rows.row[i]->name))
 			usage_error("'%s' does not accept --%s", word, rows.row[i]->name);
-	}
 }
 
 const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word)
@@ -78,7 +93,7 @@ const struct subcommand *options_subcommand(const struct command *command, const
 		refuse_out_of_scope(command, common, word);
 		return found;
 	}
-	for (const struct subcommand *row = command->subcommands; row->name; row++)
+	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
 		near_offer(&near, row->name);
 	if (near.best)
 		usage_error("unknown subcommand '%s'; did you mean '%s'?", word, near.best);

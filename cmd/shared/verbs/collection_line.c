@@ -17,18 +17,17 @@ enum line_option {
 
 static const struct {
 	const char *name;
-	const char *verbs;
 	enum part value;   /* PARTS: it has none */
 } line_options[LINE_OPERAND] = {
-	[LINE_FROM] = {"--from", "cas", PART_VALUE},
-	[LINE_TO] = {"--to", "cas", PART_VALUE},
-	[LINE_PREFIX] = {"--prefix", "len keys values ls", PART_KEY},
-	[LINE_MAX_FIRST] = {"--max", "take", PARTS},
-	[LINE_DESC] = {"--desc", "ls", PARTS},
-	[LINE_ABSENT] = {"--absent", "cas", PARTS},
-	[LINE_DELETE] = {"--delete", "cas", PARTS},
-	[LINE_IF_ABSENT] = {"--if-absent", "push", PARTS},
-	[LINE_NO_EVICT] = {"--no-evict", "push add", PARTS},
+	[LINE_FROM] = {"--from", PART_VALUE},
+	[LINE_TO] = {"--to", PART_VALUE},
+	[LINE_PREFIX] = {"--prefix", PART_KEY},
+	[LINE_MAX_FIRST] = {"--max", PARTS},
+	[LINE_DESC] = {"--desc", PARTS},
+	[LINE_ABSENT] = {"--absent", PARTS},
+	[LINE_DELETE] = {"--delete", PARTS},
+	[LINE_IF_ABSENT] = {"--if-absent", PARTS},
+	[LINE_NO_EVICT] = {"--no-evict", PARTS},
 };
 
 static enum line_option option_at(const struct line_words *words, size_t n)
@@ -38,15 +37,6 @@ static enum line_option option_at(const struct line_words *words, size_t n)
 	while (option < LINE_OPERAND && !line_words_is(words, n, line_options[option].name))
 		option++;
 	return option;
-}
-
-static bool applies(enum line_option option, enum collection_kind kind, const struct verb *verb)
-{
-	if (option == LINE_PREFIX && kind != COLLECTION_MAP && kind != COLLECTION_SET)
-		return false;
-	if ((option == LINE_IF_ABSENT || option == LINE_NO_EVICT) && kind != COLLECTION_PQUEUE)
-		return false;
-	return (option != LINE_DESC || kind == COLLECTION_PQUEUE) && options_has_word(line_options[option].verbs, verb->name);
 }
 
 static enum part next_part(const struct collection_line *line)
@@ -91,7 +81,7 @@ static bool read_rest(struct line_words *words, struct collection_line *line, si
 		if (option == LINE_OPERAND) {
 			operand[line->count++] = line->text.size;
 		} else {
-			if (!applies(option, words->shape->kind, line->verb))
+			if (!verb_has_option(line->verb, line_options[option].name + strlen("--")))
 				return line_words_refuse(words, n, "is not an option of this verb in batch input");
 			given[option] = line->text.size;
 			if (part == PARTS)
@@ -119,7 +109,7 @@ bool collection_line_read(struct line_words *words, struct bytes record, struct 
 		return false;
 	if (!verb_takes(line->verb, line->count))
 		return line_words_refuse(words, 0, "has the wrong number of operands; if one has spaces, separate the words with TABs");
-	if (strcmp(line->verb->name, "cas") == 0 && !given[LINE_FROM] && !given[LINE_TO])
+	if (verb_is_swap(line->verb) && !given[LINE_FROM] && !given[LINE_TO])
 		return line_words_refuse(words, 0, "needs --from V or --to V");
 	if ((given[LINE_FROM] && given[LINE_ABSENT]) || (given[LINE_TO] && given[LINE_DELETE]))
 		return line_words_refuse(words, 0, "takes either --from or --absent, and either --to or --delete");

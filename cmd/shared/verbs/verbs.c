@@ -1,7 +1,7 @@
 /*
- * verbs.c - the table of verbs, and their requests. verbs_answer.c handles the answers.
+ * verbs.c - the requests of the verbs. verbs_answer.c handles the answers.
  */
-#include "cmd/shared/verbs/verbs.h"
+#include "cmd/shared/verbs/verbs_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,13 +10,9 @@
 #include "core/base/check.h"
 #include "cmd/shared/verbs/collection_value.h"
 #include "cmd/shared/values/values.h"
-#include "stores/collections/cell_wire.h"
 #include "stores/collections/lease.h"
-#include "stores/collections/map_wire.h"
-#include "stores/collections/once_wire.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
-#include "stores/collections/set_wire.h"
 #include "stores/collections/vec_wire.h"
 
 /* ---- requests that need more than operands ---- */
@@ -31,18 +27,18 @@ static struct bytes prefix_of(const struct verb_call *call)
 	return call->options->prefix ? text_of(call->options->prefix, call->options->prefix_size) : bytes_of(NULL, 0);
 }
 
-static void list(const struct verb_call *call, struct buffer *out)
+void verb_encode_list(const struct verb_call *call, struct buffer *out)
 {
 	pages_ask_again(&call->pages, out);
 }
 
-static void swap(const struct verb_call *call, struct buffer *out)
+void verb_encode_swap(const struct verb_call *call, struct buffer *out)
 {
 	value_swap(call->shape, &(struct value_swap){.key = buffer_bytes(&call->part[PART_KEY]), .was_there = call->options->from != NULL,
 		.before = buffer_bytes(&call->from), .after = buffer_bytes(&call->to), .removes = !call->options->to}, out);
 }
 
-static void insert(const struct verb_call *call, struct buffer *out)
+void verb_encode_insert(const struct verb_call *call, struct buffer *out)
 {
 	vec_insert(out, call->number[0], buffer_bytes(&call->part[PART_VALUE]));
 }
@@ -67,7 +63,7 @@ unsigned verb_conditions(const struct verb_options *options)
 	return (options->push.if_absent ? PQUEUE_IF_ABSENT : 0u) | (options->push.no_evict ? PQUEUE_NO_EVICT : 0u);
 }
 
-static void push(const struct verb_call *call, struct buffer *out)
+void verb_encode_push(const struct verb_call *call, struct buffer *out)
 {
 	unsigned conditions = verb_conditions(call->options);
 	struct buffer plain = {0};
@@ -78,7 +74,7 @@ static void push(const struct verb_call *call, struct buffer *out)
 	buffer_fini(&plain);
 }
 
-static void add_job(const struct verb_call *call, struct buffer *out)
+void verb_encode_add(const struct verb_call *call, struct buffer *out)
 {
 	struct buffer values = {0};
 
@@ -88,12 +84,12 @@ static void add_job(const struct verb_call *call, struct buffer *out)
 	buffer_fini(&values);
 }
 
-static void take(const struct verb_call *call, struct buffer *out)
+void verb_encode_take(const struct verb_call *call, struct buffer *out)
 {
 	(call->options->highest ? pqueue_take_max : pqueue_take_min)(out);
 }
 
-static void remove_range(const struct verb_call *call, struct buffer *out)
+void verb_encode_range(const struct verb_call *call, struct buffer *out)
 {
 	struct pqueue_range range = call->range;
 
@@ -108,7 +104,7 @@ static void remove_range(const struct verb_call *call, struct buffer *out)
  * Adds --by to a number. Whole numbers stay exact, and end at the bounds of their type; where there are none, at those of an i64. Only a
  * store of f64 or json knows others.
  */
-static bool add(const struct verb_call *call, const struct bytes *before, struct buffer *after, char problem[VALUES_PROBLEM_SIZE])
+bool verb_next_sum(const struct verb_call *call, const struct bytes *before, struct buffer *after, char problem[VALUES_PROBLEM_SIZE])
 {
 	enum type type = call->shape->type[PART_VALUE], whole = type == TYPE_U64 ? TYPE_U64 : TYPE_I64;
 	struct bytes by = bytes_of_text(call->options->value ? call->options->value : "1");
@@ -147,119 +143,21 @@ static bool add(const struct verb_call *call, const struct bytes *before, struct
 	return sum[0] != '\0';
 }
 
-/* ---- the tables: name, usage, operands, repeats, writes, minds, shown, request ---- */
-
-static const struct verb map_verbs[] = {
-	{"get", "KEY...", "k", true, false, true, SHOWN_VALUE, .part = map_get},
-	{"put", "KEY VALUE|-", "kv", false, true, false, SHOWN_NOTHING, .parts = map_put},
-	{"del", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = map_remove_many},
-	{"has", "KEY", "k", false, false, true, SHOWN_NOTHING, .part = map_get},
-	{"ttl", "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
-	{"len", "", "", false, false, true, SHOWN_COUNT, .part = map_len},
-	{"keys", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
-	{"values", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
-	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = map_clear},
-	{"cas", "KEY", "k", false, true, true, SHOWN_NOTHING, .other = swap},
-	{"incr", "KEY", "k", false, true, true, SHOWN_VALUE, .next = add},
-	{0},
-};
-
-static const struct verb set_verbs[] = {
-	{"add", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_add_many},
-	{"rm", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_remove_many},
-	{"has", "KEY", "k", false, false, true, SHOWN_NOTHING, .part = set_has},
-	{"ttl", "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
-	{"len", "", "", false, false, true, SHOWN_COUNT, .part = set_len},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
-	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = set_clear},
-	{0},
-};
-
-static const struct verb vec_verbs[] = {
-	{"push", "VALUE...|-", "v", true, true, false, SHOWN_NOTHING, .part = vec_extend},
-	{"push-front", "VALUE|-", "v", false, true, false, SHOWN_NOTHING, .part = vec_push_front},
-	{"pop", "", "", false, true, true, SHOWN_VALUE, .bare = vec_pop},
-	{"pop-front", "", "", false, true, true, SHOWN_VALUE, .bare = vec_pop_front},
-	{"insert", "INDEX VALUE|-", "nv", false, true, true, SHOWN_NOTHING, .other = insert},
-	{"get", "INDEX...", "n", true, false, true, SHOWN_VALUE, .number = vec_get},
-	{"rm", "INDEX", "n", false, true, true, SHOWN_NOTHING, .number = vec_remove},
-	{"swap", "INDEX INDEX", "nn", false, true, true, SHOWN_NOTHING, .numbers = vec_swap},
-	{"truncate", "LENGTH", "n", false, true, false, SHOWN_NOTHING, .number = vec_truncate},
-	{"index-of", "VALUE", "v", false, false, true, SHOWN_COUNT, .part = vec_index_of},
-	{"len", "", "", false, false, true, SHOWN_COUNT, .bare = vec_len},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
-	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = vec_clear},
-	{0},
-};
-
-static const struct verb cell_verbs[] = {
-	{"get", "", "", false, false, true, SHOWN_VALUE, .bare = cell_get},
-	{"set", "VALUE|-", "v", false, true, false, SHOWN_NOTHING, .part = cell_set},
-	{"cas", "", "", false, true, true, SHOWN_NOTHING, .other = swap},
-	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = cell_clear},
-	{0},
-};
-
-static const struct verb once_verbs[] = {
-	{"get", "", "", false, false, true, SHOWN_VALUE, .bare = once_get},
-	{"set", "VALUE|-", "v", false, true, true, SHOWN_STANDING, .part = once_set},
-	{0},
-};
-
-static const struct verb pqueue_verbs[] = {
-	{"push", "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = push},
-	{"get", "KEY...", "k", true, false, true, SHOWN_ENTRIES, .part = pqueue_get},
-	{"min", "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_min},
-	{"max", "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_max},
-	{"take", "", "", false, true, true, SHOWN_ENTRIES, .other = take},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
-	{"len", "", "", false, false, true, SHOWN_COUNT, .bare = pqueue_len},
-	{"reprio", "KEY PRIORITY", "kp", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_priority},
-	{"set", "KEY VALUE|-", "kv", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_value},
-	{"cas", "KEY", "k", false, true, true, SHOWN_NOTHING, .other = swap},
-	{"rm", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = pqueue_remove_many},
-	{"rm-range", "LOW..HIGH", "r", false, true, false, SHOWN_NOTHING, .other = remove_range},
-	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_clear},
-	{"add", "PRIORITY VALUE|-", "pv", false, true, true, SHOWN_NEW_KEY, .other = add_job},
-	{0},
-};
-
-static const struct verb *const verbs[COLLECTION_KINDS] = {
-	[COLLECTION_MAP] = map_verbs,
-	[COLLECTION_VEC] = vec_verbs,
-	[COLLECTION_SET] = set_verbs,
-	[COLLECTION_CELL] = cell_verbs,
-	[COLLECTION_ONCE] = once_verbs,
-	[COLLECTION_PQUEUE] = pqueue_verbs,
-};
-
-const struct verb *verb_list(enum collection_kind kind, size_t n)
-{
-	const struct verb *verb = verbs[kind];
-
-	while (verb->name && n-- > 0)
-		verb++;
-	return verb->name ? verb : NULL;
-}
-
-const struct verb *verb_find(enum collection_kind kind, const char *name)
-{
-	for (const struct verb *verb = verbs[kind]; verb->name; verb++) {
-		if (strcmp(verb->name, name) == 0)
-			return verb;
-	}
-	return NULL;
-}
+/* ---- kinds of verbs ---- */
 
 bool verb_is_list(const struct verb *verb)
 {
-	return verb->other == list;
+	return verb->other == verb_encode_list;
+}
+
+bool verb_is_swap(const struct verb *verb)
+{
+	return verb->other == verb_encode_swap;
 }
 
 bool verb_is_push(const struct verb *verb)
 {
-	return verb->other == push || verb->other == add_job;
+	return verb->other == verb_encode_push || verb->other == verb_encode_add;
 }
 
 uint64_t verb_capabilities(const struct verb_call *call)
@@ -267,10 +165,10 @@ uint64_t verb_capabilities(const struct verb_call *call)
 	uint64_t skills = 0;
 
 	if (call->options->ttl > 0)
-		skills |= call->verb->other == swap ? SKILL_JOBS : SKILL_HOLDING;
+		skills |= call->verb->other == verb_encode_swap ? SKILL_JOBS : SKILL_HOLDING;
 	if (call->options->delay > 0 || call->verb->shown == SHOWN_TTL)
 		skills |= SKILL_RESTORE;
-	if (call->verb->other == add_job || verb_conditions(call->options) != 0)
+	if (call->verb->other == verb_encode_add || verb_conditions(call->options) != 0)
 		skills |= SKILL_JOB_STAMPS;
 	return skills;
 }
@@ -359,11 +257,11 @@ static bool read_operands(struct verb_call *call)
 		else if (at < 2)
 			call->given[at] = which;
 	}
-	if (verb->other == add_job && call->shape->type[PART_KEY] == TYPE_BOOL) {
+	if (verb->other == verb_encode_add && call->shape->type[PART_KEY] == TYPE_BOOL) {
 		snprintf(call->problem, sizeof call->problem, VERB_NO_NEW_KEYS);
 		return false;
 	}
-	if (verb->other == swap && call->shape->kind == COLLECTION_PQUEUE && !options->from)
+	if (verb->other == verb_encode_swap && call->shape->kind == COLLECTION_PQUEUE && !options->from)
 		return complain(call, "--absent", "valid for a queue: a new entry needs a priority");
 	return (!options->from || parse_part(call, PART_VALUE, text_of(options->from, options->from_size), &call->from)) &&
 		(!options->to || parse_part(call, PART_VALUE, text_of(options->to, options->to_size), &call->to));
@@ -375,8 +273,8 @@ static void encode_for(const struct verb_call *call, struct buffer *out)
 	struct bytes key = buffer_bytes(&call->part[PART_KEY]), many = buffer_bytes(&call->many);
 	struct buffer command = {0};
 
-	if (call->verb->other == swap) {
-		swap(call, &command);
+	if (call->verb->other == verb_encode_swap) {
+		verb_encode_swap(call, &command);
 		lease_with_lifetime(out, (uint64_t)call->options->ttl, buffer_bytes(&command));
 		buffer_fini(&command);
 		return;
@@ -415,7 +313,7 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 		return false;
 	call->problem[0] = '\0';
 	if (call->verb->next) {
-		snprintf(call->problem, sizeof call->problem, "'%s' works only as a subcommand", call->verb->name);
+		snprintf(call->problem, sizeof call->problem, "'%s' works only as a subcommand", call->verb->row.name);
 		call->ended = true;
 		return false;
 	}
@@ -425,7 +323,7 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 	}
 	if (call->asked == 0)
 		call->pages = (struct collection_pages){.shape = call->shape, .prefix = prefix_of(call),
-			.only_keys = strcmp(call->verb->name, "keys") == 0, .descending = call->options->descending};
+			.only_keys = strcmp(call->verb->row.name, "keys") == 0, .descending = call->options->descending};
 	if (!call->pages.resumes)
 		call->asked++;
 	encode(call, request);

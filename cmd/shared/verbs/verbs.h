@@ -12,6 +12,7 @@
 #include "cmd/shared/verbs/collection_pages.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/formats/columns.h"
+#include "cmd/shared/options/options.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/pqueue_wire.h"
 #include "stores/collections/result.h"
@@ -70,8 +71,16 @@ enum verb_shown {                    /* what to print of a positive answer */
 
 struct verb_call;
 
+/* What a verb does if it is no single request. A program has a function for each. */
+enum verb_action {
+	VERB_IS_REQUEST, VERB_DO_SERVE, VERB_DO_RESOLVE, VERB_DO_RECOVER, VERB_DO_DECLARE_DEAD, VERB_DO_DROP, VERB_DO_STATUS,
+	VERB_DO_MEMBERS, VERB_DO_DUMP, VERB_DO_LOAD, VERB_DO_WATCH, VERB_DO_WAIT, VERB_DO_UPDATE, VERB_DO_TXN, VERB_DO_SUBSET,
+	VERB_DO_TAIL, VERB_DO_WORK, VERB_DO_RETRY, VERB_ACTIONS
+};
+
 struct verb {
-	const char *name;
+	struct subcommand row;
+	enum verb_action action;     /* the other members are only for VERB_IS_REQUEST */
 	const char *usage;           /* of its operands */
 	const char *spec;            /* each operand a letter: k v p key, value, priority; n a number; r a range */
 	bool repeats;                /* the last operand may be repeated: a request each or, if the verb writes, one for all */
@@ -95,7 +104,8 @@ struct verb {
 	bool (*next)(const struct verb_call *call, const struct bytes *before, struct buffer *after, char problem[VALUES_PROBLEM_SIZE]);
 };
 
-/* verb_find: NULL if the kind has no such verb. verb_list: the n-th verb; NULL after the last. */
+const struct verb *verb_table(enum collection_kind kind);   /* all verbs; ends with a row without a name */
+/* These two know only requests. verb_find: NULL if the kind has no such verb. verb_list: the n-th verb; NULL after the last. */
 const struct verb *verb_find(enum collection_kind kind, const char *name);
 const struct verb *verb_list(enum collection_kind kind, size_t n);
 
@@ -130,6 +140,9 @@ struct verb_call {
 
 /* Returns whether the verb reads page by page. */
 bool verb_is_list(const struct verb *verb);
+/* Returns whether the request can have this option of the command line. option: its long name, without dashes. */
+bool verb_has_option(const struct verb *verb, const char *option);
+bool verb_is_swap(const struct verb *verb);   /* cas */
 /* Returns whether the verb pushes or adds a job to a pqueue. */
 bool verb_is_push(const struct verb *verb);
 /* Returns the conditions for that: enum pqueue_condition (collections/pqueue_intake.h). */

@@ -201,7 +201,7 @@ static bool show_page(struct verb_call *call, struct bytes answer, struct buffer
 	struct page_printer printer = {call, call->pages.only_keys ? MASK(PART_KEY) : stored_mask(call->shape->kind), out};
 	enum error error;
 
-	if (strcmp(call->verb->name, "values") == 0)
+	if (strcmp(call->verb->row.name, "values") == 0)
 		printer.mask = MASK(PART_VALUE);
 	call->pages.entry = show_listed;
 	call->pages.self = &printer;
@@ -292,7 +292,7 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 	case SHOWN_VALUE:
 		is_shown = is_value;
 		if (is_value)
-			show_value(call, result.value[0], strcmp(call->verb->name, "pop-front") == 0 ? 0 : result.count, output);
+			show_value(call, result.value[0], strcmp(call->verb->row.name, "pop-front") == 0 ? 0 : result.count, output);
 		break;
 	case SHOWN_STANDING:
 		show_value(call, buffer_bytes(&call->part[PART_VALUE]), 0, output);

@@ -42,7 +42,7 @@ load ../collections
 	run -64 mosaik-map -w inf -o key,index ls m
 	[ "${lines[0]}" = "mosaik-map: error[usage]: there is no column 'index'" ]
 	run -64 mosaik-map -o key put m k v
-	[ "${lines[0]}" = "mosaik-map: error[usage]: -o: 'put' prints no columns" ]
+	[ "${lines[0]}" = "mosaik-map: error[usage]: 'put' does not accept --columns" ]
 	run -64 mosaik-map -F lines -j ls m
 }
 

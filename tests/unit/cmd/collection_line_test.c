@@ -40,7 +40,7 @@ static void words_stand_between_blanks(void **unused)
 
 	(void)unused;
 	assert_true(take(COLLECTION_MAP, "  put  alice   17 ", &line));
-	assert_string_equal(line.verb->name, "put");
+	assert_string_equal(line.verb->row.name, "put");
 	assert_int_equal(line.count, 2);
 	assert_string_equal(line.operand[0], "alice");
 	assert_string_equal(line.operand[1], "17");

@@ -41,14 +41,9 @@ static const struct option_row rows[] = {
 };
 
 static const struct subcommand subcommands[] = {
-	{"peers", "[PEER]", "list"},
-	{"streams", "", "list"},
+	{"peers", "[PEER]", "list", .options = ""},
+	{"streams", "", "list", .options = "deep"},
 	{.name = NULL}
-};
-
-static const struct scope scopes[] = {
-	{"deep", "streams"},
-	{.options = NULL}
 };
 
 static const char *const examples[] = {"mosaik-test -n x y", NULL};
@@ -61,7 +56,6 @@ static const struct command plain = {.name = "mosaik-test",
 	.examples = examples,
 	.options = rows,
 	.subcommands = subcommands,
-	.scopes = scopes,
 	.common = ALL};
 static const struct command prefixed = {.name = "mosaik-test",
 	.usage = "[options] THING",

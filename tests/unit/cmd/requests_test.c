@@ -75,7 +75,8 @@ static void answer_page(const struct collection_shape *shape, bool with_values, 
 
 static bool is_list(const struct verb *verb)
 {
-	return strcmp(verb->name, "ls") == 0 || strcmp(verb->name, "keys") == 0 || strcmp(verb->name, "values") == 0;
+	return strcmp(verb->row.name, "ls") == 0 || strcmp(verb->row.name, "keys") == 0 ||
+		strcmp(verb->row.name, "values") == 0;
 }
 
 /* Removes an option from the words. Returns its value, its name for a flag, or NULL if it is absent. */
@@ -125,7 +126,7 @@ static void record_verb(enum collection_kind kind, const char *line)
 		if (!is_list(call.verb))
 			continue;
 		buffer_clear(&answer);
-		answer_page(&shape, strcmp(call.verb->name, "keys") != 0, &answer);
+		answer_page(&shape, strcmp(call.verb->row.name, "keys") != 0, &answer);
 		assert_int_equal(verb_answer(&call, buffer_bytes(&answer), &output), EXIT_YES);
 	}
 	assert_string_equal(call.problem, "");
@@ -223,8 +224,8 @@ static void every_verb_has_a_row(void **state)
 	(void)state;
 	for (unsigned kind = 0; kind < COLLECTION_KINDS; kind++)
 		for (size_t i = 0; (verb = verb_list(kind, i)) != NULL; i++)
-			if (!verb->next && !is_covered(kind, verb->name))
-				fail_msg("lines[] lacks %s %s", collection_kind_name(kind), verb->name);
+			if (!verb->next && !is_covered(kind, verb->row.name))
+				fail_msg("lines[] lacks %s %s", collection_kind_name(kind), verb->row.name);
 }
 
 /* ---- requests outside verbs.h ---- */

@@ -389,7 +389,7 @@ static void every_verb_is_found_and_takes_its_operands(void **state)
 	(void)state;
 	for (unsigned kind = 0; kind < COLLECTION_KINDS; kind++) {
 		for (size_t n = 0; (verb = verb_list((enum collection_kind)kind, n)) != NULL; n++) {
-			assert_ptr_equal(verb_find((enum collection_kind)kind, verb->name), verb);
+			assert_ptr_equal(verb_find((enum collection_kind)kind, verb->row.name), verb);
 			assert_true(strlen(verb->spec) <= VERB_OPERANDS_MAX);
 			assert_true(verb_takes(verb, strlen(verb->spec)));
 			assert_int_equal(verb_takes(verb, strlen(verb->spec) + 1), verb->repeats);

@@ -1,0 +1,14 @@
+/* verbs_internal.h - the functions of verbs.c that the rows of verbs_table.c name; see struct verb. */
+#ifndef CMD_VERBS_INTERNAL_H
+#define CMD_VERBS_INTERNAL_H
+
+#include "cmd/shared/verbs/verbs.h"
+
+typedef void verb_encoder(const struct verb_call *call, struct buffer *out);
+
+verb_encoder verb_encode_list, verb_encode_swap, verb_encode_insert, verb_encode_push, verb_encode_add, verb_encode_take,
+	verb_encode_range;
+bool verb_next_sum(const struct verb_call *call, const struct bytes *before, struct buffer *after,
+	char problem[VALUES_PROBLEM_SIZE]);
+
+#endif

@@ -1,0 +1,353 @@
+/*
+ * verbs_table.c - one row for each verb of each collection; see struct verb. The programs, the lines of `serve -` and the gateway
+ * all read these rows.
+ */
+#include "cmd/shared/verbs/verbs_internal.h"
+
+#include <string.h>
+
+#include "stores/collections/cell_wire.h"
+#include "stores/collections/lease.h"
+#include "stores/collections/map_wire.h"
+#include "stores/collections/once_wire.h"
+#include "stores/collections/set_wire.h"
+#include "stores/collections/vec_wire.h"
+
+#define READS "local min-version id"
+#define WRITES "print-version id"
+
+/*
+ * {{name, operands, help, options, operands on its page, page}, action} and, for VERB_IS_REQUEST, the usage of the operands after
+ * the store, spec, repeats, writes, minds, shown and the request.
+ */
+/* clang-format off */
+#define SERVE_AND_REPAIR(types, more) \
+	{{"serve", "STORE... [-T " types "] [-]", "run a replica; --data DIR stores it on disk", \
+		"data lan expect keep-vote reader wan" more, "STORE... [-]", \
+		"Run a replica of each STORE until a signal arrives. Without --data, the\n" \
+		"replica is in memory. With -, also execute the verbs on stdin, one per line."}, .action = VERB_DO_SERVE}, \
+	{{"resolve", "STORE", NULL, "discard id", NULL, \
+		"End a split brain by discarding the history that --discard names."}, .action = VERB_DO_RESOLVE}, \
+	{{"recover", "STORE", NULL, "data lan from-survivors new-key" more, NULL, \
+		"Recover from a permanent loss of quorum: start a new history from the data of\n" \
+		"one stopped replica. Writes that this replica lacks are lost."}, .action = VERB_DO_RECOVER}, \
+	{{"declare-dead", "STORE PEER", NULL, "id", NULL, \
+		"Remove a voter that is permanently lost. PEER is a host name or an id prefix."}, \
+		.action = VERB_DO_DECLARE_DEAD}, \
+	{{"drop", "STORE", "repair or delete a store", "data lan id" more, NULL, \
+		"Delete this host's copy of a store that it no longer serves."}, .action = VERB_DO_DROP}
+
+#define UPDATE(operands) \
+	{{"update", operands, "replace the value with the output of CMD", READS " print-version", NULL, \
+		"Replace the value with the output of CMD, which reads the old value on stdin.\n" \
+		"If another client writes the value meanwhile, CMD runs again."}, .action = VERB_DO_UPDATE}
+
+#define DUMP_AND_LOAD(for_dump, for_load) \
+	{{"dump", "STORE", NULL, READS " history archive" for_dump, NULL, \
+		"Print every entry as one JSON object per line, which load reads."}, .action = VERB_DO_DUMP}, \
+	{{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV", "id format separator header" for_load, NULL, \
+		"Merge the JSON lines, TSV or CSV on stdin into the store. Other entries\n" \
+		"remain. Entries are committed in batches, so a load is not atomic."}, .action = VERB_DO_LOAD}
+
+#define WATCH \
+	{{"watch", "STORE [-- CMD]", "print each change, or run CMD for it", \
+		READS " from initial settle retry count columns", "STORE [-- CMD...]", \
+		"Print each change, or run CMD for it."}, .action = VERB_DO_WATCH}
+
+#define WATCH_AND_WAIT_FOR_KEY(for_watch) \
+	{{"watch", "STORE [KEY|--prefix P] [-- CMD]", "print changes, or run CMD for each", \
+		READS " prefix from initial settle retry count columns" for_watch, "STORE [KEY] [-- CMD...]", \
+		"Print each change of the store or of KEY, or run CMD for it."}, .action = VERB_DO_WATCH}, \
+	{{"wait", "STORE KEY", "wait until KEY exists (--absent: until it is gone)", READS " absent value members", \
+		"STORE [KEY]", \
+		"Wait until KEY exists, or until the condition of an option holds."}, .action = VERB_DO_WAIT}
+
+#define STATUS \
+	{{"status", "STORE", NULL, "history local id follow columns", NULL, \
+		"Print the health of the store, as one replica sees it. Exit with status 1 if\n" \
+		"the store has no leader or no quorum."}, .action = VERB_DO_STATUS}, \
+	{{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)", "history local id follow columns", \
+		"STORE", \
+		"List the replicas, with their roles and whether they are up."}, .action = VERB_DO_MEMBERS}
+
+static const struct verb map_verbs[] = {
+	SERVE_AND_REPAIR("K:V", ""),
+	{{"get", "STORE KEY...", NULL, READS " columns", NULL,
+		"Print the value of each KEY. Exit with status 1 if any is missing.\n"
+		"Example: mosaik-map get conf color"},
+		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_VALUE, .part = map_get},
+	{{"ttl", "STORE KEY", NULL, READS, NULL,
+		"Print the seconds until KEY expires, or 'none' if it has no TTL. Exit with\n"
+		"status 1 if KEY is missing."},
+		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
+	{{"has", "STORE KEY", "print values or a TTL; test whether KEY exists", READS, NULL,
+		"Exit with status 0 if KEY exists, and with status 1 otherwise."},
+		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_NOTHING, .part = map_get},
+	{{"put", "STORE KEY VALUE|-", "set a value (- is stdin); --ttl DUR expires it", WRITES " while ttl", NULL,
+		"Set the value of KEY. A VALUE of - is read from stdin.\n"
+		"Example: mosaik-map put conf color red --ttl 1h"},
+		VERB_IS_REQUEST, "KEY VALUE|-", "kv", false, true, false, SHOWN_NOTHING, .parts = map_put},
+	{{"del", "STORE KEY...|-", "delete keys (- is stdin)", WRITES " prefix", NULL,
+		"Delete keys. A missing key is not an error. With -, read the keys from stdin."},
+		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = map_remove_many},
+	{{"clear", "STORE", "delete all keys", WRITES, "STORE",
+		"Remove all entries."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = map_clear},
+	{{"cas", "STORE KEY", "compare and swap: replace --from OLD with --to NEW", WRITES " from to delete absent ttl", NULL,
+		"Compare and swap. If the condition (--from or --absent) holds, make the change\n"
+		"(--to or --delete). Otherwise print the value, and exit with status 1."},
+		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
+	{{"incr", "STORE KEY", "add 1 (or --by N) and print the sum", WRITES " by columns", NULL,
+		"Add to a number atomically, and print the sum. A missing key counts as 0."},
+		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_VALUE, .next = verb_next_sum},
+	{{"txn", "STORE", "apply the steps on stdin atomically", WRITES " ttl", NULL,
+		"Apply the steps on stdin atomically, one per line. Conditions come first:\n"
+		"'is KEY VALUE', 'has KEY', 'absent KEY'. Changes follow: 'put KEY VALUE',\n"
+		"'del KEY'. If a condition fails, change nothing and exit with status 1."}, .action = VERB_DO_TXN},
+	{{"len", "STORE", NULL, READS " prefix", "STORE",
+		"Print the number of entries."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .part = map_len},
+	{{"keys", "STORE", NULL, READS " prefix columns", NULL,
+		"Print the keys, in order."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
+	{{"values", "STORE", NULL, READS " prefix columns", NULL,
+		"Print the values, in the order of their keys."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
+	{{"ls", "STORE [--prefix P]", "count or list entries; P selects keys", READS " prefix columns", "STORE",
+		"Print the entries, in order."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
+	UPDATE("STORE KEY -- CMD"),
+	DUMP_AND_LOAD(" prefix", ""),
+	WATCH_AND_WAIT_FOR_KEY(""),
+	STATUS,
+	{.row.name = NULL},
+};
+
+static const struct verb set_verbs[] = {
+	SERVE_AND_REPAIR("K", ""),
+	{{"add", "STORE KEY...|-", "add keys (- is stdin); --ttl DUR expires one", WRITES " while ttl", NULL,
+		"Add keys atomically. With -, read them from stdin, and add them in batches."},
+		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_add_many},
+	{{"rm", "STORE KEY...|-", "remove keys (- is stdin)", WRITES " prefix", NULL,
+		"Remove keys. A missing key is not an error. With -, read the keys from stdin."},
+		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_remove_many},
+	{{"has", "STORE KEY", "test whether KEY exists", READS, NULL,
+		"Exit with status 0 if KEY exists, and with status 1 otherwise."},
+		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_NOTHING, .part = set_has},
+	{{"ttl", "STORE KEY", "print the seconds until KEY expires", READS, NULL,
+		"Print the seconds until KEY expires, or 'none' if it has no TTL. Exit with\n"
+		"status 1 if KEY is missing."},
+		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
+	{{"len", "STORE", NULL, READS " prefix", "STORE",
+		"Print the number of entries."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .part = set_len},
+	{{"ls", "STORE [--prefix P]", "count or list keys; --prefix selects them", READS " prefix columns", "STORE",
+		"Print the entries, in order."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
+	{{"clear", "STORE", "remove all keys", WRITES, "STORE",
+		"Remove all entries."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = set_clear},
+	{{"subset", "STORE OTHER", "test whether OTHER has every key of STORE", READS, NULL,
+		"Exit with status 0 if the set OTHER has every key of STORE, and otherwise 1."}, .action = VERB_DO_SUBSET},
+	DUMP_AND_LOAD(" prefix", ""),
+	WATCH_AND_WAIT_FOR_KEY(""),
+	STATUS,
+	{.row.name = NULL},
+};
+
+static const struct verb vec_verbs[] = {
+	SERVE_AND_REPAIR("V", ""),
+	{{"push", "STORE VALUE...|-", NULL, WRITES, NULL,
+		"Append the values atomically. A last VALUE of - is read from stdin."},
+		VERB_IS_REQUEST, "VALUE...|-", "v", true, true, false, SHOWN_NOTHING, .part = vec_extend},
+	{{"push-front", "STORE VALUE|-", "append; prepend (- is stdin)", WRITES, NULL,
+		"Insert a value at index 0. A VALUE of - is read from stdin."},
+		VERB_IS_REQUEST, "VALUE|-", "v", false, true, false, SHOWN_NOTHING, .part = vec_push_front},
+	{{"pop", "STORE", NULL, WRITES " columns", NULL,
+		"Remove and print the last value. Exit with status 1 if there is none."},
+		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_VALUE, .bare = vec_pop},
+	{{"pop-front", "STORE", "remove and print the last or first value", WRITES " columns", NULL,
+		"Remove and print the first value. Exit with status 1 if there is none."},
+		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_VALUE, .bare = vec_pop_front},
+	{{"get", "STORE INDEX...", "print the values at these indexes", READS " columns", NULL,
+		"Print the value at each INDEX. Exit with status 1 if any is out of range."},
+		VERB_IS_REQUEST, "INDEX...", "n", true, false, true, SHOWN_VALUE, .number = vec_get},
+	{{"len", "STORE", NULL, READS, "STORE",
+		"Print the number of entries."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .bare = vec_len},
+	{{"ls", "STORE", "count or list the values", READS " columns", "STORE",
+		"Print the entries, in order."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
+	{{"index-of", "STORE VALUE", "print the index of VALUE", READS, NULL,
+		"Print the index of the first equal value, or exit with status 1."},
+		VERB_IS_REQUEST, "VALUE", "v", false, false, true, SHOWN_COUNT, .part = vec_index_of},
+	{{"insert", "STORE INDEX VALUE|-", "insert before INDEX, which counts from 0", WRITES, NULL,
+		"Insert a value before the one at INDEX, which counts from 0."},
+		VERB_IS_REQUEST, "INDEX VALUE|-", "nv", false, true, true, SHOWN_NOTHING, .other = verb_encode_insert},
+	{{"swap", "STORE INDEX INDEX", "swap two values", WRITES, NULL,
+		"Exchange two values. Exit with status 1 if either index is out of range."},
+		VERB_IS_REQUEST, "INDEX INDEX", "nn", false, true, true, SHOWN_NOTHING, .numbers = vec_swap},
+	{{"rm", "STORE INDEX", "remove one value", WRITES, NULL,
+		"Remove one value. Exit with status 1 if INDEX is out of range."},
+		VERB_IS_REQUEST, "INDEX", "n", false, true, true, SHOWN_NOTHING, .number = vec_remove},
+	{{"truncate", "STORE LENGTH", NULL, WRITES, NULL,
+		"Keep only the first LENGTH values."},
+		VERB_IS_REQUEST, "LENGTH", "n", false, true, false, SHOWN_NOTHING, .number = vec_truncate},
+	{{"clear", "STORE [LENGTH]", "shorten the list to LENGTH; remove all values", WRITES, "STORE",
+		"Remove all entries."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = vec_clear},
+	{{"tail", "STORE [-c N] [-f]", "print the last N values (10); -f follows new ones", READS " follow count", "STORE",
+		"Print the last values."}, .action = VERB_DO_TAIL},
+	DUMP_AND_LOAD("", ""),
+	WATCH,
+	{{"wait", "STORE INDEX", "wait until the list has a value at INDEX", READS " absent value members", NULL,
+		"Wait until the list has a value at INDEX."}, .action = VERB_DO_WAIT},
+	STATUS,
+	{.row.name = NULL},
+};
+
+static const struct verb cell_verbs[] = {
+	SERVE_AND_REPAIR("V", ""),
+	{{"get", "STORE", "print the value; exit with status 1 if unset", READS " columns", NULL,
+		"Print the value. Exit with status 1 if it is not set."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_VALUE, .bare = cell_get},
+	{{"set", "STORE VALUE|-", "set the value (- is stdin)", WRITES, NULL,
+		"Replace the value. A VALUE of - is read from stdin."},
+		VERB_IS_REQUEST, "VALUE|-", "v", false, true, false, SHOWN_NOTHING, .part = cell_set},
+	{{"cas", "STORE", "compare and swap: replace --from OLD with --to NEW", WRITES " from to delete absent", NULL,
+		"Compare and swap. If the condition (--from or --absent) holds, make the change\n"
+		"(--to or --delete). Otherwise print the value, and exit with status 1."},
+		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
+	{{"clear", "STORE", "remove the value", WRITES, NULL,
+		"Remove the value."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = cell_clear},
+	UPDATE("STORE -- CMD"),
+	DUMP_AND_LOAD("", ""),
+	WATCH,
+	{{"wait", "STORE", "wait until a value is set (--absent: until cleared)", READS " absent value members", NULL,
+		"Wait until the value is set, or until the condition of an option holds."}, .action = VERB_DO_WAIT},
+	STATUS,
+	{.row.name = NULL},
+};
+
+static const struct verb once_verbs[] = {
+	SERVE_AND_REPAIR("V", ""),
+	{{"set", "STORE VALUE|-", "set if unset, else exit 1; print the stored value", WRITES, NULL,
+		"Set the value unless there is one, and print the stored value.\n"
+		"Exit with status 1 if it was already set."},
+		VERB_IS_REQUEST, "VALUE|-", "v", false, true, true, SHOWN_STANDING, .part = once_set},
+	{{"get", "STORE", "print the value; exit with status 1 if unset", READS " columns", NULL,
+		"Print the value. Exit with status 1 if it is not set."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_VALUE, .bare = once_get},
+	DUMP_AND_LOAD("", ""),
+	WATCH,
+	{{"wait", "STORE", "wait until the value is set", READS " absent value members", NULL,
+		"Wait until the value is set, or until the condition of an option holds."}, .action = VERB_DO_WAIT},
+	STATUS,
+	{.row.name = NULL},
+};
+
+static const struct verb pqueue_verbs[] = {
+	SERVE_AND_REPAIR("P:K:V", " capacity"),
+	{{"push", "STORE PRIO KEY VALUE|-", NULL, WRITES " delay if-absent no-evict", NULL,
+		"Add a job, or replace the one with this KEY. A VALUE of - is read from stdin.\n"
+		"Example: mosaik-pqueue push jobs 5 build v17"},
+		VERB_IS_REQUEST, "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = verb_encode_push},
+	{{"add", "STORE PRIO [KEY] VALUE|-", "enqueue a job; add generates its KEY", WRITES " delay no-evict",
+		"STORE PRIO VALUE|-",
+		"Add a job under a new key, and print the key. Jobs of equal priority run in\n"
+		"the order of their arrival. With -, add a job for each line of stdin.\n"
+		"Example: ls *.wav | mosaik-pqueue add jobs 5 -"},
+		VERB_IS_REQUEST, "PRIORITY VALUE|-", "pv", false, true, true, SHOWN_NEW_KEY, .other = verb_encode_add},
+	{{"take", "STORE [--max] [-- CMD]", "take the lowest (--max: highest) job; run CMD",
+		WRITES " retry max job-timeout columns", "STORE [-- CMD...]",
+		"Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
+		"value on stdin, and return the job to the queue if CMD fails.\n"
+		"Exit with status 1 if no job is ready; -w waits for one."},
+		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_ENTRIES, .other = verb_encode_take},
+	{{"work", "STORE [-P N] -- CMD", "run CMD for every job, N at a time", "id retry parallel count max job-timeout",
+		"STORE -- CMD...",
+		"Run CMD for every job, with the value on stdin, and wait for more. A job whose\n"
+		"CMD fails is retried. SIGTERM lets running jobs finish; a second stops them.\n"
+		"Example: mosaik-pqueue work jobs -P 4 --retry 2 -- ./build"}, .action = VERB_DO_WORK},
+	{{"retry", "STORE KEY...|--all", "requeue failed jobs", WRITES " all", NULL,
+		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
+		"not that of a failed job."}, .action = VERB_DO_RETRY},
+	{{"min", "STORE", NULL, READS " columns", NULL,
+		"Print the ready job with the lowest priority, or exit with status 1."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_min},
+	{{"max", "STORE", NULL, READS " columns", NULL,
+		"Print the ready job with the highest priority, or exit with status 1."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_max},
+	{{"get", "STORE [KEY...]", "print the lowest, the highest, or these jobs", READS " columns", "STORE KEY...",
+		"Print these jobs, in any state. Exit with status 1 if any is missing."},
+		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_ENTRIES, .part = pqueue_get},
+	{{"len", "STORE", NULL, READS " taken failed", "STORE",
+		"Print the number of ready jobs."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .bare = pqueue_len},
+	{{"ls", "STORE [--desc]", "count or list the ready jobs", READS " taken failed desc columns", "STORE",
+		"Print the ready jobs, starting at the lowest priority."},
+		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
+	{{"reprio", "STORE KEY PRIO", NULL, WRITES, NULL,
+		"Change the priority of a job. Exit with status 1 if it is missing."},
+		VERB_IS_REQUEST, "KEY PRIORITY", "kp", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_priority},
+	{{"set", "STORE KEY VALUE|-", NULL, WRITES, NULL,
+		"Change the value of a job. Exit with status 1 if it is missing."},
+		VERB_IS_REQUEST, "KEY VALUE|-", "kv", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_value},
+	{{"cas", "STORE KEY ...", "change the priority or the value of a job", WRITES " from to delete absent", NULL,
+		"Compare and swap. If the condition (--from or --absent) holds, make the change\n"
+		"(--to or --delete). Otherwise print the value, and exit with status 1."},
+		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
+	{{"rm", "STORE KEY...|-", NULL, WRITES, NULL,
+		"Remove jobs. A missing job is not an error. With -, read the keys from stdin."},
+		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = pqueue_remove_many},
+	{{"rm-range", "STORE LOW..HIGH", NULL, WRITES, "STORE [LOW]..[HIGH]",
+		"Remove the jobs whose priority is at least LOW and less than HIGH.\n"
+		"Write ..= to include HIGH."},
+		VERB_IS_REQUEST, "LOW..HIGH", "r", false, true, false, SHOWN_NOTHING, .other = verb_encode_range},
+	{{"clear", "STORE ...", "remove jobs by KEY, by LOW..HIGH, or all", WRITES, "STORE",
+		"Remove all entries."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_clear},
+	UPDATE("STORE KEY -- CMD"),
+	DUMP_AND_LOAD("", " if-absent no-evict"),
+	WATCH_AND_WAIT_FOR_KEY(" outcomes"),
+	STATUS,
+	{.row.name = NULL},
+};
+/* clang-format on */
+
+static const struct verb *const verbs[COLLECTION_KINDS] = {
+	[COLLECTION_MAP] = map_verbs,
+	[COLLECTION_VEC] = vec_verbs,
+	[COLLECTION_SET] = set_verbs,
+	[COLLECTION_CELL] = cell_verbs,
+	[COLLECTION_ONCE] = once_verbs,
+	[COLLECTION_PQUEUE] = pqueue_verbs,
+};
+
+const struct verb *verb_table(enum collection_kind kind)
+{
+	return verbs[kind];
+}
+
+const struct verb *verb_list(enum collection_kind kind, size_t n)
+{
+	for (const struct verb *verb = verbs[kind]; verb->row.name; verb++)
+		if (verb->action == VERB_IS_REQUEST && n-- == 0)
+			return verb;
+	return NULL;
+}
+
+const struct verb *verb_find(enum collection_kind kind, const char *name)
+{
+	for (const struct verb *verb = verbs[kind]; verb->row.name; verb++)
+		if (verb->action == VERB_IS_REQUEST && strcmp(verb->row.name, name) == 0)
+			return verb;
+	return NULL;
+}
+
+/* With --prefix, del and rm are no single request. */
+bool verb_has_option(const struct verb *verb, const char *option)
+{
+	return options_has_word(verb->row.options, option) && (strcmp(option, "prefix") != 0 || verb->spec[0] == '\0');
+}

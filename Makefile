@@ -28,7 +28,6 @@ PREFIX ?= /usr/local
 ZSH_FUNCTIONS ?= share/zsh/site-functions
 CC = gcc
 STRIP ?= $(shell $(CC) -print-prog-name=strip)
-OBJCOPY ?= $(shell $(CC) -print-prog-name=objcopy)
 PKG_CONFIG ?= pkg-config
 pkg_config = PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' $(PKG_CONFIG)
 SECONDS ?= 60
@@ -47,10 +46,8 @@ CHECK_B := $(call build_directory,check)
 CHECK_OPTIONS := SAN=$(CHECK_SAN) B=$(CHECK_B) TRAP=1 WERROR=
 
 # cmd/mosaik-collections is built as mosaik-map. Its other names are hard links to that file.
-# So are the bundled programs, which consist mostly of the same code.
-BUNDLED := mosaik-backup mosaik-node mosaik-stream
-PROGRAMS := $(filter-out $(BUNDLED),$(subst mosaik-collections,mosaik-map,$(patsubst cmd/%/main.c,%,$(wildcard cmd/mosaik*/main.c))))
-LINKS := $(addprefix bin/,$(filter-out mosaik-map,$(file <cmd/mosaik-collections/names)) $(BUNDLED))
+PROGRAMS := $(subst mosaik-collections,mosaik-map,$(patsubst cmd/%/main.c,%,$(wildcard cmd/mosaik*/main.c)))
+LINKS := $(addprefix bin/,$(filter-out mosaik-map,$(file <cmd/mosaik-collections/names)))
 BINARIES := $(PROGRAMS:%=$B/bin/%)
 GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 
@@ -331,16 +328,9 @@ $B/%.a:
 	@mkdir -p $(@D)
 	$Qrm -f $@ && $(AR) rcs $@ $^
 
-# A bundled program is one object that exports only its main function, as mosaik_NAME_main.
-$(foreach p,$(BUNDLED),$(eval $B/$p.o: $(patsubst %.c,$B/%.o,$(wildcard cmd/$p/*.c))))
-$(BUNDLED:%=$B/%.o): $B/mosaik-%.o:
-	$Q$(CC) -r -nostdlib -o $@.all $^
-	$Q$(OBJCOPY) --redefine-sym main=mosaik_$*_main --keep-global-symbol=mosaik_$*_main $@.all $@
-
 LINK = $Q$(CC) $(ALL_LDFLAGS) -o $@ $^
 define PROGRAM_RULE
 $B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$(1:mosaik-map=mosaik-collections)/*.c)) \
-		$(if $(filter mosaik-map,$1),$(BUNDLED:%=$B/%.o)) \
 		$(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) $(SHARED)
 	@mkdir -p $$(@D)
 	$(if $(V),,@echo "  link  $1")

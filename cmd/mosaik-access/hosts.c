@@ -12,10 +12,20 @@
 
 enum { NAME, SERIAL, STATE, NODES, POLICY, MODE, SYNC, SEEN, ADDRESS, PERMISSIONS, PEER };
 
-static const struct column columns[] = {{"name", COLUMN_TEXT}, {"serial", COLUMN_NUMBER}, {"state", COLUMN_TEXT},
-	{"nodes", COLUMN_NUMBER}, {"policy", COLUMN_NUMBER}, {"mode", COLUMN_TEXT}, {"sync", COLUMN_TEXT},
-	{"seen", COLUMN_NUMBER}, {"address", COLUMN_TEXT}, {"permissions", COLUMN_TEXTS}, {"peer", COLUMN_DETAIL_TEXT},
-	{.name = NULL}};
+static const struct column columns[] = {
+	{"name", COLUMN_TEXT},
+	{"serial", COLUMN_NUMBER},
+	{"state", COLUMN_TEXT},
+	{"nodes", COLUMN_NUMBER},
+	{"policy", COLUMN_NUMBER},
+	{"mode", COLUMN_TEXT},
+	{"sync", COLUMN_TEXT},
+	{"seen", COLUMN_NUMBER},
+	{"address", COLUMN_TEXT},
+	{"permissions", COLUMN_TEXTS},
+	{"peer", COLUMN_DETAIL_TEXT},
+	{.name = NULL},
+};
 
 static const char *const sync_words[] = {[CENSUS_CURRENT] = "current",
 	[CENSUS_UNSTORED] = "unstored",

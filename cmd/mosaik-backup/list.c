@@ -12,9 +12,18 @@
 
 enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID };
 
-static const struct column columns[] = {{"name", COLUMN_TEXT}, {"kind", COLUMN_TEXT}, {"types", COLUMN_TEXT},
-	{"capacity", COLUMN_NUMBER}, {"entries", COLUMN_NUMBER}, {"version", COLUMN_NUMBER}, {"bytes", COLUMN_NUMBER},
-	{"saved", COLUMN_TEXT}, {"id", COLUMN_TEXT}, {.name = NULL}};
+static const struct column columns[] = {
+	{"name", COLUMN_TEXT},
+	{"kind", COLUMN_TEXT},
+	{"types", COLUMN_TEXT},
+	{"capacity", COLUMN_NUMBER},
+	{"entries", COLUMN_NUMBER},
+	{"version", COLUMN_NUMBER},
+	{"bytes", COLUMN_NUMBER},
+	{"saved", COLUMN_TEXT},
+	{"id", COLUMN_TEXT},
+	{.name = NULL},
+};
 
 static void print_store(struct listing *listing, const struct backup_store *store)
 {

@@ -29,7 +29,7 @@
 #include "cmd/mosaik-bootstrap/serve_line.h"
 #include "cmd/shared/options/discover.h"
 #include "cmd/shared/options/key_file.h"
-#include "cmd/shared/options/options_words.h"
+#include "cmd/shared/options/options.h"
 #include "cmd/shared/options/state_directory.h"
 #include "cmd/shared/session/refusal.h"
 #include "io/keys/key.h"

@@ -49,7 +49,9 @@ static const struct option_row rows[] = {
 		"group: take a snapshot every N commands"},
 	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "group: replicate, but never vote"},
 	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "group: lead only if no other member can"},
-	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "group: never bootstrap the group"}, {.name = NULL}};
+	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "group: never bootstrap the group"},
+	{.name = NULL},
+};
 
 static const struct subcommand kinds[] = {
 	{"map", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},

@@ -20,7 +20,7 @@
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/shared/kinds/store_host.h"
 #include "cmd/shared/options/notice.h"
-#include "stores/collections/pqueue_cleared.h"
+#include "stores/collections/collection.h"
 #include "consensus/member/group_removal.h"
 #include "consensus/member/group_role.h"
 #include "io/os/needs.h"

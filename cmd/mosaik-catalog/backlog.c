@@ -18,10 +18,20 @@ struct backlog_query {
 
 enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED };
 
-static const struct column columns[] = {{"stream", COLUMN_NAME}, {"group", COLUMN_NAME}, {"producer", COLUMN_ID},
-	{"host", COLUMN_TEXT}, {"members", COLUMN_NUMBER}, {"offset", COLUMN_NUMBER}, {"records", COLUMN_NUMBER},
-	{"bytes", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"in_flight", COLUMN_NUMBER}, {"failed", COLUMN_NUMBER},
-	{.name = NULL}};
+static const struct column columns[] = {
+	{"stream", COLUMN_NAME},
+	{"group", COLUMN_NAME},
+	{"producer", COLUMN_ID},
+	{"host", COLUMN_TEXT},
+	{"members", COLUMN_NUMBER},
+	{"offset", COLUMN_NUMBER},
+	{"records", COLUMN_NUMBER},
+	{"bytes", COLUMN_NUMBER},
+	{"oldest_s", COLUMN_NUMBER},
+	{"in_flight", COLUMN_NUMBER},
+	{"failed", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 /* ---- querying ---- */
 

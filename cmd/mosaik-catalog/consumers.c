@@ -78,9 +78,18 @@ void consumers_close(struct consumers *consumers)
 
 enum { STREAM, PEER, HOST, STATE, PRODUCER, RECORDS, BYTES, MISSED, SINCE };
 
-static const struct column columns[] = {{"stream", COLUMN_NAME}, {"id", COLUMN_ID}, {"host", COLUMN_TEXT},
-	{"state", COLUMN_TEXT}, {"producer", COLUMN_ID}, {"records", COLUMN_NUMBER}, {"bytes", COLUMN_NUMBER},
-	{"missed", COLUMN_NUMBER}, {"since_s", COLUMN_NUMBER}, {.name = NULL}};
+static const struct column columns[] = {
+	{"stream", COLUMN_NAME},
+	{"id", COLUMN_ID},
+	{"host", COLUMN_TEXT},
+	{"state", COLUMN_TEXT},
+	{"producer", COLUMN_ID},
+	{"records", COLUMN_NUMBER},
+	{"bytes", COLUMN_NUMBER},
+	{"missed", COLUMN_NUMBER},
+	{"since_s", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 static const char *const states[] = {[CHANNEL_CONNECTING] = "connecting",
 	[CHANNEL_QUEUED] = "queued",

@@ -7,10 +7,19 @@
 
 enum { NAME, ID, PEERS, HEALTH, VOTERS, UP, SURVIVES, VERSION, ENTRIES, LEADER };
 
-static const struct column columns[] = {{"name", COLUMN_NAME}, {"id", COLUMN_ID}, {"peers", COLUMN_NUMBER},
-	{"health", COLUMN_EXTRA_TEXT}, {"voters", COLUMN_EXTRA_NUMBER}, {"up", COLUMN_EXTRA_NUMBER},
-	{"survives", COLUMN_EXTRA_NUMBER}, {"version", COLUMN_EXTRA_NUMBER}, {"entries", COLUMN_EXTRA_NUMBER},
-	{"leader", COLUMN_EXTRA_ID}, {.name = NULL}};
+static const struct column columns[] = {
+	{"name", COLUMN_NAME},
+	{"id", COLUMN_ID},
+	{"peers", COLUMN_NUMBER},
+	{"health", COLUMN_EXTRA_TEXT},
+	{"voters", COLUMN_EXTRA_NUMBER},
+	{"up", COLUMN_EXTRA_NUMBER},
+	{"survives", COLUMN_EXTRA_NUMBER},
+	{"version", COLUMN_EXTRA_NUMBER},
+	{"entries", COLUMN_EXTRA_NUMBER},
+	{"leader", COLUMN_EXTRA_ID},
+	{.name = NULL},
+};
 
 static void print_health(struct listing *listing, const struct report_group *report)
 {

@@ -129,8 +129,15 @@ static void draw_table(const struct top *top, FILE *file, size_t rows, const str
 	listing_free(listing);
 }
 
-static const struct column node_columns[] = {{"node", COLUMN_ID}, {"host", COLUMN_TEXT}, {"up_s", COLUMN_NUMBER},
-	{"neighbours", COLUMN_NUMBER}, {"sent/s", COLUMN_NUMBER}, {"received/s", COLUMN_NUMBER}, {.name = NULL}};
+static const struct column node_columns[] = {
+	{"node", COLUMN_ID},
+	{"host", COLUMN_TEXT},
+	{"up_s", COLUMN_NUMBER},
+	{"neighbours", COLUMN_NUMBER},
+	{"sent/s", COLUMN_NUMBER},
+	{"received/s", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 static void put_node(const struct top *top, struct listing *listing, size_t n)
 {
@@ -147,9 +154,17 @@ static void put_node(const struct top *top, struct listing *listing, size_t n)
 	}
 }
 
-static const struct column group_columns[] = {{"store", COLUMN_NAME}, {"health", COLUMN_TEXT}, {"voters", COLUMN_NUMBER},
-	{"up", COLUMN_NUMBER}, {"survives", COLUMN_NUMBER}, {"entries", COLUMN_NUMBER}, {"writes/s", COLUMN_NUMBER},
-	{"leader", COLUMN_TEXT}, {.name = NULL}};
+static const struct column group_columns[] = {
+	{"store", COLUMN_NAME},
+	{"health", COLUMN_TEXT},
+	{"voters", COLUMN_NUMBER},
+	{"up", COLUMN_NUMBER},
+	{"survives", COLUMN_NUMBER},
+	{"entries", COLUMN_NUMBER},
+	{"writes/s", COLUMN_NUMBER},
+	{"leader", COLUMN_TEXT},
+	{.name = NULL},
+};
 
 static void put_group(const struct top *top, struct listing *listing, size_t n)
 {
@@ -169,8 +184,13 @@ static void put_group(const struct top *top, struct listing *listing, size_t n)
 	listing_text(listing, 7, bytes_of_text(host_of(top, &status->leader)));
 }
 
-static const struct column stream_columns[] = {{"stream", COLUMN_NAME}, {"producers", COLUMN_NUMBER},
-	{"consumers", COLUMN_NUMBER}, {"records/s", COLUMN_NUMBER}, {.name = NULL}};
+static const struct column stream_columns[] = {
+	{"stream", COLUMN_NAME},
+	{"producers", COLUMN_NUMBER},
+	{"consumers", COLUMN_NUMBER},
+	{"records/s", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 static void put_stream(const struct top *top, struct listing *listing, size_t n)
 {
@@ -184,9 +204,16 @@ static void put_stream(const struct top *top, struct listing *listing, size_t n)
 		put_rate(listing, 3, top, stream->records, before->records);
 }
 
-static const struct column backlog_columns[] = {{"stream", COLUMN_NAME}, {"group", COLUMN_NAME}, {"members", COLUMN_NUMBER},
-	{"backlog", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"in_flight", COLUMN_NUMBER}, {"failed", COLUMN_NUMBER},
-	{.name = NULL}};
+static const struct column backlog_columns[] = {
+	{"stream", COLUMN_NAME},
+	{"group", COLUMN_NAME},
+	{"members", COLUMN_NUMBER},
+	{"backlog", COLUMN_NUMBER},
+	{"oldest_s", COLUMN_NUMBER},
+	{"in_flight", COLUMN_NUMBER},
+	{"failed", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 static void put_backlog(const struct top *top, struct listing *listing, size_t n)
 {

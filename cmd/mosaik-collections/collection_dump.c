@@ -30,9 +30,9 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	struct dumper *dumper = self;
 
 	(void)index;
-	values_entry(&dumper->shape, part, &dumper->output);
+	values_entry_open(&dumper->shape, part, &dumper->output);
 	values_state_add(dumper->shape.kind, &dumper->pages.state, &dumper->output);
-	buffer_append(&dumper->output, bytes_of_text("\n"));
+	buffer_append(&dumper->output, bytes_of_text("}\n"));
 	if (dumper->status == EXIT_YES && dumper->output.size >= PRINT_AT)
 		dumper->status = dumper->remote ? collection_print_page(dumper->remote, &dumper->output)
 						: collection_print(&dumper->output);

@@ -47,8 +47,7 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 		return;
 	}
 	if (list->options.form == VERB_JSON) {
-		values_entry(&list->shape, part, output);
-		output->size--; /* remove the closing brace */
+		values_entry_open(&list->shape, part, output);
 		buffer_append(output, bytes_of_text(","));
 		values_member("host", TYPE_BYTES, list->pages.host, output);
 		buffer_append(output, bytes_of_text(","));

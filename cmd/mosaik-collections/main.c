@@ -1,6 +1,6 @@
 /*
  * The six collection programs. They are hard links to one executable, whose name selects the collection. The file `names` lists
- * them for the Makefile and the lints. The executable also contains the programs that the Makefile lists as BUNDLED.
+ * them for the Makefile and the lints.
  */
 #include <errno.h>
 #include <limits.h>
@@ -61,15 +61,6 @@ static const struct collection_program programs[] = {
 	{COLLECTION_PQUEUE, "mosaik-pqueue", pqueue_examples},
 };
 
-int mosaik_backup_main(int argc, char **argv);
-int mosaik_node_main(int argc, char **argv);
-int mosaik_stream_main(int argc, char **argv);
-
-static const struct {
-	const char *name;
-	int (*main)(int argc, char **argv);
-} bundled[] = {{"mosaik-backup", mosaik_backup_main}, {"mosaik-node", mosaik_node_main}, {"mosaik-stream", mosaik_stream_main}};
-
 static bool equals(const char *file, const char *program)
 {
 	return strcmp(file, program) == 0;
@@ -86,9 +77,6 @@ static void run_matching(const char *file, bool (*matches)(const char *file, con
 	for (size_t i = 0; i < sizeof programs / sizeof *programs; i++)
 		if (matches(file, programs[i].name))
 			exit(collection_main(&programs[i], argc, argv));
-	for (size_t i = 0; i < sizeof bundled / sizeof *bundled; i++)
-		if (matches(file, bundled[i].name))
-			exit(bundled[i].main(argc, argv));
 }
 
 int main(int argc, char **argv)
@@ -101,6 +89,6 @@ int main(int argc, char **argv)
 	if (readlink("/proc/self/exe", path, sizeof path - 1) > 0)
 		file = basename(path);
 	run_matching(file, contains, argc, argv);
-	usage_error("the name of this file must contain mosaik-map, mosaik-set, mosaik-vec, mosaik-cell, mosaik-once, "
-		    "mosaik-pqueue, mosaik-backup, mosaik-node or mosaik-stream; use a symbolic link for another name");
+	usage_error("the name of this file must contain mosaik-map, mosaik-set, mosaik-vec, mosaik-cell, mosaik-once or "
+		    "mosaik-pqueue; use a symbolic link for another name");
 }

@@ -21,7 +21,7 @@
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/session/refusal.h"
 #include "io/os/stdio.h"
-#include "io/runtime/runtime_recovery.h"
+#include "io/runtime/runtime.h"
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */

@@ -5,7 +5,7 @@
 
 #include "cmd/shared/session/refusal.h"
 #include "node/delivery.h"
-#include "node/resubscribe.h"
+#include "node/node.h"
 
 #define HAS_ONE_SOURCE "is replicated and has one source, so --producer and --min-producers do not apply"
 #define IDLE_RECHECK 1000 /* msec for records to arrive after the check of --idle */

@@ -47,8 +47,7 @@ static void deliver(struct task *task, const struct job_slot *slot)
 
 	for (unsigned i = 0; i < PARTS; i++)
 		part[i] = buffer_bytes(&slot->part[i]);
-	values_entry(task_shape(task), part, &task->output);
-	task->output.size -= strlen("}");
+	values_entry_open(task_shape(task), part, &task->output);
 	if (!is_take(task)) {
 		json_put_number(&task->output, "try", slot->attempt);
 		task_put_lease(task, &(struct api_handle){slot->holder, slot->version, slot->attempt, part[PART_KEY]},

@@ -81,12 +81,10 @@ static void explain_no(struct task *task, enum outcome outcome)
 		api_fail(&task->error, 409, "mismatch", "the entry already exists");
 }
 
-/* Adds "evicted" to the output of a push. key: NULL if it is unknown. A truncated one may not be valid for its type. */
+/* Adds "evicted" to the open output of a push. key: NULL if it is unknown. A truncated one may not be valid for its type. */
 static void put_evicted(enum type type, const struct bytes *key, struct buffer *out)
 {
-	if (out->size > 0)
-		out->size -= strlen("}\n");
-	else
+	if (out->size == 0)
 		json_put_open(out, NULL, '{');
 	if (key) {
 		json_put_name(out, NULL);
@@ -94,7 +92,6 @@ static void put_evicted(enum type type, const struct bytes *key, struct buffer *
 	} else {
 		json_put_null(out, "evicted");
 	}
-	json_put_close(out, "}\n");
 }
 
 /* While a replica has an older version, the result has no report. */
@@ -135,6 +132,8 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		return;
 	}
 	state->snapshot = answer->position;
+	if (verb_is_push(call->verb) && result.outcome == OUTCOME_DONE)
+		state->operands.options.form = VERB_JSON_OPEN;
 	status = verb_answer(call, answer->bytes, &task->output);
 	if (status == EXIT_NO) {
 		explain_no(task, result.outcome);
@@ -149,8 +148,11 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	} else if (status != EXIT_YES) {
 		api_fail(&task->error, api_status_of_exit(status), "refused", "%s", call->problem);
 		task_finish(task);
-	} else if (verb_is_push(call->verb) && call->shape->capacity > 0 && result.count > 0) {
-		report_eviction(call, &result, &task->output);
+	} else if (verb_is_push(call->verb)) {
+		if (call->shape->capacity > 0 && result.count > 0)
+			report_eviction(call, &result, &task->output);
+		if (task->output.size > 0)
+			json_put_close(&task->output, "}\n");
 	}
 }
 

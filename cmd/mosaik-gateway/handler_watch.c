@@ -44,9 +44,9 @@ static bool is_wanted(const struct task *task, const struct change *change)
 }
 
 /* change: NULL for a reset. */
-static void put_change(struct task *task, uint64_t version, const struct change *change)
+static void put_change(struct task *task, enum verb_form form, uint64_t version, const struct change *change)
 {
-	change_text_put(task_shape(task), &(struct change_form){.form = VERB_JSON}, &(struct change_told){version, change},
+	change_text_put(task_shape(task), &(struct change_form){.form = form}, &(struct change_told){version, change},
 		&task->output);
 }
 
@@ -76,7 +76,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	struct change change = change_of_entry(task->request.kind, index, part, stored);
 
 	if (is_wanted(task, &change))
-		put_change(task, task->position, &change);
+		put_change(task, VERB_JSON, task->position, &change);
 }
 
 /* ---- the starting point ---- */
@@ -153,7 +153,7 @@ static void on_history(struct task *task, struct watch_task *watch, const struct
 	}
 	if (watch->cursor_state != CURSOR_NONE) {
 		watch->cursor_state = CURSOR_LOST;
-		put_change(task, watch->version, NULL);
+		put_change(task, VERB_JSON, watch->version, NULL);
 	}
 	watch->cursor = (struct api_handle){*history, watch->version + 1, 0, bytes_of(watch->digest.byte, DIGEST_SIZE)};
 	pages_fini(&watch->pages);
@@ -245,8 +245,7 @@ static void on_change(struct task *task, struct watch_task *watch, const struct 
 	watch->cursor.count = resume->delivered;
 	if (!is_wanted(task, change))
 		return;
-	put_change(task, resume->at, change);
-	task->output.size -= strlen("}\n");
+	put_change(task, VERB_JSON_OPEN, resume->at, change);
 	send_with_cursor(task);
 }
 

@@ -89,7 +89,7 @@ void task_pass_turn(struct task *task);
 
 /* Returns whether the caller has gone, or waits while the gateway is stopping, and then sets task.error. */
 bool task_is_unwanted(struct task *task);
-/* Sets task.error. reason: of a call. ERROR_CANCELLED: the time is up, or the channel has failed, and the call had no effect. */
+/* Sets task.error. reason: of a call. ERROR_CANCELLED: the time is up or the channel has failed, and it had no effect. */
 void task_explain(struct task *task, enum error reason);
 /* Appends the members of a lease that lasts until this time. */
 void task_put_lease(struct task *task, const struct api_handle *lease, msec until);

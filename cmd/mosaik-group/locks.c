@@ -12,8 +12,14 @@
 
 enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS, LOCKS_CERTIFIED };
 
-static const struct column columns[] = {{"name", COLUMN_NAME}, {"host", COLUMN_TEXT}, {"token", COLUMN_NUMBER},
-	{"waiters", COLUMN_NUMBER}, {"certified_host", COLUMN_DETAIL_TEXT}, {.name = NULL}};
+static const struct column columns[] = {
+	{"name", COLUMN_NAME},
+	{"host", COLUMN_TEXT},
+	{"token", COLUMN_NUMBER},
+	{"waiters", COLUMN_NUMBER},
+	{"certified_host", COLUMN_DETAIL_TEXT},
+	{.name = NULL},
+};
 
 static void print_lock(void *self, const struct lock_listed *lock)
 {

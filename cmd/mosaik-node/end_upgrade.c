@@ -12,7 +12,12 @@
 #include "cmd/shared/options/printed.h"
 
 enum { KIND, NAME, STATE };
-static const struct column columns[] = {{"kind", COLUMN_TEXT}, {"name", COLUMN_NAME}, {"state", COLUMN_TEXT}, {.name = NULL}};
+static const struct column columns[] = {
+	{"kind", COLUMN_TEXT},
+	{"name", COLUMN_NAME},
+	{"state", COLUMN_TEXT},
+	{.name = NULL},
+};
 
 static int refuse_older_nodes(const struct catalog *catalog)
 {

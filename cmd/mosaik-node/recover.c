@@ -41,9 +41,16 @@
 
 enum { KIND, NAME, STATE, VERSION, TERM, INDEX, VOTERS };
 
-static const struct column columns[] = {{"kind", COLUMN_TEXT}, {"name", COLUMN_NAME}, {"state", COLUMN_TEXT},
-	{"version", COLUMN_NUMBER}, {"term", COLUMN_NUMBER}, {"index", COLUMN_NUMBER}, {"voters", COLUMN_NUMBER},
-	{.name = NULL}};
+static const struct column columns[] = {
+	{"kind", COLUMN_TEXT},
+	{"name", COLUMN_NAME},
+	{"state", COLUMN_TEXT},
+	{"version", COLUMN_NUMBER},
+	{"term", COLUMN_NUMBER},
+	{"index", COLUMN_NUMBER},
+	{"voters", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 struct surviving_store {
 	struct id group;

@@ -33,7 +33,12 @@
 
 enum { KIND, NAME, STATE };
 
-static const struct column columns[] = {{"kind", COLUMN_TEXT}, {"name", COLUMN_NAME}, {"state", COLUMN_TEXT}, {.name = NULL}};
+static const struct column columns[] = {
+	{"kind", COLUMN_TEXT},
+	{"name", COLUMN_NAME},
+	{"state", COLUMN_TEXT},
+	{.name = NULL},
+};
 
 struct host_rekey {
 	const struct node_settings *settings;

@@ -20,7 +20,8 @@ static const struct option_row rows[] = {
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL, "recover, although writes may be lost"},
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", "MOSAIK_GROUP_KEY",
 		"try the store key in FILE; repeatable"},
-	{.name = NULL}};
+	{.name = NULL},
+};
 
 static int remove_run(const struct node_settings *settings)
 {

@@ -8,7 +8,7 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/rules.h"
-#include "io/runtime/runtime_recovery.h"
+#include "io/runtime/runtime.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
 #define HINT_SIZE 512

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/formats/framing_streams.h"
+#include "cmd/shared/formats/framing.h"
 #include "cmd/mosaik-produce/produce.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "cmd/shared/session/refusal.h"
@@ -39,7 +39,7 @@ struct router {
 	bool is_readable;
 	msec finish_by;           /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
 	struct record_reader *reader;
-	struct buffer names;      /* see framing_streams.h */
+	struct buffer names;      /* see record_reader_collect_streams */
 	uint64_t records;
 	uint64_t long_warned;
 	const struct lane *current; /* the stream that has its turn; NULL: none */

@@ -26,8 +26,14 @@ static void put_text(struct listing *listing, size_t column, const char *text)
 
 enum { NODE_ID, NODE_HOST, NODE_ROLE, NODE_VERSION, NODE_STATE };
 
-static const struct column node_columns[] = {{"node", COLUMN_ID}, {"host", COLUMN_TEXT}, {"role", COLUMN_TEXTS},
-	{"version", COLUMN_TEXT}, {"state", COLUMN_TEXT}, {.name = NULL}};
+static const struct column node_columns[] = {
+	{"node", COLUMN_ID},
+	{"host", COLUMN_TEXT},
+	{"role", COLUMN_TEXTS},
+	{"version", COLUMN_TEXT},
+	{"state", COLUMN_TEXT},
+	{.name = NULL},
+};
 
 static void put_node(struct listing *listing, const struct overview_node *node)
 {
@@ -82,10 +88,21 @@ static void put_nodes(const struct screen *screen, struct listing *listing)
 
 enum { STORE_NAME, KIND, HEALTH, LEADER, VOTERS, UP, SURVIVES, LAG, DISK, DISK_BYTES, STORE_ID, LEADER_ID };
 
-static const struct column store_columns[] = {{"store", COLUMN_NAME}, {"kind", COLUMN_TEXT}, {"health", COLUMN_TEXT},
-	{"leader", COLUMN_NAME}, {"voters", COLUMN_NUMBER}, {"up", COLUMN_NUMBER}, {"survives", COLUMN_NUMBER},
-	{"lag", COLUMN_NUMBER}, {"disk", COLUMN_TEXT}, {"disk_bytes", COLUMN_NUMBER}, {"id", COLUMN_ID},
-	{"leader_id", COLUMN_ID}, {.name = NULL}};
+static const struct column store_columns[] = {
+	{"store", COLUMN_NAME},
+	{"kind", COLUMN_TEXT},
+	{"health", COLUMN_TEXT},
+	{"leader", COLUMN_NAME},
+	{"voters", COLUMN_NUMBER},
+	{"up", COLUMN_NUMBER},
+	{"survives", COLUMN_NUMBER},
+	{"lag", COLUMN_NUMBER},
+	{"disk", COLUMN_TEXT},
+	{"disk_bytes", COLUMN_NUMBER},
+	{"id", COLUMN_ID},
+	{"leader_id", COLUMN_ID},
+	{.name = NULL},
+};
 
 static void put_disk(struct listing *listing, uint64_t bytes)
 {
@@ -149,8 +166,15 @@ static void put_stores(const struct screen *screen, struct listing *listing)
 
 enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED };
 
-static const struct column group_columns[] = {{"stream", COLUMN_NAME}, {"group", COLUMN_NAME}, {"members", COLUMN_NUMBER},
-	{"lag", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"failed", COLUMN_NUMBER}, {.name = NULL}};
+static const struct column group_columns[] = {
+	{"stream", COLUMN_NAME},
+	{"group", COLUMN_NAME},
+	{"members", COLUMN_NUMBER},
+	{"lag", COLUMN_NUMBER},
+	{"oldest_s", COLUMN_NUMBER},
+	{"failed", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 static void put_groups(const struct screen *screen, struct listing *listing)
 {
@@ -173,8 +197,14 @@ static void put_groups(const struct screen *screen, struct listing *listing)
 
 enum { CA, MODE, POLICY, OWN_NAME, OWN_SERIAL };
 
-static const struct column access_columns[] = {{"ca", COLUMN_ID}, {"mode", COLUMN_TEXT}, {"policy", COLUMN_NUMBER},
-	{"this_host", COLUMN_TEXT}, {"serial", COLUMN_NUMBER}, {.name = NULL}};
+static const struct column access_columns[] = {
+	{"ca", COLUMN_ID},
+	{"mode", COLUMN_TEXT},
+	{"policy", COLUMN_NUMBER},
+	{"this_host", COLUMN_TEXT},
+	{"serial", COLUMN_NUMBER},
+	{.name = NULL},
+};
 
 static void put_access(const struct screen *screen, struct listing *listing)
 {
@@ -202,8 +232,13 @@ static void put_access(const struct screen *screen, struct listing *listing)
 
 enum { PROBLEM, SEVERITY, TEXT, ADVICE };
 
-static const struct column problem_columns[] = {{"problem", COLUMN_TEXT}, {"severity", COLUMN_TEXT}, {"text", COLUMN_TEXT},
-	{"advice", COLUMN_TEXT}, {.name = NULL}};
+static const struct column problem_columns[] = {
+	{"problem", COLUMN_TEXT},
+	{"severity", COLUMN_TEXT},
+	{"text", COLUMN_TEXT},
+	{"advice", COLUMN_TEXT},
+	{.name = NULL},
+};
 
 static void put_problems(const struct screen *screen, struct listing *listing)
 {
@@ -220,8 +255,12 @@ static void put_problems(const struct screen *screen, struct listing *listing)
 
 enum { NOTE, NOTE_TEXT, NOTE_ADVICE };
 
-static const struct column note_columns[] = {{"note", COLUMN_TEXT}, {"text", COLUMN_TEXT}, {"advice", COLUMN_TEXT},
-	{.name = NULL}};
+static const struct column note_columns[] = {
+	{"note", COLUMN_TEXT},
+	{"text", COLUMN_TEXT},
+	{"advice", COLUMN_TEXT},
+	{.name = NULL},
+};
 
 static void put_notes(const struct screen *screen, struct listing *listing)
 {

@@ -29,7 +29,9 @@ static const struct option_row rows[] = {
 	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "DIR", NULL, "read the archive DIR"},
 	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "N", NULL, "start at offset N"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
-	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"}, {.name = NULL}};
+	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
+	{.name = NULL},
+};
 
 static const struct stream_row subcommands[] = {
 	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote reader wan"}, replicas_serve, 1,

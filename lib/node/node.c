@@ -7,7 +7,6 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
-#include "node/node_asks.h"
 #include "node/node_internal.h"
 #include "node/node_probe.h"
 #include "node/node_refusal.h"

@@ -105,6 +105,11 @@ void node_add_hint(struct node *node, msec now, const struct dial *dial);
  */
 void node_ask(struct node *node, msec now, const struct dial *dial);
 bool node_awaits_answer(const struct node *node);   /* an answer to node_ask is due */
+/* Whether every node_ask has been answered or has failed. Answers after the first yield no fact, but fill the catalog too. */
+bool node_asks_are_finished(const struct node *node);
+
+/* Like node_ask, but if no answer is due, the result yields no fact and only updates the catalog. */
+void node_refresh_from(struct node *node, msec now, const struct dial *dial);
 /*
  * For guests: node_stay keeps the link of the next answer, and node_ask_again asks on it again, which costs one small message
  * each way if nothing changed. Facts as for node_ask. false: there is no such link (any more), or its answer is still due.
@@ -162,6 +167,12 @@ void node_acknowledge(struct node *node, link_id link);
 void node_part(struct node *node, link_id link, const struct parting *parting);
 void node_part_all(struct node *node, struct consumer *consumer, const struct parting *why);   /* consumer_leave and _stop */
 void node_stop_consuming(struct node *node, msec now, struct consumer *consumer);
+
+/*
+ * Checks that the leader of a replicated stream still has a quorum, which each new subscription proves. CONSUMER_LOST follows at
+ * once, and CONSUMER_SUBSCRIBED when a leader answers. false: no subscription was running.
+ */
+bool node_resubscribe(struct node *node, msec now, struct consumer *consumer);
 
 /* How many producers of the stream the catalog lists now that the consumer wants. */
 size_t node_producers_listed(const struct node *node, const struct consumer *consumer);

@@ -5,7 +5,7 @@
 
 #include "consensus/member/group_gate.h"
 #include "node/node_internal.h"
-#include "consensus/service/groups_gate.h"
+#include "consensus/service/groups.h"
 
 static bool shows_upgrade(const struct card *card)
 {

@@ -10,7 +10,7 @@
 #include "node/node_internal.h"
 #include "node/node_probe.h"
 #include "consensus/service/admit.h"
-#include "consensus/service/client_wake.h"
+#include "consensus/service/client.h"
 
 /* ---- whose link ---- */
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "mesh/discovery/announce_reach.h"
+#include "mesh/discovery/announce.h"
 #include "node/node_internal.h"
 #include "node/node_card.h"
 

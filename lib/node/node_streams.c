@@ -7,7 +7,6 @@
 #include "node/node_internal.h"
 #include "streams/protocol/roll_call.h"
 #include "node/node_refusal.h"
-#include "node/resubscribe.h"
 #include "streams/protocol/leader.h"
 
 struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options)

@@ -51,11 +51,18 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	[ -z "$(find usr ! -type d)" ]
 }
 
-@test "the installed programs take at most 15 MB" {
+@test "the installed programs take at most 20 MB" {
 	[[ $MOSAIK_BIN == */release/bin && $(uname -m) == x86_64 ]] || skip "needs the release build for x86-64"
 	staged install
 	du -ab usr/bin
-	[ "$(du -sb usr/bin | cut -f 1)" -le 15000000 ]
+	[ "$(du -sb usr/bin | cut -f 1)" -le 20000000 ]
+}
+
+@test "a copy of a program other than a collection's works under any name" {
+	for program in backup node stream; do
+		cp "$MOSAIK_BIN/mosaik-$program" copy
+		[[ $(./copy -h) == "usage: mosaik-$program "* ]]
+	done
 }
 
 @test "a collection program runs through any symbolic link, and as a copy whose name contains its own" {

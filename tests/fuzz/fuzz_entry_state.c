@@ -18,8 +18,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ASSERT(state.phase <= ENTRY_FAILED);
 	if (values_state_read(COLLECTION_PQUEUE, bytes_of(data, size), &state, &is_dropped, problem) != OK)
 		return 0;
-	buffer_append(&line, bytes_of_text("{\"key\":1}"));
+	buffer_append(&line, bytes_of_text("{\"key\":1"));
 	values_state_add(COLLECTION_PQUEUE, &state, &line);
+	buffer_append(&line, bytes_of_text("}"));
 	ASSERT(values_state_read(COLLECTION_PQUEUE, buffer_bytes(&line), &again, &is_dropped, problem) == OK);
 	ASSERT(again.phase == state.phase && again.attempts == state.attempts);
 	buffer_fini(&line);

@@ -12,7 +12,6 @@
 #include "core/base/memory.h"
 #include "core/base/rng.h"
 #include "cmd/shared/formats/framing.h"
-#include "cmd/shared/formats/framing_streams.h"
 #include "node/node.h"
 
 #define HEAD 3

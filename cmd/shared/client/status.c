@@ -47,12 +47,27 @@ static int finish(struct listing *listing)
 
 enum { STATUS_TROUBLES = 16, STATUS_CONFLICTS };
 
-static const struct column status_columns[] = {{"member", COLUMN_ID}, {"role", COLUMN_TEXT}, {"leader", COLUMN_ID},
-	{"term", COLUMN_NUMBER}, {"committed", COLUMN_NUMBER}, {"log_first", COLUMN_NUMBER}, {"log_last", COLUMN_NUMBER},
-	{"voters", COLUMN_NUMBER}, {"voters_up", COLUMN_NUMBER}, {"crashes_tolerated", COLUMN_NUMBER},
-	{"online", COLUMN_YES_NO}, {"confirmed", COLUMN_YES_NO}, {"changing", COLUMN_YES_NO}, {"split", COLUMN_YES_NO},
-	{"lineage", COLUMN_ID}, {"state_hash", COLUMN_ID}, [STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS},
-	[STATUS_CONFLICTS] = {"conflicts", COLUMN_TEXTS}, {.name = NULL}};
+static const struct column status_columns[] = {
+	{"member", COLUMN_ID},
+	{"role", COLUMN_TEXT},
+	{"leader", COLUMN_ID},
+	{"term", COLUMN_NUMBER},
+	{"committed", COLUMN_NUMBER},
+	{"log_first", COLUMN_NUMBER},
+	{"log_last", COLUMN_NUMBER},
+	{"voters", COLUMN_NUMBER},
+	{"voters_up", COLUMN_NUMBER},
+	{"crashes_tolerated", COLUMN_NUMBER},
+	{"online", COLUMN_YES_NO},
+	{"confirmed", COLUMN_YES_NO},
+	{"changing", COLUMN_YES_NO},
+	{"split", COLUMN_YES_NO},
+	{"lineage", COLUMN_ID},
+	{"state_hash", COLUMN_ID},
+	[STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS},
+	[STATUS_CONFLICTS] = {"conflicts", COLUMN_TEXTS},
+	{.name = NULL},
+};
 
 /* Members that are down are queried too: their node may run without serving the store. Skipped when following, which needs the
  * link. */
@@ -186,9 +201,17 @@ static int print_status(const struct status_view *status_view, const struct clie
 
 enum { MEMBER_ID, MEMBER_ROLE, MEMBER_UP, MEMBER_PREFERENCE, MEMBER_INCARNATION, MEMBER_MATCH, MEMBER_HOST, MEMBER_CONDITION };
 
-static const struct column member_columns[] = {{"id", COLUMN_ID}, {"role", COLUMN_TEXT}, {"up", COLUMN_YES_NO},
-	{"preference", COLUMN_TEXT}, {"incarnation", COLUMN_NUMBER}, {"match", COLUMN_NUMBER}, {"host", COLUMN_EXTRA_TEXT},
-	{"condition", COLUMN_EXTRA_TEXT}, {.name = NULL}};
+static const struct column member_columns[] = {
+	{"id", COLUMN_ID},
+	{"role", COLUMN_TEXT},
+	{"up", COLUMN_YES_NO},
+	{"preference", COLUMN_TEXT},
+	{"incarnation", COLUMN_NUMBER},
+	{"match", COLUMN_NUMBER},
+	{"host", COLUMN_EXTRA_TEXT},
+	{"condition", COLUMN_EXTRA_TEXT},
+	{.name = NULL},
+};
 
 static int print_members(const struct status_view *status_view, const struct client_status *answer)
 {

@@ -124,4 +124,10 @@ MUST_CHECK enum error record_frame(enum framing framing, struct bytes record, co
 /* Returns the number of bytes that the framing writes for a record. */
 size_t record_framed_size(enum framing framing, struct bytes record, const struct record_origin *origin);
 
+/*
+ * Makes the member "stream" of JSON records mandatory. Its text and a NUL are appended to `names` for each record, no later than
+ * the record is returned. The buffer is borrowed, and the caller removes the names that it has used.
+ */
+void record_reader_collect_streams(struct record_reader *reader, struct buffer *names);
+
 #endif

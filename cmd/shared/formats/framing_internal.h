@@ -51,7 +51,7 @@ struct record_reader {
 	bool text_ended;               /* it knows that no more comes */
 	struct buffer decoded;         /* the record that was found in it, */
 	bool is_decoded;               /* unless it was taken */
-	struct buffer *streams;        /* json: see framing_streams.h; NULL: the member is ignored */
+	struct buffer *streams;        /* json: see record_reader_collect_streams; NULL: the member is ignored */
 	enum error failed;             /* a mistake in it, for every further call */
 	uint64_t records;              /* returned so far */
 	uint64_t offset;               /* position of `start` in the whole input */

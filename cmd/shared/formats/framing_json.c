@@ -16,7 +16,6 @@
 
 #include "core/base/base64.h"
 #include "core/base/check.h"
-#include "cmd/shared/formats/framing_streams.h"
 #include "cmd/shared/formats/jsontext.h"
 #include "node/node.h"
 #include "io/os/stdio.h"

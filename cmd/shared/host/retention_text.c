@@ -11,8 +11,19 @@ struct text_unit {
 	const char *suffix;
 };
 
-static const struct text_unit time_units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
-static const struct text_unit size_units[] = {{1024 * MIB, "G"}, {MIB, "M"}, {KIB, "K"}, {1, ""}};
+static const struct text_unit time_units[] = {
+	{86400000, "d"},
+	{3600000, "h"},
+	{60000, "m"},
+	{1000, "s"},
+	{1, "ms"},
+};
+static const struct text_unit size_units[] = {
+	{1024 * MIB, "G"},
+	{MIB, "M"},
+	{KIB, "K"},
+	{1, ""},
+};
 
 /* A bare number is refused: read as bytes, "30" would delete nearly everything. */
 static enum limit_kind parse_limit(const char *text, struct stream_retention *retention)

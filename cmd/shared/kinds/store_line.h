@@ -1,6 +1,6 @@
 /*
- * store_line.h - describes one store, stream or plain group, for a program that serves or repairs it. store_line.c has the table
- * of kinds, which is all that these programs know about their differences.
+ * store_line.h - describes one store, stream or plain group, for a program that serves or repairs it. store_line.c has the
+ * table of kinds, which is all that these programs know about their differences.
  */
 #ifndef CMD_STORE_LINE_H
 #define CMD_STORE_LINE_H
@@ -52,7 +52,7 @@ struct store_line {
 struct store_line store_line_new(const struct store_identity *identity); /* invalid types or names exit with status 64 */
 void store_line_fini(struct store_line *line);
 bool store_line_equal(const struct store_line *a, const struct store_line *b);
-/* Borrows *line, which becomes `self`. The caller sets `data` and the callbacks. A struct that starts with *line may replace it. */
+/* Borrows *line, which is `self` for all callbacks. The caller sets `data` and its own callbacks. */
 struct participant_options store_line_options(struct store_line *line);
 /* Computes the id of the store's group. Returns false, without a message, if its key file cannot be used. */
 bool store_line_group(struct store_line *line, const struct common *common, struct id *out);

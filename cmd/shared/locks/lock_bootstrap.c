@@ -10,7 +10,7 @@
 #include "consensus/member/lineage_id.h"
 #include "node/node_refusal.h"
 #include "io/os/host.h"
-#include "io/runtime/runtime_reach.h"
+#include "io/runtime/runtime.h"
 
 #define CHECK_EVERY 200 /* msec; well below the time for which the candidates of a bootstrap settle */
 #define REPORT_AFTER 3000 /* msec */

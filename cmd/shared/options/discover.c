@@ -15,7 +15,11 @@
 static const struct {
 	const char *name;
 	unsigned way;
-} ways[] = {{"mdns", DISCOVER_MDNS}, {"dht", DISCOVER_DHT}, {"none", 0}};
+} ways[] = {
+	{"mdns", DISCOVER_MDNS},
+	{"dht", DISCOVER_DHT},
+	{"none", 0},
+};
 
 const char *discover_parse(const char *text, unsigned *out)
 {

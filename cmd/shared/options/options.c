@@ -26,7 +26,6 @@
 #include "cmd/shared/options/host_service.h"
 #include "cmd/shared/options/network_file.h"
 #include "core/base/near.h"
-#include "cmd/shared/options/options_words.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/rule_part.h"
 #include "node/node.h"

@@ -11,7 +11,11 @@
 static const struct synonym {
 	const char *word;
 	const char *verb;
-} synonyms[] = {{"rm", "del"}, {"del", "rm"}, {"set", "put"}};
+} synonyms[] = {
+	{"rm", "del"},
+	{"del", "rm"},
+	{"set", "put"},
+};
 
 const char *options_synonym(const char *word)
 {

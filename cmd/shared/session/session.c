@@ -23,7 +23,7 @@
 #include "node/node_refusal.h"
 #include "io/runtime/bearer.h"
 #include "io/keys/key.h"
-#include "mesh/tickets/jwt_span.h"
+#include "mesh/tickets/jwt.h"
 
 #define LEAVE_WITHIN_MAX 8000   /* msec */
 

@@ -133,7 +133,7 @@ void values_member(const char *name, enum type type, struct bytes stored, struct
 	}
 }
 
-void values_entry(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out)
+void values_entry_open(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out)
 {
 	const char *before = "{";
 	struct buffer room = {0};
@@ -146,8 +146,13 @@ void values_entry(const struct collection_shape *shape, const struct bytes part[
 			values_shown((enum part)i, shape->type[i], part[i], &room), out);
 		before = ",";
 	}
-	buffer_append(out, bytes_of_text("}"));
 	buffer_fini(&room);
+}
+
+void values_entry(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out)
+{
+	values_entry_open(shape, part, out);
+	buffer_append(out, bytes_of_text("}"));
 }
 
 /* ---- listed names ---- */

@@ -37,6 +37,8 @@ void values_member(const char *name, enum type type, struct bytes stored, struct
 
 /* Appends the parts that the shape has as one object, without a newline. */
 void values_entry(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out);
+/* The same without the closing brace, so that the caller can add members. */
+void values_entry_open(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out);
 
 /* ---- reading entries: see values_read.c. A refusal says why: "the value '17x' is not of type u64" ---- */
 

@@ -22,7 +22,6 @@ void values_state_add(enum collection_kind kind, const struct entry_state *state
 {
 	if (state->phase == ENTRY_PLAIN && state->attempts == 0 && state->left == 0)
 		return;
-	out->size--; /* remove the closing brace */
 	json_put_open(out, "mosaik", '{');
 	if (kind == COLLECTION_PQUEUE) {
 		json_put_raw(out, "state", bytes_of_text(job_states[state->phase]));
@@ -34,7 +33,7 @@ void values_state_add(enum collection_kind kind, const struct entry_state *state
 	} else {
 		json_put_number(out, "ttl_ms", state->left);
 	}
-	json_put_close(out, "}}");
+	json_put_close(out, "}");
 }
 
 /* An absent member leaves *out unchanged. */

@@ -11,7 +11,7 @@
 #include "cmd/shared/values/values.h"
 #include "stores/collections/export.h"
 
-/* Inserts the member into the object at the end of *out, unless the entry has no state. */
+/* Appends the member to the open object at the end of *out, unless the entry has no state. */
 void values_state_add(enum collection_kind kind, const struct entry_state *state, struct buffer *out);
 
 /*

@@ -20,7 +20,8 @@
 enum verb_form {
 	VERB_TEXT,           /* one per line: a single value unescaped; several as columns between TABs, escaped */
 	VERB_NUL,            /* unescaped, each ended by NUL */
-	VERB_JSON            /* one object per line */
+	VERB_JSON,           /* one object per line */
+	VERB_JSON_OPEN       /* only for a change or a new key: the caller adds members, and ends the object and the line */
 };
 
 /* The columns that -o can name. A vec has an index; the other columns are stored parts. */

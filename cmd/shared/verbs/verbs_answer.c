@@ -65,7 +65,8 @@ static void put_json(const struct columns *columns, const struct row_field *fiel
 		values_member(one->name, one->type, one->stored, out);
 		before = ",";
 	}
-	buffer_append(out, bytes_of_text(*before == '{' ? "{}\n" : "}\n"));
+	if (*before == '{')
+		buffer_append(out, bytes_of_text("{"));
 }
 
 /* A single column is written unescaped, as `keys` prints it. */
@@ -73,8 +74,10 @@ void verb_put_row(enum verb_form form, const struct columns *columns, const stru
 {
 	bool raw = columns->count == 1 || form == VERB_NUL;
 
-	if (form == VERB_JSON) {
+	if (form == VERB_JSON || form == VERB_JSON_OPEN) {
 		put_json(columns, field, out);
+		if (form == VERB_JSON)
+			json_put_close(out, "}\n");
 		return;
 	}
 	for (size_t i = 0; i < columns->count; i++) {

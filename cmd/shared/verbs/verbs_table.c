@@ -1,6 +1,6 @@
 /*
- * verbs_table.c - one row for each verb of each collection; see struct verb. The programs, the lines of `serve -` and the gateway
- * all read these rows.
+ * verbs_table.c - one row for each verb of each collection; see struct verb. The programs, the lines of `serve -` and the
+ * gateway all read these rows.
  */
 #include "cmd/shared/verbs/verbs_internal.h"
 
@@ -17,8 +17,8 @@
 #define WRITES "print-version id"
 
 /*
- * {{name, operands, help, options, operands on its page, page}, action} and, for VERB_IS_REQUEST, the usage of the operands after
- * the store, spec, repeats, writes, minds, shown and the request.
+ * {{name, operands, help, options, operands on its page, page}, action} and, for VERB_IS_REQUEST, the usage of the operands
+ * after the store, spec, repeats, writes, minds, shown and the request.
  */
 /* clang-format off */
 #define SERVE_AND_REPAIR(types, more) \

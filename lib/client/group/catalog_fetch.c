@@ -3,7 +3,7 @@
  */
 #include "client/group/catalog_fetch.h"
 
-#include "node/node_asks.h"
+#include "node/node.h"
 
 #define JOIN_TIME 1000   /* msec until a new node has the whole catalog */
 #define WIDEN_TIME 2000  /* msec for the other seeds to respond */

@@ -6,7 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "consensus/member/lineage_id.h"
-#include "consensus/service/client_restore.h"
+#include "consensus/service/client.h"
 #include "consensus/service/unit.h"
 
 #define ENTRY_SIZE (64u << 10) /* bytes at which an entry is full */

@@ -101,18 +101,21 @@ static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
 static const struct problem_kind policy_problems[] = {
 	[POLICY_BEHIND] = {"policy-behind", OVERVIEW_DEGRADED, "if that lasts, append the CA's policy file to its host file"},
 	[POLICY_CONFLICTS] = {"policy-conflict", OVERVIEW_DEGRADED, "run 'mosaik access hosts' where the CA is"},
-	[POLICY_UNSTORED] = {"policy-unstored", OVERVIEW_HEALTHY, "check its state directory and disk space"}};
+	[POLICY_UNSTORED] = {"policy-unstored", OVERVIEW_HEALTHY, "check its state directory and disk space"},
+};
 
 static const struct {
 	const struct problem_kind *kind;
 	const char *text;
-} conditions[] = {[CONDITION_DOWN] = {&voter_down, "is down"},
+} conditions[] = {
+	[CONDITION_DOWN] = {&voter_down, "is down"},
 	[CONDITION_SILENT] = {&voter_down, "does not answer"},
 	[CONDITION_DISK_FULL] = {&disk_full, "has a full disk"},
 	[CONDITION_DISK_STALLED] = {&disk_stalled, "cannot write to its disk"},
 	[CONDITION_LAGGING] = {&lagging, "is behind the leader, or is replaying its log"},
 	[CONDITION_PARTITIONED] = {&partitioned, "cannot reach all other members"},
-	[CONDITION_OTHER] = {&fault, "is not up"}};
+	[CONDITION_OTHER] = {&fault, "is not up"},
+};
 
 /* A node that has the same condition in one or more stores. */
 struct impaired {

@@ -17,8 +17,6 @@
 #include "core/base/queue.h"
 #include "core/base/table.h"
 #include "consensus/service/bond_wire.h"
-#include "consensus/service/client_restore.h"
-#include "consensus/service/client_wake.h"
 #include "consensus/service/client_wire.h"
 #include "consensus/service/groups.h"
 #include "consensus/service/ticket_wire.h"

@@ -216,4 +216,13 @@ struct client_histories {
 };
 MUST_CHECK enum error client_histories_decode(struct bytes bytes, struct client_histories *out);   /* ERROR_MALFORMED */
 
+/* `wake` is called by every operation that may give the client a fact or a deadline. It must not use the client. */
+void client_set_wake(struct client *client, void (*wake)(void *owner), void *owner);
+
+/*
+ * A member reports the last restore of a backup to each client with a session, as a reset with ticket 0. Returns its position, or 0
+ * if none was reported on this link. CLIENT_ROOM follows a change.
+ */
+uint64_t client_restored_at(const struct client *client);
+
 #endif

@@ -16,7 +16,6 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "consensus/member/group_gate.h"
-#include "consensus/service/groups_gate.h"
 #include "consensus/service/ticket_wire.h"
 #include "core/wire/protocol.h"
 

@@ -13,7 +13,7 @@
 #include "core/base/memory.h"
 #include "core/base/one_line.h"
 #include "io/keys/key.h"
-#include "mesh/tickets/jwt_span.h"
+#include "mesh/tickets/jwt.h"
 #include "core/wire/limits.h"
 
 #define FILE_MAX (2 * ENTRY_TICKET_MAX + 64)   /* UTF-16, a mark, blank lines */

@@ -31,7 +31,6 @@
 #include "io/os/netmon.h"
 #include "io/locate/dht_loop.h"
 #include "io/os/host.h"
-#include "io/runtime/runtime_reach.h"
 #include "io/links/unix_links.h"
 #include "io/keys/key.h"
 #include "io/locate/mdns.h"

@@ -190,4 +190,12 @@ bool runtime_found_nobody(const struct runtime *runtime);   /* no member was nam
 /* To be called after everything is closed: the process dies of the signal, so that its parent sees 128 + n. */
 _Noreturn void runtime_die_of(int signal_number);
 
+/* Returns whether a node or client of another host has connected since the start. Always false without mDNS and the DHT. */
+bool runtime_has_met_other_host(const struct runtime *runtime);
+
+/* Until this time, peers may be missing only because an exec: command was restarted. 0: none was restarted. */
+msec runtime_recovers_until(const struct runtime *runtime);
+/* Whether the connection for streams to a peer on another host has fallen silent. */
+bool runtime_stream_is_silent(const struct runtime *runtime, const struct id *peer);
+
 #endif

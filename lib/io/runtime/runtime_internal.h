@@ -72,7 +72,7 @@ struct runtime {
 	size_t dht_count;
 	struct relays relays;
 	struct runtime_access access;
-	struct address other_host; /* the first one that we met; port 0: none. See runtime_reach.h */
+	struct address other_host; /* the first one that we met; port 0: none. See runtime_has_met_other_host */
 	bool has_met_relay;        /* since the last relays_review */
 	struct netmon *netmon;                          /* NULL: address changes are not monitored */
 	struct dial token;

@@ -11,8 +11,7 @@
 #include "io/os/host.h"
 #include "io/locate/mdns.h"
 #include "io/locate/named_peers.h"
-#include "node/node_asks.h"
-#include "io/runtime/runtime_recovery.h"
+#include "node/node.h"
 
 #define HINTS_MAX 3          /* local nodes dialled at the start; gossip finds the others */
 #define MDNS_TIMEOUT 2000    /* msec */

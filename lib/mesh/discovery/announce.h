@@ -150,4 +150,12 @@ size_t announce_neighbours(const struct announce *announce);
 /* Whether the network is large, and nothing but refreshes has happened for ANNOUNCE_CALM_AFTER. */
 bool announce_is_calm(const struct announce *announce);
 
+/* Returns whether the node has bootstrap peers other than itself, and misses all of them. */
+bool announce_is_cut_off(const struct announce *announce);
+/*
+ * Returns addresses of bootstrap peers at which no live node, including this one, has answered or is listed. A name needs all
+ * its addresses of one IP family. The result is empty if every peer is accounted for.
+ */
+struct dial announce_silent_addresses(const struct announce *announce);
+
 #endif

@@ -10,7 +10,6 @@
 #include "core/base/check.h"
 #include "core/base/backoff.h"
 #include "core/base/memory.h"
-#include "mesh/discovery/announce_reach.h"
 #include "mesh/discovery/announce_internal.h"
 
 #include <string.h>

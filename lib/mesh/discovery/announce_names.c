@@ -8,7 +8,6 @@
 
 #include "core/base/memory.h"
 #include "mesh/discovery/announce_internal.h"
-#include "mesh/discovery/announce_reach.h"
 
 #define DIALS_MAX 16 /* per lookup */
 

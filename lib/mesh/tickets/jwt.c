@@ -2,7 +2,6 @@
  * jwt.c - see jwt.h. The signature is verified before the claims are read: until then anybody may have written them.
  */
 #include "mesh/tickets/jwt.h"
-#include "mesh/tickets/jwt_span.h"
 
 #include "core/base/base64.h"
 #include "core/base/check.h"

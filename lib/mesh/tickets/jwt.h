@@ -77,4 +77,10 @@ bool jwt_names(struct bytes token, const struct id *subject);
 /* Appends the token. claims: the JSON text of an object. */
 void jwt_sign(const struct keypair *issuer, struct bytes claims, struct buffer *out);
 
+/*
+ * Reads the lifetime that a token claims, without a key. Returns JWT_FINE, JWT_EARLY, JWT_EXPIRED, or JWT_BAD_TIMES if there are no
+ * usable times. Never admit a peer by it.
+ */
+enum jwt_fault jwt_claimed_at(struct bytes token, msec wall);
+
 #endif

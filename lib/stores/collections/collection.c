@@ -6,7 +6,6 @@
  * are foreign bytes: each is decoded and checked as a whole before anything is changed.
  */
 #include "stores/collections/collection_internal.h"
-#include "stores/collections/pqueue_cleared.h"
 #include "stores/values/document.h"
 
 #include "core/base/check.h"

@@ -48,4 +48,7 @@ void collection_types_print(const struct collection_shape *shape, struct buffer 
 struct state collection_new(const struct collection_shape *shape);   /* empty; released by its ops */
 void collection_check(const struct state *state);                    /* asserts every invariant; O(n) */
 
+/* Whether the queue has had no job since a `clear`. Snapshots do not store that, so it is false after one was loaded. */
+bool pqueue_is_cleared(const struct state *state);
+
 #endif

@@ -70,7 +70,7 @@ struct collection {
 	struct hold_clock clock;     /* not part of the content; nor is this: */
 	uint64_t passed;             /* how often time has passed here */
 	msec now, aged_at;           /* nor these: this member's time, now and when `age` last grew; 0: unknown */
-	bool is_cleared;             /* not replicated: see pqueue_cleared.h */
+	bool is_cleared;             /* not replicated: see pqueue_is_cleared */
 };
 
 /* One command while it is applied. */

@@ -1,8 +1,9 @@
 /*
- * lock_trust.h - decides whether a lock client may send commands to a lock server, which prevents split brain between histories.
+ * lock_trust.h - decides whether a lock client may send commands to a lock server. This prevents split brain.
  *
- * A command may start only in a history that has more than half of the named servers. A server counts once, and only as a voter or
- * as a standby with log entries. An observer does not count (lock_server.h), nor does a voter that has moved to another history.
+ * A command may start only in a history that has more than half of the named servers. A server counts once, and only as a
+ * voter or as a standby with log entries. An observer does not count (lock_server.h), nor does a voter that has moved to
+ * another history.
  *
  * A client whose command has started may renew and release without that majority, in the history that granted its lease, unless
  * more named servers are elsewhere. A renewal needs a quorum of that history, and starts no command.

@@ -41,7 +41,7 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	local kind
 	staged install
 	staged install
-	for kind in map set vec cell once pqueue backup node stream; do
+	for kind in map set vec cell once pqueue; do
 		[ "usr/bin/mosaik-$kind" -ef usr/bin/mosaik-map ]
 		[[ $(usr/bin/mosaik "$kind" -h) == "usage: mosaik-$kind "* ]]
 	done

@@ -18,6 +18,7 @@
 #include "core/base/log.h"
 #include "core/base/time.h"
 #include "cmd/shared/formats/framing.h"
+#include "cmd/shared/options/subcommand.h"
 
 enum option_kind {
 	OPTION_FLAG,         /* bool */
@@ -104,16 +105,6 @@ static inline bool common_waits_bounded(const struct common *common)
 /* Defaults for initialisers: no wait, lines, no descriptor, no statistics. */
 #define COMMON_DEFAULTS(deadline) \
 	{.timeout = (deadline), .framing = FRAMING_LINES, .ready_fd = UINT64_MAX, .stats = MSEC_NEVER}
-
-/* A program with subcommands has one table, whose rows start with this struct and continue with the function that runs. */
-struct subcommand {
-	const char *name;                      /* NULL ends a table */
-	const char *operands;                  /* "[PEER]"; "" for none */
-	const char *help;                      /* one line; NULL: shares the line of the next one, and needs a page */
-	const char *options;                   /* long names, separated by blanks. An option in no row belongs to all subcommands */
-	const char *page_operands;             /* for its own -h; NULL: `operands` */
-	const char *page;                      /* for the same: lines of up to 78 columns; NULL: `help` */
-};
 
 /* Replaces the text of an option in the help for some subcommands. The first note that matches applies. */
 struct help_note {

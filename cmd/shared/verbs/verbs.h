@@ -12,7 +12,7 @@
 #include "cmd/shared/verbs/collection_pages.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/formats/columns.h"
-#include "cmd/shared/options/options.h"
+#include "cmd/shared/options/subcommand.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/pqueue_wire.h"
 #include "stores/collections/result.h"

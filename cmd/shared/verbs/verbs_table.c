@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "cmd/shared/options/options.h"
 #include "stores/collections/cell_wire.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"

@@ -1,0 +1,17 @@
+/*
+ * subcommand.h - one subcommand of a program; see options.h.
+ */
+#ifndef CMD_SUBCOMMAND_H
+#define CMD_SUBCOMMAND_H
+
+/* A program with subcommands has one table, whose rows start with this struct and continue with the function that runs. */
+struct subcommand {
+	const char *name;                      /* NULL ends a table */
+	const char *operands;                  /* "[PEER]"; "" for none */
+	const char *help;                      /* one line; NULL: shares the line of the next one, and needs a page */
+	const char *options;                   /* long names, separated by blanks. One that no row lists belongs to all */
+	const char *page_operands;             /* for its own -h; NULL: `operands` */
+	const char *page;                      /* for the same: lines of up to 78 columns; NULL: `help` */
+};
+
+#endif

@@ -58,6 +58,11 @@ static int refuse_unseen_voters(const struct tour *tour)
 		} else if (group->state == STORE_DOWN || is_unborn(group)) {
 			report("no-leader", NULL, "%s has no quorum: start its voters. Nothing was changed", group->title);
 			status = EXIT_UNAVAILABLE;
+		} else if (group->state == STORE_PENDING && voter && group->link.status.status.frozen) {
+			report("conflict", NULL,
+				"%s has a split brain: see 'Resolve a split brain' in mosaik-operations(7). Nothing was changed",
+				group->title);
+			status = status == EXIT_YES ? EXIT_PROTOCOL : status;
 		} else if (group->state == STORE_PENDING && voter) {
 			id_format_short(&voter->member.peer, id);
 			report("older-member", NULL,

@@ -96,6 +96,8 @@ resolve_all() { # fork|parent
 
 @test "the only replica with confirmed writes keeps them, and resolve can keep that replica" {
 	roll_back
+	run -76 mosaik-node end-upgrade
+	[[ $output == *"map 'm' has a split brain"* && $output != *"is down"* ]]
 	mkfifo input
 	exec 8<>input
 	background mosaik-produce --replicated -w "$(scaled 60)" orders <input 2>publisher.err

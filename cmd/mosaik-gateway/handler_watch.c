@@ -262,7 +262,7 @@ static void on_fact(struct task *task, const struct client_fact *fact)
 		(fact->kind != CLIENT_EVENT && fact->kind != CLIENT_RESULT))
 		return;
 	if (fact->kind == CLIENT_RESULT) {
-		task_fail(task, fact->reason);
+		task_fail(task, fact->reason != OK ? fact->reason : ERROR_MALFORMED); /* a watch never ends in success */
 	} else if (fact->event == EVENT_RESET) {
 		watch->cursor_state = CURSOR_LOST;
 		pause_watch(task, watch);

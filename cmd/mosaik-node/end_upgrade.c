@@ -60,7 +60,8 @@ static int refuse_unseen_voters(const struct tour *tour)
 			status = EXIT_UNAVAILABLE;
 		} else if (group->state == STORE_PENDING && voter && group->link.status.status.frozen) {
 			report("conflict", NULL,
-				"%s has a split brain: see 'Resolve a split brain' in mosaik-operations(7). Nothing was changed",
+				"%s has a split brain: see 'Resolve a split brain' in mosaik-operations(7). "
+				"Nothing was changed",
 				group->title);
 			status = status == EXIT_YES ? EXIT_PROTOCOL : status;
 		} else if (group->state == STORE_PENDING && voter) {

@@ -34,7 +34,7 @@ _Noreturn static void unknown(const char *word)
 {
 	struct near near = near_to(word);
 
-	for (const struct subcommand *row = command.subcommands; row->name; row++)
+	for (const struct subcommand *row = NULL; (row = options_next_subcommand(&command, row)) != NULL;)
 		near_offer(&near, row->name);
 	if (near.best)
 		usage_error("unknown command '%s'; did you mean '%s'?", word, near.best);
@@ -80,7 +80,7 @@ static bool is_built_in(const char *word)
 }
 
 /* Shows the short help, which is always there, while manual pages may not be installed. words: [COMMAND [SUBCOMMAND]], NULL. */
-_Noreturn static void help(char **words)
+_Noreturn void launcher_help(char **words)
 {
 	char option[] = "-h";
 
@@ -89,16 +89,20 @@ _Noreturn static void help(char **words)
 	answer(option);
 }
 
+_Noreturn void launcher_version(char **words)
+{
+	answer(words[0] && is_built_in(words[0]) ? (char[]){"-h"} : (char[]){"-V"});
+}
+
 int main(int argc, char **argv)
 {
 	struct mosaik_settings settings = settings_defaults;
 	int first = options_parse(&command, argc, argv, &settings);
+	const struct launcher_row *row = (const void *)options_find_subcommand(&command, argv[first]);
 
 	if (first == argc)
 		usage_error("missing command; use one of: bootstrap, produce, consume, stream, group, map, vec, set, cell, once, pqueue, status, catalog, backup, gateway, node, access, key, help");
-	if (strcmp(argv[first], "help") == 0)
-		help(argv + first + 1);
-	if (strcmp(argv[first], "version") == 0)
-		answer(first + 1 < argc && is_built_in(argv[first + 1]) ? (char[]){"-h"} : (char[]){"-V"});
+	if (row && row->built_in)
+		row->built_in(argv + first + 1);
 	dispatch(argv[first], argv + first);
 }

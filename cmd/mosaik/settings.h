@@ -10,6 +10,14 @@ struct mosaik_settings {
 	struct common common;   /* mosaik takes none of these options: they belong to the command */
 };
 
+struct launcher_row {
+	struct subcommand row;
+	void (*built_in)(char **words);   /* exits; words: those after the name, then NULL. NULL: the command is a program */
+};
+
+_Noreturn void launcher_help(char **words);
+_Noreturn void launcher_version(char **words);
+
 extern const struct mosaik_settings settings_defaults;
 extern const struct command command;
 

@@ -45,6 +45,7 @@ content() { # KIND
 for_all() { for kind in "${kinds[@]}"; do "$@" "$kind"; done; } # COMMAND...
 has_only_kept() { [[ $(content "$1") == *kept* && $(content "$1") != *discarded* ]]; }
 has_conflict() { [ "$("mosaik-$1" status "$1" -o split)" = yes ]; }
+remembers_set() { grep -qa 'set set' "kept/$1/known-stores"; }
 note_history() { "mosaik-$1" status "$1" -o lineage >"$1.history"; }
 shows_history() { [ "$("mosaik-$1" status "$1" -L --history "$(<"$1.history")" -o lineage)" = "$(<"$1.history")" ]; }
 resolve() { background "mosaik-$1" resolve "$1" --discard "$(<"$1.history")" -W "$(scaled 60)" && resolvers+=("$pid"); }
@@ -81,4 +82,26 @@ drop() { # KIND
 	for_all eventually has_only_kept
 	stop_all
 	for_all drop
+}
+
+# Locks are leases, so there is nothing to back up or to drop, and two histories merge without an operator.
+@test "the lock group has status and recover, and refuses the other repair subcommands" {
+	background mosaik-bootstrap -q -b "$(free_address)" --data kept --serve 'map map --lan' >/dev/null
+	replicas=("$pid")
+	eventually write kept map
+	eventually eval 'mosaik-group status --locks -o lineage >before'
+	mosaik-backup save saved
+	[ "$(mosaik-backup list saved -o name)" = map ]
+	run -64 mosaik-group resolve --locks --discard "$(<before)"
+	stop_all
+	run -64 mosaik-group drop --locks --data kept
+	mosaik-group recover --locks --data kept --from-survivors
+	background mosaik-bootstrap -q -b "$(free_address)" --data kept >/dev/null
+	eventually eval 'mosaik-group status --locks -o lineage >after'
+	[ "$(<after)" != "$(<before)" ]
+}
+
+@test "the replica of every kind remembers the other stores" {
+	for_all serve kept
+	for_all eventually remembers_set
 }

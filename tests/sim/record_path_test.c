@@ -24,6 +24,7 @@
 #define SEEDS 16
 #define STREAM "orders"
 #define TICK 20 /* msec */
+#define PUBLISHERS_MOVE_WITHIN 6000 /* msec after their member has stopped answering */
 #define NUMBERS 1000 /* of each publisher; a record is a number, and those of publisher n follow n * NUMBERS */
 
 /* The clients, in the order of their places. */
@@ -54,7 +55,7 @@ struct path_world {
 
 	uint64_t number[STREAM_SIM_RECORDS]; /* by offset, as a journal or a consumer has first seen it */
 	uint64_t end; /* after the last of those */
-	uint64_t confirmed_end; /* the highest offset that a publisher was told */
+	uint64_t confirmed_end; /* the highest offset that was confirmed to a publisher */
 	uint64_t plain_next;
 	bool was_delivered[STREAM_SIM_RECORDS]; /* to a worker */
 	struct consumer *end_reader; /* NULL: the next read begins at the next tick */
@@ -426,6 +427,32 @@ static void on_tick(struct sim *sim, void *subject)
 	sim_at(sim, &world->tick, sim->now + TICK);
 }
 
+/*
+ * Drives the publishers to the followers, moves the leadership, and keeps that from the old leader and the end reader.
+ * The new leader then confirms records while the old one still has a consumer.
+ */
+static void depose_leader(struct path_world *world)
+{
+	struct log_cluster *cluster = &world->cluster;
+	struct sim *sim = cluster->sim;
+	size_t leader = 0, reader = node_of(world, END_READER)->place;
+
+	while (leader < cluster->members && !(cluster->host[leader].group && group_leads(cluster->host[leader].group)))
+		leader++;
+	if (leader == cluster->members || sim->node[leader].paused_until > sim->now)
+		return;
+	for (enum role role = 0; role < PUBLISHERS; role++)
+		sim_cut(sim, leader, node_of(world, role)->place, true);
+	sim_run_until(sim, msec_min(sim->now + PUBLISHERS_MOVE_WITHIN, LOG_CLUSTER_FAULTS_UNTIL));
+	for (size_t other = 0; other < sim->options.places; other++) {
+		sim_cut(sim, other, leader, other != reader);
+		sim_cut(sim, other, reader, other != leader);
+	}
+	group_transfer(cluster->host[leader].group, sim->now);
+	node_group_turn(sim->node[leader].node, sim->now, &cluster->group);
+	sim_turn(sim, &sim->node[leader]);
+}
+
 static void cause_fault(struct path_world *world)
 {
 	uint64_t kind = log_cluster_draw(&world->cluster, 6);
@@ -437,6 +464,9 @@ static void cause_fault(struct path_world *world)
 	} else if (kind == 1) {
 		sim_crash(world->cluster.sim, node_of(world, WORKER)->place, false);
 		start_consumer(world, WORKER);
+	} else if (kind == 2) {
+		depose_leader(world);
+		return;
 	}
 	log_cluster_cause_fault(&world->cluster, LOG_CLUSTER_FAULTS_UNTIL);
 }

@@ -333,17 +333,15 @@ static int report_result(struct remote *remote, enum error reason, const char *e
 }
 
 /* Every status but EXIT_DEADLINE promises that nothing was written, so an unknown effect replaces it. */
-static int with_effect(struct remote *remote, int status)
+static int with_effect(struct remote *remote, enum outcome_cause cause, int status)
 {
 	bool is_of_lease = remote->catalog.supervises || strcmp(remote->wanted.kind, "locks") == 0;
+	unsigned traits = (is_of_lease ? WRITES_EXPIRE : 0u) | (remote->is_idempotent ? WRITES_IDEMPOTENT : 0u);
 
-	if (group_outcome_of_client(&remote->client).effect != OUTCOME_UNKNOWN)
-		return status;
-	if (remote_is_denied(remote) && is_of_lease)
-		return status; /* the lease expires */
-	if (remote->is_idempotent && status != EXIT_REFUSED)
-		return status; /* the command is safe to repeat, and its caller reports how far it came */
-	return report_result(remote, ERROR_INDETERMINATE, NULL);
+	if (group_outcome_is_indeterminate(group_outcome_of_client(&remote->client).effect,
+		    remote_is_denied(remote) ? CAUSE_DENIED : cause, traits))
+		return report_result(remote, ERROR_INDETERMINATE, NULL);
+	return status;
 }
 
 int remote_outcome(struct remote *remote, enum error reason)
@@ -373,7 +371,9 @@ int remote_malformed(void)
 
 int remote_report_failed(struct remote *remote)
 {
-	return with_effect(remote, report_cause(remote, group_outcome_of_client(&remote->client), UNCHANGED));
+	struct group_outcome outcome = group_outcome_of_client(&remote->client);
+
+	return with_effect(remote, outcome.cause, report_cause(remote, outcome, UNCHANGED));
 }
 
 bool remote_report_refusal(struct remote *remote)
@@ -404,7 +404,7 @@ int remote_report_cancelled(struct remote *remote)
 	int status = remote->catalog.over;
 
 	if (remote_is_denied(remote))
-		return with_effect(remote, EXIT_REFUSED);
+		return with_effect(remote, CAUSE_DENIED, EXIT_REFUSED);
 	if (status == EXIT_DEADLINE)
 		return report_deadline(remote);
 	if (status != EXIT_UNAVAILABLE)
@@ -412,7 +412,7 @@ int remote_report_cancelled(struct remote *remote)
 	if (remote->catalog.fetch.answers > 0)
 		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
 			remote->wanted.name);
-	return with_effect(remote, status);
+	return with_effect(remote, CAUSE_NO_ANSWER, status);
 }
 
 void remote_report_warning(struct remote *remote, enum group_client_action warning)

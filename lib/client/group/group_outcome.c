@@ -115,3 +115,13 @@ struct group_outcome group_outcome_of_client(const struct group_client *client)
 		outcome.effect = OUTCOME_UNKNOWN;
 	return outcome;
 }
+
+bool group_outcome_is_indeterminate(enum outcome_effect effect, enum outcome_cause cause, unsigned traits)
+{
+	bool is_denied = cause == CAUSE_DENIED || cause == CAUSE_BARRED;
+
+	if (effect != OUTCOME_UNKNOWN || (is_denied && (traits & WRITES_EXPIRE)))
+		return false;
+	/* A refused client cannot repeat its writes. */
+	return is_denied || cause == CAUSE_WRONG_KEY || cause == CAUSE_TICKET || !(traits & WRITES_IDEMPOTENT);
+}

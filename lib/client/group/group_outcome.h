@@ -57,4 +57,15 @@ struct group_outcome group_outcome_of_request(const struct group_client *client,
 /* Of a client that has failed, or that its driver gives up. The effect covers all writes since the last successful request. */
 struct group_outcome group_outcome_of_client(const struct group_client *client);
 
+enum write_traits {
+	WRITES_IDEMPOTENT = 1, /* they are safe to repeat, and the caller reports how far it came */
+	WRITES_EXPIRE = 2 /* they take or renew a lease */
+};
+
+/*
+ * Whether a failure must be reported as an unknown outcome, because its own status would promise that nothing was written.
+ * cause: the one that the program has reported. traits: a set of enum write_traits.
+ */
+bool group_outcome_is_indeterminate(enum outcome_effect effect, enum outcome_cause cause, unsigned traits);
+
 #endif

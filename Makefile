@@ -182,6 +182,7 @@ help:
 # What is installed: source=target below PREFIX, for install and uninstall alike.
 INSTALLED := $(foreach p,$(PROGRAMS),$B/bin/$p=bin/$p) \
 	$(foreach m,$(wildcard man/*.[1-8]) $(GUIDES),$m=share/man/man$(subst .,,$(suffix $m))/$(notdir $m)) \
+	cmd/package/alerts.yml=share/mosaik/alerts.yml \
 	$(foreach f,$(wildcard completions/bash/*),$f=share/bash-completion/completions/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/zsh/*),$f=$(ZSH_FUNCTIONS)/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/fish/*.fish),$f=share/fish/vendor_completions.d/$(notdir $f)) \

@@ -41,7 +41,7 @@ static void write_marker(const struct id *network)
 		warn("cannot write below XDG_STATE_HOME: %s; the next backup warns of these stores again", strerror(error));
 }
 
-void absent_warn(const struct backup_settings *settings, msec now, const struct survey *survey,
+void absent_warn(const struct backup_settings *settings, msec now, const struct network_view *view,
 	const struct listed_stores *served)
 {
 	msec forced_ago = marker_age(&settings->common.network);
@@ -50,7 +50,13 @@ void absent_warn(const struct backup_settings *settings, msec now, const struct 
 
 	for (size_t i = 0; i < served->count; i++)
 		id_table_put(&seen, &served->store[i].id, &seen);
-	for (struct survey_cursor at = {.kind = REPORT_KNOWN_STORE}; survey_next(survey, &at);) {
+	for (size_t i = 0; i < view->overview.absent.count; i++) {
+		const struct id_table_slot *slot = &view->overview.absent.slot[i];
+
+		if (((const struct overview_absent *)slot->value)->fate == FATE_DISMISSED && !id_table_get(&seen, &slot->key))
+			id_table_put(&seen, &slot->key, &seen);
+	}
+	for (struct survey_cursor at = {.kind = REPORT_KNOWN_STORE}; survey_next(view->survey, &at);) {
 		const struct report_known_store *store = &at.item.known;
 		struct collection_shape shape;
 		char id[ID_SHORT_SIZE];
@@ -63,7 +69,9 @@ void absent_warn(const struct backup_settings *settings, msec now, const struct 
 		id_format_short(&store->group, id);
 		warn("%s '%.*s' (id %s) is not in the backup, because it no longer has a running replica%s",
 			backup_kind_name(shape.kind), (int)name.size, (const char *)name.data, id,
-			settings->force ? "" : "; start one, or if the store was deleted, save once with --force");
+			settings->force
+				? ""
+				: "; start one, or if the store was deleted, run 'mosaik node dismiss', or save once with --force");
 		warnings++;
 	}
 	id_table_fini(&seen);

@@ -233,20 +233,19 @@ bool stores_have(const struct listed_stores *stores, const char *operand)
 }
 
 /* Prints an error and returns true if the fault names an unserved collection that is not among `stores`. */
-static bool report_if_missing(const struct listed_stores *stores, const struct id *peer, struct bytes fault)
+static bool report_if_missing(const struct listed_stores *stores, const struct id *peer, struct fault fault)
 {
 	enum collection_kind kind;
-	struct group_name name;
 	char id[ID_SHORT_SIZE];
 
-	if (!overview_read_unserved(fault, &name) || backup_kind_from_name(name.kind, &kind) != OK)
+	if (!fault_is_unserved(&fault) || backup_kind_from_name(fault.kind, &kind) != OK)
 		return false;
 	for (size_t i = 0; i < stores->count; i++)
-		if (stores->store[i].shape.kind == kind && bytes_equal(bytes_of_text(stores->store[i].name), name.name))
+		if (stores->store[i].shape.kind == kind && bytes_equal(bytes_of_text(stores->store[i].name), fault.name))
 			return false;
 	id_format_short(peer, id);
-	report("not-served", NULL, "a store is not in the backup; node %s reports: %.*s", id, (int)fault.size,
-		(const char *)fault.data);
+	report("not-served", NULL, "a store is not in the backup; node %s reports: %.*s", id, (int)fault.text.size,
+		(const char *)fault.text.data);
 	return true;
 }
 
@@ -279,7 +278,7 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
-		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES);
+		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES | REPORT_OF_ABSENT);
 		const struct catalog_peer *peer;
 
 		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&client), &at)) != NULL;)
@@ -288,8 +287,8 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 		view_ask(&view, SURVEY_TIMEOUT);
 		add_new_stores(&client, stores); /* a store that has just been opened is no longer reported as a fault */
 		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
-			found += report_if_missing(stores, &at.from->peer, at.item.trouble);
-		absent_warn(settings, catalog_client_now(&client), view.survey, stores);
+			found += report_if_missing(stores, &at.from->peer, fault_read(&at.item));
+		absent_warn(settings, catalog_client_now(&client), &view, stores);
 		view_close(&view);
 	}
 	status = catalog_client_close(&client, EXIT_YES);

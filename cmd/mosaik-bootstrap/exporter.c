@@ -51,7 +51,7 @@ static void render(void *self, struct buffer *out)
 	FILE *file = open_memstream(&text, &size);
 
 	runtime_report(exporter->runtime, exposition_add, &exposition);
-	for (struct survey_cursor at = {.kind = REPORT_BACKLOG}; survey_next(exporter->producers, &at);)
+	for (struct survey_cursor at = {0}; survey_next(exporter->producers, &at);)
 		if (at.from->failure == OK)
 			exposition_add(&exposition, &at.from->peer, &at.item);
 	if (own)

@@ -157,6 +157,8 @@ static msec deadline(void *self)
 
 	msec due = msec_min(session_deadline(&bootstrap->session), lock_service_deadline(bootstrap->keeper));
 
+	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
+		due = msec_min(due, known_stores_file_deadline(&bootstrap->known));
 	if (!bootstrap->session.leaving)
 		due = msec_min(due, drain_deadline(bootstrap->drain));
 	due = msec_min(due, key_watch_deadline(&bootstrap->key_watch));

@@ -146,7 +146,12 @@ static void set_trouble(const struct served_store *store)
 	else if (store->removal.phase == REMOVAL_BLOCKED)
 		snprintf(text, sizeof text, "%s '%s' has no serve line, and is served only until the daemon restarts",
 			store->host.line.kind, store->host.line.name);
-	node_set_trouble(runtime_node(store->stores->session->runtime), store->host.line.listed, text[0] ? text : NULL);
+	bool is_unserved = (store->phase == STORE_CLOSED && store->backoff > 0) || is_queued(store) ||
+		store->phase == STORE_TAKEN_OVER;
+
+	node_set_fault(runtime_node(store->stores->session->runtime), store->host.line.listed,
+		(struct node_fault){is_unserved ? FAULT_NOT_SERVED : FAULT_OTHER, store->host.line.kind, store->host.line.name,
+			text[0] ? text : NULL});
 }
 
 static bool is_empty(const struct served_store *store)
@@ -347,7 +352,8 @@ static void set_rules_fault(const struct served_store *store)
 	snprintf(about, sizeof about, "rules %s", store->host.line.listed);
 	snprintf(text, sizeof text, "%s '%s' does not enforce the --require-ticket rules of the reloaded configuration",
 		store->host.line.kind, store->host.line.name);
-	node_set_trouble(runtime_node(store->stores->session->runtime), about, has_fault ? text : NULL);
+	node_set_fault(runtime_node(store->stores->session->runtime), about,
+		(struct node_fault){FAULT_OTHER, store->host.line.kind, store->host.line.name, has_fault ? text : NULL});
 }
 
 /* The data directory may not exist before the first store has been opened. */

@@ -16,7 +16,7 @@ struct backlog_query {
 	struct network_view view;
 };
 
-enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED };
+enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED, LOST };
 
 static const struct column columns[] = {
 	{"stream", COLUMN_NAME},
@@ -30,6 +30,7 @@ static const struct column columns[] = {
 	{"oldest_s", COLUMN_NUMBER},
 	{"in_flight", COLUMN_NUMBER},
 	{"failed", COLUMN_NUMBER},
+	{"lost", COLUMN_EXTRA_NUMBER},
 	{.name = NULL},
 };
 
@@ -64,7 +65,7 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 		const struct overview_node *producer = id_table_get(&query->producers, &row->producer);
 		const char *name = query->name ? query->name : backlogs_stream_name(catalog_client_catalog(guest), row);
 
-		if (query->name && !id_equal(&row->stream, &query->stream))
+		if (row->kind != BACKLOG_GROUP || (query->name && !id_equal(&row->stream, &query->stream)))
 			continue;
 		listing_name(listing, STREAM, &row->stream, bytes_of_text(name ? name : ""));
 		listing_name(listing, GROUP, &row->group, bytes_of_text(backlogs_group_name(row)));
@@ -78,14 +79,16 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 		listing_real(listing, OLDEST, (double)row->oldest_age / 1000);
 		listing_number(listing, IN_FLIGHT, row->in_flight);
 		listing_number(listing, FAILED, row->failed);
+		listing_number(listing, LOST, row->lost);
 		listing_end_row(listing);
 	}
 	return print_close(listing);
 }
 
-/* Prints an error for each producer whose rows are missing. Returns whether there is one. */
+/* Prints an error for each producer and replicated stream whose rows are missing. Returns whether there is one. */
 static bool report_missing(const struct backlog_query *query)
 {
+	const struct overview *overview = &query->view.overview;
 	bool is_missing = false;
 
 	for (size_t i = 0; i < query->producers.count; i++) {
@@ -102,6 +105,17 @@ static bool report_missing(const struct backlog_query *query)
 		id_format_short(&query->producers.slot[i].key, id);
 		report("no-answer", NULL, "producer %s%s%s %s", id, producer->host[0] ? " on " : "", producer->host, reason);
 		is_missing = true;
+	}
+	for (size_t i = 0; i < overview->streams.count; i++) {
+		const struct id *id = &overview->streams.slot[i].key;
+		const struct overview_stream *stream = overview->streams.slot[i].value;
+
+		if (stream->is_replicated && (!query->name || id_equal(id, &query->stream)) &&
+			!backlogs_has_stream(&overview->backlogs, id)) {
+			report("no-leader", NULL, "stream '%s' has no reachable leader, so its backlog is not listed",
+				stream->name);
+			is_missing = true;
+		}
 	}
 	return is_missing;
 }

@@ -49,7 +49,7 @@ static int print_reports(const struct survey *survey, const struct catalog *cata
 		return EXIT_UNAVAILABLE;
 	}
 	for (struct survey_cursor at = {0}; survey_next(survey, &at);)
-		if (at.item.kind == REPORT_BACKLOG || id_equal(&at.from->peer, &card->peer))
+		if (at.item.kind == REPORT_BACKLOG || at.item.kind == REPORT_HOLDER || id_equal(&at.from->peer, &card->peer))
 			exposition_add(&exposition, &at.from->peer, &at.item);
 	exposition_print(&exposition, catalog, card, stdout);
 	exposition_fini(&exposition);
@@ -83,7 +83,9 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 		return EXIT_UNAVAILABLE;
 	}
 	card_copy(&chosen, card);
-	view = view_open(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS);
+	view = view_open(guest,
+		REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS |
+			REPORT_OF_ABSENT);
 	if (!prefix)
 		survey_want_producers(view.survey, host);
 	if (survey_want(view.survey, &chosen.peer))

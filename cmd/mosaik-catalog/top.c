@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/client/troubles.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
@@ -68,7 +67,7 @@ static void take_sample(struct top *top)
 	top->before = top->now;
 	top->now = (struct top_sample){.polled_at = catalog_client_now(&top->guest)};
 	view_ask_all(&top->view, POLL_EVERY);
-	backlogs_sum(&top->view.overview.backlogs);
+	overview_judge(&top->view.overview, NULL, 0);
 	for (size_t i = 0; i < stores->count; i++)
 		if (overview_freshest(stores->slot[i].value, &group))
 			id_table_put(&top->now.groups, &stores->slot[i].key, memory_copy(&group, sizeof group));
@@ -212,6 +211,8 @@ static const struct column backlog_columns[] = {
 	{"oldest_s", COLUMN_NUMBER},
 	{"in_flight", COLUMN_NUMBER},
 	{"failed", COLUMN_NUMBER},
+	{"lost", COLUMN_NUMBER},
+	{"kind", COLUMN_TEXT},
 	{.name = NULL},
 };
 
@@ -219,13 +220,15 @@ static void put_backlog(const struct top *top, struct listing *listing, size_t n
 {
 	const struct backlog_row *row = &top->view.overview.backlogs.row[n];
 
-	listing_name(listing, 0, &row->stream, print_name_of(catalog_client_catalog(&top->guest), &row->stream));
+	listing_name(listing, 0, &row->stream, bytes_of_text(row->name));
 	listing_name(listing, 1, &row->group, bytes_of_text(backlogs_group_name(row)));
-	listing_number(listing, 2, row->members);
-	listing_number(listing, 3, row->records);
-	listing_number(listing, 4, (uint64_t)row->oldest_age / 1000);
-	listing_number(listing, 5, row->in_flight);
-	listing_number(listing, 6, row->failed);
+	listing_figure(listing, 2, row->members);
+	listing_figure(listing, 3, row->records);
+	listing_figure(listing, 4, backlogs_oldest_seconds(row));
+	listing_figure(listing, 5, row->in_flight);
+	listing_figure(listing, 6, row->failed);
+	listing_figure(listing, 7, row->lost);
+	listing_text(listing, 8, bytes_of_text(backlogs_kind_word(row->kind)));
 }
 
 /* Prints the frame, clipped to the size of the terminal. */
@@ -250,9 +253,18 @@ static void show(const struct top *top, const char *frame)
 	}
 }
 
+static void draw_problems(const struct overview *overview, FILE *file)
+{
+	for (size_t i = 0; i < overview->problems; i++)
+		fprintf(file, "%s: %s\n", overview->problem[i].word, overview->problem[i].text);
+	for (size_t i = 0; i < overview->notes; i++)
+		fprintf(file, "note: %s: %s\n", overview->note[i].word, overview->note[i].text);
+	if (overview->problems + overview->notes > 0)
+		fputs("\n", file);
+}
+
 static int draw(const struct top *top)
 {
-	struct troubles troubles = {.count = 0};
 	char *frame = NULL;
 	size_t size = 0;
 	FILE *file = open_memstream(&frame, &size);
@@ -260,10 +272,7 @@ static int draw(const struct top *top)
 	fprintf(file, "network %s: %zu nodes, %zu stores, %zu streams\n\n", top->guest.common.network_text,
 		catalog_client_catalog(&top->guest)->live, count_rows(&top->now.groups, &top->before.groups),
 		count_rows(&top->now.streams, &top->before.streams));
-	troubles_add(&troubles, &top->view, "");
-	for (size_t i = 0; i < troubles.count; i++)
-		fprintf(file, "%s\n%s", troubles.line[i], i + 1 < troubles.count ? "" : "\n");
-	troubles_clear(&troubles);
+	draw_problems(&top->view.overview, file);
 	draw_table(top, file, top->now.groups.count, group_columns, put_group);
 	fputs("\n", file);
 	draw_table(top, file, top->now.streams.count, stream_columns, put_stream);
@@ -327,7 +336,7 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 	(void)count;
 	(void)operand;
 	subcommand_connect(&top.guest);
-	top.view = view_open(&top.guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG);
+	top.view = view_open(&top.guest, OVERVIEW_PARTS | REPORT_OF_STREAMS);
 	if (settings->count == 0)
 		enter_raw_mode(&top);
 	do {

@@ -393,6 +393,40 @@ static bool is_busy(const struct consume *consume)
 		replicated_awaits_leader(consume);
 }
 
+/* Whether a source of this stream has confirmed that it has nothing more, as far as --idle and --for can tell. */
+static bool has_answered(const struct consume *consume, const struct consume_source *source)
+{
+	for (size_t i = 0; i < consume->lost.count; i++)
+		if (consume->lost.slot[i].value == source)
+			return false;
+	return source->has_producer && source->leader < LEADER_LOST;
+}
+
+/* The end of --idle or --for. Status 1 means that there was no record, which only a source can confirm. */
+static void finish_on_time(struct consume *consume)
+{
+	int status = consume->records > 0 ? EXIT_YES : EXIT_NO;
+	char hint[AWAITED_HINT_SIZE];
+
+	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
+		const struct consume_source *source = &consume->source[i];
+
+		if (has_answered(consume, source) || (consume->records > 0 && source->has_producer))
+			continue;
+		awaited_hint(node_catalog(consume_node(consume)), source->name, hint);
+		if (consume->records > 0) {
+			warn("stream '%s' was not read, because no producer or replica served it%s", source->name, hint);
+		} else if (refusals_report_barred(&consume->refusals)) {
+			consume_finish(consume, EXIT_REFUSED);
+		} else {
+			report(source->leader >= LEADER_LOST ? "no-leader" : "no-producer", NULL,
+				"it is unknown whether stream '%s' has records, because no producer or replica serves it%s", source->name, hint);
+			status = session_found_nobody(&consume->session);
+		}
+	}
+	consume_finish(consume, status);
+}
+
 /* is_dry: everything that has arrived was taken. */
 static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 {
@@ -402,9 +436,9 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 		interrupt(consume, SIGKILL, EXIT_DEADLINE);
 	} else if (is_given(settings->idle) && is_dry && !is_busy(consume) && now - consume->last_record_at >= settings->idle) {
 		if (replicated_confirms_idle(consume, now))
-			consume_finish(consume, consume->records > 0 ? EXIT_YES : EXIT_NO);
+			finish_on_time(consume);
 	} else if (is_given(settings->run_for) && now - consume->session.started_at >= settings->run_for) {
-		consume_finish(consume, consume->records > 0 ? EXIT_YES : EXIT_NO);
+		finish_on_time(consume);
 		start_no_more(consume);
 	} else if (!was_served(consume) && now >= wait_ends_at(consume)) {
 		no_producer(consume);

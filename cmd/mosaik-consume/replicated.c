@@ -200,8 +200,6 @@ void replicated_warn_at_exit(const struct consume *consume, int status)
 		if (consume->records > 0 && is_disconnected(source))
 			warn("stream '%s' has no reachable leader, so the last records of this member may be redelivered",
 				source->name);
-		else if (!source->has_producer && status == EXIT_NO)
-			warn("stream '%s' was not read, because no producer or replica served it", source->name);
 	}
 }
 

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "cmd/shared/session/awaited.h"
+
 #define HINT_SIZE 512
 
 /* Counts the stream's producers that do not meet the user's requirements. lack: what the last of them is missing. */
@@ -36,9 +38,11 @@ void unserved_report(const struct unserved *unserved)
 	const char *others = unserved->streams > 1 ? " and others" : "";
 	char start[HINT_SIZE], near[HINT_SIZE], lack[RULE_WORDS_SIZE], words[OPTIONS_NETWORK_SIZE];
 	const char *const hints[] = {start, near, NULL};
+	char similar[AWAITED_HINT_SIZE];
 	bool has_tickets = unserved->common->tickets.count + unserved->common->raw_tickets.count > 0;
 	size_t unwanted = count_unwanted(unserved, lack);
 
+	awaited_hint(unserved->catalog, name, similar);
 	options_network_words(unserved->common, words);
 	snprintf(start, sizeof start, "to start one: mosaik-produce %s %s", words, name);
 	snprintf(near, sizeof near, "to list similar names: mosaik-catalog %s explain stream %s", words, name);
@@ -56,6 +60,6 @@ void unserved_report(const struct unserved *unserved)
 			" meets the requirements; the last one: %s",
 			unwanted, name, network, lack);
 	else
-		report("no-producer", hints, "no producer of stream '%s'%s on network '%s' was found within the wait (-w)",
-			name, others, network);
+		report("no-producer", hints, "no producer of stream '%s'%s on network '%s' was found within the wait (-w)%s",
+			name, others, network, similar);
 }

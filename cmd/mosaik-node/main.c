@@ -1,5 +1,5 @@
 /*
- * mosaik-node - acts on all stores of a host: drains, removes or recovers it, or ends an upgrade.
+ * mosaik-node - acts on all stores of a host: drains, removes or recovers it. It also ends an upgrade, and dismisses reports.
  */
 #include "cmd/mosaik-node/settings.h"
 #include "cmd/shared/options/printed.h"
@@ -8,14 +8,15 @@
 static int run(struct node_settings *settings, int count, char **operand)
 {
 	const struct node_row *verb = (const void *)options_subcommand(&command, &settings->common, operand[0]);
-	int wanted = verb->target == NODE_HAS_OPERAND ? 2 : 1;
+	int wanted = verb->needs ? 2 : 1, most = wanted + (verb->target == NODE_HAS_OPERANDS);
 
-	if (count > wanted)
-		usage_error("unexpected operand '%s'%s", operand[wanted],
+	if (count > most)
+		usage_error("unexpected operand '%s'%s", operand[most],
 			verb->target == NODE_IS_LOCAL ? ": run this command on the host of the daemon" : "");
 	if (count < wanted)
 		usage_error("%s needs %s", verb->row.name, verb->needs);
 	settings->operand = operand[1];
+	settings->group = count > 2 ? operand[2] : NULL;
 	return verb->run(settings);
 }
 

@@ -296,7 +296,7 @@ static int move_known_stores(const struct host_rekey *run)
 				id_table_put(&new.stores, &id, store);
 		}
 		buffer_clear(&content);
-		known_stores_encode(&new, &run->found.to, &content);
+		known_stores_encode(&new, &run->found.to, 1, &content);
 		error = rekey_act_as_owner(path);
 		if (error == 0)
 			error = file_replace(run->root,

@@ -7,6 +7,7 @@
 #include "cmd/mosaik-node/end_upgrade.h"
 #include "cmd/mosaik-node/recover.h"
 #include "cmd/mosaik-node/rekey.h"
+#include "cmd/shared/client/dismiss.h"
 #include "cmd/shared/client/remove.h"
 
 #define TIMEOUT_DEFAULT 60000 /* msec */
@@ -29,12 +30,20 @@ static int remove_run(const struct node_settings *settings)
 	return remove_everywhere(&settings->common, &settings->keys, settings->operand);
 }
 
+static int dismiss_run(const struct node_settings *settings)
+{
+	options_require_network(&settings->common);
+	return dismiss_everywhere(&settings->common, (struct dismissal_request){settings->operand, settings->group});
+}
+
 static const struct node_row subcommands[] = {
 	{{"drain", "[--force]", "make this host's daemon leave every store", .options = "data force"}, drain_run, NODE_IS_LOCAL,
 		NULL},
 	{{"resume", "", "undo a drain", .options = "data"}, resume_run, NODE_IS_LOCAL, NULL},
 	{{"remove", "PEER", "remove a dead host from every store", .options = "key ticket raw-ticket require-ticket"},
 		remove_run, NODE_HAS_OPERAND, "a host name or an id prefix"},
+	{{"dismiss", "NAME [GROUP]", "clear a loss or an absence that status reports", .options = ""}, dismiss_run,
+		NODE_HAS_OPERANDS, "the name of a stream, store or host"},
 	{{"recover", "", "make this host the only voter, after quorum loss", .options = "data from-survivors json columns"},
 		recover_run, NODE_IS_LOCAL, NULL},
 	{{"rekey", "OLD-FILE", "move stopped data from the old network secret", .options = "data json columns force"},

@@ -10,6 +10,7 @@ struct node_settings {
 	struct common common;
 	const char *data; /* NULL: that of the host's service, or the default */
 	const char *operand; /* of the subcommand; NULL: it has none */
+	const char *group; /* the second operand of dismiss; NULL: none */
 	struct texts keys;
 	bool force, from_survivors;
 };
@@ -17,7 +18,7 @@ struct node_settings {
 struct node_row {
 	struct subcommand row;
 	int (*run)(const struct node_settings *settings);
-	enum { NODE_IS_LOCAL, NODE_IS_NETWORK_WIDE, NODE_HAS_OPERAND } target;
+	enum { NODE_IS_LOCAL, NODE_IS_NETWORK_WIDE, NODE_HAS_OPERAND, NODE_HAS_OPERANDS /* one or two */ } target;
 	const char *needs; /* that operand, for the error if it is missing */
 };
 

@@ -35,8 +35,25 @@ static void on_long_line(struct file_input *input, const struct follower_notice 
 			count);
 }
 
+void file_input_dismiss(struct file_input *input, uint64_t count)
+{
+	input->gaps.count -= count;
+	if (input->gaps.count != input->gaps.stored && journal_label_write_gaps(&input->label, input->gaps.count) == 0)
+		input->gaps.stored = input->gaps.count;
+}
+
+/* The count is stored before the positions, after which the next start would not find the gap again. */
+static void count_gap(struct file_input *input, const char *path)
+{
+	input->gaps.count++;
+	snprintf(input->gaps.last, sizeof input->gaps.last, "%s", path);
+	file_input_dismiss(input, 0);
+}
+
 static void on_notice(void *listener, const struct follower_notice *notice)
 {
+	if (follower_notice_is_gap(notice))
+		count_gap(listener, notice->path);
 	switch (notice->kind) {
 	case FOLLOWER_NO_MATCH:
 		warn("no regular file matches '%s'; waiting for one", notice->path);
@@ -129,7 +146,7 @@ static void store_positions(const struct file_input *input, uint64_t count)
 		journal_put_positions(input->journal, &positions);
 }
 
-void file_input_open(struct file_input *input, const struct id *stream)
+void file_input_open(struct file_input *input, struct journal_label label)
 {
 	static const enum follower_long on_long[] =
 		{[LONG_FAIL] = FOLLOWER_LONG_FAIL, [LONG_SKIP] = FOLLOWER_LONG_SKIP, [LONG_CUT] = FOLLOWER_LONG_CUT};
@@ -139,7 +156,9 @@ void file_input_open(struct file_input *input, const struct id *stream)
 	for (size_t i = 0; i < settings->files.count; i++)
 		input->pattern[i] = absolute_pattern(settings->files.text[i]);
 	input->files = watched_files_open(runtime_loop(input->runtime), &input->follower);
-	exclude_own_files(input, stream);
+	input->label = label;
+	input->gaps.count = input->gaps.stored = journal_label_read_gaps(&label);
+	exclude_own_files(input, &label.journal);
 	struct follower_options options = {.ops = &watched_files_ops,
 		.files = input->files,
 		.notify = on_notice,

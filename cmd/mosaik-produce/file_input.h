@@ -4,6 +4,7 @@
 
 #include "cmd/mosaik-produce/settings.h"
 #include "disk/journal/journal.h"
+#include "disk/journal/journal_label.h"
 #include "client/publish/input_gate.h"
 #include "io/runtime/runtime.h"
 #include "disk/inotify/watched_files.h"
@@ -19,12 +20,19 @@ struct file_input {
 	struct watched_files *files;
 	char **pattern; /* absolute */
 	struct long_records long_lines;
+	struct journal_label label;
+	struct {
+		uint64_t count, stored; /* that were not dismissed */
+		char last[ENTRY_NAME_MAX + 1]; /* the file of the last one in this run */
+	} gaps;
 };
 
-/* Finds the files and syncs their positions, or exits. stream: the id of the journal. */
-void file_input_open(struct file_input *input, const struct id *stream);
+/* Finds the files and syncs their positions, or exits. */
+void file_input_open(struct file_input *input, struct journal_label label);
 void file_input_close(struct file_input *input); /* call it before the journal is closed */
 
+/* Lowers the count of gaps, and stores it if the last write has failed. */
+void file_input_dismiss(struct file_input *input, uint64_t count);
 void file_input_turn(struct file_input *input, msec now);
 MUST_CHECK bool file_input_feed(struct file_input *input, msec now); /* false: a line is too long, which was reported */
 msec file_input_deadline(const struct file_input *input);

@@ -385,6 +385,9 @@ static void turn(void *self, msec now)
 		return;
 	check_name(produce, now);
 	file_input_turn(&produce->file_input, now);
+	if (spool_report_is_due(&produce->report, now))
+		spool_report_update(&produce->report, now, (struct spool_figures){REPORT_UNKNOWN,
+			.stall = spool_is_full(&produce->publisher.spool) ? STALL_SPOOL_FULL : STALL_NONE}, FATE_PRESENT);
 	if (!produce->router && session_stats_due(produce->session, now))
 		produce_print_stats(produce, now);
 	progress_show(&produce->progress, now, &(struct progress_now){produce->publisher.input.records + produce->hub.records,
@@ -408,7 +411,7 @@ static msec deadline(void *self)
 
 	if (produce->intake.stop_by > now)
 		due = msec_min(due, produce->intake.stop_by);
-	due = msec_min(due, file_input_deadline(&produce->file_input));
+	due = msec_min(due, msec_min(file_input_deadline(&produce->file_input), spool_report_deadline(&produce->report)));
 	return msec_min(due, produce->progress.due);
 }
 
@@ -473,11 +476,11 @@ static void open_producer(struct produce *produce)
 
 static void open_files(struct produce *produce)
 {
-	struct id stream = spool_journal_id(&produce->settings, produce->stream);
-
 	produce->file_input = (struct file_input){.settings = &produce->settings, .runtime = produce->session->runtime,
 		.gate = &produce->publisher.input, .journal = produce->files.journal};
-	file_input_open(&produce->file_input, &stream);
+	if (produce->settings.files.count > 0)
+		file_input_open(&produce->file_input, spool_label(&produce->settings, produce->stream));
+	spool_report_open(&produce->report, &produce->file_input, produce->stream);
 }
 
 void produce_open(struct produce *produce)
@@ -491,8 +494,7 @@ void produce_open(struct produce *produce)
 	open_asides(produce);
 	open_producer(produce);
 	collector_open(&produce->hub, &produce->publisher.spool, produce->session, settings, produce->stream);
-	if (settings->files.count > 0)
-		open_files(produce);
+	open_files(produce);
 	if (produce->router)
 		intake_open_routed(&produce->intake, settings);
 	else

@@ -11,6 +11,7 @@
 #include "cmd/mosaik-produce/intake.h"
 #include "cmd/mosaik-produce/messages.h"
 #include "cmd/mosaik-produce/replies.h"
+#include "cmd/mosaik-produce/spool_report.h"
 #include "cmd/shared/options/rules.h"
 
 struct router;
@@ -27,6 +28,7 @@ struct produce {
 	struct rule counted;         /* --consumer-tag */
 	struct record_intake intake;
 	struct file_input file_input;
+	struct spool_report report;
 	struct publisher publisher;
 	struct journal_spool files;
 	int key_lock;                /* see spool_identity */

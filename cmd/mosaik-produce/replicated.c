@@ -7,6 +7,7 @@
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
 #include "cmd/mosaik-produce/spool.h"
+#include "cmd/mosaik-produce/spool_report.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "io/keys/key.h"
 #include "client/publish/forwarder.h"
@@ -19,6 +20,8 @@
 #define OUTAGE_WARNING 5000 /* msec without progress; longer than an election */
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
 #define OUTAGE_MAX 30000 /* msec without progress, unless -w is given */
+#define FAREWELL_WITHIN 1000 /* msec for a server to accept the last figures of the spool */
+#define FAREWELL_POLL 5 /* msec */
 #define WARNING_EVERY 60000 /* msec */
 
 struct publication {
@@ -33,6 +36,7 @@ struct publication {
 	struct blob *origin;
 	struct record_intake intake;
 	struct file_input file_input;
+	struct spool_report report;
 	bool has_ended; /* the input */
 	int input_status;
 	bool is_refused; /* the wait has ended without a valid ticket */
@@ -140,6 +144,41 @@ static void drop_rest(struct publication *self)
 
 /* ---- the loop ---- */
 
+static enum backlog_stall stall_of(const struct publication *self, msec now)
+{
+	const struct appender *appender = &self->forwarder.appender;
+	char hint[REMOTE_HINT_SIZE];
+
+	if (spool_is_full(&self->spool))
+		return STALL_SPOOL_FULL;
+	if (appender->check == APPENDER_REPLACED || appender->is_full)
+		return appender->is_full ? STALL_STREAM_FULL : STALL_REPLACED;
+	if (appender_is_done(appender) || now < appender->progress_at + OUTAGE_WARNING)
+		return STALL_NONE;
+	return remote_unlisted(self->remote, hint) ? STALL_NO_STREAM : appender->is_closed ? STALL_OTHER : STALL_NO_LEADER;
+}
+
+static void report_spool(struct publication *self, msec now, enum report_fate fate)
+{
+	uint64_t first = forwarder_first_unconfirmed(&self->forwarder);
+
+	spool_measure_space(&self->spool);
+	spool_report_update(&self->report, now,
+		(struct spool_figures){spool_written(&self->spool) - first,
+			self->spool.ops->measure(self->spool.journal, now, first), stall_of(self, now)},
+		fate);
+}
+
+/* Without the last figures, the server reports that the publisher has vanished. */
+static void post_farewell(struct publication *self, msec now)
+{
+	msec until = now + FAREWELL_WITHIN;
+
+	while (!node_has_posted(runtime_node(remote_runtime(self->remote))) && remote_now(self->remote) < until &&
+		remote_wait(self->remote, false, remote_now(self->remote) + FAREWELL_POLL))
+		continue;
+}
+
 static void print_hold(struct publication *self, msec now)
 {
 	enum appender_check check = self->forwarder.appender.check;
@@ -183,10 +222,14 @@ static void print_warnings(struct publication *self, msec now)
 	if (!appender_is_done(appender) && appender->check != APPENDER_REPLACED &&
 		now >= appender->progress_at + OUTAGE_WARNING &&
 		(self->warned_of != appender->progress_at || now >= self->outage_quiet_until)) {
+		char hint[REMOTE_HINT_SIZE];
+
 		(void)remote_report_refusal(self->remote);
-		warn("stream '%s' %s: %s", self->stream,
+		warn("stream '%s' %s: %s%s%s", self->stream,
 			appender->is_closed ? IS_CLOSED : "has no reachable leader that accepts records",
-			self->settings->data ? "they wait in the spool" : "waiting");
+			self->settings->data ? "they wait in the spool" : "waiting",
+			remote_unlisted(self->remote, hint) ? "; no node serves a replicated stream of that name" : "",
+			remote_unlisted(self->remote, hint) ? hint : "");
 		self->warned_of = appender->progress_at;
 		self->outage_quiet_until = now + WARNING_EVERY;
 	}
@@ -250,12 +293,14 @@ static void turn(struct publication *self, msec now)
 		appender_sent(appender, now, ticket);
 	print_hold(self, now);
 	print_warnings(self, now);
+	if (spool_report_is_due(&self->report, now))
+		report_spool(self, now, FATE_PRESENT);
 }
 
 static msec deadline(const struct publication *self, msec now)
 {
 	const msec due[] = {self->intake.stop_by, self->forwarder.appender.progress_at + OUTAGE_WARNING, self->stop_at,
-		gives_up_at(self)};
+		gives_up_at(self), spool_report_deadline(&self->report)};
 	msec first = forwarder_deadline(&self->forwarder, now);
 
 	for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)
@@ -363,14 +408,14 @@ static void open_forwarder(struct publication *self, msec now)
 static void open_input(struct publication *self)
 {
 	struct runtime *runtime = remote_runtime(self->remote);
-	struct id journal = spool_journal_id(self->settings, self->stream);
 
 	self->file_input = (struct file_input){.settings = self->settings,
 		.runtime = runtime,
 		.gate = &self->forwarder.input,
 		.journal = self->files.journal};
 	if (self->settings->files.count > 0)
-		file_input_open(&self->file_input, &journal);
+		file_input_open(&self->file_input, spool_label(self->settings, self->stream));
+	spool_report_open(&self->report, &self->file_input, self->stream);
 	intake_open(&self->intake, runtime_loop(runtime), self->settings, NULL);
 }
 
@@ -403,7 +448,6 @@ static int finish(struct publication *self, msec now)
 	struct long_records too_long = self->settings->files.count > 0 ? self->file_input.long_lines
 								       : record_reader_long(self->intake.reader);
 
-	file_input_close(&self->file_input);
 	if (self->input_status == EXIT_YES) {
 		if (self->settings->data)
 			spool_rest(self, now);
@@ -411,6 +455,9 @@ static int finish(struct publication *self, msec now)
 			drop_rest(self);
 		intake_warn_of_cut(&self->intake);
 	}
+	if (self->settings->data)
+		report_spool(self, now, FATE_LEFT);
+	file_input_close(&self->file_input);
 	too_long.skipped += self->forwarder.skipped;
 	too_long_print_total(too_long);
 	struct forwarder_outcome outcome = forwarder_close(&self->forwarder, now, self->has_ended);
@@ -420,6 +467,7 @@ static int finish(struct publication *self, msec now)
 	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
 		print_outcome(self, &outcome);
 	intake_close(&self->intake);
+	post_farewell(self, now);
 	intake_free(&self->intake);
 	spool_fini(&self->spool);
 	blob_drop(self->origin);

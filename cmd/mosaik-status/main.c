@@ -29,7 +29,6 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 {
 	struct network_view view;
 	struct screen screen = {.overview = &view.overview,
-		.catalog = catalog_client_catalog(client),
 		.access = runtime_access(client->session.runtime),
 		.is_json = client->common.json};
 	char isolation[ISOLATION_TEXT_SIZE];
@@ -38,7 +37,7 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	catalog_client_merge_all(client);
 	isolation_await_peers(client, CATALOG_TIMEOUT - CATALOG_MERGE_WAIT);
 	bool is_isolated = isolation_examine(client, isolation);
-	view = view_open(client, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_MEMBERS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS);
+	view = view_open(client, OVERVIEW_PARTS | REPORT_OF_ACCESS);
 	view.overview.isolation = is_isolated ? isolation : NULL;
 	/* The servers have a round of their own, so that frozen consumers cannot use up their time. */
 	ask_nodes(&view, true, SERVER_TIMEOUT);
@@ -50,7 +49,6 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 		policy_census_add_own(&view.overview.census, screen.access);
 		overview_judge(&view.overview, stores, count);
 		lock_check(&view);
-		backlogs_sum(&view.overview.backlogs);
 		screen_print(&screen);
 		status = printed(exit_statuses[view.overview.verdict]);
 	}

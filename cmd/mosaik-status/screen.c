@@ -13,9 +13,6 @@
 
 #define NODES_SHOWN 10   /* with more nodes, the table has only the servers */
 
-static const char *const verdicts[] = {
-	[OVERVIEW_HEALTHY] = "healthy", [OVERVIEW_DEGRADED] = "degraded", [OVERVIEW_UNAVAILABLE] = "unavailable"};
-
 static void put_text(struct listing *listing, size_t column, const char *text)
 {
 	if (text && text[0])
@@ -162,33 +159,82 @@ static void put_stores(const struct screen *screen, struct listing *listing)
 	memory_free(slot);
 }
 
-/* ---- consumer groups ---- */
+/* ---- backlogs ---- */
 
-enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED };
+enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND };
 
-static const struct column group_columns[] = {
+static const struct column backlog_columns[] = {
 	{"stream", COLUMN_NAME},
 	{"group", COLUMN_NAME},
 	{"members", COLUMN_NUMBER},
 	{"lag", COLUMN_NUMBER},
 	{"oldest_s", COLUMN_NUMBER},
 	{"failed", COLUMN_NUMBER},
+	{"lost", COLUMN_NUMBER},
+	{"kind", COLUMN_TEXT},
 	{.name = NULL},
 };
 
+static void put_backlog(struct listing *listing, const struct backlog_row *row)
+{
+	listing_name(listing, STREAM, &row->stream, bytes_of_text(row->name));
+	if (!id_is_zero(&row->group))
+		listing_name(listing, GROUP, &row->group, bytes_of_text(row->label));
+	listing_figure(listing, MEMBERS, row->members);
+	listing_figure(listing, RECORDS, row->records);
+	listing_figure(listing, OLDEST, backlogs_oldest_seconds(row));
+	listing_figure(listing, FAILED, row->failed);
+	listing_figure(listing, LOST, row->lost);
+	put_text(listing, BACKLOG_KIND, backlogs_kind_word(row->kind));
+	listing_end_row(listing);
+}
+
+/* `consumer_groups` has only the figures that producers have reported. */
 static void put_groups(const struct screen *screen, struct listing *listing)
 {
 	for (size_t i = 0; i < screen->overview->backlogs.count; i++) {
 		const struct backlog_row *row = &screen->overview->backlogs.row[i];
-		const char *stream = backlogs_stream_name(screen->catalog, row);
 
-		listing_name(listing, STREAM, &row->stream, bytes_of_text(stream ? stream : ""));
-		if (!id_is_zero(&row->group))
-			listing_name(listing, GROUP, &row->group, bytes_of_text(row->label));
-		listing_number(listing, MEMBERS, row->members);
-		listing_number(listing, RECORDS, row->records);
-		listing_number(listing, OLDEST, (uint64_t)row->oldest_age / 1000);
-		listing_number(listing, FAILED, row->failed);
+		if (row->kind == BACKLOG_GROUP && row->records != REPORT_UNKNOWN)
+			put_backlog(listing, row);
+	}
+}
+
+static void put_backlogs(const struct screen *screen, struct listing *listing)
+{
+	for (size_t i = 0; i < screen->overview->backlogs.count; i++)
+		put_backlog(listing, &screen->overview->backlogs.row[i]);
+}
+
+/* ---- what is absent ---- */
+
+enum { ABSENT_NAME, ABSENT_KIND, ABSENT_HOST, ABSENT_NODE, ABSENT_STATE, ABSENT_FOR };
+
+static const struct column absent_columns[] = {
+	{"absent", COLUMN_TEXT},
+	{"kind", COLUMN_TEXT},
+	{"host", COLUMN_TEXT},
+	{"node", COLUMN_ID},
+	{"state", COLUMN_TEXT},
+	{"for_s", COLUMN_NUMBER},
+	{.name = NULL},
+};
+
+static void put_absent(const struct screen *screen, struct listing *listing)
+{
+	for (size_t i = 0; i < screen->overview->absent.count; i++) {
+		const struct overview_absent *absent = screen->overview->absent.slot[i].value;
+
+		if (!overview_is_absent(screen->overview, &screen->overview->absent.slot[i].key))
+			continue;
+		listing_text(listing, ABSENT_NAME, overview_absent_name(absent).name);
+		listing_text(listing, ABSENT_KIND, overview_absent_name(absent).kind);
+		put_text(listing, ABSENT_HOST, absent->host);
+		if (!id_is_zero(&absent->peer))
+			listing_id(listing, ABSENT_NODE, &absent->peer);
+		put_text(listing, ABSENT_STATE, absent->fate == FATE_LEFT ? "stopped" : "vanished");
+		if (absent->age != MSEC_NEVER)
+			listing_number(listing, ABSENT_FOR, (uint64_t)absent->age / 1000);
 		listing_end_row(listing);
 	}
 }
@@ -246,7 +292,7 @@ static void put_problems(const struct screen *screen, struct listing *listing)
 		const struct overview_problem *problem = &screen->overview->problem[i];
 
 		put_text(listing, PROBLEM, problem->word);
-		put_text(listing, SEVERITY, verdicts[problem->verdict]);
+		put_text(listing, SEVERITY, overview_verdict_word(problem->verdict));
 		put_text(listing, TEXT, problem->text);
 		put_text(listing, ADVICE, problem->advice);
 		listing_end_row(listing);
@@ -311,12 +357,14 @@ static void print_json(const struct screen *screen)
 	struct buffer out = {0};
 
 	json_put_open(&out, NULL, '{');
-	json_put_text(&out, "status", verdicts[screen->overview->verdict]);
+	json_put_text(&out, "status", overview_verdict_word(screen->overview->verdict));
 	put_array(screen, "problems", problem_columns, put_problems, &out);
 	put_array(screen, "notes", note_columns, put_notes, &out);
 	put_array(screen, "nodes", node_columns, put_nodes, &out);
 	put_array(screen, "stores", store_columns, put_stores, &out);
-	put_array(screen, "consumer_groups", group_columns, put_groups, &out);
+	put_array(screen, "consumer_groups", backlog_columns, put_groups, &out);
+	put_array(screen, "backlogs", backlog_columns, put_backlogs, &out);
+	put_array(screen, "absent", absent_columns, put_absent, &out);
 	if (screen->overview->census.count > 0)
 		put_array(screen, "access", access_columns, put_access, &out);
 	if (screen->overview->locks == OVERVIEW_UNKNOWN)
@@ -339,13 +387,15 @@ static void print_text(const struct screen *screen)
 	putchar('\n');
 	if (print_rows(screen, stdout, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
 		putchar('\n');
-	if (print_rows(screen, stdout, group_columns, NULL, put_groups) > 0)
+	if (print_rows(screen, stdout, backlog_columns, NULL, put_backlogs) > 0)
+		putchar('\n');
+	if (print_rows(screen, stdout, absent_columns, NULL, put_absent) > 0)
 		putchar('\n');
 	if (print_rows(screen, stdout, access_columns, NULL, put_access) > 0)
 		putchar('\n');
 	if (overview->locks != OVERVIEW_UNKNOWN)
 		printf("locks held: %" PRIu64 "\n", overview->locks);
-	printf("status: %s\n", verdicts[overview->verdict]);
+	printf("status: %s\n", overview_verdict_word(overview->verdict));
 	for (size_t i = 0; i < overview->problems; i++)
 		printf("%s: %s; %s\n", overview->problem[i].word, overview->problem[i].text, overview->problem[i].advice);
 	for (size_t i = 0; i < overview->notes; i++)

@@ -7,7 +7,6 @@
 #include "client/survey/overview.h"
 
 struct screen {
-	const struct catalog *catalog;   /* borrowed */
 	const struct access *access;     /* borrowed; NULL: this host has no host file */
 	const struct overview *overview; /* borrowed; after overview_judge and backlogs_sum */
 	bool is_json;

@@ -40,6 +40,8 @@ static const struct stream_row subcommands[] = {
 	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
 	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "local columns id"}, verbs_failed, 1, 2},
 	{{"retry", "STREAM GROUP [N]", "redeliver all failed records, or offset N", .options = "id"}, verbs_retry, 2, 3},
+	{{"dismiss", "STREAM GROUP [N]", "clear the lost and failed records, or offset N", .options = "id"}, verbs_dismiss, 2,
+		3},
 	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id"}, verbs_rewind, 3, 3},
 	{{"delete-group", "STREAM GROUP", "delete a consumer group", .options = "id"}, verbs_delete_group, 2, 2},
 	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id"}, verbs_keep, 2, 3},

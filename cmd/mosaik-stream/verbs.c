@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
@@ -165,6 +166,34 @@ int verbs_info(const struct stream_invocation *invocation)
 	return verbs_close(&client, listing);
 }
 
+/* The first item of the state is its summary, which has the index that retention uses. */
+static bool warn_of_retention(struct stream_client *client, struct stream_retention retention)
+{
+	struct client_fact answer;
+	struct buffer query = {0};
+	struct cbor in;
+
+	stream_query_encode(&(struct stream_query){.kind = STREAM_QUERY_ITEMS}, &query);
+	const struct client_request request = {.kind = REQUEST_QUERY,
+		.level = QUERY_STRONG,
+		.snapshot = SNAPSHOT_BEGIN,
+		.bytes = buffer_bytes(&query)};
+	bool is_answered = ask(client, request, &answer);
+
+	buffer_fini(&query);
+	if (!is_answered)
+		return false;
+	cbor_init(&in, answer.bytes);
+	struct stream_summary *summary = stream_state_decode_summary(cbor_bytes(&in));
+
+	if (!summary)
+		return verbs_check(client, ERROR_MALFORMED);
+	uint64_t first = stream_extents_retained(&summary->extents, retention, runtime_wall(remote_runtime(client->remote)));
+
+	memory_free(summary);
+	return verbs_warn_unfinished(client, u64_min(first, client->info.next));
+}
+
 int verbs_keep(const struct stream_invocation *invocation)
 {
 	struct stream_command keep = {.kind = STREAM_KEEP,
@@ -172,8 +201,8 @@ int verbs_keep(const struct stream_invocation *invocation)
 	struct stream_client client;
 	struct stream_result result;
 
-	if (verbs_connect(&client, invocation, ACCESS_SERVE) && verbs_propose(&client, &keep, &result) &&
-		result.kind != STREAM_APPLIED)
+	if (verbs_connect(&client, invocation, ACCESS_SERVE) && warn_of_retention(&client, keep.retention) &&
+		verbs_propose(&client, &keep, &result) && result.kind != STREAM_APPLIED)
 		verbs_report_rejected(&client);
 	return verbs_close(&client, NULL);
 }

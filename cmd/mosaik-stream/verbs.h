@@ -16,6 +16,7 @@ int verbs_groups(const struct stream_invocation *invocation);
 int verbs_failed(const struct stream_invocation *invocation);
 int verbs_rewind(const struct stream_invocation *invocation);
 int verbs_retry(const struct stream_invocation *invocation);
+int verbs_dismiss(const struct stream_invocation *invocation);
 int verbs_delete_group(const struct stream_invocation *invocation);
 
 /* The functions that return false have printed an error and set `status`. They also fail after an earlier error. */

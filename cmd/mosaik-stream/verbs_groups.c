@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "core/base/minmax.h"
+#include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
 #include "io/keys/key.h"
 #include "streams/ledger/checkpoint.h"
@@ -91,14 +92,15 @@ static void print_group(struct listing *listing, const struct stream_info *info,
 	struct checkpoint_summary summary = checkpoint_summarize(&group->checkpoint, info->first, info->next);
 
 	if (summary.failed == CHECKPOINT_RECORDS_MAX)
-		warn("a consumer group with %d failed records is paused: use retry or trim", CHECKPOINT_RECORDS_MAX);
-	print_row(listing, group, (uint64_t[]){summary.offset, summary.backlog, summary.failed, group->checkpoint.members}, 4);
+		warn("a consumer group with %d failed records is paused: use retry or dismiss", CHECKPOINT_RECORDS_MAX);
+	print_row(listing, group,
+		(uint64_t[]){summary.offset, summary.backlog, summary.failed, group->checkpoint.members, summary.lost}, 5);
 }
 
 int verbs_groups(const struct stream_invocation *invocation)
 {
 	static const struct column columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"backlog", COLUMN_NUMBER},
-		{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {.name = NULL}};
+		{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {"lost", COLUMN_EXTRA_NUMBER}, {.name = NULL}};
 
 	return list_groups(invocation, columns, print_group);
 }
@@ -125,10 +127,11 @@ int verbs_failed(const struct stream_invocation *invocation)
 /* ---- edits ---- */
 
 struct group_edit {
-	enum { EDIT_REWIND, EDIT_RETRY, EDIT_DELETE } kind;
+	enum { EDIT_REWIND, EDIT_RETRY, EDIT_DISMISS, EDIT_DELETE } kind;
 	struct id name;
 	struct range offsets; /* REWIND uses only `first` */
 	uint64_t skipped; /* set by REWIND: unfinished records that it passes */
+	uint64_t lost, failed; /* set by DISMISS: the records that it clears */
 };
 
 /* Changes the checkpoint, or sets the client's status. */
@@ -137,12 +140,19 @@ static void apply_edit(struct stream_client *client, struct group_edit *edit, ui
 {
 	const struct stream_info *info = &client->info;
 
+	checkpoint_expire(checkpoint, info->first);
 	if (edit->kind == EDIT_REWIND) {
 		edit->skipped = checkpoint_summarize(checkpoint, info->first, info->next).backlog -
 			checkpoint_summarize(checkpoint, edit->offsets.first, info->next).backlog;
 		checkpoint_rewind(checkpoint, edit->offsets.first, random);
 	} else if (edit->kind == EDIT_RETRY) {
 		if (checkpoint_retry(checkpoint, u64_max(edit->offsets.first, info->first), edit->offsets.end) == 0)
+			client->status = EXIT_NO;
+	} else if (edit->kind == EDIT_DISMISS) {
+		edit->failed = checkpoint_dismiss(checkpoint, edit->offsets.first, edit->offsets.end);
+		edit->lost = edit->offsets.end == UINT64_MAX ? checkpoint->lost : 0;
+		checkpoint->lost -= edit->lost;
+		if (edit->failed + edit->lost == 0)
 			client->status = EXIT_NO;
 	} else if (checkpoint->members > 0) {
 		report("in-use", NULL,
@@ -198,23 +208,39 @@ int verbs_rewind(const struct stream_invocation *invocation)
 	return verbs_close(&client, NULL);
 }
 
-int verbs_retry(const struct stream_invocation *invocation)
+/* For the operands GROUP [N]. */
+static int edit_failed(const struct stream_invocation *invocation, struct group_edit *edit)
 {
-	struct group_edit edit = {.kind = EDIT_RETRY,
-		.name = options_id("group", invocation->operand[0]),
-		.offsets.end = UINT64_MAX};
 	struct stream_client client;
 
+	edit->name = options_id("group", invocation->operand[0]);
+	edit->offsets.end = UINT64_MAX;
 	if (invocation->count > 1) {
 		const char *text = invocation->operand[1];
 
-		if (text[strspn(text, "0123456789")] != '\0' || options_size(text, &edit.offsets.first) != OK)
-			usage_error("retry: '%s' is not an offset", text);
-		edit.offsets.end = edit.offsets.first + 1;
+		if (text[strspn(text, "0123456789")] != '\0' || options_size(text, &edit->offsets.first) != OK)
+			usage_error("%s: '%s' is not an offset", invocation->verb, text);
+		edit->offsets.end = edit->offsets.first + 1;
 	}
 	if (verbs_connect(&client, invocation, ACCESS_WORK))
-		edit_group(&client, &edit);
+		edit_group(&client, edit);
 	return verbs_close(&client, NULL);
+}
+
+int verbs_retry(const struct stream_invocation *invocation)
+{
+	return edit_failed(invocation, &(struct group_edit){.kind = EDIT_RETRY});
+}
+
+int verbs_dismiss(const struct stream_invocation *invocation)
+{
+	struct group_edit edit = {.kind = EDIT_DISMISS};
+	int status = edit_failed(invocation, &edit);
+
+	if (status != EXIT_YES)
+		return status;
+	printf("dismissed %" PRIu64 " lost and %" PRIu64 " failed records\n", edit.lost, edit.failed);
+	return printed(EXIT_YES);
 }
 
 int verbs_delete_group(const struct stream_invocation *invocation)

@@ -3,6 +3,7 @@
  */
 #include "node/known_stores.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "core/base/memory.h"
@@ -10,50 +11,175 @@
 #include "node/node_internal.h"
 #include "core/wire/cbor.h"
 
-#define FORMAT 1
+#define FORMAT_1_FIELDS 3
+#define FORMAT_2_FIELDS 10
 
 struct known_stores *node_known_stores(struct node *node)
 {
 	return &node->known_stores;
 }
 
-static struct seen_store *add(struct known_stores *known, const struct id *group, struct bytes listed)
+bool known_is_daemon(const struct card *card)
+{
+	struct id tag = id_hash(bytes_of_text("bootstrap"));
+
+	return (card->skills & SKILL_RELAYING) != 0 ||
+		(id_set_has(&card->tags, &tag) && (card->groups.count > 0 || (card->skills & SKILL_DURABLE) != 0));
+}
+
+static struct seen_store *add(struct known_stores *known, const struct id *id, struct bytes listed)
 {
 	struct seen_store *store = memory_new(sizeof *store + listed.size + 1);
 
 	memcpy(store->listed, listed.data, listed.size);
-	id_table_put(&known->stores, group, store);
+	id_table_put(&known->stores, id, store);
 	known->changes++;
 	return store;
 }
 
-/* Only a collection is listed with types. */
-static void observe_group(struct known_stores *known, const struct card *card, const struct id *group)
+static void set_fate(struct known_stores *known, struct seen_store *store, enum report_fate fate, msec wall)
 {
-	struct seen_store *store = id_table_get(&known->stores, group);
-
-	if (!store) {
-		const char *listed = card_name(card, group);
-
-		if (!listed || group_name_read(listed).types[0] == '\0' || known->stores.count == KNOWN_STORES_MAX)
-			return;
-		store = add(known, group, bytes_of_text(listed));
-	}
-	known->changes += store->absent_since != 0;
-	store->absent_since = 0;
-	store->revision = known->revision;
+	known->changes += store->fate != fate;
+	store->fate = fate;
+	if (fate == FATE_PRESENT || store->absent_since == 0)
+		store->absent_since = fate == FATE_PRESENT ? 0 : wall;
 }
 
-static void forget_absent(struct known_stores *known, msec wall, msec age_min)
+/* ---- what is listed ---- */
+
+struct listing_of {
+	const struct card *card;
+	enum known_kind kind;
+	const char *name; /* NULL: it is not published */
+};
+
+/* Version 0.4 does not announce a data directory, but its daemons usually have one. */
+static bool is_durable(const struct card *card)
+{
+	return (card->skills & SKILL_DURABLE) != 0 || ((card->skills & SKILL_POSTS) == 0 && known_is_daemon(card));
+}
+
+/* A daemon that has lost its key returns as a new node. */
+static void replace_daemons(struct known_stores *known, const struct card *card)
+{
+	for (size_t i = 0; card->host && i < known->stores.count; i++) {
+		struct seen_store *old = known->stores.slot[i].value;
+
+		if (old->kind == KNOWN_DAEMON && old->fate != FATE_PRESENT && strcmp(old->host, card->host) == 0)
+			set_fate(known, old, FATE_DISMISSED, old->absent_since);
+	}
+}
+
+/* Of the nodes that list a store, the entry describes the one that was heard last, and prefers those with a disk. */
+static void observe(struct known_stores *known, const struct id *id, struct listing_of listing)
+{
+	struct seen_store *store = id_table_get(&known->stores, id);
+	const struct card *card = listing.card;
+	bool has_data = listing.kind == KNOWN_DAEMON || is_durable(card);
+
+	if (!store) {
+		if (!listing.name || known->stores.count == KNOWN_STORES_MAX)
+			return;
+		if (listing.kind == KNOWN_DAEMON)
+			replace_daemons(known, card);
+		store = add(known, id, bytes_of_text(listing.name));
+		store->kind = listing.kind;
+	} else if (store->fate == FATE_DISMISSED && card->version.start == store->version.start &&
+		card->version.update <= store->version.update) {
+		return; /* its node is dead, but not suspected yet */
+	} else if (store->revision == known->revision &&
+		(has_data != store->is_durable ? !has_data : card->version.update < store->version.update)) {
+		return;
+	}
+	set_fate(known, store, FATE_PRESENT, 0);
+	store->revision = known->revision;
+	store->is_durable = has_data;
+	store->peer = card->peer;
+	store->version = card->version;
+	store->address = card->address_count > 0 ? card->address[0] : (struct address){0};
+	snprintf(store->host, sizeof store->host, "%s", card->host ? card->host : "");
+}
+
+static void observe_node(struct known_stores *known, const struct card *card)
+{
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(&card->peer, id);
+	if (known_is_daemon(card))
+		observe(known, &card->peer, (struct listing_of){card, KNOWN_DAEMON, card->host ? card->host : id});
+	for (size_t i = 0; i < card->groups.count; i++) {
+		const char *listed = card_name(card, &card->groups.id[i]);
+
+		if (!listed || !bytes_equal(group_name_read(listed).kind, bytes_of_text("locks")))
+			observe(known, &card->groups.id[i], (struct listing_of){card, KNOWN_STORE, listed});
+	}
+	for (size_t i = 0; card->groups.count == 0 && (card->skills & SKILL_DURABLE) != 0 && i < card->streams.count; i++) {
+		struct id key = id_derive(&card->peer, bytes_of(card->streams.id[i].byte, ID_SIZE));
+		const char *name = card_name(card, &card->streams.id[i]);
+
+		observe(known, &key, (struct listing_of){card, KNOWN_PRODUCER, name ? name : id});
+	}
+}
+
+/* ---- what is no longer listed ---- */
+
+static bool has_successor(const struct catalog *catalog, const struct seen_store *daemon)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		if (known_is_daemon(card) && card->address_count > 0 && address_equal(&card->address[0], &daemon->address) &&
+			strcmp(card->host ? card->host : "", daemon->host) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* The departure was clean if the node has sent a goodbye, or has withdrawn the entry while it kept running. */
+static void judge_absence(struct known_stores *known, msec wall, const struct catalog *catalog, struct seen_store *store)
+{
+	bool is_goodbye = false;
+	struct version version;
+	bool is_newer = catalog_version(catalog, &store->peer, &version, &is_goodbye) &&
+		version_compare(&version, &store->version) > 0;
+
+	if (store->fate == FATE_PRESENT && store->kind == KNOWN_DAEMON && has_successor(catalog, store)) {
+		set_fate(known, store, FATE_DISMISSED, wall);
+	} else if (is_newer && (store->kind == KNOWN_DAEMON || version.start == store->version.start) &&
+		(is_goodbye || catalog_find(catalog, &store->peer))) {
+		store->version = version;
+		set_fate(known, store, FATE_LEFT, wall);
+	} else if (id_equal(&store->peer, &catalog->self) || id_is_zero(&store->peer)) {
+		set_fate(known, store, FATE_LEFT, wall);
+	} else {
+		set_fate(known, store, FATE_VANISHED, wall);
+	}
+}
+
+static bool is_missing(const struct seen_store *store)
+{
+	return store->fate == FATE_VANISHED && store->is_durable;
+}
+
+static void forget_absent(struct known_stores *known, msec wall, msec age_min, bool spares_missing)
 {
 	for (size_t i = known->stores.count; i-- > 0;) {
-		struct id group = known->stores.slot[i].key;
+		const struct seen_store *store = known->stores.slot[i].value;
+		struct id id = known->stores.slot[i].key;
 
-		if (known_stores_age(known->stores.slot[i].value, wall) < age_min)
+		if (known_stores_age(store, wall) < age_min || (spares_missing && is_missing(store)))
 			continue;
-		memory_free(id_table_remove(&known->stores, &group));
+		memory_free(id_table_remove(&known->stores, &id));
 		known->changes++;
 	}
+}
+
+static void make_room(struct known_stores *known, msec wall, bool spares_missing)
+{
+	for (msec age = KNOWN_STORES_SPAN / 2; age > 0 && known->stores.count == KNOWN_STORES_MAX; age /= 2)
+		forget_absent(known, wall, age, spares_missing);
 }
 
 void known_stores_observe(struct known_stores *known, msec now, const struct catalog *catalog)
@@ -61,90 +187,147 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	const struct catalog_peer *peer;
 	msec wall = catalog_wall(catalog, now);
 
-	if (known->revision == catalog->revision || now < known->scan_at || wall == MSEC_NEVER)
+	if (now < known_stores_deadline(known, catalog) || wall == MSEC_NEVER)
 		return;
 	known->revision = catalog->revision;
 	known->scan_at = now + (msec)catalog->live;
-	forget_absent(known, wall, KNOWN_STORES_SPAN);
-	for (msec age = KNOWN_STORES_SPAN / 2; age > 0 && known->stores.count == KNOWN_STORES_MAX; age /= 2)
-		forget_absent(known, wall, age);
+	forget_absent(known, wall, KNOWN_STORES_SPAN, true);
+	make_room(known, wall, true);
+	make_room(known, wall, false);
 	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
-		for (size_t i = 0; i < peer->entry->card.groups.count; i++)
-			observe_group(known, &peer->entry->card, &peer->entry->card.groups.id[i]);
+		observe_node(known, &peer->entry->card);
 	for (size_t i = 0; i < known->stores.count; i++) {
 		struct seen_store *store = known->stores.slot[i].value;
 
-		if (store->revision == known->revision || store->absent_since != 0)
-			continue;
-		store->absent_since = wall;
-		known->changes++;
+		if (store->revision != known->revision && store->fate <= FATE_VANISHED)
+			judge_absence(known, wall, catalog, store);
 	}
+}
+
+msec known_stores_deadline(const struct known_stores *known, const struct catalog *catalog)
+{
+	return known->revision == catalog->revision ? MSEC_NEVER : known->scan_at;
 }
 
 msec known_stores_age(const struct seen_store *store, msec wall)
 {
 	return store->absent_since == 0 || wall < store->absent_since ? 0
-								      : msec_min(wall - store->absent_since, KNOWN_STORES_SPAN);
+								      : msec_min(wall - store->absent_since, REPORT_SPAN_MAX);
 }
+
+bool known_stores_is_expected(const struct seen_store *store)
+{
+	return store->kind == KNOWN_STORE && store->fate != FATE_DISMISSED;
+}
+
+void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen)
+{
+	struct seen_store *store = id_table_get(&known->stores, id);
+
+	if (!store || store->version.update > seen)
+		return;
+	store->version.update = seen;
+	set_fate(known, store, FATE_DISMISSED, wall);
+}
+
+/* ---- the stored forms ---- */
 
 static struct id fingerprint(const struct id *network)
 {
 	return id_derive(network, bytes_of_text("known stores"));
 }
 
-void known_stores_encode(const struct known_stores *known, const struct id *network, struct buffer *out)
+static void encode_store(const struct id *id, const struct seen_store *store, unsigned format, struct buffer *out)
 {
-	struct id ours = fingerprint(network);
-
-	cbor_put_array(out, 3);
-	cbor_put_uint(out, FORMAT);
-	cbor_put_id(out, &ours);
-	cbor_put_array(out, known->stores.count);
-	for (size_t i = 0; i < known->stores.count; i++) {
-		const struct seen_store *store = known->stores.slot[i].value;
-
-		cbor_put_array(out, 3);
-		cbor_put_id(out, &known->stores.slot[i].key);
-		cbor_put_text(out, bytes_of_text(store->listed));
-		cbor_put_uint(out, (uint64_t)store->absent_since);
-	}
+	cbor_put_array(out, format == 1 ? FORMAT_1_FIELDS : FORMAT_2_FIELDS);
+	cbor_put_id(out, id);
+	cbor_put_text(out, bytes_of_text(store->listed));
+	cbor_put_uint(out, (uint64_t)store->absent_since);
+	if (format == 1)
+		return;
+	cbor_put_uint(out, store->kind);
+	cbor_put_uint(out, store->fate);
+	cbor_put_bool(out, store->is_durable);
+	cbor_put_id(out, &store->peer);
+	cbor_put_uint(out, store->version.start);
+	cbor_put_uint(out, store->version.update);
+	cbor_put_text(out, bytes_of_text(store->host));
 }
 
-static bool decode_store(struct cbor *in, struct known_stores *out)
+void known_stores_encode(const struct known_stores *known, const struct id *network, unsigned format, struct buffer *out)
 {
-	size_t fields = cbor_array(in, 3);
-	struct id group = cbor_id(in);
-	struct bytes listed = cbor_text(in);
-	msec absent_since = (msec)cbor_uint_up_to(in, INT64_MAX);
+	const struct id_table_slot *slot = known->stores.slot;
+	struct id ours = fingerprint(network);
+	size_t count = 0;
 
-	if (fields != 3 || !card_is_name(listed) || id_table_get(&out->stores, &group))
+	for (size_t i = 0; i < known->stores.count; i++)
+		count += format > 1 || known_stores_is_expected(slot[i].value);
+	cbor_put_array(out, 3);
+	cbor_put_uint(out, format);
+	cbor_put_id(out, &ours);
+	cbor_put_array(out, count);
+	for (size_t i = 0; i < known->stores.count; i++)
+		if (format > 1 || known_stores_is_expected(slot[i].value))
+			encode_store(&slot[i].key, slot[i].value, format, out);
+}
+
+static bool decode_store(struct cbor *in, uint64_t format, struct known_stores *out)
+{
+	cbor_array_of(in, format == 1 ? FORMAT_1_FIELDS : FORMAT_2_FIELDS);
+	struct id id = cbor_id(in);
+	struct bytes listed = cbor_text(in);
+
+	if (!card_is_name(listed) || id_table_get(&out->stores, &id))
 		return false;
-	add(out, &group, listed)->absent_since = absent_since;
+	struct seen_store *store = add(out, &id, listed);
+
+	store->absent_since = (msec)cbor_uint_up_to(in, INT64_MAX);
+	store->fate = store->absent_since != 0 ? FATE_LEFT : FATE_PRESENT;
+	if (format == 1)
+		return true;
+	store->kind = (enum known_kind)cbor_uint_up_to(in, KNOWN_KINDS - 1);
+	store->fate = (enum report_fate)cbor_uint_up_to(in, FATE_DISMISSED);
+	store->is_durable = cbor_bool(in);
+	store->peer = cbor_id(in);
+	store->version.start = cbor_uint(in);
+	store->version.update = cbor_uint(in);
+	struct bytes host = cbor_text(in);
+
+	if (host.size > 0 && host.size <= ENTRY_HOST_MAX && card_is_name(host))
+		memcpy(store->host, host.data, host.size);
 	return true;
 }
 
 enum error known_stores_decode(struct bytes stored, const struct id *network, struct known_stores *out)
 {
-	struct id ours = fingerprint(network), theirs;
+	struct id ours = fingerprint(network);
+	struct known_stores read = {0};
 	struct cbor in;
-	bool is_valid;
 
 	cbor_init(&in, stored);
-	is_valid = cbor_array(&in, 3) == 3 && cbor_uint(&in) == FORMAT;
-	theirs = cbor_id(&in);
+	cbor_array_of(&in, 3);
+	uint64_t format = cbor_uint_up_to(&in, KNOWN_STORES_FORMATS);
+	struct id theirs = cbor_id(&in);
+	bool is_valid = format > 0;
+
 	for (size_t left = cbor_array(&in, KNOWN_STORES_MAX); is_valid && left > 0; left--)
-		is_valid = decode_store(&in, out);
-	is_valid = is_valid && cbor_end(&in) == OK;
-	if (is_valid && id_equal(&ours, &theirs))
-		return OK;
-	known_stores_fini(out);
-	return is_valid ? ERROR_DIFFERENT_NETWORK : ERROR_MALFORMED;
+		is_valid = decode_store(&in, format, &read);
+	enum error error = !is_valid || cbor_end(&in) != OK ? ERROR_MALFORMED
+		: id_equal(&ours, &theirs)                  ? OK
+							    : ERROR_DIFFERENT_NETWORK;
+
+	for (size_t i = read.stores.count; error == OK && i-- > 0 && out->stores.count < KNOWN_STORES_MAX;) {
+		struct id id = read.stores.slot[i].key;
+
+		if (!id_table_get(&out->stores, &id))
+			id_table_put(&out->stores, &id, id_table_remove(&read.stores, &id));
+	}
+	known_stores_fini(&read);
+	return error;
 }
 
 void known_stores_fini(struct known_stores *known)
 {
-	for (size_t i = 0; i < known->stores.count; i++)
-		memory_free(known->stores.slot[i].value);
-	id_table_fini(&known->stores);
+	id_table_free_all(&known->stores);
 	*known = (struct known_stores){0};
 }

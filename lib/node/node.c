@@ -69,7 +69,8 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	node->started_at = now;
 	announce_card(node->announce)->skills |= SKILL_REPORTING | SKILL_HEALTH | SKILL_LOCK_LIST | SKILL_CALM |
 		SKILL_CHAINS | (options->relays ? SKILL_RELAYING : 0) | (options->shares ? SKILL_ONE_CONNECTION : 0);
-	announce_card(node->announce)->skills |= SKILL_CERTIFIED_NAMES | SKILL_SESSIONS | SKILL_GATE;
+	announce_card(node->announce)->skills |= SKILL_CERTIFIED_NAMES | SKILL_SESSIONS | SKILL_GATE | SKILL_POSTS |
+		(options->is_durable ? SKILL_DURABLE : 0);
 	card_set_host(announce_card(node->announce), options->host);
 	return node;
 }
@@ -82,6 +83,7 @@ void node_free(struct node *node)
 	memory_free(node->seed);
 	sightings_fini(&node->sightings);
 	known_stores_fini(&node->known_stores);
+	holders_fini(&node->holders);
 	while (node->troubles)
 		node_set_trouble(node, node->troubles->about, NULL);
 	node_free_groups(node);
@@ -533,6 +535,16 @@ link_id node_report_ask(struct node *node, const struct id *peer, link_id link, 
 		return reports_ask(node->reports, &(struct dial){.peer = *peer}, parts, &node->outbox);
 	reports_ask_again(node->reports, link, parts, &node->outbox);
 	return link;
+}
+
+void node_report_dismiss(struct node *node, link_id link, const struct report_dismissal *dismissal)
+{
+	reports_dismiss(node->reports, link, dismissal, node_outbox(node, PROTOCOL_REPORT));
+}
+
+bool node_has_posted(const struct node *node)
+{
+	return reports_have_posted(node->reports);
 }
 
 void node_hold(struct node *node, const struct id *peer)

@@ -34,6 +34,7 @@ struct node_options {
 	size_t named_peers;   /* how many the user gave, for reports; node_add_bootstrap adds those that have an address */
 	bool guest;                        /* it asks, and leaves no trace: no entry, no gossip, no streams of its own */
 	msec purge_after;                  /* msec without news until a peer is dropped; 0: CATALOG_PURGE_AFTER */
+	bool is_durable;                   /* it has a data directory, and its entry has SKILL_DURABLE */
 	bool relays;                       /* the driver carries packets for other nodes, and our entry says so */
 	bool shares;                       /* our entry asks peers to use the connection that there is: SKILL_ONE_CONNECTION */
 	bool no_names;                     /* keep the texts behind ids out of the entry */
@@ -228,6 +229,7 @@ void node_client_free(struct node *node, struct client *client);   /* no facts f
 link_id node_report_ask(struct node *node, const struct id *peer, link_id link, uint64_t parts);
 /* Tells what this node would answer, without a link. What `told` is given is borrowed; its peer is this node. */
 void node_report(const struct node *node, msec now, report_sink *told, void *self);
+void node_report_dismiss(struct node *node, link_id link, const struct report_dismissal *dismissal);
 void node_report_end(struct node *node, link_id link);             /* closes it; no facts follow. 0, or one that is gone, is fine */
 /* Keeps a connection with a relay, or with a member for which we relay: see reports_hold. Only for peers with SKILL_REPORTING. */
 void node_hold(struct node *node, const struct id *peer);
@@ -244,6 +246,13 @@ bool node_is_on_this_host(const struct node *node, const struct card *theirs, bo
  * bytes. NULL: it can again.
  */
 void node_set_trouble(struct node *node, const char *about, const char *text);
+/* The same, with a code that other nodes can evaluate. The strings are copied. */
+struct node_fault {
+	enum fault_code code;
+	const char *kind, *name;           /* of the store that it concerns; NULL: none */
+	const char *text;                  /* NULL: the fault has ended */
+};
+void node_set_fault(struct node *node, const char *about, struct node_fault fault);
 /* What the sockets carried. To be told before a question about it is handed in. */
 struct node_traffic {
 	uint64_t sent, received;           /* bytes */

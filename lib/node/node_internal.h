@@ -7,6 +7,7 @@
 #include "mesh/access/access.h"
 #include "core/base/queue.h"
 #include "core/base/rng.h"
+#include "node/holders.h"
 #include "node/known_stores.h"
 #include "node/node.h"
 #include "node/sightings.h"
@@ -37,6 +38,8 @@ struct port {
 struct node_trouble {
 	char *about;
 	char *text;
+	enum fault_code code;
+	char *kind, *name;
 	struct node_trouble *next;
 };
 
@@ -70,6 +73,7 @@ struct node {
 	struct node_traffic traffic;
 	struct node_trouble *troubles;
 	struct known_stores known_stores;
+	struct holders holders;
 	struct sightings sightings;
 	uint64_t refusals_sent, refusals_received;
 	uint64_t stored_policy[ACCESS_CAS_MAX];   /* versions */

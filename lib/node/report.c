@@ -26,17 +26,18 @@ struct report_link {
 };
 
 struct reports {
-	const struct node *node;
+	struct node *node;
+	struct poster poster;
 	struct number_table links;       /* struct report_link, until unlinked */
 	size_t accepted, readers;
 	struct queue facts;              /* struct report_fact */
 };
 
-struct reports *reports_new(const struct node *node)
+struct reports *reports_new(struct node *node)
 {
 	struct reports *reports = memory_new(sizeof *reports);
 
-	reports->node = node;
+	reports->node = reports->poster.node = node;
 	return reports;
 }
 
@@ -48,6 +49,7 @@ void reports_free(struct reports *reports)
 	while (reports_next_fact(reports, &fact))
 		blob_drop(fact.message);
 	queue_fini(&reports->facts);
+	id_table_fini(&reports->poster.failed);
 	memory_free(reports);
 }
 
@@ -81,6 +83,17 @@ void reports_ask_again(struct reports *reports, link_id link, uint64_t parts, st
 {
 	if (number_table_get(&reports->links, link))
 		outbox_send(out, link, report_encode_ask(parts));
+}
+
+void reports_dismiss(struct reports *reports, link_id link, const struct report_dismissal *dismissal, struct outbox *out)
+{
+	if (number_table_get(&reports->links, link))
+		outbox_send(out, link, report_encode_dismiss(dismissal));
+}
+
+bool reports_have_posted(const struct reports *reports)
+{
+	return poster_is_done(&reports->poster);
 }
 
 void reports_close(struct reports *reports, link_id link, struct outbox *out)
@@ -153,7 +166,10 @@ static void accept(struct reports *reports, msec now, const struct link *opened,
 {
 	struct report_link *link = memory_new(sizeof *link);
 
-	*link = (struct report_link){.peer = opened->peer, .keepalive_at = MSEC_NEVER, .idle_at = now + REPORT_IDLE};
+	*link = (struct report_link){.peer = opened->peer,
+		.certificate = opened->certificate,
+		.keepalive_at = MSEC_NEVER,
+		.idle_at = now + REPORT_IDLE};
 	number_table_put(&reports->links, opened->id, link);
 	reports->accepted++;
 	if (reports->accepted > REPORT_LINKS_MAX)
@@ -168,6 +184,8 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 	if (!link) {
 		if (opened->id % 2 == 1)
 			accept(reports, now, opened, out);
+		else
+			poster_on_linked(&reports->poster, now, opened->id, out);
 		return;
 	}
 	link->peer = opened->peer;
@@ -182,8 +200,8 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 	struct reports *reports = self;
 	struct report_link *link = number_table_remove(&reports->links, id);
 
-	(void)now;
 	(void)out;
+	poster_on_unlinked(&reports->poster, now, id);
 	if (!link)
 		return;
 	if (link->is_outgoing && !link->is_held)
@@ -196,13 +214,14 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 	memory_free(link);
 }
 
-static void answer(struct reports *reports, msec now, link_id id, uint64_t parts, struct outbox *out)
+static void answer(struct reports *reports, msec now, link_id id, struct report_message *message, struct outbox *out)
 {
 	struct report_link *link = number_table_get(&reports->links, id);
+	const struct link from = {id, link->peer, .certificate = link->certificate};
 
 	if (link->idle_at == MSEC_NEVER)
 		return;
-	if (parts != 0 && !link->is_reader) {
+	if (message->parts != 0 && !link->is_reader) {
 		if (reports->readers == REPORT_READERS_MAX) {
 			close_incoming(link, id, ERROR_NO_CAPACITY, out);
 			return;
@@ -211,7 +230,12 @@ static void answer(struct reports *reports, msec now, link_id id, uint64_t parts
 		reports->readers++;
 	}
 	link->idle_at = now + REPORT_IDLE;
-	link->outstanding += report_send(reports->node, now, parts, id, out);
+	if (message->kind == REPORT_DISMISS)
+		report_accept_dismissal(reports->node, now, &from, &message->dismissal);
+	else if (message->kind == REPORT_POST)
+		link->outstanding += report_accept_post(reports->node, now, &from, message, out);
+	else
+		link->outstanding += report_send(reports->node, now, message->parts, id, out);
 	if (link->outstanding > (link->is_reader ? OUTSTANDING_MAX : OUTSTANDING_HELD_MAX))
 		close_incoming(link, id, ERROR_TOO_SLOW, out);
 }
@@ -222,8 +246,8 @@ static enum error receive(void *self, msec now, link_id id, struct blob *blob, s
 	const struct report_link *link = number_table_get(&reports->links, id);
 	struct report_message message;
 
-	if (!link)
-		return OK;                       /* we have closed the link */
+	if (!link) /* it is the poster's, or we have closed it */
+		return poster_receive(&reports->poster, now, id, blob_bytes(blob), out);
 	if (report_decode(blob_bytes(blob), &message) != OK || link->is_outgoing != (message.kind == REPORT_TELL))
 		return ERROR_MALFORMED;
 	if (link->is_outgoing && !link->is_held)
@@ -232,7 +256,7 @@ static enum error receive(void *self, msec now, link_id id, struct blob *blob, s
 			.certificate = link->certificate,
 			.message = blob_keep(blob)};
 	else if (!link->is_outgoing)
-		answer(reports, now, id, message.parts, out);
+		answer(reports, now, id, &message, out);
 	return OK;
 }
 
@@ -250,8 +274,9 @@ static void sent(void *self, link_id id, size_t bytes, struct outbox *out)
 
 static void tick(void *self, msec now, struct outbox *out)
 {
-	const struct reports *reports = self;
+	struct reports *reports = self;
 
+	poster_tick(&reports->poster, now, out);
 	for (size_t i = 0; i < reports->links.count; i++) {
 		struct report_link *link = reports->links.slot[i].value;
 
@@ -267,7 +292,7 @@ static void tick(void *self, msec now, struct outbox *out)
 static msec deadline(const void *self)
 {
 	const struct reports *reports = self;
-	msec due = MSEC_NEVER;
+	msec due = poster_deadline(&reports->poster);
 
 	for (size_t i = 0; i < reports->links.count; i++) {
 		const struct report_link *link = reports->links.slot[i].value;

@@ -4,9 +4,12 @@
  *
  *      A -> B  ASK   [1, parts]            parts: bit mask of enum report_part
  *      B -> A  TELL  [2, rest, [item...]]  rest: 0 complete, 1 more messages follow, 2 truncated
+ *      A -> B  POST  [3, [item...]]        the holders of a client (holders.h); B answers with an empty TELL
+ *      A -> B  DISMISS  [4, subject, group, lost, failed, seen]   has no answer. B passes it on to the client of a holder
  *
  * Any node or client of the network may request a report. A report never includes the content of a group or stream. The link
- * stays open for the next request. Only peers with SKILL_REPORTING support the protocol. report_wire.h defines the items. To
+ * stays open for the next request. Only peers with SKILL_REPORTING support the protocol. report_wire.h defines the items. POST
+ * and DISMISS need SKILL_POSTS. To
  * keep the connection to its relay alive, a node periodically sends a request without parts.
  */
 #ifndef NODE_REPORT_H
@@ -32,7 +35,8 @@ enum report_part {
 	REPORT_OF_SEEDS = 128,             /* older versions ignore it */
 	REPORT_OF_ACCESS = 256,            /* ACCESS and REFUSALS; a version without access control ignores it */
 	REPORT_OF_SIGHTINGS = 512,         /* CERTIFIED and UNCERTIFIED; ignored likewise */
-	REPORT_OF_KNOWN_STORES = 1024      /* older versions ignore it */
+	REPORT_OF_KNOWN_STORES = 1024,     /* older versions ignore it */
+	REPORT_OF_ABSENT = 2048            /* likewise */
 };
 
 struct node;
@@ -41,7 +45,7 @@ struct reports;
 /* Receives one item of a peer's report. */
 typedef void report_sink(void *self, const struct id *peer, const struct report_item *item);
 
-struct reports *reports_new(const struct node *node);      /* node: borrowed; the source of the reports */
+struct reports *reports_new(struct node *node);            /* node: borrowed; the source of the reports */
 void reports_free(struct reports *reports);
 extern const struct machine_ops reports_ops;
 
@@ -49,6 +53,9 @@ extern const struct machine_ops reports_ops;
 link_id reports_ask(struct reports *reports, const struct dial *dial, uint64_t parts, struct outbox *out);
 /* Sends another request on a link whose last report has ended. */
 void reports_ask_again(struct reports *reports, link_id link, uint64_t parts, struct outbox *out);
+/* Sends a dismissal on such a link. A later request shows its effect. */
+void reports_dismiss(struct reports *reports, link_id link, const struct report_dismissal *dismissal, struct outbox *out);
+bool reports_have_posted(const struct reports *reports);   /* see node_has_posted */
 /* Closes an outgoing link, if it still exists. No fact follows. */
 void reports_close(struct reports *reports, link_id link, struct outbox *out);
 

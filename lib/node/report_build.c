@@ -53,6 +53,11 @@ static void add_item(struct builder *builder, const struct report_item *item)
 		send(builder, REPORT_MORE);
 }
 
+static struct bytes name_or_empty(const char *text)
+{
+	return text && card_is_name(bytes_of_text(text)) ? bytes_of_text(text) : bytes_of(NULL, 0);
+}
+
 /* ---- the node ---- */
 
 static void add_node(struct builder *builder)
@@ -72,7 +77,12 @@ static void add_node(struct builder *builder)
 				.refused = count.entries_refused,
 				.version = bytes_of_text(MOSAIK_VERSION)}});
 	for (const struct node_trouble *trouble = node->troubles; trouble; trouble = trouble->next)
-		add_item(builder, &(struct report_item){.kind = REPORT_TROUBLE, .trouble = bytes_of_text(trouble->text)});
+		add_item(builder,
+			&(struct report_item){.kind = REPORT_TROUBLE,
+				.trouble = bytes_of_text(trouble->text),
+				.fault_code = trouble->code,
+				.fault_kind = name_or_empty(trouble->kind),
+				.fault_name = name_or_empty(trouble->name)});
 }
 
 /* Returns the first address of the dial that is on another host, or NULL. */
@@ -132,10 +142,20 @@ static void add_counts(struct builder *builder)
 				[COUNT_MEMBER_MESSAGES_SENT] = groups.messages_sent,
 				[COUNT_MEMBER_MESSAGES_RECEIVED] = groups.messages_received,
 				[COUNT_MEMBER_BYTES_SENT] = groups.bytes_sent,
-				[COUNT_MEMBER_BYTES_RECEIVED] = groups.bytes_received}});
+				[COUNT_MEMBER_BYTES_RECEIVED] = groups.bytes_received,
+				[COUNT_FAILED_REQUESTS] = groups.failed_requests,
+				[COUNT_COMMITS] = groups.commits,
+				[COUNT_COMMIT_TIME] = groups.commit_time,
+				[COUNT_SYNCS] = groups.syncs,
+				[COUNT_SYNC_TIME] = groups.sync_time}});
 }
 
 void node_set_trouble(struct node *node, const char *about, const char *text)
+{
+	node_set_fault(node, about, (struct node_fault){FAULT_OTHER, .text = text});
+}
+
+void node_set_fault(struct node *node, const char *about, struct node_fault fault)
 {
 	struct node_trouble **place = &node->troubles, *trouble;
 
@@ -146,13 +166,16 @@ void node_set_trouble(struct node *node, const char *about, const char *text)
 		*place = trouble->next;
 		memory_free(trouble->about);
 		memory_free(trouble->text);
+		memory_free(trouble->kind);
+		memory_free(trouble->name);
 		memory_free(trouble);
 	}
-	if (!text)
+	if (!fault.text)
 		return;
 	trouble = memory_new(sizeof *trouble);
-	*trouble = (struct node_trouble){memory_copy_text(about), memory_copy_text(text), node->troubles};
-	for (size_t size = strlen(text); !card_is_name(bytes_of_text(trouble->text)) && size > 0; size--)
+	*trouble = (struct node_trouble){memory_copy_text(about), memory_copy_text(fault.text), fault.code,
+		memory_copy_text(fault.kind ? fault.kind : ""), memory_copy_text(fault.name ? fault.name : ""), node->troubles};
+	for (size_t size = strlen(fault.text); !card_is_name(bytes_of_text(trouble->text)) && size > 0; size--)
 		trouble->text[size - 1] = '\0';      /* the text is too long, or ends inside a UTF-8 sequence */
 	ASSERT(trouble->text[0]);
 	node->troubles = trouble;
@@ -302,9 +325,34 @@ static void add_known_stores(struct builder *builder)
 	for (size_t i = 0; i < stores->count; i++) {
 		const struct seen_store *store = stores->slot[i].value;
 
-		add_item(builder,
-			&(struct report_item){.kind = REPORT_KNOWN_STORE,
-				.known = {stores->slot[i].key, bytes_of_text(store->listed), known_stores_age(store, wall)}});
+		if (known_stores_is_expected(store))
+			add_item(builder,
+				&(struct report_item){.kind = REPORT_KNOWN_STORE,
+					.known = {stores->slot[i].key, bytes_of_text(store->listed),
+						known_stores_age(store, wall)}});
+	}
+}
+
+static void add_absent(struct builder *builder)
+{
+	const struct id_table *known = &builder->node->known_stores.stores;
+	msec wall = catalog_wall(&builder->node->catalog, builder->now);
+
+	for (size_t i = 0; i < known->count; i++) {
+		const struct seen_store *seen = known->slot[i].value;
+
+		if (seen->fate != FATE_PRESENT)
+			add_item(builder,
+				&(struct report_item){.kind = REPORT_ABSENT,
+					.absent = {.id = known->slot[i].key,
+						.kind = seen->kind,
+						.name = bytes_of_text(seen->listed),
+						.host = name_or_empty(seen->host),
+						.peer = seen->peer,
+						.fate = seen->fate,
+						.is_durable = seen->is_durable,
+						.seen = seen->version.update,
+						.age = known_stores_age(seen, wall)}});
 	}
 }
 
@@ -369,19 +417,18 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 	struct group_backlog backlog = {.crew = NULL};
 
 	while (producer_next_backlog(producer, builder->now, &backlog)) {
-		struct bytes label = bytes_of_text(backlog.label ? backlog.label : "");
-
 		add_item(builder,
 			&(struct report_item){.kind = REPORT_BACKLOG,
 				.backlog = {.stream = producer_stream(producer),
 					.group = backlog.name,
-					.label = card_is_name(label) ? label : bytes_of_text(""),
+					.label = name_or_empty(backlog.label),
 					.members = backlog.members,
 					.offset = backlog.offset,
 					.records = backlog.records,
 					.bytes = backlog.bytes,
 					.in_flight = backlog.in_flight,
 					.failed = backlog.failed,
+					.lost = backlog.lost,
 					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});
@@ -390,10 +437,13 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 
 static void add_backlogs(struct builder *builder)
 {
+	struct report_item holder = {.kind = REPORT_HOLDER};
 	const struct producer *producer;
 
 	for (size_t n = 0; (producer = streams_producer(builder->node->streams, n)) != NULL; n++)
 		add_backlog(builder, producer);
+	for (size_t n = 0; holders_at(&builder->node->holders, builder->now, n, &holder.backlog); n++)
+		add_item(builder, &holder);
 }
 
 /* ---- access control ---- */
@@ -467,6 +517,8 @@ static void add_parts(struct builder *builder, uint64_t parts)
 		add_hosts(builder);
 	if (parts & REPORT_OF_KNOWN_STORES)
 		add_known_stores(builder);
+	if (parts & REPORT_OF_ABSENT)
+		add_absent(builder);
 	if (parts & REPORT_OF_STREAMS)
 		add_streams(builder);
 	if (parts & REPORT_OF_LINKS)
@@ -485,7 +537,9 @@ void node_report(const struct node *node, msec now, report_sink *sink, void *sel
 {
 	struct builder builder = {.node = node, .now = now, .sink = sink, .self = self};
 
-	add_parts(&builder, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS);
+	add_parts(&builder,
+		REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS |
+			REPORT_OF_ABSENT);
 }
 
 size_t report_send(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out)

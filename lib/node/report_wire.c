@@ -12,7 +12,7 @@
 #include "core/wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
-#define LAYOUT_MAX 12 /* fields that this version knows, without the kind */
+#define LAYOUT_MAX 18 /* fields that this version knows, without the kind */
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -51,6 +51,13 @@ enum report_encoding {
 			struct health: AS_HEALTH), \
 		member)
 
+#define BACKLOG_FIELDS \
+	{FIELD(backlog.stream), FIELD(backlog.group), FIELD_AS(AS_OPTIONAL_TEXT, backlog.label), FIELD(backlog.members), \
+		FIELD(backlog.offset), FIELD(backlog.records), FIELD(backlog.bytes), FIELD(backlog.in_flight), \
+		FIELD(backlog.failed), FIELD(backlog.oldest_age), FIELD(backlog.is_archive), FIELD(backlog.lost), \
+		FIELD(backlog.kind), FIELD(backlog.stall), FIELD(backlog.fate), FIELD(backlog.age), \
+		FIELD_AS(AS_OPTIONAL_TEXT, backlog.name), FIELD_AS(AS_OPTIONAL_TEXT, backlog.detail)}
+
 static const struct report_field {
 	enum report_encoding encoding; /* 0: no more fields */
 	size_t offset;
@@ -69,13 +76,13 @@ static const struct report_field {
 	[REPORT_CONSUMER] = {FIELD(consumed_stream)},
 	[REPORT_CHANNEL] = {FIELD(channel.stream), FIELD(channel.peer), FIELD_AS(AS_STATE, channel.state),
 		FIELD(channel.records), FIELD(channel.bytes), FIELD(channel.missed), FIELD(channel.age)},
-	[REPORT_TROUBLE] = {FIELD(trouble)},
+	[REPORT_TROUBLE] = {FIELD(trouble), FIELD(fault_code), FIELD_AS(AS_OPTIONAL_TEXT, fault_kind),
+		FIELD_AS(AS_OPTIONAL_TEXT, fault_name)},
 	[REPORT_COUNTS] = {FIELD(counted[0]), FIELD(counted[1]), FIELD(counted[2]), FIELD(counted[3]), FIELD(counted[4]),
-		FIELD(counted[5]), FIELD(counted[6]), FIELD(counted[7]), FIELD(counted[8])},
+		FIELD(counted[5]), FIELD(counted[6]), FIELD(counted[7]), FIELD(counted[8]), FIELD(counted[9]),
+		FIELD(counted[10]), FIELD(counted[11]), FIELD(counted[12]), FIELD(counted[13])},
 	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
-	[REPORT_BACKLOG] = {FIELD(backlog.stream), FIELD(backlog.group), FIELD_AS(AS_OPTIONAL_TEXT, backlog.label),
-		FIELD(backlog.members), FIELD(backlog.offset), FIELD(backlog.records), FIELD(backlog.bytes),
-		FIELD(backlog.in_flight), FIELD(backlog.failed), FIELD(backlog.oldest_age), FIELD(backlog.is_archive)},
+	[REPORT_BACKLOG] = BACKLOG_FIELDS,
 	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
@@ -93,11 +100,16 @@ static const struct report_field {
 	[REPORT_UNCERTIFIED] = {FIELD(sighting.address), FIELD(sighting.is_client), FIELD(sighting.age)},
 	[REPORT_REFUSALS] = {FIELD(refusals.sent), FIELD(refusals.received)},
 	[REPORT_KNOWN_STORE] = {FIELD(known.group), FIELD(known.listed), FIELD(known.age)},
+	[REPORT_HOLDER] = BACKLOG_FIELDS,
+	[REPORT_ABSENT] = {FIELD(absent.id), FIELD(absent.kind), FIELD(absent.name), FIELD_AS(AS_OPTIONAL_TEXT, absent.host),
+		FIELD(absent.peer), FIELD(absent.fate), FIELD(absent.is_durable), FIELD(absent.seen), FIELD(absent.age)},
 };
-_Static_assert(COUNTS == 9, "the layout of REPORT_COUNTS lists every counter");
+_Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
 
 /* Older versions omit this many fields at the end of a layout. */
 static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1};
+/* Version 0.4 omits this many, which follow the optional ones. They too are all present or all absent. */
+static const uint8_t newer_fields[REPORT_KINDS] = {[REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 7};
 
 static size_t layout_size(enum report_kind kind)
 {
@@ -187,12 +199,20 @@ static void put_field(struct buffer *out, const struct report_field *field, cons
 	}
 }
 
+static bool needs_newer_fields(const struct report_item *item)
+{
+	if (item->kind == REPORT_COUNTS)
+		return (item->counted[COUNT_FAILED_REQUESTS] | item->counted[COUNT_COMMITS] | item->counted[COUNT_SYNCS]) != 0;
+	return item->kind == REPORT_TROUBLE ? item->fault_code != FAULT_UNCODED
+					    : item->kind == REPORT_BACKLOG && item->backlog.lost > 0;
+}
+
 void report_put_item(struct buffer *out, const struct report_item *item)
 {
-	size_t count = layout_size(item->kind);
+	size_t count = layout_size(item->kind) - (needs_newer_fields(item) ? 0 : newer_fields[item->kind]);
 
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
-		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive) ||
+		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && item->backlog.lost == 0) ||
 		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
 		count -= optional_fields[item->kind];
 	cbor_put_array(out, 1 + count);
@@ -220,6 +240,31 @@ struct blob *report_encode_tell(enum report_rest rest, size_t count, struct byte
 	cbor_put_uint(&out, rest);
 	cbor_put_array(&out, count);
 	buffer_append(&out, items);
+	return blob_from_buffer(&out);
+}
+
+struct blob *report_encode_post(size_t count, struct bytes items)
+{
+	struct buffer out = {0};
+
+	cbor_put_array(&out, 2);
+	cbor_put_uint(&out, REPORT_POST);
+	cbor_put_array(&out, count);
+	buffer_append(&out, items);
+	return blob_from_buffer(&out);
+}
+
+struct blob *report_encode_dismiss(const struct report_dismissal *dismissal)
+{
+	struct buffer out = {0};
+
+	cbor_put_array(&out, 6);
+	cbor_put_uint(&out, REPORT_DISMISS);
+	cbor_put_id(&out, &dismissal->subject);
+	cbor_put_id(&out, &dismissal->group);
+	cbor_put_uint(&out, dismissal->lost);
+	cbor_put_uint(&out, dismissal->failed);
+	cbor_put_uint(&out, dismissal->seen);
 	return blob_from_buffer(&out);
 }
 
@@ -349,7 +394,8 @@ static void get_field(struct cbor *in, const struct report_field *field, struct 
 static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
 {
 	const struct report_field *field = layouts[item->kind];
-	size_t all = layout_size(item->kind), required = all - optional_fields[item->kind];
+	size_t newest = layout_size(item->kind), all = newest - newer_fields[item->kind],
+	       required = all - optional_fields[item->kind];
 
 	if (sent < required)
 		cbor_fail(in);
@@ -361,7 +407,11 @@ static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
 			get_field(in, &field[i], item);
 		else if (field[i].encoding == AS_FIGURE)
 			memcpy((char *)item + field[i].offset, &(uint64_t){UINT64_MAX}, sizeof(uint64_t));
-	return has_optional ? all : required;
+	if (newest == all || sent < newest)
+		return has_optional ? all : required;
+	for (size_t i = all; i < newest; i++)
+		get_field(in, &field[i], item);
+	return newest;
 }
 
 static bool has_valid_policy(const struct report_access *access)
@@ -394,6 +444,7 @@ static bool get_item(struct cbor *in, struct report_item *item)
 
 enum error report_decode(struct bytes message, struct report_message *out)
 {
+	static const size_t known_fields[] = {[REPORT_ASK] = 2, [REPORT_TELL] = 3, [REPORT_POST] = 2, [REPORT_DISMISS] = 6};
 	struct report_message read = {0};
 	struct report_item item;
 	struct cbor in;
@@ -403,21 +454,26 @@ enum error report_decode(struct bytes message, struct report_message *out)
 	cbor_init(&in, message);
 	fields = cbor_array(&in, FIELDS_MAX);
 	kind = cbor_uint(&in);
-	if (kind != REPORT_ASK && kind != REPORT_TELL)
+	if (kind < REPORT_ASK || kind > REPORT_DISMISS || fields < known_fields[kind])
 		return ERROR_MALFORMED;
 	read.kind = (enum report_message_kind)kind;
-	if (fields < (kind == REPORT_ASK ? 2 : 3))
-		return ERROR_MALFORMED;
 	if (kind == REPORT_ASK) {
 		read.parts = cbor_uint(&in);
+	} else if (kind == REPORT_DISMISS) {
+		read.dismissal.subject = cbor_id(&in);
+		read.dismissal.group = cbor_id(&in);
+		read.dismissal.lost = cbor_uint(&in);
+		read.dismissal.failed = cbor_uint(&in);
+		read.dismissal.seen = cbor_uint(&in);
 	} else {
-		read.rest = (enum report_rest)cbor_uint_up_to(&in, REPORT_TRUNCATED);
+		if (kind == REPORT_TELL)
+			read.rest = (enum report_rest)cbor_uint_up_to(&in, REPORT_TRUNCATED);
 		read.count = cbor_array(&in, CBOR_ITEMS_MAX);
 		read.items = in;
 	}
 	for (size_t i = 0; i < read.count; i++)
 		(void)get_item(&in, &item);
-	for (size_t i = kind == REPORT_ASK ? 2 : 3; !in.failed && i < fields; i++)
+	for (size_t i = known_fields[kind]; !in.failed && i < fields; i++)
 		cbor_skip(&in);
 	if (cbor_end(&in) != OK)
 		return ERROR_MALFORMED;

@@ -10,12 +10,12 @@
  *      SUBSCRIBER  [4, stream, peer, records, bytes, queued, dropped, age]   of the preceding PRODUCER
  *      CONSUMER    [5, stream]
  *      CHANNEL     [6, stream, peer, state, records, bytes, missed, age]     of the preceding CONSUMER; state: see consumer.h
- *      TROUBLE     [7, text]                                                 a current fault of the node
+ *      TROUBLE     [7, text, code, kind or null, name or null]               a current fault, and the store that it concerns
  *      COUNTS      [8, number...]                                            since the node started; see enum report_count
  *      LINK        [9, peer, way, rtt us]                                    a connected peer; way: see base/address.h
  *      BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, age of the oldest]
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
- *                  For an archive, a last field `true` follows.
+ *                  Further fields, if they have content: is archive, lost, kind, stall, fate, age, name or null, detail or null
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
@@ -27,10 +27,12 @@
  *      EXPECT      [19, group, count]                                        the --expect of the preceding GROUP, if above 1
  *      GATE        [20, group, state]                                        of the preceding GROUP; see enum gate_state
  *      STORING     [21, group]                                               its disk lacks entries that it has applied
+ *      HOLDER      [22, the fields of BACKLOG]                               a spool or a follower of files; see holders.h
+ *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age]   see known_stores.h
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
- * Older versions end NODE before the version, and GROUP before the health.
+ * Older versions end NODE before the version, GROUP before the health, TROUBLE before the code, and COUNTS after nine.
  */
 #ifndef NODE_REPORT_WIRE_H
 #define NODE_REPORT_WIRE_H
@@ -41,7 +43,41 @@
 
 #define REPORT_SPAN_MAX ((msec)1 << 53)      /* a longer time is malformed */
 
-#define REPORT_SECRET_FAULT "has data of another network secret" /* in the TROUBLE of a node that needs a rekey */
+#define REPORT_UNKNOWN UINT64_MAX            /* a figure of a backlog */
+
+/* The numbers of these enums are sent. A reader treats an unknown one like the first that means "other". */
+
+enum fault_code {
+	FAULT_UNCODED, /* of an older version; see fault.h */
+	FAULT_OTHER,
+	FAULT_NOT_SERVED,
+	FAULT_NO_TICKET, /* the store is not served, because this node's ticket fails */
+	FAULT_TICKET_FILE, /* it is unusable, and the previous ticket stays in force */
+	FAULT_OTHER_SECRET, /* the node needs a rekey */
+	FAULT_DUPLICATE,
+	FAULT_DISK, /* a write waits for space, or does not finish */
+};
+
+enum backlog_kind { BACKLOG_GROUP, BACKLOG_SPOOL, BACKLOG_FILE, BACKLOG_QUEUE, BACKLOG_KINDS };
+
+/* Why the records of a backlog do not move. */
+enum backlog_stall {
+	STALL_NONE,
+	STALL_OTHER,
+	STALL_NO_STREAM, /* no node lists it */
+	STALL_NO_LEADER,
+	STALL_REPLACED, /* the spool waits for a restore */
+	STALL_STREAM_FULL,
+	STALL_SPOOL_FULL,
+	STALL_NO_FILE, /* a pattern matches nothing */
+	STALL_UNREADABLE,
+	STALL_KINDS
+};
+
+/* What has become of a node, a store or a holder. Of two equally recent reports, the later value here counts. */
+enum report_fate { FATE_PRESENT, FATE_VANISHED, FATE_LEFT, FATE_DISMISSED };
+
+enum known_kind { KNOWN_STORE, KNOWN_DAEMON, KNOWN_PRODUCER, KNOWN_KINDS };
 
 enum report_kind {
 	REPORT_NODE = 1,
@@ -65,6 +101,8 @@ enum report_kind {
 	REPORT_EXPECT,
 	REPORT_GATE,
 	REPORT_STORING,
+	REPORT_HOLDER,
+	REPORT_ABSENT,
 	REPORT_KINDS
 };
 
@@ -78,6 +116,11 @@ enum report_count {
 	COUNT_MEMBER_MESSAGES_RECEIVED,
 	COUNT_MEMBER_BYTES_SENT,
 	COUNT_MEMBER_BYTES_RECEIVED,
+	COUNT_FAILED_REQUESTS,           /* from here on, see struct groups_counters */
+	COUNT_COMMITS,
+	COUNT_COMMIT_TIME,
+	COUNT_SYNCS,
+	COUNT_SYNC_TIME,
 	COUNTS
 };
 
@@ -137,7 +180,13 @@ struct report_backlog {
 	struct bytes label; /* may be empty */
 	uint64_t members, offset, records, bytes, in_flight, failed;
 	msec oldest_age;
-	bool is_archive; /* sent only if true */
+	bool is_archive;
+	uint64_t lost; /* records; of a follower: gaps */
+	/* The rest is only for a HOLDER, whose `group` identifies it, and whose `label` is HOST:DIRECTORY. */
+	uint64_t kind, stall, fate; /* enum backlog_kind, enum backlog_stall, enum report_fate */
+	msec age; /* since the holder has sent these figures */
+	struct bytes name; /* of the stream; may be empty */
+	struct bytes detail; /* the file of the stall or of the last gap; may be empty */
 };
 
 struct report_member {
@@ -185,7 +234,7 @@ struct report_access {
 
 struct report_sighting {
 	struct report_certificate certificate; /* only CERTIFIED */
-	struct id peer;			/* only CERTIFIED; zero: a client */
+	struct id peer;   /* only CERTIFIED; zero: a client */
 	struct address address;                /* without a port; zero: the Unix socket, a relay or a tunnel */
 	bool is_client;
 	msec age;
@@ -201,6 +250,17 @@ struct report_known_store {
 	msec age;
 };
 
+struct report_absent {
+	struct id id;
+	uint64_t kind; /* enum known_kind */
+	struct bytes name, host;
+	struct id peer;
+	uint64_t fate; /* enum report_fate */
+	bool is_durable;
+	uint64_t seen;
+	msec age;
+};
+
 struct report_item {
 	enum report_kind kind;
 	union {
@@ -210,10 +270,15 @@ struct report_item {
 		struct report_subscriber subscriber;
 		struct id consumed_stream; /* CONSUMER */
 		struct report_channel channel;
-		struct bytes trouble;
+		struct {
+			struct bytes trouble;
+			uint64_t fault_code; /* enum fault_code */
+			struct bytes fault_kind, fault_name;
+		};
 		uint64_t counted[COUNTS];
 		struct report_connection link;
-		struct report_backlog backlog;
+		struct report_backlog backlog; /* BACKLOG and HOLDER */
+		struct report_absent absent;
 		struct report_member member;
 		struct report_seed seed;
 		struct report_keys keys;
@@ -229,19 +294,30 @@ struct report_item {
 
 void report_put_item(struct buffer *out, const struct report_item *item);
 
-enum report_message_kind { REPORT_ASK = 1, REPORT_TELL = 2 };
+/* Clears what a report has shown. Later losses, and a later absence, stay. */
+struct report_dismissal {
+	struct id subject; /* the stream of a backlog, or the id of an ABSENT item */
+	struct id group; /* of the backlog; zero for an ABSENT item */
+	uint64_t lost, failed; /* are subtracted */
+	uint64_t seen; /* of the ABSENT item */
+};
+
+enum report_message_kind { REPORT_ASK = 1, REPORT_TELL, REPORT_POST, REPORT_DISMISS };
 enum report_rest { REPORT_COMPLETE, REPORT_MORE, REPORT_TRUNCATED };
 
 struct report_message {
 	enum report_message_kind kind;
 	uint64_t parts; /* ASK: bit mask of enum report_part; unknown bits are ignored */
 	enum report_rest rest; /* TELL */
-	size_t count; /* TELL: items not read yet */
-	struct cbor items; /* TELL: positioned at the next item; borrowed from the message */
+	size_t count; /* TELL and POST: items not read yet */
+	struct cbor items; /* positioned at the next item; borrowed from the message */
+	struct report_dismissal dismissal; /* DISMISS */
 };
 
 struct blob *report_encode_ask(uint64_t parts);
 struct blob *report_encode_tell(enum report_rest rest, size_t count, struct bytes items); /* items: from report_put_item */
+struct blob *report_encode_post(size_t count, struct bytes items);
+struct blob *report_encode_dismiss(const struct report_dismissal *dismissal);
 MUST_CHECK enum error report_decode(struct bytes message, struct report_message *out); /* ERROR_MALFORMED */
 
 /* Reads the next item of a known kind. Returns false if there is none left. */

@@ -1,11 +1,11 @@
 #!/usr/bin/env bats
-# The alert rules of mosaik-operations(7), evaluated by promtool.
+# The shipped alert rules, evaluated by promtool.
 load helper
 
 setup() {
 	setup_network
 	command -v promtool || skip "needs promtool"
-	awk '/^```/ { inside = $0 == "```yaml"; next } inside' "$BATS_TEST_DIRNAME/../../man/mosaik-operations.7.md" >rules.yml
+	cp "$BATS_TEST_DIRNAME/../../cmd/package/alerts.yml" rules.yml
 }
 
 # fires 'ALERT...' 'SERIES=VALUES'...: exactly these alerts fire after 30 minutes. There is one value for each minute.
@@ -36,18 +36,21 @@ unread_series() {
 @test "each fault of a node or store fires its alert, and a healthy store fires none" {
 	fires '' "$online" 'up{job="mosaik"}=1+0x30' mosaik_store_voters{,_up}=3+0x30 mosaik_store_disk_free_bytes=2e9+0x30 \
 		mosaik_{troubles,store_disk_fault,store_jobs_failed,backlog_failed_records}=0+0x30
-	fires 'NodeDown StoreMissing' 'up{job="mosaik"}=0+0x30'
+	fires NodeDown 'up{job="mosaik"}=0+0x30'
 	fires VoterDown "$online" mosaik_store_voters=3+0x30 mosaik_store_voters_up=2+0x30
 	fires 'StoreOffline NoQuorum VoterDown' "${online/=1/=0}" mosaik_store_voters=3+0x30 mosaik_store_voters_up=1+0x30
 	fires TooFewVoters "$online" mosaik_store_voters{,_up}=1+0x30
 	fires 'DiskLow DiskFault Fault JobsFailed' "$online" mosaik_{troubles,store_{disk_fault,disk_free_bytes,jobs_failed}}=1+0x30
 }
 
-@test "dead letters fire an alert for ten minutes, also before the first scrape and after a restart" {
-	fires DeadLetters "$online" 'mosaik_backlog_failed_records=0+0x25 1+0x5'
-	fires DeadLetters "$online" 'mosaik_backlog_failed_records=_x25 3+0x5'
-	fires DeadLetters "$online" 'mosaik_backlog_failed_records=9+0x25 0 1+0x5'
-	fires '' "$online" 'mosaik_backlog_failed_records=0 3+0x30'
+@test "losses fire an alert for as long as they are counted" {
+	fires 'DeadLetters RecordsLost' mosaik_backlog_{failed,lost}_records='0 3+0x30'
+	fires '' mosaik_backlog_{failed,lost}_records='3+0x25 0+0x5'
+}
+
+@test "an absence fires an alert unless one daemon has seen the goodbye" {
+	fires Absent 'mosaik_absent{instance="a",name="conf"}=1+0x30'
+	fires '' 'mosaik_absent{instance="a",name="conf"}=1+0x30' 'mosaik_absent{instance="b",name="conf"}=0+0x30'
 }
 
 @test "an unread collector fires no alert, but an unread spool and the source of a stopped collector do" {

@@ -107,18 +107,4 @@ segments() { find d/ -mindepth 2 -maxdepth 2 -regex '.*/[0-9]+' | sort; }
 
 # ---- tools ----
 
-# small_disk SIZE: puts the data directory on a tmpfs, which is also reachable as "disk". The mount ends with the test.
-small_disk() {
-	unshare -rm true 2>/dev/null || skip "needs a mount namespace (unshare -rm)"
-	mkdir mountpoint
-	mkfifo hold
-	background unshare -rm sh -c "mount -t tmpfs -o size=$1,mode=700 mosaik mountpoint && echo yes >mounted || echo no >mounted
-		exec cat hold" 2>mount.err
-	eventually test -s mounted
-	[ "$(cat mounted)" = yes ] || skip "cannot mount a tmpfs: $(head -n 1 mount.err)"
-	ln -s "/proc/$pid/root$PWD/mountpoint" disk
-	mkdir -m 700 disk/d
-	ln -s disk/d d
-}
-
 fill_disk() { ! cat /dev/zero >disk/filler 2>/dev/null; }

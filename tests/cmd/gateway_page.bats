@@ -1,34 +1,7 @@
 #!/usr/bin/env bats
 # The status page in headless Chromium. With SCREENSHOTS=DIRECTORY, the test saves a picture of each state.
 load helper
-
-start_browser() {
-	mkfifo commands results
-	background sh -c 'exec "$0" profile <commands >results' "$BATS_TEST_DIRNAME/../net/browser.py" 2>browser.log
-	browser_pid=$pid
-	exec 8>commands 7<results
-}
-
-teardown() {
-	exec 8>&-
-	[ -z "${browser_pid:-}" ] || status_of "$browser_pid" 90 || true
-	teardown_network
-}
-
-# browser COMMAND [ARGUMENT]: sets $result.
-browser() {
-	echo "$*" >&8
-	read -r -t "$(scaled 110)" result <&7
-	echo "$*: $result" >browser.err
-}
-
-holds() { browser eval "$1" && [ "$result" = true ]; } # EXPRESSION
-
-# shows SELECTOR TEXT: a visible element contains the text.
-shows() {
-	browser eval "[...document.querySelectorAll('$1')].filter(e => e.checkVisibility()).map(e => e.textContent)"
-	[[ $result == *"$2"* ]]
-}
+load browser
 
 fits_screens() { # STATE
 	local width scheme

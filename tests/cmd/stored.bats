@@ -222,3 +222,16 @@ groups_resume() {
 	[ "$(mosaik-map get prices eth -i b.key --ticket b.jwt -w "$(scaled 20)")" = 17 ]
 	run -77 mosaik-map get prices eth
 }
+
+@test "counts of lost records and of gaps, and a vanished store" {
+	use_sample_network stored
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/losses-1.tar.gz" --no-same-owner
+	ready mosaik-bootstrap --data daemon --serve 'stream orders --keep all --lan' >/dev/null 2>daemon.err
+	: >app.log
+	ready mosaik-produce --data spool --keep 1s --file app.log lines 2>producer.err
+	reports() { mosaik-status | grep "$1"; }
+	eventually reports "^lost: consumer group 'g' of stream 'orders' has lost 4 records"
+	eventually reports "^lost: consumer group 'g' of stream 'lines' has lost 4 records"
+	eventually reports "^lost: the follower .* has 1 gap"
+	eventually reports "^absent: no node serves map 'gone': its last replica on web2 has vanished"
+}

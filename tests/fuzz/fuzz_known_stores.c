@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	ASSERT(id_from_text("sample", &network) == OK);
 	ASSERT(known_stores_decode(bytes_of(data, size), &network, &known) == OK || known.stores.count == 0);
-	known_stores_encode(&known, &network, &stored);
+	known_stores_encode(&known, &network, KNOWN_STORES_FORMATS, &stored);
 	ASSERT(stored.size <= KNOWN_STORES_SIZE_MAX);
 	ASSERT(known_stores_decode(buffer_bytes(&stored), &network, &again) == OK && again.stores.count == known.stores.count);
 	known_stores_fini(&known);

@@ -15,7 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct blob *blob;
 	size_t count = 0;
 
-	if (size > FRAME_REPORT_MAX || report_decode(bytes_of(data, size), &message) != OK || message.kind == REPORT_ASK)
+	if (size > FRAME_REPORT_MAX || report_decode(bytes_of(data, size), &message) != OK || message.kind == REPORT_ASK ||
+		message.kind == REPORT_DISMISS)
 		return 0;
 	while (report_next_item(&message, &item)) {
 		report_put_item(&items, &item);

@@ -5,10 +5,12 @@
  * @typedef {{node: string, host: ?string, role: string[], version: ?string, state: string}} Peer
  * @typedef {{store: string, kind: ?string, health: string, leader: ?string, voters: ?number, up: ?number,
  *     survives: ?number, lag: ?number, disk: ?string}} Store
- * @typedef {{stream: string, group: ?string, members: number, lag: number, oldest_s: number, failed: number}} Backlog
+ * @typedef {{stream: string, group: ?string, members: ?number, lag: ?number, oldest_s: ?number, failed: ?number, lost: ?number,
+ *     kind: string}} Backlog
+ * @typedef {{absent: string, kind: string, host: ?string, node: ?string, state: string}} Absent
  * @typedef {{problem?: string, note?: string, severity?: string, text: string, advice: string}} Reason
  * @typedef {{status: string, problems: Reason[], notes: Reason[], nodes: Peer[], stores: Store[],
- *     consumer_groups: Backlog[]}} Status
+ *     backlogs: Backlog[], absent: Absent[]}} Status
  * @typedef {{from: string, to: ?string, rtt_ms: ?number, way: ?string}} Link
  * @typedef {{name: string, host: ?string, certified_host: ?string, token: number, waiters: number}} HeldLock
  */
@@ -24,7 +26,7 @@ const TOKEN_KEY = 'mosaik-token';
 const SHORT_ID = 10;
 
 /** @type {Record<string, string>} The CSS class for each word that describes health. */
-const TONES = {healthy: 'good', good: 'good', up: 'good', degraded: 'warn', weak: 'warn', silent: 'warn'};
+const TONES = {healthy: 'good', good: 'good', up: 'good', degraded: 'warn', weak: 'warn', silent: 'warn', stopped: 'note'};
 
 /** @type {Map<string, Sample[]>} The history of each backlog. */
 const series = new Map();
@@ -129,15 +131,25 @@ function survives(store) {
 	return store.survives === 0 ? badge('no crash', 'warn') : count(store.survives, 'crash', 'crashes');
 }
 
-/** @param {Store[]} stores */
-function showStores(stores) {
+/** @param {Absent} absent */
+function isNode(absent) {
+	return ['daemon', 'node', 'producer'].includes(absent.kind);
+}
+
+/** @param {Store[]} stores @param {Absent[]} absent */
+function showStores(stores, absent) {
 	const worstFirst = ['down', 'weak', 'good'];
 	const rows = [...stores].sort((a, b) => worstFirst.indexOf(a.health) - worstFirst.indexOf(b.health)).map(store => [
 		store.kind === 'locks' ? html('em', {}, 'lock group') : store.store,
 		badge(store.health === 'weak' ? 'degraded' : store.health), survives(store),
 		store.voters === null ? null : `${store.up} of ${store.voters}`, store.leader, store.kind, store.lag, store.disk,
 	]);
-	show('stores', table(['Name', 'Health', 'Survives', 'Voters up', 'Leader', 'Kind', 'Lag', 'Disk'], rows, 'No store is served.'));
+	const gone = absent.filter(store => !isNode(store)).map(store => [
+		store.absent, badge(store.state), null, null, null, store.kind, null, null,
+	]);
+	const headings = ['Name', 'Health', 'Survives', 'Voters up', 'Leader', 'Kind', 'Lag', 'Disk'];
+
+	show('stores', table(headings, [...gone, ...rows], 'No store is served.'));
 }
 
 /** @param {HeldLock[] | Error} locks */
@@ -153,15 +165,16 @@ function showLocks(locks) {
 // ---- hosts ----
 
 /**
- * Marks the nodes that a problem names. Such a node stays in the drawing after it has left the catalog.
+ * Adds the nodes that have left the catalog, and marks those that a problem names.
  * @param {Status} status
  */
 function updatePeers(status) {
 	/** @param {Peer} peer */
 	const problemOf = peer => status.problems.find(problem => problem.text.includes(peer.node.slice(0, SHORT_ID)));
-	const listed = new Set(status.nodes.map(peer => peer.node));
+	const gone = status.absent.filter(isNode).map(absent => (
+		{node: String(absent.node), host: absent.host, role: [absent.kind], version: null, state: absent.state}));
 
-	peers = [...status.nodes, ...peers.filter(peer => !listed.has(peer.node) && problemOf(peer))].map(peer => {
+	peers = [...status.nodes, ...gone].map(peer => {
 		const problem = problemOf(peer);
 		return problem ? {...peer, state: String(problem.problem)} : peer;
 	});
@@ -255,13 +268,14 @@ function downsample(samples) {
 
 /**
  * Adds a sample to the history of a backlog, and returns that history.
- * @param {Backlog} backlog @param {number} time @param {number} previousTime of the preceding poll, or 0 if that failed
+ * @param {Backlog} backlog with a known lag @param {number} time @param {number} previousTime of the preceding poll, or 0 if that failed
  */
 function addSample(backlog, time, previousTime) {
-	const key = JSON.stringify([backlog.stream, backlog.group]);
+	const key = JSON.stringify([backlog.kind, backlog.stream, backlog.group]);
 	const earlier = series.get(key) || [];
 	const afterGap = earlier.length === 0 || earlier[earlier.length - 1].time !== previousTime;
-	const samples = [...(earlier.length < SAMPLES_MAX ? earlier : downsample(earlier)), {time, lag: backlog.lag, afterGap}];
+	const sample = {time, lag: Number(backlog.lag), afterGap};
+	const samples = [...(earlier.length < SAMPLES_MAX ? earlier : downsample(earlier)), sample];
 
 	series.set(key, samples);
 	return samples;
@@ -289,17 +303,31 @@ function drawPlot(samples) {
 		svg('path', {d: path.join('')}));
 }
 
-/** @param {Backlog} backlog @param {Sample[]} samples */
+/** @param {Backlog} backlog */
+function describeBacklog(backlog) {
+	if (backlog.lag === null)
+		return backlog.members === null ? 'The backlog is unknown.' : backlog.kind === 'file' ? 'Followed files' : 'Spool';
+	return [
+		count(backlog.lag, backlog.kind === 'queue' ? 'job' : 'record') + (backlog.kind === 'spool' ? ' in the spool' : ''),
+		...(backlog.lag > 0 && backlog.oldest_s !== null ? [`oldest ${backlog.oldest_s} s`] : []),
+		...(backlog.kind === 'group' ? [count(Number(backlog.members), 'consumer')] : []),
+	].join(', ');
+}
+
+/** @param {Backlog} backlog @param {Sample[]} samples none if the lag is not known */
 function drawBacklog(backlog, samples) {
-	const age = backlog.lag > 0 ? `, oldest ${backlog.oldest_s} s` : '';
+	const isUnknown = backlog.lag === null && backlog.members === null;
+	const lost = backlog.kind === 'file' ? count(Number(backlog.lost), 'gap') : `${backlog.lost} lost`;
 
 	return html('figure', {},
 		html('figcaption', {},
 			html('strong', {}, backlog.stream), backlog.group === null ? ' ' : ` / ${backlog.group} `,
-			backlog.members === 0 ? badge('no consumer', 'warn') : '', ' ',
-			backlog.failed > 0 ? badge(`${backlog.failed} failed`, 'bad') : '',
-			muted(`${count(backlog.lag, 'record')}${age}, ${count(backlog.members, 'consumer')}`)),
-		drawPlot(samples));
+			isUnknown ? badge('unknown', 'warn') : '',
+			backlog.members === 0 ? badge(backlog.kind === 'group' ? 'no consumer' : 'stopped', 'warn') : '', ' ',
+			backlog.failed ? badge(`${backlog.failed} failed`, 'bad') : '', ' ',
+			backlog.lost ? badge(lost, 'bad') : '',
+			muted(describeBacklog(backlog))),
+		samples.length > 0 ? drawPlot(samples) : '');
 }
 
 // ---- polling ----
@@ -320,13 +348,14 @@ function showStatus(answer) {
 	const [status] = answer;
 	const previousTime = byId('stale').hidden ? updatedAt : 0;
 	updatedAt = Date.now();
-	const plots = status.consumer_groups.map(backlog => drawBacklog(backlog, addSample(backlog, updatedAt, previousTime)));
+	const plots = status.backlogs.map(backlog => (
+		drawBacklog(backlog, backlog.lag === null ? [] : addSample(backlog, updatedAt, previousTime))));
 
 	showVerdict(status);
-	showStores(status.stores);
+	showStores(status.stores, status.absent);
 	updatePeers(status);
 	showHosts();
-	show('backlogs', ...(plots.length > 0 ? plots : [muted('No stream has a backlog.')]));
+	show('backlogs', ...(plots.length > 0 ? plots : [muted('No stream or queue is listed.')]));
 	show('updated', `Updated ${clock(updatedAt)}`);
 	byId('stale').hidden = true;
 	byId('data').hidden = false;

@@ -16,6 +16,7 @@
 #include "io/local/local.h"
 
 #define MERGED_MAX 16       /* listed servers whose catalogs are requested, in addition to the seeds */
+#define OTHERS_POLL 20      /* msec */
 #define TRIED_SIZE CATALOG_CLIENT_TRIED_SIZE
 #define CAUSE_SIZE 320      /* for a text of diagnosis.h */
 
@@ -214,6 +215,18 @@ bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec
 	return false;
 }
 
+/* A later response is no event, so this polls. A short -W ends the wait before it would cancel the client. */
+static bool await_others(struct catalog_client *client)
+{
+	msec now = catalog_client_now(client), until = now + (client->session.deadline - now) / 2;
+
+	for (; client->fetch.answers == 1 && now < until && catalog_fetch_awaits_others(&client->fetch, now);
+		now = catalog_client_now(client))
+		if (!catalog_client_wait(client, false, now + OTHERS_POLL))
+			return false;
+	return true;
+}
+
 bool catalog_client_fetch(struct catalog_client *client)
 {
 	if (client->fetch.state == CATALOG_FETCH_IDLE && client->fetch.ask_at == MSEC_NEVER)
@@ -229,7 +242,7 @@ bool catalog_client_fetch_until(struct catalog_client *client, msec until)
 	do {
 		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
 			if (event == CATALOG_CLIENT_FETCHED)
-				return true;
+				return await_others(client);
 			else if (event == CATALOG_CLIENT_FACT)
 				blob_drop(fact.report.message); /* a late report */
 		if (client->over == 0 && catalog_client_now(client) >= until) {

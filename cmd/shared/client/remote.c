@@ -109,6 +109,7 @@ bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
 	report_breaks(remote);
 	if (wakes_on_fact && !remote_is_cancelled(remote)) {
 		group_client_tick(&remote->client, remote_now(remote));
+		remote_warn_of_wait(remote);
 		run_action(remote);
 		until = msec_min(until, group_client_deadline(&remote->client));
 	}
@@ -267,7 +268,7 @@ void remote_ask_troubles(struct remote *remote, const struct id *peer, size_t co
 			.name = remote->wanted.name,
 			.peer = peer,
 			.count = count,
-			.group = &remote->client.last_group});
+			.group = peer ? &remote->client.last_group : NULL});
 }
 
 int remote_histories(struct remote *remote, struct client_histories *out)
@@ -479,6 +480,7 @@ struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys
 
 int remote_free(struct remote *remote, int status)
 {
+	const struct id group = remote->client.group;
 	struct client_fact fact;
 
 	report_breaks(remote);
@@ -489,6 +491,8 @@ int remote_free(struct remote *remote, int status)
 	if (status == EXIT_YES && remote->breaks > 0)
 		status = EXIT_DEADLINE;
 	group_client_fini(&remote->client);
+	if (status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY || status == EXIT_DEADLINE)
+		remote_report_causes(remote, &group);
 	while (queue_take(&remote->events, &fact, sizeof fact))
 		blob_drop(fact.message);
 	queue_fini(&remote->events);

@@ -70,6 +70,10 @@ struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys
 /* Shuts down and frees the client. Returns the exit status, or re-raises the signal that cancelled it. */
 int remote_free(struct remote *remote, int status);
 
+#define REMOTE_HINT_SIZE (ENTRY_NAME_MAX + 32)
+/* Returns NULL unless the catalog lacks the group. Otherwise returns `hint`, which is "" or "; " and a similar name. */
+const char *remote_unlisted(const struct remote *remote, char hint[REMOTE_HINT_SIZE]);
+
 struct runtime *remote_runtime(struct remote *remote); /* for stdin, stdout and CMD, whose events end remote_wait */
 struct session *remote_session(struct remote *remote);
 /* Hands the connection over to the caller, with the id of the group that was found. Only remote_free may follow. */

@@ -19,6 +19,7 @@ struct remote {
 	uint64_t stored_until;  /* see remote_note_stored */
 	uint64_t lost_until;    /* stored_until at the last break */
 	char pinned[ID_TEXT_SIZE]; /* see remote_pin_group */
+	enum { OUTAGE_NONE, OUTAGE_WARNED, OUTAGE_REPORTED } outage; /* what was printed about missing members or leaders */
 	bool is_idempotent;     /* see remote_set_idempotent */
 	bool has_more_keys;     /* a wrong key is no error yet */
 	bool has_reported;      /* the reason for the cancellation was printed */
@@ -28,5 +29,8 @@ struct remote {
 int remote_report_failed(struct remote *remote); /* the client has returned a final action */
 int remote_report_cancelled(struct remote *remote); /* by the deadline or the catalog; a signal prints nothing */
 void remote_report_warning(struct remote *remote, enum group_client_action warning);
+
+void remote_warn_of_wait(struct remote *remote); /* call it before each wait */
+void remote_report_causes(struct remote *remote, const struct id *group); /* after group_client_fini; zero: none was found */
 
 #endif

@@ -11,6 +11,8 @@
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/session/refusal.h"
 
+#define UNLISTED_WARNING 6000 /* msec until a wait for a group gets a warning */
+#define LEADER_WARNING 15000 /* the same for its leader; longer than a bootstrap */
 #define HINTS 4    /* further faults that are printed */
 #define STALLED "; the leader cannot commit, for example because disks are full; run 'mosaik status'"
 #define UNCHANGED "nothing was changed"
@@ -292,34 +294,37 @@ static const struct cause_row {
 	int status;
 	void (*report)(const struct remote_failure *failure); /* NULL: prints the group's kind and name, and then `text` */
 	const char *word, *text;
+	bool is_outage; /* the members may report a fault that explains it */
 } causes[OUTCOME_CAUSES] = {
 	[CAUSE_NO_PEER] = {EXIT_UNAVAILABLE, .report = report_not_found},
 	[CAUSE_UNLISTED] = {EXIT_UNAVAILABLE, .report = report_not_found},
 	[CAUSE_OTHER_GROUP] = {EXIT_UNAVAILABLE, .report = report_other},
 	[CAUSE_AMBIGUOUS] = {EXIT_UNAVAILABLE, .report = report_ambiguous},
 	[CAUSE_OTHER_HISTORY] = {EXIT_UNAVAILABLE, .report = report_redirected},
-	[CAUSE_TURNED_AWAY] = {EXIT_UNAVAILABLE, .report = report_unreached},
+	[CAUSE_TURNED_AWAY] = {EXIT_UNAVAILABLE, .report = report_unreached, .is_outage = true},
 	[CAUSE_NO_ANSWER] = {EXIT_UNAVAILABLE, .report = report_unreached},
 	[CAUSE_FULL] = {EXIT_TEMPORARY, .report = report_full},
 	[CAUSE_WRONG_KEY] = {EXIT_REFUSED, .report = report_wrong_key},
 	[CAUSE_TICKET] = {EXIT_REFUSED, .report = report_ticket},
 	[CAUSE_DENIED] = {EXIT_REFUSED, .report = report_certificate},
 	[CAUSE_BARRED] = {EXIT_REFUSED, .report = report_certificate},
-	[CAUSE_NO_LEADER] = {EXIT_UNAVAILABLE, .report = report_no_leader},
-	[CAUSE_TIMEOUT] = {EXIT_DEADLINE, NULL, "deadline", " did not answer in time"},
-	[CAUSE_INDETERMINATE] = {EXIT_DEADLINE, .report = report_indeterminate},
+	[CAUSE_NO_LEADER] = {EXIT_UNAVAILABLE, .report = report_no_leader, .is_outage = true},
+	[CAUSE_TIMEOUT] = {EXIT_DEADLINE, NULL, "deadline", " did not answer in time", .is_outage = true},
+	[CAUSE_INDETERMINATE] = {EXIT_DEADLINE, .report = report_indeterminate, .is_outage = true},
 	[CAUSE_MALFORMED] = {EXIT_PROTOCOL, NULL, "malformed", " rejected the request as malformed"},
 	[CAUSE_READ_ONLY] = {EXIT_REFUSED, NULL, "not-allowed", ": only read-only members can be reached"},
 	[CAUSE_TICKET_EXPIRED] = {EXIT_REFUSED, NULL, "ticket-refused",
 		": a ticket of this client or of its member is no longer valid"},
 	[CAUSE_OLDER_MEMBER] = {EXIT_PROTOCOL, .report = report_older_member},
-	[CAUSE_MEMBER_FAILED] = {EXIT_TEMPORARY, .report = report_member_failed},
+	[CAUSE_MEMBER_FAILED] = {EXIT_TEMPORARY, .report = report_member_failed, .is_outage = true},
 };
 
 static int report_cause(struct remote *remote, struct group_outcome outcome, const char *extent)
 {
 	const struct cause_row *row = &causes[outcome.cause];
 
+	if (row->is_outage)
+		remote->outage = OUTAGE_REPORTED;
 	if (row->report)
 		row->report(&(struct remote_failure){remote, outcome, extent});
 	else if (row->text)
@@ -393,6 +398,7 @@ static int report_deadline(struct remote *remote)
 		return remote_report_failed(remote);
 	if (cause != CAUSE_NO_PEER) /* remote_free reports that */
 		report_timeout(remote);
+	remote->outage = OUTAGE_REPORTED;
 	if (!remote->client.writes || has_reached_member(&remote->client))
 		return EXIT_DEADLINE;
 	remote->catalog.fetch.failure = ERROR_NO_ANSWER;
@@ -413,6 +419,57 @@ int remote_report_cancelled(struct remote *remote)
 		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
 			remote->wanted.name);
 	return with_effect(remote, CAUSE_NO_ANSWER, status);
+}
+
+const char *remote_unlisted(const struct remote *remote, char hint[REMOTE_HINT_SIZE])
+{
+	struct group_name near = group_name_read(remote->client.found.near);
+
+	if (group_outcome_of_client(&remote->client).cause != CAUSE_UNLISTED)
+		return NULL;
+	hint[0] = '\0';
+	if (near.name.size > 0)
+		snprintf(hint, REMOTE_HINT_SIZE, "; did you mean %.*s '%.*s'?", (int)near.kind.size,
+			(const char *)near.kind.data, (int)near.name.size, (const char *)near.name.data);
+	return hint;
+}
+
+/* A caller with its own text, or one that waits for ever by design, prints its own warnings. */
+void remote_warn_of_wait(struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	msec waited = remote_now(remote) - remote_started(remote);
+	char hint[REMOTE_HINT_SIZE];
+
+	if (remote->client.connections > 0 || remote->outage != OUTAGE_NONE || waited < UNLISTED_WARNING || wanted->missing ||
+		wanted->waiting == WAITS_FOR_GROUP)
+		return;
+	if (remote_unlisted(remote, hint))
+		warn("still waiting for %s '%s': no node serves it%s", wanted->kind, wanted->name, hint);
+	else if (waited >= LEADER_WARNING && has_reached_member(&remote->client))
+		warn("still waiting for %s '%s': it has no leader; 'mosaik status' shows the cause", wanted->kind,
+			wanted->name);
+	else
+		return;
+	remote->outage = OUTAGE_WARNED;
+}
+
+/* The members are asked even after -W has expired, because the error would otherwise blame the quorum for a full disk. */
+void remote_report_causes(struct remote *remote, const struct id *group)
+{
+	struct catalog_client *catalog = &remote->catalog;
+	struct troubles troubles = {.count = 0};
+	int over = catalog->over;
+
+	if (remote->outage != OUTAGE_REPORTED || id_is_zero(group) || over > 128 || catalog->is_refused || catalog->supervises)
+		return;
+	catalog->over = 0;
+	catalog->session.deadline = catalog->fetch.ask_at = MSEC_NEVER;
+	troubles_ask(&troubles, catalog, &(struct troubles_about){remote->wanted.kind, remote->wanted.name, .group = group});
+	catalog->over = over;
+	for (size_t i = 0; i < troubles.count && i <= HINTS; i++)
+		warn("%s", troubles.line[i]);
+	troubles_clear(&troubles);
 }
 
 void remote_report_warning(struct remote *remote, enum group_client_action warning)

@@ -10,6 +10,7 @@
 
 #include "core/base/memory.h"
 #include "client/survey/removal.h"
+#include "cmd/shared/client/dismiss.h"
 #include "cmd/shared/client/tour.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/shared/options/group_key.h"
@@ -234,6 +235,8 @@ static int remove_peer(struct remove_run *run)
 	status = run->tour.search.client->over != 0 ? run->tour.search.client->over : report_groups(run);
 	for (size_t i = 0; i < run->tour.groups.count; i++)
 		had_vote |= tour_at(&run->tour, i)->was_asked;
+	if (status == EXIT_YES && !run->tour.named)
+		dismiss_nodes(run->tour.search.client, &run->removal.named);
 	if (status == EXIT_YES && !had_vote && !run->tour.named)
 		warn("'%s' has no vote in any listed store", run->peer);
 	return status == EXIT_YES && !had_vote && run->tour.named ? EXIT_NO : status;

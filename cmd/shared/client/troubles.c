@@ -4,7 +4,6 @@
 #include "cmd/shared/client/troubles.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "core/base/memory.h"
 #include "cmd/shared/client/view.h"
@@ -12,16 +11,17 @@
 #define TIMEOUT 500        /* msec; a suspended node never responds */
 #define SMALL_NETWORK 64   /* up to this many nodes, all are queried; above it, only bootstrap nodes */
 
-void troubles_add(struct troubles *troubles, const struct network_view *view, const char *prefix)
+/* Each fault follows its node's host name or short id. */
+static void add_faults(struct troubles *troubles, const struct network_view *view, const struct troubles_about *about)
 {
 	char id[ID_SHORT_SIZE], line[ENTRY_HOST_MAX + ENTRY_NAME_MAX + 4];
-	size_t size = strlen(prefix);
 
 	for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view->survey, &at);) {
 		const struct overview_node *node = id_table_get(&view->overview.nodes, &at.from->peer);
-		struct bytes text = at.item.trouble;
+		struct fault fault = fault_read(&at.item);
+		struct bytes text = fault.text;
 
-		if (text.size <= size || memcmp(text.data, prefix, size) != 0)
+		if (!fault_is_about(&fault, bytes_of_text(about->kind), bytes_of_text(about->name)))
 			continue;
 		id_format_short(&at.from->peer, id);
 		snprintf(line, sizeof line, "%s: %.*s", node && node->host[0] ? node->host : id, (int)text.size,
@@ -43,7 +43,7 @@ static bool is_queried(const struct catalog *catalog, const struct card *card, c
 {
 	struct id tag = id_hash(bytes_of_text("bootstrap"));
 
-	if (about->peer)
+	if (about->group)
 		return id_set_has(&card->groups, about->group);
 	return catalog->live <= SMALL_NETWORK || id_set_has(&card->tags, &tag);
 }
@@ -52,16 +52,14 @@ void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const
 {
 	const struct catalog *catalog = catalog_client_catalog(guest);
 	struct network_view view = view_open(guest, REPORT_OF_NODE);
-	char prefix[ENTRY_NAME_MAX + 16];
 	const struct catalog_peer *peer;
 
-	snprintf(prefix, sizeof prefix, "%s '%s' ", about->kind, about->name);
 	for (size_t i = 0; about->peer && i < about->count; i++)
 		(void)survey_want(view.survey, &about->peer[i]);
 	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
 		if (is_queried(catalog, &peer->entry->card, about))
 			(void)survey_want(view.survey, &peer->entry->card.peer);
 	view_ask(&view, TIMEOUT);
-	troubles_add(troubles, &view, prefix);
+	add_faults(troubles, &view, about);
 	view_close(&view);
 }

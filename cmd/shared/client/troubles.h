@@ -11,19 +11,15 @@ struct troubles {
 	size_t count, capacity;
 };
 
-struct network_view;
-
-/* Adds the faults that start with `prefix`, each after its node's host name or short id. */
-void troubles_add(struct troubles *troubles, const struct network_view *view, const char *prefix);
 void troubles_clear(struct troubles *troubles);   /* also frees the memory */
 
-/* Queries these peers about one store, concurrently and with a short timeout; `peer` NULL: the nodes that serve stores. The
+/* Queries these peers about one store, concurrently and with a short timeout; `group` NULL: the nodes that serve stores. The
  * catalog client must have fetched the catalog. Its other facts are dropped meanwhile. */
 struct troubles_about {
 	const char *kind, *name;
 	const struct id *peer;
 	size_t count;
-	const struct id *group; /* with `peer`: also query the nodes that list this group, which may be in another history */
+	const struct id *group; /* also query the nodes that list this group, which may be in another history */
 };
 void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const struct troubles_about *about);
 

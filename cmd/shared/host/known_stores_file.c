@@ -16,12 +16,14 @@
 #define NAME "known-stores"
 #define RETRY_AFTER 5000 /* msec */
 
+static const char *const names[KNOWN_STORES_FORMATS] = {NAME, NAME ".2"}; /* by format */
+
 /* An abandoned write outlives `file`, so the thread uses only the other fields. */
 struct known_stores_write {
 	struct known_stores_file *file;
 	char *directory;
 	char node[ID_SHORT_SIZE]; /* names the temporary file, because nodes may share the directory */
-	struct buffer content;
+	struct buffer content[KNOWN_STORES_FORMATS];
 	uint64_t changes;
 	int error;
 };
@@ -32,12 +34,13 @@ static void run_write(void *self)
 	char temporary[sizeof NAME + ID_SHORT_SIZE];
 
 	snprintf(temporary, sizeof temporary, NAME ".%s", write->node);
-	write->error = file_replace(write->directory,
-		&(struct file_replacement){.name = NAME,
-			.temporary = temporary,
-			.mode = 0600,
-			.is_synced = true,
-			.content = buffer_bytes(&write->content)});
+	for (size_t i = KNOWN_STORES_FORMATS; write->error == 0 && i-- > 0;)
+		write->error = file_replace(write->directory,
+			&(struct file_replacement){.name = names[i],
+				.temporary = temporary,
+				.mode = 0600,
+				.is_synced = true,
+				.content = buffer_bytes(&write->content[i])});
 }
 
 static void free_write(void *self)
@@ -45,7 +48,8 @@ static void free_write(void *self)
 	struct known_stores_write *write = self;
 
 	memory_free(write->directory);
-	buffer_fini(&write->content);
+	for (size_t i = 0; i < KNOWN_STORES_FORMATS; i++)
+		buffer_fini(&write->content[i]);
 	memory_free(write);
 }
 
@@ -61,22 +65,28 @@ static void end_write(void *self)
 	free_write(write);
 }
 
-void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory)
+static void read_file(struct session *session, const char *directory, const char *name)
 {
 	struct known_stores *known = node_known_stores(runtime_node(session->runtime));
 	struct buffer content = {0};
 	char path[PATH_MAX];
-	int error = directory[0] ? directory_join(directory, NAME, path) : ENOENT;
+	int error = directory[0] ? directory_join(directory, name, path) : ENOENT;
 
 	if (error == 0)
 		error = file_read_path(path, KNOWN_STORES_SIZE_MAX, &content);
 	if (error == 0 && known_stores_decode(buffer_bytes(&content), &session->common->network, known) == ERROR_MALFORMED)
 		error = EBADMSG;
 	if (error != 0 && error != ENOENT && error != ENOTDIR)
-		warn("cannot read '%s/" NAME "': %s; a backup may not warn of stores that stopped before this start", directory,
-			error == EBADMSG ? "its format is invalid" : strerror(error));
+		warn("cannot read '%s/%s': %s; status and backups may miss stores that stopped before this start", directory,
+			name, error == EBADMSG ? "its format is invalid" : strerror(error));
 	buffer_fini(&content);
-	*file = (struct known_stores_file){.session = session, .directory = directory, .written = known->changes};
+}
+
+void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory)
+{
+	for (size_t i = KNOWN_STORES_FORMATS; i-- > 0;)
+		read_file(session, directory, names[i]);
+	*file = (struct known_stores_file){.session = session, .directory = directory};
 }
 
 void known_stores_file_turn(struct known_stores_file *file, msec now)
@@ -94,11 +104,19 @@ void known_stores_file_turn(struct known_stores_file *file, msec now)
 		.directory = memory_copy_text(file->directory),
 		.changes = known->changes};
 	id_format_short(&node_catalog(node)->self, write->node);
-	known_stores_encode(known, &file->session->common->network, &write->content);
+	for (unsigned i = 0; i < KNOWN_STORES_FORMATS; i++)
+		known_stores_encode(known, &file->session->common->network, i + 1, &write->content[i]);
 	file->retry_at = now + RETRY_AFTER;
 	file->job = async_job_start(runtime_loop(file->session->runtime), &ops, write);
 	if (!file->job)
 		free_write(write);
+}
+
+msec known_stores_file_deadline(const struct known_stores_file *file)
+{
+	struct node *node = runtime_node(file->session->runtime);
+
+	return known_stores_deadline(node_known_stores(node), node_catalog(node));
 }
 
 void known_stores_file_close(struct known_stores_file *file)

@@ -14,10 +14,11 @@ struct known_stores_file {
 	msec retry_at;
 };
 
-/* Reads the file. One that is unusable is replaced, with a warning. */
+/* Reads the files. One that is unusable is replaced, with a warning. */
 void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory);
 /* Writes in a thread, and retries a failed write. */
 void known_stores_file_turn(struct known_stores_file *file, msec now);
+msec known_stores_file_deadline(const struct known_stores_file *file);
 void known_stores_file_close(struct known_stores_file *file);
 
 #endif

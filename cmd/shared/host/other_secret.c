@@ -50,7 +50,8 @@ void other_secret_open(struct participant *participant, msec now, const struct a
 	     "'mosaik node rekey', or delete that directory",
 		opening->other_secret, options->kind, options->name,
 		is_refusing(participant) ? "; no empty one is bootstrapped" : "");
-	participant_faults_set(participant, TOPIC, REPORT_SECRET_FAULT ": restore that secret, or run 'mosaik node rekey'");
+	participant_faults_set_coded(participant, TOPIC, FAULT_OTHER_SECRET,
+		"has data of another network secret: restore that secret, or run 'mosaik node rekey'");
 }
 
 void other_secret_turn(struct participant *participant, msec now)

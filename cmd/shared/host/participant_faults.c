@@ -20,7 +20,19 @@
 /* The faults about the histories of one store. The archives follow these. */
 enum { FAULT_CONFLICT, FAULT_ARCHIVING, FAULT_FIRST_ARCHIVE };
 
+static void set_fault(const struct participant *participant, const char *about, enum fault_code code, const char *text)
+{
+	node_set_fault(runtime_node(participant->session->runtime), about,
+		(struct node_fault){code, participant->options.kind, participant->options.name, text});
+}
+
 void participant_faults_set(const struct participant *participant, const char *topic, const char *text)
+{
+	participant_faults_set_coded(participant, topic, FAULT_OTHER, text);
+}
+
+void participant_faults_set_coded(const struct participant *participant, const char *topic, enum fault_code code,
+	const char *text)
 {
 	char key[ID_TEXT_SIZE + 32], group[ID_TEXT_SIZE], line[ENTRY_NAME_MAX + 1];
 
@@ -29,7 +41,7 @@ void participant_faults_set(const struct participant *participant, const char *t
 	if (text != NULL &&
 		snprintf(line, sizeof line, "%s '%s' %s", participant->options.kind, participant->options.name, text) < 0)
 		return;
-	node_set_trouble(runtime_node(participant->session->runtime), key, text != NULL ? line : NULL);
+	set_fault(participant, key, code, text != NULL ? line : NULL);
 }
 
 static void set_history_fault(const struct participant *participant, size_t number, const char *text)
@@ -191,14 +203,16 @@ static void report_disk(const struct participant *participant, enum member_condi
 
 	if (fault == CONDITION_DISK_FULL) {
 		warn("%s '%s' cannot write: the disk of '%s' is full: waiting for free space", kind, name, data);
-		participant_faults_set(participant, "disk", "cannot write: its disk is full. Free some space");
+		participant_faults_set_coded(participant, "disk", FAULT_DISK,
+			"cannot write: its disk is full. Free some space");
 	} else if (fault == CONDITION_DISK_STALLED && group_disk(participant->group)->is_missing) {
 		warn("the files of %s '%s' in '%s' were removed or replaced: the next write will fail", kind, name, data);
 		participant_faults_set(participant, "disk", "has lost its files, which were removed or replaced");
 	} else if (fault == CONDITION_DISK_STALLED) {
 		warn("%s '%s' cannot write: a write to '%s' has not finished in %d s: check the disk", kind, name, data,
 			HEALTH_PATIENCE / 1000);
-		participant_faults_set(participant, "disk", "cannot write: its disk does not respond. Check the disk");
+		participant_faults_set_coded(participant, "disk", FAULT_DISK,
+			"cannot write: its disk does not respond. Check the disk");
 	} else {
 		warn("%s '%s' can write: the disk of '%s' %s again", kind, name, data,
 			participant->told_disk == CONDITION_DISK_FULL ? "has free space" : "responds");
@@ -275,7 +289,7 @@ static void set_ticket_fault(struct participant *participant, const char *text)
 	char about[ENTRY_NAME_MAX + 16];
 
 	snprintf(about, sizeof about, "ticket %s", participant->listed);
-	node_set_trouble(runtime_node(participant->session->runtime), about, text);
+	set_fault(participant, about, FAULT_NO_TICKET, text);
 	participant->is_ticket_refused = text != NULL;
 }
 
@@ -285,7 +299,7 @@ static void set_peer_fault(const struct participant *participant, const char *to
 	char about[ENTRY_NAME_MAX + 16];
 
 	snprintf(about, sizeof about, "%s %s", topic, participant->listed);
-	node_set_trouble(runtime_node(participant->session->runtime), about, text);
+	set_fault(participant, about, FAULT_OTHER, text);
 	if (text)
 		warn("%s", text);
 }
@@ -341,7 +355,7 @@ static void check_tickets(struct participant *participant)
 	admission_words(own, options->policy, "this node's", words);
 	report("ticket-refused", NULL, "%s '%s' is not served until this node has a valid ticket (--ticket): %s", options->kind,
 		options->name, words);
-	/* status recognises this text: see OVERVIEW_TICKET_FAULT. */
+	/* Version 0.4 recognises this text. */
 	snprintf(fault, sizeof fault, "%s '%s' is not served: this node's ticket %s", options->kind, options->name,
 		jwt_fault_text(own->fault));
 	set_ticket_fault(participant, fault);

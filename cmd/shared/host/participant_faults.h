@@ -31,6 +31,8 @@ void participant_faults_close(struct participant *participant);
 
 /* Replaces the store's fault on this topic. text: follows the kind and name of the store; NULL withdraws the fault. */
 void participant_faults_set(const struct participant *participant, const char *topic, const char *text);
+void participant_faults_set_coded(const struct participant *participant, const char *topic, enum fault_code code,
+	const char *text);
 /* Tells the store whether the group has other members. Both must be open. */
 void participant_faults_update_members(struct participant *participant);
 /* Whether the member takes no part, because its tickets are refused or still being validated. */

@@ -25,7 +25,7 @@ static void report_fault(struct participant *participant, const char *path)
 	participant->quarantine.phase = has_joined ? QUARANTINE_JOINED : QUARANTINE_WAITING;
 	snprintf(text, sizeof text, "%s: its damaged data is in '%.40s'%s", has_joined ? "restarted empty" : "is not served",
 		strrchr(path, '/') + 1, has_joined ? ". Check the store's content, then remove that directory" : advice);
-	participant_faults_set(participant, "quarantine", text);
+	participant_faults_set_coded(participant, "quarantine", has_joined ? FAULT_OTHER : FAULT_NOT_SERVED, text);
 }
 
 void participant_quarantine_open(struct participant *participant, msec now, const struct store_found *found)

@@ -151,6 +151,8 @@ static msec deadline(void *self)
 	const struct host_loop *loop = self;
 	msec due = msec_min(session_deadline(&loop->session), loop->ops.deadline ? loop->ops.deadline(loop->self) : MSEC_NEVER);
 
+	if (!loop->session.leaving && !loop->is_stopping)
+		due = msec_min(due, known_stores_file_deadline(&loop->known));
 	for (size_t i = 0; i < loop->count; i++)
 		due = msec_min(due, msec_min(store_host_deadline(&loop->replica[i].host), asks_at(&loop->replica[i])));
 	return due;

@@ -29,7 +29,7 @@ struct metric {
 
 #define FIELD(member) _Generic(((struct exposed *)NULL)->member, uint64_t: offsetof(struct exposed, member))
 
-/* Names that end with _total are counters; the others are gauges. */
+/* Names that end with _total are counters; the others are gauges. The fields of _seconds_total are in msec. */
 static const struct metric metrics[] = {
 	{REPORT_NODE, "mosaik_uptime_seconds", "Time since the node started.", FIELD(uptime)},
 	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", FIELD(item.node.peers)},
@@ -57,6 +57,15 @@ static const struct metric metrics[] = {
 		FIELD(item.counted[COUNT_MEMBER_BYTES_RECEIVED])},
 	{REPORT_NODE, "mosaik_troubles", "Stores that cannot be served, or were damaged; mosaik-catalog top names them.",
 		FIELD(parts)},
+	{REPORT_COUNTS, "mosaik_failed_requests_total", "Requests of clients that this node answered with an error.",
+		FIELD(item.counted[COUNT_FAILED_REQUESTS])},
+	{REPORT_COUNTS, "mosaik_commits_total", "Commands of this node's clients that were committed.",
+		FIELD(item.counted[COUNT_COMMITS])},
+	{REPORT_COUNTS, "mosaik_commit_seconds_total", "Time from those requests to their results.",
+		FIELD(item.counted[COUNT_COMMIT_TIME])},
+	{REPORT_COUNTS, "mosaik_syncs_total", "Writes to stores whose latency was measured.", FIELD(item.counted[COUNT_SYNCS])},
+	{REPORT_COUNTS, "mosaik_sync_seconds_total", "Time until those writes were durable.",
+		FIELD(item.counted[COUNT_SYNC_TIME])},
 	{REPORT_ACCESS, "mosaik_access_policy_version", "Version of the access policy in force.", FIELD(policy_version)},
 	{REPORT_ACCESS, "mosaik_access_stored_policy_version", "Version of the access policy that survives a restart.",
 		FIELD(item.access.stored_version)},
@@ -100,7 +109,9 @@ static const struct backlog_metric {
 	{"mosaik_backlog_bytes", "Approximate size of the records from the group's offset on."},
 	{"mosaik_backlog_oldest_age_seconds", "Age of the group's oldest unfinished record."},
 	{"mosaik_backlog_in_flight_records", "Records that the group's members hold."},
-	{"mosaik_backlog_failed_records", "Records that reached the retry limit; falls when a producer exits."},
+	{"mosaik_backlog_failed_records", "Records that reached the retry limit, and were not dismissed."},
+	{"mosaik_backlog_lost_records", "Records that were dropped unfinished, or gaps in files, that were not dismissed."},
+	{"mosaik_backlog_stalled", "1 if a spool or a follower of files cannot continue, or has vanished."},
 	{"mosaik_backlog_members", "Connected members of the group."},
 	{"mosaik_backlog_archive", "1 if the stream is retained and has no consumer group."},
 };
@@ -108,8 +119,9 @@ static const struct backlog_metric {
 /* n: an index into backlog_metrics. */
 static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 {
-	const uint64_t values[] = {row->records, row->bytes, (uint64_t)row->oldest_age / 1000, row->in_flight, row->failed,
-		row->members, row->is_archive};
+	const uint64_t values[] = {row->records, row->bytes, backlogs_oldest_seconds(row), row->in_flight, row->failed,
+		row->lost, row->fate == FATE_VANISHED || (row->fate == FATE_PRESENT && row->stall != STALL_NONE), row->members,
+		row->is_archive};
 
 	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");
@@ -137,10 +149,17 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 	struct exposed added = {.parts = 0};
 	struct access_policy policy;
 
-	if (item->kind == REPORT_BACKLOG) {
+	if (item->kind == REPORT_BACKLOG || item->kind == REPORT_HOLDER) {
 		backlogs_add(&exposition->backlogs, peer, &item->backlog);
 		return;
 	}
+	if (item->kind == REPORT_ABSENT) {
+		overview_add_absent(&exposition->absent, &item->absent);
+		return;
+	}
+	if (item->kind == REPORT_NODE)
+		snprintf(exposition->version, sizeof exposition->version, "%.*s", (int)item->node.version.size,
+			item->node.version.size > 0 ? (const char *)item->node.version.data : "");
 	if (item->kind == REPORT_TROUBLE || item->kind == REPORT_CHANNEL) {
 		if (last)
 			last->parts += item->kind == REPORT_TROUBLE || item->channel.state == CHANNEL_RUNNING;
@@ -170,6 +189,7 @@ void exposition_fini(struct exposition *exposition)
 {
 	memory_free(exposition->item);
 	backlogs_fini(&exposition->backlogs);
+	id_table_free_all(&exposition->absent);
 	*exposition = (struct exposition){.count = 0};
 }
 
@@ -241,7 +261,10 @@ static void print_metric(const struct exposition *exposition, const struct metri
 		fputs(metric->name, out);
 		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
 			print_labels(card, item->kind, &exposition->item[i].subject, out);
-		fprintf(out, " %" PRIu64 "\n", value);
+		if (strstr(metric->name, "_seconds_total"))
+			fprintf(out, " %.3f\n", (double)value / 1000);
+		else
+			fprintf(out, " %" PRIu64 "\n", value);
 	}
 }
 
@@ -255,6 +278,8 @@ static void print_backlog_labels(const struct catalog *catalog, const struct bac
 		id_format_short(&row->group, group);
 	print_label("{stream", bytes_of_text(name ? name : stream), out);
 	print_label(",group", bytes_of_text(row->label[0] ? row->label : group), out);
+	if (row->kind != BACKLOG_GROUP)
+		print_label(",kind", bytes_of_text(backlogs_kind_word(row->kind)), out);
 	putc('}', out);
 }
 
@@ -265,16 +290,48 @@ static void print_backlog_metric(const struct backlogs *backlogs, const struct c
 	if (backlogs->count > 0)
 		fprintf(out, "# HELP %s %s\n# TYPE %s gauge\n", metric->name, metric->help, metric->name);
 	for (size_t i = 0; i < backlogs->count; i++) {
+		if (backlog_value(&backlogs->row[i], n) == REPORT_UNKNOWN)
+			continue;
 		fputs(metric->name, out);
 		print_backlog_labels(catalog, &backlogs->row[i], out);
 		fprintf(out, " %" PRIu64 "\n", backlog_value(&backlogs->row[i], n));
 	}
 }
 
+/* A clean departure has the value 0, so that the minimum over all daemons corrects one that has missed the goodbye. */
+static void print_absent(const struct id_table *table, FILE *out)
+{
+	char id[ID_SHORT_SIZE];
+
+	if (table->count > 0)
+		fputs("# HELP mosaik_absent 1 if a daemon, or a store or producer with data on disk, has vanished.\n"
+		      "# TYPE mosaik_absent gauge\n",
+			out);
+	for (size_t i = 0; i < table->count; i++) {
+		const struct overview_absent *absent = table->slot[i].value;
+
+		id_format_short(&table->slot[i].key, id);
+		print_label("mosaik_absent{kind", overview_absent_name(absent).kind, out);
+		print_label(",name", overview_absent_name(absent).name, out);
+		fprintf(out, ",id=\"%s\"} %d\n", id, absent->fate == FATE_VANISHED && absent->is_durable);
+	}
+}
+
+static void print_version(const char *version, FILE *out)
+{
+	if (!version[0])
+		return;
+	fputs("# HELP mosaik_build_info The version of this node.\n# TYPE mosaik_build_info gauge\n", out);
+	print_label("mosaik_build_info{version", bytes_of_text(version), out);
+	fputs("} 1\n", out);
+}
+
 void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out)
 {
 	for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++)
 		print_metric(exposition, &metrics[i], card, out);
+	print_version(exposition->version, out);
+	print_absent(&exposition->absent, out);
 	backlogs_sum(&exposition->backlogs);
 	for (size_t i = 0; i < sizeof backlog_metrics / sizeof *backlog_metrics; i++)
 		print_backlog_metric(&exposition->backlogs, catalog, i, out);

@@ -1,19 +1,21 @@
 /*
- * exposition.h - prints a node's metrics in the Prometheus text format. Labels name stores, streams, consumer groups and
- * CAs, and never a network, a secret or a peer.
+ * exposition.h - prints a node's metrics in the Prometheus text format. Labels name stores, streams, consumer groups, CAs,
+ * spools and absent daemons, and never a network or a secret.
  */
 #ifndef CMD_EXPOSITION_H
 #define CMD_EXPOSITION_H
 
 #include <stdio.h>
 
-#include "client/survey/backlogs.h"
+#include "client/survey/overview.h"
 
 struct exposed;
 struct exposition {                 /* zero-initialised: empty */
 	struct exposed *item;
 	size_t count, capacity;
 	struct backlogs backlogs;   /* may come from several producers */
+	struct id_table absent;     /* struct overview_absent */
+	char version[ENTRY_NAME_MAX + 1];
 };
 
 /* Adds an item of a node's report; items must come in the report's order. self: the exposition. */

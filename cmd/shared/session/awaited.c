@@ -12,6 +12,8 @@
 
 #include "client/survey/diagnosis.h"
 #include "cmd/shared/session/session.h"
+#include "core/base/near.h"
+#include "mesh/discovery/group_name.h"
 
 #define STALE_AFTER 1000             /* msec: nothing was waited for when it was due, so this is another wait */
 #define WHAT_SIZE 320
@@ -129,6 +131,30 @@ static bool tell_alone(const struct session *session, const char *what)
 	return true;
 }
 
+void awaited_hint(const struct catalog *catalog, const char *stream, char out[AWAITED_HINT_SIZE])
+{
+	struct near near = near_to(stream);
+	const struct catalog_peer *peer;
+
+	out[0] = '\0';
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		for (const struct card_name *listed = card->name; card->name_count > 0 && listed < card->name + card->name_count; listed++) {
+			struct group_name store = group_name_read(listed->text);
+
+			if (id_set_has(&card->streams, &listed->id))
+				near_offer(&near, listed->text);
+			else if (id_set_has(&card->groups, &listed->id) && bytes_equal(store.name, bytes_of_text(stream)) && !bytes_equal(store.kind, bytes_of_text("stream")))
+				snprintf(out, AWAITED_HINT_SIZE, "; that is the name of a %.*s, so use mosaik-%.*s", (int)store.kind.size, (const char *)store.kind.data, (int)store.kind.size, (const char *)store.kind.data);
+		}
+	}
+	if (near.best && strcmp(near.best, stream) == 0)
+		out[0] = '\0';
+	else if (near.best && !out[0])
+		snprintf(out, AWAITED_HINT_SIZE, "; did you mean '%s'?", near.best);
+}
+
 /* Returns whether there was something to tell. */
 static bool look(const struct session *session, const struct awaited *awaited)
 {
@@ -138,12 +164,13 @@ static bool look(const struct session *session, const struct awaited *awaited)
 	const struct dial ours = runtime_token(session->runtime);
 	struct silent silent = {.count = 0};
 	size_t count = find_awaited(node_catalog(node), &session->identity.public_key, awaited, &silent);
-	char what[WHAT_SIZE];
+	char what[WHAT_SIZE], hint[AWAITED_HINT_SIZE];
 
 	snprintf(what, sizeof what, "%s of %s '%s'", awaited->has_formed ? "a quorum" : whom[awaited->kind],
 		awaited->thing, awaited->name);
 	if (node_catalog(node)->live <= 1 && node_neighbours(node) == 0 && !(awaited->has_formed && session->told_count > 0))
 		return tell_alone(session, what);
+	awaited_hint(node_catalog(node), awaited->name, hint);
 	if (silent.count > 0 && (silent.count == count || awaited->kind != AWAITED_PRODUCER))
 		warn("still waiting for %s: no answer from %s; %s", what, silent.text,
 			diagnosis_text(diagnosis_in_catalog(node_catalog(node), &ours, silent.first, NULL)));
@@ -151,6 +178,10 @@ static bool look(const struct session *session, const struct awaited *awaited)
 		warn("still waiting for %s: it has no leader; 'mosaik status' shows the cause", what);
 	else if (count + 1 < awaited->expect)
 		warn("still waiting for %s: found %zu of %u (--expect)", what, count + 1, awaited->expect);
+	else if (awaited->kind == AWAITED_PRODUCER && count == 0)
+		warn("still waiting for %s: no node publishes it%s", what, hint);
+	else if (awaited->kind == AWAITED_CONSUMER)
+		warn("still waiting for %s; check the name that the consumers use", what);
 	else
 		return false;
 	return true;

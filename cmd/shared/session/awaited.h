@@ -1,6 +1,6 @@
 /*
- * awaited.h - what somebody who waits for others is told after a few seconds, if there is a reason to believe that
- * they will not come by themselves: no other node is known, those who are known do not answer, or there are too few.
+ * awaited.h - warns after a few seconds what a program waits for, and why: no other node is known, the known ones do not
+ * answer, there are too few, or no node has that name.
  *
  *     mosaik-consume: warning: still waiting for a producer of stream 'logs': no other node of network 'net' is known;
  *     on other hosts type -p 0b1f...@192.0.2.10:6677
@@ -13,6 +13,9 @@
 
 #define AWAITED_FOR 6000      /* msec; a peer of -p that does not answer is told a second before */
 
+#define AWAITED_HINT_SIZE 384
+
+struct catalog;
 struct session;
 
 struct awaited {
@@ -32,5 +35,7 @@ struct awaited {
 void awaited_turn(struct session *session, msec now, const struct awaited *awaited);
 /* When the next call is due; MSEC_NEVER: nothing is waited for, or nothing more will be said. */
 msec awaited_deadline(msec now);
+/* For a stream that no node lists: writes "; " and a similar name or a store of that name. Otherwise writes "". */
+void awaited_hint(const struct catalog *catalog, const char *stream, char out[AWAITED_HINT_SIZE]);
 
 #endif

@@ -119,7 +119,7 @@ static void set_fault(const struct clone_watch *watch, struct runtime *runtime, 
 			watch->id);
 	snprintf(text, sizeof text, FAULT ": a copy at %s used the key of this node at %s; %s", format(other, theirs),
 		format_own(runtime, ours), remedy);
-	node_set_trouble(runtime_node(runtime), FAULT, text);
+	node_set_fault(runtime_node(runtime), FAULT, (struct node_fault){FAULT_DUPLICATE, .text = text});
 }
 
 void clone_watch_on_duplicate(struct clone_watch *watch, struct runtime *runtime, const struct node_fact *fact)

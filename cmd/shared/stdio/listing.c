@@ -207,6 +207,12 @@ void listing_number(struct listing *listing, size_t column, uint64_t value)
 		put_text(cell, text);
 }
 
+void listing_figure(struct listing *listing, size_t column, uint64_t figure)
+{
+	if (figure != UINT64_MAX)
+		listing_number(listing, column, figure);
+}
+
 void listing_real(struct listing *listing, size_t column, double value)
 {
 	struct buffer *cell = begin_value(listing, column);

@@ -73,6 +73,7 @@ bool listing_shows(const struct listing *listing, size_t column);   /* to find i
 void listing_text(struct listing *listing, size_t column, struct bytes text);
 void listing_yes_no(struct listing *listing, size_t column, bool value);
 void listing_number(struct listing *listing, size_t column, uint64_t value);
+void listing_figure(struct listing *listing, size_t column, uint64_t figure);   /* the same, but UINT64_MAX is absent */
 void listing_real(struct listing *listing, size_t column, double value);   /* up to 3 decimals */
 void listing_id(struct listing *listing, size_t column, const struct id *id);
 /* An empty name means that it is not known. */

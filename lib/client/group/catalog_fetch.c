@@ -6,6 +6,8 @@
 #include "node/node.h"
 
 #define JOIN_TIME 1000   /* msec until a new node has the whole catalog */
+#define JOIN_TIME_MAX 10000 /* msec for which a node may still be waiting for its first peer */
+#define JOIN_PATIENCE 4000  /* msec for the other nodes to respond then; less than the default timeout of a write */
 #define WIDEN_TIME 2000  /* msec for the other seeds to respond */
 
 #define BACKOFF_MIN 100     /* msec */
@@ -88,14 +90,29 @@ void catalog_fetch_widen(struct catalog_fetch *fetch, msec now)
 	fetch->is_partial = true;
 }
 
+bool catalog_fetch_awaits_others(const struct catalog_fetch *fetch, msec now)
+{
+	const struct catalog *catalog = node_catalog(fetch->node);
+	const struct catalog_peer *peer;
+
+	if (now - fetch->started_at >= JOIN_PATIENCE || !catalog_fetch_has_open_requests(fetch))
+		return false;
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (peer->entry->card.groups.count > 0 ||
+			peer->entry->card.version.start + JOIN_TIME_MAX <= (uint64_t)catalog_wall(catalog, now))
+			return false;
+	return true;
+}
+
 /* The node's clock may be wrong, so the delay is at most JOIN_TIME. */
 bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now)
 {
 	const struct catalog *catalog = node_catalog(fetch->node);
 	const struct catalog_peer *source = catalog_find(catalog, &fetch->member);
 
-	return source && now - fetch->started_at < JOIN_TIME &&
-		source->entry->card.version.start + JOIN_TIME > (uint64_t)catalog_wall(catalog, now);
+	return catalog_fetch_awaits_others(fetch, now) ||
+		(source && now - fetch->started_at < JOIN_TIME &&
+			source->entry->card.version.start + JOIN_TIME > (uint64_t)catalog_wall(catalog, now));
 }
 
 bool catalog_fetch_has_open_requests(const struct catalog_fetch *fetch)

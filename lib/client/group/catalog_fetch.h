@@ -54,6 +54,8 @@ bool catalog_fetch_on_failure(struct catalog_fetch *fetch, msec now, enum error 
  * add up. The first call extends `grace_until`, so that the other seeds have time to respond.
  */
 void catalog_fetch_widen(struct catalog_fetch *fetch, msec now);
+/* Whether only nodes that have just started, and that serve no store, are listed, while another node has yet to respond. */
+bool catalog_fetch_awaits_others(const struct catalog_fetch *fetch, msec now);
 /* Whether the node that answered has just started, so that its catalog may still be incomplete. */
 bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now);
 /* Whether some node has yet to respond or fail. A response after the first is no event, but adds to the catalog. */

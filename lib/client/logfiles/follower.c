@@ -146,11 +146,36 @@ void follower_note_problem(struct follower *follower, msec now, struct follower_
 	problem->scan = follower->scans;
 	if (now >= problem->report_at) {
 		problem->report_at = MSEC_NEVER;
+		notice.is_lasting = true;
 		follower->options.notify(follower->options.listener, &notice);
 	}
 	follower_scan_by(follower, problem->report_at);
 	if (notice.kind != FOLLOWER_COMPRESSED)
 		follower_scan_by(follower, now + RETRY_EVERY);
+}
+
+bool follower_notice_is_gap(const struct follower_notice *notice)
+{
+	return !notice->is_lasting && notice->kind != FOLLOWER_LONG_LINE && notice->kind != FOLLOWER_UNMATCHED &&
+		notice->kind != FOLLOWER_UNANCHORED;
+}
+
+struct follower_backlog follower_backlog(const struct follower *follower)
+{
+	const struct follower_problem *problem = follower->problems.item;
+	struct follower_backlog backlog = {.bytes = 0};
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (file->state == FOLLOWED_OPEN && file->facts.size > file->position.offset)
+			backlog.bytes += file->facts.size - file->position.offset;
+	}
+	for (size_t i = 0; i < follower->problems.count; i++)
+		if (problem[i].report_at == MSEC_NEVER && problem[i].kind != FOLLOWER_COMPRESSED &&
+			(!backlog.problem.path || problem[i].kind == FOLLOWER_UNREADABLE))
+			backlog.problem = (struct follower_notice){problem[i].kind, .path = problem[i].path};
+	return backlog;
 }
 
 static void forget_problems_before(struct follower *follower, uint64_t scan)
@@ -171,7 +196,8 @@ bool follower_check_error(struct follower *follower, msec now, struct followed *
 {
 	if (follower->error == 0)
 		return false;
-	follower_note_problem(follower, now, (struct follower_notice){FOLLOWER_UNREADABLE, file->path, 0, follower->error});
+	follower_note_problem(follower, now,
+		(struct follower_notice){FOLLOWER_UNREADABLE, file->path, .error = follower->error});
 	follower_close(follower, now, file, file->id != 0 ? FOLLOWED_MISSING : FOLLOWED_DROPPED);
 	follower->error = 0;
 	return true;

@@ -41,6 +41,7 @@ struct follower_notice {
 	const char *path; /* borrowed */
 	uint64_t offset; /* bytes */
 	int error; /* errno of FOLLOWER_UNREADABLE */
+	bool is_lasting; /* it describes a state, so every start reports it again */
 };
 
 enum follower_long { FOLLOWER_LONG_FAIL, FOLLOWER_LONG_SKIP, FOLLOWER_LONG_CUT };
@@ -74,6 +75,15 @@ void follower_on_rename(struct follower *follower); /* a file was created, renam
 void follower_turn(struct follower *follower, msec now);
 msec follower_deadline(const struct follower *follower); /* MSEC_NEVER while all files are idle */
 bool follower_has_input(const struct follower *follower); /* false: follower_read would return FOLLOWER_IDLE */
+
+bool follower_notice_is_gap(const struct follower_notice *notice); /* lines may have been lost for good */
+
+struct follower_backlog {
+	uint64_t bytes; /* unread in the open files, as of their last known sizes */
+	struct follower_notice problem; /* FOLLOWER_UNREADABLE or FOLLOWER_NO_MATCH, while that lasts; path NULL: none */
+};
+
+struct follower_backlog follower_backlog(const struct follower *follower); /* borrowed until the next turn or read */
 
 struct follower_limit {
 	uint64_t lines; /* at least 1 */

@@ -8,7 +8,7 @@
 
 static void notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
 {
-	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, path, 0, 0});
+	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, .path = path});
 }
 
 /* Whether the archive has the time of a known file, or the name of an open one. */

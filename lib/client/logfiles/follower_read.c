@@ -230,7 +230,7 @@ enum follower_status follower_read(struct follower *follower, msec now, struct f
 	} else {
 		if (outcome == READ_LONG_LINE)
 			follower->options.notify(follower->options.listener,
-				&(struct follower_notice){FOLLOWER_LONG_LINE, file->path, file->position.offset, 0});
+				&(struct follower_notice){FOLLOWER_LONG_LINE, file->path, .offset = file->position.offset});
 		if (outcome == READ_LONG_LINE && follower->options.on_long == FOLLOWER_LONG_FAIL)
 			return FOLLOWER_FAILED;
 		commit(follower, &reading);

@@ -222,7 +222,7 @@ static void admit(struct follower *follower, msec now, struct followed *file)
 		position = follower_end_of(follower, file);
 		file->is_finished = true;
 	} else if (follower_is_rotated(file) && follower_is_noise(follower, file->handle)) {
-		follower_note_problem(follower, now, (struct follower_notice){FOLLOWER_COMPRESSED, file->path, 0, 0});
+		follower_note_problem(follower, now, (struct follower_notice){FOLLOWER_COMPRESSED, .path = file->path});
 		follower_close(follower, now, file, FOLLOWED_DROPPED);
 		return;
 	} else if (follower_is_rotated(file)) {
@@ -275,7 +275,7 @@ static void give_up(struct follower *follower, msec now, struct followed *file)
 	bool is_truncated = file->state == FOLLOWED_TRUNCATED;
 	bool may_grow = file->facts.writers == WRITERS_UNKNOWN && strcmp(file->path, file->origin) == 0;
 	struct follower_notice notice = {is_truncated ? FOLLOWER_TRUNCATED : FOLLOWER_VANISHED, file->path,
-		file->position.offset, 0};
+		.offset = file->position.offset};
 
 	if (is_truncated || file->facts.is_deleted)
 		file->facts.inode = 0;

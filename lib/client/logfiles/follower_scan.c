@@ -228,7 +228,7 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 			follower_check_unmatched(scan, &name->listed);
 	} else if (name->role == NAME_MATCHED) {
 		follower_note_problem(scan->follower, scan->now,
-			(struct follower_notice){FOLLOWER_COMPRESSED, follower_real_path(&name->listed), 0, 0});
+			(struct follower_notice){FOLLOWER_COMPRESSED, .path = follower_real_path(&name->listed)});
 	} else if (name->origin) {
 		follower_check_archive(scan, &name->listed, name->origin);
 	}
@@ -242,7 +242,7 @@ static void note_unreadable(const struct directory_scan *scan, const struct scan
 	if (name->role == NAME_OTHER && !name->is_taken && !name->listed.is_directory)
 		return;
 	follower_note_problem(follower, scan->now,
-		(struct follower_notice){FOLLOWER_UNREADABLE, follower_real_path(&name->listed), 0, name->listed.error});
+		(struct follower_notice){FOLLOWER_UNREADABLE, follower_real_path(&name->listed), .error = name->listed.error});
 	for (size_t i = 0; i < follower->files; i++)
 		if (may_hold(name, follower->file[i]))
 			follower->file[i]->changed_at = MSEC_NEVER;
@@ -261,7 +261,7 @@ static void check_pattern(const struct directory_scan *scan, const char *pattern
 	if (!has_match && is_hidden)
 		return;
 	if (!has_match)
-		follower_note_problem(scan->follower, scan->now, (struct follower_notice){FOLLOWER_NO_MATCH, pattern, 0, 0});
+		follower_note_problem(scan->follower, scan->now, (struct follower_notice){FOLLOWER_NO_MATCH, .path = pattern});
 	follower_store_pattern(scan->follower, pattern);
 }
 

@@ -55,6 +55,11 @@ bool forwarder_can_adopt(struct bytes stored)
 	return is_unused;
 }
 
+uint64_t forwarder_first_unconfirmed(const struct forwarder *forwarder)
+{
+	return u64_min(appender_backlog(&forwarder->appender).first, forwarder->queued);
+}
+
 /* Returns the offset of the first unconfirmed record. */
 static uint64_t store_state(struct forwarder *forwarder, bool is_sending)
 {

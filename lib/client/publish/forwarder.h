@@ -69,6 +69,7 @@ msec forwarder_deadline(const struct forwarder *forwarder, msec now);
 bool forwarder_is_done(const struct forwarder *forwarder); /* every record that was written or enqueued is confirmed */
 bool forwarder_has_empty_spool(const struct forwarder *forwarder); /* the same, even if the stream was never reached */
 enum forwarder_fault forwarder_fault(const struct forwarder *forwarder); /* any fault is final */
+uint64_t forwarder_first_unconfirmed(const struct forwarder *forwarder); /* an offset of the spool's journal */
 void forwarder_check(const struct forwarder *forwarder); /* asserts the invariants, also of the appender */
 
 /* The first that applies. */

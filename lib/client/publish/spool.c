@@ -44,7 +44,7 @@ static uint64_t space_reserve(const struct spool *spool)
 	return SPACE_RESERVE * (1 + (uint64_t)spool->other_streams);
 }
 
-static void measure_space(struct spool *spool)
+void spool_measure_space(struct spool *spool)
 {
 	uint64_t free_bytes = spool->ops->free_bytes(spool->journal);
 
@@ -60,7 +60,7 @@ size_t spool_may_read(struct spool *spool, bool is_between_records)
 	if (!spool->journal)
 		return SIZE_MAX;
 	if (spool->space <= margin || state_of(spool).is_idle)
-		measure_space(spool);
+		spool_measure_space(spool);
 	if (spool->space > margin)
 		return SIZE_MAX;
 	if (!state_of(spool).is_idle)
@@ -74,7 +74,7 @@ size_t spool_may_read_shared(struct spool *spool, uint64_t pending, bool is_betw
 {
 	if (!spool->journal)
 		return SIZE_MAX;
-	measure_space(spool);
+	spool_measure_space(spool);
 	if (pending > 0 && spool->space <= pending + SPACE_MARGIN + space_reserve(spool))
 		return 0;
 	return spool_may_read(spool, is_between_records);
@@ -284,14 +284,14 @@ void spool_stop_importing(struct spool *spool)
 
 /* ---- turns ---- */
 
-static bool is_full(const struct spool *spool)
+bool spool_is_full(const struct spool *spool)
 {
-	return spool->lacks_space || state_of(spool).is_full;
+	return spool->journal && (spool->lacks_space || state_of(spool).is_full);
 }
 
 static void warn_if_abandoned(struct spool *spool)
 {
-	if (!is_full(spool) || spool->rule != DELETE_FINISHED)
+	if (!spool_is_full(spool) || spool->rule != DELETE_FINISHED)
 		return;
 	struct range range = producer_abandoned(spool->producer);
 	if (range.end <= spool->abandoned_end)
@@ -307,13 +307,13 @@ void spool_maintain(struct spool *spool, msec now)
 		return;
 	warn_if_abandoned(spool);
 	read_inbox(spool, now);
-	measure_space(spool); /* other programs use the disk too */
+	spool_measure_space(spool); /* other programs use the disk too */
 	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
 	limit_groups(spool);
 	delete_segments(spool, now, producer_deletion_limits(spool->producer, now, spool->rule));
 	spool_measure(spool, now);
 	ranges_remove(&spool->sole_copies, 0, state_of(spool).synced);
-	spool->due = now + (spool->is_over || is_full(spool) ? MAINTAIN_SOON : MAINTAIN_EVERY);
+	spool->due = now + (spool->is_over || spool_is_full(spool) ? MAINTAIN_SOON : MAINTAIN_EVERY);
 }
 
 static void note_error(struct spool *spool, int error)
@@ -326,9 +326,9 @@ static void note_error(struct spool *spool, int error)
 
 static void warn_if_full(struct spool *spool, msec now)
 {
-	bool is_new = is_full(spool) && !spool->was_full;
+	bool is_new = spool_is_full(spool) && !spool->was_full;
 
-	spool->was_full = is_full(spool);
+	spool->was_full = spool_is_full(spool);
 	if (!is_new || now < spool->full_quiet_until)
 		return;
 	spool->notify(spool->listener, (struct spool_notice){.kind = SPOOL_NOTICE_FULL});

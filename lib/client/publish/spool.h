@@ -81,6 +81,8 @@ size_t spool_may_read(struct spool *spool, bool is_between_records);
 size_t spool_may_read_shared(struct spool *spool, uint64_t pending, bool is_between_records);
 void spool_write(struct spool *spool, msec now, struct spool_batch batch); /* takes the records, and keeps the stamp */
 uint64_t spool_written(const struct spool *spool); /* the offset of the next record */
+void spool_measure_space(struct spool *spool); /* only with a journal; spool_maintain includes it */
+bool spool_is_full(const struct spool *spool); /* its disk */
 bool spool_is_done(const struct spool *spool); /* the producer has every record that was written or is being imported */
 void spool_on_fact(struct spool *spool, msec now, const struct streams_fact *fact); /* for facts that need the journal */
 void spool_measure(struct spool *spool, msec now); /* updates the sizes of the backlogs, as spool_maintain does */

@@ -32,6 +32,12 @@ static void share_label(struct backlog_row *to, const struct backlog_row *from)
 
 static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 {
+	if (row->kind != BACKLOG_GROUP) {
+		if (row->age < sum->age)
+			*sum = *row;
+		return;
+	}
+	sum->lost += row->lost;
 	sum->records += row->records;
 	sum->bytes += row->bytes;
 	sum->in_flight += row->in_flight;
@@ -49,6 +55,30 @@ void backlogs_fini(struct backlogs *backlogs)
 	*backlogs = (struct backlogs){.count = 0};
 }
 
+static void copy_text(char out[ENTRY_NAME_MAX + 1], struct bytes text)
+{
+	ASSERT(text.size <= ENTRY_NAME_MAX);
+	if (text.size > 0)
+		memcpy(out, text.data, text.size);
+}
+
+/* A collector's group is derived from its key, so its label cannot be verified. */
+static bool is_label_of_group(const struct report_backlog *item)
+{
+	struct id named = id_hash(item->label);
+
+	return id_equal(&named, &item->group) ||
+		(item->label.size > strlen(COLLECTOR_LABEL) &&
+			memcmp(item->label.data, COLLECTOR_LABEL, strlen(COLLECTOR_LABEL)) == 0);
+}
+
+struct backlog_row *backlogs_append(struct backlogs *backlogs, const struct backlog_row *row)
+{
+	backlogs->row = memory_grow(backlogs->row, &backlogs->capacity, backlogs->count + 1, sizeof *row);
+	backlogs->row[backlogs->count] = *row;
+	return &backlogs->row[backlogs->count++];
+}
+
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item)
 {
 	struct backlog_row row = {.stream = item->stream,
@@ -61,20 +91,18 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.in_flight = item->in_flight,
 		.failed = item->failed,
 		.is_archive = item->is_archive,
-		.oldest_age = item->oldest_age};
+		.oldest_age = item->oldest_age,
+		.lost = item->lost,
+		.kind = item->kind < BACKLOG_KINDS ? (enum backlog_kind)item->kind : BACKLOG_SPOOL,
+		.stall = item->stall < STALL_KINDS ? (enum backlog_stall)item->stall : STALL_OTHER,
+		.fate = item->fate <= FATE_DISMISSED ? (enum report_fate)item->fate : FATE_VANISHED,
+		.age = item->age};
 
-	ASSERT(item->label.size < sizeof row.label);
-	if (item->label.size > 0) {
-		struct id named = id_hash(item->label);
-
-		/* A collector's group is derived from its key, so its label cannot be verified. */
-		if (id_equal(&named, &item->group) ||
-			(item->label.size > strlen(COLLECTOR_LABEL) &&
-				memcmp(item->label.data, COLLECTOR_LABEL, strlen(COLLECTOR_LABEL)) == 0))
-			memcpy(row.label, item->label.data, item->label.size);
-	}
-	backlogs->row = memory_grow(backlogs->row, &backlogs->capacity, backlogs->count + 1, sizeof row);
-	backlogs->row[backlogs->count++] = row;
+	if (item->label.size > 0 && (row.kind != BACKLOG_GROUP || is_label_of_group(item)))
+		copy_text(row.label, item->label);
+	copy_text(row.name, item->name);
+	copy_text(row.detail, item->detail);
+	(void)backlogs_append(backlogs, &row);
 }
 
 void backlogs_sort(struct backlogs *backlogs)
@@ -88,6 +116,14 @@ void backlogs_sort(struct backlogs *backlogs)
 		share_label(&backlogs->row[i - 1], &backlogs->row[i]);
 }
 
+static bool is_finished(const struct backlog_row *row)
+{
+	bool is_empty = row->lost == 0 && (row->records == 0 || row->records == REPORT_UNKNOWN);
+
+	return row->fate == FATE_DISMISSED ||
+		(is_empty && (row->fate == FATE_LEFT || (row->fate == FATE_VANISHED && row->kind == BACKLOG_FILE)));
+}
+
 void backlogs_sum(struct backlogs *backlogs)
 {
 	size_t kept = 0;
@@ -98,17 +134,43 @@ void backlogs_sum(struct backlogs *backlogs)
 			add_up(&backlogs->row[kept - 1], &backlogs->row[i]);
 		else
 			backlogs->row[kept++] = backlogs->row[i];
-	backlogs->count = kept;
+	backlogs->count = 0;
+	for (size_t i = 0; i < kept; i++)
+		if (!is_finished(&backlogs->row[i]))
+			backlogs->row[backlogs->count++] = backlogs->row[i];
+}
+
+bool backlogs_has_stream(const struct backlogs *backlogs, const struct id *stream)
+{
+	for (size_t i = 0; i < backlogs->count; i++)
+		if (backlogs->row[i].kind == BACKLOG_GROUP && id_equal(&backlogs->row[i].stream, stream))
+			return true;
+	return false;
 }
 
 const char *backlogs_stream_name(const struct catalog *catalog, const struct backlog_row *row)
 {
 	const struct catalog_peer *peer = catalog_find(catalog, &row->producer);
 
+	if (row->name[0])
+		return row->name;
 	return peer ? card_name(&peer->entry->card, &row->stream) : NULL;
 }
 
 const char *backlogs_group_name(const struct backlog_row *row)
 {
 	return id_is_zero(&row->group) ? "-" : row->label;
+}
+
+uint64_t backlogs_oldest_seconds(const struct backlog_row *row)
+{
+	return row->records == REPORT_UNKNOWN || row->kind == BACKLOG_QUEUE ? REPORT_UNKNOWN : (uint64_t)row->oldest_age / 1000;
+}
+
+const char *backlogs_kind_word(enum backlog_kind kind)
+{
+	static const char *const words[BACKLOG_KINDS] =
+		{[BACKLOG_GROUP] = "group", [BACKLOG_SPOOL] = "spool", [BACKLOG_FILE] = "file", [BACKLOG_QUEUE] = "queue"};
+
+	return words[kind];
 }

@@ -1,5 +1,5 @@
 /*
- * backlogs.h - collects the backlog (lag) of consumer groups from the reports of producers (REPORT_OF_BACKLOG).
+ * backlogs.h - collects everything that holds records: consumer groups, spools, followers of files and queues.
  */
 #ifndef CLIENT_BACKLOGS_H
 #define CLIENT_BACKLOGS_H
@@ -8,7 +8,7 @@
 
 #define COLLECTOR_LABEL "collector-" /* followed by the short id of the collector */
 
-/* One consumer group at one producer. See struct group_backlog for the numbers. */
+/* One consumer group at one producer, or another holder. See struct report_backlog. A number may be REPORT_UNKNOWN. */
 struct backlog_row {
 	struct id stream;
 	struct id group;                   /* zero: the producer has no group */
@@ -17,6 +17,13 @@ struct backlog_row {
 	uint64_t members, offset, records, bytes, in_flight, failed;
 	msec oldest_age;
 	bool is_archive;
+	uint64_t lost;
+	enum backlog_kind kind;
+	enum backlog_stall stall;
+	enum report_fate fate;
+	msec age;
+	char name[ENTRY_NAME_MAX + 1];     /* of the stream or queue; empty: see backlogs_stream_name */
+	char detail[ENTRY_NAME_MAX + 1];
 };
 
 struct backlogs {        /* zero-initialised: empty */
@@ -26,19 +33,24 @@ struct backlogs {        /* zero-initialised: empty */
 
 void backlogs_fini(struct backlogs *backlogs);       /* leaves it empty and valid */
 
-/* Copies a REPORT_BACKLOG item. A label that does not hash to the group's id is omitted, unless it is a collector's. */
+struct backlog_row *backlogs_append(struct backlogs *backlogs, const struct backlog_row *row); /* returns the copy */
+/* Copies a BACKLOG or HOLDER item. A group's label that does not hash to its id is omitted, unless it is a collector's. */
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item);
 /* Sorts by stream, group and producer. A label from one producer is copied to the other rows of that group. */
 void backlogs_sort(struct backlogs *backlogs);
 /*
  * Leaves one row for each stream and group, with the sums over its producers. `members` and `oldest_age` are maxima, because a
- * member connects to every producer. `producer` and `offset` are those of the first producer.
+ * member connects to every producer. `producer` and `offset` are those of the first producer. Of a spool or a follower, only the
+ * newest report counts, and none if the holder has stopped and holds nothing.
  */
 void backlogs_sum(struct backlogs *backlogs);
 
+bool backlogs_has_stream(const struct backlogs *backlogs, const struct id *stream); /* a producer or leader has reported it */
 /* Returns the name of the row's stream, borrowed from the catalog, or NULL if the producer does not publish it. */
 const char *backlogs_stream_name(const struct catalog *catalog, const struct backlog_row *row);
 /* Returns the row's label, which is empty if it is unknown, or "-" if the producer has no group. */
 const char *backlogs_group_name(const struct backlog_row *row);
+uint64_t backlogs_oldest_seconds(const struct backlog_row *row); /* REPORT_UNKNOWN for a queue, which stores no times */
+const char *backlogs_kind_word(enum backlog_kind kind);
 
 #endif

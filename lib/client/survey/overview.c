@@ -55,11 +55,55 @@ static void add_member(struct overview_replica *replica, const struct report_mem
 	keep_text(voter->host, sizeof voter->host, member->host);
 }
 
-static void add_fault(struct overview_node *node, struct bytes text)
+/* The texts follow the struct. */
+static void add_fault(struct overview_node *node, struct fault fault)
 {
+	struct fault *copy = memory_new(sizeof fault + fault.kind.size + fault.name.size + fault.text.size);
+	struct bytes *const texts[] = {&copy->kind, &copy->name, &copy->text};
+	uint8_t *at = (uint8_t *)(copy + 1);
+
+	*copy = fault;
+	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+		at = bytes_move_to(texts[i], at);
 	node->fault = memory_grow(node->fault, &node->fault_capacity, node->faults + 1, sizeof *node->fault);
-	node->fault[node->faults] = memory_new(text.size + 1);
-	keep_text(node->fault[node->faults++], text.size + 1, text);
+	node->fault[node->faults++] = copy;
+}
+
+void overview_add_absent(struct id_table *table, const struct report_absent *item)
+{
+	struct overview_absent *absent = id_table_get(table, &item->id);
+
+	if (item->kind >= KNOWN_KINDS || item->fate > FATE_DISMISSED)
+		return;
+	if (!absent) {
+		absent = memory_new(sizeof *absent);
+		id_table_put(table, &item->id, absent);
+	} else if (item->seen != absent->seen ? item->seen < absent->seen : item->fate <= absent->fate) {
+		return;
+	}
+	*absent = (struct overview_absent){.kind = (enum known_kind)item->kind,
+		.fate = (enum report_fate)item->fate,
+		.is_durable = item->is_durable,
+		.peer = item->peer,
+		.seen = item->seen,
+		.age = item->age};
+	keep_text(absent->listed, sizeof absent->listed, item->name);
+	keep_text(absent->host, sizeof absent->host, item->host);
+}
+
+static void add_stream(struct overview *overview, struct overview_node *node, const struct card *card, const struct id *id)
+{
+	struct overview_stream *stream = id_table_get(&overview->streams, id);
+	const char *name = card_name(card, id);
+
+	if (!stream) {
+		stream = memory_new(sizeof *stream);
+		id_table_put(&overview->streams, id, stream);
+	}
+	if (name)
+		keep_text(stream->name, sizeof stream->name, bytes_of_text(name));
+	stream->is_replicated |= card->groups.count > 0;
+	id_table_put(&stream->nodes, &node->peer, node);
 }
 
 static void add_seed(struct overview_node *node, const struct report_seed *reported)
@@ -106,6 +150,10 @@ void overview_fini(struct overview *overview)
 		memory_free(overview->problem[i].text);
 	for (size_t i = 0; i < overview->notes; i++)
 		memory_free(overview->note[i].text);
+	for (size_t i = 0; i < overview->streams.count; i++)
+		id_table_fini(&((struct overview_stream *)overview->streams.slot[i].value)->nodes);
+	id_table_free_all(&overview->streams);
+	id_table_free_all(&overview->absent);
 	backlogs_fini(&overview->backlogs);
 	policy_census_fini(&overview->census);
 	id_table_fini(&overview->stores);
@@ -145,6 +193,8 @@ void overview_add_node(struct overview *overview, const struct card *card)
 		.is_producer = card->streams.count > 0};
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
 	id_table_put(&overview->nodes, &card->peer, node);
+	for (size_t i = 0; i < card->streams.count; i++)
+		add_stream(overview, node, card, &card->streams.id[i]);
 	for (size_t i = 0; i < card->groups.count; i++) {
 		struct overview_store *store = store_of(overview, &card->groups.id[i]);
 		const char *name = card_name(card, &store->id);
@@ -165,10 +215,12 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 	if (item->kind == REPORT_NODE) {
 		keep_text(node->version, sizeof node->version, item->node.version);
 	} else if (item->kind == REPORT_TROUBLE) {
-		add_fault(node, item->trouble);
+		add_fault(node, fault_read(item));
+	} else if (item->kind == REPORT_ABSENT) {
+		overview_add_absent(&overview->absent, &item->absent);
 	} else if (item->kind == REPORT_SEED) {
 		add_seed(node, &item->seed);
-	} else if (item->kind == REPORT_BACKLOG) {
+	} else if (item->kind == REPORT_BACKLOG || item->kind == REPORT_HOLDER) {
 		backlogs_add(&overview->backlogs, peer, &item->backlog);
 	} else if (item->kind == REPORT_ACCESS) {
 		policy_census_add(&overview->census, peer, item);
@@ -254,20 +306,12 @@ bool overview_is_daemon(const struct card *card)
 	return id_set_has(&card->tags, &tag) || (card->skills & SKILL_RELAYING) != 0;
 }
 
-bool overview_read_unserved(struct bytes fault, struct group_name *out)
+const char *overview_verdict_word(enum overview_verdict verdict)
 {
-	static const char suffix[] = "' is not served: ";
-	const uint8_t *start = fault.size > 0 ? memmem(fault.data, fault.size, " '", 2) : NULL, *end;
+	static const char *const words[] =
+		{[OVERVIEW_HEALTHY] = "healthy", [OVERVIEW_DEGRADED] = "degraded", [OVERVIEW_UNAVAILABLE] = "unavailable"};
 
-	if (start == NULL)
-		return false;
-	end = memmem(start + 2, fault.size - (size_t)(start + 2 - fault.data), suffix, sizeof suffix - 1);
-	if (end == NULL)
-		return false;
-	*out = (struct group_name){.kind = bytes_of(fault.data, (size_t)(start - fault.data)),
-		.name = bytes_of(start + 2, (size_t)(end - start - 2)),
-		.types = ""};
-	return true;
+	return words[verdict];
 }
 
 bool overview_is_server(const struct overview_node *node)

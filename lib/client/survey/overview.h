@@ -10,14 +10,15 @@
 
 #include "client/survey/backlogs.h"
 #include "client/survey/diagnosis.h"
+#include "client/survey/fault.h"
 #include "client/survey/policy_census.h"
 #include "client/survey/survey.h"
 #include "mesh/discovery/group_name.h"
 #include "consensus/member/group_gate.h"
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
-#define OVERVIEW_TICKET_FAULT "is not served: this node's ticket"   /* in the fault of a replica whose own tickets fail */
-#define OVERVIEW_TICKET_FILE "so the previous ticket stays in force" /* in the fault of a node whose ticket file is invalid */
+#define OVERVIEW_PARTS \
+	(REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_MEMBERS | REPORT_OF_BACKLOG | REPORT_OF_ABSENT) /* to judge */
 
 struct overview_node {
 	struct id peer;
@@ -26,7 +27,7 @@ struct overview_node {
 	bool is_daemon, is_replica, is_lock_server, is_producer;
 	uint64_t skills; /* enum skill */
 	enum survey_answer answer;
-	char **fault;
+	struct fault **fault;
 	size_t faults, fault_capacity;
 	struct diagnosis_seed *seed; /* its peers of -p */
 	size_t seeds, seed_capacity;
@@ -66,6 +67,23 @@ struct overview_store {
 	uint64_t disk_bytes;         /* of the largest replica; or OVERVIEW_UNKNOWN */
 };
 
+struct overview_stream {
+	char name[ENTRY_NAME_MAX + 1]; /* empty: not published */
+	bool is_replicated;
+	struct id_table nodes; /* struct overview_node, borrowed: those that list it */
+};
+
+/* The most recent report of a store, daemon or producer that some node no longer finds; see node/known_stores.h. */
+struct overview_absent {
+	enum known_kind kind;
+	enum report_fate fate;
+	bool is_durable;
+	struct id peer;
+	uint64_t seen;
+	msec age; /* MSEC_NEVER: unknown */
+	char listed[ENTRY_NAME_MAX + 1], host[ENTRY_HOST_MAX + 1];
+};
+
 enum overview_verdict { OVERVIEW_HEALTHY, OVERVIEW_DEGRADED, OVERVIEW_UNAVAILABLE };
 
 struct overview_problem {
@@ -78,7 +96,9 @@ struct overview_problem {
 struct overview {      /* zero-initialised: empty */
 	struct id_table nodes;       /* struct overview_node */
 	struct id_table stores;      /* struct overview_store, including the lock group */
-	struct backlogs backlogs; /* the owner sorts or sums them */
+	struct id_table streams;     /* struct overview_stream */
+	struct id_table absent;      /* struct overview_absent; overview_judge adds dead voters */
+	struct backlogs backlogs; /* overview_judge sums them, and adds the queues and the streams without a report */
 	struct policy_census census; /* of the nodes; the owner may add its own policies */
 	const char *isolation;       /* set by the owner if the catalog covers only one host: the cause; borrowed */
 	struct overview_problem *problem;   /* the most severe first */
@@ -97,6 +117,7 @@ void overview_add_report(struct overview *overview, const struct survey_report *
 /* The steps of these two functions. */
 void overview_add_node(struct overview *overview, const struct card *card);
 void overview_add_item(struct overview *overview, const struct id *peer, const struct report_item *item);
+void overview_add_absent(struct id_table *table, const struct report_absent *item);
 void overview_end_report(struct overview *overview, const struct id *peer, bool is_complete);
 
 /* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
@@ -112,9 +133,12 @@ void overview_add_lock_pause(struct overview *overview);
 bool overview_freshest(const struct overview_store *store, struct report_group *out);
 /* Whether a REPORT_GROUP is of a group that requires tickets. Such a report has nothing that is computed from the content. */
 bool overview_is_protected(const struct report_group *report);
+/* Whether this entry of overview.absent is really missing from the catalog, and is worth mentioning. */
+bool overview_is_absent(const struct overview *overview, const struct id *id);
+/* Its kind is that of the store, "daemon", "producer", or "node" for another voter. The result is borrowed. */
+struct group_name overview_absent_name(const struct overview_absent *absent);
+const char *overview_verdict_word(enum overview_verdict verdict);
 bool overview_is_daemon(const struct card *card);
-/* Returns whether a fault is of the form "KIND 'NAME' is not served: ...". *out borrows from it, and has no types. */
-bool overview_read_unserved(struct bytes fault, struct group_name *out);
 /* Whether the network's health depends on this node. Consumers and producers come and go, so their silence is no problem. */
 bool overview_is_server(const struct overview_node *node);
 /* The result is borrowed from the store. A store without a published name has an empty name. */

@@ -3,7 +3,7 @@
  *
  * One cause gives one problem: a dead host is reported once, and not once for each of its stores.
  */
-#include "client/survey/overview.h"
+#include "client/survey/overview_internal.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,13 +15,7 @@
 
 #define TEXT_SIZE 1024
 #define VOTERS_CAP 5 /* the default of raft_options.voters_cap; further replicas are standbys */
-#define LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
-
-struct problem_kind {
-	const char *word;
-	enum overview_verdict verdict;
-	const char *advice;
-};
+#define LABEL_SIZE OVERVIEW_LABEL_SIZE
 
 #define ISOLATED_ADVICE "other hosts are missing from this report, so repair the path, or correct -p"
 #define GUIDE(section) "see '" section "' in mosaik-operations(7)"
@@ -130,8 +124,7 @@ struct judgement {
 	struct id_table impaired;   /* struct impaired; only a node's first condition is kept */
 };
 
-__attribute__((format(printf, 3, 4))) static void add_problem(struct overview *overview, const struct problem_kind *kind,
-	const char *format, ...)
+void overview_add_problem(struct overview *overview, const struct problem_kind *kind, const char *format, ...)
 {
 	size_t at = overview->problems;
 	char text[TEXT_SIZE];
@@ -171,7 +164,7 @@ static const char *store_label(const struct overview_store *store, char out[LABE
 	return out;
 }
 
-static const char *node_label(const struct id *peer, const char *host, char out[LABEL_SIZE])
+const char *overview_node_label(const struct id *peer, const char *host, char out[LABEL_SIZE])
 {
 	char id[ID_SHORT_SIZE];
 
@@ -210,15 +203,12 @@ static struct group_status corrected_status(const struct overview_store *store, 
 static bool lacks_ticket(const struct overview_store *store, const struct id *peer)
 {
 	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
-	struct group_name name = overview_store_name(store), unserved_name;
+	struct group_name name = overview_store_name(store);
 
-	for (size_t i = 0; replica && i < replica->node->faults; i++) {
-		const char *text = replica->node->fault[i];
-
-		if (strstr(text, OVERVIEW_TICKET_FAULT) && overview_read_unserved(bytes_of_text(text), &unserved_name) &&
-			bytes_equal(unserved_name.kind, name.kind) && bytes_equal(unserved_name.name, name.name))
+	for (size_t i = 0; replica && i < replica->node->faults; i++)
+		if (replica->node->fault[i]->code == FAULT_NO_TICKET &&
+			fault_is_about(replica->node->fault[i], name.kind, name.name))
 			return true;
-	}
 	return false;
 }
 
@@ -471,7 +461,7 @@ static bool awaits_rekey(const struct overview_store *store)
 		const struct overview_replica *replica = store->replicas.slot[i].value;
 
 		for (size_t n = 0; n < replica->node->faults; n++)
-			if (strstr(replica->node->fault[n], REPORT_SECRET_FAULT))
+			if (replica->node->fault[n]->code == FAULT_OTHER_SECRET)
 				return true;
 	}
 	return false;
@@ -529,12 +519,12 @@ static void judge_unborn(struct overview *overview, const struct overview_store 
 		if (!are_namesakes(store, other) ||
 			(other->status.voters == 0 && other->replicas.count < store->replicas.count))
 			continue;
-		add_problem(overview, &unborn_namesake,
+		overview_add_problem(overview, &unborn_namesake,
 			"%s on %s has no voters yet, and differs from another store of that name", label,
-			node_label(&store->source->node->peer, store->source->node->host, who));
+			overview_node_label(&store->source->node->peer, store->source->node->host, who));
 		return;
 	}
-	add_problem(overview, &unborn, "%s has no voters yet", label);
+	overview_add_problem(overview, &unborn, "%s has no voters yet", label);
 }
 
 static bool is_stream(const struct overview_store *store)
@@ -552,10 +542,10 @@ static void judge_outage(struct overview *overview, const struct overview_store 
 	for (size_t i = 0; i < store->source->voters; i++)
 		full += condition_of(store, &store->source->voter[i]) == CONDITION_DISK_FULL;
 	if (cause == &no_quorum_disks && full > 0 && status->online && is_stream(store))
-		add_problem(overview, &stream_full, "%s accepts no records, because %zu of %u voters have a full disk", label,
-			full, status->voters);
+		overview_add_problem(overview, &stream_full, "%s accepts no records, because %zu of %u voters have a full disk",
+			label, full, status->voters);
 	else
-		add_problem(overview, cause, "%s has no %s, with %u of %u voters up%s", label,
+		overview_add_problem(overview, cause, "%s has no %s, with %u of %u voters up%s", label,
 			status->online ? "quorum" : "leader", status->voters_up, status->voters,
 			cause == &no_quorum_disks && full > 0 ? ", because of full disks" : "");
 }
@@ -571,25 +561,25 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 	bool is_unexplained = status->health.level == HEALTH_WEAK && named == 0 && !store->is_split && !store->is_hearsay;
 
 	if (!store->source)
-		add_problem(overview, &no_answer, "no replica of %s answers", label);
+		overview_add_problem(overview, &no_answer, "no replica of %s answers", label);
 	else if (status->voters == 0 && is_locks)
-		add_problem(overview, &no_lock_quorum, "%s has no voters yet", label);
+		overview_add_problem(overview, &no_lock_quorum, "%s has no voters yet", label);
 	else if (status->voters == 0)
 		judge_unborn(overview, store, label);
 	else if (status->health.level == HEALTH_DOWN)
 		judge_outage(overview, store, label);
 	else if (status->voters_up < status->voters && named == 0)
-		add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
+		overview_add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
 			status->voters);
 	else if (store->is_hearsay && !id_table_get(&store->replicas, &status->leader))
-		add_problem(overview, &silent, "the leader of %s does not answer", label);
+		overview_add_problem(overview, &silent, "the leader of %s does not answer", label);
 	else if (is_unexplained && !status->joint && store->source->report.members_up >= ((status->voters + 1u) | 1))
-		add_problem(overview, &few_voters, "%s does not promote its standbys, with %u of %llu replicas voting", label,
-			status->voters, (unsigned long long)store->source->report.members_up);
+		overview_add_problem(overview, &few_voters, "%s does not promote its standbys, with %u of %llu replicas voting",
+			label, status->voters, (unsigned long long)store->source->report.members_up);
 	else if (is_unexplained)
-		add_problem(overview, &changing, "the voters of %s are changing", label);
+		overview_add_problem(overview, &changing, "the voters of %s are changing", label);
 	if (store->is_split)
-		add_problem(overview, &split, "%s has more than one history", label);
+		overview_add_problem(overview, &split, "%s has more than one history", label);
 }
 
 /* A replica that stops cleanly gives up its vote, so the store is healthy but survives fewer crashes than was planned. */
@@ -602,8 +592,8 @@ static void judge_size(struct overview *overview, const struct overview_store *s
 	for (size_t i = 0; i < store->replicas.count; i++)
 		expect = u64_max(expect, ((const struct overview_replica *)store->replicas.slot[i].value)->expect);
 	if (voters > 0 && voters < u64_min(expect, VOTERS_CAP) && !overview_is_lock_group(store))
-		add_problem(overview, &below_expect, "%s has %u voter%s, but --expect is %llu", store_label(store, label),
-			voters, voters == 1 ? "" : "s", (unsigned long long)expect);
+		overview_add_problem(overview, &below_expect, "%s has %u voter%s, but --expect is %llu",
+			store_label(store, label), voters, voters == 1 ? "" : "s", (unsigned long long)expect);
 }
 
 static void judge_namesakes(struct overview *overview, const struct overview_store *store)
@@ -616,10 +606,10 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 		const struct overview_store *other = overview->stores.slot[i].value;
 
 		if (other->source && overview_is_protected(&other->source->report) && are_namesakes(store, other)) {
-			add_problem(overview, &unprotected,
+			overview_add_problem(overview, &unprotected,
 				"%s requires tickets, but %s serves an unprotected store of that name",
 				store_label(store, label),
-				node_label(&store->source->node->peer, store->source->node->host, who));
+				overview_node_label(&store->source->node->peer, store->source->node->host, who));
 			return;
 		}
 	}
@@ -636,8 +626,9 @@ static void judge_older_hosts(struct overview *overview)
 		const struct overview_node *node = overview->nodes.slot[i].value;
 
 		if ((node->skills & SKILL_REPLICATED) == 0)
-			add_problem(overview, &older_host, "%s runs an older version, whose backups omit replicated streams",
-				node_label(&node->peer, node->host, who));
+			overview_add_problem(overview, &older_host,
+				"%s runs an older version, whose backups omit replicated streams",
+				overview_node_label(&node->peer, node->host, who));
 	}
 }
 
@@ -646,8 +637,8 @@ static void judge_upgrade(struct overview *overview)
 	size_t count = upgrade_count_waiting(overview);
 
 	if (count > 0)
-		add_problem(overview, &upgrade_pending, "all members are upgraded, but %zu group%s cannot use new features yet",
-			count, count == 1 ? "" : "s");
+		overview_add_problem(overview, &upgrade_pending,
+			"all members are upgraded, but %zu group%s cannot use new features yet", count, count == 1 ? "" : "s");
 }
 
 static void judge_stream_names(struct overview *overview)
@@ -664,10 +655,10 @@ static void judge_stream_names(struct overview *overview)
 
 			if (other->source && store->status.voters > 0 && other->status.voters > 0 &&
 				are_namesakes(store, other))
-				add_problem(overview, &stream_namesake, "%s exists twice, on %s and on %s",
+				overview_add_problem(overview, &stream_namesake, "%s exists twice, on %s and on %s",
 					store_label(store, label),
-					node_label(&store->source->node->peer, store->source->node->host, who),
-					node_label(&other->source->node->peer, other->source->node->host, whom));
+					overview_node_label(&store->source->node->peer, store->source->node->host, who),
+					overview_node_label(&other->source->node->peer, other->source->node->host, whom));
 		}
 	}
 }
@@ -737,9 +728,9 @@ static void note_keys(struct overview *overview, const struct overview_store *st
 
 	if (stores > 1)
 		snprintf(more, sizeof more, ", and this affects %zu stores", stores);
-	add_problem(overview, &keys_differ, "%s accepts other issuer keys for %s than %s (%llu and %llu keys)%s",
-		node_label(&replica->node->peer, replica->node->host, who), store_label(store, label),
-		node_label(&usual->node->peer, usual->node->host, other), (unsigned long long)replica->key_count,
+	overview_add_problem(overview, &keys_differ, "%s accepts other issuer keys for %s than %s (%llu and %llu keys)%s",
+		overview_node_label(&replica->node->peer, replica->node->host, who), store_label(store, label),
+		overview_node_label(&usual->node->peer, usual->node->host, other), (unsigned long long)replica->key_count,
 		(unsigned long long)usual->key_count, more);
 }
 
@@ -764,24 +755,35 @@ static void judge_keys(struct overview *overview)
 	id_table_fini(&noted);
 }
 
-static bool is_named(const struct overview_store *store, const char *text)
+/* listed: NULL if the store has no published name. */
+static bool is_named(const struct id *store, const char *listed, const char *text)
 {
-	struct group_name name = overview_store_name(store), wanted = group_name_read(text);
+	struct group_name name = group_name_read(listed ? listed : ""), wanted = group_name_read(text);
 	char id[ID_TEXT_SIZE];
 
-	id_format(&store->id, id);
+	id_format(store, id);
 	if (strlen(text) >= ID_SHORT_SIZE - 1 && strncmp(id, text, strlen(text)) == 0)
 		return true;
-	return store->listed && bytes_equal(wanted.name, name.name) &&
-		(!strchr(text, ' ') || bytes_equal(wanted.kind, name.kind));
+	return listed && bytes_equal(wanted.name, name.name) && (!strchr(text, ' ') || bytes_equal(wanted.kind, name.kind));
 }
 
-static void require_store(struct overview *overview, const char *name)
+static void require_store(struct overview *overview, const char *name, struct id_table *explained)
 {
-	for (size_t i = 0; i < overview->stores.count; i++)
-		if (is_named(overview->stores.slot[i].value, name))
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+
+		if (is_named(&store->id, store->listed, name))
 			return;
-	add_problem(overview, &missing, "no node serves '%s'", card_is_name(bytes_of_text(name)) ? name : "(an invalid name)");
+	}
+	overview_add_problem(overview, &missing, "no node serves '%s'",
+		card_is_name(bytes_of_text(name)) ? name : "(an invalid name)");
+	for (size_t i = 0; i < overview->absent.count; i++) {
+		const struct id *id = &overview->absent.slot[i].key;
+		const struct overview_absent *absent = overview->absent.slot[i].value;
+
+		if (absent->kind == KNOWN_STORE && is_named(id, absent->listed, name) && !id_table_get(explained, id))
+			id_table_put(explained, id, overview);
+	}
 }
 
 /* ---- nodes ---- */
@@ -809,22 +811,20 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 	if (impaired->stores > 1)
 		snprintf(more, sizeof more, " and %zu more", impaired->stores - 1);
 	if (is_refused || (kind == &voter_down && is_running(overview, &node->peer))) {
-		add_problem(overview, is_refused ? &no_ticket : &unserved, "%s is running, but does not serve %s%s",
-			node_label(&node->peer, node->host, who), store_label(impaired->first, store), more);
+		overview_add_problem(overview, is_refused ? &no_ticket : &unserved, "%s is running, but does not serve %s%s",
+			overview_node_label(&node->peer, node->host, who), store_label(impaired->first, store), more);
 		return;
 	}
 	if (kind == &voter_down && is_host_up(overview, node->host))
 		kind = &former_voter;
-	add_problem(overview, kind, "%s %s, which affects %s%s", node_label(&node->peer, node->host, who),
+	overview_add_problem(overview, kind, "%s %s, which affects %s%s", overview_node_label(&node->peer, node->host, who),
 		is_older ? "runs an older version and receives no data" : conditions[node->condition].text,
 		store_label(impaired->first, store), more);
 }
 
-static const struct problem_kind *kind_of_fault(const char *text)
+static const struct problem_kind *kind_of_fault(enum fault_code code)
 {
-	if (strstr(text, "duplicate identity: ") == text)
-		return &duplicate;
-	return strstr(text, OVERVIEW_TICKET_FILE) ? &ticket_file : &fault;
+	return code == FAULT_DUPLICATE ? &duplicate : code == FAULT_TICKET_FILE ? &ticket_file : &fault;
 }
 
 static void judge_node(const struct judgement *judgement, const struct overview_node *node)
@@ -833,14 +833,15 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 	bool has_disk_problem = impaired && condition_is_disk_fault(impaired->node.condition);
 	char who[LABEL_SIZE];
 
-	node_label(&node->peer, node->host, who);
-	if (node->answer == SURVEY_SILENT && overview_is_server(node) && !impaired)
-		add_problem(judgement->overview, &silent, "%s does not answer", who);
+	overview_node_label(&node->peer, node->host, who);
+	if (node->answer == SURVEY_SILENT && (overview_is_server(node) || (node->skills & SKILL_DURABLE) != 0) && !impaired)
+		overview_add_problem(judgement->overview, &silent, "%s does not answer", who);
 	if (node->answer == SURVEY_TRUNCATED)
-		add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
+		overview_add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
 	for (size_t i = 0; i < node->faults; i++)
-		if (!has_disk_problem || !strstr(node->fault[i], "' cannot write: "))
-			add_problem(judgement->overview, kind_of_fault(node->fault[i]), "%s: %s", who, node->fault[i]);
+		if (!has_disk_problem || node->fault[i]->code != FAULT_DISK)
+			overview_add_problem(judgement->overview, kind_of_fault(node->fault[i]->code), "%s: %.*s", who,
+				(int)node->fault[i]->text.size, (const char *)node->fault[i]->text.data);
 }
 
 static void judge_policies(struct overview *overview)
@@ -851,8 +852,8 @@ static void judge_policies(struct overview *overview)
 	for (size_t at = 0; policy_census_next(&overview->census, &at, &finding);) {
 		const struct overview_node *node = id_table_get(&overview->nodes, &finding.peer);
 
-		add_problem(overview, &policy_problems[finding.kind], "%s %s",
-			node ? node_label(&node->peer, node->host, who) : "this host", finding.text);
+		overview_add_problem(overview, &policy_problems[finding.kind], "%s %s",
+			node ? overview_node_label(&node->peer, node->host, who) : "this host", finding.text);
 	}
 }
 
@@ -863,17 +864,18 @@ static void judge_isolation(struct overview *overview)
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		has_server |= overview_is_server(overview->nodes.slot[i].value);
 	if (overview->isolation)
-		add_problem(overview, &isolated[has_server], "%s", overview->isolation);
+		overview_add_problem(overview, &isolated[has_server], "%s", overview->isolation);
 }
 
 void overview_judge(struct overview *overview, char *const *required, size_t count)
 {
 	struct judgement judgement = {.overview = overview};
+	struct id_table explained = {0};
 
 	overview->locks = OVERVIEW_UNKNOWN;
 	judge_isolation(overview);
 	for (size_t i = 0; i < count; i++)
-		require_store(overview, required[i]);
+		require_store(overview, required[i], &explained);
 	for (size_t i = 0; i < overview->stores.count; i++)
 		summarise(overview->stores.slot[i].value);
 	for (size_t i = 0; i < overview->stores.count; i++) {
@@ -886,31 +888,40 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	}
 	for (size_t i = 0; i < overview->stores.count; i++)
 		judge_namesakes(overview, overview->stores.slot[i].value);
-	for (size_t i = 0; i < judgement.impaired.count; i++)
-		judge_impaired(overview, judgement.impaired.slot[i].value);
+	for (size_t i = 0; i < judgement.impaired.count; i++) {
+		const struct impaired *impaired = judgement.impaired.slot[i].value;
+
+		judge_impaired(overview, impaired);
+		overview_add_dead_voter(overview, &impaired->node);
+		if (!id_table_get(&explained, &impaired->node.peer))
+			id_table_put(&explained, &impaired->node.peer, overview);
+	}
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		judge_node(&judgement, overview->nodes.slot[i].value);
+	overview_judge_absent(overview, &explained);
+	overview_judge_backlogs(overview);
 	judge_stream_names(overview);
 	judge_older_hosts(overview);
 	judge_upgrade(overview);
 	judge_keys(overview);
 	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);
+	id_table_fini(&explained);
 }
 
 void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered)
 {
-	add_problem(overview, are_remembered ? &no_remembered_majority : &no_majority,
+	overview_add_problem(overview, are_remembered ? &no_remembered_majority : &no_majority,
 		"this client gets no lock: more than half of its %s lock servers must be in the lock group, which lacks %s",
 		are_remembered ? "remembered" : "named", servers);
 }
 
 void overview_add_no_lock_server(struct overview *overview)
 {
-	add_problem(overview, &no_lock_server, "this client gets no lock, because no lock server is running");
+	overview_add_problem(overview, &no_lock_server, "this client gets no lock, because no lock server is running");
 }
 
 void overview_add_lock_pause(struct overview *overview)
 {
-	add_problem(overview, &locks_paused, "no new lock is granted until earlier leases have ended");
+	overview_add_problem(overview, &locks_paused, "no new lock is granted until earlier leases have ended");
 }

@@ -114,9 +114,19 @@ void survey_want_producers(struct survey *survey, const char *host)
 	for (size_t at = 0; (peer = catalog_next(node_catalog(survey->node), &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
 
-		if (card->streams.count > 0 && card->host && strcmp(card->host, host) == 0)
+		if (card->streams.count > 0 && card->host && strcmp(card->host, host) == 0 &&
+			!id_equal(&card->peer, &node_catalog(survey->node)->self))
 			(void)survey_want(survey, &card->peer);
 	}
+}
+
+void survey_dismiss(struct survey *survey, const struct id *peer, const struct report_dismissal *dismissal)
+{
+	const struct surveyed_peer *known = id_table_get(&survey->peers, peer);
+
+	if (known && known->link != 0 && known->report.answer != SURVEY_SILENT &&
+		(catalog_skills(node_catalog(survey->node), peer) & SKILL_POSTS) != 0)
+		node_report_dismiss(survey->node, known->link, dismissal);
 }
 
 void survey_drop_idle(struct survey *survey)

@@ -31,9 +31,11 @@ void survey_free(struct survey *survey); /* closes the links */
 
 /* Queues a request, unless one is pending. Returns false if the catalog does not list the peer with SKILL_REPORTING. */
 bool survey_want(struct survey *survey, const struct id *peer);
-/* The same for the replicas of a group, and for the producers that have this host name. */
+/* The same for the replicas of a group, and for the other nodes with streams that have this host name. */
 void survey_want_replicas(struct survey *survey, const struct id *group);
 void survey_want_producers(struct survey *survey, const char *host);
+/* Sends the dismissal if the peer has answered and supports it. Its next report shows the effect. */
+void survey_dismiss(struct survey *survey, const struct id *peer, const struct report_dismissal *dismissal);
 /* Forgets the peers without a pending request, and closes their links. */
 void survey_drop_idle(struct survey *survey);
 

@@ -93,13 +93,17 @@ static void refuse(struct groups *groups, msec now, struct groups_link *link, en
 
 /* ---- effects and facts of a group ---- */
 
-static bool carry_out(struct hosted *hosted, struct outbox *out)
+static bool carry_out(struct hosted *hosted, msec now, struct outbox *out)
 {
 	struct group_effect effect;
 
 	if (!group_next_effect(hosted->group, &effect))
 		return false;
 	if (effect.kind == GROUP_PERSIST) {
+		if (hosted->timed_since == 0) {
+			hosted->timed_token = effect.persist->token;
+			hosted->timed_since = now;
+		}
 		put_fact(hosted, GROUPS_PERSIST)->persist = effect.persist;
 		return true;
 	}
@@ -172,7 +176,7 @@ static bool hear(struct hosted *hosted, msec now, struct outbox *out)
 		return false;
 	served_session_note(hosted, &fact, out);
 	if (is_of_a_client(&fact)) {
-		served_answer(hosted->groups, &fact, out);
+		served_answer(hosted->groups, now, &fact, out);
 		blob_drop(fact.bytes);
 		return true;
 	}
@@ -202,7 +206,7 @@ void groups_touch(struct hosted *hosted)
 static void settle(struct hosted *hosted, msec now, struct outbox *out)
 {
 	do {
-		while (carry_out(hosted, out) || hear(hosted, now, out))
+		while (carry_out(hosted, now, out) || hear(hosted, now, out))
 			;
 		hosted->touched = false;
 		tell_hello(hosted, out);
@@ -638,6 +642,11 @@ void groups_persisted(struct groups *groups, msec now, const struct groups_done 
 
 	if (!hosted)
 		return;   /* the group was removed meanwhile */
+	if (hosted->timed_since != 0 && done->token >= hosted->timed_token) {
+		groups->counters.syncs++;
+		groups->counters.sync_time += (uint64_t)(now - hosted->timed_since);
+		hosted->timed_since = 0;
+	}
 	group_persisted(hosted->group, now, done->token, done->status);
 	settle(hosted, now, out);
 }

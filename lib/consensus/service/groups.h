@@ -104,6 +104,9 @@ bool groups_is_idle(const struct groups *groups);
 struct groups_counters {
 	uint64_t messages_sent, messages_received;
 	uint64_t bytes_sent, bytes_received;
+	uint64_t failed_requests;            /* of clients */
+	uint64_t commits, commit_time;       /* commands of clients, and their msec from the request to the result */
+	uint64_t syncs, sync_time;           /* a sample of the writes to stores, and their msec until they were durable */
 };
 struct groups_counters groups_count(const struct groups *groups);
 

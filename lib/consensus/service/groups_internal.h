@@ -148,6 +148,8 @@ struct hosted {
 	msec served_at;                      /* the last instant at which group_refuses_clients was false */
 	size_t status_followers;
 	size_t watchers;                     /* clients that follow anything */
+	uint64_t timed_token;                /* of the write whose latency is being measured */
+	msec timed_since;                    /* 0: there is none */
 	bool touched;                        /* an input touched it: settle is due */
 	struct groups_timer timer;
 };
@@ -276,6 +278,7 @@ struct request {
 	struct hosted *hosted;
 	struct request_node node;            /* our ticket; 0: none yet */
 	uint64_t theirs;
+	msec proposed_at;                    /* MSEC_NEVER: it is no command */
 	bool feed;                           /* PROPOSE: answered when the group has it */
 	bool is_chained, is_staged;          /* PROPOSE: see struct client_request */
 	struct blob *message;                /* holds the command while that waits */
@@ -286,7 +289,7 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 MUST_CHECK enum error served_receive(struct served *served, msec now, struct blob *message, struct outbox *out);
 void served_drop(struct served *served);                    /* its link is gone, or is being closed */
 /* A result or an answer for a ticket of ours. */
-void served_answer(struct groups *groups, const struct group_fact *fact, struct outbox *out);
+void served_answer(struct groups *groups, msec now, const struct group_fact *fact, struct outbox *out);
 void served_feed(struct hosted *hosted, msec now, struct outbox *out);             /* proposes commands that waited for room */
 void served_sweep(struct hosted *hosted, msec now, struct outbox *out);      /* drops the clients that do not read, or are redirected */
 void served_forget(struct hosted *hosted);                  /* drops the requests of a group that is being removed */

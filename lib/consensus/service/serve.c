@@ -31,6 +31,7 @@
 
 void served_reply(struct served *served, const struct client_reply *reply, struct outbox *out)
 {
+	served->hosted->groups->counters.failed_requests += reply->kind == REPLY_RESULT && reply->outcome != OK;
 	if (served->drowned)
 		return;
 	follow_flush(served, out);
@@ -72,7 +73,7 @@ struct request *served_request_new(struct served *served, const struct client_re
 {
 	struct request *request = memory_new(sizeof *request);
 
-	*request = (struct request){.served = served, .hosted = served->hosted, .theirs = asked->ticket};
+	*request = (struct request){.served = served, .hosted = served->hosted, .theirs = asked->ticket, .proposed_at = MSEC_NEVER};
 	list_append(&served->requests, &request->place);
 	list_init(&request->waiting_place);
 	served->request_count++;
@@ -152,6 +153,7 @@ static void ask_to_propose(struct served *served, msec now, const struct client_
 {
 	struct request *request = served_request_new(served, asked);
 
+	request->proposed_at = now;
 	request->feed = asked->feed;
 	request->is_chained = asked->is_chained;
 	if (list_is_empty(&served->waiting) && group_has_room(served->hosted->group)) {
@@ -333,7 +335,7 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 	return OK;
 }
 
-void served_answer(struct groups *groups, const struct group_fact *fact, struct outbox *out)
+void served_answer(struct groups *groups, msec now, const struct group_fact *fact, struct outbox *out)
 {
 	struct request_node *node = request_table_get(&groups->requests, fact->ticket);
 	struct group_view unwanted = {0};
@@ -343,6 +345,10 @@ void served_answer(struct groups *groups, const struct group_fact *fact, struct 
 	request = LIST_OF(node, struct request, node);
 	group_view_take(request->served ? &request->served->view : &unwanted, request->hosted->group, fact);
 	group_view_fini(&unwanted);
+	if (fact->reason == OK && request->proposed_at <= now) {
+		groups->counters.commits++;
+		groups->counters.commit_time += (uint64_t)(now - request->proposed_at);
+	}
 	if (request->served && request->is_chained)
 		track_chain(request->served, fact->reason);
 	if (request->served)

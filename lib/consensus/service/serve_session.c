@@ -86,6 +86,7 @@ enum error served_session_seal(struct served *served, msec now, const struct cli
 		list_remove(&request->waiting_place);
 		blob_drop(request->message);
 		request->message = NULL;
+		request->proposed_at = now;
 		(void)served_request_number(request);
 	}
 	entry.commands = buffer_bytes(&commands);

@@ -257,3 +257,11 @@ size_t bytes_put_utf8(uint32_t code, uint8_t out[4])
 	out[3] = (uint8_t)(0x80 | (code & 0x3F));
 	return 4;
 }
+
+uint8_t *bytes_move_to(struct bytes *bytes, uint8_t *at)
+{
+	if (bytes->size > 0)
+		memcpy(at, bytes->data, bytes->size);
+	bytes->data = at;
+	return at + bytes->size;
+}

@@ -57,4 +57,7 @@ bool bytes_get_hex(struct bytes text, uint8_t *out);  /* writes text.size / 2 by
 bool bytes_are_utf8(struct bytes text);               /* RFC 3629: no surrogates, no overlong forms */
 size_t bytes_put_utf8(uint32_t code, uint8_t out[4]);   /* returns how many bytes the character takes */
 
+/* Copies the bytes to `at`, and points them there. Returns the end of the copy. */
+uint8_t *bytes_move_to(struct bytes *bytes, uint8_t *at);
+
 #endif

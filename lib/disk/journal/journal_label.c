@@ -2,6 +2,7 @@
 #include "disk/journal/journal_label.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "io/os/file.h"
 
 #define FIRST_RUN "first-run"
+#define GAPS "gaps"
 #define PREFIX "stream."
 #define PREFIX_LENGTH (sizeof PREFIX - 1)
 
@@ -36,34 +38,55 @@ static int open_directory(const struct journal_label *label)
 	return directory_join(label->directory, journal, path) == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 }
 
-void journal_label_write_first_run(const struct journal_label *label, uint64_t run)
+static int write_number(const struct journal_label *label, const char *name, const char *temporary, uint64_t value)
 {
 	uint8_t number[8];
 	int directory = open_directory(label);
 
 	if (directory < 0)
-		return;
-	bytes_put_be64(number, run);
-	(void)file_replace_at(directory,
-		&(struct file_replacement){FIRST_RUN, FIRST_RUN ".new", 0600, true,
-			.content = bytes_of(number, sizeof number)});
+		return errno;
+	bytes_put_be64(number, value);
+	int error = file_replace_at(directory,
+		&(struct file_replacement){name, temporary, 0600, true, .content = bytes_of(number, sizeof number)});
+
 	close(directory);
+	return error;
 }
 
-uint64_t journal_label_read_first_run(const struct journal_label *label)
+static uint64_t read_number(const struct journal_label *label, const char *name)
 {
 	uint8_t number[8];
 	int directory = open_directory(label);
 
 	if (directory < 0)
 		return 0;
-	int fd = openat(directory, FIRST_RUN, O_RDONLY | O_CLOEXEC);
+	int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
 	bool is_read = fd >= 0 && read(fd, number, sizeof number) == (ssize_t)sizeof number;
 
 	if (fd >= 0)
 		close(fd);
 	close(directory);
 	return is_read ? bytes_get_be64(number) : 0;
+}
+
+void journal_label_write_first_run(const struct journal_label *label, uint64_t run)
+{
+	(void)write_number(label, FIRST_RUN, FIRST_RUN ".new", run);
+}
+
+uint64_t journal_label_read_first_run(const struct journal_label *label)
+{
+	return read_number(label, FIRST_RUN);
+}
+
+int journal_label_write_gaps(const struct journal_label *label, uint64_t count)
+{
+	return write_number(label, GAPS, GAPS ".new", count);
+}
+
+uint64_t journal_label_read_gaps(const struct journal_label *label)
+{
+	return read_number(label, GAPS);
 }
 
 static enum journal_use use_of(DIR *journal)

@@ -1,8 +1,9 @@
 /*
  * journal_label.h - the empty file DIR/ID/stream.STREAM, which shows the journals of one stream whatever their network is.
  * The spool of a replicated stream also has DIR/ID/first-run: the number of that stream's oldest run (8 bytes, big-endian).
+ * DIR/ID/gaps has, in the same form, the number of gaps in followed files that were not dismissed.
  *
- * All functions block. They ignore errors, because a missing label only disables a check.
+ * All functions block. Most ignore errors, because a missing label only disables a check.
  */
 #ifndef JOURNAL_JOURNAL_LABEL_H
 #define JOURNAL_JOURNAL_LABEL_H
@@ -21,5 +22,7 @@ struct journal_uses journal_label_find_uses(const struct journal_label *label);
 
 void journal_label_write_first_run(const struct journal_label *label, uint64_t run);
 uint64_t journal_label_read_first_run(const struct journal_label *label); /* 0: unknown */
+MUST_CHECK int journal_label_write_gaps(const struct journal_label *label, uint64_t count); /* returns 0 or errno */
+uint64_t journal_label_read_gaps(const struct journal_label *label);
 
 #endif

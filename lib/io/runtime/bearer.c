@@ -137,10 +137,10 @@ static void set_fault(struct node *node, const struct file *file, bool has_fault
 	char about[ENTRY_NAME_MAX], text[2 * ENTRY_NAME_MAX];
 
 	snprintf(about, sizeof about, "ticket-file %s", file->path);
-	/* status recognises this text: see OVERVIEW_TICKET_FILE. */
+	/* Version 0.4 recognises this text. */
 	snprintf(text, sizeof text, "ticket file '%.150s' is invalid or unreadable, so the previous ticket stays in force",
 		file->path);
-	node_set_trouble(node, about, has_fault ? text : NULL);
+	node_set_fault(node, about, (struct node_fault){FAULT_TICKET_FILE, .text = has_fault ? text : NULL});
 }
 
 static void look(struct file *file, struct node *node, msec now, const struct log *log)

@@ -25,7 +25,7 @@ void checkpoint_records_add(struct checkpoint_records *records, struct checkpoin
 	records->record[at] = record;
 }
 
-void checkpoint_records_expire(struct checkpoint_records *records, uint64_t first)
+size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t first)
 {
 	size_t expired = 0;
 
@@ -34,6 +34,7 @@ void checkpoint_records_expire(struct checkpoint_records *records, uint64_t firs
 	records->count -= expired;
 	if (expired > 0)
 		memmove(records->record, records->record + expired, records->count * sizeof *records->record);
+	return expired;
 }
 
 void checkpoint_records_fini(struct checkpoint_records *records)
@@ -48,10 +49,12 @@ static bool continues(const struct checkpoint_record *last, const struct checkpo
 		record->status == last->status && record->state == last->state;
 }
 
-static void put_records(struct buffer *out, const struct checkpoint_records *records)
+static void put_records(struct buffer *out, const struct checkpoint_records *records, uint64_t lost)
 {
 	struct buffer runs = {0};
 
+	if (lost > 0)
+		bytes_put_be64((uint8_t *)memset(buffer_extend(&runs, RUN_SIZE), 0, RUN_SIZE) + 8, lost);
 	for (size_t first = 0, end = 1; first < records->count; first = end++) {
 		const struct checkpoint_record *record = &records->record[first];
 		uint8_t *run = buffer_extend(&runs, RUN_SIZE);
@@ -81,12 +84,13 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 	cbor_put_uint(out, checkpoint->missed);
 	cbor_put_uint(out, checkpoint->epoch);
 	cbor_put_uint(out, checkpoint->members);
-	put_records(out, &checkpoint->records);
+	put_records(out, &checkpoint->records, checkpoint->lost);
 }
 
-static bool get_records(struct bytes runs, uint64_t cursor, struct checkpoint_records *out)
+static bool get_records(struct bytes runs, struct group_checkpoint *checkpoint)
 {
-	uint64_t end = 0;
+	struct checkpoint_records *out = &checkpoint->records;
+	uint64_t cursor = checkpoint->cursor, end = 0;
 
 	for (size_t at = 0; at + RUN_SIZE <= runs.size; at += RUN_SIZE) {
 		const uint8_t *run = runs.data + at;
@@ -100,6 +104,8 @@ static bool get_records(struct bytes runs, uint64_t cursor, struct checkpoint_re
 		if (record.offset < end || record.offset > cursor || count > cursor - record.offset ||
 			count > CHECKPOINT_RECORDS_MAX - out->count || record.state > CHECKPOINT_FAILED)
 			return false;
+		if (count == 0)
+			checkpoint->lost = u64_min(record.holder, INT64_MAX);
 		for (end = record.offset + count; record.offset < end; record.offset++)
 			checkpoint_records_add(out, record);
 	}
@@ -131,7 +137,7 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 	checkpoint.missed = cbor_uint_up_to(&in, INT64_MAX);
 	checkpoint.epoch = cbor_uint(&in);
 	checkpoint.members = cbor_uint(&in);
-	if (!get_records(cbor_bytes(&in), checkpoint.cursor, &checkpoint.records) || cbor_end(&in) != OK ||
+	if (!get_records(cbor_bytes(&in), &checkpoint) || cbor_end(&in) != OK ||
 		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !is_filter(checkpoint.criteria)) {
 		checkpoint_records_fini(&checkpoint.records);
 		return ERROR_MALFORMED;
@@ -145,12 +151,13 @@ struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *ch
 	uint64_t cursor = u64_max(checkpoint->cursor, first);
 	struct checkpoint_summary summary = {.offset = cursor, .backlog = next - u64_min(cursor, next)};
 
+	summary.lost = checkpoint->lost + (cursor - checkpoint->cursor);
 	for (size_t i = 0; i < checkpoint->records.count; i++) {
 		const struct checkpoint_record *record = &checkpoint->records.record[i];
 
-		if (record->offset < first)
-			continue;
-		if (record->state == CHECKPOINT_FAILED) {
+		if (record->offset < first) {
+			summary.lost++;
+		} else if (record->state == CHECKPOINT_FAILED) {
 			summary.failed++;
 		} else {
 			summary.backlog++;
@@ -158,6 +165,30 @@ struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *ch
 		}
 	}
 	return summary;
+}
+
+void checkpoint_expire(struct group_checkpoint *checkpoint, uint64_t first)
+{
+	struct checkpoint_records *records = &checkpoint->records;
+	uint64_t skipped = first - u64_min(checkpoint->cursor, first);
+
+	checkpoint->cursor += skipped;
+	checkpoint->missed += skipped;
+	for (size_t i = 0; i < records->count && records->record[i].offset < first; i++)
+		checkpoint->missed += records->record[i].state != CHECKPOINT_FAILED;
+	checkpoint->lost += skipped + checkpoint_records_expire(records, first);
+}
+
+uint64_t checkpoint_dismiss(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end)
+{
+	struct checkpoint_records *records = &checkpoint->records;
+	size_t all = records->count;
+
+	records->count = 0;
+	for (const struct checkpoint_record *record = records->record; all > 0 && record < records->record + all; record++)
+		if (record->state != CHECKPOINT_FAILED || record->offset < first || record->offset >= end)
+			records->record[records->count++] = *record;
+	return all - records->count;
 }
 
 void checkpoint_rewind(struct group_checkpoint *checkpoint, uint64_t offset, uint64_t epoch)

@@ -5,6 +5,7 @@
  *
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
+ * A run with the count 0 has `lost` as its holder. Version 0.4 ignores that run, so the count needs no gate.
  */
 #ifndef LEDGER_CHECKPOINT_H
 #define LEDGER_CHECKPOINT_H
@@ -36,7 +37,7 @@ struct group_checkpoint {
 	struct bytes label, criteria;
 	uint64_t cursor;
 	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */
-	uint64_t missed;
+	uint64_t missed, lost;
 	uint64_t epoch;
 	uint64_t members; /* connected at that time */
 	struct checkpoint_records records;
@@ -46,18 +47,24 @@ struct checkpoint_summary {
 	uint64_t offset; /* of the first record that is neither acknowledged nor failed */
 	uint64_t backlog; /* the number of such records; with a filter, an upper bound */
 	uint64_t failed;
+	uint64_t lost; /* unfinished or failed records that were deleted; with a filter, an upper bound */
 };
 
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record); /* its offset must be new */
-void checkpoint_records_expire(struct checkpoint_records *records, uint64_t first); /* removes those below `first` */
+/* Removes those below `first`, and returns their number. */
+size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t first);
 void checkpoint_records_fini(struct checkpoint_records *records);
 
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);
 /* *out borrows from `stored`, and the caller frees out->records. ERROR_MALFORMED. */
 MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out);
 
-/* Counts only the retained records, which are those from `first` up to `next`. */
+/* The retained records are those from `first` up to `next`. */
 struct checkpoint_summary checkpoint_summarize(const struct group_checkpoint *checkpoint, uint64_t first, uint64_t next);
+/* Counts the unfinished and failed records below `first` as lost, and removes them. Call it before any other edit. */
+void checkpoint_expire(struct group_checkpoint *checkpoint, uint64_t first);
+/* Removes the failed records from `first` up to `end`, and returns their number. */
+uint64_t checkpoint_dismiss(struct group_checkpoint *checkpoint, uint64_t first, uint64_t end);
 /* Moves the group to `offset`. Failed records below it stay failed. epoch: a new random number. */
 void checkpoint_rewind(struct group_checkpoint *checkpoint, uint64_t offset, uint64_t epoch);
 /* Gives the failed records from `first` up to `end` all their attempts again, and returns their number. */

@@ -39,6 +39,12 @@ void account_set_label(struct account *account, struct bytes label)
 	memcpy(account->label, label.data, label.size);
 }
 
+void account_lose(struct account *account, uint64_t count)
+{
+	account->missed += count;
+	account->lost += count;
+}
+
 uint64_t account_offset(const struct account *account)
 {
 	return account->open_count > 0 ? open_record_of(account->open.next)->offset : account->cursor;

@@ -77,8 +77,9 @@ struct account {
 	size_t open_bytes;
 	uint64_t exposed; /* records before this offset are marked when they are delivered */
 	uint64_t criteria_from; /* records before this offset may have been left out by an earlier filter */
-	uint64_t failed; /* records that reached the retry limit */
+	uint64_t failed; /* records that reached the retry limit, until an operator dismisses the count */
 	uint64_t missed; /* records dropped before delivery and not yet reported to a member */
+	uint64_t lost; /* records dropped before the group finished them, until an operator dismisses the count */
 };
 
 static inline struct account *account_of(struct list *node)
@@ -135,6 +136,7 @@ void ledger_end_criteria(struct ledger *ledger, struct account *account);
 
 void account_set_criteria(struct account *account, const struct criteria *criteria); /* copied */
 void account_set_label(struct account *account, struct bytes label); /* copied; empty: unchanged */
+void account_lose(struct account *account, uint64_t count); /* adds to `missed` and `lost` */
 uint64_t account_offset(const struct account *account); /* its first unfinished record */
 uint64_t account_backlog(const struct account *account, uint64_t next); /* its unfinished records */
 

@@ -14,6 +14,7 @@
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
  *   marked   0: no, 1: yes, 2: yes, and it is retried alone
+ *            A run with the count 0 has the number of lost records as its holder. Version 0.4 ignores it
  *
  * Format 1   [first unfinished record, [group, ...]]
  *   group    [name, first, first unfinished record, missed, exposed, done]
@@ -41,7 +42,7 @@
 #define RUN_SIZE 26
 #define MARKED_SUSPECT 2
 #define NEW_GROUP_SIZE 80            /* bytes, at most, without the label and the criteria */
-#define GROUP_GROWTH (RUN_SIZE + 16) /* bytes: one run of open records, and longer numbers */
+#define GROUP_GROWTH (RUN_SIZE + 16) /* bytes: one further run, and longer numbers */
 
 /* ---- writing ---- */
 
@@ -72,6 +73,11 @@ static void put_open(struct buffer *out, const struct account *group)
 	struct buffer encoded = {0};
 	uint8_t *run = NULL;
 
+	if (group->lost > 0) {
+		run = memset(buffer_extend(&encoded, RUN_SIZE), 0, RUN_SIZE);
+		bytes_put_be64(run, group->first);
+		bytes_put_be64(run + 8, group->lost);
+	}
 	LIST_EACH (node, &group->open) {
 		const struct open_record *record = open_record_of(node);
 
@@ -275,6 +281,8 @@ static void get_open(struct cbor *in, struct account *group)
 			return;
 		}
 		least = offset + count;
+		if (count == 0)
+			group->lost = u64_min(bytes_get_be64(run + 8), INT64_MAX);
 		for (; offset < u64_min(least, group->cursor); offset++) {
 			struct open_record *record = account_open(group, offset, bytes_of(NULL, 0));
 

@@ -56,7 +56,7 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 
 	list_remove(&record->queue);
 	if (crew->producer->options.is_leader && record->offset < producer_first(crew->producer)) {
-		crew->account->missed++;
+		account_lose(crew->account, 1);
 		account_finish(crew->account, record);
 		return;
 	}

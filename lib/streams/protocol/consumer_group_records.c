@@ -102,7 +102,7 @@ static uint64_t skip(struct crew *crew, struct range range)
 	}
 	if (crew->wanted >= range.first && crew->wanted < range.end)
 		crew->asks = false;
-	account->missed += count;
+	account_lose(account, count);
 	return count;
 }
 
@@ -138,7 +138,7 @@ static void expire_copies(struct crew *crew)
 			if (crew_record_of(node)->offset >= crew->producer->ledger.first)
 				continue;
 			account_finish(crew->account, crew_record_of(node));
-			crew->account->missed++;
+			account_lose(crew->account, 1);
 			crew->expired++;
 		}
 	}

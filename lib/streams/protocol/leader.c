@@ -116,7 +116,7 @@ static void drop_deleted(struct account *group, uint64_t first)
 		if (open_record_of(node)->offset >= first)
 			break;
 		if (!open_record_of(node)->is_held) {
-			group->missed++;
+			account_lose(group, 1);
 			account_finish(group, open_record_of(node));
 		}
 	}
@@ -128,7 +128,7 @@ void leader_trim(struct producer *producer, msec now, uint64_t first, struct out
 		return;
 	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
 		drop_deleted(crew->account, first);
-		checkpoint_records_expire(&crew->commit.failed, first);
+		crew->account->lost += checkpoint_records_expire(&crew->commit.failed, first);
 		crew->account->failed = crew->commit.failed.count;
 	}
 	producer_retained_from(producer->streams, now, producer, first, out);

@@ -73,6 +73,7 @@ static void encode(const struct crew *crew, struct buffer *out)
 		.cursor = account->cursor,
 		.exposed = u64_max(account->exposed, crew->commit.next_horizon),
 		.missed = account->missed,
+		.lost = account->lost,
 		.epoch = account->epoch,
 		.members = crew->workers};
 
@@ -189,7 +190,7 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 		else
 			restore_record(account, &checkpoint->records.record[i]);
 	}
-	checkpoint_records_expire(&failed, producer_first(producer));
+	account->lost = checkpoint->lost + checkpoint_records_expire(&failed, producer_first(producer));
 	account->failed = failed.count;
 	struct crew *crew = crew_restore(producer, now, account);
 	crew->commit.failed = failed;

@@ -3,6 +3,7 @@
 
 #include "streams/protocol/abandoned.h"
 #include "streams/protocol/streams_internal.h"
+#include "core/base/minmax.h"
 
 #define PEEK_GRACE 1000 /* msec after the end in which peeking consumers can still receive it */
 
@@ -166,6 +167,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.records = account_backlog(account, producer->next),
 		.in_flight = crew->held,
 		.failed = account->failed,
+		.lost = account->lost,
 		.members = crew->workers};
 
 	if (producer->past == NULL) {
@@ -217,6 +219,16 @@ bool producer_next_backlog(const struct producer *producer, msec now, struct gro
 	backlog->crew = crew;
 	backlog->has_begun = true;
 	return true;
+}
+
+void producer_dismiss(struct producer *producer, const struct id *group, uint64_t lost, uint64_t failed)
+{
+	struct crew *crew = crew_find(producer, group);
+
+	if (crew == NULL || producer->options.is_leader)
+		return;
+	crew->account->lost -= u64_min(lost, crew->account->lost);
+	crew->account->failed -= u64_min(failed, crew->account->failed);
 }
 
 void producer_set_backlog_size(struct producer *producer, const struct group_backlog *backlog, struct backlog_size size)

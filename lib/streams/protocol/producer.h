@@ -173,7 +173,8 @@ struct group_backlog {
 	uint64_t bytes;                    /* retained from `offset` on, approximately */
 	msec oldest_age;                   /* of the record at `offset`; 0: there is none */
 	uint64_t in_flight;                /* records that members hold */
-	uint64_t failed;                   /* records that reached the retry limit, since the group was created */
+	uint64_t failed;                   /* records that reached the retry limit, less those that were dismissed */
+	uint64_t lost;                     /* records dropped before the group finished them, likewise */
 	uint64_t members;                  /* connected now */
 };
 
@@ -182,6 +183,9 @@ struct group_backlog {
  * No group may be created or deleted during an iteration.
  */
 bool producer_next_backlog(const struct producer *producer, msec now, struct group_backlog *backlog);
+
+/* Lowers the two counts of a group by at most these numbers. A replicated stream keeps them in checkpoints, and ignores this. */
+void producer_dismiss(struct producer *producer, const struct id *group, uint64_t lost, uint64_t failed);
 
 /* With options.past, only the owner can measure a backlog. It does so about once a second. */
 struct backlog_size {

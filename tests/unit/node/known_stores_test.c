@@ -1,5 +1,5 @@
 /*
- * known_stores_test.c - which collections a node remembers, and for how long.
+ * known_stores_test.c - which stores and daemons a node remembers, what it concludes from their absence, and for how long.
  */
 #include "node/known_stores.h"
 #include "tests/unit/node/relay_catalog.h"
@@ -38,7 +38,7 @@ static void an_absent_collection_is_remembered_until_it_expires(void **state)
 	struct known_stores known = {0};
 
 	(void)state;
-	observe(&known, catalog, "log", 0);
+	observe(&known, catalog, "locks all", 0);
 	assert_int_equal(known.changes, 0);
 	observe(&known, catalog, "set a str", 0);
 	observe(&known, catalog, "set a str", 2 * KNOWN_STORES_SPAN);
@@ -66,7 +66,7 @@ static void a_full_table_forgets_the_oldest_and_is_stored_whole(void **state)
 	}
 	assert_null(find(&known, "set 0 str"));
 	assert_non_null(find(&known, listed));
-	known_stores_encode(&known, &catalog->network, &stored);
+	known_stores_encode(&known, &catalog->network, 1, &stored);
 	assert_int_equal(known_stores_decode(buffer_bytes(&stored), &catalog->self, &read), ERROR_DIFFERENT_NETWORK);
 	assert_int_equal(known_stores_decode(bytes_of(stored.data, stored.size - 1), &catalog->network, &read),
 		ERROR_MALFORMED);
@@ -79,10 +79,107 @@ static void a_full_table_forgets_the_oldest_and_is_stored_whole(void **state)
 	relay_catalog_free(catalog);
 }
 
+/* A daemon with a data directory and the stream "s". */
+static void put_daemon(struct catalog *catalog, unsigned number, struct version version)
+{
+	const struct keypair pair = fake_pair(number);
+	const struct id group = id_hash(bytes_of_text("stream s"));
+	struct card card = fake_card(number, version.start, version.update);
+
+	card.skills = SKILL_RELAYING | SKILL_POSTS | SKILL_DURABLE;
+	card_set_host(&card, "web1");
+	id_set_add(&card.groups, &group);
+	card_set_name(&card, &group, "stream s");
+	struct entry *entry = entry_sign(&card, &pair, &fake_crypto);
+
+	assert_true(catalog_is_news(catalog_put(catalog, 0, entry)));
+	entry_drop(entry);
+	card_fini(&card);
+}
+
+static void expect_fates(struct known_stores *known, struct catalog *catalog, enum report_fate daemon, enum report_fate store)
+{
+	const struct id peer = fake_pair(1).public_key;
+
+	catalog_set_wall(catalog, 0, 1000);
+	known_stores_observe(known, known->scan_at, catalog);
+	assert_int_equal(((const struct seen_store *)id_table_get(&known->stores, &peer))->fate, daemon);
+	assert_int_equal(find(known, "stream s")->fate, store);
+}
+
+static void only_a_goodbye_makes_a_departure_clean(void **state)
+{
+	struct catalog *catalog = relay_catalog_new();
+	const struct id peer = fake_pair(1).public_key;
+	struct entry *goodbye = fake_goodbye(1, 1, 4);
+	struct known_stores known = {0};
+
+	(void)state;
+	put_daemon(catalog, 1, (struct version){1, 2});
+	expect_fates(&known, catalog, FATE_PRESENT, FATE_PRESENT);
+	put_daemon(catalog, 1, (struct version){1, 3}); /* no scan sees this version alive */
+	assert_true(catalog_suspect(catalog, 0, &peer, &(struct version){1, 3}));
+	expect_fates(&known, catalog, FATE_VANISHED, FATE_VANISHED);
+	assert_true(catalog_is_news(catalog_put(catalog, 0, goodbye)));
+	expect_fates(&known, catalog, FATE_LEFT, FATE_LEFT);
+	entry_drop(goodbye);
+	known_stores_fini(&known);
+	relay_catalog_free(catalog);
+}
+
+static void a_vanished_store_is_stored_and_never_expires(void **state)
+{
+	struct catalog *catalog = relay_catalog_new();
+	const struct id peer = fake_pair(1).public_key;
+	struct known_stores known = {0}, read = {0};
+	struct buffer stored = {0};
+
+	(void)state;
+	put_daemon(catalog, 1, (struct version){1, 2});
+	expect_fates(&known, catalog, FATE_PRESENT, FATE_PRESENT);
+	known_stores_encode(&known, &catalog->network, 2, &stored);
+	assert_int_equal(known_stores_decode(buffer_bytes(&stored), &catalog->network, &read), OK);
+	catalog_forget(catalog, 0, &peer);
+	expect_fates(&read, catalog, FATE_VANISHED, FATE_VANISHED);
+	catalog->revision++;
+	read.scan_at = 2 * KNOWN_STORES_SPAN;
+	expect_fates(&read, catalog, FATE_VANISHED, FATE_VANISHED);
+	buffer_fini(&stored);
+	known_stores_fini(&known);
+	known_stores_fini(&read);
+	relay_catalog_free(catalog);
+}
+
+static void a_dismissal_covers_no_later_absence(void **state)
+{
+	struct catalog *catalog = relay_catalog_new();
+	const struct id peer = fake_pair(1).public_key;
+	struct known_stores known = {0};
+
+	(void)state;
+	put_daemon(catalog, 1, (struct version){1, 2});
+	expect_fates(&known, catalog, FATE_PRESENT, FATE_PRESENT);
+	known_stores_dismiss(&known, 1000, &peer, 2); /* it is dead, but still listed */
+	catalog->revision++;
+	expect_fates(&known, catalog, FATE_DISMISSED, FATE_PRESENT);
+	put_daemon(catalog, 1, (struct version){5, 5});
+	expect_fates(&known, catalog, FATE_PRESENT, FATE_PRESENT);
+	catalog_forget(catalog, 0, &peer);
+	known_stores_dismiss(&known, 1000, &peer, 2);
+	expect_fates(&known, catalog, FATE_VANISHED, FATE_VANISHED);
+	put_daemon(catalog, 2, (struct version){6, 6}); /* the same host with a new key */
+	expect_fates(&known, catalog, FATE_DISMISSED, FATE_PRESENT);
+	known_stores_fini(&known);
+	relay_catalog_free(catalog);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_absent_collection_is_remembered_until_it_expires),
+		cmocka_unit_test(only_a_goodbye_makes_a_departure_clean),
+		cmocka_unit_test(a_vanished_store_is_stored_and_never_expires),
+		cmocka_unit_test(a_dismissal_covers_no_later_absence),
 		cmocka_unit_test(a_full_table_forgets_the_oldest_and_is_stored_whole),
 	};
 

@@ -404,6 +404,26 @@ static void say_gate(void)
 		client_wire_request(&(struct client_request){.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_OPEN_GATE}), read_request);
 }
 
+static void say_losses(void)
+{
+	const struct bytes text = bytes_of_text("text");
+	const struct report_backlog backlog = {named("stream"), named("group"), text, 1, 2, 3, 4, 5, 6, 7, .lost = 8};
+	struct report_item holder = {REPORT_HOLDER, .backlog = backlog};
+	struct buffer items = {0};
+
+	say_item(&(struct report_item){REPORT_TROUBLE, .trouble = text, .fault_code = FAULT_DISK, .fault_kind = text, .fault_name = text});
+	say_item(&(struct report_item){REPORT_COUNTS, .counted = {[COUNT_FAILED_REQUESTS] = 1, 2, 3, 4, 5}});
+	say_item(&(struct report_item){REPORT_BACKLOG, .backlog = backlog});
+	say_item(&(struct report_item){REPORT_ABSENT, .absent = {named("group"), KNOWN_PRODUCER, text, text, named("peer"), FATE_LEFT, true, 9, 10}});
+	holder.backlog.kind = BACKLOG_FILE;
+	holder.backlog.stall = STALL_UNREADABLE;
+	holder.backlog.fate = FATE_VANISHED;
+	report_put_item(&items, &holder);
+	say("report", REPORT_POST, report_encode_post(1, buffer_bytes(&items)), read_report);
+	say("report", REPORT_DISMISS, report_encode_dismiss(&(struct report_dismissal){named("stream"), named("group"), 1, 2, 3}), read_report);
+	buffer_fini(&items);
+}
+
 static void the_bytes_of_version_2_stay_as_they_are(void **state)
 {
 	struct keypair pair = {.seed = {1, 2, 3}};
@@ -426,6 +446,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_reports();
 	say_gate();
 	say_item(&(struct report_item){.kind = REPORT_STORING, .storing_group = named("group")});
+	say_losses();
 	speech_end(&speech);
 	entry_drop(entry);
 }

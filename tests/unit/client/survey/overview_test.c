@@ -17,6 +17,7 @@ struct network {
 		bool is_silent, is_unlisted, is_truncated, serves_nothing;
 		enum member_condition condition;   /* as all hosts report it */
 		const char *fault;
+		enum fault_code code; /* FAULT_UNCODED: the host runs an older version */
 		uint64_t expect, skills;
 		const char *keys; /* one letter for each issuer key; NULL: none */
 		struct report_group report;   /* for both groups */
@@ -88,7 +89,9 @@ static void add_report(struct network *network, unsigned n)
 
 	if (network->host[n].fault)
 		overview_add_item(&network->overview, &from,
-			&(struct report_item){.kind = REPORT_TROUBLE, .trouble = bytes_of_text(network->host[n].fault)});
+			&(struct report_item){.kind = REPORT_TROUBLE,
+				.trouble = bytes_of_text(network->host[n].fault),
+				.fault_code = network->host[n].code});
 	for (size_t i = 0; i < 2 && !network->host[n].serves_nothing; i++) {
 		report.id = fake_id(groups[i]);
 		overview_add_item(&network->overview, &from, &(struct report_item){.kind = REPORT_GROUP, .group = report});
@@ -316,7 +319,6 @@ static void a_named_store_must_exist(void **state)
 static void a_running_node_that_cannot_open_a_store_is_not_to_be_removed(void **state)
 {
 	struct network network = healthy();
-	struct group_name name;
 
 	(void)state;
 	set_voters_up(&network, 2, false);
@@ -326,10 +328,17 @@ static void a_running_node_that_cannot_open_a_store_is_not_to_be_removed(void **
 	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
 	assert_non_null(strstr(network.overview.problem[0].text, "is running, but does not serve map 'conf'"));
 	assert_null(strstr(network.overview.problem[0].advice, "remove"));
-	assert_true(overview_read_unserved(bytes_of_text(network.host[2].fault), &name));
-	assert_true(bytes_equal(name.kind, bytes_of_text("map")) && bytes_equal(name.name, bytes_of_text("conf")));
-	assert_false(overview_read_unserved(bytes_of_text("map 'conf' cannot write: its disk is full"), &name));
-	assert_false(overview_read_unserved(bytes_of_text("map ' is not served: "), &name));
+	struct report_item item = {.kind = REPORT_TROUBLE, .trouble = bytes_of_text(network.host[2].fault)};
+	struct fault fault = fault_read(&item);
+
+	assert_true(fault_is_unserved(&fault) && fault_is_about(&fault, bytes_of_text("map"), bytes_of_text("conf")));
+	item.fault_code = FAULT_OTHER; /* the text of a coded fault is not searched */
+	assert_int_equal(fault_read(&item).code, FAULT_OTHER);
+	item = (struct report_item){.kind = REPORT_TROUBLE,
+		.trouble = bytes_of_text("map 'conf' cannot write: its disk is full")};
+	assert_int_equal(fault_read(&item).code, FAULT_DISK);
+	item.trouble = bytes_of_text("map ' is not served: ");
+	assert_int_equal(fault_read(&item).name.size, 0);
 	overview_fini(&network.overview);
 }
 
@@ -341,10 +350,10 @@ static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void
 	set_voters_up(&network, 2, false);
 	network.host[2].condition = CONDITION_DOWN;
 	network.host[2].report.status.online = false;
-	network.host[2].fault = "map 'conf' " OVERVIEW_TICKET_FAULT " has expired";
+	network.host[2].fault = "map 'conf' is not served: this node's ticket has expired";
 	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
 	assert_string_equal(network.overview.problem[0].advice, "give that node a valid ticket");
-	network.host[2].fault = "map 'other' " OVERVIEW_TICKET_FAULT " has expired";
+	network.host[2].fault = "map 'other' is not served: this node's ticket has expired";
 	judge(&network, OVERVIEW_DEGRADED, "partitioned fault ");
 	overview_fini(&network.overview);
 }
@@ -357,7 +366,8 @@ static void rekey_is_advised_for_every_store_of_a_host_with_data_of_another_secr
 	network.host[0].is_silent = network.host[1].is_silent = true;
 	network.host[0].condition = network.host[1].condition = CONDITION_DOWN;
 	network.host[2].report.status.online = false;
-	network.host[2].fault = "map 'conf' " REPORT_SECRET_FAULT;
+	network.host[2].fault = "map 'conf' has data of another network secret";
+	network.host[2].code = FAULT_OTHER_SECRET;
 	set_voters_up(&network, 1, false);
 	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down fault ");
 	for (size_t i = 0; i < 2; i++)
@@ -375,7 +385,7 @@ static void without_a_leader_the_replica_with_a_ticket_is_believed(void **state)
 		for (unsigned n = 0; n < HOSTS; n++) {
 			network.host[n].report.status = (struct group_status){.voters = 3, .voters_up = n == valid};
 			network.host[n].report.status.term = n == valid ? 1 : 2;
-			network.host[n].fault = n == valid ? NULL : "map 'conf' " OVERVIEW_TICKET_FAULT " has expired";
+			network.host[n].fault = n == valid ? NULL : "map 'conf' is not served: this node's ticket has expired";
 			add_card(&network, n);
 			add_report(&network, n);
 		}

@@ -1,0 +1,32 @@
+/* spool_report.h - keeps the figures of a spool and of its follower current in the node's report (node/holders.h). */
+#ifndef PRODUCE_SPOOL_REPORT_H
+#define PRODUCE_SPOOL_REPORT_H
+
+#include "cmd/mosaik-produce/file_input.h"
+#include "node/holders.h"
+
+struct spool_report {
+	struct node *node; /* NULL: there is no data directory, and the functions do nothing */
+	struct file_input *files;
+	struct id stream, spool, follower;
+	const char *name; /* of the stream; "": it is hidden */
+	char label[ENTRY_NAME_MAX + 1];
+	msec due;
+};
+
+/* What the owner knows about the spool. */
+struct spool_figures {
+	uint64_t
+		records; /* REPORT_UNKNOWN: the rows of its consumer groups have them, so the spool is listed only while it stalls */
+	struct backlog_size size;
+	enum backlog_stall stall;
+};
+
+/* The arguments are borrowed. files: its `settings` and `runtime` are set, whether or not it is open. */
+void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream);
+bool spool_report_is_due(const struct spool_report *report, msec now);
+/* fate: FATE_LEFT in the last call, which must precede file_input_close. */
+void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate);
+msec spool_report_deadline(const struct spool_report *report);
+
+#endif

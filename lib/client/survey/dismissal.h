@@ -1,0 +1,27 @@
+/*
+ * dismissal.h - selects the reported losses, failures and absences that `mosaik node dismiss` clears.
+ */
+#ifndef CLIENT_DISMISSAL_H
+#define CLIENT_DISMISSAL_H
+
+#include "client/survey/overview.h"
+
+struct dismissal_request { /* the strings are borrowed */
+	const char *name; /* of a stream, store or host, or a prefix of a node's id */
+	const char *group; /* only this consumer group of the stream; NULL: everything */
+};
+
+enum dismissal_choice {
+	DISMISSAL_SKIP,
+	DISMISSAL_SEND,
+	DISMISSAL_REPLICATED /* the counts are in the stream, where `mosaik stream dismiss` clears them */
+};
+
+/* The overview must not be judged. Both set *out only with DISMISSAL_SEND. */
+enum dismissal_choice dismissal_of_backlog(const struct overview *overview, struct dismissal_request request,
+	const struct backlog_row *row, struct report_dismissal *out);
+/* item: of any node's report. One node may still lack a dismissal that the others have. */
+enum dismissal_choice dismissal_of_absent(const struct overview *overview, struct dismissal_request request,
+	const struct report_absent *item, struct report_dismissal *out);
+
+#endif

@@ -1,0 +1,89 @@
+/*
+ * overview_absent.c - judges the stores, daemons and producers that nodes remember, and that the catalog no longer lists.
+ *
+ * Only a daemon, or something with data on disk, that has vanished without a goodbye is a problem. Other departures are notes.
+ */
+#include "client/survey/overview_internal.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/base/memory.h"
+
+#define MEMORY_NOTED_FOR 3600000 /* msec for which a store without a disk is noted */
+#define DISMISS "if it is gone for good, run 'mosaik node dismiss NAME'"
+
+static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED, "start it again, or " DISMISS};
+static const struct problem_kind vanished_from_memory = {"absent", OVERVIEW_HEALTHY, "its content is lost; " DISMISS};
+static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY, DISMISS};
+
+bool overview_is_absent(const struct overview *overview, const struct id *id)
+{
+	const struct overview_absent *absent = id_table_get(&overview->absent, id);
+
+	if (absent->fate != FATE_VANISHED && (absent->fate != FATE_LEFT || absent->kind == KNOWN_PRODUCER))
+		return false;
+	if (absent->kind != KNOWN_STORE)
+		return !id_table_get(&overview->nodes, &absent->peer);
+	return !id_table_get(&overview->stores, id) && (absent->is_durable || absent->age < MEMORY_NOTED_FOR);
+}
+
+struct group_name overview_absent_name(const struct overview_absent *absent)
+{
+	if (absent->kind == KNOWN_STORE)
+		return group_name_read(absent->listed);
+	const char *kind = absent->kind == KNOWN_PRODUCER ? "producer" : absent->is_durable ? "daemon" : "node";
+
+	return (struct group_name){bytes_of_text(kind), bytes_of_text(absent->listed), ""};
+}
+
+void overview_add_dead_voter(struct overview *overview, const struct overview_voter *voter)
+{
+	struct overview_absent *absent = id_table_get(&overview->absent, &voter->peer);
+
+	if (id_table_get(&overview->nodes, &voter->peer))
+		return;
+	if (absent) { /* a dismissal does not end its vote */
+		absent->fate = absent->fate == FATE_LEFT ? FATE_LEFT : FATE_VANISHED;
+		return;
+	}
+	absent = memory_new(sizeof *absent);
+	*absent = (struct overview_absent){.kind = KNOWN_DAEMON, .fate = FATE_VANISHED, .peer = voter->peer, .age = MSEC_NEVER};
+	memcpy(absent->host, voter->host, sizeof voter->host);
+	if (voter->host[0])
+		memcpy(absent->listed, voter->host, sizeof voter->host);
+	else
+		id_format_short(&voter->peer, absent->listed);
+	id_table_put(&overview->absent, &voter->peer, absent);
+}
+
+static void judge(struct overview *overview, const struct overview_absent *absent)
+{
+	const struct problem_kind *kind = absent->fate == FATE_LEFT ? &stopped
+		: absent->is_durable                                ? &vanished
+								    : &vanished_from_memory;
+	const char *event = absent->fate == FATE_LEFT ? "was stopped" : "has vanished";
+	struct group_name name = overview_absent_name(absent);
+	char who[OVERVIEW_LABEL_SIZE];
+
+	overview_node_label(&absent->peer, absent->host, who);
+	if (absent->kind == KNOWN_DAEMON)
+		overview_add_problem(overview, kind, "the daemon %s %s", who, event);
+	else if (absent->kind == KNOWN_PRODUCER)
+		overview_add_problem(overview, kind, "the producer of stream '%s' on %s %s, so its backlog is unknown",
+			absent->listed, who, event);
+	else
+		overview_add_problem(overview, kind, "no node serves %.*s '%.*s': its last replica%s%s %s", (int)name.kind.size,
+			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data,
+			absent->host[0] ? " on " : "", absent->host, event);
+}
+
+void overview_judge_absent(struct overview *overview, const struct id_table *explained)
+{
+	for (size_t i = 0; i < overview->absent.count; i++) {
+		const struct id_table_slot *slot = &overview->absent.slot[i];
+
+		if (overview_is_absent(overview, &slot->key) && !id_table_get(explained, &slot->key))
+			judge(overview, slot->value);
+	}
+}

@@ -1,0 +1,206 @@
+/*
+ * overview_backlogs.c - completes the list of backlogs, and judges every row by the same rules.
+ *
+ * Lost records, failed records and a stalled holder are problems. Records without a consumer are a note, because many consumers
+ * run only now and then. A backlog that no node has reported gets a row with unknown figures.
+ */
+#include "client/survey/overview_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define UNREAD_AFTER 5000 /* msec that the oldest record waits before a missing consumer is noted */
+#define SUBJECT_SIZE (2 * ENTRY_NAME_MAX + 64)
+
+#define NODE_DISMISS "run 'mosaik node dismiss STREAM'"
+#define STREAM_DISMISS "'mosaik stream dismiss STREAM GROUP'"
+
+static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " NODE_DISMISS};
+static const struct problem_kind lost_replicated = {"lost", OVERVIEW_DEGRADED,
+	"start its consumers or raise the retention, and then run " STREAM_DISMISS};
+static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
+	"read the producer's log and its --undelivered file, and then " NODE_DISMISS};
+static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
+	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISMISS};
+static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
+	"run 'mosaik pqueue retry STORE --all', or give one up with 'mosaik pqueue del STORE KEY'"};
+static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
+static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
+	"start a worker, or check the name that it uses"};
+static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
+	"start it again, or if it is gone for good, " NODE_DISMISS};
+static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY,
+	"start it again, or if they are not needed, " NODE_DISMISS};
+
+static const struct {
+	struct problem_kind kind;
+	const char *text; /* is followed by the row's detail */
+} stalls[STALL_KINDS] = {
+	[STALL_OTHER] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "is refused by the stream"},
+	[STALL_NO_STREAM] = {{"stalled", OVERVIEW_DEGRADED, "check the name, and start the stream's replicas"},
+		"finds no replicated stream of that name"},
+	[STALL_NO_LEADER] = {{"stalled", OVERVIEW_DEGRADED, "check the stream's quorum, and the path to its replicas"},
+		"reaches no leader"},
+	[STALL_REPLACED] = {{"stalled", OVERVIEW_DEGRADED, "restore the backup, or run 'mosaik stream release STREAM'"},
+		"holds back, because the stream was replaced"},
+	[STALL_STREAM_FULL] = {{"stalled", OVERVIEW_DEGRADED, "free some space on the stream's voters"},
+		"waits, because the disks of the stream are full"},
+	[STALL_SPOOL_FULL] = {{"disk-full", OVERVIEW_DEGRADED, "free some space on that host"},
+		"has a full disk, so its input waits"},
+	[STALL_NO_FILE] = {{"no-file", OVERVIEW_HEALTHY, "check the pattern of --file"}, "finds no file that matches "},
+	[STALL_UNREADABLE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "cannot read "},
+};
+
+/* ---- further rows ---- */
+
+static struct backlog_row *add_unknown(struct overview *overview, enum backlog_kind kind, const struct id *id)
+{
+	return backlogs_append(&overview->backlogs,
+		&(struct backlog_row){.kind = kind,
+			.stream = *id,
+			.members = REPORT_UNKNOWN,
+			.records = REPORT_UNKNOWN,
+			.bytes = REPORT_UNKNOWN,
+			.in_flight = REPORT_UNKNOWN,
+			.failed = REPORT_UNKNOWN,
+			.lost = REPORT_UNKNOWN});
+}
+
+static struct backlog_row *add_unknown_store(struct overview *overview, const struct id *id, struct group_name name)
+{
+	bool is_queue = bytes_equal(name.kind, bytes_of_text("pqueue"));
+
+	if (!is_queue && !bytes_equal(name.kind, bytes_of_text("stream")) && !bytes_equal(name.kind, bytes_of_text("producer")))
+		return NULL;
+	struct backlog_row *row = add_unknown(overview, is_queue ? BACKLOG_QUEUE : BACKLOG_GROUP, id);
+
+	memcpy(row->name, name.name.data, name.name.size);
+	return row;
+}
+
+static void add_queue(struct overview *overview, const struct overview_store *store)
+{
+	struct backlog_row *row = add_unknown_store(overview, &store->id, overview_store_name(store));
+
+	if (!store->source || store->status.health.level == HEALTH_DOWN || store->source->report.jobs_ready == UINT64_MAX)
+		return;
+	row->in_flight = store->source->report.jobs_running;
+	row->records = store->source->report.jobs_ready + row->in_flight;
+	row->failed = store->source->report.jobs_failed;
+	row->lost = 0;
+}
+
+/* Every producer that answers has a row, and so has the leader of a replicated stream. */
+static bool is_fully_reported(const struct overview *overview, const struct id *id, const struct overview_stream *stream)
+{
+	for (size_t i = 0; !stream->is_replicated && i < stream->nodes.count; i++)
+		if (((const struct overview_node *)stream->nodes.slot[i].value)->answer != SURVEY_COMPLETE)
+			return false;
+	return backlogs_has_stream(&overview->backlogs, id);
+}
+
+static void complete(struct overview *overview)
+{
+	for (size_t i = 0; i < overview->streams.count; i++)
+		if (!is_fully_reported(overview, &overview->streams.slot[i].key, overview->streams.slot[i].value))
+			(void)add_unknown(overview, BACKLOG_GROUP, &overview->streams.slot[i].key);
+	for (size_t i = 0; i < overview->stores.count; i++)
+		if (bytes_equal(overview_store_name(overview->stores.slot[i].value).kind, bytes_of_text("pqueue")))
+			add_queue(overview, overview->stores.slot[i].value);
+	for (size_t i = 0; i < overview->absent.count; i++) {
+		const struct id_table_slot *slot = &overview->absent.slot[i];
+		const struct overview_absent *absent = slot->value;
+
+		if (absent->is_durable && overview_is_absent(overview, &slot->key))
+			(void)add_unknown_store(overview, &slot->key, overview_absent_name(absent));
+	}
+}
+
+/* ---- the rules ---- */
+
+static const char *subject_of(const struct backlog_row *row, char out[SUBJECT_SIZE])
+{
+	char stream_id[ID_SHORT_SIZE], group_id[ID_SHORT_SIZE];
+	const char *stream = row->name[0] ? row->name : stream_id, *label = row->label[0] ? row->label : group_id;
+
+	id_format_short(&row->stream, stream_id);
+	id_format_short(&row->group, group_id);
+	if (row->kind == BACKLOG_QUEUE || id_is_zero(&row->group))
+		snprintf(out, SUBJECT_SIZE, "%s '%s'", row->kind == BACKLOG_QUEUE ? "pqueue" : "stream", stream);
+	else if (row->kind == BACKLOG_GROUP)
+		snprintf(out, SUBJECT_SIZE, "consumer group '%s' of stream '%s'", label, stream);
+	else
+		snprintf(out, SUBJECT_SIZE, "the %s %s of stream '%s'", row->kind == BACKLOG_FILE ? "follower" : "spool", label,
+			stream);
+	return out;
+}
+
+static bool is_positive(uint64_t figure)
+{
+	return figure > 0 && figure != REPORT_UNKNOWN;
+}
+
+static const char *plural(uint64_t count)
+{
+	return count == 1 ? "" : "s";
+}
+
+static void judge_losses(struct overview *overview, const struct backlog_row *row, const char *subject, bool is_replicated)
+{
+	bool is_queue = row->kind == BACKLOG_QUEUE;
+
+	if (is_positive(row->lost) && row->kind == BACKLOG_FILE)
+		overview_add_problem(overview, &lost, "%s has %" PRIu64 " gap%s in which lines may be lost%s%s", subject,
+			row->lost, plural(row->lost), row->detail[0] && row->stall == STALL_NONE ? ", the last in " : "",
+			row->stall == STALL_NONE ? row->detail : "");
+	else if (is_positive(row->lost))
+		overview_add_problem(overview, is_replicated && row->kind == BACKLOG_GROUP ? &lost_replicated : &lost,
+			"%s has lost %" PRIu64 " record%s", subject, row->lost, plural(row->lost));
+	if (is_positive(row->failed))
+		overview_add_problem(overview,
+			is_queue                ? &failed_jobs
+				: is_replicated ? &failed_replicated
+						: &failed,
+			"%s has %" PRIu64 " failed %s%s", subject, row->failed, is_queue ? "job" : "record",
+			plural(row->failed));
+}
+
+static void judge_progress(struct overview *overview, const struct backlog_row *row, const char *subject)
+{
+	uint64_t count = row->records;
+	char waiting[64] = "";
+
+	if (is_positive(count))
+		snprintf(waiting, sizeof waiting, ", with %" PRIu64 " record%s waiting", count, plural(count));
+	if (row->fate == FATE_VANISHED && row->kind == BACKLOG_SPOOL)
+		overview_add_problem(overview, &vanished, "the publisher of %s has vanished%s", subject, waiting);
+	else if (row->fate == FATE_LEFT && is_positive(count))
+		overview_add_problem(overview, &stopped, "the publisher of %s was stopped%s", subject, waiting);
+	else if (row->fate == FATE_PRESENT && row->stall != STALL_NONE)
+		overview_add_problem(overview, &stalls[row->stall].kind, "%s %s%s%s", subject, stalls[row->stall].text,
+			row->detail, waiting);
+	else if (row->kind == BACKLOG_QUEUE && is_positive(count) && row->in_flight == 0)
+		overview_add_problem(overview, &no_worker, "%s has %" PRIu64 " job%s ready, and none is running", subject,
+			count, plural(count));
+	else if (row->kind == BACKLOG_GROUP && is_positive(count) && row->members == 0 && !row->is_archive &&
+		row->oldest_age >= UNREAD_AFTER)
+		overview_add_problem(overview, &no_consumer, "%s has no consumer%s", subject, waiting);
+}
+
+void overview_judge_backlogs(struct overview *overview)
+{
+	char subject[SUBJECT_SIZE];
+
+	backlogs_sum(&overview->backlogs);
+	complete(overview);
+	for (size_t i = 0; i < overview->backlogs.count; i++) {
+		struct backlog_row *row = &overview->backlogs.row[i];
+		const struct overview_stream *stream = id_table_get(&overview->streams, &row->stream);
+
+		if (stream && !row->name[0])
+			memcpy(row->name, stream->name, sizeof row->name);
+		judge_losses(overview, row, subject_of(row, subject), stream && stream->is_replicated);
+		judge_progress(overview, row, subject);
+	}
+}

@@ -1,0 +1,30 @@
+/*
+ * overview_internal.h - what the parts of overview_judge share.
+ *
+ *      overview_judge.c      stores and nodes, and the list of problems
+ *      overview_backlogs.c   records that wait, have failed or are lost
+ *      overview_absent.c     what the catalog no longer lists
+ */
+#ifndef CLIENT_OVERVIEW_INTERNAL_H
+#define CLIENT_OVERVIEW_INTERNAL_H
+
+#include "client/survey/overview.h"
+
+#define OVERVIEW_LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
+
+struct problem_kind {
+	const char *word;
+	enum overview_verdict verdict; /* OVERVIEW_HEALTHY: it is a note */
+	const char *advice;
+};
+
+__attribute__((format(printf, 3, 4))) void overview_add_problem(struct overview *overview, const struct problem_kind *kind,
+	const char *format, ...);
+const char *overview_node_label(const struct id *peer, const char *host, char out[OVERVIEW_LABEL_SIZE]);
+
+void overview_judge_backlogs(struct overview *overview); /* after the stores are summarised */
+/* explained: its keys are the ids of nodes and stores that another problem already names. */
+void overview_judge_absent(struct overview *overview, const struct id_table *explained);
+void overview_add_dead_voter(struct overview *overview, const struct overview_voter *voter);
+
+#endif

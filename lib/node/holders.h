@@ -1,0 +1,41 @@
+/*
+ * holders.h - the backlogs that are no consumer groups: spools, and followers of files.
+ *
+ * A node reports its own holders. A client cannot be asked, so it posts its holders to a server (report_post.c), which reports
+ * them. The server remembers a holder whose client has stopped, but only in memory.
+ */
+#ifndef NODE_HOLDERS_H
+#define NODE_HOLDERS_H
+
+#include "core/base/table.h"
+#include "node/report_wire.h"
+
+#define HOLDERS_MAX 1024 /* at this number, a new holder replaces the least important one */
+#define HOLDER_POST_EVERY 2000 /* msec */
+#define HOLDER_SILENCE_MAX 10000 /* msec without a post, after which a holder has vanished */
+#define HOLDER_OWN MSEC_NEVER
+
+struct node;
+
+/* Zero-initialised: empty. */
+struct holders {
+	struct id_table table; /* by report_backlog.group */
+	uint64_t changes; /* grows with every change that should be posted at once */
+};
+
+void holders_fini(struct holders *holders);
+/* Copies the figures. posted_at: the time of the post, or HOLDER_OWN. FATE_DISMISSED removes the holder. */
+void holders_put(struct holders *holders, msec posted_at, const struct report_backlog *figures);
+/* Returns false if there are fewer. The texts of *out are borrowed until the next change. */
+bool holders_at(const struct holders *holders, msec now, size_t n, struct report_backlog *out);
+bool holders_find(const struct holders *holders, msec now, const struct id *id, struct report_backlog *out);
+/* Hides up to `lost` losses until the holder takes them. A holder that has stopped is hidden altogether. */
+void holders_dismiss(struct holders *holders, msec now, const struct id *id, uint64_t lost);
+/* Returns the number of losses that were dismissed since the last call. The holder must subtract them from its own count. */
+uint64_t holders_take_dismissed(struct holders *holders, const struct id *id);
+
+struct holders *node_holders(struct node *node);
+/* Returns false while a client's last change has not reached a server, and a server may still accept it. */
+bool node_has_posted(const struct node *node);
+
+#endif

@@ -1,0 +1,188 @@
+/*
+ * report_post.c - posts the holders of a client to one server.
+ *
+ * The choice of the server depends only on the catalog, so a client that starts again replaces its earlier figures. A client that
+ * has moved to another server keeps trying the better ones. It withdraws its figures from the old server once the new one has them.
+ */
+#include <string.h>
+
+#include "node/node_internal.h"
+#include "node/report_internal.h"
+
+/* All times are in msec. */
+#define ANSWER_WITHIN 3000
+#define SEARCH_EVERY 10000
+#define SEARCH_SOON 500 /* while no server has the figures */
+
+static bool is_active(const struct poster *poster)
+{
+	return poster->node->options.guest && poster->node->holders.table.count > 0;
+}
+
+/* 0: the node accepts no post. The daemon of the client's own host is best, because its metrics cover that host. */
+static int rank_of(const struct card *card, struct bytes label)
+{
+	size_t size = card->host ? strlen(card->host) : 0;
+
+	if ((card->skills & SKILL_POSTS) == 0)
+		return 0;
+	if (!known_is_daemon(card))
+		return card->groups.count > 0;
+	return size > 0 && size < label.size && memcmp(label.data, card->host, size) == 0 && label.data[size] == ':' ? 3 : 2;
+}
+
+/* Returns the best server that has not failed, or NULL. Equal ones are ordered by rendezvous hashing. */
+static const struct card *choose(const struct poster *poster)
+{
+	const struct card *best = NULL;
+	const struct catalog_peer *peer;
+	struct report_backlog holder;
+	struct id best_score = {{0}};
+	int best_rank = 1;
+
+	(void)holders_at(&poster->node->holders, 0, 0, &holder);
+	for (size_t at = 0; (peer = catalog_next(&poster->node->catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+		int rank = rank_of(card, holder.label);
+
+		if (rank < best_rank || id_table_get(&poster->failed, &card->peer))
+			continue;
+		struct id score = id_derive(&holder.group, bytes_of(card->peer.byte, ID_SIZE));
+
+		if (rank > best_rank || id_compare(&score, &best_score) >= 0) {
+			best = card;
+			best_rank = rank;
+			best_score = score;
+		}
+	}
+	return best;
+}
+
+static void post(struct poster *poster, msec now, struct post_link *link, bool withdraws, struct outbox *out)
+{
+	struct report_item item = {.kind = REPORT_HOLDER};
+	struct buffer items = {0};
+	size_t count = 0;
+
+	for (; holders_at(&poster->node->holders, now, count, &item.backlog); count++) {
+		if (withdraws)
+			item.backlog.fate = FATE_DISMISSED;
+		report_put_item(&items, &item);
+	}
+	outbox_send(out, link->id, report_encode_post(count, buffer_bytes(&items)));
+	buffer_fini(&items);
+	link->answer_by = now + ANSWER_WITHIN;
+	link->changes = poster->node->holders.changes;
+}
+
+static struct post_link *link_of(struct poster *poster, link_id id)
+{
+	return id == poster->current.id ? &poster->current : id == poster->trial.id ? &poster->trial : NULL;
+}
+
+void poster_on_linked(struct poster *poster, msec now, link_id link, struct outbox *out)
+{
+	if (link == poster->trial.id)
+		post(poster, now, &poster->trial, false, out);
+}
+
+void poster_on_unlinked(struct poster *poster, msec now, link_id link)
+{
+	struct post_link *lost = link_of(poster, link);
+
+	if (!lost)
+		return;
+	if (!id_table_get(&poster->failed, &lost->peer))
+		id_table_put(&poster->failed, &lost->peer, poster);
+	lost->id = 0;
+	poster->search_at = now;
+}
+
+enum error poster_receive(struct poster *poster, msec now, link_id link, struct bytes message, struct outbox *out)
+{
+	struct post_link *answered = link_of(poster, link);
+	struct report_message read;
+
+	if (!answered)
+		return OK;
+	if (report_decode(message, &read) != OK || (read.kind != REPORT_TELL && read.kind != REPORT_DISMISS))
+		return ERROR_MALFORMED;
+	if (read.kind == REPORT_DISMISS) {
+		holders_dismiss(&poster->node->holders, now, &read.dismissal.group, read.dismissal.lost);
+		return OK;
+	}
+	answered->answer_by = MSEC_NEVER;
+	poster->confirmed = answered->changes;
+	poster->post_at = now + HOLDER_POST_EVERY;
+	if (answered == &poster->current)
+		return OK;
+	if (poster->current.id != 0) {
+		post(poster, now, &poster->current, true, out);
+		outbox_close(out, poster->current.id, OK);
+	}
+	poster->current = poster->trial;
+	poster->trial.id = 0;
+	return OK;
+}
+
+static void search(struct poster *poster, msec now, struct outbox *out)
+{
+	const struct card *best = choose(poster);
+
+	poster->searched_peers = poster->node->catalog.live;
+	if (best && (poster->current.id == 0 || !id_equal(&best->peer, &poster->current.peer))) {
+		poster->trial = (struct post_link){outbox_connect(out, &(struct dial){.peer = best->peer}), best->peer,
+			.answer_by = now + ANSWER_WITHIN};
+		return;
+	}
+	id_table_fini(&poster->failed);
+	poster->search_at = now + (poster->current.id != 0 ? SEARCH_EVERY : SEARCH_SOON);
+}
+
+static msec search_due(const struct poster *poster)
+{
+	if (poster->trial.id != 0)
+		return MSEC_NEVER;
+	return poster->searched_peers != poster->node->catalog.live ? 0 : poster->search_at;
+}
+
+static msec post_due(const struct poster *poster)
+{
+	if (poster->current.id == 0 || poster->current.answer_by != MSEC_NEVER)
+		return MSEC_NEVER;
+	return poster->current.changes != poster->node->holders.changes ? 0 : poster->post_at;
+}
+
+void poster_tick(struct poster *poster, msec now, struct outbox *out)
+{
+	const struct post_link *const links[] = {&poster->current, &poster->trial};
+
+	if (!is_active(poster))
+		return;
+	for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
+		if (links[i]->id != 0 && now >= links[i]->answer_by) {
+			outbox_close(out, links[i]->id, OK);
+			poster_on_unlinked(poster, now, links[i]->id);
+		}
+	}
+	if (now >= search_due(poster))
+		search(poster, now, out);
+	if (now >= post_due(poster))
+		post(poster, now, &poster->current, false, out);
+}
+
+msec poster_deadline(const struct poster *poster)
+{
+	if (!is_active(poster))
+		return MSEC_NEVER;
+	msec due = msec_min(post_due(poster), poster->trial.id != 0 ? poster->trial.answer_by : search_due(poster));
+
+	return poster->current.id != 0 ? msec_min(due, poster->current.answer_by) : due;
+}
+
+bool poster_is_done(const struct poster *poster)
+{
+	if (!is_active(poster) || poster->confirmed == poster->node->holders.changes)
+		return true;
+	return poster->current.id == 0 && poster->trial.id == 0 && !choose(poster);
+}

@@ -1,0 +1,328 @@
+#!/usr/bin/env bats
+# Every way to lose or stall records, on every kind that it can happen to. Each fault must show in status, in a metric and on a page
+# that is opened afterwards. After the remedy that status names, all three must be clean.
+# With WITH_PROMETHEUS=1, a real Prometheus must also fire the alert, and end it; soak/prometheus runs the file that way.
+# tests/run: long
+# shellcheck disable=SC2154  # helper.bash sets pid, and browser.bash result
+load helper
+load browser
+
+# Each store is named after its kind. "spool" is the stream of a producer with --data, and "shipped" that of a publisher.
+stores=(map set vec cell once pqueue group stream)
+
+# Prints FAULT|a line of status|a metric|ALERT, as extended regular expressions.
+cells() {
+	local kind
+	for kind in "${stores[@]}"; do
+		echo "quorum|no-quorum: $kind '$kind' has no|store_online.kind=\"$kind\".* 0|StoreOffline"
+		echo "death|absent: no node serves $kind '$kind'|absent.kind=\"$kind\",name=\"$kind\".* 1|Absent"
+		echo "disk|$kind '$kind' .*full disk|store_disk_fault.kind=\"$kind\".* 1|DiskFault"
+	done
+	cat <<-'END'
+		quorum|no-quorum: the lock group has no|store_online.kind="locks".* 0|StoreOffline
+		quorum|stalled: the spool .* of stream 'stream' reaches no leader, with 1 record|backlog_stalled.*"spool". 1|Stalled
+		death|absent: the daemon other|absent.kind="daemon",name="other".* 1|Absent
+		death|absent: the producer of stream 'spool'|absent.kind="producer",name="spool".* 1|Absent
+		death|absent: the publisher of the spool .* of stream 'shipped'|backlog_stalled.stream="shipped".*"spool". 1|Stalled
+		disk|disk-full: the spool .* of stream 'spool'|backlog_stalled.stream="spool".* 1|Stalled
+		disk|disk-full: the spool .* of stream 'stream'|backlog_stalled.stream="stream".*"spool". 1|Stalled
+		retention|lost: consumer group 'g' of stream 'stream' has lost 4 records|backlog_lost_records.stream="stream".* 4|RecordsLost
+		retention|lost: consumer group 'g' of stream 'spool' has lost 4 records|backlog_lost_records.stream="spool".* 4|RecordsLost
+		attempts|failed: consumer group 'g' of stream 'stream' has 1|backlog_failed_records.stream="stream".* 1|DeadLetters
+		attempts|failed: consumer group 'g' of stream 'spool' has 1|backlog_failed_records.stream="spool".* 1|DeadLetters
+		attempts|failed: pqueue 'pqueue' has 1 failed job|store_jobs_failed.* 1|JobsFailed
+		gap|lost: the follower .* of stream 'spool' has 1 gap|backlog_lost_records.stream="spool".*"file". 1|RecordsLost
+		gap|lost: the follower .* of stream 'stream' has 1 gap|backlog_lost_records.stream="stream".*"file". 1|RecordsLost
+		unread|no-consumer: consumer group 'g' of stream 'stream'|backlog_records.stream="stream",group="g". 4|BacklogOld
+		unread|no-consumer: consumer group 'g' of stream 'spool'|backlog_records.stream="spool",group="g". 4|BacklogOld
+		unread|no-consumer: pqueue 'pqueue' has 1 job|store_jobs_ready.* 1|JobsWaiting
+		name|stalled: the spool .* of stream 'straem' finds no replicated stream|backlog_stalled.stream="straem".* 1|Stalled
+		name|no-file: the follower .* of stream 'stream' .*/ap.log|backlog_stalled.stream="stream".*"file". 1|Stalled
+		name|no-consumer: stream 'spol' has no consumer|backlog_records.stream="spol".* 1|BacklogOld
+	END
+}
+
+# ---- the programs ----
+
+daemon() { # NAME KIND...: $serve_options are added to each serve line
+	local name=$1 at=at_$1 kind options=()
+	[ -n "${!at:-}" ] || declare -g "$at=$(free_address)"
+	[ "$name" = hub ] || options=(-p "$at_hub")
+	[ "$name" != hub ] || options=(--metrics "${metrics_at:=$(free_address)}")
+	for kind in "${@:2}"; do
+		if [[ $kind == stream || $kind == shipped ]]; then kind="stream $kind --keep all --retry 1"; else kind="$kind $kind"; fi
+		options+=(--serve "$kind --lan ${serve_options:-}")
+	done
+	background mosaik-bootstrap -b "${!at}" --name "$name" --data "${disk:-.}/$name" "${options[@]}" >/dev/null 2>>"$name.err"
+	declare -g "pid_$name=$pid"
+}
+
+producer() { # DIRECTORY ARGUMENT...
+	ready mosaik-produce --name hub --data "${disk:-.}/$1" "${@:2}" 2>>"$1.err" </dev/null
+	declare -g "pid_$1=$pid"
+}
+
+stop() { kill "$1" && status_of "$1"; }
+enqueue() { mosaik-produce --data "${disk:-.}/$1" --enqueue "$2"; } # DIRECTORY STREAM
+publish() { mosaik-produce --replicated -w "$(scaled 60)" stream; }
+is_healthy() {
+	mosaik-status "$@" >status.err && [ "$(mosaik-status -j | jq '[.notes[] | select(.note != "no-lock-server")] == []')" = true ]
+}
+has_row() { mosaik-status -j | jq "any(.backlogs[]; $1)" | grep -x true; }
+
+write() { # KIND
+	case $1 in
+	map) mosaik-map put map key - ;;
+	set) mosaik-set add set - ;;
+	vec) mosaik-vec push vec - ;;
+	cell | once) "mosaik-$1" set "$1" - ;;
+	pqueue) mosaik-pqueue push pqueue 1 key - ;;
+	group) mosaik-group propose group - ;;
+	stream) publish ;;
+	esac
+}
+
+# Both kinds of stream get the group g, which then lacks four records.
+leave_unread() {
+	seq 5 | publish
+	seq 5 | enqueue plain spool
+	mosaik-consume --as g -c 1 stream
+	mosaik-consume --as g -c 1 spool
+}
+
+# ---- the three views ----
+
+metrics() { curl -sS --noproxy '*' "$metrics_at/metrics"; }
+alerts() { curl -sS --noproxy '*' "$prometheus_at/api/v1/alerts" | jq -r '.data.alerts[] | select(.state == "firing").labels.alertname'; }
+
+page() {
+	browser eval "[...document.querySelectorAll('#reasons strong')].map(e => e.parentNode.firstChild.textContent + ': ' + e.textContent)"
+	jq -r '.[]' <<<"$result"
+	echo end
+}
+
+# has_cells FAULT COLUMN COMMAND...: the output matches that column of every cell. lacks_cells: it matches none.
+match_cells() {
+	local pattern output
+	output=$("${@:4}") || [ -n "$output" ] || return
+	while read -r pattern; do
+		[ "$(grep -qE -- "$pattern" <<<"$output" && echo found)" = "$1" ] && continue
+		printf '%s\n%s\n' "$output" "unexpected for: $pattern" >views.err
+		return 1
+	done < <(cells | grep "^$2|" | cut -d '|' -f "$3")
+}
+has_cells() { match_cells found "$@"; }
+lacks_cells() { match_cells '' "$@"; }
+
+open_page() {
+	local address
+	address=$(free_address)
+	(umask 077 && echo "$RANDOM-status-page-token-$RANDOM$RANDOM" >token)
+	ready mosaik-gateway --listen "$address" --token-file token >/dev/null 2>gateway.err
+	start_browser
+	browser open "http://$address/"
+	eventually shows '#login' 'Enter the token'
+	browser type "$(<token)"
+}
+
+# Time runs 60 times faster in the rules.
+start_prometheus() {
+	prometheus_at=$(free_address)
+	sed -E 's/(for: |\[)([0-9]+)m/\1\2s/g; s/_seconds > [0-9]+/& \/ 60/' "$BATS_TEST_DIRNAME/../../cmd/package/alerts.yml" >rules.yml
+	cat >prometheus.yml <<-END
+		global: {scrape_interval: 500ms, evaluation_interval: 500ms}
+		rule_files: [rules.yml]
+		scrape_configs: [{job_name: mosaik, static_configs: [{targets: ['$metrics_at']}]}]
+	END
+	background prometheus --config.file=prometheus.yml --storage.tsdb.path=tsdb --web.listen-address="$prometheus_at" 2>prometheus.log
+}
+
+# check FAULT REMEDY...: the fault has been caused.
+check() {
+	[ -z "${WITH_PROMETHEUS:-}" ] || start_prometheus
+	eventually has_cells "$1" 2 mosaik-status
+	eventually has_cells "$1" 3 metrics
+	[ -z "${WITH_PROMETHEUS:-}" ] || eventually has_cells "$1" 4 alerts
+	if command -v chromium >/dev/null; then
+		open_page
+		eventually has_cells "$1" 2 page
+	fi
+	"${@:2}"
+	eventually is_healthy
+	eventually lacks_cells "$1" 3 metrics
+	[ -z "${WITH_PROMETHEUS:-}" ] || eventually lacks_cells "$1" 4 alerts
+	[ -n "${browser_pid:-}" ] || skip "the page needs chromium"
+	eventually shows '#verdict' healthy
+	eventually lacks_cells "$1" 2 page
+}
+
+# ---- the faults ----
+
+@test "retention overtakes a group; the count survives its next member and a restart" {
+	daemon hub stream
+	producer plain --follow --keep 1G spool
+	leave_unread
+	run -0 mosaik-stream keep stream 1ms
+	[[ $output == *"consumer group 'g' loses 4 unfinished"* ]]
+	stop "$pid_plain"
+	producer plain --follow --keep 1s spool
+	eventually has_cells retention 2 mosaik-status
+	for stream in stream spool; do run mosaik-consume --as g --idle 1 $stream; done
+	stop "$pid_plain"
+	stop "$pid_hub"
+	daemon hub stream
+	producer plain --follow --keep 1s spool
+	remedy() {
+		[ "$(mosaik-stream groups stream -o lost)" = 4 ]
+		run -1 mosaik-node dismiss stream
+		[[ $output == *"run 'mosaik stream dismiss stream g'"* ]]
+		[ "$(mosaik-stream dismiss stream g)" = 'dismissed 4 lost and 0 failed records' ]
+		run -1 mosaik-stream dismiss stream g
+		run -1 mosaik-node dismiss spool other
+		[ "$(mosaik-node dismiss spool g)" = "dismissed the group 'g' with 4 lost and 0 failed" ]
+	}
+	check retention remedy
+}
+
+@test "records and jobs use up their attempts" {
+	daemon hub stream pqueue
+	producer plain --follow --retry 1 spool
+	echo bad | publish
+	echo bad | enqueue plain spool
+	mosaik-pqueue push pqueue 1 key bad -w "$(scaled 60)"
+	for stream in stream spool; do background mosaik-consume --as g $stream -- false 2>>workers.err; done
+	mosaik-pqueue work pqueue --retry 0 -c 1 -- false 2>>workers.err
+	remedy() {
+		run -1 mosaik-stream dismiss stream g 7
+		mosaik-stream dismiss stream g 0
+		mosaik-node dismiss spool
+		mosaik-pqueue del pqueue key
+	}
+	check attempts remedy
+}
+
+@test "a followed file has a gap; the count survives a restart" {
+	follow() {
+		producer plain -q --file "$PWD/app.log" spool
+		producer publisher -q --replicated --file "$PWD/app.log" stream
+	}
+	daemon hub stream
+	background mosaik-consume --as g spool >received
+	seq 3 >app.log
+	follow
+	eventually grep -qx 3 received
+	eventually eval '[ "$(mosaik-stream info stream -o next)" = 3 ]'
+	stop "$pid_plain" && stop "$pid_publisher"
+	seq 11 19 >app.log
+	follow
+	eventually has_cells gap 2 mosaik-status
+	stop "$pid_plain" && stop "$pid_publisher"
+	follow
+	remedy() {
+		mosaik-node dismiss spool
+		mosaik-node dismiss stream
+		eventually eval '[ "$(cat {plain,publisher}/*/gaps | tr -d "\0")" = "" ]'
+	}
+	check gap remedy
+}
+
+@test "records and jobs have no consumer" {
+	daemon hub stream pqueue
+	producer plain --follow spool
+	leave_unread
+	mosaik-pqueue push pqueue 1 key job -w "$(scaled 60)"
+	remedy() {
+		for stream in stream spool; do mosaik-consume --as g -c 4 $stream; done
+		mosaik-pqueue work pqueue -c 1 -- true
+	}
+	check unread remedy
+}
+
+@test "every kind loses its quorum; its backlog is unknown" {
+	serve_options='--expect 3'
+	for name in hub second third; do daemon $name "${stores[@]}"; done
+	producer publisher --replicated --follow stream
+	eventually eval '[ "$(mosaik-status -j | jq "[.stores[] | select(.up == 3 and .health == \"good\")] | length")" = 9 ]'
+	kill -KILL "$pid_second" "$pid_third"
+	echo record | enqueue publisher stream
+	remedy() {
+		has_row '.stream == "stream" and .kind == "group" and .lag == null'
+		has_row '.stream == "pqueue" and .lag == null'
+		run -69 mosaik-catalog backlog stream
+		[ -z "${browser_pid:-}" ] || { eventually shows figcaption 'The backlog is unknown' && eventually shows '#hosts .bad' third; }
+		for name in second third; do daemon $name "${stores[@]}"; done
+	}
+	check quorum remedy
+}
+
+@test "the only host of every kind dies; a daemon remembers that across its restart" {
+	daemon hub shipped
+	daemon other "${stores[@]}"
+	producer plain --follow spool
+	producer publisher --replicated --follow shipped
+	eventually is_healthy "${stores[@]}"
+	eventually has_row '.kind == "spool"'
+	for name in "${stores[@]/group/}" spool; do eventually grep -qa "$name" hub/known-stores.2; done
+	kill -KILL "$pid_other" "$pid_plain"
+	stop "$pid_hub"
+	daemon hub shipped
+	eventually has_row '.kind == "spool"'
+	kill -KILL "$pid_publisher"
+	remedy() {
+		run mosaik-backup save all.mosaik
+		[[ $output == *"stream 'stream' (id "*"is not in the backup"* ]]
+		for name in other "${stores[@]}" spool shipped; do mosaik-node dismiss "$name"; done
+		run -1 mosaik-node dismiss other
+		run -0 mosaik-backup save all.mosaik
+		[[ $output != *"is not in the backup"* ]]
+	}
+	check death remedy
+}
+
+@test "the disk of every kind is full" {
+	small_disk 96m
+	disk=disk
+	daemon hub "${stores[@]}"
+	producer plain --follow spool
+	producer publisher --replicated --follow stream
+	background mosaik-consume --as g spool >/dev/null
+	eventually is_healthy "${stores[@]}"
+	fill() { run ! dd if=/dev/zero of=disk/ballast bs=1M oflag=append conv=notrunc; }
+	head -c 700000 /dev/zero | tr '\0' x >large
+	fill
+	MOSAIK_TIMEOUT=1h background write stream <large &>>writers.log
+	eventually eval "mosaik-status | tee status.err | grep \"^disk-full: stream 'stream'\""
+	fill # the stream has released its reserve
+	for kind in "${stores[@]}"; do MOSAIK_TIMEOUT=1h background write "$kind" <large &>>writers.log; done
+	remedy() {
+		run ! mosaik-map put map other 1 -W 1
+		[[ $output == *"map 'map' cannot write: its disk is full"* ]]
+		rm disk/ballast
+		mosaik-pqueue work pqueue -c 1 -w "$(scaled 60)" -- true
+	}
+	check disk remedy
+}
+
+@test "a stream or a file has a wrong name" {
+	daemon hub stream pqueue
+	echo line >app.log
+	producer publisher --replicated --file "$PWD/app.log" straem
+	producer follower --replicated --file "$PWD/ap.log" stream
+	producer plain --follow spol
+	echo record | enqueue plain spol
+	for name in strem pqueue; do background mosaik-consume $name 2>"$name.err"; done
+	background mosaik-pqueue len pqeue -w 1h -W 1h 2>client.err
+	remedy() {
+		eventually grep "no node serves a replicated stream of that name; did you mean stream 'stream'" publisher.err
+		eventually grep "no node publishes it; did you mean 'stream'" strem.err
+		eventually grep "that is the name of a pqueue" pqueue.err
+		eventually grep "still waiting for pqueue 'pqeue'.*did you mean pqueue 'pqueue'" client.err
+		run -69 mosaik-consume --idle 0.1 strem
+		stop "$pid_publisher"
+		eventually eval 'mosaik-status | grep "^note: stopped: the publisher .* with 1 record waiting"'
+		mosaik-node dismiss straem
+		cp app.log ap.log
+		mosaik-consume -c 1 spol
+	}
+	check name remedy
+}

@@ -1,0 +1,101 @@
+/*
+ * holders_test.c - a client posts its spool to exactly one server, through failures, and receives dismissals from it.
+ */
+#include "tests/unit/node/lone.h"
+
+#include "consensus/state/log_state.h"
+#include "node/holders.h"
+#include "tests/unit/node/join.h"
+
+#define CLIENT 2
+
+static const struct id spool = {{1}};
+
+static void put(struct world *world, uint64_t lost, enum report_fate fate)
+{
+	holders_put(node_holders(world->node[CLIENT].node), HOLDER_OWN,
+		&(struct report_backlog){.group = spool, .kind = BACKLOG_SPOOL, .lost = lost, .fate = fate});
+}
+
+static bool has(struct world *world, size_t server, struct report_backlog *out)
+{
+	return holders_find(node_holders(world->node[server].node), world->now, &spool, out);
+}
+
+/* Nodes 0 and 1 serve a group. *server: the one that has the client's spool, with three losses. */
+static struct world *posting_world(size_t *server)
+{
+	struct world *world = world_new(3);
+	struct report_backlog figures;
+
+	world->node[CLIENT].guest = true;
+	for (size_t n = 0; n <= CLIENT; n++)
+		world_start(world, n);
+	world_bootstrap(world, 1, 0);
+	for (size_t n = 0; n < CLIENT; n++) {
+		struct group_options options = {.terms = {.key = {{1}}, .timing = raft_timing_lan},
+			.state = log_state_new(),
+			.incarnation = n + 1};
+		struct group *joined;
+
+		assert_int_equal(node_group_join(world->node[n].node, world->now,
+					 &(struct node_group){.name = "log", .options = &options}, &joined),
+			OK);
+	}
+	world_run(world, 8000);
+	put(world, 3, FATE_PRESENT);
+	node_ask(world->node[CLIENT].node, world->now, &(struct dial){.count = 1, .address = {world->node[0].address[0]}});
+	world_run(world, 200);
+	assert_true(node_has_posted(world->node[CLIENT].node));
+	*server = has(world, 1, &figures);
+	assert_true(has(world, *server, &figures) && !has(world, !*server, &figures));
+	return world;
+}
+
+static void a_client_moves_to_another_server_and_back(void **state)
+{
+	struct report_backlog figures;
+	size_t server;
+	struct world *world = posting_world(&server);
+
+	(void)state;
+	world_cut_off(world, server);
+	world_run(world, 2 * HOLDER_SILENCE_MAX);
+	assert_true(has(world, server, &figures) && figures.fate == FATE_VANISHED);
+	assert_true(has(world, !server, &figures) && figures.fate == FATE_PRESENT);
+	world->node[server].cut_off = false;
+	world_run(world, 2 * HOLDER_SILENCE_MAX);
+	assert_false(has(world, !server, &figures));
+	assert_true(has(world, server, &figures) && figures.fate == FATE_PRESENT);
+	world_free(world);
+}
+
+static void a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss(void **state)
+{
+	struct report_backlog figures;
+	size_t server;
+	struct world *world = posting_world(&server);
+	struct holders *own = node_holders(world->node[CLIENT].node);
+
+	(void)state;
+	put(world, 3, FATE_LEFT);
+	world_run(world, 200);
+	holders_dismiss(node_holders(world->node[server].node), world->now, &spool, 3);
+	assert_true(has(world, server, &figures) && figures.fate == FATE_DISMISSED);
+	put(world, 4, FATE_PRESENT);
+	world_run(world, 3 * HOLDER_POST_EVERY);
+	assert_true(has(world, server, &figures) && figures.fate == FATE_PRESENT && figures.lost == 1);
+	assert_int_equal(holders_take_dismissed(own, &spool), 3);
+	assert_int_equal(holders_take_dismissed(own, &spool), 0);
+	world_free(world);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_client_moves_to_another_server_and_back),
+		cmocka_unit_test(a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -69,9 +69,9 @@ void absent_warn(const struct backup_settings *settings, msec now, const struct 
 		id_format_short(&store->group, id);
 		warn("%s '%.*s' (id %s) is not in the backup, because it no longer has a running replica%s",
 			backup_kind_name(shape.kind), (int)name.size, (const char *)name.data, id,
-			settings->force
-				? ""
-				: "; start one, or if the store was deleted, run 'mosaik node dismiss', or save once with --force");
+			settings->force ? ""
+					: "; start one, or if the store was deleted, "
+					  "run 'mosaik node dismiss', or save once with --force");
 		warnings++;
 	}
 	id_table_fini(&seen);

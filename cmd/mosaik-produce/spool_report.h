@@ -16,8 +16,7 @@ struct spool_report {
 
 /* What the owner knows about the spool. */
 struct spool_figures {
-	uint64_t
-		records; /* REPORT_UNKNOWN: the rows of its consumer groups have them, so the spool is listed only while it stalls */
+	uint64_t records; /* REPORT_UNKNOWN: its consumer groups count them, so the spool is listed only if it stalls */
 	struct backlog_size size;
 	enum backlog_stall stall;
 };

@@ -14,12 +14,12 @@ struct holder {
 	uint8_t text[];
 };
 
-struct holders *node_holders(struct node *node)
+struct holder_table *node_holders(struct node *node)
 {
 	return &node->holders;
 }
 
-void holders_fini(struct holders *holders)
+void holders_fini(struct holder_table *holders)
 {
 	id_table_free_all(&holders->table);
 }
@@ -45,7 +45,7 @@ static bool is_finished(const struct holder *holder)
 }
 
 /* Finished holders go first, and then the one that has been silent longest. */
-static void evict(struct holders *holders)
+static void evict(struct holder_table *holders)
 {
 	const struct holder *chosen = holders->table.slot[0].value;
 
@@ -58,7 +58,7 @@ static void evict(struct holders *holders)
 	memory_free(id_table_remove(&holders->table, &chosen->figures.group));
 }
 
-void holders_put(struct holders *holders, msec posted_at, const struct report_backlog *figures)
+void holders_put(struct holder_table *holders, msec posted_at, const struct report_backlog *figures)
 {
 	struct holder *old = id_table_remove(&holders->table, &figures->group);
 
@@ -92,17 +92,17 @@ static bool describe(const struct holder *holder, msec now, struct report_backlo
 	return true;
 }
 
-bool holders_at(const struct holders *holders, msec now, size_t n, struct report_backlog *out)
+bool holders_at(const struct holder_table *holders, msec now, size_t n, struct report_backlog *out)
 {
 	return describe(n < holders->table.count ? holders->table.slot[n].value : NULL, now, out);
 }
 
-bool holders_find(const struct holders *holders, msec now, const struct id *id, struct report_backlog *out)
+bool holders_find(const struct holder_table *holders, msec now, const struct id *id, struct report_backlog *out)
 {
 	return describe(id_table_get(&holders->table, id), now, out);
 }
 
-void holders_dismiss(struct holders *holders, msec now, const struct id *id, uint64_t lost)
+void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, uint64_t lost)
 {
 	struct holder *holder = id_table_get(&holders->table, id);
 	struct report_backlog shown;
@@ -114,7 +114,7 @@ void holders_dismiss(struct holders *holders, msec now, const struct id *id, uin
 		holder->figures.fate = FATE_DISMISSED;
 }
 
-uint64_t holders_take_dismissed(struct holders *holders, const struct id *id)
+uint64_t holders_take_dismissed(struct holder_table *holders, const struct id *id)
 {
 	struct holder *holder = id_table_get(&holders->table, id);
 	uint64_t count = holder ? holder->dismissed : 0;

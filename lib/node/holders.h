@@ -18,23 +18,23 @@
 struct node;
 
 /* Zero-initialised: empty. */
-struct holders {
+struct holder_table {
 	struct id_table table; /* by report_backlog.group */
 	uint64_t changes; /* grows with every change that should be posted at once */
 };
 
-void holders_fini(struct holders *holders);
+void holders_fini(struct holder_table *holders);
 /* Copies the figures. posted_at: the time of the post, or HOLDER_OWN. FATE_DISMISSED removes the holder. */
-void holders_put(struct holders *holders, msec posted_at, const struct report_backlog *figures);
+void holders_put(struct holder_table *holders, msec posted_at, const struct report_backlog *figures);
 /* Returns false if there are fewer. The texts of *out are borrowed until the next change. */
-bool holders_at(const struct holders *holders, msec now, size_t n, struct report_backlog *out);
-bool holders_find(const struct holders *holders, msec now, const struct id *id, struct report_backlog *out);
+bool holders_at(const struct holder_table *holders, msec now, size_t n, struct report_backlog *out);
+bool holders_find(const struct holder_table *holders, msec now, const struct id *id, struct report_backlog *out);
 /* Hides up to `lost` losses until the holder takes them. A holder that has stopped is hidden altogether. */
-void holders_dismiss(struct holders *holders, msec now, const struct id *id, uint64_t lost);
+void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, uint64_t lost);
 /* Returns the number of losses that were dismissed since the last call. The holder must subtract them from its own count. */
-uint64_t holders_take_dismissed(struct holders *holders, const struct id *id);
+uint64_t holders_take_dismissed(struct holder_table *holders, const struct id *id);
 
-struct holders *node_holders(struct node *node);
+struct holder_table *node_holders(struct node *node);
 /* Returns false while a client's last change has not reached a server, and a server may still accept it. */
 bool node_has_posted(const struct node *node);
 

@@ -1,5 +1,5 @@
 /*
- * known_stores.h - the stores, daemons and producers with data that a node has seen in its catalog, and what has become of them.
+ * known_stores.h - the stores, daemons and producers with data that a node has seen, and what has become of them.
  * Reports name those that are absent, so that `status` and backups can tell a complete network from the rest of one.
  *
  * There are two stored forms. Version 0.4 knows only the first, which has only the stores.
@@ -44,7 +44,7 @@ struct known_stores {
 	msec scan_at;
 };
 
-/* The table that the node reports (REPORT_OF_KNOWN_STORES, REPORT_OF_ABSENT). It stays empty unless the node's owner fills it. */
+/* The table that the node reports (REPORT_OF_KNOWN_STORES, REPORT_OF_ABSENT). Only the node's owner fills it. */
 struct known_stores *node_known_stores(struct node *node);
 
 bool known_is_daemon(const struct card *card); /* one that stays; the far end of a tunnel does not */
@@ -59,7 +59,7 @@ bool known_stores_is_expected(const struct seen_store *store); /* it is a store,
 void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen);
 
 void known_stores_encode(const struct known_stores *known, const struct id *network, unsigned format, struct buffer *out);
-/* Reads either form, and adds the entries that `out` lacks. It is unchanged on failure. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK. */
+/* Reads either form, and adds the entries that `out` lacks, or none. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK. */
 MUST_CHECK enum error known_stores_decode(struct bytes stored, const struct id *network, struct known_stores *out);
 void known_stores_fini(struct known_stores *known);
 

@@ -34,7 +34,7 @@ struct node_options {
 	size_t named_peers;   /* how many the user gave, for reports; node_add_bootstrap adds those that have an address */
 	bool guest;                        /* it asks, and leaves no trace: no entry, no gossip, no streams of its own */
 	msec purge_after;                  /* msec without news until a peer is dropped; 0: CATALOG_PURGE_AFTER */
-	bool is_durable;                   /* it has a data directory, and its entry has SKILL_DURABLE */
+	uint64_t traits;                   /* further bits of our entry's capabilities: SKILL_DURABLE */
 	bool relays;                       /* the driver carries packets for other nodes, and our entry says so */
 	bool shares;                       /* our entry asks peers to use the connection that there is: SKILL_ONE_CONNECTION */
 	bool no_names;                     /* keep the texts behind ids out of the entry */

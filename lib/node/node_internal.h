@@ -73,7 +73,7 @@ struct node {
 	struct node_traffic traffic;
 	struct node_trouble *troubles;
 	struct known_stores known_stores;
-	struct holders holders;
+	struct holder_table holders;
 	struct sightings sightings;
 	uint64_t refusals_sent, refusals_received;
 	uint64_t stored_policy[ACCESS_CAS_MAX];   /* versions */

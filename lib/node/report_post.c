@@ -1,8 +1,9 @@
 /*
  * report_post.c - posts the holders of a client to one server.
  *
- * The choice of the server depends only on the catalog, so a client that starts again replaces its earlier figures. A client that
- * has moved to another server keeps trying the better ones. It withdraws its figures from the old server once the new one has them.
+ * The choice of the server depends only on the catalog, so a client that starts again replaces its earlier figures. A client
+ * that has moved to another server keeps trying the better ones. It withdraws its figures from the old server once the new one
+ * has them.
  */
 #include <string.h>
 

@@ -117,7 +117,7 @@ lacks_cells() { match_cells '' "$@"; }
 open_page() {
 	local address
 	address=$(free_address)
-	(umask 077 && echo "$RANDOM-status-page-token-$RANDOM$RANDOM" >token)
+	(umask 077 && openssl rand -hex 16 >token)
 	ready mosaik-gateway --listen "$address" --token-file token >/dev/null 2>gateway.err
 	start_browser
 	browser open "http://$address/"

@@ -68,7 +68,8 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 	struct dismissed *sent = choice == DISMISSAL_SEND ? send(run, &row->producer, &dismissal) : NULL;
 
 	if (choice == DISMISSAL_REPLICATED)
-		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; run 'mosaik stream dismiss %s %s'",
+		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; "
+		     "run 'mosaik stream dismiss %s %s'",
 			row->label, run->request.name, run->request.name, row->label);
 	run->replicated += choice == DISMISSAL_REPLICATED;
 	if (sent)
@@ -124,7 +125,8 @@ static int confirm(const struct dismiss_run *run, const struct dismissed *sent)
 	}
 	if (is_still_reported(run, sent)) {
 		report("not-allowed", NULL,
-			"the %s is still reported: this host lacks the permission, the node runs an older version, or the count has grown again",
+			"the %s is still reported: this host lacks the permission, "
+			"the node runs an older version, or the count has grown again",
 			sent->text);
 		return EXIT_REFUSED;
 	}

@@ -243,7 +243,7 @@ static void open_runtime(struct session *session, const struct session_options *
 		.advertise = options->advertise, .guest = options->guest, .local = !common->no_local, .leads = options->leads,
 		.has_store = options->has_store, .shares = options->shares, .brief = options->brief, .lan = common->ways & DISCOVER_MDNS,
 		.dht_routers = common->ways & DISCOVER_DHT ? discover_routers() : NULL, .no_names = common->no_names,
-		.timeout = common->has_timeout ? common->timeout : 0, .is_durable = options->data != NULL,
+		.timeout = common->has_timeout ? common->timeout : 0, .traits = options->data ? SKILL_DURABLE : 0,
 		.host = options->guest ? NULL : session_host_name(common, host),
 		.record_max = options->record_max, .relay_rate = options->relay_rate, .purge_after = options->purge_after, .stays_on_hangup = options->stays_on_hangup, .log_level = options_log_level(common),
 		.access = common->ignores_host_file ? common->access : session->host.access, .policies = session->host.policies, .notice = notice,

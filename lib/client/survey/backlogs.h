@@ -40,8 +40,8 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 void backlogs_sort(struct backlogs *backlogs);
 /*
  * Leaves one row for each stream and group, with the sums over its producers. `members` and `oldest_age` are maxima, because a
- * member connects to every producer. `producer` and `offset` are those of the first producer. Of a spool or a follower, only the
- * newest report counts, and none if the holder has stopped and holds nothing.
+ * member connects to every producer. `producer` and `offset` are those of the first producer. Of a spool or a follower,
+ * only the newest report counts, and none if the holder has stopped and holds nothing.
  */
 void backlogs_sum(struct backlogs *backlogs);
 

@@ -515,7 +515,7 @@ static void open_node(struct runtime *runtime)
 	struct node_options options = {.network = runtime->options.network, .identity = runtime->options.identity,
 		.crypto = trusts_members ? &crypto_ed25519_second_hand : &crypto_ed25519, .log = &runtime->log,
 		.guest = runtime->options.guest, .no_names = runtime->options.no_names, .host = runtime->options.host, .relays = runtime->options.relay_rate > 0,
-		.named_peers = runtime->options.peer_count, .is_durable = runtime->options.is_durable,
+		.named_peers = runtime->options.peer_count, .traits = runtime->options.traits,
 		.shares = runtime->options.shares, .purge_after = runtime->options.purge_after, .access = runtime->options.access};
 
 	key_entropy(&options.seed, sizeof options.seed);

@@ -50,7 +50,7 @@ struct runtime_options {
 	 */
 	const char *advertise;
 	bool guest;                         /* only asks others: see node_options */
-	bool is_durable;                    /* see node_options */
+	uint64_t traits;                    /* see node_options */
 	bool local;                         /* same-host rendezvous */
 	bool leads;                         /* guests of this host ask us first: see local_lead */
 	bool has_store;                     /* they ask us if there is none that leads, and no other member before us */

@@ -75,7 +75,7 @@ static void a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss(vo
 	struct report_backlog figures;
 	size_t server;
 	struct world *world = posting_world(&server);
-	struct holders *own = node_holders(world->node[CLIENT].node);
+	struct holder_table *own = node_holders(world->node[CLIENT].node);
 
 	(void)state;
 	put(world, 3, FATE_LEFT);

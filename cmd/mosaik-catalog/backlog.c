@@ -79,7 +79,7 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 		listing_real(listing, OLDEST, (double)row->oldest_age / 1000);
 		listing_number(listing, IN_FLIGHT, row->in_flight);
 		listing_number(listing, FAILED, row->failed);
-		listing_number(listing, LOST, row->lost);
+		listing_figure(listing, LOST, row->lost);
 		listing_end_row(listing);
 	}
 	return print_close(listing);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "cmd/shared/client/troubles.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
@@ -253,8 +254,16 @@ static void show(const struct top *top, const char *frame)
 	}
 }
 
-static void draw_problems(const struct overview *overview, FILE *file)
+/* Scripts search for the nodes' faults in the form "HOST: TEXT", so these have lines of their own. */
+static void draw_problems(const struct network_view *view, FILE *file)
 {
+	const struct overview *overview = &view->overview;
+	struct troubles troubles = {.count = 0};
+
+	troubles_add(&troubles, view, NULL);
+	for (size_t i = 0; i < troubles.count; i++)
+		fprintf(file, "%s\n", troubles.line[i]);
+	troubles_clear(&troubles);
 	for (size_t i = 0; i < overview->problems; i++)
 		fprintf(file, "%s: %s\n", overview->problem[i].word, overview->problem[i].text);
 	for (size_t i = 0; i < overview->notes; i++)
@@ -272,7 +281,7 @@ static int draw(const struct top *top)
 	fprintf(file, "network %s: %zu nodes, %zu stores, %zu streams\n\n", top->guest.common.network_text,
 		catalog_client_catalog(&top->guest)->live, count_rows(&top->now.groups, &top->before.groups),
 		count_rows(&top->now.streams, &top->before.streams));
-	draw_problems(&top->view.overview, file);
+	draw_problems(&top->view, file);
 	draw_table(top, file, top->now.groups.count, group_columns, put_group);
 	fputs("\n", file);
 	draw_table(top, file, top->now.streams.count, stream_columns, put_stream);

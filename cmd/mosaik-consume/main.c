@@ -396,8 +396,14 @@ static bool is_busy(const struct consume *consume)
 /* Whether a source of this stream has confirmed that it has nothing more, as far as --idle and --for can tell. */
 static bool has_answered(const struct consume *consume, const struct consume_source *source)
 {
+	struct channel_stats channel;
+
 	for (size_t i = 0; i < consume->lost.count; i++)
 		if (consume->lost.slot[i].value == source)
+			return false;
+	for (size_t n = 0; source->leader == LEADER_UNKNOWN && consumer_channel(source->consumer, n, &channel); n++)
+		if (channel.state == CHANNEL_RUNNING && (catalog_is_suspected(node_catalog(consume_node(consume)), &channel.peer) ||
+			runtime_stream_is_silent(consume->session.runtime, &channel.peer)))
 			return false;
 	return source->has_producer && source->leader < LEADER_LOST;
 }
@@ -418,9 +424,12 @@ static void finish_on_time(struct consume *consume)
 			warn("stream '%s' was not read, because no producer or replica served it%s", source->name, hint);
 		} else if (refusals_report_barred(&consume->refusals)) {
 			consume_finish(consume, EXIT_REFUSED);
+		} else if (consume->refusals.not_allowed && !source->has_producer) {
+			report("refused", NULL, "no producer of stream '%s' accepts this consumer", source->name);
+			status = EXIT_REFUSED;
 		} else {
 			report(source->leader >= LEADER_LOST ? "no-leader" : "no-producer", NULL,
-				"it is unknown whether stream '%s' has records, because no producer or replica serves it%s", source->name, hint);
+				"it is unknown whether stream '%s' has records, because no producer or leader answers%s", source->name, hint);
 			status = session_found_nobody(&consume->session);
 		}
 	}

@@ -19,10 +19,8 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 	const struct produce_settings *settings = files->settings;
 	char host[ENTRY_HOST_MAX + 1], path[PATH_MAX], place[sizeof host + sizeof path];
 
-	*report = (struct spool_report){.files = files,
-		.stream = options_id("stream", stream),
-		.name = settings->common.no_names ? "" : stream};
-	if (!settings->data)
+	*report = (struct spool_report){.files = files, .name = settings->common.no_names ? "" : stream};
+	if (!settings->data || id_from_text(stream, &report->stream) != OK)
 		return;
 	const char *host_name = session_host_name(&settings->common, host);
 

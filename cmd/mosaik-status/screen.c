@@ -232,7 +232,10 @@ static void put_absent(const struct screen *screen, struct listing *listing)
 		put_text(listing, ABSENT_HOST, absent->host);
 		if (!id_is_zero(&absent->peer))
 			listing_id(listing, ABSENT_NODE, &absent->peer);
-		put_text(listing, ABSENT_STATE, absent->fate == FATE_LEFT ? "stopped" : "vanished");
+		put_text(listing, ABSENT_STATE,
+			absent->fate == FATE_LEFT               ? "stopped"
+				: absent->fate == FATE_REPLACED ? "replaced"
+								: "vanished");
 		if (absent->age != MSEC_NEVER)
 			listing_number(listing, ABSENT_FOR, (uint64_t)absent->age / 1000);
 		listing_end_row(listing);

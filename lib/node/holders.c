@@ -7,6 +7,8 @@
 #include "core/base/minmax.h"
 #include "node/node_internal.h"
 
+#define WALL_SIZE 8
+
 struct holder {
 	struct report_backlog figures; /* its texts are in `text` */
 	msec posted_at;
@@ -82,7 +84,7 @@ static bool describe(const struct holder *holder, msec now, struct report_backlo
 		return false;
 	*out = holder->figures;
 	out->lost -= holder->dismissed;
-	out->age = holder->posted_at < now ? now - holder->posted_at : 0;
+	out->age = holder->posted_at < now ? msec_min(now - holder->posted_at, REPORT_SPAN_MAX) : 0;
 	if (out->fate == FATE_PRESENT && out->age > HOLDER_SILENCE_MAX)
 		out->fate = FATE_VANISHED;
 	if (out->fate != FATE_PRESENT)
@@ -110,6 +112,7 @@ void holders_dismiss(struct holder_table *holders, msec now, const struct id *id
 	if (!describe(holder, now, &shown))
 		return;
 	holder->dismissed += u64_min(lost, shown.lost);
+	holders->changes++;
 	if (shown.fate != FATE_PRESENT && lost >= shown.lost)
 		holder->figures.fate = FATE_DISMISSED;
 }
@@ -124,4 +127,41 @@ uint64_t holders_take_dismissed(struct holder_table *holders, const struct id *i
 		holder->dismissed = 0;
 	}
 	return count;
+}
+
+/* ---- the stored form ---- */
+
+void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out)
+{
+	struct report_item item = {.kind = REPORT_HOLDER};
+	struct buffer items = {0};
+	size_t count = 0;
+
+	for (; holders_at(holders, now, count, &item.backlog); count++)
+		report_put_item(&items, &item);
+	struct blob *post = report_encode_post(count, buffer_bytes(&items));
+
+	bytes_put_be64(buffer_extend(out, WALL_SIZE), (uint64_t)wall);
+	buffer_append(out, blob_bytes(post));
+	blob_drop(post);
+	buffer_fini(&items);
+}
+
+enum error holders_decode(struct holder_table *holders, msec now, msec wall, struct bytes stored)
+{
+	struct report_message post;
+	struct report_item item;
+
+	if (stored.size < WALL_SIZE || report_decode(bytes_of(stored.data + WALL_SIZE, stored.size - WALL_SIZE), &post) != OK ||
+		post.kind != REPORT_POST)
+		return ERROR_MALFORMED;
+	msec since = wall - (msec)u64_min(bytes_get_be64(stored.data), (uint64_t)wall);
+
+	while (report_next_item(&post, &item)) {
+		if (item.kind != REPORT_HOLDER)
+			continue;
+		item.backlog.oldest_age = msec_max(item.backlog.oldest_age - item.backlog.age, 0);
+		holders_put(holders, now - since - item.backlog.age, &item.backlog);
+	}
+	return OK;
 }

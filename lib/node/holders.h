@@ -2,7 +2,8 @@
  * holders.h - the backlogs that are no consumer groups: spools, and followers of files.
  *
  * A node reports its own holders. A client cannot be asked, so it posts its holders to a server (report_post.c), which reports
- * them. The server remembers a holder whose client has stopped, but only in memory.
+ * them. The server remembers a holder whose client has stopped. The stored form is the time of writing in msec since 1970
+ * (8 bytes, big-endian), followed by a POST message.
  */
 #ifndef NODE_HOLDERS_H
 #define NODE_HOLDERS_H
@@ -20,7 +21,7 @@ struct node;
 /* Zero-initialised: empty. */
 struct holder_table {
 	struct id_table table; /* by report_backlog.group */
-	uint64_t changes; /* grows with every change that should be posted at once */
+	uint64_t changes; /* grows with every change that should be posted or stored at once */
 };
 
 void holders_fini(struct holder_table *holders);
@@ -33,6 +34,10 @@ bool holders_find(const struct holder_table *holders, msec now, const struct id 
 void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, uint64_t lost);
 /* Returns the number of losses that were dismissed since the last call. The holder must subtract them from its own count. */
 uint64_t holders_take_dismissed(struct holder_table *holders, const struct id *id);
+
+void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out);
+MUST_CHECK enum error holders_decode(struct holder_table *holders, msec now, msec wall,
+	struct bytes stored); /* ERROR_MALFORMED */
 
 struct holder_table *node_holders(struct node *node);
 /* Returns false while a client's last change has not reached a server, and a server may still accept it. */

@@ -10,9 +10,11 @@
 #include "mesh/discovery/group_name.h"
 #include "node/node_internal.h"
 #include "core/wire/cbor.h"
+#include "streams/protocol/replica_note.h"
 
 #define FORMAT_1_FIELDS 3
-#define FORMAT_2_FIELDS 10
+#define FORMAT_2_FIELDS 11
+#define FILTER_BITS 3 /* for each peer */
 
 struct known_stores *node_known_stores(struct node *node)
 {
@@ -70,6 +72,25 @@ static void replace_daemons(struct known_stores *known, const struct card *card)
 	}
 }
 
+/* Adds the peer to the Bloom filter, or only tests it. Returns whether it was there. */
+static bool has_listed(struct id *filter, const struct id *peer, bool adds)
+{
+	bool was_there = true;
+
+	for (size_t i = 0; i < FILTER_BITS; i++) {
+		uint8_t *byte = &filter->byte[peer->byte[i] / 8], bit = (uint8_t)(1u << peer->byte[i] % 8);
+
+		was_there &= (*byte & bit) != 0;
+		*byte |= adds ? bit : 0;
+	}
+	return was_there;
+}
+
+static bool is_missing(const struct seen_store *store)
+{
+	return (store->fate == FATE_VANISHED || store->fate == FATE_REPLACED) && store->is_durable;
+}
+
 /* Of the nodes that list a store, the entry describes the one that was heard last, and prefers those with a disk. */
 static void observe(struct known_stores *known, const struct id *id, struct listing_of listing)
 {
@@ -87,7 +108,12 @@ static void observe(struct known_stores *known, const struct id *id, struct list
 	} else if (store->fate == FATE_DISMISSED && card->version.start == store->version.start &&
 		card->version.update <= store->version.update) {
 		return; /* its node is dead, but not suspected yet */
-	} else if (store->revision == known->revision &&
+	} else if (store->kind == KNOWN_STORE && is_missing(store) && !has_listed(&store->listers, &card->peer, false)) {
+		set_fate(known, store, FATE_REPLACED, store->absent_since);
+		return;
+	}
+	known->changes += !has_listed(&store->listers, &card->peer, true);
+	if (store->revision == known->revision &&
 		(has_data != store->is_durable ? !has_data : card->version.update < store->version.update)) {
 		return;
 	}
@@ -116,8 +142,10 @@ static void observe_node(struct known_stores *known, const struct card *card)
 	for (size_t i = 0; card->groups.count == 0 && (card->skills & SKILL_DURABLE) != 0 && i < card->streams.count; i++) {
 		struct id key = id_derive(&card->peer, bytes_of(card->streams.id[i].byte, ID_SIZE));
 		const char *name = card_name(card, &card->streams.id[i]);
+		struct id note = replica_note_id(&card->streams.id[i]);
 
-		observe(known, &key, (struct listing_of){card, KNOWN_PRODUCER, name ? name : id});
+		if (!card_name(card, &note)) /* a replica that is stopping may list its stream without the group */
+			observe(known, &key, (struct listing_of){card, KNOWN_PRODUCER, name ? name : id});
 	}
 }
 
@@ -141,14 +169,15 @@ static bool has_successor(const struct catalog *catalog, const struct seen_store
 static void judge_absence(struct known_stores *known, msec wall, const struct catalog *catalog, struct seen_store *store)
 {
 	bool is_goodbye = false;
-	struct version version;
-	bool is_newer = catalog_version(catalog, &store->peer, &version, &is_goodbye) &&
-		version_compare(&version, &store->version) > 0;
+	struct version version = {0};
+
+	(void)catalog_version(catalog, &store->peer, &version, &is_goodbye);
+	int order = version_compare(&version, &store->version); /* a goodbye has the version of the entry that it ends */
+	bool is_withdrawn = is_goodbye ? order >= 0 : order > 0 && catalog_find(catalog, &store->peer);
 
 	if (store->fate == FATE_PRESENT && store->kind == KNOWN_DAEMON && has_successor(catalog, store)) {
 		set_fate(known, store, FATE_DISMISSED, wall);
-	} else if (is_newer && (store->kind == KNOWN_DAEMON || version.start == store->version.start) &&
-		(is_goodbye || catalog_find(catalog, &store->peer))) {
+	} else if (is_withdrawn && (store->kind == KNOWN_DAEMON || version.start == store->version.start)) {
 		store->version = version;
 		set_fate(known, store, FATE_LEFT, wall);
 	} else if (id_equal(&store->peer, &catalog->self) || id_is_zero(&store->peer)) {
@@ -156,11 +185,6 @@ static void judge_absence(struct known_stores *known, msec wall, const struct ca
 	} else {
 		set_fate(known, store, FATE_VANISHED, wall);
 	}
-}
-
-static bool is_missing(const struct seen_store *store)
-{
-	return store->fate == FATE_VANISHED && store->is_durable;
 }
 
 static void forget_absent(struct known_stores *known, msec wall, msec age_min, bool spares_missing)
@@ -228,6 +252,7 @@ void known_stores_dismiss(struct known_stores *known, msec wall, const struct id
 		return;
 	store->version.update = seen;
 	set_fate(known, store, FATE_DISMISSED, wall);
+	known->revision = 0; /* a replaced store is listed, which the next scan notes */
 }
 
 /* ---- the stored forms ---- */
@@ -251,6 +276,7 @@ static void encode_store(const struct id *id, const struct seen_store *store, un
 	cbor_put_id(out, &store->peer);
 	cbor_put_uint(out, store->version.start);
 	cbor_put_uint(out, store->version.update);
+	cbor_put_id(out, &store->listers);
 	cbor_put_text(out, bytes_of_text(store->host));
 }
 
@@ -291,6 +317,7 @@ static bool decode_store(struct cbor *in, uint64_t format, struct known_stores *
 	store->peer = cbor_id(in);
 	store->version.start = cbor_uint(in);
 	store->version.update = cbor_uint(in);
+	store->listers = cbor_id(in);
 	struct bytes host = cbor_text(in);
 
 	if (host.size > 0 && host.size <= ENTRY_HOST_MAX && card_is_name(host))

@@ -5,7 +5,8 @@
  * There are two stored forms. Version 0.4 knows only the first, which has only the stores.
  *
  *      [1, network fingerprint, [[id, listed name, absent since]...]]
- *      [2, network fingerprint, [[id, listed name, absent since, kind, fate, is durable, peer, start, update, host]...]]
+ *      [2, network fingerprint, [[id, listed name, absent since, kind, fate, is durable, peer, start, update, listers,
+ *          host]...]]
  */
 #ifndef NODE_KNOWN_STORES_H
 #define NODE_KNOWN_STORES_H
@@ -27,6 +28,7 @@ struct seen_store {
 	bool is_durable; /* it has data on disk, or is a daemon */
 	msec absent_since; /* wall clock; 0: a node lists it */
 	uint64_t revision; /* of the last catalog that listed it */
+	struct id listers; /* a Bloom filter of the nodes that have listed it */
 	/* The last node that listed it. */
 	struct id peer;
 	struct version version;

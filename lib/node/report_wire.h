@@ -75,7 +75,13 @@ enum backlog_stall {
 };
 
 /* What has become of a node, a store or a holder. Of two equally recent reports, the later value here counts. */
-enum report_fate { FATE_PRESENT, FATE_VANISHED, FATE_LEFT, FATE_DISMISSED };
+enum report_fate {
+	FATE_PRESENT,
+	FATE_VANISHED,
+	FATE_REPLACED, /* a store with data on disk has vanished, and only nodes that never had it list it now */
+	FATE_LEFT,
+	FATE_DISMISSED
+};
 
 enum known_kind { KNOWN_STORE, KNOWN_DAEMON, KNOWN_PRODUCER, KNOWN_KINDS };
 

@@ -263,11 +263,10 @@ check() {
 	eventually is_healthy "${stores[@]}"
 	eventually has_row '.kind == "spool"'
 	for name in "${stores[@]/group/}" spool; do eventually grep -qa "$name" hub/known-stores.2; done
-	kill -KILL "$pid_other" "$pid_plain"
+	eventually grep -qa publisher hub/known-stores.spools
+	kill -KILL "$pid_other" "$pid_plain" "$pid_publisher"
 	stop "$pid_hub"
 	daemon hub shipped
-	eventually has_row '.kind == "spool"'
-	kill -KILL "$pid_publisher"
 	remedy() {
 		run mosaik-backup save all.mosaik
 		[[ $output == *"stream 'stream' (id "*"is not in the backup"* ]]
@@ -325,4 +324,47 @@ check() {
 		mosaik-consume -c 1 spol
 	}
 	check name remedy
+}
+
+# ---- what is no fault ----
+
+@test "clean stops are notes, and leave no trace of producers and publishers that have finished" {
+	daemon hub shipped
+	daemon other "${stores[@]}"
+	producer plain --follow spool
+	eventually is_healthy "${stores[@]}"
+	seq 3 | mosaik-produce --replicated --data cron -w "$(scaled 60)" shipped
+	eventually grep -qa spool hub/known-stores.2
+	stop "$pid_plain"
+	stop "$pid_other"
+	has_notes() { [ "$(mosaik-status | tee status.err | grep -c '^note: stopped: ')" = $((${#stores[@]} + 1)) ]; }
+	eventually has_notes
+	eventually mosaik-status
+	run -1 grep -E '^mosaik_(absent|backlog_stalled).* 1$' <(metrics)
+	run -1 has_row '.kind == "spool" or .stream == "spool"'
+	mosaik-node dismiss 'map map'
+	run -69 mosaik-status set
+}
+
+@test "a store that returns without its disk is reported until that is accepted" {
+	daemon hub
+	ready mosaik-map serve conf --lan --data lost </dev/null
+	eventually grep -qa conf hub/known-stores.2
+	kill -KILL "$pid"
+	eventually eval 'mosaik-status | grep "^absent: "'
+	ready mosaik-map serve conf --lan --data empty </dev/null
+	eventually eval "mosaik-status | grep \"^replaced: map 'conf' may have lost its data\""
+	metrics | grep '^mosaik_absent{kind="map",name="conf".* 1$'
+	mosaik-node dismiss conf
+	eventually is_healthy conf
+}
+
+@test "a host that is removed is no longer absent" {
+	daemon hub
+	daemon other
+	eventually grep -qa other hub/known-stores.2
+	kill -KILL "$pid_other"
+	eventually eval 'mosaik-status | grep "^absent: the daemon other"'
+	mosaik-node remove other
+	eventually is_healthy
 }

@@ -175,16 +175,26 @@ law() {
 	done
 }
 
-@test "nothing within --idle: 1, and silence" {
-	run --separate-stderr -1 mosaik-consume --idle 200ms nobody
-	[ -z "$output" ]
-	[ -z "$stderr" ]
+@test "nothing within --idle: 1 and silence from a producer, 69 if there is none or it is frozen" {
+	run --separate-stderr -69 mosaik-consume --idle 200ms s
+	[[ -z $output && $stderr == *"error[no-producer]: it is unknown whether stream 's' has records"* ]]
+	mkfifo input
+	ready mosaik-produce s <>input
+	run --separate-stderr -1 mosaik-consume -w "$(scaled 20)" --idle 200ms s
+	[ -z "$output$stderr" ]
+	producer=$pid
+	background mosaik-consume -w "$(scaled 20)" --idle 6s s
+	eventually eval "mosaik-catalog consumers s -o state | grep reading"
+	kill -STOP "$producer"
+	status_of "$pid"
+	kill -CONT "$producer"
+	[ "$exit_status" = 69 ]
 }
 
 @test "--for 0 and --idle 0 are times like others: over at once" {
-	run --separate-stderr -1 mosaik-consume -W "$(scaled 5)" --for 0 s
-	run --separate-stderr -1 mosaik-consume -W "$(scaled 5)" --idle 0 s
-	[ -z "$output$stderr" ]
+	run --separate-stderr -69 mosaik-consume -W "$(scaled 5)" --for 0 s
+	run --separate-stderr -69 mosaik-consume -W "$(scaled 5)" --idle 0 s
+	[ -z "$output" ]
 }
 
 @test "nobody within -w: 69" {

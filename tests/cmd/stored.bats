@@ -224,7 +224,6 @@ groups_resume() {
 }
 
 @test "counts of lost records and of gaps, and a vanished store" {
-	use_sample_network stored
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/losses-1.tar.gz" --no-same-owner
 	ready mosaik-bootstrap --data daemon --serve 'stream orders --keep all --lan' >/dev/null 2>daemon.err
 	: >app.log
@@ -234,4 +233,5 @@ groups_resume() {
 	eventually reports "^lost: consumer group 'g' of stream 'lines' has lost 4 records"
 	eventually reports "^lost: the follower .* has 1 gap"
 	eventually reports "^absent: no node serves map 'gone': its last replica on web2 has vanished"
+	eventually reports "^absent: the publisher of the spool web3:"
 }

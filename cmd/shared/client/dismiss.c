@@ -74,7 +74,7 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 	run->replicated += choice == DISMISSAL_REPLICATED;
 	if (sent)
 		snprintf(sent->text, sizeof sent->text, "%s '%s' with %" PRIu64 " lost and %" PRIu64 " failed",
-			backlogs_kind_word(row->kind), row->label, row->lost, row->failed);
+			backlogs_kind_word(row->kind), row->label, dismissal.lost, dismissal.failed);
 }
 
 static void send_all(struct dismiss_run *run)
@@ -154,7 +154,8 @@ static int dismiss(struct dismiss_run *run)
 	if (run->sent.count > 0)
 		return status;
 	if (run->replicated == 0)
-		warn("no node reports a loss or an absence of '%s'; 'mosaik status' lists them", run->request.name);
+		warn("no node reports a loss or an absence of '%s'; 'mosaik status' names the remedy for each problem",
+			run->request.name);
 	return silent > 0 ? EXIT_UNAVAILABLE : EXIT_NO;
 }
 

@@ -11,8 +11,7 @@
 #define TIMEOUT 500        /* msec; a suspended node never responds */
 #define SMALL_NETWORK 64   /* up to this many nodes, all are queried; above it, only bootstrap nodes */
 
-/* Each fault follows its node's host name or short id. */
-static void add_faults(struct troubles *troubles, const struct network_view *view, const struct troubles_about *about)
+void troubles_add(struct troubles *troubles, const struct network_view *view, const struct troubles_about *about)
 {
 	char id[ID_SHORT_SIZE], line[ENTRY_HOST_MAX + ENTRY_NAME_MAX + 4];
 
@@ -21,7 +20,7 @@ static void add_faults(struct troubles *troubles, const struct network_view *vie
 		struct fault fault = fault_read(&at.item);
 		struct bytes text = fault.text;
 
-		if (!fault_is_about(&fault, bytes_of_text(about->kind), bytes_of_text(about->name)))
+		if (about && !fault_is_about(&fault, bytes_of_text(about->kind), bytes_of_text(about->name)))
 			continue;
 		id_format_short(&at.from->peer, id);
 		snprintf(line, sizeof line, "%s: %.*s", node && node->host[0] ? node->host : id, (int)text.size,
@@ -60,6 +59,6 @@ void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const
 		if (is_queried(catalog, &peer->entry->card, about))
 			(void)survey_want(view.survey, &peer->entry->card.peer);
 	view_ask(&view, TIMEOUT);
-	add_faults(troubles, &view, about);
+	troubles_add(troubles, &view, about);
 	view_close(&view);
 }

@@ -11,6 +11,8 @@ struct troubles {
 	size_t count, capacity;
 };
 
+struct network_view;
+
 void troubles_clear(struct troubles *troubles);   /* also frees the memory */
 
 /* Queries these peers about one store, concurrently and with a short timeout; `group` NULL: the nodes that serve stores. The
@@ -22,5 +24,7 @@ struct troubles_about {
 	const struct id *group; /* also query the nodes that list this group, which may be in another history */
 };
 void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const struct troubles_about *about);
+/* Adds the faults of one store, or all if `about` is NULL, each after its node's host name or short id. */
+void troubles_add(struct troubles *troubles, const struct network_view *view, const struct troubles_about *about);
 
 #endif

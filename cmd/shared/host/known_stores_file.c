@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "node/holders.h"
 #include "node/known_stores.h"
 #include "io/os/async_job.h"
 #include "io/os/directory.h"
@@ -16,14 +17,16 @@
 #define NAME "known-stores"
 #define RETRY_AFTER 5000 /* msec */
 
-static const char *const names[KNOWN_STORES_FORMATS] = {NAME, NAME ".2"}; /* by format */
+/* The files before HOLDERS_FILE are the formats of the known stores. */
+enum { HOLDERS_FILE = KNOWN_STORES_FORMATS, FILES };
+static const char *const names[FILES] = {NAME, NAME ".2", NAME ".spools"};
 
 /* An abandoned write outlives `file`, so the thread uses only the other fields. */
 struct known_stores_write {
 	struct known_stores_file *file;
 	char *directory;
 	char node[ID_SHORT_SIZE]; /* names the temporary file, because nodes may share the directory */
-	struct buffer content[KNOWN_STORES_FORMATS];
+	struct buffer content[FILES];
 	uint64_t changes;
 	int error;
 };
@@ -34,7 +37,7 @@ static void run_write(void *self)
 	char temporary[sizeof NAME + ID_SHORT_SIZE];
 
 	snprintf(temporary, sizeof temporary, NAME ".%s", write->node);
-	for (size_t i = KNOWN_STORES_FORMATS; write->error == 0 && i-- > 0;)
+	for (size_t i = FILES; write->error == 0 && i-- > 0;)
 		write->error = file_replace(write->directory,
 			&(struct file_replacement){.name = names[i],
 				.temporary = temporary,
@@ -48,7 +51,7 @@ static void free_write(void *self)
 	struct known_stores_write *write = self;
 
 	memory_free(write->directory);
-	for (size_t i = 0; i < KNOWN_STORES_FORMATS; i++)
+	for (size_t i = 0; i < FILES; i++)
 		buffer_fini(&write->content[i]);
 	memory_free(write);
 }
@@ -65,16 +68,26 @@ static void end_write(void *self)
 	free_write(write);
 }
 
-static void read_file(struct session *session, const char *directory, const char *name)
+static enum error decode(struct session *session, size_t number, struct bytes content)
 {
-	struct known_stores *known = node_known_stores(runtime_node(session->runtime));
+	struct runtime *runtime = session->runtime;
+
+	if (number == HOLDERS_FILE)
+		return holders_decode(node_holders(runtime_node(runtime)), runtime_now(runtime), runtime_wall(runtime),
+			content);
+	return known_stores_decode(content, &session->common->network, node_known_stores(runtime_node(runtime)));
+}
+
+static void read_file(struct session *session, const char *directory, size_t number)
+{
+	const char *name = names[number];
 	struct buffer content = {0};
 	char path[PATH_MAX];
 	int error = directory[0] ? directory_join(directory, name, path) : ENOENT;
 
 	if (error == 0)
 		error = file_read_path(path, KNOWN_STORES_SIZE_MAX, &content);
-	if (error == 0 && known_stores_decode(buffer_bytes(&content), &session->common->network, known) == ERROR_MALFORMED)
+	if (error == 0 && decode(session, number, buffer_bytes(&content)) == ERROR_MALFORMED)
 		error = EBADMSG;
 	if (error != 0 && error != ENOENT && error != ENOTDIR)
 		warn("cannot read '%s/%s': %s; status and backups may miss stores that stopped before this start", directory,
@@ -84,8 +97,8 @@ static void read_file(struct session *session, const char *directory, const char
 
 void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory)
 {
-	for (size_t i = KNOWN_STORES_FORMATS; i-- > 0;)
-		read_file(session, directory, names[i]);
+	for (size_t i = FILES; i-- > 0;)
+		read_file(session, directory, i);
 	*file = (struct known_stores_file){.session = session, .directory = directory};
 }
 
@@ -97,15 +110,16 @@ void known_stores_file_turn(struct known_stores_file *file, msec now)
 	struct known_stores_write *write;
 
 	known_stores_observe(known, now, node_catalog(node));
-	if (known->changes == file->written || !file->directory[0] || file->job || now < file->retry_at)
+	uint64_t changes = known->changes + node_holders(node)->changes;
+
+	if (changes == file->written || !file->directory[0] || file->job || now < file->retry_at)
 		return;
 	write = memory_new(sizeof *write);
-	*write = (struct known_stores_write){.file = file,
-		.directory = memory_copy_text(file->directory),
-		.changes = known->changes};
+	*write = (struct known_stores_write){.file = file, .directory = memory_copy_text(file->directory), .changes = changes};
 	id_format_short(&node_catalog(node)->self, write->node);
 	for (unsigned i = 0; i < KNOWN_STORES_FORMATS; i++)
 		known_stores_encode(known, &file->session->common->network, i + 1, &write->content[i]);
+	holders_encode(node_holders(node), now, runtime_wall(file->session->runtime), &write->content[HOLDERS_FILE]);
 	file->retry_at = now + RETRY_AFTER;
 	file->job = async_job_start(runtime_loop(file->session->runtime), &ops, write);
 	if (!file->job)

@@ -1,5 +1,6 @@
 /*
- * known_stores_file.h - fills the node's table of known stores (node/known_stores.h), and keeps it on disk.
+ * known_stores_file.h - fills the node's table of known stores (node/known_stores.h), and keeps it on disk,
+ * together with the spools that clients have posted (node/holders.h).
  */
 #ifndef CMD_KNOWN_STORES_FILE_H
 #define CMD_KNOWN_STORES_FILE_H

@@ -313,7 +313,7 @@ static void print_absent(const struct id_table *table, FILE *out)
 		id_format_short(&table->slot[i].key, id);
 		print_label("mosaik_absent{kind", overview_absent_name(absent).kind, out);
 		print_label(",name", overview_absent_name(absent).name, out);
-		fprintf(out, ",id=\"%s\"} %d\n", id, absent->fate == FATE_VANISHED && absent->is_durable);
+		fprintf(out, ",id=\"%s\"} %d\n", id, absent->fate < FATE_LEFT && absent->is_durable);
 	}
 }
 
@@ -332,6 +332,9 @@ void exposition_print(struct exposition *exposition, const struct catalog *catal
 		print_metric(exposition, &metrics[i], card, out);
 	print_version(exposition->version, out);
 	print_absent(&exposition->absent, out);
+	for (size_t i = 0; i < exposition->backlogs.count; i++)
+		backlogs_note_version(&exposition->backlogs.row[i],
+			catalog_skills(catalog, &exposition->backlogs.row[i].producer));
 	backlogs_sum(&exposition->backlogs);
 	for (size_t i = 0; i < sizeof backlog_metrics / sizeof *backlog_metrics; i++)
 		print_backlog_metric(&exposition->backlogs, catalog, i, out);

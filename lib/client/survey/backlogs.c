@@ -8,6 +8,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 
 static bool is_same_group(const struct backlog_row *a, const struct backlog_row *b)
 {
@@ -30,6 +31,14 @@ static void share_label(struct backlog_row *to, const struct backlog_row *from)
 		memcpy(to->label, from->label, sizeof to->label);
 }
 
+/* A known loss is not hidden by an unknown one. */
+static uint64_t add_losses(uint64_t a, uint64_t b)
+{
+	if (a != REPORT_UNKNOWN && b != REPORT_UNKNOWN)
+		return a + b;
+	return u64_min(a, b) > 0 ? u64_min(a, b) : REPORT_UNKNOWN;
+}
+
 static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 {
 	if (row->kind != BACKLOG_GROUP) {
@@ -37,7 +46,7 @@ static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 			*sum = *row;
 		return;
 	}
-	sum->lost += row->lost;
+	sum->lost = add_losses(sum->lost, row->lost);
 	sum->records += row->records;
 	sum->bytes += row->bytes;
 	sum->in_flight += row->in_flight;
@@ -103,6 +112,12 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 	copy_text(row.name, item->name);
 	copy_text(row.detail, item->detail);
 	(void)backlogs_append(backlogs, &row);
+}
+
+void backlogs_note_version(struct backlog_row *row, uint64_t skills)
+{
+	if ((skills & SKILL_POSTS) == 0)
+		row->lost = REPORT_UNKNOWN;
 }
 
 void backlogs_sort(struct backlogs *backlogs)

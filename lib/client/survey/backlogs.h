@@ -36,6 +36,7 @@ void backlogs_fini(struct backlogs *backlogs);       /* leaves it empty and vali
 struct backlog_row *backlogs_append(struct backlogs *backlogs, const struct backlog_row *row); /* returns the copy */
 /* Copies a BACKLOG or HOLDER item. A group's label that does not hash to its id is omitted, unless it is a collector's. */
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item);
+void backlogs_note_version(struct backlog_row *row, uint64_t skills); /* of its node; an older one counts no losses */
 /* Sorts by stream, group and producer. A label from one producer is copied to the other rows of that group. */
 void backlogs_sort(struct backlogs *backlogs);
 /*

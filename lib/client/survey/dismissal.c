@@ -26,11 +26,13 @@ enum dismissal_choice dismissal_of_backlog(const struct overview *overview, stru
 	if (!names(request.name, &row->stream) ||
 		(request.group && !names(request.group, &row->group) && strcmp(request.group, row->label) != 0))
 		return DISMISSAL_SKIP;
-	if (row->lost == 0 && row->failed == 0 && !is_gone)
+	uint64_t lost = row->lost != REPORT_UNKNOWN ? row->lost : 0;
+
+	if (lost == 0 && row->failed == 0 && !is_gone)
 		return DISMISSAL_SKIP;
 	if (row->kind == BACKLOG_GROUP && node && node->is_replica)
 		return DISMISSAL_REPLICATED;
-	*out = (struct report_dismissal){row->stream, row->group, row->lost, row->failed, .seen = 0};
+	*out = (struct report_dismissal){row->stream, row->group, lost, row->failed, .seen = 0};
 	return DISMISSAL_SEND;
 }
 
@@ -42,10 +44,14 @@ enum dismissal_choice dismissal_of_absent(const struct overview *overview, struc
 	if (!absent || request.group || item->fate == FATE_DISMISSED ||
 		(item->kind == KNOWN_PRODUCER && item->fate == FATE_LEFT))
 		return DISMISSAL_SKIP;
-	if (absent->kind == KNOWN_STORE ? id_table_get(&overview->stores, &item->id) != NULL
+	if (absent->kind == KNOWN_STORE ? id_table_get(&overview->stores, &item->id) != NULL && item->fate != FATE_REPLACED
 					: id_table_get(&overview->nodes, &absent->peer) != NULL)
 		return DISMISSAL_SKIP;
-	if (!bytes_equal(overview_absent_name(absent).name, bytes_of_text(request.name)) && !names(request.name, &item->id))
+	struct group_name name = overview_absent_name(absent), wanted = group_name_read(request.name);
+	bool has_name = bytes_equal(name.name, bytes_of_text(request.name)) ||
+		(strchr(request.name, ' ') && bytes_equal(name.kind, wanted.kind) && bytes_equal(name.name, wanted.name));
+
+	if (!has_name && !names(request.name, &item->id))
 		return DISMISSAL_SKIP;
 	*out = (struct report_dismissal){.subject = item->id, .seen = absent->seen};
 	return DISMISSAL_SEND;

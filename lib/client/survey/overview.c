@@ -222,6 +222,7 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 		add_seed(node, &item->seed);
 	} else if (item->kind == REPORT_BACKLOG || item->kind == REPORT_HOLDER) {
 		backlogs_add(&overview->backlogs, peer, &item->backlog);
+		backlogs_note_version(&overview->backlogs.row[overview->backlogs.count - 1], node->skills);
 	} else if (item->kind == REPORT_ACCESS) {
 		policy_census_add(&overview->census, peer, item);
 	} else if (item->kind == REPORT_MEMBER) {

@@ -15,12 +15,16 @@
 
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED, "start it again, or " DISMISS};
 static const struct problem_kind vanished_from_memory = {"absent", OVERVIEW_HEALTHY, "its content is lost; " DISMISS};
+static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
+	"start one of its former replicas, or restore a backup; to accept its present content, run 'mosaik node dismiss NAME'"};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY, DISMISS};
 
 bool overview_is_absent(const struct overview *overview, const struct id *id)
 {
 	const struct overview_absent *absent = id_table_get(&overview->absent, id);
 
+	if (absent->fate == FATE_REPLACED)
+		return true;
 	if (absent->fate != FATE_VANISHED && (absent->fate != FATE_LEFT || absent->kind == KNOWN_PRODUCER))
 		return false;
 	if (absent->kind != KNOWN_STORE)
@@ -67,7 +71,11 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 	char who[OVERVIEW_LABEL_SIZE];
 
 	overview_node_label(&absent->peer, absent->host, who);
-	if (absent->kind == KNOWN_DAEMON)
+	if (absent->fate == FATE_REPLACED)
+		overview_add_problem(overview, &replaced,
+			"%.*s '%.*s' may have lost its data: it had vanished, and only new replicas have served it since",
+			(int)name.kind.size, (const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data);
+	else if (absent->kind == KNOWN_DAEMON)
 		overview_add_problem(overview, kind, "the daemon %s %s", who, event);
 	else if (absent->kind == KNOWN_PRODUCER)
 		overview_add_problem(overview, kind, "the producer of stream '%s' on %s %s, so its backlog is unknown",

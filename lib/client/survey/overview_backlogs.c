@@ -112,7 +112,7 @@ static void complete(struct overview *overview)
 		const struct id_table_slot *slot = &overview->absent.slot[i];
 		const struct overview_absent *absent = slot->value;
 
-		if (absent->is_durable && overview_is_absent(overview, &slot->key))
+		if (absent->is_durable && absent->fate != FATE_REPLACED && overview_is_absent(overview, &slot->key))
 			(void)add_unknown_store(overview, &slot->key, overview_absent_name(absent));
 	}
 }

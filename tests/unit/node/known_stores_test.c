@@ -111,7 +111,7 @@ static void only_a_goodbye_makes_a_departure_clean(void **state)
 {
 	struct catalog *catalog = relay_catalog_new();
 	const struct id peer = fake_pair(1).public_key;
-	struct entry *goodbye = fake_goodbye(1, 1, 4);
+	struct entry *goodbye = fake_goodbye(1, 1, 3);
 	struct known_stores known = {0};
 
 	(void)state;
@@ -168,7 +168,9 @@ static void a_dismissal_covers_no_later_absence(void **state)
 	known_stores_dismiss(&known, 1000, &peer, 2);
 	expect_fates(&known, catalog, FATE_VANISHED, FATE_VANISHED);
 	put_daemon(catalog, 2, (struct version){6, 6}); /* the same host with a new key */
-	expect_fates(&known, catalog, FATE_DISMISSED, FATE_PRESENT);
+	expect_fates(&known, catalog, FATE_DISMISSED, FATE_REPLACED);
+	put_daemon(catalog, 1, (struct version){7, 7});
+	expect_fates(&known, catalog, FATE_PRESENT, FATE_PRESENT);
 	known_stores_fini(&known);
 	relay_catalog_free(catalog);
 }

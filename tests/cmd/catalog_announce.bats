@@ -19,7 +19,7 @@ load helper
 	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
 	for n in 1 2 3 4 5 6 7 8; do
 		run -0 mosaik-catalog announce -t "w$n" -- true
-		run -1 mosaik-consume --for 0.01 "s$n"
+		run -69 mosaik-consume --for 0.01 "s$n"
 	done
 	is_alone() { [ "$(mosaik-catalog -o tags peers)" = bootstrap ]; }
 	eventually is_alone

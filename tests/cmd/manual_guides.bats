@@ -99,8 +99,8 @@ has_conflict() {
 	try guide.md Archives
 }
 
-@test "mosaik-operations(7): the alert rules use only metrics that exist" {
-	block yaml | grep -o 'mosaik_[a-z_]*' >used
+@test "the shipped alert rules use only metrics that exist" {
+	grep -o 'mosaik_[a-z_]*' "$man/../cmd/package/alerts.yml" >used
 	[ -s used ]
 	while read -r metric; do
 		grep -qF "\"$metric\"" "$man/../cmd/shared/metrics/exposition.c"

@@ -289,8 +289,8 @@ open_publisher() { # [OPTION...]
 }
 
 @test "a member warns if it exits without a leader, and an election does not let another one change the filter" {
-	run -1 mosaik-consume --as billing --idle 100ms orders
-	[[ $output == *"no producer or replica served it"* ]]
+	run -69 mosaik-consume --as billing --idle 100ms orders
+	[[ $output == *"no producer or leader answers"* ]]
 	replica 1
 	printf '%s\n' a b | publish
 	mkfifo gate

@@ -324,7 +324,8 @@ function drawBacklog(backlog, samples) {
 			html('strong', {}, backlog.stream), backlog.group === null ? ' ' : ` / ${backlog.group} `,
 			isUnknown ? badge('unknown', 'warn') : '',
 			backlog.members === 0 ? badge(backlog.kind === 'group' ? 'no consumer' : 'stopped', 'warn') : '', ' ',
-			backlog.failed ? badge(`${backlog.failed} failed`, 'bad') : '', ' ',
+			backlog.failed ? badge(`${backlog.failed} failed`, 'bad') : '',
+			backlog.failed && backlog.lost ? ' ' : '',
 			backlog.lost ? badge(lost, 'bad') : '',
 			muted(describeBacklog(backlog))),
 		samples.length > 0 ? drawPlot(samples) : '');

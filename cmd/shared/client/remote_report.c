@@ -434,7 +434,7 @@ const char *remote_unlisted(const struct remote *remote, char hint[REMOTE_HINT_S
 	return hint;
 }
 
-/* A caller with its own text, or one that waits for ever by design, prints its own warnings. */
+/* A caller with its own text, or one that has no deadline by design, prints its own warnings. */
 void remote_warn_of_wait(struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;

@@ -14,9 +14,11 @@
 #define DISMISS "if it is gone for good, run 'mosaik node dismiss NAME'"
 
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED, "start it again, or " DISMISS};
+static const struct problem_kind vanished_producer = {"absent", OVERVIEW_DEGRADED,
+	"start it again, or if it is gone for good, run 'mosaik node dismiss STREAM'"};
 static const struct problem_kind vanished_from_memory = {"absent", OVERVIEW_HEALTHY, "its content is lost; " DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
-	"start one of its former replicas, or restore a backup; to accept its present content, run 'mosaik node dismiss NAME'"};
+	"start one of its former replicas; or restore a backup if it needs one, and then run 'mosaik node dismiss NAME'"};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY, DISMISS};
 
 bool overview_is_absent(const struct overview *overview, const struct id *id)
@@ -78,8 +80,8 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 	else if (absent->kind == KNOWN_DAEMON)
 		overview_add_problem(overview, kind, "the daemon %s %s", who, event);
 	else if (absent->kind == KNOWN_PRODUCER)
-		overview_add_problem(overview, kind, "the producer of stream '%s' on %s %s, so its backlog is unknown",
-			absent->listed, who, event);
+		overview_add_problem(overview, &vanished_producer,
+			"the producer of stream '%s' on %s has vanished, so its backlog is unknown", absent->listed, who);
 	else
 		overview_add_problem(overview, kind, "no node serves %.*s '%.*s': its last replica%s%s %s", (int)name.kind.size,
 			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data,

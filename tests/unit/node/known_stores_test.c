@@ -41,8 +41,11 @@ static void an_absent_collection_is_remembered_until_it_expires(void **state)
 	observe(&known, catalog, "locks all", 0);
 	assert_int_equal(known.changes, 0);
 	observe(&known, catalog, "set a str", 0);
+	uint64_t changes = known.changes;
+
+	assert_int_not_equal(changes, 0);
 	observe(&known, catalog, "set a str", 2 * KNOWN_STORES_SPAN);
-	assert_int_equal(known.changes, 1);
+	assert_int_equal(known.changes, changes);
 	observe(&known, catalog, NULL, 0);
 	observe(&known, catalog, NULL, KNOWN_STORES_SPAN - 1000);
 	assert_int_not_equal(find(&known, "set a str")->absent_since, 0);

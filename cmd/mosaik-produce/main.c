@@ -188,6 +188,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 
 	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
+	spool_report_update(&produce->report, now, (struct spool_figures){.records = REPORT_UNKNOWN}, FATE_LEFT);
 	file_input_close(&produce->file_input);
 	too_long_print_total(long_records_of(produce));
 	if (session_stats_last(produce->session))
@@ -204,6 +205,8 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	closed.unwritten.lost += produce->dead_letters.unwritable + produce->replies.unwritable;
 	struct stream_outcome outcome = producer_outcome(produce->producer, closed.unwritten);
 	produce->status = messages_print_outcome(&produce->messages, now, produce->producer, &outcome, status_of[closed.cause]);
+	spool_report_end(&produce->report, now, produce->producer,
+		produce->session->died_of != 0 ? status_of[PUBLISHER_STOPPED] : produce->status);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
 	if (aside_flush(&produce->out) == STDIO_OK && produce->settings.replies && produce->out.is_blocked)
@@ -480,7 +483,7 @@ static void open_files(struct produce *produce)
 		.gate = &produce->publisher.input, .journal = produce->files.journal};
 	if (produce->settings.files.count > 0)
 		file_input_open(&produce->file_input, spool_label(&produce->settings, produce->stream));
-	spool_report_open(&produce->report, &produce->file_input, produce->stream);
+	spool_report_open(&produce->report, &produce->file_input, produce->stream, &produce->session->identity.public_key);
 }
 
 void produce_open(struct produce *produce)

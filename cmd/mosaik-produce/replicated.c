@@ -415,7 +415,7 @@ static void open_input(struct publication *self)
 		.journal = self->files.journal};
 	if (self->settings->files.count > 0)
 		file_input_open(&self->file_input, spool_label(self->settings, self->stream));
-	spool_report_open(&self->report, &self->file_input, self->stream);
+	spool_report_open(&self->report, &self->file_input, self->stream, &self->forwarder.inherited.spool);
 	intake_open(&self->intake, runtime_loop(runtime), self->settings, NULL);
 }
 
@@ -467,6 +467,7 @@ static int finish(struct publication *self, msec now)
 	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
 		print_outcome(self, &outcome);
 	intake_close(&self->intake);
+	spool_report_end(&self->report, now, NULL, self->signal != 0 ? 128 + self->signal : status);
 	post_farewell(self, now);
 	intake_free(&self->intake);
 	spool_fini(&self->spool);

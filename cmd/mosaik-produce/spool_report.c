@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cmd/shared/options/exit.h"
 #include "cmd/shared/session/session.h"
+#include "core/base/minmax.h"
 
 #define UPDATE_EVERY 1000 /* msec */
 
@@ -14,7 +16,7 @@ static struct bytes name_or_empty(const struct spool_report *report, const char 
 	return report->name[0] && card_is_name(bytes_of_text(text)) ? bytes_of_text(text) : bytes_of(NULL, 0);
 }
 
-void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream)
+void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
 {
 	const struct produce_settings *settings = files->settings;
 	char host[ENTRY_HOST_MAX + 1], path[PATH_MAX], place[sizeof host + sizeof path];
@@ -24,11 +26,13 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 		return;
 	const char *host_name = session_host_name(&settings->common, host);
 
-	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "",
-		realpath(settings->data, path) ? path : settings->data);
+	const char *directory = realpath(settings->data, path) ? path : settings->data;
+	struct id owner = id_derive(&report->stream, bytes_of(identity->byte, ID_SIZE));
+
+	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
 	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
 	report->node = runtime_node(files->runtime);
-	report->spool = id_derive(&report->stream, bytes_of_text(place));
+	report->spool = id_derive(&owner, bytes_of_text(directory));
 	report->follower = id_derive(&report->spool, bytes_of_text("follower"));
 }
 
@@ -47,7 +51,7 @@ static void put_follower(const struct spool_report *report, struct report_backlo
 	struct file_input *files = report->files;
 	struct follower_backlog backlog = follower_backlog(files->follower);
 
-	file_input_dismiss(files, holders_take_dismissed(node_holders(report->node), &report->follower));
+	file_input_dismiss(files, holders_take_dismissed(node_holders(report->node), &report->follower).lost);
 	row.kind = BACKLOG_FILE;
 	row.group = report->follower;
 	row.records = REPORT_UNKNOWN;
@@ -78,10 +82,31 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 	row.stall = figures.stall;
 	if (figures.records == REPORT_UNKNOWN) {
 		row.bytes = REPORT_UNKNOWN;
-		row.fate = figures.stall == STALL_NONE ? FATE_DISMISSED : fate;
 	} else if (figures.records > 0) {
 		row.bytes = figures.size.bytes;
 		row.oldest_age = msec_max(now - figures.size.written_at, 0);
 	}
+	holders_put(node_holders(report->node), HOLDER_OWN, &row);
+}
+
+void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status)
+{
+	struct group_backlog group = {.crew = NULL};
+	struct report_backlog row;
+
+	if (!report->node || !holders_find(node_holders(report->node), now, &report->spool, &row))
+		return;
+	const struct produce_settings *settings = report->files->settings;
+
+	if (producer)
+		row.records = 0;
+	while (producer && producer_next_backlog(producer, now, &group)) {
+		row.records = u64_max(row.records, group.is_archive ? 0 : group.records);
+		row.oldest_age = msec_max(row.oldest_age, group.is_archive ? 0 : msec_min(group.oldest_age, REPORT_SPAN_MAX));
+		row.failed += group.failed;
+		row.lost += group.lost;
+	}
+	if ((settings->follow || settings->files.count > 0) && status != EXIT_YES && status < EXIT_DEADLINE)
+		row.stall = STALL_ENDED;
 	holders_put(node_holders(report->node), HOLDER_OWN, &row);
 }

@@ -12,7 +12,7 @@
 struct holder {
 	struct report_backlog figures; /* its texts are in `text` */
 	msec posted_at;
-	uint64_t dismissed; /* at most figures.lost */
+	struct holder_counts dismissed; /* but not yet taken by the holder */
 	uint8_t text[];
 };
 
@@ -43,7 +43,19 @@ static bool is_finished(const struct holder *holder)
 	const struct report_backlog *figures = &holder->figures;
 
 	return figures->fate == FATE_DISMISSED ||
-		(figures->fate == FATE_LEFT && figures->lost == 0 && figures->stall == STALL_NONE);
+		(figures->fate == FATE_LEFT && figures->lost == 0 && figures->failed == 0 && figures->stall == STALL_NONE);
+}
+
+static struct holder_counts at_most(struct holder_counts counts, const struct report_backlog *limit)
+{
+	return (struct holder_counts){u64_min(counts.lost, limit->lost), u64_min(counts.failed, limit->failed)};
+}
+
+static void subtract(struct report_backlog *figures, struct holder_counts counts)
+{
+	counts = at_most(counts, figures);
+	figures->lost -= counts.lost;
+	figures->failed -= counts.failed;
 }
 
 /* Finished holders go first, and then the one that has been silent longest. */
@@ -64,13 +76,17 @@ void holders_put(struct holder_table *holders, msec posted_at, const struct repo
 {
 	struct holder *old = id_table_remove(&holders->table, &figures->group);
 
-	holders->changes += !old || old->figures.lost != figures->lost || old->figures.stall != figures->stall ||
-		old->figures.fate != figures->fate;
+	holders->changes += !old || old->figures.lost != figures->lost || old->figures.failed != figures->failed ||
+		old->figures.stall != figures->stall || old->figures.fate != figures->fate ||
+		(figures->fate == FATE_LEFT && old->figures.records != figures->records);
 	if (figures->fate != FATE_DISMISSED) {
 		struct holder *holder = holder_new(figures);
 
 		holder->posted_at = posted_at;
-		holder->dismissed = old ? u64_min(old->dismissed, figures->lost) : 0;
+		if (old) /* the counts of a running plain producer are in its groups */
+			holder->dismissed = figures->kind == BACKLOG_SPOOL && figures->fate == FATE_PRESENT
+				? old->dismissed
+				: at_most(old->dismissed, figures);
 		if (holders->table.count == HOLDERS_MAX)
 			evict(holders);
 		id_table_put(&holders->table, &figures->group, holder);
@@ -78,12 +94,32 @@ void holders_put(struct holder_table *holders, msec posted_at, const struct repo
 	memory_free(old);
 }
 
+void holders_merge(struct holder_table *holders, msec then, const struct report_backlog *figures)
+{
+	const struct holder *old = id_table_get(&holders->table, &figures->group);
+	struct report_backlog posted = *figures;
+
+	posted.oldest_age = msec_max(figures->oldest_age - figures->age, 0);
+	if (!old || old->posted_at <= then - figures->age)
+		holders_put(holders, then - figures->age, &posted);
+}
+
+void holders_forget_older(struct holder_table *holders, const struct id *id, msec than)
+{
+	const struct holder *old = id_table_get(&holders->table, id);
+
+	if (!old || old->posted_at >= than)
+		return;
+	memory_free(id_table_remove(&holders->table, id));
+	holders->changes++;
+}
+
 static bool describe(const struct holder *holder, msec now, struct report_backlog *out)
 {
 	if (!holder)
 		return false;
 	*out = holder->figures;
-	out->lost -= holder->dismissed;
+	subtract(out, holder->dismissed);
 	out->age = holder->posted_at < now ? msec_min(now - holder->posted_at, REPORT_SPAN_MAX) : 0;
 	if (out->fate == FATE_PRESENT && out->age > HOLDER_SILENCE_MAX)
 		out->fate = FATE_VANISHED;
@@ -104,29 +140,50 @@ bool holders_find(const struct holder_table *holders, msec now, const struct id 
 	return describe(id_table_get(&holders->table, id), now, out);
 }
 
-void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, uint64_t lost)
+bool holders_are_own(const struct holder_table *holders)
+{
+	return holders->table.count > 0 && ((const struct holder *)holders->table.slot[0].value)->posted_at == HOLDER_OWN;
+}
+
+bool holders_has_vanished(const struct holder_table *holders, msec now)
+{
+	struct report_backlog figures;
+
+	for (size_t n = 0; holders_at(holders, now, n, &figures); n++)
+		if (figures.fate == FATE_VANISHED)
+			return true;
+	return false;
+}
+
+void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, struct holder_counts counts)
 {
 	struct holder *holder = id_table_get(&holders->table, id);
 	struct report_backlog shown;
 
 	if (!describe(holder, now, &shown))
 		return;
-	holder->dismissed += u64_min(lost, shown.lost);
+	counts = at_most(counts, &shown);
+	holder->dismissed.lost += counts.lost;
+	holder->dismissed.failed += counts.failed;
 	holders->changes++;
-	if (shown.fate != FATE_PRESENT && lost >= shown.lost)
+	if (shown.fate != FATE_PRESENT && counts.lost == shown.lost && counts.failed == shown.failed) {
 		holder->figures.fate = FATE_DISMISSED;
+		holder->posted_at = msec_max(holder->posted_at,
+			now); /* so that it outweighs the copy of a server that is down */
+	}
 }
 
-uint64_t holders_take_dismissed(struct holder_table *holders, const struct id *id)
+struct holder_counts holders_take_dismissed(struct holder_table *holders, const struct id *id)
 {
 	struct holder *holder = id_table_get(&holders->table, id);
-	uint64_t count = holder ? holder->dismissed : 0;
+	struct holder_counts counts = {0};
 
-	if (count > 0) {
-		holder->figures.lost -= count;
-		holder->dismissed = 0;
+	if (holder) {
+		counts = holder->dismissed;
+		subtract(&holder->figures, counts);
+		holder->dismissed = (struct holder_counts){0};
 	}
-	return count;
+	return counts;
 }
 
 /* ---- the stored form ---- */
@@ -157,11 +214,8 @@ enum error holders_decode(struct holder_table *holders, msec now, msec wall, str
 		return ERROR_MALFORMED;
 	msec since = wall - (msec)u64_min(bytes_get_be64(stored.data), (uint64_t)wall);
 
-	while (report_next_item(&post, &item)) {
-		if (item.kind != REPORT_HOLDER)
-			continue;
-		item.backlog.oldest_age = msec_max(item.backlog.oldest_age - item.backlog.age, 0);
-		holders_put(holders, now - since - item.backlog.age, &item.backlog);
-	}
+	while (report_next_item(&post, &item))
+		if (item.kind == REPORT_HOLDER)
+			holders_merge(holders, now - since, &item.backlog);
 	return OK;
 }

@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 
+#include "core/base/minmax.h"
 #include "mesh/access/host_certificate.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
@@ -49,18 +50,50 @@ size_t report_accept_post(struct node *node, msec now, const struct link *link, 
 	while (report_next_item(post, &item)) {
 		const struct report_backlog *figures = &item.backlog;
 
-		if (item.kind != REPORT_HOLDER || !may_use(link, ACCESS_WRITE, &figures->stream, figures->name) ||
+		if (item.kind != REPORT_HOLDER ||
+			!(is_of_server(link) || may_use(link, ACCESS_WRITE, &figures->stream, figures->name)) ||
 			(holders_find(&node->holders, now, &figures->group, &known) &&
 				!id_equal(&known.stream, &figures->stream)))
 			continue;
-		holders_put(&node->holders, now, figures);
-		const struct report_dismissal dismissal = {figures->stream, figures->group,
-			.lost = holders_take_dismissed(&node->holders, &figures->group)};
+		holders_merge(&node->holders, now, figures);
+		if (figures->fate != FATE_PRESENT || figures->age > 0)
+			continue; /* the sender could not apply a dismissal */
+		struct holder_counts counts = holders_take_dismissed(&node->holders, &figures->group);
+		const struct report_dismissal dismissal = {figures->stream, figures->group, counts.lost, counts.failed,
+			.seen = 0};
 
-		if (dismissal.lost > 0)
+		if (counts.lost > 0 || counts.failed > 0)
 			size += send(link->id, report_encode_dismiss(&dismissal), out);
 	}
 	return size + send(link->id, report_encode_tell(REPORT_COMPLETE, 0, bytes_of(NULL, 0)), out);
+}
+
+/* A stopped producer has posted the sums over its groups. */
+static void dismiss_sums(struct producer *producer, msec now, struct holder_counts left)
+{
+	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
+		struct holder_counts own = {u64_min(left.lost, group.lost), u64_min(left.failed, group.failed)};
+
+		producer_dismiss(producer, &group.name, own.lost, own.failed);
+		left = (struct holder_counts){left.lost - own.lost, left.failed - own.failed};
+	}
+}
+
+void report_apply_own_dismissal(struct node *node, msec now, const struct report_dismissal *dismissal)
+{
+	const struct holder_counts counts = {dismissal->lost, dismissal->failed};
+	struct report_backlog holder;
+	struct producer *producer;
+
+	if (!holders_find(&node->holders, now, &dismissal->group, &holder))
+		return;
+	holders_dismiss(&node->holders, now, &dismissal->group, counts);
+	for (size_t n = 0; holder.kind == BACKLOG_SPOOL && (producer = streams_producer(node->streams, n)) != NULL; n++) {
+		struct id stream = producer_stream(producer);
+
+		if (id_equal(&stream, &holder.stream))
+			dismiss_sums(producer, now, counts);
+	}
 }
 
 void report_accept_dismissal(struct node *node, msec now, const struct link *link, const struct report_dismissal *dismissal)
@@ -70,7 +103,8 @@ void report_accept_dismissal(struct node *node, msec now, const struct link *lin
 	struct producer *producer;
 
 	if (holders_find(&node->holders, now, &dismissal->group, &holder) && may_dismiss(link, &holder.stream, holder.name))
-		holders_dismiss(&node->holders, now, &dismissal->group, dismissal->lost);
+		holders_dismiss(&node->holders, now, &dismissal->group,
+			(struct holder_counts){dismissal->lost, dismissal->failed});
 	if (id_is_zero(&dismissal->group) && is_of_server(link))
 		known_stores_dismiss(&node->known_stores, catalog_wall(&node->catalog, now), &dismissal->subject,
 			dismissal->seen);

@@ -18,6 +18,8 @@ size_t report_accept_post(struct node *node, msec now, const struct link *link, 
 	struct outbox *out);
 /* Does nothing if the sender's certificate lacks the permission. */
 void report_accept_dismissal(struct node *node, msec now, const struct link *link, const struct report_dismissal *dismissal);
+/* For a dismissal that a server has kept, and returns in answer to a post. */
+void report_apply_own_dismissal(struct node *node, msec now, const struct report_dismissal *dismissal);
 
 struct post_link {
 	link_id id; /* 0: none */

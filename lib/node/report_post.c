@@ -1,5 +1,5 @@
 /*
- * report_post.c - posts the holders of a client to one server.
+ * report_post.c - posts the holders of a client to one server. A server that stops becomes a client.
  *
  * The choice of the server depends only on the catalog, so a client that starts again replaces its earlier figures. A client
  * that has moved to another server keeps trying the better ones. It withdraws its figures from the old server once the new one
@@ -17,7 +17,14 @@
 
 static bool is_active(const struct poster *poster)
 {
-	return poster->node->options.guest && poster->node->holders.table.count > 0;
+	const struct node *node = poster->node;
+
+	return node->holders.table.count > 0 && (node->departed || holders_are_own(&node->holders));
+}
+
+bool holders_is_server(const struct card *card)
+{
+	return (card->skills & SKILL_POSTS) != 0 && (known_is_daemon(card) || card->groups.count > 0);
 }
 
 /* 0: the node accepts no post. The daemon of the client's own host is best, because its metrics cover that host. */
@@ -25,10 +32,10 @@ static int rank_of(const struct card *card, struct bytes label)
 {
 	size_t size = card->host ? strlen(card->host) : 0;
 
-	if ((card->skills & SKILL_POSTS) == 0)
+	if (!holders_is_server(card))
 		return 0;
 	if (!known_is_daemon(card))
-		return card->groups.count > 0;
+		return 1;
 	return size > 0 && size < label.size && memcmp(label.data, card->host, size) == 0 && label.data[size] == ':' ? 3 : 2;
 }
 
@@ -46,7 +53,8 @@ static const struct card *choose(const struct poster *poster)
 		const struct card *card = &peer->entry->card;
 		int rank = rank_of(card, holder.label);
 
-		if (rank < best_rank || id_table_get(&poster->failed, &card->peer))
+		if (rank < best_rank || id_table_get(&poster->failed, &card->peer) ||
+			id_equal(&card->peer, &poster->node->catalog.self))
 			continue;
 		struct id score = id_derive(&holder.group, bytes_of(card->peer.byte, ID_SIZE));
 
@@ -61,17 +69,22 @@ static const struct card *choose(const struct poster *poster)
 
 static void post(struct poster *poster, msec now, struct post_link *link, bool withdraws, struct outbox *out)
 {
+	const struct holder_table *holders = &poster->node->holders;
 	struct report_item item = {.kind = REPORT_HOLDER};
 	struct buffer items = {0};
 	size_t count = 0;
 
-	for (; holders_at(&poster->node->holders, now, count, &item.backlog); count++) {
+	for (size_t n = 0; holders_at(holders, now, n, &item.backlog); n++) {
 		if (withdraws)
 			item.backlog.fate = FATE_DISMISSED;
 		report_put_item(&items, &item);
+		count++;
+		if (n + 1 < holders->table.count && items.size < FRAME_REPORT_MAX / 2)
+			continue;
+		outbox_send(out, link->id, report_encode_post(count, buffer_bytes(&items)));
+		buffer_fini(&items);
+		count = 0;
 	}
-	outbox_send(out, link->id, report_encode_post(count, buffer_bytes(&items)));
-	buffer_fini(&items);
 	link->answer_by = now + ANSWER_WITHIN;
 	link->changes = poster->node->holders.changes;
 }
@@ -109,7 +122,7 @@ enum error poster_receive(struct poster *poster, msec now, link_id link, struct 
 	if (report_decode(message, &read) != OK || (read.kind != REPORT_TELL && read.kind != REPORT_DISMISS))
 		return ERROR_MALFORMED;
 	if (read.kind == REPORT_DISMISS) {
-		holders_dismiss(&poster->node->holders, now, &read.dismissal.group, read.dismissal.lost);
+		report_apply_own_dismissal(poster->node, now, &read.dismissal);
 		return OK;
 	}
 	answered->answer_by = MSEC_NEVER;

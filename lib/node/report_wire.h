@@ -71,6 +71,7 @@ enum backlog_stall {
 	STALL_SPOOL_FULL,
 	STALL_NO_FILE, /* a pattern matches nothing */
 	STALL_UNREADABLE,
+	STALL_ENDED, /* a program that should keep running has ended with an error */
 	STALL_KINDS
 };
 

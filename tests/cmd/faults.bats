@@ -326,7 +326,104 @@ check() {
 	check name remedy
 }
 
+# ---- what a stop must not hide ----
+
+reports() { mosaik-status | tee status.err | grep "$1"; }
+
+@test "the failed and waiting records of a stopped producer are reported, also after its daemon has stopped" {
+	daemon hub
+	eventually is_healthy
+	producer plain --retry 1 --follow spool
+	echo bad | enqueue plain spool
+	run mosaik-consume --as g -c 1 spool -- false
+	seq 3 | enqueue plain spool
+	eventually has_row '.group == "g" and .failed == 1 and .lag == 3'
+	stop "$pid_plain"
+	reports "^failed: the spool .* of stream 'spool' has 1 failed record"
+	metrics | grep '^mosaik_backlog_failed_records{stream="spool".* 1$'
+	daemon other
+	eventually grep -qa other hub/known-stores.2
+	stop "$pid_hub"
+	reports "^failed: the spool .* of stream 'spool' has 1 failed record"
+	reports "^note: stopped: .* of stream 'spool' was stopped, with 3 records waiting"
+	mosaik-node dismiss spool
+	daemon hub
+	eventually is_healthy
+}
+
+@test "a dismissal reaches a stopped producer at its next start" {
+	daemon hub
+	eventually is_healthy
+	producer plain --retry 1 --follow spool
+	echo bad | enqueue plain spool
+	run mosaik-consume --as g -c 1 spool -- false
+	eventually has_row '.failed == 1'
+	stop "$pid_plain"
+	mosaik-node dismiss spool
+	producer plain --retry 1 --follow spool
+	eventually has_row '.group == "g" and .failed == 0'
+	stop "$pid_plain"
+	is_healthy
+}
+
+@test "a follower that ends with an error is a problem until it runs again" {
+	daemon hub shipped
+	eventually is_healthy shipped
+	for how in spool '--replicated shipped'; do
+		seq 3 >app.log
+		# shellcheck disable=SC2086  # the words are arguments
+		producer failing --max-record 1K --file app.log $how
+		eventually has_row '.kind == "file"'
+		printf '%2000s\n' long >>app.log
+		status_of "$pid_failing"
+		[ "$exit_status" = 65 ]
+		reports "^stalled: the spool .* has ended with an error"
+		metrics | grep '^mosaik_backlog_stalled.*"spool". 1$'
+		# shellcheck disable=SC2086
+		producer failing --file app.log $how
+		eventually mosaik-status
+		stop "$pid_failing"
+		rm -r failing app.log
+		run mosaik-node dismiss "${how#* }"
+	done
+}
+
+@test "a new spool does not replace a vanished one in its directory" {
+	daemon hub
+	seq 50 | enqueue edge shipped
+	producer edge --replicated --follow shipped
+	eventually has_row '.kind == "spool" and .lag == 50'
+	kill -KILL "$pid_edge"
+	status_of "$pid_edge"
+	rm -r edge
+	producer edge --replicated --follow shipped
+	eventually reports '^absent: the publisher of the spool .* with 50 records waiting'
+}
+
+@test "a daemon that cannot store what it has seen reports a fault" {
+	mkdir -p hub/known-stores.2/obstacle
+	daemon hub
+	eventually reports "^fault: hub.*cannot write 'known-stores'"
+	rm -r hub/known-stores.2
+	eventually is_healthy
+}
+
 # ---- what is no fault ----
+
+@test "a publisher that has moved to another daemon fires no alert on the first one" {
+	daemon hub
+	daemon other shipped
+	eventually is_healthy shipped
+	producer edge --replicated --follow shipped
+	eventually grep -qa edge hub/known-stores.spools
+	kill -KILL "$pid_hub"
+	eventually grep -qa edge other/known-stores.spools
+	at_hub='' # the publisher does not learn the new address
+	daemon hub
+	eventually is_healthy shipped
+	has_no_spool() { metrics >now && ! grep 'kind="spool"' now; }
+	eventually has_no_spool
+}
 
 @test "clean stops are notes, and leave no trace of producers and publishers that have finished" {
 	daemon hub shipped

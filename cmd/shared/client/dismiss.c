@@ -38,19 +38,18 @@ static void ask_holders(struct network_view *view)
 	view_ask(view, TIMEOUT);
 }
 
-/* Every node remembers an absence, while each backlog belongs to one node. */
-static struct id key_of(const struct report_dismissal *dismissal, const struct id *node)
+/* owner: the producer of a consumer group. It is NULL for what several nodes may remember. */
+static struct id key_of(const struct report_dismissal *dismissal, const struct id *owner)
 {
 	struct id key = id_derive(&dismissal->subject, bytes_of(dismissal->group.byte, ID_SIZE));
 
-	return id_is_zero(&dismissal->group) ? key : id_derive(&key, bytes_of(node->byte, ID_SIZE));
+	return owner ? id_derive(&key, bytes_of(owner->byte, ID_SIZE)) : key;
 }
 
 /* Returns NULL if it was sent to another node before. */
-static struct dismissed *send(struct dismiss_run *run, const struct id *node, const struct report_dismissal *dismissal)
+static struct dismissed *send(struct dismiss_run *run, const struct id *node, const struct report_dismissal *dismissal,
+	struct id key)
 {
-	struct id key = key_of(dismissal, node);
-
 	survey_dismiss(run->view.survey, node, dismissal);
 	if (id_table_get(&run->sent, &key))
 		return NULL;
@@ -65,7 +64,9 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 {
 	struct report_dismissal dismissal;
 	enum dismissal_choice choice = dismissal_of_backlog(&run->view.overview, run->request, row, &dismissal);
-	struct dismissed *sent = choice == DISMISSAL_SEND ? send(run, &row->producer, &dismissal) : NULL;
+	const struct id *owner = row->kind == BACKLOG_GROUP ? &row->producer : NULL;
+	struct dismissed *sent = choice == DISMISSAL_SEND ? send(run, &row->producer, &dismissal, key_of(&dismissal, owner))
+							  : NULL;
 
 	if (choice == DISMISSAL_REPLICATED)
 		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; "
@@ -87,7 +88,7 @@ static void send_all(struct dismiss_run *run)
 		send_for_backlog(run, &overview->backlogs.row[i]);
 	for (struct survey_cursor at = {.kind = REPORT_ABSENT}; survey_next(run->view.survey, &at);) {
 		if (dismissal_of_absent(overview, run->request, &at.item.absent, &dismissal) != DISMISSAL_SEND ||
-			(sent = send(run, &at.from->peer, &dismissal)) == NULL)
+			(sent = send(run, &at.from->peer, &dismissal, key_of(&dismissal, NULL))) == NULL)
 			continue;
 		struct group_name name = overview_absent_name(id_table_get(&overview->absent, &dismissal.subject));
 

@@ -59,7 +59,12 @@ static void free_write(void *self)
 static void end_write(void *self)
 {
 	struct known_stores_write *write = self;
+	char text[ENTRY_NAME_MAX + 1];
 
+	snprintf(text, sizeof text, "cannot write '" NAME "': %s; a restart would forget what has vanished",
+		strerror(write->error));
+	node_set_fault(runtime_node(write->file->session->runtime), NAME,
+		(struct node_fault){FAULT_DISK, .text = write->error != 0 && write->error != ENOENT ? text : NULL});
 	write->file->job = NULL;
 	if (write->error == 0) {
 		write->file->written = write->changes;

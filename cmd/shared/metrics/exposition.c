@@ -120,8 +120,7 @@ static const struct backlog_metric {
 static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 {
 	const uint64_t values[] = {row->records, row->bytes, backlogs_oldest_seconds(row), row->in_flight, row->failed,
-		row->lost, row->fate == FATE_VANISHED || (row->fate == FATE_PRESENT && row->stall != STALL_NONE), row->members,
-		row->is_archive};
+		row->lost, row->fate == FATE_VANISHED || backlogs_is_stalled(row), row->members, row->is_archive};
 
 	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");

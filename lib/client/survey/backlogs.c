@@ -131,12 +131,21 @@ void backlogs_sort(struct backlogs *backlogs)
 		share_label(&backlogs->row[i - 1], &backlogs->row[i]);
 }
 
-static bool is_finished(const struct backlog_row *row)
+bool backlogs_is_stalled(const struct backlog_row *row)
 {
-	bool is_empty = row->lost == 0 && (row->records == 0 || row->records == REPORT_UNKNOWN);
+	return row->stall == STALL_ENDED || (row->fate == FATE_PRESENT && row->stall != STALL_NONE);
+}
 
-	return row->fate == FATE_DISMISSED ||
-		(is_empty && (row->fate == FATE_LEFT || (row->fate == FATE_VANISHED && row->kind == BACKLOG_FILE)));
+bool backlogs_is_finished(const struct backlog_row *row)
+{
+	bool is_empty = row->lost == 0 && row->failed == 0 && (row->records == 0 || row->records == REPORT_UNKNOWN);
+
+	if (row->fate == FATE_DISMISSED || !is_empty || row->stall == STALL_ENDED)
+		return row->fate == FATE_DISMISSED;
+	/* A plain producer's consumer groups count its records, and its absence is reported as that of a node. */
+	if (row->kind == BACKLOG_SPOOL && row->records == REPORT_UNKNOWN)
+		return row->fate != FATE_PRESENT || row->stall == STALL_NONE;
+	return row->fate == FATE_LEFT || (row->fate == FATE_VANISHED && row->kind == BACKLOG_FILE);
 }
 
 void backlogs_sum(struct backlogs *backlogs)
@@ -151,7 +160,7 @@ void backlogs_sum(struct backlogs *backlogs)
 			backlogs->row[kept++] = backlogs->row[i];
 	backlogs->count = 0;
 	for (size_t i = 0; i < kept; i++)
-		if (!is_finished(&backlogs->row[i]))
+		if (!backlogs_is_finished(&backlogs->row[i]))
 			backlogs->row[backlogs->count++] = backlogs->row[i];
 }
 

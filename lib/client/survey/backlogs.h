@@ -37,6 +37,8 @@ struct backlog_row *backlogs_append(struct backlogs *backlogs, const struct back
 /* Copies a BACKLOG or HOLDER item. A group's label that does not hash to its id is omitted, unless it is a collector's. */
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item);
 void backlogs_note_version(struct backlog_row *row, uint64_t skills); /* of its node; an older one counts no losses */
+bool backlogs_is_stalled(const struct backlog_row *row);
+bool backlogs_is_finished(const struct backlog_row *row); /* it has nothing to report, so backlogs_sum omits it */
 /* Sorts by stream, group and producer. A label from one producer is copied to the other rows of that group. */
 void backlogs_sort(struct backlogs *backlogs);
 /*

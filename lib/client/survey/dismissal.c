@@ -20,15 +20,14 @@ enum dismissal_choice dismissal_of_backlog(const struct overview *overview, stru
 	const struct backlog_row *row, struct report_dismissal *out)
 {
 	const struct overview_node *node = id_table_get(&overview->nodes, &row->producer);
-	bool is_gone = row->kind == BACKLOG_SPOOL &&
-		(row->fate == FATE_VANISHED || (row->fate == FATE_LEFT && row->records > 0));
+	bool is_gone = row->kind == BACKLOG_SPOOL && row->fate != FATE_PRESENT && !backlogs_is_finished(row);
 
 	if (!names(request.name, &row->stream) ||
 		(request.group && !names(request.group, &row->group) && strcmp(request.group, row->label) != 0))
 		return DISMISSAL_SKIP;
 	uint64_t lost = row->lost != REPORT_UNKNOWN ? row->lost : 0;
 
-	if (lost == 0 && row->failed == 0 && !is_gone)
+	if (row->fate == FATE_DISMISSED || (lost == 0 && row->failed == 0 && !is_gone))
 		return DISMISSAL_SKIP;
 	if (row->kind == BACKLOG_GROUP && node && node->is_replica)
 		return DISMISSAL_REPLICATED;

@@ -50,6 +50,8 @@ static const struct {
 		"has a full disk, so its input waits"},
 	[STALL_NO_FILE] = {{"no-file", OVERVIEW_HEALTHY, "check the pattern of --file"}, "finds no file that matches "},
 	[STALL_UNREADABLE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "cannot read "},
+	[STALL_ENDED] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer and start it again, or " NODE_DISMISS},
+		"has no publisher, because that has ended with an error"},
 };
 
 /* ---- further rows ---- */
@@ -175,9 +177,9 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 		snprintf(waiting, sizeof waiting, ", with %" PRIu64 " record%s waiting", count, plural(count));
 	if (row->fate == FATE_VANISHED && row->kind == BACKLOG_SPOOL)
 		overview_add_problem(overview, &vanished, "the publisher of %s has vanished%s", subject, waiting);
-	else if (row->fate == FATE_LEFT && is_positive(count))
+	else if (row->fate == FATE_LEFT && row->stall != STALL_ENDED && is_positive(count))
 		overview_add_problem(overview, &stopped, "the publisher of %s was stopped%s", subject, waiting);
-	else if (row->fate == FATE_PRESENT && row->stall != STALL_NONE)
+	else if (backlogs_is_stalled(row))
 		overview_add_problem(overview, &stalls[row->stall].kind, "%s %s%s%s", subject, stalls[row->stall].text,
 			row->detail, waiting);
 	else if (row->kind == BACKLOG_QUEUE && is_positive(count) && row->in_flight == 0)

@@ -17,6 +17,7 @@
 
 #include <uv.h>
 
+#include "node/holders.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/links/links.h"
@@ -385,7 +386,8 @@ static void arm(struct runtime *runtime, msec now)
 static void leave_step(struct runtime *runtime, msec now)
 {
 	/* If `again` is set, the node may have something to say on a link that came up in this very turn. */
-	bool is_done = !links_busy(runtime->links) && !unix_links_busy(runtime->unix_links) && !runtime->again;
+	bool is_done = !links_busy(runtime->links) && !unix_links_busy(runtime->unix_links) && !runtime->again &&
+		(runtime->shut || node_has_posted(runtime->node));
 
 	if (!runtime->shut && (is_done || now >= runtime->leave_by)) {
 		links_shut(runtime->links);

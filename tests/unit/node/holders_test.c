@@ -80,13 +80,41 @@ static void a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss(vo
 	(void)state;
 	put(world, 3, FATE_LEFT);
 	world_run(world, 200);
-	holders_dismiss(node_holders(world->node[server].node), world->now, &spool, 3);
+	holders_dismiss(node_holders(world->node[server].node), world->now, &spool, (struct holder_counts){.lost = 3});
 	assert_true(has(world, server, &figures) && figures.fate == FATE_DISMISSED);
 	put(world, 4, FATE_PRESENT);
 	world_run(world, 3 * HOLDER_POST_EVERY);
 	assert_true(has(world, server, &figures) && figures.fate == FATE_PRESENT && figures.lost == 1);
-	assert_int_equal(holders_take_dismissed(own, &spool), 3);
-	assert_int_equal(holders_take_dismissed(own, &spool), 0);
+	assert_int_equal(holders_take_dismissed(own, &spool).lost, 3);
+	assert_int_equal(holders_take_dismissed(own, &spool).lost, 0);
+	world_free(world);
+}
+
+static void a_server_that_stops_hands_over_a_full_table(void **state)
+{
+	struct report_backlog figures;
+	size_t server;
+	struct world *world = posting_world(&server);
+	struct node *node = world->node[server].node;
+	char label[ENTRY_NAME_MAX];
+
+	(void)state;
+	memset(label, 'x', sizeof label);
+	for (unsigned n = 1; n < HOLDERS_MAX; n++)
+		holders_put(node_holders(node), world->now,
+			&(struct report_backlog){.group = {{0xff, (uint8_t)n, (uint8_t)(n >> 8)}},
+				.kind = BACKLOG_FILE,
+				.lost = n,
+				.label = bytes_of(label, sizeof label),
+				.detail = bytes_of(label, sizeof label)});
+	world_cut_off(world, CLIENT);
+	world_run(world, 2 * HOLDER_SILENCE_MAX);
+	node_depart(node, world->now);
+	assert_false(node_has_posted(node));
+	world_run(world, 1000);
+	assert_true(node_has_posted(node));
+	assert_int_equal(node_holders(world->node[!server].node)->table.count, HOLDERS_MAX);
+	assert_true(has(world, !server, &figures) && figures.fate == FATE_VANISHED && figures.lost == 3);
 	world_free(world);
 }
 
@@ -95,6 +123,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_client_moves_to_another_server_and_back),
 		cmocka_unit_test(a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss),
+		cmocka_unit_test(a_server_that_stops_hands_over_a_full_table),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -316,6 +316,8 @@ check() {
 		eventually grep "no node publishes it; did you mean 'stream'" strem.err
 		eventually grep "that is the name of a pqueue" pqueue.err
 		eventually grep "still waiting for pqueue 'pqeue'.*did you mean pqueue 'pqueue'" client.err
+		run -69 mosaik-map get pqueue key
+		[[ $output == *"no live replica of map 'pqueue'"*"; did you mean pqueue 'pqueue'?" ]]
 		run -69 mosaik-consume --idle 0.1 strem
 		stop "$pid_publisher"
 		eventually eval 'mosaik-status | grep "^note: stopped: the publisher .* with 1 record waiting"'

@@ -172,7 +172,7 @@ same_log() { # NAME... have LINES lines each, and the same
 	[[ $output == *wrong-key* ]]
 	run -69 mosaik-group -v propose gg x
 	[[ $output == *"no live member of group 'gg'"* ]]
-	[[ $output == *"did you mean 'g'?"* ]]
+	[[ $output == *"did you mean group 'g'?"* ]]
 	run -0 mosaik-group log g
 	[ -z "$output" ]
 }

@@ -90,8 +90,8 @@ static void report_unlisted(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 	const struct common *common = &remote->catalog.common;
-	char looked[160], near[ENTRY_NAME_MAX + 64] = "", type_this[512], network[OPTIONS_NETWORK_SIZE];
-	const char *hints[5] = {looked, type_this, "use -w 10s to wait for one", NULL, NULL};
+	char looked[160], near[REMOTE_HINT_SIZE] = "", type_this[512], network[OPTIONS_NETWORK_SIZE];
+	const char *hints[] = {looked, type_this, "use -w 10s to wait for one", NULL};
 	bool plain = strcmp(wanted->kind, "group") == 0;
 
 	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers",
@@ -99,12 +99,9 @@ static void report_unlisted(const struct remote *remote)
 	options_network_words(common, network);
 	snprintf(type_this, sizeof type_this, "to start one: mosaik-%s %s %s %s", wanted->kind, network,
 		plain ? "join" : "serve", wanted->name);
-	if (remote->client.found.near[0] != '\0') {
-		snprintf(near, sizeof near, "did you mean '%s'?", remote->client.found.near);
-		hints[3] = near;
-	}
-	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'", plain ? "member" : "replica",
-		wanted->kind, wanted->name, common->network_text);
+	(void)remote_unlisted(remote, near);
+	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'%s",
+		plain ? "member" : "replica", wanted->kind, wanted->name, common->network_text, near);
 }
 
 static void report_not_found(const struct remote_failure *failure)

@@ -14,6 +14,9 @@
 
 /* ---- messages ---- */
 
+static const enum follower_long on_long[] = {
+	[LONG_FAIL] = FOLLOWER_LONG_FAIL, [LONG_SKIP] = FOLLOWER_LONG_SKIP, [LONG_CUT] = FOLLOWER_LONG_CUT};
+
 static void on_long_line(struct file_input *input, const struct follower_notice *notice)
 {
 	enum long_action action = input->settings->on_long;
@@ -42,18 +45,22 @@ void file_input_dismiss(struct file_input *input, uint64_t count)
 		input->gaps.stored = input->gaps.count;
 }
 
-/* The count is stored before the positions, after which the next start would not find the gap again. */
-static void count_gap(struct file_input *input, const char *path)
+/* The count is stored before the positions, after which the next start would not find the gap again. Skipped
+ * lines can be many, so only the first is stored at once. */
+static void count_gap(struct file_input *input, const struct follower_notice *notice)
 {
 	input->gaps.count++;
-	snprintf(input->gaps.last, sizeof input->gaps.last, "%s", path);
-	file_input_dismiss(input, 0);
+	snprintf(input->gaps.last, sizeof input->gaps.last, "%s", notice->path);
+	if (notice->kind != FOLLOWER_LONG_LINE || input->gaps.stored == 0)
+		file_input_dismiss(input, 0);
 }
 
 static void on_notice(void *listener, const struct follower_notice *notice)
 {
-	if (follower_notice_is_gap(notice))
-		count_gap(listener, notice->path);
+	struct file_input *input = listener;
+
+	if (follower_notice_is_gap(on_long[input->settings->on_long], notice))
+		count_gap(input, notice);
 	switch (notice->kind) {
 	case FOLLOWER_NO_MATCH:
 		warn("no regular file matches '%s'; waiting for one", notice->path);
@@ -148,8 +155,6 @@ static void store_positions(const struct file_input *input, uint64_t count)
 
 void file_input_open(struct file_input *input, struct journal_label label)
 {
-	static const enum follower_long on_long[] =
-		{[LONG_FAIL] = FOLLOWER_LONG_FAIL, [LONG_SKIP] = FOLLOWER_LONG_SKIP, [LONG_CUT] = FOLLOWER_LONG_CUT};
 	const struct produce_settings *settings = input->settings;
 
 	input->pattern = memory_new(settings->files.count * sizeof *input->pattern);

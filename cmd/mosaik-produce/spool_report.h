@@ -21,12 +21,15 @@ struct spool_figures {
 	enum backlog_stall stall;
 };
 
-/* The arguments are borrowed. files: its `settings` and `runtime` are set, whether or not it is open. identity: it is stored with the spool. */
+/*
+ * The arguments are borrowed. files: its `settings` and `runtime` are set, whether or not it is open.
+ * identity: an id that is stored with the spool.
+ */
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity);
 bool spool_report_is_due(const struct spool_report *report, msec now);
 /* fate: FATE_LEFT in the last call, which must precede file_input_close. */
 void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate);
-/* After the last update. producer: NULL, or the plain producer whose groups have the figures. status: 128 + N after a signal. */
+/* After the last update. producer: a plain one, whose groups have the figures, or NULL. status: 128 + N after a signal. */
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status);
 msec spool_report_deadline(const struct spool_report *report);
 

@@ -65,6 +65,7 @@ producer() { # DIRECTORY ARGUMENT...
 stop() { kill "$1" && status_of "$1"; }
 enqueue() { mosaik-produce --data "${disk:-.}/$1" --enqueue "$2"; } # DIRECTORY STREAM
 publish() { mosaik-produce --replicated -w "$(scaled 60)" stream; }
+# shellcheck disable=SC2120  # `eventually` passes the arguments
 is_healthy() {
 	mosaik-status "$@" >status.err && [ "$(mosaik-status -j | jq '[.notes[] | select(.note != "no-lock-server")] == []')" = true ]
 }
@@ -388,6 +389,14 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 		rm -r failing app.log
 		run mosaik-node dismiss "${how#* }"
 	done
+}
+
+@test "a line that is skipped counts as a gap" {
+	printf '%2000s\n' one two >app.log
+	echo short >>app.log
+	producer plain --max-record 1K --on-long skip --file app.log spool
+	[ "$(mosaik-consume -c 1 spool)" = short ]
+	eventually reports '^lost: the follower .* has 2 gaps'
 }
 
 @test "a new spool does not replace a vanished one in its directory" {

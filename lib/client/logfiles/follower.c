@@ -154,10 +154,11 @@ void follower_note_problem(struct follower *follower, msec now, struct follower_
 		follower_scan_by(follower, now + RETRY_EVERY);
 }
 
-bool follower_notice_is_gap(const struct follower_notice *notice)
+bool follower_notice_is_gap(enum follower_long on_long, const struct follower_notice *notice)
 {
-	return !notice->is_lasting && notice->kind != FOLLOWER_LONG_LINE && notice->kind != FOLLOWER_UNMATCHED &&
-		notice->kind != FOLLOWER_UNANCHORED;
+	if (notice->kind == FOLLOWER_LONG_LINE)
+		return on_long == FOLLOWER_LONG_SKIP;
+	return !notice->is_lasting && notice->kind != FOLLOWER_UNMATCHED && notice->kind != FOLLOWER_UNANCHORED;
 }
 
 struct follower_backlog follower_backlog(const struct follower *follower)

@@ -76,7 +76,8 @@ void follower_turn(struct follower *follower, msec now);
 msec follower_deadline(const struct follower *follower); /* MSEC_NEVER while all files are idle */
 bool follower_has_input(const struct follower *follower); /* false: follower_read would return FOLLOWER_IDLE */
 
-bool follower_notice_is_gap(const struct follower_notice *notice); /* lines may have been lost for good */
+/* Whether lines may have been lost for good. */
+bool follower_notice_is_gap(enum follower_long on_long, const struct follower_notice *notice);
 
 struct follower_backlog {
 	uint64_t bytes; /* unread in the open files, as of their last known sizes */

@@ -90,7 +90,6 @@ static void add_queue(struct overview *overview, const struct overview_store *st
 	row->in_flight = store->source->report.jobs_running;
 	row->records = store->source->report.jobs_ready + row->in_flight;
 	row->failed = store->source->report.jobs_failed;
-	row->lost = 0;
 }
 
 /* Every producer that answers has a row, and so has the leader of a replicated stream. */

@@ -146,6 +146,12 @@ static bool pull_facts(struct produce *produce)
 	return true;
 }
 
+static void report_spool(struct produce *produce, msec now, enum report_fate fate)
+{
+	spool_report_update(&produce->report, now, (struct spool_figures){REPORT_UNKNOWN,
+		.stall = spool_is_full(&produce->publisher.spool) ? STALL_SPOOL_FULL : STALL_NONE}, fate);
+}
+
 /* ---- leaving ---- */
 
 static void pull_last_facts(void *self)
@@ -188,7 +194,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 
 	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
-	spool_report_update(&produce->report, now, (struct spool_figures){.records = REPORT_UNKNOWN}, FATE_LEFT);
+	report_spool(produce, now, FATE_LEFT);
 	file_input_close(&produce->file_input);
 	too_long_print_total(long_records_of(produce));
 	if (session_stats_last(produce->session))
@@ -389,8 +395,7 @@ static void turn(void *self, msec now)
 	check_name(produce, now);
 	file_input_turn(&produce->file_input, now);
 	if (spool_report_is_due(&produce->report, now))
-		spool_report_update(&produce->report, now, (struct spool_figures){REPORT_UNKNOWN,
-			.stall = spool_is_full(&produce->publisher.spool) ? STALL_SPOOL_FULL : STALL_NONE}, FATE_PRESENT);
+		report_spool(produce, now, FATE_PRESENT);
 	if (!produce->router && session_stats_due(produce->session, now))
 		produce_print_stats(produce, now);
 	progress_show(&produce->progress, now, &(struct progress_now){produce->publisher.input.records + produce->hub.records,

@@ -106,7 +106,8 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 		row.failed += group.failed;
 		row.lost += group.lost;
 	}
-	if ((settings->follow || settings->files.count > 0) && status != EXIT_YES && status < EXIT_DEADLINE)
+	if (status == EXIT_IO ||
+		((settings->follow || settings->files.count > 0) && status != EXIT_YES && status < EXIT_DEADLINE))
 		row.stall = STALL_ENDED;
 	holders_put(node_holders(report->node), HOLDER_OWN, &row);
 }

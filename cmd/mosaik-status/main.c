@@ -25,6 +25,22 @@ static void ask_nodes(struct network_view *view, bool servers, msec timeout)
 	view_ask(view, timeout);
 }
 
+/* A short-lived producer may have ended since the catalog was fetched. */
+static void check_silent_producers(struct network_view *view)
+{
+	const struct overview_node *witness = overview_witness(&view->overview);
+
+	if (!witness)
+		return;
+	struct network_view later = view_open(view->client, REPORT_OF_ABSENT);
+
+	(void)survey_want(later.survey, &witness->peer);
+	view_ask(&later, OTHER_TIMEOUT);
+	(void)catalog_client_merge_from(view->client, &witness->peer, catalog_client_now(view->client) + OTHER_TIMEOUT);
+	overview_note_departures(&view->overview, &later.overview, catalog_client_catalog(view->client));
+	view_close(&later);
+}
+
 static int show(struct catalog_client *client, char *const *stores, size_t count)
 {
 	struct network_view view;
@@ -42,6 +58,7 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	/* The servers have a round of their own, so that frozen consumers cannot use up their time. */
 	ask_nodes(&view, true, SERVER_TIMEOUT);
 	ask_nodes(&view, false, OTHER_TIMEOUT);
+	check_silent_producers(&view);
 	status = client->over;   /* after -W or a signal, nodes would look silent that had no time to answer */
 	if (status == EXIT_DEADLINE)
 		report("deadline", NULL, "not all nodes answered within the timeout");

@@ -391,6 +391,26 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	done
 }
 
+@test "a stopped follower is a note, and a problem if its disk was full" {
+	small_disk 8m
+	daemon hub
+	eventually is_healthy
+	seq 3 >app.log
+	disk=disk
+	producer small --file app.log spool
+	eventually has_row '.kind == "file"'
+	stop "$pid_small"
+	reports "^note: stopped: the follower .* of stream 'spool' was stopped"
+	mosaik-status
+	producer small --file app.log spool
+	run cp /dev/zero disk/ballast
+	eventually reports '^disk-full: the spool'
+	stop "$pid_small"
+	reports '^stalled: the spool .* has a full disk'
+	mosaik-node dismiss spool
+	is_healthy
+}
+
 @test "a line that is skipped counts as a gap" {
 	printf '%2000s\n' one two >app.log
 	echo short >>app.log
@@ -420,6 +440,21 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 }
 
 # ---- what is no fault ----
+
+@test "a producer that ends while status asks it is no problem" {
+	daemon hub
+	daemon frozen
+	eventually is_healthy
+	producer plain --follow spool
+	eventually has_row '.stream == "spool"'
+	kill -STOP "$pid_frozen"
+	MOSAIK_LOG=debug background mosaik-status >out 2>log
+	eventually grep -q alpn=/mosaik/report log
+	stop "$pid_plain"
+	status_of "$pid"
+	kill -CONT "$pid_frozen"
+	run -1 grep '^silent: hub' out
+}
 
 @test "a publisher that has moved to another daemon fires no alert on the first one" {
 	daemon hub

@@ -59,7 +59,7 @@ daemon() { # OPTION...
 	run -69 mosaik-catalog metrics abcdefabcdef
 }
 
-@test "the daemon serves the backlog of the producers on its host, until they exit" {
+@test "the daemon serves the backlog of the producers on its host, and then their last figures" {
 	daemon
 	background mosaik-produce -q --data here --keep all --linger inf jobs < <(seq 10)
 	local here=$pid
@@ -74,7 +74,9 @@ daemon() { # OPTION...
 	well_formed metrics
 	[ "$(grep '^mosaik_backlog_records' metrics)" = "$(grep '^mosaik_backlog_records' body)" ]
 	kill "$here"
-	eventually serves ""
+	eventually serves "10 0"
+	grep -E '^mosaik_backlog_records\{stream="jobs",group=".*/here",kind="spool"\} 10$' body
+	run -1 grep workers body
 }
 
 @test "idle connections block neither a store nor a scrape, however many they are" {

@@ -133,19 +133,20 @@ void backlogs_sort(struct backlogs *backlogs)
 
 bool backlogs_is_stalled(const struct backlog_row *row)
 {
-	return row->stall == STALL_ENDED || (row->fate == FATE_PRESENT && row->stall != STALL_NONE);
+	return row->stall == STALL_ENDED || row->stall == STALL_SPOOL_FULL ||
+		(row->fate == FATE_PRESENT && row->stall != STALL_NONE);
 }
 
 bool backlogs_is_finished(const struct backlog_row *row)
 {
 	bool is_empty = row->lost == 0 && row->failed == 0 && (row->records == 0 || row->records == REPORT_UNKNOWN);
 
-	if (row->fate == FATE_DISMISSED || !is_empty || row->stall == STALL_ENDED)
+	if (row->fate == FATE_DISMISSED || !is_empty || backlogs_is_stalled(row))
 		return row->fate == FATE_DISMISSED;
 	/* A plain producer's consumer groups count its records, and its absence is reported as that of a node. */
 	if (row->kind == BACKLOG_SPOOL && row->records == REPORT_UNKNOWN)
-		return row->fate != FATE_PRESENT || row->stall == STALL_NONE;
-	return row->fate == FATE_LEFT || (row->fate == FATE_VANISHED && row->kind == BACKLOG_FILE);
+		return true;
+	return row->fate == (row->kind == BACKLOG_FILE ? FATE_VANISHED : FATE_LEFT); /* a vanished follower has a spool */
 }
 
 void backlogs_sum(struct backlogs *backlogs)

@@ -20,7 +20,7 @@ enum dismissal_choice dismissal_of_backlog(const struct overview *overview, stru
 	const struct backlog_row *row, struct report_dismissal *out)
 {
 	const struct overview_node *node = id_table_get(&overview->nodes, &row->producer);
-	bool is_gone = row->kind == BACKLOG_SPOOL && row->fate != FATE_PRESENT && !backlogs_is_finished(row);
+	bool is_gone = row->fate != FATE_PRESENT && !backlogs_is_finished(row);
 
 	if (!names(request.name, &row->stream) ||
 		(request.group && !names(request.group, &row->group) && strcmp(request.group, row->label) != 0))

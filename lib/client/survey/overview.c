@@ -189,6 +189,7 @@ void overview_add_node(struct overview *overview, const struct card *card)
 
 	*node = (struct overview_node){.peer = card->peer,
 		.skills = card->skills,
+		.start = card->version.start,
 		.is_daemon = overview_is_daemon(card),
 		.is_producer = card->streams.count > 0};
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));

@@ -26,6 +26,8 @@ struct overview_node {
 	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
 	bool is_daemon, is_replica, is_lock_server, is_producer;
 	uint64_t skills; /* enum skill */
+	uint64_t start; /* of the version of its card */
+	enum report_fate fate; /* FATE_LEFT: it has stopped since the catalog was fetched */
 	enum survey_answer answer;
 	struct fault **fault;
 	size_t faults, fault_capacity;
@@ -141,6 +143,10 @@ const char *overview_verdict_word(enum overview_verdict verdict);
 bool overview_is_daemon(const struct card *card);
 /* Whether the network's health depends on this node. Consumers and producers come and go, so their silence is no problem. */
 bool overview_is_server(const struct overview_node *node);
+/* If a producer with data on disk is silent, returns a server that has answered. Otherwise NULL. */
+const struct overview_node *overview_witness(const struct overview *overview);
+/* Marks the silent producers that have stopped or restarted, according to a later report and catalog of the witness. */
+void overview_note_departures(struct overview *overview, const struct overview *later, const struct catalog *catalog);
 /* The result is borrowed from the store. A store without a published name has an empty name. */
 struct group_name overview_store_name(const struct overview_store *store);
 bool overview_is_lock_group(const struct overview_store *store);

@@ -43,6 +43,49 @@ struct group_name overview_absent_name(const struct overview_absent *absent)
 	return (struct group_name){bytes_of_text(kind), bytes_of_text(absent->listed), ""};
 }
 
+static bool is_silent_producer(const struct overview_node *node)
+{
+	return node->answer == SURVEY_SILENT && !overview_is_server(node) && (node->skills & SKILL_DURABLE) != 0;
+}
+
+const struct overview_node *overview_witness(const struct overview *overview)
+{
+	const struct overview_node *witness = NULL;
+	size_t silent = 0;
+
+	for (size_t i = 0; i < overview->nodes.count; i++) {
+		const struct overview_node *node = overview->nodes.slot[i].value;
+
+		silent += is_silent_producer(node);
+		if (node->answer == SURVEY_COMPLETE && overview_is_server(node) && (!witness || node->is_daemon))
+			witness = node;
+	}
+	return silent > 0 ? witness : NULL;
+}
+
+static bool has_left(const struct overview *overview, const struct id *peer)
+{
+	for (size_t i = 0; i < overview->absent.count; i++) {
+		const struct overview_absent *absent = overview->absent.slot[i].value;
+
+		if (absent->kind == KNOWN_PRODUCER && absent->fate == FATE_LEFT && id_equal(&absent->peer, peer))
+			return true;
+	}
+	return false;
+}
+
+void overview_note_departures(struct overview *overview, const struct overview *later, const struct catalog *catalog)
+{
+	for (size_t i = 0; i < overview->nodes.count; i++) {
+		struct overview_node *node = overview->nodes.slot[i].value;
+		const struct catalog_peer *listed = catalog_find(catalog, &node->peer);
+
+		if (is_silent_producer(node) &&
+			(has_left(later, &node->peer) || (listed && listed->entry->card.version.start > node->start)))
+			node->fate = FATE_LEFT;
+	}
+}
+
 void overview_add_dead_voter(struct overview *overview, const struct overview_voter *voter)
 {
 	struct overview_absent *absent = id_table_get(&overview->absent, &voter->peer);

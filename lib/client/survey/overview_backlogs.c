@@ -30,8 +30,10 @@ static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
 	"start it again, or if it is gone for good, " NODE_DISMISS};
+static const struct problem_kind ended = {"stalled", OVERVIEW_DEGRADED,
+	"remove the cause and start it again, or " NODE_DISMISS};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY,
-	"start it again, or if they are not needed, " NODE_DISMISS};
+	"start it again, or if it is not needed, " NODE_DISMISS};
 
 static const struct {
 	struct problem_kind kind;
@@ -50,7 +52,7 @@ static const struct {
 		"has a full disk, so its input waits"},
 	[STALL_NO_FILE] = {{"no-file", OVERVIEW_HEALTHY, "check the pattern of --file"}, "finds no file that matches "},
 	[STALL_UNREADABLE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "cannot read "},
-	[STALL_ENDED] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer and start it again, or " NODE_DISMISS},
+	[STALL_ENDED] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"},
 		"has no publisher, because that has ended with an error"},
 };
 
@@ -176,11 +178,12 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 		snprintf(waiting, sizeof waiting, ", with %" PRIu64 " record%s waiting", count, plural(count));
 	if (row->fate == FATE_VANISHED && row->kind == BACKLOG_SPOOL)
 		overview_add_problem(overview, &vanished, "the publisher of %s has vanished%s", subject, waiting);
-	else if (row->fate == FATE_LEFT && row->stall != STALL_ENDED && is_positive(count))
-		overview_add_problem(overview, &stopped, "the publisher of %s was stopped%s", subject, waiting);
 	else if (backlogs_is_stalled(row))
-		overview_add_problem(overview, &stalls[row->stall].kind, "%s %s%s%s", subject, stalls[row->stall].text,
-			row->detail, waiting);
+		overview_add_problem(overview, row->fate == FATE_PRESENT ? &stalls[row->stall].kind : &ended, "%s %s%s%s",
+			subject, stalls[row->stall].text, row->detail, waiting);
+	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))
+		overview_add_problem(overview, &stopped, "%s%s was stopped%s",
+			row->kind == BACKLOG_FILE ? "" : "the publisher of ", subject, waiting);
 	else if (row->kind == BACKLOG_QUEUE && is_positive(count) && row->in_flight == 0)
 		overview_add_problem(overview, &no_worker, "%s has %" PRIu64 " job%s ready, and none is running", subject,
 			count, plural(count));

@@ -834,7 +834,8 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 	char who[LABEL_SIZE];
 
 	overview_node_label(&node->peer, node->host, who);
-	if (node->answer == SURVEY_SILENT && (overview_is_server(node) || (node->skills & SKILL_DURABLE) != 0) && !impaired)
+	if (node->answer == SURVEY_SILENT && node->fate != FATE_LEFT &&
+		(overview_is_server(node) || (node->skills & SKILL_DURABLE) != 0) && !impaired)
 		overview_add_problem(judgement->overview, &silent, "%s does not answer", who);
 	if (node->answer == SURVEY_TRUNCATED)
 		overview_add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);

@@ -297,10 +297,9 @@ says() {
 	mosaik-key gen other.key
 	says 77 "mosaik-map: error[wrong-key]: the members of map 'users' use a different key" mosaik-map get users a -k other.key
 	run -69 mosaik-map -v get user a
-	[ "${lines[0]}" = "mosaik-map: error[no-replica]: no live replica of map 'user' on network '$MOSAIK_NETWORK'" ]
-	[[ $output == *"did you mean 'map users str:u64'?"* ]]
+	[ "${lines[0]}" = "mosaik-map: error[no-replica]: no live replica of map 'user' on network '$MOSAIK_NETWORK'; did you mean map 'users'?" ]
 	run -69 mosaik-vec -v ls users
-	[[ $output == *"did you mean 'map users str:u64'?"* ]]
+	[[ $output == *"did you mean map 'users'?"* ]]
 	# Two stores of one name are two stores.
 	serve 1 map users -T str:str
 	run -69 mosaik-map get users a

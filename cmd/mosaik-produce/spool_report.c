@@ -7,7 +7,6 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/session/session.h"
-#include "core/base/minmax.h"
 
 #define UPDATE_EVERY 1000 /* msec */
 
@@ -91,7 +90,6 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status)
 {
-	struct group_backlog group = {.crew = NULL};
 	struct report_backlog row;
 
 	if (!report->node || !holders_find(node_holders(report->node), now, &report->spool, &row))
@@ -99,13 +97,7 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 	const struct produce_settings *settings = report->files->settings;
 
 	if (producer)
-		row.records = 0;
-	while (producer && producer_next_backlog(producer, now, &group)) {
-		row.records = u64_max(row.records, group.is_archive ? 0 : group.records);
-		row.oldest_age = msec_max(row.oldest_age, group.is_archive ? 0 : msec_min(group.oldest_age, REPORT_SPAN_MAX));
-		row.failed += group.failed;
-		row.lost += group.lost;
-	}
+		holders_sum_groups(producer, now, &row);
 	if (status == EXIT_IO ||
 		((settings->follow || settings->files.count > 0) && status != EXIT_YES && status < EXIT_DEADLINE))
 		row.stall = STALL_ENDED;

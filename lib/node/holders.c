@@ -186,6 +186,19 @@ struct holder_counts holders_take_dismissed(struct holder_table *holders, const 
 	return counts;
 }
 
+void holders_sum_groups(const struct producer *producer, msec now, struct report_backlog *figures)
+{
+	figures->records = 0;
+	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
+		figures->failed += group.failed;
+		figures->lost += group.lost;
+		if (group.is_archive)
+			continue;
+		figures->records = u64_max(figures->records, group.records);
+		figures->oldest_age = msec_max(figures->oldest_age, msec_min(group.oldest_age, REPORT_SPAN_MAX));
+	}
+}
+
 /* ---- the stored form ---- */
 
 void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out)

@@ -18,6 +18,7 @@
 
 struct card;
 struct node;
+struct producer;
 
 struct holder_counts {
 	uint64_t lost, failed;
@@ -44,6 +45,8 @@ bool holders_find(const struct holder_table *holders, msec now, const struct id 
 void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, struct holder_counts counts);
 /* Returns what was dismissed since the last call. The holder must subtract it from its own counts. */
 struct holder_counts holders_take_dismissed(struct holder_table *holders, const struct id *id);
+/* Adds the counts of all groups of a plain producer to the figures of its spool, which take the lag of the slowest one. */
+void holders_sum_groups(const struct producer *producer, msec now, struct report_backlog *figures);
 
 void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out);
 MUST_CHECK enum error holders_decode(struct holder_table *holders, msec now, msec wall,

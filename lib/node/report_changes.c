@@ -101,8 +101,12 @@ void report_accept_dismissal(struct node *node, msec now, const struct link *lin
 	const char *name = card_name(announce_card(node->announce), &dismissal->subject);
 	struct report_backlog holder;
 	struct producer *producer;
+	bool is_allowed = holders_find(&node->holders, now, &dismissal->group, &holder) &&
+		may_dismiss(link, &holder.stream, holder.name);
 
-	if (holders_find(&node->holders, now, &dismissal->group, &holder) && may_dismiss(link, &holder.stream, holder.name))
+	if (is_allowed && dismissal->seen == DISMISSAL_OF_COPY)
+		holders_forget_older(&node->holders, &dismissal->group, HOLDER_OWN);
+	else if (is_allowed)
 		holders_dismiss(&node->holders, now, &dismissal->group,
 			(struct holder_counts){dismissal->lost, dismissal->failed});
 	if (id_is_zero(&dismissal->group) && is_of_server(link))

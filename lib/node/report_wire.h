@@ -308,6 +308,7 @@ struct report_dismissal {
 	uint64_t lost, failed; /* are subtracted */
 	uint64_t seen; /* of the ABSENT item */
 };
+#define DISMISSAL_OF_COPY 1 /* as `seen` of a holder: another node has newer figures, so forget it */
 
 enum report_message_kind { REPORT_ASK = 1, REPORT_TELL, REPORT_POST, REPORT_DISMISS };
 enum report_rest { REPORT_COMPLETE, REPORT_MORE, REPORT_TRUNCATED };

@@ -369,6 +369,33 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	is_healthy
 }
 
+@test "a dismissal that two daemons have received hides no later failure" {
+	fail_one() {
+		producer plain --retry 1 --follow spool
+		echo bad | enqueue plain spool
+		run mosaik-consume --as g -c 1 spool -- false
+		eventually has_row '.group == "g" and .failed > 0 and .lag == 0'
+		stop "$pid_plain"
+	}
+	daemon hub
+	daemon other
+	eventually grep -qa other hub/known-stores.2
+	fail_one
+	eventually grep -qa plain hub/known-stores.spools
+	stop "$pid_hub"
+	daemon hub
+	eventually eval '[ "$(mosaik-status | grep -c "daemon.* up$")" = 2 ]'
+	mosaik-node dismiss spool
+	producer plain --follow spool
+	eventually has_row '.group == "g"'
+	run mosaik-node dismiss spool
+	eventually has_row '.group == "g" and .failed == 0'
+	stop "$pid_plain"
+	fail_one
+	stop "$pid_hub"
+	reports "^failed: the spool .* has 1 failed record"
+}
+
 @test "a follower that ends with an error is a problem until it runs again" {
 	daemon hub shipped
 	eventually is_healthy shipped

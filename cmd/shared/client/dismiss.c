@@ -68,6 +68,8 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 	struct dismissed *sent = choice == DISMISSAL_SEND ? send(run, &row->producer, &dismissal, key_of(&dismissal, owner))
 							  : NULL;
 
+	if (choice == DISMISSAL_COPY)
+		survey_dismiss(run->view.survey, &row->producer, &dismissal);
 	if (choice == DISMISSAL_REPLICATED)
 		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; "
 		     "run 'mosaik stream dismiss %s %s'",

@@ -16,14 +16,29 @@ static bool names(const char *text, const struct id *id)
 		(strlen(text) >= ID_SHORT_SIZE - 1 && strncmp(digits, text, strlen(text)) == 0);
 }
 
+/* Only the newest copy of a holder may keep a dismissal. A second one would later be applied to other losses. */
+static bool is_outdated(const struct backlogs *backlogs, const struct backlog_row *row)
+{
+	for (const struct backlog_row *other = backlogs->row; other < backlogs->row + backlogs->count; other++)
+		if (other->kind == row->kind && id_equal(&other->group, &row->group) &&
+			(other->age < row->age || (other->age == row->age && other < row)))
+			return true;
+	return false;
+}
+
 enum dismissal_choice dismissal_of_backlog(const struct overview *overview, struct dismissal_request request,
 	const struct backlog_row *row, struct report_dismissal *out)
 {
 	const struct overview_node *node = id_table_get(&overview->nodes, &row->producer);
 	bool is_gone = row->fate != FATE_PRESENT && !backlogs_is_finished(row);
 
-	if (!names(request.name, &row->stream) ||
-		(request.group && !names(request.group, &row->group) && strcmp(request.group, row->label) != 0))
+	if (!names(request.name, &row->stream))
+		return DISMISSAL_SKIP;
+	if (row->kind != BACKLOG_GROUP && is_outdated(&overview->backlogs, row)) {
+		*out = (struct report_dismissal){row->stream, row->group, .seen = DISMISSAL_OF_COPY};
+		return DISMISSAL_COPY;
+	}
+	if (request.group && !names(request.group, &row->group) && strcmp(request.group, row->label) != 0)
 		return DISMISSAL_SKIP;
 	uint64_t lost = row->lost != REPORT_UNKNOWN ? row->lost : 0;
 

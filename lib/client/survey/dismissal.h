@@ -14,10 +14,11 @@ struct dismissal_request { /* the strings are borrowed */
 enum dismissal_choice {
 	DISMISSAL_SKIP,
 	DISMISSAL_SEND,
+	DISMISSAL_COPY, /* send it silently: the node has an outdated copy of a holder */
 	DISMISSAL_REPLICATED /* the counts are in the stream, where `mosaik stream dismiss` clears them */
 };
 
-/* The overview must not be judged. Both set *out only with DISMISSAL_SEND. */
+/* The overview must not be judged. Both set *out only if it is to be sent. */
 enum dismissal_choice dismissal_of_backlog(const struct overview *overview, struct dismissal_request request,
 	const struct backlog_row *row, struct report_dismissal *out);
 /* item: of any node's report. One node may still lack a dismissal that the others have. */

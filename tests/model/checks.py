@@ -191,6 +191,7 @@ class Checker:
             else:
                 allowed |= {"full": {74}, "closed": {141}, "missing": {127}, None: set()}[process.broken]
                 allowed |= {0, 1, 65, 74} if process.limited else set()
+                allowed |= {69} if {"--idle", "--for"} & set(process.arguments) else set()  # no producer answered
             if process.status not in allowed:
                 self.violate(2, f"{process.name} exited with the unexpected status {process.status}")
 

@@ -72,6 +72,8 @@ enum backlog_stall {
 	STALL_NO_FILE, /* a pattern matches nothing */
 	STALL_UNREADABLE,
 	STALL_ENDED, /* a program that should keep running has ended with an error */
+	STALL_LONG_LINE, /* a follower has stopped at a line above the record limit */
+	STALL_PAUSED, /* see group_backlog.is_paused */
 	STALL_KINDS
 };
 

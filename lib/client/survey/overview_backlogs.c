@@ -54,6 +54,10 @@ static const struct {
 	[STALL_UNREADABLE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "cannot read "},
 	[STALL_ENDED] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"},
 		"has no publisher, because that has ended with an error"},
+	[STALL_LONG_LINE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer, which names the remedy"},
+		"has stopped at a line that is too long in "},
+	[STALL_PAUSED] = {{"paused", OVERVIEW_DEGRADED, "it resumes when you dismiss the loss"},
+		"is paused, because it keeps order and has lost records"},
 };
 
 /* ---- further rows ---- */

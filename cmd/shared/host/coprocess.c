@@ -85,18 +85,18 @@ void coprocess_free(struct coprocess *coprocess)
 
 void coprocess_escape(struct bytes data, struct buffer *out)
 {
-	for (size_t i = 0; i < data.size; i++) {
-		static const char special[] = "\\\t\n\r";
-		static const char letter[] = "\\tnr0";
-		const char *found = data.data[i] == 0 ? special + 4 : memchr(special, data.data[i], 4);
+	static const uint8_t letter[256] = {['\\'] = '\\', ['\t'] = 't', ['\n'] = 'n', ['\r'] = 'r', [0] = '0'};
+	size_t from = 0;
 
-		if (!found) {
-			buffer_append(out, bytes_of(data.data + i, 1));
+	for (size_t i = 0; i < data.size; i++) {
+		if (letter[data.data[i]] == 0)
 			continue;
-		}
-		buffer_append(out, bytes_of("\\", 1));
-		buffer_append(out, bytes_of(letter + (found - special), 1));
+		buffer_append(out, bytes_of(data.data + from, i - from));
+		buffer_append(out, bytes_of((uint8_t[]){'\\', letter[data.data[i]]}, 2));
+		from = i + 1;
 	}
+	if (from < data.size)
+		buffer_append(out, bytes_of(data.data + from, data.size - from));
 }
 
 bool coprocess_unescape(struct bytes text, struct buffer *out)

@@ -134,7 +134,9 @@ static size_t signal_escaped(const struct guard *guard, int number)
 {
 	bool was_interrupted = guard->lease_was_over || guard->was_stopped || (guard->has_ended && guard->status > 128);
 
-	return was_interrupted || guard->options->may_spare ? descendants_signal(guard->command, number) : 0;
+	return was_interrupted || guard->options->may_spare || guard->options->pipes
+		? descendants_signal(guard->command, number)
+		: 0;
 }
 
 static void end_group(struct guard *guard, msec now)
@@ -323,6 +325,8 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 	bool is_ready = false;
 
 	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
+	if (options->pipes)
+		has_input = dup2(options->pipes[0], STDIN_FILENO) >= 0 && dup2(options->pipes[1], STDOUT_FILENO) >= 0;
 	if (has_input) {
 		close_own_fds(guard->orders, guard->reports, options->host_lock);
 		guard->children = watch_children();
@@ -341,6 +345,10 @@ static bool start_command(struct guard *guard, bool is_foreground, struct guardi
 	}
 	setpgid(guard->command, guard->command); /* the command may not have done so yet, and signals need the group */
 	arm_kill_switch(guard, guard->command);
+	if (options->pipes) {   /* so that the caller notices when the command closes them */
+		close(STDIN_FILENO);
+		close(STDOUT_FILENO);
+	}
 	return true;
 }
 
@@ -349,7 +357,7 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 	struct guard guard = {.options = options,
 		.lease_until = options->lease_until,
 		.kill_at = MSEC_NEVER,
-		.shares_terminal = !options->input && isatty(STDIN_FILENO),
+		.shares_terminal = !options->input && !options->pipes && isatty(STDIN_FILENO),
 		.orders = orders,
 		.reports = reports};
 	bool is_foreground = guard.shares_terminal && terminal_is_ours();

@@ -5,7 +5,7 @@
  * process group and enforces the lease by itself. When the lease expires or the caller dies, the guardian sends SIGTERM to the
  * group, and SIGKILL after the grace period. When the command exits, the rest of its group is ended in the same way.
  * Descendants that have left the group (descendants.h) count as part of it after a signal or once the lease has expired, and
- * always with `may_spare`. If the guardian is killed, the kernel sends SIGKILL to the group, but not to those descendants.
+ * always with `may_spare` or `pipes`. If the guardian is killed, the kernel kills the group, but not those descendants.
  *
  *     caller  --orders-->   guardian  --fork, exec-->  command (its own process group)
  *             <--reports--
@@ -31,6 +31,7 @@ msec guardian_clock(void);
 struct guardian_options {            /* pointers are borrowed */
 	char *const *argv;
 	const struct bytes *input;   /* the command's stdin; NULL: it inherits ours, and the terminal */
+	const int *pipes;            /* instead of `input`: two descriptors for its stdin and stdout; may be NULL */
 	msec lease_until;            /* by guardian_clock; MSEC_NEVER: the lease needs no renewal */
 	msec grace;                  /* from SIGTERM to SIGKILL */
 	/* SIGKILL comes at lease_until + grace at the latest, even if SIGTERM was late because the host was suspended. */

@@ -1,0 +1,328 @@
+/*
+ * persistent_command.c - see persistent_command.h.
+ */
+#include "cmd/shared/lease/persistent_command.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "core/base/memory.h"
+#include "cmd/shared/host/coprocess.h"
+#include "cmd/shared/lease/lease_supervisor.h"
+#include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/options.h"
+#include "cmd/shared/stdio/command.h"
+#include "io/os/stdio.h"
+
+#define FIRST_REPLY_WITHIN 5000   /* msec until the warning */
+#define READ_SIZE 4096
+#define REPLY_MAX (4u << 20)      /* bytes */
+#define SHOWN_MAX 200             /* bytes of a reply in a message */
+#define REQUEST_VERB "job\t"
+
+struct persistent_command {
+	struct uv_loop_s *loop;
+	char *const *argv;
+	msec grace;
+
+	struct lease_supervisor process;
+	int to, from;
+	struct output *output;   /* NULL: its stdin is closed */
+	struct input *input;
+	struct buffer received;
+	bool is_readable;
+	bool has_replied;
+	msec retire_at;          /* it gets no more jobs, and SIGTERM at this time; MSEC_NEVER: it is in service */
+
+	enum { STAGE_IDLE, STAGE_UNSENT, STAGE_SENT, STAGE_DECIDED } stage;
+	struct buffer request;
+	size_t id_size;
+	msec lease_until, warn_at;
+	struct guardian_end end;
+	char failure[SHOWN_MAX + 160];
+};
+
+static bool may_warn = true;   /* until any process has replied, or the warning was printed */
+
+/* ---- replies ---- */
+
+static bool skip_field(struct bytes *line, struct bytes field)
+{
+	size_t size = field.size;
+
+	if (line->size < size || !bytes_equal(bytes_of(line->data, size), field))
+		return false;
+	if (line->size > size && line->data[size] != '\t' && line->data[size] != ' ')
+		return false;
+	size += line->size > size;
+	*line = bytes_of(line->data + size, line->size - size);
+	return true;
+}
+
+enum persistent_reply persistent_command_parse(struct bytes line, struct bytes id)
+{
+	bool is_ok;
+
+	line.size -= line.size > 0 && line.data[line.size - 1] == '\r';
+	is_ok = skip_field(&line, bytes_of_text("ok"));
+	if ((!is_ok && !skip_field(&line, bytes_of_text("err"))) || !skip_field(&line, id))
+		return PERSISTENT_WRONG;
+	return is_ok ? PERSISTENT_OK : PERSISTENT_ERR;
+}
+
+static void retire(struct persistent_command *self, msec within)
+{
+	self->retire_at = msec_min(self->retire_at, msec_after(guardian_clock(), within));
+	lease_supervisor_renew(&self->process, msec_min(self->process.lease_until, self->retire_at));
+}
+
+static void on_reply(struct persistent_command *self, struct bytes line)
+{
+	struct bytes id = bytes_of(self->request.data + strlen(REQUEST_VERB), self->id_size);
+	enum persistent_reply reply = line.size > REPLY_MAX ? PERSISTENT_WRONG : persistent_command_parse(line, id);
+	char shown[SHOWN_MAX + 1] = "";
+
+	may_warn = false;
+	self->has_replied = true;
+	self->stage = STAGE_DECIDED;
+	self->end = (struct guardian_end){.lease_was_over = guardian_clock() >= self->lease_until};
+	if (reply == PERSISTENT_WRONG || self->end.lease_was_over)
+		retire(self, 0);
+	if (reply == PERSISTENT_OK)
+		return;
+	for (size_t i = 0; i < line.size && i < SHOWN_MAX; i++)
+		shown[i] = (char)(line.data[i] < ' ' ? ' ' : line.data[i]);
+	self->end.status = reply == PERSISTENT_ERR ? EXIT_NO : EXIT_PROTOCOL;
+	if (reply == PERSISTENT_ERR)
+		snprintf(self->failure, sizeof self->failure, "the command replied '%s'", shown);
+	else
+		snprintf(self->failure, sizeof self->failure,
+			"the command printed '%s' instead of 'ok %.*s' (other output belongs on stderr)", shown, (int)id.size,
+			(const char *)id.data);
+}
+
+/* Returns whether more may be readable. After an exit, input_read is bypassed, because it can defer a read to the next turn. */
+static bool read_more(struct persistent_command *self)
+{
+	uint8_t chunk[READ_SIZE];
+	size_t size = 0;
+
+	if (self->process.phase == LEASE_SUPERVISOR_ENDED) {
+		ssize_t got = read(self->from, chunk, sizeof chunk);
+
+		size = got > 0 ? (size_t)got : 0;
+	} else if (self->is_readable) {
+		enum stdio_status status = input_read(self->input, chunk, sizeof chunk, &size);
+
+		self->is_readable = status == STDIO_OK;
+		if (status == STDIO_END || status == STDIO_FAILED)
+			retire(self, self->grace);
+	}
+	buffer_append(&self->received, bytes_of(chunk, size));
+	return size > 0;
+}
+
+static void exchange(struct persistent_command *self)
+{
+	struct buffer *received = &self->received;
+
+	if (output_flush(self->output) == STDIO_END)
+		retire(self, self->grace);
+	do {
+		const uint8_t *end = received->size > 0 ? memchr(received->data, '\n', received->size) : NULL;
+		size_t size = end ? (size_t)(end - received->data) : received->size;
+
+		if (end || size > REPLY_MAX) {
+			on_reply(self, bytes_of(received->data, size));
+			buffer_drop_front(received, size + (end != NULL));
+		}
+	} while (self->stage == STAGE_SENT && read_more(self));
+}
+
+/* ---- the process ---- */
+
+static void on_ready(void *command)
+{
+	struct persistent_command *self = command;
+
+	self->is_readable = true;
+}
+
+static bool spawn(struct persistent_command *self)
+{
+	int to[2] = {-1, -1}, from[2];
+
+	if (pipe2(to, O_CLOEXEC) != 0 || pipe2(from, O_CLOEXEC) != 0) {
+		self->end = (struct guardian_end){.status = command_failed(self->argv[0]), .was_not_started = true};
+		for (size_t i = 0; i < 2 && to[i] >= 0; i++)
+			close(to[i]);
+		return false;
+	}
+	lease_supervisor_start(&self->process, self->loop,
+		&(struct guardian_options){.argv = self->argv,
+			.pipes = (int[]){to[0], from[1]},
+			.lease_until = self->lease_until,
+			.grace = self->grace,
+			.has_strict_grace = true});
+	close(to[0]);
+	close(from[1]);
+	self->to = to[1];
+	self->from = from[0];
+	(void)fcntl(self->from, F_SETFL, O_NONBLOCK);
+	self->output = output_open(self->loop, self->to, on_ready, self);
+	self->input = input_open(self->loop, self->from, on_ready, self);
+	self->is_readable = true;
+	self->has_replied = false;
+	self->warn_at = guardian_clock() + FIRST_REPLY_WITHIN;
+	return true;
+}
+
+static void release_process(struct persistent_command *self)
+{
+	persistent_command_close(self);
+	lease_supervisor_close(&self->process);
+	input_close(self->input);
+	close(self->from);
+	buffer_clear(&self->received);
+	self->retire_at = MSEC_NEVER;
+}
+
+/* A new process that reads nothing fails its job, or else it would be restarted forever. */
+static void on_exit_without_reply(struct persistent_command *self)
+{
+	if (self->has_replied && self->process.forwarded == 0 &&
+		output_pending(self->output) + output_unread(self->output) >= self->request.size) {
+		self->stage = STAGE_UNSENT;
+		return;
+	}
+	self->stage = STAGE_DECIDED;
+	self->end = self->process.end;
+	if (self->end.lease_was_over && self->retire_at <= msec_min(guardian_clock(), self->lease_until)) {
+		self->end = (struct guardian_end){.status = EXIT_PROTOCOL};
+		snprintf(self->failure, sizeof self->failure, "the command closed its stdin or stdout without a reply");
+	} else if (!self->end.was_not_started) {
+		snprintf(self->failure, sizeof self->failure, "the command exited with status %d without a reply",
+			self->end.status);
+		self->end.status = self->end.status != 0 ? self->end.status : EXIT_PROTOCOL;
+	}
+}
+
+/* Returns whether the process has ended. */
+static bool advance(struct persistent_command *self)
+{
+	bool has_ended;
+
+	if (self->stage == STAGE_UNSENT && self->retire_at == MSEC_NEVER) {
+		self->stage = self->output || spawn(self) ? STAGE_SENT : STAGE_DECIDED;
+		if (self->stage == STAGE_SENT)
+			output_put(self->output, buffer_bytes(&self->request));
+	}
+	has_ended = lease_supervisor_turn(&self->process);
+	if (self->stage == STAGE_SENT)
+		exchange(self);
+	if (has_ended && self->stage == STAGE_SENT)
+		on_exit_without_reply(self);
+	if (has_ended)
+		release_process(self);
+	return has_ended;
+}
+
+struct persistent_command *persistent_command_new(struct uv_loop_s *loop, char *const *argv, msec grace)
+{
+	struct persistent_command *self = memory_new(sizeof *self);
+
+	ASSERT(grace != MSEC_NEVER);
+	*self = (struct persistent_command){.loop = loop, .argv = argv, .grace = grace, .retire_at = MSEC_NEVER};
+	return self;
+}
+
+void persistent_command_close(struct persistent_command *self)
+{
+	if (!self || !self->output)
+		return;
+	output_close(self->output);
+	self->output = NULL;
+	close(self->to);
+	retire(self, self->grace);
+	if (self->stage == STAGE_SENT)
+		self->stage = STAGE_IDLE;
+}
+
+void persistent_command_free(struct persistent_command *self)
+{
+	siginfo_t info;
+
+	if (!self)
+		return;
+	persistent_command_close(self);
+	while (self->process.phase == LEASE_SUPERVISOR_RUNNING &&
+		waitid(P_PID, (id_t)self->process.guardian.pid, &info, WEXITED | WNOWAIT) != 0 && errno == EINTR)
+		continue;
+	if (self->process.phase != LEASE_SUPERVISOR_IDLE)
+		release_process(self);
+	buffer_fini(&self->received);
+	buffer_fini(&self->request);
+	memory_free(self);
+}
+
+void persistent_command_start(struct persistent_command *self, const struct persistent_job *job)
+{
+	ASSERT(self->stage == STAGE_IDLE);
+	self->stage = STAGE_UNSENT;
+	self->id_size = strlen(job->id);
+	snprintf(self->failure, sizeof self->failure, "the command could not be started");
+	buffer_clear(&self->request);
+	buffer_append(&self->request, bytes_of_text(REQUEST_VERB));
+	buffer_append(&self->request, bytes_of_text(job->id));
+	buffer_append(&self->request, bytes_of_text(job->again ? "\t1\t" : "\t0\t"));
+	coprocess_escape(job->data, &self->request);
+	buffer_append(&self->request, bytes_of_text("\n"));
+	persistent_command_renew(self, job->lease_until);
+}
+
+void persistent_command_renew(struct persistent_command *self, msec lease_until)
+{
+	bool has_expired = self->output && guardian_clock() >= self->lease_until;
+
+	if (has_expired && self->stage == STAGE_SENT)
+		return;
+	if (has_expired)
+		retire(self, 0);
+	self->lease_until = lease_until;
+	lease_supervisor_renew(&self->process, msec_min(lease_until, self->retire_at));
+}
+
+void persistent_command_signal(struct persistent_command *self, int signal_number)
+{
+	self->process.signal = signal_number;
+}
+
+bool persistent_command_turn(struct persistent_command *self, struct guardian_end *end)
+{
+	while (advance(self))
+		continue;
+	if (may_warn && guardian_clock() >= persistent_command_deadline(self)) {
+		may_warn = false;
+		warn("'%s' has not replied to its first job yet; it must print 'ok ID' or 'err ID', and flush its output",
+			self->argv[0]);
+	}
+	if (self->stage != STAGE_DECIDED || self->retire_at != MSEC_NEVER)
+		return false;
+	self->stage = STAGE_IDLE;
+	*end = self->end;
+	return true;
+}
+
+const char *persistent_command_failure(const struct persistent_command *self)
+{
+	return self->failure;
+}
+
+msec persistent_command_deadline(const struct persistent_command *self)
+{
+	return may_warn && self->stage == STAGE_SENT ? self->warn_at : MSEC_NEVER;
+}

@@ -1,0 +1,29 @@
+/*
+ * record_argument.c - see record_argument.h.
+ */
+#include "cmd/shared/lease/record_argument.h"
+
+#include <string.h>
+
+#include "core/base/memory.h"
+
+#define ARGUMENT_SIZE (128u * 1024)   /* with the NUL; MAX_ARG_STRLEN in execve(2) */
+
+char **record_argument_append(char *const *argv, struct bytes record, const char **failure)
+{
+	size_t count = 0;
+	char **all;
+
+	if (record.size >= ARGUMENT_SIZE || (record.size > 0 && memchr(record.data, 0, record.size))) {
+		*failure = record.size >= ARGUMENT_SIZE ? "--arg cannot pass 128 KiB or more" : "--arg cannot pass a NUL byte";
+		return NULL;
+	}
+	while (argv[count])
+		count++;
+	all = memory_new((count + 2) * sizeof *all + record.size + 1);
+	memcpy(all, argv, count * sizeof *all);
+	all[count] = (char *)(all + count + 2);
+	if (record.size > 0)
+		memcpy(all[count], record.data, record.size);
+	return all;
+}

@@ -1,0 +1,15 @@
+/*
+ * record_argument.h - `--arg`: a record as the last argument of a command.
+ */
+#ifndef CMD_RECORD_ARGUMENT_H
+#define CMD_RECORD_ARGUMENT_H
+
+#include "core/base/bytes.h"
+
+/*
+ * Returns argv followed by a copy of the record; release it with memory_free. NULL: the record cannot be an argument, and
+ * *failure is static text with the reason. That is a failed attempt with status 65.
+ */
+char **record_argument_append(char *const *argv, struct bytes record, const char **failure);
+
+#endif

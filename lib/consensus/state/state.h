@@ -44,6 +44,8 @@ struct state_figures {
 	uint64_t jobs_ready, jobs_running, jobs_failed;
 	uint64_t locks_held;
 	uint64_t next_offset;            /* of a stream */
+	uint64_t jobs_lost;              /* evicted, and not dismissed */
+	uint64_t jobs_age;               /* msec for which this replica has seen the oldest ready job wait */
 };
 
 struct state_ops {

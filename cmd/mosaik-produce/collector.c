@@ -164,7 +164,7 @@ static void acknowledge(struct collector *collector, uint64_t synced)
 	}
 }
 
-void collector_turn(struct collector *collector, msec now)
+void collector_turn(struct collector *collector, msec now, uint64_t synced)
 {
 	struct collector_batch batch;
 
@@ -186,7 +186,7 @@ void collector_turn(struct collector *collector, msec now)
 		batch.end = spool_written(collector->spool);
 		put(&collector->unsynced, batch);
 	}
-	acknowledge(collector, producer_written(collector->spool->producer));
+	acknowledge(collector, synced);
 }
 
 void collector_stop(struct collector *collector)

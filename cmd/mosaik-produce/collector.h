@@ -24,7 +24,8 @@ struct collector {
 void collector_open(struct collector *collector, struct spool *spool, struct session *session,
 	const struct produce_settings *settings, const char *stream);
 void collector_on_fact(struct collector *collector, const struct streams_fact *fact); /* CONSUMER_*; drops its message */
-void collector_turn(struct collector *collector, msec now);   /* writes what has arrived, and acknowledges what is synced */
+/* Writes what has arrived, and acknowledges the records before offset `synced` of the spool. */
+void collector_turn(struct collector *collector, msec now, uint64_t synced);
 void collector_stop(struct collector *collector);             /* writes nothing more */
 /* Acknowledges the records before offset `synced`, and returns the others to their producers. A no-op without --collect. */
 void collector_close(struct collector *collector, msec now, uint64_t synced);

@@ -292,7 +292,7 @@ static enum publisher_fed feed(void *self, msec now)
 	enum stdio_status status = STDIO_OK;
 	size_t work = 0;
 
-	collector_turn(&produce->hub, now);
+	collector_turn(&produce->hub, now, producer_written(produce->producer));
 	if (!produce->intake.has_ended && !dead_letters_are_full(&produce->dead_letters) && !file_input_feed(&produce->file_input, now))
 		publisher_fail(&produce->publisher, now, PUBLISHER_BAD_INPUT);
 	while (status == STDIO_OK && work < TURN_BYTES) {
@@ -334,14 +334,14 @@ static void notify(void *self, msec now, enum publisher_event event)
 		runtime_again(produce->session->runtime);
 		break;
 	case PUBLISHER_AWAITS_CONSUMERS:
-		collector_turn(&produce->hub, now);
+		collector_turn(&produce->hub, now, producer_written(produce->producer));
 		awaited_turn(produce->session, now, &(struct awaited){AWAITED_CONSUMER, .thing = "stream", .name = produce->stream});
 		break;
 	case PUBLISHER_LOST_CONSUMERS:
 		warn("no consumer is left: waiting for one");
 		break;
 	case PUBLISHER_WAIT_EXPIRED:
-		collector_turn(&produce->hub, now);
+		collector_turn(&produce->hub, now, producer_written(produce->producer));
 		if (!session_report_refusal(produce->session))
 			messages_report_no_consumer(&produce->settings, produce->stream,
 				producer_subscribers_of(produce->producer, now, &produce->publisher.options.counted, SIZE_MAX));

@@ -2,8 +2,10 @@
 #include "cmd/mosaik-produce/replicated.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "cmd/shared/client/remote.h"
+#include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
 #include "cmd/mosaik-produce/spool.h"
@@ -36,6 +38,8 @@ struct publication {
 	struct blob *origin;
 	struct record_intake intake;
 	struct file_input file_input;
+	struct collector collector;
+	int key_lock; /* of a collector; see spool_identity */
 	struct spool_report report;
 	bool has_ended; /* the input */
 	int input_status;
@@ -51,6 +55,11 @@ struct publication {
 };
 
 /* ---- input ---- */
+
+static void on_collected(void *collector, const struct streams_fact *fact)
+{
+	collector_on_fact(collector, fact);
+}
 
 static void end_input(struct publication *self, int status)
 {
@@ -285,8 +294,10 @@ static void turn(struct publication *self, msec now)
 		self->forwarder.input.is_urgent = true;
 		self->stop_at = msec_min(self->stop_at, now + (can_send ? INTERRUPT_WITHIN : PUBLISHER_FINISH_WITHIN));
 		intake_stop(&self->intake, now);
+		collector_stop(&self->collector);
 	}
 	forwarder_turn(&self->forwarder, now);
+	collector_turn(&self->collector, now, self->forwarder.synced);
 	if (!self->has_ended)
 		read_input(self, now);
 	while (appender_next(appender, now, &request) && (ticket = remote_send(self->remote, &request)) != 0)
@@ -416,6 +427,7 @@ static void open_input(struct publication *self)
 	if (self->settings->files.count > 0)
 		file_input_open(&self->file_input, spool_label(self->settings, self->stream));
 	spool_report_open(&self->report, &self->file_input, self->stream, &self->forwarder.inherited.spool);
+	collector_open(&self->collector, &self->spool, remote_session(self->remote), self->settings, self->stream);
 	intake_open(&self->intake, runtime_loop(runtime), self->settings, NULL);
 }
 
@@ -461,6 +473,9 @@ static int finish(struct publication *self, msec now)
 	too_long.skipped += self->forwarder.skipped;
 	too_long_print_total(too_long);
 	struct forwarder_outcome outcome = forwarder_close(&self->forwarder, now, self->has_ended);
+	collector_close(&self->collector, now, outcome.synced);
+	if (self->key_lock >= 0)
+		close(self->key_lock);
 	int status = self->input_status != EXIT_YES ? self->input_status : status_of[outcome.verdict];
 	if (self->is_refused && (status == EXIT_YES || status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY))
 		status = EXIT_REFUSED;
@@ -485,12 +500,18 @@ int replicated_run(const struct produce_settings *settings, const char *stream)
 		.permission = ACCESS_WRITE,
 		.waiting = settings->data ? WAITS_FOR_GROUP : WAITS_FOR_FAILOVER,
 		.is_brief = settings->message && !settings->data};
+	struct keypair own;
 
 	if (settings->data)
 		check_network(settings, stream);
+	self.key_lock = -1;
+	if (settings->collect)
+		wanted.joining = (struct catalog_joining){spool_identity(settings, stream, &own, &self.key_lock),
+			settings->data, settings->max_record, on_collected, &self.collector};
 	self.common.rules = settings->tickets;
 	self.common.has_timeout = true; /* the loop below ends the wait for a leader */
 	self.remote = settings->data ? remote_start(&wanted) : remote_find(&wanted);
+	memory_wipe(&own, sizeof own);
 	self.stop_at = remote_session(self.remote)->deadline;
 	remote_deadline(self.remote, MSEC_NEVER);
 	remote_capture_signals(self.remote, &self.signal);

@@ -123,7 +123,10 @@ static void read_keep(struct produce_settings *settings)
 
 void settings_read(struct produce_settings *settings)
 {
-	if (settings->replicated && settings->max_record > STREAM_RECORD_MAX)
+	/* A collector spools a longer record and stops there. If it refused the record, the source would drop it. */
+	if (settings->replicated && settings->collect)
+		settings->max_record = RECORD_SIZE_LIMIT;
+	else if (settings->replicated && settings->max_record > STREAM_RECORD_MAX)
 		settings->max_record = STREAM_RECORD_MAX;
 	read_keep(settings);
 	read_choices(settings);
@@ -191,7 +194,7 @@ static void check_replicated(const struct produce_settings *settings)
 		const char *name;
 		bool is_given;
 	} options[] = {
-		{"keep", settings->keep_text}, {"collect", settings->collect}, {"rewind", settings->rewind},
+		{"keep", settings->keep_text}, {"rewind", settings->rewind},
 		{"delete-group", settings->delete_group}, {"tee", settings->tee}, {"replies", settings->replies},
 		{"undelivered", settings->undelivered}, {"min-consumers", settings->min_consumers != MIN_CONSUMERS_UNSAID},
 		{"max-consumers", settings->max_consumers > 0}, {"max-waiting", settings->max_waiting != MAX_WAITING_DEFAULT},
@@ -207,7 +210,10 @@ static void check_replicated(const struct produce_settings *settings)
 		return;
 	for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
 		if (options[i].is_given)
-			usage_error("--%s cannot be used with --replicated; see mosaik-stream(1)", options[i].name);
+			usage_error("--%s cannot be used with --replicated, which only passes records to the replicas; "
+				"they retain them and serve the consumers: see mosaik-stream(1)", options[i].name);
+	if (settings->collect && (strcmp(settings->on_long_text, "cut") == 0 || settings->max_record != RECORD_SIZE_MAX))
+		usage_error("--collect with --replicated copies records whole, so it cannot be used with --max-record or --on-long cut");
 	if (settings->max_record > STREAM_RECORD_MAX && settings->max_record != RECORD_SIZE_MAX)
 		usage_error("--max-record: a record of a replicated stream has at most 1023K");
 }

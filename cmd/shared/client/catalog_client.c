@@ -157,11 +157,37 @@ static bool send_request(struct catalog_client *client, msec now)
 	return !client->found_no_peer;
 }
 
+/* Returns whether client->fact is for the caller. */
+static bool peek_fact(struct catalog_client *client)
+{
+	while (!client->has_fact && node_next_fact(client->node, &client->fact)) {
+		client->has_fact = !client->joining.on_stream || client->fact.kind == NODE_CLIENT;
+		if (client->has_fact)
+			break;
+		if (client->fact.kind == NODE_STREAM) {
+			client->joining.on_stream(client->joining.self, &client->fact.stream);
+		} else if (session_hear(&client->session, &client->fact)) {
+			client->is_refused = true;
+			catalog_client_cancel(client, EXIT_REFUSED);
+		}
+		runtime_again(client->runtime);
+	}
+	return client->has_fact;
+}
+
+static enum catalog_client_event use_own_catalog(struct catalog_client *client, msec now)
+{
+	if (now < catalog_fetch_deadline(&client->fetch) || now == client->fetch.answered_at)
+		return CATALOG_CLIENT_NONE;
+	(void)catalog_fetch_on_response(&client->fetch, now, &client->session.identity.public_key);
+	return CATALOG_CLIENT_FETCHED;
+}
+
 enum catalog_client_event catalog_client_next(struct catalog_client *client, struct node_fact *fact)
 {
 	msec now = runtime_now(client->runtime);
 
-	while (client->over == 0 && (client->has_fact || node_next_fact(client->node, &client->fact))) {
+	while (client->over == 0 && peek_fact(client)) {
 		client->has_fact = false;
 		*fact = client->fact;
 		if (fact->kind != NODE_LISTED && fact->kind != NODE_LIST_FAILED)
@@ -176,6 +202,8 @@ enum catalog_client_event catalog_client_next(struct catalog_client *client, str
 		if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&client->fetch, now, &fact->peer))
 			return CATALOG_CLIENT_FETCHED;
 	}
+	if (client->over == 0 && client->joining.on_stream)
+		return use_own_catalog(client, now);
 	if (client->over != 0 || send_request(client, now))
 		return CATALOG_CLIENT_NONE;
 	client->found_no_peer |= runtime_found_nobody(client->runtime);
@@ -315,8 +343,7 @@ static void turn(void *self, msec now)
 	struct catalog_client *client = self;
 
 	(void)now;
-	client->has_fact = client->has_fact || node_next_fact(client->node, &client->fact);
-	if (client->has_fact && client->wakes_on_fact)
+	if (peek_fact(client) && client->wakes_on_fact)
 		runtime_again(client->runtime);
 }
 
@@ -351,7 +378,10 @@ void catalog_client_open(struct catalog_client *client)
 		&(struct session_options){.common = &client->common,
 			.program = &program,
 			.self = client,
-			.guest = true,
+			.guest = !client->joining.on_stream,
+			.identity = client->joining.identity,
+			.data = client->joining.data,
+			.record_max = client->joining.record_max,
 			.shares = client->traffic != TRAFFIC_BULK,
 			.brief = client->traffic == TRAFFIC_BRIEF});
 	client->runtime = client->session.runtime;

@@ -21,6 +21,15 @@ enum catalog_traffic {
 	TRAFFIC_BULK        /* group members get dedicated connections with large packets */
 };
 
+/* For a client that also consumes a stream. Its node joins the network, so gossip maintains its catalog. */
+struct catalog_joining {
+	const struct keypair *identity; /* these three: see session_options */
+	const char *data;
+	size_t record_max;
+	void (*on_stream)(void *self, const struct streams_fact *fact); /* takes fact->message; may be called during a wait */
+	void *self;
+};
+
 struct catalog_client {
 	/* Filled in by the caller. */
 	struct common common;   /* a copy, so that one client can use other peers than the rest of the program */
@@ -31,6 +40,7 @@ struct catalog_client {
 	const char *named_by;   /* the source of those peers, if not -p; may be NULL */
 	int *signalled;         /* if not NULL, INT, TERM and HUP are stored here and do not cancel the client */
 	bool supervises;        /* the caller waits for a command to end, so the loop runs even after a cancellation */
+	struct catalog_joining joining; /* zero: the node does not join */
 
 	/* Request state. */
 	struct session session;

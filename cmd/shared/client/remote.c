@@ -398,6 +398,7 @@ static struct remote *start(struct remote_wanted *wanted, bool has_more_keys, bo
 	remote->catalog = (struct catalog_client){.common = *wanted->common,
 		.retries = wanted->waiting == WAITS_FOR_GROUP,
 		.traffic = wanted->is_brief ? TRAFFIC_BRIEF : TRAFFIC_BULK,
+		.joining = wanted->joining,
 		.lists_peers = wanted->missing,
 		.named_by = wanted->named_by};
 	catalog_client_open(&remote->catalog);

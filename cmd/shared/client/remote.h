@@ -54,6 +54,7 @@ struct remote_wanted {          /* borrowed until remote_free */
 	/* Saves a round trip if the first request is a read: see group_client.h. Used only until remote_find returns. */
 	bool (*predict)(void *self, const char *types, struct client_request *out);
 	void *predict_self;
+	struct catalog_joining joining; /* only for remote_start */
 };
 
 /* A `predict` for a request that does not depend on the types. predict_self is the struct client_request. */

@@ -161,13 +161,20 @@ static void queue_records(struct forwarder *forwarder, msec now, struct stream_b
 	}
 }
 
+/* A collected record keeps its origin, except for the certified name, which a publisher may not choose. */
+static void set_stamp(const struct forwarder *forwarder, const struct stamp *stamp, struct stream_batch *batch)
+{
+	batch->produced = stamp->produced;
+	batch->again = stamp->again;
+	batch->origin = stamp->origin ? stamp_origin_claim(blob_bytes(stamp->origin)) : forwarder->options.origin;
+}
+
 static struct stream_batch next_batch(const struct forwarder *forwarder, const struct spool_batch *batch)
 {
-	return (struct stream_batch){.first = forwarder->queued,
-		.count = batch->count,
-		.produced = batch->stamp.produced,
-		.origin = forwarder->options.origin,
-		.records = blob_bytes(batch->records)};
+	struct stream_batch next = {.first = forwarder->queued, .count = batch->count, .records = blob_bytes(batch->records)};
+
+	set_stamp(forwarder, &batch->stamp, &next);
+	return next;
 }
 
 static void queue_part(struct forwarder *forwarder, msec now, const struct supply *part)
@@ -184,7 +191,7 @@ static void queue_part(struct forwarder *forwarder, msec now, const struct suppl
 	rest.first = part->sequence;
 	(void)stream_batch_clip(&rest, (struct range){forwarder->queued, end});
 	for (size_t i = part->stamps->first; i < part->stamps->count; i++) {
-		rest.produced = span[i].stamp.produced;
+		set_stamp(forwarder, &span[i].stamp, &rest);
 		queue_records(forwarder, now, &rest, i + 1 < part->stamps->count ? span[i + 1].first : end);
 	}
 	blob_drop(part->blob);
@@ -336,6 +343,7 @@ static void close_spool(struct forwarder *forwarder, msec now, struct forwarder_
 
 	spool->journal = NULL;
 	ranges_remove(&spool->sole_copies, 0, end.synced);
+	outcome->synced = end.synced;
 	outcome->lost = ranges_size(&spool->sole_copies);
 	outcome->spooled = end.synced - confirmed + end.enqueued;
 	outcome->error = error != 0 ? error : end.error;

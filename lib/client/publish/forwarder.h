@@ -88,6 +88,7 @@ struct forwarder_outcome {
 	uint64_t confirmed;
 	uint64_t unknown; /* the records after those that may be in the stream */
 	uint64_t spooled; /* unconfirmed records that the next start sends */
+	uint64_t synced; /* the offset after the last record of the spool */
 	uint64_t lost; /* records that were read and could not be spooled */
 	int error; /* errno of the journal; 0: none */
 };

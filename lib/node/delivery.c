@@ -147,6 +147,12 @@ void delivery_on_group(struct stream_delivery *delivery, msec now, const struct 
 		name, delivery->options.name);
 }
 
+void delivery_allow_modes(struct stream_delivery *delivery, bool is_allowed)
+{
+	if (delivery->producer != NULL)
+		leader_allow_modes(delivery->producer, is_allowed);
+}
+
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part)
 {
 	for (size_t i = delivery->reads.count; i-- > 0;) {

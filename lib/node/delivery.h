@@ -50,6 +50,7 @@ void delivery_on_batch(struct stream_delivery *delivery, msec now, struct bytes 
 	const struct stamp *stamp);
 void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first);
 void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
+void delivery_allow_modes(struct stream_delivery *delivery, bool is_allowed); /* see leader_allow_modes */
 
 /* Takes the blob. A part without one is ignored, so readers wait at records that are damaged or not synced yet. */
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part);

@@ -154,6 +154,7 @@ static void take_events(struct stream_readers *readers, msec now)
 		}
 		blob_drop(event.bytes);
 	}
+	delivery_allow_modes(readers->delivery, readers->term != 0 && (group_capabilities(readers->group) & SKILL_GATE));
 }
 
 /* ---- the interface ---- */

@@ -35,6 +35,7 @@ enum skill {
 	SKILL_JOB_STAMPS = 1 << 24, /* collections/pqueue_stamp.h, pqueue_intake.h, and the failures of lease.h */
 	SKILL_GATE = 1 << 25, /* member/group_gate.h, and all log commands that are newer than 0.4 */
 	SKILL_POSTS = 1 << 26, /* node/report.h: the messages POST and DISMISS */
+	SKILL_ORDER = 1 << 27, /* protocol/streams.h: the messages MODE, RENEW and LEASE */
 	SKILL_REPLICATED = 1 << 28, /* protocol/leader.h: replicated streams */
 };
 

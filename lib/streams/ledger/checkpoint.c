@@ -11,7 +11,8 @@
 #include "core/wire/cbor.h"
 
 #define FORMAT 1
-#define FIELDS 9
+#define FORMAT_WITH_MODE 2
+#define FIELDS 9 /* without the mode */
 #define RUN_SIZE 26
 
 void checkpoint_records_add(struct checkpoint_records *records, struct checkpoint_record record)
@@ -72,11 +73,21 @@ static void put_records(struct buffer *out, const struct checkpoint_records *rec
 	buffer_fini(&runs);
 }
 
+bool checkpoint_has_mode(struct bytes stored)
+{
+	struct cbor in;
+
+	cbor_init(&in, stored);
+	return cbor_array(&in, FIELDS + 1) > FIELDS && cbor_uint(&in) == FORMAT_WITH_MODE;
+}
+
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)
 {
+	bool has_mode = !group_mode_is_default(&checkpoint->mode);
+
 	ASSERT(checkpoint->records.count <= CHECKPOINT_RECORDS_MAX);
-	cbor_put_array(out, FIELDS);
-	cbor_put_uint(out, FORMAT);
+	cbor_put_array(out, FIELDS + (size_t)has_mode);
+	cbor_put_uint(out, has_mode ? FORMAT_WITH_MODE : FORMAT);
 	cbor_put_text(out, checkpoint->label);
 	cbor_put_bytes(out, checkpoint->criteria);
 	cbor_put_uint(out, checkpoint->cursor);
@@ -85,6 +96,8 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 	cbor_put_uint(out, checkpoint->epoch);
 	cbor_put_uint(out, checkpoint->members);
 	put_records(out, &checkpoint->records, checkpoint->lost);
+	if (has_mode)
+		group_mode_put_stored(out, &checkpoint->mode, checkpoint->lessees);
 }
 
 static bool get_records(struct bytes runs, struct group_checkpoint *checkpoint)
@@ -124,11 +137,12 @@ static bool is_filter(struct bytes encoded)
 enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 {
 	struct group_checkpoint checkpoint = {.cursor = 0};
+	bool has_mode = checkpoint_has_mode(stored);
 	struct cbor in;
 
 	cbor_init(&in, stored);
-	cbor_array_of(&in, FIELDS);
-	if (cbor_uint(&in) != FORMAT)
+	cbor_array_of(&in, FIELDS + (size_t)has_mode);
+	if (cbor_uint(&in) != FORMAT && !has_mode)
 		return ERROR_MALFORMED;
 	checkpoint.label = cbor_text(&in);
 	checkpoint.criteria = cbor_bytes(&in);
@@ -137,7 +151,10 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 	checkpoint.missed = cbor_uint_up_to(&in, INT64_MAX);
 	checkpoint.epoch = cbor_uint(&in);
 	checkpoint.members = cbor_uint(&in);
-	if (!get_records(cbor_bytes(&in), &checkpoint) || cbor_end(&in) != OK ||
+	struct bytes runs = cbor_bytes(&in);
+	if (has_mode)
+		checkpoint.mode = group_mode_get_stored(&in, &checkpoint.lessees);
+	if (!get_records(runs, &checkpoint) || cbor_end(&in) != OK ||
 		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !is_filter(checkpoint.criteria)) {
 		checkpoint_records_fini(&checkpoint.records);
 		return ERROR_MALFORMED;

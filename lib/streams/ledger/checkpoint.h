@@ -2,6 +2,7 @@
  * checkpoint.h - the committed state of one consumer group of a replicated stream.
  *
  *      [1, label, criteria, cursor, exposed, missed, epoch, members, records]
+ *      [2, the same fields, the stored mode of group_mode.h]     only if the mode is not the default; it needs the gate
  *
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
@@ -12,6 +13,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/error.h"
+#include "streams/ledger/group_mode.h"
 
 #define CHECKPOINT_RECORDS_MAX 32768 /* keeps a checkpoint below the size limit of a command */
 
@@ -32,9 +34,10 @@ struct checkpoint_records {
 	size_t count, capacity;
 };
 
-/* The fields are those of struct account. `label` and `criteria` are borrowed, and may be empty. */
+/* The fields are those of struct account. The bytes are borrowed, and may be empty. */
 struct group_checkpoint {
-	struct bytes label, criteria;
+	struct bytes label, criteria, lessees;
+	struct group_mode mode;
 	uint64_t cursor;
 	uint64_t exposed; /* no record from this offset on is delivered before the next checkpoint; it may exceed the end */
 	uint64_t missed, lost;
@@ -46,7 +49,7 @@ struct group_checkpoint {
 struct checkpoint_summary {
 	uint64_t offset; /* of the first record that is neither acknowledged nor failed */
 	uint64_t backlog; /* the number of such records; with a filter, an upper bound */
-	uint64_t failed;
+	uint64_t failed; /* in an ordered group, each blocks its key */
 	uint64_t lost; /* unfinished or failed records that were deleted; with a filter, an upper bound */
 };
 
@@ -55,6 +58,7 @@ void checkpoint_records_add(struct checkpoint_records *records, struct checkpoin
 size_t checkpoint_records_expire(struct checkpoint_records *records, uint64_t first);
 void checkpoint_records_fini(struct checkpoint_records *records);
 
+bool checkpoint_has_mode(struct bytes stored); /* it has format 2; the rest is not checked */
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out);
 /* *out borrows from `stored`, and the caller frees out->records. ERROR_MALFORMED. */
 MUST_CHECK enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out);

@@ -12,6 +12,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "streams/records/records.h"
 
 /* Limit for `finished`. Beyond it, the newest ranges are forgotten, so their records are redelivered. */
 #define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
@@ -55,6 +56,15 @@ uint64_t account_backlog(const struct account *account, uint64_t next)
 	return account->open_count + (next - account->cursor);
 }
 
+static void add_content(struct account *account, struct open_record *record)
+{
+	struct bytes rest = record->encoded, content;
+
+	account->open_bytes += record->encoded.size;
+	if (account->mode.order != ORDER_NONE && records_next(&rest, &content))
+		key_queues_add(&account->keys, group_mode_key(&account->mode, content), record);
+}
+
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded)
 {
 	struct open_record *record = memory_new(sizeof *record + encoded.size);
@@ -69,7 +79,7 @@ struct open_record *account_open(struct account *account, uint64_t offset, struc
 	list_init(&record->queue);
 	list_append(&account->open, &record->place);
 	account->open_count++;
-	account->open_bytes += encoded.size;
+	add_content(account, record);
 	return record;
 }
 
@@ -78,7 +88,14 @@ void account_load(struct account *account, struct open_record *record, struct by
 	ASSERT(record->encoded.size == 0 && encoded.size > 0);
 	record->loaded = memory_copy(encoded.data, encoded.size);
 	record->encoded = bytes_of(record->loaded, encoded.size);
-	account->open_bytes += encoded.size;
+	add_content(account, record);
+}
+
+void account_set_block(struct account *account, struct open_record *record, enum record_block block)
+{
+	account->blocked -= record->block == BLOCK_ACTIVE;
+	account->blocked += block == BLOCK_ACTIVE;
+	record->block = (uint8_t)block;
 }
 
 void account_finish(struct account *account, struct open_record *record)
@@ -86,6 +103,8 @@ void account_finish(struct account *account, struct open_record *record)
 	ASSERT(account->open_count > 0 && account->open_bytes >= record->encoded.size);
 	list_remove(&record->place);
 	list_remove(&record->queue);
+	key_queues_remove(&account->keys, record);
+	account_set_block(account, record, BLOCK_NONE);
 	account->open_count--;
 	account->open_bytes -= record->encoded.size;
 	stamp_drop(&record->stamp);
@@ -138,6 +157,8 @@ bool account_has_all(const struct account *account)
 static void free_account(struct account *account)
 {
 	finish_all(account);
+	key_queues_fini(&account->keys);
+	buffer_fini(&account->lessees);
 	list_remove(&account->place);
 	criteria_free(account->criteria);
 	memory_free(account->label);
@@ -152,6 +173,7 @@ struct account *ledger_open_account(struct ledger *ledger, uint64_t first, const
 	account->first = account->cursor = first;
 	account->criteria = criteria_copy(criteria);
 	list_init(&account->open);
+	key_queues_init(&account->keys);
 	list_append(&ledger->accounts, &account->place);
 	return account;
 }
@@ -427,6 +449,8 @@ void ledger_mark_all(struct ledger *ledger)
 	ledger->exposed = ledger->next;
 	LIST_EACH (node, &ledger->accounts) {
 		account_of(node)->exposed = ledger->next;
+		if (account_of(node)->mode.order != ORDER_NONE)
+			buffer_append(&account_of(node)->lessees, group_lessees_unknown());
 		LIST_EACH (open, &account_of(node)->open)
 			open_record_of(open)->is_marked = true;
 	}

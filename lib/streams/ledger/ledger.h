@@ -25,11 +25,20 @@
 #include "core/base/list.h"
 #include "streams/records/criteria.h"
 #include "streams/ledger/absent_readers.h"
+#include "streams/ledger/group_mode.h"
+#include "streams/ledger/key_queues.h"
 #include "streams/ledger/ranges.h"
 #include "streams/ledger/succession.h"
 #include "core/wire/stamp.h"
 
 #define LEDGER_OPEN_MAX 65536 /* open records per group; at this limit, its cursor stops advancing */
+
+/* In an ordered group, a record that has used up its attempts stays open, and blocks its key. */
+enum record_block {
+	BLOCK_NONE,
+	BLOCK_ACTIVE,
+	BLOCK_DISMISSED /* by an operator: it is dead-lettered next */
+};
 
 struct open_record {
 	struct list place;      /* in account.open */
@@ -39,8 +48,12 @@ struct open_record {
 	uint8_t status;         /* exit status of the last attempt; 0: unknown */
 	bool is_marked;         /* a member may have seen it, so it is marked as redelivered */
 	bool is_suspect;        /* it may have crashed its last member, so it is retried alone. Implies is_marked */
+	uint8_t block;          /* enum record_block; see account_set_block */
 	/* The rest is not stored. */
 	bool is_held;
+	bool is_parked;         /* see key_queues.h */
+	struct key_queue *key_queue; /* NULL: the group has no order, or the record is not loaded */
+	struct list key_place;
 	uint64_t member;        /* held: the key of its member */
 	struct list queue;      /* in one of the lists of its group or member */
 	uint64_t turn;          /* held: its position on the member's link. Dead-lettered: its ticket */
@@ -72,6 +85,10 @@ struct account {
 	struct id name;
 	char *label; /* the name as text; NULL: unknown */
 	uint64_t epoch; /* see struct stream_session */
+	struct group_mode mode;
+	struct buffer lessees; /* as in group_mode.h */
+	struct key_queues keys;
+	size_t blocked; /* open records with BLOCK_ACTIVE */
 	struct list open; /* struct open_record, by offset */
 	size_t open_count;
 	size_t open_bytes;
@@ -143,6 +160,7 @@ uint64_t account_backlog(const struct account *account, uint64_t next); /* its u
 /* Opens a record above all open ones. encoded: copied; it may be empty. */
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
 void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
+void account_set_block(struct account *account, struct open_record *record, enum record_block block);
 void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
 
 /* Adds the records that the account is done with, including those that its filter left out. */
@@ -176,7 +194,7 @@ bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const
 /* Reads any stored format into a newly initialised ledger; empty input is a new ledger. Offsets above `next` are clamped.
  * Groups are PRESENCE_AWAITED. Returns false if the input is malformed; the ledger then holds the part before the error. */
 bool ledger_decode(struct ledger *ledger, struct bytes stored);
-/* After a crash: every unfinished record may have been delivered. */
+/* After a crash: every unfinished record may have been delivered, and any member may hold a lease. */
 void ledger_mark_all(struct ledger *ledger);
 
 #endif

@@ -13,8 +13,9 @@
  *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
- *   marked   0: no, 1: yes, 2: yes, and it is retried alone
- *            A run with the count 0 has the number of lost records as its holder. Version 0.4 ignores it
+ *   marked   0: no, 1: yes, 2: yes, and it is retried alone, 3: it blocks its key, 4: that block is dismissed
+ *            Version 0.4 ignores a run with the count 0. With the status 0, its holder is the number of lost records.
+ *            With a status of 1 to 8, its holder has that many further bytes of the stored mode (group_mode.h)
  *
  * Format 1   [first unfinished record, [group, ...]]
  *   group    [name, first, first unfinished record, missed, exposed, done]
@@ -64,7 +65,29 @@ static bool continues(const struct open_record *last, const struct open_record *
 {
 	return last != NULL && record->offset == last->offset + 1 && record->holder == last->holder &&
 		record->attempts == last->attempts && record->status == last->status && record->is_marked == last->is_marked &&
-		record->is_suspect == last->is_suspect;
+		record->is_suspect == last->is_suspect && record->block == last->block;
+}
+
+static uint8_t *put_empty_run(struct buffer *runs, const struct account *group)
+{
+	uint8_t *run = memset(buffer_extend(runs, RUN_SIZE), 0, RUN_SIZE);
+
+	bytes_put_be64(run, group->first);
+	return run;
+}
+
+static void put_mode(struct buffer *runs, const struct account *group)
+{
+	struct buffer mode = {0};
+
+	group_mode_put_stored(&mode, &group->mode, buffer_bytes(&group->lessees));
+	for (size_t at = 0; at < mode.size; at += sizeof(uint64_t)) {
+		uint8_t *run = put_empty_run(runs, group);
+
+		run[24] = (uint8_t)u64_min(mode.size - at, sizeof(uint64_t));
+		memcpy(run + 8, mode.data + at, run[24]);
+	}
+	buffer_fini(&mode);
 }
 
 static void put_open(struct buffer *out, const struct account *group)
@@ -73,11 +96,10 @@ static void put_open(struct buffer *out, const struct account *group)
 	struct buffer encoded = {0};
 	uint8_t *run = NULL;
 
-	if (group->lost > 0) {
-		run = memset(buffer_extend(&encoded, RUN_SIZE), 0, RUN_SIZE);
-		bytes_put_be64(run, group->first);
-		bytes_put_be64(run + 8, group->lost);
-	}
+	if (group->lost > 0)
+		bytes_put_be64(put_empty_run(&encoded, group) + 8, group->lost);
+	if (!group_mode_is_default(&group->mode))
+		put_mode(&encoded, group);
 	LIST_EACH (node, &group->open) {
 		const struct open_record *record = open_record_of(node);
 
@@ -90,7 +112,7 @@ static void put_open(struct buffer *out, const struct account *group)
 			bytes_put_be32(run + 16, 1);
 			bytes_put_be32(run + 20, record->attempts);
 			run[24] = record->status;
-			run[25] = record->is_suspect ? MARKED_SUSPECT : record->is_marked;
+			run[25] = record->is_suspect || record->block != BLOCK_NONE ? (uint8_t)(MARKED_SUSPECT + record->block) : record->is_marked;
 		}
 		last = record;
 	}
@@ -265,12 +287,33 @@ static struct account *open_group(struct cbor *in, struct ledger *ledger, const 
 	return group;
 }
 
+static bool get_mode(struct bytes runs, struct account *group)
+{
+	struct buffer mode = {0};
+	struct bytes lessees;
+	struct cbor in;
+
+	for (size_t at = 0; at < runs.size && bytes_get_be32(runs.data + at + 16) == 0; at += RUN_SIZE)
+		if (runs.data[at + 24] > 0)
+			buffer_append(&mode, bytes_of(runs.data + at + 8, u64_min(runs.data[at + 24], sizeof(uint64_t))));
+	if (mode.size == 0)
+		return true;
+	cbor_init(&in, buffer_bytes(&mode));
+	group->mode = group_mode_get_stored(&in, &lessees);
+	bool is_valid = cbor_end(&in) == OK;
+
+	if (is_valid)
+		buffer_append(&group->lessees, lessees);
+	buffer_fini(&mode);
+	return is_valid;
+}
+
 static void get_open(struct cbor *in, struct account *group)
 {
 	struct bytes encoded = cbor_bytes(in);
 	uint64_t least = group->first;
 
-	if (encoded.size % RUN_SIZE != 0)
+	if (encoded.size % RUN_SIZE != 0 || !get_mode(encoded, group))
 		cbor_fail(in);
 	for (size_t at = 0; !in->failed && at < encoded.size; at += RUN_SIZE) {
 		const uint8_t *run = encoded.data + at;
@@ -281,7 +324,7 @@ static void get_open(struct cbor *in, struct account *group)
 			return;
 		}
 		least = offset + count;
-		if (count == 0)
+		if (count == 0 && run[24] == 0)
 			group->lost = u64_min(bytes_get_be64(run + 8), INT64_MAX);
 		for (; offset < u64_min(least, group->cursor); offset++) {
 			struct open_record *record = account_open(group, offset, bytes_of(NULL, 0));
@@ -291,6 +334,8 @@ static void get_open(struct cbor *in, struct account *group)
 			record->status = run[24];
 			record->is_marked = run[25] != 0;
 			record->is_suspect = run[25] == MARKED_SUSPECT;
+			if (group->mode.order != ORDER_NONE && run[25] > MARKED_SUSPECT)
+				account_set_block(group, record, run[25] == MARKED_SUSPECT + BLOCK_DISMISSED ? BLOCK_DISMISSED : BLOCK_ACTIVE);
 		}
 	}
 }

@@ -27,6 +27,7 @@ struct consumer *consumer_new(struct streams *streams, msec now, const struct co
 	consumer->key = rng_next(&streams->keys);
 	consumer->since = now;
 	list_init(&consumer->absent);
+	list_init(&consumer->leased);
 	read_states_init(&consumer->reads);
 	list_append(&streams->consumers, &consumer->place);
 	return consumer;
@@ -87,6 +88,7 @@ void consumer_drop(struct consumer *consumer)
 	while (consumer->sources.count > 0)
 		source_drop(source_at(consumer, consumer->sources.count - 1));
 	ASSERT(list_is_empty(&consumer->absent) && consumer->absent_count == 0);
+	source_leases_fini(consumer);
 	read_states_fini(&consumer->reads);
 	id_table_fini(&consumer->sources);
 	list_remove(&consumer->place);

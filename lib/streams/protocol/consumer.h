@@ -20,6 +20,7 @@
 
 #include "core/base/machine.h"
 #include "mesh/tickets/peer_rule.h"
+#include "streams/ledger/group_mode.h"
 
 #define CONSUMER_RETRY_MIN 250         /* msec; x 1.5 up to the maximum, each +- 20 % */
 #define CONSUMER_RETRY_REFUSED 5000    /* msec; the first wait after a refusal */
@@ -82,6 +83,7 @@ struct consumer_options {
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */
+	struct group_mode mode;            /* of the group; needs SKILL_ORDER. With an order, see member_lease.h */
 };
 
 /* What became of a record that a crew was given. */

@@ -7,7 +7,8 @@
 
 static void check_source(const struct source *source, const struct consumer *consumer)
 {
-	bool has_timer = source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_WAITING;
+	bool has_timer = source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_WAITING ||
+		(source->state == SOURCE_RUNNING && source_is_ordered(source));
 	bool must_have_link = source->state == SOURCE_CONNECTING || source->state == SOURCE_SUBSCRIBING ||
 		source->state == SOURCE_QUEUED || source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING;
 	bool may_have_link = must_have_link || source->state == SOURCE_ENDED;

@@ -98,6 +98,7 @@ static struct crew *crew_new(struct producer *producer, msec now, struct account
 	list_init(&crew->suspects);
 	list_init(&crew->resting);
 	list_init(&crew->dead);
+	list_init(&crew->blocked);
 	list_append(&producer->crews, &crew->place);
 	if (account->epoch == 0)
 		account->epoch = new_epoch(producer);
@@ -107,12 +108,13 @@ static struct crew *crew_new(struct producer *producer, msec now, struct account
 /* Leaves the account in the ledger. */
 static void crew_free(struct crew *crew)
 {
-	struct list *const lists[] = {&crew->unloaded, &crew->ready, &crew->suspects, &crew->resting, &crew->dead};
+	struct list *const lists[] = {&crew->unloaded, &crew->ready, &crew->suspects, &crew->resting, &crew->dead, &crew->blocked};
 
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		LIST_EACH_SAFE (node, after, lists[i])
 			list_remove(node);
 	ASSERT(list_is_empty(&crew->members));
+	crew_leases_fini(crew);
 	heap_remove(&crew->producer->cursors, &crew->cursor_node);
 	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
 	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
@@ -186,9 +188,10 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 		struct open_record *record = open_record_of(open);
 
 		list_append(&crew->unloaded, &record->queue);
-		if (record->holder != 0)
+		if (record->holder != 0 && !crew_is_ordered(crew))
 			crew->reclaim_until = now + RECLAIM_WITHIN;
 	}
+	crew_leases_restore(crew, now);
 	await_members(crew, now);
 	return crew;
 }
@@ -201,8 +204,13 @@ void crews_restore(struct producer *producer, msec now)
 
 void crew_tick(struct crew *crew, msec now, struct outbox *out)
 {
-	if (crew->workers == 0)
+	size_t members = crew->workers;
+
+	crew_leases_close_silent(crew, now, out);
+	if (members == 0)
 		stop_waiting(crew);
+	else if (crew->workers < members)
+		producer_admit(crew->producer, now, out);
 	else
 		crew_feed(crew, now, out);
 }
@@ -223,15 +231,24 @@ void crews_give_up(struct producer *producer)
 
 /* ---- members ---- */
 
-bool crew_accepts(const struct producer *producer, const struct wish *wish)
+enum error crew_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish)
 {
 	const struct crew *crew = wish->room > 0 ? crew_find(producer, &wish->name) : NULL;
 
 	if (wish->answers != producer->options.wants_answers)
-		return false;
+		return ERROR_NOT_ALLOWED;
+	if (crew == NULL)
+		return OK;
+	bool has_same_filter = criteria_equal(crew->account->criteria, wish->criteria);
+
+	if (has_same_filter && group_mode_has_same_order(&crew->account->mode, &wish->mode))
+		return OK;
 	/* Every election empties the groups of a replicated stream, so their filters are fixed. */
-	return crew == NULL || (crew->workers == 0 && !producer->options.is_leader) ||
-		criteria_equal(crew->account->criteria, wish->criteria);
+	if (producer->options.is_leader || wish->mode.order != ORDER_NONE)
+		return ERROR_CONFLICT;
+	if (crew_is_ordered(crew))
+		return link->skills & SKILL_ORDER ? ERROR_CONFLICT : ERROR_NOT_ALLOWED;
+	return crew->workers == 0 ? OK : ERROR_NOT_ALLOWED;
 }
 
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish)
@@ -251,6 +268,7 @@ static struct crew *create_group(const struct subscription *worker, msec now, co
 
 	account->is_group = true;
 	account->name = wish->name;
+	account->mode = wish->mode;
 	account->missed = begin.missed;
 	account->exposed = begin.again;
 	struct crew *crew = crew_new(producer, now, account);
@@ -299,6 +317,8 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 		change_criteria(crew, worker->criteria);
 	crew->account->presence = PRESENCE_CONNECTED;
 	account_set_label(crew->account, bytes_of_text(wish->label));
+	if (wish->mode.attempts > 0)
+		crew->account->mode.attempts = wish->mode.attempts;
 	crew->workers++;
 	crew->commit.has_new_members = true;
 	list_append(&crew->members, &worker->member_place);
@@ -310,7 +330,8 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	worker->room = wish->room;
 	worker->key = wish->reader.key;
 	worker->reached = producer->next;
-	worker->reclaims = worker->has_intro;
+	worker->reclaims = worker->has_intro && !crew_is_ordered(crew);
+	crew_lease_join(worker, now);
 	if (is_new && producer->subscriptions.count == 1)
 		readers_relieve(producer, crew->account->criteria);
 }
@@ -323,6 +344,7 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	if (how->has_parted)
 		crew_take(worker, how->given);
 	left = worker->held_count;
+	crew_lease_leave(worker, how);
 	crew_take_back(worker, now, how);
 	outcome_count_departure(worker, how);
 	list_remove(&worker->member_place);
@@ -355,6 +377,7 @@ bool producer_change_group(struct streams *streams, msec now, struct producer *p
 	} else {
 		ledger_rewind(&producer->ledger, crew->account, offset < producer->next ? offset : producer->next);
 		record_cursor_fini(&crew->fresh);
+		crew->successor_at = 0;
 		crew->asks = false;
 		crew->account->epoch = new_epoch(producer);
 		crew_note_cursor(crew);
@@ -397,7 +420,7 @@ static void check_crew(const struct crew *crew)
 	ASSERT(workers == crew->workers && held == crew->held && (workers > 0) == (account->presence == PRESENCE_CONNECTED));
 	ASSERT(account->open_count ==
 		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
-			length_of(&crew->suspects) + length_of(&crew->dead));
+			length_of(&crew->suspects) + length_of(&crew->dead) + length_of(&crew->blocked) + length_of(&account->keys.parked) + length_of(&account->keys.released));
 	ASSERT(workers == length_of(&crew->members) && (crew->cursor_node.place != 0) == is_served_from_memory(crew));
 	ASSERT(crew->cursor_node.place == 0 || crew->cursor_node.key == account->cursor);
 	ASSERT(account->cursor >= producer_first(producer));

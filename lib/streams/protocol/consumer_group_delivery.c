@@ -11,6 +11,8 @@
  * its records may have crashed it. They become suspects, and each is retried alone. A crash counts as an attempt only for a
  * record that ran alone. A member that reconnects gets its own records back first: it may still be processing them, or have
  * their results.
+ *
+ * In an ordered group, a record is ready only if ledger/key_queues.h allows it, and is blocked instead of dead.
  */
 #include "streams/protocol/streams_internal.h"
 
@@ -41,13 +43,15 @@ static void dead_letter(struct crew *crew, struct open_record *record)
 		list_append(&crew->dead, &record->queue);
 		return;
 	}
-	crew->account->failed++;
+	crew->account->failed += !crew_is_ordered(crew); /* a blocking record was dismissed already */
 	account_finish(crew->account, record);
 }
 
 static bool is_exhausted(const struct crew *crew, const struct open_record *record)
 {
-	return crew->producer->options.tries_max > 0 && record->attempts >= crew->producer->options.tries_max;
+	uint64_t max = crew->account->mode.attempts > 0 ? crew->account->mode.attempts : crew->producer->options.tries_max;
+
+	return record->block != BLOCK_NONE || (max > 0 && record->attempts >= max);
 }
 
 void crew_make_ready(struct crew *crew, struct open_record *record)
@@ -61,12 +65,16 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 		return;
 	}
 	if (is_exhausted(crew, record)) {
-		if (crew->producer->options.is_leader)
+		if (crew_is_ordered(crew) && record->block != BLOCK_DISMISSED)
+			crew_block(crew, record);
+		else if (crew->producer->options.is_leader)
 			crew_note_failed(crew, record);
 		else
 			dead_letter(crew, record);
 		return;
 	}
+	if (key_queues_park(&crew->account->keys, record))
+		return;
 	before = queue->prev;
 	while (before != queue && crew_record_of(before)->offset > record->offset)
 		before = before->prev;
@@ -84,15 +92,19 @@ static void schedule_retry(struct crew *crew, struct open_record *record, msec d
 	list_append(before->next, &record->queue);
 }
 
-static void fail(struct crew *crew, msec now, struct open_record *record)
+static void fail(struct subscription *worker, msec now, struct open_record *record)
 {
+	struct crew *crew = worker->crew;
+
+	worker->retry_due = 0;
 	record->attempts += record->attempts < UINT32_MAX;
 	record->is_marked = true;
 	if (is_exhausted(crew, record)) {
 		crew_make_ready(crew, record);
 		return;
 	}
-	schedule_retry(crew, record, now + backoff_after(&retry_backoff, record->attempts));
+	worker->retry_due = now + backoff_after(&retry_backoff, record->attempts);
+	schedule_retry(crew, record, worker->retry_due);
 }
 
 /* ---- assignment ---- */
@@ -189,7 +201,7 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	}
 	subscription_send(worker, now, stream_wire_oversized(record->offset, size_of(record)), out);
 	record->status = STATUS_OVERSIZED;
-	fail(crew, now, record);
+	fail(worker, now, record);
 }
 
 /* Assigns up to `max` consecutive records, starting with `record`. */
@@ -247,16 +259,23 @@ static bool awaits_holders(struct crew *crew, msec now)
 	return false;
 }
 
-/* Picks the member with the fewest records in flight; ties are broken round-robin. except: may be NULL. */
-static struct subscription *next_worker(const struct crew *crew, const struct subscription *except)
+static bool is_available(const struct subscription *worker, msec now)
+{
+	return !worker->ended && !worker->is_busy && has_room(worker) && crew_lease_allows(worker, now);
+}
+
+/* Picks the healthy member with the fewest records in flight; ties are broken round-robin. except: may be NULL. */
+static struct subscription *next_worker(const struct crew *crew, msec now, const struct subscription *except)
 {
 	struct subscription *best = NULL;
 
 	LIST_EACH (node, &crew->members) {
 		struct subscription *worker = crew_member_of(node);
 
-		if (worker == except || worker->ended || worker->is_busy || !has_room(worker))
+		if (worker == except || !is_available(worker, now) || breaker_is_open(&worker->breaker))
 			continue;
+		if (crew->account->mode.order == ORDER_TOTAL && worker->retry_due == 0)
+			return worker; /* the others stand by until it fails */
 		if (best == NULL || worker->held_count < best->held_count ||
 			(worker->held_count == best->held_count && worker->turn < best->turn))
 			best = worker;
@@ -264,13 +283,64 @@ static struct subscription *next_worker(const struct crew *crew, const struct su
 	return best;
 }
 
-/* Returns when delivery can continue without another event, or MSEC_NEVER. */
+static struct open_record *first_ready(const struct crew *crew, bool is_retry)
+{
+	LIST_EACH (node, &crew->ready)
+		if ((crew_record_of(node)->attempts > 0) == is_retry)
+			return crew_record_of(node);
+	return NULL;
+}
+
+/* A failing member gets one new record after each pause. It gets retries only if the group has no healthy member. */
+static struct open_record *next_for_failing(struct subscription *worker, msec now, bool has_healthy)
+{
+	struct crew *crew = worker->crew;
+
+	if (!has_healthy && !list_is_empty(&crew->suspects))
+		return worker->held_count == 0 ? crew_record_of(crew->suspects.next) : NULL;
+	if (now >= breaker_resume_at(&worker->breaker, has_healthy)) {
+		struct open_record *record = first_ready(crew, false);
+
+		record = record != NULL ? record : crew_open_next(crew, now);
+		if (record != NULL) {
+			worker->breaker.failed_at = now;
+			return record;
+		}
+	}
+	return has_healthy ? NULL : first_ready(crew, true);
+}
+
+/* These two return when delivery can continue without another event, or MSEC_NEVER. */
+static msec deliver_to_failing(struct crew *crew, msec now, struct outbox *out)
+{
+	bool has_healthy = false;
+	msec due = MSEC_NEVER;
+
+	LIST_EACH (node, &crew->members)
+		has_healthy |= !breaker_is_open(&crew_member_of(node)->breaker);
+	LIST_EACH (node, &crew->members) {
+		struct subscription *worker = crew_member_of(node);
+
+		while (breaker_is_open(&worker->breaker) && is_available(worker, now)) {
+			if (pace_allows(&crew->pace, now) == 0)
+				return pace_due(&crew->pace);
+			struct open_record *record = next_for_failing(worker, now, has_healthy);
+			if (record == NULL)
+				break;
+			assign(worker, now, record, 1, out);
+		}
+		msec resume_at = breaker_resume_at(&worker->breaker, has_healthy);
+		due = msec_min(due, resume_at > now ? resume_at : MSEC_NEVER);
+	}
+	return due;
+}
+
 static msec deliver(struct crew *crew, msec now, struct outbox *out)
 {
 	struct subscription *worker, *draining = NULL;
 
 	if (crew->producer->is_paused || crew->number > crew->producer->groups_stored || !crew_is_committed(crew, now) ||
-		!crew_load(crew))
+		!crew_load(crew) || crew_is_paused(crew) || !crew_leases_are_known(crew))
 		return MSEC_NEVER;
 	LIST_EACH (node, &crew->members) {
 		worker = crew_member_of(node);
@@ -279,7 +349,9 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 	}
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
-	while ((worker = next_worker(crew, draining)) != NULL) {
+	if (crew_delays_successor(crew, now, out))
+		return crew->successor_at > now ? crew->successor_at : MSEC_NEVER;
+	while ((worker = next_worker(crew, now, draining)) != NULL) {
 		bool is_suspect_next = draining == NULL && !list_is_empty(&crew->suspects);
 
 		/* The least busy member gets nothing until it is idle, while the others continue with the backlog. */
@@ -296,7 +368,7 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 			return pace_due(&crew->pace);
 		assign(worker, now, record, max, out);
 	}
-	return MSEC_NEVER;
+	return deliver_to_failing(crew, now, out);
 }
 
 /* Members cannot see a gap in the offsets that they get, so the producer reports it to one of them. */
@@ -328,7 +400,11 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 	ASSERT(crew->workers > 0);
 	while (!list_is_empty(&crew->resting) && crew_record_of(crew->resting.next)->due <= now)
 		crew_make_ready(crew, crew_record_of(crew->resting.next));
-	due = deliver(crew, now, out);
+	crew_leases_expire(crew, now);
+	while (!list_is_empty(&crew->account->keys.released))
+		crew_make_ready(crew, crew_record_of(crew->account->keys.released.next));
+	due = crew_leases_grant(crew, now, out);
+	due = msec_min(due, deliver(crew, now, out));
 	crew_note_cursor(crew);
 	window_update(crew->producer);
 	send_gap_and_end(crew, now, out);
@@ -395,12 +471,18 @@ bool crew_hear(struct subscription *worker, msec now, const struct stream_messag
 	worker->is_busy = done->outcome == TASK_NOT_STARTED || done->outcome == TASK_INTERRUPTED;
 	record->is_marked |= done->outcome == TASK_INTERRUPTED;
 	record->is_suspect &= done->outcome != TASK_FAILED;
+	if (done->outcome == TASK_DONE) {
+		breaker_succeed(&worker->breaker);
+		worker->retry_due = 0;
+	} else if (done->outcome == TASK_FAILED && worker->runs_commands) {
+		(void)breaker_fail(&worker->breaker, now, record->offset);
+	}
 	if (done->outcome == TASK_DONE && worker->producer->options.wants_answers)
 		producer_put_fact(worker->producer, PRODUCER_ANSWERED)->sequence = done->sequence;
 	if (done->outcome == TASK_DONE)
 		account_finish(worker->account, record);
 	else if (done->outcome == TASK_FAILED)
-		fail(worker->crew, now, record);
+		fail(worker, now, record);
 	else
 		crew_make_ready(worker->crew, record);
 	return true;
@@ -443,19 +525,23 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 		if (worker->has_intro && !how->has_parted && how->reason != ERROR_REFUSED)
 			record->holder = worker->key;
 		record->is_suspect |= is_crash;
+		if (is_crash)
+			worker->retry_due = now + retry_backoff.min;
 		if (is_attempt)
-			fail(worker->crew, now, record);
+			fail(worker, now, record);
 		else if (is_crash)
 			schedule_retry(worker->crew, record, now + retry_backoff.min);
 		else
 			crew_make_ready(worker->crew, record);
 	}
+	if (worker->room == 1 && (is_crash || how->reason == ERROR_READER_FAILED))
+		worker->crew->successor_at = worker->retry_due;
 }
 
 static void finish_dead(struct crew *crew, uint64_t ticket)
 {
 	while (!list_is_empty(&crew->dead) && crew_record_of(crew->dead.next)->turn <= ticket) {
-		crew->account->failed++;
+		crew->account->failed += !crew_is_ordered(crew);
 		account_finish(crew->account, crew_record_of(crew->dead.next));
 	}
 }

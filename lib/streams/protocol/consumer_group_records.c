@@ -54,16 +54,23 @@ static bool fetch(struct crew *crew)
 	return true;
 }
 
-struct open_record *crew_next_record(struct crew *crew, msec now)
+bool crew_is_at_limit(const struct crew *crew)
+{
+	const struct account *account = crew->account;
+	size_t max = crew->producer->options.is_leader ? CHECKPOINT_RECORDS_MAX : LEDGER_OPEN_MAX;
+
+	return account->open_count + crew->commit.failed.count >= (account->mode.order == ORDER_TOTAL ? 1 : max) ||
+		account->open_bytes >= OPEN_BYTES_MAX;
+}
+
+struct open_record *crew_open_next(struct crew *crew, msec now)
 {
 	struct account *account = crew->account;
+	struct open_record *next = NULL;
 
-	while (list_is_empty(&crew->ready)) {
+	while (next == NULL && !crew_is_at_limit(crew) && crew_may_advance(crew) && fetch(crew)) {
 		struct bytes encoded;
 
-		if (account->open_count == LEDGER_OPEN_MAX || account->open_bytes >= OPEN_BYTES_MAX ||
-			!crew_may_advance(crew) || !fetch(crew))
-			return NULL;
 		if (criteria_match(crew->account->criteria, record_cursor_peek(&crew->fresh, &encoded))) {
 			struct open_record *open = account_open(account, account->cursor, encoded);
 
@@ -71,11 +78,17 @@ struct open_record *crew_next_record(struct crew *crew, msec now)
 			if (crew->producer->options.keep == 0)
 				open->written_at = backlog_written_at(&crew->producer->backlog, now, account->cursor);
 			list_append(&crew->ready, &open->queue);
+			next = key_queues_park(&account->keys, open) ? NULL : open;
 		}
 		record_cursor_advance(&crew->fresh, 1);
 		account->cursor++;
 	}
-	return crew_record_of(crew->ready.next);
+	return next;
+}
+
+struct open_record *crew_next_record(struct crew *crew, msec now)
+{
+	return list_is_empty(&crew->ready) ? crew_open_next(crew, now) : crew_record_of(crew->ready.next);
 }
 
 /* ---- expired and unreadable records ---- */
@@ -131,7 +144,9 @@ void crews_expire(struct producer *producer)
 /* Copies in memory of records that the journal has deleted end with this run. */
 static void expire_copies(struct crew *crew)
 {
-	struct list *const lists[] = {&crew->ready, &crew->suspects, &crew->resting};
+	struct key_queues *keys = &crew->account->keys;
+	/* Parked records come first, because finishing any other record may move one of them. */
+	struct list *const lists[] = {&keys->parked, &keys->released, &crew->blocked, &crew->ready, &crew->suspects, &crew->resting};
 
 	for (size_t i = 0; crew->producer->past != NULL && i < sizeof lists / sizeof lists[0]; i++) {
 		LIST_EACH_SAFE (node, after, lists[i]) {

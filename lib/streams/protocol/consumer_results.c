@@ -110,6 +110,7 @@ void consumer_done(struct streams *streams, link_id id, uint64_t sequence, enum 
 {
 	struct target target = target_of(streams, id);
 
+	source_lease_finish(streams, id, sequence, outcome, out);
 	if (target.link == NULL)
 		return;
 	if (outcome == TASK_INTERRUPTED && target.source != NULL && !target.source->has_accounting)

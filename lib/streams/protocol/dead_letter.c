@@ -316,6 +316,7 @@ static void pass_absent_group(struct producer *producer, struct account *group, 
 		count = producer->picking.count;
 	}
 	group->missed += count;
+	group->lost += group->mode.order != ORDER_NONE ? count : 0;
 	group->first = group->cursor = producer->next;
 	if (producer->subscriptions.count > 0)
 		producer->counts.lost += count;

@@ -90,6 +90,8 @@ enum error leader_refusal(const struct producer *producer, const struct stream_l
 		return ERROR_UNKNOWN_PEER; /* its catalog entry has not arrived */
 	if (!wish->has_intro || !(link->skills & SKILL_REPLICATED))
 		return ERROR_OLDER_RELEASE;
+	if (!producer->allows_modes && !group_mode_is_default(&wish->mode))
+		return ERROR_NEWER_RELEASE;
 	/* A former host that has just returned must not draw consumers away from the restored stream. */
 	if (wish->intro.run >> 32 > producer->run >> 32 &&
 		wish->started_at + wish->intro.uptime < producer->started_at + MEET_WITHIN)
@@ -120,6 +122,11 @@ static void drop_deleted(struct account *group, uint64_t first)
 			account_finish(group, open_record_of(node));
 		}
 	}
+}
+
+void leader_allow_modes(struct producer *producer, bool is_allowed)
+{
+	producer->allows_modes = is_allowed;
 }
 
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out)

@@ -26,6 +26,8 @@ struct stored_group {
 
 /* Like producer_write, for committed records, which are copied. */
 void leader_write(struct producer *producer, msec now, struct bytes records, uint64_t count, struct outbox *out);
+/* Whether checkpoints with a mode can be committed. Until then, a member with a mode gets ERROR_OLDER_RELEASE. */
+void leader_allow_modes(struct producer *producer, bool is_allowed);
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);
 bool leader_awaits_record(const struct producer *producer, uint64_t offset); /* its PRODUCER_WANTED still needs an answer */
 /* Sends DAMAGED to the consumers that wait for one of these records. */

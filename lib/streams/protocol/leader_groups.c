@@ -23,11 +23,7 @@ bool crew_is_committed(const struct crew *crew, msec now)
 
 bool crew_may_advance(const struct crew *crew)
 {
-	const struct account *account = crew->account;
-
-	return !crew->producer->options.is_leader ||
-		(account->cursor < crew->commit.horizon &&
-			account->open_count + crew->commit.failed.count < CHECKPOINT_RECORDS_MAX);
+	return !crew->producer->options.is_leader || crew->account->cursor < crew->commit.horizon;
 }
 
 void crew_note_failed(struct crew *crew, struct open_record *record)
@@ -42,6 +38,13 @@ void crew_note_failed(struct crew *crew, struct open_record *record)
 }
 
 /* ---- committing ---- */
+
+static uint8_t state_of(const struct open_record *record)
+{
+	if (record->block != BLOCK_NONE)
+		return CHECKPOINT_FAILED;
+	return record->is_suspect ? CHECKPOINT_SUSPECT : CHECKPOINT_OPEN;
+}
 
 /* Merges the open and the failed records. Each held record names its member, which gets it back from the next leader. */
 static void list_records(const struct crew *crew, struct checkpoint_records *out)
@@ -59,7 +62,7 @@ static void list_records(const struct crew *crew, struct checkpoint_records *out
 				.holder = record->is_held ? record->member : record->holder,
 				.attempts = record->attempts,
 				.status = record->status,
-				.state = record->is_suspect ? CHECKPOINT_SUSPECT : CHECKPOINT_OPEN});
+				.state = state_of(record)});
 	}
 	while (at < failed->count)
 		checkpoint_records_add(out, failed->record[at++]);
@@ -70,6 +73,8 @@ static void encode(const struct crew *crew, struct buffer *out)
 	const struct account *account = crew->account;
 	struct group_checkpoint checkpoint = {.label = bytes_of_text(account->label != NULL ? account->label : ""),
 		.criteria = criteria_bytes(account->criteria),
+		.mode = account->mode,
+		.lessees = buffer_bytes(&account->lessees),
 		.cursor = account->cursor,
 		.exposed = u64_max(account->exposed, crew->commit.next_horizon),
 		.missed = account->missed,
@@ -86,6 +91,9 @@ static void confirm(struct crew *crew, msec now, struct outbox *out)
 {
 	struct crew_commit *commit = &crew->commit;
 
+	if (commit->version != commit->next_version)
+		commit->proven_at = commit->encoded_at;
+	commit->lessees = commit->next_lessees;
 	commit->version = commit->next_version;
 	commit->horizon = commit->next_horizon;
 	commit->valid_until = commit->encoded_at + CHECKPOINT_AGE_MAX;
@@ -101,12 +109,14 @@ static uint64_t reservation(const struct crew *crew)
 	return crew->workers > 0 ? u64_max(RESERVE_MIN, u64_min(progress, RESERVE_MAX / RESERVE_GROWTH) * RESERVE_GROWTH) : 0;
 }
 
-/* Encodes the group. If it has changed, that is a new version to commit. */
+/* Encodes the group. If it has changed, or if its leases need a new proof of leadership, that is a new version to commit. */
 static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 {
 	struct crew_commit *commit = &crew->commit;
 	struct buffer previous = commit->encoded;
+	bool renews_leases = crew_is_ordered(crew) && crew->workers > 0 && now - commit->proven_at >= MEMBER_LEASE_RENEW_EVERY;
 
+	commit->next_lessees = crew->lessees_added;
 	commit->next_horizon = crew->account->cursor + reservation(crew);
 	commit->horizon = u64_min(commit->horizon, commit->next_horizon);
 	commit->cursor = crew->account->cursor;
@@ -115,7 +125,7 @@ static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 	commit->encoded_at = commit->due = now;
 	commit->encoded = (struct buffer){0};
 	encode(crew, &commit->encoded);
-	if (bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
+	if (!renews_leases && bytes_equal(buffer_bytes(&previous), buffer_bytes(&commit->encoded)))
 		confirm(crew, now, out);
 	else
 		commit->next_version = rng_next(&crew->producer->streams->keys) >> 1 | 1;
@@ -142,6 +152,8 @@ msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink
 	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
 		struct crew_commit *commit = &crew->commit;
 
+		if (crew->workers == 0)
+			crew_leases_expire(crew, now);
 		while (!is_in_flight(crew) && needs_checkpoint(crew, now))
 			take_checkpoint(crew, now, out);
 		if (is_in_flight(crew) && now >= commit->due) {
@@ -167,6 +179,7 @@ static void restore_record(struct account *account, const struct checkpoint_reco
 	record->status = stored->status;
 	record->is_marked = true;
 	record->is_suspect = stored->state == CHECKPOINT_SUSPECT;
+	account_set_block(account, record, stored->state == CHECKPOINT_FAILED ? BLOCK_ACTIVE : BLOCK_NONE);
 }
 
 static struct crew *restore(struct producer *producer, msec now, const struct id *name,
@@ -177,6 +190,8 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 
 	account->is_group = true;
 	account->name = *name;
+	account->mode = checkpoint->mode;
+	buffer_append(&account->lessees, checkpoint->lessees);
 	account->cursor = u64_min(checkpoint->cursor, producer->next);
 	account->exposed = u64_min(checkpoint->exposed, producer->next);
 	account->missed = checkpoint->missed;
@@ -185,7 +200,7 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	enum error error = checkpoint->criteria.size > 0 ? criteria_new(checkpoint->criteria, &account->criteria) : OK;
 	ASSERT(error == OK);
 	for (size_t i = 0; i < checkpoint->records.count && checkpoint->records.record[i].offset < account->cursor; i++) {
-		if (checkpoint->records.record[i].state == CHECKPOINT_FAILED)
+		if (checkpoint->records.record[i].state == CHECKPOINT_FAILED && account->mode.order == ORDER_NONE)
 			checkpoint_records_add(&failed, checkpoint->records.record[i]);
 		else
 			restore_record(account, &checkpoint->records.record[i]);

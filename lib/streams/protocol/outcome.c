@@ -166,7 +166,9 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.offset = account_offset(account),
 		.records = account_backlog(account, producer->next),
 		.in_flight = crew->held,
-		.failed = account->failed,
+		.failed = account->failed + account->blocked,
+		.blocked = account->blocked,
+		.is_paused = crew_is_paused(crew),
 		.lost = account->lost,
 		.members = crew->workers};
 
@@ -219,16 +221,6 @@ bool producer_next_backlog(const struct producer *producer, msec now, struct gro
 	backlog->crew = crew;
 	backlog->has_begun = true;
 	return true;
-}
-
-void producer_dismiss(struct producer *producer, const struct id *group, uint64_t lost, uint64_t failed)
-{
-	struct crew *crew = crew_find(producer, group);
-
-	if (crew == NULL || producer->options.is_leader)
-		return;
-	crew->account->lost -= u64_min(lost, crew->account->lost);
-	crew->account->failed -= u64_min(failed, crew->account->failed);
 }
 
 void producer_set_backlog_size(struct producer *producer, const struct group_backlog *backlog, struct backlog_size size)

@@ -228,7 +228,13 @@ void producer_admit(struct producer *producer, msec now, struct outbox *out)
 	while (producer->waiting_count > 0 && producer->subscriptions.count < producer->options.subscribers_max) {
 		struct stream_link *link = first_in_line(producer);
 		struct wish wish = link->wish;
+		enum error refusal = crew_refusal(producer, link, &wish);
 
+		if (refusal != OK) {
+			producer_unqueue(link);
+			refuse(producer, now, link, (struct refusal){.reason = refusal}, out);
+			continue;
+		}
 		if (!crew_can_be_stored(producer, &wish)) {
 			producer_unqueue(link);
 			refuse_new_group(producer, now, link, out);
@@ -405,6 +411,8 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 	if (producer->past != NULL)
 		ranges_fini(&producer->ledger.owed);   /* the next run waits for their consumers */
 	ledger_serve_absent(&producer->ledger);
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		crew_leases_expire(crew, now);
 	crews_give_up(producer);
 	crews_report_expired(producer);
 }
@@ -589,15 +597,15 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 		hold(producer, now + PROBE_POLL, link, &probed);
 		return;
 	}
-	if (verdict.allowed && crew_accepts(producer, wish) && !crew_can_be_stored(producer, wish)) {
+	if (verdict.allowed && crew_refusal(producer, link, wish) == OK && !crew_can_be_stored(producer, wish)) {
 		criteria_free(wish->criteria);
 		refuse_new_group(producer, now, link, out);
 		return;
 	}
 	if (verdict.allowed && wish->remembers)
 		replace_link(producer, now, link, wish->reader.key, out);
-	if (!verdict.allowed || !crew_accepts(producer, wish))
-		refusal = verdict.allowed && producer->options.is_leader && !wish->answers ? ERROR_CONFLICT : ERROR_NOT_ALLOWED;
+	if (!verdict.allowed || crew_refusal(producer, link, wish) != OK)
+		refusal = verdict.allowed ? crew_refusal(producer, link, wish) : ERROR_NOT_ALLOWED;
 	else if (producer->subscriptions.count < producer->options.subscribers_max)
 		start(producer, now, link, wish, out);
 	else if (producer->ended || producer->waiting_count >= producer->options.waiting_max)

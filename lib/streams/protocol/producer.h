@@ -188,6 +188,9 @@ bool producer_next_backlog(const struct producer *producer, msec now, struct gro
 
 /* Lowers the two counts of a group by at most these numbers. A replicated stream keeps them in checkpoints, and ignores this. */
 void producer_dismiss(struct producer *producer, const struct id *group, uint64_t lost, uint64_t failed);
+/* Gives the blocking records of an ordered group all their attempts again, and returns their number. producer_dismiss
+ * dead-letters them instead. */
+uint64_t producer_retry_group(struct producer *producer, const struct id *group);
 
 /* With options.past, only the owner can measure a backlog. It does so about once a second. */
 struct backlog_size {

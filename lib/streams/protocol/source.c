@@ -116,6 +116,13 @@ static bool is_refusal(enum error reason)
 		reason == ERROR_FRAME_TOO_LARGE || reason == ERROR_NO_PERMISSION;
 }
 
+bool source_was_refused(const struct source *source)
+{
+	enum error reason = source->last_loss;
+
+	return source->failed && (is_refusal(reason) || reason == ERROR_REFUSED || reason == ERROR_STREAM_NOT_FOUND);
+}
+
 static void wait_for_retry(struct source *source, msec now, enum error reason)
 {
 	struct streams *streams = streams_of(source);
@@ -132,7 +139,7 @@ static void put_lost(struct source *source, msec now, enum error reason)
 {
 	struct streams_fact *fact = source_put_fact(source, CONSUMER_LOST);
 
-	fact->reason = reason;
+	fact->reason = source->last_loss = reason;
 	fact->was_there = source->state != SOURCE_CONNECTING;
 	if (reason == ERROR_NOT_ALLOWED && source->refusal != NULL) {
 		fact->message = blob_keep(source->refusal);
@@ -407,6 +414,7 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 		return;
 	}
 	if ((source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) ||
+		(!group_mode_is_default(&source->consumer->options.mode) && !(source->skills & SKILL_ORDER)) ||
 		(source->consumer->options.peeks && !(source->skills & SKILL_PEEKING))) {
 		source_give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
@@ -449,6 +457,10 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 
 void source_tick(struct source *source, msec now, struct outbox *out)
 {
+	if (source->state == SOURCE_RUNNING) {
+		source_lease_renew(source, now, out);
+		return;
+	}
 	ASSERT(source->state == SOURCE_WAITING || source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_ENDED);
 	if (source->end.step == END_DUE) {
 		stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
@@ -530,8 +542,9 @@ static void start_reading(struct source *source, const struct stream_message *pl
 		start.limit = source->session.limit;
 	}
 	source->reading = read_state_start(&source->consumer->reads, source->read, &start);
+	/* In an ordered group, a repeat must run again, because another member may have repeated its predecessor. */
 	if (options->room > 0)
-		dedup_log_attach(&source->read->dedup, start.link, source->has_accounting && !options->answers);
+		dedup_log_attach(&source->read->dedup, start.link, source->has_accounting && !options->answers && !source_is_ordered(source));
 }
 
 void source_advance(struct source *source, uint64_t next)
@@ -596,6 +609,7 @@ static enum error take_started(struct source *source, msec now, const struct str
 	/* The last acknowledgement may have been lost with its link, or made while there was none. */
 	if (source->remembers && is_same && source->read->acknowledged > source->read->first)
 		outbox_send(out, source->link->id, stream_wire_taken(source->read->acknowledged));
+	source_lease_begin(source, now, out);
 	return OK;
 }
 
@@ -654,6 +668,7 @@ static enum error take_end(struct source *source, msec now, const struct stream_
 	if (source->state != SOURCE_RUNNING)
 		return ERROR_MALFORMED;
 	source->state = SOURCE_ENDING;
+	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
 	source->retry = CONSUMER_RETRY_MIN;
 	source_end_begin(source);
 	source->knows_next = false;   /* whatever follows is counted anew */
@@ -711,6 +726,8 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 		return take_oversized(source, arrival->message);
 	case STREAM_DAMAGED:
 		return take_damaged(source, arrival->message);
+	case STREAM_LEASE:
+		return source_lease_receive(source, now, &arrival->message->grant);
 	case STREAM_END:
 		return take_end(source, now, arrival->message);
 	case STREAM_SUBSCRIBE:
@@ -729,6 +746,8 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_OTHERS:
 	case STREAM_INTRO:
 	case STREAM_EXPOSED:
+	case STREAM_MODE:
+	case STREAM_RENEW:
 		break;
 	}
 	return ERROR_MALFORMED;

@@ -19,6 +19,7 @@ struct consumer {
 	bool is_stopped;           /* see consumer_stop */
 	struct read_states reads;
 	enum replication replication;
+	struct list leased;        /* see member_lease.c */
 };
 
 enum source_state {
@@ -50,6 +51,13 @@ struct source_end {
 	link_id link;         /* of the first END, which the owner names; 0: none has arrived */
 	bool is_acknowledged; /* by the owner */
 	bool is_verified;     /* the field of END_ACK */
+};
+
+/* Of the current link; see member_lease.h. */
+struct source_lease {
+	msec requested_at, answered_at; /* the times in the last RENEW and the last LEASE */
+	msec until;
+	struct group_standing standing;
 };
 
 struct source {
@@ -85,6 +93,8 @@ struct source {
 	enum source_listing listing;
 	bool end_seen;                   /* ABSENT: the stream had ended, and no restart was observed */
 	struct source_end end;
+	struct source_lease lease;
+	enum error last_loss;            /* the reason of the last CONSUMER_LOST */
 	struct list absent;              /* in consumer.absent */
 };
 
@@ -117,6 +127,21 @@ void source_advance(struct source *source, uint64_t next); /* the current link h
 void source_send_request(const struct source *source, msec now, struct outbox *out); /* source_request.c */
 
 void source_give_up(struct source *source, msec now, enum error reason, struct outbox *out); /* closes its link, and retries */
+
+bool source_was_refused(const struct source *source); /* at its last attempt, by the producer or by its host */
+
+static inline bool source_is_ordered(const struct source *source)
+{
+	return source->consumer->options.mode.order != ORDER_NONE;
+}
+
+/* member_lease.c */
+void source_lease_begin(struct source *source, msec now, struct outbox *out); /* a subscription has started */
+void source_lease_renew(struct source *source, msec now, struct outbox *out);
+enum error source_lease_receive(struct source *source, msec now, const struct lease_grant *grant);
+void source_lease_add(struct source *source, uint64_t offset, struct bytes records); /* the owner gets them */
+void source_lease_finish(struct streams *streams, link_id link, uint64_t offset, enum task_outcome outcome, struct outbox *out);
+void source_leases_fini(struct consumer *consumer);
 
 /* source_leaders.c */
 bool source_choose_leader(struct source *source, msec now); /* false: none is listed, and the source waits */

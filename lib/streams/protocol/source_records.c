@@ -79,6 +79,7 @@ static void put_slice(struct delivery *delivery, const struct slice *slice)
 		copy_slice(fact, message, slice);
 	}
 	delivery->charged += blob_size(fact->message);
+	source_lease_add(source, slice->offsets.first, slice->records);
 	if (message->kind == STREAM_GIVEN)
 		dedup_log_open(&source->read->dedup, &source->reading->dedup, slice->offsets);
 }

@@ -51,6 +51,9 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_PEEK] = 1,
 		[STREAM_OTHERS] = 3,
 		[STREAM_DAMAGED] = 3,
+		[STREAM_MODE] = 2,
+		[STREAM_RENEW] = 3,
+		[STREAM_LEASE] = 5,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -245,6 +248,49 @@ struct blob *stream_wire_peek(void)
 	return blob_from_buffer(&out);
 }
 
+struct blob *stream_wire_mode(const struct group_mode *mode)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_MODE);
+	group_mode_put(&out, mode);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_renew(msec time, struct bytes carried)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_RENEW);
+	cbor_put_uint(&out, (uint64_t)time);
+	cbor_put_bytes(&out, carried);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_lease(const struct lease_grant *grant)
+{
+	return of_numbers(STREAM_LEASE,
+		(uint64_t[]){(uint64_t)grant->from, (uint64_t)grant->duration, grant->standing.progress, grant->standing.blocked});
+}
+
+void stream_wire_put_carried(struct buffer *out, const struct carried_record *record)
+{
+	uint8_t *item = buffer_extend(out, STREAM_CARRIED_SIZE);
+
+	bytes_put_be64(item, record->key);
+	bytes_put_be64(item + 8, record->offset);
+	item[16] = record->has_succeeded;
+}
+
+bool stream_wire_next_carried(struct bytes *rest, struct carried_record *out)
+{
+	if (rest->size < STREAM_CARRIED_SIZE)
+		return false;
+	*out = (struct carried_record){bytes_get_be64(rest->data), bytes_get_be64(rest->data + 8), rest->data[16] == 1};
+	*rest = bytes_of(rest->data + STREAM_CARRIED_SIZE, rest->size - STREAM_CARRIED_SIZE);
+	return true;
+}
+
 struct blob *stream_wire_others(const struct id *stream, struct bytes list)
 {
 	struct buffer out = {0};
@@ -358,6 +404,13 @@ static uint64_t count_bits(struct bytes bits)
 	return count;
 }
 
+/* An empty batch would be work without progress, and other code adds to sequence numbers without checking for overflow. */
+static void check_numbers(struct cbor *in, const struct stream_message *message)
+{
+	if (message->count == 0 || message->sequence > UINT64_MAX - message->span || message->skipped > message->sequence)
+		cbor_fail(in);
+}
+
 static void decode_picked(struct cbor *in, struct stream_message *message)
 {
 	message->sequence = cbor_uint(in);
@@ -371,13 +424,7 @@ static void decode_picked(struct cbor *in, struct stream_message *message)
 		cbor_fail(in);
 	else if (message->span % 8 != 0 && message->picked.data[message->picked.size - 1] >> message->span % 8 != 0)
 		cbor_fail(in);
-}
-
-/* An empty batch would be work without progress, and other code adds to sequence numbers without checking for overflow. */
-static void check_numbers(struct cbor *in, const struct stream_message *message)
-{
-	if (message->count == 0 || message->sequence > UINT64_MAX - message->span || message->skipped > message->sequence)
-		cbor_fail(in);
+	check_numbers(in, message);
 }
 
 /* A name that people will be shown. */
@@ -464,6 +511,21 @@ static void decode_since(struct cbor *in, struct stream_message *message)
 	}
 }
 
+/* RENEW or LEASE. */
+static void decode_lease(struct cbor *in, struct stream_message *message)
+{
+	message->grant.from = (msec)cbor_uint_up_to(in, INT64_MAX);
+	if (message->kind == STREAM_RENEW) {
+		message->carried = cbor_bytes(in);
+		if (message->carried.size % STREAM_CARRIED_SIZE != 0)
+			cbor_fail(in);
+		return;
+	}
+	message->grant.duration = (msec)cbor_uint_up_to(in, MEMBER_LEASE_VALID);
+	message->grant.standing.progress = (enum group_progress)cbor_uint_up_to(in, PROGRESS_PAUSED);
+	message->grant.standing.blocked = cbor_uint_up_to(in, UINT32_MAX);
+}
+
 static void decode_of_crew(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_JOIN) {
@@ -472,6 +534,10 @@ static void decode_of_crew(struct cbor *in, struct stream_message *message)
 		decode_given(in, message);
 	} else if (message->kind == STREAM_DONE) {
 		decode_done(in, message);
+	} else if (message->kind == STREAM_MODE) {
+		message->mode = group_mode_get(in);
+	} else if (message->kind == STREAM_RENEW || message->kind == STREAM_LEASE) {
+		decode_lease(in, message);
 	} else {
 		message->sequence = cbor_uint(in);
 		message->offset = cbor_uint(in);
@@ -564,6 +630,13 @@ static void decode_sum(struct cbor *in, struct stream_sum *sum)
 	sum->hash = cbor_id(in);
 }
 
+static void decode_parted(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->content = cbor_bool(in);
+	message->stopped = message->kind == STREAM_PARTED && cbor_bool(in);
+}
+
 static void decode_fields(struct cbor *in, struct stream_message *message)
 {
 	switch (message->kind) {
@@ -580,12 +653,14 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		break;
 	case STREAM_PICKED:
 		decode_picked(in, message);
-		check_numbers(in, message);
 		break;
 	case STREAM_JOIN:
 	case STREAM_GIVEN:
 	case STREAM_DONE:
 	case STREAM_ANSWER:
+	case STREAM_MODE:
+	case STREAM_RENEW:
+	case STREAM_LEASE:
 		decode_of_crew(in, message);
 		break;
 	case STREAM_OTHERS:
@@ -613,9 +688,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		break;
 	case STREAM_PARTED:
 	case STREAM_LEFT:
-		message->sequence = cbor_uint(in);
-		message->content = cbor_bool(in);
-		message->stopped = message->kind == STREAM_PARTED && cbor_bool(in);
+		decode_parted(in, message);
 		break;
 	case STREAM_ATTACH:
 		decode_attach(in, message);

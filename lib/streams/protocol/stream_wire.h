@@ -6,7 +6,7 @@
 
 #include "core/base/blob.h"
 #include "core/base/id.h"
-#include "streams/protocol/consumer.h"
+#include "streams/protocol/member_lease.h"
 #include "mesh/tickets/peer_rule.h"
 #include "core/wire/stamp.h"
 
@@ -39,7 +39,10 @@ enum stream_message_kind {
 	STREAM_EXPOSED = 26,
 	STREAM_PEEK = 27,
 	STREAM_OTHERS = 28,
-	STREAM_DAMAGED = 29
+	STREAM_DAMAGED = 29,
+	STREAM_MODE = 30,
+	STREAM_RENEW = 31,
+	STREAM_LEASE = 32
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -70,6 +73,20 @@ struct stream_session {
 	uint64_t epoch;            /* of the group; changes when finished records are to be processed again. 0: plain consumer */
 	uint64_t limit;            /* the subscription ends before this offset; UINT64_MAX: it has no limit */
 	bool is_restored;          /* the producer's data is older than what the consumer has read */
+};
+
+/* An item of RENEW: key [8], offset [8], has_succeeded [1]. The numbers are big-endian. */
+#define STREAM_CARRIED_SIZE 17
+struct carried_record {
+	uint64_t key;              /* group_mode_key */
+	uint64_t offset;
+	bool has_succeeded;        /* false: its command may still run */
+};
+
+struct lease_grant {
+	msec from;                 /* the time in RENEW, on the member's clock; 0: this is no answer */
+	msec duration;             /* up to MEMBER_LEASE_VALID; 0: the consumer is not in an ordered group */
+	struct group_standing standing;
 };
 
 /* What END says about a subscription, and both sides count while it runs. */
@@ -114,6 +131,9 @@ struct stream_message {
 	uint64_t size;             /* OVERSIZED: bytes of the record at `sequence` */
 	struct bytes others;       /* OTHERS, which also has `stream`: whole items of roll_call_list; borrowed */
 	uint64_t position;         /* EXPOSED: an offset, or from a group member a count as in TAKEN */
+	struct group_mode mode;    /* MODE */
+	struct lease_grant grant;  /* LEASE; RENEW: only `from` */
+	struct bytes carried;      /* RENEW; borrowed */
 };
 
 /* Each returns a new blob. */
@@ -131,6 +151,9 @@ struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
 struct blob *stream_wire_exposed(uint64_t position);
 struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count);
 struct blob *stream_wire_peek(void);
+struct blob *stream_wire_mode(const struct group_mode *mode);
+struct blob *stream_wire_renew(msec time, struct bytes carried);
+struct blob *stream_wire_lease(const struct lease_grant *grant);
 struct blob *stream_wire_others(const struct id *stream, struct bytes list);
 struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteria);
 struct blob *stream_wire_attach(const struct id *stream, struct bytes criteria, const struct reader_claim *reader);
@@ -146,6 +169,9 @@ struct blob *stream_wire_refused(const struct peer_lack *lack);
 struct blob *stream_wire_next(uint64_t sequence, uint64_t skipped);
 /* Encodes the sequence, span, skipped, picked and records of a message. */
 struct blob *stream_wire_picked(const struct stream_message *message);
+
+void stream_wire_put_carried(struct buffer *out, const struct carried_record *record);
+bool stream_wire_next_carried(struct bytes *rest, struct carried_record *out);   /* false: there is none left */
 
 /* Makes a BATCH of a records part, in place: the blob's start moves down into the headroom, by at most this many bytes. */
 #define STREAM_BATCH_HEAD_MAX 29

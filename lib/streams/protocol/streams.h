@@ -58,6 +58,12 @@
  *
  *     P -> C  DAMAGED   [29, sequence, count]      the consumer needs these records next, and no replica has them
  *
+ * With SKILL_ORDER (member_lease.h):
+ *
+ *     C -> P  MODE      [30, mode]                 between INTRO and JOIN; see ledger/group_mode.h
+ *     C -> P  RENEW     [31, time, carried]        see struct carried_record
+ *     P -> C  LEASE     [32, time, duration, progress, blocked]     see struct lease_grant
+ *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is
  * BLAKE3(C(records of batch 1) || C(records of batch 2) || ...): a batch is hashed once, however many read it. C is XXH3
  * (checksum.h): TLS has authenticated every byte already, and BLAKE3 of all of them was a fifth of the work at either end.
@@ -76,6 +82,7 @@
 #include "core/base/machine.h"
 #include "streams/protocol/consumer.h"
 #include "streams/records/criteria.h"
+#include "streams/protocol/member_lease.h"
 #include "streams/protocol/outcome.h"
 #include "streams/protocol/persisted_log.h"
 #include "streams/records/picking.h"
@@ -131,6 +138,7 @@ enum streams_fact_kind {
 	PRODUCER_BACKLOG_RELEASED, /* producer, untaken: a limit ended the hold on these records of absent plain consumers */
 	PRODUCER_UNANSWERED,       /* producer, count: consumers that were already running did not connect in time */
 	PRODUCER_FILTER_CHANGED,   /* producer, group, untaken: a new filter applies to this backlog */
+	PRODUCER_BLOCKED,          /* producer, group, sequence, attempts: a failed record blocks its key */
 	CONSUMER_SUBSCRIBED,       /* consumer, peer, link, sequence (0 for one of a crew), again, resumes, before */
 	CONSUMER_QUEUED,           /* consumer, peer, link: that producer has no place, we are in line for one */
 	CONSUMER_BATCH,            /* consumer, peer, link, sequence, count, span, picked, message, records, again */

@@ -14,6 +14,7 @@
 #ifndef STREAMS_STREAMS_INTERNAL_H
 #define STREAMS_STREAMS_INTERNAL_H
 
+#include "core/base/breaker.h"
 #include "core/base/heap.h"
 #include "core/base/list.h"
 #include "core/base/queue.h"
@@ -61,6 +62,7 @@ struct wish {
 	struct id name;                        /* JOIN: of the crew */
 	bool answers;                          /* JOIN */
 	struct origin from;                    /* SINCE */
+	struct group_mode mode;                /* MODE */
 	bool has_intro;
 	struct stream_intro intro;             /* without its label, */
 	char label[ENTRY_NAME_MAX + 1];        /* which is here */
@@ -194,6 +196,7 @@ struct producer {
 	bool choked;                           /* room was lost, and PRODUCER_ROOM not yet given */
 	bool is_gathering;                     /* see producer_gather */
 	bool is_paused;                        /* see producer_pause */
+	bool allows_modes;                     /* see leader_allow_modes */
 	bool ended;
 };
 
@@ -252,6 +255,11 @@ struct subscription {
 	uint64_t reached;                      /* the record behind the last that it was given, or where it was placed */
 	uint64_t turn;                         /* crew.turns when it was last given something */
 	bool is_busy;                          /* it gave one back, and has not asked since */
+	struct lessee *lessee;                 /* only in an ordered group */
+	struct breaker breaker;
+	msec retry_due;                        /* of the record that it has failed last; 0: it has finished one since */
+	uint64_t awaited_probe;                /* see crew_delays_successor; 0: none was sent for it */
+	enum group_progress progress;          /* as that function has last reported it */
 	struct stream_tally tally;
 	struct criteria *criteria;             /* NULL: everything */
 	uint64_t skipped;                      /* records before `producer->next` that it did not ask for or skips, since its last message */
@@ -469,6 +477,8 @@ struct crew_commit {
 	uint64_t cursor;
 	size_t members;
 	bool has_new_members;                  /* since then */
+	msec proven_at;                        /* when the last checkpoint that this leader has committed was taken */
+	uint64_t lessees, next_lessees;        /* crew.lessees_added in that checkpoint, and in the last one taken */
 	msec due;                              /* of the next checkpoint, or of resending the one in flight */
 	struct checkpoint_records failed;      /* they have used up their attempts, and are not open in the account */
 };
@@ -478,12 +488,16 @@ struct crew {
 	struct list place;                     /* in producer.crews or .absent */
 	struct producer *producer;
 	struct account *account;
-	/* Each open record of the account is held by a member, or is in one of these lists: */
+	/* Each open record of the account is held by a member, is in account->keys, or is in one of these lists: */
 	struct list unloaded;                  /* after a restart: to be read from the disk, by offset */
 	struct list ready;                     /* to be given, by offset */
 	struct list suspects;                  /* the same, but each to a member that holds nothing else */
 	struct list resting;                   /* failed, by the time of the next attempt */
 	struct list dead;                      /* failed for good; the owner has not stored the dead letter yet. By ticket */
+	struct list blocked;                   /* with BLOCK_ACTIVE */
+	struct number_table lessees;           /* struct lessee, by the member's key; see consumer_group_leases.c */
+	uint64_t lessees_added;
+	msec successor_at;                     /* when the record at which a sole member has stopped is retried */
 	struct record_cursor fresh;                  /* empty, or the records from the account's cursor on */
 	uint64_t number;                       /* producer.groups_created when it was created; 0: it is from an earlier run */
 	bool asks;                             /* the owner was asked to read */
@@ -505,6 +519,17 @@ static inline struct crew *crew_of(struct list *node)
 	return LIST_OF(node, struct crew, place);
 }
 
+static inline bool crew_is_ordered(const struct crew *crew)
+{
+	return crew->account->mode.order != ORDER_NONE;
+}
+
+/* The keys of lost records are unknown, so no key may continue. */
+static inline bool crew_is_paused(const struct crew *crew)
+{
+	return crew_is_ordered(crew) && crew->account->lost > 0;
+}
+
 static inline struct subscription *crew_member_of(struct list *node)
 {
 	return LIST_OF(node, struct subscription, member_place);
@@ -523,8 +548,8 @@ struct crew *crew_restore(struct producer *producer, msec now, struct account *a
 struct crew *crew_find(const struct producer *producer, const struct id *name); /* NULL: unknown */
 bool crew_is_done(const struct crew *crew);
 void crew_note_cursor(struct crew *crew);                      /* its cursor or its presence has changed */
-/* false: the crew wants other records, or the producer and the subscriber disagree about answers. */
-bool crew_accepts(const struct producer *producer, const struct wish *wish);
+/* Not OK: the group has another filter or order, or the producer and the subscriber disagree about answers. */
+enum error crew_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish);
 /* false: the wish would create a group for which the owner's disk has no room. */
 bool crew_can_be_stored(const struct producer *producer, const struct wish *wish);
 /* Makes a subscriber, which is in the producer's table, a member of its group. Its criteria are freed. */
@@ -544,6 +569,8 @@ void crews_check(const struct producer *producer);
 bool crew_load(struct crew *crew);
 /* The next record to give, opened if necessary. NULL: there is none now. */
 struct open_record *crew_next_record(struct crew *crew, msec now);
+struct open_record *crew_open_next(struct crew *crew, msec now); /* the same, but always one that is new in `ready` */
+bool crew_is_at_limit(const struct crew *crew);                /* of open records */
 /* part: what the owner read, or NULL if the records in `range` are unreadable. */
 void crew_supply(struct crew *crew, const struct record_cursor *part, struct range range);
 void crews_expire(struct producer *producer);                  /* moves groups past records that are no longer retained */
@@ -557,6 +584,24 @@ bool crew_answer(const struct subscription *worker, const struct stream_message 
 void crew_note_status(struct subscription *worker, const struct stream_message *status);
 void crew_take(struct subscription *worker, struct given_count given);         /* the first so many that it was given are done */
 void crew_take_back(struct subscription *worker, msec now, const struct departure *how); /* everything that it holds */
+
+/* consumer_group_failures.c */
+void crew_block(struct crew *crew, struct open_record *record); /* it is in no list */
+struct group_standing crew_standing(const struct crew *crew);  /* of an ordered group */
+/* Whether a new member that runs one command at a time must wait, to get the record at which its predecessor has stopped. */
+bool crew_delays_successor(struct crew *crew, msec now, struct outbox *out);
+
+/* consumer_group_leases.c; a group without order has no leases. */
+void crew_leases_restore(struct crew *crew, msec now);
+void crew_leases_fini(struct crew *crew);
+void crew_lease_join(struct subscription *worker, msec now);
+void crew_lease_leave(struct subscription *worker, const struct departure *how); /* before crew_take_back */
+void crew_lease_renew(struct subscription *worker, msec now, const struct stream_message *renew); /* it has a lessee */
+void crew_leases_expire(struct crew *crew, msec now);          /* those of members that are not connected */
+void crew_leases_close_silent(struct crew *crew, msec now, struct outbox *out);
+msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out); /* returns the next deadline of any lease */
+bool crew_leases_are_known(const struct crew *crew);           /* every key that may still run is locked */
+bool crew_lease_allows(const struct subscription *worker, msec now); /* a new record */
 
 /* ---- replicated streams: leader.c, leader_groups.c ---- */
 

@@ -278,6 +278,8 @@ void subscription_sent(struct subscription *subscription, size_t bytes, struct o
 	ASSERT(bytes <= subscription->outstanding);
 	subscription->outstanding -= bytes;
 	subscription->answered_probe = subscription->producer->probes;
+	if (subscription->crew != NULL && crew_member_of(subscription->crew->members.prev)->progress == PROGRESS_PENDING)
+		stream_timer_set(subscription->producer->streams, &subscription->crew->timer, 0);   /* it may await this answer */
 	subscription->progressed = true;
 	subscription_push(subscription, out);
 	if (subscription->lags)
@@ -353,6 +355,8 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 	worker->progressed = true;
 	if (message->kind == STREAM_TAKEN)
 		crew_take(worker, (struct given_count){message->sequence});
+	else if (message->kind == STREAM_RENEW)
+		crew_lease_renew(worker, now, message);
 	else if (message->kind == STREAM_ASK)
 		worker->is_busy = false;
 	else if (message->kind == STREAM_STATUS)
@@ -373,6 +377,13 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	/* It may still be at work on records of an earlier link, from before those that it was to get on this one. */
 	bool is_position = message->sequence <= producer->next;
 
+	if (message->kind == STREAM_RENEW && subscription->lessee == NULL) {
+		struct lease_grant answer = {.from = message->grant.from, .standing.progress = subscription->progress};
+
+		if (!subscription->ended && !subscription_is_full(subscription))
+			subscription_send(subscription, now, stream_wire_lease(&answer), out);
+		return OK;
+	}
 	if (subscription_peeks(subscription))
 		return peek_receive(subscription, now, message, out);
 	subscription->answered_probe = producer->probes;

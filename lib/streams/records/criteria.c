@@ -93,6 +93,11 @@ static struct bytes behind_mark(struct bytes record)
 	return size > 0 ? bytes_of(record.data + size, record.size - size) : record;
 }
 
+struct bytes criteria_skip_bom(struct bytes record)
+{
+	return behind_mark(record);
+}
+
 static bool matches(const struct criterion *criterion, struct bytes record)
 {
 	if (criterion->kind == CRITERION_FIELD)

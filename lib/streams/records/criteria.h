@@ -39,5 +39,6 @@ struct bytes criteria_bytes(const struct criteria *criteria);     /* encoded, bo
 bool criteria_equal(const struct criteria *a, const struct criteria *b);   /* NULL: everything */
 
 bool criteria_match(const struct criteria *criteria, struct bytes record);   /* NULL matches every record */
+struct bytes criteria_skip_bom(struct bytes record);   /* the record without a leading byte-order mark */
 
 #endif

@@ -13,6 +13,9 @@
 
 #include <string.h>
 
+#define FNV_BASIS UINT64_C(0xcbf29ce484222325)
+#define FNV_PRIME UINT64_C(0x100000001b3)
+
 enum string_result { STRING_BAD, STRING_OTHER, STRING_SAME };
 
 /* Reads a string, from behind its opening quote to behind its closing one. */
@@ -143,20 +146,52 @@ static bool follow(struct json_scan *scan, struct bytes path)
 	return true;
 }
 
-bool json_field_equals(struct bytes record, struct bytes path, struct bytes value)
+static bool find_value(struct bytes record, struct bytes path, struct json_scan *scan)
 {
-	const struct json_scan start = {record.data, record.data + record.size};
-	struct json_scan scan = start;
-
 	ASSERT(path.size > 0);
 	if (record.size == 0)
 		return false;
-	if (!memchr(path.data, '.', path.size) || !json_take(&scan, '{') || !find_member(&scan, path)) {
-		scan = start;
-		if (!follow(&scan, path))
-			return false;
-	}
+	*scan = (struct json_scan){record.data, record.data + record.size};
+	if (memchr(path.data, '.', path.size) && json_take(scan, '{') && find_member(scan, path))
+		return true;
+	scan->at = record.data;
+	return follow(scan, path);
+}
+
+bool json_field_equals(struct bytes record, struct bytes path, struct bytes value)
+{
+	struct json_scan scan;
+
+	if (!find_value(record, path, &scan))
+		return false;
 	if (json_take(&scan, '"'))
 		return compare_string(&scan, value) == STRING_SAME;
 	return value.size > 0 && bytes_equal(take_literal(&scan), value);
+}
+
+static uint64_t add_to_hash(uint64_t hash, struct bytes text)
+{
+	for (size_t i = 0; i < text.size; i++)
+		hash = (hash ^ text.data[i]) * FNV_PRIME;
+	return hash;
+}
+
+uint64_t json_field_hash(struct bytes record, struct bytes path)
+{
+	uint64_t hash = FNV_BASIS;
+	struct json_scan scan;
+
+	if (!find_value(record, path, &scan) || json_take(&scan, '{') || json_take(&scan, '['))
+		return FNV_BASIS;
+	if (!json_take(&scan, '"'))
+		return add_to_hash(hash, take_literal(&scan));
+	for (size_t size = 1; size > 0 && scan.at < scan.end;) {
+		uint8_t out[4] = {*scan.at++};
+
+		if (out[0] == '"')
+			return hash;
+		size = out[0] == '\\' ? json_escape(&scan, out) : 1;
+		hash = add_to_hash(hash, bytes_of(out, size));
+	}
+	return FNV_BASIS;
 }

@@ -16,4 +16,7 @@
  */
 bool json_field_equals(struct bytes record, struct bytes path, struct bytes value);
 
+/* The 64-bit FNV-1a hash of that value. A missing or unreadable member, an object and an array count as the empty string. */
+uint64_t json_field_hash(struct bytes record, struct bytes path);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
+#include "streams/ledger/checkpoint.h"
 
 enum {
 	ID = 1 << 0,
@@ -115,7 +116,11 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 	struct stream_command command;
 
 	(void)state;
-	return stream_command_decode(encoded, &command) == OK && command.kind > STREAM_RESTORE_END ? SKILL_GATE : 0;
+	if (stream_command_decode(encoded, &command) != OK)
+		return 0;
+	if (command.kind == STREAM_PUT_GROUP)
+		return checkpoint_has_mode(command.bytes) ? SKILL_GATE : 0;
+	return command.kind > STREAM_RESTORE_END ? SKILL_GATE : 0;
 }
 
 bool stream_command_needs_serve(struct bytes encoded)

@@ -1,0 +1,116 @@
+/*
+ * consumer_group_failures.c - what a consumer group does after failures: blocked keys, and the return of a sole member.
+ */
+#include "streams/protocol/streams_internal.h"
+
+#include "core/base/minmax.h"
+
+/* ---- blocked keys ---- */
+
+void crew_block(struct crew *crew, struct open_record *record)
+{
+	if (record->block == BLOCK_NONE) {
+		struct streams_fact *fact = producer_put_fact(crew->producer, PRODUCER_BLOCKED);
+
+		fact->group = crew->account->name;
+		fact->sequence = record->offset;
+		fact->attempts = record->attempts;
+	}
+	account_set_block(crew->account, record, BLOCK_ACTIVE);
+	list_append(&crew->blocked, &record->queue);
+}
+
+struct group_standing crew_standing(const struct crew *crew)
+{
+	const struct account *account = crew->account;
+	struct group_standing standing = {PROGRESS_PENDING, account->blocked};
+	bool has_unread = account->cursor < crew->producer->next && !crew_is_at_limit(crew);
+
+	if (crew_is_paused(crew))
+		standing.progress = PROGRESS_PAUSED;
+	else if (crew_is_done(crew))
+		standing.progress = PROGRESS_DRAINED;
+	else if (!has_unread && list_is_empty(&crew->unloaded) && account->keys.queues.count <= account->blocked)
+		standing.progress = PROGRESS_BLOCKED;
+	return standing;
+}
+
+/* Changes up to `max` blocking records, the oldest first, and returns their number. */
+static uint64_t unblock(struct crew *crew, enum record_block block, uint64_t max)
+{
+	uint64_t count = 0;
+
+	LIST_EACH_SAFE (node, after, &crew->account->open) {
+		struct open_record *record = open_record_of(node);
+
+		if (record->block != BLOCK_ACTIVE || count == max)
+			continue;
+		count++;
+		account_set_block(crew->account, record, block);
+		if (block == BLOCK_NONE)
+			record->attempts = 0;
+		if (record->encoded.size > 0)
+			crew_make_ready(crew, record);
+	}
+	if (crew->workers > 0)
+		stream_timer_set(crew->producer->streams, &crew->timer, 0);
+	return count;
+}
+
+void producer_dismiss(struct producer *producer, const struct id *group, uint64_t lost, uint64_t failed)
+{
+	struct crew *crew = crew_find(producer, group);
+
+	if (crew == NULL || producer->options.is_leader)
+		return;
+	crew->account->lost -= u64_min(lost, crew->account->lost);
+	crew->account->failed -= u64_min(failed, crew->account->failed);
+	(void)unblock(crew, BLOCK_DISMISSED, failed);
+}
+
+uint64_t producer_retry_group(struct producer *producer, const struct id *group)
+{
+	struct crew *crew = crew_find(producer, group);
+
+	return crew != NULL && !producer->options.is_leader ? unblock(crew, BLOCK_NONE, UINT64_MAX) : 0;
+}
+
+/* ---- the successor of a sole member, in a group without order ---- */
+
+static bool is_sequential(const struct subscription *worker)
+{
+	return worker->room == 1 && worker->runs_commands && !worker->ended;
+}
+
+/* The predecessor may have crashed unnoticed. A NEXT that repeats its position has no effect, but its transport answers. */
+static bool awaits_predecessor(struct subscription *worker, msec now, struct outbox *out)
+{
+	struct subscription *first = crew_member_of(worker->crew->members.next);
+
+	if (worker->crew->workers != 2 || !is_sequential(first) || first->held_count == 0)
+		return false;
+	if (worker->awaited_probe == 0) {
+		worker->awaited_probe = ++worker->producer->probes;
+		subscription_send(first, now, stream_wire_next(first->reached, 0), out);
+	}
+	return first->answered_probe < worker->awaited_probe;
+}
+
+static void report_progress(struct subscription *worker, msec now, enum group_progress progress, struct outbox *out)
+{
+	if (worker->progress != progress && !worker->ended && (worker->link->skills & SKILL_ORDER))
+		subscription_send(worker, now, stream_wire_lease(&(struct lease_grant){.standing.progress = progress}), out);
+	worker->progress = progress;
+}
+
+bool crew_delays_successor(struct crew *crew, msec now, struct outbox *out)
+{
+	struct subscription *newest = crew_member_of(crew->members.prev);
+	bool is_delayed = !crew_is_ordered(crew) && newest->given == 0 && is_sequential(newest) &&
+		(crew->workers == 1 ? now < crew->successor_at : awaits_predecessor(newest, now, out));
+
+	LIST_EACH (node, &crew->members)
+		report_progress(crew_member_of(node), now,
+			is_delayed && node == crew->members.prev ? PROGRESS_PENDING : PROGRESS_DRAINED, out);
+	return is_delayed;
+}

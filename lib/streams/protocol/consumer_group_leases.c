@@ -1,0 +1,228 @@
+/*
+ * consumer_group_leases.c - the producer's side of member_lease.h. A lessee is a member that may be running commands.
+ *
+ *      L1  The keys that a lessee held on a lost link stay locked until it reports that they are free, or its lease expires.
+ *      L2  A restored group does not know these keys, so it delivers nothing until each stored lessee has reported or expired.
+ *      L3  A leader grants a lease only to a lessee that a committed checkpoint lists.
+ *      L4  That lease counts from the time at which the checkpoint was taken. Any later leader starts after that time, so a
+ *          deposed leader cannot extend a lease beyond the wait of L2.
+ */
+#include "streams/protocol/streams_internal.h"
+
+#include "core/base/memory.h"
+
+#define GRANT_MIN 2000 /* msec; a shorter lease is neither granted nor used for a new record */
+
+struct lessee {
+	struct subscription *member; /* NULL: it is not connected */
+	uint64_t serial; /* crew.lessees_added when it was added */
+	bool has_reported; /* `keys` is complete */
+	struct queue keys; /* uint64_t: those that it has locked */
+	msec expires_at;
+	msec granted_until; /* on the current link, approximately */
+	msec request; /* the time in its unanswered RENEW */
+	msec answer_at; /* MSEC_NEVER: there is none */
+};
+
+static void update_stored_list(struct crew *crew)
+{
+	buffer_clear(&crew->account->lessees);
+	for (size_t i = 0; i < crew->lessees.count; i++)
+		bytes_put_be64(buffer_extend(&crew->account->lessees, sizeof(uint64_t)), crew->lessees.slot[i].key);
+	crew->commit.has_new_members = true;
+}
+
+static struct lessee *add_lessee(struct crew *crew, msec now, uint64_t key)
+{
+	struct lessee *lessee = memory_new(sizeof *lessee);
+
+	lessee->serial = ++crew->lessees_added;
+	lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
+	lessee->answer_at = MSEC_NEVER;
+	number_table_put(&crew->lessees, key, lessee);
+	return lessee;
+}
+
+static void lock_key(struct crew *crew, struct lessee *lessee, uint64_t key)
+{
+	*(uint64_t *)queue_put(&lessee->keys, sizeof key) = key;
+	key_queues_lock(&crew->account->keys, key);
+}
+
+static void unlock_keys(struct crew *crew, struct lessee *lessee)
+{
+	uint64_t key;
+
+	while (queue_take(&lessee->keys, &key, sizeof key))
+		key_queues_unlock(&crew->account->keys, key);
+	queue_fini(&lessee->keys);
+}
+
+static void remove_lessee(struct crew *crew, uint64_t key)
+{
+	struct lessee *lessee = number_table_remove(&crew->lessees, key);
+
+	if (lessee == NULL)
+		return;
+	unlock_keys(crew, lessee);
+	memory_free(lessee);
+	update_stored_list(crew);
+}
+
+void crew_leases_restore(struct crew *crew, msec now)
+{
+	struct bytes stored = buffer_bytes(&crew->account->lessees);
+
+	for (size_t at = 0; crew_is_ordered(crew) && at + sizeof(uint64_t) <= stored.size; at += sizeof(uint64_t))
+		if (number_table_get(&crew->lessees, bytes_get_be64(stored.data + at)) == NULL)
+			(void)add_lessee(crew, now, bytes_get_be64(stored.data + at));
+}
+
+void crew_leases_fini(struct crew *crew)
+{
+	for (size_t i = 0; i < crew->lessees.count; i++)
+		unlock_keys(crew, crew->lessees.slot[i].value);
+	number_table_free_all(&crew->lessees);
+}
+
+void crew_lease_join(struct subscription *worker, msec now)
+{
+	struct crew *crew = worker->crew;
+	struct lessee *lessee = number_table_get(&crew->lessees, worker->key);
+
+	if (!crew_is_ordered(crew) || (lessee != NULL && lessee->member != NULL))
+		return; /* a member with the key of another gets no lease */
+	if (lessee == NULL) {
+		lessee = add_lessee(crew, now, worker->key);
+		lessee->has_reported = true;
+		update_stored_list(crew);
+	}
+	lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
+	lessee->member = worker;
+	worker->lessee = lessee;
+}
+
+void crew_lease_leave(struct subscription *worker, const struct departure *how)
+{
+	struct lessee *lessee = worker->lessee;
+
+	if (lessee == NULL)
+		return;
+	worker->lessee = NULL;
+	lessee->member = NULL;
+	lessee->granted_until = 0;
+	lessee->answer_at = MSEC_NEVER;
+	LIST_EACH (node, &worker->held)
+		lock_key(worker->crew, lessee, crew_record_of(node)->key_queue->key); /* L1 */
+	if (how->has_parted || (lessee->has_reported && queue_is_empty(&lessee->keys)))
+		remove_lessee(worker->crew, worker->key);
+}
+
+/*
+ * If the record was last assigned to this member, no earlier record of its key has run since. Any other record must be repeated,
+ * so that it follows the repeats of its predecessors.
+ */
+static void finish_carried(const struct subscription *worker, uint64_t offset)
+{
+	LIST_EACH (node, &worker->account->open) {
+		struct open_record *record = open_record_of(node);
+
+		if (record->offset < offset)
+			continue;
+		if (record->offset == offset && record->holder == worker->key && !record->is_held)
+			account_finish(worker->account, record);
+		return;
+	}
+}
+
+void crew_lease_renew(struct subscription *worker, msec now, const struct stream_message *renew)
+{
+	struct crew *crew = worker->crew;
+	struct lessee *lessee = worker->lessee;
+	struct list *const runnable[] = {&crew->ready, &crew->suspects};
+	struct bytes rest = renew->carried;
+	struct carried_record carried;
+
+	unlock_keys(crew, lessee);
+	while (stream_wire_next_carried(&rest, &carried)) {
+		if (carried.has_succeeded)
+			finish_carried(worker, carried.offset);
+		else
+			lock_key(crew, lessee, carried.key);
+	}
+	for (size_t i = 0; i < 2 && !queue_is_empty(&lessee->keys); i++)
+		LIST_EACH_SAFE (node, after, runnable[i])
+			(void)key_queues_park(&crew->account->keys, crew_record_of(node));
+	lessee->has_reported = true;
+	lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
+	lessee->request = renew->grant.from;
+	/* If this process was stopped, `now` may be older than the request. The next reading of the clock cannot be. */
+	lessee->answer_at = now + 1;
+}
+
+void crew_leases_expire(struct crew *crew, msec now)
+{
+	for (size_t i = crew->lessees.count; i-- > 0;) {
+		const struct lessee *lessee = crew->lessees.slot[i].value;
+
+		if (lessee->member == NULL && now >= lessee->expires_at)
+			remove_lessee(crew, crew->lessees.slot[i].key);
+	}
+}
+
+void crew_leases_close_silent(struct crew *crew, msec now, struct outbox *out)
+{
+	LIST_EACH_SAFE (node, after, &crew->members) {
+		struct subscription *worker = crew_member_of(node);
+
+		if (worker->lessee != NULL && !worker->ended && now >= worker->lessee->expires_at)
+			subscription_close(worker, now, (struct departure){.reason = ERROR_IDLE}, out);
+	}
+}
+
+static msec grantable(const struct crew *crew, msec now, const struct lessee *lessee)
+{
+	if (!crew->producer->options.is_leader)
+		return MEMBER_LEASE_VALID;
+	if (lessee->serial > crew->commit.lessees)
+		return 0; /* L3 */
+	return crew->commit.proven_at + MEMBER_LEASE_VALID - now; /* L4 */
+}
+
+msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out)
+{
+	msec due = MSEC_NEVER;
+
+	for (size_t i = 0; i < crew->lessees.count; i++) {
+		struct lessee *lessee = crew->lessees.slot[i].value;
+		struct subscription *member = lessee->member;
+		msec duration = now >= lessee->answer_at ? grantable(crew, now, lessee) : 0;
+
+		if (member != NULL && member->ended)
+			continue;
+		if (member != NULL && duration > GRANT_MIN) {
+			lessee->granted_until = lessee->answer_at + duration;
+			lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
+			lessee->answer_at = MSEC_NEVER;
+			subscription_send(member, now,
+				stream_wire_lease(&(struct lease_grant){lessee->request, duration, crew_standing(crew)}), out);
+		}
+		due = msec_min(due, now < lessee->answer_at ? lessee->answer_at : MSEC_NEVER);
+		due = msec_min(due, lessee->expires_at);
+	}
+	return due;
+}
+
+/* L2 */
+bool crew_leases_are_known(const struct crew *crew)
+{
+	for (size_t i = 0; i < crew->lessees.count; i++)
+		if (!((const struct lessee *)crew->lessees.slot[i].value)->has_reported)
+			return false;
+	return true;
+}
+
+bool crew_lease_allows(const struct subscription *worker, msec now)
+{
+	return !crew_is_ordered(worker->crew) || (worker->lessee != NULL && now + GRANT_MIN <= worker->lessee->granted_until);
+}

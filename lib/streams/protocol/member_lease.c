@@ -1,0 +1,190 @@
+/* member_lease.c - the member's side; see member_lease.h. */
+#include "streams/protocol/member_lease.h"
+
+#include "core/base/memory.h"
+#include "streams/protocol/source.h"
+
+#define CARRIED_MAX 400 /* fits into one message; a member runs fewer commands, and soon returns the other records */
+#define RESULT_AGE_MAX 60000 /* msec after its lease for which a result waits for its producer */
+
+/* A record from its arrival until its producer has the result. It outlives its source. */
+struct leased_record {
+	struct list place; /* in consumer.leased */
+	struct id producer;
+	link_id link;
+	struct carried_record record;
+	msec until;
+};
+
+static struct leased_record *leased_of(struct list *node)
+{
+	return LIST_OF(node, struct leased_record, place);
+}
+
+static void forget(struct leased_record *leased)
+{
+	list_remove(&leased->place);
+	memory_free(leased);
+}
+
+static struct leased_record *find(const struct streams *streams, link_id link, uint64_t offset, struct consumer **owner)
+{
+	LIST_EACH (place, &streams->consumers) {
+		*owner = LIST_OF(place, struct consumer, place);
+		LIST_EACH (node, &(*owner)->leased)
+			if (leased_of(node)->link == link && leased_of(node)->record.offset == offset)
+				return leased_of(node);
+	}
+	return NULL;
+}
+
+static bool is_carried(const struct consumer *consumer, const struct leased_record *leased)
+{
+	const struct source *source = id_table_get(&consumer->sources, &leased->producer);
+
+	return source == NULL || source->state != SOURCE_RUNNING || source->link->id != leased->link;
+}
+
+/* Running records are listed to every producer, because a restarted one may have another identity. */
+static void send_renew(struct source *source, struct outbox *out)
+{
+	struct buffer carried = {0};
+
+	LIST_EACH_SAFE (node, after, &source->consumer->leased) {
+		struct leased_record *leased = leased_of(node);
+		bool is_own = id_equal(&leased->producer, &source->peer);
+
+		if (leased->record.has_succeeded ? is_own : is_carried(source->consumer, leased))
+			stream_wire_put_carried(&carried, &leased->record);
+		if (leased->record.has_succeeded && (is_own || source->lease.requested_at - leased->until > RESULT_AGE_MAX))
+			forget(leased);
+	}
+	if (carried.size / STREAM_CARRIED_SIZE <= CARRIED_MAX)
+		outbox_send(out, source->link->id, stream_wire_renew(source->lease.requested_at, buffer_bytes(&carried)));
+	buffer_fini(&carried);
+}
+
+void source_lease_begin(struct source *source, msec now, struct outbox *out)
+{
+	source->lease = (struct source_lease){.answered_at = now};
+	if (!source_is_ordered(source))
+		return;
+	source->lease.standing.progress = PROGRESS_PENDING;
+	source_lease_renew(source, now, out);
+}
+
+void source_lease_renew(struct source *source, msec now, struct outbox *out)
+{
+	source->lease.requested_at = now;
+	send_renew(source, out);
+	if (source_is_ordered(source))
+		stream_timer_set(source->consumer->streams, &source->timer, now + MEMBER_LEASE_RENEW_EVERY);
+}
+
+enum error source_lease_receive(struct source *source, msec now, const struct lease_grant *grant)
+{
+	if (source->state != SOURCE_RUNNING || grant->from > source->lease.requested_at)
+		return ERROR_MALFORMED;
+	source->lease.answered_at = msec_max(source->lease.answered_at, grant->from);
+	source->lease.until = msec_max(source->lease.until, grant->from + grant->duration);
+	source->lease.standing = grant->standing;
+	LIST_EACH (node, &source->consumer->leased) {
+		struct leased_record *leased = leased_of(node);
+
+		if (now < leased->until && id_equal(&leased->producer, &source->peer))
+			leased->until = msec_max(leased->until, source->lease.until);
+	}
+	return OK;
+}
+
+void source_lease_add(struct source *source, uint64_t offset, struct bytes records)
+{
+	struct bytes record;
+
+	while (source_is_ordered(source) && records_next(&records, &record)) {
+		struct leased_record *leased = memory_new(sizeof *leased);
+
+		leased->producer = source->peer;
+		leased->link = source->link->id;
+		leased->record.offset = offset++;
+		leased->record.key = group_mode_key(&source->consumer->options.mode, record);
+		leased->until = source->lease.until;
+		list_append(&source->consumer->leased, &leased->place);
+		source->lease.standing.progress = PROGRESS_PENDING;
+	}
+}
+
+void source_lease_finish(struct streams *streams, link_id link, uint64_t offset, enum task_outcome outcome, struct outbox *out)
+{
+	struct consumer *consumer = NULL;
+	struct leased_record *leased = find(streams, link, offset, &consumer);
+
+	if (leased == NULL)
+		return;
+	struct source *source = id_table_get(&consumer->sources, &leased->producer);
+	bool was_carried = is_carried(consumer, leased);
+
+	if (was_carried && outcome == TASK_DONE)
+		leased->record.has_succeeded = true;
+	else
+		forget(leased);
+	if (was_carried && source != NULL && source->state == SOURCE_RUNNING)
+		send_renew(source, out);
+}
+
+void source_leases_fini(struct consumer *consumer)
+{
+	LIST_EACH_SAFE (node, after, &consumer->leased)
+		forget(leased_of(node));
+}
+
+msec member_lease_until(const struct streams *streams, link_id link, uint64_t offset)
+{
+	struct consumer *consumer = NULL;
+	const struct leased_record *leased = find(streams, link, offset, &consumer);
+
+	return leased != NULL ? leased->until : 0;
+}
+
+struct group_standing member_lease_standing(const struct consumer *consumer)
+{
+	struct group_standing all = {PROGRESS_DRAINED, 0};
+
+	for (size_t i = 0; i < consumer->sources.count; i++) {
+		const struct source *source = consumer->sources.slot[i].value;
+		enum group_progress progress = source->lease.standing.progress;
+
+		if (source->state != SOURCE_RUNNING)
+			continue;
+		all.blocked += source->lease.standing.blocked;
+		if (all.progress != PROGRESS_PENDING && (progress == PROGRESS_PENDING || progress > all.progress))
+			all.progress = progress;
+	}
+	return all;
+}
+
+void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
+{
+	for (size_t i = 0; i < consumer->sources.count; i++) {
+		struct source *source = consumer->sources.slot[i].value;
+
+		if (source->state == SOURCE_RUNNING && (source->skills & SKILL_ORDER))
+			source_lease_renew(source, now, out);
+	}
+}
+
+bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
+{
+	for (size_t i = 0; i < consumer->sources.count; i++) {
+		const struct source *source = consumer->sources.slot[i].value;
+
+		if (source->state == SOURCE_RUNNING) {
+			if ((source->skills & SKILL_ORDER) && source->lease.answered_at < probed_at)
+				return false;
+		} else if (source->state != SOURCE_ENDING && source->state != SOURCE_ENDED && source->state != SOURCE_ABSENT &&
+			!source_was_refused(source)) {
+			return false;
+		}
+	}
+	return true;
+}

@@ -1,0 +1,44 @@
+/*
+ * member_lease.h - the leases under which the members of an ordered consumer group run their commands.
+ *
+ * A member sends RENEW with the time on its clock, and LEASE grants a duration from that time on. The member stops a command
+ * whose lease ends. The producer therefore knows when the commands of an unreachable member are gone.
+ *
+ * A command outlives the link that delivered its record. RENEW lists these *carried* records, so that the producer, or the next
+ * leader, holds back their keys and no others. The producer's side is consumer_group_leases.c.
+ */
+#ifndef STREAMS_MEMBER_LEASE_H
+#define STREAMS_MEMBER_LEASE_H
+
+#include "streams/protocol/consumer.h"
+
+/* All in msec. */
+#define MEMBER_LEASE_RENEW_EVERY 1000
+#define MEMBER_LEASE_VALID 7500 /* the longest grant */
+#define MEMBER_LEASE_GRACE 2000 /* after its end, until the command must be dead */
+#define MEMBER_LEASE_EXPIRY 10000 /* from a grant until the producer releases the keys; includes a margin for clock drift */
+
+/* Why a member gets no records. LEASE carries these numbers. */
+enum group_progress {
+	PROGRESS_DRAINED, /* no record is waiting, or the group is not ordered */
+	PROGRESS_PENDING, /* records are running, or wait for a retry or a lease */
+	PROGRESS_BLOCKED, /* only blocked keys are left */
+	PROGRESS_PAUSED /* the group has lost records */
+};
+
+struct group_standing {
+	enum group_progress progress;
+	uint64_t blocked; /* keys */
+};
+
+/* When the command for a delivered record must be stopped. The time only grows, and never once it has passed. */
+msec member_lease_until(const struct streams *streams, link_id link, uint64_t offset);
+/* Combines the last reports of the connected producers. PROGRESS_PENDING takes precedence. */
+struct group_standing member_lease_standing(const struct consumer *consumer);
+
+/* Any consumer may send RENEW as a probe. The answer follows the records that the producer has already sent. */
+void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out);
+/* Whether every listed producer has ended, has refused the consumer, or has answered a probe of that time or later. */
+bool member_lease_is_answered(const struct consumer *consumer, msec probed_at);
+
+#endif

@@ -26,6 +26,8 @@ struct consume_source {
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
 	msec leader_lost_at;
 	struct id replicated; /* the source that is being read; zero: none */
+	struct group_standing standing; /* see ordered.h */
+	size_t producers_max; /* that were read at the same time */
 	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */
 };
 
@@ -67,6 +69,7 @@ struct consume {
 	int status;
 	msec last_record_at;
 	uint64_t idle_checked; /* `records` plus 1 when --idle last checked the leaders; 0: never */
+	msec probed_at; /* when --idle or --for asked the sources to confirm that they have no record; 0: not yet */
 	msec confirm_by;  /* at the exit: deadline for producers to confirm that they have the last acknowledgement */
 	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };

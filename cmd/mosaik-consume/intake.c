@@ -3,6 +3,7 @@
 
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "cmd/mosaik-consume/ordered.h"
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
 #include "cmd/shared/session/refusal.h"
@@ -285,7 +286,8 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 {
 	char peer[ID_SHORT_SIZE];
 
-	if (replicated_on_fact(consume, source_of(consume, fact->consumer), fact))
+	if (ordered_on_fact(consume, source_of(consume, fact->consumer), fact) ||
+		replicated_on_fact(consume, source_of(consume, fact->consumer), fact))
 		return;
 	id_format_short(&fact->peer, peer);
 	if (fact->kind == CONSUMER_SUBSCRIBED)

@@ -15,6 +15,7 @@
 
 #include "core/base/memory.h"
 #include "cmd/mosaik-consume/intake.h"
+#include "cmd/mosaik-consume/ordered.h"
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
 #include "cmd/mosaik-consume/unserved.h"
@@ -24,6 +25,7 @@
 #include "io/runtime/runtime.h"
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
+#define ANSWER_WITHIN 3000         /* msec for the sources to confirm that they have no record */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */
 
 static void on_output(void *self)
@@ -121,6 +123,7 @@ static void leave(struct consume *consume, int status)
 		print_stats(consume, now);
 	replicated_warn_at_exit(consume, status);
 	resume_warn_at_exit(consume, status);
+	runner_close(consume->runner);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);
 	for (size_t i = 0; i < consume->source_count; i++)
@@ -390,7 +393,7 @@ static bool holds_records(const struct consume *consume)
 static bool is_busy(const struct consume *consume)
 {
 	return !consume->writable || (consume->runner && runner_has_job(consume->runner)) || holds_records(consume) ||
-		replicated_awaits_leader(consume);
+		replicated_awaits_leader(consume) || ordered_is_pending(consume);
 }
 
 /* Whether a source of this stream has confirmed that it has nothing more, as far as --idle and --for can tell. */
@@ -405,7 +408,23 @@ static bool has_answered(const struct consume *consume, const struct consume_sou
 		if (channel.state == CHANNEL_RUNNING && (catalog_is_suspected(node_catalog(consume_node(consume)), &channel.peer) ||
 			runtime_stream_is_silent(consume->session.runtime, &channel.peer)))
 			return false;
-	return source->has_producer && source->leader < LEADER_LOST;
+	return source->has_producer && source->leader < LEADER_LOST && member_lease_is_answered(source->consumer, consume->probed_at);
+}
+
+/* Probes the sources once, and returns whether an answer may still arrive. A source may have frozen a moment ago. */
+static bool awaits_answers(struct consume *consume, msec now)
+{
+	bool is_first = consume->probed_at == 0, is_answered = true;
+
+	if (consume->records > 0 || consume->done)
+		return false;
+	consume->probed_at = is_first ? now : consume->probed_at;
+	for (size_t i = 0; i < consume->source_count; i++) {
+		if (is_first)
+			node_probe_producers(consume_node(consume), now, consume->source[i].consumer);
+		is_answered &= member_lease_is_answered(consume->source[i].consumer, consume->probed_at);
+	}
+	return !is_answered && now < consume->probed_at + ANSWER_WITHIN;
 }
 
 /* The end of --idle or --for. Status 1 means that there was no record, which only a source can confirm. */
@@ -414,6 +433,10 @@ static void finish_on_time(struct consume *consume)
 	int status = consume->records > 0 ? EXIT_YES : EXIT_NO;
 	char hint[AWAITED_HINT_SIZE];
 
+	if (!consume->done && ordered_report_stuck(consume))
+		consume_finish(consume, EXIT_DATA);
+	if (!consume->done && status == EXIT_NO && ordered_is_pending(consume))
+		warn("the consumer group has records that wait for a retry, a lease or another member");
 	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
 		const struct consume_source *source = &consume->source[i];
 
@@ -444,9 +467,11 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 	if (session_is_late(&consume->session, now)) {
 		interrupt(consume, SIGKILL, EXIT_DEADLINE);
 	} else if (is_given(settings->idle) && is_dry && !is_busy(consume) && now - consume->last_record_at >= settings->idle) {
-		if (replicated_confirms_idle(consume, now))
+		if (replicated_confirms_idle(consume, now) && !awaits_answers(consume, now))
 			finish_on_time(consume);
 	} else if (is_given(settings->run_for) && now - consume->session.started_at >= settings->run_for) {
+		if (awaits_answers(consume, now))
+			return;
 		finish_on_time(consume);
 		start_no_more(consume);
 	} else if (!was_served(consume) && now >= wait_ends_at(consume)) {
@@ -478,6 +503,8 @@ static bool run_commands(struct consume *consume)
 	worker_report(&consume->worker, consume_node(consume), consume->runner);
 	if (ended.interrupted > 0)
 		readings_cut(&consume->readings);
+	if (ended.status != 0)
+		finish_with_error(consume, ended.status);
 	if (ended.failed > 0 && consume->settings.strict && consume->status <= EXIT_NO) {
 		report("command", NULL, "a command failed (--strict)");
 		finish_with_error(consume, EXIT_DATA);
@@ -539,6 +566,7 @@ static void turn(void *self, msec now)
 	if (acks_are_due(&consume->acks, now) || (consume->worker.is_on && is_written && !consume->done))
 		give_receipts(consume, now);
 	replicated_turn(consume, now);
+	ordered_turn(consume);
 	look_at_clock(consume, now, !more);
 	if (!is_written && session_is_late(&consume->session, now)) {
 		is_written = flush(consume);   /* only the rest of one record is pending now */
@@ -567,7 +595,10 @@ static msec deadline(void *self)
 	const struct consume *consume = self;
 	const struct consume_settings *settings = &consume->settings;
 	msec due = consume->done && consume->readings.is_settling ? give_up_at(consume) : session_deadline(&consume->session);
+	msec answers_due = consume->probed_at != 0 && consume->records == 0 ? consume->probed_at + ANSWER_WITHIN : 0;
 
+	if (consume->runner)
+		due = msec_min(due, runner_deadline(consume->runner));
 	due = msec_min(due, msec_min(consume->progress.due, consume->acks.due));
 	/* A deadline about which turn() would do nothing must be left out: the loop would run again and again without sleeping. */
 	if (consume->done)
@@ -575,13 +606,13 @@ static msec deadline(void *self)
 	due = msec_min(due, replicated_deadline(consume));
 	due = msec_min(due, solo_deadline(&consume->worker.solo));
 	if (is_given(settings->idle) && !is_busy(consume))
-		due = msec_min(due, consume->last_record_at + settings->idle);
+		due = msec_min(due, msec_max(consume->last_record_at + settings->idle, answers_due));
 	if (consume->catalog_due > runtime_now(consume->session.runtime))
 		due = msec_min(due, consume->catalog_due);
 	if (awaits_lost_until(consume) > runtime_now(consume->session.runtime))
 		due = msec_min(due, awaits_lost_until(consume));
 	if (is_given(settings->run_for))
-		due = msec_min(due, consume->session.started_at + settings->run_for);
+		due = msec_min(due, msec_max(consume->session.started_at + settings->run_for, answers_due));
 	if (!was_served(consume) || wait_ends_at(consume) > runtime_now(consume->session.runtime))
 		due = msec_min(due, wait_ends_at(consume));
 	return due;
@@ -645,13 +676,11 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->writable = true;
 	consume->catalog_due = MSEC_NEVER;
 	if (argv) {
-		consume->runner = runner_new(consume->session.runtime, argv, settings->parallel, &consume->acks);
+		consume->runner = runner_new(consume->session.runtime, argv, settings, &consume->acks);
 	} else {
 		runtime_mind_reader(consume->session.runtime);
 		output_hold_reserve(consume->output);
 	}
-	if (options.answers)
-		runner_collects(consume->runner);
 	consume->worker = (struct worker){.is_on = options.room > 0, .answers = options.answers};
 	consume->readings = (struct readings){.has_commands = argv != NULL, .is_shared = options.room > 0};
 	consume->acks = acks_new(options.room > 0 && !argv);

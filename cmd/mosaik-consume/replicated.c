@@ -60,10 +60,6 @@ static void on_lost(struct consume *consume, struct consume_source *source, cons
 		consume_finish(consume, EXIT_REFUSED);
 	} else if (fact->reason == ERROR_NOT_ALLOWED && consume->settings.reply) {
 		refuse_option(consume, source, "is replicated, so it accepts no replies (--reply)");
-	} else if (fact->reason == ERROR_CONFLICT) {
-		refuse_option(consume, source,
-			"has this consumer group with another filter: give the same --prefix and --where, "
-			"use another group, or run 'mosaik-stream delete-group'");
 	} else if (fact->reason != ERROR_STREAM_NOT_FOUND && fact->reason != ERROR_TOO_SLOW) { /* these mean: not the leader */
 		(void)refusals_hear(&consume->refusals, fact);
 	}

@@ -10,6 +10,9 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "cmd/mosaik-consume/slot.h"
+#include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 
@@ -17,26 +20,29 @@ struct runner {
 	struct runtime *runtime;
 	char *const *argv;
 	struct acks *receipts;
-	struct child **child;        /* [parallel]; NULL: free */
+	const struct consume_settings *settings;
+	struct lease_clock clock;
 	struct started {             /* [parallel]: what runs there */
-		uint64_t number;         /* counting from 1 */
+		uint64_t number;         /* counting from 1; 0: the slot is free */
+		struct slot slot;
 		struct runner_outcome record;
 	} *of;
 	struct queue outcomes;       /* struct runner_outcome */
 	uint64_t started;
 	bool is_stopping;            /* runner_interrupt was called */
 	uint64_t interrupted;        /* number of the oldest command that was interrupted; UINT64_MAX: none */
-	bool collects;
 	size_t parallel;
 	size_t running;
+	size_t rejected;             /* records that could not be an argument, since the last runner_reap */
 	struct runner_job job;       /* message NULL: none */
 	uint64_t at;                 /* position of the next record in the batch, counting those not picked */
 	struct buffer input;         /* of the command that is being started */
 };
 
-struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t parallel, struct acks *receipts)
+struct runner *runner_new(struct runtime *runtime, char *const *argv, const struct consume_settings *settings, struct acks *receipts)
 {
 	struct runner *runner = memory_new(sizeof *runner);
+	size_t parallel = settings->parallel;
 
 	ASSERT(parallel > 0);
 	runner->runtime = runtime;
@@ -44,14 +50,31 @@ struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t par
 	runner->parallel = parallel;
 	runner->receipts = receipts;
 	runner->interrupted = UINT64_MAX;
-	runner->child = memory_new(parallel * sizeof(struct child *));
+	runner->settings = settings;
 	runner->of = memory_new(parallel * sizeof *runner->of);
+	for (size_t i = 0; settings->persistent && i < parallel; i++)
+		runner->of[i].slot.persistent = persistent_command_new(runtime_loop(runtime), argv, MEMBER_LEASE_GRACE);
+	lease_clock_update(&runner->clock);
 	return runner;
 }
 
-void runner_collects(struct runner *runner)
+void runner_close(struct runner *runner)
 {
-	runner->collects = true;
+	for (size_t i = 0; runner && i < runner->parallel; i++)
+		persistent_command_close(runner->of[i].slot.persistent);
+	for (size_t i = 0; runner && i < runner->parallel; i++) {
+		persistent_command_free(runner->of[i].slot.persistent);
+		runner->of[i].slot.persistent = NULL;
+	}
+}
+
+msec runner_deadline(const struct runner *runner)
+{
+	msec due = MSEC_NEVER;
+
+	for (size_t i = 0; i < runner->parallel && runner->of[i].slot.persistent; i++)
+		due = msec_min(due, persistent_command_deadline(runner->of[i].slot.persistent));
+	return due == MSEC_NEVER ? due : runtime_now(runner->runtime) + msec_max(due - guardian_clock(), 0);
 }
 
 void runner_free(struct runner *runner)
@@ -61,7 +84,6 @@ void runner_free(struct runner *runner)
 	ASSERT(runner->running == 0);
 	runner_drop_job(runner);
 	buffer_fini(&runner->input);
-	memory_free(runner->child);
 	memory_free(runner->of);
 	queue_fini(&runner->outcomes);
 	memory_free(runner);
@@ -93,39 +115,70 @@ struct runner_rest runner_drop_job(struct runner *runner)
 
 bool runner_is_idle(const struct runner *runner)
 {
-	return runner->running == 0 && !runner_has_job(runner);
+	return runner->running == 0 && runner->rejected == 0 && !runner_has_job(runner);
+}
+
+static msec lease_of(const struct runner *runner, const struct runner_outcome *record)
+{
+	if (runner->settings->mode.order == ORDER_NONE)
+		return MSEC_NEVER;
+	return lease_clock_convert(&runner->clock, node_lease_until(runtime_node(runner->runtime), record->link, record->sequence));
+}
+
+/* A command that lost its lease may have handled SIGTERM, so its status 0 proves nothing. */
+static enum task_outcome result_of(const struct runner *runner, const struct started *started, const struct guardian_end *end)
+{
+	unsigned long long offset = started->record.sequence;
+
+	if (end->was_not_started)
+		return TASK_NOT_STARTED;
+	if (end->lease_was_over) {
+		warn("the command for record %llu was stopped, because its lease was not renewed in time; it will be redelivered", offset);
+		return TASK_INTERRUPTED;
+	}
+	if (end->status == 0)
+		return TASK_DONE;
+	if (started->slot.persistent)
+		warn("record %llu has failed: %s", offset, persistent_command_failure(started->slot.persistent));
+	else
+		warn("'%s' exited with status %d", runner->argv[0], end->status);
+	return runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
 }
 
 struct runner_ended runner_reap(struct runner *runner)
 {
-	struct runner_ended ended = {0, 0};
+	struct runner_ended ended = {.failed = runner->rejected};
+	struct guardian_end end;
 
-	for (size_t i = 0; i < runner->parallel; i++) {
-		struct runner_outcome *record = &runner->of[i].record;
+	runner->rejected = 0;
+	lease_clock_update(&runner->clock);
+	for (struct started *started = runner->of; started < runner->of + runner->parallel; started++) {
+		struct runner_outcome *record = &started->record;
 
-		if (!runner->child[i] || !child_has_ended(runner->child[i], &record->status))
+		if (started->number == 0)
+			slot_idle_turn(&started->slot);
+		if (started->number == 0 || !slot_turn(&started->slot, lease_of(runner, record), &end))
 			continue;
-		child_free(runner->child[i]);
-		runner->child[i] = NULL;
-		runner->running--;
-		if (record->status != 0) {
-			record->result = runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
-			warn("'%s' exited with status %d", runner->argv[0], record->status);
+		record->status = end.status;
+		record->result = result_of(runner, started, &end);
+		if (record->result != TASK_DONE && record->result != TASK_FAILED && !end.lease_was_over) {
+			runner->interrupted = u64_min(runner->interrupted, started->number);
+			ended.interrupted++;
+			ended.status = end.was_not_started ? end.status : ended.status;
 		}
-		if (record->result == TASK_INTERRUPTED && runner->of[i].number < runner->interrupted)
-			runner->interrupted = runner->of[i].number;
 		ended.failed += record->result == TASK_FAILED;
-		ended.interrupted += record->result == TASK_INTERRUPTED;
+		started->number = 0;
+		runner->running--;
 		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof *record) = *record;
 	}
 	return ended;
 }
 
-static struct child **free_place(struct runner *runner)
+static struct started *free_place(struct runner *runner)
 {
 	for (size_t i = 0; i < runner->parallel; i++)
-		if (!runner->child[i])
-			return &runner->child[i];
+		if (runner->of[i].number == 0)
+			return &runner->of[i];
 	return NULL;
 }
 
@@ -144,11 +197,14 @@ static bool frame(struct runner *runner, struct bytes record, uint64_t sequence)
 	const struct runner_job *job = &runner->job;
 	enum framing framing = job->framing == FRAMING_LINES && !lacks_end(record) ? FRAMING_RAW : job->framing;
 	struct record_origin origin = job->provenance->record;
+	bool is_bare = runner->settings->persistent || runner->settings->argument;
 
 	origin.sequence = sequence;
 	buffer_clear(&runner->input);
-	if (record_frame(framing, record, &origin, &runner->input) == OK)
+	if (record_frame(is_bare && framing != FRAMING_JSON ? FRAMING_RAW : framing, record, &origin, &runner->input) == OK) {
+		runner->input.size -= is_bare && framing == FRAMING_JSON;   /* the line feed */
 		return true;
+	}
 	report("framing", NULL, "a record contains a NUL byte: it cannot be given to the command with framing null");
 	return false;
 }
@@ -162,13 +218,45 @@ static void pass_record(struct runner *runner, struct bytes rest)
 		runner_drop_job(runner);
 }
 
+/* Starts the command on runner->input. Returns as slot_start does. A record that cannot start gets its result at once. */
+static int start_in(struct runner *runner, struct slot *slot, struct runner_outcome *outcome)
+{
+	struct slot_job job = {.argv = runner->argv, .input = buffer_bytes(&runner->input), .offset = outcome->sequence,
+		.is_redelivered = outcome->sequence < runner->job.provenance->record.again,
+		.lease_until = lease_of(runner, outcome), .output = runner->settings->reply ? &outcome->output : NULL};
+	const char *failure = NULL;
+	char **argv = NULL;
+	int status;
+
+	if (job.lease_until <= guardian_clock()) {
+		outcome->result = TASK_NOT_STARTED;
+		return 0;
+	}
+	if (runner->settings->argument) {
+		job.argv = argv = record_argument_append(runner->argv, job.input, &failure);
+		job.input = bytes_of_text("");
+	}
+	if (!job.argv) {
+		warn("record %llu has failed: %s", (unsigned long long)job.offset, failure);
+		outcome->result = TASK_FAILED;
+		outcome->status = EXIT_DATA;
+		runner->rejected++;
+		return 0;
+	}
+	if (!slot->persistent)
+		provenance_export(runner->job.provenance, job.offset);
+	status = slot_start(slot, runner->runtime, &job);
+	memory_free(argv);
+	return status;
+}
+
 /* Starts the command for the next record of the job. Returns as runner_start does. */
-static int start_next(struct runner *runner, struct child **place)
+static int start_next(struct runner *runner, struct started *place)
 {
 	struct runner_job *job = &runner->job;
 	const struct record_origin *batch = &job->provenance->record;
 	struct runner_outcome outcome = {.link = job->link, .result = TASK_DONE, .output = -1};
-	struct bytes rest = job->records, record, input;
+	struct bytes rest = job->records, record;
 	bool has_record = records_next(&rest, &record);
 	int status = 0;
 
@@ -183,16 +271,18 @@ static int start_next(struct runner *runner, struct child **place)
 		pass_record(runner, rest);
 		return EXIT_DATA;
 	}
-	provenance_export(job->provenance, outcome.sequence);
-	input = buffer_bytes(&runner->input);
-	if (runner->collects)
-		*place = command_start_answering(runner->runtime, runner->argv, &input, &outcome.output, &status);
-	else
-		*place = command_start(runner->runtime, runner->argv, &input, &status);
-	if (!*place)
+	status = start_in(runner, &place->slot, &outcome);
+	if (status != 0)
 		return status;
-	runner->of[place - runner->child] = (struct started){++runner->started, outcome};
-	runner->running++;
+	runner->started++;
+	if (outcome.result == TASK_DONE) {
+		place->number = runner->started;
+		place->record = outcome;
+		runner->running++;
+	} else {
+		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof outcome) = outcome;
+	}
+	runtime_again(runner->runtime);
 	acks_add(runner->receipts, runtime_now(runner->runtime),
 		&(struct ack){.link = job->link, .next = outcome.sequence + 1, .amount = 1});
 	pass_record(runner, rest);
@@ -201,10 +291,10 @@ static int start_next(struct runner *runner, struct child **place)
 
 int runner_start(struct runner *runner)
 {
-	struct child **place;
+	struct started *place;
 	int status = 0;
 
-	while (status == 0 && runner_has_job(runner) && (place = free_place(runner)) != NULL)
+	while (status == 0 && runner->rejected == 0 && runner_has_job(runner) && (place = free_place(runner)) != NULL)
 		status = start_next(runner, place);
 	return status;
 }
@@ -214,7 +304,7 @@ uint64_t runner_unfinished(const struct runner *runner)
 	uint64_t oldest = runner->interrupted <= runner->started ? runner->interrupted : runner->started + 1;
 
 	for (size_t i = 0; i < runner->parallel; i++)
-		if (runner->child[i] && runner->of[i].number < oldest)
+		if (runner->of[i].number != 0 && runner->of[i].number < oldest)
 			oldest = runner->of[i].number;
 	return runner->started + 1 - oldest;
 }
@@ -233,6 +323,7 @@ void runner_interrupt(struct runner *runner, int signal_number)
 {
 	runner->is_stopping = true;
 	for (size_t i = 0; i < runner->parallel; i++)
-		if (runner->child[i])
-			child_signal(runner->child[i], signal_number);
+		if (runner->of[i].number != 0)
+			slot_signal(&runner->of[i].slot, signal_number);
+	runtime_again(runner->runtime);
 }

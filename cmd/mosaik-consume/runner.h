@@ -6,16 +6,18 @@
 
 #include "cmd/shared/formats/framing.h"
 #include "cmd/mosaik-consume/acks.h"
+#include "cmd/mosaik-consume/settings.h"
 #include "cmd/shared/stdio/command.h"
 
 struct runner;
 
 /*
- * argv: borrowed. At most `parallel` commands run side by side; they start in the order of the records, and each is one more
+ * argv, settings: borrowed. At most `parallel` commands run side by side; they start in the order of the records, and each is one more
  * that the receipts are to tell of.
  */
-struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t parallel, struct acks *receipts);
-void runner_collects(struct runner *runner);      /* what the commands print is wanted, see struct runner_outcome */
+struct runner *runner_new(struct runtime *runtime, char *const *argv, const struct consume_settings *settings, struct acks *receipts);
+void runner_close(struct runner *runner);         /* ends persistent commands; the loop must run once more. Accepts NULL */
+msec runner_deadline(const struct runner *runner);   /* of the next runner_reap */
 void runner_free(struct runner *runner);          /* no command may be running; NULL is fine */
 
 /* Records whose commands are still to be started. */
@@ -34,7 +36,7 @@ struct runner_outcome {
 	link_id link;                /* its record: */
 	uint64_t sequence;
 	int status;
-	enum task_outcome result;    /* TASK_DONE, TASK_FAILED or TASK_INTERRUPTED */
+	enum task_outcome result;    /* TASK_INTERRUPTED: by a signal, or by the end of its lease */
 	int output;                  /* what it printed: a file, for the reader to close; -1: that went to stdout */
 };
 bool runner_next_outcome(struct runner *runner, struct runner_outcome *outcome);   /* false: there is none */
@@ -47,6 +49,7 @@ void runner_give(struct runner *runner, const struct runner_job *job);   /* only
 struct runner_ended {
 	size_t failed;
 	size_t interrupted;          /* after runner_interrupt */
+	int status;                  /* not 0: the command cannot be run; as from runner_start */
 };
 struct runner_ended runner_reap(struct runner *runner);
 /*

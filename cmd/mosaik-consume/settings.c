@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/shared/lease/persistent_command.h"
 #include "cmd/shared/options/stream_offset.h"
 
 #include "cmd/mosaik-consume/worker.h"
@@ -16,6 +17,11 @@
 static const struct option_row rows[] = {
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit with status 0 after N records"},
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records in the consumer group NAME"},
+	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "with --as: keep order by FIELD; see also --ordered"},
+	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, NULL},
+	{0, "attempts", OPTION_POSITIVE, FIELD(attempts, uint64_t), "N", NULL, NULL},
+	{0, "persistent", OPTION_FLAG, FIELD(persistent, bool), NULL, NULL, NULL},
+	{0, "arg", OPTION_FLAG, FIELD(argument, bool), NULL, NULL, NULL},
 	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", NULL},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end, an offset, -10m or a time"},
@@ -36,6 +42,41 @@ static const struct option_row rows[] = {
 	{.name = NULL}
 };
 
+static void check_mode(const struct consume_settings *settings)
+{
+	const char *order = settings->ordered ? "--ordered" : settings->order_by ? "--order-by" : NULL;
+
+	if ((order || settings->attempts > 0) && !settings->as)
+		usage_error("%s belongs to a consumer group, so it needs --as NAME", order ? order : "--attempts");
+	if (settings->attempts > UINT32_MAX)
+		usage_error("--attempts must be at most %lu", (unsigned long)UINT32_MAX);
+	if (order && settings->common.behind == 0)
+		usage_error("%s needs a command after '--', because a pipe does not show when a record is finished", order);
+	if (order && settings->reply)
+		usage_error("%s cannot be used with --reply, because a failed request would block later ones", order);
+	if (settings->ordered && (settings->order_by || settings->parallel > 1))
+		usage_error("--ordered runs one record at a time, so it cannot be used with --order-by or -P");
+	if (settings->order_by && (!*settings->order_by || strlen(settings->order_by) > GROUP_FIELD_MAX))
+		usage_error("--order-by: FIELD must have 1 to %d bytes", GROUP_FIELD_MAX);
+}
+
+static void check_command(const struct consume_settings *settings)
+{
+	const char *style = settings->persistent ? "--persistent" : settings->argument ? "--arg" : NULL;
+	enum framing framing = settings->common.framing;
+
+	if (style && settings->common.behind == 0)
+		usage_error("%s needs a command after '--'", style);
+	if (style && framing != FRAMING_LINES && framing != FRAMING_JSON)
+		usage_error("%s delimits the record by itself, so the only framing that it takes is json", style);
+	if (settings->persistent && settings->argument)
+		usage_error("--persistent starts the command once, so it cannot be used with --arg");
+	if (settings->persistent && settings->reply)
+		usage_error("--persistent reads results from the command's stdout, so it cannot be used with --reply");
+	if (settings->parallel > PERSISTENT_COMMANDS_MAX && (settings->persistent || settings->order_by))
+		usage_error("-P must be at most %d with --persistent or --order-by", PERSISTENT_COMMANDS_MAX);
+}
+
 static void check(const void *of)
 {
 	const struct consume_settings *settings = of;
@@ -54,6 +95,8 @@ static void check(const void *of)
 		usage_error("--peek acknowledges nothing, so it cannot be used with --as or --reply");
 	if (settings->parallel > 1 && settings->common.behind == 0)
 		usage_error("-P needs a command after '--'");
+	check_mode(settings);
+	check_command(settings);
 }
 
 static struct stream_limit limit_of(const char *text)
@@ -93,6 +136,10 @@ static void read_cursor(struct consume_settings *settings)
 
 void settings_read(struct consume_settings *settings)
 {
+	settings->mode.order = settings->order_by ? ORDER_BY_KEY : settings->ordered ? ORDER_TOTAL : ORDER_NONE;
+	settings->mode.attempts = (uint32_t)settings->attempts;
+	if (settings->order_by)
+		memcpy(settings->mode.field, settings->order_by, strlen(settings->order_by));
 	if (settings->from_text && strchr(settings->from_text, '@'))
 		read_cursor(settings);
 	else if (settings->from_text)
@@ -121,6 +168,7 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	if (settings->count > 0 && settings->count < options.room)
 		options.room = settings->count;
 	options.answers = settings->reply;
+	options.mode = settings->mode;
 	options.rejoins = !settings->end;
 	if (settings->as && !settings->common.no_names && card_is_name(bytes_of_text(settings->as)))
 		options.label = settings->as;
@@ -163,7 +211,6 @@ const struct consume_settings settings_defaults = {
 
 static const char *const examples[] = {
 	"mosaik-consume -n demo logs                     print every record",
-	"mosaik-consume -n demo -c 1 -W 5s hello         wait up to 5 s for one record",
 	"mosaik-consume -n demo -e -F raw backup >copy   receive and verify a file",
 	"mosaik-consume -n demo -j logs audit | jq .     read two streams as JSON",
 	"mosaik-consume -n demo -P 4 jobs -- ./work      run a command for each record",

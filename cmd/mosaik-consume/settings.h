@@ -33,6 +33,12 @@ struct consume_settings {
 	uint64_t max_record;
 	bool strict;
 	bool peek;
+	bool ordered;
+	const char *order_by;
+	uint64_t attempts;             /* 0: not given */
+	struct group_mode mode;        /* from those three */
+	bool persistent;
+	bool argument;                 /* --arg */
 };
 
 extern const struct consume_settings settings_defaults;

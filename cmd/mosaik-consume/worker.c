@@ -59,7 +59,7 @@ static bool send_reply(struct node *node, const struct runner_outcome *outcome)
 	return is_whole;
 }
 
-void worker_report(const struct worker *worker, struct node *node, struct runner *runner)
+void worker_report(struct worker *worker, struct node *node, struct runner *runner)
 {
 	struct runner_outcome outcome;
 
@@ -72,6 +72,12 @@ void worker_report(const struct worker *worker, struct node *node, struct runner
 			close(outcome.output);
 		if (!worker->is_on)
 			continue;
+		if (result == TASK_DONE)
+			breaker_succeed(&worker->breaker);
+		else if (result != TASK_FAILED)
+			number_table_put(&worker->refused, outcome.link, worker);
+		else if (breaker_fail(&worker->breaker, 0, outcome.sequence))
+			warn("%d different records failed in a row: this worker slows down until one succeeds", BREAKER_JOBS);
 		if (result == TASK_FAILED)
 			worker_fail(node, outcome.link, outcome.sequence, outcome.status);
 		else

@@ -4,6 +4,7 @@
 #ifndef CONSUME_WORKER_H
 #define CONSUME_WORKER_H
 
+#include "core/base/breaker.h"
 #include "core/base/table.h"
 #include "cmd/mosaik-consume/runner.h"
 
@@ -14,6 +15,7 @@ struct worker {
 	bool answers;                /* --reply: the output of each command is sent to the producer */
 	struct number_table refused; /* set of links to which records were returned; the values are unused */
 	struct solo solo;
+	struct breaker breaker; /* only for the warning; each producer slows this member down by itself */
 };
 
 void worker_free(struct worker *worker);
@@ -29,7 +31,7 @@ void worker_return(struct worker *worker, struct node *node, const struct runner
 void worker_request(struct worker *worker, struct node *node);
 
 /* Reports the results of the commands that have exited. */
-void worker_report(const struct worker *worker, struct node *node, struct runner *runner);
+void worker_report(struct worker *worker, struct node *node, struct runner *runner);
 /* Reports a failed attempt. status: an exit status. */
 void worker_fail(struct node *node, link_id link, uint64_t offset, int status);
 

@@ -12,6 +12,7 @@
 #include "disk/journal/inbox.h"
 #include "disk/journal/journal_survey.h"
 #include "io/os/host.h"
+#include "streams/ledger/ledger.h"
 
 /* A running producer stores the offsets only twice a second. */
 #define RUNNING_NOTE ", less any that it has just acknowledged; the producer logs the final count"
@@ -127,6 +128,20 @@ static int check_rewind(struct group_request *request)
 	return EXIT_YES;
 }
 
+static void warn_deleted_counts(const struct group_request *request)
+{
+	struct ledger ledger;
+
+	ledger_init(&ledger, 0, INT64_MAX);
+	(void)ledger_decode(&ledger, buffer_bytes(&request->offsets));
+	const struct account *group = ledger_find_group(&ledger, &request->change.group);
+
+	if (group != NULL && group->lost + group->failed + group->blocked > 0)
+		warn("the deleted consumer group had %" PRIu64 " lost and %" PRIu64 " failed records", group->lost,
+			group->failed + group->blocked);
+	ledger_fini(&ledger);
+}
+
 static int submit(const struct group_request *request)
 {
 	int error = inbox_put_command(request->settings->data, request->journal, &request->change);
@@ -157,6 +172,8 @@ int group_command_run(const struct produce_settings *settings, const char *strea
 		status = check_rewind(&request);
 	if (status == EXIT_YES)
 		status = submit(&request);
+	if (status == EXIT_YES && !settings->rewind)
+		warn_deleted_counts(&request);
 	buffer_fini(&request.offsets);
 	queue_fini(&request.pending);
 	memory_free(request.name);

@@ -140,6 +140,10 @@ void messages_on_fact(struct messages *messages, msec now, const struct streams_
 	else if (fact->kind == PRODUCER_GAVE_UP)
 		warn("record %" PRIu64 " is dead-lettered: it failed %" PRIu64 " times%s", fact->sequence, fact->attempts,
 			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
+	else if (fact->kind == PRODUCER_BLOCKED)
+		warn("record %" PRIu64 " failed %" PRIu64 " times, and blocks its key in consumer group '%s' "
+		     "until 'mosaik node retry' or 'mosaik node dismiss'",
+			fact->sequence, fact->attempts, group_name(fact, now, name));
 	else if (fact->kind == PRODUCER_EXPIRED)
 		warn("%" PRIu64 " records were deleted before consumer group '%s' received them", fact->missed,
 			group_name(fact, now, name));

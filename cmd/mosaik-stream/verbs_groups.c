@@ -84,23 +84,41 @@ static void print_row(struct listing *listing, const struct read_group *group, c
 	listing_name(listing, 0, &group->stored.name, group->checkpoint.label);
 	for (size_t i = 0; i < count; i++)
 		listing_number(listing, 1 + i, number[i]);
-	listing_end_row(listing);
 }
 
 static void print_group(struct listing *listing, const struct stream_info *info, const struct read_group *group)
 {
 	struct checkpoint_summary summary = checkpoint_summarize(&group->checkpoint, info->first, info->next);
+	const struct group_mode *mode = &group->checkpoint.mode;
+	static const char *const orders[] = {[ORDER_NONE] = "none", [ORDER_TOTAL] = "total", [ORDER_BY_KEY] = "key"};
+	uint64_t blocked = mode->order != ORDER_NONE ? summary.failed : 0;
+	struct bytes label = group->checkpoint.label;
 
+	if (mode->order != ORDER_NONE && summary.lost > 0)
+		warn("consumer group '%.*s' has lost records, and is paused: use dismiss", (int)label.size,
+			(const char *)label.data);
+	if (blocked > 0)
+		warn("consumer group '%.*s' has %" PRIu64 " blocked keys: use retry or dismiss", (int)label.size,
+			(const char *)label.data, blocked);
 	if (summary.failed == CHECKPOINT_RECORDS_MAX)
 		warn("a consumer group with %d failed records is paused: use retry or dismiss", CHECKPOINT_RECORDS_MAX);
 	print_row(listing, group,
-		(uint64_t[]){summary.offset, summary.backlog, summary.failed, group->checkpoint.members, summary.lost}, 5);
+		(uint64_t[]){summary.offset, summary.backlog, summary.failed, group->checkpoint.members, summary.lost, blocked},
+		6);
+	listing_text(listing, 7, bytes_of_text(orders[mode->order]));
+	if (mode->order == ORDER_BY_KEY)
+		listing_text(listing, 8, bytes_of_text(mode->field));
+	if (mode->attempts > 0)
+		listing_number(listing, 9, mode->attempts);
+	listing_end_row(listing);
 }
 
 int verbs_groups(const struct stream_invocation *invocation)
 {
 	static const struct column columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"backlog", COLUMN_NUMBER},
-		{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {"lost", COLUMN_EXTRA_NUMBER}, {.name = NULL}};
+		{"failed", COLUMN_NUMBER}, {"members", COLUMN_NUMBER}, {"lost", COLUMN_EXTRA_NUMBER},
+		{"blocked", COLUMN_EXTRA_NUMBER}, {"order", COLUMN_EXTRA_TEXT}, {"field", COLUMN_EXTRA_TEXT},
+		{"attempts", COLUMN_EXTRA_NUMBER}, {.name = NULL}};
 
 	return list_groups(invocation, columns, print_group);
 }
@@ -110,9 +128,11 @@ static void print_failed(struct listing *listing, const struct stream_info *info
 	for (size_t i = 0; i < group->checkpoint.records.count; i++) {
 		const struct checkpoint_record *record = &group->checkpoint.records.record[i];
 
-		if (record->state == CHECKPOINT_FAILED && record->offset >= info->first)
-			print_row(listing, group, (uint64_t[]){record->offset, record->attempts, record->status},
-				record->status != 0 ? 3 : 2);
+		if (record->state != CHECKPOINT_FAILED || record->offset < info->first)
+			continue;
+		print_row(listing, group, (uint64_t[]){record->offset, record->attempts, record->status},
+			record->status != 0 ? 3 : 2);
+		listing_end_row(listing);
 	}
 }
 
@@ -130,8 +150,8 @@ struct group_edit {
 	enum { EDIT_REWIND, EDIT_RETRY, EDIT_DISMISS, EDIT_DELETE } kind;
 	struct id name;
 	struct range offsets; /* REWIND uses only `first` */
-	uint64_t skipped; /* set by REWIND: unfinished records that it passes */
-	uint64_t lost, failed; /* set by DISMISS: the records that it clears */
+	uint64_t skipped; /* set by REWIND and DELETE: unfinished records that it passes */
+	uint64_t lost, failed; /* set by DISMISS and DELETE: the records that it clears */
 };
 
 /* Changes the checkpoint, or sets the client's status. */
@@ -159,6 +179,12 @@ static void apply_edit(struct stream_client *client, struct group_edit *edit, ui
 			"consumer group '%s' has %" PRIu64 " members, which would create it again; stop them first",
 			client->invocation->operand[0], checkpoint->members);
 		client->status = EXIT_TEMPORARY;
+	} else {
+		struct checkpoint_summary summary = checkpoint_summarize(checkpoint, info->first, info->next);
+
+		edit->skipped = summary.backlog;
+		edit->lost = summary.lost;
+		edit->failed = summary.failed;
 	}
 }
 
@@ -178,6 +204,7 @@ static void edit_group(struct stream_client *client, struct group_edit *edit)
 		if (n == SWAP_ATTEMPTS) {
 			put.expected = STREAM_ANY_VERSION;
 			group.checkpoint.exposed = UINT64_MAX;
+			group.checkpoint.lessees = group_lessees_unknown();
 		}
 		if (edit->kind != EDIT_DELETE) {
 			checkpoint_encode(&group.checkpoint, &encoded);
@@ -250,5 +277,8 @@ int verbs_delete_group(const struct stream_invocation *invocation)
 
 	if (verbs_connect(&client, invocation, ACCESS_WORK))
 		edit_group(&client, &edit);
+	if (client.status == EXIT_YES && edit.lost + edit.failed > 0)
+		warn("the deleted consumer group had %" PRIu64 " lost, %" PRIu64 " failed and %" PRIu64 " unfinished records",
+			edit.lost, edit.failed, edit.skipped);
 	return verbs_close(&client, NULL);
 }

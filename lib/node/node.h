@@ -158,6 +158,8 @@ void node_shut_down_producer(struct node *node, msec now, struct producer *produ
 void node_stop_producing(struct node *node, msec now, struct producer *producer);
 
 struct consumer *node_consume(struct node *node, msec now, const char *stream, const struct consumer_options *options);
+void node_probe_producers(struct node *node, msec now, struct consumer *consumer);   /* member_lease_probe */
+msec node_lease_until(const struct node *node, link_id link, uint64_t offset);      /* member_lease_until */
 void node_consumed(struct node *node, link_id link, size_t message_bytes);
 void node_taken(struct node *node, link_id link, uint64_t next);
 void node_done(struct node *node, link_id link, uint64_t sequence, enum task_outcome outcome);

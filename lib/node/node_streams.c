@@ -135,6 +135,16 @@ bool node_resubscribe(struct node *node, msec now, struct consumer *consumer)
 	return consumer_resubscribe(consumer, now, node_outbox(node, PROTOCOL_STREAMS));
 }
 
+void node_probe_producers(struct node *node, msec now, struct consumer *consumer)
+{
+	member_lease_probe(consumer, now, node_outbox(node, PROTOCOL_STREAMS));
+}
+
+msec node_lease_until(const struct node *node, link_id link, uint64_t offset)
+{
+	return member_lease_until(node->streams, link, offset);
+}
+
 void node_consumed(struct node *node, link_id link, size_t message_bytes)
 {
 	consumer_consumed(node->streams, link, message_bytes, node_outbox(node, PROTOCOL_STREAMS));

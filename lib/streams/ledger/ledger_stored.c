@@ -112,7 +112,8 @@ static void put_open(struct buffer *out, const struct account *group)
 			bytes_put_be32(run + 16, 1);
 			bytes_put_be32(run + 20, record->attempts);
 			run[24] = record->status;
-			run[25] = record->is_suspect || record->block != BLOCK_NONE ? (uint8_t)(MARKED_SUSPECT + record->block) : record->is_marked;
+			run[25] = record->is_suspect || record->block != BLOCK_NONE ? (uint8_t)(MARKED_SUSPECT + record->block)
+										    : record->is_marked;
 		}
 		last = record;
 	}
@@ -335,7 +336,8 @@ static void get_open(struct cbor *in, struct account *group)
 			record->is_marked = run[25] != 0;
 			record->is_suspect = run[25] == MARKED_SUSPECT;
 			if (group->mode.order != ORDER_NONE && run[25] > MARKED_SUSPECT)
-				account_set_block(group, record, run[25] == MARKED_SUSPECT + BLOCK_DISMISSED ? BLOCK_DISMISSED : BLOCK_ACTIVE);
+				account_set_block(group, record,
+					run[25] == MARKED_SUSPECT + BLOCK_DISMISSED ? BLOCK_DISMISSED : BLOCK_ACTIVE);
 		}
 	}
 }

@@ -108,7 +108,8 @@ static struct crew *crew_new(struct producer *producer, msec now, struct account
 /* Leaves the account in the ledger. */
 static void crew_free(struct crew *crew)
 {
-	struct list *const lists[] = {&crew->unloaded, &crew->ready, &crew->suspects, &crew->resting, &crew->dead, &crew->blocked};
+	struct list *const lists[] = {&crew->unloaded, &crew->ready, &crew->suspects, &crew->resting, &crew->dead,
+		&crew->blocked};
 
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		LIST_EACH_SAFE (node, after, lists[i])
@@ -420,7 +421,8 @@ static void check_crew(const struct crew *crew)
 	ASSERT(workers == crew->workers && held == crew->held && (workers > 0) == (account->presence == PRESENCE_CONNECTED));
 	ASSERT(account->open_count ==
 		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
-			length_of(&crew->suspects) + length_of(&crew->dead) + length_of(&crew->blocked) + length_of(&account->keys.parked) + length_of(&account->keys.released));
+			length_of(&crew->suspects) + length_of(&crew->dead) + length_of(&crew->blocked) +
+			length_of(&account->keys.parked) + length_of(&account->keys.released));
 	ASSERT(workers == length_of(&crew->members) && (crew->cursor_node.place != 0) == is_served_from_memory(crew));
 	ASSERT(crew->cursor_node.place == 0 || crew->cursor_node.key == account->cursor);
 	ASSERT(account->cursor >= producer_first(producer));

@@ -349,8 +349,9 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 	}
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
-	if (crew_delays_successor(crew, now, out))
-		return crew->successor_at > now ? crew->successor_at : MSEC_NEVER;
+	msec delayed_until = crew_delay_successor(crew, now, out);
+	if (delayed_until != 0)
+		return delayed_until;
 	while ((worker = next_worker(crew, now, draining)) != NULL) {
 		bool is_suspect_next = draining == NULL && !list_is_empty(&crew->suspects);
 

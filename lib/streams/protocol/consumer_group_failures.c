@@ -5,6 +5,8 @@
 
 #include "core/base/minmax.h"
 
+#define PREDECESSOR_WITHIN 5000 /* msec for a member to answer a probe, or for its link to end */
+
 /* ---- blocked keys ---- */
 
 void crew_block(struct crew *crew, struct open_record *record)
@@ -103,14 +105,15 @@ static void report_progress(struct subscription *worker, msec now, enum group_pr
 	worker->progress = progress;
 }
 
-bool crew_delays_successor(struct crew *crew, msec now, struct outbox *out)
+msec crew_delay_successor(struct crew *crew, msec now, struct outbox *out)
 {
 	struct subscription *newest = crew_member_of(crew->members.prev);
-	bool is_delayed = !crew_is_ordered(crew) && newest->given == 0 && is_sequential(newest) &&
-		(crew->workers == 1 ? now < crew->successor_at : awaits_predecessor(newest, now, out));
+	msec until = crew->workers == 1 ? crew->successor_at : newest->since + PREDECESSOR_WITHIN;
+	bool is_delayed = !crew_is_ordered(crew) && newest->given == 0 && is_sequential(newest) && now < until &&
+		(crew->workers == 1 || awaits_predecessor(newest, now, out));
 
 	LIST_EACH (node, &crew->members)
 		report_progress(crew_member_of(node), now,
 			is_delayed && node == crew->members.prev ? PROGRESS_PENDING : PROGRESS_DRAINED, out);
-	return is_delayed;
+	return is_delayed ? until : 0;
 }

@@ -146,7 +146,8 @@ static void expire_copies(struct crew *crew)
 {
 	struct key_queues *keys = &crew->account->keys;
 	/* Parked records come first, because finishing any other record may move one of them. */
-	struct list *const lists[] = {&keys->parked, &keys->released, &crew->blocked, &crew->ready, &crew->suspects, &crew->resting};
+	struct list *const lists[] = {&keys->parked, &keys->released, &crew->blocked, &crew->ready, &crew->suspects,
+		&crew->resting};
 
 	for (size_t i = 0; crew->producer->past != NULL && i < sizeof lists / sizeof lists[0]; i++) {
 		LIST_EACH_SAFE (node, after, lists[i]) {

@@ -94,7 +94,7 @@ struct source {
 	bool end_seen;                   /* ABSENT: the stream had ended, and no restart was observed */
 	struct source_end end;
 	struct source_lease lease;
-	enum error last_loss;            /* the reason of the last CONSUMER_LOST */
+	enum error last_loss; /* the reason of the last CONSUMER_LOST */
 	struct list absent;              /* in consumer.absent */
 };
 

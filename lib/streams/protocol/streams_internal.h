@@ -258,7 +258,7 @@ struct subscription {
 	struct lessee *lessee;                 /* only in an ordered group */
 	struct breaker breaker;
 	msec retry_due;                        /* of the record that it has failed last; 0: it has finished one since */
-	uint64_t awaited_probe;                /* see crew_delays_successor; 0: none was sent for it */
+	uint64_t awaited_probe;                /* see crew_delay_successor; 0: none was sent for it */
 	enum group_progress progress;          /* as that function has last reported it */
 	struct stream_tally tally;
 	struct criteria *criteria;             /* NULL: everything */
@@ -588,8 +588,8 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 /* consumer_group_failures.c */
 void crew_block(struct crew *crew, struct open_record *record); /* it is in no list */
 struct group_standing crew_standing(const struct crew *crew);  /* of an ordered group */
-/* Whether a new member that runs one command at a time must wait, to get the record at which its predecessor has stopped. */
-bool crew_delays_successor(struct crew *crew, msec now, struct outbox *out);
+/* Until when a new member with one slot must wait, to get the record at which its predecessor has stopped; 0: it need not. */
+msec crew_delay_successor(struct crew *crew, msec now, struct outbox *out);
 
 /* consumer_group_leases.c; a group without order has no leases. */
 void crew_leases_restore(struct crew *crew, msec now);

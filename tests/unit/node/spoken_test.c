@@ -203,6 +203,9 @@ static void say_stream_accounting(void)
 	say("streams", STREAM_PEEK, stream_wire_peek(), read_stream);
 	say("streams", STREAM_OTHERS, stream_wire_others(&(struct id){{1}}, bytes_of((uint8_t[40]){2, [39] = 1}, 40)), read_stream);
 	say("streams", STREAM_DAMAGED, stream_wire_damaged(5, 2), read_stream);
+	say("streams", STREAM_MODE, stream_wire_mode(&(struct group_mode){ORDER_BY_KEY, 3, "id"}), read_stream);
+	say("streams", STREAM_RENEW, stream_wire_renew(9, bytes_of((uint8_t[17]){[7] = 2, [15] = 5, 1}, 17)), read_stream);
+	say("streams", STREAM_LEASE, stream_wire_lease(&(struct lease_grant){9, 7500, {PROGRESS_BLOCKED, 1}}), read_stream);
 	stamp_drop(&stamp);
 }
 

@@ -1,0 +1,102 @@
+/* slot.c - see slot.h. */
+#include "cmd/mosaik-consume/slot.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "cmd/shared/stdio/command.h"
+#include "streams/protocol/member_lease.h"
+
+#define SUSPENSION_MIN 100 /* msec; a smaller change of the offset is within the margin of a lease */
+
+int slot_start(struct slot *slot, struct runtime *runtime, const struct slot_job *job)
+{
+	int status = 0;
+
+	slot->lease_until = job->lease_until;
+	if (slot->persistent != NULL) {
+		char id[sizeof "18446744073709551615"];
+
+		(void)snprintf(id, sizeof id, "%" PRIu64, job->offset);
+		persistent_command_start(slot->persistent,
+			&(struct persistent_job){id, job->is_redelivered, job->input, job->lease_until});
+	} else if (job->lease_until != MSEC_NEVER) {
+		lease_supervisor_start(&slot->leased, runtime_loop(runtime),
+			&(struct guardian_options){.argv = job->argv,
+				.input = &job->input,
+				.lease_until = job->lease_until,
+				.grace = MEMBER_LEASE_GRACE,
+				.has_strict_grace = true});
+	} else if (job->output != NULL) {
+		slot->child = command_start_answering(runtime, job->argv, &job->input, job->output, &status);
+	} else {
+		slot->child = command_start(runtime, job->argv, &job->input, &status);
+	}
+	return slot->child != NULL ? 0 : status;
+}
+
+bool slot_turn(struct slot *slot, msec lease_until, struct guardian_end *end)
+{
+	slot->lease_until = lease_until;
+	if (slot->persistent != NULL) {
+		persistent_command_renew(slot->persistent, lease_until);
+		return persistent_command_turn(slot->persistent, end);
+	}
+	if (slot->child != NULL) {
+		*end = (struct guardian_end){.status = 0};
+		if (!child_has_ended(slot->child, &end->status))
+			return false;
+		child_free(slot->child);
+		slot->child = NULL;
+		return true;
+	}
+	lease_supervisor_renew(&slot->leased, lease_until);
+	if (!lease_supervisor_turn(&slot->leased) || !lease_supervisor_dismiss(&slot->leased, false))
+		return false;
+	*end = slot->leased.end;
+	lease_supervisor_close(&slot->leased);
+	return true;
+}
+
+/* An idle process needs no lease. Lifting it after every job would cost two orders to the guardian. */
+void slot_idle_turn(struct slot *slot)
+{
+	struct guardian_end end;
+
+	if (slot->persistent == NULL)
+		return;
+	if (slot->lease_until - MEMBER_LEASE_VALID / 2 < guardian_clock())
+		persistent_command_renew(slot->persistent, slot->lease_until = MSEC_NEVER);
+	(void)persistent_command_turn(slot->persistent, &end);
+}
+
+void slot_signal(struct slot *slot, int signal_number)
+{
+	if (slot->persistent != NULL)
+		persistent_command_signal(slot->persistent, signal_number);
+	else if (slot->child != NULL)
+		child_signal(slot->child, signal_number);
+	else
+		slot->leased.signal = signal_number;
+}
+
+/* A delay between the two readings only makes the offset smaller. */
+void lease_clock_update(struct lease_clock *clock)
+{
+	msec since_boot = guardian_clock();
+	struct timespec time;
+
+	clock_gettime(CLOCK_MONOTONIC, &time);
+	msec now = (msec)time.tv_sec * 1000 + time.tv_nsec / 1000000;
+
+	if (clock->void_until == 0)
+		*clock = (struct lease_clock){since_boot - now, now};
+	else if (since_boot - now > clock->offset + SUSPENSION_MIN)
+		*clock = (struct lease_clock){since_boot - now, now + MEMBER_LEASE_VALID};
+}
+
+msec lease_clock_convert(const struct lease_clock *clock, msec until)
+{
+	return until > clock->void_until ? until + clock->offset : 1;
+}

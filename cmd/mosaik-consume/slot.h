@@ -1,0 +1,41 @@
+/*
+ * slot.h - runs the command for one record at a time: as a child, under a lease, or as a persistent process.
+ */
+#ifndef CONSUME_SLOT_H
+#define CONSUME_SLOT_H
+
+#include "cmd/shared/lease/lease_supervisor.h"
+#include "cmd/shared/lease/persistent_command.h"
+
+struct slot { /* starts zeroed */
+	struct child *child;
+	struct lease_supervisor leased;
+	struct persistent_command *persistent; /* the caller may set it; taken */
+	msec lease_until;
+};
+
+struct slot_job { /* borrowed */
+	char *const *argv;
+	struct bytes input;
+	uint64_t offset;
+	bool is_redelivered;
+	msec lease_until; /* by guardian_clock; MSEC_NEVER: none */
+	int *output; /* as for command_start_answering; NULL: the command inherits stdout */
+};
+
+/* Returns 0, or 125 to 127 after it has reported a failure. Call slot_turn before the loop next waits. */
+int slot_start(struct slot *slot, struct runtime *runtime, const struct slot_job *job);
+/* Renews the lease of the running job. Returns true once the job has ended; a leased job then has no process left. */
+bool slot_turn(struct slot *slot, msec lease_until, struct guardian_end *end);
+void slot_idle_turn(struct slot *slot); /* call it in every turn without a job */
+void slot_signal(struct slot *slot, int signal_number);
+
+/* Converts the end of a lease from the loop's clock, which stops while the host is suspended. Starts zeroed. */
+struct lease_clock {
+	msec offset; /* guardian_clock minus the loop's clock */
+	msec void_until; /* leases up to this time may be from before the last suspension */
+};
+void lease_clock_update(struct lease_clock *clock);
+msec lease_clock_convert(const struct lease_clock *clock, msec until);
+
+#endif

@@ -1,0 +1,172 @@
+#!/usr/bin/env bats
+# Ordered consumer groups, and the options that members share with the workers of a queue.
+# tests/run: sanitized
+# shellcheck disable=SC2154,SC2016  # helper.bash sets pid and exit_status, and bats sets stderr; workers expand their own scripts
+load helper
+
+prints() { [ "$("${@:2}" | xargs)" = "$1" ]; } # WORDS COMMAND...
+consume() { mosaik-consume -W "$(scaled 90)" --as db events "$@"; }
+stream() { mosaik-stream "$1" events -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}"; }
+events() { printf '{"k":"%s"}\n' "$@"; } # KEY...
+
+serve() { # own|replicated
+	if [ "$1" = own ]; then
+		ready mosaik-produce --data d --keep 1G --follow events </dev/null 2>>server.err
+	else
+		background mosaik-stream serve events --keep all --expect 1 --keep-vote --lan --data d 2>>server.err
+	fi
+	server=$pid
+}
+
+publish() { # own|replicated
+	if [ "$1" = own ]; then
+		mosaik-produce --data d --enqueue events
+	else
+		mosaik-produce --replicated -w "$(scaled 60)" events
+	fi
+}
+
+# Applies offsets to the file `applied`, except those that have a file bad.OFFSET.
+apply() { consume --order-by k --attempts 1 --idle 0.5 -- sh -c '[ ! -e bad.$MOSAIK_SEQUENCE ] && echo $MOSAIK_SEQUENCE >>applied'; }
+
+# The caller defines `remedy VERB`.
+blocks_one_key() { # own|replicated
+	serve "$1"
+	events a b a c b c | publish "$1"
+	touch bad.0 bad.3
+	run -65 apply
+	[[ $output == *"error[blocked]: failed records block 2 keys"* ]]
+	prints "1 4" cat applied
+	kill "$server" && status_of "$server"
+	serve "$1"
+	run -65 apply
+	prints "1 4" cat applied
+	run -1 mosaik-status
+	[[ $output == *block* ]]
+	rm bad.0
+	remedy retry
+	run -65 apply
+	prints "1 4 0 2" cat applied
+	remedy dismiss
+	apply
+	prints "1 4 0 2 5" cat applied
+	for other in "" --ordered --order-by=x; do
+		# shellcheck disable=SC2086  # the first case has no option
+		run -64 consume $other -- true
+		[[ $output == *"another filter or order"* ]]
+	done
+}
+
+@test "a failed record of a replicated stream blocks only its key, through a restart, until retry or dismiss" {
+	remedy() { stream "$1" db; }
+	blocks_one_key replicated
+	prints "0 key k 1" stream groups -o blocked,order,field,attempts
+}
+
+@test "the same holds for a producer's own stream" {
+	remedy() { mosaik-node "$1" events; }
+	blocks_one_key own
+}
+
+@test "a group that loses a blocking record pauses until the loss is dismissed" {
+	serve replicated
+	events a a | publish replicated
+	touch bad.0
+	run -65 apply
+	stream trim 1
+	run -65 apply
+	[[ $output == *"is paused"* ]]
+	[ ! -e applied ]
+	stream dismiss db
+	apply
+	prints 1 cat applied
+}
+
+@test "the key of a frozen member moves only after its command is dead, and --idle waits for it" {
+	serve replicated
+	events a a | publish replicated
+	background mosaik-consume --as db --ordered events -- sh -c 'trap "" TERM; echo $$ >first; exec tail -f /dev/null' 2>a.err
+	eventually test -s first
+	kill -STOP "$pid"
+	consume --ordered --idle 1 -- sh -c 'kill -0 "$(cat first)" 2>&- && echo overlap; echo $MOSAIK_SEQUENCE' >applied
+	prints "0 1" cat applied
+}
+
+@test "a persistent command is restarted after a crash, and its key keeps the order" {
+	serve replicated
+	events a a a | publish replicated
+	consume --order-by k -P 2 --persistent --idle 0.5 -- sh -c 'while read -r verb id again data; do
+		[ $id != 1 ] || [ $again = 1 ] || exit 3
+		echo "$verb $id $again $data" >>applied; echo "ok $id"; done'
+	[ "$(cat applied)" = "$(printf 'job %s {"k":"a"}\n' '0 0' '1 1' '2 0')" ]
+}
+
+@test "--arg passes a record unchanged, and fails one with a NUL byte" {
+	serve replicated
+	printf "it's a.png\nx\0y\n" | publish replicated
+	run --separate-stderr -65 consume --arg --attempts 1 --strict -- printf '<%s>'
+	[ "$output" = "<it's a.png>" ]
+	eventually prints "1 1 65" stream failed -o offset,attempts,status
+	run -0 stream delete-group db
+	[[ $output == *"had 0 lost, 1 failed"* ]]
+}
+
+@test "a command that does not exist costs no attempt, however it is run" {
+	serve replicated
+	events a | publish replicated
+	run -127 consume --ordered --attempts 1 -- ./missing
+	run -127 consume --ordered --persistent -- ./missing
+	[ "$(consume --ordered -c 1 -- cat)" = '{"k":"a"}' ]
+}
+
+@test "without an order, a sole member resumes at the record on which it stopped or crashed" {
+	serve replicated
+	seq 3 | publish replicated
+	run -65 consume --strict -- false
+	run -137 consume -- sh -c 'read -r n; [ $n != 2 ] || exec kill -KILL $PPID; echo $n >>applied'
+	consume -c 2 -- sh -c 'cat >>applied'
+	prints "1 2 3" cat applied
+}
+
+@test "a broken member warns, and leaves its failed records to a healthy one" {
+	serve replicated
+	seq 6 | publish replicated
+	mkfifo gate
+	background mosaik-consume --as db --attempts 3 events -- sh -c 'cat >>applied; [ $MOSAIK_SEQUENCE != 0 ] || read -r go <gate'
+	eventually test -s applied
+	background mosaik-consume --as db -P 3 events -- sh -c 'cat >>tried; false' 2>broken.err
+	eventually grep -x 6 tried
+	grep "slows down" broken.err
+	echo go >gate
+	eventually prints "1 2 3 4 5 6" sort applied
+	prints "2 3 4 5 6" sort tried
+}
+
+@test "--for and --idle do not report an empty stream while a source is frozen" {
+	serve own
+	mkfifo input
+	ready mosaik-produce events <>input 2>second.err
+	background mosaik-consume -v --for "$(scaled 6)" events 2>consumer.err
+	eventually prints 2 grep -c source-started consumer.err
+	kill -STOP "$server"
+	run -69 mosaik-consume --idle 2 events
+	status_of "$pid"
+	[ "$exit_status" = 69 ]
+}
+
+@test "options that cannot work together are refused with the reason" {
+	while IFS='|' read -r options reason; do
+		# shellcheck disable=SC2086  # several words
+		run -64 mosaik-consume events $options
+		[[ $output == *"$reason"* ]]
+	done <<-END
+		--ordered -- cat|needs --as
+		--attempts 2 -- cat|needs --as
+		--as g --order-by k|needs a command
+		--as g --ordered -P 2 -- cat|one record at a time
+		--as g --ordered --reply -- cat|would block
+		--persistent --arg -- cat|starts the command once
+		--persistent --reply -- cat|stdout
+		--arg -F raw -- cat|only framing
+	END
+}

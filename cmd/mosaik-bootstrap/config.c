@@ -186,8 +186,8 @@ static const char *surprise_in(const char *value)
 		return "'~' is not expanded; write the full path";
 	if (value[0] == '$' || strstr(value, "/$") || strstr(value, "${"))
 		return "variables are not expanded";
-	if (value[0] == '#' || strstr(value, " #") || strstr(value, "\t#"))
-		return "'#' and the text after it are part of the value; put a comment on a line of its own";
+	if (value[0] == '#' || strstr(value, " #") || strstr(value, "\t#") || strstr(value, " ;") || strstr(value, " //"))
+		return "the comment is part of the value; put it on a line of its own, after '#'";
 	if (strstr(value, NO_BREAK_SPACE) || strstr(value, ZERO_WIDTH_SPACE))
 		return "the value contains a no-break or zero-width space";
 	return NULL;
@@ -198,6 +198,11 @@ static bool starts_with_other_dash(const char *word)
 {
 	return (starts_with(word, "\xe2\x80") && (uint8_t)word[2] >= 0x90 && (uint8_t)word[2] <= 0x95) ||
 		starts_with(word, "\xe2\x88\x92");
+}
+
+static bool takes_any_text(const char *option)
+{
+	return *option != '\0' && options_has_word("-k --key -T --types --sm-id --require-ticket", option);
 }
 
 static const char *surprise_in_serve(const char *value)
@@ -212,18 +217,22 @@ static const char *surprise_in_serve(const char *value)
 
 		surprise = word[0] == '#' ? "a word that starts with '#' is a name; put a space after '#' for a comment"
 					  : surprise_in(equals ? equals + 1 : word);
-		if (starts_with_other_dash(word))
+		bool is_name = word[0] != '-' && !takes_any_text(words.word[i - 1]);
+
+		if (is_name && (strpbrk(word, ",;") || starts_with(word, "//")))
+			surprise = "',', ';' and '//' are part of a store's name; "
+				   "separate names with spaces, and start a comment with ' # '";
+		else if (starts_with_other_dash(word))
 			surprise = "a word starts with a dash that is not ASCII, so it is a store's name; an option needs '--'";
-		else if (i > 2 && strcmp(words.word[i - 1], "-k") != 0 && strcmp(words.word[i - 1], "--key") != 0 &&
-			serve_line_is_option(word))
+		else if (i > 2 && is_name && serve_line_is_option(word))
 			surprise = "the name of an option without '--' is a store's name";
 	}
 	words_fini(&words);
 	return surprise;
 }
 
-/* The value is not printed, because it may be the network secret. */
-static void warn_of_line(const char *word)
+/* The value is not printed, because it may be the network secret. A start is never refused. */
+static void warn_of_line(const char *word, bool only_checks)
 {
 	const char *equals = strchr(word, '='), *surprise;
 
@@ -231,7 +240,7 @@ static void warn_of_line(const char *word)
 		return;
 	surprise = words_value(word, "serve") ? surprise_in_serve(equals + 1) : surprise_in(equals + 1);
 	if (surprise)
-		warn("%.*s: %s", (int)(equals - word - 2), word + 2, surprise);
+		(only_checks ? refuse_or_warn : warn)("%.*s: %s", (int)(equals - word - 2), word + 2, surprise);
 }
 
 static void check_line(char *word)
@@ -430,7 +439,7 @@ static void check_words(const char *path, struct word_list *words, enum config_o
 		usage_error("unexpected operand '%s'", words->word[first]);
 	for (int i = 1; i < words->count && words->line[i] > 0 && !settings.common.quiet; i++) {
 		at_line(&checker, words->line[i]);
-		warn_of_line(words->owned[i]);
+		warn_of_line(words->owned[i], settings.only_check);
 	}
 	check_one_bind(&checker);
 	check_readable(&checker, "network-file", settings.common.network_file, "network-file");

@@ -18,6 +18,7 @@
 #include "cmd/shared/options/host_config.h"
 #include "cmd/shared/session/host_access.h"
 #include "cmd/shared/session/refusal.h"
+#include "io/os/program_path.h"
 
 #define NAME_SIZE 300
 #define REASON_SIZE 1024
@@ -119,6 +120,24 @@ static bool find_keepers(struct lock_request *lock, struct texts *texts)
 	return true;
 }
 
+void lock_check_usage(const struct common *common, int count, char **operand)
+{
+	static const char usage[] = "write 'lock NAME -- CMD...'";
+	bool has_secret = options_was_typed(&command, common, "network");
+	const char *note = has_secret ? "; -n gives the network secret, and --try is the -n of flock(1)" : "";
+	char path[PATH_MAX];
+
+	if (count < 2)
+		usage_error("lock needs a name, and a command after '--': %s%s", usage, note);
+	if (operand[0][0] == '/' && common->behind < count)
+		usage_error("a lock has a name such as 'backup', not a path: %s", usage);
+	if (common->behind != count ||
+		!(strchr(operand[0], '/') ? program_path_is_executable(operand[0]) : program_path_search(operand[0], path)))
+		return;
+	/* If -n took the name, the lock would be in another network and would exclude nothing. */
+	(has_secret ? usage_error : refuse_or_warn)("the command '%s' is in the place of the lock's name: %s%s", operand[0], usage, note);
+}
+
 int lock_run(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
@@ -133,8 +152,8 @@ int lock_run(const struct invocation *invocation)
 	struct texts found;
 	int status;
 
-	if (!lock.argv)
-		usage_error("lock needs a command: lock GROUP[/NAME] -- CMD...");
+	if (!settings->try && !common->has_timeout && common_waits_bounded(common) && options_was_typed(&command, common, "wait"))
+		warn("-w does not limit the wait for a lock; use -W DUR, or --try to give up at once");
 	read_name(invocation, name, &lock);
 	refusal_require(common, lock_server_child_is_wanted(&lock) ? ACCESS_SERVE : ACCESS_WRITE, &LOCK_TARGET);
 	lock_server_list_source(&lock.common, remembered);

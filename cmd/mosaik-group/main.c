@@ -49,6 +49,8 @@ static int run(struct group_settings *settings, int count, char **operand)
 		usage_error("unexpected operand '%s': --locks replaces the group name", operand[1]);
 	if (settings->locks)
 		return route->run == recover_run ? lock_recover_run(settings) : route->run(&invocation);
+	if (route->run == lock_run)
+		lock_check_usage(&settings->common, count - 1, operand + 1);
 	if (count < 2)
 		usage_error("%s: missing operand: GROUP", route->row.name);
 	group_name_check("group", invocation.group);

@@ -45,4 +45,7 @@ subcommand_run resolve_run;
 subcommand_run dump_run;
 subcommand_run locks_run;
 
+/* Exits with status 64 unless the operands after "lock" are a name and a command. */
+void lock_check_usage(const struct common *common, int count, char **operand);
+
 #endif

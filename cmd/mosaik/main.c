@@ -13,7 +13,7 @@
 
 #include "cmd/mosaik/settings.h"
 #include "cmd/shared/options/exit.h"
-#include "core/base/near.h"
+#include "cmd/shared/options/suggest.h"
 #include "io/os/core_dump.h"
 #include "io/os/program_path.h"
 
@@ -32,12 +32,7 @@ static void run(const char *program, char **argv)
 
 _Noreturn static void unknown(const char *word)
 {
-	struct near near = near_to(word);
-
-	for (const struct subcommand *row = NULL; (row = options_next_subcommand(&command, row)) != NULL;)
-		near_offer(&near, row->name);
-	if (near.best)
-		usage_error("unknown command '%s'; did you mean '%s'?", word, near.best);
+	suggest_verb(&command, "command", word);
 	usage_error("unknown command '%s': mosaik-%s is not in this program's directory or in PATH", word, word);
 }
 

@@ -16,7 +16,8 @@ serves() { [ "$(stores)" = "$1" ]; }
 	unset MOSAIK_NETWORK
 	for line in 'network "s3cret"' "network 's3cret'" 'network “s3cret”' 'network s3cret # ours' $'network s3cret\xc2\xa0' \
 		'data ~/s3cret' 'data $HOME/s3cret' 'serve map a #s3cret' 'serve map s3cret expect 3' \
-		'serve map s3cret –expect 3' 'serve map s3cret --expect 3 lan'; do
+		'serve map s3cret –expect 3' 'serve map s3cret --expect 3 lan' 'serve map s3cret, users' 'serve map a,s3cret' \
+		'serve map a // s3cret' 'serve map a ; s3cret' 'tag s3cret ; ours'; do
 		printf '%s\n' 'network demo' "$line" >conf
 		run -0 mosaik-bootstrap --config conf --check
 		[[ ${#lines[@]} = 1 && $output == "mosaik-bootstrap: warning: 'conf', line 2: "* && $output != *s3cret* ]]
@@ -30,7 +31,7 @@ serves() { [ "$(stores)" = "$1" ]; }
 	local line
 	mosaik-key gen open.key >/dev/null
 	chmod 644 open.key
-	for line in 'nonsense 1' 'relay fast' 'relay 1K' 'purge-after 2d' 'no-relay yes' 'data' 'bind nowhere' 'peer a' 'advertise a' \
+	for line in 'nonsense 1' 'relay fast' 'relay 1K' 'purge-after 2d' 'no-relay yes' 'data' 'bind nowhere' 'peer a:b' 'advertise a' \
 		'metrics x:y' 'discover radio' "name $(printf 'n%.0s' {1..65})" "tag $(printf 'a%.0s' {1..63})" 'help' 'version' 'stdio' \
 		'check' 'serve map' 'serve mop a' 'serve map first' 'serve map a -T text' 'serve map a --keep 1' 'serve map "a' \
 		'serve map a -h' 'serve map a -' 'serve map a -- ./machine' 'serve group a --keep 1 -- ./machine'; do

@@ -86,22 +86,32 @@ static bool report_faults(struct remote *remote)
 	return has_faults;
 }
 
+const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+
+	if (wanted->missing)
+		return "";
+	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s --data DIR%s &'", wanted->kind,
+		wanted->kind, strcmp(wanted->kind, "group") == 0 ? "join" : "serve", wanted->name,
+		strcmp(wanted->kind, "stream") == 0 ? " --keep 7d --expect 1" : "");
+	return out;
+}
+
 static void report_unlisted(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 	const struct common *common = &remote->catalog.common;
-	char looked[160], near[REMOTE_HINT_SIZE] = "", type_this[512], network[OPTIONS_NETWORK_SIZE];
-	const char *hints[] = {looked, type_this, "use -w 10s to wait for one", NULL};
+	char looked[160], near[REMOTE_HINT_SIZE] = "", advice[REMOTE_ADVICE_SIZE];
+	const char *hints[] = {looked, "use -w 10s to wait for one", NULL};
 	bool plain = strcmp(wanted->kind, "group") == 0;
 
 	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers",
 		catalog_client_catalog(&remote->catalog)->live);
-	options_network_words(common, network);
-	snprintf(type_this, sizeof type_this, "to start one: mosaik-%s %s %s %s", wanted->kind, network,
-		plain ? "join" : "serve", wanted->name);
 	(void)remote_unlisted(remote, near);
 	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'%s",
-		plain ? "member" : "replica", wanted->kind, wanted->name, common->network_text, near);
+		plain ? "member" : "replica", wanted->kind, wanted->name, common->network_text,
+		*near ? near : remote_start_advice(remote, advice));
 }
 
 static void report_not_found(const struct remote_failure *failure)

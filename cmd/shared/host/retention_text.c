@@ -32,7 +32,7 @@ static enum limit_kind parse_limit(const char *text, struct stream_retention *re
 
 	if (*unit == '\0')
 		return LIMIT_IS_INVALID;
-	if (strchr("smhd", *unit) && options_duration(text, &retention->age) == OK)
+	if (strchr("smhdw", *unit) && options_duration(text, &retention->age) == OK)
 		return LIMIT_IS_TIME;
 	return options_size(text, &retention->bytes) == OK ? LIMIT_IS_SIZE : LIMIT_IS_INVALID;
 }

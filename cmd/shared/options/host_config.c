@@ -84,10 +84,12 @@ static void read_contacts(const struct word_list *lines, struct host_config *con
 
 		if (!peer || tunnel_is_command(peer))
 			continue;
-		if (resolve_accepts(peer))
-			add_contact(out, peer);
+		char *address = resolve_add_port(memory_copy_text(peer));
+		if (resolve_accepts(address))
+			add_contact(out, address);
 		else if (!config->skipped[0])
 			snprintf(config->skipped, sizeof config->skipped, " (the peer in line %u is invalid)", lines->line[i]);
+		memory_free(address);
 	}
 	if (host_parse_bind(bind ? bind : DEFAULT_BIND, &own) != OK || own.port == 0)
 		return;

@@ -28,6 +28,7 @@
 #include "core/base/near.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/rule_part.h"
+#include "cmd/shared/options/suggest.h"
 #include "node/node.h"
 #include "io/locate/tunnel.h"
 #include "node/version.h"
@@ -182,6 +183,8 @@ static void take_name(struct common *common, bool is_said)
 	common->network_is_word = id_from_hex(name, &literal) != OK;
 	if (common->network_is_word)
 		warn_of_path(name, is_said);
+	if (is_said && size <= sizeof "1000" && name[strspn(name, "0123456789")] == '\0')
+		warn("-n %s is the network secret, not a count; 'mosaik consume --last N' prints the last N records", name);
 	if (size <= LONG_NAME)
 		return;
 	common->network_name = memory_new(size + OPTIONS_SHORT_SIZE);
@@ -325,6 +328,7 @@ static void refuse_unknown_long(const struct parse *parse, const char *element)
 		if (strlen(option->name) == size && strncmp(option->name, element + 2, size) == 0)
 			return;
 	snprintf(name, sizeof name, "%.*s", (int)(size < sizeof name ? size : sizeof name), element + 2);
+	suggest_option(parse->command, element);
 	near = near_to(name);
 	for (const struct option *option = parse->longs; option->name; option++)
 		near_offer(&near, option->name);
@@ -345,6 +349,7 @@ _Noreturn static void refuse(const struct parse *parse, int code)
 		usage_error("option '--%s' takes no value", row->name);
 	if (optopt >= CODE_HELP && optopt < CODE_ROW)
 		usage_error("option '--%s' takes no value", parse->longs[optopt - CODE_HELP].name);
+	suggest_option(parse->command, (char[]){'-', (char)optopt, '\0'});
 	if (isdigit(optopt))
 		usage_error("unknown option '-%c'; put -- before a negative number", optopt);
 	usage_error("unknown option '-%c'%s", optopt, misplaced(parse));
@@ -578,7 +583,8 @@ void options_require_network(const struct common *common)
 	if (common->has_network)
 		return;
 	const char *problem = host_config_get()->problem;
-	usage_error("no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK%s%s", *problem ? "; " : "", problem);
+	usage_error("no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK; %s",
+		*problem ? problem : "'mosaik key network >FILE' creates one");
 }
 
 /* The variable applies to all programs at once, so a program that does not know this framing ignores it. */
@@ -852,6 +858,8 @@ int options_parse(const struct command *command, int argc, char **argv, void *se
 	options_tell_as(command->name, false, false);
 	first = parse_all(&parse, argc, argv);
 	options_tell_as(command->name, options_log_level(common) < LOG_WARN, options_log_level(common) > LOG_WARN);
+	if (command->subcommands && !command->stop_at_operand && first < argc && !options_find_subcommand(command, argv[first]))
+		suggest_verb(command, "subcommand", argv[first]);   /* before a missing network is reported */
 	settle(&parse, common);
 	if (command->check)
 		command->check(settings);

@@ -193,6 +193,8 @@ struct id options_peer(const char *text);
  * option would do something else than the user asked for.
  */
 const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word);
+/* Returns whether the option with this long name was on the command line. */
+bool options_was_typed(const struct command *command, const struct common *common, const char *option);
 /* Returns that row without any check; NULL if there is none, or if `word` is NULL. */
 const struct subcommand *options_find_subcommand(const struct command *command, const char *word);
 /* Returns the row after this one, or the first one for NULL. Returns NULL at the end of the table. */
@@ -200,7 +202,7 @@ const struct subcommand *options_next_subcommand(const struct command *command, 
 /* Returns the verb that `word` stands for where no verb has that name: del for rm, rm for del, put for set; otherwise NULL. */
 const char *options_synonym(const char *word);
 
-/* Reads "500ms" and so on, into msec; ERROR_BAD_TEXT. */
+/* Reads "500ms", "1h30m" and so on, into msec; ERROR_BAD_TEXT. */
 enum error options_duration(const char *text, msec *out);
 enum error options_size(const char *text, uint64_t *out);
 
@@ -223,6 +225,12 @@ void options_tell_clear(void);           /* wipes such a line */
 /* Prints two lines, what is wrong and "try: mosaik-X -h", and exits with 64. */
 _Noreturn __attribute__((format(printf, 1, 2)))
 void usage_error(const char *format, ...);
+/*
+ * For input that scripts may rely on, but that does harm if the user meant something else. If stderr is a terminal, this is
+ * usage_error. Otherwise it warns and returns. The text must give the unambiguous spellings.
+ */
+__attribute__((format(printf, 1, 2)))
+void refuse_or_warn(const char *format, ...);
 
 /*
  * Until it is called with NULL, errors and warnings begin with `place`, such as "'mosaik.conf', line 3", which is borrowed. A usage

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "core/base/check.h"
-#include "core/base/near.h"
+#include "cmd/shared/options/suggest.h"
 
 static const struct synonym {
 	const char *word;
@@ -74,6 +74,22 @@ bool options_is_taken(const struct command *command, const struct subcommand *ve
 	return lists(verb, option) || !options_is_scoped(command, option);
 }
 
+static bool is_typed(const struct common *common, size_t row)
+{
+	return (common->said[row / 64] >> row % 64 & 1) != 0;
+}
+
+bool options_was_typed(const struct command *command, const struct common *common, const char *option)
+{
+	struct option_rows rows;
+
+	options_rows(command, &rows);
+	for (size_t i = 0; i < rows.count; i++)
+		if (strcmp(rows.row[i]->name, option) == 0)
+			return is_typed(common, i);
+	return false;
+}
+
 static void refuse_out_of_scope(const struct command *command, const struct common *common, const char *word)
 {
 	const struct subcommand *verb = options_find_subcommand(command, word);
@@ -81,14 +97,13 @@ static void refuse_out_of_scope(const struct command *command, const struct comm
 
 	options_rows(command, &rows);
 	for (size_t i = 0; i < rows.count; i++)
-		if ((common->said[i / 64] >> i % 64 & 1) != 0 && !options_is_taken(command, verb, rows.row[i]->name))
+		if (is_typed(common, i) && !options_is_taken(command, verb, rows.row[i]->name))
 			usage_error("'%s' does not accept --%s", word, rows.row[i]->name);
 }
 
 const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word)
 {
 	const struct subcommand *found = options_find_subcommand(command, word);
-	struct near near = near_to(word ? word : "");
 
 	ASSERT(command->subcommands);
 	if (!word)
@@ -97,9 +112,6 @@ const struct subcommand *options_subcommand(const struct command *command, const
 		refuse_out_of_scope(command, common, word);
 		return found;
 	}
-	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
-		near_offer(&near, row->name);
-	if (near.best)
-		usage_error("unknown subcommand '%s'; did you mean '%s'?", word, near.best);
+	suggest_verb(command, "subcommand", word);
 	usage_error("unknown subcommand '%s'", word);
 }

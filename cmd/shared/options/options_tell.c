@@ -260,3 +260,16 @@ void usage_error(const char *format, ...)
 	put_line(true, "try: %s -h\n", speaker_name());
 	exit_early(EXIT_USAGE);
 }
+
+void refuse_or_warn(const char *format, ...)
+{
+	char text[LINE_SIZE];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+	if (isatty(STDERR_FILENO))
+		usage_error("%s", text);
+	warn("%s", text);
+}

@@ -13,6 +13,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "io/locate/resolve.h"
 #include "io/locate/tunnel.h"
 
 #define SPACE " \t\r\n"
@@ -45,50 +46,57 @@ static enum error read_number(const char *text, uint64_t *out)
 	return OK;
 }
 
-static bool duration_unit(const char *unit, uint64_t *factor)
+/* Moves *text behind the unit. Returns its msec, or 0 if there is none. */
+static uint64_t read_unit(const char **text)
 {
 	static const struct {
 		const char *name;
 		uint64_t factor;
-	} units[] = {{"", 1000}, {"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 3600 * 1000}, {"d", 24 * 3600 * 1000}};
+	} units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 3600 * 1000}, {"d", 24 * 3600 * 1000}, {"w", 7 * 24 * 3600 * 1000}};
 
 	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-		if (strcmp(unit, units[i].name) == 0) {
-			*factor = units[i].factor;
-			return true;
+		if (strncmp(*text, units[i].name, strlen(units[i].name)) == 0) {
+			*text += strlen(units[i].name);
+			return units[i].factor;
 		}
 	}
-	return false;
+	return 0;
+}
+
+/* 1.5s, as timeout(1) takes it; digits beyond thousandths of the unit are ignored. */
+static uint64_t read_thousandths(const char **text)
+{
+	uint64_t thousandths = 0;
+
+	if (**text != '.' || !isdigit((unsigned char)(*text)[1]))
+		return 0;
+	for (uint64_t weight = 100; isdigit((unsigned char)*++*text); weight /= 10)
+		thousandths += weight * (uint64_t)(**text - '0');
+	return thousandths;
 }
 
 enum error options_duration(const char *text, msec *out)
 {
-	uint64_t whole, thousandths = 0, factor;
+	uint64_t total = 0, previous = UINT64_MAX;   /* the units must descend */
 	bool is_some = strpbrk(text, "123456789") != NULL;
 
 	if (strcmp(text, "inf") == 0) {
 		*out = MSEC_NEVER;
 		return OK;
 	}
-	if (!read_digits(&text, &whole))
-		return ERROR_BAD_TEXT;
-	if (*text == '.') {
-		/* 1.5s, as timeout(1) takes it; digits beyond thousandths of the unit are ignored. */
-		unsigned digits = 0;
+	do {
+		uint64_t whole, thousandths, factor;
 
-		for (text++; isdigit((unsigned char)*text); text++)
-			if (digits++ < 3)
-				thousandths = thousandths * 10 + (uint64_t)(*text - '0');
-		if (digits == 0)
+		if (!read_digits(&text, &whole))
 			return ERROR_BAD_TEXT;
-		for (; digits < 3; digits++)
-			thousandths *= 10;
-	}
-	if (!duration_unit(text, &factor) || whole > DURATION_MAX / factor)
-		return ERROR_BAD_TEXT;
-	*out = (msec)(whole * factor + thousandths * factor / 1000);
-	if (*out == 0 && is_some)
-		*out = 1;   /* -W 0 is no deadline at all, and -W 0.0001 is one */
+		thousandths = read_thousandths(&text);
+		factor = *text == '\0' && previous == UINT64_MAX ? 1000 : read_unit(&text);
+		if (factor == 0 || factor >= previous || whole > DURATION_MAX / factor)
+			return ERROR_BAD_TEXT;
+		total += whole * factor + thousandths * factor / 1000;
+		previous = factor;
+	} while (*text != '\0');
+	*out = total == 0 && is_some ? 1 : (msec)total;   /* -W 0 is no deadline at all, and -W 0.0001 is one */
 	return OK;
 }
 
@@ -113,14 +121,14 @@ enum error options_size(const char *text, uint64_t *out)
 	return OK;
 }
 
-static void texts_add(struct texts *texts, const char *text, size_t size)
+static void texts_add(struct texts *texts, const char *text, size_t size, bool is_peer)
 {
 	char *copy = memory_new(size + 1);
 
 	ASSERT(size > 0);
 	memcpy(copy, text, size);
 	texts->text = memory_resize(texts->text, (texts->count + 1) * sizeof texts->text[0]);
-	texts->text[texts->count++] = copy;
+	texts->text[texts->count++] = is_peer ? resolve_add_port(copy) : copy;
 }
 
 /*
@@ -152,7 +160,7 @@ static void texts_split(struct texts *texts, const char *list, bool of_peers)
 		if (*list == '\0')
 			return;
 		size = item_size(list, of_peers);
-		texts_add(texts, list, size);
+		texts_add(texts, list, size, of_peers);
 		list += size;
 	}
 }
@@ -225,7 +233,7 @@ void options_assign(const struct option_row *row, void *settings, const char *so
 		size = row->kind == OPTION_PEERS ? peer_size(text) : strlen(text);
 		error = size == 0 ? ERROR_BAD_TEXT : OK;
 		if (error == OK)
-			texts_add(field(row, settings), text, size);
+			texts_add(field(row, settings), text, size, row->kind == OPTION_PEERS);
 		break;
 	case OPTION_NUMBER:
 		error = read_number(text, field(row, settings));

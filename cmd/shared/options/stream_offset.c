@@ -36,8 +36,12 @@ struct origin stream_offset_parse(const char *option, const char *text)
 		return (struct origin){.kind = ORIGIN_NEW};
 	if (text[strspn(text, "0123456789")] == '\0' && options_size(text, &number) == OK && number <= INT64_MAX)
 		return (struct origin){ORIGIN_RECORD, number};
-	if (*text == '-' && options_duration(text + 1, &time) == OK && time != MSEC_NEVER)
+	if (*text == '-' && options_duration(text + 1, &time) == OK && time != MSEC_NEVER) {
+		if (time > 0 && text[strspn(text, "-.0123456789")] == '\0')
+			refuse_or_warn("%s: '%s' counts seconds, not records; write %ss for seconds, or end%s for records",
+				option, text, text, text);
 		return (struct origin){ORIGIN_AGE, (uint64_t)time};
+	}
 	if (read_time(text, &time) && time <= wall)
 		return (struct origin){ORIGIN_AGE, (uint64_t)(wall - time)};
 	usage_error("%s: '%s' is not begin, end, an offset, an age (-10m) or a past time (2026-01-31, 2026-01-31T12:00)",

@@ -590,8 +590,14 @@ static bool has_tab_header(struct collection_input *input, struct bytes row)
 		return false;
 	if (input->format.has_header || !has_only_texts(input) || values_csv_find_unused(&named, row, unused))
 		return true;
-	if (!values_csv_has_misplaced_name(&plain, row))
+	if (!values_csv_has_misplaced_name(&plain, row)) {
+		if (text_in_is_foreign(text_feed_text(input->text)))
+			return true;   /* `ls` did not print it */
+		refuse_or_warn("line %" PRIu64 " looks like a header, but counts as an entry: --header skips it, and --format ls "
+			       "confirms that it is an entry", input->line);
+		input->is_told[DOUBT_NAMES] = true;
 		return false;
+	}
 	warn("line %" PRIu64 " is read as a header, which selects the columns: --header confirms that, and --format ls "
 	     "loads it as an entry", input->line);
 	return true;

@@ -97,11 +97,12 @@ static enum jwk_result read_key(uint8_t *text, size_t size, struct public_key *o
 	return JWK_SKIPPED;
 }
 
-/* Modifies `text`. *offset: where the last key that was read starts. */
+/* Modifies `text`. *offset: where the key starts that caused the error. */
 static enum error read_set(uint8_t *text, size_t size, struct key_list *out, size_t *offset)
 {
 	struct json_object set;
 	const struct json_value *keys = json_read(text, size, &set) ? json_find(&set, "keys") : NULL;
+	size_t invalid = 0;
 
 	if (!keys || keys->kind != JSON_ARRAY)
 		return ERROR_BAD_TEXT;
@@ -111,7 +112,8 @@ static enum error read_set(uint8_t *text, size_t size, struct key_list *out, siz
 		*offset = (size_t)(item.data - text);
 		switch (read_key(text + *offset, item.size, &key)) {
 		case JWK_INVALID:
-			return ERROR_BAD_TEXT;
+			invalid = invalid > 0 ? invalid : *offset;
+			break;
 		case JWK_SKIPPED:
 			break;
 		case JWK_USABLE:
@@ -120,7 +122,8 @@ static enum error read_set(uint8_t *text, size_t size, struct key_list *out, siz
 			out->key[out->count++] = key;
 		}
 	}
-	return OK;
+	*offset = invalid;
+	return out->count == 0 && invalid > 0 ? ERROR_BAD_TEXT : OK;
 }
 
 enum error jwks_parse(struct bytes text, struct key_list *out, size_t *line)

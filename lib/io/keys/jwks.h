@@ -1,7 +1,7 @@
 /*
  * jwks.h - parses a JSON Web Key Set (RFC 7517), the form in which identity providers publish their keys.
  *
- * Keys for encryption, and those of an unsupported type, size or algorithm, are skipped (section 5).
+ * Invalid keys, keys for encryption, and those of an unsupported type, size or algorithm, are skipped (section 5).
  */
 #ifndef KEYS_JWKS_H
 #define KEYS_JWKS_H

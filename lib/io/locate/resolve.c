@@ -29,6 +29,8 @@
 #include "io/os/needs.h"
 
 #define HOST_SIZE 256
+#define DEFAULT_PORT ":6677"
+#define LABEL_MAX 63   /* bytes between two dots of a host name */
 
 static const struct backoff retry_backoff = {.min = 1000, .max = 3000, .growth_percent = 50};
 
@@ -277,6 +279,30 @@ bool resolve_accepts(const char *text)
 	struct dial dial = {0};
 
 	return local_parse_token(text, &dial) == OK || parse_named(text, &dial.peer) == OK;
+}
+
+/* A port or a peer id alone is no host. */
+static bool is_host(const char *text)
+{
+	size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
+
+	if (text[0] == '[')
+		return text[strlen(text) - 1] == ']';
+	return text[size] == '\0' && text[0] != '-' && strspn(text, "0123456789") < size && strcspn(text, ".") <= LABEL_MAX;
+}
+
+char *resolve_add_port(char *text)
+{
+	const char *at = strchr(text, '@');
+	size_t size = strlen(text);
+
+	if (!is_host(at ? at + 1 : text))
+		return text;
+	text = memory_resize(text, size + sizeof DEFAULT_PORT);
+	memcpy(text + size, DEFAULT_PORT, sizeof DEFAULT_PORT);
+	if (!resolve_accepts(text))
+		text[size] = '\0';
+	return text;
 }
 
 enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_ops *ops, void *self, struct resolver **out)

@@ -23,6 +23,8 @@ struct resolve_ops {
 	void (*failed)(void *self, const char *peer, const char *reason);
 };
 
+/* Takes an allocated peer, and returns it with the daemon's default port if it is [PEERID@]HOST. Other text is unchanged. */
+char *resolve_add_port(char *text);
 /* Returns whether resolve_peer accepts the text. Looks nothing up. */
 bool resolve_accepts(const char *text);
 /* ERROR_BAD_TEXT: the text has another form, and nothing was started. text is borrowed for the life of the resolver. */

@@ -173,8 +173,9 @@ static void test_durations(void **state)
 		msec value;
 	} good[] = {{"0", 0}, {"5", 5000}, {"250ms", 250}, {"5s", 5000}, {"2m", 120000}, {"1h", 3600000},
 		{"inf", MSEC_NEVER}, {"0.5", 500}, {"1.25s", 1250}, {"1.0001s", 1000}, {"1.5ms", 1}, {"0.25h", 900000},
-		{"000ms", 0}, {"1.5m", 90000}, {"0.0004", 1}, {"0.5ms", 1}, {"0.000", 0}};
-	static const char *const bad[] = {"", "s", "-1", "+1", "1 s", "1w", "5S", "1.", ".5", "1e3",
+		{"000ms", 0}, {"1.5m", 90000}, {"0.0004", 1}, {"0.5ms", 1}, {"0.000", 0},
+		{"2w", 1209600000}, {"1h30m", 5400000}, {"1m0.5s20ms", 60520}};
+	static const char *const bad[] = {"", "s", "-1", "+1", "1 s", "1y", "1h30", "1m1h", "1h1h", "1min", "5S", "1.", ".5", "1e3",
 		"99999999999999999999", "9999999999h", "infinite", "1.5.5", "0x10"};
 	msec value = 77;
 
@@ -347,8 +348,10 @@ static void test_network(void **state)
 		"network '0011223344...' has 63 hex digits: "
 		"probably a mistyped id (an id has 64, a hex name fewer than 32)");
 	expect_usage(&plain, "-n _", "the name of a network is empty");
-	expect_usage(&plain, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK");
-	expect_usage(&no_network, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK");
+	expect_usage(&plain, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK; "
+		"'mosaik key network >FILE' creates one");
+	expect_usage(&no_network, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK; "
+		"'mosaik key network >FILE' creates one");
 	parse(&no_network, "thing", &settings);
 	assert_false(settings.common.has_network);
 }
@@ -437,7 +440,7 @@ static void test_environment(void **state)
 
 	(void)state;
 	setenv("MOSAIK_NETWORK", "env", 1);
-	setenv("MOSAIK_PEERS", "a:1,b:2 id@c:3,d:4,id@e:5,\t,f:6", 1);
+	setenv("MOSAIK_PEERS", "a:1,b:2 id@c:3,d:4,id@e:5,\t,f:6 g.example [::1] 6677 ::1 exec:ssh u@h", 1);
 	setenv("MOSAIK_TAGS", " x,y z, ", 1);
 	setenv("MOSAIK_NO_LOCAL", "Yes", 1);
 	setenv("MOSAIK_WAIT", "2s", 1);
@@ -445,11 +448,16 @@ static void test_environment(void **state)
 	setenv("MOSAIK_LOG", "debug", 1);
 	parse(&plain, "", &settings);
 	assert_string_equal(settings.common.network_text, "env");
-	assert_int_equal(settings.common.peers.count, 5);
+	assert_int_equal(settings.common.peers.count, 10);
 	assert_string_equal(settings.common.peers.text[1], "b:2");
 	assert_string_equal(settings.common.peers.text[2], "id@c:3,d:4");
 	assert_string_equal(settings.common.peers.text[3], "id@e:5");
 	assert_string_equal(settings.common.peers.text[4], "f:6");
+	assert_string_equal(settings.common.peers.text[5], "g.example:6677");
+	assert_string_equal(settings.common.peers.text[6], "[::1]:6677");
+	assert_string_equal(settings.common.peers.text[7], "6677");
+	assert_string_equal(settings.common.peers.text[8], "::1");
+	assert_string_equal(settings.common.peers.text[9], "exec:ssh u@h");
 	assert_int_equal(settings.common.tags.count, 3);
 	assert_string_equal(settings.common.tags.text[2], "z");
 	assert_true(settings.common.no_local && settings.common.has_wait);

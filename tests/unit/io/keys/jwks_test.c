@@ -84,9 +84,21 @@ static void an_invalid_set_names_the_line(void **state)
 	(void)state;
 	expect_error("{\"keys\":[" ED25519, ERROR_BAD_TEXT, 1);
 	expect_error("{\"error\":\"not found\"}", ERROR_BAD_TEXT, 1);
-	expect_error(SET(ED25519 ",\n" P256(X)), ERROR_BAD_TEXT, 3);
+	expect_error(SET(RSA(",\"use\":\"enc\"") ",\n" P256(X)), ERROR_BAD_TEXT, 3);
 	expect_error(SET("{\"kty\":\"RSA\",\"n\":1}"), ERROR_BAD_TEXT, 2);
 	expect_error(SET(FOUR(FOUR(ED25519)) ",\n" ED25519), ERROR_FULL, 3);
+}
+
+static void an_invalid_key_does_not_refuse_the_others(void **state)
+{
+	static const char text[] = SET("{\"kty\":\"RSA\",\"x5c\":[\"MIIC\"]}," ED25519 ",{}," P256(X));
+	struct key_list list;
+	size_t line;
+
+	(void)state;
+	assert_int_equal(key_list_parse(bytes_of_text(text), &list, &line), OK);
+	assert_int_equal(list.count, 1);
+	assert_int_equal(list.key[0].kind, PUBLIC_KEY_ED25519);
 }
 
 int main(void)
@@ -96,6 +108,7 @@ int main(void)
 		cmocka_unit_test(an_rsa_key_verifies_only_the_exact_signature),
 		cmocka_unit_test(weak_keys_and_keys_for_other_uses_are_skipped),
 		cmocka_unit_test(an_invalid_set_names_the_line),
+		cmocka_unit_test(an_invalid_key_does_not_refuse_the_others),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

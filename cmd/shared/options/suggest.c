@@ -1,0 +1,105 @@
+/* suggest.c - see suggest.h. tests/cmd/habits.bats checks that the verbs of every program are covered. */
+#include "cmd/shared/options/suggest.h"
+
+#include "core/base/near.h"
+
+#define DELETING \
+	"clear declare-dead del delete-group dismiss drain drop keep pop pop-front recover remove resolve restore revoke " \
+	"rewind rm rm-range take trim truncate"
+
+/* The lists are separated by blanks. The first row that matches applies. */
+struct habit {
+	const char *programs;
+	const char *words; /* NULL ends a table */
+	const char *advice;
+};
+
+static const struct habit verb_habits[] = {
+	{"mosaik mosaik-stream", "tail last head", "'mosaik consume --last 10 STREAM'"},
+	{"mosaik mosaik-stream", "produce send pub publish write append cp",
+		"'mosaik produce STREAM', with -F raw for a file, or --replicated for a replicated stream"},
+	{"mosaik mosaik-stream", "consume recv receive sub subscribe read cat", "'mosaik consume STREAM'"},
+	{"mosaik", "ship follow logs", "'mosaik produce --data DIR --file FILE STREAM'"},
+	{"mosaik mosaik-stream mosaik-catalog mosaik-node", "ls list nodes hosts topics stores",
+		"'mosaik catalog peers', 'streams' or 'groups'; 'mosaik map ls STORE' lists a map"},
+	{"mosaik", "lock flock mutex", "'mosaik group lock NAME -- CMD'"},
+	{"mosaik", "kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'"},
+	{"mosaik", "queue job jobs run worker enqueue", "'mosaik pqueue add' and 'mosaik pqueue work'"},
+	{"mosaik", "start daemon server agent", "'mosaik bootstrap'"},
+	{"mosaik", "init", "'mosaik key network' for a new network, or 'mosaik access init' for its CA"},
+	{"mosaik", "members", "'mosaik catalog peers', or 'mosaik map members STORE'"},
+	{"mosaik mosaik-map", "count counter increment", "'mosaik map incr STORE KEY', or 'mosaik map len STORE'"},
+	{"mosaik mosaik-map", "decr dec decrement", "'mosaik map incr STORE KEY --by -1'"},
+	{"mosaik-stream", "len count size", "'info'"},
+	{"mosaik-pqueue", "put enqueue submit", "'add' or 'push'"},
+	{"mosaik-pqueue", "pop run worker consume", "'work STORE -- CMD' to run the jobs"},
+	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue", "list", "'ls'"},
+	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue", "count size", "'len'"},
+	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue mosaik-cell mosaik-once mosaik-stream", "create new init start",
+		"'serve'"},
+	{.words = NULL},
+};
+
+static const struct habit option_habits[] = {
+	{"mosaik-consume", "--tail --lines -1 -2 -3 -4 -5 -6 -7 -8 -9", "--last N for the last N records"},
+	{"mosaik-consume", "-f --follow", "--peek --from end-10 to print the last 10 records and follow the stream"},
+	{"mosaik-consume", "-o --offset --since --from-beginning --all", "--from begin, --from OFFSET or --from -10m"},
+	{"mosaik-consume", "-g -G --group --queue", "--as NAME"},
+	{"mosaik-produce", "-f", "--data DIR --file FILE to follow a log, or -F raw <FILE to send a file"},
+	{"mosaik-group", "--nonblock --nb --no-wait --nowait", "--try"},
+	{.words = NULL},
+};
+
+/* A verb that several programs have is listed with the most common one. */
+static const struct {
+	const char *program, *verbs;
+} homes[] = {
+	{"map",
+		"serve get put set del rm has ttl clear cas incr txn len keys values ls update dump load watch wait resolve "
+		"declare-dead drop"},
+	{"pqueue", "push add take work retry min max reprio rm-range"},
+	{"vec", "push-front pop pop-front index-of insert swap truncate tail"},
+	{"set", "subset"},
+	{"catalog", "peers tags streams groups consumers backlog metrics top me id ping explain graph doctor announce"},
+	{"stream", "info failed rewind delete-group keep trim release"},
+	{"group", "propose query log leader lock locks"},
+	{"backup", "save restore"},
+	{"node", "drain resume remove dismiss recover rekey end-upgrade"},
+	{"access", "issue invite join hosts enforce revoke"},
+	{"key", "gen pub network ticket"},
+	{"tdx", "quote verify show"},
+};
+
+static void suggest_habit(const struct habit *row, const struct command *command, const char *noun, const char *word)
+{
+	for (; row->words; row++)
+		if (options_has_word(row->programs, command->name) && options_has_word(row->words, word))
+			usage_error("unknown %s '%s'; use %s", noun, word, row->advice);
+}
+
+void suggest_verb(const struct command *command, const char *noun, const char *word)
+{
+	struct near near = near_to(word);
+	const char *home = NULL;
+
+	if (*word == '\0')
+		return;
+	suggest_habit(verb_habits, command, noun, word);
+	for (size_t i = 0; i < sizeof homes / sizeof homes[0]; i++)
+		if (options_has_word(homes[i].verbs, word))
+			home = homes[i].program;
+	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
+		if (!options_has_word(DELETING, row->name))
+			near_offer(&near, row->name);
+	if (home && near.best && near.distance == 1)
+		usage_error("unknown %s '%s'; did you mean 'mosaik %s %s', or '%s'?", noun, word, home, word, near.best);
+	if (home)
+		usage_error("unknown %s '%s'; it is a verb of another program: 'mosaik %s %s'", noun, word, home, word);
+	if (near.best)
+		usage_error("unknown %s '%s'; did you mean '%s'?", noun, word, near.best);
+}
+
+void suggest_option(const struct command *command, const char *option)
+{
+	suggest_habit(option_habits, command, "option", option);
+}

@@ -1,0 +1,89 @@
+#!/usr/bin/env bats
+# Commands as users of tail, kcat and flock type them.
+load helper
+
+at_terminal() { script -qec "$*" /dev/null </dev/null; }
+
+advises() { # TEXT ARGUMENT...
+	run -64 mosaik "${@:2}"
+	[[ ${lines[0]} == *"$1"* ]]
+}
+
+replicated() { ready mosaik-stream serve s --keep all --expect 1 --lan --data replica 2>replica.err; }
+publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
+
+@test "an unknown word points to the right program, even without a network, and never to a verb that deletes" {
+	unset MOSAIK_NETWORK
+	advises "'mosaik group lock" lock backup
+	advises "'mosaik map put'" put
+	advises "'mosaik catalog top'" top
+	advises 'consume --last' stream tail s
+	advises '--by -1' map decr m k
+	advises '--last N' consume -10 s
+	advises 'mosaik key network' map get m k
+	for words in 'stream trin' 'map dell' 'vec clea' 'node remov'; do
+		# shellcheck disable=SC2086
+		run -64 mosaik $words -n demo
+		[[ ! $output =~ \'(trim|del|clear|remove)\' ]]
+	done
+}
+
+@test "the launcher knows where the verb of every program belongs" {
+	local listed=$BATS_TEST_DIRNAME/../lint/listed verb
+	while read -r verb; do
+		[ ! -e "$MOSAIK_BIN/mosaik-$verb" ] || continue
+		run -64 mosaik "$verb"
+		[[ $output =~ \'mosaik\ ([a-z]+)\ ([a-z-]+) ]]
+		grep -qE "^mosaik-${BASH_REMATCH[1]} subcommand ${BASH_REMATCH[2]}$" "$listed"
+	done < <(awk '$1 != "mosaik" && $2 == "subcommand" && $3 !~ /^(tail|pub)$/ && !seen[$3]++ { print $3 }' "$listed")
+}
+
+@test "a missing store names the command that creates it" {
+	ready mosaik-consume other
+	run -69 mosaik-stream info s
+	[[ $output == *'serve s --data DIR --keep'* ]]
+}
+
+@test "a position without a unit is refused at a terminal, and causes a warning in a script" {
+	replicated
+	seq 10 | publish
+	for words in 'stream trim s -- -5' 'stream rewind s g -- -5' 'consume --from -5 s' 'produce --data d --rewind g=-5 s'; do
+		run -64 at_terminal mosaik "$words"
+		[[ $output == *'-5s for seconds, or end-5'* ]]
+	done
+	run -0 mosaik-stream trim s -- -3600
+	[[ $output == *warning*'counts seconds'* ]]
+	at_terminal mosaik-stream trim s -- -1h30m
+	mosaik-stream keep s 2w
+	[ "$(mosaik-stream info s -o records)" = 10 ]
+}
+
+@test "lock explains the options of flock" {
+	advises --try group lock -n backup -- nice touch ran
+	advises --try group lock -n backup ./job
+	advises 'not a path' group lock /run/backup.lock -- touch ran
+	run -64 at_terminal mosaik-group lock -- nice touch ran
+	[ ! -e ran ]
+	run -0 mosaik-group lock -w 1 backup -- true
+	[[ $output == *'use -W'* ]]
+	MOSAIK_WAIT=1 run -0 mosaik-group lock -- -name true
+	[ "$output" = '' ]
+}
+
+@test "at a terminal, --check refuses commas and trailing comments" {
+	for line in 'serve map conf, users' 'data d # ours'; do
+		echo "$line" >conf
+		run -78 at_terminal mosaik-bootstrap --config conf --check
+	done
+	printf '%s\n' 'peer 127.0.0.1' 'serve map conf # a, b' >conf
+	at_terminal mosaik-bootstrap --config conf --check
+}
+
+@test "a TSV header is skipped in a spreadsheet's file, and refused at a terminal if ls could have printed it" {
+	ready mosaik-map serve m --lan
+	printf 'key\tvalue\r\na\t1\r\n' | mosaik-map load m -w "$(scaled 60)"
+	printf 'key\tvalue\nb\t2\n' >table
+	run -64 at_terminal 'mosaik-map load m <table'
+	[[ $output == *--header* ]]
+	[ "$(mosaik-map keys m)" = a ]
+}

@@ -59,9 +59,9 @@ static bool describe(const struct consume *consume, const struct consume_source 
 			stream, program);
 	else if (source->standing.blocked > 0)
 		(void)snprintf(text, TEXT_SIZE,
-			"failed records block %" PRIu64 " keys in consumer group '%s' of stream '%s'; "
+			"failed records block %" PRIu64 " key%s in consumer group '%s' of stream '%s'; "
 			"'mosaik %s retry' runs them again, and 'mosaik %s dismiss' skips them",
-			source->standing.blocked, group, stream, program, program);
+			source->standing.blocked, source->standing.blocked == 1 ? "" : "s", group, stream, program, program);
 	else
 		return false;
 	return true;

@@ -44,3 +44,8 @@ complete -c mosaik-consume -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-consume -l ticket -r -F -d 'present this ticket'
 complete -c mosaik-consume -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'
 complete -c mosaik-consume -l require-ticket -r -F -d 'read only from producers with a ticket signed by this key'
+complete -c mosaik-consume -l order-by -x -d 'keep order for each value of this JSON member'
+complete -c mosaik-consume -l ordered -d 'run one record at a time, in order'
+complete -c mosaik-consume -l attempts -x -d 'attempts of the group for each record'
+complete -c mosaik-consume -l persistent -d 'keep the command running'
+complete -c mosaik-consume -l arg -d 'pass the record as the last argument'

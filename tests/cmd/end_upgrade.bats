@@ -41,6 +41,8 @@ has_content() {
 	sample
 	daemon closed
 	has_content
+	run -76 mosaik-consume --as g --ordered -c 1 r -- cat
+	[[ $output == *"mosaik node end-upgrade"* ]]
 	eventually reminds_of 9
 	run -0 mosaik-status
 	[[ $output == *"note: "*"mosaik node end-upgrade"* ]]
@@ -49,6 +51,7 @@ has_content() {
 	[ "$(grep -v ended <<<"$output")" = $'set\tfailed' ]
 	reminds_of 1
 	[ "$(states -k key)" = '1 ended 8 unchanged' ]
+	[ "$(mosaik-consume --as g --ordered -c 1 r -- cat)" = kept ]
 	[ -z "$(notes)" ]
 	stop "$daemon"
 	mosaik-map recover m --lan --data closed --from-survivors

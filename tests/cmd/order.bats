@@ -14,6 +14,7 @@ serve() { # own|replicated
 		ready mosaik-produce --data d --keep 1G --follow events </dev/null 2>>server.err
 	else
 		background mosaik-stream serve events --keep all --expect 1 --keep-vote --lan --data d 2>>server.err
+		eventually stream info
 	fi
 	server=$pid
 }
@@ -27,7 +28,9 @@ publish() { # own|replicated
 }
 
 # Applies offsets to the file `applied`, except those that have a file bad.OFFSET.
-apply() { consume --order-by k --attempts 1 --idle 0.5 -- sh -c '[ ! -e bad.$MOSAIK_SEQUENCE ] && echo $MOSAIK_SEQUENCE >>applied'; }
+apply() {
+	consume --order-by k --attempts 1 --idle 0.5 -- sh -c '[ ! -e bad.$MOSAIK_SEQUENCE ] && echo $MOSAIK_SEQUENCE >>applied'
+}
 
 # The caller defines `remedy VERB`.
 blocks_one_key() { # own|replicated
@@ -66,6 +69,19 @@ blocks_one_key() { # own|replicated
 @test "the same holds for a producer's own stream" {
 	remedy() { mosaik-node "$1" events; }
 	blocks_one_key own
+}
+
+@test "the stored samples keep their order and their blocked key" {
+	use_sample_network ordered
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/ordered-1.tar.gz" --no-same-owner
+	for kind in own replicated; do
+		rm -rf d && mv $kind d
+		serve $kind
+		run -65 apply
+		[[ $output == *"block 1 key "* ]]
+		[ ! -e applied ]
+		kill "$server" && status_of "$server"
+	done
 }
 
 @test "a group that loses a blocking record pauses until the loss is dismissed" {

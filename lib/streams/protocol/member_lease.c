@@ -66,7 +66,7 @@ static void send_renew(struct source *source, struct outbox *out)
 
 void source_lease_begin(struct source *source, msec now, struct outbox *out)
 {
-	source->lease = (struct source_lease){.answered_at = now};
+	source->lease = (struct source_lease){.answered_at = now, .standing.blocked = source->lease.standing.blocked};
 	if (!source_is_ordered(source))
 		return;
 	source->lease.standing.progress = PROGRESS_PENDING;
@@ -154,9 +154,10 @@ struct group_standing member_lease_standing(const struct consumer *consumer)
 		const struct source *source = consumer->sources.slot[i].value;
 		enum group_progress progress = source->lease.standing.progress;
 
+		if (source->state == SOURCE_RUNNING || source->leaders != NULL)
+			all.blocked += source->lease.standing.blocked;
 		if (source->state != SOURCE_RUNNING)
 			continue;
-		all.blocked += source->lease.standing.blocked;
 		if (all.progress != PROGRESS_PENDING && (progress == PROGRESS_PENDING || progress > all.progress))
 			all.progress = progress;
 	}
@@ -173,6 +174,24 @@ void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
 	}
 }
 
+/* The catalog hides a node that has stopped answering, so no source represents it. */
+static bool has_suspected_producer(const struct consumer *consumer, msec now)
+{
+	const struct catalog *catalog = consumer->streams->catalog;
+
+	for (size_t i = 0; catalog != NULL && consumer->replication == REPLICATION_NONE && i < catalog->peers.count; i++) {
+		const struct catalog_peer *peer = peer_table_at(&catalog->peers, i);
+		const struct card *card = &peer->entry->card;
+		const struct source *source = id_table_get(&consumer->sources, &card->peer);
+
+		if (peer->is_suspected && id_set_has(&card->streams, &consumer->options.stream) &&
+			(source == NULL || (source->state == SOURCE_ABSENT && !source->end_seen)) &&
+			peer_rule_judge(&consumer->options.producers, now, catalog, &card->peer).allowed)
+			return true;
+	}
+	return false;
+}
+
 bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
 {
 	for (size_t i = 0; i < consumer->sources.count; i++) {
@@ -186,5 +205,5 @@ bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
 			return false;
 		}
 	}
-	return true;
+	return !has_suspected_producer(consumer, probed_at);
 }

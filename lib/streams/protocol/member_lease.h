@@ -38,7 +38,7 @@ struct group_standing member_lease_standing(const struct consumer *consumer);
 
 /* Any consumer may send RENEW as a probe. The answer follows the records that the producer has already sent. */
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out);
-/* Whether every listed producer has ended, has refused the consumer, or has answered a probe of that time or later. */
+/* Whether every known producer has ended, has refused the consumer, or has answered a probe of that time or later. */
 bool member_lease_is_answered(const struct consumer *consumer, msec probed_at);
 
 #endif

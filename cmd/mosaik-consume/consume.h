@@ -24,6 +24,7 @@ struct consume_source {
 	bool has_ignored;          /* the warning about a producer beside a replicated stream was printed */
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
+	enum form_verdict warned_of; /* the last warning about its framing */
 	msec leader_lost_at;
 	struct id replicated; /* the source that is being read; zero: none */
 	struct group_standing standing; /* see ordered.h */
@@ -45,6 +46,7 @@ struct consume {
 	size_t source_count;
 	struct named_file output_file;
 	struct output *output;
+	enum framing framing; /* of the last batch; see mismatch.h */
 	struct runner *runner;    /* NULL: records go to stdout */
 	struct rule rule;
 	struct buffer criteria;

@@ -3,6 +3,7 @@
 
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "cmd/mosaik-consume/mismatch.h"
 #include "cmd/mosaik-consume/ordered.h"
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
@@ -38,7 +39,7 @@ static struct provenance *provenance_of(struct consume *consume, const struct st
 /* Queues the first `count` records of the batch for stdout. */
 static void write_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
 {
-	enum framing framing = consume->settings.common.framing;
+	enum framing framing = consume->framing;
 	struct ack ack = {.link = fact->link, .next = readings_take(&consume->readings, fact, count)};
 	struct output_batch batch = {.framing = framing,
 		.message = fact->message,
@@ -74,7 +75,7 @@ static void run_batch(struct consume *consume, const struct streams_fact *fact, 
 		worker_return(&consume->worker, consume_node(consume),
 			&(struct runner_rest){fact->link, fact->sequence + count, fact->count - count});
 	runner_give(consume->runner,
-		&(struct runner_job){.framing = consume->settings.common.framing,
+		&(struct runner_job){.framing = consume->framing,
 			.link = fact->link,
 			.provenance = provenance_of(consume, fact),
 			.message = fact->message,
@@ -94,6 +95,7 @@ static void on_batch(struct consume *consume, const struct streams_fact *fact)
 			return;
 		}
 	}
+	mismatch_check_framing(consume, source_of(consume, fact->consumer), fact);
 	consume->records += count;
 	consume->bytes += fact->records.size;
 	consume->last_record_at = runtime_now(consume->session.runtime);
@@ -196,6 +198,7 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 	if (consume->lost.count == 0)
 		consume->awaits_lost_until = 0;
 	refusals_forget(&consume->refusals, &fact->peer);
+	mismatch_check_start(consume, source_of(consume, fact->consumer), fact);
 	note_producer(source_of(consume, fact->consumer), &fact->peer);
 	if (fact->is_older && !id_is_zero(&fact->replica)) {
 		note_data_error(consume, "the stream was recovered or restored");
@@ -286,6 +289,13 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 {
 	char peer[ID_SHORT_SIZE];
 
+	if (fact->kind == CONSUMER_LOST && fact->reason == ERROR_OLDER_RELEASE && consume->settings.from.kind == ORIGIN_LAST &&
+		catalog_find(node_catalog(consume_node(consume)), id_is_zero(&fact->replica) ? &fact->peer : &fact->replica)) {
+		report("older-release", NULL,
+			"--last and end-N need a newer producer or leader: upgrade it, or give an offset");
+		consume_finish(consume, EXIT_PROTOCOL);
+		return;
+	}
 	if (ordered_on_fact(consume, source_of(consume, fact->consumer), fact) ||
 		replicated_on_fact(consume, source_of(consume, fact->consumer), fact))
 		return;

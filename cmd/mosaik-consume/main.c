@@ -624,7 +624,7 @@ static msec deadline(void *self)
  */
 static bool may_reader_leave(const struct consume *consume)
 {
-	enum framing framing = consume->settings.common.framing;
+	enum framing framing = consume->framing;
 
 	return consume->settings.end && (framing == FRAMING_RAW || framing == FRAMING_WHOLE) && output_pending(consume->output) == 0 &&
 		!consume->worker.is_on;
@@ -675,6 +675,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	named_file_init(&consume->output_file, STDOUT_FILENO, settings->common.framing != FRAMING_RAW);
 	consume->writable = true;
 	consume->catalog_due = MSEC_NEVER;
+	consume->framing = settings->common.framing;
 	if (argv) {
 		consume->runner = runner_new(consume->session.runtime, argv, settings, &consume->acks);
 	} else {

@@ -25,10 +25,6 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		refuse_option(consume, source, "is replicated and never ends: use --to end or --idle DUR instead of -e");
 	else if (settings->producers.count > 0 || (settings->min_producers > 1 && consume->source_count == 1))
 		refuse_option(consume, source, HAS_ONE_SOURCE);
-	if (!source->has_producer && settings->from_run == 0 && settings->from.kind == ORIGIN_RECORD &&
-		fact->count < settings->from.value)
-		warn("stream '%s' ends before offset %" PRIu64 ": --from counts as %" PRIu64, source->name,
-			settings->from.value, fact->count);
 	if (fact->is_older && consume->worker.is_on)
 		warn("stream '%s' was recovered or restored, and may have lost records that this member has read",
 			source->name);

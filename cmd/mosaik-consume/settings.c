@@ -22,9 +22,10 @@ static const struct option_row rows[] = {
 	{0, "attempts", OPTION_POSITIVE, FIELD(attempts, uint64_t), "N", NULL, NULL},
 	{0, "persistent", OPTION_FLAG, FIELD(persistent, bool), NULL, NULL, NULL},
 	{0, "arg", OPTION_FLAG, FIELD(argument, bool), NULL, NULL, NULL},
+	{0, "last", OPTION_POSITIVE, FIELD(last, uint64_t), "N", NULL, "peek at the last N records, and exit"},
 	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", NULL},
-	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end, an offset, -10m or a time"},
+	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end[-N], an offset, -10m or a time"},
 	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, or before OFFSET"},
 	{'e', "end", OPTION_FLAG, FIELD(end, bool), NULL, NULL, "exit when all known producers have ended"},
 	{0, "idle", OPTION_DURATION, FIELD(idle, msec), "DUR", "MOSAIK_IDLE", "exit after DUR without a record"},
@@ -89,6 +90,10 @@ static void check(const void *of)
 		usage_error("--reply needs a command after '--'");
 	if (settings->reply && (settings->prefix || settings->where.count > 0))
 		usage_error("--reply must reply to every record, so it cannot be used with --prefix or --where");
+	if (settings->last > INT64_MAX)
+		usage_error("--last: the number is too large");
+	if (settings->last > 0 && (settings->from_text || settings->to_text || settings->as || settings->reply))
+		usage_error("--last N means --peek --from end-N --to end, so it cannot be used with --from, --to, --as or --reply");
 	if (settings->to_text && (settings->as || settings->reply))
 		usage_error("--to is for plain consumers: it cannot be used with --as or --reply");
 	if (settings->peek && (settings->as || settings->reply))
@@ -136,6 +141,17 @@ static void read_cursor(struct consume_settings *settings)
 
 void settings_read(struct consume_settings *settings)
 {
+	const char *variable = getenv("MOSAIK_FRAMING");
+
+	if (settings->persistent || settings->argument)
+		settings->form = RECORD_FORM_DELIMITED;
+	else if (settings->common.framing != FRAMING_LINES || (variable && *variable) || options_was_typed(&command, &settings->common, "framing"))
+		settings->form = framing_form(settings->common.framing);
+	if (settings->last > 0) {
+		settings->from = (struct origin){ORIGIN_LAST, settings->last};
+		settings->to_text = "end";
+		settings->peek = true;
+	}
 	settings->mode.order = settings->order_by ? ORDER_BY_KEY : settings->ordered ? ORDER_TOTAL : ORDER_NONE;
 	settings->mode.attempts = (uint32_t)settings->attempts;
 	if (settings->order_by)
@@ -160,6 +176,7 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	struct consumer_options options = {.record_max = settings->max_record, .from = settings->from, .to = settings->to,
 		.wants_stamps = has_command || settings->common.framing == FRAMING_JSON, .runs_commands = has_command, .peeks = settings->peek};
 
+	options.wants_about = true;
 	options.from_run = settings->from_run;
 	if (!settings->as && !settings->reply)
 		return options;

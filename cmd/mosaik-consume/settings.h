@@ -17,6 +17,8 @@ struct consume_settings {
 	uint64_t from_run;   /* of --from RUN:OFFSET; 0: none */
 	struct resume_cursor cursor;   /* of --from CURSOR; offset 0: none */
 	struct origin from;            /* from it */
+	uint64_t last;                 /* --last; 0: not given */
+	enum record_form form;         /* of the output; see record_form_judge */
 	const char *to_text;           /* --to; NULL: no limit */
 	struct stream_limit to;        /* parsed from to_text */
 	bool end;                      /* -e */

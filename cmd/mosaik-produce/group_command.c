@@ -17,8 +17,16 @@
 /* A running producer stores the offsets only twice a second. */
 #define RUNNING_NOTE ", less any that it has just acknowledged; the producer logs the final count"
 
-static struct inbox_command rewind_to(struct origin where)
+static struct inbox_command rewind_to(const char *data, const struct id *journal, struct origin where)
 {
+	if (where.kind == ORIGIN_LAST) {
+		struct journal_survey stored;
+		int error = journal_survey(data, journal, MSEC_NEVER, &stored);
+
+		if (error != 0)
+			fail(EXIT_IO, "storage", NULL, "cannot read the journal in '%s': %s", data, strerror(error));
+		where = (struct origin){ORIGIN_RECORD, stored.next > where.value ? stored.next - where.value : 0};
+	}
 	if (where.kind == ORIGIN_OLDEST)
 		return (struct inbox_command){.kind = INBOX_REWIND_OLDEST};
 	if (where.kind == ORIGIN_RECORD)
@@ -165,7 +173,7 @@ int group_command_run(const struct produce_settings *settings, const char *strea
 		if (!equals || equals == request.name)
 			usage_error("--rewind: '%s' is not NAME=WHERE", request.name);
 		*equals = '\0';
-		request.change = rewind_to(stream_offset_parse("--rewind", equals + 1));
+		request.change = rewind_to(settings->data, journal, stream_offset_parse("--rewind", equals + 1));
 	}
 	int status = find_group(&request, stream);
 	if (status == EXIT_YES && settings->rewind)

@@ -45,7 +45,10 @@ static const struct stream_row subcommands[] = {
 	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id"}, verbs_rewind, 3, 3},
 	{{"delete-group", "STREAM GROUP", "delete a consumer group", .options = "id"}, verbs_delete_group, 2, 2},
 	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id"}, verbs_keep, 2, 3},
-	{{"trim", "STREAM WHERE", "delete the records before WHERE", .options = "id"}, verbs_trim, 2, 2},
+	{{"trim", "STREAM WHERE", "delete the records before WHERE", .options = "id",
+		 .page = "Delete the records before WHERE, which is an offset, an age (-- -7d) or a\n"
+			 "time. end-N keeps the last N records."},
+		verbs_trim, 2, 2},
 	{{"release", "STREAM", "let spools send to a replaced stream", .options = "id"}, verbs_release, 1, 1},
 	{{"status", "STREAM", "print the leader, the voters and the health", .options = "follow history local columns id"},
 		replicas_status, 1, 1},

@@ -101,6 +101,8 @@ bool verbs_find_offset(struct stream_client *client, struct origin where, uint64
 		report("offset", NULL, "stream '%s' ends at offset %" PRIu64 "; nothing was changed", client->invocation->name,
 			info->next);
 		client->status = EXIT_DATA;
+	} else if (where.kind == ORIGIN_LAST) {
+		offset = info->next - u64_min(where.value, info->next);
 	} else if (where.kind == ORIGIN_AGE &&
 		verbs_query(client, (struct stream_query){.kind = STREAM_QUERY_OFFSET_AT, .number = where.value}, &answer)) {
 		cbor_init(&in, answer);

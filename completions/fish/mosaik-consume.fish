@@ -31,6 +31,7 @@ complete -c mosaik-consume -l to -x -a end -d 'exit at the current end, or befor
 complete -c mosaik-consume -s e -l end -d 'exit when all known producers have ended'
 complete -c mosaik-consume -l idle -x -d 'exit after this long without a record'
 complete -c mosaik-consume -l for -x -d 'exit after this long'
+complete -c mosaik-consume -l last -x -d 'peek at the last N records, and exit'
 complete -c mosaik-consume -l peek -d 'read without acknowledging'
 complete -c mosaik-consume -l min-producers -x -d 'with -e, wait for at least N producers to end'
 complete -c mosaik-consume -l producer -x -d 'read only from this producer'

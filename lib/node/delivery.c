@@ -129,6 +129,12 @@ void delivery_on_batch(struct stream_delivery *delivery, msec now, struct bytes 
 	leader_write(delivery->producer, now, records, count, outbox_of(delivery));
 }
 
+void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_span forms)
+{
+	if (delivery->producer != NULL)
+		leader_set_forms(delivery->producer, now, forms, outbox_of(delivery));
+}
+
 void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first)
 {
 	if (delivery->producer != NULL)

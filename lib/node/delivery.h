@@ -52,6 +52,7 @@ void delivery_on_trim(struct stream_delivery *delivery, msec now, uint64_t first
 void delivery_on_group(struct stream_delivery *delivery, msec now, const struct stored_group *group);
 void delivery_allow_modes(struct stream_delivery *delivery, bool is_allowed); /* see leader_allow_modes */
 
+void delivery_set_forms(struct stream_delivery *delivery, msec now, struct form_span forms); /* see leader_set_forms */
 /* Takes the blob. A part without one is ignored, so readers wait at records that are damaged or not synced yet. */
 void delivery_supply(struct stream_delivery *delivery, msec now, struct supply part);
 void delivery_on_damage(struct stream_delivery *delivery, msec now, struct range lost); /* no voter has these records */

@@ -74,6 +74,7 @@ static void lead(struct stream_readers *readers, msec now, uint64_t term)
 	delivery_lead(readers->delivery, now, term, &log);
 	for (size_t n = 0; stream_state_group_at(state, n, &group); n++) /* R3 */
 		delivery_on_group(readers->delivery, now, &(struct stored_group){group.name, group.version, group.bytes});
+	delivery_set_forms(readers->delivery, now, stream_state_forms(state));
 }
 
 static void on_batches(struct stream_readers *readers, msec now, struct bytes page)
@@ -133,6 +134,7 @@ static void take_events(struct stream_readers *readers, msec now)
 			lead(readers, now, event.term);
 			break;
 		case STREAM_EVENT_BATCH:
+			delivery_set_forms(readers->delivery, now, stream_state_forms(group_state(readers->group)));
 			on_batches(readers, now, blob_bytes(event.bytes));
 			break;
 		case STREAM_EVENT_TRIM:

@@ -15,9 +15,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 @test "an unknown word points to the right program, even without a network, and never to a verb that deletes" {
 	unset MOSAIK_NETWORK
 	advises "'mosaik group lock" lock backup
-	advises "'mosaik map put'" put
+	advises "'mosaik map put STORE" put
 	advises "'mosaik catalog top'" top
 	advises 'consume --last' stream tail s
+	advises 'comes first' map conf put k v
 	advises '--by -1' map decr m k
 	advises '--last N' consume -10 s
 	advises 'mosaik key network' map get m k
@@ -34,11 +35,13 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 		[ ! -e "$MOSAIK_BIN/mosaik-$verb" ] || continue
 		run -64 mosaik "$verb"
 		[[ $output =~ \'mosaik\ ([a-z]+)\ ([a-z-]+) ]]
-		grep -qE "^mosaik-${BASH_REMATCH[1]} subcommand ${BASH_REMATCH[2]}$" "$listed"
+		grep -qxE "mosaik-(${BASH_REMATCH[1]} subcommand ${BASH_REMATCH[2]}|${BASH_REMATCH[2]} subcommand $verb)" "$listed"
 	done < <(awk '$1 != "mosaik" && $2 == "subcommand" && $3 !~ /^(tail|pub)$/ && !seen[$3]++ { print $3 }' "$listed")
 }
 
 @test "a missing store names the command that creates it" {
+	run -69 mosaik-map put m k v
+	[[ $output == *'mosaik map serve m'* ]]
 	ready mosaik-consume other
 	run -69 mosaik-stream info s
 	[[ $output == *'serve s --data DIR --keep'* ]]
@@ -86,4 +89,32 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run -64 at_terminal 'mosaik-map load m <table'
 	[[ $output == *--header* ]]
 	[ "$(mosaik-map keys m)" = a ]
+}
+
+positions_work() { # REWIND_COMMAND...
+	[ "$(mosaik-consume --last 3 s 2>&1)" = "$(seq 18 20)" ]
+	[ "$(mosaik-consume --last 100 s 2>&1)" = "$(seq 20)" ]
+	run -0 mosaik-consume --peek --from 1000 --to end s
+	[[ $output == *'ends before offset 1000'* ]]
+	[ "$(mosaik-consume --as g --from end-5 -c 1 s 2>&1)" = 16 ]
+	run -0 mosaik-consume --as g --from begin -c 1 s
+	[[ $output == *'--from is ignored'* ]]
+	eventually "$@"
+	group_reads_13() { [ "$(mosaik-consume --as g -c 1 -W 5 s)" = 13 ]; }
+	eventually group_reads_13
+}
+
+@test "the last records of a producer, and a --from that does not apply" {
+	ready mosaik-produce --data d --keep all --follow s < <(seq 20)
+	mosaik-consume --peek --from begin -c 20 s
+	positions_work mosaik-produce --data d --rewind g=end-8 s
+}
+
+@test "the last records of a replicated stream, and a --from that does not apply" {
+	replicated
+	seq 20 | publish
+	positions_work mosaik-stream rewind s g end-8
+	mosaik-stream trim s end-2
+	run -0 mosaik-consume --last 3 s
+	[[ $output == *'retains only its last 2 records'*$'\n19\n20' ]]
 }

@@ -467,7 +467,8 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 		fail(status, "deadline", hints, "no answer from network '%s' within the timeout%s", common->network_text,
 			detail);
 	if (client->found_no_peer)
-		fail(status, "no-peer", hints, "no node of network '%s' was found", common->network_text);
+		fail(status, "no-peer", hints, "no node of network '%s' was found%s", common->network_text,
+			client->advice ? client->advice : "");
 	if (status == EXIT_PROTOCOL)
 		fail(status, error_name(client->fetch.failure), NULL, "the contacted node %s",
 			error_text(client->fetch.failure));

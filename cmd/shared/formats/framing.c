@@ -57,6 +57,13 @@ enum error framing_from_name(const char *name, enum framing *out)
 	return ERROR_BAD_TEXT;
 }
 
+enum record_form framing_form(enum framing framing)
+{
+	if (framing == FRAMING_LINES)
+		return RECORD_FORM_LINES;
+	return framing == FRAMING_RAW ? RECORD_FORM_RAW : framing == FRAMING_WHOLE ? RECORD_FORM_WHOLE : RECORD_FORM_DELIMITED;
+}
+
 const char *framing_name(enum framing framing)
 {
 	ASSERT((size_t)framing < KINDS);

@@ -19,6 +19,7 @@
 #include "core/base/error.h"
 #include "core/base/id.h"
 #include "core/base/time.h"
+#include "streams/records/record_form.h"
 
 struct output;   /* os/stdio.h */
 
@@ -30,6 +31,7 @@ enum framing { FRAMING_LINES, FRAMING_NULL, FRAMING_U32, FRAMING_RAW, FRAMING_WH
 /* "lines", "null", ...; ERROR_BAD_TEXT. */
 enum error framing_from_name(const char *name, enum framing *out);
 const char *framing_name(enum framing framing);
+enum record_form framing_form(enum framing framing);
 
 /* What becomes of a record over record_max. */
 enum long_action {

@@ -858,8 +858,11 @@ int options_parse(const struct command *command, int argc, char **argv, void *se
 	options_tell_as(command->name, false, false);
 	first = parse_all(&parse, argc, argv);
 	options_tell_as(command->name, options_log_level(common) < LOG_WARN, options_log_level(common) > LOG_WARN);
-	if (command->subcommands && !command->stop_at_operand && first < argc && !options_find_subcommand(command, argv[first]))
+	if (command->subcommands && !command->stop_at_operand && first < argc && !options_find_subcommand(command, argv[first])) {
+		if (options_find_subcommand(command, argv[first + 1]))
+			usage_error("unknown subcommand '%s'; the subcommand comes first: %s %s", argv[first], command->name, command->usage);
 		suggest_verb(command, "subcommand", argv[first]);   /* before a missing network is reported */
+	}
 	settle(&parse, common);
 	if (command->check)
 		command->check(settings);

@@ -202,7 +202,7 @@ static struct ticket_rule *keys_rule_of(const char *path, const char *name, cons
 		fail(EXIT_CONFIG, "issuer", NULL, "key list '%s' is too long: the limits are %d keys and 64 KiB", path, KEY_LIST_MAX);
 	if (line == 0)
 		fail(EXIT_CONFIG, "issuer", hints, "key list '%s' contains no key that can verify tickets (" KEY_TYPES ")", path);
-	fail(EXIT_CONFIG, "issuer", hints, "key list '%s', line %zu: not a public key (" KEY_TYPES ") or key set", path, line);
+	fail(EXIT_CONFIG, "issuer", hints, "key list '%s', line %zu: not a public key (" KEY_TYPES ") or key set in valid JSON", path, line);
 }
 
 /* RFC 7519 section 4.1.3 would refuse such tickets, but existing rules rely on their acceptance. */

@@ -25,6 +25,11 @@ static bool read_time(const char *text, msec *out)
 	return false;
 }
 
+static bool read_count(const char *text, uint64_t *out)
+{
+	return text[strspn(text, "0123456789")] == '\0' && options_size(text, out) == OK && *out <= INT64_MAX;
+}
+
 struct origin stream_offset_parse(const char *option, const char *text)
 {
 	msec wall = host_wall(), time;
@@ -34,7 +39,9 @@ struct origin stream_offset_parse(const char *option, const char *text)
 		return (struct origin){.kind = ORIGIN_OLDEST};
 	if (strcmp(text, "end") == 0)
 		return (struct origin){.kind = ORIGIN_NEW};
-	if (text[strspn(text, "0123456789")] == '\0' && options_size(text, &number) == OK && number <= INT64_MAX)
+	if (strncmp(text, "end-", strlen("end-")) == 0 && read_count(text + strlen("end-"), &number))
+		return (struct origin){ORIGIN_LAST, number};
+	if (read_count(text, &number))
 		return (struct origin){ORIGIN_RECORD, number};
 	if (*text == '-' && options_duration(text + 1, &time) == OK && time != MSEC_NEVER) {
 		if (time > 0 && text[strspn(text, "-.0123456789")] == '\0')
@@ -44,6 +51,6 @@ struct origin stream_offset_parse(const char *option, const char *text)
 	}
 	if (read_time(text, &time) && time <= wall)
 		return (struct origin){ORIGIN_AGE, (uint64_t)(wall - time)};
-	usage_error("%s: '%s' is not begin, end, an offset, an age (-10m) or a past time (2026-01-31, 2026-01-31T12:00)",
+	usage_error("%s: '%s' is not begin, end, end-N, an offset, an age (-10m) or a past time (2026-01-31, 2026-01-31T12:00)",
 		option, text);
 }

@@ -6,8 +6,11 @@
 
 #include "node/node.h"
 
-/* Accepts "begin", "end", an offset, an age such as "-10m", and a past date or time. An age or a time becomes ORIGIN_AGE,
- * counted from now. Exits with status 64 for anything else; `option` is named in the message. */
+/*
+ * Accepts "begin", "end", "end-N", an offset, an age such as "-10m", and a past date or time. An age or a time becomes
+ * ORIGIN_AGE, counted from now. Exits with status 64 for anything else, and at a terminal for an age without a unit.
+ * `option` is named in the message.
+ */
 struct origin stream_offset_parse(const char *option, const char *text);
 
 #endif

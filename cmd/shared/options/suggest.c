@@ -6,6 +6,7 @@
 #define DELETING \
 	"clear declare-dead del delete-group dismiss drain drop keep pop pop-front recover remove resolve restore revoke " \
 	"rewind rm rm-range take trim truncate"
+#define ONCE_SERVED(kind) ", while 'mosaik " kind " serve STORE --data DIR' runs"
 
 /* The lists are separated by blanks. The first row that matches applies. */
 struct habit {
@@ -16,19 +17,22 @@ struct habit {
 
 static const struct habit verb_habits[] = {
 	{"mosaik mosaik-stream", "tail last head", "'mosaik consume --last 10 STREAM'"},
-	{"mosaik mosaik-stream", "produce send pub publish write append cp",
+	{"mosaik", "send cp recv receive", "'mosaik produce -F raw STREAM <FILE' and 'mosaik consume -e STREAM >COPY'"},
+	{"mosaik mosaik-stream", "produce send pub publish write append",
 		"'mosaik produce STREAM', with -F raw for a file, or --replicated for a replicated stream"},
 	{"mosaik mosaik-stream", "consume recv receive sub subscribe read cat", "'mosaik consume STREAM'"},
 	{"mosaik", "ship follow logs", "'mosaik produce --data DIR --file FILE STREAM'"},
 	{"mosaik mosaik-stream mosaik-catalog mosaik-node", "ls list nodes hosts topics stores",
 		"'mosaik catalog peers', 'streams' or 'groups'; 'mosaik map ls STORE' lists a map"},
 	{"mosaik", "lock flock mutex", "'mosaik group lock NAME -- CMD'"},
-	{"mosaik", "kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'"},
-	{"mosaik", "queue job jobs run worker enqueue", "'mosaik pqueue add' and 'mosaik pqueue work'"},
+	{"mosaik", "put get kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'" ONCE_SERVED("map")},
+	{"mosaik", "queue job jobs run work worker enqueue",
+		"'mosaik pqueue add STORE PRIORITY VALUE' and 'mosaik pqueue work STORE -- CMD'" ONCE_SERVED("pqueue")},
 	{"mosaik", "start daemon server agent", "'mosaik bootstrap'"},
 	{"mosaik", "init", "'mosaik key network' for a new network, or 'mosaik access init' for its CA"},
 	{"mosaik", "members", "'mosaik catalog peers', or 'mosaik map members STORE'"},
-	{"mosaik mosaik-map", "count counter increment", "'mosaik map incr STORE KEY', or 'mosaik map len STORE'"},
+	{"mosaik mosaik-map", "incr count counter increment",
+		"'mosaik map incr STORE KEY' or 'mosaik map len STORE'" ONCE_SERVED("map")},
 	{"mosaik mosaik-map", "decr dec decrement", "'mosaik map incr STORE KEY --by -1'"},
 	{"mosaik-stream", "len count size", "'info'"},
 	{"mosaik-pqueue", "put enqueue submit", "'add' or 'push'"},
@@ -43,7 +47,8 @@ static const struct habit verb_habits[] = {
 static const struct habit option_habits[] = {
 	{"mosaik-consume", "--tail --lines -1 -2 -3 -4 -5 -6 -7 -8 -9", "--last N for the last N records"},
 	{"mosaik-consume", "-f --follow", "--peek --from end-10 to print the last 10 records and follow the stream"},
-	{"mosaik-consume", "-o --offset --since --from-beginning --all", "--from begin, --from OFFSET or --from -10m"},
+	{"mosaik-consume", "-o --output", ">FILE for the output, --last N for the last records, or --from OFFSET"},
+	{"mosaik-consume", "--offset --since --from-beginning --all", "--from begin, --from OFFSET or --from -10m"},
 	{"mosaik-consume", "-g -G --group --queue", "--as NAME"},
 	{"mosaik-produce", "-f", "--data DIR --file FILE to follow a log, or -F raw <FILE to send a file"},
 	{"mosaik-group", "--nonblock --nb --no-wait --nowait", "--try"},
@@ -91,6 +96,9 @@ void suggest_verb(const struct command *command, const char *noun, const char *w
 	for (const struct subcommand *row = NULL; (row = options_next_subcommand(command, row)) != NULL;)
 		if (!options_has_word(DELETING, row->name))
 			near_offer(&near, row->name);
+	if (home && options_has_word(DELETING, word))
+		usage_error("unknown %s '%s'; it deletes or changes data in another program: see 'mosaik help %s'", noun, word,
+			home);
 	if (home && near.best && near.distance == 1)
 		usage_error("unknown %s '%s'; did you mean 'mosaik %s %s', or '%s'?", noun, word, home, word, near.best);
 	if (home)

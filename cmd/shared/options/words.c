@@ -134,7 +134,9 @@ static bool add_line(struct word_list *words, struct bytes line, unsigned number
 	if (line.size == 0 || line.data[0] == '#')
 		return true;
 	if (!add_option(words, line)) {
-		words->problem = "invalid option; write NAME VALUE, with the long name in lower case and without --";
+		words->problem = memmem(line.data, line.size, "\xC2\xA0", 2)
+			? "the line contains a no-break space"
+			: "invalid option; write NAME VALUE, with the long name in lower case and without --";
 		return false;
 	}
 	words->line[words->count - 1] = number;

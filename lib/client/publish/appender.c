@@ -116,7 +116,8 @@ static bool needs_info(const struct appender *appender)
 /* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits to be the first. */
 static bool may_send_batch(const struct appender *appender)
 {
-	if (needs_info(appender) || appender->is_held || appender->unsent == &appender->batches)
+	if (needs_info(appender) || appender->is_held || appender->declare_ticket != 0 ||
+		appender->unsent == &appender->batches)
 		return false;
 	if (appender->unsent == appender->batches.next)
 		return true;
@@ -151,7 +152,14 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 		stream_query_encode(&query, &appender->request);
 		*out = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
 	} else if (appender->phase == APPENDER_SENDING && may_send_batch(appender)) {
-		encode_batch(appender, pending_of(appender->unsent));
+		struct pending_batch *pending = pending_of(appender->unsent);
+
+		if (appender->undeclared != RECORD_FORM_UNKNOWN)
+			stream_command_encode(
+				&(struct stream_command){STREAM_DECLARE, pending->publisher, .version = appender->undeclared},
+				&appender->request);
+		else
+			encode_batch(appender, pending);
 		*out = (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true};
 	} else {
 		return false;
@@ -166,6 +174,10 @@ void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 		appender->heard_at = now;
 	if (needs_info(appender)) {
 		appender->info_ticket = ticket;
+		return;
+	}
+	if (appender->undeclared != RECORD_FORM_UNKNOWN) {
+		appender->declare_ticket = ticket;
 		return;
 	}
 	pending_of(appender->unsent)->ticket = ticket;
@@ -183,7 +195,7 @@ static void restart(struct appender *appender, msec at)
 	}
 	appender->unsent = appender->batches.next;
 	appender->in_flight = 0;
-	appender->info_ticket = 0;
+	appender->info_ticket = appender->declare_ticket = 0;
 	appender->is_draining = false;
 	appender->retry_at = at;
 }
@@ -321,6 +333,13 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 
 static bool on_result(struct appender *appender, const struct client_fact *fact)
 {
+	if (fact->ticket == appender->declare_ticket) {
+		appender->declare_ticket = 0;
+		if (is_refusal(fact->reason))
+			return false;
+		appender->undeclared = RECORD_FORM_UNKNOWN; /* the records do not depend on it, so a closed gate is no error */
+		return true;
+	}
 	if (fact->ticket == appender->info_ticket)
 		return fact->reason == OK && on_info(appender, fact->bytes);
 	LIST_EACH (node, &appender->batches)

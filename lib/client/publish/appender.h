@@ -38,6 +38,7 @@ struct appender {
 	enum appender_phase phase;
 	enum appender_check check; /* batches are sent only with APPENDER_CHECKED */
 	bool awaits_restore;
+	enum record_form undeclared; /* the owner may set it; it is declared before the next batch, and then cleared */
 	bool is_held; /* no batch is sent */
 	bool is_full; /* the last result was a refusal for lack of disk space */
 	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
@@ -56,6 +57,7 @@ struct appender {
 	size_t cost; /* of the batches, in bytes */
 	size_t in_flight;
 	uint64_t info_ticket; /* 0: no query is in flight */
+	uint64_t declare_ticket; /* 0: no DECLARE is in flight */
 	struct id last_publisher; /* of the last confirmed batch */
 	uint64_t last_number; /* the end of that batch; 0: none in this run */
 	bool is_draining; /* a request has failed, and others are in flight */

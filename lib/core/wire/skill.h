@@ -37,6 +37,7 @@ enum skill {
 	SKILL_POSTS = 1 << 26, /* node/report.h: the messages POST and DISMISS */
 	SKILL_ORDER = 1 << 27, /* protocol/streams.h: the messages MODE, RENEW and LEASE */
 	SKILL_REPLICATED = 1 << 28, /* protocol/leader.h: replicated streams */
+	SKILL_ABOUT = 1 << 29, /* protocol/streams.h: the messages DESCRIBE and ABOUT, and ORIGIN_LAST */
 };
 
 /* The capabilities that are newer than 0.4. A log command that needs one waits for the gate. */

@@ -127,6 +127,9 @@ enum error key_list_parse(struct bytes text, struct key_list *out, size_t *line)
 
 	*line = 0;
 	decode(text, &plain);
+	for (size_t i = 0; i + 1 < plain.size; i++) /* a CR alone also ends a line, or a comment would swallow the next key */
+		if (plain.data[i] == '\r' && plain.data[i + 1] != '\n')
+			plain.data[i] = '\n';
 	text = buffer_bytes(&plain);
 	error = is_json(text) ? jwks_parse(text, &list, line) : read_keys(text, &list, line);
 	buffer_fini(&plain);

@@ -20,6 +20,7 @@
 
 #include "core/base/machine.h"
 #include "mesh/tickets/peer_rule.h"
+#include "streams/records/record_form.h"
 #include "streams/ledger/group_mode.h"
 
 #define CONSUMER_RETRY_MIN 250         /* msec; x 1.5 up to the maximum, each +- 20 % */
@@ -37,7 +38,8 @@ enum origin_kind {
 	ORIGIN_OLDEST,             /* with the first that is kept */
 	ORIGIN_NEW,
 	ORIGIN_RECORD,             /* with this number */
-	ORIGIN_AGE                 /* with the first that was written this many msec ago, or later */
+	ORIGIN_AGE,                /* with the first that was written this many msec ago, or later */
+	ORIGIN_LAST                /* this many records before the end. A producer without SKILL_ABOUT is left with ERROR_OLDER_RELEASE */
 };
 
 struct origin {
@@ -55,6 +57,13 @@ enum stream_limit_kind {
 struct stream_limit {
 	enum stream_limit_kind kind;
 	uint64_t offset;
+};
+
+/* The message ABOUT. All zero if the producer has sent none. */
+struct stream_about {
+	struct form_span forms;
+	uint64_t end;              /* the producer's next offset */
+	bool has_group;            /* the consumer group existed before this subscription */
 };
 
 struct consumer_options {
@@ -80,6 +89,7 @@ struct consumer_options {
 	struct stream_limit to;            /* not with a group. An older producer is left with ERROR_OLDER_RELEASE */
 	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
 	bool peeks;                        /* acknowledgements have no effect. As `to`, but it needs SKILL_PEEKING */
+	bool wants_about;                  /* CONSUMER_SUBSCRIBED and CONSUMER_BATCH carry `about` */
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */
 	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */

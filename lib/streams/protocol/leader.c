@@ -76,12 +76,36 @@ struct beginning leader_start_offset(const struct producer *producer, const stru
 		return (struct beginning){.next = u64_max(wish->reader.next, first)}; /* the consumer sees the gap */
 	else if (wish->reader.run != 0)
 		next = u64_min(wish->reader.next, first_reused(producer, wish->reader.run));
+	else if (wish->from.kind == ORIGIN_LAST)
+		next = start_offset_last(producer, wish);
 	else if (wish->from.kind == ORIGIN_RECORD)
 		next = u64_min(wish->from.value, producer->next);
 	else if (wish->from.kind == ORIGIN_NEW ||
 		(wish->from.kind == ORIGIN_USUAL && wish->room == 0 && wish->intro.to.kind == LIMIT_NONE))
 		next = end_at(producer, wish->started_at);
 	return (struct beginning){.next = u64_max(next, first), .missed = first - u64_min(next, first)};
+}
+
+static void send_forms(const struct number_table *subscriptions, msec now, struct outbox *out)
+{
+	for (size_t i = 0; i < subscriptions->count; i++) {
+		struct subscription *one = subscriptions->slot[i].value;
+		const struct stream_about about = {.forms = one->producer->options.forms, .end = one->producer->next};
+
+		if (one->link->wants_about && !one->ended)
+			subscription_send(one, now, stream_wire_about(&about), out);
+	}
+}
+
+void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out)
+{
+	struct form_span *known = &producer->options.forms;
+
+	if (known->form == forms.form && known->first == forms.first && known->end == forms.end)
+		return;
+	*known = forms;
+	send_forms(&producer->subscriptions, now, out);
+	send_forms(&producer->peekers, now, out);
 }
 
 enum error leader_refusal(const struct producer *producer, const struct stream_link *link, const struct wish *wish)

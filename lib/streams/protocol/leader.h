@@ -28,6 +28,8 @@ struct stored_group {
 void leader_write(struct producer *producer, msec now, struct bytes records, uint64_t count, struct outbox *out);
 /* Whether checkpoints with a mode can be committed. Until then, a member with a mode gets ERROR_OLDER_RELEASE. */
 void leader_allow_modes(struct producer *producer, bool is_allowed);
+/* Call it before the records that a change concerns are written. */
+void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out);
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);
 bool leader_awaits_record(const struct producer *producer, uint64_t offset); /* its PRODUCER_WANTED still needs an answer */
 /* Sends DAMAGED to the consumers that wait for one of these records. */

@@ -161,6 +161,9 @@ static void send_answer(struct subscription *subscription, msec now, const struc
 		.is_restored = start_offset_is_restored(producer, wish)};
 
 	leader_note_served(subscription->producer, wish);
+	if (subscription->link->wants_about)
+		subscription_send(subscription, now,
+			stream_wire_about(&(struct stream_about){producer->options.forms, producer->next, begin.has_group}), out);
 	if (wish->has_intro)
 		subscription_send(subscription, now, stream_wire_session(&session), out);
 	subscription_send(subscription, now, wish->remembers ?
@@ -192,7 +195,7 @@ static void start_peeking(struct producer *producer, msec now, struct stream_lin
 static void start(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish, struct outbox *out)
 {
 	struct subscription *subscription = subscription_new(producer, now, link, wish);
-	struct beginning begin = {.next = producer->next};
+	struct beginning begin = {.next = producer->next, .has_group = wish->room > 0 && crew_find(producer, &wish->name) != NULL};
 	struct streams_fact *fact;
 
 	number_table_put(&producer->subscriptions, link->id, subscription);

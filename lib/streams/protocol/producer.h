@@ -20,6 +20,7 @@
 #include "core/base/machine.h"
 #include "streams/protocol/pace.h"
 #include "mesh/tickets/peer_rule.h"
+#include "streams/records/record_form.h"
 #include "core/wire/stamp.h"
 
 #define BATCH_HEADROOM 64              /* bytes in front of the records in a blob given to producer_write, at least */
@@ -36,6 +37,7 @@ struct producer_options {
 	size_t subscribers_max;            /* 0: STREAM_SUBSCRIBERS_MAX; further ones wait in line for a place */
 	size_t waiting_max;                /* length of that line; when it is full, a subscriber gets ERROR_NO_CAPACITY */
 	struct peer_rule accept;           /* others get ERROR_NOT_ALLOWED: at once, or as soon as the rule excludes them */
+	struct form_span forms;            /* for ABOUT; zero: unknown */
 	enum slow_policy on_slow;
 	uint64_t buffer;                   /* records in the queue of a full subscriber; not for SLOW_BLOCK */
 	uint64_t tries_max;                /* of a crew at one record, then PRODUCER_GAVE_UP; 0: no limit */

@@ -54,6 +54,7 @@ struct streams_fact *source_put_fact(struct source *source, enum streams_fact_ki
 	fact->run = source->leaders != NULL ? source->read->run : 0;
 	fact->link = source->link->id;
 	fact->certificate = source->link->certificate;
+	fact->about = source->about;
 	return fact;
 }
 
@@ -84,6 +85,7 @@ static void end_subscription(struct source *source)
 	source->has_session = false;
 	dedup_log_detach(&source->read->dedup);
 	stamp_drop(&source->stamp);
+	source->about = (struct stream_about){.end = 0};
 	blob_drop(source->refusal);
 	source->refusal = NULL;
 	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
@@ -415,6 +417,7 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	}
 	if ((source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) ||
 		(!group_mode_is_default(&source->consumer->options.mode) && !(source->skills & SKILL_ORDER)) ||
+		(source->consumer->options.from.kind == ORIGIN_LAST && !(source->skills & SKILL_ABOUT)) ||
 		(source->consumer->options.peeks && !(source->skills & SKILL_PEEKING))) {
 		source_give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
@@ -592,7 +595,7 @@ static enum error take_started(struct source *source, msec now, const struct str
 	fact = source_put_fact(source, CONSUMER_SUBSCRIBED);
 	fact->sequence = is_crew ? 0 : message->sequence;
 	fact->run = message->run;
-	fact->count = source->leaders != NULL ? message->sequence : 0; /* for a group member: the end of the stream */
+	fact->count = message->sequence; /* for a group member: the end of the stream */
 	fact->again = source->again = message->again;
 	fact->resumes = source->remembers && is_same;
 	fact->before = source->before;
@@ -702,6 +705,10 @@ static enum error take_repeated(struct source *source, msec now, const struct st
 
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
 {
+	if (arrival->message->kind == STREAM_ABOUT && source->consumer->options.wants_about) {
+		source->about = arrival->message->about;
+		return OK;
+	}
 	if (source_is_repeating_end(source))
 		return take_repeated(source, now, arrival->message, out);
 	switch (arrival->message->kind) {
@@ -748,6 +755,8 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_EXPOSED:
 	case STREAM_MODE:
 	case STREAM_RENEW:
+	case STREAM_DESCRIBE:
+	case STREAM_ABOUT:
 		break;
 	}
 	return ERROR_MALFORMED;

@@ -69,7 +69,7 @@ struct source {
 	struct stream_link *link;        /* NULL: none */
 	struct stream_timer timer;       /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
 	struct stream_tally tally;
-	msec retry;		      /* the next backoff, before jitter */
+	msec retry;        /* the next backoff, before jitter */
 	msec started;                    /* RUNNING: start time */
 	uint64_t missed;                 /* records in gaps, over all links */
 	bool was_cut_off;                /* ENDED without an end marker: it reconnects if the producer stays listed */
@@ -78,6 +78,7 @@ struct source {
 	struct read_state *read;
 	struct read_link *reading;       /* RUNNING, ENDING: the entry for `link`; else NULL */
 	struct stamp stamp;              /* of the last STAMP on this link */
+	struct stream_about about;       /* the last one on this link */
 	struct stream_session session;   /* if has_session */
 	bool has_session;                /* SESSION was received on this link */
 	uint64_t again;                  /* records before this offset may have been delivered to another consumer */
@@ -87,7 +88,7 @@ struct source {
 	bool has_accounting;             /* the peer supports INTRO */
 	struct blob *refusal;            /* the REFUSED message received on this link; NULL: none */
 	struct peer_lack lack;           /* decoded from `refusal` */
-	bool failed;		     /* an attempt failed since it last ran */
+	bool failed;       /* an attempt failed since it last ran */
 	bool verified;                   /* ENDING: the received records match the totals in END */
 	bool renewed;                    /* a newer incarnation appeared while a link to an older one may still be open */
 	enum source_listing listing;

@@ -74,13 +74,23 @@ uint64_t start_offset_seen(const struct producer *producer)
 	return seen;
 }
 
-/* Expired records are reported as a gap only to a consumer that requests an explicit offset. */
-static struct beginning requested_start(const struct producer *producer, msec now, struct origin from)
+uint64_t start_offset_last(const struct producer *producer, const struct wish *wish)
 {
+	uint64_t end = u64_max(wish->end, producer->next);
+
+	return u64_max(u64_min(end - u64_min(wish->from.value, end), producer->next), producer_first(producer));
+}
+
+/* Expired records are reported as a gap only to a consumer that requests an explicit offset. */
+static struct beginning requested_start(const struct producer *producer, msec now, const struct wish *wish)
+{
+	struct origin from = wish->from;
 	uint64_t first = producer_first(producer), next = producer->next;
 
 	if (from.kind == ORIGIN_OLDEST)
 		next = first;
+	else if (from.kind == ORIGIN_LAST)
+		next = start_offset_last(producer, wish);
 	else if (from.kind == ORIGIN_AGE)
 		next = backlog_since(&producer->backlog, now - (msec)from.value, producer->next);
 	else if (from.kind == ORIGIN_RECORD && from.value < producer->next)
@@ -142,8 +152,7 @@ struct beginning start_offset_choose(const struct subscription *subscription, ms
 {
 	const struct producer *producer = subscription->producer;
 	bool is_requested = wish->from.kind != ORIGIN_USUAL;
-	struct beginning begin = is_requested ? requested_start(producer, now, wish->from)
-					      : default_start(subscription, now, wish);
+	struct beginning begin = is_requested ? requested_start(producer, now, wish) : default_start(subscription, now, wish);
 	uint64_t first = producer_first(producer);
 
 	if ((!is_requested || (wish->from.kind == ORIGIN_OLDEST && producer->options.keep == 0)) &&

@@ -54,6 +54,8 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_MODE] = 2,
 		[STREAM_RENEW] = 3,
 		[STREAM_LEASE] = 5,
+		[STREAM_DESCRIBE] = 1,
+		[STREAM_ABOUT] = 4,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -245,6 +247,22 @@ struct blob *stream_wire_peek(void)
 	struct buffer out = {0};
 
 	put_kind(&out, STREAM_PEEK);
+	return blob_from_buffer(&out);
+}
+
+struct blob *stream_wire_describe(void)
+{
+	return of_numbers(STREAM_DESCRIBE, (uint64_t[]){0});
+}
+
+struct blob *stream_wire_about(const struct stream_about *about)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_ABOUT);
+	record_form_put_span(&out, about->forms);
+	cbor_put_uint(&out, about->end);
+	cbor_put_bool(&out, about->has_group);
 	return blob_from_buffer(&out);
 }
 
@@ -456,6 +474,8 @@ static void decode_attach(struct cbor *in, struct stream_message *message)
 {
 	message->stream = cbor_id(in);
 	message->criteria = cbor_bytes(in);
+	if (message->kind == STREAM_SUBSCRIBE)
+		return;
 	message->reader.key = cbor_uint(in);
 	message->reader.run = cbor_uint(in);
 	message->reader.next = cbor_uint(in);
@@ -504,7 +524,7 @@ static void decode_since(struct cbor *in, struct stream_message *message)
 		message->status = value;
 		if (value > UINT8_MAX)
 			cbor_fail(in);
-	} else if (first > ORIGIN_AGE || value > INT64_MAX) {
+	} else if (first > ORIGIN_LAST || value > INT64_MAX) {
 		cbor_fail(in);
 	} else {
 		message->from = (struct origin){(enum origin_kind)first, value};
@@ -562,7 +582,7 @@ static void decode_intro(struct cbor *in, struct stream_intro *intro)
 		cbor_fail(in);
 }
 
-/* The messages of SKILL_ACCOUNTING, and DAMAGED. */
+/* The messages of SKILL_ACCOUNTING, DAMAGED and ABOUT. */
 static void decode_accounting(struct cbor *in, struct stream_message *message)
 {
 	if (message->kind == STREAM_INTRO) {
@@ -577,6 +597,10 @@ static void decode_accounting(struct cbor *in, struct stream_message *message)
 		message->origin = cbor_bytes(in);
 		if (!stamp_origin_is_valid(message->origin))
 			cbor_fail(in);
+	} else if (message->kind == STREAM_ABOUT) {
+		message->about.forms = record_form_get_span(in);
+		message->about.end = cbor_uint(in);
+		message->about.has_group = cbor_bool(in);
 	} else if (message->kind == STREAM_DAMAGED) {
 		message->sequence = cbor_uint_up_to(in, INT64_MAX);
 		message->count = cbor_uint_up_to(in, INT64_MAX);
@@ -640,10 +664,6 @@ static void decode_parted(struct cbor *in, struct stream_message *message)
 static void decode_fields(struct cbor *in, struct stream_message *message)
 {
 	switch (message->kind) {
-	case STREAM_SUBSCRIBE:
-		message->stream = cbor_id(in);
-		message->criteria = cbor_bytes(in);
-		break;
 	case STREAM_TAKEN:
 	case STREAM_STARTED:
 		message->sequence = cbor_uint(in);
@@ -667,6 +687,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		decode_others(in, message);
 		break;
 	case STREAM_PEEK:
+	case STREAM_DESCRIBE:
 	case STREAM_ASK:
 	case STREAM_QUEUED:
 		break;
@@ -690,6 +711,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_LEFT:
 		decode_parted(in, message);
 		break;
+	case STREAM_SUBSCRIBE:
 	case STREAM_ATTACH:
 		decode_attach(in, message);
 		break;
@@ -702,6 +724,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 	case STREAM_OVERSIZED:
 	case STREAM_EXPOSED:
 	case STREAM_DAMAGED:
+	case STREAM_ABOUT:
 		decode_accounting(in, message);
 		break;
 	}

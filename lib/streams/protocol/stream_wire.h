@@ -42,7 +42,9 @@ enum stream_message_kind {
 	STREAM_DAMAGED = 29,
 	STREAM_MODE = 30,
 	STREAM_RENEW = 31,
-	STREAM_LEASE = 32
+	STREAM_LEASE = 32,
+	STREAM_DESCRIBE = 33,
+	STREAM_ABOUT = 34
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -131,6 +133,7 @@ struct stream_message {
 	uint64_t size;             /* OVERSIZED: bytes of the record at `sequence` */
 	struct bytes others;       /* OTHERS, which also has `stream`: whole items of roll_call_list; borrowed */
 	uint64_t position;         /* EXPOSED: an offset, or from a group member a count as in TAKEN */
+	struct stream_about about; /* ABOUT */
 	struct group_mode mode;    /* MODE */
 	struct lease_grant grant;  /* LEASE; RENEW: only `from` */
 	struct bytes carried;      /* RENEW; borrowed */
@@ -151,6 +154,8 @@ struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
 struct blob *stream_wire_exposed(uint64_t position);
 struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count);
 struct blob *stream_wire_peek(void);
+struct blob *stream_wire_describe(void);
+struct blob *stream_wire_about(const struct stream_about *about);
 struct blob *stream_wire_mode(const struct group_mode *mode);
 struct blob *stream_wire_renew(msec time, struct bytes carried);
 struct blob *stream_wire_lease(const struct lease_grant *grant);

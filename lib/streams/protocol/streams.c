@@ -180,6 +180,10 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 		take_intro(&link->wish, now, &message->intro);
 		return OK;
 	}
+	if (message->kind == STREAM_DESCRIBE && wish.has_intro && !link->wants_about) {
+		link->wants_about = true;
+		return OK;
+	}
 	if (message->kind == STREAM_MODE && wish.has_intro) {
 		link->wish.mode = message->mode;
 		return OK;
@@ -224,7 +228,7 @@ static void learn_skills(struct source *source, const struct link *opened)
 	const struct catalog *catalog = source->consumer->streams->catalog;
 
 	if (source->leaders != NULL) {
-		source->skills = SKILL_PEEKING | (opened->skills & SKILL_ORDER);
+		source->skills = SKILL_PEEKING | (opened->skills & (SKILL_ORDER | SKILL_ABOUT));
 		source->remembers = source->has_accounting = true;
 		return;
 	}

@@ -64,6 +64,11 @@
  *     C -> P  RENEW     [31, time, carried]        see struct carried_record
  *     P -> C  LEASE     [32, time, duration, progress, blocked]     see struct lease_grant
  *
+ * With SKILL_ABOUT:
+ *
+ *     C -> P  DESCRIBE  [33]                       after INTRO; requests ABOUT
+ *     P -> C  ABOUT     [34, [form, first, end], next, group?]     before SESSION, and again when the form changes
+ *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is
  * BLAKE3(C(records of batch 1) || C(records of batch 2) || ...): a batch is hashed once, however many read it. C is XXH3
  * (checksum.h): TLS has authenticated every byte already, and BLAKE3 of all of them was a fifth of the work at either end.
@@ -197,6 +202,7 @@ struct streams_fact {
 	uint64_t lost;             /* LOST: records. Of a subscriber that does not acknowledge, those that did not reach its host */
 	bool is_excused;           /* LOST: a plain consumer chose to leave them, so the outcome is not affected */
 	struct bytes picked;       /* BATCH, UNDELIVERED; empty: all. Bit i, the lowest first, stands for record sequence + i */
+	struct stream_about about; /* CONSUMER_SUBSCRIBED, BATCH */
 	struct peer_verdict verdict;   /* UNSUBSCRIBED and REFUSED, with ERROR_NOT_ALLOWED: what the peer lacks */
 	struct peer_lack lack;     /* LOST with a message: what that says */
 	struct blob *message;      /* BATCH, UNDELIVERED, LOST: the reader drops it. BATCH: credit is blob_size(message) */

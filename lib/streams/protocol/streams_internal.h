@@ -77,6 +77,7 @@ struct wish {
 struct stream_link {
 	link_id id;
 	struct id peer;
+	bool wants_about;                      /* the consumer has sent DESCRIBE */
 	const struct host_certificate *certificate;   /* of the peer; see struct link */
 	uint64_t skills;                       /* of a peer that opened the link */
 	enum link_role role;
@@ -387,6 +388,7 @@ struct beginning {
 	uint64_t missed;                       /* records before that, which it should have got, and which are gone */
 	uint64_t again;                        /* what lies before this may have been seen by another reader */
 	bool resumes;                          /* it goes on where it was itself */
+	bool has_group;                        /* it joins a group that exists */
 	bool is_early;                         /* it is owed the backlog of the producer's start, whatever others did since */
 };
 
@@ -410,6 +412,7 @@ void readers_check(const struct producer *producer);
 #define STREAM_STARTUP 30000 /* msec after the producer's start in which it holds its backlog for running consumers */
 
 /* The subscription is in the producer's table. */
+uint64_t start_offset_last(const struct producer *producer, const struct wish *wish);   /* for ORIGIN_LAST */
 struct beginning start_offset_choose(const struct subscription *subscription, msec now, const struct wish *wish);
 bool start_offset_is_sole(const struct subscription *subscription); /* of plain consumers, no other is connected */
 uint64_t start_offset_seen(const struct producer *producer); /* plain consumers may have seen the records before this offset */

@@ -30,6 +30,7 @@ static const unsigned fields[] = {
 	[STREAM_RESTORE_PAGE] = ID | BYTES,
 	[STREAM_RESTORE_ITEMS] = ID | BYTES,
 	[STREAM_RESTORE_END] = ID | OFFSET,
+	[STREAM_DECLARE] = ID | VERSION,
 };
 
 static size_t item_count(unsigned set)
@@ -54,7 +55,7 @@ void stream_command_encode(const struct stream_command *command, struct buffer *
 {
 	const uint64_t number[] = {command->term, command->offset, command->confirmed, command->expected, command->version};
 
-	ASSERT(command->kind >= STREAM_APPEND && command->kind <= STREAM_RESTORE_END);
+	ASSERT(command->kind >= STREAM_APPEND && command->kind <= STREAM_DECLARE);
 	unsigned set = fields[command->kind];
 
 	cbor_put_array(out, item_count(set));
@@ -127,7 +128,8 @@ bool stream_command_needs_serve(struct bytes encoded)
 {
 	struct stream_command command;
 
-	return stream_command_decode(encoded, &command) != OK || command.kind != STREAM_APPEND;
+	return stream_command_decode(encoded, &command) != OK ||
+		(command.kind != STREAM_APPEND && command.kind != STREAM_DECLARE);
 }
 
 bool stream_command_needs_work(struct bytes encoded)

@@ -1,7 +1,8 @@
 /*
  * stream_command.h - the commands of a replicated stream, and their results. Each is a CBOR array.
  *
- * APPEND needs the permission `write`, PUT_GROUP needs `work`, and `serve` allows all. A stream grants no client sessions.
+ * APPEND and DECLARE need the permission `write`, PUT_GROUP needs `work`, and `serve` allows all.
+ * A stream grants no client sessions.
  *
  * A replica may refuse APPEND before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space. ERROR_BUSY
  * means that the stream is starting or being restored. The publisher can retry after both.
@@ -48,7 +49,9 @@ enum stream_command_kind {
 	STREAM_RESTORE_BEGIN, /* id: identifies the backup. offset: its first. Repeating it resumes the restore */
 	STREAM_RESTORE_PAGE, /* id. bytes: a page. Records that the stream has are dropped */
 	STREAM_RESTORE_ITEMS, /* id. bytes: items of the saved state, each as a CBOR byte string */
-	STREAM_RESTORE_END /* id. offset: the backup's next */
+	STREAM_RESTORE_END, /* id. offset: the backup's next */
+	/* id: the publisher. version: the enum record_form of its records, which applies until another publisher appends. */
+	STREAM_DECLARE
 };
 
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */

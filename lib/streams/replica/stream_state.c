@@ -108,7 +108,7 @@ static enum error read_items(const struct state *state, void **view, struct byte
 	if (!*view && query.number > 0)
 		return ERROR_STALE; /* the client has moved here from another replica */
 	if (!*view)
-		*view = stream_state_freeze(state->self);
+		*view = stream_state_export(state->self);
 	if (!stream_state_items(*view, &query.number, ITEMS_ENOUGH, answer)) {
 		stream_state_thaw(*view);
 		*view = NULL;
@@ -173,6 +173,11 @@ struct state stream_state_new(void)
 const struct stream_summary *stream_state_summary(const struct state *state)
 {
 	return &self_of(state)->summary;
+}
+
+struct form_span stream_state_forms(const struct state *state)
+{
+	return self_of(state)->forms;
 }
 
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out)

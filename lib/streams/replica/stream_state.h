@@ -6,11 +6,13 @@
  *      0  [history, backup, checksum, evicted, retention, runs, extents]
  *      1  [publisher, next number, offset after its last record]             least recently used first
  *      2  [name, version, checkpoint]                                         consumer groups, by name
+ *      3  [publisher, [form, first, end]]                                     only after DECLARE, and not in backups
  */
 #ifndef REPLICATED_STREAM_STATE_H
 #define REPLICATED_STREAM_STATE_H
 
 #include "consensus/state/state.h"
+#include "streams/records/record_form.h"
 #include "streams/replica/stream_extents.h"
 #include "streams/replica/stream_query.h"
 
@@ -37,6 +39,7 @@ struct stream_gate {
 
 struct state stream_state_new(void);
 
+struct form_span stream_state_forms(const struct state *state);
 /* The results are borrowed until the next command. */
 const struct stream_summary *stream_state_summary(const struct state *state);
 bool stream_state_group_at(const struct state *state, size_t n, struct stream_checkpoint *out); /* false: there are fewer */

@@ -59,6 +59,16 @@ static enum stream_result_kind append(struct stream_state *state, const struct s
 	return kind;
 }
 
+static enum stream_result_kind declare(struct stream_state *state, const struct stream_command *command)
+{
+	if (command->version == RECORD_FORM_UNKNOWN || command->version > RECORD_FORM_DELIMITED)
+		return STREAM_INVALID;
+	if (state->forms.form != command->version || state->forms.end != UINT64_MAX)
+		state->forms = (struct form_span){(enum record_form)command->version, state->summary.extents.next, UINT64_MAX};
+	state->declarer = command->id;
+	return STREAM_APPLIED;
+}
+
 static enum stream_result_kind trim(struct stream_summary *summary, uint64_t first)
 {
 	if (first > summary->extents.next)
@@ -142,6 +152,8 @@ static enum stream_result_kind restore_item(struct stream_state *state, struct b
 {
 	struct stream_summary *summary = &state->summary, *saved = stream_state_decode_summary(item);
 
+	if (item.size > 0 && item.data[0] == STREAM_ITEM_FORMS)
+		return STREAM_INVALID; /* as in 0.4, because this command is not gated */
 	if (!saved)
 		return stream_state_restore(state, item) == OK ? STREAM_APPLIED : STREAM_INVALID;
 	bool is_in_order = saved->extents.next == summary->extents.next;
@@ -197,6 +209,8 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 	switch (command->kind) {
 	case STREAM_APPEND:
 		return append(state, command, result);
+	case STREAM_DECLARE:
+		return declare(state, command);
 	case STREAM_PUT_GROUP:
 		return put_group(state, command);
 	case STREAM_KEEP:
@@ -235,6 +249,8 @@ void stream_state_apply(void *self, const struct state_moment *moment, struct by
 		outcome.kind = STREAM_REJECTED;
 	else
 		outcome.kind = dispatch(state, &command, &outcome);
+	if (outcome.added > 0 && !id_equal(&command.id, &state->declarer))
+		state->forms.end = u64_min(state->forms.end, summary->extents.next - outcome.added);
 	outcome.first = summary->extents.first;
 	outcome.next = summary->extents.next;
 	outcome.evicted = summary->evicted;

@@ -12,7 +12,7 @@
 #include "core/base/table.h"
 #include "streams/replica/stream_state.h"
 
-enum stream_item_type { STREAM_ITEM_SUMMARY, STREAM_ITEM_PUBLISHER, STREAM_ITEM_GROUP };
+enum stream_item_type { STREAM_ITEM_SUMMARY, STREAM_ITEM_PUBLISHER, STREAM_ITEM_GROUP, STREAM_ITEM_FORMS };
 
 struct known_publisher {
 	struct list use;
@@ -28,6 +28,8 @@ struct stream_state {
 	struct id_table groups; /* struct blob *: the item */
 	size_t group_bytes;
 	struct id digest; /* the XOR of the checksums of all publishers and groups */
+	struct id declarer; /* the publisher of the last DECLARE */
+	struct form_span forms;
 	struct stream_gate gate;
 	bool has_held_spool; /* not replicated; see stream_state_take_held_spool */
 };
@@ -40,6 +42,8 @@ void stream_state_put_publisher(struct stream_state *state, const struct known_p
 /* An empty checkpoint deletes the group. false: a new group would exceed the limits. */
 bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint);
 struct stream_checkpoint stream_state_checkpoint_of(const struct blob *item);
+
+void *stream_state_export(const struct stream_state *state); /* as stream_state_freeze, with the items that 0.4 can read */
 
 /* See struct state_ops. */
 void *stream_state_freeze(const void *self);

@@ -190,6 +190,34 @@ struct stream_summary *stream_state_decode_summary(struct bytes item)
 	return NULL;
 }
 
+/* ---- the declared form ---- */
+
+static struct blob *encode_forms(const struct stream_state *state)
+{
+	struct buffer item = begin_item(STREAM_ITEM_FORMS);
+
+	cbor_put_array(&item, 2);
+	cbor_put_id(&item, &state->declarer);
+	record_form_put_span(&item, state->forms);
+	return blob_from_buffer(&item);
+}
+
+static enum error restore_forms(struct stream_state *state, struct bytes body)
+{
+	struct cbor in;
+
+	cbor_init(&in, body);
+	cbor_array_of(&in, 2);
+	struct id declarer = cbor_id(&in);
+	struct form_span forms = record_form_get_span(&in);
+
+	if (cbor_end(&in) != OK || forms.form == RECORD_FORM_UNKNOWN)
+		return ERROR_MALFORMED;
+	state->declarer = declarer;
+	state->forms = forms;
+	return OK;
+}
+
 /* ---- the whole state ---- */
 
 static void add_item(struct queue *items, struct blob *item)
@@ -197,9 +225,8 @@ static void add_item(struct queue *items, struct blob *item)
 	*(struct blob **)queue_put(items, sizeof(struct blob *)) = item;
 }
 
-void *stream_state_freeze(const void *self)
+void *stream_state_export(const struct stream_state *state)
 {
-	const struct stream_state *state = self;
 	struct queue *items = memory_new(sizeof *items);
 
 	add_item(items, encode_summary(&state->summary));
@@ -207,6 +234,16 @@ void *stream_state_freeze(const void *self)
 		add_item(items, encode_publisher(LIST_OF(use, struct known_publisher, use)));
 	for (size_t i = 0; i < state->groups.count; i++)
 		add_item(items, blob_keep(state->groups.slot[i].value));
+	return items;
+}
+
+void *stream_state_freeze(const void *self)
+{
+	const struct stream_state *state = self;
+	struct queue *items = stream_state_export(state);
+
+	if (state->forms.form != RECORD_FORM_UNKNOWN)
+		add_item(items, encode_forms(state));
 	return items;
 }
 
@@ -254,6 +291,8 @@ enum error stream_state_restore(void *self, struct bytes item)
 		return restore_publisher(state, body_of(item));
 	if (item.size > 0 && item.data[0] == STREAM_ITEM_GROUP)
 		return restore_group(state, item);
+	if (item.size > 0 && item.data[0] == STREAM_ITEM_FORMS)
+		return restore_forms(state, body_of(item));
 	struct stream_summary *summary = state->publishers.count == 0 ? stream_state_decode_summary(item) : NULL;
 
 	if (!summary)
@@ -270,5 +309,11 @@ struct id stream_state_hash(const void *self)
 	struct id hash = id_derive(&state->digest, blob_bytes(summary));
 
 	blob_drop(summary);
+	if (state->forms.form != RECORD_FORM_UNKNOWN) {
+		struct blob *forms = encode_forms(state);
+
+		hash = id_derive(&hash, blob_bytes(forms));
+		blob_drop(forms);
+	}
 	return hash;
 }

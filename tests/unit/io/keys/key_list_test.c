@@ -32,7 +32,7 @@ static void expect_error(const char *text, enum error error, size_t line)
 
 static void all_forms_of_keys_are_read_in_all_encodings(void **state)
 {
-	static const char text[] = "# issuers\r\n\r\n  " ED25519 "\t# old\r\n" PEM P256;
+	static const char text[] = "# issuers\r\n\r\n  " ED25519 "\t# old\r" PEM P256;
 	static const char *const marks[] = {"", "\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"};
 
 	(void)state;

@@ -18,6 +18,7 @@ static void a_late_consumer_starts_at_the_requested_offset(void **state)
 		{{ORIGIN_NEW, 0}, 30, 0},
 		{{ORIGIN_RECORD, 17}, 17, 0},
 		{{ORIGIN_RECORD, 99}, 30, 0},
+		{{ORIGIN_LAST, 1000}, 0, 0},
 		{{ORIGIN_AGE, 1000000}, 0, 0},
 		{{ORIGIN_AGE, 7000}, 10, 0},
 		{{ORIGIN_AGE, 1000}, 20, 0},

@@ -141,10 +141,37 @@ static void a_new_run_keeps_the_retention(void **unused)
 	state.ops->free(state.self);
 }
 
+static void a_declared_form_lasts_until_another_publisher_appends(void **unused)
+{
+	static const uint8_t logged[] = {0x83, 11, 0x58, 32, 7, [36] = 2},
+			     item[] = {3, 0x82, 0x58, 32, 7, [36] = 0x83, 3, 1, 4};
+	struct state state = started(1, STREAM_KEEP_ALL);
+	struct stream_command declare, raw = append_of(1, 0, 3);
+
+	(void)unused;
+	assert_int_equal(stream_command_decode(bytes_of(logged, sizeof logged), &declare), OK);
+	assert_int_not_equal(stream_command_capabilities(NULL, bytes_of(logged, sizeof logged)), 0);
+	raw.id = declare.id;
+	apply(&state, append_of(2, 0, 2));
+	apply(&state, declare);
+	struct state copy = copy_by_snapshot(&state);
+
+	apply(&copy, raw);
+	apply(&copy, append_of(2, 2, 1));
+	assert_int_equal(record_form_at(stream_state_forms(&copy), 0, 2), RECORD_FORM_UNKNOWN);
+	assert_int_equal(record_form_at(stream_state_forms(&copy), 2, 5), RECORD_FORM_RAW);
+	assert_int_equal(record_form_at(stream_state_forms(&copy), 2, 6), RECORD_FORM_MIXED);
+	assert_int_equal(copy.ops->restore(copy.self, bytes_of(item, sizeof item)), OK);
+	assert_int_equal(record_form_at(stream_state_forms(&copy), 1, 4), RECORD_FORM_WHOLE);
+	copy.ops->free(copy.self);
+	state.ops->free(state.self);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(only_the_next_numbers_of_a_publisher_are_stored),
 		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
+		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
 		cmocka_unit_test(the_retry_of_an_evicted_publisher_is_refused),
 		cmocka_unit_test(a_checkpoint_needs_its_term_and_the_expected_version),
 		cmocka_unit_test(retention_keeps_its_limit_and_little_more), cmocka_unit_test(a_new_run_keeps_the_retention)};

@@ -1,0 +1,49 @@
+/* mismatch.c - see mismatch.h. */
+#include "cmd/mosaik-consume/mismatch.h"
+
+#include <inttypes.h>
+
+#include "core/base/minmax.h"
+
+void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
+{
+	static const char *const warnings[] = {
+		[FORM_ADDS_LINE_FEEDS] = "was sent with -F raw or whole, but the output adds a line feed to each record; "
+					 "use -F raw for an exact copy",
+		[FORM_DROPS_LINE_FEEDS] = "was sent as lines, so the output lacks their line feeds; "
+					  "for an exact copy, give -F raw to the producer too",
+		[FORM_MAY_ADD_LINE_FEEDS] = "has records that are not lines of text, and the output adds a line feed to each; "
+					    "use -F raw on both sides for an exact copy, or -F lines to confirm",
+		[FORM_MAY_DROP_LINE_FEEDS] = "looks like lines, and the output has no line feeds between them; "
+					     "for an exact copy, the producer needs -F raw too",
+	};
+	const struct consume_settings *settings = &consume->settings;
+	enum record_form sent = record_form_at(batch->about.forms, batch->sequence, batch->sequence + batch->span);
+	enum form_verdict verdict = record_form_judge(sent, settings->form, batch->records);
+
+	consume->framing = verdict == FORM_NEEDS_RAW ? FRAMING_RAW : settings->common.framing;
+	/* A command gets each record separately. */
+	if (!warnings[verdict] || consume->runner || source->warned_of == verdict)
+		return;
+	warn("stream '%s' %s", source->name, warnings[verdict]);
+	source->warned_of = verdict;
+}
+
+void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
+{
+	const struct consume_settings *settings = &consume->settings;
+	const struct origin from = settings->from;
+	uint64_t retained = fact->about.end - fact->sequence;
+
+	if (source->has_producer || from.kind == ORIGIN_USUAL)
+		return;
+	if (fact->about.has_group)
+		warn("--from is ignored, because the consumer group already exists in stream '%s'; '%s' moves it", source->name,
+			id_is_zero(&fact->replica) ? "mosaik-produce --rewind" : "mosaik-stream rewind");
+	else if (from.kind == ORIGIN_RECORD && settings->from_run == 0 && fact->count < from.value)
+		warn("stream '%s' ends before offset %" PRIu64 ": --from counts as %" PRIu64, source->name, from.value,
+			fact->count);
+	else if (from.kind == ORIGIN_LAST && retained < u64_min(from.value, fact->about.end))
+		warn("stream '%s' retains only its last %" PRIu64 " records; its --keep sets the retention", source->name,
+			retained);
+}

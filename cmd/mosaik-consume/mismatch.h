@@ -1,0 +1,12 @@
+/* mismatch.h - reports where -F or --from does not fit the stream. */
+#ifndef CONSUME_MISMATCH_H
+#define CONSUME_MISMATCH_H
+
+#include "cmd/mosaik-consume/consume.h"
+
+/* Sets consume->framing for a CONSUMER_BATCH. Warns once for each stream if the output changes its bytes. */
+void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch);
+/* For CONSUMER_SUBSCRIBED. Warns if the subscription does not start where the user asked. */
+void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact);
+
+#endif

@@ -56,10 +56,10 @@ GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) $(firstword $(PKG_CONFIG))=pkg-config lowdown=lowdown
 BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypto-gnutls-dev gnutls=libgnutls28-dev \
 	nettle=nettle-dev hogweed=nettle-dev libuv=libuv1-dev libcbor=libcbor-dev lmdb=liblmdb-dev avahi-core=libavahi-core-dev libmicrohttpd=libmicrohttpd-dev libxxhash=libxxhash-dev \
-	libtasn1=libtasn1-6-dev
+	libtasn1=libtasn1-6-dev zlib=zlib1g-dev
 # The versions of Debian 12, which are the oldest that are tested.
 OLDEST := libngtcp2=0.12.1 libngtcp2_crypto_gnutls=0.12.1 gnutls=3.7.9 nettle=3.8.1 hogweed=3.8.1 libuv=1.44.2 libcbor=0.8.0 \
-	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1 libtasn1=4.19.0
+	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1 libtasn1=4.19.0 zlib=1.2.13
 TEST_TOOLS := bats=bats openssl=openssl mandoc=mandoc jq=jq curl=curl logrotate=logrotate pkill=procps valgrind=valgrind \
 	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8 shellcheck=shellcheck
 TEST_MODULES := cmocka=libcmocka-dev
@@ -298,11 +298,11 @@ $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S
 endif
 
 # Link-time optimisation takes a minute of CPU time for each link, so it runs once, on the code that all nodes share.
-# Sources that need LMDB, libmicrohttpd or libtasn1 stay out, or every program would load those libraries.
+# Sources that need LMDB, libmicrohttpd, libtasn1 or zlib stay out, or every program would load those libraries.
 # --unique keeps static functions of one name in separate sections, so that --gc-sections can drop each of them.
 LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
 CORE := $(if $(filter 1,$(LTO)),$B/core.o)
-CORE_SRC := $(filter-out lib/disk/raftlog/% lib/client/backup/% lib/io/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
+CORE_SRC := $(filter-out lib/disk/raftlog/% lib/disk/inotify/% lib/client/backup/% lib/io/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
 	$(wildcard cmd/shared/formats/*.c cmd/shared/stdio/*.c cmd/shared/session/*.c)
 # What programs link. Only tests need the ordinary objects of CORE_SRC, which also get the warnings of the optimiser.
 SHARED := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
@@ -351,12 +351,12 @@ $(UNIT): %: %.o $B/libsim.a $B/libapi.a $(COMMON) $(LIB)
 	$(LINK) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(LINK) $(LDLIBS)
-$(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/libapi.a $(COMMON) $(LIB)
+$(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/tests/sim/sim_files.o $B/libapi.a $(COMMON) $(LIB)
 	$(LINK) $(LDLIBS)
 $B/tests/sim/linearizable: $B/tests/sim/work/linear.o $B/tests/sim/work/linear_history.o
 $(TOOLS): %: %.o $(SHARED)
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(LDLIBS)
-$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/libapi.a $(COMMON) $(LIB)
+$B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $B/libapi.a $(COMMON) $(LIB)
 	$(LINK) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests

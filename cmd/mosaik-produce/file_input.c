@@ -69,7 +69,9 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		warn("cannot read '%s': %s; trying again", notice->path, strerror(notice->error));
 		break;
 	case FOLLOWER_COMPRESSED:
-		warn("'%s' is compressed and is not read; if its lines are missing, unpack it into --enqueue", notice->path);
+		warn("'%s' is compressed and is not read, as only intact rotated .gz files are; "
+		     "if its lines are missing, unpack it into --enqueue",
+			notice->path);
 		break;
 	case FOLLOWER_VANISHED:
 		warn("'%s' was deleted, compressed, moved away or linked to another file: any lines after byte %" PRIu64
@@ -77,7 +79,7 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 			notice->path, notice->offset);
 		break;
 	case FOLLOWER_TRUNCATED:
-		warn("'%s' was truncated or rewritten, and has no uncompressed copy: any old lines after byte %" PRIu64
+		warn("'%s' was truncated or rewritten, and has no readable copy: any old lines after byte %" PRIu64
 		     " were not read",
 			notice->path, notice->offset);
 		break;
@@ -95,6 +97,11 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		     "while this producer was stopped or paused were not read",
 			notice->path);
 		break;
+	case FOLLOWER_UTF16:
+		warn("'%s' is UTF-16, and is sent without conversion, so its records are not lines of text; "
+		     "write the log in UTF-8, or pipe it through 'iconv -f UTF-16'",
+			notice->path);
+		break;
 	case FOLLOWER_LONG_LINE:
 		on_long_line(listener, notice);
 		break;
@@ -102,6 +109,16 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 }
 
 /* ---- opening ---- */
+
+static bool joins(void *listener, struct bytes line)
+{
+	struct file_input *input = listener;
+
+	buffer_clear(&input->line);
+	buffer_append(&input->line, line);
+	buffer_append(&input->line, bytes_of("", 1));
+	return regexec(&input->join, (const char *)input->line.data, 0, NULL, 0) == 0;
+}
 
 /* Stored names must not depend on the working directory, or on "./" and "//". */
 static char *absolute_pattern(const char *pattern)
@@ -157,9 +174,16 @@ void file_input_open(struct file_input *input, struct journal_label label)
 {
 	const struct produce_settings *settings = input->settings;
 
-	input->pattern = memory_new(settings->files.count * sizeof *input->pattern);
+	input->pattern = memory_new((settings->files.count + settings->exclusions.count) * sizeof *input->pattern);
 	for (size_t i = 0; i < settings->files.count; i++)
 		input->pattern[i] = absolute_pattern(settings->files.text[i]);
+	for (size_t i = 0; i < settings->exclusions.count; i++) {
+		const char *text = settings->exclusions.text[i];
+
+		input->pattern[settings->files.count + i] = strchr(text, '/') ? absolute_pattern(text) : memory_copy_text(text);
+	}
+	if (settings->join)
+		settings_compile_join(settings, &input->join);
 	input->files = watched_files_open(runtime_loop(input->runtime), &input->follower);
 	input->label = label;
 	input->gaps.count = input->gaps.stored = journal_label_read_gaps(&label);
@@ -170,6 +194,11 @@ void file_input_open(struct file_input *input, struct journal_label label)
 		.listener = input,
 		.pattern = (const char *const *)input->pattern,
 		.patterns = settings->files.count,
+		.exclusion = (const char *const *)input->pattern + settings->files.count,
+		.exclusions = settings->exclusions.count,
+		.joins = settings->join ? joins : NULL,
+		.starts_at_end = settings->from_end,
+		.adds_names = settings->with_filename,
 		.line_max = settings->max_record,
 		.on_long = on_long[settings->on_long],
 		.headroom = BATCH_HEADROOM,
@@ -178,7 +207,8 @@ void file_input_open(struct file_input *input, struct journal_label label)
 		warn("the file 'positions' in '%s' is empty or damaged; all files, including rotated ones, are read again",
 			settings->data);
 	else if (journal_written(input->journal) > 0 && journal_recovered_positions(input->journal).size == 0)
-		warn("'%s' has records but no file positions, so the files are read from their start", settings->data);
+		warn("'%s' has records but no file positions, so the files are read from their %s", settings->data,
+			settings->from_end ? "end" : "start");
 	input->follower = follower_new(&options, journal_recovered_positions(input->journal));
 	if (!input->follower)
 		fail(EXIT_DATA, "damaged", NULL,
@@ -197,7 +227,10 @@ void file_input_close(struct file_input *input)
 	follower_free(input->follower);
 	input->follower = NULL;
 	watched_files_close(input->files);
-	for (size_t i = 0; i < input->settings->files.count; i++)
+	if (input->settings->join)
+		regfree(&input->join);
+	buffer_fini(&input->line);
+	for (size_t i = 0; i < input->settings->files.count + input->settings->exclusions.count; i++)
 		memory_free(input->pattern[i]);
 	memory_free(input->pattern);
 }

@@ -18,7 +18,9 @@ struct file_input {
 
 	struct follower *follower;
 	struct watched_files *files;
-	char **pattern; /* absolute */
+	char **pattern; /* those of --file, and then those of --exclude */
+	regex_t join;
+	struct buffer line; /* for `join` */
 	struct long_records long_lines;
 	struct journal_label label;
 	struct {

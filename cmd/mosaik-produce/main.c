@@ -530,7 +530,7 @@ static void start(struct produce *produce)
 	session_ready(produce->session);
 }
 
-static int write_to_inbox(const struct produce_settings *settings, const char *stream)
+static int write_to_inbox(struct produce_settings *settings, const char *stream)
 {
 	struct id journal = spool_journal_id(settings, stream);
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "disk/inotify/watched_files.h"
 #include "streams/replica/stream_batch.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct produce_settings, member, type)
@@ -37,6 +38,10 @@ static const struct option_row rows[] = {
 	{0, "keep", OPTION_TEXT, FIELD(keep_text, const char *), "SIZE", "MOSAIK_KEEP", "retain records for consumers that connect later"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "store records in DIR, and resume after a restart"},
 	{0, "file", OPTION_TEXTS, FIELD(files, struct texts), "PATTERN", NULL, "follow these files instead of stdin; needs --data"},
+	{0, "exclude", OPTION_TEXTS, FIELD(exclusions, struct texts), "PATTERN", NULL, NULL},
+	{0, "from-end", OPTION_FLAG, FIELD(from_end, bool), NULL, NULL, NULL},
+	{0, "join", OPTION_TEXT, FIELD(join, const char *), "REGEX", NULL, NULL},
+	{0, "with-filename", OPTION_FLAG, FIELD(with_filename, bool), NULL, NULL, NULL},
 	{0, "collect", OPTION_TEXT, FIELD(collect, const char *), "STREAM", NULL, NULL},
 	{0, "enqueue", OPTION_FLAG, FIELD(enqueue, bool), NULL, NULL, "add records to --data DIR, and exit"},
 	{0, "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, NULL},
@@ -153,13 +158,37 @@ static void check_inbox(const struct produce_settings *settings)
 		usage_error("--rewind and --delete-group send no record, so -m does not apply");
 }
 
+void settings_compile_join(const struct produce_settings *settings, regex_t *out)
+{
+	int error = regcomp(out, settings->join, REG_EXTENDED | REG_NOSUB);
+	char reason[128];
+
+	if (error != 0) {
+		regerror(error, out, reason, sizeof reason);
+		usage_error("--join: '%s' is not an extended regular expression: %s", settings->join, reason);
+	}
+	for (const char *at = settings->join; (at = strchr(at, '\\')) != NULL && at[1]; at += 2)
+		if (strchr("dDt", at[1]))
+			usage_error("--join: extended regular expressions have no \\%c; use [0-9], [^0-9] or \\s", at[1]);
+}
+
 static void check_files(const struct produce_settings *settings)
 {
 	const struct common *common = &settings->common;
 	struct stat about;
 
+	if (settings->files.count == 0 && (settings->exclusions.count > 0 || settings->from_end || settings->join || settings->with_filename))
+		usage_error("--exclude, --from-end, --join and --with-filename need --file");
 	if (settings->files.count == 0)
 		return;
+	if (settings->with_filename && settings->max_record < FOLLOWER_NAMED_MIN)
+		usage_error("--with-filename needs a --max-record of at least 8K, because the name is part of each record");
+	if (settings->join) {
+		regex_t join;
+
+		settings_compile_join(settings, &join);
+		regfree(&join);
+	}
 	if (!settings->data)
 		usage_error("--file needs --data DIR, where it stores its positions");
 	if (settings->message || settings->tee || settings->collect || settings->enqueue || settings->rewind || settings->delete_group)

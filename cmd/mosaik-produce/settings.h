@@ -4,6 +4,8 @@
 #ifndef PRODUCE_SETTINGS_H
 #define PRODUCE_SETTINGS_H
 
+#include <regex.h>
+
 #include "cmd/shared/formats/framing.h"
 #include "cmd/shared/options/options.h"
 #include "node/node.h"
@@ -15,8 +17,12 @@ struct produce_settings {
 	uint64_t keep;                 /* from it: bytes */
 	msec keep_for;                 /* and: for this long */
 	const char *data;              /* directory; NULL: in memory only */
+	unsigned data_owner;           /* the user that root has become to write there; 0: none */
 	const char *collect;           /* the stream whose records we send; NULL: stdin */
 	struct texts files;            /* --file: patterns of the files to follow instead of stdin */
+	struct texts exclusions;       /* --exclude */
+	const char *join;              /* a regular expression for the lines that continue a record; NULL: none */
+	bool from_end, with_filename;
 	bool enqueue;                  /* write the input to the inbox of `data`, and exit */
 	bool follow;                   /* import the inbox also after the input has ended */
 	const char *rewind;            /* NAME=WHERE; NULL: none */
@@ -57,5 +63,7 @@ static inline bool settings_keep(const struct produce_settings *settings)
 
 /* To be called after the options are parsed: interprets their texts. Exits with 64 if one is invalid. */
 void settings_read(struct produce_settings *settings);
+/* Compiles --join, or exits with status 64. The caller calls regfree. */
+void settings_compile_join(const struct produce_settings *settings, regex_t *out);
 
 #endif

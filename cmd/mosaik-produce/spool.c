@@ -2,6 +2,7 @@
 #include "cmd/mosaik-produce/spool.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <stdio.h>
 #include <string.h>
@@ -75,7 +76,8 @@ void spool_create_identity(const struct produce_settings *settings, const struct
 	enum error error;
 
 	key_path(settings, stream, path);
-	if (settings->common.identity_path || access(path, F_OK) == 0)
+	/* A key is private to one user, and the producer may run as root or as the owner. */
+	if (settings->common.identity_path || settings->data_owner != 0 || access(path, F_OK) == 0)
 		return;
 	key_random(&pair);
 	error = key_save(path, &pair);
@@ -214,7 +216,7 @@ const char *spool_inbox_reason(int error)
 	return error == EACCES ? "Permission denied (run this command as the user who owns the directory)" : strerror(error);
 }
 
-void spool_become_owner(const struct produce_settings *settings, const struct id *stream)
+void spool_become_owner(struct produce_settings *settings, const struct id *stream)
 {
 	char path[STORE_PATH_MAX], id[ID_TEXT_SIZE];
 	struct stat about;
@@ -222,12 +224,17 @@ void spool_become_owner(const struct produce_settings *settings, const struct id
 	id_format(stream, id);
 	if (geteuid() != 0 || snprintf(path, sizeof path, "%s/%s", settings->data, id) >= STORE_PATH_MAX)
 		return;
-	if (stat(path, &about) != 0) {
-		if (settings->enqueue && stat(settings->data, &about) == 0 && about.st_uid != 0)
-			warn("'%s' belongs to user %u, but this stream is new there, so only root can run its producer",
-				settings->data, about.st_uid);
-	} else if (about.st_uid != 0 && (setgroups(0, NULL) != 0 || setgid(about.st_gid) != 0 || setuid(about.st_uid) != 0)) {
+	if ((stat(path, &about) != 0 && stat(settings->data, &about) != 0) || about.st_uid == 0)
+		return;
+	int directory = open(settings->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (setgroups(0, NULL) != 0 || setgid(about.st_gid) != 0 || setuid(about.st_uid) != 0)
 		fail(EXIT_IO, "storage", NULL, "cannot write as user %u, who owns '%s': %s; run this command as that user",
-			about.st_uid, path, strerror(errno));
-	}
+			about.st_uid, settings->data, strerror(errno));
+	settings->data_owner = about.st_uid;
+	if (directory < 0)
+		return;
+	/* The owner may reach the directory only by another path, as in a container. */
+	if (access(settings->data, X_OK) != 0 && fchdir(directory) == 0)
+		settings->data = ".";
+	close(directory);
 }

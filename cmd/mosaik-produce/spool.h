@@ -30,10 +30,10 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 	struct journal_spool *files);
 
 /*
- * For writers of the inbox, whose files only their owner can read: root becomes the owner of the stream's directory.
- * Exits with status 74 if that fails. stream: the id of the journal.
+ * For writers of the inbox, whose files only their owner can read: root becomes the owner of the stream's directory, or
+ * of --data if the stream is new. Exits with status 74 if that fails. stream: the id of the journal.
  */
-void spool_become_owner(const struct produce_settings *settings, const struct id *stream);
+void spool_become_owner(struct produce_settings *settings, const struct id *stream);
 const char *spool_inbox_reason(int error); /* the text for the errno of a writer of the inbox */
 
 #endif

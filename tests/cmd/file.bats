@@ -68,7 +68,7 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	[ "$output" = 4 ]
 }
 
-@test "a file that was compressed while the producer was stopped is reported" {
+@test "an archive that is damaged is reported" {
 	echo one >app.log
 	archive
 	start --file app.log
@@ -78,9 +78,66 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	mv app.log app.log.1
 	echo three >app.log
 	gzip app.log.1
+	truncate -s -1 app.log.1.gz
 	start --file app.log
 	eventually grep "app.log' was .* after byte 4 were not read" producer.err
 	eventually has one three
+}
+
+@test "files that were gzipped during a stop are read once, through a crash" {
+	echo old | gzip >app.log.3.gz
+	seq -f %0100.0f 50000 >all
+	head -n 10 all >app.log
+	start --keep all --file app.log
+	mosaik-consume --from begin -c 10 logs
+	stop TERM
+	sed -n 11,49000p all >>app.log
+	mv app.log app.log.2
+	gzip -1 app.log.2
+	{ sed -n 49001,49500p all | gzip && sed -n 49501,49999p all | gzip; } >app.log.1.gz
+	tail -n 1 all >app.log
+	start --keep all --file app.log --rate 100/s
+	mosaik-consume --from begin -c 20 logs
+	stop KILL
+	start --keep all --file app.log
+	mosaik-consume --from begin -c 50000 -W "$(scaled 60)" logs | cmp - all
+	run ! grep 'not read' producer.err
+}
+
+@test "a file that was moved to a distant directory during a stop is found" {
+	mkdir -p log far/away
+	echo 1 >log/app.log
+	archive
+	start --file log/app.log
+	eventually has 1
+	stop TERM
+	echo 2 >>log/app.log
+	mv log/app.log far/away/saved
+	echo 3 >log/app.log
+	start --file log/app.log
+	eventually has 1 2 3
+}
+
+@test "records have their file's name and their stack trace, without old or excluded lines" {
+	echo old | tee app.log >debug.log
+	ready mosaik-consume -0 --as archive logs >out
+	start --file '*.log' --exclude 'debug*' --exclude ./trace.log --from-end --with-filename --join '^\s|^Caused by$'
+	echo excluded | tee trace.log >>debug.log
+	cat >>app.log <<<$'error\n\tat main\nCaused by\r\nnext'
+	printf '%s/app.log\t%s\0' "$(pwd -P)" $'error\n\tat main\nCaused by\r' "$(pwd -P)" next >expected
+	eventually cmp expected out
+}
+
+@test "a hole is skipped, and UTF-16 is named" {
+	echo 1 >app.log
+	truncate -s 100M app.log
+	archive
+	start --file '*.log'
+	eventually has 1
+	echo 2 >>app.log
+	eventually has 1 2
+	printf '\xff\xfea\0\r\0\n\0' >windows.log
+	eventually grep "windows.log' is UTF-16" producer.err
 }
 
 @test "the target of a link may be rotated while the producer is stopped" {
@@ -215,7 +272,7 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually cmp app.log out
 }
 
-@test "100 idle files cause no system call" {
+@test "100 idle files cause no system call between routine scans" {
 	local n before
 	needs_strace
 	mkdir idle
@@ -223,12 +280,16 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	ready strace -D -y -o trace -e trace=%file,%desc,%statfs mosaik-produce --data data --file 'idle/*.log' --stats=100ms logs 2>stats
 	has_reports() { [ "$(grep -c "records=$1 " stats)" -ge "$2" ]; }
 	eventually has_reports 100 10
-	before=$(grep -c /idle trace)
-	eventually has_reports 100 $(($(wc -l <stats) + 25))
-	[ "$(grep -c /idle trace)" = "$before" ]
-	echo more >>idle/57.log
-	eventually has_reports 101 1
-	[ "$(grep /idle trace | tail -n "+$((before + 1))" | grep -o '/idle[^>"]*' | sort -u)" = /idle/57.log ]
+	# A routine scan spoils one attempt. Polling would spoil all.
+	touches_only_the_written_file() {
+		before=$(grep -c /idle trace)
+		eventually has_reports "$n" $(($(grep -c "records=$n " stats) + 25))
+		[ "$(grep -c /idle trace)" = "$before" ] || return
+		echo more >>idle/57.log
+		eventually has_reports $((++n)) 1
+		[ "$(grep /idle trace | tail -n "+$((before + 1))" | grep -o '/idle[^>"]*' | sort -u)" = /idle/57.log ]
+	}
+	touches_only_the_written_file || touches_only_the_written_file || touches_only_the_written_file
 }
 
 @test "positions of format 1 are opened" {
@@ -250,5 +311,12 @@ has() { printf '%s\n' "$@" | cmp - out; }
 		run -64 mosaik-produce --data data --file app.log $options logs
 		[[ $output == *--file* ]]
 	done
+	for options in '--join (' '--join ^\d' '--with-filename --max-record 1K'; do
+		# shellcheck disable=SC2086  # several words
+		run -64 mosaik-produce --data data --file app.log $options logs
+		[[ $output == *"${options%% *}"* ]]
+	done
+	run -64 mosaik-produce --data data --from-end logs
+	[[ $output == *'need --file'* ]]
 	[ ! -e data ]
 }

@@ -7,7 +7,7 @@ enqueue() { mosaik-produce --data d --enqueue "$@" s; }
 
 # ---- --enqueue ----
 
-@test "root enqueues as the owner of the stream's directory, and warns if it creates one" {
+@test "root enqueues as the owner of the stream's directory, or of --data for a new stream" {
 	[ "$(id -u)" = 0 ] || skip "needs root"
 	[ -z "$SANITIZED" ] || skip "LeakSanitizer cannot trace a process that has changed its user"
 	enqueue -m first
@@ -16,8 +16,13 @@ enqueue() { mosaik-produce --data d --enqueue "$@" s; }
 	enqueue -m second
 	[ "$(find d -name '*.records' | wc -l)" = 2 ]
 	[ -z "$(find d ! -uid 65534)" ]
-	run -0 mosaik-produce --data d --enqueue -m one other
-	[[ $output == *"only root can run its producer"* ]]
+	rm -r d/*
+	enqueue -m one
+	chmod go-x .
+	enqueue -m two
+	[ -z "$(find d ! -uid 65534)" ]
+	drain --as g # root can still run the producer
+	is out $'one\ntwo'
 }
 
 @test "--enqueue needs no running producer, and the next one imports the files once and in order" {

@@ -57,13 +57,18 @@ rotate_under_load() { # DIRECTIVE
 	exec 8>&-
 	status_of "$writer"
 	[ -n "$producer" ] || start_producer
-	find logs -type f -exec sort {} + >expected
+	find logs -type f -exec zcat -f {} + | sort >expected
 	eventually has_every_line
-	[ -n "$(find logs -name app.log.5)" ]
+	[ -n "$(find logs -name 'app.log.5*')" ]
 }
 
 @test "with rotation by rename, every line is in the journal exactly once" {
 	rotate_under_load nocreate
+	seq -f %07.0f "$written" | cmp - journal
+}
+
+@test "with compression, every line is in the journal exactly once" {
+	rotate_under_load $'nocreate\n compress\n delaycompress'
 	seq -f %07.0f "$written" | cmp - journal
 }
 

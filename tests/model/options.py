@@ -32,6 +32,7 @@ EXCUSED = {
     PRODUCE: {**EXCUSED_IN_BOTH, "--message": "replaces the input with one record; the test needs the input to send probes",
               "--replicated": "has other guarantees, which tests/soak/replicated checks",
               "--resend": "needs --replicated",
+              **dict.fromkeys(["--exclude", "--from-end", "--join", "--with-filename"], "needs --file"),
               "--file": "replaces the input with files; tests/cmd/logrotate.bats stops and kills such a producer"},
     CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does"},
 }

@@ -2,7 +2,7 @@
  * follower_test.c - a follower reads logs that are written and rotated between any two of its system calls, and it crashes.
  *
  * Every line that reached a rotated or a live file must be stored exactly once. A line that was written between a copy and the
- * truncation may be missing. At the end, the follower must have no timer and no deleted file open.
+ * truncation may be missing. At the end, the follower must have only its routine timer, and no deleted file open.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,17 +25,41 @@
 #define LINE_SIZE_MAX 3000
 #define BANNER_SIZE 1500 /* more than the follower compares at the start of a file */
 
-enum { RENAMES, TRUNCATIONS, ROTATIONS_WHILE_STOPPED, SHORT_COPIES, HOLES, DELETIONS, ROLLBACKS, SNAPSHOTS, COUNTERS };
+enum {
+	RENAMES,
+	TRUNCATIONS,
+	ROTATIONS_WHILE_STOPPED,
+	SHORT_COPIES,
+	HOLES,
+	DELETIONS,
+	ROLLBACKS,
+	SNAPSHOTS,
+	UNPACKS,
+	INNER_HOLES,
+	COUNTERS
+};
 
 static const char *const counter_name[COUNTERS] = {"renames", "truncations", "rotations while stopped", "short copies", "holes",
-	"deletions", "rollbacks", "snapshots"};
+	"deletions", "rollbacks", "snapshots", "unpacked archives", "holes between lines"};
 
-enum rotation_step { ROTATION_NONE, ROTATION_SHIFT, ROTATION_CREATE, ROTATION_REOPEN, ROTATION_COPY, ROTATION_TRUNCATE };
+enum rotation_step {
+	ROTATION_NONE,
+	ROTATION_SHIFT,
+	ROTATION_CREATE,
+	ROTATION_REOPEN,
+	ROTATION_COPY,
+	ROTATION_TRUNCATE,
+	ROTATION_PACK,
+	ROTATION_UNLINK
+};
 
 struct sim_log {
 	const char *path;
 	const char *rotated_path; /* without its number or date */
 	bool copies, has_dates, has_banner, keeps_offset;
+	size_t packs; /* the rotated file that is compressed, from 1 for the newest; 0: none */
+	bool keeps_times;
+	struct sim_file *archive; /* that is being written */
 	struct sim_file *written; /* by the application */
 	size_t written_size;
 	struct buffer rest; /* of a line that is half written */
@@ -125,6 +149,12 @@ static void write_line(struct follow_world *world, struct sim_log *log)
 		memset(buffer_extend(&log->rest, BANNER_SIZE), '#', BANNER_SIZE);
 		buffer_append(&log->rest, bytes_of_text("\n"));
 	}
+	if (log->written->content.size > 0 && log->step == ROTATION_NONE && chance(world, 40)) {
+		size_t size = FOLLOWER_HOLE + rng_below(&world->rng, FOLLOWER_HOLE);
+
+		memset(buffer_extend(&log->rest, size), 0, size);
+		world->count[INNER_HOLES]++;
+	}
 	make_line(number, world->line[number].size, &log->rest);
 	buffer_append(&log->rest, bytes_of_text("\n"));
 	trace(world, "write", log->written->path, number);
@@ -169,6 +199,8 @@ static void shift_names(struct follow_world *world, struct sim_log *log)
 		snprintf(path, sizeof path, "%.20s-%zu", log->rotated_path, 20260000 + log->rotations++);
 	else
 		snprintf(path, sizeof path, "%.20s.%zu", log->rotated_path, log->rotated_count - log->shifted + 1);
+	if (log->shifted < log->rotated_count && log->rotated[log->shifted]->is_gzip)
+		memcpy(path + strlen(path), ".gz", sizeof ".gz");
 	trace(world, "new name", path, 0);
 	if (log->shifted < log->rotated_count) {
 		sim_files_rename(&world->files, log->rotated[log->shifted++], path);
@@ -195,12 +227,37 @@ static void copy_part(struct follow_world *world, struct sim_log *log)
 	trace(world, "copied", copy->path, copy->content.size);
 }
 
+static void pack(struct follow_world *world, struct sim_log *log)
+{
+	struct sim_file **source = &log->rotated[log->rotated_count - log->packs];
+	char path[SIM_PATH_SIZE];
+
+	trace(world, log->step == ROTATION_UNLINK ? "unlink" : "pack", (*source)->path, (*source)->modified);
+	if (!log->archive) {
+		snprintf(path, sizeof path, "%.40s.gz", (*source)->path);
+		log->archive = sim_files_create(&world->files, path);
+	} else if (log->step == ROTATION_PACK) {
+		sim_files_append(&world->files, log->archive, buffer_bytes(&(*source)->content));
+		log->archive->is_gzip = true;
+		if (log->keeps_times)
+			log->archive->modified = (*source)->modified;
+		log->step = ROTATION_UNLINK;
+	} else {
+		sim_files_rename(&world->files, *source, "");
+		*source = log->archive;
+		log->archive = NULL;
+		log->step = ROTATION_NONE;
+	}
+}
+
 static void rotate(struct follow_world *world, struct sim_log *log)
 {
 	if (log->step == ROTATION_SHIFT) {
 		shift_names(world, log);
 	} else if (log->step == ROTATION_COPY) {
 		copy_part(world, log);
+	} else if (log->step >= ROTATION_PACK) {
+		pack(world, log);
 	} else if (log->step == ROTATION_CREATE) {
 		(void)sim_files_create(&world->files, log->path);
 		log->step = ROTATION_REOPEN;
@@ -209,7 +266,7 @@ static void rotate(struct follow_world *world, struct sim_log *log)
 		log->written = sim_files_find(&world->files, log->path);
 		sim_files_resize(&world->files, log->written, 0);
 		log->line_end[log->rotated_count++] = world->lines;
-		log->step = ROTATION_NONE;
+		log->step = log->packs > 0 && log->rotated_count >= log->packs ? ROTATION_PACK : ROTATION_NONE;
 		world->count[log->copies ? TRUNCATIONS : RENAMES]++;
 		world->count[ROTATIONS_WHILE_STOPPED] += !world->follower;
 	}
@@ -339,6 +396,10 @@ static void set_up(struct follow_world *world)
 		log->has_dates = chance(world, 3);
 		log->has_banner = chance(world, 4);
 		log->keeps_offset = log->copies && chance(world, 4);
+		log->packs = chance(world, 2) ? 0 : 1 + rng_below(&world->rng, 2);
+		log->keeps_times = log->packs == 2 || chance(world, 2);
+		trace(world, log->copies ? "copies; packs" : "renames; packs", log->keeps_times ? "keeps times" : "",
+			log->packs);
 		log->written = sim_files_create(&world->files, log->path);
 		trace(world, log->has_banner ? "banner; keeps offset" : "keeps offset", log->rotated_path, log->keeps_offset);
 	}
@@ -359,11 +420,12 @@ static void settle(struct follow_world *world)
 	}
 	for (int turn = 0; turn < STEPS && world->now != MSEC_NEVER; turn++) {
 		run_follower(world, UINT64_MAX);
-		world->now = msec_max(world->now, follower_deadline(world->follower));
+		msec due = follower_deadline(world->follower);
+		world->now = due == world->now + FOLLOWER_SCAN_EVERY ? MSEC_NEVER : msec_max(world->now, due);
 	}
 	sync_batches(world, UINT64_MAX);
 	require(world, has_lines(world, world->lines), "a line was lost");
-	require(world, world->now == MSEC_NEVER, "an idle follower has a timer");
+	require(world, world->now == MSEC_NEVER, "an idle follower has a short timer");
 	for (size_t i = 0; i < SIM_FILES_MAX; i++)
 		require(world, world->files.file[i].path[0] || world->files.file[i].handles == 0, "a deleted file stays open");
 }
@@ -389,6 +451,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	}
 	settle(world);
 	crash(world);
+	count[UNPACKS] += world->files.unpacks;
 	const char *failure = world->failure;
 	sim_files_fini(&world->files);
 	queue_fini(&world->unsynced);

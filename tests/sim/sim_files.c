@@ -124,7 +124,7 @@ static int open_file(void *self, const char *path, int *handle)
 	if (!file || file->open_error != 0)
 		return file ? file->open_error : ENOENT;
 	if (file->handles++ == 0)
-		file->was_written = false;
+		file->was_written = file->is_unpacked = false;
 	*handle = (int)(file - files->file);
 	return 0;
 }
@@ -156,13 +156,15 @@ static int read_file(void *self, int handle, uint64_t offset, size_t size, struc
 	buffer_clear(out);
 	if (left > 0)
 		buffer_append(out, bytes_of(file->content.data + offset, left < size ? left : size));
+	for (size_t i = 0; file->is_gzip && !file->is_unpacked && i < out->size; i++)
+		out->data[i] ^= 1;
 	return file->read_error;
 }
 
-static uint64_t hole_size(void *self, int handle)
+static uint64_t hole_end(void *self, int handle, uint64_t offset)
 {
 	(void)file_of(self, handle);
-	return 0;
+	return offset;
 }
 
 static bool needs_polling(void *self)
@@ -202,5 +204,31 @@ static void list_below(void *self, const char *directory, struct queue *out)
 			list_if_stray(files, file, out);
 }
 
-const struct file_system_ops sim_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling,
-	list_around, list_below};
+/* "/mnt" is another file system. */
+static void list_tree(void *self, const char *directory, const struct queue *inodes, struct queue *out)
+{
+	struct sim_files *files = begin_call(self);
+
+	for (const struct sim_file *file = files->file; file < files->file + SIM_FILES_MAX; file++) {
+		if (strncmp(file->path, directory, strlen(directory)) != 0 || strncmp(file->path, "/mnt/", 5) == 0)
+			continue;
+		list_if_stray(files, file, out);
+		for (size_t i = 0; i < inodes->count; i++)
+			if (((const uint64_t *)inodes->item)[i] == facts_of(files, file).inode)
+				*(struct listed_file *)queue_put(out,
+					sizeof(struct listed_file)) = (struct listed_file){.path = memory_copy_text(file->path),
+					.facts = facts_of(files, file)};
+	}
+}
+
+static int unpack(void *self, int handle)
+{
+	struct sim_file *file = file_of(self, handle);
+
+	((struct sim_files *)self)->unpacks++;
+	file->is_unpacked = file->is_gzip;
+	return file->is_gzip ? 0 : EILSEQ;
+}
+
+const struct file_system_ops sim_files_ops = {list, open_file, close_file, describe, read_file, hole_end, needs_polling,
+	list_around, list_below, list_tree, unpack};

@@ -14,6 +14,8 @@ struct sim_file {
 	unsigned handles;
 	enum file_writers writers;
 	int open_error, read_error; /* errno; 0: none */
+	bool is_gzip; /* a complete archive, which has `content` when it is unpacked */
+	bool is_unpacked;
 	bool was_written; /* an event is pending */
 };
 
@@ -23,6 +25,7 @@ struct sim_files {
 	uint64_t clock;
 	uint64_t device;
 	uint64_t calls; /* of the follower */
+	uint64_t unpacks;
 	bool lacks_birth_times;
 	bool was_renamed; /* an event is pending */
 	void (*interrupt)(void *context); /* called before each operation; NULL: nothing */

@@ -33,11 +33,15 @@ struct file_system_ops {
 	int (*describe)(void *self, int handle, struct file_facts *out);
 	/* Replaces the content of *out. It has fewer than `size` bytes only at the end of the file. */
 	int (*read)(void *self, int handle, uint64_t offset, size_t size, struct buffer *out);
-	uint64_t (*hole_size)(void *self, int handle); /* at least this many bytes at the start are NUL */
+	uint64_t (*hole_end)(void *self, int handle, uint64_t offset); /* at least the bytes from `offset` to there are NUL */
 	bool (*needs_polling)(void *self); /* some changes are not reported to the follower */
 	/* These append the files that have a rotated name, and no log of that name beside them. They may skip directories. */
 	void (*list_around)(void *self, int handle, struct queue *out); /* where the file is now, or was deleted */
 	void (*list_below)(void *self, const char *directory, struct queue *out); /* in its subdirectories */
+	/* The same in the directory and at any depth below it. It also appends the files with these inodes (uint64_t). */
+	void (*list_tree)(void *self, const char *directory, const struct queue *inodes, struct queue *out);
+	/* From now on, `read` and `describe` show the content of this gzip file. EILSEQ: it is damaged or incomplete. */
+	int (*unpack)(void *self, int handle);
 };
 
 #endif

@@ -3,11 +3,14 @@
 
 #include <fnmatch.h>
 
+#include "core/base/minmax.h"
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
 #define SCAN_PAUSE 10 /* msec between two scans, at least */
 #define FILES_PER_MSEC 10 /* the pause grows with the number of files, which limits the share of time that scans take */
+#define ROUTINE_PER_FILE 10 /* msec between routine scans, if that exceeds FOLLOWER_SCAN_EVERY */
+#define LAG_SAMPLE 16384 /* bytes in which lines are counted */
 #define POLL_EVERY 1000 /* msec */
 #define REPORT_AFTER 1000 /* msec; a rotation leaves a file missing or unreadable for a moment */
 #define RETRY_EVERY 5000 /* msec; most repairs also cause an event */
@@ -36,6 +39,8 @@ void follower_close(struct follower *follower, msec now, struct followed *file, 
 	ASSERT(state > FOLLOWED_OPEN && (file->id != 0 || state == FOLLOWED_DROPPED));
 	if (file->handle >= 0)
 		follower->options.ops->close(follower->options.files, file->handle);
+	if (file->packing != PACKING_NONE)
+		file->facts.inode = 0;
 	file->handle = -1;
 	file->state = state;
 	file->changed_at = now;
@@ -80,9 +85,23 @@ bool follower_matches(const char *const *pattern, size_t count, const char *path
 	return false;
 }
 
+static bool is_excluded(const struct follower_options *options, const char *path)
+{
+	return follower_matches(options->exclusion, options->exclusions, path) ||
+		follower_matches(options->exclusion, options->exclusions, rotated_name_base(path));
+}
+
 bool follower_wants(const struct follower *follower, const char *path)
 {
-	return follower_matches(follower->options.pattern, follower->options.patterns, path);
+	const struct follower_options *options = &follower->options;
+	bool is_wanted = follower_matches(options->pattern, options->patterns, path) && !is_excluded(options, path);
+	char *origin;
+
+	for (size_t n = 0; is_wanted && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
+		is_wanted = !is_excluded(options, origin);
+		memory_free(origin);
+	}
+	return is_wanted;
 }
 
 char *follower_origin_of(const struct follower *follower, const char *path)
@@ -158,24 +177,51 @@ bool follower_notice_is_gap(enum follower_long on_long, const struct follower_no
 {
 	if (notice->kind == FOLLOWER_LONG_LINE)
 		return on_long == FOLLOWER_LONG_SKIP;
-	return !notice->is_lasting && notice->kind != FOLLOWER_UNMATCHED && notice->kind != FOLLOWER_UNANCHORED;
+	return !notice->is_lasting && notice->kind != FOLLOWER_UNMATCHED && notice->kind != FOLLOWER_UNANCHORED &&
+		notice->kind != FOLLOWER_UTF16;
 }
 
-struct follower_backlog follower_backlog(const struct follower *follower)
+static void add_lag(struct follower *follower, struct followed *file, struct follower_backlog *backlog)
+{
+	uint64_t offset = file->position.offset, lines = 0;
+	struct file_facts facts;
+
+	if (follower->options.ops->describe(follower->options.files, file->handle, &facts) != 0 || facts.size <= offset)
+		return;
+	offset = follower_skip_zeros(follower, file->handle, offset);
+	struct bytes text = follower_before_hole(follower_load(follower, file->handle, offset, LAG_SAMPLE));
+	uint64_t bytes = facts.size - u64_min(offset, facts.size);
+
+	follower->error = 0; /* the next read reports it */
+	for (size_t i = 0; i < text.size; i++)
+		lines += text.data[i] == '\n';
+	if (text.size == LAG_SAMPLE)
+		lines = u64_max(1, lines * bytes / LAG_SAMPLE);
+	if (lines == 0)
+		return;
+	if (offset >= file->unread.size) {
+		file->unread.size = facts.size;
+		file->unread.modified = facts.modified;
+	}
+	backlog->bytes += bytes;
+	backlog->lines += lines;
+	backlog->written_by = u64_min(backlog->written_by, file->unread.modified);
+}
+
+struct follower_backlog follower_backlog(struct follower *follower)
 {
 	const struct follower_problem *problem = follower->problems.item;
-	struct follower_backlog backlog = {.bytes = 0};
+	struct follower_backlog backlog = {.written_by = UINT64_MAX};
 
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
-		if (file->state == FOLLOWED_OPEN && file->facts.size > file->position.offset)
-			backlog.bytes += file->facts.size - file->position.offset;
-	}
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i]->is_ready)
+			add_lag(follower, follower->file[i], &backlog);
 	for (size_t i = 0; i < follower->problems.count; i++)
 		if (problem[i].report_at == MSEC_NEVER && problem[i].kind != FOLLOWER_COMPRESSED &&
 			(!backlog.problem.path || problem[i].kind == FOLLOWER_UNREADABLE))
 			backlog.problem = (struct follower_notice){problem[i].kind, .path = problem[i].path};
+	if (follower->failed_path)
+		backlog.problem = (struct follower_notice){FOLLOWER_LONG_LINE, .path = follower->failed_path};
 	return backlog;
 }
 
@@ -235,6 +281,7 @@ void follower_free(struct follower *follower)
 	buffer_fini(&follower->sample);
 	buffer_fini(&follower->changes);
 	buffer_fini(&follower->taken);
+	memory_free(follower->failed_path);
 	memory_free(follower->file);
 	memory_free(follower);
 }
@@ -264,7 +311,11 @@ void follower_turn(struct follower *follower, msec now)
 		return;
 	forget_problems_before(follower, follower->scans++);
 	follower->scan_at = MSEC_NEVER;
-	follower->scan_not_before = now + SCAN_PAUSE + (msec)(follower_scan(follower, now) / FILES_PER_MSEC);
+	follower->was_paused = now > follower->routine_scan_at + POLL_EVERY;
+	msec files = (msec)follower_scan(follower, now);
+	follower->scan_not_before = now + SCAN_PAUSE + files / FILES_PER_MSEC;
+	follower->routine_scan_at = now + msec_max(FOLLOWER_SCAN_EVERY, files * ROUTINE_PER_FILE);
+	follower_scan_by(follower, follower->routine_scan_at);
 	follower->has_input = true;
 	follower_sweep(follower);
 	if (follower->options.ops->needs_polling(follower->options.files))

@@ -10,6 +10,7 @@
  *      rotated several times   an unknown file with a rotated name (rotated_name.h) is read from its start, unless it was
  *                              already there when the pattern was first used
  *      moved elsewhere         later files that take the same way belong to the log too (follower_moved.c)
+ *      compressed with gzip    the archive takes over the position, or is read from its start (follower_archive.c)
  *
  * No line is buffered between calls, so the owner can stop at any time.
  */
@@ -22,6 +23,10 @@
 #include "client/logfiles/file_system.h"
 
 #define FOLLOWER_QUIET 5000 /* msec without growth, after which a rotated file's last line needs no line feed */
+#define FOLLOWER_JOIN_QUIET 1000 /* msec without growth, after which no further line is joined to a record */
+#define FOLLOWER_SCAN_EVERY 10000 /* msec; events miss a switched link, a new mount and writes through mmap(2) */
+#define FOLLOWER_HOLE 256 /* so many NUL bytes in a row end a line, and are skipped */
+#define FOLLOWER_NAMED_MIN 8192 /* the least line_max with `adds_names` */
 #define FOLLOWER_READ_MIN 1024 /* bytes */
 
 enum follower_notice_kind {
@@ -33,7 +38,8 @@ enum follower_notice_kind {
 	FOLLOWER_LONG_LINE, /* at `offset` */
 	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name has an unknown form, so it is not read */
 	FOLLOWER_UNANCHORED, /* a log without a position or a known rotation was written during a stop */
-	FOLLOWER_UNVERIFIED /* a rotation during a stop or pause would have left no trace */
+	FOLLOWER_UNVERIFIED, /* a rotation during a stop or pause would have left no trace */
+	FOLLOWER_UTF16 /* the file is still split at each byte 10 */
 };
 
 struct follower_notice {
@@ -54,10 +60,15 @@ struct follower_options {
 	void *listener;
 	const char *const *pattern; /* absolute paths, with the wildcards of glob(7) */
 	size_t patterns;
-	size_t line_max; /* bytes, without the line feed */
+	size_t line_max; /* bytes of a record */
 	enum follower_long on_long;
 	size_t headroom; /* bytes in front of each batch */
 	bool has_lost_positions; /* the patterns may have been used before, so no rotated file is skipped */
+	bool starts_at_end; /* skip the lines that exist when a pattern is first used */
+	bool adds_names; /* each record starts with the path of its log and a tab */
+	const char *const *exclusion; /* patterns of logs to ignore; one without a slash applies to the file name */
+	size_t exclusions;
+	bool (*joins)(void *listener, struct bytes line); /* whether the line continues a record; NULL: none does */
 };
 
 bool follower_matches(const char *const *pattern, size_t count, const char *path);
@@ -73,18 +84,20 @@ void follower_on_rename(struct follower *follower); /* a file was created, renam
 
 /* Looks for new, rotated and deleted files if that is due. Call it even while nothing may be read. */
 void follower_turn(struct follower *follower, msec now);
-msec follower_deadline(const struct follower *follower); /* MSEC_NEVER while all files are idle */
+msec follower_deadline(const struct follower *follower);
 bool follower_has_input(const struct follower *follower); /* false: follower_read would return FOLLOWER_IDLE */
 
 /* Whether lines may have been lost for good. */
 bool follower_notice_is_gap(enum follower_long on_long, const struct follower_notice *notice);
 
 struct follower_backlog {
-	uint64_t bytes; /* unread in the open files, as of their last known sizes */
-	struct follower_notice problem; /* FOLLOWER_UNREADABLE or FOLLOWER_NO_MATCH, while that lasts; path NULL: none */
+	uint64_t bytes; /* unread in the open files */
+	uint64_t lines; /* the same; estimated if a file has more than 16 KiB of them */
+	uint64_t written_by; /* nanoseconds since 1970, at which the oldest of them existed; UINT64_MAX: there is none */
+	struct follower_notice problem; /* FOLLOWER_LONG_LINE, UNREADABLE or NO_MATCH, while that lasts; path NULL: none */
 };
 
-struct follower_backlog follower_backlog(const struct follower *follower); /* borrowed until the next turn or read */
+struct follower_backlog follower_backlog(struct follower *follower); /* borrowed until the next turn or read */
 
 struct follower_limit {
 	uint64_t lines; /* at least 1 */

@@ -38,21 +38,26 @@ void follower_describe(struct follower *follower, msec now, struct followed *fil
 	file->facts = facts;
 }
 
-/* A writer without O_APPEND keeps its offset when its file is truncated. That leaves a hole, which is not part of a line. */
-uint64_t follower_find_start(struct follower *follower, int handle)
+uint64_t follower_skip_zeros(struct follower *follower, int handle, uint64_t offset)
 {
-	uint64_t start = follower->options.ops->hole_size(follower->options.files, handle);
-
 	for (size_t size = FOLLOWER_SAMPLE;; size = FOLLOWER_WINDOW) {
-		struct bytes data = follower_load(follower, handle, start, size);
+		struct bytes data = follower_load(follower, handle, offset, size);
 		size_t zeros = 0;
 
 		while (zeros < data.size && data.data[zeros] == 0)
 			zeros++;
-		start += zeros;
 		if (zeros < size)
-			return start < HOLE_MIN ? 0 : start;
+			return offset + zeros;
+		offset = follower->options.ops->hole_end(follower->options.files, handle, offset + zeros);
 	}
+}
+
+/* A writer without O_APPEND keeps its offset when its file is truncated. That leaves a hole, which is not part of a line. */
+uint64_t follower_find_start(struct follower *follower, int handle)
+{
+	uint64_t start = follower_skip_zeros(follower, handle, 0);
+
+	return start < HOLE_MIN ? 0 : start;
 }
 
 static struct checksum tail_before(struct follower *follower, int handle, uint64_t offset)
@@ -101,15 +106,33 @@ bool follower_advance(struct follower *follower, int handle, struct bytes data, 
 		(follower_find_start(follower, handle) == at->start && has_head(follower, handle, at, at->head_size));
 }
 
-struct file_position follower_end_of(struct follower *follower, const struct followed *file)
+static struct file_position position_at(struct follower *follower, const struct followed *file, uint64_t offset)
 {
 	uint64_t start = follower_find_start(follower, file->handle);
 	struct file_position end = {.start = start, .offset = start, .modified = file->facts.modified};
 	struct bytes data = follower_load(follower, file->handle, start, FOLLOWER_SAMPLE);
 
-	if (start < file->facts.size && follower_advance(follower, file->handle, data, file->facts.size, &end))
+	if (start < offset && follower_advance(follower, file->handle, data, offset, &end))
 		return end;
 	return (struct file_position){.modified = file->facts.modified};
+}
+
+struct file_position follower_end_of(struct follower *follower, const struct followed *file)
+{
+	return position_at(follower, file, file->facts.size);
+}
+
+struct file_position follower_after_last_line(struct follower *follower, const struct followed *file)
+{
+	for (uint64_t from = file->facts.size; from > 0 && follower->error == 0;) {
+		size_t size = from < FOLLOWER_WINDOW ? from : FOLLOWER_WINDOW;
+		struct bytes text = follower_load(follower, file->handle, from -= size, size);
+		const uint8_t *last = text.size > 0 ? memrchr(text.data, '\n', text.size) : NULL;
+
+		if (last)
+			return position_at(follower, file, from + (size_t)(last - text.data) + 1);
+	}
+	return position_at(follower, file, 0);
 }
 
 /* Lines that are written between the copy and the truncation may be read, although the copy lacks them. Such a copy is older

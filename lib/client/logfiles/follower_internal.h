@@ -6,10 +6,13 @@
  *      follower_scan.c      matches the table with the directories
  *      follower_rotation.c  decides where a new file starts, and when an old one is given up
  *      follower_moved.c     finds generations in other directories and under other names
+ *      follower_distant.c   searches whole directory trees for them after a stop
+ *      follower_archive.c   decides which gzip files are read
  *      follower_namesake.c  recognises other logs whose names look rotated
  *      follower_repeat.c    recognises backups and unpacked archives
  *      follower_missed.c    warns of lines that no position accounts for
- *      follower_read.c      turns lines into batches
+ *      follower_read.c      reads batches, and moves the positions
+ *      follower_lines.c     turns text into records
  *      follower_stored.c    the stored form of the table
  */
 #ifndef FOLLOW_FOLLOWER_INTERNAL_H
@@ -44,10 +47,17 @@ enum followed_state {
 /* Ascending by the claim that a name gives a file. */
 enum name_role { NAME_NONE, NAME_OTHER, NAME_ROTATED, NAME_MATCHED };
 
+enum followed_packing {
+	PACKING_NONE,
+	PACKING_OLD, /* a gzip file that is read only if it takes over a position */
+	PACKING_NEW /* one that is newer than every known generation */
+};
+
 struct followed {
 	uint64_t id; /* ascending with the age of the content; 0: not stored */
 	enum followed_state state;
 	enum name_role role; /* of `path`, in the last scan */
+	enum followed_packing packing;
 	char *path; /* its last known name */
 	char *origin; /* its name before any rotation */
 	int handle; /* -1: closed */
@@ -59,7 +69,11 @@ struct followed {
 	uint64_t begun; /* a time at which it already had its first line */
 	uint64_t namesake_size; /* if it grows to this size, it is a log of its own; 0: never */
 	uint64_t listed_scan; /* the last scan that found its name */
+	uint64_t rotation_scan; /* the scan that found it renamed from its origin */
 	uint64_t review_scan; /* the scan after follower_note_move */
+	struct {
+		uint64_t size, modified;
+	} unread; /* the oldest known state of the file that has unread lines */
 	msec changed_at; /* when it last grew, or changed its name or state; MSEC_NEVER: at the next scan */
 	bool has_unread_copy; /* at the last scan; the position may then be too short to reveal the truncation */
 	bool has_archive; /* it appeared beside an older compressed file of its name, so it may be half unpacked */
@@ -76,7 +90,9 @@ struct follower {
 	struct queue known; /* char *: the patterns of this run and earlier ones whose old files were skipped */
 	struct queue problems; /* struct follower_problem */
 	uint64_t scans;
-	msec scan_at, scan_not_before;
+	msec scan_at, scan_not_before, routine_scan_at;
+	bool was_paused; /* this scan is later than the routine one was due */
+	char *failed_path; /* of the line that caused FOLLOWER_FAILED */
 	bool has_input;
 	int error; /* errno of a failed read since follower_check_error */
 	struct buffer window, sample;
@@ -89,6 +105,7 @@ struct scanned_name {
 	enum name_role role;
 	char *origin; /* the matching path of which this is a rotated form; NULL: none */
 	bool is_taken;
+	bool is_skipped; /* an archive whose time must be stored, so that no later scan reads it */
 };
 
 struct directory_scan {
@@ -125,21 +142,50 @@ bool follower_check_error(struct follower *follower, msec now, struct followed *
 /* follower_content.c: a failed read sets follower->error, and returns no bytes. */
 struct bytes follower_load(struct follower *follower, int handle, uint64_t offset, size_t size); /* into the window */
 void follower_describe(struct follower *follower, msec now, struct followed *file);
+uint64_t follower_skip_zeros(struct follower *follower, int handle, uint64_t offset); /* returns where they end */
 uint64_t follower_find_start(struct follower *follower, int handle);
 /* Moves a position forward. `data` begins at its old offset. false: the file no longer has that content. */
 bool follower_advance(struct follower *follower, int handle, struct bytes data, uint64_t offset, struct file_position *at);
 struct file_position follower_end_of(struct follower *follower, const struct followed *file);
+struct file_position follower_after_last_line(struct follower *follower, const struct followed *file);
 bool follower_continues(struct follower *follower, int handle, const struct file_position *position);
 bool follower_is_short_copy(struct follower *follower, const struct followed *copy, const struct file_position *position);
 bool follower_is_prefix(struct follower *follower, const struct followed *part, const struct followed *whole);
 bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
 
 /* follower_moved.c */
+void follower_add_unique(struct queue *texts, char *text); /* takes `text` */
+char *follower_parent_directory(const char *path); /* of the file's directory, with a slash; the caller frees it */
+const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log); /* NULL: it is missing */
 void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */
 void follower_adopt_names(struct directory_scan *scan); /* gives later generations of moved files the role NAME_ROTATED */
 void follower_search(const struct directory_scan *scan, struct queue *out); /* appends struct scanned_name */
 /* Whether a file was created after `moved`, and before the file that now has the name of that log. */
 bool follower_lies_between(const struct directory_scan *scan, const struct followed *moved, const struct file_facts *facts);
+
+/* follower_distant.c */
+void follower_search_distant(const struct directory_scan *scan, struct queue *out); /* appends struct scanned_name */
+
+/* follower_archive.c */
+uint64_t follower_known_until(const struct directory_scan *scan, const char *log); /* as of the last scan */
+/* Returns PACKING_NONE if the gzip file need not be opened, and then sets is_taken unless its lines may be missed. */
+enum followed_packing follower_judge_archive(const struct directory_scan *scan, struct scanned_name *name);
+void follower_place_archives(const struct directory_scan *scan); /* leaves only unknown generations unplaced */
+
+/* follower_lines.c */
+struct line_split {
+	const struct followed *file;
+	struct bytes text;
+	uint64_t most; /* records */
+	bool is_final; /* no line after the text is joined to it */
+};
+
+size_t follower_line_max(const struct follower *follower, const struct followed *file); /* bytes, without the name */
+struct bytes follower_before_hole(struct bytes text);
+bool follower_is_utf16(struct bytes head);
+struct follower_batch follower_one_record(const struct follower *follower, const struct followed *file, struct bytes line);
+/* Returns the bytes that were used. It stops at a line that is incomplete or too long. *out must be empty. */
+size_t follower_split(const struct follower *follower, struct line_split split, struct follower_batch *out);
 
 /* follower_namesake.c */
 bool follower_is_younger_than_log(const struct follower *follower, const struct followed *file); /* so it was not renamed */
@@ -159,17 +205,21 @@ bool follower_skip_repeated(struct follower *follower, msec now, const struct fo
 void follower_check_chain(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
 void follower_check_gap(const struct follower *follower, const struct followed *file); /* after the files are placed */
 void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);
+void follower_check_interval(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
-void follower_check_unread(struct follower *follower, struct followed *file); /* after all archives of a scan */
+void follower_check_unread(const struct directory_scan *scan, struct followed *file); /* after all archives of a scan */
 
 /* follower_scan.c */
 size_t follower_scan(struct follower *follower, msec now); /* returns the number of files that it examined */
+uint64_t follower_newest_archive(const struct directory_scan *scan, const char *log); /* its time; 0: none */
 /* Returns the best name of the file, or NULL. */
 struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts);
 
 /* follower_rotation.c */
 bool follower_is_in_transit(const struct followed *file);
-void follower_place_new(struct follower *follower, msec now);
+void follower_place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position);
+void follower_give_up(struct follower *follower, msec now, struct followed *file); /* warns unless it is finished */
+void follower_place_new(const struct directory_scan *scan);
 void follower_retire_old(struct follower *follower, msec now);
 
 /* follower_stored.c */

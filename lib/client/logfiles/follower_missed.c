@@ -4,6 +4,7 @@
 #include "client/logfiles/rotated_name.h"
 
 #define GAP_MIN 15000000 /* nanoseconds; a shorter gap can fall between two scans of a running follower */
+#define INTERVAL_MIN 60000000000 /* nanoseconds; a program may need some time to create its log again */
 #define EMPTY_GZIP_SIZE 20 /* bytes */
 
 static void notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
@@ -51,11 +52,30 @@ static bool is_of_unseen_log(const struct directory_scan *scan, const struct lis
 	return is_new && follower_matches(follower->known.item, scan->known, origin);
 }
 
+/* Whether this scan has placed a later generation, and no sought file will get a warning. */
+static bool is_passed_over(const struct directory_scan *scan, const struct listed_file *archive, const char *origin)
+{
+	const struct follower *follower = scan->follower;
+	bool has_later = false;
+
+	for (size_t i = 0; follower->last_id > scan->last_id && i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (strcmp(file->origin, origin) != 0)
+			continue;
+		if (follower_is_sought(file) && !file->is_finished)
+			return false;
+		has_later |= file->id > scan->last_id && file->position.modified >= archive->facts.modified;
+	}
+	return has_later && archive->facts.modified > follower_known_until(scan, origin) &&
+		!has_known_source(follower, archive, origin) && follower_matches(follower->known.item, scan->known, origin);
+}
+
 /* No other warning covers a log from which nothing was read, or a finished file that grew while it was closed. */
 void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin)
 {
 	const struct follower *follower = scan->follower;
-	bool is_missed = is_of_unseen_log(scan, archive, origin);
+	bool is_missed = is_of_unseen_log(scan, archive, origin) || is_passed_over(scan, archive, origin);
 
 	if (archive->facts.size == 0 || archive->facts.size == EMPTY_GZIP_SIZE)
 		return;
@@ -102,6 +122,8 @@ static bool has_gap_after(const struct follower *follower, const struct followed
 	if (file->state != FOLLOWED_OPEN || file->role != NAME_NONE || file->listed_scan + 1 != follower->scans ||
 		strcmp(file->path, file->origin) != 0)
 		return false;
+	if (!follower->was_paused && !file->facts.is_deleted && file->facts.changed == file->facts.modified)
+		return false; /* it was not renamed: a link or a mount has changed, at an unknown time */
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *next = follower->file[i];
 
@@ -115,6 +137,23 @@ void follower_check_gap(const struct follower *follower, const struct followed *
 {
 	if (has_gap_after(follower, file))
 		notify(follower, FOLLOWER_UNVERIFIED, file->path);
+}
+
+/* After a stop with rotations, the present log must directly follow one of them. Otherwise a file went to an unknown place. */
+void follower_check_interval(const struct directory_scan *scan, const struct followed *file)
+{
+	const struct follower *follower = scan->follower;
+
+	if (follower->scans != 1 || file->rotation_scan != 1)
+		return;
+	const struct file_facts *live = follower_facts_at(scan, file->origin);
+	uint64_t rotated = file->facts.changed;
+
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+		if (name->origin && strcmp(name->origin, file->origin) == 0)
+			rotated = u64_max(rotated, name->listed.facts.changed);
+	if (live && live->born > rotated + INTERVAL_MIN)
+		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
 }
 
 /* Rotation deletes the oldest files first. If no known generation is left before a new one, unknown ones may be gone too. */
@@ -160,17 +199,21 @@ static bool was_truncated_without_copy(const struct follower *follower, const st
 	return last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0;
 }
 
-static bool has_other_generation(const struct follower *follower, const struct followed *file)
+static bool has_other_generation(const struct directory_scan *scan, const struct followed *file)
 {
+	const struct follower *follower = scan->follower;
+
 	for (size_t i = 0; i < follower->files; i++)
 		if (follower->file[i] != file && follower->file[i]->id != 0 &&
 			strcmp(follower->file[i]->origin, file->origin) == 0)
 			return true;
-	return file->archived != 0;
+	return follower_newest_archive(scan, file->origin) != 0;
 }
 
-void follower_check_unread(struct follower *follower, struct followed *file)
+void follower_check_unread(const struct directory_scan *scan, struct followed *file)
 {
+	struct follower *follower = scan->follower;
+
 	if (file->state != FOLLOWED_OPEN || file->position.offset > 0)
 		return;
 	if (file->archived > file->position.modified) {
@@ -180,7 +223,7 @@ void follower_check_unread(struct follower *follower, struct followed *file)
 		/* An empty log that was copied to an unknown place and truncated looks like one that has only grown. */
 		if (was_truncated_without_copy(follower, file))
 			notify(follower, FOLLOWER_UNVERIFIED, file->path);
-		else if (!follower_is_rotated(file) && !has_other_generation(follower, file))
+		else if (!follower_is_rotated(file) && file->id <= scan->last_id && !has_other_generation(scan, file))
 			notify(follower, FOLLOWER_UNANCHORED, file->path);
 	}
 }

@@ -9,8 +9,7 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
-/* Takes `text`. */
-static void add_unique(struct queue *texts, char *text)
+void follower_add_unique(struct queue *texts, char *text)
 {
 	char **known = texts->item;
 
@@ -33,7 +32,7 @@ static char *beside(const char *path, const char *name)
 	return (char *)out.data;
 }
 
-static char *parent_directory(const char *path)
+char *follower_parent_directory(const char *path)
 {
 	char *directory = beside(path, "");
 
@@ -49,10 +48,10 @@ static bool is_in_olddir(const struct followed *file)
 	return !rotated_name_shares_directory(file->path, file->origin) && rotated_name_derives(file->path, file->origin);
 }
 
-static const struct file_facts *facts_at(const struct directory_scan *scan, const char *path)
+const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log)
 {
 	for (size_t i = 0; i < scan->names; i++)
-		if (scan->name[i].role == NAME_MATCHED && strcmp(scan->name[i].listed.path, path) == 0)
+		if (scan->name[i].role == NAME_MATCHED && strcmp(scan->name[i].listed.path, log) == 0)
 			return &scan->name[i].listed.facts;
 	return NULL;
 }
@@ -90,7 +89,7 @@ void follower_list(const struct follower *follower, struct queue *out)
 		const struct followed *file = follower->file[i];
 
 		if (file->path[0] == '/' && is_in_olddir(file) && follower_wants(follower, file->origin))
-			add_unique(&patterns, directory_pattern(file->path));
+			follower_add_unique(&patterns, directory_pattern(file->path));
 	}
 	options->ops->list(options->files, patterns.item, patterns.count, out);
 	while (queue_take(&patterns, &pattern, sizeof pattern))
@@ -109,7 +108,7 @@ static char *origin_beside(const struct follower *follower, const char *neighbou
 
 bool follower_lies_between(const struct directory_scan *scan, const struct followed *moved, const struct file_facts *facts)
 {
-	const struct file_facts *live = facts_at(scan, moved->origin);
+	const struct file_facts *live = follower_facts_at(scan, moved->origin);
 
 	return live && creation_time(facts) >= moved->facts.born && creation_time(facts) <= creation_time(live);
 }
@@ -132,7 +131,7 @@ static char *origin_by_example(const struct directory_scan *scan, const struct f
 			: NULL;
 	/* An olddir may also hold the logs of other directories. */
 	char *origin = is_newer ? origin_beside(scan->follower, moved->origin, file->path) : NULL;
-	if (origin && facts_at(scan, origin))
+	if (origin && follower_facts_at(scan, origin))
 		return origin;
 	memory_free(origin);
 	return NULL;
@@ -219,7 +218,7 @@ static const char *unread_log_of(const struct directory_scan *scan, const char *
 		if (log->role != NAME_MATCHED || !rotated_name_derives(file->path, log->listed.path) ||
 			log->listed.facts.modified < file->facts.modified || is_positioned(scan->follower, &log->listed.facts))
 			continue;
-		char *above = parent_directory(log->listed.path);
+		char *above = follower_parent_directory(log->listed.path);
 		bool is_sibling = strcmp(above, parent) == 0;
 		memory_free(above);
 		if (is_sibling)
@@ -232,13 +231,13 @@ static const char *unread_log_of(const struct directory_scan *scan, const char *
 static struct scanned_name classify_found(const struct directory_scan *scan, struct listed_file listed)
 {
 	const struct follower *follower = scan->follower;
-	char *parent = parent_directory(listed.path), *origin = origin_beside(follower, parent, listed.path);
+	char *parent = follower_parent_directory(listed.path), *origin = origin_beside(follower, parent, listed.path);
 	const char *sibling = origin ? NULL : unread_log_of(scan, parent, &listed);
 
 	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
 	if (origin && is_unseen_generation(follower, origin, &listed.facts))
-		return (struct scanned_name){listed, NAME_ROTATED, origin, false};
+		return (struct scanned_name){listed, NAME_ROTATED, .origin = origin};
 	memory_free(origin);
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
@@ -246,7 +245,7 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 
 		if ((listed.facts.modified >= file->position.modified || may_be_short_copy) &&
 			rotated_name_derives(listed.path, file->origin) && is_lost(scan, file))
-			return (struct scanned_name){listed, NAME_OTHER, memory_copy_text(file->origin), false};
+			return (struct scanned_name){listed, NAME_OTHER, .origin = memory_copy_text(file->origin)};
 	}
 	return (struct scanned_name){.listed = listed};
 }
@@ -261,12 +260,12 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 	char *directory;
 
 	for (size_t i = 0; is_restart && i < options->patterns; i++)
-		add_unique(&directories, beside(options->pattern[i], ""));
+		follower_add_unique(&directories, beside(options->pattern[i], ""));
 	for (const struct scanned_name *name = scan->name; is_restart && name < scan->name + scan->names; name++) {
 		if (name->role == NAME_MATCHED)
-			add_unique(&directories, beside(name->listed.path, ""));
+			follower_add_unique(&directories, beside(name->listed.path, ""));
 		if (name->role == NAME_MATCHED && !is_positioned(follower, &name->listed.facts))
-			add_unique(&directories, parent_directory(name->listed.path));
+			follower_add_unique(&directories, follower_parent_directory(name->listed.path));
 	}
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
@@ -275,8 +274,8 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 		if (is_missing && file->handle >= 0)
 			options->ops->list_around(options->files, file->handle, &found);
 		if (is_missing || was_written_unread(scan, file)) {
-			add_unique(&directories, beside(file->origin, ""));
-			add_unique(&directories, parent_directory(file->origin));
+			follower_add_unique(&directories, beside(file->origin, ""));
+			follower_add_unique(&directories, follower_parent_directory(file->origin));
 		}
 	}
 	while (queue_take(&directories, &directory, sizeof directory)) {

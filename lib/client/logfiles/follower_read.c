@@ -1,7 +1,8 @@
 /* follower_read.c - turns lines into batches. A batch counts only if the file still has the old position after the read. */
 #include "client/logfiles/follower_internal.h"
-#include "core/wire/cbor.h"
+#include "core/base/minmax.h"
 
+#define JOINED_MAX ((size_t)1024 * 1024) /* bytes */
 #define CHARACTER_MAX 4 /* bytes in UTF-8 */
 
 enum read_outcome {
@@ -58,49 +59,6 @@ static struct followed *next_ready(struct follower *follower)
 
 /* ---- lines ---- */
 
-/* A record's head is longer than a line feed only from 24 bytes on, so a sixteenth more than the text is enough. */
-static struct blob *new_records(const struct follower *follower, size_t text_size)
-{
-	return blob_new(follower->options.headroom, text_size + text_size / 16 + CBOR_HEAD_MAX);
-}
-
-static void add_record(struct follower_batch *batch, const uint8_t *line, size_t size)
-{
-	struct blob *records = batch->records;
-
-	ASSERT(records->capacity - records->end >= size + CBOR_HEAD_MAX);
-	records->end += cbor_bytes_head(records->data + records->end, size);
-	memcpy(records->data + records->end, line, size);
-	records->end += size;
-	batch->count++;
-}
-
-static void split_lines(const struct follower *follower, struct bytes text, uint64_t most, struct line_reading *reading)
-{
-	size_t at = 0;
-
-	while (at < text.size && reading->batch.count < most) {
-		const uint8_t *line = text.data + at, *end = memchr(line, '\n', text.size - at);
-
-		if (!end || (size_t)(end - line) > follower->options.line_max)
-			break;
-		if (!reading->batch.records)
-			reading->batch.records = new_records(follower, text.size);
-		add_record(&reading->batch, line, (size_t)(end - line));
-		at += (size_t)(end - line) + 1;
-	}
-	reading->end = reading->position.offset + at;
-	/* With a rate limit, thousands of short batches can be in memory. */
-	if (reading->batch.records && at < text.size / 2) {
-		struct blob *large = reading->batch.records, *small = blob_new(follower->options.headroom, blob_size(large));
-
-		memcpy(small->data + small->start, large->data + large->start, blob_size(large));
-		small->end += blob_size(large);
-		blob_drop(large);
-		reading->batch.records = small;
-	}
-}
-
 /* The line has more than `most` bytes. A character of UTF-8 stays whole. */
 static size_t cut_size(const uint8_t *line, size_t most)
 {
@@ -113,18 +71,47 @@ static size_t cut_size(const uint8_t *line, size_t most)
 
 static enum read_outcome load_line(struct follower *follower, struct line_reading *reading, uint64_t size)
 {
-	size_t most = follower->options.line_max, needed = size > most ? most + 1 : (size_t)size;
+	size_t most = follower_line_max(follower, reading->file), needed = size > most ? most + 1 : (size_t)size;
 	struct bytes line = follower_load(follower, reading->file->handle, reading->position.offset, needed + FOLLOWER_SAMPLE);
 
 	if (needed == 0 || line.size < needed || memchr(line.data, '\n', needed))
 		return READ_CHANGED;
 	if (size <= most && reading->end > reading->position.offset + size && (line.size == size || line.data[size] != '\n'))
 		return READ_CHANGED;
-	if (size <= most || follower->options.on_long == FOLLOWER_LONG_CUT) {
-		reading->batch.records = new_records(follower, needed);
-		add_record(&reading->batch, line.data, size > most ? cut_size(line.data, most) : needed);
-	}
+	if (size <= most && reading->end == reading->position.offset + size && line.size > size && line.data[size] != 0)
+		return READ_CHANGED;
+	if (size <= most || follower->options.on_long == FOLLOWER_LONG_CUT)
+		reading->batch = follower_one_record(follower, reading->file,
+			bytes_of(line.data, size > most ? cut_size(line.data, most) : needed));
 	return size > most ? READ_LONG_LINE : READ_LINES;
+}
+
+/* Whether the file ends at this offset for good. */
+static bool ends_at(const struct followed *file, msec now, uint64_t offset)
+{
+	return follower_is_rotated(file) && offset == file->facts.size &&
+		(file->packing != PACKING_NONE || now - file->changed_at >= FOLLOWER_QUIET);
+}
+
+/* A hole at the end of a file may be space that its writer has reserved, so the position stays before it. */
+static enum read_outcome read_to_hole(struct follower *follower, msec now, struct line_reading *reading, uint64_t hole)
+{
+	const struct followed *file = reading->file;
+	uint64_t end = follower_skip_zeros(follower, file->handle, hole);
+	struct bytes after = follower_load(follower, file->handle, end, 1);
+	bool is_inside = after.size > 0 && after.data[0] != 0;
+
+	if (hole > reading->position.offset) {
+		reading->end = hole;
+		return is_inside || ends_at(file, now, end) ? load_line(follower, reading, hole - reading->position.offset)
+							    : READ_END;
+	}
+	if (end == hole || follower_before_hole(follower_load(follower, file->handle, hole, FOLLOWER_SAMPLE)).size > 0)
+		return READ_CHANGED;
+	reading->end = end;
+	if (!is_inside)
+		reading->position.offset = end;
+	return is_inside ? READ_LINES : READ_END;
 }
 
 /* For a line that exceeds the window or the limit, or has no line feed yet. */
@@ -132,19 +119,42 @@ static enum read_outcome read_one_line(struct follower *follower, msec now, stru
 {
 	struct followed *file = reading->file;
 	uint64_t first = reading->position.offset, from = file->searched > first ? file->searched : first;
-	struct bytes text = follower_load(follower, file->handle, from, FOLLOWER_WINDOW);
+	struct bytes window = follower_load(follower, file->handle, from, FOLLOWER_WINDOW), text = follower_before_hole(window);
 	const uint8_t *end = text.size > 0 ? memchr(text.data, '\n', text.size) : NULL;
+	size_t searched = end ? (size_t)(end - text.data) : text.size;
+	uint64_t size = from + searched - first;
 
-	file->searched = from + (end ? (size_t)(end - text.data) : text.size);
-	reading->end = file->searched + (end != NULL);
-	uint64_t size = file->searched - first;
-	if (end || (size > follower->options.line_max && follower->options.on_long == FOLLOWER_LONG_FAIL))
+	while (!end && searched > 0 && text.data[searched - 1] == 0) /* these may begin a hole */
+		searched--;
+	file->searched = from + searched;
+	reading->end = first + size + (end != NULL);
+	if (end ||
+		(file->searched - first > follower_line_max(follower, file) && follower->options.on_long == FOLLOWER_LONG_FAIL))
 		return load_line(follower, reading, size);
+	if (text.size < window.size)
+		return read_to_hole(follower, now, reading, first + size);
 	if (text.size == FOLLOWER_WINDOW)
 		return READ_SEARCHING;
-	if (follower_is_rotated(file) && file->searched == file->facts.size && now - file->changed_at >= FOLLOWER_QUIET)
-		return load_line(follower, reading, size);
-	return READ_END;
+	return ends_at(file, now, first + size) ? load_line(follower, reading, size) : READ_END;
+}
+
+/* For a record whose next line is not in the window. */
+static enum read_outcome read_joined(struct follower *follower, msec now, struct line_reading *reading)
+{
+	struct followed *file = reading->file;
+	uint64_t first = reading->position.offset;
+
+	follower_describe(follower, now, file);
+	size_t size = u64_min(JOINED_MAX, file->facts.size - u64_min(first, file->facts.size));
+	struct line_split split = {file, follower_before_hole(follower_load(follower, file->handle, first, size)), .most = 1};
+	const uint8_t *end = split.text.size > 0 ? memchr(split.text.data, '\n', split.text.size) : NULL;
+
+	if (!end || (size_t)(end - split.text.data) > follower_line_max(follower, file))
+		return read_one_line(follower, now, reading);
+	split.is_final = size == JOINED_MAX || split.text.size < size || follower_is_rotated(file) ||
+		follower_has_waited(follower, now, file, FOLLOWER_JOIN_QUIET);
+	reading->end = first + follower_split(follower, split, &reading->batch);
+	return reading->batch.count > 0 ? READ_LINES : READ_END;
 }
 
 static enum read_outcome read_lines(struct follower *follower, msec now, struct follower_limit limit,
@@ -155,12 +165,14 @@ static enum read_outcome read_lines(struct follower *follower, msec now, struct 
 
 	if (position->offset == 0)
 		position->start = position->offset = follower_find_start(follower, file->handle);
-	size_t size = limit.bytes < FOLLOWER_WINDOW ? limit.bytes : FOLLOWER_WINDOW;
-	struct bytes text = follower_load(follower, file->handle, position->offset, size);
-	split_lines(follower, text, limit.lines, reading);
+	struct bytes text = follower_load(follower, file->handle, position->offset, u64_min(limit.bytes, FOLLOWER_WINDOW));
+	struct line_split split = {file, follower_before_hole(text), .most = limit.lines};
+	reading->end = position->offset + follower_split(follower, split, &reading->batch);
 	enum read_outcome outcome = reading->batch.count > 0 ? READ_LINES : READ_END;
 	if (outcome == READ_END && text.size > 0)
-		outcome = read_one_line(follower, now, reading);
+		outcome = follower->options.joins && file->searched < position->offset + JOINED_MAX
+			? read_joined(follower, now, reading)
+			: read_one_line(follower, now, reading);
 	follower_describe(follower, now, file);
 	position->modified = file->facts.modified;
 	if ((outcome == READ_LINES || outcome == READ_LONG_LINE) &&
@@ -177,16 +189,18 @@ static void reach_end(struct follower *follower, msec now, const struct line_rea
 	bool is_finished = follower_is_rotated(file) && reading->position.offset >= file->facts.size;
 
 	file->is_ready = false;
+	file->unread.size = 0;
 	file->end = reading->position.offset;
 	if (file->position.offset == 0)
 		file->searched = 0; /* a truncation would go unnoticed */
-	if (is_finished != file->is_finished) {
+	if (is_finished != file->is_finished ||
+		(is_finished && file->end > file->position.offset && file->position.modified != file->facts.modified)) {
 		if (is_finished)
 			file->position.modified = file->facts.modified;
 		file->is_finished = is_finished;
 		follower_store_offset(follower, file);
 	}
-	if (file->role == NAME_NONE || (follower_is_rotated(file) && !is_finished))
+	if (file->role == NAME_NONE || file->packing != PACKING_NONE || (follower_is_rotated(file) && !is_finished))
 		follower_scan_by(follower, msec_min(now, file->changed_at) + FOLLOWER_QUIET);
 }
 
@@ -197,6 +211,9 @@ static void commit(struct follower *follower, const struct line_reading *reading
 
 	if (file->position.offset == 0)
 		file->begun = reading->position.modified;
+	if (file->position.offset == 0 && follower_is_utf16(bytes_of(reading->position.head, reading->position.head_size)))
+		follower->options.notify(follower->options.listener,
+			&(struct follower_notice){FOLLOWER_UTF16, .path = file->path});
 	file->position = reading->position;
 	file->is_finished = false;
 	if (has_new_head)
@@ -231,8 +248,10 @@ enum follower_status follower_read(struct follower *follower, msec now, struct f
 		if (outcome == READ_LONG_LINE)
 			follower->options.notify(follower->options.listener,
 				&(struct follower_notice){FOLLOWER_LONG_LINE, file->path, .offset = file->position.offset});
-		if (outcome == READ_LONG_LINE && follower->options.on_long == FOLLOWER_LONG_FAIL)
+		if (outcome == READ_LONG_LINE && follower->options.on_long == FOLLOWER_LONG_FAIL) {
+			follower_set_name(&follower->failed_path, file->path);
 			return FOLLOWER_FAILED;
+		}
 		commit(follower, &reading);
 		*out = reading.batch;
 	}

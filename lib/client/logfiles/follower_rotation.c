@@ -51,11 +51,13 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 		struct followed *original = follower->file[i];
 		const char *name = follower_is_in_transit(original) ? original->origin : original->path;
 
-		if (original == file || original->handle < 0 || !derives_from(file, name))
+		if (original == file || original->handle < 0 ||
+			(file->packing != PACKING_NONE && follower_is_rotated(original)) || !derives_from(file, name))
 			continue;
 		if (file->role == NAME_MATCHED && rotated_name_shares_directory(file->path, name))
 			follower_set_name(&file->origin, name);
-		if (file->facts.born < original->facts.born || !follower_is_prefix(follower, file, original))
+		if ((file->packing != PACKING_NONE ? file->facts.modified : file->facts.born) < original->facts.born ||
+			!follower_is_prefix(follower, file, original))
 			continue;
 		if (was_refilled(follower, now, original, file)) {
 			if (original->position.offset > 0 && original->position.modified <= file->facts.modified)
@@ -122,7 +124,7 @@ static bool is_rotated_twice(const struct followed *file, const char *origin)
  * lines, a short file is rather the next generation with the same text. */
 static bool may_succeed(const struct followed *file, const struct followed *old)
 {
-	if (!is_unplaced(file))
+	if (!is_unplaced(file) || file->packing != PACKING_NONE)
 		return false;
 	if (follower_is_set_aside(old))
 		return strcmp(file->path, old->origin) == 0;
@@ -134,12 +136,13 @@ static bool may_succeed(const struct followed *file, const struct followed *old)
 	return (!old->is_finished || follower_is_in_transit(old)) && derives_from(file, old->origin);
 }
 
-static void place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position)
+void follower_place(struct follower *follower, struct followed *file, uint64_t id, const struct file_position *position)
 {
 	ASSERT(is_unplaced(file) && id != 0);
 	file->id = id;
 	file->state = FOLLOWED_OPEN;
 	file->position = *position;
+	file->archived = 0;
 	file->begun = position->modified;
 	follower_store_file(follower, file);
 }
@@ -158,7 +161,7 @@ static void skip_earlier_copies(struct follower *follower, msec now, const struc
 		struct file_position end = follower_end_of(follower, file);
 		if (!follower_check_error(follower, now, file) && is_copy) {
 			follower_set_name(&file->origin, old->origin);
-			place(follower, file, ++follower->last_id, &end);
+			follower_place(follower, file, ++follower->last_id, &end);
 		}
 	}
 }
@@ -183,7 +186,7 @@ static bool hand_over(struct follower *follower, msec now, struct followed *old,
 			old->id = 0;
 			follower_close(follower, now, old, FOLLOWED_DROPPED);
 			follower_set_name(&file->origin, old->origin);
-			place(follower, file, id, &position);
+			follower_place(follower, file, id, &position);
 			skip_earlier_copies(follower, now, old, file);
 			if (file->role == NAME_OTHER)
 				follower_note_move(follower, file);
@@ -196,7 +199,7 @@ static bool hand_over(struct follower *follower, msec now, struct followed *old,
 /* An unfinished older generation shows that the log was followed under another pattern. */
 static bool predates_pattern(const struct follower *follower, const struct followed *file)
 {
-	if (file->role != NAME_ROTATED || follower->options.has_lost_positions ||
+	if ((file->role != NAME_ROTATED && !follower->options.starts_at_end) || follower->options.has_lost_positions ||
 		follower_matches(follower->known.item, follower->known.count, file->origin))
 		return false;
 	for (size_t i = 0; i < follower->files; i++) {
@@ -209,9 +212,23 @@ static bool predates_pattern(const struct follower *follower, const struct follo
 	return true;
 }
 
+/* An unread log must not hide its copy, which may be compressed before the next start (follower_known_until). */
+static uint64_t time_before_copies(const struct follower *follower, const struct followed *file)
+{
+	uint64_t time = file->facts.modified;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *copy = follower->file[i];
+
+		if (copy->state == FOLLOWED_COPY && copy->facts.modified - 1 < time && derives_from(copy, file->path))
+			time = copy->facts.modified - 1;
+	}
+	return time;
+}
+
 static void admit(struct follower *follower, msec now, struct followed *file)
 {
-	struct file_position position = {.modified = file->facts.modified};
+	struct file_position position = {.modified = time_before_copies(follower, file)};
 	bool is_decided = true;
 
 	if (file->role == NAME_OTHER || (file->state == FOLLOWED_COPY && file->role == NAME_NONE && file->facts.is_deleted))
@@ -219,8 +236,8 @@ static void admit(struct follower *follower, msec now, struct followed *file)
 	if (file->state != FOLLOWED_NEW)
 		return;
 	if (predates_pattern(follower, file)) {
-		position = follower_end_of(follower, file);
-		file->is_finished = true;
+		file->is_finished = follower_is_rotated(file);
+		position = file->is_finished ? follower_end_of(follower, file) : follower_after_last_line(follower, file);
 	} else if (follower_is_rotated(file) && follower_is_noise(follower, file->handle)) {
 		follower_note_problem(follower, now, (struct follower_notice){FOLLOWER_COMPRESSED, .path = file->path});
 		follower_close(follower, now, file, FOLLOWED_DROPPED);
@@ -230,14 +247,18 @@ static void admit(struct follower *follower, msec now, struct followed *file)
 	}
 	if (follower_check_error(follower, now, file) || !is_decided)
 		return;
-	place(follower, file, ++follower->last_id, &position);
-	follower_check_namesake(follower, now, file);
+	follower_place(follower, file, ++follower->last_id, &position);
+	if (file->packing == PACKING_NONE)
+		follower_check_namesake(follower, now, file);
 }
 
 /* Copies are detected before truncations. In the other order, a truncation between the two steps would make the copy look like
  * a new file while the original still had the position. */
-void follower_place_new(struct follower *follower, msec now)
+void follower_place_new(const struct directory_scan *scan)
 {
+	struct follower *follower = scan->follower;
+	msec now = scan->now;
+
 	for (size_t i = 0; i < follower->files; i++) {
 		if (!is_unplaced(follower->file[i]))
 			continue;
@@ -250,6 +271,7 @@ void follower_place_new(struct follower *follower, msec now)
 			detect_truncation(follower, now, follower->file[i]);
 	if (follower->files > 0)
 		qsort(follower->file, follower->files, sizeof(struct followed *), compare_age);
+	follower_place_archives(scan);
 	for (size_t i = 0; i < follower->files; i++) {
 		struct followed *old = follower->file[i];
 
@@ -267,10 +289,12 @@ static bool needs_read(const struct followed *file)
 {
 	if (follower_is_rotated(file) != file->is_finished)
 		return true;
+	if (file->is_finished && file->facts.modified != file->position.modified && file->end > file->position.offset)
+		return true; /* reserved space was filled */
 	return file->facts.size != (file->is_finished ? file->end : file->position.offset);
 }
 
-static void give_up(struct follower *follower, msec now, struct followed *file)
+void follower_give_up(struct follower *follower, msec now, struct followed *file)
 {
 	bool is_truncated = file->state == FOLLOWED_TRUNCATED;
 	bool may_grow = file->facts.writers == WRITERS_UNKNOWN && strcmp(file->path, file->origin) == 0;
@@ -283,7 +307,8 @@ static void give_up(struct follower *follower, msec now, struct followed *file)
 		follower->options.notify(follower->options.listener, &notice);
 	if (file->position.head_size > GONE_HEAD)
 		file->position.head_size = GONE_HEAD;
-	follower_close(follower, now, file, file->position.offset > 0 ? FOLLOWED_GONE : FOLLOWED_DROPPED);
+	follower_close(follower, now, file,
+		file->position.offset > 0 || rotated_name_is_gzip(file->path) ? FOLLOWED_GONE : FOLLOWED_DROPPED);
 }
 
 /* The position of a file that no pattern of this run names is kept for a later run. */
@@ -294,16 +319,18 @@ void follower_retire_old(struct follower *follower, msec now)
 	for (size_t i = follower->files; i-- > 0;) {
 		struct followed *file = follower->file[i];
 
-		if (file->state == FOLLOWED_OPEN) {
+		if (file->state == FOLLOWED_OPEN && file->packing != PACKING_NONE && file->is_finished) {
+			follower_give_up(follower, now, file);
+		} else if (file->state == FOLLOWED_OPEN) {
 			file->is_ready = needs_read(file);
 			if (file->facts.writers == WRITERS_SOME)
 				follower_scan_by(follower, now + FOLLOWER_QUIET);
 			else if (!file->is_ready && file->role == NAME_NONE &&
 				follower_has_waited(follower, now, file, file->facts.is_deleted ? FOLLOWER_QUIET : MOVED_QUIET))
-				give_up(follower, now, file);
+				follower_give_up(follower, now, file);
 		} else if (follower_is_sought(file)) {
 			if (follower_wants(follower, file->origin) && follower_has_waited(follower, now, file, FOLLOWER_SEARCH))
-				give_up(follower, now, file);
+				follower_give_up(follower, now, file);
 		} else if (file->state == FOLLOWED_GONE &&
 			(file->facts.inode != 0 ? ++gone > GONE_MAX : ++deleted > DELETED_MAX)) {
 			follower_close(follower, now, file, FOLLOWED_DROPPED);

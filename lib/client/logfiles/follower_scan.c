@@ -5,6 +5,8 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
+#define LISTINGS_MAX 5 /* in one scan */
+
 static bool is_same_file(const struct file_facts *known, const struct file_facts *found)
 {
 	return known->inode == found->inode && known->born == found->born &&
@@ -18,6 +20,8 @@ static struct scanned_name classify(const struct follower *follower, struct list
 	struct scanned_name name = {.listed = listed, .origin = follower_origin_of(follower, listed.path)};
 
 	name.role = follower_wants(follower, listed.path) ? NAME_MATCHED : name.origin ? NAME_ROTATED : NAME_OTHER;
+	if (name.origin && rotated_name_is_gzip(listed.path))
+		name.role = NAME_ROTATED;
 	return name;
 }
 
@@ -53,6 +57,49 @@ static void list_names(struct directory_scan *scan)
 	queue_fini(&listing);
 	queue_fini(&names);
 	queue_fini(&found);
+}
+
+static void free_names(struct directory_scan *scan)
+{
+	for (size_t i = 0; i < scan->names; i++) {
+		memory_free(scan->name[i].listed.real_path);
+		memory_free(scan->name[i].listed.path);
+		memory_free(scan->name[i].origin);
+	}
+	scan->names = 0;
+}
+
+/* Of the archives, and of the rotated files that vanished during the listing; 0: there are none. */
+static uint64_t archive_digest(const struct directory_scan *scan)
+{
+	uint64_t digest = 0;
+
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++) {
+		if (!name->origin || (name->listed.error != ENOENT && !rotated_name_is_gzip(name->listed.path)))
+			continue;
+		struct checksum sum = checksum_of(bytes_of_text(name->listed.path));
+		digest += bytes_get_be64(sum.byte) * (2 * name->listed.facts.inode + 1);
+	}
+	return digest;
+}
+
+/* A listing can miss a file that is being renamed. A later scan would take a missed archive for an old one. */
+static void list_until_stable(struct directory_scan *scan)
+{
+	struct queue distant = {0};
+	uint64_t before = 0;
+
+	scan->is_stale = true;
+	for (int i = 0; i < LISTINGS_MAX && scan->is_stale; i++) {
+		free_names(scan);
+		list_names(scan);
+		uint64_t digest = archive_digest(scan);
+		scan->is_stale = digest != before;
+		before = digest;
+	}
+	follower_search_distant(scan, &distant);
+	add_names(scan, &distant);
+	queue_fini(&distant);
 }
 
 struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts)
@@ -110,6 +157,8 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 	if (strcmp(file->path, name->listed.path) == 0)
 		return;
 	file->changed_at = scan->now;
+	if (name->origin && strcmp(file->path, file->origin) == 0)
+		file->rotation_scan = scan->follower->scans;
 	if (role == NAME_OTHER)
 		follower_note_move(scan->follower, file);
 	follower_set_name(&file->path, name->listed.path);
@@ -130,11 +179,19 @@ static void reopen(struct directory_scan *scan, struct followed *file)
 
 	if (!name || name->is_taken || (name->role == NAME_OTHER && !follower_wants(follower, file->origin)))
 		return;
+	if (rotated_name_is_compressed(name->listed.path))
+		return;
 	if (follower_is_separated(file) && name->role != NAME_MATCHED && strcmp(file->path, name->listed.path) == 0) {
 		name->is_taken = true;
 		return;
 	}
 	/* Without content or a time of birth, nothing would reveal that the inode was reused. */
+	if (file->position.offset == 0 && file->facts.born == 0 &&
+		follower_newest_archive(scan, file->origin) >= file->position.modified) {
+		file->facts.inode = 0;
+		file->is_finished = true; /* no warning is due unless an archive takes over */
+		return;
+	}
 	if (file->position.offset == 0 && file->facts.born == 0 && strcmp(file->origin, name->listed.path) != 0) {
 		follower_close(follower, scan->now, file, FOLLOWED_DROPPED);
 		return;
@@ -147,7 +204,9 @@ static void reopen(struct directory_scan *scan, struct followed *file)
 	if (follower_check_error(follower, scan->now, file))
 		return;
 	if (!continues) {
-		follower_close(follower, scan->now, file, was_gone ? FOLLOWED_DROPPED : FOLLOWED_TRUNCATED);
+		if (was_gone)
+			file->facts.inode = 0;
+		follower_close(follower, scan->now, file, was_gone ? FOLLOWED_GONE : FOLLOWED_TRUNCATED);
 		follower_scan_by(follower, 0); /* the copy may be in another directory */
 		name->is_taken = false;
 		return;
@@ -188,7 +247,7 @@ static bool has_archive(const struct directory_scan *scan, const struct listed_f
 	return false;
 }
 
-static uint64_t newest_archive(const struct directory_scan *scan, const char *log)
+uint64_t follower_newest_archive(const struct directory_scan *scan, const char *log)
 {
 	uint64_t newest = 0;
 
@@ -199,26 +258,51 @@ static uint64_t newest_archive(const struct directory_scan *scan, const char *lo
 	return newest;
 }
 
+/* A pattern may match app.log.1 while app.log is absent. */
+static bool extends_known_log(const struct follower *follower, const struct scanned_name *name)
+{
+	if (name->role != NAME_MATCHED || !name->origin || strncmp(name->listed.path, name->origin, strlen(name->origin)) != 0)
+		return false;
+	for (size_t i = 0; i < follower->files; i++)
+		if (strcmp(follower->file[i]->origin, name->origin) == 0)
+			return true;
+	return false;
+}
+
 static void open_new(struct directory_scan *scan, struct scanned_name *name)
 {
 	struct follower *follower = scan->follower;
+	enum followed_packing packing = PACKING_NONE;
 	bool is_needed = name->role >= NAME_ROTATED;
 	int handle;
 
+	if (rotated_name_is_compressed(name->listed.path)) {
+		packing = rotated_name_is_gzip(name->listed.path) ? follower_judge_archive(scan, name) : PACKING_NONE;
+		if (packing == PACKING_NONE)
+			return;
+		is_needed = true;
+	}
 	for (size_t i = 0; i < follower->files && !is_needed; i++)
 		is_needed = may_hold(name, follower->file[i]) && follower_wants(follower, follower->file[i]->origin);
 	if (!is_needed || !open_name(scan, name, &handle))
 		return;
+	if (packing != PACKING_NONE && follower->options.ops->unpack(follower->options.files, handle) != 0) {
+		follower->options.ops->close(follower->options.files, handle);
+		name->is_taken = false;
+		return;
+	}
+	bool is_rotated = name->role == NAME_ROTATED || packing == PACKING_NEW || extends_known_log(follower, name);
 	struct followed *file = follower_add(follower);
+	file->packing = packing;
 	file->handle = handle;
 	file->facts = name->listed.facts;
 	file->role = name->role;
 	file->listed_scan = follower->scans;
-	file->archived = name->role == NAME_MATCHED ? newest_archive(scan, name->listed.path) : 0;
+	file->archived = name->role == NAME_MATCHED ? follower_newest_archive(scan, name->listed.path) : 0;
 	file->has_archive = follower->scans > 1 && name->origin && has_archive(scan, &name->listed);
 	file->changed_at = scan->now;
 	follower_set_name(&file->path, name->listed.path);
-	follower_set_name(&file->origin, name->role == NAME_ROTATED ? name->origin : name->listed.path);
+	follower_set_name(&file->origin, is_rotated ? name->origin : name->listed.path);
 }
 
 static void note_unread(const struct directory_scan *scan, const struct scanned_name *name)
@@ -226,6 +310,11 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 	if (!rotated_name_is_compressed(name->listed.path)) {
 		if (name->role == NAME_OTHER && !name->is_taken && follower_find_name(scan, &name->listed.facts) == name)
 			follower_check_unmatched(scan, &name->listed);
+	} else if (rotated_name_is_gzip(name->listed.path) &&
+		(scan->is_stale || name->listed.error == ENOENT ||
+			(name->listed.error == 0 &&
+				(name->is_taken || follower_find_name(scan, &name->listed.facts) != name)))) {
+		return;
 	} else if (name->role == NAME_MATCHED) {
 		follower_note_problem(scan->follower, scan->now,
 			(struct follower_notice){FOLLOWER_COMPRESSED, .path = follower_real_path(&name->listed)});
@@ -272,7 +361,7 @@ size_t follower_scan(struct follower *follower, msec now)
 		.last_id = follower->last_id,
 		.known = follower->known.count};
 
-	list_names(&scan);
+	list_until_stable(&scan);
 	for (size_t i = 0; i < follower->files; i++) {
 		struct followed *file = follower->file[i];
 
@@ -285,8 +374,7 @@ size_t follower_scan(struct follower *follower, msec now)
 		if (follower->file[i]->state == FOLLOWED_MISSING || follower->file[i]->state == FOLLOWED_GONE)
 			reopen(&scan, follower->file[i]);
 	for (struct scanned_name *name = scan.name; name < scan.name + scan.names; name++) {
-		if (!rotated_name_is_compressed(name->listed.path) && !name->is_taken && name->listed.error == 0 &&
-			follower_find_name(&scan, &name->listed.facts) == name)
+		if (!name->is_taken && name->listed.error == 0 && follower_find_name(&scan, &name->listed.facts) == name)
 			open_new(&scan, name);
 		if (name->listed.error != 0)
 			note_unreadable(&scan, name);
@@ -294,9 +382,10 @@ size_t follower_scan(struct follower *follower, msec now)
 	if (scan.is_stale) {
 		follower_scan_by(follower, 0);
 	} else {
-		follower_place_new(follower, now);
+		follower_place_new(&scan);
 		for (size_t i = 0; i < follower->files; i++) {
 			follower_check_gap(follower, follower->file[i]);
+			follower_check_interval(&scan, follower->file[i]);
 			follower_check_chain(&scan, follower->file[i]);
 		}
 		follower_retire_old(follower, now);
@@ -306,13 +395,10 @@ size_t follower_scan(struct follower *follower, msec now)
 	for (size_t i = 0; i < scan.names; i++)
 		if (i == 0 || strcmp(scan.name[i].listed.path, scan.name[i - 1].listed.path) != 0)
 			note_unread(&scan, &scan.name[i]);
-	for (size_t i = 0; i < scan.names; i++) {
-		memory_free(scan.name[i].listed.real_path);
-		memory_free(scan.name[i].listed.path);
-		memory_free(scan.name[i].origin);
-	}
 	for (size_t i = 0; i < follower->files; i++)
-		follower_check_unread(follower, follower->file[i]);
+		follower_check_unread(&scan, follower->file[i]);
+	size_t names = scan.names;
+	free_names(&scan);
 	memory_free(scan.name);
-	return scan.names;
+	return names;
 }

@@ -7,6 +7,7 @@
  *      [3, id]                                                         the file is forgotten
  *
  * The state is 0, or 1 for a truncated file, or 2 for one that is gone. Names are byte strings.
+ * An archive has inode 0, because version 0.4 would open it by its inode and read it without unpacking it.
  */
 #include "client/logfiles/follower_internal.h"
 #include "core/wire/cbor.h"
@@ -58,7 +59,7 @@ static void put_file(struct follower *follower, enum stored_change kind, const s
 	}
 	if (kind == STORED_FILE) {
 		cbor_put_uint(&change, file->state == FOLLOWED_GONE ? 2 : file->state == FOLLOWED_TRUNCATED ? 1 : 0);
-		cbor_put_uint(&change, file->facts.inode);
+		cbor_put_uint(&change, file->packing == PACKING_NONE ? file->facts.inode : 0);
 		cbor_put_uint(&change, file->facts.born);
 		cbor_put_uint(&change, position->start);
 		cbor_put_bytes(&change, bytes_of(position->head, position->head_size));

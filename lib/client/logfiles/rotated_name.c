@@ -71,6 +71,11 @@ bool rotated_name_is_compressed(const char *path)
 	return false;
 }
 
+bool rotated_name_is_gzip(const char *path)
+{
+	return strcmp(rotated_name_extension(path), ".gz") == 0;
+}
+
 /* Returns the size of the month's name at the start of `text`, or 0. */
 static size_t month_size(const char *text)
 {
@@ -126,7 +131,10 @@ bool rotated_name_derives(const char *path, const char *origin)
 		return false;
 	if (strncmp(name, base, base_size) == 0 && (name[base_size] == '.' || (extension && strchr("-_~", name[base_size]))))
 		return true;
-	return is_number_or_date(name + stem, size - base_size) && strcmp(name + stem + size - base_size, base + stem) == 0;
+	if (rotated_name_is_gzip(name) && !rotated_name_is_gzip(base))
+		size -= strlen(".gz");
+	return size > base_size && is_number_or_date(name + stem, size - base_size) &&
+		strncmp(name + stem + size - base_size, base + stem, base_size - stem) == 0;
 }
 
 int rotated_name_compare(const char *a, const char *b)

@@ -17,6 +17,7 @@ bool rotated_name_derives(const char *path, const char *origin);
 bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log~ or app-backup.log beside app.log */
 bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all */
 bool rotated_name_is_compressed(const char *path);
+bool rotated_name_is_gzip(const char *path);
 /* Negative if `a` is the older of two rotated forms of one name: it has the higher number or the earlier date. */
 int rotated_name_compare(const char *a, const char *b);
 

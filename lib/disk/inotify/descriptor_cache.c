@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "disk/inotify/gzip_reader.h"
+
 #define RESERVE 48 /* descriptors for the journal and the consumers, in addition to a quarter of the limit */
 #define OPEN_MIN 4
 #define NANOSECONDS 1000000000u
@@ -18,6 +20,7 @@ struct cached_file {
 	char *path; /* NULL: the handle is free */
 	int fd; /* -1: evicted */
 	struct file_facts facts;
+	struct gzip_reader *gzip; /* NULL: the file is read as it is */
 };
 
 static uint64_t nanoseconds_of(struct statx_timestamp time)
@@ -152,12 +155,44 @@ int descriptor_cache_describe(struct descriptor_cache *cache, int handle, struct
 	if (error == 0 && facts->is_deleted)
 		facts->writers = writers_of(fd);
 	*out = *facts;
+	if (cache->file[handle].gzip)
+		out->size = gzip_reader_size(cache->file[handle].gzip);
 	return error;
+}
+
+int descriptor_cache_unpack(struct descriptor_cache *cache, int handle)
+{
+	int fd = -1, error = descriptor_cache_get(cache, handle, &fd);
+
+	return error != 0 ? error : gzip_reader_open(fd, &cache->file[handle].gzip);
+}
+
+int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t offset, size_t size, struct buffer *out)
+{
+	int fd = -1, error = descriptor_cache_get(cache, handle, &fd);
+
+	if (error != 0)
+		return error;
+	if (cache->file[handle].gzip)
+		return gzip_reader_read(cache->file[handle].gzip, fd, offset, size, out);
+	buffer_clear(out);
+	(void)buffer_extend(out, size);
+	for (out->size = 0; out->size < size;) {
+		ssize_t got = pread(fd, out->data + out->size, size - out->size, (off_t)(offset + out->size));
+
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got <= 0)
+			return got < 0 ? errno : 0;
+		out->size += (size_t)got;
+	}
+	return 0;
 }
 
 void descriptor_cache_close(struct descriptor_cache *cache, int handle)
 {
 	release(cache, &cache->file[handle]);
+	gzip_reader_free(cache->file[handle].gzip);
 	memory_free(cache->file[handle].path);
 	cache->file[handle].path = NULL;
 }

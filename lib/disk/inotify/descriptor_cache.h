@@ -22,6 +22,9 @@ void descriptor_cache_fini(struct descriptor_cache *cache); /* all handles are c
 int descriptor_cache_open(struct descriptor_cache *cache, const char *path, int *handle, int *fd);
 int descriptor_cache_get(struct descriptor_cache *cache, int handle, int *fd);
 int descriptor_cache_describe(struct descriptor_cache *cache, int handle, struct file_facts *out);
+/* These two are `unpack` and `read` of struct file_system_ops. */
+int descriptor_cache_unpack(struct descriptor_cache *cache, int handle);
+int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t offset, size_t size, struct buffer *out);
 void descriptor_cache_close(struct descriptor_cache *cache, int handle);
 /* Updates the names of the files without a descriptor. */
 void descriptor_cache_find_renamed(struct descriptor_cache *cache, const struct listed_file *listed, size_t count);

@@ -174,34 +174,27 @@ static void close_file(void *self, int handle)
 	descriptor_cache_close(&files->descriptors, handle);
 }
 
-static int read_file(void *self, int handle, uint64_t offset, size_t size, struct buffer *out)
+static int unpack(void *self, int handle)
 {
-	struct watched_files *files = self;
-	int fd = -1, error = descriptor_cache_get(&files->descriptors, handle, &fd);
-
-	if (error != 0)
-		return error;
-	buffer_clear(out);
-	(void)buffer_extend(out, size);
-	for (out->size = 0; out->size < size;) {
-		ssize_t got = pread(fd, out->data + out->size, size - out->size, (off_t)(offset + out->size));
-
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got <= 0)
-			return got < 0 ? errno : 0;
-		out->size += (size_t)got;
-	}
-	return 0;
+	return descriptor_cache_unpack(&((struct watched_files *)self)->descriptors, handle);
 }
 
-static uint64_t hole_size(void *self, int handle)
+static int read_file(void *self, int handle, uint64_t offset, size_t size, struct buffer *out)
+{
+	return descriptor_cache_read(&((struct watched_files *)self)->descriptors, handle, offset, size, out);
+}
+
+static uint64_t hole_end(void *self, int handle, uint64_t offset)
 {
 	struct watched_files *files = self;
 	int fd = -1;
-	off_t data = descriptor_cache_get(&files->descriptors, handle, &fd) == 0 ? lseek(fd, 0, SEEK_DATA) : 0;
 
-	return data > 0 ? (uint64_t)data : 0;
+	if (descriptor_cache_get(&files->descriptors, handle, &fd) != 0)
+		return offset;
+	off_t size = lseek(fd, 0, SEEK_END), data = lseek(fd, (off_t)offset, SEEK_DATA);
+	if (data < 0 && errno == ENXIO)
+		data = size;
+	return data > (off_t)offset ? (uint64_t)data : offset;
 }
 
 /* ---- listings ---- */
@@ -495,10 +488,48 @@ static void list_below(void *self, const char *path, struct queue *out)
 	closedir(directory);
 }
 
+static bool has_inode(const struct queue *inodes, uint64_t inode)
+{
+	for (size_t i = 0; i < inodes->count; i++)
+		if (((const uint64_t *)inodes->item)[i] == inode)
+			return true;
+	return false;
+}
+
+/* Breadth first, so that the limit cuts off the most distant directories. */
+static void list_tree(void *self, const char *path, const struct queue *inodes, struct queue *out)
+{
+	struct pattern_step step = {memory_copy_text(path), ""};
+	struct file_facts top = {0}, facts;
+	struct queue steps = {0};
+	size_t entries = 0;
+
+	(void)file_facts_at(AT_FDCWD, path, &top);
+	do {
+		bool is_near = entries < SEARCH_MAX && file_facts_at(AT_FDCWD, step.directory, &facts) == EISDIR &&
+			facts.device == top.device;
+		DIR *directory = is_near ? opendir(step.directory) : NULL;
+
+		for (const struct dirent *entry; directory && ++entries < SEARCH_MAX && (entry = readdir(directory));) {
+			const char *name = entry->d_name;
+
+			if (entry->d_type == DT_DIR && name[0] != '.')
+				add_step(&steps, step.directory, name, "");
+			else if (entry->d_type == DT_REG && (has_inode(inodes, entry->d_ino) || is_stray(directory, name)) &&
+				is_trusted(self, directory, name))
+				list_file(self, (struct listed_file){.path = join(step.directory, name, "")}, out);
+		}
+		if (directory)
+			closedir(directory);
+		memory_free(step.directory);
+	} while (queue_take(&steps, &step, sizeof step));
+	queue_fini(&steps);
+}
+
 /* ---- the interface ---- */
 
-const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling,
-	list_around, list_below};
+const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_end, needs_polling,
+	list_around, list_below, list_tree, unpack};
 
 struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const *follower)
 {

@@ -1,8 +1,8 @@
 /*
  * watched_files.h - implements the file system of a follower (logfiles/file_system.h), and reports changes with inotify(7).
  *
- * It watches every open file, and every directory on the way to a pattern. It asks for polling only on a network file system,
- * or if a watch cannot be added.
+ * It watches every open file, and every directory on the way to a pattern. It asks for frequent polling only on a network file
+ * system, or if a watch cannot be added.
  */
 #ifndef WATCH_WATCHED_FILES_H
 #define WATCH_WATCHED_FILES_H

@@ -1,124 +1,5 @@
 /* follower_test.c - single cases of following files. tests/sim/follower_test.c covers races and crashes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-#include <errno.h>
-#include <stdio.h>
-
-#include "client/logfiles/rotated_name.h"
-#include "streams/records/records.h"
-#include "tests/sim/sim_files.h"
-
-#define LOG "/log/app.log"
-#define LONG_LINE 200000
-
-static struct {
-	struct sim_files files;
-	const char *pattern;
-	struct follower_options options;
-	struct follower *follower;
-	struct buffer stored, output; /* each line ends with '|', and notices are in angle brackets */
-	msec now;
-} scene;
-
-static void on_notice(void *listener, const struct follower_notice *notice)
-{
-	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long", "unmatched",
-		"unanchored", "unverified"};
-	char text[128];
-
-	(void)listener;
-	snprintf(text, sizeof text, "<%s %s %llu>", kind[notice->kind], notice->path, (unsigned long long)notice->offset);
-	buffer_append(&scene.output, bytes_of_text(text));
-}
-
-static void stop(void)
-{
-	follower_free(scene.follower);
-	scene.follower = NULL;
-}
-
-static int set_up(void **state)
-{
-	(void)state;
-	memset(&scene, 0, sizeof scene);
-	scene.pattern = LOG;
-	scene.options = (struct follower_options){&sim_files_ops, &scene.files, on_notice, NULL, &scene.pattern, 1,
-		.line_max = LONG_LINE};
-	return 0;
-}
-
-static int tear_down(void **state)
-{
-	(void)state;
-	stop();
-	sim_files_fini(&scene.files);
-	buffer_fini(&scene.stored);
-	buffer_fini(&scene.output);
-	return 0;
-}
-
-static struct sim_file *put(const char *path, const char *text)
-{
-	struct sim_file *file = sim_files_find(&scene.files, path);
-
-	file = file ? file : sim_files_create(&scene.files, path);
-	sim_files_append(&scene.files, file, bytes_of_text(text));
-	return file;
-}
-
-static void move(const char *from, const char *to)
-{
-	sim_files_rename(&scene.files, sim_files_find(&scene.files, from), to);
-}
-
-static void resize(size_t size)
-{
-	sim_files_resize(&scene.files, put(LOG, ""), size);
-}
-
-static void turn(void)
-{
-	enum follower_status status = FOLLOWER_BUSY;
-	struct follower_batch batch;
-	bool is_snapshot;
-
-	follower_turn(scene.follower, scene.now);
-	while (status == FOLLOWER_BUSY) {
-		status = follower_read(scene.follower, scene.now, (struct follower_limit){1, SIZE_MAX}, &batch);
-		struct bytes rest = batch.records ? blob_bytes(batch.records) : bytes_of(NULL, 0), line;
-		while (records_next(&rest, &line)) {
-			buffer_append(&scene.output, line);
-			buffer_append(&scene.output, bytes_of_text("|"));
-		}
-		blob_drop(batch.records);
-	}
-	struct bytes changes = follower_take_changes(scene.follower, &is_snapshot);
-	if (is_snapshot)
-		buffer_clear(&scene.stored);
-	buffer_append(&scene.stored, changes);
-}
-
-/* Starts the follower if it is stopped. Returns its output, which is valid until the next call. */
-static const char *run_for(msec span)
-{
-	msec end = scene.now + span;
-
-	if (!scene.follower)
-		scene.follower = follower_new(&scene.options, buffer_bytes(&scene.stored));
-	buffer_clear(&scene.output);
-	sim_files_send_events(&scene.files, scene.follower);
-	for (; scene.now < end; scene.now = msec_min(end, msec_max(scene.now + 1, follower_deadline(scene.follower))))
-		turn();
-	buffer_append(&scene.output, bytes_of("", 1));
-	return (const char *)scene.output.data;
-}
-
-#define EXPECT(output) assert_string_equal(run_for(500), output)
-#define EXPECT_LATER(output) assert_string_equal(run_for((msec)3 * FOLLOWER_QUIET), output)
+#include "follower_scene.h"
 
 static void a_last_line_waits_for_its_line_feed_until_the_rotation(void **state)
 {
@@ -267,11 +148,11 @@ static void a_missing_file_is_reported_once_and_continues_when_it_returns(void *
 	EXPECT("1|");
 	stop();
 	put(LOG, "2\n");
-	move(LOG, "/away");
+	move(LOG, "/mnt/away");
 	EXPECT_LATER("<no match " LOG " 0><vanished " LOG " 2>");
 	stop();
 	EXPECT_LATER("<no match " LOG " 0>");
-	move("/away", LOG);
+	move("/mnt/away", LOG);
 	EXPECT("2|");
 }
 
@@ -340,7 +221,7 @@ static void long_lines_fail_or_are_cut_or_skipped(void **state)
 	EXPECT("<long " LOG " 200012>end|");
 }
 
-static void idle_files_cost_no_call(void **state)
+static void idle_files_cost_no_call_between_routine_scans(void **state)
 {
 	char path[SIM_PATH_SIZE];
 
@@ -352,33 +233,9 @@ static void idle_files_cost_no_call(void **state)
 	}
 	assert_int_equal(strlen(run_for(1)), 200);
 	scene.files.calls = 0;
-	EXPECT_LATER("");
+	assert_string_equal(run_for(FOLLOWER_SCAN_EVERY - 1), "");
+	assert_int_equal(follower_backlog(scene.follower).lines, 0);
 	assert_int_equal(scene.files.calls, 0);
-	assert_true(follower_deadline(scene.follower) == MSEC_NEVER);
-}
-
-static struct sim_file *copy_file(const char *from, const char *to)
-{
-	struct sim_file *copy = put(to, "");
-
-	sim_files_append(&scene.files, copy, buffer_bytes(&sim_files_find(&scene.files, from)->content));
-	return copy;
-}
-
-/* As gzip does, it keeps the time and deletes the input. */
-static void convert(const char *from, const char *to)
-{
-	copy_file(from, to)->modified = sim_files_find(&scene.files, from)->modified;
-	move(from, "");
-}
-
-static void follow_one_rename(const char *name)
-{
-	put(LOG, "1\n");
-	EXPECT("1|");
-	move(LOG, name);
-	put(LOG, "2\n");
-	EXPECT("2|");
 }
 
 static void a_copy_of_a_temporary_name_continues(void **state)
@@ -760,8 +617,6 @@ static void rotated_names_have_a_number_or_a_date(void **state)
 	assert_true(rotated_name_compare("a.2026-01-30", "a.2026-01-31") < 0);
 }
 
-#define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-
 static void an_empty_log_that_may_have_been_copied_far_away_is_reported(void **state)
 {
 	(void)state;
@@ -809,7 +664,7 @@ int main(void)
 		TEST(errors_are_reported_once_and_keep_the_position),
 		TEST(positions_survive_a_run_with_other_patterns),
 		TEST(long_lines_fail_or_are_cut_or_skipped),
-		TEST(idle_files_cost_no_call),
+		TEST(idle_files_cost_no_call_between_routine_scans),
 		TEST(a_copy_of_a_temporary_name_continues),
 		TEST(an_unpacked_archive_is_not_read_again),
 		TEST(late_lines_in_an_archive_are_reported),

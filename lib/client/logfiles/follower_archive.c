@@ -1,0 +1,279 @@
+/*
+ * follower_archive.c - decides which gzip files are read.
+ *
+ * Unpacking is slow, so times select the candidates: an archive that is newer than every known generation of its log, or one
+ * that may hold a sought file. The content then decides. gzip and logrotate give an archive the time of its source; other
+ * programs leave the time of the compression. An archive is closed at its end, and only its position is remembered.
+ */
+#include "core/base/minmax.h"
+#include "client/logfiles/follower_internal.h"
+#include "client/logfiles/rotated_name.h"
+
+#define SECOND ((uint64_t)1000000000) /* nanoseconds; pigz drops the fraction of a time */
+#define PACK_WITHIN (60 * SECOND) /* from a copy to the end of its compression */
+
+static bool is_of_log(const struct followed *file, const char *log)
+{
+	return file->state != FOLLOWED_DROPPED &&
+		(strcmp(file->origin, log) == 0 ||
+			(rotated_name_shares_directory(file->origin, log) && rotated_name_derives(file->origin, log)));
+}
+
+static bool is_archive_of(const char *archive, const char *path)
+{
+	return strncmp(archive, path, strlen(path)) == 0 && strcmp(archive + strlen(path), ".gz") == 0;
+}
+
+static bool lists_archive(const struct directory_scan *scan, const char *log, uint64_t from, uint64_t until)
+{
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+		if (name->listed.facts.modified >= from && name->listed.facts.modified <= until && name->origin &&
+			rotated_name_is_gzip(name->listed.path) && strcmp(name->origin, log) == 0)
+			return true;
+	return false;
+}
+
+uint64_t follower_known_until(const struct directory_scan *scan, const char *log)
+{
+	uint64_t of_log = 0, of_all = 0;
+
+	for (size_t i = 0; i < scan->follower->files; i++) {
+		const struct followed *file = scan->follower->file[i];
+
+		if (file->id == 0 || file->id > scan->last_id)
+			continue;
+		of_all = u64_max(of_all, file->position.modified);
+		if (file->position.modified > of_log && is_of_log(file, log))
+			of_log = file->position.modified;
+	}
+	return of_log != 0 ? of_log : of_all;
+}
+
+/* ---- by time ---- */
+
+/* Whether the archive has the time of another generation. A skipped one may be that of `old`. */
+static bool is_claimed(const struct follower *follower, uint64_t time, const struct followed *old)
+{
+	bool precedes_old = time < old->position.modified + (old->position.offset == 0);
+
+	if (time == old->position.modified && strcmp(old->path, old->origin) != 0)
+		return false;
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *other = follower->file[i];
+
+		if (other != old && other->position.modified == time && is_of_log(other, old->origin) &&
+			(strcmp(other->path, other->origin) != 0 || (other->is_finished && other->position.offset > 0)) &&
+			(precedes_old || other->state != FOLLOWED_GONE || other->position.offset > 0))
+			return true;
+	}
+	return false;
+}
+
+/* Lines that are written between a copy and the truncation make a position newer than the copy. */
+static bool may_hold(const struct directory_scan *scan, const struct scanned_name *name, const struct followed *old)
+{
+	uint64_t time = name->listed.facts.modified, known = old->position.modified;
+
+	if (!follower_is_sought(old) || !follower_wants(scan->follower, old->origin))
+		return false;
+	if (name->origin ? !is_of_log(old, name->origin) : !rotated_name_derives(name->listed.path, old->origin))
+		return false;
+	if (time < known &&
+		(old->state != FOLLOWED_TRUNCATED || old->is_finished || lists_archive(scan, old->origin, time + 1, known)))
+		return false;
+	return (old->position.offset > 0 || name->role == NAME_ROTATED) && !is_claimed(scan->follower, time, old);
+}
+
+/* Whether an archive of this time is the last one that was completed before the file was deleted. */
+static bool replaces(const struct directory_scan *scan, const char *log, uint64_t time, const struct file_facts *file)
+{
+	return file->is_deleted &&
+		(time == file->modified || time == file->modified / SECOND * SECOND ||
+			(time > file->modified && time <= file->changed && !lists_archive(scan, log, time + 1, file->changed) &&
+				!lists_archive(scan, log, file->modified, file->modified)));
+}
+
+/* Whether the source is still listed, or is open and was deleted after the compression. */
+static bool has_source(const struct directory_scan *scan, struct scanned_name *name)
+{
+	const struct follower *follower = scan->follower;
+	uint64_t time = name->listed.facts.modified;
+	struct file_facts facts;
+
+	for (const struct scanned_name *other = scan->name; other < scan->name + scan->names; other++)
+		if (is_archive_of(name->listed.path, other->listed.path) && other->origin &&
+			(other->listed.facts.modified <= time || other->listed.facts.born > name->listed.facts.born))
+			return true;
+	for (size_t i = 0; name->origin && i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (file->handle < 0 || file->role != NAME_NONE || !is_of_log(file, name->origin) ||
+			follower->options.ops->describe(follower->options.files, file->handle, &facts) != 0)
+			continue;
+		if (replaces(scan, name->origin, time, &facts) &&
+			(time == facts.modified || is_archive_of(name->listed.path, file->path))) {
+			name->is_skipped = time != facts.modified || name->role == NAME_OTHER;
+			return true;
+		}
+	}
+	return false;
+}
+
+enum followed_packing follower_judge_archive(const struct directory_scan *scan, struct scanned_name *name)
+{
+	struct follower *follower = scan->follower;
+	uint64_t time = name->listed.facts.modified;
+	bool is_new = name->origin && time > follower_known_until(scan, name->origin), is_sought = false;
+
+	if (name->origin && !follower->options.has_lost_positions &&
+		!follower_matches(follower->known.item, scan->known, name->origin)) {
+		name->is_skipped = !lists_archive(scan, name->origin, time + 1, UINT64_MAX);
+		is_new = false;
+	}
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *old = follower->file[i];
+
+		if (follower_is_sought(old) && old->is_finished && old->position.offset > 0 &&
+			lists_archive(scan, old->origin, old->position.modified, old->position.modified))
+			follower_give_up(follower, scan->now, old);
+		is_sought = is_sought || may_hold(scan, name, old);
+	}
+	if ((is_new || is_sought) && !has_source(scan, name))
+		return is_new ? PACKING_NEW : PACKING_OLD;
+	name->is_taken = name->origin != NULL;
+	return PACKING_NONE;
+}
+
+/* ---- by content ---- */
+
+/* As follower_is_short_copy, but the time of the copy is known only roughly. */
+static bool is_short_copy(const struct directory_scan *scan, const struct followed *archive, const struct followed *old)
+{
+	struct file_position position = old->position;
+	uint64_t time = archive->facts.modified, known = position.modified;
+
+	position.modified = UINT64_MAX;
+	return old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) == 0 && time < known + PACK_WITHIN &&
+		time >= known && !lists_archive(scan, old->origin, known, time - 1) &&
+		follower_is_short_copy(scan->follower, archive, &position);
+}
+
+/* Returns the sought file of which the archive has the longest part, or NULL. */
+static struct followed *find_predecessor(const struct directory_scan *scan, const struct scanned_name *name,
+	const struct followed *archive)
+{
+	struct followed *best = NULL;
+
+	for (size_t i = 0; i < scan->follower->files; i++) {
+		struct followed *old = scan->follower->file[i];
+
+		if ((!best || old->position.offset > best->position.offset) && may_hold(scan, name, old) &&
+			(follower_continues(scan->follower, archive->handle, &old->position) ||
+				(!best && is_short_copy(scan, archive, old))))
+			best = old;
+	}
+	return best;
+}
+
+static void take_over(const struct directory_scan *scan, struct followed *archive, struct followed *old)
+{
+	struct follower *follower = scan->follower;
+	uint64_t id = old->id, time = archive->facts.modified;
+
+	/* Without content to compare, only an older archive shows that no generation has expired in between. */
+	if (old->position.offset == 0 && !lists_archive(scan, old->origin, 0, old->position.modified))
+		follower->options.notify(follower->options.listener,
+			&(struct follower_notice){FOLLOWER_UNVERIFIED, .path = old->origin});
+	if (old->position.offset > archive->facts.size)
+		old->position = follower_end_of(follower, archive);
+	old->id = 0;
+	old->position.modified = time;
+	follower_close(follower, scan->now, old, FOLLOWED_DROPPED);
+	archive->rotation_scan = strcmp(old->path, old->origin) == 0 ? follower->scans : 0;
+	follower_set_name(&archive->origin, old->origin);
+	follower_place(follower, archive, id, &old->position);
+	if (archive->role == NAME_OTHER)
+		follower_note_move(follower, archive);
+}
+
+/* Short generations may be equal, so a short one counts only if the archive has replaced it. */
+static bool repeats_generation(const struct directory_scan *scan, const struct followed *archive, bool tries_gone)
+{
+	struct follower *follower = scan->follower;
+	uint64_t size = archive->facts.size;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *known = follower->file[i];
+
+		if (known == archive || !is_of_log(known, archive->origin))
+			continue;
+		if (tries_gone && known->state == FOLLOWED_GONE && size >= FOLLOWER_SAMPLE && known->position.offset == size &&
+			!lists_archive(scan, archive->origin, known->position.modified, known->position.modified) &&
+			follower_continues(follower, archive->handle, &known->position))
+			return true;
+		if (known->handle >= 0 && known->facts.size == size &&
+			replaces(scan, archive->origin, archive->facts.modified, &known->facts) &&
+			follower_is_prefix(follower, archive, known))
+			return true;
+	}
+	return false;
+}
+
+static bool is_beside_generation(const struct follower *follower, const struct followed *archive)
+{
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i]->id != 0 && is_of_log(follower->file[i], archive->origin) &&
+			rotated_name_shares_directory(follower->file[i]->path, archive->path))
+			return true;
+	return false;
+}
+
+static void store_skipped(const struct directory_scan *scan, const struct scanned_name *name)
+{
+	struct followed *file = follower_add(scan->follower);
+
+	file->id = ++scan->follower->last_id;
+	file->is_finished = true;
+	file->position.modified = name->listed.facts.modified;
+	follower_set_name(&file->path, name->listed.path);
+	follower_set_name(&file->origin, name->origin);
+	follower_close(scan->follower, scan->now, file, FOLLOWED_GONE);
+}
+
+static void place_archive(const struct directory_scan *scan, struct followed *archive, struct scanned_name *name)
+{
+	struct follower *follower = scan->follower;
+	struct followed *old = find_predecessor(scan, name, archive);
+	bool is_new = archive->packing == PACKING_NEW && name->origin, repeats = repeats_generation(scan, archive, !old);
+
+	if (follower_check_error(follower, scan->now, archive)) {
+		name->is_taken = false;
+	} else if (old && !repeats) {
+		take_over(scan, archive, old);
+	} else if (is_new && !repeats && (archive->role != NAME_OTHER || is_beside_generation(follower, archive))) {
+		archive->role = NAME_ROTATED;
+	} else {
+		name->is_taken = !is_new || repeats;
+		follower_close(follower, scan->now, archive, FOLLOWED_DROPPED);
+		if (repeats && is_new)
+			store_skipped(scan, name);
+	}
+}
+
+void follower_place_archives(const struct directory_scan *scan)
+{
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+		if (name->is_skipped)
+			store_skipped(scan, name);
+	for (size_t i = 0; i < scan->follower->files; i++) {
+		struct followed *file = scan->follower->file[i];
+
+		if (file->packing == PACKING_NONE || file->state > FOLLOWED_COPY)
+			continue;
+		struct scanned_name *name = follower_find_name(scan, &file->facts);
+		if (name)
+			place_archive(scan, file, name);
+		else
+			follower_close(scan->follower, scan->now, file, FOLLOWED_DROPPED);
+	}
+}

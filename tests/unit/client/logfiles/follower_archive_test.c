@@ -1,0 +1,182 @@
+/* follower_archive_test.c - generations that were compressed or moved far away. */
+#include "follower_scene.h"
+
+#define HOUR 3600000000000 /* nanoseconds */
+
+static struct sim_file *pack(const char *from, const char *to)
+{
+	convert(from, to);
+	struct sim_file *archive = sim_files_find(&scene.files, to);
+	archive->is_gzip = true;
+	return archive;
+}
+
+static void read_one_line_and_stop(void)
+{
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+}
+
+static void archives_of_a_stop_are_read_once_and_in_order(void **state)
+{
+	for (int variant = 0; variant < 8; variant++) {
+		const char *const name[][2] = {{LOG ".2.gz", LOG ".1.gz"}, {"/old/app.2.log.gz", "/old/app.1.log.gz"}};
+
+		scene.pattern = variant & 4 ? "/log/*" : LOG;
+		put(LOG ".3.gz", "before the first start\n")->is_gzip = true;
+		read_one_line_and_stop();
+		for (int i = 0; i < 2; i++) {
+			put(LOG, i == 0 ? "2\n" : "3");
+			pack(LOG, name[variant & 1][i])->modified += (variant & 2) != 0;
+		}
+		put(LOG, "4\n");
+		EXPECT_LATER("2|3|4|");
+		stop();
+		EXPECT_LATER("");
+		assert_int_equal(scene.files.unpacks, 2);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void the_archive_of_a_finished_file_is_not_unpacked(void **state)
+{
+	for (uint64_t delay = 0; delay < 2; delay++) {
+		follow_one_rename(LOG ".1");
+		struct sim_file *archive = pack(LOG ".1", LOG ".1.gz");
+		if (delay)
+			archive->modified = scene.files.clock;
+		EXPECT_LATER("");
+		stop();
+		EXPECT_LATER("");
+		assert_int_equal(scene.files.unpacks, 0);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_log_that_was_absent_at_the_stop_is_read_from_its_archive_or_reported(void **state)
+{
+	for (int is_intact = 0; is_intact < 2; is_intact++) {
+		put(LOG, "ok\n");
+		EXPECT("ok|");
+		pack(LOG, LOG ".2.gz");
+		EXPECT_LATER("<no match " LOG " 0>");
+		stop();
+		put(LOG, "ok\n");
+		pack(LOG, LOG ".1.gz")->is_gzip = is_intact;
+		put(LOG, "3\n");
+		EXPECT_LATER(is_intact ? "ok|3|" : "<compressed " LOG ".1.gz 0>3|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void another_compression_between_readable_generations_is_reported(void **state)
+{
+	(void)state;
+	read_one_line_and_stop();
+	pack(LOG, LOG ".2.gz");
+	put(LOG ".1.xz", "2\n");
+	put(LOG, "3\n");
+	EXPECT_LATER("<compressed " LOG ".1.xz 0>3|");
+}
+
+static void an_expired_archive_is_reported_and_later_ones_are_read(void **state)
+{
+	(void)state;
+	read_one_line_and_stop();
+	move(LOG, "");
+	put(LOG ".1.gz", "3\n")->is_gzip = true;
+	put(LOG, "4\n");
+	EXPECT_LATER("3|4|<vanished " LOG " 2>");
+}
+
+static void a_file_that_was_moved_far_away_is_found_unless_a_copy_replaces_it(void **state)
+{
+	for (int is_replaced = 0; is_replaced < 2; is_replaced++) {
+		read_one_line_and_stop();
+		put(LOG, "2\n");
+		move(LOG, "/far/away/saved");
+		put(LOG, is_replaced ? "1\n2\n3\n" : "3\n");
+		EXPECT_LATER("2|3|");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_generation_in_a_new_olddir_is_read_or_reported(void **state)
+{
+	for (int is_reachable = 0; is_reachable < 2; is_reachable++) {
+		read_one_line_and_stop();
+		move(LOG, LOG ".1");
+		put(LOG, "2\n");
+		put("/other/program/app.log.1", "foreign\n");
+		scene.files.clock += HOUR;
+		move(LOG, is_reachable ? "/far/away/app.log.1" : "/mnt/away/app.log.1");
+		put(LOG, "3\n");
+		EXPECT_LATER(is_reachable ? "2|3|" : "<unverified " LOG " 0>3|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_switched_link_is_found_without_an_event_and_is_no_gap(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	move(LOG, "/mnt/release/app.log");
+	scene.files.clock += HOUR;
+	put(LOG, "2\n");
+	scene.files.was_renamed = false;
+	EXPECT_LATER("2|");
+}
+
+static void a_copy_that_is_older_than_its_unread_log_is_found_as_an_archive(void **state)
+{
+	(void)state;
+	put(LOG, "1");
+	copy_file(LOG, LOG ".1");
+	put(LOG, " lost by the truncation");
+	EXPECT("");
+	stop();
+	resize(0);
+	pack(LOG ".1", LOG ".1.gz");
+	EXPECT_LATER("1|");
+}
+
+static void an_archive_with_a_rounded_time_repeats_no_line(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	scene.files.clock = HOUR;
+	put(LOG, "2\n");
+	pack(LOG, LOG ".1.gz")->modified = HOUR;
+	put(LOG, "3\n");
+	EXPECT_LATER("2|3|");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(archives_of_a_stop_are_read_once_and_in_order),
+		TEST(the_archive_of_a_finished_file_is_not_unpacked),
+		TEST(a_log_that_was_absent_at_the_stop_is_read_from_its_archive_or_reported),
+		TEST(another_compression_between_readable_generations_is_reported),
+		TEST(an_expired_archive_is_reported_and_later_ones_are_read),
+		TEST(a_file_that_was_moved_far_away_is_found_unless_a_copy_replaces_it),
+		TEST(a_generation_in_a_new_olddir_is_read_or_reported),
+		TEST(a_switched_link_is_found_without_an_event_and_is_no_gap),
+		TEST(a_copy_that_is_older_than_its_unread_log_is_found_as_an_archive),
+		TEST(an_archive_with_a_rounded_time_repeats_no_line),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

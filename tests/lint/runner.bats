@@ -142,6 +142,17 @@ END
 	verdict "1 passed, 0 failed"
 }
 
+@test "SIGTERM ends the run without a verdict" {
+	mkfifo started never
+	unit a 'echo >started; read -r line <never'
+	"$runner" B >out 2>&1 3>&- &
+	read -r <started
+	kill -TERM $!
+	wait $! || ended=$?
+	[ "$ended" = 130 ]
+	run -1 grep passed out
+}
+
 @test "a process that is left behind is seen and ended" {
 	cp "$(command -v sleep)" B/bin/mosaik-x     # poll: stands for a daemon
 	printf '@test "leaves one" {\n\tsetsid mosaik-x 60 >/dev/null 2>&1 3>&- 4>&- &\n}\n' >tests/cmd/a.bats

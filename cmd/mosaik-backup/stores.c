@@ -282,7 +282,7 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 		const struct catalog_peer *peer;
 
 		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&client), &at)) != NULL;)
-			if (overview_is_daemon(&peer->entry->card) || peer->entry->card.groups.count > 0)
+			if (known_is_daemon(&peer->entry->card) || peer->entry->card.groups.count > 0)
 				(void)survey_want(view.survey, &peer->entry->card.peer);
 		view_ask(&view, SURVEY_TIMEOUT);
 		add_new_stores(&client, stores); /* a store that has just been opened is no longer reported as a fault */

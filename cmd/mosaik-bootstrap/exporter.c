@@ -15,7 +15,6 @@
 #include "cmd/shared/options/options.h"
 #include "io/os/host.h"
 #include "io/runtime/http_server.h"
-#include "node/holders.h"
 
 #define POLL_EVERY 2000          /* msec; also the timeout for a producer's response */
 
@@ -25,7 +24,6 @@ struct exporter {
 	void *self;   /* for check */
 	struct http_server *http_server;
 	struct survey *producers; /* of this host */
-	struct survey *servers; /* that a vanished publisher may have moved to */
 	msec poll_at;
 };
 
@@ -40,26 +38,6 @@ static void poll_producers(struct exporter *exporter)
 		survey_want_producers(exporter->producers, own->entry->card.host);
 	survey_drop_idle(exporter->producers);
 	(void)survey_send(exporter->producers, SIZE_MAX);
-}
-
-/* A publisher that has moved to another server must not fire an alert here. */
-static void poll_servers(struct exporter *exporter, msec now)
-{
-	struct node *node = runtime_node(exporter->runtime);
-	const struct catalog_peer *peer;
-
-	for (struct survey_cursor at = {.kind = REPORT_HOLDER}; survey_next(exporter->servers, &at);)
-		if (at.from->failure == OK)
-			holders_forget_older(node_holders(node), &at.item.backlog.group,
-				now - 2 * POLL_EVERY - at.item.backlog.age);
-	survey_expire(exporter->servers);
-	if (holders_has_vanished(node_holders(node), now))
-		for (size_t at = 0; (peer = catalog_next(node_catalog(node), &at)) != NULL;)
-			if (holders_is_server(&peer->entry->card) &&
-				!id_equal(&peer->entry->card.peer, &node_catalog(node)->self))
-				(void)survey_want(exporter->servers, &peer->entry->card.peer);
-	survey_drop_idle(exporter->servers);
-	(void)survey_send(exporter->servers, SIZE_MAX);
 }
 
 static void render(void *self, struct buffer *out)
@@ -130,7 +108,6 @@ struct exporter *exporter_start(struct runtime *runtime, const char *text, expor
 
 	exporter->runtime = runtime;
 	exporter->producers = survey_new(runtime_node(runtime), REPORT_OF_BACKLOG);
-	exporter->servers = survey_new(runtime_node(runtime), REPORT_OF_BACKLOG);
 	options.at = exporter_address(text);
 	address_format(&options.at, whole);
 	exporter->check = check;
@@ -147,7 +124,6 @@ void exporter_close(struct exporter *exporter)
 		return;
 	http_server_close(exporter->http_server);
 	survey_free(exporter->producers);
-	survey_free(exporter->servers);
 	memory_free(exporter);
 }
 
@@ -157,7 +133,7 @@ bool exporter_on_fact(struct exporter *exporter, const struct node_fact *fact)
 		return false;
 	msec now = runtime_now(exporter->runtime);
 
-	if (!survey_on_fact(exporter->producers, now, fact) && !survey_on_fact(exporter->servers, now, fact))
+	if (!survey_on_fact(exporter->producers, now, fact))
 		blob_drop(fact->report.message);
 	return true;
 }
@@ -168,7 +144,6 @@ void exporter_turn(struct exporter *exporter, msec now)
 		return;
 	exporter->poll_at = now + POLL_EVERY;
 	poll_producers(exporter);
-	poll_servers(exporter, now);
 }
 
 msec exporter_deadline(const struct exporter *exporter)

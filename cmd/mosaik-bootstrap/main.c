@@ -143,7 +143,8 @@ static void turn(void *self, msec now)
 		bootstrap->is_late = true;
 	}
 	/* The lock server leaves first, because stores_stop removes all groups from our entry. */
-	if (bootstrap->is_stopping && lock_service_stop(bootstrap->keeper, now) && stores_stop(bootstrap->stores, now))
+	if (bootstrap->is_stopping && lock_service_stop(bootstrap->keeper, now) && stores_stop(bootstrap->stores, now) &&
+			known_stores_file_stop(&bootstrap->known, now))
 		session_leave(&bootstrap->session, EXIT_YES);   /* stopping a daemon is no failure */
 	if (session_stats_due(&bootstrap->session, now))
 		tell_stats(bootstrap);
@@ -157,8 +158,8 @@ static msec deadline(void *self)
 
 	msec due = msec_min(session_deadline(&bootstrap->session), lock_service_deadline(bootstrap->keeper));
 
-	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
-		due = msec_min(due, known_stores_file_deadline(&bootstrap->known));
+	if (!bootstrap->session.leaving)
+		due = msec_min(due, known_stores_file_deadline(&bootstrap->known, bootstrap->is_stopping));
 	if (!bootstrap->session.leaving)
 		due = msec_min(due, drain_deadline(bootstrap->drain));
 	due = msec_min(due, key_watch_deadline(&bootstrap->key_watch));

@@ -16,7 +16,7 @@ struct backlog_query {
 	struct network_view view;
 };
 
-enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED, LOST };
+enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED, LOST, BLOCKED };
 
 static const struct column columns[] = {
 	{"stream", COLUMN_NAME},
@@ -31,6 +31,7 @@ static const struct column columns[] = {
 	{"in_flight", COLUMN_NUMBER},
 	{"failed", COLUMN_NUMBER},
 	{"lost", COLUMN_EXTRA_NUMBER},
+	{"blocked", COLUMN_EXTRA_NUMBER},
 	{.name = NULL},
 };
 
@@ -80,6 +81,7 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 		listing_number(listing, IN_FLIGHT, row->in_flight);
 		listing_number(listing, FAILED, row->failed);
 		listing_figure(listing, LOST, row->lost);
+		listing_figure(listing, BLOCKED, row->blocked);
 		listing_end_row(listing);
 	}
 	return print_close(listing);

@@ -4,6 +4,10 @@
 #include "cmd/mosaik-gateway/channel_error.h"
 
 #include <stdio.h>
+#include <string.h>
+
+#include "cmd/shared/locks/lock_service.h"
+#include "node/fault_note.h"
 
 #define SUBJECT_SIZE (API_NAME_MAX + 16)
 #define DETAIL_SIZE 1024
@@ -57,6 +61,17 @@ static void describe_detail(const struct group_client *client, const struct grou
 		snprintf(out, DETAIL_SIZE, "%s", error_text(outcome->reason));
 }
 
+static void add_fault(const struct channel *channel, char detail[DETAIL_SIZE])
+{
+	bool is_lock = channel->kind == API_LOCK;
+	char fault[FAULT_NOTE_SIZE];
+	size_t size = strlen(detail);
+
+	if (fault_note_find(catalog_client_catalog(channel->pool->catalog),
+		    is_lock ? LOCK_GROUP_KIND : api_kind_name(channel->kind), is_lock ? LOCK_GROUP_NAME : channel->name, fault))
+		snprintf(detail + size, DETAIL_SIZE - size, "; %s", fault);
+}
+
 void channel_error_of(const struct channel *channel, struct group_outcome outcome, struct api_error *out)
 {
 	const struct http_cause *row = &causes[outcome.cause];
@@ -66,6 +81,8 @@ void channel_error_of(const struct channel *channel, struct group_outcome outcom
 	if (channel->kind != API_LOCK)
 		snprintf(subject, sizeof subject, "%s '%s'", api_kind_name(channel->kind), channel->name);
 	describe_detail(&channel->client, &outcome, detail);
+	if (row->status >= 500)
+		add_fault(channel, detail);
 	if (channel->failure.status != 0 && outcome.cause != CAUSE_INDETERMINATE)
 		*out = channel->failure;
 	else if (outcome.cause == CAUSE_NO_PEER)

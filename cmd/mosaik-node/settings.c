@@ -33,7 +33,15 @@ static int remove_run(const struct node_settings *settings)
 static int dismiss_run(const struct node_settings *settings)
 {
 	options_require_network(&settings->common);
-	return dismiss_everywhere(&settings->common, (struct dismissal_request){settings->operand, settings->group});
+	return dismiss_everywhere(&settings->common,
+		(struct dismissal_request){settings->operand, settings->group, .retries = false});
+}
+
+static int retry_run(const struct node_settings *settings)
+{
+	options_require_network(&settings->common);
+	return dismiss_everywhere(&settings->common,
+		(struct dismissal_request){settings->operand, settings->group, .retries = true});
 }
 
 static const struct node_row subcommands[] = {
@@ -44,6 +52,8 @@ static const struct node_row subcommands[] = {
 		remove_run, NODE_HAS_OPERAND, "a host name or an id prefix"},
 	{{"dismiss", "NAME [GROUP]", "clear a loss or an absence that status reports", .options = ""}, dismiss_run,
 		NODE_HAS_OPERANDS, "the name of a stream, store or host"},
+	{{"retry", "STREAM [GROUP]", "redeliver the records that block an ordered group", .options = ""}, retry_run,
+		NODE_HAS_OPERANDS, "the name of a stream"},
 	{{"recover", "", "make this host the only voter, after quorum loss", .options = "data from-survivors json columns"},
 		recover_run, NODE_IS_LOCAL, NULL},
 	{{"rekey", "OLD-FILE", "move stopped data from the old network secret", .options = "data json columns force"},

@@ -10,7 +10,7 @@ struct node_settings {
 	struct common common;
 	const char *data; /* NULL: that of the host's service, or the default */
 	const char *operand; /* of the subcommand; NULL: it has none */
-	const char *group; /* the second operand of dismiss; NULL: none */
+	const char *group; /* the second operand of dismiss and retry; NULL: none */
 	struct texts keys;
 	bool force, from_survivors;
 };

@@ -5,34 +5,69 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cmd/mosaik-produce/spool.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/session/session.h"
+#include "core/base/minmax.h"
+#include "node/known_stores.h"
 
 #define UPDATE_EVERY 1000 /* msec */
+#define STORING_POLL 20 /* msec */
 
 static struct bytes name_or_empty(const struct spool_report *report, const char *text)
 {
 	return report->name[0] && card_is_name(bytes_of_text(text)) ? bytes_of_text(text) : bytes_of(NULL, 0);
 }
 
+static struct own_holder open_holder(const struct journal_label *place, struct id id, const char *epoch_file)
+{
+	uint64_t epoch = place->directory ? journal_label_read_number(place, epoch_file) : 0;
+
+	return (struct own_holder){id, epoch_file, epoch, epoch};
+}
+
+/* The key of -i outlives the spool, so the time of the first start distinguishes one spool from the next. */
+static struct id add_origin(const struct spool_report *report, const struct id *owner)
+{
+	struct runtime *runtime = report->files->runtime;
+	uint64_t wall = (uint64_t)runtime_wall(runtime);
+	uint64_t created = report->place.directory ? journal_label_read_number(&report->place, "created") : wall;
+	uint8_t number[sizeof created];
+
+	if (created == 0 && journal_label_write_number(&report->place, "created", wall) == 0)
+		created = wall;
+	if (report->place.directory)
+		known_publish_origin(report->node, runtime_now(runtime), &report->place.stream,
+			(struct known_origin){created, true});
+	bytes_put_be64(number, created);
+	return id_derive(owner, bytes_of(number, sizeof number));
+}
+
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
 {
 	const struct produce_settings *settings = files->settings;
 	char host[ENTRY_HOST_MAX + 1], path[PATH_MAX], place[sizeof host + sizeof path];
-
-	*report = (struct spool_report){.files = files, .name = settings->common.no_names ? "" : stream};
-	if (!settings->data || id_from_text(stream, &report->stream) != OK)
-		return;
 	const char *host_name = session_host_name(&settings->common, host);
+	const char *directory = !settings->data ? "(memory)" : realpath(settings->data, path) ? path : settings->data;
 
-	const char *directory = realpath(settings->data, path) ? path : settings->data;
-	struct id owner = id_derive(&report->stream, bytes_of(identity->byte, ID_SIZE));
+	*report = (struct spool_report){.node = runtime_node(files->runtime),
+		.files = files,
+		.place = spool_label(settings, stream),
+		.name = settings->common.no_names ? "" : stream};
+	struct id owner = id_derive(&report->place.stream, bytes_of(identity->byte, ID_SIZE));
 
+	if (settings->common.identity_path && !settings->replicated)
+		owner = add_origin(report, &owner);
 	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
 	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
-	report->node = runtime_node(files->runtime);
-	report->spool = id_derive(&owner, bytes_of_text(directory));
-	report->follower = id_derive(&report->spool, bytes_of_text("follower"));
+	report->spool = open_holder(&report->place, id_derive(&owner, bytes_of_text(directory)), "spool-epoch");
+	report->follower = open_holder(&report->place, id_derive(&report->spool.id, bytes_of_text("follower")), "gaps-epoch");
+}
+
+static bool is_in_phase(const struct spool_report *report, enum holder_phase phase)
+{
+	return holders_phase(node_holders(report->node), &report->spool.id) == phase ||
+		holders_phase(node_holders(report->node), &report->follower.id) == phase;
 }
 
 bool spool_report_is_due(const struct spool_report *report, msec now)
@@ -42,41 +77,86 @@ bool spool_report_is_due(const struct spool_report *report, msec now)
 
 msec spool_report_deadline(const struct spool_report *report)
 {
-	return report->node ? report->due : MSEC_NEVER;
+	if (!report->place.directory)
+		return MSEC_NEVER;
+	return is_in_phase(report, HOLDER_DISMISSED) ? 0 : report->due;
 }
 
-static void put_follower(const struct spool_report *report, struct report_backlog row)
+/* Returns whether there is a new dismissal. The epoch is stored before the counts, so that no crash applies it twice. */
+static bool take_dismissal(const struct spool_report *report, struct own_holder *holder, struct holder_counts *out)
+{
+	struct report_backlog figures = {0};
+	bool is_new = holders_phase(node_holders(report->node), &holder->id) == HOLDER_DISMISSED &&
+		holders_find(node_holders(report->node), 0, &holder->id, &figures);
+
+	holder->epoch += is_new;
+	if (holder->epoch != holder->stored_epoch &&
+		journal_label_write_number(&report->place, holder->epoch_file, holder->epoch) == 0)
+		holder->stored_epoch = holder->epoch;
+	*out = figures.dismissed;
+	return is_new;
+}
+
+static struct report_backlog row_of(const struct spool_report *report, enum backlog_kind kind, enum report_fate fate)
+{
+	return (struct report_backlog){.stream = report->place.stream,
+		.name = name_or_empty(report, report->name),
+		.label = name_or_empty(report, report->label),
+		.members = 1,
+		.kind = kind,
+		.fate = fate};
+}
+
+static void put(const struct spool_report *report, const struct own_holder *holder, struct report_backlog row, bool is_stored)
+{
+	row.group = holder->id;
+	row.epoch = holder->epoch;
+	row.version = (uint64_t)runtime_wall(report->files->runtime);
+	holders_put(node_holders(report->node), &row);
+	if (is_stored && holder->epoch == holder->stored_epoch)
+		holders_settle(node_holders(report->node), &holder->id);
+}
+
+static void put_follower(struct spool_report *report, enum report_fate fate)
 {
 	struct file_input *files = report->files;
 	struct follower_backlog backlog = follower_backlog(files->follower);
+	struct report_backlog row = row_of(report, BACKLOG_FILE, fate);
+	struct holder_counts dismissed;
 
-	file_input_dismiss(files, holders_take_dismissed(node_holders(report->node), &report->follower).lost);
-	row.kind = BACKLOG_FILE;
-	row.group = report->follower;
+	(void)take_dismissal(report, &report->follower, &dismissed);
+	file_input_dismiss(files, u64_min(dismissed.lost, files->gaps.count));
 	row.records = REPORT_UNKNOWN;
 	row.bytes = backlog.bytes;
 	row.lost = files->gaps.count;
 	if (backlog.problem.path)
 		row.stall = backlog.problem.kind == FOLLOWER_NO_MATCH ? STALL_NO_FILE : STALL_UNREADABLE;
 	row.detail = name_or_empty(report, backlog.problem.path ? backlog.problem.path : files->gaps.last);
-	holders_put(node_holders(report->node), HOLDER_OWN, &row);
+	put(report, &report->follower, row, files->gaps.count == files->gaps.stored);
+}
+
+/* Returns whether the ledger of a plain producer is stored with all dismissals. */
+static bool dismiss_groups(struct spool_report *report, msec now)
+{
+	struct spool *spool = report->files->gate->spool;
+	struct holder_counts dismissed;
+
+	if (take_dismissal(report, &report->spool, &dismissed) && spool->producer) {
+		holders_dismiss_groups(spool->producer, now, dismissed);
+		spool_maintain(spool, now);
+		report->awaited_offsets = spool->ops->state(spool->journal).offsets_put;
+	}
+	return spool->ops->state(spool->journal).offsets_synced >= report->awaited_offsets;
 }
 
 void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate)
 {
-	if (!report->node)
+	if (!report->place.directory)
 		return;
-	struct report_backlog row = {.stream = report->stream,
-		.name = name_or_empty(report, report->name),
-		.label = name_or_empty(report, report->label),
-		.members = 1,
-		.fate = fate};
+	struct report_backlog row = row_of(report, BACKLOG_SPOOL, fate);
 
-	report->due = now + UPDATE_EVERY;
 	if (report->files->follower)
-		put_follower(report, row);
-	row.kind = BACKLOG_SPOOL;
-	row.group = report->spool;
+		put_follower(report, fate);
 	row.records = figures.records;
 	row.stall = figures.stall;
 	if (figures.records == REPORT_UNKNOWN) {
@@ -85,21 +165,28 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 		row.bytes = figures.size.bytes;
 		row.oldest_age = msec_max(now - figures.size.written_at, 0);
 	}
-	holders_put(node_holders(report->node), HOLDER_OWN, &row);
+	put(report, &report->spool, row, dismiss_groups(report, now));
+	report->due = now + (is_in_phase(report, HOLDER_STORING) && figures.stall == STALL_NONE ? STORING_POLL : UPDATE_EVERY);
 }
 
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status)
 {
-	struct report_backlog row;
-
-	if (!report->node || !holders_find(node_holders(report->node), now, &report->spool, &row))
+	if (!report->node)
 		return;
 	const struct produce_settings *settings = report->files->settings;
+	struct report_backlog row = row_of(report, BACKLOG_SPOOL, FATE_LEFT);
+	const struct holder_ending ending = {.producer = producer,
+		.has_disk = holders_find(node_holders(report->node), now, &report->spool.id, &row),
+		.is_service = settings->follow || settings->files.count > 0,
+		.cause = status == EXIT_IO                              ? HOLDER_IO_ERROR
+			: status == EXIT_YES || status >= EXIT_DEADLINE ? HOLDER_STOPPED
+									: HOLDER_ERROR};
 
-	if (producer)
-		holders_sum_groups(producer, now, &row);
-	if (status == EXIT_IO ||
-		((settings->follow || settings->files.count > 0) && status != EXIT_YES && status < EXIT_DEADLINE))
-		row.stall = STALL_ENDED;
-	holders_put(node_holders(report->node), HOLDER_OWN, &row);
+	if (!holders_conclude(&ending, now, &row))
+		return;
+	put(report, &report->spool, row, false);
+	if (ending.has_disk && (row.lost > 0 || row.failed > 0 || report->files->gaps.count > 0) &&
+		!holders_choose_server(node_catalog(report->node), &row, &(struct id_table){0}))
+		warn("no daemon is running, so 'mosaik status' cannot report the losses and failures of '%s' until its next start",
+			settings->data);
 }

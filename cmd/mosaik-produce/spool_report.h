@@ -5,10 +5,18 @@
 #include "cmd/mosaik-produce/file_input.h"
 #include "node/holders.h"
 
+struct own_holder {
+	struct id id;
+	const char *epoch_file;
+	uint64_t epoch, stored_epoch;
+};
+
 struct spool_report {
-	struct node *node; /* NULL: there is no data directory, and the functions do nothing */
+	struct node *node; /* NULL: it is not open */
 	struct file_input *files;
-	struct id stream, spool, follower;
+	struct journal_label place; /* without a directory, only the final counts are reported */
+	struct own_holder spool, follower;
+	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */
 	const char *name; /* of the stream; "": it is hidden */
 	char label[ENTRY_NAME_MAX + 1];
 	msec due;

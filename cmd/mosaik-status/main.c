@@ -11,6 +11,8 @@
 #define CATALOG_TIMEOUT 5000   /* msec for the first node to answer, unless -W is given */
 #define SERVER_TIMEOUT 2000    /* msec for daemons and replicas */
 #define OTHER_TIMEOUT 1000     /* msec for the remaining nodes */
+#define ELECTION_WAIT 2500 /* msec after the first request during which a store may still elect a leader */
+#define ELECTION_POLL 200 /* msec */
 
 static const int exit_statuses[] = {
 	[OVERVIEW_HEALTHY] = EXIT_YES, [OVERVIEW_DEGRADED] = EXIT_NO, [OVERVIEW_UNAVAILABLE] = EXIT_UNAVAILABLE};
@@ -41,6 +43,29 @@ static void check_silent_producers(struct network_view *view)
 	view_close(&later);
 }
 
+/* The servers have a round of their own, so that frozen consumers cannot use up their time. */
+static void examine(struct network_view *view, const char *isolation, char *const *stores, size_t count)
+{
+	overview_reset(&view->overview, catalog_client_catalog(view->client));
+	view->overview.isolation = isolation;
+	ask_nodes(view, true, SERVER_TIMEOUT);
+	ask_nodes(view, false, OTHER_TIMEOUT);
+	check_silent_producers(view);
+	policy_census_add_own(&view->overview.census, runtime_access(view->client->runtime));
+	overview_judge(&view->overview, stores, count);
+}
+
+/* Returns false if the pause would end after `until`, or is cancelled. */
+static bool pause_for_election(struct network_view *view, msec until)
+{
+	msec end = catalog_client_now(view->client) + ELECTION_POLL;
+
+	while (end <= until && catalog_client_wait(view->client, false, end))
+		if (catalog_client_now(view->client) >= end)
+			return true;
+	return false;
+}
+
 static int show(struct catalog_client *client, char *const *stores, size_t count)
 {
 	struct network_view view;
@@ -54,17 +79,16 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	isolation_await_peers(client, CATALOG_TIMEOUT - CATALOG_MERGE_WAIT);
 	bool is_isolated = isolation_examine(client, isolation);
 	view = view_open(client, OVERVIEW_PARTS | REPORT_OF_ACCESS);
-	view.overview.isolation = is_isolated ? isolation : NULL;
-	/* The servers have a round of their own, so that frozen consumers cannot use up their time. */
-	ask_nodes(&view, true, SERVER_TIMEOUT);
-	ask_nodes(&view, false, OTHER_TIMEOUT);
-	check_silent_producers(&view);
+	msec until = msec_min(catalog_client_now(client) + ELECTION_WAIT,
+		client->session.deadline - SERVER_TIMEOUT - OTHER_TIMEOUT);
+
+	do
+		examine(&view, is_isolated ? isolation : NULL, stores, count);
+	while (overview_awaits_election(&view.overview) && pause_for_election(&view, until));
 	status = client->over;   /* after -W or a signal, nodes would look silent that had no time to answer */
 	if (status == EXIT_DEADLINE)
 		report("deadline", NULL, "not all nodes answered within the timeout");
 	if (status == 0) {
-		policy_census_add_own(&view.overview.census, screen.access);
-		overview_judge(&view.overview, stores, count);
 		lock_check(&view);
 		screen_print(&screen);
 		status = printed(exit_statuses[view.overview.verdict]);

@@ -161,7 +161,7 @@ static void put_stores(const struct screen *screen, struct listing *listing)
 
 /* ---- backlogs ---- */
 
-enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND };
+enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED, LOST, BACKLOG_KIND, BLOCKED };
 
 static const struct column backlog_columns[] = {
 	{"stream", COLUMN_NAME},
@@ -172,6 +172,7 @@ static const struct column backlog_columns[] = {
 	{"failed", COLUMN_NUMBER},
 	{"lost", COLUMN_NUMBER},
 	{"kind", COLUMN_TEXT},
+	{"blocked", COLUMN_EXTRA_NUMBER},
 	{.name = NULL},
 };
 
@@ -185,6 +186,7 @@ static void put_backlog(struct listing *listing, const struct backlog_row *row)
 	listing_figure(listing, OLDEST, backlogs_oldest_seconds(row));
 	listing_figure(listing, FAILED, row->failed);
 	listing_figure(listing, LOST, row->lost);
+	listing_figure(listing, BLOCKED, row->blocked);
 	put_text(listing, BACKLOG_KIND, backlogs_kind_word(row->kind));
 	listing_end_row(listing);
 }

@@ -31,14 +31,18 @@ groups:
   # Any other fault of a daemon, such as a damaged store, an invalid configuration or a duplicate identity.
   - alert: MosaikFault
     expr: mosaik_troubles > 0
-  # The next three last until the records are retried or dismissed.
+  # The next five last until the records are retried or dismissed.
   - alert: MosaikRecordsLost
     expr: mosaik_backlog_lost_records > 0
   - alert: MosaikDeadLetters
     expr: mosaik_backlog_failed_records > 0
+  - alert: MosaikKeysBlocked
+    expr: mosaik_backlog_blocked_keys > 0
+  - alert: MosaikJobsLost
+    expr: max by (store) (mosaik_store_jobs_lost) > 0
   - alert: MosaikJobsFailed
     expr: max by (store) (mosaik_store_jobs_failed) > 0
-  # A spool cannot write or send, a followed file cannot be read, or their publisher has vanished.
+  # A spool cannot write or send, a followed file cannot be read, their publisher has vanished, or a group is paused.
   - alert: MosaikStalled
     expr: mosaik_backlog_stalled == 1
     for: 1m

@@ -12,7 +12,8 @@
 struct holder {
 	struct report_backlog figures; /* its texts are in `text` */
 	msec posted_at;
-	struct holder_counts dismissed; /* but not yet taken by the holder */
+	uint64_t serial;
+	enum holder_phase phase; /* of an own holder */
 	uint8_t text[];
 };
 
@@ -46,72 +47,104 @@ static bool is_finished(const struct holder *holder)
 		(figures->fate == FATE_LEFT && figures->lost == 0 && figures->failed == 0 && figures->stall == STALL_NONE);
 }
 
-static struct holder_counts at_most(struct holder_counts counts, const struct report_backlog *limit)
+static struct holder_counts larger(struct holder_counts a, struct holder_counts b)
 {
-	return (struct holder_counts){u64_min(counts.lost, limit->lost), u64_min(counts.failed, limit->failed)};
+	return (struct holder_counts){u64_max(a.lost, b.lost), u64_max(a.failed, b.failed)};
 }
 
-static void subtract(struct report_backlog *figures, struct holder_counts counts)
+struct holder_counts holders_remaining(const struct report_backlog *figures)
 {
-	counts = at_most(counts, figures);
-	figures->lost -= counts.lost;
-	figures->failed -= counts.failed;
+	return (struct holder_counts){figures->lost - u64_min(figures->dismissed.lost, figures->lost),
+		figures->failed - u64_min(figures->dismissed.failed, figures->failed)};
 }
 
 /* Finished holders go first, and then the one that has been silent longest. */
-static void evict(struct holder_table *holders)
+static bool is_less_important(const struct holder *a, const struct holder *b)
+{
+	return is_finished(a) != is_finished(b) ? is_finished(a) : a->posted_at < b->posted_at;
+}
+
+static const struct holder *least_important(const struct holder_table *holders)
 {
 	const struct holder *chosen = holders->table.slot[0].value;
 
 	for (size_t i = 1; i < holders->table.count; i++) {
 		const struct holder *holder = holders->table.slot[i].value;
 
-		if (is_finished(holder) != is_finished(chosen) ? is_finished(holder) : holder->posted_at < chosen->posted_at)
+		if (is_less_important(holder, chosen))
 			chosen = holder;
 	}
-	memory_free(id_table_remove(&holders->table, &chosen->figures.group));
+	return chosen;
 }
 
-void holders_put(struct holder_table *holders, msec posted_at, const struct report_backlog *figures)
+static bool is_change(const struct report_backlog *old, const struct report_backlog *new)
 {
-	struct holder *old = id_table_remove(&holders->table, &figures->group);
+	return old->lost != new->lost || old->failed != new->failed || old->stall != new->stall || old->fate != new->fate ||
+		old->epoch != new->epoch || old->dismissed.lost != new->dismissed.lost ||
+		old->dismissed.failed != new->dismissed.failed || (new->fate == FATE_LEFT && old->version != new->version);
+}
 
-	holders->changes += !old || old->figures.lost != figures->lost || old->figures.failed != figures->failed ||
-		old->figures.stall != figures->stall || old->figures.fate != figures->fate ||
-		(figures->fate == FATE_LEFT && old->figures.records != figures->records);
-	if (figures->fate != FATE_DISMISSED) {
-		struct holder *holder = holder_new(figures);
+/* The figures may borrow their texts from the entry that they replace. */
+static struct holder *replace(struct holder_table *holders, msec posted_at, const struct report_backlog *figures)
+{
+	struct holder *old = id_table_remove(&holders->table, &figures->group), *holder = holder_new(figures);
 
-		holder->posted_at = posted_at;
-		if (old) /* the counts of a running plain producer are in its groups */
-			holder->dismissed = figures->kind == BACKLOG_SPOOL && figures->fate == FATE_PRESENT
-				? old->dismissed
-				: at_most(old->dismissed, figures);
-		if (holders->table.count == HOLDERS_MAX)
-			evict(holders);
-		id_table_put(&holders->table, &figures->group, holder);
+	holder->posted_at = posted_at;
+	if (old) {
+		holder->serial = old->serial;
+		holder->phase = old->phase;
+		if (old->figures.epoch == figures->epoch)
+			holder->figures.dismissed = larger(old->figures.dismissed, figures->dismissed);
+		else if (posted_at == HOLDER_OWN)
+			holder->phase = HOLDER_STORING;
 	}
+	if (!old || is_change(&old->figures, &holder->figures)) {
+		holders->changes++;
+		holder->serial = ++holders->serial;
+	}
+	if (holders->table.count == HOLDERS_MAX)
+		memory_free(id_table_remove(&holders->table, &least_important(holders)->figures.group));
+	id_table_put(&holders->table, &figures->group, holder);
 	memory_free(old);
+	return holder;
+}
+
+void holders_put(struct holder_table *holders, const struct report_backlog *figures)
+{
+	const struct holder *old = id_table_get(&holders->table, &figures->group);
+	struct report_backlog own = *figures;
+
+	own.version = u64_max(own.version, old ? old->figures.version + 1 : 1);
+	(void)replace(holders, HOLDER_OWN, &own);
 }
 
 void holders_merge(struct holder_table *holders, msec then, const struct report_backlog *figures)
 {
 	const struct holder *old = id_table_get(&holders->table, &figures->group);
-	struct report_backlog posted = *figures;
+	struct report_backlog merged = *figures;
+	msec posted_at = then - figures->age;
 
-	posted.oldest_age = msec_max(figures->oldest_age - figures->age, 0);
-	if (!old || old->posted_at <= then - figures->age)
-		holders_put(holders, then - figures->age, &posted);
-}
-
-void holders_forget_older(struct holder_table *holders, const struct id *id, msec than)
-{
-	const struct holder *old = id_table_get(&holders->table, id);
-
-	if (!old || old->posted_at >= than)
+	/* Otherwise full tables would pass evicted holders back and forth. */
+	if (!old && holders->table.count == HOLDERS_MAX &&
+		!is_less_important(least_important(holders),
+			&(struct holder){*figures, .posted_at = posted_at - HOLDER_POST_EVERY}))
 		return;
-	memory_free(id_table_remove(&holders->table, id));
-	holders->changes++;
+	merged.oldest_age = msec_max(figures->oldest_age - figures->age, 0);
+	if (merged.fate == FATE_VANISHED)
+		merged.fate = FATE_PRESENT; /* the age shows it */
+	if (old && old->figures.version == figures->version) {
+		merged.fate = u64_max(merged.fate, old->figures.fate);
+		posted_at = msec_max(posted_at, old->posted_at);
+	} else if (old && old->figures.version > figures->version) {
+		merged = old->figures;
+		posted_at = old->posted_at;
+		if (merged.epoch == figures->epoch)
+			merged.dismissed = figures->dismissed;
+	}
+	struct holder *holder = replace(holders, posted_at, &merged);
+
+	if (figures->age == 0)
+		holder->serial = ++holders->serial;
 }
 
 static bool describe(const struct holder *holder, msec now, struct report_backlog *out)
@@ -119,7 +152,6 @@ static bool describe(const struct holder *holder, msec now, struct report_backlo
 	if (!holder)
 		return false;
 	*out = holder->figures;
-	subtract(out, holder->dismissed);
 	out->age = holder->posted_at < now ? msec_min(now - holder->posted_at, REPORT_SPAN_MAX) : 0;
 	if (out->fate == FATE_PRESENT && out->age > HOLDER_SILENCE_MAX)
 		out->fate = FATE_VANISHED;
@@ -145,58 +177,112 @@ bool holders_are_own(const struct holder_table *holders)
 	return holders->table.count > 0 && ((const struct holder *)holders->table.slot[0].value)->posted_at == HOLDER_OWN;
 }
 
-bool holders_has_vanished(const struct holder_table *holders, msec now)
+bool holders_has_running(const struct holder_table *holders, msec now)
 {
 	struct report_backlog figures;
 
 	for (size_t n = 0; holders_at(holders, now, n, &figures); n++)
-		if (figures.fate == FATE_VANISHED)
+		if (figures.fate == FATE_PRESENT)
 			return true;
 	return false;
 }
 
-void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, struct holder_counts counts)
+uint64_t holders_serial_at(const struct holder_table *holders, size_t n)
 {
-	struct holder *holder = id_table_get(&holders->table, id);
-	struct report_backlog shown;
+	return ((const struct holder *)holders->table.slot[n].value)->serial;
+}
 
-	if (!describe(holder, now, &shown))
+/* ---- dismissals ---- */
+
+void holders_dismiss(struct holder_table *holders, const struct report_dismissal *dismissal)
+{
+	struct holder *holder = id_table_get(&holders->table, &dismissal->group);
+
+	if (!holder)
 		return;
-	counts = at_most(counts, &shown);
-	holder->dismissed.lost += counts.lost;
-	holder->dismissed.failed += counts.failed;
-	holders->changes++;
-	if (shown.fate != FATE_PRESENT && counts.lost == shown.lost && counts.failed == shown.failed) {
-		holder->figures.fate = FATE_DISMISSED;
-		holder->posted_at = msec_max(holder->posted_at,
-			now); /* so that it outweighs the copy of a server that is down */
+	struct report_backlog figures = holder->figures;
+	bool is_own = holder->posted_at == HOLDER_OWN;
+
+	if (dismissal->epoch == figures.epoch && (dismissal->lost > 0 || dismissal->failed > 0)) {
+		figures.dismissed = (struct holder_counts){dismissal->lost, dismissal->failed};
+		holder->phase = is_own ? HOLDER_DISMISSED : HOLDER_SETTLED;
+	}
+	if (dismissal->seen >= figures.version && is_own) /* the clock was set back */
+		figures.version = dismissal->seen + 1;
+	else if (dismissal->seen >= figures.version)
+		figures.fate = FATE_DISMISSED;
+	(void)replace(holders, holder->posted_at, &figures);
+}
+
+void holders_end_epoch(struct holder_table *holders, const struct id *stream)
+{
+	for (size_t i = 0; holders_are_own(holders) && i < holders->table.count; i++) {
+		struct holder *holder = holders->table.slot[i].value;
+
+		if (holder->figures.kind == BACKLOG_SPOOL && id_equal(&holder->figures.stream, stream))
+			holder->phase = HOLDER_DISMISSED;
 	}
 }
 
-struct holder_counts holders_take_dismissed(struct holder_table *holders, const struct id *id)
+enum holder_phase holders_phase(const struct holder_table *holders, const struct id *id)
+{
+	const struct holder *holder = id_table_get(&holders->table, id);
+
+	return holder ? holder->phase : HOLDER_SETTLED;
+}
+
+void holders_settle(struct holder_table *holders, const struct id *id)
 {
 	struct holder *holder = id_table_get(&holders->table, id);
-	struct holder_counts counts = {0};
 
-	if (holder) {
-		counts = holder->dismissed;
-		subtract(&holder->figures, counts);
-		holder->dismissed = (struct holder_counts){0};
-	}
-	return counts;
+	if (holder && holder->phase == HOLDER_STORING)
+		holder->phase = HOLDER_SETTLED;
 }
 
-void holders_sum_groups(const struct producer *producer, msec now, struct report_backlog *figures)
+bool holders_are_settled(const struct holder_table *holders)
+{
+	for (size_t i = 0; i < holders->table.count; i++)
+		if (((const struct holder *)holders->table.slot[i].value)->phase != HOLDER_SETTLED)
+			return false;
+	return true;
+}
+
+/* ---- the groups of a plain producer ---- */
+
+void holders_dismiss_groups(struct producer *producer, msec now, struct holder_counts sums)
+{
+	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
+		struct holder_counts own = {u64_min(sums.lost, group.lost), u64_min(sums.failed, group.failed)};
+
+		if (own.lost > 0 || own.failed > 0)
+			producer_dismiss(producer, &group.name, own.lost, own.failed);
+		sums = (struct holder_counts){sums.lost - own.lost, sums.failed - own.failed};
+	}
+}
+
+static void sum_groups(const struct producer *producer, msec now, struct report_backlog *figures)
 {
 	figures->records = 0;
 	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
 		figures->failed += group.failed;
 		figures->lost += group.lost;
+		figures->blocked += group.blocked;
 		if (group.is_archive)
 			continue;
 		figures->records = u64_max(figures->records, group.records);
 		figures->oldest_age = msec_max(figures->oldest_age, msec_min(group.oldest_age, REPORT_SPAN_MAX));
 	}
+}
+
+bool holders_conclude(const struct holder_ending *ending, msec now, struct report_backlog *figures)
+{
+	if (ending->producer)
+		sum_groups(ending->producer, now, figures);
+	if (!ending->has_disk)
+		figures->records = figures->blocked = 0;
+	else if (ending->cause == HOLDER_IO_ERROR || (ending->is_service && ending->cause == HOLDER_ERROR))
+		figures->stall = STALL_ENDED;
+	return ending->has_disk || figures->lost > 0 || figures->failed > 0;
 }
 
 /* ---- the stored form ---- */

@@ -1,9 +1,13 @@
 /*
  * holders.h - the backlogs that are no consumer groups: spools, and followers of files.
  *
- * A node posts its own holders to a server (report_post.c), which reports them, also after the node has stopped. A server that
- * stops posts its holders to another one. Of two copies, the more recent one counts. The stored form is the time of writing in
- * msec since 1970 (8 bytes, big-endian), followed by a POST message.
+ * A node posts its own holders to one server (report_post.c), which copies them to the others (report_share.c). Servers report
+ * them also after the node has stopped. Copies may arrive in any order, and any number of times:
+ *
+ * - The owner gives each update a higher `version`, and the highest one counts.
+ * - The owner starts a new `epoch` whenever it lowers its counts. A dismissal is a total within one epoch, so it is idempotent.
+ *
+ * The stored form is the time of writing in msec since 1970 (8 bytes, big-endian), followed by a POST message.
  */
 #ifndef NODE_HOLDERS_H
 #define NODE_HOLDERS_H
@@ -17,36 +21,54 @@
 #define HOLDER_OWN MSEC_NEVER
 
 struct card;
+struct catalog;
 struct node;
 struct producer;
-
-struct holder_counts {
-	uint64_t lost, failed;
-};
 
 /* Zero-initialised: empty. */
 struct holder_table {
 	struct id_table table; /* by report_backlog.group */
 	uint64_t changes; /* grows with every change that should be posted or stored at once */
+	uint64_t serial; /* grows with those, and with every post of an owner */
 };
 
 void holders_fini(struct holder_table *holders);
-/* Copies the figures. posted_at: the time of the post, or HOLDER_OWN. FATE_DISMISSED removes the holder. */
-void holders_put(struct holder_table *holders, msec posted_at, const struct report_backlog *figures);
-/* Adds figures that were figures->age old at `then`, unless the table has newer ones. */
+/* Copies the figures of an own holder. figures->version: the wall clock in msec, which is raised if necessary. */
+void holders_put(struct holder_table *holders, const struct report_backlog *figures);
+/* Merges figures that were figures->age old at `then`. Only their owner sends the age 0. */
 void holders_merge(struct holder_table *holders, msec then, const struct report_backlog *figures);
-void holders_forget_older(struct holder_table *holders, const struct id *id, msec than); /* than: the time of a post */
 bool holders_are_own(const struct holder_table *holders); /* a node has only its own holders, or only posted ones */
-bool holders_has_vanished(const struct holder_table *holders, msec now); /* any one; it may have moved to another server */
+bool holders_has_running(const struct holder_table *holders, msec now);
 /* Returns false if there are fewer. The texts of *out are borrowed until the next change. */
 bool holders_at(const struct holder_table *holders, msec now, size_t n, struct report_backlog *out);
 bool holders_find(const struct holder_table *holders, msec now, const struct id *id, struct report_backlog *out);
-/* Hides up to these counts until the holder takes them. A holder that has stopped is hidden altogether. */
-void holders_dismiss(struct holder_table *holders, msec now, const struct id *id, struct holder_counts counts);
-/* Returns what was dismissed since the last call. The holder must subtract it from its own counts. */
-struct holder_counts holders_take_dismissed(struct holder_table *holders, const struct id *id);
-/* Adds the counts of all groups of a plain producer to the figures of its spool, which take the lag of the slowest one. */
-void holders_sum_groups(const struct producer *producer, msec now, struct report_backlog *figures);
+uint64_t holders_serial_at(const struct holder_table *holders, size_t n); /* holder_table.serial at its last update */
+struct holder_counts holders_remaining(const struct report_backlog *figures); /* its counts less the dismissed ones */
+
+/* Hides the counts until the owner takes them. A holder whose version is at most dismissal->seen is hidden altogether. */
+void holders_dismiss(struct holder_table *holders, const struct report_dismissal *dismissal);
+/* Makes the owner of this stream's spool start a new epoch, because the counts of one of its groups were lowered. */
+void holders_end_epoch(struct holder_table *holders, const struct id *stream);
+enum holder_phase {
+	HOLDER_SETTLED,
+	HOLDER_DISMISSED, /* the owner must subtract `dismissed` from its counts, and put them with the next epoch */
+	HOLDER_STORING /* the owner must store both, and then call holders_settle */
+};
+enum holder_phase holders_phase(const struct holder_table *holders, const struct id *id);
+void holders_settle(struct holder_table *holders, const struct id *id);
+bool holders_are_settled(const struct holder_table *holders);
+
+struct holder_ending {
+	const struct producer *producer; /* a plain one, whose groups have the counts; or NULL */
+	bool has_disk;
+	bool is_service; /* it should run until it is stopped */
+	enum { HOLDER_STOPPED, HOLDER_ERROR, HOLDER_IO_ERROR } cause;
+};
+
+/* Completes the last figures of a spool, with the lag of its slowest group. Returns whether they must be posted. */
+bool holders_conclude(const struct holder_ending *ending, msec now, struct report_backlog *figures);
+/* Subtracts counts that holders_conclude has summed. */
+void holders_dismiss_groups(struct producer *producer, msec now, struct holder_counts sums);
 
 void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out);
 MUST_CHECK enum error holders_decode(struct holder_table *holders, msec now, msec wall,
@@ -54,6 +76,9 @@ MUST_CHECK enum error holders_decode(struct holder_table *holders, msec now, mse
 
 struct holder_table *node_holders(struct node *node);
 bool holders_is_server(const struct card *card); /* it accepts posts */
+/* Returns the server that the holder prefers, or NULL. excluded: its keys are peer ids. */
+const struct card *holders_choose_server(const struct catalog *catalog, const struct report_backlog *holder,
+	const struct id_table *excluded);
 /* Returns false while the node's last change has not reached a server, and a server may still accept it. */
 bool node_has_posted(const struct node *node);
 

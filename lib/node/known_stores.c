@@ -3,30 +3,59 @@
  */
 #include "node/known_stores.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/memory.h"
 #include "mesh/discovery/group_name.h"
+#include "node/node_card.h"
 #include "node/node_internal.h"
 #include "core/wire/cbor.h"
 #include "streams/protocol/replica_note.h"
 
 #define FORMAT_1_FIELDS 3
-#define FORMAT_2_FIELDS 11
+#define FORMAT_2_FIELDS 14
 #define FILTER_BITS 3 /* for each peer */
+#define UNNAMED "store " /* is followed by the short id */
 
 struct known_stores *node_known_stores(struct node *node)
 {
 	return &node->known_stores;
 }
 
+uint64_t node_known_changes(const struct node *node)
+{
+	return node->known_stores.changes + node->holders.changes;
+}
+
+bool node_knows_running_spool(const struct node *node, msec now)
+{
+	for (size_t i = 0; i < node->known_stores.stores.count; i++) {
+		const struct seen_store *store = node->known_stores.stores.slot[i].value;
+
+		if (store->kind == KNOWN_PRODUCER && store->fate == FATE_PRESENT)
+			return true;
+	}
+	return holders_has_running(&node->holders, now);
+}
+
 bool known_is_daemon(const struct card *card)
 {
 	struct id tag = id_hash(bytes_of_text("bootstrap"));
 
-	return (card->skills & SKILL_RELAYING) != 0 ||
-		(id_set_has(&card->tags, &tag) && (card->groups.count > 0 || (card->skills & SKILL_DURABLE) != 0));
+	return (card->skills & SKILL_RELAYING) != 0 || id_set_has(&card->tags, &tag);
+}
+
+bool known_is_permanent(const struct card *card)
+{
+	return (card->groups.count > 0 || (card->skills & (SKILL_RELAYING | SKILL_DURABLE)) != 0) && known_is_daemon(card);
+}
+
+static bool is_unnamed(const char *listed)
+{
+	return strncmp(listed, UNNAMED, strlen(UNNAMED)) == 0;
 }
 
 static struct seen_store *add(struct known_stores *known, const struct id *id, struct bytes listed)
@@ -43,8 +72,52 @@ static void set_fate(struct known_stores *known, struct seen_store *store, enum 
 {
 	known->changes += store->fate != fate;
 	store->fate = fate;
+	if (fate == FATE_LEFT && store->kind == KNOWN_PRODUCER)
+		store->origin = 0; /* it has posted what its spool holds */
 	if (fate == FATE_PRESENT || store->absent_since == 0)
 		store->absent_since = fate == FATE_PRESENT ? 0 : wall;
+}
+
+/* ---- origins ---- */
+
+static struct id origin_note(const struct id *subject)
+{
+	return id_derive(subject, bytes_of_text("origin"));
+}
+
+/* The text is "d" (disk) or "m" (memory), and the time in hexadecimal. */
+void known_publish_origin(struct node *node, msec now, const struct id *subject, struct known_origin origin)
+{
+	struct id note = origin_note(subject);
+	char text[2 * sizeof origin.created + 2];
+
+	snprintf(text, sizeof text, "%c%" PRIx64, origin.is_on_disk ? 'd' : 'm', origin.created);
+	node_note_set(node, now, &note, origin.created != 0 ? text : NULL);
+}
+
+static struct known_origin origin_of(const struct card *card, const struct id *subject)
+{
+	struct id note = origin_note(subject);
+	const char *text = card_name(card, &note);
+
+	return text ? (struct known_origin){strtoull(text + 1, NULL, 16), text[0] == 'd'} : (struct known_origin){0};
+}
+
+/* Returns false if the card has other, later data. A node that changes its data while it runs was told to do so. */
+static bool follow_origin(struct known_stores *known, struct seen_store *store, const struct card *card,
+	struct known_origin origin)
+{
+	if (store->origin != 0 && origin.created > store->origin && card->version.start != store->witness) {
+		store->rival_revision = known->revision;
+		return false;
+	}
+	if (origin.is_on_disk || (store->origin != 0 && origin.created != store->origin)) {
+		known->changes += store->origin != origin.created;
+		store->origin = origin.is_on_disk ? origin.created : 0;
+	}
+	store->witness = card->version.start;
+	store->origin_revision = known->revision;
+	return true;
 }
 
 /* ---- what is listed ---- */
@@ -52,13 +125,14 @@ static void set_fate(struct known_stores *known, struct seen_store *store, enum 
 struct listing_of {
 	const struct card *card;
 	enum known_kind kind;
-	const char *name; /* NULL: it is not published */
+	const char *name;
+	struct known_origin origin;
 };
 
 /* Version 0.4 does not announce a data directory, but its daemons usually have one. */
 static bool is_durable(const struct card *card)
 {
-	return (card->skills & SKILL_DURABLE) != 0 || ((card->skills & SKILL_POSTS) == 0 && known_is_daemon(card));
+	return (card->skills & SKILL_DURABLE) != 0 || ((card->skills & SKILL_POSTS) == 0 && known_is_permanent(card));
 }
 
 /* A daemon that has lost its key returns as a new node. */
@@ -91,6 +165,20 @@ static bool is_missing(const struct seen_store *store)
 	return (store->fate == FATE_VANISHED || store->fate == FATE_REPLACED) && store->is_durable;
 }
 
+static bool has_its_data(struct known_stores *known, struct seen_store *store, struct listing_of listing)
+{
+	bool is_exact = store->origin != 0 && listing.origin.created != 0;
+
+	if (!is_exact && store->origin != 0 && store->fate == FATE_REPLACED)
+		return false;
+	if (!is_exact && store->kind == KNOWN_STORE && is_missing(store) &&
+		!has_listed(&store->listers, &listing.card->peer, false)) {
+		set_fate(known, store, FATE_REPLACED, store->absent_since);
+		return false;
+	}
+	return listing.origin.created == 0 || follow_origin(known, store, listing.card, listing.origin);
+}
+
 /* Of the nodes that list a store, the entry describes the one that was heard last, and prefers those with a disk. */
 static void observe(struct known_stores *known, const struct id *id, struct listing_of listing)
 {
@@ -98,8 +186,14 @@ static void observe(struct known_stores *known, const struct id *id, struct list
 	const struct card *card = listing.card;
 	bool has_data = listing.kind == KNOWN_DAEMON || is_durable(card);
 
+	if (store && is_unnamed(store->listed) && !is_unnamed(listing.name)) {
+		store = memory_resize(store, sizeof *store + strlen(listing.name) + 1);
+		memcpy(store->listed, listing.name, strlen(listing.name) + 1);
+		id_table_put(&known->stores, id, store);
+		known->changes++;
+	}
 	if (!store) {
-		if (!listing.name || known->stores.count == KNOWN_STORES_MAX)
+		if (known->stores.count == KNOWN_STORES_MAX)
 			return;
 		if (listing.kind == KNOWN_DAEMON)
 			replace_daemons(known, card);
@@ -108,10 +202,9 @@ static void observe(struct known_stores *known, const struct id *id, struct list
 	} else if (store->fate == FATE_DISMISSED && card->version.start == store->version.start &&
 		card->version.update <= store->version.update) {
 		return; /* its node is dead, but not suspected yet */
-	} else if (store->kind == KNOWN_STORE && is_missing(store) && !has_listed(&store->listers, &card->peer, false)) {
-		set_fate(known, store, FATE_REPLACED, store->absent_since);
-		return;
 	}
+	if (!has_its_data(known, store, listing))
+		return;
 	known->changes += !has_listed(&store->listers, &card->peer, true);
 	if (store->revision == known->revision &&
 		(has_data != store->is_durable ? !has_data : card->version.update < store->version.update)) {
@@ -126,26 +219,36 @@ static void observe(struct known_stores *known, const struct id *id, struct list
 	snprintf(store->host, sizeof store->host, "%s", card->host ? card->host : "");
 }
 
+static void observe_group(struct known_stores *known, const struct card *card, const struct id *group)
+{
+	char unnamed[sizeof UNNAMED + ID_SHORT_SIZE] = UNNAMED;
+	const char *listed = card_name(card, group);
+
+	id_format_short(group, unnamed + strlen(UNNAMED));
+	if (!listed || !bytes_equal(group_name_read(listed).kind, bytes_of_text("locks")))
+		observe(known, group,
+			(struct listing_of){card, KNOWN_STORE, listed ? listed : unnamed, origin_of(card, group)});
+}
+
 static void observe_node(struct known_stores *known, const struct card *card)
 {
+	bool may_have_spool = (card->skills & (SKILL_DURABLE | SKILL_POSTS)) != SKILL_POSTS;
 	char id[ID_SHORT_SIZE];
 
 	id_format_short(&card->peer, id);
-	if (known_is_daemon(card))
-		observe(known, &card->peer, (struct listing_of){card, KNOWN_DAEMON, card->host ? card->host : id});
-	for (size_t i = 0; i < card->groups.count; i++) {
-		const char *listed = card_name(card, &card->groups.id[i]);
-
-		if (!listed || !bytes_equal(group_name_read(listed).kind, bytes_of_text("locks")))
-			observe(known, &card->groups.id[i], (struct listing_of){card, KNOWN_STORE, listed});
-	}
-	for (size_t i = 0; card->groups.count == 0 && (card->skills & SKILL_DURABLE) != 0 && i < card->streams.count; i++) {
+	if (known_is_permanent(card))
+		observe(known, &card->peer, (struct listing_of){card, KNOWN_DAEMON, .name = card->host ? card->host : id});
+	for (size_t i = 0; i < card->groups.count; i++)
+		observe_group(known, card, &card->groups.id[i]);
+	for (size_t i = 0; card->groups.count == 0 && may_have_spool && i < card->streams.count; i++) {
 		struct id key = id_derive(&card->peer, bytes_of(card->streams.id[i].byte, ID_SIZE));
 		const char *name = card_name(card, &card->streams.id[i]);
 		struct id note = replica_note_id(&card->streams.id[i]);
 
 		if (!card_name(card, &note)) /* a replica that is stopping may list its stream without the group */
-			observe(known, &key, (struct listing_of){card, KNOWN_PRODUCER, name ? name : id});
+			observe(known, &key,
+				(struct listing_of){card, KNOWN_PRODUCER, name ? name : id,
+					origin_of(card, &card->streams.id[i])});
 	}
 }
 
@@ -158,7 +261,7 @@ static bool has_successor(const struct catalog *catalog, const struct seen_store
 	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
 
-		if (known_is_daemon(card) && card->address_count > 0 && address_equal(&card->address[0], &daemon->address) &&
+		if (known_is_permanent(card) && card->address_count > 0 && address_equal(&card->address[0], &daemon->address) &&
 			strcmp(card->host ? card->host : "", daemon->host) == 0)
 			return true;
 	}
@@ -192,8 +295,9 @@ static void forget_absent(struct known_stores *known, msec wall, msec age_min, b
 	for (size_t i = known->stores.count; i-- > 0;) {
 		const struct seen_store *store = known->stores.slot[i].value;
 		struct id id = known->stores.slot[i].key;
+		bool is_trivial = store->kind == KNOWN_PRODUCER && !store->is_durable && store->fate == FATE_LEFT;
 
-		if (known_stores_age(store, wall) < age_min || (spares_missing && is_missing(store)))
+		if (!is_trivial && (known_stores_age(store, wall) < age_min || (spares_missing && is_missing(store))))
 			continue;
 		memory_free(id_table_remove(&known->stores, &id));
 		known->changes++;
@@ -223,8 +327,12 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	for (size_t i = 0; i < known->stores.count; i++) {
 		struct seen_store *store = known->stores.slot[i].value;
 
-		if (store->revision != known->revision && store->fate <= FATE_VANISHED)
+		if (store->rival_revision == known->revision && store->origin_revision != known->revision) {
+			store->is_durable = true;
+			set_fate(known, store, FATE_REPLACED, wall);
+		} else if (store->revision != known->revision && store->fate <= FATE_VANISHED) {
 			judge_absence(known, wall, catalog, store);
+		}
 	}
 }
 
@@ -241,7 +349,7 @@ msec known_stores_age(const struct seen_store *store, msec wall)
 
 bool known_stores_is_expected(const struct seen_store *store)
 {
-	return store->kind == KNOWN_STORE && store->fate != FATE_DISMISSED;
+	return store->kind == KNOWN_STORE && store->fate != FATE_DISMISSED && !is_unnamed(store->listed);
 }
 
 void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen)
@@ -250,9 +358,40 @@ void known_stores_dismiss(struct known_stores *known, msec wall, const struct id
 
 	if (!store || store->version.update > seen)
 		return;
-	store->version.update = seen;
+	store->version.update = store->dismissed = seen;
+	store->origin = store->rival_revision = 0;
 	set_fate(known, store, FATE_DISMISSED, wall);
 	known->revision = 0; /* a replaced store is listed, which the next scan notes */
+}
+
+bool known_stores_next_ended(const struct known_stores *known, size_t *at, struct report_absent *out)
+{
+	while (*at < known->stores.count) {
+		const struct id_table_slot *slot = &known->stores.slot[(*at)++];
+		const struct seen_store *store = slot->value;
+		bool has_left = store->fate == FATE_LEFT && !id_is_zero(&store->peer);
+
+		*out = (struct report_absent){.id = slot->key,
+			.kind = store->kind,
+			.name = bytes_of_text(store->listed),
+			.fate = has_left ? FATE_LEFT : FATE_DISMISSED,
+			.seen = has_left ? store->version.update : store->dismissed};
+		if (out->seen != 0)
+			return true;
+	}
+	return false;
+}
+
+void known_stores_merge_ended(struct known_stores *known, const struct report_absent *item)
+{
+	struct seen_store *store = id_table_get(&known->stores, &item->id);
+
+	if (!store || store->fate == FATE_PRESENT || store->version.update > item->seen)
+		return;
+	if (item->fate == FATE_DISMISSED)
+		known_stores_dismiss(known, store->absent_since, &item->id, item->seen);
+	else if (item->fate == FATE_LEFT && store->fate == FATE_VANISHED)
+		set_fate(known, store, FATE_LEFT, store->absent_since);
 }
 
 /* ---- the stored forms ---- */
@@ -278,6 +417,9 @@ static void encode_store(const struct id *id, const struct seen_store *store, un
 	cbor_put_uint(out, store->version.update);
 	cbor_put_id(out, &store->listers);
 	cbor_put_text(out, bytes_of_text(store->host));
+	cbor_put_uint(out, store->origin);
+	cbor_put_uint(out, store->witness);
+	cbor_put_uint(out, store->dismissed);
 }
 
 void known_stores_encode(const struct known_stores *known, const struct id *network, unsigned format, struct buffer *out)
@@ -322,6 +464,9 @@ static bool decode_store(struct cbor *in, uint64_t format, struct known_stores *
 
 	if (host.size > 0 && host.size <= ENTRY_HOST_MAX && card_is_name(host))
 		memcpy(store->host, host.data, host.size);
+	store->origin = cbor_uint(in);
+	store->witness = cbor_uint(in);
+	store->dismissed = cbor_uint(in);
 	return true;
 }
 

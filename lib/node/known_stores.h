@@ -2,11 +2,14 @@
  * known_stores.h - the stores, daemons and producers with data that a node has seen, and what has become of them.
  * Reports name those that are absent, so that `status` and backups can tell a complete network from the rest of one.
  *
+ * A card has a note with the origin of each store and spool: the time at which its data was created. If only later origins are
+ * listed, the data was replaced. For nodes without such notes, the identities of the nodes that listed a store stand in.
+ *
  * There are two stored forms. Version 0.4 knows only the first, which has only the stores.
  *
  *      [1, network fingerprint, [[id, listed name, absent since]...]]
  *      [2, network fingerprint, [[id, listed name, absent since, kind, fate, is durable, peer, start, update, listers,
- *          host]...]]
+ *          host, origin, witness, dismissed]...]]
  */
 #ifndef NODE_KNOWN_STORES_H
 #define NODE_KNOWN_STORES_H
@@ -29,6 +32,10 @@ struct seen_store {
 	msec absent_since; /* wall clock; 0: a node lists it */
 	uint64_t revision; /* of the last catalog that listed it */
 	struct id listers; /* a Bloom filter of the nodes that have listed it */
+	uint64_t origin; /* of its data on disk; 0: unknown */
+	uint64_t witness; /* version.start of the last card with that origin */
+	uint64_t origin_revision, rival_revision; /* of the last catalogs with that origin, and with a later one */
+	uint64_t dismissed; /* `seen` of the last dismissal; 0: none */
 	/* The last node that listed it. */
 	struct id peer;
 	struct version version;
@@ -42,23 +49,38 @@ struct known_stores {
 	struct id_table
 		stores; /* struct seen_store; by group id, by the daemon's peer id, or by a hash of producer and stream */
 	uint64_t changes; /* grows whenever the stored form should be written */
+	uint64_t first_unstored; /* set by the owner: the first of node_known_changes that its disk lacks; 0: it has no disk */
 	uint64_t revision; /* of the catalog at the last scan */
 	msec scan_at;
 };
 
 /* The table that the node reports (REPORT_OF_KNOWN_STORES, REPORT_OF_ABSENT). Only the node's owner fills it. */
 struct known_stores *node_known_stores(struct node *node);
+uint64_t node_known_changes(const struct node *node); /* of this table and of the holders, which are stored together */
+bool node_knows_running_spool(const struct node *node, msec now); /* of a producer or a publisher */
 
-bool known_is_daemon(const struct card *card); /* one that stays; the far end of a tunnel does not */
+struct known_origin {
+	uint64_t created; /* msec since 1970; 0: there is no data yet */
+	bool is_on_disk;
+};
+
+/* subject: a group or a stream that the node lists. */
+void known_publish_origin(struct node *node, msec now, const struct id *subject, struct known_origin origin);
+
+bool known_is_daemon(const struct card *card);
+bool known_is_permanent(const struct card *card); /* a daemon that serves something; the far end of a tunnel does not */
 
 /* Call it in every turn. It scans a changed catalog, at an average of at most one peer per millisecond. */
 void known_stores_observe(struct known_stores *known, msec now, const struct catalog *catalog);
 msec known_stores_deadline(const struct known_stores *known, const struct catalog *catalog);
 /* Returns the msec since a node last listed it. */
 msec known_stores_age(const struct seen_store *store, msec wall);
-bool known_stores_is_expected(const struct seen_store *store); /* it is a store, and was not dismissed */
+bool known_stores_is_expected(const struct seen_store *store); /* it is a named store, and was not dismissed */
 /* Has no effect if the entry was listed after `seen`, which is the `update` of a version. It ends when that happens. */
 void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen);
+/* Iterates, from *at = 0, over the dismissals and goodbyes that another node may have missed. *out borrows its name. */
+bool known_stores_next_ended(const struct known_stores *known, size_t *at, struct report_absent *out);
+void known_stores_merge_ended(struct known_stores *known, const struct report_absent *item);
 
 void known_stores_encode(const struct known_stores *known, const struct id *network, unsigned format, struct buffer *out);
 /* Reads either form, and adds the entries that `out` lacks, or none. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK. */

@@ -4,6 +4,7 @@
  * Both speak one protocol. A link that a client opened belongs to the client, every other one to the groups machine. The owner
  * of a client's link is remembered until the last event of the link, which may come after the client is gone.
  */
+#include "consensus/member/lineage_id.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "node/node_gate.h"
@@ -139,6 +140,19 @@ const struct admission *node_group_admission(const struct node *node, const stru
 
 /* ---- groups ---- */
 
+/* A history that an older version created has no time, and gets the lowest one. */
+static void publish_origin(struct node *node, msec now, const struct id *id)
+{
+	const struct group *group = groups_find(node->groups, id);
+	struct group_hello hello = {0};
+
+	if (group)
+		group_hello(group, &hello);
+	msec created = id_is_zero(&hello.lineage) ? 0 : msec_max(lineage_id_created(&hello.lineage), 1);
+
+	known_publish_origin(node, now, id, (struct known_origin){(uint64_t)created, hello.durable});
+}
+
 void node_show_group(struct node *node, msec now, const struct id *group, const struct node_group *join)
 {
 	struct card *card = announce_card(node->announce);
@@ -182,6 +196,7 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 	else
 		node_show_group(node, now, group_id(group), join);
 	introduce_new_group(node, now, group_id(group));
+	publish_origin(node, now, group_id(group));
 	node_gate_review(node, now);
 	return OK;
 }
@@ -198,6 +213,7 @@ static void quit(struct node *node, msec now, struct id group)
 	node->outbox.protocol = PROTOCOL_GROUPS;
 	node_names_remove(node, &group);
 	groups_remove(node->groups, now, &group, &node->outbox);
+	publish_origin(node, now, &group);
 	id_set_remove(&card->machines, &group);
 	node_card_remove(node, now, &card->groups, &group);
 }
@@ -253,6 +269,8 @@ bool node_next_group_fact(struct node *node, struct node_fact *fact)
 		fact->kind = NODE_GROUP;
 		fact->group_fact = told.fact;
 		node_gate_on_fact(node, node->now, &told.fact);
+		if (told.fact.kind == GROUP_ONLINE || told.fact.kind == GROUP_VOTERS || told.fact.kind == GROUP_DISSOLVED)
+			publish_origin(node, node->now, &told.group);
 	}
 	return true;
 }

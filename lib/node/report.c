@@ -6,6 +6,8 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/table.h"
+#include "node/holders.h"
+#include "node/node.h"
 #include "node/report_internal.h"
 #include "core/wire/protocol.h"
 
@@ -23,11 +25,13 @@ struct report_link {
 	bool is_reader;       /* incoming: it has requested parts */
 	size_t outstanding;   /* incoming: bytes sent and not acknowledged */
 	msec idle_at;         /* incoming: idle deadline; MSEC_NEVER: already closed */
+	struct dismissal_log dismissals; /* incoming */
 };
 
 struct reports {
 	struct node *node;
 	struct poster poster;
+	struct sharer sharer;
 	struct number_table links;       /* struct report_link, until unlinked */
 	size_t accepted, readers;
 	struct queue facts;              /* struct report_fact */
@@ -37,7 +41,7 @@ struct reports *reports_new(struct node *node)
 {
 	struct reports *reports = memory_new(sizeof *reports);
 
-	reports->node = reports->poster.node = node;
+	reports->node = reports->poster.node = reports->sharer.node = node;
 	return reports;
 }
 
@@ -50,6 +54,7 @@ void reports_free(struct reports *reports)
 		blob_drop(fact.message);
 	queue_fini(&reports->facts);
 	id_table_fini(&reports->poster.failed);
+	id_table_free_all(&reports->sharer.servers);
 	memory_free(reports);
 }
 
@@ -93,7 +98,14 @@ void reports_dismiss(struct reports *reports, link_id link, const struct report_
 
 bool reports_have_posted(const struct reports *reports)
 {
-	return poster_is_done(&reports->poster);
+	return poster_is_done(&reports->poster) && sharer_is_done(&reports->sharer);
+}
+
+bool reports_is_copy(const struct reports *reports, const struct report_backlog *holder)
+{
+	const struct card *best = holders_choose_server(node_catalog(reports->node), holder, &(struct id_table){0});
+
+	return best && sharer_reaches(&reports->sharer, &best->peer);
 }
 
 void reports_close(struct reports *reports, link_id link, struct outbox *out)
@@ -184,8 +196,8 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 	if (!link) {
 		if (opened->id % 2 == 1)
 			accept(reports, now, opened, out);
-		else
-			poster_on_linked(&reports->poster, now, opened->id, out);
+		poster_on_linked(&reports->poster, now, opened->id, out);
+		sharer_on_linked(&reports->sharer, now, opened->id, out);
 		return;
 	}
 	link->peer = opened->peer;
@@ -202,6 +214,7 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 
 	(void)out;
 	poster_on_unlinked(&reports->poster, now, id);
+	sharer_on_unlinked(&reports->sharer, now, id);
 	if (!link)
 		return;
 	if (link->is_outgoing && !link->is_held)
@@ -230,8 +243,10 @@ static void answer(struct reports *reports, msec now, link_id id, struct report_
 		reports->readers++;
 	}
 	link->idle_at = now + REPORT_IDLE;
+	if (message->kind == REPORT_ASK)
+		link->outstanding += report_send_receipt(reports->node, &link->dismissals, id, out);
 	if (message->kind == REPORT_DISMISS)
-		report_accept_dismissal(reports->node, now, &from, &message->dismissal);
+		report_accept_dismissal(reports->node, now, &from, &message->dismissal, &link->dismissals);
 	else if (message->kind == REPORT_POST)
 		link->outstanding += report_accept_post(reports->node, now, &from, message, out);
 	else
@@ -246,8 +261,10 @@ static enum error receive(void *self, msec now, link_id id, struct blob *blob, s
 	const struct report_link *link = number_table_get(&reports->links, id);
 	struct report_message message;
 
-	if (!link) /* it is the poster's, or we have closed it */
+	if (!link) { /* it is the sharer's or the poster's, or we have closed it */
+		sharer_on_answer(&reports->sharer, now, id);
 		return poster_receive(&reports->poster, now, id, blob_bytes(blob), out);
+	}
 	if (report_decode(blob_bytes(blob), &message) != OK || link->is_outgoing != (message.kind == REPORT_TELL))
 		return ERROR_MALFORMED;
 	if (link->is_outgoing && !link->is_held)
@@ -277,6 +294,7 @@ static void tick(void *self, msec now, struct outbox *out)
 	struct reports *reports = self;
 
 	poster_tick(&reports->poster, now, out);
+	sharer_tick(&reports->sharer, now, out);
 	for (size_t i = 0; i < reports->links.count; i++) {
 		struct report_link *link = reports->links.slot[i].value;
 
@@ -292,7 +310,7 @@ static void tick(void *self, msec now, struct outbox *out)
 static msec deadline(const void *self)
 {
 	const struct reports *reports = self;
-	msec due = poster_deadline(&reports->poster);
+	msec due = msec_min(poster_deadline(&reports->poster), sharer_deadline(&reports->sharer));
 
 	for (size_t i = 0; i < reports->links.count; i++) {
 		const struct report_link *link = reports->links.slot[i].value;

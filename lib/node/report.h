@@ -4,13 +4,12 @@
  *
  *      A -> B  ASK   [1, parts]            parts: bit mask of enum report_part
  *      B -> A  TELL  [2, rest, [item...]]  rest: 0 complete, 1 more messages follow, 2 truncated
- *      A -> B  POST  [3, [item...]]        the holders of a client (holders.h); B answers with an empty TELL
- *      A -> B  DISMISS  [4, subject, group, lost, failed, seen]   has no answer. B passes it on to the client of a holder
+ *      A -> B  POST  [3, [item...]]        holders (holders.h) and ended absences; B answers with an empty TELL
+ *      A -> B  DISMISS  [4, subject, group, lost, failed, seen, epoch, retries]   later reports on the link have a RECEIPT
  *
  * Any node or client of the network may request a report. A report never includes the content of a group or stream. The link
  * stays open for the next request. Only peers with SKILL_REPORTING support the protocol. report_wire.h defines the items. POST
- * and DISMISS need SKILL_POSTS. To
- * keep the connection to its relay alive, a node periodically sends a request without parts.
+ * and DISMISS need SKILL_POSTS. To keep the connection to its relay alive, a node periodically sends a request without parts.
  */
 #ifndef NODE_REPORT_H
 #define NODE_REPORT_H

@@ -7,6 +7,7 @@
 #include "core/base/memory.h"
 #include "consensus/member/group_gate.h"
 #include "consensus/member/group_role.h"
+#include "node/fault_note.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
 #include "node/version.h"
@@ -170,8 +171,10 @@ void node_set_fault(struct node *node, const char *about, struct node_fault faul
 		memory_free(trouble->name);
 		memory_free(trouble);
 	}
-	if (!fault.text)
+	if (!fault.text) {
+		fault_note_publish(node, fault.kind, fault.name);
 		return;
+	}
 	trouble = memory_new(sizeof *trouble);
 	*trouble = (struct node_trouble){memory_copy_text(about), memory_copy_text(fault.text), fault.code,
 		memory_copy_text(fault.kind ? fault.kind : ""), memory_copy_text(fault.name ? fault.name : ""), node->troubles};
@@ -179,6 +182,7 @@ void node_set_fault(struct node *node, const char *about, struct node_fault faul
 		trouble->text[size - 1] = '\0';      /* the text is too long, or ends inside a UTF-8 sequence */
 	ASSERT(trouble->text[0]);
 	node->troubles = trouble;
+	fault_note_publish(node, fault.kind, fault.name);
 }
 
 static void add_links(struct builder *builder)
@@ -221,6 +225,9 @@ static void add_group(struct builder *builder, const struct group *group)
 			.jobs_ready = figures.jobs_ready,
 			.jobs_running = figures.jobs_running,
 			.jobs_failed = figures.jobs_failed,
+			.has_job_history = figures.jobs_ready != STATE_FIGURE_NONE,
+			.jobs_lost = figures.jobs_lost,
+			.jobs_age = figures.jobs_age,
 			.locks_held = figures.locks_held}};
 	group_status(group, &item.group.status);
 	/* This tells a reader which of two histories does not serve clients. */
@@ -429,6 +436,8 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 					.in_flight = backlog.in_flight,
 					.failed = backlog.failed,
 					.lost = backlog.lost,
+					.blocked = backlog.blocked,
+					.stall = backlog.is_paused ? STALL_PAUSED : STALL_NONE,
 					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});
@@ -442,8 +451,10 @@ static void add_backlogs(struct builder *builder)
 
 	for (size_t n = 0; (producer = streams_producer(builder->node->streams, n)) != NULL; n++)
 		add_backlog(builder, producer);
-	for (size_t n = 0; holders_at(&builder->node->holders, builder->now, n, &holder.backlog); n++)
+	for (size_t n = 0; holders_at(&builder->node->holders, builder->now, n, &holder.backlog); n++) {
+		holder.backlog.is_copy = reports_is_copy(builder->node->reports, &holder.backlog);
 		add_item(builder, &holder);
+	}
 }
 
 /* ---- access control ---- */

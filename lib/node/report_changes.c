@@ -3,7 +3,6 @@
  */
 #include <stdio.h>
 
-#include "core/base/minmax.h"
 #include "mesh/access/host_certificate.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
@@ -41,81 +40,94 @@ static size_t send(link_id link, struct blob *message, struct outbox *out)
 	return size;
 }
 
-size_t report_accept_post(struct node *node, msec now, const struct link *link, struct report_message *post, struct outbox *out)
+/* Answers an owner that lacks a dismissal, or whose version is too low. Returns the size of that message. */
+static size_t accept_holder(struct node *node, msec now, const struct link *link, const struct report_backlog *figures,
+	struct outbox *out)
 {
 	struct report_backlog known;
+
+	if (holders_are_own(&node->holders) ||
+		!(is_of_server(link) || may_use(link, ACCESS_WRITE, &figures->stream, figures->name)) ||
+		(holders_find(&node->holders, now, &figures->group, &known) && !id_equal(&known.stream, &figures->stream)))
+		return 0;
+	holders_merge(&node->holders, now, figures);
+	if (figures->age > 0 || !holders_find(&node->holders, now, &figures->group, &known) ||
+		(known.version == figures->version && known.dismissed.lost == figures->dismissed.lost &&
+			known.dismissed.failed == figures->dismissed.failed))
+		return 0;
+	const struct report_dismissal dismissal = {known.stream, known.group, known.dismissed.lost, known.dismissed.failed,
+		known.version, .epoch = known.epoch};
+
+	return send(link->id, report_encode_dismiss(&dismissal), out);
+}
+
+size_t report_accept_post(struct node *node, msec now, const struct link *link, struct report_message *post, struct outbox *out)
+{
 	struct report_item item;
 	size_t size = 0;
 
-	while (report_next_item(post, &item)) {
-		const struct report_backlog *figures = &item.backlog;
-
-		if (item.kind != REPORT_HOLDER ||
-			!(is_of_server(link) || may_use(link, ACCESS_WRITE, &figures->stream, figures->name)) ||
-			(holders_find(&node->holders, now, &figures->group, &known) &&
-				!id_equal(&known.stream, &figures->stream)))
-			continue;
-		holders_merge(&node->holders, now, figures);
-		if (figures->fate != FATE_PRESENT || figures->age > 0)
-			continue; /* the sender could not apply a dismissal */
-		struct holder_counts counts = holders_take_dismissed(&node->holders, &figures->group);
-		const struct report_dismissal dismissal = {figures->stream, figures->group, counts.lost, counts.failed,
-			.seen = 0};
-
-		if (counts.lost > 0 || counts.failed > 0)
-			size += send(link->id, report_encode_dismiss(&dismissal), out);
-	}
+	while (report_next_item(post, &item))
+		if (item.kind == REPORT_HOLDER)
+			size += accept_holder(node, now, link, &item.backlog, out);
+		else if (item.kind == REPORT_ABSENT && is_of_server(link))
+			known_stores_merge_ended(&node->known_stores, &item.absent);
 	return size + send(link->id, report_encode_tell(REPORT_COMPLETE, 0, bytes_of(NULL, 0)), out);
 }
 
-/* A stopped producer has posted the sums over its groups. */
-static void dismiss_sums(struct producer *producer, msec now, struct holder_counts left)
+/* Returns the number of records that are retried. */
+static uint64_t change_group(struct node *node, const struct report_dismissal *dismissal)
 {
-	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
-		struct holder_counts own = {u64_min(left.lost, group.lost), u64_min(left.failed, group.failed)};
-
-		producer_dismiss(producer, &group.name, own.lost, own.failed);
-		left = (struct holder_counts){left.lost - own.lost, left.failed - own.failed};
-	}
-}
-
-void report_apply_own_dismissal(struct node *node, msec now, const struct report_dismissal *dismissal)
-{
-	const struct holder_counts counts = {dismissal->lost, dismissal->failed};
-	struct report_backlog holder;
 	struct producer *producer;
+	uint64_t retried = 0;
 
-	if (!holders_find(&node->holders, now, &dismissal->group, &holder))
-		return;
-	holders_dismiss(&node->holders, now, &dismissal->group, counts);
-	for (size_t n = 0; holder.kind == BACKLOG_SPOOL && (producer = streams_producer(node->streams, n)) != NULL; n++) {
-		struct id stream = producer_stream(producer);
-
-		if (id_equal(&stream, &holder.stream))
-			dismiss_sums(producer, now, counts);
-	}
-}
-
-void report_accept_dismissal(struct node *node, msec now, const struct link *link, const struct report_dismissal *dismissal)
-{
-	const char *name = card_name(announce_card(node->announce), &dismissal->subject);
-	struct report_backlog holder;
-	struct producer *producer;
-	bool is_allowed = holders_find(&node->holders, now, &dismissal->group, &holder) &&
-		may_dismiss(link, &holder.stream, holder.name);
-
-	if (is_allowed && dismissal->seen == DISMISSAL_OF_COPY)
-		holders_forget_older(&node->holders, &dismissal->group, HOLDER_OWN);
-	else if (is_allowed)
-		holders_dismiss(&node->holders, now, &dismissal->group,
-			(struct holder_counts){dismissal->lost, dismissal->failed});
-	if (id_is_zero(&dismissal->group) && is_of_server(link))
-		known_stores_dismiss(&node->known_stores, catalog_wall(&node->catalog, now), &dismissal->subject,
-			dismissal->seen);
 	for (size_t n = 0; (producer = streams_producer(node->streams, n)) != NULL; n++) {
 		struct id stream = producer_stream(producer);
 
-		if (id_equal(&stream, &dismissal->subject) && may_dismiss(link, &stream, bytes_of_text(name ? name : "")))
+		if (!id_equal(&stream, &dismissal->subject))
+			continue;
+		if (dismissal->retries)
+			retried += producer_retry_group(producer, &dismissal->group);
+		else
 			producer_dismiss(producer, &dismissal->group, dismissal->lost, dismissal->failed);
+		holders_end_epoch(&node->holders, &stream);
 	}
+	return retried;
+}
+
+void report_accept_dismissal(struct node *node, msec now, const struct link *link, const struct report_dismissal *dismissal,
+	struct dismissal_log *log)
+{
+	const char *name = card_name(announce_card(node->announce), &dismissal->subject);
+	struct report_backlog target = {.stream = dismissal->subject, .name = bytes_of_text(name ? name : "")};
+	bool is_holder = holders_find(&node->holders, now, &dismissal->group, &target);
+
+	if (id_is_zero(&dismissal->group) && is_of_server(link))
+		known_stores_dismiss(&node->known_stores, catalog_wall(&node->catalog, now), &dismissal->subject,
+			dismissal->seen);
+	else if (id_is_zero(&dismissal->group))
+		log->receipt.refused_absences++;
+	else if (!may_dismiss(link, &target.stream, target.name))
+		log->receipt.refused_backlogs++;
+	else if (is_holder)
+		holders_dismiss(&node->holders, dismissal);
+	else
+		log->receipt.retried += change_group(node, dismissal);
+	log->messages++;
+	log->changes = node_known_changes(node);
+}
+
+size_t report_send_receipt(const struct node *node, const struct dismissal_log *log, link_id link, struct outbox *out)
+{
+	struct report_item item = {.kind = REPORT_RECEIPT, .receipt = log->receipt};
+	uint64_t unstored = node->known_stores.first_unstored;
+	struct buffer items = {0};
+
+	if (log->messages == 0)
+		return 0;
+	item.receipt.is_stored = (unstored == 0 || log->changes < unstored) && holders_are_settled(&node->holders);
+	report_put_item(&items, &item);
+	size_t size = send(link, report_encode_tell(REPORT_MORE, 1, buffer_bytes(&items)), out);
+
+	buffer_fini(&items);
+	return size;
 }

@@ -1,9 +1,7 @@
 /*
- * report_post.c - posts the holders of a client to one server. A server that stops becomes a client.
+ * report_post.c - posts the holders of a client to one server.
  *
- * The choice of the server depends only on the catalog, so a client that starts again replaces its earlier figures. A client
- * that has moved to another server keeps trying the better ones. It withdraws its figures from the old server once the new one
- * has them.
+ * The choice of the server depends only on the catalog. A client that has moved to another server keeps trying the better ones.
  */
 #include <string.h>
 
@@ -11,20 +9,17 @@
 #include "node/report_internal.h"
 
 /* All times are in msec. */
-#define ANSWER_WITHIN 3000
 #define SEARCH_EVERY 10000
 #define SEARCH_SOON 500 /* while no server has the figures */
 
 static bool is_active(const struct poster *poster)
 {
-	const struct node *node = poster->node;
-
-	return node->holders.table.count > 0 && (node->departed || holders_are_own(&node->holders));
+	return holders_are_own(&poster->node->holders);
 }
 
 bool holders_is_server(const struct card *card)
 {
-	return (card->skills & SKILL_POSTS) != 0 && (known_is_daemon(card) || card->groups.count > 0);
+	return (card->skills & SKILL_POSTS) != 0 && (known_is_permanent(card) || card->groups.count > 0);
 }
 
 /* 0: the node accepts no post. The daemon of the client's own host is best, because its metrics cover that host. */
@@ -39,24 +34,23 @@ static int rank_of(const struct card *card, struct bytes label)
 	return size > 0 && size < label.size && memcmp(label.data, card->host, size) == 0 && label.data[size] == ':' ? 3 : 2;
 }
 
-/* Returns the best server that has not failed, or NULL. Equal ones are ordered by rendezvous hashing. */
-static const struct card *choose(const struct poster *poster)
+/* Equal servers are ordered by rendezvous hashing. All holders of a directory have one label, and so one server. */
+const struct card *holders_choose_server(const struct catalog *catalog, const struct report_backlog *holder,
+	const struct id_table *excluded)
 {
 	const struct card *best = NULL;
 	const struct catalog_peer *peer;
-	struct report_backlog holder;
 	struct id best_score = {{0}};
 	int best_rank = 1;
 
-	(void)holders_at(&poster->node->holders, 0, 0, &holder);
-	for (size_t at = 0; (peer = catalog_next(&poster->node->catalog, &at)) != NULL;) {
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
-		int rank = rank_of(card, holder.label);
+		int rank = rank_of(card, holder->label);
 
-		if (rank < best_rank || id_table_get(&poster->failed, &card->peer) ||
-			id_equal(&card->peer, &poster->node->catalog.self))
+		if (rank < best_rank || id_table_get(excluded, &card->peer))
 			continue;
-		struct id score = id_derive(&holder.group, bytes_of(card->peer.byte, ID_SIZE));
+		struct id score = id_derive(&card->peer,
+			holder->label.size > 0 ? holder->label : bytes_of(holder->stream.byte, ID_SIZE));
 
 		if (rank > best_rank || id_compare(&score, &best_score) >= 0) {
 			best = card;
@@ -67,25 +61,39 @@ static const struct card *choose(const struct poster *poster)
 	return best;
 }
 
-static void post(struct poster *poster, msec now, struct post_link *link, bool withdraws, struct outbox *out)
+static const struct card *choose(const struct poster *poster)
 {
-	const struct holder_table *holders = &poster->node->holders;
-	struct report_item item = {.kind = REPORT_HOLDER};
-	struct buffer items = {0};
-	size_t count = 0;
+	struct report_backlog holder;
 
-	for (size_t n = 0; holders_at(holders, now, n, &item.backlog); n++) {
-		if (withdraws)
-			item.backlog.fate = FATE_DISMISSED;
-		report_put_item(&items, &item);
-		count++;
-		if (n + 1 < holders->table.count && items.size < FRAME_REPORT_MAX / 2)
-			continue;
-		outbox_send(out, link->id, report_encode_post(count, buffer_bytes(&items)));
-		buffer_fini(&items);
-		count = 0;
-	}
-	link->answer_by = now + ANSWER_WITHIN;
+	(void)holders_at(&poster->node->holders, 0, 0, &holder);
+	return holders_choose_server(&poster->node->catalog, &holder, &poster->failed);
+}
+
+void post_batch_send(struct post_batch *batch)
+{
+	outbox_send(batch->out, batch->link, report_encode_post(batch->count, buffer_bytes(&batch->items)));
+	buffer_fini(&batch->items);
+	batch->count = 0;
+	batch->messages++;
+}
+
+void post_batch_add(struct post_batch *batch, const struct report_item *item)
+{
+	if (batch->items.size >= FRAME_REPORT_MAX / 2)
+		post_batch_send(batch);
+	report_put_item(&batch->items, item);
+	batch->count++;
+}
+
+static void post(struct poster *poster, msec now, struct post_link *link, struct outbox *out)
+{
+	struct report_item item = {.kind = REPORT_HOLDER};
+	struct post_batch batch = {.link = link->id, .out = out};
+
+	for (size_t n = 0; holders_at(&poster->node->holders, now, n, &item.backlog); n++)
+		post_batch_add(&batch, &item);
+	post_batch_send(&batch);
+	link->answer_by = now + POST_ANSWER_WITHIN;
 	link->changes = poster->node->holders.changes;
 }
 
@@ -97,7 +105,7 @@ static struct post_link *link_of(struct poster *poster, link_id id)
 void poster_on_linked(struct poster *poster, msec now, link_id link, struct outbox *out)
 {
 	if (link == poster->trial.id)
-		post(poster, now, &poster->trial, false, out);
+		post(poster, now, &poster->trial, out);
 }
 
 void poster_on_unlinked(struct poster *poster, msec now, link_id link)
@@ -122,7 +130,7 @@ enum error poster_receive(struct poster *poster, msec now, link_id link, struct 
 	if (report_decode(message, &read) != OK || (read.kind != REPORT_TELL && read.kind != REPORT_DISMISS))
 		return ERROR_MALFORMED;
 	if (read.kind == REPORT_DISMISS) {
-		report_apply_own_dismissal(poster->node, now, &read.dismissal);
+		holders_dismiss(&poster->node->holders, &read.dismissal);
 		return OK;
 	}
 	answered->answer_by = MSEC_NEVER;
@@ -130,10 +138,8 @@ enum error poster_receive(struct poster *poster, msec now, link_id link, struct 
 	poster->post_at = now + HOLDER_POST_EVERY;
 	if (answered == &poster->current)
 		return OK;
-	if (poster->current.id != 0) {
-		post(poster, now, &poster->current, true, out);
+	if (poster->current.id != 0)
 		outbox_close(out, poster->current.id, OK);
-	}
 	poster->current = poster->trial;
 	poster->trial.id = 0;
 	return OK;
@@ -146,7 +152,7 @@ static void search(struct poster *poster, msec now, struct outbox *out)
 	poster->searched_peers = poster->node->catalog.live;
 	if (best && (poster->current.id == 0 || !id_equal(&best->peer, &poster->current.peer))) {
 		poster->trial = (struct post_link){outbox_connect(out, &(struct dial){.peer = best->peer}), best->peer,
-			.answer_by = now + ANSWER_WITHIN};
+			.answer_by = now + POST_ANSWER_WITHIN};
 		return;
 	}
 	id_table_fini(&poster->failed);
@@ -182,7 +188,7 @@ void poster_tick(struct poster *poster, msec now, struct outbox *out)
 	if (now >= search_due(poster))
 		search(poster, now, out);
 	if (now >= post_due(poster))
-		post(poster, now, &poster->current, false, out);
+		post(poster, now, &poster->current, out);
 }
 
 msec poster_deadline(const struct poster *poster)

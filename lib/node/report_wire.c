@@ -12,7 +12,7 @@
 #include "core/wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
-#define LAYOUT_MAX 18 /* fields that this version knows, without the kind */
+#define LAYOUT_MAX 24 /* fields that this version knows, without the kind */
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -52,11 +52,10 @@ enum report_encoding {
 		member)
 
 #define BACKLOG_FIELDS \
-	{FIELD(backlog.stream), FIELD(backlog.group), FIELD_AS(AS_OPTIONAL_TEXT, backlog.label), FIELD(backlog.members), \
+	FIELD(backlog.stream), FIELD(backlog.group), FIELD_AS(AS_OPTIONAL_TEXT, backlog.label), FIELD(backlog.members), \
 		FIELD(backlog.offset), FIELD(backlog.records), FIELD(backlog.bytes), FIELD(backlog.in_flight), \
 		FIELD(backlog.failed), FIELD(backlog.oldest_age), FIELD(backlog.is_archive), FIELD(backlog.lost), \
-		FIELD(backlog.kind), FIELD(backlog.stall), FIELD(backlog.fate), FIELD(backlog.age), \
-		FIELD_AS(AS_OPTIONAL_TEXT, backlog.name), FIELD_AS(AS_OPTIONAL_TEXT, backlog.detail)}
+		FIELD(backlog.blocked), FIELD(backlog.stall)
 
 static const struct report_field {
 	enum report_encoding encoding; /* 0: no more fields */
@@ -68,7 +67,8 @@ static const struct report_field {
 		FIELD_AS(AS_FIGURE, group.entries), FIELD(group.status.health), FIELD_AS(AS_FIGURE, group.disk_used),
 		FIELD_AS(AS_FIGURE, group.disk_free), FIELD_AS(AS_FIGURE, group.jobs_ready),
 		FIELD_AS(AS_FIGURE, group.jobs_running), FIELD_AS(AS_FIGURE, group.jobs_failed),
-		FIELD_AS(AS_FIGURE, group.locks_held)},
+		FIELD_AS(AS_FIGURE, group.locks_held), FIELD(group.has_job_history), FIELD_AS(AS_FIGURE, group.jobs_lost),
+		FIELD_AS(AS_FIGURE, group.jobs_age)},
 	[REPORT_PRODUCER] = {FIELD(producer.stream), FIELD(producer.records), FIELD(producer.subscribers),
 		FIELD(producer.waiting)},
 	[REPORT_SUBSCRIBER] = {FIELD(subscriber.stream), FIELD(subscriber.peer), FIELD(subscriber.records),
@@ -82,7 +82,7 @@ static const struct report_field {
 		FIELD(counted[5]), FIELD(counted[6]), FIELD(counted[7]), FIELD(counted[8]), FIELD(counted[9]),
 		FIELD(counted[10]), FIELD(counted[11]), FIELD(counted[12]), FIELD(counted[13])},
 	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
-	[REPORT_BACKLOG] = BACKLOG_FIELDS,
+	[REPORT_BACKLOG] = {BACKLOG_FIELDS},
 	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
@@ -100,7 +100,11 @@ static const struct report_field {
 	[REPORT_UNCERTIFIED] = {FIELD(sighting.address), FIELD(sighting.is_client), FIELD(sighting.age)},
 	[REPORT_REFUSALS] = {FIELD(refusals.sent), FIELD(refusals.received)},
 	[REPORT_KNOWN_STORE] = {FIELD(known.group), FIELD(known.listed), FIELD(known.age)},
-	[REPORT_HOLDER] = BACKLOG_FIELDS,
+	[REPORT_HOLDER] = {BACKLOG_FIELDS, FIELD(backlog.kind), FIELD(backlog.fate), FIELD(backlog.age),
+		FIELD_AS(AS_OPTIONAL_TEXT, backlog.name), FIELD_AS(AS_OPTIONAL_TEXT, backlog.detail), FIELD(backlog.version),
+		FIELD(backlog.epoch), FIELD(backlog.dismissed.lost), FIELD(backlog.dismissed.failed), FIELD(backlog.is_copy)},
+	[REPORT_RECEIPT] = {FIELD(receipt.refused_backlogs), FIELD(receipt.refused_absences), FIELD(receipt.retried),
+		FIELD(receipt.is_stored)},
 	[REPORT_ABSENT] = {FIELD(absent.id), FIELD(absent.kind), FIELD(absent.name), FIELD_AS(AS_OPTIONAL_TEXT, absent.host),
 		FIELD(absent.peer), FIELD(absent.fate), FIELD(absent.is_durable), FIELD(absent.seen), FIELD(absent.age)},
 };
@@ -109,7 +113,8 @@ _Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
 /* Older versions omit this many fields at the end of a layout. */
 static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1};
 /* Version 0.4 omits this many, which follow the optional ones. They too are all present or all absent. */
-static const uint8_t newer_fields[REPORT_KINDS] = {[REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 7};
+static const uint8_t newer_fields[REPORT_KINDS] = {
+	[REPORT_GROUP] = 3, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3};
 
 static size_t layout_size(enum report_kind kind)
 {
@@ -203,8 +208,11 @@ static bool needs_newer_fields(const struct report_item *item)
 {
 	if (item->kind == REPORT_COUNTS)
 		return (item->counted[COUNT_FAILED_REQUESTS] | item->counted[COUNT_COMMITS] | item->counted[COUNT_SYNCS]) != 0;
-	return item->kind == REPORT_TROUBLE ? item->fault_code != FAULT_UNCODED
-					    : item->kind == REPORT_BACKLOG && item->backlog.lost > 0;
+	if (item->kind == REPORT_GROUP)
+		return item->group.has_job_history && !item->group.status.health.is_estimate;
+	if (item->kind == REPORT_BACKLOG)
+		return (item->backlog.lost | item->backlog.blocked | item->backlog.stall) != 0;
+	return item->kind == REPORT_TROUBLE && item->fault_code != FAULT_UNCODED;
 }
 
 void report_put_item(struct buffer *out, const struct report_item *item)
@@ -212,7 +220,7 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 	size_t count = layout_size(item->kind) - (needs_newer_fields(item) ? 0 : newer_fields[item->kind]);
 
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
-		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && item->backlog.lost == 0) ||
+		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && !needs_newer_fields(item)) ||
 		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
 		count -= optional_fields[item->kind];
 	cbor_put_array(out, 1 + count);
@@ -258,13 +266,15 @@ struct blob *report_encode_dismiss(const struct report_dismissal *dismissal)
 {
 	struct buffer out = {0};
 
-	cbor_put_array(&out, 6);
+	cbor_put_array(&out, 8);
 	cbor_put_uint(&out, REPORT_DISMISS);
 	cbor_put_id(&out, &dismissal->subject);
 	cbor_put_id(&out, &dismissal->group);
 	cbor_put_uint(&out, dismissal->lost);
 	cbor_put_uint(&out, dismissal->failed);
 	cbor_put_uint(&out, dismissal->seen);
+	cbor_put_uint(&out, dismissal->epoch);
+	cbor_put_bool(&out, dismissal->retries);
 	return blob_from_buffer(&out);
 }
 
@@ -444,7 +454,7 @@ static bool get_item(struct cbor *in, struct report_item *item)
 
 enum error report_decode(struct bytes message, struct report_message *out)
 {
-	static const size_t known_fields[] = {[REPORT_ASK] = 2, [REPORT_TELL] = 3, [REPORT_POST] = 2, [REPORT_DISMISS] = 6};
+	static const size_t known_fields[] = {[REPORT_ASK] = 2, [REPORT_TELL] = 3, [REPORT_POST] = 2, [REPORT_DISMISS] = 8};
 	struct report_message read = {0};
 	struct report_item item;
 	struct cbor in;
@@ -465,6 +475,8 @@ enum error report_decode(struct bytes message, struct report_message *out)
 		read.dismissal.lost = cbor_uint(&in);
 		read.dismissal.failed = cbor_uint(&in);
 		read.dismissal.seen = cbor_uint(&in);
+		read.dismissal.epoch = cbor_uint(&in);
+		read.dismissal.retries = cbor_bool(&in);
 	} else {
 		if (kind == REPORT_TELL)
 			read.rest = (enum report_rest)cbor_uint_up_to(&in, REPORT_TRUNCATED);

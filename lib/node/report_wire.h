@@ -6,6 +6,7 @@
  *      NODE        [1, uptime, neighbours, peers, sent, received, messages, news, refused, version]
  *      GROUP       [2, group, status, members, members up, entries or null, health, disk used, disk free, jobs ready,
  *                  jobs running, jobs failed, locks held]                    see client_wire.h; a figure may be null
+ *                  A queue appends: true, jobs lost, age of the oldest ready job
  *      PRODUCER    [3, stream, records, subscribers, waiting]
  *      SUBSCRIBER  [4, stream, peer, records, bytes, queued, dropped, age]   of the preceding PRODUCER
  *      CONSUMER    [5, stream]
@@ -15,7 +16,7 @@
  *      LINK        [9, peer, way, rtt us]                                    a connected peer; way: see base/address.h
  *      BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, age of the oldest]
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
- *                  Further fields, if they have content: is archive, lost, kind, stall, fate, age, name or null, detail or null
+ *                  Further fields, if they have content: is archive, lost, blocked, stall
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
@@ -27,8 +28,10 @@
  *      EXPECT      [19, group, count]                                        the --expect of the preceding GROUP, if above 1
  *      GATE        [20, group, state]                                        of the preceding GROUP; see enum gate_state
  *      STORING     [21, group]                                               its disk lacks entries that it has applied
- *      HOLDER      [22, the fields of BACKLOG]                               a spool or a follower of files; see holders.h
+ *      HOLDER      [22, the fields of BACKLOG, kind, fate, age, name or null, detail or null, version, epoch, dismissed lost,
+ *                  dismissed failed, is copy]                                a spool or a follower of files; see holders.h
  *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age]   see known_stores.h
+ *      RECEIPT     [24, refused backlogs, refused absences, retried, is stored]   of the DISMISS messages on this link
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
@@ -81,7 +84,7 @@ enum backlog_stall {
 enum report_fate {
 	FATE_PRESENT,
 	FATE_VANISHED,
-	FATE_REPLACED, /* a store with data on disk has vanished, and only nodes that never had it list it now */
+	FATE_REPLACED, /* a store or a spool is listed again, but without the data that it had on disk */
 	FATE_LEFT,
 	FATE_DISMISSED
 };
@@ -112,6 +115,7 @@ enum report_kind {
 	REPORT_STORING,
 	REPORT_HOLDER,
 	REPORT_ABSENT,
+	REPORT_RECEIPT,
 	REPORT_KINDS
 };
 
@@ -155,6 +159,8 @@ struct report_group {
 	uint64_t disk_used, disk_free; /* bytes; see struct group_disk */
 	uint64_t jobs_ready, jobs_running, jobs_failed;
 	uint64_t locks_held;
+	bool has_job_history; /* false: the next two are unknown */
+	uint64_t jobs_lost, jobs_age; /* see struct state_figures */
 };
 
 struct report_producer {
@@ -184,6 +190,10 @@ struct report_connection {
 	uint64_t rtt_us;
 };
 
+struct holder_counts {
+	uint64_t lost, failed;
+};
+
 struct report_backlog {
 	struct id stream, group;
 	struct bytes label; /* may be empty */
@@ -191,11 +201,16 @@ struct report_backlog {
 	msec oldest_age;
 	bool is_archive;
 	uint64_t lost; /* records; of a follower: gaps */
+	uint64_t blocked; /* keys */
+	uint64_t stall; /* enum backlog_stall */
 	/* The rest is only for a HOLDER, whose `group` identifies it, and whose `label` is HOST:DIRECTORY. */
-	uint64_t kind, stall, fate; /* enum backlog_kind, enum backlog_stall, enum report_fate */
+	uint64_t kind, fate; /* enum backlog_kind, enum report_fate */
 	msec age; /* since the holder has sent these figures */
 	struct bytes name; /* of the stream; may be empty */
 	struct bytes detail; /* the file of the stall or of the last gap; may be empty */
+	uint64_t version, epoch; /* see holders.h */
+	struct holder_counts dismissed; /* `lost` and `failed` still include these */
+	bool is_copy; /* another server exports its metrics */
 };
 
 struct report_member {
@@ -270,6 +285,12 @@ struct report_absent {
 	msec age;
 };
 
+struct report_receipt {
+	uint64_t refused_backlogs, refused_absences; /* messages for which the sender lacks the permission */
+	uint64_t retried; /* records */
+	bool is_stored; /* no crash can undo the others */
+};
+
 struct report_item {
 	enum report_kind kind;
 	union {
@@ -288,6 +309,7 @@ struct report_item {
 		struct report_connection link;
 		struct report_backlog backlog; /* BACKLOG and HOLDER */
 		struct report_absent absent;
+		struct report_receipt receipt;
 		struct report_member member;
 		struct report_seed seed;
 		struct report_keys keys;
@@ -307,10 +329,11 @@ void report_put_item(struct buffer *out, const struct report_item *item);
 struct report_dismissal {
 	struct id subject; /* the stream of a backlog, or the id of an ABSENT item */
 	struct id group; /* of the backlog; zero for an ABSENT item */
-	uint64_t lost, failed; /* are subtracted */
-	uint64_t seen; /* of the ABSENT item */
+	uint64_t lost, failed; /* of a group: are subtracted. Of a holder: the totals of this epoch */
+	uint64_t seen; /* of the ABSENT item, or the version of a holder that has stopped; 0: it runs */
+	uint64_t epoch; /* of a holder */
+	bool retries; /* deliver the group's blocking records again, and clear nothing */
 };
-#define DISMISSAL_OF_COPY 1 /* as `seen` of a holder: another node has newer figures, so forget it */
 
 enum report_message_kind { REPORT_ASK = 1, REPORT_TELL, REPORT_POST, REPORT_DISMISS };
 enum report_rest { REPORT_COMPLETE, REPORT_MORE, REPORT_TRUNCATED };

@@ -31,6 +31,8 @@ cells() {
 		attempts|failed: consumer group 'g' of stream 'stream' has 1|backlog_failed_records.stream="stream".* 1|DeadLetters
 		attempts|failed: consumer group 'g' of stream 'spool' has 1|backlog_failed_records.stream="spool".* 1|DeadLetters
 		attempts|failed: pqueue 'pqueue' has 1 failed job|store_jobs_failed.* 1|JobsFailed
+		attempts|blocked: consumer group 'o' of stream 'stream' has 1 key|backlog_blocked_keys.stream="stream".* 1|KeysBlocked
+		attempts|blocked: consumer group 'o' of stream 'spool' has 1 key|backlog_blocked_keys.stream="spool".* 1|KeysBlocked
 		gap|lost: the follower .* of stream 'spool' has 1 gap|backlog_lost_records.stream="spool".*"file". 1|RecordsLost
 		gap|lost: the follower .* of stream 'stream' has 1 gap|backlog_lost_records.stream="stream".*"file". 1|RecordsLost
 		unread|no-consumer: consumer group 'g' of stream 'stream'|backlog_records.stream="stream",group="g". 4|BacklogOld
@@ -187,13 +189,22 @@ check() {
 
 @test "records and jobs use up their attempts" {
 	daemon hub stream pqueue
-	producer plain --follow --retry 1 spool
+	producer plain --follow --retry 1 --keep 1G spool
 	echo bad | publish
 	echo bad | enqueue plain spool
 	mosaik-pqueue push pqueue 1 key bad -w "$(scaled 60)"
-	for stream in stream spool; do background mosaik-consume --as g $stream -- false 2>>workers.err; done
+	for stream in stream spool; do
+		background mosaik-consume --as g --from begin $stream -- false 2>>workers.err
+		background mosaik-consume --as o --ordered --from begin $stream -- test -e repaired 2>>workers.err
+	done
 	mosaik-pqueue work pqueue --retry 0 -c 1 -- false 2>>workers.err
 	remedy() {
+		touch repaired
+		run -1 mosaik-node retry spool g
+		run -1 mosaik-node retry stream o
+		[[ $output == *"run 'mosaik stream retry stream o'"* ]]
+		mosaik-stream retry stream o
+		[ "$(mosaik-node retry spool)" = 'retrying 1 record' ]
 		run -1 mosaik-stream dismiss stream g 7
 		mosaik-stream dismiss stream g 0
 		mosaik-node dismiss spool
@@ -297,6 +308,10 @@ check() {
 	remedy() {
 		run ! mosaik-map put map other 1 -W 1
 		[[ $output == *"map 'map' cannot write: its disk is full"* ]]
+		ready mosaik-gateway --listen "$PWD/socket" -W 1 >/dev/null 2>socket.err
+		put() { curl -sS --unix-socket socket -d '{"key": "other", "value": "1"}' localhost/v1/map/map/put | tee put.err; }
+		eventually eval "put | grep \"hub: map 'map' cannot write: its disk is full\""
+		metrics | grep '^mosaik_failed_requests_total [1-9]'
 		rm disk/ballast
 		mosaik-pqueue work pqueue -c 1 -w "$(scaled 60)" -- true
 	}
@@ -494,8 +509,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	at_hub='' # the publisher does not learn the new address
 	daemon hub
 	eventually is_healthy shipped
-	has_no_spool() { metrics >now && ! grep 'kind="spool"' now; }
-	eventually has_no_spool
+	eventually eval 'metrics | grep "^mosaik_backlog_stalled.*spool.. 0$"'
 }
 
 @test "clean stops are notes, and leave no trace of producers and publishers that have finished" {

@@ -63,6 +63,7 @@ spools_wait_for_the_restore() { # running | restarted
 	replica new
 	for kind in stdin file inbox; do eventually grep -q "was replaced.*'mosaik-stream release orders'" $kind.err; done
 	eventually reports_hold
+	eventually eval 'mosaik-status | grep "^stalled: the spool .* holds back, because the stream was replaced"'
 	prints 0 stream info -o next
 	restore
 	eventually has_records "file1 file2 inbox1 inbox2 stdin1 stdin2"

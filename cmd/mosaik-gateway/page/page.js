@@ -6,7 +6,7 @@
  * @typedef {{store: string, kind: ?string, health: string, leader: ?string, voters: ?number, up: ?number,
  *     survives: ?number, lag: ?number, disk: ?string}} Store
  * @typedef {{stream: string, group: ?string, members: ?number, lag: ?number, oldest_s: ?number, failed: ?number, lost: ?number,
- *     kind: string}} Backlog
+ *     blocked: ?number, kind: string}} Backlog
  * @typedef {{absent: string, kind: string, host: ?string, node: ?string, state: string}} Absent
  * @typedef {{problem?: string, note?: string, severity?: string, text: string, advice: string}} Reason
  * @typedef {{status: string, problems: Reason[], notes: Reason[], nodes: Peer[], stores: Store[],
@@ -310,6 +310,7 @@ function describeBacklog(backlog) {
 	return [
 		count(backlog.lag, backlog.kind === 'queue' ? 'job' : 'record') + (backlog.kind === 'spool' ? ' in the spool' : ''),
 		...(backlog.lag > 0 && backlog.oldest_s !== null ? [`oldest ${backlog.oldest_s} s`] : []),
+		...(backlog.blocked ? [count(backlog.blocked, 'blocked key')] : []),
 		...(backlog.kind === 'group' ? [count(Number(backlog.members), 'consumer')] : []),
 	].join(', ');
 }

@@ -1,5 +1,5 @@
 /*
- * dismiss.c - see dismiss.h. A dismissal has no answer, so a second round of reports is the evidence that it had an effect.
+ * dismiss.c - see dismiss.h. Further rounds of reports carry the receipts.
  */
 #include "cmd/shared/client/dismiss.h"
 
@@ -12,6 +12,8 @@
 #include "core/base/minmax.h"
 
 #define TIMEOUT 2000 /* msec for each round */
+#define STORED_WITHIN 10000 /* msec */
+#define POLL_EVERY 20 /* msec */
 
 struct dismiss_run {
 	struct network_view view;
@@ -22,7 +24,7 @@ struct dismiss_run {
 
 struct dismissed {
 	struct report_dismissal dismissal;
-	struct id node; /* that has reported it */
+	struct id_set nodes; /* that have reported it */
 	char text[2 * ENTRY_NAME_MAX + 128];
 };
 
@@ -46,17 +48,18 @@ static struct id key_of(const struct report_dismissal *dismissal, const struct i
 	return owner ? id_derive(&key, bytes_of(owner->byte, ID_SIZE)) : key;
 }
 
-/* Returns NULL if it was sent to another node before. */
 static struct dismissed *send(struct dismiss_run *run, const struct id *node, const struct report_dismissal *dismissal,
 	struct id key)
 {
-	survey_dismiss(run->view.survey, node, dismissal);
-	if (id_table_get(&run->sent, &key))
-		return NULL;
-	struct dismissed *sent = memory_new(sizeof *sent);
+	struct dismissed *sent = id_table_get(&run->sent, &key);
 
-	*sent = (struct dismissed){.dismissal = *dismissal, .node = *node};
-	id_table_put(&run->sent, &key, sent);
+	if (!sent) {
+		sent = memory_new(sizeof *sent);
+		sent->dismissal = *dismissal;
+		id_table_put(&run->sent, &key, sent);
+	}
+	id_set_add(&sent->nodes, node);
+	survey_dismiss(run->view.survey, node, dismissal);
 	return sent;
 }
 
@@ -68,12 +71,11 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 	struct dismissed *sent = choice == DISMISSAL_SEND ? send(run, &row->producer, &dismissal, key_of(&dismissal, owner))
 							  : NULL;
 
-	if (choice == DISMISSAL_COPY)
-		survey_dismiss(run->view.survey, &row->producer, &dismissal);
 	if (choice == DISMISSAL_REPLICATED)
 		warn("consumer group '%s' keeps its counts, because stream '%s' is replicated; "
-		     "run 'mosaik stream dismiss %s %s'",
-			row->label, run->request.name, run->request.name, row->label);
+		     "run 'mosaik stream %s %s %s'",
+			row->label, run->request.name, run->request.retries ? "retry" : "dismiss", run->request.name,
+			row->label);
 	run->replicated += choice == DISMISSAL_REPLICATED;
 	if (sent)
 		snprintf(sent->text, sizeof sent->text, "%s '%s' with %" PRIu64 " lost and %" PRIu64 " failed",
@@ -84,14 +86,13 @@ static void send_all(struct dismiss_run *run)
 {
 	const struct overview *overview = &run->view.overview;
 	struct report_dismissal dismissal;
-	struct dismissed *sent;
 
 	for (size_t i = 0; i < overview->backlogs.count; i++)
 		send_for_backlog(run, &overview->backlogs.row[i]);
 	for (struct survey_cursor at = {.kind = REPORT_ABSENT}; survey_next(run->view.survey, &at);) {
-		if (dismissal_of_absent(overview, run->request, &at.item.absent, &dismissal) != DISMISSAL_SEND ||
-			(sent = send(run, &at.from->peer, &dismissal, key_of(&dismissal, NULL))) == NULL)
+		if (dismissal_of_absent(overview, run->request, &at.item.absent, &dismissal) != DISMISSAL_SEND)
 			continue;
+		struct dismissed *sent = send(run, &at.from->peer, &dismissal, key_of(&dismissal, NULL));
 		struct group_name name = overview_absent_name(id_table_get(&overview->absent, &dismissal.subject));
 
 		snprintf(sent->text, sizeof sent->text, "absent %.*s '%.*s'", (int)name.kind.size, (const char *)name.kind.data,
@@ -99,42 +100,70 @@ static void send_all(struct dismiss_run *run)
 	}
 }
 
-/* A count that is lower than before has been dismissed, and has grown again. */
-static bool is_still_reported(const struct dismiss_run *run, const struct dismissed *sent)
+static enum dismissal_outcome outcome_at(const struct dismiss_run *run, const struct dismissed *sent, size_t n)
 {
-	const struct overview *overview = &run->view.overview;
-	struct report_dismissal again;
+	return dismissal_judge(survey_find(run->view.survey, &sent->nodes.id[n]),
+		catalog_skills(catalog_client_catalog(run->view.client), &sent->nodes.id[n]), &sent->dismissal);
+}
 
-	for (size_t i = 0; i < overview->backlogs.count; i++) {
-		const struct backlog_row *row = &overview->backlogs.row[i];
+/* Returns the number of receipts that it has requested. */
+static size_t want_receipts(const struct dismiss_run *run, bool only_unstored)
+{
+	size_t wanted = 0;
 
-		if (id_equal(&row->producer, &sent->node) &&
-			dismissal_of_backlog(overview, run->request, row, &again) == DISMISSAL_SEND &&
-			id_equal(&again.group, &sent->dismissal.group) && again.lost >= sent->dismissal.lost &&
-			again.failed >= sent->dismissal.failed)
-			return true;
+	for (size_t i = 0; i < run->sent.count; i++) {
+		const struct dismissed *sent = run->sent.slot[i].value;
+
+		for (size_t n = 0; n < sent->nodes.count; n++)
+			if (!only_unstored || outcome_at(run, sent, n) == DISMISSAL_UNSTORED)
+				wanted += survey_want(run->view.survey, &sent->nodes.id[n]);
 	}
-	for (struct survey_cursor at = {.kind = REPORT_ABSENT}; survey_next(run->view.survey, &at);)
-		if (id_equal(&at.item.absent.id, &sent->dismissal.subject) && at.item.absent.fate != FATE_DISMISSED)
-			return true;
-	return false;
+	return wanted;
+}
+
+static void await_receipts(struct dismiss_run *run)
+{
+	struct catalog_client *client = run->view.client;
+	msec until = catalog_client_now(client) + STORED_WITHIN;
+
+	(void)want_receipts(run, false);
+	do {
+		overview_fini(&run->view.overview);
+		view_ask(&run->view, TIMEOUT);
+	} while (catalog_client_now(client) < until && want_receipts(run, true) > 0 &&
+		catalog_client_wait(client, false, catalog_client_now(client) + POLL_EVERY));
 }
 
 static int confirm(const struct dismiss_run *run, const struct dismissed *sent)
 {
-	if (!survey_has_answer(run->view.survey, &sent->node)) {
-		report("indeterminate", NULL, "a node has stopped answering, and may not have dismissed the %s", sent->text);
+	enum dismissal_outcome worst = DISMISSAL_DONE;
+
+	for (size_t n = 0; n < sent->nodes.count; n++)
+		worst = (enum dismissal_outcome)u64_max(worst, outcome_at(run, sent, n));
+	if (worst == DISMISSAL_UNKNOWN) {
+		report("indeterminate", NULL, "a node has stopped answering, and may not have changed the %s", sent->text);
 		return EXIT_DEADLINE;
 	}
-	if (is_still_reported(run, sent)) {
-		report("not-allowed", NULL,
-			"the %s is still reported: this host lacks the permission, "
-			"the node runs an older version, or the count has grown again",
-			sent->text);
+	if (worst > DISMISSAL_UNKNOWN) {
+		report("not-allowed", NULL, "the %s is unchanged: %s", sent->text,
+			worst == DISMISSAL_REFUSED ? "this host lacks the permission" : "its node runs an older version");
 		return EXIT_REFUSED;
 	}
-	printf("dismissed the %s\n", sent->text);
+	if (worst == DISMISSAL_UNSTORED)
+		warn("a node has not stored the change, so its restart may bring back the %s; check its disk", sent->text);
+	if (!run->request.retries)
+		printf("dismissed the %s\n", sent->text);
 	return EXIT_YES;
+}
+
+static void print_retried(const struct survey *survey)
+{
+	uint64_t retried = 0;
+
+	for (struct survey_cursor at = {.kind = REPORT_RECEIPT}; survey_next(survey, &at);)
+		retried += at.item.receipt.retried;
+	if (retried > 0)
+		printf("retrying %" PRIu64 " record%s\n", retried, retried == 1 ? "" : "s");
 }
 
 static int dismiss(struct dismiss_run *run)
@@ -145,19 +174,22 @@ static int dismiss(struct dismiss_run *run)
 	size_t silent = survey_count(run->view.survey, SURVEY_SILENT);
 
 	send_all(run);
-	if (run->sent.count > 0)
-		ask_holders(&run->view);
+	await_receipts(run);
+	print_retried(run->view.survey);
 	for (size_t i = 0; i < run->sent.count; i++) {
-		int own = confirm(run, run->sent.slot[i].value);
+		struct dismissed *sent = run->sent.slot[i].value;
+		int own = confirm(run, sent);
 
 		status = status == EXIT_YES ? own : status;
+		id_set_fini(&sent->nodes);
 	}
 	if (silent > 0)
-		warn("%zu nodes did not answer, and have dismissed nothing", silent);
+		warn("%zu nodes did not answer, and have changed nothing", silent);
 	if (run->sent.count > 0)
 		return status;
 	if (run->replicated == 0)
-		warn("no node reports a loss or an absence of '%s'; 'mosaik status' names the remedy for each problem",
+		warn("no %s of '%s'; 'mosaik status' names the remedy for each problem",
+			run->request.retries ? "running producer reports a blocked key" : "node reports a loss or an absence",
 			run->request.name);
 	return silent > 0 ? EXIT_UNAVAILABLE : EXIT_NO;
 }

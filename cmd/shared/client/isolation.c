@@ -65,7 +65,7 @@ static const struct diagnosis_seed *find_missed(const struct overview_node *node
 
 static bool is_server(const struct card *card)
 {
-	return overview_is_daemon(card) || card->groups.count > 0;
+	return known_is_daemon(card) || card->groups.count > 0;
 }
 
 /* A consumer's wrong -p says nothing about a network that has a server. */

@@ -16,6 +16,8 @@
 
 #define NAME "known-stores"
 #define RETRY_AFTER 5000 /* msec */
+#define GOODBYES_WITHIN 250 /* msec */
+#define LAST_WRITE_WITHIN 1000 /* msec */
 
 /* The files before HOLDERS_FILE are the formats of the known stores. */
 enum { HOLDERS_FILE = KNOWN_STORES_FORMATS, FILES };
@@ -66,6 +68,10 @@ static void end_write(void *self)
 	node_set_fault(runtime_node(write->file->session->runtime), NAME,
 		(struct node_fault){FAULT_DISK, .text = write->error != 0 && write->error != ENOENT ? text : NULL});
 	write->file->job = NULL;
+	if (write->error == 0 || write->error == ENOENT)
+		node_known_stores(runtime_node(write->file->session->runtime))->first_unstored = write->error == 0
+			? write->changes + 1
+			: 0;
 	if (write->error == 0) {
 		write->file->written = write->changes;
 		write->file->retry_at = 0;
@@ -105,6 +111,7 @@ void known_stores_file_open(struct known_stores_file *file, struct session *sess
 	for (size_t i = FILES; i-- > 0;)
 		read_file(session, directory, i);
 	*file = (struct known_stores_file){.session = session, .directory = directory};
+	node_known_stores(runtime_node(session->runtime))->first_unstored = directory[0] != '\0';
 }
 
 void known_stores_file_turn(struct known_stores_file *file, msec now)
@@ -115,7 +122,7 @@ void known_stores_file_turn(struct known_stores_file *file, msec now)
 	struct known_stores_write *write;
 
 	known_stores_observe(known, now, node_catalog(node));
-	uint64_t changes = known->changes + node_holders(node)->changes;
+	uint64_t changes = node_known_changes(node);
 
 	if (changes == file->written || !file->directory[0] || file->job || now < file->retry_at)
 		return;
@@ -131,11 +138,38 @@ void known_stores_file_turn(struct known_stores_file *file, msec now)
 		free_write(write);
 }
 
-msec known_stores_file_deadline(const struct known_stores_file *file)
+static void begin_stop(struct known_stores_file *file, msec now)
+{
+	bool has_spools = file->directory[0] && node_holders(runtime_node(file->session->runtime))->table.count > 0;
+
+	file->phase = has_spools ? KNOWN_FILE_LISTENING : KNOWN_FILE_STOPPED;
+	file->phase_ends_at = now + GOODBYES_WITHIN;
+}
+
+bool known_stores_file_stop(struct known_stores_file *file, msec now)
+{
+	if (file->phase == KNOWN_FILE_RUNNING)
+		begin_stop(file, now);
+	if (file->phase != KNOWN_FILE_STOPPED)
+		known_stores_file_turn(file, now);
+	if (file->phase == KNOWN_FILE_LISTENING &&
+		(now >= file->phase_ends_at || !node_knows_running_spool(runtime_node(file->session->runtime), now))) {
+		file->phase = KNOWN_FILE_FLUSHING;
+		file->phase_ends_at = now + LAST_WRITE_WITHIN;
+	}
+	if (file->phase == KNOWN_FILE_FLUSHING && (now >= file->phase_ends_at || !file->job))
+		file->phase = KNOWN_FILE_STOPPED;
+	return file->phase == KNOWN_FILE_STOPPED;
+}
+
+msec known_stores_file_deadline(const struct known_stores_file *file, bool is_stopping)
 {
 	struct node *node = runtime_node(file->session->runtime);
+	msec due = known_stores_deadline(node_known_stores(node), node_catalog(node));
 
-	return known_stores_deadline(node_known_stores(node), node_catalog(node));
+	if (file->phase == KNOWN_FILE_LISTENING || file->phase == KNOWN_FILE_FLUSHING)
+		return msec_min(due, file->phase_ends_at);
+	return is_stopping ? MSEC_NEVER : due;
 }
 
 void known_stores_file_close(struct known_stores_file *file)

@@ -19,6 +19,8 @@ static void leave(struct host_loop *loop)
 {
 	if (!loop->is_stopping || (loop->ops.may_leave && !loop->ops.may_leave(loop->self)))
 		return;
+	if (loop->status == EXIT_YES && !known_stores_file_stop(&loop->known, runtime_now(loop->session.runtime)))
+		return;
 	for (size_t i = 0; i < loop->count; i++)
 		participant_leave(&loop->replica[i].host.participant, runtime_now(loop->session.runtime), loop->status);
 }
@@ -151,8 +153,8 @@ static msec deadline(void *self)
 	const struct host_loop *loop = self;
 	msec due = msec_min(session_deadline(&loop->session), loop->ops.deadline ? loop->ops.deadline(loop->self) : MSEC_NEVER);
 
-	if (!loop->session.leaving && !loop->is_stopping)
-		due = msec_min(due, known_stores_file_deadline(&loop->known));
+	if (!loop->session.leaving)
+		due = msec_min(due, known_stores_file_deadline(&loop->known, loop->is_stopping));
 	for (size_t i = 0; i < loop->count; i++)
 		due = msec_min(due, msec_min(store_host_deadline(&loop->replica[i].host), asks_at(&loop->replica[i])));
 	return due;

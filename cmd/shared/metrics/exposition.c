@@ -16,6 +16,7 @@ struct exposed {
 	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
 	uint64_t uptime;             /* seconds */
 	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.group.status */
+	uint64_t jobs_lost, jobs_age; /* the age is in seconds */
 	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
 };
 
@@ -94,6 +95,10 @@ static const struct metric metrics[] = {
 	{REPORT_GROUP, "mosaik_store_jobs_ready", "Jobs that a worker can take now.", FIELD(item.group.jobs_ready)},
 	{REPORT_GROUP, "mosaik_store_jobs_running", "Jobs that workers hold.", FIELD(item.group.jobs_running)},
 	{REPORT_GROUP, "mosaik_store_jobs_failed", "Jobs that reached the retry limit.", FIELD(item.group.jobs_failed)},
+	{REPORT_GROUP, "mosaik_store_jobs_lost", "Jobs that the capacity evicted, and that were not dismissed.",
+		FIELD(jobs_lost)},
+	{REPORT_GROUP, "mosaik_store_jobs_oldest_age_seconds", "Time for which the oldest ready job has waited.",
+		FIELD(jobs_age)},
 	{REPORT_GROUP, "mosaik_store_locks_held", "Network-wide locks that have a holder.", FIELD(item.group.locks_held)},
 	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.",
 		FIELD(item.producer.records)},
@@ -111,16 +116,17 @@ static const struct backlog_metric {
 	{"mosaik_backlog_in_flight_records", "Records that the group's members hold."},
 	{"mosaik_backlog_failed_records", "Records that reached the retry limit, and were not dismissed."},
 	{"mosaik_backlog_lost_records", "Records that were dropped unfinished, or gaps in files, that were not dismissed."},
-	{"mosaik_backlog_stalled", "1 if a spool or a follower of files cannot continue, or has vanished."},
+	{"mosaik_backlog_stalled", "1 if a spool, a follower of files or an ordered group cannot continue, or has vanished."},
 	{"mosaik_backlog_members", "Connected members of the group."},
 	{"mosaik_backlog_archive", "1 if the stream is retained and has no consumer group."},
+	{"mosaik_backlog_blocked_keys", "Keys of an ordered group that a failed record blocks."},
 };
 
 /* n: an index into backlog_metrics. */
 static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 {
 	const uint64_t values[] = {row->records, row->bytes, backlogs_oldest_seconds(row), row->in_flight, row->failed,
-		row->lost, row->fate == FATE_VANISHED || backlogs_is_stalled(row), row->members, row->is_archive};
+		row->lost, row->fate == FATE_VANISHED || backlogs_is_stalled(row), row->members, row->is_archive, row->blocked};
 
 	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");
@@ -132,6 +138,8 @@ static struct exposed exposed_group(const struct report_group *group)
 	const struct group_status *status = &group->status;
 
 	return (struct exposed){.subject = group->id,
+		.jobs_lost = group->has_job_history ? group->jobs_lost : UINT64_MAX,
+		.jobs_age = group->has_job_history && group->jobs_age != UINT64_MAX ? group->jobs_age / 1000 : UINT64_MAX,
 		.online = status->online,
 		.leads = status->role == RAFT_IS_LEADER,
 		.disk_fault = status->health.is_estimate ? UINT64_MAX : condition_is_disk_fault(status->health.own),
@@ -149,7 +157,8 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 	struct access_policy policy;
 
 	if (item->kind == REPORT_BACKLOG || item->kind == REPORT_HOLDER) {
-		backlogs_add(&exposition->backlogs, peer, &item->backlog);
+		if (!item->backlog.is_copy)
+			backlogs_add(&exposition->backlogs, peer, &item->backlog);
 		return;
 	}
 	if (item->kind == REPORT_ABSENT) {
@@ -325,6 +334,20 @@ static void print_version(const char *version, FILE *out)
 	fputs("} 1\n", out);
 }
 
+/* A spool that was replaced has the directory of its successor, but label sets must be unique. It gets its id instead. */
+static void drop_repeated_labels(struct backlogs *backlogs)
+{
+	for (size_t i = 0; i < backlogs->count; i++) {
+		struct backlog_row *row = &backlogs->row[i];
+
+		for (struct backlog_row *other = row + 1; row->kind != BACKLOG_GROUP &&
+			other < backlogs->row + backlogs->count && id_equal(&other->stream, &row->stream);
+			other++)
+			if (other->kind == row->kind && strcmp(other->label, row->label) == 0)
+				(other->version < row->version ? other : row)->label[0] = '\0';
+	}
+}
+
 void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out)
 {
 	for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++)
@@ -335,6 +358,7 @@ void exposition_print(struct exposition *exposition, const struct catalog *catal
 		backlogs_note_version(&exposition->backlogs.row[i],
 			catalog_skills(catalog, &exposition->backlogs.row[i].producer));
 	backlogs_sum(&exposition->backlogs);
+	drop_repeated_labels(&exposition->backlogs);
 	for (size_t i = 0; i < sizeof backlog_metrics / sizeof *backlog_metrics; i++)
 		print_backlog_metric(&exposition->backlogs, catalog, i, out);
 }

@@ -9,6 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "node/holders.h"
 
 static bool is_same_group(const struct backlog_row *a, const struct backlog_row *b)
 {
@@ -39,10 +40,19 @@ static uint64_t add_losses(uint64_t a, uint64_t b)
 	return u64_min(a, b) > 0 ? u64_min(a, b) : REPORT_UNKNOWN;
 }
 
+bool backlogs_is_newer(const struct backlog_row *row, const struct backlog_row *other)
+{
+	if (row->version != other->version)
+		return row->version > other->version;
+	if (row->fate != other->fate)
+		return row->fate == FATE_DISMISSED || other->fate == FATE_VANISHED;
+	return row->lost + row->failed < other->lost + other->failed;
+}
+
 static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 {
 	if (row->kind != BACKLOG_GROUP) {
-		if (row->age < sum->age)
+		if (backlogs_is_newer(row, sum))
 			*sum = *row;
 		return;
 	}
@@ -51,6 +61,9 @@ static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 	sum->bytes += row->bytes;
 	sum->in_flight += row->in_flight;
 	sum->failed += row->failed;
+	sum->blocked += row->blocked;
+	if (row->stall != STALL_NONE)
+		sum->stall = row->stall;
 	sum->is_archive &= row->is_archive;
 	if (row->members > sum->members)
 		sum->members = row->members;
@@ -98,14 +111,17 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.records = item->records,
 		.bytes = item->bytes,
 		.in_flight = item->in_flight,
-		.failed = item->failed,
+		.failed = holders_remaining(item).failed,
 		.is_archive = item->is_archive,
 		.oldest_age = item->oldest_age,
-		.lost = item->lost,
+		.lost = holders_remaining(item).lost,
+		.blocked = item->blocked,
 		.kind = item->kind < BACKLOG_KINDS ? (enum backlog_kind)item->kind : BACKLOG_SPOOL,
 		.stall = item->stall < STALL_KINDS ? (enum backlog_stall)item->stall : STALL_OTHER,
 		.fate = item->fate <= FATE_DISMISSED ? (enum report_fate)item->fate : FATE_VANISHED,
-		.age = item->age};
+		.version = item->version,
+		.epoch = item->epoch,
+		.dismissed = item->dismissed};
 
 	if (item->label.size > 0 && (row.kind != BACKLOG_GROUP || is_label_of_group(item)))
 		copy_text(row.label, item->label);
@@ -133,13 +149,14 @@ void backlogs_sort(struct backlogs *backlogs)
 
 bool backlogs_is_stalled(const struct backlog_row *row)
 {
-	return row->stall == STALL_ENDED || row->stall == STALL_SPOOL_FULL ||
+	return row->stall == STALL_ENDED || row->stall == STALL_SPOOL_FULL || row->stall == STALL_LONG_LINE ||
 		(row->fate == FATE_PRESENT && row->stall != STALL_NONE);
 }
 
 bool backlogs_is_finished(const struct backlog_row *row)
 {
-	bool is_empty = row->lost == 0 && row->failed == 0 && (row->records == 0 || row->records == REPORT_UNKNOWN);
+	bool is_empty = row->lost == 0 && row->failed == 0 &&
+		(row->kind == BACKLOG_FILE || row->records == 0 || row->records == REPORT_UNKNOWN);
 
 	if (row->fate == FATE_DISMISSED || !is_empty || backlogs_is_stalled(row))
 		return row->fate == FATE_DISMISSED;
@@ -189,7 +206,7 @@ const char *backlogs_group_name(const struct backlog_row *row)
 
 uint64_t backlogs_oldest_seconds(const struct backlog_row *row)
 {
-	return row->records == REPORT_UNKNOWN || row->kind == BACKLOG_QUEUE ? REPORT_UNKNOWN : (uint64_t)row->oldest_age / 1000;
+	return row->records == REPORT_UNKNOWN || row->oldest_age < 0 ? REPORT_UNKNOWN : (uint64_t)row->oldest_age / 1000;
 }
 
 const char *backlogs_kind_word(enum backlog_kind kind)

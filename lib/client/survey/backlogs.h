@@ -15,13 +15,14 @@ struct backlog_row {
 	struct id producer;
 	char label[ENTRY_NAME_MAX + 1];    /* the group's name; empty: unknown */
 	uint64_t members, offset, records, bytes, in_flight, failed;
-	msec oldest_age;
+	msec oldest_age; /* negative: unknown */
 	bool is_archive;
-	uint64_t lost;
+	uint64_t lost, blocked;
 	enum backlog_kind kind;
 	enum backlog_stall stall;
 	enum report_fate fate;
-	msec age;
+	uint64_t version, epoch;
+	struct holder_counts dismissed; /* `lost` and `failed` do not include these */
 	char name[ENTRY_NAME_MAX + 1];     /* of the stream or queue; empty: see backlogs_stream_name */
 	char detail[ENTRY_NAME_MAX + 1];
 };
@@ -37,6 +38,7 @@ struct backlog_row *backlogs_append(struct backlogs *backlogs, const struct back
 /* Copies a BACKLOG or HOLDER item. A group's label that does not hash to its id is omitted, unless it is a collector's. */
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item);
 void backlogs_note_version(struct backlog_row *row, uint64_t skills); /* of its node; an older one counts no losses */
+bool backlogs_is_newer(const struct backlog_row *row, const struct backlog_row *other); /* two copies of one holder */
 bool backlogs_is_stalled(const struct backlog_row *row);
 bool backlogs_is_finished(const struct backlog_row *row); /* it has nothing to report, so backlogs_sum omits it */
 /* Sorts by stream, group and producer. A label from one producer is copied to the other rows of that group. */
@@ -53,7 +55,7 @@ bool backlogs_has_stream(const struct backlogs *backlogs, const struct id *strea
 const char *backlogs_stream_name(const struct catalog *catalog, const struct backlog_row *row);
 /* Returns the row's label, which is empty if it is unknown, or "-" if the producer has no group. */
 const char *backlogs_group_name(const struct backlog_row *row);
-uint64_t backlogs_oldest_seconds(const struct backlog_row *row); /* REPORT_UNKNOWN for a queue, which stores no times */
+uint64_t backlogs_oldest_seconds(const struct backlog_row *row); /* or REPORT_UNKNOWN */
 const char *backlogs_kind_word(enum backlog_kind kind);
 
 #endif

@@ -16,37 +16,42 @@ static bool names(const char *text, const struct id *id)
 		(strlen(text) >= ID_SHORT_SIZE - 1 && strncmp(digits, text, strlen(text)) == 0);
 }
 
-/* Only the newest copy of a holder may keep a dismissal. A second one would later be applied to other losses. */
-static bool is_outdated(const struct backlogs *backlogs, const struct backlog_row *row)
+/* Every node with a copy of a holder gets the dismissal of the newest one. */
+static const struct backlog_row *newest_copy(const struct backlogs *backlogs, const struct backlog_row *row)
 {
-	for (const struct backlog_row *other = backlogs->row; other < backlogs->row + backlogs->count; other++)
-		if (other->kind == row->kind && id_equal(&other->group, &row->group) &&
-			(other->age < row->age || (other->age == row->age && other < row)))
-			return true;
-	return false;
+	for (size_t i = 0; row->kind != BACKLOG_GROUP && i < backlogs->count; i++)
+		if (id_equal(&backlogs->row[i].group, &row->group) && backlogs_is_newer(&backlogs->row[i], row))
+			row = &backlogs->row[i];
+	return row;
+}
+
+static bool has_counts(const struct backlog_row *row)
+{
+	return (row->lost > 0 && row->lost != REPORT_UNKNOWN) || row->failed > 0 || row->blocked > 0;
 }
 
 enum dismissal_choice dismissal_of_backlog(const struct overview *overview, struct dismissal_request request,
 	const struct backlog_row *row, struct report_dismissal *out)
 {
 	const struct overview_node *node = id_table_get(&overview->nodes, &row->producer);
-	bool is_gone = row->fate != FATE_PRESENT && !backlogs_is_finished(row);
 
-	if (!names(request.name, &row->stream))
+	if (!names(request.name, &row->stream) || row->fate == FATE_DISMISSED ||
+		(request.group && !names(request.group, &row->group) && strcmp(request.group, row->label) != 0))
 		return DISMISSAL_SKIP;
-	if (row->kind != BACKLOG_GROUP && is_outdated(&overview->backlogs, row)) {
-		*out = (struct report_dismissal){row->stream, row->group, .seen = DISMISSAL_OF_COPY};
-		return DISMISSAL_COPY;
-	}
-	if (request.group && !names(request.group, &row->group) && strcmp(request.group, row->label) != 0)
-		return DISMISSAL_SKIP;
-	uint64_t lost = row->lost != REPORT_UNKNOWN ? row->lost : 0;
-
-	if (row->fate == FATE_DISMISSED || (lost == 0 && row->failed == 0 && !is_gone))
+	if (!has_counts(row) && (row->fate == FATE_PRESENT || backlogs_is_finished(row)))
 		return DISMISSAL_SKIP;
 	if (row->kind == BACKLOG_GROUP && node && node->is_replica)
 		return DISMISSAL_REPLICATED;
-	*out = (struct report_dismissal){row->stream, row->group, lost, row->failed, .seen = 0};
+	if (request.retries && (row->kind != BACKLOG_GROUP || row->blocked == 0))
+		return DISMISSAL_SKIP;
+	row = newest_copy(&overview->backlogs, row);
+	*out = (struct report_dismissal){.subject = row->stream,
+		.group = row->group,
+		.lost = row->lost != REPORT_UNKNOWN ? row->lost + row->dismissed.lost : 0,
+		.failed = row->failed + row->dismissed.failed,
+		.seen = row->fate != FATE_PRESENT ? row->version : 0,
+		.epoch = row->epoch,
+		.retries = request.retries};
 	return DISMISSAL_SEND;
 }
 
@@ -55,11 +60,12 @@ enum dismissal_choice dismissal_of_absent(const struct overview *overview, struc
 {
 	const struct overview_absent *absent = id_table_get(&overview->absent, &item->id);
 
-	if (!absent || request.group || item->fate == FATE_DISMISSED ||
+	if (!absent || request.group || request.retries || item->fate == FATE_DISMISSED ||
 		(item->kind == KNOWN_PRODUCER && item->fate == FATE_LEFT))
 		return DISMISSAL_SKIP;
-	if (absent->kind == KNOWN_STORE ? id_table_get(&overview->stores, &item->id) != NULL && item->fate != FATE_REPLACED
-					: id_table_get(&overview->nodes, &absent->peer) != NULL)
+	if (item->fate != FATE_REPLACED &&
+		(absent->kind == KNOWN_STORE ? id_table_get(&overview->stores, &item->id)
+					     : id_table_get(&overview->nodes, &absent->peer)))
 		return DISMISSAL_SKIP;
 	struct group_name name = overview_absent_name(absent), wanted = group_name_read(request.name);
 	bool has_name = bytes_equal(name.name, bytes_of_text(request.name)) ||
@@ -69,4 +75,19 @@ enum dismissal_choice dismissal_of_absent(const struct overview *overview, struc
 		return DISMISSAL_SKIP;
 	*out = (struct report_dismissal){.subject = item->id, .seen = absent->seen};
 	return DISMISSAL_SEND;
+}
+
+enum dismissal_outcome dismissal_judge(const struct survey_report *report, uint64_t skills,
+	const struct report_dismissal *dismissal)
+{
+	struct bytes items = report->items;
+	struct report_item item;
+
+	if ((skills & SKILL_POSTS) == 0)
+		return DISMISSAL_UNSUPPORTED;
+	if (!report_take_item(&items, &item) || item.kind != REPORT_RECEIPT)
+		return DISMISSAL_UNKNOWN;
+	if ((id_is_zero(&dismissal->group) ? item.receipt.refused_absences : item.receipt.refused_backlogs) > 0)
+		return DISMISSAL_REFUSED;
+	return item.receipt.is_stored ? DISMISSAL_DONE : DISMISSAL_UNSTORED;
 }

@@ -190,7 +190,7 @@ void overview_add_node(struct overview *overview, const struct card *card)
 	*node = (struct overview_node){.peer = card->peer,
 		.skills = card->skills,
 		.start = card->version.start,
-		.is_daemon = overview_is_daemon(card),
+		.is_daemon = known_is_daemon(card),
 		.is_producer = card->streams.count > 0};
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
 	id_table_put(&overview->nodes, &card->peer, node);
@@ -301,11 +301,26 @@ bool overview_is_protected(const struct report_group *report)
 	return report->entries == UINT64_MAX && id_is_zero(&report->status.state_hash);
 }
 
-bool overview_is_daemon(const struct card *card)
+static bool is_electing(const struct overview_store *store)
 {
-	struct id tag = id_hash(bytes_of_text("bootstrap"));
+	size_t able = 0;
 
-	return id_set_has(&card->tags, &tag) || (card->skills & SKILL_RELAYING) != 0;
+	if (!store->source || store->status.health.level != HEALTH_DOWN || store->is_split)
+		return false;
+	for (size_t i = 0; i < store->source->voters; i++) {
+		const struct overview_replica *replica = id_table_get(&store->replicas, &store->source->voter[i].peer);
+
+		able += replica && replica->has_report && store->source->voter[i].condition == CONDITION_OK;
+	}
+	return 2 * able > store->source->voters;
+}
+
+bool overview_awaits_election(const struct overview *overview)
+{
+	for (size_t i = 0; i < overview->stores.count; i++)
+		if (is_electing(overview->stores.slot[i].value))
+			return true;
+	return false;
 }
 
 const char *overview_verdict_word(enum overview_verdict verdict)

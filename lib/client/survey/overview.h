@@ -15,6 +15,7 @@
 #include "client/survey/survey.h"
 #include "mesh/discovery/group_name.h"
 #include "consensus/member/group_gate.h"
+#include "node/known_stores.h"
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
 #define OVERVIEW_PARTS \
@@ -140,7 +141,8 @@ bool overview_is_absent(const struct overview *overview, const struct id *id);
 /* Its kind is that of the store, "daemon", "producer", or "node" for another voter. The result is borrowed. */
 struct group_name overview_absent_name(const struct overview_absent *absent);
 const char *overview_verdict_word(enum overview_verdict verdict);
-bool overview_is_daemon(const struct card *card);
+/* After overview_judge: whether a store lacks a leader, although a quorum of its voters has answered and is connected. */
+bool overview_awaits_election(const struct overview *overview);
 /* Whether the network's health depends on this node. Consumers and producers come and go, so their silence is no problem. */
 bool overview_is_server(const struct overview_node *node);
 /* If a producer with data on disk is silent, returns a server that has answered. Otherwise NULL. */

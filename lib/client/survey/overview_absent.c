@@ -10,7 +10,7 @@
 
 #include "core/base/memory.h"
 
-#define MEMORY_NOTED_FOR 3600000 /* msec for which a store without a disk is noted */
+#define MEMORY_NOTED_FOR 3600000 /* msec for which a store or producer without a known disk is noted */
 #define DISMISS "if it is gone for good, run 'mosaik node dismiss NAME'"
 
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED, "start it again, or " DISMISS};
@@ -19,6 +19,10 @@ static const struct problem_kind vanished_producer = {"absent", OVERVIEW_DEGRADE
 static const struct problem_kind vanished_from_memory = {"absent", OVERVIEW_HEALTHY, "its content is lost; " DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
 	"start one of its former replicas; or restore a backup if it needs one, and then run 'mosaik node dismiss NAME'"};
+static const struct problem_kind replaced_spool = {"replaced", OVERVIEW_DEGRADED,
+	"start it with its former data directory, or run 'mosaik node dismiss STREAM'"};
+static const struct problem_kind vanished_older = {"absent", OVERVIEW_HEALTHY,
+	"its version does not report whether it had a spool; start it again, or run 'mosaik node dismiss STREAM'"};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY, DISMISS};
 
 bool overview_is_absent(const struct overview *overview, const struct id *id)
@@ -29,9 +33,11 @@ bool overview_is_absent(const struct overview *overview, const struct id *id)
 		return true;
 	if (absent->fate != FATE_VANISHED && (absent->fate != FATE_LEFT || absent->kind == KNOWN_PRODUCER))
 		return false;
+	if (absent->kind != KNOWN_DAEMON && !absent->is_durable && absent->age >= MEMORY_NOTED_FOR)
+		return false;
 	if (absent->kind != KNOWN_STORE)
 		return !id_table_get(&overview->nodes, &absent->peer);
-	return !id_table_get(&overview->stores, id) && (absent->is_durable || absent->age < MEMORY_NOTED_FOR);
+	return !id_table_get(&overview->stores, id);
 }
 
 struct group_name overview_absent_name(const struct overview_absent *absent)
@@ -116,14 +122,18 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 	char who[OVERVIEW_LABEL_SIZE];
 
 	overview_node_label(&absent->peer, absent->host, who);
-	if (absent->fate == FATE_REPLACED)
+	if (absent->fate == FATE_REPLACED && absent->kind == KNOWN_PRODUCER)
+		overview_add_problem(overview, &replaced_spool,
+			"the producer of stream '%s' on %s may have lost records: it has returned with a new spool",
+			absent->listed, who);
+	else if (absent->fate == FATE_REPLACED)
 		overview_add_problem(overview, &replaced,
-			"%.*s '%.*s' may have lost its data: it had vanished, and only new replicas have served it since",
-			(int)name.kind.size, (const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data);
+			"%.*s '%.*s' may have lost its data: no replica has its earlier history", (int)name.kind.size,
+			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data);
 	else if (absent->kind == KNOWN_DAEMON)
 		overview_add_problem(overview, kind, "the daemon %s %s", who, event);
 	else if (absent->kind == KNOWN_PRODUCER)
-		overview_add_problem(overview, &vanished_producer,
+		overview_add_problem(overview, absent->is_durable ? &vanished_producer : &vanished_older,
 			"the producer of stream '%s' on %s has vanished, so its backlog is unknown", absent->listed, who);
 	else
 		overview_add_problem(overview, kind, "no node serves %.*s '%.*s': its last replica%s%s %s", (int)name.kind.size,

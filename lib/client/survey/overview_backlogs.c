@@ -19,12 +19,19 @@
 static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " NODE_DISMISS};
 static const struct problem_kind lost_replicated = {"lost", OVERVIEW_DEGRADED,
 	"start its consumers or raise the retention, and then run " STREAM_DISMISS};
+static const struct problem_kind lost_jobs = {"lost", OVERVIEW_DEGRADED,
+	"its capacity has evicted them; add workers, and then run 'mosaik pqueue dismiss STORE'"};
 static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
 	"read the producer's log and its --undelivered file, and then " NODE_DISMISS};
 static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
 	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISMISS};
 static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
 	"run 'mosaik pqueue retry STORE --all', or give one up with 'mosaik pqueue del STORE KEY'"};
+static const struct problem_kind blocked = {"blocked", OVERVIEW_DEGRADED,
+	"while the producer runs, run 'mosaik node retry STREAM GROUP', or drop those "
+	"records with 'mosaik node dismiss STREAM GROUP'"};
+static const struct problem_kind blocked_replicated = {"blocked", OVERVIEW_DEGRADED,
+	"run 'mosaik stream retry STREAM GROUP', or give up those records with " STREAM_DISMISS};
 static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
 static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
@@ -54,8 +61,8 @@ static const struct {
 	[STALL_UNREADABLE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "cannot read "},
 	[STALL_ENDED] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"},
 		"has no publisher, because that has ended with an error"},
-	[STALL_LONG_LINE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer, which names the remedy"},
-		"has stopped at a line that is too long in "},
+	[STALL_LONG_LINE] = {{"stalled", OVERVIEW_DEGRADED, "start it with a larger --max-record, or with --on-long"},
+		"has stopped at an over-long line in "},
 	[STALL_PAUSED] = {{"paused", OVERVIEW_DEGRADED, "it resumes when you dismiss the loss"},
 		"is paused, because it keeps order and has lost records"},
 };
@@ -72,6 +79,8 @@ static struct backlog_row *add_unknown(struct overview *overview, enum backlog_k
 			.bytes = REPORT_UNKNOWN,
 			.in_flight = REPORT_UNKNOWN,
 			.failed = REPORT_UNKNOWN,
+			.blocked = kind == BACKLOG_GROUP ? REPORT_UNKNOWN : 0,
+			.oldest_age = -1,
 			.lost = REPORT_UNKNOWN});
 }
 
@@ -96,6 +105,14 @@ static void add_queue(struct overview *overview, const struct overview_store *st
 	row->in_flight = store->source->report.jobs_running;
 	row->records = store->source->report.jobs_ready + row->in_flight;
 	row->failed = store->source->report.jobs_failed;
+	if (store->source->report.has_job_history)
+		row->lost = store->source->report.jobs_lost;
+	for (size_t i = 0; i < store->replicas.count; i++) { /* a restart resets a replica's age */
+		const struct report_group *report = &((const struct overview_replica *)store->replicas.slot[i].value)->report;
+
+		if (report->has_job_history && report->status.online && report->jobs_age <= REPORT_SPAN_MAX)
+			row->oldest_age = msec_max(row->oldest_age, (msec)report->jobs_age);
+	}
 }
 
 /* Every producer that answers has a row, and so has the leader of a replicated stream. */
@@ -161,10 +178,16 @@ static void judge_losses(struct overview *overview, const struct backlog_row *ro
 		overview_add_problem(overview, &lost, "%s has %" PRIu64 " gap%s in which lines may be lost%s%s", subject,
 			row->lost, plural(row->lost), row->detail[0] && row->stall == STALL_NONE ? ", the last in " : "",
 			row->stall == STALL_NONE ? row->detail : "");
+	else if (is_positive(row->lost) && is_queue)
+		overview_add_problem(overview, &lost_jobs, "%s has lost %" PRIu64 " job%s", subject, row->lost,
+			plural(row->lost));
 	else if (is_positive(row->lost))
 		overview_add_problem(overview, is_replicated && row->kind == BACKLOG_GROUP ? &lost_replicated : &lost,
 			"%s has lost %" PRIu64 " record%s", subject, row->lost, plural(row->lost));
-	if (is_positive(row->failed))
+	if (is_positive(row->blocked))
+		overview_add_problem(overview, is_replicated ? &blocked_replicated : &blocked,
+			"%s has %" PRIu64 " key%s blocked by a failed record", subject, row->blocked, plural(row->blocked));
+	if (is_positive(row->failed) && row->failed > row->blocked)
 		overview_add_problem(overview,
 			is_queue                ? &failed_jobs
 				: is_replicated ? &failed_replicated
@@ -183,8 +206,9 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 	if (row->fate == FATE_VANISHED && row->kind == BACKLOG_SPOOL)
 		overview_add_problem(overview, &vanished, "the publisher of %s has vanished%s", subject, waiting);
 	else if (backlogs_is_stalled(row))
-		overview_add_problem(overview, row->fate == FATE_PRESENT ? &stalls[row->stall].kind : &ended, "%s %s%s%s",
-			subject, stalls[row->stall].text, row->detail, waiting);
+		overview_add_problem(overview,
+			row->fate == FATE_PRESENT || row->stall == STALL_LONG_LINE ? &stalls[row->stall].kind : &ended,
+			"%s %s%s%s", subject, stalls[row->stall].text, row->detail, waiting);
 	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))
 		overview_add_problem(overview, &stopped, "%s%s was stopped%s",
 			row->kind == BACKLOG_FILE ? "" : "the publisher of ", subject, waiting);

@@ -38,13 +38,15 @@ static int open_directory(const struct journal_label *label)
 	return directory_join(label->directory, journal, path) == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 }
 
-static int write_number(const struct journal_label *label, const char *name, const char *temporary, uint64_t value)
+int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value)
 {
+	char temporary[NAME_MAX + 1];
 	uint8_t number[8];
 	int directory = open_directory(label);
 
 	if (directory < 0)
 		return errno;
+	snprintf(temporary, sizeof temporary, "%s.new", name);
 	bytes_put_be64(number, value);
 	int error = file_replace_at(directory,
 		&(struct file_replacement){name, temporary, 0600, true, .content = bytes_of(number, sizeof number)});
@@ -53,7 +55,7 @@ static int write_number(const struct journal_label *label, const char *name, con
 	return error;
 }
 
-static uint64_t read_number(const struct journal_label *label, const char *name)
+uint64_t journal_label_read_number(const struct journal_label *label, const char *name)
 {
 	uint8_t number[8];
 	int directory = open_directory(label);
@@ -71,22 +73,22 @@ static uint64_t read_number(const struct journal_label *label, const char *name)
 
 void journal_label_write_first_run(const struct journal_label *label, uint64_t run)
 {
-	(void)write_number(label, FIRST_RUN, FIRST_RUN ".new", run);
+	(void)journal_label_write_number(label, FIRST_RUN, run);
 }
 
 uint64_t journal_label_read_first_run(const struct journal_label *label)
 {
-	return read_number(label, FIRST_RUN);
+	return journal_label_read_number(label, FIRST_RUN);
 }
 
 int journal_label_write_gaps(const struct journal_label *label, uint64_t count)
 {
-	return write_number(label, GAPS, GAPS ".new", count);
+	return journal_label_write_number(label, GAPS, count);
 }
 
 uint64_t journal_label_read_gaps(const struct journal_label *label)
 {
-	return read_number(label, GAPS);
+	return journal_label_read_number(label, GAPS);
 }
 
 static enum journal_use use_of(DIR *journal)

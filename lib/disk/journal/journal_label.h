@@ -2,6 +2,7 @@
  * journal_label.h - the empty file DIR/ID/stream.STREAM, which shows the journals of one stream whatever their network is.
  * The spool of a replicated stream also has DIR/ID/first-run: the number of that stream's oldest run (8 bytes, big-endian).
  * DIR/ID/gaps has, in the same form, the number of gaps in followed files that were not dismissed.
+ * `spool-epoch` and `gaps-epoch` count the dismissals (node/holders.h), and `created` has the spool's first start with -i.
  *
  * All functions block. Most ignore errors, because a missing label only disables a check.
  */
@@ -24,5 +25,8 @@ void journal_label_write_first_run(const struct journal_label *label, uint64_t r
 uint64_t journal_label_read_first_run(const struct journal_label *label); /* 0: unknown */
 MUST_CHECK int journal_label_write_gaps(const struct journal_label *label, uint64_t count); /* returns 0 or errno */
 uint64_t journal_label_read_gaps(const struct journal_label *label);
+/* name: of the file. Writing returns 0 or errno. A file that cannot be read has the value 0. */
+int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value);
+uint64_t journal_label_read_number(const struct journal_label *label, const char *name);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * holders_test.c - a client posts its spool to exactly one server, through failures, and receives dismissals from it.
+ * holders_test.c - a client posts its spool to a server, which copies it to the other one. Dismissals apply once.
  */
 #include "tests/unit/node/lone.h"
 
@@ -11,10 +11,10 @@
 
 static const struct id spool = {{1}};
 
-static void put(struct world *world, uint64_t lost, enum report_fate fate)
+static void put(struct world *world, uint64_t lost, enum report_fate fate, uint64_t epoch)
 {
-	holders_put(node_holders(world->node[CLIENT].node), HOLDER_OWN,
-		&(struct report_backlog){.group = spool, .kind = BACKLOG_SPOOL, .lost = lost, .fate = fate});
+	holders_put(node_holders(world->node[CLIENT].node),
+		&(struct report_backlog){.group = spool, .kind = BACKLOG_SPOOL, .lost = lost, .fate = fate, .epoch = epoch});
 }
 
 static bool has(struct world *world, size_t server, struct report_backlog *out)
@@ -22,7 +22,7 @@ static bool has(struct world *world, size_t server, struct report_backlog *out)
 	return holders_find(node_holders(world->node[server].node), world->now, &spool, out);
 }
 
-/* Nodes 0 and 1 serve a group. *server: the one that has the client's spool, with three losses. */
+/* Nodes 0 and 1 serve a group. *server: the one to which the client posts its spool, with three losses. */
 static struct world *posting_world(size_t *server)
 {
 	struct world *world = world_new(3);
@@ -43,12 +43,14 @@ static struct world *posting_world(size_t *server)
 			OK);
 	}
 	world_run(world, 8000);
-	put(world, 3, FATE_PRESENT);
+	put(world, 3, FATE_PRESENT, 0);
 	node_ask(world->node[CLIENT].node, world->now, &(struct dial){.count = 1, .address = {world->node[0].address[0]}});
 	world_run(world, 200);
 	assert_true(node_has_posted(world->node[CLIENT].node));
-	*server = has(world, 1, &figures);
-	assert_true(has(world, *server, &figures) && !has(world, !*server, &figures));
+	assert_true(has(world, 0, &figures) && has(world, 1, &figures));
+	const struct catalog *catalog = node_catalog(world->node[1].node);
+
+	*server = id_equal(&holders_choose_server(catalog, &figures, &(struct id_table){0})->peer, &catalog->self);
 	return world;
 }
 
@@ -65,7 +67,7 @@ static void a_client_moves_to_another_server_and_back(void **state)
 	assert_true(has(world, !server, &figures) && figures.fate == FATE_PRESENT);
 	world->node[server].cut_off = false;
 	world_run(world, 2 * HOLDER_SILENCE_MAX);
-	assert_false(has(world, !server, &figures));
+	assert_true(has(world, !server, &figures) && figures.fate == FATE_PRESENT);
 	assert_true(has(world, server, &figures) && figures.fate == FATE_PRESENT);
 	world_free(world);
 }
@@ -78,15 +80,26 @@ static void a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss(vo
 	struct holder_table *own = node_holders(world->node[CLIENT].node);
 
 	(void)state;
-	put(world, 3, FATE_LEFT);
+	put(world, 3, FATE_LEFT, 0);
 	world_run(world, 200);
-	holders_dismiss(node_holders(world->node[server].node), world->now, &spool, (struct holder_counts){.lost = 3});
-	assert_true(has(world, server, &figures) && figures.fate == FATE_DISMISSED);
-	put(world, 4, FATE_PRESENT);
+	assert_true(has(world, !server, &figures) && figures.fate == FATE_LEFT);
+	const struct report_dismissal dismissal = {.group = spool, .lost = 3, .seen = figures.version};
+
+	holders_dismiss(node_holders(world->node[!server].node), &dismissal);
 	world_run(world, 3 * HOLDER_POST_EVERY);
-	assert_true(has(world, server, &figures) && figures.fate == FATE_PRESENT && figures.lost == 1);
-	assert_int_equal(holders_take_dismissed(own, &spool).lost, 3);
-	assert_int_equal(holders_take_dismissed(own, &spool).lost, 0);
+	put(world, 4, FATE_PRESENT, 0);
+	world_run(world, 3 * HOLDER_POST_EVERY);
+	assert_true(has(world, server, &figures) && figures.fate == FATE_PRESENT && holders_remaining(&figures).lost == 1);
+	assert_true(has(world, CLIENT, &figures) && figures.dismissed.lost == 3);
+	assert_int_equal(holders_phase(own, &spool), HOLDER_DISMISSED);
+	put(world, 1, FATE_PRESENT, 1);
+	assert_false(holders_are_settled(own));
+	holders_settle(own, &spool);
+	for (size_t n = 0; n <= CLIENT; n++) {
+		holders_dismiss(node_holders(world->node[n].node), &dismissal);
+		world_run(world, 3 * HOLDER_POST_EVERY);
+		assert_true(has(world, n, &figures) && holders_remaining(&figures).lost == 1 && holders_are_settled(own));
+	}
 	world_free(world);
 }
 
@@ -99,16 +112,16 @@ static void a_server_that_stops_hands_over_a_full_table(void **state)
 	char label[ENTRY_NAME_MAX];
 
 	(void)state;
+	world_cut_off(world, CLIENT);
+	world_run(world, 2 * HOLDER_SILENCE_MAX);
 	memset(label, 'x', sizeof label);
 	for (unsigned n = 1; n < HOLDERS_MAX; n++)
-		holders_put(node_holders(node), world->now,
+		holders_merge(node_holders(node), world->now,
 			&(struct report_backlog){.group = {{0xff, (uint8_t)n, (uint8_t)(n >> 8)}},
 				.kind = BACKLOG_FILE,
 				.lost = n,
 				.label = bytes_of(label, sizeof label),
 				.detail = bytes_of(label, sizeof label)});
-	world_cut_off(world, CLIENT);
-	world_run(world, 2 * HOLDER_SILENCE_MAX);
 	node_depart(node, world->now);
 	assert_false(node_has_posted(node));
 	world_run(world, 1000);
@@ -118,9 +131,24 @@ static void a_server_that_stops_hands_over_a_full_table(void **state)
 	world_free(world);
 }
 
+static void a_client_whose_clock_was_set_back_still_replaces_its_figures(void **state)
+{
+	struct report_backlog figures;
+	size_t server;
+	struct world *world = posting_world(&server);
+
+	(void)state;
+	holders_merge(node_holders(world->node[server].node), world->now,
+		&(struct report_backlog){.group = spool, .kind = BACKLOG_SPOOL, .fate = FATE_LEFT, .version = 1000});
+	world_run(world, 3 * HOLDER_POST_EVERY);
+	assert_true(has(world, !server, &figures) && figures.fate == FATE_PRESENT && figures.lost == 3);
+	world_free(world);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_client_whose_clock_was_set_back_still_replaces_its_figures),
 		cmocka_unit_test(a_client_moves_to_another_server_and_back),
 		cmocka_unit_test(a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss),
 		cmocka_unit_test(a_server_that_stops_hands_over_a_full_table),

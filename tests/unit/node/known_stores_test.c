@@ -82,22 +82,28 @@ static void a_full_table_forgets_the_oldest_and_is_stored_whole(void **state)
 	relay_catalog_free(catalog);
 }
 
-/* A daemon with a data directory and the stream "s". */
-static void put_daemon(struct catalog *catalog, unsigned number, struct version version)
+/* A daemon with a data directory and the stream "s". origin: the text of its note, or NULL. */
+static void put_origin(struct catalog *catalog, unsigned number, struct version version, const char *origin)
 {
 	const struct keypair pair = fake_pair(number);
-	const struct id group = id_hash(bytes_of_text("stream s"));
+	const struct id group = id_hash(bytes_of_text("stream s")), note = id_derive(&group, bytes_of_text("origin"));
 	struct card card = fake_card(number, version.start, version.update);
 
 	card.skills = SKILL_RELAYING | SKILL_POSTS | SKILL_DURABLE;
 	card_set_host(&card, "web1");
 	id_set_add(&card.groups, &group);
 	card_set_name(&card, &group, "stream s");
+	card_set_name(&card, &note, origin);
 	struct entry *entry = entry_sign(&card, &pair, &fake_crypto);
 
 	assert_true(catalog_is_news(catalog_put(catalog, 0, entry)));
 	entry_drop(entry);
 	card_fini(&card);
+}
+
+static void put_daemon(struct catalog *catalog, unsigned number, struct version version)
+{
+	put_origin(catalog, number, version, NULL);
 }
 
 static void expect_fates(struct known_stores *known, struct catalog *catalog, enum report_fate daemon, enum report_fate store)
@@ -178,9 +184,56 @@ static void a_dismissal_covers_no_later_absence(void **state)
 	relay_catalog_free(catalog);
 }
 
+static void only_later_data_after_a_restart_replaces_a_store(void **state)
+{
+	static const struct {
+		uint64_t start;
+		const char *origin;
+		enum report_fate fate;
+	} steps[] = {{1, "m1", FATE_PRESENT}, {2, "d2", FATE_PRESENT}, {2, "d3", FATE_PRESENT}, {3, NULL, FATE_PRESENT},
+		{3, "d4", FATE_REPLACED}, {4, NULL, FATE_REPLACED}, {5, "d3", FATE_PRESENT}, {6, "d2", FATE_PRESENT},
+		{7, "m5", FATE_REPLACED}};
+	struct catalog *catalog = relay_catalog_new();
+	struct known_stores known = {0};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+		put_origin(catalog, 1, (struct version){steps[i].start, 10 + i}, steps[i].origin);
+		expect_fates(&known, catalog, FATE_PRESENT, steps[i].fate);
+	}
+	known_stores_fini(&known);
+	relay_catalog_free(catalog);
+}
+
+static void a_producer_of_an_older_version_can_vanish(void **state)
+{
+	struct catalog *catalog = relay_catalog_new();
+	const struct keypair pair = fake_pair(1);
+	struct card card = fake_card(1, 1, 2);
+	struct known_stores known = {0};
+
+	(void)state;
+	id_set_add(&card.streams, &(struct id){{1}});
+	struct entry *entry = entry_sign(&card, &pair, &fake_crypto);
+
+	assert_true(catalog_is_news(catalog_put(catalog, 0, entry)));
+	catalog_set_wall(catalog, 0, 1000);
+	known_stores_observe(&known, known.scan_at, catalog);
+	catalog_forget(catalog, 0, &pair.public_key);
+	known_stores_observe(&known, known.scan_at, catalog);
+	assert_int_equal(known.stores.count, 1);
+	assert_int_equal(((const struct seen_store *)known.stores.slot[0].value)->fate, FATE_VANISHED);
+	entry_drop(entry);
+	card_fini(&card);
+	known_stores_fini(&known);
+	relay_catalog_free(catalog);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_later_data_after_a_restart_replaces_a_store),
+		cmocka_unit_test(a_producer_of_an_older_version_can_vanish),
 		cmocka_unit_test(an_absent_collection_is_remembered_until_it_expires),
 		cmocka_unit_test(only_a_goodbye_makes_a_departure_clean),
 		cmocka_unit_test(a_vanished_store_is_stored_and_never_expires),

@@ -410,7 +410,8 @@ static void say_gate(void)
 static void say_losses(void)
 {
 	const struct bytes text = bytes_of_text("text");
-	const struct report_backlog backlog = {named("stream"), named("group"), text, 1, 2, 3, 4, 5, 6, 7, .lost = 8};
+	const struct report_backlog backlog = {named("stream"), named("group"), text, 1, 2, 3, 4, 5, 6, 7, .lost = 8, .blocked = 9,
+		.version = 10, .epoch = 11, .dismissed = {12, 13}};
 	struct report_item holder = {REPORT_HOLDER, .backlog = backlog};
 	struct buffer items = {0};
 
@@ -423,7 +424,9 @@ static void say_losses(void)
 	holder.backlog.fate = FATE_VANISHED;
 	report_put_item(&items, &holder);
 	say("report", REPORT_POST, report_encode_post(1, buffer_bytes(&items)), read_report);
-	say("report", REPORT_DISMISS, report_encode_dismiss(&(struct report_dismissal){named("stream"), named("group"), 1, 2, 3}), read_report);
+	say("report", REPORT_DISMISS, report_encode_dismiss(&(struct report_dismissal){named("stream"), named("group"), 1, 2, 3, 4, true}), read_report);
+	say_item(&(struct report_item){REPORT_RECEIPT, .receipt = {1, 2, 3, true}});
+	say_item(&(struct report_item){REPORT_GROUP, .group = {.has_job_history = true, .jobs_lost = 1, .jobs_age = 2}});
 	buffer_fini(&items);
 }
 

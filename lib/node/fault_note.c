@@ -1,0 +1,49 @@
+/*
+ * fault_note.c - see fault_note.h.
+ */
+#include "node/fault_note.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/node_card.h"
+#include "node/node_internal.h"
+
+static struct id note_of(const char *kind, const char *name)
+{
+	struct id faults = id_hash(bytes_of_text("fault")), of_kind = id_derive(&faults, bytes_of_text(kind));
+
+	return id_derive(&of_kind, bytes_of_text(name));
+}
+
+void fault_note_publish(struct node *node, const char *kind, const char *name)
+{
+	const struct node_trouble *fault = node->troubles;
+
+	if (!kind || !name || node->options.no_names)
+		return;
+	struct id note = note_of(kind, name);
+
+	while (fault && (strcmp(fault->kind, kind) != 0 || strcmp(fault->name, name) != 0))
+		fault = fault->next;
+	node_note_set(node, node->now, &note, fault ? fault->text : NULL);
+}
+
+bool fault_note_find(const struct catalog *catalog, const char *kind, const char *name, char out[FAULT_NOTE_SIZE])
+{
+	const struct id note = note_of(kind, name);
+	const struct catalog_peer *peer;
+	char id[ID_SHORT_SIZE];
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+		const char *text = card_name(card, &note);
+
+		if (!text)
+			continue;
+		id_format_short(&card->peer, id);
+		snprintf(out, FAULT_NOTE_SIZE, "%s: %s", card->host ? card->host : id, text);
+		return true;
+	}
+	return false;
+}

@@ -1,0 +1,198 @@
+#!/usr/bin/env bats
+# What daemons remember about losses and dismissals, through crashes, stops and wiped disks. faults.bats has the faults themselves.
+# shellcheck disable=SC2154  # helper.bash sets pid, and `daemon` sets pid_NAME
+load helper
+
+daemon() { # NAME OPTION...
+	local name=$1 at=at_$1 metrics=metrics_$1
+	[ -n "${!at:-}" ] || declare -g "$at=$(free_address)" "$metrics=$(free_address)"
+	ready mosaik-bootstrap -b "${!at}" --metrics "${!metrics}" --name "$name" --data "$name" "${@:2}" >/dev/null 2>>"$name.err"
+	declare -g "pid_$name=$pid"
+}
+
+producer() {
+	ready mosaik-produce --name a --data spool --retry 1 --follow "$@" jobs 2>>producer.err </dev/null
+	producer=$pid
+}
+
+stop() { kill "$1" && status_of "$1"; }
+crash() { kill -KILL "$1" && status_of "$1"; }
+reports() { mosaik-status | tee status.err | grep "$1"; }
+omits() { reports '^status: ' && ! grep "$1" status.err; }
+has_row() { mosaik-status -j | jq -e "any(.backlogs[]; $1)"; }
+metrics() { local at=metrics_$1 && curl -sS --noproxy '*' "${!at}/metrics"; }
+exports() { metrics "$1" | tee metrics.err | grep "^mosaik_$2"; }
+
+fail_one() {
+	echo bad | mosaik-produce --data spool --enqueue jobs
+	run mosaik-consume --as g -c 1 jobs -- false
+	eventually has_row '.group == "g" and .failed == 1 and .lag == 0'
+}
+
+# The daemons a and b know a stopped producer with one failed record.
+leave_failure() {
+	daemon a
+	daemon b -p "$at_a"
+	producer
+	fail_one
+	stop "$producer"
+	eventually exports a 'backlog_failed_records.*"spool"} 1'
+}
+
+@test "the counts of a stopped producer are exported once, and survive the crash of its daemon" {
+	leave_failure
+	eventually grep -qa jobs b/known-stores.spools
+	eventually eval '! exports b backlog_failed'
+	crash "$pid_a"
+	eventually reports '^failed: the spool .* has 1 failed record'
+	eventually exports b 'backlog_failed_records.*"spool"} 1'
+}
+
+@test "a daemon that was down during a dismissal learns it from the others" {
+	leave_failure
+	stop "$pid_a"
+	mosaik-node dismiss jobs
+	crash "$pid_b"
+	daemon b -p "$at_a"
+	daemon a
+	eventually eval '! exports a backlog_failed'
+	omits '^failed'
+}
+
+@test "an old dismissal that only a stopped daemon has hides no later failure" {
+	leave_failure
+	mosaik-node dismiss jobs
+	stop "$pid_b"
+	producer
+	eventually has_row '.group == "g" and .failed == 0'
+	fail_one
+	stop "$producer"
+	stop "$pid_a"
+	daemon b
+	producer
+	eventually exports b 'absent{kind="daemon"'
+	eventually has_row '.group == "g"'
+	stop "$producer"
+	eventually reports '^failed: the spool .* has 1 failed record'
+}
+
+@test "a dismissal survives an immediate crash; a producer warns if no daemon can keep its counts" {
+	producer
+	fail_one
+	stop "$producer"
+	grep "no daemon is running, so 'mosaik status' cannot report" producer.err
+	producer
+	mosaik-node dismiss jobs
+	crash "$producer"
+	producer
+	has_row '.group == "g" and .failed == 0'
+}
+
+@test "dismiss exits with status 124 if a node does not confirm it" {
+	producer
+	fail_one
+	mkdir -p "$(echo spool/*/)spool-epoch/obstacle"
+	background mosaik-node dismiss jobs 2>dismiss.err
+	eventually has_row '.group == "g" and .failed == 0'
+	crash "$producer"
+	status_of "$pid"
+	[ "$exit_status" = 124 ]
+	grep -F 'error[indeterminate]' dismiss.err
+}
+
+@test "dismiss exits with status 77 without the permission" {
+	unset MOSAIK_NETWORK
+	mosaik-key network >net
+	export MOSAIK_NETWORK_FILE=$PWD/net
+	mosaik-access init ca --enforce
+	mosaik-access issue ca a --allow all >a.host
+	mosaik-access issue ca reader --allow read:stream/jobs >reader.host
+	export MOSAIK_HOST_FILE=$PWD/a.host
+	address=$(free_address)
+	producer -b "$address"
+	fail_one
+	MOSAIK_HOST_FILE=$PWD/reader.host run -77 mosaik-node dismiss jobs --no-local -p "$address"
+	[[ $output == *'this host lacks the permission'* ]]
+	has_row '.failed == 1'
+}
+
+@test "a producer without a data directory leaves its counts with a daemon" {
+	daemon a
+	background mosaik-consume --as g jobs -- false 2>worker.err
+	eventually reports ' other '
+	run ! mosaik-produce --retry 1 jobs <<<bad
+	eventually reports '^failed: the spool .*(memory) .* has 1 failed record'
+	mosaik-node dismiss jobs
+	omits '^failed'
+}
+
+@test "a producer that stops together with the only daemon has not vanished" {
+	daemon a
+	producer
+	eventually grep -qa jobs a/known-stores.spools
+	kill -STOP "$pid_a"
+	kill "$pid_a" "$producer"
+	eventually compgen -G 'spool/*/clean'
+	kill -CONT "$pid_a"
+	status_of "$producer"
+	status_of "$pid_a"
+	daemon a
+	eventually mosaik-status
+}
+
+@test "every kind that returns at once with its key, but without its data, is reported until that is accepted" {
+	local kind serve=(--serve 'stream stream --keep all --lan') kinds=(map set vec cell once pqueue group)
+	for kind in "${kinds[@]}"; do serve+=(--serve "$kind $kind --lan"); done
+	has_replaced() { [ "$(metrics "$1" | grep -c '^mosaik_absent.* 1$')" = "$2" ]; }
+	for name in host producer; do mosaik-key gen $name.key; done
+	daemon a
+	daemon b -p "$at_a"
+	daemon wiped -p "$at_a" -i host.key "${serve[@]}"
+	eventually mosaik-status stream "${kinds[@]}"
+	producer -i producer.key
+	for name in a b; do eventually grep -qa jobs $name/known-stores.2; done
+	crash "$pid_wiped"
+	crash "$producer"
+	rm -r wiped spool
+	daemon wiped -p "$at_a" -i host.key "${serve[@]}"
+	producer -i producer.key
+	for name in a b; do eventually has_replaced $name 9; done
+	reports "^replaced: the producer of stream 'jobs'"
+	for kind in stream "${kinds[@]}"; do grep "^replaced: $kind '$kind' may have lost its data" status.err; done
+	stop "$pid_b"
+	for name in jobs stream "${kinds[@]}"; do mosaik-node dismiss "$name"; done
+	daemon b -p "$at_a"
+	eventually has_replaced b 0
+	eventually omits '^replaced'
+}
+
+@test "a store without a name is remembered by its id" {
+	daemon a
+	ready mosaik-bootstrap --serve 'map conf --lan' --no-names --data hidden >/dev/null 2>hidden.err
+	eventually grep -qa 'store ' a/known-stores.2
+	crash "$pid"
+	eventually reports "^absent: no node serves store '"
+	mosaik-node dismiss "$(mosaik-status -j | jq -r '.absent[] | select(.kind == "store").absent')"
+	omits '^absent: no node'
+}
+
+@test "status waits for the election after the leader of the lock group has stopped" {
+	daemon a
+	for name in b c; do daemon $name -p "$at_a"; done
+	eventually eval 'mosaik-status -j | jq -er ".stores[] | select(.up == 3 and .health == \"good\").leader" >leader'
+	leader=pid_$(<leader)
+	stop "${!leader}"
+	run -1 mosaik-status
+}
+
+@test "the metrics have the version, and count commits and syncs" {
+	value() { metrics a | sed -n "s/^mosaik_$1 //p"; }
+	daemon a --serve 'map conf --lan'
+	mosaik-map put conf key 0 -w "$(scaled 60)"
+	exports a "build_info{version=\"$(mosaik-status -j | jq -r '.nodes[0].version')\"} 1"
+	commits=$(value commits_total) syncs=$(value syncs_total)
+	for n in 1 2 3; do mosaik-map put conf key $n; done
+	[ "$(value commits_total)" = $((commits + 3)) ]
+	[ "$(value syncs_total)" -gt "$syncs" ]
+	[ "$(value failed_requests_total)" = 0 ]
+}

@@ -473,6 +473,8 @@ static void open_producer(struct produce *produce)
 	rule_add_tickets(&produce->accept, &settings->tickets);
 	rule_add_tags(&produce->counted, &settings->consumer_tags);
 	options.accept = rule_of(&produce->accept);
+	if (!settings->data)
+		options.forms = (struct form_span){settings->message ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing), 0, UINT64_MAX};
 	publisher_init(&produce->publisher, produce->router ? runtime_now(produce->session->runtime) : produce->session->started_at,
 		&(struct publisher_options){.ops = &ops, .self = produce, .consumers_min = (size_t)settings->min_consumers,
 			.counted = rule_of(&produce->counted), .wait = settings->common.has_wait ? settings->common.wait : MSEC_NEVER,
@@ -566,7 +568,7 @@ int main(int argc, char **argv)
 	if (first < argc - 1 && produce.settings.files.count > 0)
 		usage_error("unexpected operand '%s': quote the pattern of --file, or the shell expands it", argv[first]);
 	if (first != argc - 1)
-		usage_error(first == argc ? "missing operand: STREAM" : "unexpected operand '%s': several streams need -j", argv[argc - 1]);
+		usage_error(first == argc ? "missing operand: STREAM" : "unexpected operand '%s': send a file with -F raw STREAM <FILE, and a text with -m; several streams need -j", argv[argc - 1]);
 	options_id("stream", argv[first]);
 	settings_read(&produce.settings);
 	if (produce.settings.collect && strcmp(produce.settings.collect, argv[first]) == 0)

@@ -300,6 +300,10 @@ static void turn(struct publication *self, msec now)
 	collector_turn(&self->collector, now, self->forwarder.synced);
 	if (!self->has_ended)
 		read_input(self, now);
+	/* A member of 0.4 would put DECLARE into the log without a check of the gate. */
+	if (appender->undeclared != RECORD_FORM_UNKNOWN && appender->phase != APPENDER_STARTING &&
+		!remote_member_has(self->remote, SKILL_ABOUT))
+		appender->undeclared = RECORD_FORM_UNKNOWN;
 	while (appender_next(appender, now, &request) && (ticket = remote_send(self->remote, &request)) != 0)
 		appender_sent(appender, now, ticket);
 	print_hold(self, now);
@@ -412,6 +416,9 @@ static void open_forwarder(struct publication *self, msec now)
 		options.spool = &self->spool;
 	}
 	forwarder_init(&self->forwarder, now, &options);
+	if (!settings->data && !settings->message &&
+		(settings->common.framing == FRAMING_RAW || settings->common.framing == FRAMING_WHOLE))
+		self->forwarder.appender.undeclared = framing_form(settings->common.framing);
 	if (settings->data)
 		journal_sync(self->files.journal);
 }

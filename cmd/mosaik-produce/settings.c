@@ -114,7 +114,7 @@ static void read_keep(struct produce_settings *settings)
 {
 	const char *text = settings->keep_text;
 	size_t size = text ? strlen(text) : 0;
-	bool is_time = size > 0 && strchr("smhd", text[size - 1]) && options_duration(text, &settings->keep_for) == OK;
+	bool is_time = size > 0 && strchr("smhdw", text[size - 1]) && options_duration(text, &settings->keep_for) == OK;
 
 	if (!text || strcmp(text, "none") == 0)
 		return;

@@ -91,6 +91,44 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$(mosaik-map keys m)" = a ]
 }
 
+@test "a raw file arrives unchanged without -F, and other mismatches are reported" {
+	{ printf '\0' && head -c 600000 /dev/urandom; } >photo
+	transfer() { # FRAMING CONSUMER_OPTION...
+		ready mosaik-consume -e s "${@:2}" >copy 2>said
+		mosaik-produce -F "$1" s <photo
+		status_of "$pid"
+	}
+	transfer raw
+	cmp photo copy
+	[ ! -s said ]
+	transfer raw -F lines
+	grep -q 'adds a line feed' said
+	transfer lines -F raw
+	grep -q 'was sent as lines' said
+	transfer lines
+	grep -q 'not lines of text' said
+	mosaik-produce --data d --enqueue -F raw spooled <photo
+	ready mosaik-produce --data d spooled </dev/null
+	mosaik-consume -e spooled >copy 2>said
+	grep -q 'not lines of text' said
+}
+
+@test "a replicated stream knows which records are raw, also after a restart" {
+	replicated
+	local replica=$pid
+	echo first | publish
+	ready mosaik-consume --from begin s >live
+	eventually test -s live
+	printf ab | publish -F raw
+	printf cd | publish -F raw
+	echo last | publish
+	eventually grep -qx abcdlast live
+	kill "$replica"
+	status_of "$replica"
+	replicated
+	[ "$(mosaik-consume --from 1 --to 3 s)" = abcd ]
+}
+
 positions_work() { # REWIND_COMMAND...
 	[ "$(mosaik-consume --last 3 s 2>&1)" = "$(seq 18 20)" ]
 	[ "$(mosaik-consume --last 100 s 2>&1)" = "$(seq 20)" ]

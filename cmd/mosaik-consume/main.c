@@ -431,6 +431,8 @@ static bool awaits_answers(struct consume *consume, msec now)
 static void finish_on_time(struct consume *consume)
 {
 	int status = consume->records > 0 ? EXIT_YES : EXIT_NO;
+	/* In an ordered group, --idle also promises that the whole backlog is finished. */
+	bool needs_answer = consume->records == 0 || (consume->settings.mode.order != ORDER_NONE && !is_given(consume->settings.run_for));
 	char hint[AWAITED_HINT_SIZE];
 
 	if (!consume->done && ordered_report_stuck(consume))
@@ -440,10 +442,10 @@ static void finish_on_time(struct consume *consume)
 	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
 		const struct consume_source *source = &consume->source[i];
 
-		if (has_answered(consume, source) || (consume->records > 0 && source->has_producer))
+		if (has_answered(consume, source) || (!needs_answer && source->has_producer))
 			continue;
 		awaited_hint(node_catalog(consume_node(consume)), source->name, hint);
-		if (consume->records > 0) {
+		if (!needs_answer) {
 			warn("stream '%s' was not read, because no producer or replica served it%s", source->name, hint);
 		} else if (refusals_report_barred(&consume->refusals)) {
 			consume_finish(consume, EXIT_REFUSED);

@@ -108,6 +108,12 @@ blocks_one_key() { # own|replicated
 	prints "0 1" cat applied
 }
 
+@test "--idle does not report success when the producer of an ordered group dies with a backlog" {
+	serve own
+	events a a | publish own
+	run -69 consume --ordered --idle "$(scaled 3)" -- sh -c "kill -KILL $server"
+}
+
 @test "a persistent command is restarted after a crash, and its key keeps the order" {
 	serve replicated
 	events a a a | publish replicated

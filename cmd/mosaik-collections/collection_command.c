@@ -8,6 +8,8 @@
 #include "cmd/shared/options/group_name.h"
 #include "stores/collections/lease.h"
 
+#define FRAMINGS "lines null json"   /* of every verb but `work` */
+
 static const struct route {
 	collection_run *run;
 	bool endless;              /* no deadline unless -W says so */
@@ -95,6 +97,30 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 		usage_error("-o: 'keys' prints only the column 'key'; use 'ls' for other columns");
 }
 
+/* MOSAIK_FRAMING, -j and -0 do not change the input of a job, because released workers accept and ignore them. */
+static void settle_worker(const struct command *command, const struct verb *verb, struct collection_settings *settings)
+{
+	struct worker_settings *worker = &settings->worker;
+	const char *framing = framing_name(settings->common.framing);
+	bool has_framing = options_was_typed(command, &settings->common, "framing");
+
+	if (worker->attempts > 0 && options_was_typed(command, &settings->common, "retry"))
+		usage_error("--attempts and --retry set the same limit; use one of them");
+	if (worker->attempts > 0)
+		settings->retries = worker->attempts - 1;
+	if (worker->as_argument && worker->is_persistent)
+		usage_error("--arg cannot be combined with --persistent, whose command reads its jobs from stdin");
+	if (has_framing && (worker->as_argument || worker->is_persistent) && !settings->common.json)
+		usage_error("-F %s cannot be combined with --arg or --persistent, which delimit each job; only -F json can", framing);
+	if (has_framing && verb->action == VERB_DO_WORK) {
+		worker->framing = settings->common.framing;
+	} else if (!options_has_word(FRAMINGS, framing)) {
+		if (has_framing)
+			usage_error("-F %s is not supported here; use one of: " FRAMINGS, framing);
+		settings->common.framing = FRAMING_LINES;
+	}
+}
+
 static int run(enum collection_kind kind, const struct command *command, struct collection_settings *settings,
 	const struct words *words)
 {
@@ -105,6 +131,7 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 	struct collection_invocation invocation = {.settings = settings, .kind = kind, .verb = verb, .store = words->operand[1],
 		.operand = words->operand + 2, .count = words->count - 2};
 
+	settle_worker(command, row, settings);
 	/* Otherwise -- only ends the options, so that an operand may begin with a dash. */
 	if ((route->takes_command || settings->holds || strcmp(verb, "take") == 0) && behind > 0) {
 		invocation.command = words->operand + words->count - behind;
@@ -127,6 +154,8 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		usage_error("--delay needs a finite duration and exactly one job");
 	if (settings->job_timeout > 0 && !invocation.command)
 		usage_error("--job-timeout needs -- CMD");
+	if (settings->worker.attempts > 0 && !invocation.command)
+		usage_error("--attempts needs -- CMD");
 	if (settings->prefix && collection_takes_keys(&invocation))
 		return collection_delete_prefix_run(&invocation);
 	if ((route->endless || settings->follow || adds_lines(&invocation)) && !settings->common.has_timeout)
@@ -165,7 +194,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		.subcommand_size = sizeof(struct verb),
 		.notes = collection_help_notes,
 		.common = "network network-file peer tag identity ticket raw-ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
-		.framings = "lines null json",
+		.framings = FRAMINGS,
 	};
 	static char min_version[] = "--min-version";
 	int first, status;
@@ -174,6 +203,9 @@ int collection_main(const struct collection_program *program, int argc, char **a
 	for (int i = 1; i + 1 < argc && strcmp(argv[i], "--") != 0; i++)
 		if (strcmp(argv[i], "--version") == 0 && argv[i + 1][0] >= '0' && argv[i + 1][0] <= '9')
 			argv[i] = min_version;
+	for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
+		if (strcmp(argv[i], "work") == 0)
+			command.framings = NULL;   /* settle_worker checks that this word is the verb */
 	collection_settings_rows(program->kind, rows);
 	first = options_parse(&command, argc, argv, &settings);
 	settings.prefix = settings.prefixes.count > 0 ? settings.prefixes.text[settings.prefixes.count - 1] : NULL;

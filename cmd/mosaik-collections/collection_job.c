@@ -68,7 +68,7 @@ static enum job_exit run_command(struct job_worker *worker)
 	char *const *argv = worker->invocation->command;
 	enum job_exit how;
 
-	job_command_start(&worker->command, &worker->claim, worker->claim.pool.slot, argv);
+	job_command_start(&worker->command, &worker->claim, worker->claim.pool.slot, argv, NULL);
 	lease_supervisor_run(&worker->command, worker->remote, renew, worker);
 	how = job_command_exit(&worker->claim.pool, worker->claim.pool.slot, end);
 	if (how == JOB_EXIT_TIMEOUT)

@@ -42,6 +42,10 @@ static const struct option_row rows[] = {
 	{0, "initial", OPTION_FLAG, FIELD(initial, bool), NULL, NULL, "first report the existing entries"},
 	{0, "outcomes", OPTION_FLAG, FIELD(outcomes, bool), NULL, NULL, "also report how jobs end"},
 	{0, "retry", OPTION_NUMBER, FIELD(retries, uint64_t), "N", NULL, "retry a failed CMD up to N times"},
+	{0, "attempts", OPTION_POSITIVE, FIELD(worker.attempts, uint64_t), "N", NULL, "mark a job as failed after N attempts"},
+	{0, "idle", OPTION_DURATION, FIELD(worker.idle, msec), "DUR", NULL, "exit after DUR without a job"},
+	{0, "arg", OPTION_FLAG, FIELD(worker.as_argument, bool), NULL, NULL, "pass the job as the last argument of CMD"},
+	{0, "persistent", OPTION_FLAG, FIELD(worker.is_persistent, bool), NULL, NULL, "keep CMD running; it answers each job"},
 	{0, "settle", OPTION_DURATION, FIELD(settle, msec), "DUR", NULL, "run CMD once, after DUR without changes"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N changes"},
@@ -65,7 +69,8 @@ static const struct option_row rows[] = {
 #define ROWS (sizeof rows / sizeof rows[0])
 _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 
-const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT), .retries = HOOK_RETRY_NEVER};
+const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT), .retries = HOOK_RETRY_NEVER,
+	.worker = {.idle = MSEC_NEVER, .framing = FRAMING_RAW}};
 
 static bool is_used(enum collection_kind kind, const char *option)
 {

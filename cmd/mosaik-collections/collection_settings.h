@@ -13,6 +13,13 @@
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
 #define COLLECTION_ROWS_MAX 56
 
+struct worker_settings {
+	uint64_t attempts;             /* 0: not given; it also sets `retries` */
+	msec idle;                     /* MSEC_NEVER: not given */
+	enum framing framing;          /* of the command's input */
+	bool as_argument, is_persistent;
+};
+
 struct collection_settings {
 	struct common common;
 	struct columns columns;        /* from -o of common: enum verb_column, or for watch enum change_column */
@@ -61,6 +68,7 @@ struct collection_settings {
 	uint64_t parallel;             /* work: -P; 0: not given */
 	msec delay;                    /* push; 0: not given */
 	struct push_conditions push;
+	struct worker_settings worker;
 	msec job_timeout;              /* work, take; 0: not given */
 	bool outcomes;                 /* watch: also report how jobs end */
 	bool holds;                    /* put, add: --while */

@@ -8,7 +8,7 @@
 
 #include "core/base/memory.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/mosaik-collections/job_command.h"
+#include "cmd/mosaik-collections/job_runner.h"
 #include "cmd/shared/options/notice.h"
 #include "io/os/stdio.h"
 
@@ -21,7 +21,7 @@ struct work {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct job_claim claim;
-	struct lease_supervisor *command;     /* one for each slot */
+	struct job_runner *runner;      /* one for each slot */
 	msec drain_at;                  /* -W, by the remote's clock */
 	int signal;       /* received, and not yet handled */
 	bool was_signalled;
@@ -64,10 +64,12 @@ static void on_reader_gone(void *self)
 static void log_failure(const struct work *work, const struct job_slot *slot, enum job_exit how)
 {
 	uint32_t tries_max = work->claim.pool.options.take.tries_max;
-	char cause[32] = "exceeded --job-timeout", event[96];
+	const char *cause = how == JOB_EXIT_TIMEOUT ? "exceeded --job-timeout"
+						    : work->runner[slot - work->claim.pool.slot].failure;
+	char status[32], event[512];
 
-	if (how != JOB_EXIT_TIMEOUT)
-		snprintf(cause, sizeof cause, "exit status %d", slot->status);
+	snprintf(status, sizeof status, "exit status %d", slot->status);
+	cause = cause ? cause : status;
 	if (tries_max > 0 && slot->attempt >= tries_max)
 		snprintf(event, sizeof event, "%s; marking it as failed", cause);
 	else
@@ -78,6 +80,7 @@ static void log_failure(const struct work *work, const struct job_slot *slot, en
 static void on_exit_of(struct work *work, struct job_slot *slot, const struct guardian_end *end)
 {
 	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
+	bool was_slowed = breaker_is_open(&work->claim.pool.breaker);
 
 	if (how != JOB_EXIT_TIMEOUT && end->status != 0 && end->lease_was_over)
 		how = JOB_EXIT_LEASE_OVER;
@@ -95,18 +98,19 @@ static void on_exit_of(struct work *work, struct job_slot *slot, const struct gu
 	} else if (how != JOB_EXIT_SUCCESS && slot->verdict == JOB_FAILED) {
 		log_failure(work, slot, how);
 	}
+	if (!was_slowed && breaker_is_open(&work->claim.pool.breaker))
+		warn("%d jobs have failed in a row; this worker slows down and leaves jobs to others until one succeeds",
+			BREAKER_JOBS);
 }
 
-static void supervise(struct work *work, struct job_slot *slot, struct lease_supervisor *command)
+static void supervise(struct work *work, struct job_slot *slot, struct job_runner *runner)
 {
-	if (slot->state == JOB_RUNNING) {
-		lease_supervisor_renew(command, job_pool_stop_at(&work->claim.pool, slot));
-		if (lease_supervisor_turn(command))
-			on_exit_of(work, slot, &command->end);
-	}
-	if (slot->state != JOB_SWEEPING || !lease_supervisor_dismiss(command, slot->verdict == JOB_DONE))
+	struct guardian_end end;
+
+	if (slot->state == JOB_RUNNING && job_runner_turn(runner, job_pool_stop_at(&work->claim.pool, slot), &end))
+		on_exit_of(work, slot, &end);
+	if (slot->state != JOB_SWEEPING || !job_runner_sweep(runner, slot->verdict == JOB_DONE))
 		return;
-	lease_supervisor_close(command);
 	if (slot->verdict == JOB_LOST && slot->outcome != OUTCOME_MISMATCH)   /* a job may reschedule or remove itself */
 		log_job(work, slot, "succeeded, but it had been changed or removed, or its lease had expired");
 	else if (slot->verdict == JOB_UNCERTAIN)
@@ -174,6 +178,12 @@ static void check_outage(struct work *work)
 	if (outage && outage != work->outage)
 		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, outage);
 	work->outage = outage;
+	if (outage && work->claim.pool.phase == JOB_POOL_WORKING && guardian_clock() >= work->claim.pool.idle_at) {
+		job_pool_drain(&work->claim.pool);
+		work->status = work->claim.pool.started > 0 ? EXIT_YES : EXIT_UNAVAILABLE;
+		if (work->status != EXIT_YES)
+			report("unavailable", NULL, "--idle has expired, but no replica can confirm that the queue is empty");
+	}
 }
 
 static void check_stop(struct work *work)
@@ -200,12 +210,12 @@ static void step(struct work *work)
 	struct job_pool *pool = &work->claim.pool;
 
 	for (size_t i = 0; i < pool->options.slots; i++)
-		supervise(work, &pool->slot[i], &work->command[i]);
+		supervise(work, &pool->slot[i], &work->runner[i]);
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		if (!job_pool_start(pool, guardian_clock(), &pool->slot[i]))
 			continue;
-		job_command_start(&work->command[i], &work->claim, &pool->slot[i], work->invocation->command);
-		supervise(work, &pool->slot[i], &work->command[i]);
+		job_runner_start(&work->runner[i], work->invocation, &work->claim, &pool->slot[i]);
+		supervise(work, &pool->slot[i], &work->runner[i]);
 	}
 	job_claim_send(&work->claim);
 }
@@ -213,8 +223,13 @@ static void step(struct work *work)
 /* Returns false if the client was cancelled, for example because the store now has another key. */
 static bool await_event(struct work *work)
 {
-	msec until = lease_supervisor_loop_time(work->remote, job_pool_deadline(&work->claim.pool));
+	msec until = job_pool_deadline(&work->claim.pool);
 
+	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
+		until = msec_min(until, job_runner_deadline(&work->runner[i]));
+	if (work->claim.pool.idle_at > guardian_clock())
+		until = msec_min(until, work->claim.pool.idle_at);   /* for check_outage */
+	until = lease_supervisor_loop_time(work->remote, until);
 	return remote_wait(work->remote, true,
 		work->claim.pool.phase == JOB_POOL_WORKING ? msec_min(until, work->drain_at) : until);
 }
@@ -223,9 +238,9 @@ static bool await_event(struct work *work)
 static int finish(struct work *work)
 {
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
-		lease_supervisor_stop(&work->command[i]);
+		job_runner_stop(&work->runner[i]);
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++) {
-		lease_supervisor_close(&work->command[i]);
+		job_runner_fini(&work->runner[i]);
 		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
 			continue;
 		log_job(work, &work->claim.pool.slot[i], UNANSWERED);
@@ -233,6 +248,8 @@ static int finish(struct work *work)
 	}
 	if (remote_is_cancelled(work->remote))
 		return remote_outcome(work->remote, ERROR_CANCELLED);
+	if (work->claim.pool.phase == JOB_POOL_IDLED && work->claim.pool.started == 0)
+		return EXIT_NO;
 	return work->claim.pool.fault != OK ? job_claim_fault(&work->claim) : work->status;
 }
 
@@ -243,12 +260,13 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 		.slots = settings->parallel > 0 ? settings->parallel : 1,
 		.jobs_max = settings->count,
 		.timeout = settings->job_timeout,
+		.idle = msec_max(settings->worker.idle, 1),
 		.take = job_command_take(settings)};
 	struct reader_watch *reader;
 	int status;
 
 	job_claim_init_pool(&work->claim, work->remote, options);
-	work->command = memory_new(options.slots * sizeof *work->command);
+	work->runner = memory_new(options.slots * sizeof *work->runner);
 	check_members(work);
 	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
@@ -259,7 +277,7 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	} while (!job_pool_is_over(&work->claim.pool, guardian_clock()) && await_event(work));
 	reader_watch_close(reader);
 	status = finish(work);
-	memory_free(work->command);
+	memory_free(work->runner);
 	job_claim_fini(&work->claim);
 	return status;
 }
@@ -268,8 +286,10 @@ int collection_work_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	struct work work = {.invocation = invocation};
-	struct remote_wanted wanted = {.permission = ACCESS_WRITE,
-		.waiting = settings->common.has_wait ? WAITS_FOR_FAILOVER : WAITS_FOR_GROUP};
+	struct common common = settings->common;
+	struct remote_wanted wanted = {.common = &common,
+		.permission = ACCESS_WRITE,
+		.waiting = common.has_wait || settings->worker.idle != MSEC_NEVER ? WAITS_FOR_FAILOVER : WAITS_FOR_GROUP};
 	struct collection_shape shape;
 	char missing[ENTRY_NAME_MAX + 64];
 	int status;
@@ -279,6 +299,12 @@ int collection_work_run(const struct collection_invocation *invocation)
 		usage_error("work takes STORE -- CMD");
 	if (settings->parallel > PARALLEL_MAX)
 		usage_error("-P: a worker can run at most %d jobs at once", PARALLEL_MAX);
+	if (settings->worker.is_persistent && settings->parallel > PERSISTENT_COMMANDS_MAX)
+		usage_error("-P: a worker can run at most %d persistent commands", PERSISTENT_COMMANDS_MAX);
+	if (!common.has_wait && settings->worker.idle != MSEC_NEVER) {
+		common.has_wait = true;
+		common.wait = msec_max(settings->worker.idle, COLLECTION_TIMEOUT);
+	}
 	snprintf(missing, sizeof missing, "no replica of pqueue '%s' was found", invocation->store);
 	wanted.missing = wanted.waiting == WAITS_FOR_GROUP ? missing : NULL;
 	work.remote = collection_find(invocation, wanted, &shape);

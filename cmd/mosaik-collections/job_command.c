@@ -21,7 +21,7 @@ static void set_number(const char *name, uint64_t number)
 }
 
 void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
-	char *const *argv)
+	char *const *argv, const struct buffer *framed)
 {
 	struct buffer value = {0};
 	struct bytes input;
@@ -42,7 +42,7 @@ void job_command_start(struct lease_supervisor *command, const struct job_claim 
 		&value);
 	set_number("MOSAIK_TRY", slot->attempt);
 	set_number("MOSAIK_TOKEN", slot->version);
-	input = buffer_bytes(&value);
+	input = buffer_bytes(framed ? framed : &value);
 	lease_supervisor_start(command, runtime_loop(remote_runtime(claim->remote)), &options);
 	buffer_fini(&value);
 }

@@ -8,10 +8,13 @@
 #include "cmd/shared/lease/job_claim.h"
 #include "cmd/shared/lease/lease_supervisor.h"
 
-/* Starts the command of a RUNNING slot, as lease_supervisor_start does. Sets the job's variables in this process. */
+/*
+ * Starts the command of a RUNNING slot, as lease_supervisor_start does. Sets the job's variables in this process.
+ * framed: its stdin; NULL: the job's value.
+ */
 void job_command_start(struct lease_supervisor *command, const struct job_claim *claim, const struct job_slot *slot,
-	char *const *argv);
-/* Returns the claim that --max and --retry ask for. */
+	char *const *argv, const struct buffer *framed);
+/* Returns the claim that --max, --attempts and --retry ask for. */
 struct lease_take job_command_take(const struct collection_settings *settings);
 /* Classifies the end of a job's command, regardless of its lease. */
 enum job_exit job_command_exit(const struct job_pool *pool, const struct job_slot *slot, const struct guardian_end *end);

@@ -153,7 +153,7 @@ check_watcher_is_atomic_and_ignores_deletions() {
 }
 
 check_worker_continues_after_a_failing_job() {
-	mosaik-pqueue push jobs 9 broken "xargs rejects this ' quote"
+	printf 'no argument holds \0' | mosaik-pqueue push jobs 9 broken -
 	mosaik-pqueue push jobs 1 next v18
 	eventually appears '$' 'building v18'
 	[ "$(mosaik-pqueue get jobs broken -o key)" = broken ]

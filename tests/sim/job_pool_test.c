@@ -31,10 +31,23 @@
 #define FAULTS_UNTIL 120000
 #define SETTLED_BY 600000     /* allows for the longest backoff */
 
-enum counter { COMPLETED, DEAD_LETTERED, FETCHED, STOPPED, LOST, FAILOVERS, CRASHES, EXITS, TIMEOUTS, SKIPPED, COUNTERS };
+enum counter {
+	COMPLETED,
+	DEAD_LETTERED,
+	FETCHED,
+	STOPPED,
+	LOST,
+	FAILOVERS,
+	CRASHES,
+	EXITS,
+	TIMEOUTS,
+	SKIPPED,
+	SUSPECTS,
+	COUNTERS
+};
 
 static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
-	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes"};
+	"refused acknowledgements", "failovers", "crashes", "worker exits", "timeouts", "skipped pushes", "suspects"};
 
 struct queued_job {
 	uint64_t revision;    /* the number of pushes, which is also in the value */
@@ -72,7 +85,13 @@ struct pool_message {
 	struct buffer bytes;
 };
 
+/* The phases of a run. Only the first has random faults. */
+enum pool_phase { PHASE_FAULTS, PHASE_FATAL_JOB, PHASE_BROKEN_WORKER, PHASE_DELAY };
+
 struct pool_world {
+	enum pool_phase phase;
+	uint64_t fatal_revision;   /* of job 0; it kills its worker */
+	msec due_at;               /* of job 0 in PHASE_DELAY */
 	struct rng rng;
 	msec now, leaderless_until, upgraded_at;
 	struct state queue;
@@ -146,10 +165,22 @@ static void publish(struct pool_world *world, struct bytes encoded)
 	if (change.op == CHANGE_DONE)
 		on_completed(world, &world->job[change.key.data[0]]);
 	world->job[change.key.data[0]].has_failed = change.op == CHANGE_FAILED;
+	require(world, world->phase != PHASE_BROKEN_WORKER || change.op != CHANGE_FAILED,
+		"a broken worker has used up a job's attempts");
+	if (world->phase == PHASE_DELAY && change.op == CHANGE_PUT)
+		require(world,
+			world->now >= world->due_at && world->now <= msec_max(world->due_at, world->leaderless_until) + STEP,
+			"a delay did not end at its time");
 	world->count[DEAD_LETTERED] += change.op == CHANGE_FAILED;
 	for (size_t i = 0; i < world->workers && !change_is_outcome(change.op); i++)
 		if (world->worker[i].link != 0)
 			post(world, &world->worker[i], POOL_CHANGE, encoded);
+}
+
+static uint64_t skills_of(const struct pool_world *world)
+{
+	return (world->now >= world->upgraded_at ? SKILL_JOB_STAMPS : 0) |
+		(world->now >= 2 * world->upgraded_at ? SKILL_GATE : 0);
 }
 
 /* Replaces the command by its result. Returns the version of the answer. Members have different clocks. */
@@ -158,7 +189,8 @@ static uint64_t apply(struct pool_world *world, struct buffer *command)
 	struct state_moment moment = {.position = ++world->position, .term = 1};
 	struct buffer result = {0}, changes = {0}, stamped = {0};
 	struct state_proposer member = {.wall = PQUEUE_WALL_MIN + within(world, 60000),
-		.skills = world->now >= world->upgraded_at ? SKILL_JOB_STAMPS : 0,
+		.skills = skills_of(world),
+		.now = world->now,
 		.since_rival = MSEC_NEVER};
 	enum error error = world->queue.ops->prepare(world->queue.self, &member, buffer_bytes(command), &stamped);
 	struct bytes answer;
@@ -218,6 +250,9 @@ static void run_queue(struct pool_world *world)
 {
 	struct buffer command = {0};
 
+	world->queue.ops->set_time(world->queue.self, world->now);
+	world->queue.ops->set_group(world->queue.self,
+		&(struct state_group){skills_of(world), PQUEUE_WALL_MIN, PQUEUE_WALL_MIN});
 	while (world->queue.ops->due(world->queue.self, world->now, &command)) {
 		apply(world, &command);
 		buffer_clear(&command);
@@ -296,6 +331,11 @@ static bool occupies(const struct job_attempt *attempt, uint8_t job)
 		(attempt->phase == ATTEMPT_RUNNING || (attempt->phase == ATTEMPT_CHILDREN_LEFT && !attempt->was_acknowledged));
 }
 
+static bool is_broken(const struct pool_world *world, const struct pool_worker *worker)
+{
+	return world->phase == PHASE_BROKEN_WORKER && worker == world->worker;
+}
+
 static void start_attempt(struct pool_world *world, struct pool_worker *worker, size_t number)
 {
 	const struct job_slot *slot = &worker->pool.slot[number];
@@ -307,6 +347,9 @@ static void start_attempt(struct pool_world *world, struct pool_worker *worker, 
 			require(world, !occupies(&world->worker[i].attempt[n], job), "two attempts of a job overlap");
 	require(world, slot->version > world->job[job].token, "a fencing token did not increase");
 	require(world, worker->pool.options.jobs_max == 0 || worker->pool.started == 1, "a pool for one job started another");
+	require(world, world->phase != PHASE_FATAL_JOB || job == 0 || slot->attempt == 1,
+		"a fatal job has cost another an attempt");
+	world->count[SUSPECTS] += slot->is_suspect;
 	world->job[job].token = slot->version;
 	worker->attempt[number] = (struct job_attempt){.phase = ATTEMPT_RUNNING,
 		.job = job,
@@ -316,6 +359,8 @@ static void start_attempt(struct pool_world *world, struct pool_worker *worker, 
 		.ends_at = within(world, has_fault(world, 3) ? 30000 : 3000),
 		.stop_at = job_pool_stop_at(&worker->pool, slot),
 		.how = JOB_EXIT_LEASE_OVER};
+	if (is_broken(world, worker))
+		worker->attempt[number].ends_at = world->now;
 }
 
 /* All processes ignore SIGTERM. The children of a successful command run until they are spared or killed. */
@@ -330,7 +375,7 @@ static void run_guardian(struct pool_world *world, struct pool_worker *worker, s
 		world->count[STOPPED] += attempt->phase == ATTEMPT_RUNNING;
 		attempt->phase = ATTEMPT_GONE;
 		worker->is_woken = true;
-	} else if (exits && has_fault(world, 5)) {
+	} else if (exits && (is_broken(world, worker) || has_fault(world, 5))) {
 		trace(world, worker, "fails job", attempt->job);
 		attempt->how = has_fault(world, 4) ? JOB_EXIT_NOT_STARTED : JOB_EXIT_FAILURE;
 		attempt->phase = ATTEMPT_GONE;
@@ -381,7 +426,13 @@ static void start_worker(struct pool_world *world, struct pool_worker *worker)
 	options.slots = options.jobs_max == 1 ? 1 : 1 + rng_below(&world->rng, SLOTS_MAX);
 	options.timeout = (msec)rng_below(&world->rng, 3) * 6000;
 	options.take.tries_max = (uint32_t)rng_below(&world->rng, 3);
-	bytes_put_be64(options.take.holder.byte, rng_next(&world->rng));
+	if (world->phase == PHASE_BROKEN_WORKER)
+		options = (struct job_pool_options){.shape = shape,
+			.slots = is_broken(world, worker) ? SLOTS_MAX : 1,
+			.take.tries_max = 3};
+	else if (world->phase == PHASE_FATAL_JOB)
+		options.take.tries_max = 2;
+	bytes_put_be64(options.take.holder.byte + 8, rng_next(&world->rng));
 	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
 	job_pool_init(&worker->pool, &options);
 	worker->pool.can_claim = worker->pool.can_report_status = true;
@@ -469,7 +520,14 @@ static void run_host(struct pool_world *world, struct pool_worker *worker)
 	bool has_processes = false;
 
 	for (size_t n = 0; n < SLOTS_MAX; n++) {
-		run_guardian(world, worker, &worker->attempt[n]);
+		struct job_attempt *attempt = &worker->attempt[n];
+
+		if (attempt->phase == ATTEMPT_RUNNING && attempt->job == 0 && attempt->revision == world->fatal_revision &&
+			world->now >= attempt->ends_at) {
+			attempt->phase = ATTEMPT_GONE;
+			end_worker(world, worker, CRASHES);
+		}
+		run_guardian(world, worker, attempt);
 		has_processes |= worker->attempt[n].phase != ATTEMPT_GONE;
 	}
 	if (!worker->is_up && !has_processes)
@@ -496,6 +554,59 @@ static bool is_settled(const struct pool_world *world)
 	return world->queue.ops->count(world->queue.self) == 0;
 }
 
+static void run_until_settled(struct pool_world *world)
+{
+	msec deadline = world->now + SETTLED_BY;
+
+	while (!world->failure && (world->now < FAULTS_UNTIL || world->messages > 0 || !is_settled(world))) {
+		world->now += STEP;
+		if (world->now >= world->leaderless_until)
+			run_queue(world);
+		deliver(world);
+		for (size_t i = 0; i < world->workers; i++)
+			run_host(world, &world->worker[i]);
+		require(world, world->now < deadline, "after the faults, a job remains or a worker is not idle");
+	}
+}
+
+/* New workers run every job once more. A fatal job is replaced when it has failed. */
+static void run_batch(struct pool_world *world, enum pool_phase phase)
+{
+	if (world->failure)
+		return;
+	world->phase = phase;
+	world->leaderless_until = 0;
+	for (size_t i = 0; i < world->workers; i++)
+		end_worker(world, &world->worker[i], EXITS);
+	if (phase == PHASE_FATAL_JOB)
+		world->fatal_revision = world->job[0].revision + 1;
+	else
+		world->workers = 2;
+	for (uint8_t job = 0; job < JOBS; job++)
+		push(world, job);
+	run_until_settled(world);
+}
+
+/* The queue loses its leader right after the push, until before or after the job is due. */
+static void run_delay(struct pool_world *world)
+{
+	struct buffer jobs = {0}, command = {0};
+	uint8_t revision[8];
+
+	world->phase = PHASE_DELAY;
+	world->due_at = within(world, 20000) + 1;
+	bytes_put_be64(revision, ++world->job[0].revision);
+	pqueue_job_put(&jobs, &(struct pqueue_entry){.key = bytes_of("", 1), .value = bytes_of(revision, sizeof revision)},
+		&(struct pqueue_job_state){.delay = (uint64_t)(world->due_at - world->now)});
+	pqueue_push_jobs(&command, buffer_bytes(&jobs));
+	apply(world, &command);
+	buffer_fini(&jobs);
+	buffer_fini(&command);
+	world->leaderless_until = within(world, 20000);
+	world->queue.ops->idle(world->queue.self);
+	run_until_settled(world);
+}
+
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct pool_world *world = memory_new(sizeof *world);
@@ -507,15 +618,10 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	world->count = count;
 	world->upgraded_at = within(world, FAULTS_UNTIL / 2);
 	world->is_verbose = is_verbose;
-	while (!world->failure && (world->now < FAULTS_UNTIL || !is_settled(world))) {
-		world->now += STEP;
-		if (world->now >= world->leaderless_until)
-			run_queue(world);
-		deliver(world);
-		for (size_t i = 0; i < world->workers; i++)
-			run_host(world, &world->worker[i]);
-		require(world, world->now < SETTLED_BY, "after the faults, a job remains or a worker is not idle");
-	}
+	run_until_settled(world);
+	run_batch(world, PHASE_FATAL_JOB);
+	run_batch(world, PHASE_BROKEN_WORKER);
+	run_delay(world);
 	for (size_t job = 0; job < JOBS; job++)
 		require(world, world->job[job].succeeded == world->job[job].revision, "a job was lost");
 	collection_check(&world->queue);

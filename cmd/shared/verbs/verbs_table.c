@@ -11,6 +11,7 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/once_wire.h"
+#include "stores/collections/pqueue_gated.h"
 #include "stores/collections/set_wire.h"
 #include "stores/collections/vec_wire.h"
 
@@ -261,17 +262,20 @@ static const struct verb pqueue_verbs[] = {
 		"Example: ls *.wav | mosaik-pqueue add jobs 5 -"},
 		VERB_IS_REQUEST, "PRIORITY VALUE|-", "pv", false, true, true, SHOWN_NEW_KEY, .other = verb_encode_add},
 	{{"take", "STORE [--max] [-- CMD]", "take the lowest (--max: highest) job; run CMD",
-		WRITES " retry max job-timeout columns", "STORE [-- CMD...]",
+		WRITES " retry attempts max job-timeout columns", "STORE [-- CMD...]",
 		"Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
 		"value on stdin, and return the job to the queue if CMD fails.\n"
 		"Exit with status 1 if no job is ready; -w waits for one."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_ENTRIES, .other = verb_encode_take},
-	{{"work", "STORE [-P N] -- CMD", "run CMD for every job, N at a time", "id retry parallel count max job-timeout",
-		"STORE -- CMD...",
+	{{"work", "STORE [-P N] -- CMD", "run CMD for every job, N at a time",
+		"id retry attempts parallel count max job-timeout idle arg persistent", "STORE -- CMD...",
 		"Run CMD for every job, with the value on stdin, and wait for more. A job whose\n"
 		"CMD fails is retried. SIGTERM lets running jobs finish; a second stops them.\n"
-		"Example: mosaik-pqueue work jobs -P 4 --retry 2 -- ./build"}, .action = VERB_DO_WORK},
-	{{"retry", "STORE KEY...|--all", "requeue failed jobs", WRITES " all", NULL,
+		"Example: mosaik-pqueue work jobs -P 4 --attempts 3 --arg -- ./build"}, .action = VERB_DO_WORK},
+	{{"dismiss", "STORE", NULL, WRITES, NULL,
+		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},
+		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},
+	{{"retry", "STORE KEY...|--all", "dismiss evictions; requeue failed jobs", WRITES " all", NULL,
 		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
 		"not that of a failed job."}, .action = VERB_DO_RETRY},
 	{{"min", "STORE", NULL, READS " columns", NULL,

@@ -233,6 +233,7 @@ void group_tick(struct group *group, msec now)
 			raft_tick(group->raft, now);
 		group_life_tick(group);
 		group_meeting_tick(group);
+		group_clock_update(group);
 		group_due(group);
 		group_health_tick(group);
 	}

@@ -26,7 +26,7 @@ void group_due(struct group *group)
 	buffer_fini(&prepared);
 }
 
-void group_set_time(struct group *group)
+void group_set_time(const struct group *group)
 {
 	const struct state *state = &group->replica.state;
 

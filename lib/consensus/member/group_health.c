@@ -477,6 +477,7 @@ static void send_health(struct group *group, const struct verdicts *verdicts, bo
 						       : peer->health.is_watched && is_silent(group, peer);
 		if (peer->health.is_watched && (is_due || !peer->health.is_told) && speaks_health(group, &peer->id)) {
 			group_send(group, &peer->id, LANE_CONTROL, blob_copy(blob_bytes(encoded)));
+			group_clock_send(group, &peer->id);
 			peer->health.is_told = true;
 		}
 	}

@@ -16,6 +16,7 @@
  *      group_fetch.c      snapshots of the others
  *      group_tally.c      hashes of the state, compared
  *      group_fold.c       what commands came to outside, into the log
+ *      group_clock.c         the median of the voters' clocks
  *      group_expiry.c        what the state wants because time has passed
  *      group_life.c       beginnings and ends: genesis, a new incarnation, leaving
  *      group_conflict.c    other histories: merges and conflicts
@@ -91,6 +92,7 @@ struct peer_health {
 	bool is_suspect;                 /* our latest HEALTH has a verdict on it */
 	enum member_condition reported;         /* from its latest HEALTH, as is the next */
 	struct verdicts *unheard;        /* the voters that it does not hear; NULL: none */
+	msec wall_ahead, latest_ahead;   /* the times in its latest CLOCK, minus `now`; 0: unknown */
 };
 
 struct health_watch {
@@ -568,9 +570,14 @@ void group_end(struct group *group, const struct ending *ending);
 void group_archive_tick(struct group *group);            /* only while archiving */
 struct id group_hash_at_log_end(struct group *group);    /* of the state, if every entry were applied; O(size of the state) */
 
+/* group_clock.c */
+void group_clock_update(const struct group *group);   /* see set_group in state.h */
+void group_clock_send(struct group *group, const struct id *peer);
+MUST_CHECK enum error group_clock_receive(struct group *group, struct group_peer *peer, const struct group_message *message);
+
 /* group_expiry.c */
 void group_due(struct group *group);
-void group_set_time(struct group *group);   /* see set_time in state.h */
+void group_set_time(const struct group *group);   /* see set_time in state.h */
 msec group_due_at(const struct group *group);
 
 #endif

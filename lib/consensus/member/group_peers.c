@@ -315,6 +315,8 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 		return ERROR_MALFORMED;
 	if (message.kind == MESSAGE_ANNEX)
 		return group_annex_receive(group, peer, &message);
+	if (message.kind == MESSAGE_CLOCK)
+		return group_clock_receive(group, peer, &message);
 	if (message.kind == MESSAGE_HEALTH)
 		return group_health_receive(group, peer, &message);
 	if (message.kind >= MESSAGE_STATEMENT)

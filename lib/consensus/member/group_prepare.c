@@ -62,6 +62,7 @@ enum error group_prepare(const struct group *group, struct bytes *command, struc
 		.now = group->now,
 		.skills = group_capabilities(group),
 		.since_rival = group->rival_served_until != 0 ? group->now - group->rival_served_until : MSEC_NEVER};
+	group_clock_update(group);
 	buffer_clear(room);
 	error = state->ops->prepare(state->self, &proposer, *command, room);
 	if (error == OK && room->size > 0 && room->size <= GROUP_COMMAND_MAX)

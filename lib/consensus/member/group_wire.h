@@ -32,6 +32,7 @@ enum group_message_kind {
 	/* Only to peers with SKILL_HEALTH; see group_health.c. number: the sender's term if it leads, otherwise 0. */
 	MESSAGE_HEALTH,              /* lineage, kind: the sender's condition, number, bytes: verdicts */
 	MESSAGE_ANNEX,               /* lineage, bytes. Only in a group with an annex (group_annex.h) */
+	MESSAGE_CLOCK,               /* lineage, index: upper bound, number: wall time; 0: unknown. Needs SKILL_GATE */
 	MESSAGE_END
 };
 

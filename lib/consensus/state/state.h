@@ -35,6 +35,12 @@ struct state_proposer {
 	msec now;
 };
 
+/* What a member knows about its group. */
+struct state_group {
+	uint64_t skills;                     /* as in state_proposer */
+	msec earliest_ahead, latest_ahead;   /* bounds on the wall time by a quorum's clocks, minus `now`; 0: unknown */
+};
+
 struct state;
 
 /* What a state contains, for reports. A figure that does not apply to the state is STATE_FIGURE_NONE. */
@@ -83,6 +89,8 @@ struct state_ops {
 
 	/* Passes the member's time before commands and queries. Only answers to queries may depend on it. May be NULL. */
 	void (*set_time)(void *self, msec now);
+	/* Called before `prepare` and `due`, and every few seconds. `apply` must not depend on it. May be NULL. */
+	void (*set_group)(void *self, const struct state_group *group);
 
 	/* Takes a part of what the commands came to outside: see log_base.h. NULL: nothing of this state is outside. */
 	void (*fold)(void *self, struct bytes part);

@@ -237,6 +237,8 @@ void call_clear(struct call *call)
 		return;
 	tree_clear(&call->self->tree);
 	tree_clear(&call->self->order);
+	tree_fini(&call->self->suspects);
+	buffer_fini(&call->self->waits);
 	hold_clear(call->self);
 	expiry_clear(call->self);
 	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
@@ -306,7 +308,7 @@ static uint64_t needs(const void *self, struct bytes command)
 	if (in.failed)
 		return 0;
 	if (op >= JOB_STAMP)
-		return JOB_OPS_NEED;
+		return JOB_OPS_NEED | (op >= JOB_GATED && op <= JOB_DISMISS ? SKILL_GATE : 0);
 	if (op > HOLD_LIFETIME)
 		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
 	if (op >= HOLD_PUT)
@@ -455,6 +457,8 @@ static void *freeze(const void *self)
 	frozen->due = tree_snapshot(&collection->due);
 	frozen->age = collection->age;
 	frozen->serial = collection->serial;
+	frozen->suspects = tree_snapshot(&collection->suspects);
+	frozen->evictions = collection->evictions;
 	frozen->staging = staging_freeze(collection->staging);
 	return frozen;
 }
@@ -548,7 +552,9 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	empty_tree(&collection->by_due);
 	collection->age = 0;
 	staging_discard(collection);
-	collection->serial = 0;
+	tree_fini(&collection->suspects);
+	buffer_fini(&collection->waits);
+	collection->serial = collection->evictions = 0;
 	collection->is_cleared = false;
 	hold_idle(collection);
 }
@@ -689,12 +695,13 @@ static const struct state_ops ops = {
 
 static const struct state_ops queue_ops = {
 	COMMON_OPS,
-	.prepare = pqueue_prepare,
+	.prepare = gated_prepare,
+	.set_group = expiry_set_group,
 	.take_token = pqueue_take_token,
-	.content_needs = serial_content_needs,
-	.items = serial_items,
-	.restore = serial_add_item,
-	.hash = serial_hash,
+	.content_needs = gated_content_needs,
+	.items = gated_items,
+	.restore = gated_add_item,
+	.hash = gated_hash,
 };
 
 struct state collection_new(const struct collection_shape *shape)

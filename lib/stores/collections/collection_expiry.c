@@ -13,6 +13,9 @@
  * A new entry is fresh until the next commit of time, so that time which elapsed before it was written does not count for it.
  * For the same reason the duration of that commit is never counted.
  *
+ * With SKILL_GATE, a pqueue is anchored: its age is the wall time of the voters, so an outage does not extend a delay. No
+ * counted age reaches PQUEUE_WALL_MIN, which distinguishes the two forms.
+ *
  * A pause of the leader does not count against leases: their timeouts restart, as after an election.
  */
 #include "stores/collections/lease.h"
@@ -20,6 +23,8 @@
 #include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "stores/collections/keyed_internal.h"
+#include "stores/collections/pqueue_gated.h"
+#include "stores/collections/pqueue_stamp.h"
 
 #define PAUSE_MIN 2000      /* msec; a scan that is this late means that the process was paused */
 #define PASS_MIN 1000       /* msec between periodic commits of time, at least */
@@ -79,7 +84,27 @@ uint64_t expiry_left(const struct collection *self, struct bytes key)
 
 void expiry_set_time(void *self, msec now)
 {
-	((struct collection *)self)->now = now;
+	struct collection *collection = self;
+
+	collection->now = now;
+	if (collection->loaded_at == 0)
+		collection->loaded_at = now;
+}
+
+void expiry_set_group(void *self, const struct state_group *group)
+{
+	((struct collection *)self)->group = *group;
+}
+
+bool expiry_has_wall(const struct collection *self)
+{
+	return (self->group.skills & SKILL_GATE) && self->now + self->group.earliest_ahead >= PQUEUE_WALL_MIN &&
+		self->now + self->group.latest_ahead < PQUEUE_WALL_MAX - PASS_MAX;
+}
+
+bool expiry_is_anchored(const struct collection *self)
+{
+	return self->shape.kind == COLLECTION_PQUEUE && self->age >= PQUEUE_WALL_MIN;
 }
 
 void expiry_forget(struct collection *self, struct bytes key)
@@ -168,16 +193,14 @@ static void begin_fresh(struct collection *self)
 	}
 }
 
-void expiry_passes(struct call *call)
+static void advance_to(struct call *call, uint64_t age)
 {
-	uint64_t passed = cbor_uint_up_to(&call->in, PASS_MAX), expired = 0;
 	struct collection *self = call->self;
+	uint64_t expired = 0;
 
-	if (cbor_end(&call->in) != OK)
-		return;
 	self->passed++;
 	self->aged_at = self->now;
-	self->age += self->due.root != NULL ? passed : 0;
+	self->age = self->due.root != NULL ? age : 0;
 	for (; self->due.root != NULL && first_due(self) <= self->age; expired++) {
 		struct tree_entry *first = tree_remove_at(&self->by_due, 0);
 		struct bytes index_key = tree_entry_key(first);
@@ -193,6 +216,42 @@ void expiry_passes(struct call *call)
 	if (self->due.root == NULL)
 		stop_clock(&self->clock);    /* the leader may not check again before the next TTL is written */
 	call_outcome(call, expired > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, expired);
+}
+
+void expiry_passes(struct call *call)
+{
+	uint64_t passed = cbor_uint_up_to(&call->in, PASS_MAX);
+
+	if (cbor_end(&call->in) != OK)
+		return;
+	if (!expiry_is_anchored(call->self)) {
+		advance_to(call, call->self->age + passed);
+		return;
+	}
+	call->self->passed++;   /* it was proposed before the queue was anchored */
+	call_outcome(call, OUTCOME_NOTHING, 0);
+}
+
+void expiry_anchor(struct collection *self, uint64_t wall)
+{
+	if (self->due.root == NULL)
+		return;
+	if (!expiry_is_anchored(self))
+		expiry_restart(self);
+	self->age = wall;
+	begin_fresh(self);
+}
+
+void expiry_commits_time(struct call *call)
+{
+	uint64_t earliest = cbor_uint(&call->in), latest = cbor_uint_up_to(&call->in, PQUEUE_WALL_MAX);
+
+	if (earliest < PQUEUE_WALL_MIN || earliest > latest)
+		cbor_fail(&call->in);
+	if (cbor_end(&call->in) != OK)
+		return;
+	expiry_anchor(call->self, latest);
+	advance_to(call, earliest);
 }
 
 enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due)
@@ -270,11 +329,18 @@ static msec pass_at(const struct collection *self)
 {
 	const struct hold_clock *clock = &self->clock;
 
+	if (expiry_is_anchored(self) && !expiry_has_wall(self))
+		return MSEC_NEVER;
 	if (clock->passed_at == 0 || (clock->passes && clock->passed != self->passed))
 		return 0;
 	if (clock->passes)
 		return clock->passed_at + PASS_TIMEOUT;
-	return clock->passed_at + pass_interval(self);
+	if (!expiry_has_wall(self))
+		return clock->passed_at + pass_interval(self);
+	if (!expiry_is_anchored(self) || has_fresh(self))
+		return 0;
+	return msec_max(0,
+		(msec)u64_min(first_due(self), self->age + (uint64_t)pass_interval(self)) - self->group.earliest_ahead);
 }
 
 /* Time counts from when the previous commit of time was seen applied, so every running TTL had started by then. */
@@ -297,7 +363,10 @@ static bool propose_elapsed(struct collection *self, msec now, struct buffer *co
 			return false;
 	}
 	passed = now - clock->passed_at;
-	lease_advance_time(command, (uint64_t)(passed < PASS_MAX ? passed : PASS_MAX));
+	if (expiry_has_wall(self))
+		pqueue_commit_time(command, now + self->group.earliest_ahead, now + self->group.latest_ahead);
+	else
+		lease_advance_time(command, (uint64_t)(passed < PASS_MAX ? passed : PASS_MAX));
 	clock->passes = true;
 	clock->passed = self->passed;
 	clock->passed_at = now;

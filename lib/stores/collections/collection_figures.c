@@ -1,7 +1,7 @@
 /*
  * collection_figures.c - counts the content of a collection for reports. The cost is linear in the number of leases of a queue.
  */
-#include "stores/collections/collection_internal.h"
+#include "stores/collections/pqueue_internal.h"
 
 #include "stores/collections/lease.h"
 
@@ -14,6 +14,9 @@ void collection_figures(const void *self, struct state_figures *out)
 	if (collection->shape.kind != COLLECTION_PQUEUE)
 		return;
 	out->entries = out->jobs_ready = tree_count(&collection->order);
+	out->jobs_age = (uint64_t)waits_longest(collection);
+	if (collection->shape.capacity == 0 || collection->evictions > 0 || (collection->group.skills & SKILL_GATE))
+		out->jobs_lost = collection->evictions;
 	out->jobs_running = out->jobs_failed = 0;
 	for (uint64_t at = 0; at < tree_count(&collection->holds); at++) {
 		struct bytes key = tree_entry_key(tree_at(&collection->holds, at));

@@ -28,7 +28,7 @@ enum hold_op {
 	HOLD_OPS_END
 };
 enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END };  /* staging.h; of all kinds */
-enum job_op { JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL };                   /* of pqueue */
+enum job_op { JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL, JOB_GATED, JOB_TIME, JOB_DISMISS };   /* of pqueue */
 #define JOB_OPS_NEED (SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS)
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
@@ -66,11 +66,18 @@ struct collection {
 	struct tree by_due;
 	uint64_t age;                /* msec */
 	uint64_t serial;             /* pqueue: the counter of pqueue_stamp.h; 0: it has none */
+	struct tree suspects;        /* pqueue: see pqueue_workers.c */
+	uint64_t evictions;          /* pqueue: since the last pqueue_dismiss */
 	struct staging *staging;     /* the restore in progress (staging.h), or NULL */
 	struct hold_clock clock;     /* not part of the content; nor is this: */
 	uint64_t passed;             /* how often time has passed here */
 	msec now, aged_at;           /* nor these: this member's time, now and when `age` last grew; 0: unknown */
 	bool is_cleared;             /* not replicated: see pqueue_is_cleared */
+	struct state_group group;    /* pqueue; neither this nor the rest is replicated */
+	struct buffer waits;         /* see pqueue_waits.c */
+	msec loaded_at;              /* the first value of `now` */
+	struct id last_worker;       /* see workers_note */
+	msec last_worker_until;
 };
 
 /* One command while it is applied. */
@@ -82,6 +89,7 @@ struct call {
 	bool keeps_lifetime;         /* set by lease_with_lifetime: keys that are written keep their TTL or lease, */
 	uint64_t ttl;                /* or get this TTL in msec; 0: none */
 	msec wall;                   /* set by pqueue_stamp; 0: the command has no stamp */
+	bool is_gated;               /* set by pqueue_gated */
 };
 
 /* Some of the parts of an entry. Borrowed. */
@@ -195,12 +203,21 @@ MUST_CHECK enum error serial_add_item(void *self, struct bytes item);
 struct id serial_hash(const void *self);
 uint64_t serial_content_needs(const void *self);
 
+/* In pqueue_gated.c: the same operations, extended by the gated rules. */
+MUST_CHECK enum error gated_prepare(const void *self, const struct state_proposer *proposer, struct bytes command,
+	struct buffer *out);
+bool gated_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
+MUST_CHECK enum error gated_add_item(void *self, struct bytes item);
+struct id gated_hash(const void *self);
+uint64_t gated_content_needs(const void *self);
+
 /* In lease.c. */
 struct lease;
 /* The first byte of a value in `holds` is an enum lease_state, or one of these. */
 enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
 void collection_figures(const void *self, struct state_figures *out);   /* state_ops.figures */
 bool hold_find(const struct collection *self, struct bytes key, struct lease *out);   /* false also for shared leases */
+bool hold_unpack(struct bytes packed, struct lease *out);                   /* the same for a value in `holds` */
 void hold_set(struct collection *self, struct bytes key, const struct lease *hold);
 void hold_remove(struct collection *self, struct bytes key);
 void hold_forget(struct collection *self, struct bytes key);                /* its time to live as well */
@@ -232,6 +249,11 @@ uint64_t expiry_remaining(const struct collection *self, struct bytes key);   /*
 /* Estimates the msec until the key's TTL or delay ends, at least 1. Returns 0 if it has none. Only for queries. */
 uint64_t expiry_left(const struct collection *self, struct bytes key);
 void expiry_set_time(void *self, msec now);
+void expiry_set_group(void *self, const struct state_group *group);
+bool expiry_has_wall(const struct collection *self);      /* commands may carry the bounds of self->group */
+bool expiry_is_anchored(const struct collection *self);
+void expiry_anchor(struct collection *self, uint64_t wall);   /* pqueue: gives every delay a due time, if it has none */
+void expiry_commits_time(struct call *call);              /* the complete command */
 void expiry_forget(struct collection *self, struct bytes key);
 MUST_CHECK enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due);
 void expiry_restart(struct collection *self);     /* the remaining TTLs count from the next commit of time */

@@ -183,7 +183,7 @@ static void pack(const struct lease *lease, struct buffer *out)
 	buffer_append(out, lease->host);
 }
 
-static bool unpack(struct bytes packed, struct lease *out)
+bool hold_unpack(struct bytes packed, struct lease *out)
 {
 	if (packed.size < PACKED_MIN || packed.size > PACKED_MIN + LEASE_HOST_MAX || packed.data[0] > HOLD_TAG_REVOKED)
 		return false;
@@ -203,7 +203,7 @@ bool hold_find(const struct collection *self, struct bytes key, struct lease *ou
 {
 	const struct tree_entry *entry = self->holds.root != NULL ? tree_get(&self->holds, key) : NULL;
 
-	return entry != NULL && unpack(tree_entry_value(entry), out);
+	return entry != NULL && hold_unpack(tree_entry_value(entry), out);
 }
 
 void hold_set(struct collection *self, struct bytes key, const struct lease *lease)
@@ -248,7 +248,7 @@ void hold_clear(struct collection *self)
 
 	tree_fini(&self->holds);
 	while ((entry = tree_next(&cursor)) != NULL) {
-		if (!unpack(tree_entry_value(entry), &lease) || lease.form == LEASE_SINGLE)
+		if (!hold_unpack(tree_entry_value(entry), &lease) || lease.form == LEASE_SINGLE)
 			continue;
 		lease.form = LEASE_REVOKED;
 		hold_set(self, tree_entry_key(entry), &lease);
@@ -285,7 +285,7 @@ static bool is_valid(const struct collection *self, struct bytes key, struct byt
 
 	if (shared_count(packed) > 0)
 		return self->shape.kind == COLLECTION_SET && has_entry && shared_is_valid(packed);
-	if (self->kind->hold_commands == NULL || !unpack(packed, &lease))
+	if (self->kind->hold_commands == NULL || !hold_unpack(packed, &lease))
 		return false;
 	if (self->kind->mask & WITH_PRIORITY)
 		return has_entry || lease.form == LEASE_REVOKED;

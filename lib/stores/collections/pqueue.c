@@ -2,7 +2,7 @@
  * pqueue.c - keys with a priority and a value, accessible by key and from both ends; see pqueue_wire.h.
  *
  *      tree     key                          ->  size of the priority (4 bytes), priority, value
- *      order    priority made orderable, key ->  nothing
+ *      order    priority made orderable, key ->  when it became ready here (pqueue_waits.c)
  *
  * The tree is the content. The order is derived from it, without the items that are held (lease.h) or delayed
  * (collection_expiry.c), and is part of neither snapshots nor the hash. A priority of
@@ -95,9 +95,11 @@ void pqueue_enter(struct collection *self, const struct parts *parts)
 {
 	struct buffer place = {0};
 	struct tree_entry *old;
+	uint8_t second[4];
 
+	bytes_put_be32(second, waits_add(self));
 	order_key(self, parts, &place);
-	old = tree_put(&self->order, buffer_bytes(&place), bytes_of(NULL, 0));
+	old = tree_put(&self->order, buffer_bytes(&place), bytes_of(second, sizeof second));
 	ASSERT(old == NULL);
 	buffer_fini(&place);
 }
@@ -110,6 +112,7 @@ void pqueue_leave(struct collection *self, const struct parts *parts)
 	order_key(self, parts, &place);
 	old = tree_remove(&self->order, buffer_bytes(&place));
 	ASSERT(old != NULL);
+	waits_remove(self, bytes_get_be32(tree_entry_value(old).data));
 	tree_entry_drop(old);
 	buffer_fini(&place);
 }
@@ -132,6 +135,7 @@ static bool set_state(struct collection *self, struct bytes key, const struct pq
 {
 	bool is_claimed = hold_revoke(self, key);    /* then the job enters the order when its worker's claim ends */
 
+	suspect_forget(self, key);
 	if (!is_claimed)
 		hold_remove(self, key);
 	if (state == NULL)
@@ -185,6 +189,7 @@ static struct tree_entry *take(struct call *call, struct bytes key)
 	if (!hold_revoke(call->self, parts.part[PART_KEY]))
 		hold_forget(call->self, parts.part[PART_KEY]);
 	expiry_forget(call->self, parts.part[PART_KEY]);
+	suspect_forget(call->self, parts.part[PART_KEY]);
 	if (!was_out)
 		pqueue_leave(call->self, &parts);
 	parts.mask = WITH_KEY;
@@ -222,6 +227,7 @@ enum pushed pqueue_push_one(struct call *call, const struct parts *parts, const 
 	buffer_fini(&place);
 	if (is_lowest)
 		return PUSHED_NOT;
+	self->evictions += call->is_gated;
 	*out = take(call, tree_entry_key(pqueue_at(self, 0)));
 	tree_entry_drop(put(call, parts, state));
 	return PUSHED_NEW;
@@ -493,9 +499,10 @@ static command_function *const commands[] = {
 
 command_function *pqueue_job_command(uint64_t op)
 {
-	static command_function *const job_commands[] = {pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails};
+	static command_function *const job_commands[] = {pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails,
+		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses};
 
-	return op >= JOB_STAMP && op <= JOB_FAIL ? job_commands[op - JOB_STAMP] : NULL;
+	return op >= JOB_STAMP && op <= JOB_DISMISS ? job_commands[op - JOB_STAMP] : NULL;
 }
 
 /* ---- queries ---- */
@@ -641,6 +648,8 @@ void pqueue_check(const struct collection *self)
 
 	tree_check(&self->order);
 	tree_check_order(&self->order);
+	for (uint64_t rank = 0; rank < tree_count(&self->suspects); rank++)
+		ASSERT(tree_get(&self->tree, tree_entry_key(tree_at(&self->suspects, rank))) != NULL);
 	ASSERT(count + hold_check(self) == tree_count(&self->tree));
 	for (uint64_t rank = 0; rank < count; rank++) {
 		struct parts parts = pqueue_parts(pqueue_at(self, rank));

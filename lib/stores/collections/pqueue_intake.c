@@ -136,6 +136,29 @@ static bool next_job(struct walk *jobs, uint64_t op, struct parts *parts, struct
 	return op == HOLD_PUSH_JOBS ? pqueue_walk_job(jobs, parts, state) : walk_next(jobs, parts);
 }
 
+bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes command)
+{
+	struct pqueue_job_state state = {0};
+	struct parts parts;
+	struct cbor in;
+	uint64_t op = command_open(&in, command);
+
+	if (op != JOB_ADD && op != JOB_PUSH_WITH && !pqueue_is_push(op))
+		return false;
+	if (self->shape.capacity > 0)
+		return true;
+	if (!pqueue_is_push(op)) {
+		(void)cbor_uint(&in);
+		command = cbor_bytes(&in);   /* the wrapped push, or the priority that precedes a delay */
+	}
+	if (op == JOB_ADD)
+		return cbor_uint(&in) > 0;
+	for (struct walk jobs = open_push(command, &op); op == HOLD_PUSH_JOBS && pqueue_walk_job(&jobs, &parts, &state);)
+		if (state.delay > 0)
+			return true;
+	return false;
+}
+
 void pqueue_pushes_with(struct call *call)
 {
 	struct pqueue_intake intake = {.conditions = cbor_uint_up_to(&call->in, ALL_CONDITIONS)};

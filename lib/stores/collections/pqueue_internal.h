@@ -13,6 +13,23 @@ void pqueue_query_held(const struct collection *self, struct cbor *in, struct bu
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
 query_function pqueue_query_failures;
 command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
+command_function pqueue_applies_gated, pqueue_dismisses;
+bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes command);
+
+/* pqueue_workers.c */
+enum worker_rule { WORKER_PLAIN, WORKER_GATED, WORKER_WITHHELD };   /* propose it as it is; wrapped; not at all */
+enum worker_rule workers_judge(const struct collection *self, msec now, struct bytes command);
+void workers_note(struct collection *self, const struct id *holder);     /* its worker is active */
+void workers_excuse(struct collection *self, const struct id *holder);   /* all running jobs of its worker */
+void suspect_set(struct collection *self, struct bytes key, bool is_excused);
+void suspect_forget(struct collection *self, struct bytes key);
+bool suspect_is_excused(const struct collection *self, struct bytes key);
+uint64_t suspect_flag(const struct collection *self, struct bytes key, const struct id *holder);   /* WORKER_SUSPECT or 0 */
+
+/* pqueue_waits.c */
+uint32_t waits_add(struct collection *self);   /* a job is ready now; returns the argument for waits_remove */
+void waits_remove(struct collection *self, uint32_t second);
+msec waits_longest(const struct collection *self);
 
 uint64_t pqueue_next_serial(struct collection *self);   /* advances the counter of pqueue_stamp.h */
 bool pqueue_is_push(uint64_t op);                       /* whether pqueue_push_with can wrap it */

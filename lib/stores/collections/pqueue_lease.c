@@ -40,6 +40,20 @@ static const struct tree_entry *next_job(const struct collection *self, bool hig
 	return count > 0 ? pqueue_at(self, rank) : NULL;
 }
 
+/* Returns the job without attempts that is nearest to that end of the queue, or NULL. */
+static const struct tree_entry *next_new_job(const struct collection *self, bool highest)
+{
+	uint64_t count = tree_count(&self->order);
+
+	for (uint64_t i = 0; i < count; i++) {
+		const struct tree_entry *entry = pqueue_at(self, highest ? count - 1 - i : i);
+
+		if (tree_get(&self->holds, tree_entry_key(entry)) == NULL)
+			return entry;
+	}
+	return NULL;
+}
+
 static void begin_lease(struct call *call, enum lease_form form)
 {
 	struct lease lease = {.state = LEASE_ACTIVE, .form = form, .span = LEASE_DURATION, .holder = cbor_id(&call->in)},
@@ -58,14 +72,17 @@ static void begin_lease(struct call *call, enum lease_form form)
 	if (cbor_end(&call->in) != OK)
 		return;
 	entry = next_job(call->self, highest, last_key);
+	if (call->is_gated && entry != NULL && tree_get(&call->self->holds, tree_entry_key(entry)) != NULL)
+		entry = next_new_job(call->self, highest);
+	workers_note(call->self, &lease.holder);
 	if (entry == NULL) {
-		call_outcome(call, OUTCOME_NOTHING, 0);
+		call_outcome(call, tree_count(&call->self->order) > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, 0);
 		return;
 	}
 	parts = pqueue_parts(entry);
 	lease.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + (before.tries < UINT32_MAX) : 1;
 	lease.tries_max = (uint32_t)tries_max;
-	result = pqueue_found(entry, lease.tries);
+	result = pqueue_found(entry, lease.tries | suspect_flag(call->self, parts.part[PART_KEY], &lease.holder));
 	if (form != LEASE_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
 		call_outcome(call, OUTCOME_LARGE, 0);
 		return;
@@ -115,6 +132,8 @@ static void end(struct call *call)
 	if (!check_holder(call, key, &holder, &lease) || lease.form == LEASE_REVOKED)
 		return;
 	hold_forget(call->self, key);
+	suspect_forget(call->self, key);
+	workers_note(call->self, &holder);
 	tree_entry_drop(tree_remove(&call->self->tree, key));
 	call_changed(call, CHANGE_DONE, &parts);
 }
@@ -148,6 +167,10 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 		lease->tries = 0;     /* a changed job is a new job */
 		delay = 0;
 	}
+	if (status != LEASE_NO_STATUS)
+		suspect_forget(call->self, key);   /* its worker has survived it */
+	else if (suspect_is_excused(call->self, key))
+		suspect_set(call->self, key, false);
 	lease->form = LEASE_SINGLE;
 	lease->renewals++;
 	lease->span = delay;
@@ -226,8 +249,11 @@ static void release(struct call *call)
 	call_outcome(call, is_expired ? OUTCOME_DONE : OUTCOME_NOTHING, is_expired);
 	if (!is_expired)
 		return;
-	if (lease.form == LEASE_CLAIMED && lease.tries_max > 0 && lease.renewals == 0 && lease.tries > 0)
-		lease.tries--;     /* the job has not started; see lease_claim */
+	if (call->is_gated)
+		workers_excuse(call->self, &holder);
+	if (lease.form == LEASE_CLAIMED && lease.tries > 0 &&
+		((lease.tries_max > 0 && lease.renewals == 0) || suspect_is_excused(call->self, key)))
+		lease.tries--;     /* the job has not started (see lease_claim), or another may have killed the worker */
 	requeue(call, key, &lease, lease.form == LEASE_CLAIMED && is_last_attempt(&lease) ? SPAN_CLAIM_EXPIRED : 0,
 		LEASE_NO_STATUS);
 }
@@ -378,6 +404,7 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 		return;
 	while (result.outcome == OUTCOME_NOTHING && (entry = tree_next(&cursor)) != NULL)
 		if (hold_is_of(self, tree_entry_key(entry), &holder, &lease) && lease.form == LEASE_CLAIMED)
-			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)), lease.tries);
+			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)),
+				lease.tries | suspect_flag(self, tree_entry_key(entry), &holder));
 	answer_put(answer, &result);
 }

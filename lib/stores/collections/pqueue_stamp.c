@@ -13,7 +13,7 @@
 #include "stores/collections/pqueue_internal.h"
 
 #define SERIAL_MIN ((uint64_t)PQUEUE_WALL_MIN * PQUEUE_SERIALS_PER_MSEC)
-#define END_CURSOR UINT64_MAX   /* after the counter, which is the last item of a snapshot: [null, counter] */
+#define END_CURSOR INT64_MAX   /* after the counter, which follows the items of staging.c: [null, counter] */
 
 /* ---- serial numbers ---- */
 
@@ -69,7 +69,7 @@ static bool takes_stamp(uint64_t op)
 void pqueue_stamps(struct call *call)
 {
 	struct collection *self = call->self;
-	struct call inner = {.self = self, .result = call->result, .changes = call->changes};
+	struct call inner = {.self = self, .result = call->result, .changes = call->changes, .is_gated = call->is_gated};
 	uint64_t before = self->serial, op;
 	struct bytes command;
 

@@ -258,6 +258,7 @@ static void replace_content(struct collection *self)
 	*self = *hidden;
 	self->shape = old.shape;
 	self->serial = old.serial;
+	self->evictions = old.evictions;
 	self->staging = staging;
 	old.shape = hidden->shape;
 	old.staging = NULL;

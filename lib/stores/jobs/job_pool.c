@@ -9,8 +9,10 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "stores/collections/change.h"
+#include "stores/collections/pqueue_workers.h"
 
 #define START_PAUSE 1000   /* msec without a claim after a command could not be started */
+#define YIELD_PAUSE 500    /* the same after a claim has yielded */
 
 static const struct backoff retry_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
@@ -18,7 +20,7 @@ void job_pool_init(struct job_pool *pool, const struct job_pool_options *options
 {
 	ASSERT(options->slots > 0);
 	*pool = (struct job_pool){.options = *options, .may_have_jobs = true};
-	pool->aborted_at = pool->give_up_at = MSEC_NEVER;
+	pool->aborted_at = pool->give_up_at = pool->idle_at = MSEC_NEVER;
 	pool->slot = memory_new(options->slots * sizeof *pool->slot);
 }
 
@@ -57,12 +59,45 @@ static void conclude(struct job_slot *slot, enum job_verdict verdict, enum job_s
 
 /* ---- requests ---- */
 
-static bool wants_job(const struct job_pool *pool)
+static bool blocks_claims(const struct job_pool *pool, const struct job_slot *slot)
+{
+	return slot->state == JOB_CLAIMING || slot->state == JOB_FETCHING || (slot->state != JOB_FREE && slot->is_suspect) ||
+		(slot->state == JOB_WAITING && breaker_is_open(&pool->breaker));
+}
+
+/* Returns when a free slot may claim. At the end of the idle time, a claim confirms that the queue is empty. */
+static msec next_claim_at(const struct job_pool *pool)
 {
 	uint64_t most = pool->options.jobs_max;
 
-	return pool->phase == JOB_POOL_WORKING && pool->may_have_jobs && count_slots(pool, JOB_CLAIMING, JOB_FETCHING) == 0 &&
-		(most == 0 || pool->started + count_slots(pool, JOB_WAITING, JOB_WAITING) < most);
+	if (pool->phase != JOB_POOL_WORKING || (!pool->may_have_jobs && pool->idle_at == MSEC_NEVER))
+		return MSEC_NEVER;
+	for (size_t i = 0; i < pool->options.slots; i++)
+		if (blocks_claims(pool, &pool->slot[i]))
+			return MSEC_NEVER;
+	if (most > 0 && pool->started + count_slots(pool, JOB_WAITING, JOB_WAITING) >= most)
+		return MSEC_NEVER;
+	return msec_max(pool->claim_at, pool->may_have_jobs ? breaker_resume_at(&pool->breaker, false) : pool->idle_at);
+}
+
+static enum worker_yield yield_of(const struct job_pool *pool, msec now)
+{
+	if (!breaker_is_open(&pool->breaker))
+		return YIELD_NOTHING;
+	return now < breaker_resume_at(&pool->breaker, true) ? YIELD_ALL : YIELD_RETRIES;
+}
+
+static void start_timers(struct job_pool *pool, msec now)
+{
+	if (pool->was_empty && pool->may_have_jobs) {
+		pool->was_empty = false;
+		if (breaker_is_open(&pool->breaker))   /* the queue cannot see idle workers, so they get a head start */
+			pool->claim_at = msec_max(pool->claim_at, now + YIELD_PAUSE);
+	}
+	if (pool->options.idle == 0 || count_slots(pool, JOB_WAITING, JOB_RETURNING) > 0)
+		pool->idle_at = MSEC_NEVER;
+	else if (pool->idle_at == MSEC_NEVER)
+		pool->idle_at = msec_after(now, pool->options.idle);
 }
 
 static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
@@ -70,6 +105,7 @@ static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, 
 	struct lease_take take = pool->options.take;
 
 	bytes_put_be64(take.holder.byte, bytes_get_be64(take.holder.byte) + ++pool->claims);
+	pqueue_tag_holder(&take.holder, yield_of(pool, now));
 	enter(slot, JOB_CLAIMING);
 	slot->holder = take.holder;
 	slot->version = 0;
@@ -100,13 +136,15 @@ enum job_request job_pool_request(struct job_pool *pool, msec now, struct job_sl
 {
 	struct bytes key = buffer_bytes(&slot->part[PART_KEY]);
 
+	if (slot == pool->slot)
+		start_timers(pool, now);
 	if (slot->state == JOB_WAITING && (slot->timing.is_lost || pool->phase != JOB_POOL_WORKING))
 		conclude(slot, JOB_UNDONE, JOB_RETURNING);
 	if (slot->ticket != 0 || now < slot->send_at)
 		return JOB_REQUEST_NONE;
 	switch (slot->state) {
 	case JOB_FREE:
-		if (now < pool->claim_at || !wants_job(pool))
+		if (now < next_claim_at(pool))
 			break;
 		begin_claim(pool, now, slot, out);
 		return JOB_REQUEST_COMMAND;
@@ -184,16 +222,23 @@ static bool store_job(const struct job_pool *pool, struct job_slot *slot, const 
 		buffer_clear(&slot->part[part]);
 		buffer_append(&slot->part[part], result->value[part]);
 	}
-	slot->attempt = result->count;
+	slot->attempt = result->count & ~WORKER_SUSPECT;
+	slot->is_suspect = (result->count & WORKER_SUSPECT) != 0;
 	return true;
 }
 
 /* Handles the answer in CLAIMING or FETCHING. */
-static void on_job(struct job_pool *pool, struct job_slot *slot, const struct result *result)
+static void on_job(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
 {
 	pool->may_have_jobs |= result->outcome != OUTCOME_NOTHING;
 	if (result->outcome == OUTCOME_NOTHING) {
+		if (now >= pool->idle_at && !pool->may_have_jobs && pool->phase == JOB_POOL_WORKING)
+			pool->phase = JOB_POOL_IDLED;
+		pool->was_empty = true;
 		enter(slot, JOB_FREE);
+	} else if (result->outcome == OUTCOME_DONE && result->values == 0 && !result->left_out) {
+		enter(slot, JOB_FREE);
+		pool->claim_at = now + YIELD_PAUSE;
 	} else if (result->left_out && slot->state == JOB_CLAIMING) {
 		enter(slot, JOB_FETCHING);
 	} else if (!store_job(pool, slot, result)) {
@@ -215,7 +260,7 @@ static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, co
 	slot->ticket = 0;
 	slot->outcome = was_ended ? OUTCOME_DONE : result->outcome;
 	if (slot->state == JOB_CLAIMING || slot->state == JOB_FETCHING)
-		on_job(pool, slot, result);
+		on_job(pool, now, slot, result);
 	else if (slot->state == JOB_ACKNOWLEDGING && slot->outcome == OUTCOME_NOTHING && slot->was_repeated)
 		conclude(slot, JOB_UNCERTAIN, JOB_SWEEPING);
 	else if (slot->state == JOB_ACKNOWLEDGING)
@@ -296,6 +341,10 @@ bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
 	if (slot->state != JOB_WAITING || pool->phase != JOB_POOL_WORKING || slot->timing.is_lost ||
 		!lease_client_may_begin(&slot->timing, now) || has_running_twin(pool, slot))
 		return false;
+	if (slot->is_suspect && count_slots(pool, JOB_CLAIMING, JOB_RETURNING) > 1)
+		return false;
+	pool->breaker.failed_at = now;   /* the next pause starts now, so that a long job does not block the other slots */
+	pool->idle_at = MSEC_NEVER;
 	slot->state = JOB_RUNNING;
 	slot->timeout_at = pool->options.timeout > 0 ? msec_after(now, pool->options.timeout) : MSEC_NEVER;
 	if (++pool->started == pool->options.jobs_max)
@@ -313,12 +362,25 @@ bool job_pool_has_timed_out(const struct job_pool *pool, msec now, const struct 
 	return now >= slot->timeout_at && job_pool_stop_at(pool, slot) == slot->timeout_at;
 }
 
+/* Retries of bad jobs do not lengthen the pause. */
+static void note_failure(struct job_pool *pool, msec now, const struct job_slot *slot)
+{
+	struct id job = id_hash(buffer_bytes(&slot->part[PART_KEY]));
+
+	if (slot->attempt == 1 || !breaker_is_open(&pool->breaker))
+		(void)breaker_fail(&pool->breaker, now, bytes_get_be64(job.byte));
+}
+
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status)
 {
 	bool counts = how == JOB_EXIT_TIMEOUT || (how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING);
 
 	ASSERT(slot->state == JOB_RUNNING);
 	slot->status = how == JOB_EXIT_TIMEOUT ? JOB_TIMEOUT_STATUS : status;
+	if (counts)
+		note_failure(pool, now, slot);
+	else if (how == JOB_EXIT_SUCCESS)
+		breaker_succeed(&pool->breaker);
 	if (how == JOB_EXIT_NOT_STARTED)
 		pool->claim_at = now + START_PAUSE;
 	if (how == JOB_EXIT_NO_READER)
@@ -333,6 +395,11 @@ void job_pool_on_swept(struct job_slot *slot)
 {
 	ASSERT(slot->state == JOB_SWEEPING);
 	enter(slot, slot->verdict == JOB_DONE ? JOB_FREE : JOB_RETURNING);
+}
+
+bool job_is_repeat(const struct job_slot *slot)
+{
+	return slot->attempt > 1 || slot->is_suspect;
 }
 
 uint32_t job_backoff(uint64_t attempt)
@@ -369,8 +436,8 @@ msec job_pool_deadline(const struct job_pool *pool)
 {
 	msec at = pool->give_up_at;
 
-	if (wants_job(pool) && count_slots(pool, JOB_FREE, JOB_FREE) > 0)
-		at = msec_min(at, pool->claim_at);
+	if (count_slots(pool, JOB_FREE, JOB_FREE) > 0)
+		at = msec_min(at, next_claim_at(pool));
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		const struct job_slot *slot = &pool->slot[i];
 

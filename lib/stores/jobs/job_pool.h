@@ -9,10 +9,14 @@
  * FETCHING reads a job that did not fit the result, or whose claim was not answered. SWEEPING lasts until the command's child
  * processes have ended or were spared, so that no process of an attempt is left when the job returns to the queue.
  * A claim is never sent twice. All other requests are idempotent, and are repeated until they are answered.
+ *
+ * While its breaker is open, the pool starts one job after each pause, and yields to other workers. A suspect waits until the
+ * other slots are free, and keeps them free. See collections/pqueue_workers.h.
  */
 #ifndef JOBS_JOB_POOL_H
 #define JOBS_JOB_POOL_H
 
+#include "core/base/breaker.h"
 #include "stores/collections/collection.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/lease_client.h"
@@ -54,6 +58,7 @@ struct job_slot {      /* the driver may read every field */
 	uint64_t answer_version;     /* of the store at the last answer */
 	uint64_t ticket;             /* of the request in flight; 0: none */
 	msec send_at;                /* when the request of this state is due */
+	bool is_suspect;             /* from WAITING on: it was running beside other jobs when a worker died */
 	bool is_claim;               /* the lease is from lease_claim, not from lease_take */
 	bool was_repeated;           /* an earlier copy of the request may have been applied */
 };
@@ -63,6 +68,7 @@ struct job_pool_options {
 	size_t slots;
 	uint64_t jobs_max;           /* the pool drains after it has started this many; 0: no limit */
 	msec timeout;                /* of each attempt; 0 or MSEC_NEVER: none */
+	msec idle;     /* the pool drains when the queue has had no job for it this long; 0: never */
 	struct lease_take take;      /* `holder` is a random seed; `host` is borrowed */
 	bool last_key;               /* see lease_claim */
 };
@@ -74,9 +80,12 @@ struct job_pool {      /* the driver may read every field */
 	bool can_report_status;      /* the same for SKILL_JOB_STAMPS */
 	bool was_refused;            /* the last claim was refused because of an older member */
 	bool may_have_jobs;
+	bool was_empty;              /* the last claim found no job, and the pause after the next change has not begun */
 	msec claim_at;
+	msec idle_at;                /* when options.idle ends; MSEC_NEVER: it is not running */
+	struct breaker breaker;
 	uint64_t claims, started;
-	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING } phase;
+	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
 	msec aborted_at, give_up_at;
 	enum error fault; /* why it drains by itself. ERROR_MALFORMED; ERROR_OLDER_MEMBER: the next job is too large */
 };
@@ -124,6 +133,7 @@ enum job_exit {
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status);
 /* In SWEEPING: the command's child processes have ended or, with JOB_DONE, were spared. */
 void job_pool_on_swept(struct job_slot *slot);
+bool job_is_repeat(const struct job_slot *slot);   /* an earlier attempt has failed, or its worker has died */
 /* Returns the msec for which a job backs off after this attempt has failed. */
 uint32_t job_backoff(uint64_t attempt);
 

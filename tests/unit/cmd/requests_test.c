@@ -205,6 +205,7 @@ static const struct {
 	{COLLECTION_PQUEUE, "push 5 a x --no-evict --delay"},
 	{COLLECTION_PQUEUE, "add 5 x"},
 	{COLLECTION_PQUEUE, "add 5 x --no-evict --delay"},
+	{COLLECTION_PQUEUE, "dismiss"},
 };
 
 static bool is_covered(enum collection_kind kind, const char *verb)

@@ -157,6 +157,8 @@ static const struct spoken spoken_requests[] = {
 		"8518330048000000000000000500424178"},
 	{"pqueue add 5 x --no-evict --delay", 0,
 		"8518330248000000000000000519ea60424178"},
+	{"pqueue dismiss", 0,
+		"811837"},
 	{"map pages", 0,
 		"850340f60006"},
 	{"map pages", 1,

@@ -8,6 +8,7 @@
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/pqueue_wire.h"
 #include "consensus/member/client_sessions.h"
+#include "consensus/member/group_gate.h"
 #include "consensus/member/group_internal.h"
 #include "core/wire/cbor.h"
 
@@ -236,9 +237,64 @@ static void a_stored_pause_notice_delays_claims_after_a_restart(void **unused)
 	cluster_fini(&c);
 }
 
+static struct state_figures figures_of(const struct cluster *c, size_t n)
+{
+	const struct state *state = group_state(c->node[n].group);
+	struct state_figures figures = {0};
+
+	state->ops->figures(state->self, &figures);
+	return figures;
+}
+
+static void start_with_wrong_clock(struct cluster *c, size_t wrong, msec error)
+{
+	for (size_t n = 0; n < 3; n++) {
+		c->node[n].durable = true;
+		c->node[n].expect = 3;
+		cluster_start(c, n);
+		group_set_wall(c->node[n].group, c->now, 2 * PQUEUE_WALL_MIN + c->now + (n == wrong ? error : 0));
+	}
+	cluster_run(c, 5000);
+}
+
+static void a_delay_ends_by_the_median_clock_across_an_outage(void **unused)
+{
+	(void)unused;
+	for (size_t round = 0; round < 6; round++) {
+		msec error = round < 3 ? 3600000 : -3600000, due;
+		struct buffer jobs = {0}, command = {0};
+		struct cluster c;
+
+		cluster_init_empty(&c, 3);
+		c.new_state = new_queue;
+		start_with_wrong_clock(&c, round % 3, error);
+		for (size_t n = 0; n < 3; n++)
+			assert_int_not_equal(group_gate_open(c.node[n].group, c.now), ERROR_OLDER_MEMBER);
+		cluster_run(&c, 500);
+		pqueue_job_put(&jobs, &(struct pqueue_entry){.key = bytes_of_text("job")},
+			&(struct pqueue_job_state){.delay = 30000});
+		pqueue_push_jobs(&command, buffer_bytes(&jobs));
+		buffer_fini(&jobs);
+		due = c.now + 30000;
+		assert_int_equal(ask(&c, 0, &command)->reason, OK);
+		for (size_t n = 0; n < 3; n++)
+			cluster_stop(&c, n);
+		cluster_run(&c, 20000);
+		start_with_wrong_clock(&c, round % 3, error);
+		cluster_run(&c, due - 100 - c.now);
+		assert_int_equal(figures_of(&c, 0).jobs_ready, 0);
+		cluster_run(&c, 300);
+		assert_int_equal(figures_of(&c, 0).jobs_ready, 1);
+		cluster_run(&c, 10000);
+		assert_in_range(figures_of(&c, 0).jobs_age, 7000, 10200);
+		cluster_fini(&c);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_delay_ends_by_the_median_clock_across_an_outage),
 		cmocka_unit_test(a_stored_pause_notice_delays_claims_after_a_restart),
 		cmocka_unit_test(a_voter_that_is_down_knows_stamps_if_its_incarnation_is_tagged),
 		cmocka_unit_test(no_member_grants_a_lease_until_those_of_a_discarded_history_have_ended),

@@ -11,7 +11,9 @@
 #include "stores/collections/map_wire.h"
 #include "stores/collections/once_wire.h"
 #include "stores/collections/pqueue_intake.h"
+#include "stores/collections/pqueue_gated.h"
 #include "stores/collections/pqueue_stamp.h"
+#include "stores/collections/pqueue_workers.h"
 #include "stores/collections/pqueue_wire.h"
 #include "stores/collections/result.h"
 #include "stores/collections/sequence.h"
@@ -307,6 +309,21 @@ static void say_results(void)
 	say("a value that was left out");
 }
 
+static void say_gated(void)
+{
+	struct lease_take take = {.tries_max = 3};
+
+	pqueue_gated(&said, PQUEUE_WALL_MIN, VALUE);
+	say("pqueue gated");
+	pqueue_commit_time(&said, PQUEUE_WALL_MIN, PQUEUE_WALL_MAX);
+	say("pqueue commit time");
+	pqueue_dismiss(&said);
+	say("pqueue dismiss");
+	pqueue_tag_holder(&take.holder, YIELD_ALL);
+	lease_claim(&said, &take, false);
+	say("claim of a tagged holder");
+}
+
 static void every_command_is_said_as_ever(void **state)
 {
 	struct buffer many = {0};
@@ -329,6 +346,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_claims_and_lifetimes();
 	say_jobs();
 	say_stamps_and_reports(buffer_bytes(&many));
+	say_gated();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

@@ -1,0 +1,162 @@
+/*
+ * pqueue_gated.c - see pqueue_gated.h. In a snapshot, these items follow all others:
+ *
+ *      [null, null, key, is_excused]    for each suspect
+ *      [null, null, null, evictions]    unless the count is 0
+ */
+#include "stores/collections/pqueue_gated.h"
+
+#include "stores/collections/pqueue_internal.h"
+#include "stores/collections/pqueue_stamp.h"
+#include "core/wire/skill.h"
+
+#define ITEM_ELEMENTS 4
+#define FIRST_CURSOR (UINT64_C(1) << 63)   /* above those of staging.c */
+
+/* ---- commands ---- */
+
+void pqueue_gated(struct buffer *out, msec wall, struct bytes command)
+{
+	command_head(out, JOB_GATED, 2);
+	cbor_put_uint(out, (uint64_t)wall);
+	cbor_put_bytes(out, command);
+}
+
+void pqueue_commit_time(struct buffer *out, msec earliest, msec latest)
+{
+	command_head(out, JOB_TIME, 2);
+	cbor_put_uint(out, (uint64_t)earliest);
+	cbor_put_uint(out, (uint64_t)latest);
+}
+
+void pqueue_dismiss(struct buffer *out)
+{
+	command_head(out, JOB_DISMISS, 0);
+}
+
+void pqueue_applies_gated(struct call *call)
+{
+	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes, .is_gated = true};
+	uint64_t wall = cbor_uint_up_to(&call->in, PQUEUE_WALL_MAX), op = command_open(&inner.in, cbor_bytes(&call->in));
+
+	if ((wall != 0 && wall < PQUEUE_WALL_MIN) || (op != JOB_STAMP && op != JOB_PUSH_WITH && op != HOLD_PUSH_JOBS))
+		cbor_fail(&call->in);
+	if (cbor_end(&call->in) != OK)
+		return;
+	command_of(call->self->kind, op)(&inner);
+	if (cbor_end(&inner.in) != OK)
+		cbor_fail(&call->in);
+	else if (wall != 0)
+		expiry_anchor(call->self, wall);
+}
+
+void pqueue_dismisses(struct call *call)
+{
+	if (cbor_end(&call->in) != OK)
+		return;
+	call_outcome(call, OUTCOME_DONE, call->self->evictions);
+	call->self->evictions = 0;
+}
+
+/* ---- the operations of the state ---- */
+
+enum error gated_prepare(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out)
+{
+	const struct collection *queue = self;
+	enum worker_rule rule = workers_judge(queue, proposer->now, command);
+	enum error error = pqueue_prepare(self, proposer, command, out);
+	struct buffer wrapped = {0};
+
+	if (error != OK || !(proposer->skills & SKILL_JOB_STAMPS))
+		return error;
+	if (rule == WORKER_WITHHELD) {
+		buffer_clear(out);
+		pqueue_stamp(out, proposer->wall, bytes_of(NULL, 0));
+	} else if ((proposer->skills & SKILL_GATE) && (rule == WORKER_GATED || pqueue_may_delay_or_evict(queue, command))) {
+		pqueue_gated(&wrapped, expiry_has_wall(queue) ? proposer->now + queue->group.latest_ahead : 0,
+			out->size > 0 ? buffer_bytes(out) : command);
+		buffer_fini(out);
+		*out = wrapped;
+	}
+	return OK;
+}
+
+static void put_item(const struct collection *queue, uint64_t rank, struct buffer *out)
+{
+	const struct tree_entry *suspect = rank < tree_count(&queue->suspects) ? tree_at(&queue->suspects, rank) : NULL;
+	struct buffer item = {0};
+
+	cbor_put_array(&item, ITEM_ELEMENTS);
+	cbor_put_null(&item);
+	cbor_put_null(&item);
+	command_optional(&item, suspect != NULL, suspect != NULL ? tree_entry_key(suspect) : bytes_of(NULL, 0));
+	cbor_put_uint(&item, suspect != NULL ? tree_entry_value(suspect).size : queue->evictions);
+	cbor_put_bytes(out, buffer_bytes(&item));
+	buffer_fini(&item);
+}
+
+static uint64_t count_items(const struct collection *queue)
+{
+	return tree_count(&queue->suspects) + (queue->evictions > 0);
+}
+
+bool gated_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
+{
+	size_t before = out->size;
+
+	if (*cursor < FIRST_CURSOR) {
+		(void)serial_items(frozen, cursor, enough, out);
+		if (out->size - before >= enough || count_items(frozen) == 0)
+			return out->size > before;
+		*cursor = FIRST_CURSOR;
+	}
+	for (; *cursor - FIRST_CURSOR < count_items(frozen) && out->size - before < enough; ++*cursor)
+		put_item(frozen, *cursor - FIRST_CURSOR, out);
+	return out->size > before;
+}
+
+enum error gated_add_item(void *self, struct bytes item)
+{
+	struct collection *queue = self;
+	struct bytes key;
+	uint64_t number;
+	struct cbor in;
+	bool has_key;
+
+	cbor_init(&in, item);
+	if (cbor_array(&in, SIZE_MAX) != ITEM_ELEMENTS)
+		return count_items(queue) == 0 ? serial_add_item(self, item) : ERROR_MALFORMED;
+	cbor_null(&in);
+	cbor_null(&in);
+	key = call_optional(&in, &has_key);
+	number = cbor_uint_up_to(&in, has_key ? 1 : INT64_MAX);
+	if (cbor_end(&in) != OK || queue->evictions > 0)
+		return ERROR_MALFORMED;
+	if (!has_key) {
+		queue->evictions = number;
+		return number > 0 ? OK : ERROR_MALFORMED;
+	}
+	if (tree_get(&queue->tree, key) == NULL || tree_rank(&queue->suspects, key) < tree_count(&queue->suspects))
+		return ERROR_MALFORMED;
+	suspect_set(queue, key, number > 0);
+	return OK;
+}
+
+struct id gated_hash(const void *self)
+{
+	const struct collection *queue = self;
+	struct id digest = serial_hash(self), suspects;
+	uint8_t evictions[8];
+
+	if (count_items(queue) == 0)
+		return digest;
+	suspects = tree_digest(&queue->suspects);
+	digest = id_derive(&digest, bytes_of(suspects.byte, ID_SIZE));
+	bytes_put_be64(evictions, queue->evictions);
+	return id_derive(&digest, bytes_of(evictions, sizeof evictions));
+}
+
+uint64_t gated_content_needs(const void *self)
+{
+	return count_items(self) > 0 || expiry_is_anchored(self) ? JOB_OPS_NEED | SKILL_GATE : serial_content_needs(self);
+}

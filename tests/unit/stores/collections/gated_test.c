@@ -1,0 +1,177 @@
+/*
+ * gated_test.c - a queue's evictions, suspects and due times, before and after the gate, and the age of its jobs.
+ */
+#include "stores/collections/pqueue_gated.h"
+
+#include "stores/collections/lease.h"
+#include "stores/collections/pqueue_stamp.h"
+#include "stores/collections/pqueue_workers.h"
+#include "replicas.h"
+
+#define CLOSED (~SKILLS_GATED)
+#define OPEN UINT64_MAX
+
+static int open_queue(void **state)
+{
+	struct replicas *r = memory_new(sizeof *r);
+
+	replicas_open(r, &(struct collection_shape){.kind = COLLECTION_PQUEUE, .capacity = 2});
+	r->holds = true;
+	*state = r;
+	return 0;
+}
+
+static int close_queue(void **state)
+{
+	replicas_close(*state);
+	memory_free(*state);
+	return 0;
+}
+
+/* Applies r->command as a member with these capabilities proposes it. Returns the count of its result. */
+static uint64_t propose(struct replicas *r, uint64_t skills)
+{
+	const struct state_proposer member = {.skills = skills, .since_rival = MSEC_NEVER};
+	const struct state_ops *ops = r->state.ops;
+	struct buffer prepared = {0};
+	struct bytes command, answer;
+
+	ops->set_group(r->state.self, &(struct state_group){skills, PQUEUE_WALL_MIN, PQUEUE_WALL_MIN});
+	assert_int_equal(ops->prepare(r->state.self, &member, buffer_bytes(&r->command), &prepared), OK);
+	command = buffer_bytes(prepared.size > 0 ? &prepared : &r->command);
+	assert_int_equal(ops->needs(r->state.self, command) & ~skills, 0);
+	buffer_clear(&r->answer);
+	ops->apply(r->state.self, &(struct state_moment){0}, command, &r->answer, NULL);
+	answer = buffer_bytes(&r->answer);
+	(void)ops->take_token(&answer);
+	assert_int_equal(result_decode(answer, &r->result), OK);
+	assert_int_equal(ops->content_needs(r->state.self) & ~skills, 0);
+	replicas_check(r);
+	buffer_clear(&r->command);
+	buffer_fini(&prepared);
+	return r->result.count;
+}
+
+static void push(struct replicas *r, uint64_t skills, const char *key, uint64_t delay)
+{
+	struct buffer jobs = {0};
+
+	pqueue_job_put(&jobs, &(struct pqueue_entry){.key = T(key)}, &(struct pqueue_job_state){.delay = delay});
+	pqueue_push_jobs(&r->command, buffer_bytes(&jobs));
+	buffer_fini(&jobs);
+	assert_int_equal(propose(r, skills), 1);
+}
+
+static struct state_figures figures_of(const struct replicas *r)
+{
+	struct state_figures figures = {.jobs_lost = STATE_FIGURE_NONE};
+
+	r->state.ops->figures(r->state.self, &figures);
+	return figures;
+}
+
+static void evictions_count_from_the_gate_until_they_are_dismissed(void **state)
+{
+	struct replicas *r = *state;
+
+	push(r, CLOSED, "a", 0);
+	push(r, CLOSED, "b", 0);
+	push(r, CLOSED, "c", 0);
+	assert_int_equal(figures_of(r).jobs_lost, STATE_FIGURE_NONE);
+	push(r, OPEN, "c", 0);
+	push(r, OPEN, "d", 0);
+	pqueue_clear(&r->command);
+	propose(r, OPEN);
+	assert_int_equal(figures_of(r).jobs_lost, 1);
+	assert_true(r->state.ops->content_needs(r->state.self) & SKILL_GATE);
+	pqueue_dismiss(&r->command);
+	assert_int_equal(propose(r, OPEN), 1);
+	assert_int_equal(figures_of(r).jobs_lost, 0);
+}
+
+/* One worker claims the first `jobs` of "a" and "b", and dies. Returns the count in the result of its last claim. */
+static uint64_t crash_with(struct replicas *r, uint64_t skills, uint8_t jobs)
+{
+	struct id holder = {{0}};
+	uint64_t count = 0;
+
+	pqueue_tag_holder(&holder, YIELD_NOTHING);
+	for (holder.byte[0] = 'a'; holder.byte[0] < 'a' + jobs; holder.byte[0]++) {
+		lease_claim(&r->command, &(struct lease_take){.holder = holder}, false);
+		count = propose(r, skills);
+	}
+	for (holder.byte[0] = 'a'; holder.byte[0] < 'a' + jobs; holder.byte[0]++) {
+		lease_release(&r->command, bytes_of(holder.byte, 1), &(struct lease){.holder = holder});
+		assert_int_equal(propose(r, skills), 1);
+	}
+	return count;
+}
+
+static void a_crash_counts_only_against_a_job_that_ran_alone(void **state)
+{
+	struct replicas *r = *state;
+
+	push(r, CLOSED, "a", 0);
+	push(r, CLOSED, "b", 0);
+	assert_int_equal(crash_with(r, CLOSED, 2), 1);
+	assert_int_equal(crash_with(r, OPEN, 2), 2);
+	assert_int_equal(crash_with(r, OPEN, 1), 2 | WORKER_SUSPECT);
+	assert_int_equal(crash_with(r, OPEN, 1), 3 | WORKER_SUSPECT);
+	lease_claim(&r->command, &(struct lease_take){0}, false);   /* of an older worker */
+	assert_int_equal(propose(r, OPEN), 4);
+	push(r, OPEN, "a", 0);
+	pqueue_take_min(&r->command);
+	propose(r, OPEN);
+	assert_false(r->state.ops->content_needs(r->state.self) & SKILL_GATE);
+}
+
+static void a_stored_delay_keeps_its_remaining_time_beside_a_due_time(void **state)
+{
+	struct replicas *r = *state;
+
+	push(r, CLOSED, "a", 3000);
+	for (int i = 0; i < 2; i++) {
+		lease_advance_time(&r->command, 1000);
+		propose(r, CLOSED);
+	}
+	push(r, OPEN, "b", 2000);
+	assert_true(r->state.ops->content_needs(r->state.self) & SKILL_GATE);
+	lease_advance_time(&r->command, 5000);
+	assert_int_equal(propose(r, OPEN), 0);
+	pqueue_commit_time(&r->command, PQUEUE_WALL_MIN + 1999, PQUEUE_WALL_MAX);
+	assert_int_equal(propose(r, OPEN), 0);
+	pqueue_commit_time(&r->command, PQUEUE_WALL_MIN + 2000, PQUEUE_WALL_MAX);
+	assert_int_equal(propose(r, OPEN), 2);
+}
+
+static void the_age_is_that_of_the_oldest_ready_job(void **state)
+{
+	struct replicas *r = *state;
+	const uint64_t ages[] = {9000, 6000};
+
+	push(r, CLOSED, "a", 0);
+	r->state.ops->set_time(r->state.self, 1000);
+	r->state.ops->set_time(r->state.self, 4000);
+	push(r, CLOSED, "b", 0);
+	r->state.ops->set_time(r->state.self, 10000);
+	for (size_t i = 0; i < 2; i++) {
+		assert_int_equal(figures_of(r).jobs_age, ages[i]);
+		pqueue_take_min(&r->command);
+		propose(r, CLOSED);
+	}
+	assert_int_equal(figures_of(r).jobs_age, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_queue, close_queue)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(evictions_count_from_the_gate_until_they_are_dismissed),
+		TEST(a_crash_counts_only_against_a_job_that_ran_alone),
+		TEST(a_stored_delay_keeps_its_remaining_time_beside_a_due_time),
+		TEST(the_age_is_that_of_the_oldest_ready_job),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -19,7 +19,7 @@
 	"stream '%s' was replaced by a new one, so the spool holds its records back until the backup is restored; " \
 	"if no restore will come, run 'mosaik-stream release %s'"
 #define TURN_BYTES ((size_t)MIB) /* read before the network is served again */
-#define OUTAGE_WARNING 5000 /* msec without progress; longer than an election */
+#define OUTAGE_WARNING FORWARDER_STALL_AFTER
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
 #define OUTAGE_MAX 30000 /* msec without progress, unless -w is given */
 #define FAREWELL_WITHIN 1000 /* msec for a server to accept the last figures of the spool */
@@ -153,28 +153,16 @@ static void drop_rest(struct publication *self)
 
 /* ---- the loop ---- */
 
-static enum backlog_stall stall_of(const struct publication *self, msec now)
-{
-	const struct appender *appender = &self->forwarder.appender;
-	char hint[REMOTE_HINT_SIZE];
-
-	if (spool_is_full(&self->spool))
-		return STALL_SPOOL_FULL;
-	if (appender->check == APPENDER_REPLACED || appender->is_full)
-		return appender->is_full ? STALL_STREAM_FULL : STALL_REPLACED;
-	if (appender_is_done(appender) || now < appender->progress_at + OUTAGE_WARNING)
-		return STALL_NONE;
-	return remote_unlisted(self->remote, hint) ? STALL_NO_STREAM : appender->is_closed ? STALL_OTHER : STALL_NO_LEADER;
-}
-
 static void report_spool(struct publication *self, msec now, enum report_fate fate)
 {
 	uint64_t first = forwarder_first_unconfirmed(&self->forwarder);
+	char hint[REMOTE_HINT_SIZE];
 
 	spool_measure_space(&self->spool);
 	spool_report_update(&self->report, now,
 		(struct spool_figures){spool_written(&self->spool) - first,
-			self->spool.ops->measure(self->spool.journal, now, first), stall_of(self, now)},
+			self->spool.ops->measure(self->spool.journal, now, first),
+			forwarder_stall(&self->forwarder, now, !remote_unlisted(self->remote, hint))},
 		fate);
 }
 

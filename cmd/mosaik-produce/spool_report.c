@@ -187,6 +187,6 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 	put(report, &report->spool, row, false);
 	if (ending.has_disk && (row.lost > 0 || row.failed > 0 || report->files->gaps.count > 0) &&
 		!holders_choose_server(node_catalog(report->node), &row, &(struct id_table){0}))
-		warn("no daemon is running, so 'mosaik status' cannot report the losses and failures of '%s' until its next start",
+		warn("no daemon is running, so 'mosaik status' cannot report the lost or failed records of '%s'",
 			settings->data);
 }

@@ -32,7 +32,7 @@ blocked_worker() {
 	eventually shows group,members,offset,records,in_flight "fast 1 8 2 1 slow 0 3 7 0"
 	mosaik-catalog backlog -j | jq -es 'all(.bytes > 0 and .oldest_s > 0 and .oldest_s < 600 and .failed == 0)'
 	[ "$(mosaik-catalog backlog -j | jq -r 'keys_unsorted | join(" ")' | uniq)" = \
-		"stream group producer host members offset records bytes oldest_s in_flight failed lost" ]
+		"stream group producer host members offset records bytes oldest_s in_flight failed lost blocked" ]
 	[ "$(mosaik-catalog backlog | awk -F '\t' '{ print NF, $1, $3 }' | uniq)" = "11 jobs $(mosaik-catalog peers --stream jobs -o id)" ]
 	run -1 mosaik-catalog backlog other
 	[ -z "$output" ]

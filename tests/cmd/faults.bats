@@ -28,6 +28,7 @@ cells() {
 		disk|disk-full: the spool .* of stream 'stream'|backlog_stalled.stream="stream".*"spool". 1|Stalled
 		retention|lost: consumer group 'g' of stream 'stream' has lost 4 records|backlog_lost_records.stream="stream".* 4|RecordsLost
 		retention|lost: consumer group 'g' of stream 'spool' has lost 4 records|backlog_lost_records.stream="spool".* 4|RecordsLost
+		retention|paused: consumer group 'o' of stream 'spool'|backlog_stalled.stream="spool",group="o". 1|Stalled
 		attempts|failed: consumer group 'g' of stream 'stream' has 1|backlog_failed_records.stream="stream".* 1|DeadLetters
 		attempts|failed: consumer group 'g' of stream 'spool' has 1|backlog_failed_records.stream="spool".* 1|DeadLetters
 		attempts|failed: pqueue 'pqueue' has 1 failed job|store_jobs_failed.* 1|JobsFailed
@@ -165,6 +166,7 @@ check() {
 	daemon hub stream
 	producer plain --follow --keep 1G spool
 	leave_unread
+	mosaik-consume --as o --ordered --from begin -c 1 spool -- true
 	run -0 mosaik-stream keep stream 1ms
 	[[ $output == *"consumer group 'g' loses 4 unfinished"* ]]
 	stop "$pid_plain"
@@ -183,6 +185,7 @@ check() {
 		run -1 mosaik-stream dismiss stream g
 		run -1 mosaik-node dismiss spool other
 		[ "$(mosaik-node dismiss spool g)" = "dismissed the group 'g' with 4 lost and 0 failed" ]
+		mosaik-node dismiss spool o
 	}
 	check retention remedy
 }

@@ -55,6 +55,19 @@ bool forwarder_can_adopt(struct bytes stored)
 	return is_unused;
 }
 
+enum backlog_stall forwarder_stall(const struct forwarder *forwarder, msec now, bool is_listed)
+{
+	const struct appender *appender = &forwarder->appender;
+
+	if (spool_is_full(forwarder->options.spool))
+		return STALL_SPOOL_FULL;
+	if (appender->check == APPENDER_REPLACED || appender->is_full)
+		return appender->is_full ? STALL_STREAM_FULL : STALL_REPLACED;
+	if (appender_is_done(appender) || now < appender->progress_at + FORWARDER_STALL_AFTER)
+		return STALL_NONE;
+	return !is_listed ? STALL_NO_STREAM : appender->is_closed ? STALL_OTHER : STALL_NO_LEADER;
+}
+
 uint64_t forwarder_first_unconfirmed(const struct forwarder *forwarder)
 {
 	return u64_min(appender_backlog(&forwarder->appender).first, forwarder->queued);

@@ -14,6 +14,8 @@
 #include "client/publish/appender.h"
 #include "client/publish/input_gate.h"
 
+#define FORWARDER_STALL_AFTER 5000 /* msec without progress; longer than an election */
+
 struct forwarder_state {
 	struct id spool; /* random, because the run numbers of two spools can be equal */
 	uint64_t confirmed; /* the records before this offset of the journal are in the stream */
@@ -69,6 +71,8 @@ msec forwarder_deadline(const struct forwarder *forwarder, msec now);
 bool forwarder_is_done(const struct forwarder *forwarder); /* every record that was written or enqueued is confirmed */
 bool forwarder_has_empty_spool(const struct forwarder *forwarder); /* the same, even if the stream was never reached */
 enum forwarder_fault forwarder_fault(const struct forwarder *forwarder); /* any fault is final */
+/* Why the records of the spool do not move. is_listed: some node serves the stream. */
+enum backlog_stall forwarder_stall(const struct forwarder *forwarder, msec now, bool is_listed);
 uint64_t forwarder_first_unconfirmed(const struct forwarder *forwarder); /* an offset of the spool's journal */
 void forwarder_check(const struct forwarder *forwarder); /* asserts the invariants, also of the appender */
 

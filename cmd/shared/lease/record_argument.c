@@ -15,7 +15,7 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 	char **all;
 
 	if (record.size >= ARGUMENT_SIZE || (record.size > 0 && memchr(record.data, 0, record.size))) {
-		*failure = record.size >= ARGUMENT_SIZE ? "--arg cannot pass 128 KiB or more" : "--arg cannot pass a NUL byte";
+		*failure = record.size >= ARGUMENT_SIZE ? "--arg needs less than 128 KiB" : "--arg does not allow a NUL byte";
 		return NULL;
 	}
 	while (argv[count])

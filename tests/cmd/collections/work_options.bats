@@ -99,3 +99,13 @@ evaluator() {
 	holds seen $'1\tsuspect\n1\tsuspect'
 	[ "$(mosaik-pqueue ls q --taken -o key | xargs)" = 'in-log in-snapshot' ]
 }
+
+@test "status reports an evicted job until it is dismissed" {
+	replicas pqueue q a -- --capacity 1
+	add first second
+	run -1 mosaik-status
+	[[ $output == *"has lost 1 job"*"pqueue dismiss"* ]]
+	mosaik-pqueue dismiss q
+	run mosaik-status
+	[[ $output == *pqueue* && $output != *"has lost"* ]]
+}

@@ -182,7 +182,7 @@ static void check_outage(struct work *work)
 		job_pool_drain(&work->claim.pool);
 		work->status = work->claim.pool.started > 0 ? EXIT_YES : EXIT_UNAVAILABLE;
 		if (work->status != EXIT_YES)
-			report("unavailable", NULL, "--idle has expired, but no replica can confirm that the queue is empty");
+			report("no-replica", NULL, "--idle has expired, but no replica can confirm that the queue is empty");
 	}
 }
 

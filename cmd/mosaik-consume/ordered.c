@@ -14,7 +14,8 @@ static void warn_second_producer(const struct consume *consume, struct consume_s
 	for (size_t n = 0; consumer_channel(source->consumer, n, &channel); n++)
 		running += channel.state == CHANNEL_RUNNING;
 	if (running > 1 && source->producers_max <= 1 && consume->settings.mode.order != ORDER_NONE)
-		warn("stream '%s' has several producers, and only the records of each are ordered; a replicated stream has one order",
+		warn("stream '%s' has several producers, and only the records of each are ordered; "
+		     "a replicated stream has one order",
 			source->name);
 	if (running > source->producers_max)
 		source->producers_max = running;

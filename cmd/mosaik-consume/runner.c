@@ -24,7 +24,7 @@ struct runner {
 	struct lease_clock clock;
 	struct started {             /* [parallel]: what runs there */
 		uint64_t number;         /* counting from 1; 0: the slot is free */
-		struct slot slot;
+		struct command_slot slot;
 		struct runner_outcome record;
 	} *of;
 	struct queue outcomes;       /* struct runner_outcome */
@@ -219,7 +219,7 @@ static void pass_record(struct runner *runner, struct bytes rest)
 }
 
 /* Starts the command on runner->input. Returns as slot_start does. A record that cannot start gets its result at once. */
-static int start_in(struct runner *runner, struct slot *slot, struct runner_outcome *outcome)
+static int start_in(struct runner *runner, struct command_slot *slot, struct runner_outcome *outcome)
 {
 	struct slot_job job = {.argv = runner->argv, .input = buffer_bytes(&runner->input), .offset = outcome->sequence,
 		.is_redelivered = outcome->sequence < runner->job.provenance->record.again,

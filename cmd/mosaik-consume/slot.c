@@ -6,11 +6,11 @@
 #include <time.h>
 
 #include "cmd/shared/stdio/command.h"
-#include "streams/protocol/member_lease.h"
+#include "node/node.h"
 
 #define SUSPENSION_MIN 100 /* msec; a smaller change of the offset is within the margin of a lease */
 
-int slot_start(struct slot *slot, struct runtime *runtime, const struct slot_job *job)
+int slot_start(struct command_slot *slot, struct runtime *runtime, const struct slot_job *job)
 {
 	int status = 0;
 
@@ -36,7 +36,7 @@ int slot_start(struct slot *slot, struct runtime *runtime, const struct slot_job
 	return slot->child != NULL ? 0 : status;
 }
 
-bool slot_turn(struct slot *slot, msec lease_until, struct guardian_end *end)
+bool slot_turn(struct command_slot *slot, msec lease_until, struct guardian_end *end)
 {
 	slot->lease_until = lease_until;
 	if (slot->persistent != NULL) {
@@ -60,7 +60,7 @@ bool slot_turn(struct slot *slot, msec lease_until, struct guardian_end *end)
 }
 
 /* An idle process needs no lease. Lifting it after every job would cost two orders to the guardian. */
-void slot_idle_turn(struct slot *slot)
+void slot_idle_turn(struct command_slot *slot)
 {
 	struct guardian_end end;
 
@@ -71,7 +71,7 @@ void slot_idle_turn(struct slot *slot)
 	(void)persistent_command_turn(slot->persistent, &end);
 }
 
-void slot_signal(struct slot *slot, int signal_number)
+void slot_signal(struct command_slot *slot, int signal_number)
 {
 	if (slot->persistent != NULL)
 		persistent_command_signal(slot->persistent, signal_number);

@@ -7,7 +7,7 @@
 #include "cmd/shared/lease/lease_supervisor.h"
 #include "cmd/shared/lease/persistent_command.h"
 
-struct slot { /* starts zeroed */
+struct command_slot { /* starts zeroed */
 	struct child *child;
 	struct lease_supervisor leased;
 	struct persistent_command *persistent; /* the caller may set it; taken */
@@ -24,11 +24,11 @@ struct slot_job { /* borrowed */
 };
 
 /* Returns 0, or 125 to 127 after it has reported a failure. Call slot_turn before the loop next waits. */
-int slot_start(struct slot *slot, struct runtime *runtime, const struct slot_job *job);
+int slot_start(struct command_slot *slot, struct runtime *runtime, const struct slot_job *job);
 /* Renews the lease of the running job. Returns true once the job has ended; a leased job then has no process left. */
-bool slot_turn(struct slot *slot, msec lease_until, struct guardian_end *end);
-void slot_idle_turn(struct slot *slot); /* call it in every turn without a job */
-void slot_signal(struct slot *slot, int signal_number);
+bool slot_turn(struct command_slot *slot, msec lease_until, struct guardian_end *end);
+void slot_idle_turn(struct command_slot *slot); /* call it in every turn without a job */
+void slot_signal(struct command_slot *slot, int signal_number);
 
 /* Converts the end of a lease from the loop's clock, which stops while the host is suspended. Starts zeroed. */
 struct lease_clock {

@@ -18,6 +18,7 @@ static void a_late_consumer_starts_at_the_requested_offset(void **state)
 		{{ORIGIN_NEW, 0}, 30, 0},
 		{{ORIGIN_RECORD, 17}, 17, 0},
 		{{ORIGIN_RECORD, 99}, 30, 0},
+		{{ORIGIN_LAST, 4}, 26, 0},
 		{{ORIGIN_LAST, 1000}, 0, 0},
 		{{ORIGIN_AGE, 1000000}, 0, 0},
 		{{ORIGIN_AGE, 7000}, 10, 0},
@@ -29,6 +30,7 @@ static void a_late_consumer_starts_at_the_requested_offset(void **state)
 	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
 		struct scene scene = scene_new(3, retaining);
 
+		scene.mesh->skills |= SKILL_ABOUT;
 		produce(&scene, 10, 20);
 		subscribe(&scene, 1, bytes_of(NULL, 0));   /* reads the first ten records and leaves */
 		acknowledge(&scene, 1, 10);

@@ -172,7 +172,7 @@ static const struct column backlog_columns[] = {
 	{"failed", COLUMN_NUMBER},
 	{"lost", COLUMN_NUMBER},
 	{"kind", COLUMN_TEXT},
-	{"blocked", COLUMN_EXTRA_NUMBER},
+	{"blocked", COLUMN_NUMBER},
 	{.name = NULL},
 };
 

@@ -28,6 +28,7 @@ cells() {
 		disk|disk-full: the spool .* of stream 'stream'|backlog_stalled.stream="stream".*"spool". 1|Stalled
 		retention|lost: consumer group 'g' of stream 'stream' has lost 4 records|backlog_lost_records.stream="stream".* 4|RecordsLost
 		retention|lost: consumer group 'g' of stream 'spool' has lost 4 records|backlog_lost_records.stream="spool".* 4|RecordsLost
+		retention|lost: pqueue 'small' has lost 1 job|store_jobs_lost.* 1|JobsLost
 		retention|paused: consumer group 'o' of stream 'spool'|backlog_stalled.stream="spool",group="o". 1|Stalled
 		attempts|failed: consumer group 'g' of stream 'stream' has 1|backlog_failed_records.stream="stream".* 1|DeadLetters
 		attempts|failed: consumer group 'g' of stream 'spool' has 1|backlog_failed_records.stream="spool".* 1|DeadLetters
@@ -54,6 +55,7 @@ daemon() { # NAME KIND...: $serve_options are added to each serve line
 	[ "$name" != hub ] || options=(--metrics "${metrics_at:=$(free_address)}")
 	for kind in "${@:2}"; do
 		if [[ $kind == stream || $kind == shipped ]]; then kind="stream $kind --keep all --retry 1"; else kind="$kind $kind"; fi
+		[ "$kind" != 'small small' ] || kind='pqueue small --capacity 1'
 		options+=(--serve "$kind --lan ${serve_options:-}")
 	done
 	background mosaik-bootstrap -b "${!at}" --name "$name" --data "${disk:-.}/$name" "${options[@]}" >/dev/null 2>>"$name.err"
@@ -163,7 +165,8 @@ check() {
 # ---- the faults ----
 
 @test "retention overtakes a group; the count survives its next member and a restart" {
-	daemon hub stream
+	daemon hub stream small
+	for n in 1 2; do mosaik-pqueue push small $n key$n job -w "$(scaled 60)"; done
 	producer plain --follow --keep 1G spool
 	leave_unread
 	mosaik-consume --as o --ordered --from begin -c 1 spool -- true
@@ -175,7 +178,7 @@ check() {
 	for stream in stream spool; do run mosaik-consume --as g --idle 1 $stream; done
 	stop "$pid_plain"
 	stop "$pid_hub"
-	daemon hub stream
+	daemon hub stream small
 	producer plain --follow --keep 1s spool
 	remedy() {
 		[ "$(mosaik-stream groups stream -o lost)" = 4 ]
@@ -186,6 +189,9 @@ check() {
 		run -1 mosaik-node dismiss spool other
 		[ "$(mosaik-node dismiss spool g)" = "dismissed the group 'g' with 4 lost and 0 failed" ]
 		mosaik-node dismiss spool o
+		eventually has_row '.kind == "queue" and .oldest_s > 0'
+		mosaik-pqueue dismiss small
+		mosaik-pqueue work small -c 1 -- true
 	}
 	check retention remedy
 }

@@ -42,9 +42,11 @@ uint64_t follower_known_until(const struct directory_scan *scan, const char *log
 
 		if (file->id == 0 || file->id > scan->last_id)
 			continue;
-		of_all = u64_max(of_all, file->position.modified);
-		if (file->position.modified > of_log && is_of_log(file, log))
-			of_log = file->position.modified;
+		uint64_t time = file->state == FOLLOWED_OPEN && file->scanned_time != 0 ? file->scanned_time
+											: file->position.modified;
+		of_all = u64_max(of_all, time);
+		if (time > of_log && is_of_log(file, log))
+			of_log = time;
 	}
 	return of_log != 0 ? of_log : of_all;
 }
@@ -93,17 +95,23 @@ static bool replaces(const struct directory_scan *scan, const char *log, uint64_
 				!lists_archive(scan, log, file->modified, file->modified)));
 }
 
-/* Whether the source is still listed, or is open and was deleted after the compression. */
-static bool has_source(const struct directory_scan *scan, struct scanned_name *name)
+static bool has_listed_source(const struct directory_scan *scan, const struct listed_file *archive)
+{
+	for (const struct scanned_name *other = scan->name; other < scan->name + scan->names; other++)
+		if (other->origin && is_archive_of(archive->path, other->listed.path) &&
+			(other->listed.facts.modified <= archive->facts.modified ||
+				other->listed.facts.born > archive->facts.born))
+			return true;
+	return false;
+}
+
+/* Whether the source was deleted after the compression, and is still open. */
+static bool has_open_source(const struct directory_scan *scan, struct scanned_name *name)
 {
 	const struct follower *follower = scan->follower;
 	uint64_t time = name->listed.facts.modified;
 	struct file_facts facts;
 
-	for (const struct scanned_name *other = scan->name; other < scan->name + scan->names; other++)
-		if (is_archive_of(name->listed.path, other->listed.path) && other->origin &&
-			(other->listed.facts.modified <= time || other->listed.facts.born > name->listed.facts.born))
-			return true;
 	for (size_t i = 0; name->origin && i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
 
@@ -138,7 +146,7 @@ enum followed_packing follower_judge_archive(const struct directory_scan *scan, 
 			follower_give_up(follower, scan->now, old);
 		is_sought = is_sought || may_hold(scan, name, old);
 	}
-	if ((is_new || is_sought) && !has_source(scan, name))
+	if (!has_open_source(scan, name) && (is_new || is_sought) && !has_listed_source(scan, &name->listed))
 		return is_new ? PACKING_NEW : PACKING_OLD;
 	name->is_taken = name->origin != NULL;
 	return PACKING_NONE;
@@ -146,15 +154,22 @@ enum followed_packing follower_judge_archive(const struct directory_scan *scan, 
 
 /* ---- by content ---- */
 
-/* As follower_is_short_copy, but the time of the copy is known only roughly. */
+/* As follower_is_short_copy, but the time of the copy is unknown. So it must be the first unknown archive. */
 static bool is_short_copy(const struct directory_scan *scan, const struct followed *archive, const struct followed *old)
 {
 	struct file_position position = old->position;
-	uint64_t time = archive->facts.modified, known = position.modified;
+	uint64_t time = archive->facts.modified, known = position.modified, previous = 0;
 
+	for (size_t i = 0; i < scan->follower->files; i++) {
+		const struct followed *other = scan->follower->file[i];
+
+		if (other->position.modified < known && is_of_log(other, old->origin))
+			previous = u64_max(previous, other->position.modified);
+	}
 	position.modified = UINT64_MAX;
 	return old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) == 0 && time < known + PACK_WITHIN &&
-		time >= known && !lists_archive(scan, old->origin, known, time - 1) &&
+		(time >= known || archive->packing == PACKING_NEW) &&
+		!lists_archive(scan, old->origin, previous + 1, time - 1) &&
 		follower_is_short_copy(scan->follower, archive, &position);
 }
 
@@ -196,18 +211,20 @@ static void take_over(const struct directory_scan *scan, struct followed *archiv
 		follower_note_move(follower, archive);
 }
 
-/* Short generations may be equal, so a short one counts only if the archive has replaced it. */
-static bool repeats_generation(const struct directory_scan *scan, const struct followed *archive, bool tries_gone)
+/* Short generations may be equal, so a short one counts only if the archive has replaced it, or was skipped before. */
+static bool repeats_generation(const struct directory_scan *scan, const struct followed *archive, const struct followed *old)
 {
 	struct follower *follower = scan->follower;
 	uint64_t size = archive->facts.size;
+	bool was_skipped = old && archive->packing == PACKING_OLD && archive->facts.modified != old->position.modified;
+	bool tries_gone = (!old || old->position.offset == 0) && (size >= FOLLOWER_SAMPLE || (size > 0 && was_skipped));
 
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *known = follower->file[i];
 
 		if (known == archive || !is_of_log(known, archive->origin))
 			continue;
-		if (tries_gone && known->state == FOLLOWED_GONE && size >= FOLLOWER_SAMPLE && known->position.offset == size &&
+		if (tries_gone && known->state == FOLLOWED_GONE && known->position.offset == size &&
 			!lists_archive(scan, archive->origin, known->position.modified, known->position.modified) &&
 			follower_continues(follower, archive->handle, &known->position))
 			return true;
@@ -230,6 +247,13 @@ static bool is_beside_generation(const struct follower *follower, const struct f
 
 static void store_skipped(const struct directory_scan *scan, const struct scanned_name *name)
 {
+	for (size_t i = 0; i < scan->follower->files; i++) {
+		const struct followed *known = scan->follower->file[i];
+
+		if (known->state == FOLLOWED_GONE && known->position.modified == name->listed.facts.modified &&
+			is_of_log(known, name->origin))
+			return;
+	}
 	struct followed *file = follower_add(scan->follower);
 
 	file->id = ++scan->follower->last_id;
@@ -244,7 +268,7 @@ static void place_archive(const struct directory_scan *scan, struct followed *ar
 {
 	struct follower *follower = scan->follower;
 	struct followed *old = find_predecessor(scan, name, archive);
-	bool is_new = archive->packing == PACKING_NEW && name->origin, repeats = repeats_generation(scan, archive, !old);
+	bool is_new = archive->packing == PACKING_NEW && name->origin, repeats = repeats_generation(scan, archive, old);
 
 	if (follower_check_error(follower, scan->now, archive)) {
 		name->is_taken = false;

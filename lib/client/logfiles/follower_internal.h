@@ -66,6 +66,7 @@ struct followed {
 	uint64_t searched; /* no line feed is between the position and this offset */
 	uint64_t end; /* where the last read without a result began; beyond the position only after a hole */
 	uint64_t archived; /* at offset 0: the time of its newest compressed form */
+	uint64_t scanned_time; /* its time in the listing that found it, and then that of its position at the last scan */
 	uint64_t begun; /* a time at which it already had its first line */
 	uint64_t namesake_size; /* if it grows to this size, it is a log of its own; 0: never */
 	uint64_t listed_scan; /* the last scan that found its name */

@@ -215,7 +215,7 @@ static bool predates_pattern(const struct follower *follower, const struct follo
 /* An unread log must not hide its copy, which may be compressed before the next start (follower_known_until). */
 static uint64_t time_before_copies(const struct follower *follower, const struct followed *file)
 {
-	uint64_t time = file->facts.modified;
+	uint64_t time = follower_is_rotated(file) ? file->facts.modified : file->scanned_time;
 
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *copy = follower->file[i];

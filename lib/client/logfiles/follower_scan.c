@@ -5,7 +5,7 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
-#define LISTINGS_MAX 5 /* in one scan */
+#define LISTINGS_MAX 8 /* in one scan */
 
 static bool is_same_file(const struct file_facts *known, const struct file_facts *found)
 {
@@ -69,34 +69,35 @@ static void free_names(struct directory_scan *scan)
 	scan->names = 0;
 }
 
-/* Of the archives, and of the rotated files that vanished during the listing; 0: there are none. */
-static uint64_t archive_digest(const struct directory_scan *scan)
+/* Of the rotated files; 0: none is gzipped, or has vanished during the listing. */
+static uint64_t rotated_digest(const struct directory_scan *scan)
 {
 	uint64_t digest = 0;
+	bool matters = false;
 
 	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++) {
-		if (!name->origin || (name->listed.error != ENOENT && !rotated_name_is_gzip(name->listed.path)))
+		if (!name->origin)
 			continue;
 		struct checksum sum = checksum_of(bytes_of_text(name->listed.path));
 		digest += bytes_get_be64(sum.byte) * (2 * name->listed.facts.inode + 1);
+		matters = matters || name->listed.error == ENOENT || rotated_name_is_gzip(name->listed.path);
 	}
-	return digest;
+	return matters ? digest : 0;
 }
 
-/* A listing can miss a file that is being renamed. A later scan would take a missed archive for an old one. */
+/* A listing can miss a file that is being renamed. A later scan would take its archive for an old one. */
 static void list_until_stable(struct directory_scan *scan)
 {
 	struct queue distant = {0};
-	uint64_t before = 0;
+	uint64_t digest = 0, before;
+	int listings = 0;
 
-	scan->is_stale = true;
-	for (int i = 0; i < LISTINGS_MAX && scan->is_stale; i++) {
+	do {
 		free_names(scan);
 		list_names(scan);
-		uint64_t digest = archive_digest(scan);
-		scan->is_stale = digest != before;
 		before = digest;
-	}
+		digest = rotated_digest(scan);
+	} while (digest != before && ++listings < LISTINGS_MAX);
 	follower_search_distant(scan, &distant);
 	add_names(scan, &distant);
 	queue_fini(&distant);
@@ -294,6 +295,7 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 	bool is_rotated = name->role == NAME_ROTATED || packing == PACKING_NEW || extends_known_log(follower, name);
 	struct followed *file = follower_add(follower);
 	file->packing = packing;
+	file->scanned_time = name->listed.facts.modified;
 	file->handle = handle;
 	file->facts = name->listed.facts;
 	file->role = name->role;
@@ -395,8 +397,11 @@ size_t follower_scan(struct follower *follower, msec now)
 	for (size_t i = 0; i < scan.names; i++)
 		if (i == 0 || strcmp(scan.name[i].listed.path, scan.name[i - 1].listed.path) != 0)
 			note_unread(&scan, &scan.name[i]);
-	for (size_t i = 0; i < follower->files; i++)
+	for (size_t i = 0; i < follower->files; i++) {
 		follower_check_unread(&scan, follower->file[i]);
+		if (!scan.is_stale && follower->file[i]->id != 0)
+			follower->file[i]->scanned_time = follower->file[i]->position.modified;
+	}
 	size_t names = scan.names;
 	free_names(&scan);
 	memory_free(scan.name);

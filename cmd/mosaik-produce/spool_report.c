@@ -11,6 +11,7 @@
 #include "core/base/minmax.h"
 #include "node/known_stores.h"
 
+#define NSEC_PER_MSEC 1000000
 #define UPDATE_EVERY 1000 /* msec */
 #define STORING_POLL 20 /* msec */
 
@@ -119,6 +120,9 @@ static void put(const struct spool_report *report, const struct own_holder *hold
 
 static void put_follower(struct spool_report *report, enum report_fate fate)
 {
+	static const enum backlog_stall stall_of[] = {[FOLLOWER_NO_MATCH] = STALL_NO_FILE,
+		[FOLLOWER_UNREADABLE] = STALL_UNREADABLE,
+		[FOLLOWER_LONG_LINE] = STALL_LONG_LINE};
 	struct file_input *files = report->files;
 	struct follower_backlog backlog = follower_backlog(files->follower);
 	struct report_backlog row = row_of(report, BACKLOG_FILE, fate);
@@ -126,11 +130,13 @@ static void put_follower(struct spool_report *report, enum report_fate fate)
 
 	(void)take_dismissal(report, &report->follower, &dismissed);
 	file_input_dismiss(files, u64_min(dismissed.lost, files->gaps.count));
-	row.records = REPORT_UNKNOWN;
+	row.records = backlog.lines;
+	row.oldest_age = msec_min(msec_max(runtime_wall(files->runtime) - (msec)(backlog.written_by / NSEC_PER_MSEC), 0),
+		REPORT_SPAN_MAX);
 	row.bytes = backlog.bytes;
 	row.lost = files->gaps.count;
 	if (backlog.problem.path)
-		row.stall = backlog.problem.kind == FOLLOWER_NO_MATCH ? STALL_NO_FILE : STALL_UNREADABLE;
+		row.stall = stall_of[backlog.problem.kind];
 	row.detail = name_or_empty(report, backlog.problem.path ? backlog.problem.path : files->gaps.last);
 	put(report, &report->follower, row, files->gaps.count == files->gaps.stored);
 }

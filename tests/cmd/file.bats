@@ -256,6 +256,21 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	grep '1 were truncated' producer.err
 }
 
+@test "status shows the lag and age of a follower, and the file of a long line" {
+	has_row() { mosaik-status -j | jq -e "[.. | objects | select(.kind == \"file\" and $1)] != []"; }
+	ready mosaik-bootstrap --data hub >/dev/null 2>hub.err
+	seq 100 >app.log
+	touch -d '2 hours ago' app.log
+	start --file app.log --rate 1/h
+	eventually has_row '.lag == 99 and .oldest_s >= 7200'
+	stop TERM
+	start --file app.log --max-record 4 --linger 0
+	eventually has_row '.lag == 0 and .oldest_s == 0'
+	echo 'much too long' >>app.log
+	status_of "$producer"
+	eventually eval 'mosaik-status | grep "^stalled: the follower .* line.*/app.log"'
+}
+
 @test "a stop on a full disk loses no line" {
 	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
 	seq -f '%0100g' 10000 >app.log

@@ -3,7 +3,7 @@
  *
  *     record_path_test [--first N] [--seeds N] [--stop] [--verbose]
  *
- * The members run what cmd/shared/host/stream_member.c runs, on the disks of stream_sim.h. README.md lists the checks.
+ * README.md lists the checks.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,14 +15,11 @@
 #include "client/group/group_client.h"
 #include "client/publish/forwarder.h"
 #include "core/base/minmax.h"
-#include "node/stream_readers.h"
-#include "tests/sim/log_cluster.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim_journal.h"
-#include "tests/sim/stream_sim.h"
+#include "tests/sim/stream_cluster.h"
 
 #define SEEDS 16
-#define STREAM "orders"
 #define TICK 20 /* msec */
 #define PUBLISHERS_MOVE_WITHIN 6000 /* msec after their member has stopped answering */
 #define NUMBERS 1000 /* of each publisher; a record is a number, and those of publisher n follow n * NUMBERS */
@@ -45,9 +42,7 @@ struct path_publisher {
 };
 
 struct path_world {
-	struct stream_world disks; /* first, so that a stream_host leads here */
-	struct log_cluster cluster;
-	struct stream_readers readers[LOG_CLUSTER_MEMBERS_MAX];
+	struct stream_cluster stream; /* first, so that a stream_host leads here */
 	struct path_publisher publisher[PUBLISHERS];
 	struct sim_journal journal;
 	struct spool_journal_ops journal_ops;
@@ -67,12 +62,12 @@ struct path_world {
 
 static void expect(struct path_world *world, bool holds, const char *failure)
 {
-	log_cluster_expect(&world->cluster, holds, failure);
+	log_cluster_expect(&world->stream.cluster, holds, failure);
 }
 
 static struct sim_node *node_of(struct path_world *world, enum role role)
 {
-	return &world->cluster.sim->node[world->cluster.members + role];
+	return &world->stream.cluster.sim->node[world->stream.cluster.members + role];
 }
 
 /* ---- the oracle ---- */
@@ -92,22 +87,6 @@ static void on_journal_batch(struct stream_host *host, struct stream_batch batch
 		note_record((struct path_world *)host->world, batch.first + i, &batch.records);
 }
 
-static void on_journal_change(struct stream_host *host, enum journal_change change, uint64_t first)
-{
-	(void)first;
-	expect((struct path_world *)host->world, change != JOURNAL_TAIL_IS_ARCHIVED,
-		"records were archived without a rollback");
-}
-
-static void on_persist(struct stream_host *host, const struct persist *persist)
-{
-	(void)host;
-	(void)persist;
-}
-
-static const struct stream_sim_oracle oracle = {
-	.on_persist = on_persist, .on_batch = on_journal_batch, .on_journal = on_journal_change};
-
 static void check_stream(struct path_world *world)
 {
 	uint64_t stored[PUBLISHERS] = {0};
@@ -122,79 +101,6 @@ static void check_stream(struct path_world *world)
 	for (size_t n = 0; n < PUBLISHERS; n++)
 		expect(world, stored[n] == world->publisher[n].written, "a confirmed record is not in the stream");
 	world->count[STORED] += world->end;
-}
-
-/* ---- members ---- */
-
-static void start_member(struct log_cluster *cluster, size_t place)
-{
-	struct sim *sim = cluster->sim;
-	struct path_world *world = sim->observer;
-	struct stream_host *host = &world->disks.host[place];
-	struct blob *chunk;
-	struct image image = stream_sim_image(host, &chunk);
-	struct group_options options = {.terms = {.key = log_cluster_key(), .timing = raft_timing_lan},
-		.state = stream_state_new(),
-		.incarnation = place + 1,
-		.expect = (uint8_t)cluster->members,
-		.durable = true,
-		.compact_entries = world->disks.compact_entries,
-		.seed = log_cluster_draw(cluster, UINT32_MAX)};
-
-	options = node_group_options(sim->node[place].node, &options);
-	ASSERT(group_new(&options, &image, sim->now, &host->group) == OK);
-	host->world = &world->disks;
-	host->replica = stream_replica_new(
-		&(struct stream_replica_options){host->group, &stream_sim_journal_ops, host, .retention = STREAM_KEEP_ALL},
-		sim->now);
-	world->readers[place] = (struct stream_readers){.group = host->group, .replica = host->replica};
-	ASSERT(stream_readers_open(&world->readers[place], sim->now,
-		(struct delivery_options){.node = sim->node[place].node, .name = STREAM}, NULL));
-	ASSERT(node_group_adopt(sim->node[place].node, sim->now,
-		       &(struct node_group){.name = "stream " STREAM, .options = &options}, host->group) == OK);
-	cluster->host[place].group = host->group;
-}
-
-static void stop_member(struct log_cluster *cluster, size_t place)
-{
-	struct path_world *world = cluster->sim->observer;
-	struct stream_host *host = &world->disks.host[place];
-
-	stream_readers_close(&world->readers[place], cluster->sim->now);
-	stream_replica_free(host->replica);
-	host->replica = NULL;
-	host->group = NULL;
-	stream_sim_disk_crash(host);
-}
-
-static void on_member_fact(struct path_world *world, size_t place, struct node_fact *fact)
-{
-	struct stream_host *host = &world->disks.host[place];
-	msec now = world->cluster.sim->now;
-
-	if (fact->kind == NODE_STREAM && stream_readers_on_fact(&world->readers[place], now, &fact->stream))
-		fact->stream.message = NULL;
-	if (fact->kind == NODE_GROUP_PERSIST) {
-		*(struct persist **)queue_put(&host->store.waiting, sizeof(struct persist *)) = fact->persist;
-		fact->persist = NULL;
-	}
-	if (fact->kind != NODE_GROUP)
-		return;
-	stream_replica_on_fact(host->replica, now, &fact->group_fact);
-	if (fact->group_fact.kind == GROUP_ANSWER) {
-		stream_replica_turn(host->replica, now, SIM_WALL_ZERO + now);
-		stream_readers_on_answer(&world->readers[place], now, &fact->group_fact);
-	}
-}
-
-static void turn_member(struct path_world *world, size_t place)
-{
-	struct sim *sim = world->cluster.sim;
-
-	stream_replica_turn(world->disks.host[place].replica, sim->now, SIM_WALL_ZERO + sim->now);
-	stream_readers_turn(&world->readers[place], sim->now);
-	stream_readers_check(&world->readers[place]);
-	node_group_turn(sim->node[place].node, sim->now, &world->cluster.group);
 }
 
 /* ---- publishers ---- */
@@ -214,7 +120,7 @@ static bool next_read_with_stamp(void *journal, struct supply *out)
 
 static void start_publisher(struct path_world *world, enum role role)
 {
-	struct sim *sim = world->cluster.sim;
+	struct sim *sim = world->stream.cluster.sim;
 	struct path_publisher *publisher = &world->publisher[role];
 	struct sim_node *node = node_of(world, role);
 	struct forwarder_options options = {.random = {{(uint8_t)role, (uint8_t)node->life}}, .rate = {0}};
@@ -223,7 +129,7 @@ static void start_publisher(struct path_world *world, enum role role)
 	sim_start(sim, node->place, false);
 	publisher->fetch = (struct catalog_fetch){.node = node->node, .started_at = sim->now, .retry_until = MSEC_NEVER};
 	group_client_init(&publisher->client, &publisher->fetch,
-		&(struct group_client_options){.query = {.kind = "stream", .name = STREAM},
+		&(struct group_client_options){.query = {.kind = "stream", .name = STREAM_CLUSTER_NAME},
 			.key = log_cluster_key(),
 			.waiting = WAITS_FOR_GROUP,
 			.has_deadline = true,
@@ -245,13 +151,13 @@ static void kill_publisher(struct path_world *world, enum role role)
 	group_client_fini(&publisher->client);
 	appender_fini(&publisher->forwarder.appender);
 	spool_fini(&publisher->spool);
-	sim_crash(world->cluster.sim, node_of(world, role)->place, false);
+	sim_crash(world->stream.cluster.sim, node_of(world, role)->place, false);
 }
 
 static void on_publisher_fact(struct path_world *world, struct path_publisher *publisher, const struct node_fact *fact)
 {
 	struct client_fact result = fact->client_fact;
-	msec now = world->cluster.sim->now;
+	msec now = world->stream.cluster.sim->now;
 
 	if (fact->kind == NODE_CLIENT && group_client_on_fact(&publisher->client, now, fact->client, &result)) {
 		world->count[FAILOVERS] += result.kind == CLIENT_UP && publisher->client.connections > 1;
@@ -267,13 +173,13 @@ static void on_publisher_fact(struct path_world *world, struct path_publisher *p
 static void turn_publisher(struct path_world *world, struct path_publisher *publisher)
 {
 	struct appender *appender = &publisher->forwarder.appender;
-	msec now = world->cluster.sim->now;
+	msec now = world->stream.cluster.sim->now;
 	struct client_request request;
 	uint64_t ticket;
 
 	group_client_tick(&publisher->client, now);
 	if (catalog_fetch_next(&publisher->fetch, now) == CATALOG_FETCH_ASK_SEEDS)
-		for (size_t place = 0; place < world->cluster.members; place++)
+		for (size_t place = 0; place < world->stream.cluster.members; place++)
 			node_ask(publisher->fetch.node, now, &(struct dial){.count = 1, .address = {sim_address(place)}});
 	forwarder_turn(&publisher->forwarder, now);
 	while (appender_next(appender, now, &request) && (ticket = group_client_send(&publisher->client, now, &request)) != 0)
@@ -288,10 +194,10 @@ static void turn_publisher(struct path_world *world, struct path_publisher *publ
 static void read_input(struct path_world *world, enum role role)
 {
 	struct path_publisher *publisher = &world->publisher[role];
-	uint64_t count = 1 + log_cluster_draw(&world->cluster, 4);
-	msec now = world->cluster.sim->now;
+	uint64_t count = 1 + log_cluster_draw(&world->stream.cluster, 4);
+	msec now = world->stream.cluster.sim->now;
 
-	if (now >= LOG_CLUSTER_FAULTS_UNTIL || log_cluster_draw(&world->cluster, 5) > 0 ||
+	if (now >= LOG_CLUSTER_FAULTS_UNTIL || log_cluster_draw(&world->stream.cluster, 5) > 0 ||
 		publisher->written + count >= NUMBERS || forwarder_admits(&publisher->forwarder, now) < count)
 		return;
 	forwarder_write(&publisher->forwarder, now, sim_journal_batch(role * NUMBERS + publisher->written + 1, count));
@@ -303,16 +209,16 @@ static void read_input(struct path_world *world, enum role role)
 static struct consumer *consume(struct path_world *world, enum role role, struct consumer_options options)
 {
 	options.record_max = SIM_JOURNAL_RECORD_SIZE;
-	return node_consume(node_of(world, role)->node, world->cluster.sim->now, STREAM, &options);
+	return node_consume(node_of(world, role)->node, world->stream.cluster.sim->now, STREAM_CLUSTER_NAME, &options);
 }
 
 static void start_consumer(struct path_world *world, enum role role)
 {
 	size_t place = node_of(world, role)->place;
 
-	sim_start(world->cluster.sim, place, false);
-	for (size_t member = 0; member < world->cluster.members; member++)
-		sim_bootstrap(world->cluster.sim, place, member);
+	sim_start(world->stream.cluster.sim, place, false);
+	for (size_t member = 0; member < world->stream.cluster.members; member++)
+		sim_bootstrap(world->stream.cluster.sim, place, member);
 	if (role == PLAIN_CONSUMER)
 		(void)consume(world, role, (struct consumer_options){.from.kind = ORIGIN_OLDEST});
 	else if (role != END_READER)
@@ -359,7 +265,7 @@ static void on_consumer_fact(struct path_world *world, enum role role, const str
 		"a read to the end lacks a record that was confirmed before it began");
 	world->last_floor = world->read_floor;
 	world->count[READS_TO_END]++;
-	node_stop_consuming(node, world->cluster.sim->now, world->end_reader);
+	node_stop_consuming(node, world->stream.cluster.sim->now, world->end_reader);
 	world->end_reader = NULL;
 }
 
@@ -368,15 +274,16 @@ static void on_consumer_fact(struct path_world *world, enum role role, const str
 static bool run_node(struct sim *sim, struct sim_node *node)
 {
 	struct path_world *world = sim->observer;
-	size_t role = node->place - world->cluster.members;
-	bool is_member = node->place < world->cluster.members, had_facts = false;
+	size_t role = node->place - world->stream.cluster.members;
+	bool is_member = node->place < world->stream.cluster.members, had_facts = false;
 	struct node_fact fact;
 
-	if (is_member ? !world->disks.host[node->place].replica : role < PUBLISHERS && !world->publisher[role].client.node)
+	if (is_member ? !world->stream.disks.host[node->place].replica
+		      : role < PUBLISHERS && !world->publisher[role].client.node)
 		return false; /* it is starting */
 	while (node_next_fact(node->node, &fact)) {
 		if (is_member)
-			on_member_fact(world, node->place, &fact);
+			stream_cluster_on_fact(&world->stream, node->place, &fact);
 		else if (role < PUBLISHERS)
 			on_publisher_fact(world, &world->publisher[role], &fact);
 		else if (fact.kind == NODE_STREAM)
@@ -388,7 +295,7 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 		had_facts = true;
 	}
 	if (is_member)
-		turn_member(world, node->place);
+		stream_cluster_turn(&world->stream, node->place);
 	else if (role < PUBLISHERS)
 		turn_publisher(world, &world->publisher[role]);
 	return had_facts;
@@ -408,22 +315,19 @@ static void on_tick(struct sim *sim, void *subject)
 {
 	struct path_world *world = subject;
 
-	world->disks.now = sim->now;
-	for (size_t place = 0; place < world->cluster.members; place++)
-		if (world->disks.host[place].group && sim->node[place].paused_until <= sim->now)
-			stream_sim_disk_step(&world->disks.host[place]);
+	stream_cluster_step_disks(&world->stream);
 	if (sim->now >= LOG_CLUSTER_FAULTS_FROM) {
 		read_input(world, SPOOLING_PUBLISHER);
 		read_input(world, DIRECT_PUBLISHER);
-		if (!world->end_reader && log_cluster_draw(&world->cluster, 10) == 0)
+		if (!world->end_reader && log_cluster_draw(&world->stream.cluster, 10) == 0)
 			begin_read_to_end(world);
 	}
-	if (log_cluster_draw(&world->cluster, 3) == 0)
+	if (log_cluster_draw(&world->stream.cluster, 3) == 0)
 		sim_journal_work(&world->journal);
 	for (struct sim_node *node = sim->node; node < sim->node + sim->options.places; node++)
 		if (node->paused_until <= sim->now)
 			sim_turn(sim, node);
-	world->is_done = world->cluster.failure || (sim->now >= LOG_CLUSTER_FAULTS_UNTIL && has_finished(world));
+	world->is_done = world->stream.cluster.failure || (sim->now >= LOG_CLUSTER_FAULTS_UNTIL && has_finished(world));
 	sim_at(sim, &world->tick, sim->now + TICK);
 }
 
@@ -433,47 +337,38 @@ static void on_tick(struct sim *sim, void *subject)
  */
 static void depose_leader(struct path_world *world)
 {
-	struct log_cluster *cluster = &world->cluster;
-	struct sim *sim = cluster->sim;
-	size_t leader = 0, reader = node_of(world, END_READER)->place;
+	struct sim *sim = world->stream.cluster.sim;
+	size_t leader;
 
-	while (leader < cluster->members && !(cluster->host[leader].group && group_leads(cluster->host[leader].group)))
-		leader++;
-	if (leader == cluster->members || sim->node[leader].paused_until > sim->now)
+	if (!stream_cluster_find_leader(&world->stream, &leader))
 		return;
 	for (enum role role = 0; role < PUBLISHERS; role++)
 		sim_cut(sim, leader, node_of(world, role)->place, true);
 	sim_run_until(sim, msec_min(sim->now + PUBLISHERS_MOVE_WITHIN, LOG_CLUSTER_FAULTS_UNTIL));
-	for (size_t other = 0; other < sim->options.places; other++) {
-		sim_cut(sim, other, leader, other != reader);
-		sim_cut(sim, other, reader, other != leader);
-	}
-	group_transfer(cluster->host[leader].group, sim->now);
-	node_group_turn(sim->node[leader].node, sim->now, &cluster->group);
-	sim_turn(sim, &sim->node[leader]);
+	stream_cluster_depose(&world->stream, leader, node_of(world, END_READER)->place);
 }
 
 static void cause_fault(struct path_world *world)
 {
-	uint64_t kind = log_cluster_draw(&world->cluster, 6);
+	uint64_t kind = log_cluster_draw(&world->stream.cluster, 6);
 
 	if (kind == 0 && world->journal.runs < STREAM_RUNS_MAX) {
 		kill_publisher(world, SPOOLING_PUBLISHER);
 		start_publisher(world, SPOOLING_PUBLISHER);
 		world->count[RESTARTS]++;
 	} else if (kind == 1) {
-		sim_crash(world->cluster.sim, node_of(world, WORKER)->place, false);
+		sim_crash(world->stream.cluster.sim, node_of(world, WORKER)->place, false);
 		start_consumer(world, WORKER);
 	} else if (kind == 2) {
 		depose_leader(world);
 		return;
 	}
-	log_cluster_cause_fault(&world->cluster, LOG_CLUSTER_FAULTS_UNTIL);
+	log_cluster_cause_fault(&world->stream.cluster, LOG_CLUSTER_FAULTS_UNTIL);
 }
 
 static void play(struct path_world *world)
 {
-	struct log_cluster *cluster = &world->cluster;
+	struct log_cluster *cluster = &world->stream.cluster;
 	struct sim *sim = cluster->sim;
 
 	log_cluster_repair(cluster);
@@ -495,21 +390,16 @@ static void play(struct path_world *world)
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct path_world *world = memory_new(sizeof *world);
-	struct log_cluster *cluster = &world->cluster;
-	uint64_t disk_count[STREAM_SIM_COUNTERS] = {0};
+	struct log_cluster *cluster = &world->stream.cluster;
 
 	world->count = count;
-	world->disks.oracle = &oracle;
-	world->disks.count = disk_count;
-	world->disks.record_size = SIM_JOURNAL_RECORD_SIZE - 2;
-	world->disks.compact_entries = seed % 2 == 0 ? 100 : 0;
-	rng_init(&world->disks.rng, seed);
 	world->journal.capacity = UINT32_MAX;
 	world->journal_ops = sim_journal_ops;
 	world->journal_ops.next_read = next_read_with_stamp;
 	world->tick = (struct sim_event){.happen = on_tick, .subject = world};
-	*cluster = (struct log_cluster){.start = start_member, .stop = stop_member};
-	log_cluster_open(cluster, seed, ROLES, is_verbose);
+	stream_cluster_open(&world->stream, seed, ROLES, is_verbose);
+	world->stream.oracle.on_batch = on_journal_batch;
+	world->stream.disks.record_size = SIM_JOURNAL_RECORD_SIZE - 2;
 	cluster->sim->program = run_node;
 	cluster->sim->observer = world;
 	cluster->sim->options.check_every = 1024;
@@ -517,13 +407,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	sim_cancel(cluster->sim, &world->tick);
 	for (enum role role = 0; role < PUBLISHERS; role++)
 		kill_publisher(world, role);
-	for (size_t place = 0; place < cluster->members; place++) {
-		log_cluster_crash(cluster, place);
-		stream_sim_wipe(&world->disks.host[place]);
-	}
 	sim_journal_fini(&world->journal);
-	expect(world, !world->disks.failure, world->disks.failure);
-	const char *failure = log_cluster_close(cluster);
+	const char *failure = stream_cluster_close(&world->stream);
 
 	memory_free(world);
 	return failure;

@@ -1,0 +1,149 @@
+/* stream_cluster.c - see stream_cluster.h. */
+#include "tests/sim/stream_cluster.h"
+
+static void on_journal_change(struct stream_host *host, enum journal_change change, uint64_t first)
+{
+	(void)first;
+	stream_sim_require(host->world, change != JOURNAL_TAIL_IS_ARCHIVED, "records were archived without a rollback");
+}
+
+static void on_persist(struct stream_host *host, const struct persist *persist)
+{
+	(void)host;
+	(void)persist;
+}
+
+static void on_batch(struct stream_host *host, struct stream_batch batch)
+{
+	(void)host;
+	(void)batch;
+}
+
+static void start_member(struct log_cluster *cluster, size_t place)
+{
+	struct sim *sim = cluster->sim;
+	struct stream_cluster *stream = LIST_OF(cluster, struct stream_cluster, cluster);
+	struct stream_host *host = &stream->disks.host[place];
+	struct blob *chunk;
+	struct image image = stream_sim_image(host, &chunk);
+	struct group_options options = {.terms = {.key = log_cluster_key(), .timing = stream->timing},
+		.state = stream_state_new(),
+		.incarnation = place + 1,
+		.expect = (uint8_t)cluster->members,
+		.durable = true,
+		.compact_entries = stream->disks.compact_entries,
+		.seed = log_cluster_draw(cluster, UINT32_MAX)};
+
+	options = node_group_options(sim->node[place].node, &options);
+	ASSERT(group_new(&options, &image, sim->now, &host->group) == OK);
+	host->world = &stream->disks;
+	host->replica = stream_replica_new(
+		&(struct stream_replica_options){host->group, &stream_sim_journal_ops, host, .retention = STREAM_KEEP_ALL},
+		sim->now);
+	stream->readers[place] = (struct stream_readers){.group = host->group, .replica = host->replica};
+	ASSERT(stream_readers_open(&stream->readers[place], sim->now,
+		(struct delivery_options){.node = sim->node[place].node, .name = STREAM_CLUSTER_NAME}, NULL));
+	ASSERT(node_group_adopt(sim->node[place].node, sim->now,
+		       &(struct node_group){.name = "stream " STREAM_CLUSTER_NAME, .options = &options}, host->group) == OK);
+	cluster->host[place].group = host->group;
+}
+
+static void stop_member(struct log_cluster *cluster, size_t place)
+{
+	struct stream_cluster *stream = LIST_OF(cluster, struct stream_cluster, cluster);
+	struct stream_host *host = &stream->disks.host[place];
+
+	stream_readers_close(&stream->readers[place], cluster->sim->now);
+	stream_replica_free(host->replica);
+	host->replica = NULL;
+	host->group = NULL;
+	stream_sim_disk_crash(host);
+}
+
+void stream_cluster_open(struct stream_cluster *stream, uint64_t seed, size_t clients, bool is_verbose)
+{
+	stream->oracle = (struct stream_sim_oracle){.on_persist = on_persist,
+		.on_batch = on_batch,
+		.on_journal = on_journal_change};
+	stream->timing = raft_timing_lan;
+	stream->disks.oracle = &stream->oracle;
+	stream->disks.count = stream->disk_count;
+	stream->disks.compact_entries = seed % 2 == 0 ? 100 : 0;
+	rng_init(&stream->disks.rng, seed);
+	stream->cluster = (struct log_cluster){.start = start_member, .stop = stop_member};
+	log_cluster_open(&stream->cluster, seed, clients, is_verbose);
+}
+
+const char *stream_cluster_close(struct stream_cluster *stream)
+{
+	for (size_t place = 0; place < stream->cluster.members; place++) {
+		log_cluster_crash(&stream->cluster, place);
+		stream_sim_wipe(&stream->disks.host[place]);
+	}
+	log_cluster_expect(&stream->cluster, !stream->disks.failure, stream->disks.failure);
+	return log_cluster_close(&stream->cluster);
+}
+
+void stream_cluster_on_fact(struct stream_cluster *stream, size_t place, struct node_fact *fact)
+{
+	struct stream_host *host = &stream->disks.host[place];
+	msec now = stream->cluster.sim->now;
+
+	if (fact->kind == NODE_STREAM && stream_readers_on_fact(&stream->readers[place], now, &fact->stream))
+		fact->stream.message = NULL;
+	if (fact->kind == NODE_GROUP_PERSIST) {
+		*(struct persist **)queue_put(&host->store.waiting, sizeof(struct persist *)) = fact->persist;
+		fact->persist = NULL;
+	}
+	if (fact->kind != NODE_GROUP)
+		return;
+	stream_replica_on_fact(host->replica, now, &fact->group_fact);
+	if (fact->group_fact.kind == GROUP_ANSWER) {
+		stream_replica_turn(host->replica, now, SIM_WALL_ZERO + now);
+		stream_readers_on_answer(&stream->readers[place], now, &fact->group_fact);
+	}
+}
+
+void stream_cluster_turn(struct stream_cluster *stream, size_t place)
+{
+	struct sim *sim = stream->cluster.sim;
+
+	stream_replica_turn(stream->disks.host[place].replica, sim->now, SIM_WALL_ZERO + sim->now);
+	stream_readers_turn(&stream->readers[place], sim->now);
+	stream_readers_check(&stream->readers[place]);
+	node_group_turn(sim->node[place].node, sim->now, &stream->cluster.group);
+}
+
+void stream_cluster_step_disks(struct stream_cluster *stream)
+{
+	struct sim *sim = stream->cluster.sim;
+
+	stream->disks.now = sim->now;
+	for (size_t place = 0; place < stream->cluster.members; place++)
+		if (stream->disks.host[place].group && sim->node[place].paused_until <= sim->now)
+			stream_sim_disk_step(&stream->disks.host[place]);
+}
+
+bool stream_cluster_find_leader(const struct stream_cluster *stream, size_t *place)
+{
+	const struct log_cluster *cluster = &stream->cluster;
+
+	for (*place = 0; *place < cluster->members; ++*place)
+		if (cluster->host[*place].group && group_leads(cluster->host[*place].group))
+			return cluster->sim->node[*place].paused_until <= cluster->sim->now;
+	return false;
+}
+
+void stream_cluster_depose(struct stream_cluster *stream, size_t leader, size_t client)
+{
+	struct log_cluster *cluster = &stream->cluster;
+	struct sim *sim = cluster->sim;
+
+	for (size_t other = 0; other < sim->options.places; other++) {
+		sim_cut(sim, other, leader, other != client);
+		sim_cut(sim, other, client, other != leader);
+	}
+	group_transfer(cluster->host[leader].group, sim->now);
+	node_group_turn(sim->node[leader].node, sim->now, &cluster->group);
+	sim_turn(sim, &sim->node[leader]);
+}

@@ -114,12 +114,15 @@ static void new_producer(struct world *world, unsigned kind)
 	world->ended = false;
 }
 
-static void new_consumer(struct world *world)
+/* kind: of 16; the last two are members of ordered groups. */
+static void new_consumer(struct world *world, unsigned kind)
 {
+	static const struct group_mode mode[16] = {[14] = {.order = ORDER_TOTAL}, [15] = {ORDER_BY_KEY, 2, "k"}};
+
 	consumer_free(world->streams, world->consumer, &world->out);
 	world->consumer = consumer_new(world->streams, world->now,
 		&(struct consumer_options){.stream = stream_id(), .record_max = 100, .wants_stamps = true,
-			.room = world->now / 100 % 4 == 3 ? 5 : 0});
+			.mode = mode[kind], .room = world->now / 100 % 4 == 3 || kind >= 14 ? 5 : 0});
 }
 
 static struct slot *slot_of(struct world *world, link_id id)
@@ -217,6 +220,10 @@ static void take_facts(struct world *world)
 		} else if (fact.kind == PRODUCER_UNDELIVERED || fact.kind == PRODUCER_GAVE_UP) {
 			ASSERT(records_check(fact.records, fact.count, 100));
 			blob_drop(fact.message);
+		} else if (fact.kind == PRODUCER_BLOCKED && world->now / 100 % 2 == 0) {
+			producer_dismiss(fact.producer, &fact.group, UINT64_MAX, 1);
+		} else if (fact.kind == PRODUCER_BLOCKED) {
+			(void)producer_retry_group(fact.producer, &fact.group);
 		} else if (fact.kind == PRODUCER_WANTED) {
 			supply(world, fact.sequence);
 		} else if (fact.kind == PRODUCER_SOUGHT) {
@@ -337,7 +344,7 @@ static void step_on_link(struct world *world, enum step_kind kind, struct slot *
 	} else if (kind == STEP_ACCOUNTING && slot->open) {
 		introduce(world, slot);
 	} else if (kind == STEP_ACCOUNTING) {
-		answer_connect(world, slot, SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING);
+		answer_connect(world, slot, SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING | SKILL_ORDER);
 	} else if (kind == STEP_OPEN) {
 		open_guest(world, slot);
 	} else {
@@ -400,7 +407,7 @@ static void step(struct world *world)
 		consumer_done(world->streams, slot->id, take_byte(world), TASK_DONE, &world->out);
 		break;
 	case STEP_NEW_CONSUMER:
-		new_consumer(world);
+		new_consumer(world, byte >> 4);
 		break;
 	default:
 		break;
@@ -416,7 +423,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	world.ticket = (struct peer_condition){.kind = PEER_HAS_TICKET,
 		.ticket = ticket_rule_new(&(struct jwt_rule){.algorithm = JWT_EDDSA, .issuer = "office"})};
 	new_producer(&world, 0);
-	new_consumer(&world);
+	new_consumer(&world, 0);
 	while (world.input.size > 0) {
 		step(&world);
 		settle(&world);

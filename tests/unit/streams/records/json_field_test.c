@@ -101,6 +101,27 @@ static void no_prefix_is_read_beyond(void **state)
 	memory_free(deep);
 }
 
+static uint64_t hash(const char *record, const char *path)
+{
+	return json_field_hash(bytes_of_text(record), bytes_of_text(path));
+}
+
+/* Members send these hashes to producers, so the numbers must not change. */
+static void a_hash_depends_only_on_the_value(void **state)
+{
+	static const char *const empty[] = {"", "text", "{}", "{\"k\":\"\"}", "{\"k\":{\"a\":1}}", "{\"k\":[1]}", "{\"k\":\"a",
+		"{\"k\":\"a\\", "{\"k\":\"\\q\"}", "{\"k\":"};
+
+	(void)state;
+	assert_int_equal(hash("{\"k\":\"a\"}", "k"), UINT64_C(0xaf63dc4c8601ec8c));
+	assert_int_equal(hash(" { \"x\" : 1, \"j\" : {\"k\" : \"\\u00e9\\/\" } }", "j.k"), hash("{\"j.k\":\"\xc3\xa9/\"}", "j.k"));
+	assert_int_equal(hash("{\"k\": 12 }", "k"), hash("{\"k\":\"12\"}", "k"));
+	assert_int_not_equal(hash("{\"k\":12}", "k"), hash("{\"k\":21}", "k"));
+	assert_int_not_equal(hash("{\"k\":\"\\\"a\"}", "k"), hash("{\"k\":\"\\\"b\"}", "k"));
+	for (size_t i = 0; i < sizeof empty / sizeof empty[0]; i++)
+		assert_int_equal(hash(empty[i], "k"), UINT64_C(0xcbf29ce484222325));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -110,6 +131,7 @@ int main(void)
 		cmocka_unit_test(what_cannot_be_read_is_false),
 		cmocka_unit_test(what_loggers_write_is_found),
 		cmocka_unit_test(no_prefix_is_read_beyond),
+		cmocka_unit_test(a_hash_depends_only_on_the_value),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,9 +2,11 @@
 
 1. Every record is accounted for.     3. A graceful stop is free.     5. A consumer group is a durable subscription.
 2. Status 0 means finished.           4. Redelivery is marked.        6. A full disk is temporary.
+7. In an ordered group, a record starts only after every earlier record of its key has finished.
 
 The events check guarantee 6 and hangs while they wait. One defect can violate several guarantees.
 """
+import os
 import re
 
 from observations import SLACK
@@ -59,6 +61,7 @@ class Path:
         self.direct = reader.stream == history.server.stream
         self.servers = [history.server] + ([] if self.direct else [world.collector])
         self.last = self.servers[-1]
+        self.attempts = reader.attempts or self.last.retry
         self.runs = history.runs + [p for p in seen.processes if not self.direct and p.role is self.last and p.history
                                     and p.purpose in ("run", "drain")]
         self.consumers = [process for process in seen.processes if process.role is reader]
@@ -113,7 +116,7 @@ class Path:
         if self.reader.parallel > 1 and not self.failures(record) and self.crashes(record) * copies == 1 and not any(
                 "--count" in process.arguments for process in self.consumers):
             return self.too_big(record)     # it is retried alone first
-        return self.too_big(record) or len(self.failures(record)) + self.crashes(record) * copies >= self.last.retry
+        return self.too_big(record) or len(self.failures(record)) + self.crashes(record) * copies >= self.attempts
 
     def may_skip(self, record):
         """Whether plain consumers may have left the record behind, so that the next one started after it."""
@@ -336,9 +339,40 @@ class Checker:
         def counted(record):
             return [d for d in path.failures(record) if not path.is_at_risk(record, d, INFINITY) and not d.process.signal]
 
-        excess = [record for record in path.deliveries if len(counted(record)) > path.last.retry]
+        excess = [record for record in path.deliveries if len(counted(record)) > path.attempts]
         if excess:
-            self.violate(5, f"{path.name}: {names(excess)} failed more than {path.last.retry} times")
+            self.violate(5, f"{path.name}: {names(excess)} failed more than {path.attempts} times")
+
+    def commands_by_key(self, path):
+        """Return a list of (word, offset, record) for each key, in the order in which the group's commands wrote them."""
+        keys, name = {}, f"markers/{path.reader.name}.order"
+        if os.path.exists(name):
+            with open(name) as file:
+                for word, token, offset in map(str.split, file):
+                    record = self.seen.records[token]
+                    if not path.direct or (record.history is path.history and record.state != "void"):
+                        key = path.reader.order == "class" and record.in_class_a
+                        keys.setdefault(key, []).append((word, int(offset), record))
+        return keys.values()
+
+    def check_order(self, path):
+        """Guarantee 7. A record that never starts is left to check_accounting."""
+        early, overlapped = [], []
+        for lines in self.commands_by_key(path):
+            first = lines[0][1] if path.had("rewind") else 0    # a rewind can go back beyond the group's start
+            unfinished, running = {offset for _, offset, _ in lines if offset >= first}, None
+            for word, offset, record in lines:
+                if word == "start" and min(unfinished, default=offset) < offset:
+                    early.append(record)
+                if word != "start" and running != offset:
+                    overlapped.append(record)
+                if word == "done":
+                    unfinished.discard(offset)
+                running = offset if word == "start" else None
+        if early:
+            self.violate(7, f"{path.name}: {names(early)} started before an earlier record of their key had finished")
+        if overlapped:
+            self.violate(7, f"{path.name}: {names(overlapped)} ran beside another command of their key")
 
     def check_dead_letters(self, history):
         """Guarantee 3: only failures and crashes use up retries."""
@@ -379,6 +413,8 @@ class Checker:
             for path in paths:
                 self.check_repeats(path)
                 self.check_retries(path)
+                if path.reader.order:
+                    self.check_order(path)
                 if not path.reader.group and path.direct and path.reader.parallel == 1:
                     self.check_gaps(path)
                 if self.seen.drained:

@@ -17,6 +17,7 @@ HANG = 45 * TIME_FACTOR     # seconds after which something that must happen cou
 OVERLOAD = 1.0              # a tick that takes this many seconds shows that the machine stalled
 FIRST_PORT = 20000
 JOB = os.path.join(os.path.dirname(os.path.abspath(__file__)), "job")
+PERSISTENT = os.path.join(os.path.dirname(JOB), "persistent")
 
 
 class Hang(Exception):
@@ -219,8 +220,9 @@ class System:
             stdout = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
             process.output = Lines(os.open(path, os.O_RDONLY), separator)
         if reader.command:
-            arguments += ["--", "./missing" if missing_command else JOB, path, f"markers/{reader.name}.",
-                          str(int(reader.fails)), str(int(reader.traps))]
+            command = ["./missing"] if missing_command else [PERSISTENT, JOB] if reader.persistent else [JOB]
+            fails = "0" if not reader.fails else "2" if reader.order else "1"
+            arguments += ["--", *command, path, f"markers/{reader.name}.", fails, str(int(reader.traps))]
         self.launch(process, options.CONSUME, arguments, subprocess.DEVNULL, subprocess.DEVNULL if reader.command else stdout)
         os.close(stdout)
         return self.await_ready(process)

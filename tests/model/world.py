@@ -39,6 +39,9 @@ class Reader:
     fails: bool = False         # the command fails on records of kind "bad" and "once"
     traps: bool = False
     parallel: int = 1
+    order: str = None           # "total", or "class": by that JSON member
+    attempts: int = None        # replaces the server's `retry`
+    persistent: bool = False
     pipe: bool = False          # the output is a pipe, not a file
     filtered: bool = False      # wants only records of class "a"
     refuses_big: bool = False
@@ -144,6 +147,22 @@ def choose_readers(rng, stream, least):
     return readers
 
 
+def choose_mode(rng, reader, servers):
+    """Choose the order and the attempts of a reader with a command, and how the command gets its records."""
+    style = rng.choice([[], [], ["--arg"], ["--persistent"]])
+    reader.persistent = "--persistent" in style
+    reader.options += style
+    # A lost record or a blocked key would wait for an operator, which a round does not have.
+    can_order = not reader.refuses_big and all(server.data or server.keep for server in servers)
+    if reader.group and can_order and rng.random() < 0.5:
+        reader.order = "total" if reader.parallel == 1 and rng.random() < 0.7 else "class"
+        reader.options += ["--ordered"] if reader.order == "total" else ["--order-by", reader.order]
+        reader.attempts = 1000
+    elif reader.group:
+        reader.attempts = rng.choice([None, None, None, 1, 2, 3])
+    reader.options += ["--attempts", str(reader.attempts)] if reader.attempts else []
+
+
 def choose(seed, available):
     """Return the world of a seed. `available` is the set of options that the programs accept."""
     rng = random.Random(seed)
@@ -158,4 +177,8 @@ def choose(seed, available):
         readers = choose_readers(rng, COLLECTED, 1) + choose_readers(rng, SOURCE, 0)
     else:
         readers = choose_readers(rng, SOURCE, 1)
-    return World(producers, collector, readers, violent=rng.random() < 0.55, steps=rng.randint(6, 16))
+    world = World(producers, collector, readers, violent=rng.random() < 0.55, steps=rng.randint(6, 16))
+    for reader in readers:
+        if reader.command and not replies and "--ordered" in available:
+            choose_mode(rng, reader, [server for server in world.servers if server.stream == reader.stream])
+    return world

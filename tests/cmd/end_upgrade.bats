@@ -99,3 +99,20 @@ has_content() {
 	run -76 mosaik-node end-upgrade
 	[[ $output == *"of map 'm' is down"*"Nothing was changed"* ]]
 }
+
+@test "a backup with an ordered consumer group is restored only after the upgrade has ended" {
+	background mosaik-stream serve new --keep all --expect 1 --keep-vote --lan --data other.d 2>>replica.err
+	mosaik-produce --replicated -w "$(scaled 60)" new <<<first
+	mosaik-consume --as g --ordered -c 1 new -- true
+	mosaik-backup save saved.mosaik
+	stop "$pid"
+	sample
+	daemon closed
+	background mosaik-stream serve new --keep all --expect 1 --keep-vote --lan --data new.d 2>>replica.err
+	eventually all_good 10
+	run -124 mosaik-backup restore saved.mosaik new
+	[[ $output == *end-upgrade*"restore it again"* ]]
+	mosaik-node end-upgrade -k key
+	mosaik-backup restore saved.mosaik new
+	[ "$(mosaik-stream groups new -o order)" = total ]
+}

@@ -4,6 +4,7 @@
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 #include "streams/ledger/checkpoint.h"
+#include "streams/replica/stream_state.h"
 
 enum {
 	ID = 1 << 0,
@@ -121,6 +122,8 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 		return 0;
 	if (command.kind == STREAM_PUT_GROUP)
 		return checkpoint_has_mode(command.bytes) ? SKILL_GATE : 0;
+	if (command.kind == STREAM_RESTORE_ITEMS)
+		return stream_state_items_have_mode(command.bytes) ? SKILL_GATE : 0;
 	return command.kind > STREAM_RESTORE_END ? SKILL_GATE : 0;
 }
 

@@ -52,6 +52,8 @@ void stream_state_client_runs(const struct stream_summary *summary, struct strea
 
 /* Returns NULL unless the item is a valid summary. The caller frees the result. */
 struct stream_summary *stream_state_decode_summary(struct bytes item);
+/* Whether checkpoint_has_mode holds for any consumer group among the items of STREAM_RESTORE_ITEMS. */
+bool stream_state_items_have_mode(struct bytes items);
 
 void stream_state_set_gate(const struct state *state, struct stream_gate gate);
 /* Returns whether a spool has queried this replica, since the last call, while it holds back for a restore. */

@@ -153,7 +153,7 @@ static enum stream_result_kind restore_item(struct stream_state *state, struct b
 	struct stream_summary *summary = &state->summary, *saved = stream_state_decode_summary(item);
 
 	if (item.size > 0 && item.data[0] == STREAM_ITEM_FORMS)
-		return STREAM_INVALID; /* as in 0.4, because this command is not gated */
+		return STREAM_INVALID; /* as in 0.4, because this item is not gated */
 	if (!saved)
 		return stream_state_restore(state, item) == OK ? STREAM_APPLIED : STREAM_INVALID;
 	bool is_in_order = saved->extents.next == summary->extents.next;

@@ -2,6 +2,7 @@
 #include "core/base/checksum.h"
 #include "core/base/minmax.h"
 #include "core/base/queue.h"
+#include "streams/ledger/checkpoint.h"
 #include "streams/replica/stream_state_internal.h"
 #include "core/wire/cbor.h"
 
@@ -148,6 +149,22 @@ static enum error restore_group(struct stream_state *state, struct bytes item)
 		return ERROR_MALFORMED;
 	replace_group(state, &checkpoint.name, blob_copy(item));
 	return OK;
+}
+
+bool stream_state_items_have_mode(struct bytes items)
+{
+	struct stream_checkpoint group;
+	size_t head, size = 0;
+
+	while ((head = cbor_bytes_head_read(items, &size)) > 0 && size > 0 && size <= items.size - head) {
+		struct bytes item = bytes_of(items.data + head, size);
+
+		if (item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), &group) == OK &&
+			checkpoint_has_mode(group.bytes))
+			return true;
+		items = bytes_of(item.data + size, items.size - head - size);
+	}
+	return false;
 }
 
 /* ---- the summary ---- */

@@ -3,7 +3,7 @@
 load helper
 
 @test "random stops, restarts and faults violate no delivery guarantee" {
-	run "$BATS_TEST_DIRNAME/../model/run" "$MOSAIK_BIN" --rounds 6 --jobs 6
+	run "$BATS_TEST_DIRNAME/../model/run" "$MOSAIK_BIN" --first 5 --rounds 6 --jobs 6
 	echo "$output"
 	[ "$status" = 0 ]
 	[[ ${lines[-1]} == "6 rounds, 0 failed, "* ]]

@@ -121,7 +121,7 @@ static void new_consumer(struct world *world, unsigned kind)
 
 	consumer_free(world->streams, world->consumer, &world->out);
 	world->consumer = consumer_new(world->streams, world->now,
-		&(struct consumer_options){.stream = stream_id(), .record_max = 100, .wants_stamps = true,
+		&(struct consumer_options){.stream = stream_id(), .record_max = 100, .wants_stamps = true, .wants_about = true,
 			.mode = mode[kind], .room = world->now / 100 % 4 == 3 || kind >= 14 ? 5 : 0});
 }
 

@@ -34,7 +34,8 @@ EXCUSED = {
               "--resend": "needs --replicated",
               **dict.fromkeys(["--exclude", "--from-end", "--join", "--with-filename"], "needs --file"),
               "--file": "replaces the input with files; tests/cmd/logrotate.bats stops and kills such a producer"},
-    CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does"},
+    CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does",
+              "--last": "is short for --peek with --from and --to"},
 }
 
 

@@ -5,6 +5,7 @@
  */
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/mosaik-collections/job_command.h"
+#include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/notice.h"
 
 struct job_worker {
@@ -152,6 +153,7 @@ int collection_job_run(const struct collection_invocation *invocation)
 	notice_never_block();
 	if (invocation->count != 0)
 		usage_error("take takes STORE -- CMD");
+	record_argument_check_placeholder(invocation->command);
 	if (common.has_wait && !common.has_timeout)
 		common.timeout = MSEC_NEVER;                                     /* -w is the limit */
 	worker.remote = collection_find(invocation,

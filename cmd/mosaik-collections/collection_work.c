@@ -9,6 +9,7 @@
 #include "core/base/memory.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/mosaik-collections/job_runner.h"
+#include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/notice.h"
 #include "io/os/stdio.h"
 
@@ -297,6 +298,7 @@ int collection_work_run(const struct collection_invocation *invocation)
 	notice_never_block();
 	if (!invocation->command)
 		usage_error("work takes STORE -- CMD");
+	record_argument_check_placeholder(invocation->command);
 	if (settings->parallel > PARALLEL_MAX)
 		usage_error("-P: a worker can run at most %d jobs at once", PARALLEL_MAX);
 	if (settings->worker.is_persistent && settings->parallel > PERSISTENT_COMMANDS_MAX)

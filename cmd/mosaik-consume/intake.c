@@ -198,6 +198,7 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 	if (consume->lost.count == 0)
 		consume->awaits_lost_until = 0;
 	refusals_forget(&consume->refusals, &fact->peer);
+	mismatch_check_drain(consume, source_of(consume, fact->consumer), fact);
 	mismatch_check_start(consume, source_of(consume, fact->consumer), fact);
 	note_producer(source_of(consume, fact->consumer), &fact->peer);
 	if (fact->is_older && !id_is_zero(&fact->replica)) {

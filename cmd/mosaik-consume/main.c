@@ -19,6 +19,7 @@
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
 #include "cmd/mosaik-consume/unserved.h"
+#include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/session/refusal.h"
 #include "io/os/stdio.h"
@@ -710,6 +711,7 @@ int main(int argc, char **argv)
 	for (int i = first; i < last; i++)
 		options_id("stream", argv[i]);
 	settings_read(&consume.settings);
+	record_argument_check_placeholder(argv + last);
 	if (consume.settings.cursor.offset > 0 && last - first > 1)
 		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);
 	start(&consume, last - first, argv + first, last < argc ? argv + last : NULL);

@@ -29,6 +29,23 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 	source->warned_of = verdict;
 }
 
+void mismatch_check_drain(struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
+{
+	static const char text[] = "is a spool, so --to deletes the records that it reads; "
+				   "add --peek to keep them, or -e to confirm";
+	const struct consume_settings *settings = &consume->settings;
+
+	if (!fact->about.is_spool || fact->resumes || settings->to.kind == LIMIT_NONE || settings->peek ||
+		options_was_typed(&command, &settings->common, "end"))
+		return;
+	if (!refuses_ambiguity()) {
+		warn("stream '%s' %s", source->name, text);
+		return;
+	}
+	report("usage", NULL, "stream '%s' %s", source->name, text);
+	consume_finish(consume, EXIT_USAGE);
+}
+
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
 {
 	const struct consume_settings *settings = &consume->settings;

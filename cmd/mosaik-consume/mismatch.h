@@ -1,4 +1,4 @@
-/* mismatch.h - reports where -F or --from does not fit the stream. */
+/* mismatch.h - reports where -F, --from or --to does not fit the stream. */
 #ifndef CONSUME_MISMATCH_H
 #define CONSUME_MISMATCH_H
 
@@ -8,5 +8,7 @@
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch);
 /* For CONSUMER_SUBSCRIBED. Warns if the subscription does not start where the user asked. */
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact);
+/* For CONSUMER_SUBSCRIBED. --to looks like a mere read, so it is ambiguous on a spool; see refuse_or_warn. */
+void mismatch_check_drain(struct consume *consume, const struct consume_source *source, const struct streams_fact *fact);
 
 #endif

@@ -156,3 +156,24 @@ positions_work() { # REWIND_COMMAND...
 	run -0 mosaik-consume --last 3 s
 	[[ $output == *'retains only its last 2 records'*$'\n19\n20' ]]
 }
+
+@test "counting a spool with --to end is refused at a terminal, and warns in a script" {
+	seq 3 | mosaik-produce --data d --enqueue s
+	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
+	run -64 at_terminal mosaik-consume --to end s
+	[[ $output == *'add --peek'* ]]
+	run -0 --separate-stderr mosaik-consume --to end s
+	[ "$output" = "$(seq 3)" ]
+	# shellcheck disable=SC2154  # bats sets it
+	[[ $stderr == *'add --peek'* ]]
+	run -0 at_terminal mosaik-consume -e --to end s
+}
+
+@test "the {} of xargs and the lock file of flock are refused at a terminal" {
+	for worker in 'mosaik-consume s' 'mosaik-pqueue work q' 'mosaik-pqueue take q'; do
+		run -64 at_terminal "$worker -- echo {}"
+		[[ $output == *'{} is not replaced'* ]]
+	done
+	run -64 at_terminal mosaik-group lock -n /var/lock/x cron -- true
+	[[ $output == *'looks like a lock file'* ]]
+}

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "cmd/shared/options/options.h"
 
 #define ARGUMENT_SIZE (128u * 1024)   /* with the NUL; MAX_ARG_STRLEN in execve(2) */
 
@@ -26,4 +27,15 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 	if (record.size > 0)
 		memcpy(all[count], record.data, record.size);
 	return all;
+}
+
+void record_argument_check_placeholder(char *const *argv)
+{
+	for (; *argv && !options_has_word("xargs parallel find jq", basename(*argv)); argv++) {
+		if (strcmp(*argv, "{}") == 0) {
+			refuse_or_warn(
+				"{} is not replaced: --arg appends the record to the command; for a literal {}, use sh -c");
+			return;
+		}
+	}
 }

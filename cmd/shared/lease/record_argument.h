@@ -11,5 +11,7 @@
  * *failure is static text with the reason. That is a failed attempt with status 65.
  */
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure);
+/* Calls refuse_or_warn if the command has a {} that nothing replaces, so that it would finish jobs without seeing them. */
+void record_argument_check_placeholder(char *const *argv);
 
 #endif

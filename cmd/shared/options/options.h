@@ -231,6 +231,7 @@ void usage_error(const char *format, ...);
  */
 __attribute__((format(printf, 1, 2)))
 void refuse_or_warn(const char *format, ...);
+bool refuses_ambiguity(void);   /* that decision, for a program that must not exit at once */
 
 /*
  * Until it is called with NULL, errors and warnings begin with `place`, such as "'mosaik.conf', line 3", which is borrowed. A usage

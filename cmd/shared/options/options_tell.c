@@ -261,6 +261,11 @@ void usage_error(const char *format, ...)
 	exit_early(EXIT_USAGE);
 }
 
+bool refuses_ambiguity(void)
+{
+	return isatty(STDERR_FILENO);
+}
+
 void refuse_or_warn(const char *format, ...)
 {
 	char text[LINE_SIZE];
@@ -269,7 +274,7 @@ void refuse_or_warn(const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
-	if (isatty(STDERR_FILENO))
+	if (refuses_ambiguity())
 		usage_error("%s", text);
 	warn("%s", text);
 }

@@ -64,6 +64,7 @@ struct stream_about {
 	struct form_span forms;
 	uint64_t end;              /* the producer's next offset */
 	bool has_group;            /* the consumer group existed before this subscription */
+	bool is_spool;             /* the producer deletes acknowledged records from its disk */
 };
 
 struct consumer_options {

@@ -119,8 +119,8 @@ void crew_lease_leave(struct subscription *worker, const struct departure *how)
 }
 
 /*
- * If the record was last assigned to this member, no earlier record of its key has run since. Any other record must be repeated,
- * so that it follows the repeats of its predecessors.
+ * If the record was last assigned to this member, no earlier record of its key has run since. Any other record must be
+ * repeated, so that it follows the repeats of its predecessors.
  */
 static void finish_carried(const struct subscription *worker, uint64_t offset)
 {

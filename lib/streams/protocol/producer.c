@@ -163,7 +163,8 @@ static void send_answer(struct subscription *subscription, msec now, const struc
 	leader_note_served(subscription->producer, wish);
 	if (subscription->link->wants_about)
 		subscription_send(subscription, now,
-			stream_wire_about(&(struct stream_about){producer->options.forms, producer->next, begin.has_group}), out);
+			stream_wire_about(&(struct stream_about){producer->options.forms, producer->next, begin.has_group,
+				producer->past != NULL && producer->past->is_spool}), out);
 	if (wish->has_intro)
 		subscription_send(subscription, now, stream_wire_session(&session), out);
 	subscription_send(subscription, now, wish->remembers ?

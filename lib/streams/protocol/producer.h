@@ -18,7 +18,7 @@
 #define STREAMS_PRODUCER_H
 
 #include "core/base/machine.h"
-#include "streams/protocol/pace.h"
+#include "core/base/pace.h"
 #include "mesh/tickets/peer_rule.h"
 #include "streams/records/record_form.h"
 #include "core/wire/stamp.h"

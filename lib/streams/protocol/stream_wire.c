@@ -55,7 +55,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_RENEW] = 3,
 		[STREAM_LEASE] = 5,
 		[STREAM_DESCRIBE] = 1,
-		[STREAM_ABOUT] = 4,
+		[STREAM_ABOUT] = 5,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -263,6 +263,7 @@ struct blob *stream_wire_about(const struct stream_about *about)
 	record_form_put_span(&out, about->forms);
 	cbor_put_uint(&out, about->end);
 	cbor_put_bool(&out, about->has_group);
+	cbor_put_bool(&out, about->is_spool);
 	return blob_from_buffer(&out);
 }
 
@@ -601,6 +602,7 @@ static void decode_accounting(struct cbor *in, struct stream_message *message)
 		message->about.forms = record_form_get_span(in);
 		message->about.end = cbor_uint(in);
 		message->about.has_group = cbor_bool(in);
+		message->about.is_spool = cbor_bool(in);
 	} else if (message->kind == STREAM_DAMAGED) {
 		message->sequence = cbor_uint_up_to(in, INT64_MAX);
 		message->count = cbor_uint_up_to(in, INT64_MAX);

@@ -26,7 +26,7 @@
 #include "streams/records/picking.h"
 #include "streams/protocol/stream_tally.h"
 #include "streams/protocol/stream_wire.h"
-#include "streams/protocol/inflight.h"
+#include "streams/records/inflight.h"
 #include "streams/protocol/roll_call.h"
 #include "streams/protocol/streams.h"
 

@@ -1,5 +1,5 @@
 /* inflight_test.c - counting the records in unacknowledged bytes. */
-#include "streams/protocol/inflight.h"
+#include "streams/records/inflight.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  * pace.c - see pace.h. An unused allowance is saved for a tenth of a second only, so that no burst follows a pause.
  * The calculation uses whole numbers, so nothing drifts.
  */
-#include "streams/protocol/pace.h"
+#include "core/base/pace.h"
 
 #include "core/base/check.h"
 

@@ -2,7 +2,7 @@
  * inflight.c - see inflight.h. Memory use is fixed. When the array of marks is full, acknowledged marks are dropped; if there
  * are none, every second mark is dropped.
  */
-#include "streams/protocol/inflight.h"
+#include "streams/records/inflight.h"
 
 #include "core/base/check.h"
 

@@ -1,8 +1,8 @@
 /*
  * pace.h - limits records to so many in a span of time: --rate.
  */
-#ifndef STREAMS_PACE_H
-#define STREAMS_PACE_H
+#ifndef BASE_PACE_H
+#define BASE_PACE_H
 
 #include "core/base/time.h"
 

@@ -493,6 +493,20 @@ static void finish_with_error(struct consume *consume, int status)
 	start_no_more(consume);
 }
 
+/* Returns as runner_start does. A member gets one message for each free slot, so it takes them all before it polls its slots. */
+static int start_commands(struct consume *consume)
+{
+	int status = !runner_has_job(consume->runner) || follow_rotation(consume) ? 0 : EXIT_IO;
+
+	while (status == 0 && runner_has_job(consume->runner)) {
+		status = runner_start(consume->runner);
+		if (status != 0 || !consume->worker.is_on || runner_has_job(consume->runner) || runner_room(consume->runner) == 0)
+			break;
+		(void)intake_pull(consume);
+	}
+	return status;
+}
+
 /*
  * Reports commands that fail; only with --strict do they end the program. Returns true if a batch was finished and
  * there may be more.
@@ -512,7 +526,7 @@ static bool run_commands(struct consume *consume)
 		report("command", NULL, "a command failed (--strict)");
 		finish_with_error(consume, EXIT_DATA);
 	}
-	status = !runner_has_job(consume->runner) || follow_rotation(consume) ? runner_start(consume->runner) : EXIT_IO;
+	status = start_commands(consume);
 	if (status != 0) {
 		worker_report(&consume->worker, consume_node(consume), consume->runner);
 		readings_cut(&consume->readings);

@@ -108,6 +108,20 @@ blocks_one_key() { # own|replicated
 	prints "0 1" cat applied
 }
 
+@test "a frozen producer costs the running record no attempt" {
+	serve own
+	events a | publish own
+	background mosaik-consume --as db events --ordered --attempts 1 -c 2 \
+		-- sh -c 'echo run >>runs; [ "$MOSAIK_AGAIN" ] || exec tail -f /dev/null' 2>a.err
+	eventually test -s runs
+	kill -STOP "$server"
+	eventually grep "lease was not renewed" a.err
+	run -69 mosaik-consume --peek -w 4 events
+	kill -CONT "$server"
+	status_of "$pid"
+	prints "run run" cat runs
+}
+
 @test "--idle does not report success when the producer of an ordered group dies with a backlog" {
 	serve own
 	events a a | publish own

@@ -50,24 +50,46 @@ static bool continues(const struct checkpoint_record *last, const struct checkpo
 		record->status == last->status && record->state == last->state;
 }
 
-static void put_records(struct buffer *out, const struct checkpoint_records *records, uint64_t lost)
+static void put_run(struct buffer *out, const struct checkpoint_record *record, uint64_t count)
+{
+	uint8_t *run = buffer_extend(out, RUN_SIZE);
+
+	bytes_put_be64(run, record->offset);
+	bytes_put_be64(run + 8, record->holder);
+	bytes_put_be32(run + 16, (uint32_t)count);
+	bytes_put_be32(run + 20, record->attempts);
+	run[24] = record->status;
+	run[25] = record->state;
+}
+
+static void put_packed_run(struct buffer *out, const struct checkpoint_record *record, uint64_t count, uint64_t previous_end)
+{
+	const uint64_t detail[] = {record->holder, record->attempts, record->status, record->state};
+	bool has_detail = (detail[0] | detail[1] | detail[2] | detail[3]) != 0;
+
+	cbor_put_uint(out, record->offset - previous_end);
+	cbor_put_uint(out, 2 * count + has_detail);
+	for (size_t i = 0; has_detail && i < sizeof detail / sizeof detail[0]; i++)
+		cbor_put_uint(out, detail[i]);
+}
+
+static void put_records(struct buffer *out, const struct checkpoint_records *records, uint64_t lost, bool packs)
 {
 	struct buffer runs = {0};
 
-	if (lost > 0)
-		bytes_put_be64((uint8_t *)memset(buffer_extend(&runs, RUN_SIZE), 0, RUN_SIZE) + 8, lost);
+	if (lost > 0 && packs)
+		put_packed_run(&runs, &(struct checkpoint_record){.holder = lost}, 0, 0);
+	else if (lost > 0)
+		put_run(&runs, &(struct checkpoint_record){.holder = lost}, 0);
 	for (size_t first = 0, end = 1; first < records->count; first = end++) {
 		const struct checkpoint_record *record = &records->record[first];
-		uint8_t *run = buffer_extend(&runs, RUN_SIZE);
 
 		while (end < records->count && continues(&records->record[end - 1], &records->record[end]))
 			end++;
-		bytes_put_be64(run, record->offset);
-		bytes_put_be64(run + 8, record->holder);
-		bytes_put_be32(run + 16, (uint32_t)(end - first));
-		bytes_put_be32(run + 20, record->attempts);
-		run[24] = record->status;
-		run[25] = record->state;
+		if (packs)
+			put_packed_run(&runs, record, end - first, first > 0 ? record[-1].offset + 1 : 0);
+		else
+			put_run(&runs, record, end - first);
 	}
 	cbor_put_bytes(out, buffer_bytes(&runs));
 	buffer_fini(&runs);
@@ -95,7 +117,7 @@ void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer 
 	cbor_put_uint(out, checkpoint->missed);
 	cbor_put_uint(out, checkpoint->epoch);
 	cbor_put_uint(out, checkpoint->members);
-	put_records(out, &checkpoint->records, checkpoint->lost);
+	put_records(out, &checkpoint->records, checkpoint->lost, has_mode);
 	if (has_mode)
 		group_mode_put_stored(out, &checkpoint->mode, checkpoint->lessees);
 }
@@ -123,6 +145,44 @@ static bool get_records(struct bytes runs, struct group_checkpoint *checkpoint)
 			checkpoint_records_add(out, record);
 	}
 	return runs.size % RUN_SIZE == 0;
+}
+
+/* Reads the next item of a CBOR sequence. */
+static uint64_t take_number(struct bytes *rest, uint64_t max, bool *is_valid)
+{
+	struct cbor in;
+
+	cbor_init(&in, *rest);
+	uint64_t number = cbor_uint_up_to(&in, max);
+
+	*is_valid &= !in.failed;
+	if (!in.failed)
+		*rest = bytes_of(rest->data + in.at, rest->size - in.at);
+	return number;
+}
+
+static bool get_packed_records(struct bytes rest, struct group_checkpoint *checkpoint)
+{
+	struct buffer runs = {0};
+	bool is_valid = true;
+	uint64_t end = 0;
+
+	while (is_valid && rest.size > 0 && runs.size / RUN_SIZE <= CHECKPOINT_RECORDS_MAX) {
+		struct checkpoint_record record = {.offset = end + take_number(&rest, INT64_MAX, &is_valid)};
+		uint64_t head = take_number(&rest, UINT32_MAX, &is_valid);
+
+		if (head % 2 == 1) {
+			record.holder = take_number(&rest, UINT64_MAX, &is_valid);
+			record.attempts = (uint32_t)take_number(&rest, UINT32_MAX, &is_valid);
+			record.status = (uint8_t)take_number(&rest, UINT8_MAX, &is_valid);
+			record.state = (uint8_t)take_number(&rest, UINT8_MAX, &is_valid);
+		}
+		put_run(&runs, &record, head / 2);
+		end = record.offset + head / 2;
+	}
+	is_valid = is_valid && rest.size == 0 && get_records(buffer_bytes(&runs), checkpoint);
+	buffer_fini(&runs);
+	return is_valid;
 }
 
 static bool is_filter(struct bytes encoded)
@@ -154,7 +214,7 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 	struct bytes runs = cbor_bytes(&in);
 	if (has_mode)
 		checkpoint.mode = group_mode_get_stored(&in, &checkpoint.lessees);
-	if (!get_records(runs, &checkpoint) || cbor_end(&in) != OK ||
+	if (!(has_mode ? get_packed_records : get_records)(runs, &checkpoint) || cbor_end(&in) != OK ||
 		(checkpoint.label.size > 0 && !card_is_name(checkpoint.label)) || !is_filter(checkpoint.criteria)) {
 		checkpoint_records_fini(&checkpoint.records);
 		return ERROR_MALFORMED;

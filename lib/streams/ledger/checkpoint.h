@@ -7,6 +7,9 @@
  * `records` is a byte string with the unfinished records below the cursor, as ascending runs of equal records:
  * offset [8], holder [8], count [4], attempts [4], status [1], state [1]. Its numbers are big-endian.
  * A run with the count 0 has `lost` as its holder. Version 0.4 ignores that run, so the count needs no gate.
+ *
+ * Many scattered records can wait behind one key, so format 2 packs each run. It has two CBOR numbers: the distance from the
+ * previous run, and twice the count. If 1 is added to that, the holder, attempts, status and state follow as CBOR numbers.
  */
 #ifndef LEDGER_CHECKPOINT_H
 #define LEDGER_CHECKPOINT_H

@@ -12,6 +12,7 @@
 #include "core/base/memory.h"
 
 #define GRANT_MIN 2000 /* msec; a shorter lease is neither granted nor used for a new record */
+#define STALL_MIN 3000 /* msec between two ticks, which shows that this process did not run */
 
 struct lessee {
 	struct subscription *member; /* NULL: it is not connected */
@@ -170,8 +171,21 @@ void crew_leases_expire(struct crew *crew, msec now)
 	}
 }
 
+/* A member is not to blame for its silence while this process was stalled. Waiting longer is always safe. */
+static void excuse_stall(struct crew *crew, msec now)
+{
+	for (size_t i = 0; now - crew->leases_checked_at >= STALL_MIN && i < crew->lessees.count; i++) {
+		struct lessee *lessee = crew->lessees.slot[i].value;
+
+		if (lessee->member != NULL)
+			lessee->expires_at = now + MEMBER_LEASE_EXPIRY;
+	}
+	crew->leases_checked_at = now;
+}
+
 void crew_leases_close_silent(struct crew *crew, msec now, struct outbox *out)
 {
+	excuse_stall(crew, now);
 	LIST_EACH_SAFE (node, after, &crew->members) {
 		struct subscription *worker = crew_member_of(node);
 
@@ -191,8 +205,9 @@ static msec grantable(const struct crew *crew, msec now, const struct lessee *le
 
 msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out)
 {
-	msec due = MSEC_NEVER;
+	msec due = crew->lessees.count > 0 ? now + MEMBER_LEASE_RENEW_EVERY : MSEC_NEVER;
 
+	excuse_stall(crew, now);
 	for (size_t i = 0; i < crew->lessees.count; i++) {
 		struct lessee *lessee = crew->lessees.slot[i].value;
 		struct subscription *member = lessee->member;

@@ -500,6 +500,7 @@ struct crew {
 	struct list blocked;                   /* with BLOCK_ACTIVE */
 	struct number_table lessees;           /* struct lessee, by the member's key; see consumer_group_leases.c */
 	uint64_t lessees_added;
+	msec leases_checked_at;
 	msec successor_at;                     /* when the record at which a sole member has stopped is retried */
 	struct record_cursor fresh;                  /* empty, or the records from the account's cursor on */
 	uint64_t number;                       /* producer.groups_created when it was created; 0: it is from an earlier run */

@@ -438,8 +438,8 @@ static void finish_on_time(struct consume *consume)
 
 	if (!consume->done && ordered_report_stuck(consume))
 		consume_finish(consume, EXIT_DATA);
-	if (!consume->done && status == EXIT_NO && ordered_is_pending(consume))
-		warn("the consumer group has records that wait for a retry, a lease or another member");
+	if (!consume->done && status == EXIT_NO)
+		ordered_warn_waiting(consume);
 	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
 		const struct consume_source *source = &consume->source[i];
 

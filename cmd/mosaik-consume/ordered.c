@@ -91,6 +91,14 @@ bool ordered_is_pending(const struct consume *consume)
 	return false;
 }
 
+void ordered_warn_waiting(const struct consume *consume)
+{
+	for (size_t i = 0; i < consume->source_count; i++)
+		if (member_lease_standing(consume->source[i].consumer).progress != PROGRESS_DRAINED)
+			warn("stream '%s' may not be empty: records can wait for a retry, another member or --min-consumers",
+				consume->source[i].name);
+}
+
 bool ordered_report_stuck(const struct consume *consume)
 {
 	char text[TEXT_SIZE];

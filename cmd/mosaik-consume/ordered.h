@@ -10,6 +10,7 @@
 bool ordered_on_fact(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
 void ordered_turn(struct consume *consume); /* warns when a key is blocked or the group pauses */
 bool ordered_is_pending(const struct consume *consume); /* records wait for a retry, a lease or another member */
+void ordered_warn_waiting(const struct consume *consume); /* before an exit that would suggest an empty stream */
 bool ordered_report_stuck(const struct consume *consume); /* prints an error, and returns true, if records need an operator */
 
 #endif

@@ -190,6 +190,13 @@ blocks_one_key() { # own|replicated
 	[ "$exit_status" = 69 ]
 }
 
+@test "--idle warns if the producer withholds records" {
+	events a | publish own
+	ready mosaik-produce --data d --follow --min-consumers 2 events </dev/null 2>server.err
+	run -1 consume --idle "$(scaled 3)"
+	[[ $output == *"may not be empty"* ]]
+}
+
 @test "options that cannot work together are refused with the reason" {
 	while IFS='|' read -r options reason; do
 		# shellcheck disable=SC2086  # several words

@@ -20,10 +20,11 @@
 
 /* Why a member gets no records. LEASE carries these numbers. */
 enum group_progress {
-	PROGRESS_DRAINED, /* no record is waiting, or the group is not ordered */
+	PROGRESS_DRAINED, /* no record is known to wait */
 	PROGRESS_PENDING, /* records are running, or wait for a retry or a lease */
 	PROGRESS_BLOCKED, /* only blocked keys are left */
-	PROGRESS_PAUSED /* the group has lost records */
+	PROGRESS_PAUSED, /* the group has lost records */
+	PROGRESS_WITHHELD /* only in the answer to a probe: records wait for a retry, or for more consumers */
 };
 
 struct group_standing {

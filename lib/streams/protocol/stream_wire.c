@@ -543,7 +543,7 @@ static void decode_lease(struct cbor *in, struct stream_message *message)
 		return;
 	}
 	message->grant.duration = (msec)cbor_uint_up_to(in, MEMBER_LEASE_VALID);
-	message->grant.standing.progress = (enum group_progress)cbor_uint_up_to(in, PROGRESS_PAUSED);
+	message->grant.standing.progress = (enum group_progress)cbor_uint_up_to(in, PROGRESS_WITHHELD);
 	message->grant.standing.blocked = cbor_uint_up_to(in, UINT32_MAX);
 }
 

@@ -369,6 +369,19 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 	return OK;
 }
 
+static void answer_probe(struct subscription *subscription, msec now, msec time, struct outbox *out)
+{
+	struct lease_grant answer = {.from = time, .standing.progress = subscription->progress};
+	const struct producer *producer = subscription->producer;
+	const struct crew *crew = subscription->crew;
+
+	if (subscription->progress == PROGRESS_DRAINED &&
+		(producer->is_gathering || (crew != NULL && account_backlog(crew->account, producer->next) > crew->held)))
+		answer.standing.progress = PROGRESS_WITHHELD;
+	if (!subscription->ended && !subscription_is_full(subscription))
+		subscription_send(subscription, now, stream_wire_lease(&answer), out);
+}
+
 enum error subscription_receive(struct subscription *subscription, msec now, const struct stream_message *message,
 	struct outbox *out)
 {
@@ -378,10 +391,7 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	bool is_position = message->sequence <= producer->next;
 
 	if (message->kind == STREAM_RENEW && subscription->lessee == NULL) {
-		struct lease_grant answer = {.from = message->grant.from, .standing.progress = subscription->progress};
-
-		if (!subscription->ended && !subscription_is_full(subscription))
-			subscription_send(subscription, now, stream_wire_lease(&answer), out);
+		answer_probe(subscription, now, message->grant.from, out);
 		return OK;
 	}
 	if (subscription_peeks(subscription))

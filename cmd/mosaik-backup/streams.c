@@ -146,8 +146,17 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	enum stream_restore_step step = STREAM_RESTORE_CONTINUES;
 	struct restore_reply reply = {.reason = OK};
 	struct stream_restore restore;
+	struct saved_stream sent = *stream;
+	struct buffer items = {0};
 
-	backup_stream_restore_init(&restore, stream, &saved->hash);
+	if (!remote_members_have(remote, SKILL_GATE) && stream_state_items_have_mode(stream->items)) {
+		warn("stream '%s' has a replica of 0.4, so its consumer groups "
+		     "keep their offsets but lose their order and attempts",
+			saved->name);
+		stream_state_items_drop_modes(stream->items, &items);
+		sent.items = buffer_bytes(&items);
+	}
+	backup_stream_restore_init(&restore, &sent, &saved->hash);
 	remote_set_idempotent(remote, true);
 	while (step == STREAM_RESTORE_CONTINUES && reply.reason == OK) {
 		reply = ask(common, remote,
@@ -156,6 +165,7 @@ static int upload(const struct common *common, struct remote *remote, const stru
 			step = backup_stream_restore_result(&restore, reply.result);
 	}
 	backup_stream_restore_fini(&restore);
+	buffer_fini(&items);
 	if (step == STREAM_RESTORE_DONE)
 		*version = reply.position;
 	return step == STREAM_RESTORE_DONE ? EXIT_YES : report_failure(remote, saved->name, step, reply.reason);

@@ -96,6 +96,8 @@ static void on_batch(struct consume *consume, const struct streams_fact *fact)
 		}
 	}
 	mismatch_check_framing(consume, source_of(consume, fact->consumer), fact);
+	ordered_check_key(consume, fact);
+	consume->probed_at = 0;
 	consume->records += count;
 	consume->bytes += fact->records.size;
 	consume->last_record_at = runtime_now(consume->session.runtime);

@@ -417,7 +417,7 @@ static bool awaits_answers(struct consume *consume, msec now)
 {
 	bool is_first = consume->probed_at == 0, is_answered = true;
 
-	if (consume->records > 0 || consume->done)
+	if (consume->done || (consume->records > 0 && (!consume->worker.is_on || is_given(consume->settings.run_for))))
 		return false;
 	consume->probed_at = is_first ? now : consume->probed_at;
 	for (size_t i = 0; i < consume->source_count; i++) {
@@ -438,7 +438,7 @@ static void finish_on_time(struct consume *consume)
 
 	if (!consume->done && ordered_report_stuck(consume))
 		consume_finish(consume, EXIT_DATA);
-	if (!consume->done && status == EXIT_NO)
+	if (!consume->done && consume->probed_at != 0)
 		ordered_warn_waiting(consume);
 	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
 		const struct consume_source *source = &consume->source[i];
@@ -446,6 +446,8 @@ static void finish_on_time(struct consume *consume)
 		if (has_answered(consume, source) || (!needs_answer && source->has_producer))
 			continue;
 		awaited_hint(node_catalog(consume_node(consume)), source->name, hint);
+		if (source->has_producer)
+			hint[0] = '\0';
 		if (!needs_answer) {
 			warn("stream '%s' was not read, because no producer or replica served it%s", source->name, hint);
 		} else if (refusals_report_barred(&consume->refusals)) {
@@ -612,7 +614,7 @@ static msec deadline(void *self)
 	const struct consume *consume = self;
 	const struct consume_settings *settings = &consume->settings;
 	msec due = consume->done && consume->readings.is_settling ? give_up_at(consume) : session_deadline(&consume->session);
-	msec answers_due = consume->probed_at != 0 && consume->records == 0 ? consume->probed_at + ANSWER_WITHIN : 0;
+	msec answers_due = consume->probed_at != 0 ? consume->probed_at + ANSWER_WITHIN : 0;
 
 	if (consume->runner)
 		due = msec_min(due, runner_deadline(consume->runner));

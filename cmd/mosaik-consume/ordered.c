@@ -48,6 +48,17 @@ bool ordered_on_fact(struct consume *consume, struct consume_source *source, con
 	return true;
 }
 
+void ordered_check_key(const struct consume *consume, const struct streams_fact *batch)
+{
+	const struct group_mode *mode = &consume->settings.mode;
+	struct bytes rest = batch->records, record;
+
+	if (consume->records == 0 && mode->order == ORDER_BY_KEY && records_next(&rest, &record) &&
+		group_mode_key(mode, record) == group_mode_key(mode, bytes_of_text("")))
+		warn("record %" PRIu64 " has no value for '%s' (--order-by); such records share one key", batch->sequence,
+			mode->field);
+}
+
 /* Returns false if the group needs no operator. */
 static bool describe(const struct consume *consume, const struct consume_source *source, char text[TEXT_SIZE])
 {

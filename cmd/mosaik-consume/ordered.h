@@ -8,6 +8,7 @@
 
 /* Returns true if the fact is a refusal of the mode, which ends the program. */
 bool ordered_on_fact(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
+void ordered_check_key(const struct consume *consume, const struct streams_fact *batch); /* warns of a misspelt --order-by */
 void ordered_turn(struct consume *consume); /* warns when a key is blocked or the group pauses */
 bool ordered_is_pending(const struct consume *consume); /* records wait for a retry, a lease or another member */
 void ordered_warn_waiting(const struct consume *consume); /* before an exit that would suggest an empty stream */

@@ -197,6 +197,13 @@ blocks_one_key() { # own|replicated
 	[[ $output == *"may not be empty"* ]]
 }
 
+@test "a member warns of a record without the key" {
+	serve replicated
+	events a | publish replicated
+	run -0 consume --order-by key -c 1 -- true
+	[[ $output == *"no value for 'key'"* ]]
+}
+
 @test "options that cannot work together are refused with the reason" {
 	while IFS='|' read -r options reason; do
 		# shellcheck disable=SC2086  # several words

@@ -54,6 +54,8 @@ void stream_state_client_runs(const struct stream_summary *summary, struct strea
 struct stream_summary *stream_state_decode_summary(struct bytes item);
 /* Whether checkpoint_has_mode holds for any consumer group among the items of STREAM_RESTORE_ITEMS. */
 bool stream_state_items_have_mode(struct bytes items);
+/* Appends those items with the default mode for each group, as version 0.4 can read them. */
+void stream_state_items_drop_modes(struct bytes items, struct buffer *out);
 
 void stream_state_set_gate(const struct state *state, struct stream_gate gate);
 /* Returns whether a spool has queried this replica, since the last call, while it holds back for a restore. */

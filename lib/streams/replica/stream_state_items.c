@@ -151,20 +151,57 @@ static enum error restore_group(struct stream_state *state, struct bytes item)
 	return OK;
 }
 
+/* Returns false at the end, and at malformed input. */
+static bool next_item(struct bytes *items, struct bytes *item)
+{
+	size_t size = 0, head = cbor_bytes_head_read(*items, &size);
+
+	if (head == 0 || size > items->size - head)
+		return false;
+	*item = bytes_of(items->data + head, size);
+	*items = bytes_of(item->data + size, items->size - head - size);
+	return true;
+}
+
+static bool is_group_with_mode(struct bytes item, struct stream_checkpoint *group)
+{
+	return item.size > 0 && item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), group) == OK &&
+		checkpoint_has_mode(group->bytes);
+}
+
 bool stream_state_items_have_mode(struct bytes items)
 {
 	struct stream_checkpoint group;
-	size_t head, size = 0;
+	struct bytes item;
 
-	while ((head = cbor_bytes_head_read(items, &size)) > 0 && size > 0 && size <= items.size - head) {
-		struct bytes item = bytes_of(items.data + head, size);
-
-		if (item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), &group) == OK &&
-			checkpoint_has_mode(group.bytes))
+	while (next_item(&items, &item))
+		if (is_group_with_mode(item, &group))
 			return true;
-		items = bytes_of(item.data + size, items.size - head - size);
-	}
 	return false;
+}
+
+void stream_state_items_drop_modes(struct bytes items, struct buffer *out)
+{
+	struct group_checkpoint checkpoint;
+	struct stream_checkpoint group;
+	struct bytes item;
+
+	while (next_item(&items, &item)) {
+		struct buffer encoded = {0}, changed = {0};
+
+		if (is_group_with_mode(item, &group) && checkpoint_decode(group.bytes, &checkpoint) == OK) {
+			checkpoint.mode = (struct group_mode){.order = ORDER_NONE};
+			checkpoint_encode(&checkpoint, &encoded);
+			checkpoint_records_fini(&checkpoint.records);
+			group.bytes = buffer_bytes(&encoded);
+			*buffer_extend(&changed, 1) = STREAM_ITEM_GROUP;
+			stream_checkpoint_encode(&group, &changed);
+			item = buffer_bytes(&changed);
+		}
+		cbor_put_bytes(out, item);
+		buffer_fini(&encoded);
+		buffer_fini(&changed);
+	}
 }
 
 /* ---- the summary ---- */

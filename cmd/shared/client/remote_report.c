@@ -89,11 +89,13 @@ static bool report_faults(struct remote *remote)
 const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
 {
 	const struct remote_wanted *wanted = &remote->wanted;
+	char network[OPTIONS_NETWORK_SIZE];
 
 	if (wanted->missing)
 		return "";
-	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s --data DIR%s &'", wanted->kind,
-		wanted->kind, strcmp(wanted->kind, "group") == 0 ? "join" : "serve", wanted->name,
+	options_network_words(&remote->catalog.common, network);
+	snprintf(out, REMOTE_ADVICE_SIZE, "; if the %s is new, create it with 'mosaik %s %s %s %s --data DIR%s &'",
+		wanted->kind, wanted->kind, strcmp(wanted->kind, "group") == 0 ? "join" : "serve", wanted->name, network,
 		strcmp(wanted->kind, "stream") == 0 ? " --keep 7d --expect 1" : "");
 	return out;
 }

@@ -97,7 +97,7 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 		usage_error("-o: 'keys' prints only the column 'key'; use 'ls' for other columns");
 }
 
-/* MOSAIK_FRAMING, -j and -0 do not change the input of a job, because released workers accept and ignore them. */
+/* MOSAIK_FRAMING, -j and -0 do not change the stdin of a job, because released workers accept and ignore them. */
 static void settle_worker(const struct command *command, const struct verb *verb, struct collection_settings *settings)
 {
 	struct worker_settings *worker = &settings->worker;
@@ -110,6 +110,8 @@ static void settle_worker(const struct command *command, const struct verb *verb
 		settings->retries = worker->attempts - 1;
 	if (worker->as_argument && worker->is_persistent)
 		usage_error("--arg cannot be combined with --persistent, whose command reads its jobs from stdin");
+	if (settings->common.json && (worker->as_argument || worker->is_persistent))
+		worker->framing = FRAMING_JSON;
 	if (has_framing && (worker->as_argument || worker->is_persistent) && !settings->common.json)
 		usage_error("-F %s cannot be combined with --arg or --persistent, which delimit each job; only -F json can", framing);
 	if (has_framing && verb->action == VERB_DO_WORK) {

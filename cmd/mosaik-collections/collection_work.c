@@ -29,6 +29,8 @@ struct work {
 	int died_of;                    /* the second signal, or SIGPIPE */
 	enum error refusal;             /* the last one that was logged */
 	const char *outage;             /* the same for remote_outage */
+	msec refused_since;             /* by the guardian's clock; valid while `refusal` is set */
+	msec retry_at;                  /* by that clock: the end of the last backoff of a job that failed here */
 	int status;
 };
 
@@ -62,7 +64,7 @@ static void on_reader_gone(void *self)
 
 /* ---- commands ---- */
 
-static void log_failure(const struct work *work, const struct job_slot *slot, enum job_exit how)
+static void log_failure(struct work *work, const struct job_slot *slot, enum job_exit how)
 {
 	uint32_t tries_max = work->claim.pool.options.take.tries_max;
 	const char *cause = how == JOB_EXIT_TIMEOUT ? "exceeded --job-timeout"
@@ -71,10 +73,12 @@ static void log_failure(const struct work *work, const struct job_slot *slot, en
 
 	snprintf(status, sizeof status, "exit status %d", slot->status);
 	cause = cause ? cause : status;
-	if (tries_max > 0 && slot->attempt >= tries_max)
+	if (tries_max > 0 && slot->attempt >= tries_max) {
 		snprintf(event, sizeof event, "%s; marking it as failed", cause);
-	else
+	} else {
+		work->retry_at = msec_max(work->retry_at, guardian_clock() + job_backoff(slot->attempt));
 		snprintf(event, sizeof event, "%s; retrying in %" PRIu32 " s", cause, job_backoff(slot->attempt) / 1000);
+	}
 	log_job(work, slot, event);
 }
 
@@ -143,6 +147,8 @@ static void on_answer(struct work *work, const struct client_fact *fact)
 		return;
 	if (fact->reason != OK && work->refusal == OK)
 		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, cause_of(fact->reason));
+	if (work->refusal == OK)
+		work->refused_since = guardian_clock();
 	work->refusal = fact->reason;
 	if (fact->reason != OK)
 		(void)remote_retry(work->remote, fact->reason);
@@ -171,15 +177,16 @@ static void receive(struct work *work)
 
 /* ---- the loop ---- */
 
-/* An idle worker has no request that could fail. */
+/* An idle worker has no request that could fail. Refusals are an outage once they have outlasted an election. */
 static void check_outage(struct work *work)
 {
 	const char *outage = remote_outage(work->remote);
+	bool is_down = outage || (work->refusal != OK && guardian_clock() - work->refused_since >= COLLECTION_TIMEOUT);
 
 	if (outage && outage != work->outage)
 		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, outage);
 	work->outage = outage;
-	if (outage && work->claim.pool.phase == JOB_POOL_WORKING && guardian_clock() >= work->claim.pool.idle_at) {
+	if (is_down && work->claim.pool.phase == JOB_POOL_WORKING && guardian_clock() >= work->claim.pool.idle_at) {
 		job_pool_drain(&work->claim.pool);
 		work->status = work->claim.pool.started > 0 ? EXIT_YES : EXIT_UNAVAILABLE;
 		if (work->status != EXIT_YES)
@@ -249,6 +256,8 @@ static int finish(struct work *work)
 	}
 	if (remote_is_cancelled(work->remote))
 		return remote_outcome(work->remote, ERROR_CANCELLED);
+	if (work->claim.pool.phase == JOB_POOL_IDLED && guardian_clock() < work->retry_at)
+		warn("--idle has expired while a job awaits its retry; it stays in the queue");
 	if (work->claim.pool.phase == JOB_POOL_IDLED && work->claim.pool.started == 0)
 		return EXIT_NO;
 	return work->claim.pool.fault != OK ? job_claim_fault(&work->claim) : work->status;

@@ -37,6 +37,8 @@ evaluator() {
 	printf "ab\n\0\0\0\1c<it's a *.png>" | cmp - out
 	mosaik-pqueue push q 1 k v
 	[ "$(work -c 1 --arg -F json -- printf '%s.')" = '{"priority":1,"key":"k","value":"v"}.' ]
+	mosaik-pqueue push q 1 k v
+	[ "$(work -c 1 --arg -j -- echo | jq -r .key)" = k ]
 	printf 'a\0b' | mosaik-pqueue push q 1 nul -
 	for size in 131071 131072; do printf '%*s' $size x | mosaik-pqueue push q 1 $size -; done
 	run -0 work -c 3 --arg --attempts 1 -- true
@@ -51,6 +53,9 @@ evaluator() {
 	add a b c d
 	run -0 work --idle 10ms --attempts 1 -- false
 	[ "$(grep -c 'slows down' <<<"$output") $(statuses)" = '1 1 1 1 1' ]
+	add e
+	run -0 work --idle 10ms -- false
+	[[ $output == *"awaits its retry"* ]]
 }
 
 @test "one persistent command answers many jobs, sees repeats, and exits at the end of its input" {

@@ -15,6 +15,7 @@
 #include "cmd/shared/options/options.h"
 #include "io/os/host.h"
 #include "io/runtime/http_server.h"
+#include "node/known_stores.h"
 
 #define POLL_EVERY 2000          /* msec; also the timeout for a producer's response */
 
@@ -23,9 +24,57 @@ struct exporter {
 	exporter_check *check;
 	void *self;   /* for check */
 	struct http_server *http_server;
-	struct survey *producers; /* of this host */
+	struct survey *producers; /* of this host, and the nodes of want_assigned */
 	msec poll_at;
 };
+
+static bool is_same_host(const struct card *a, const struct card *b)
+{
+	return a->host && b->host && strcmp(a->host, b->host) == 0;
+}
+
+/* A node belongs to the daemons of its host. If there is none, rendezvous hashing chooses one. */
+static bool is_assigned(const struct catalog *catalog, const struct id_set *daemons, const struct card *card)
+{
+	struct id own = id_derive(&catalog->self, bytes_of(card->peer.byte, ID_SIZE));
+
+	for (size_t i = 0; i < daemons->count; i++) {
+		struct id score = id_derive(&daemons->id[i], bytes_of(card->peer.byte, ID_SIZE));
+
+		if (id_compare(&score, &own) > 0 || is_same_host(&catalog_find(catalog, &daemons->id[i])->entry->card, card))
+			return false;
+	}
+	return true;
+}
+
+/* Producers and replicas with data on disk know of losses, but have no metrics port. */
+static void want_assigned(struct survey *survey, const struct catalog *catalog, const struct card *own)
+{
+	const struct catalog_peer *peer;
+	struct id_set daemons = {0};
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (known_is_permanent(&peer->entry->card))
+			id_set_add(&daemons, &peer->entry->card.peer);
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		if ((card->skills & SKILL_DURABLE) != 0 && !known_is_daemon(card) &&
+			(is_same_host(own, card) || is_assigned(catalog, &daemons, card)))
+			(void)survey_want(survey, &card->peer);
+	}
+	id_set_fini(&daemons);
+}
+
+/* Daemons get copies of all holders and see departures, but one that was wiped cannot know what was replaced. */
+static void add_polled(struct exposition *exposition, const struct card *own, const struct card *from,
+	const struct report_item *item)
+{
+	if (item->kind == REPORT_ABSENT ? item->absent.fate == FATE_REPLACED : is_same_host(own, from))
+		exposition_add(exposition, &from->peer, item);
+	else if (item->kind == REPORT_BACKLOG)
+		exposition_add_remote(exposition, from, &item->backlog);
+}
 
 /* The metrics of a producer that missed a poll are dropped, so that stale values are never served. */
 static void poll_producers(struct exporter *exporter)
@@ -36,6 +85,8 @@ static void poll_producers(struct exporter *exporter)
 	survey_expire(exporter->producers);
 	if (own && own->entry->card.host)
 		survey_want_producers(exporter->producers, own->entry->card.host);
+	if (own)
+		want_assigned(exporter->producers, catalog, &own->entry->card);
 	survey_drop_idle(exporter->producers);
 	(void)survey_send(exporter->producers, SIZE_MAX);
 }
@@ -51,9 +102,12 @@ static void render(void *self, struct buffer *out)
 	FILE *file = open_memstream(&text, &size);
 
 	runtime_report(exporter->runtime, exposition_add, &exposition);
-	for (struct survey_cursor at = {0}; survey_next(exporter->producers, &at);)
-		if (at.from->failure == OK)
-			exposition_add(&exposition, &at.from->peer, &at.item);
+	for (struct survey_cursor at = {0}; survey_next(exporter->producers, &at);) {
+		const struct catalog_peer *from = catalog_find(catalog, &at.from->peer);
+
+		if (own && from && at.from->failure == OK)
+			add_polled(&exposition, &own->entry->card, &from->entry->card, &at.item);
+	}
 	if (own)
 		exposition_print(&exposition, catalog, &own->entry->card, file);
 	fclose(file);
@@ -107,7 +161,7 @@ struct exporter *exporter_start(struct runtime *runtime, const char *text, expor
 	char whole[ADDRESS_TEXT_SIZE];
 
 	exporter->runtime = runtime;
-	exporter->producers = survey_new(runtime_node(runtime), REPORT_OF_BACKLOG);
+	exporter->producers = survey_new(runtime_node(runtime), REPORT_OF_BACKLOG | REPORT_OF_ABSENT);
 	options.at = exporter_address(text);
 	address_format(&options.at, whole);
 	exporter->check = check;

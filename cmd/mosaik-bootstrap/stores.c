@@ -50,11 +50,11 @@ struct served_store {
 	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
-	bool is_denied;              /* STORE_CLOSED: the last attempt to open it lacked a permission */
+	int open_status;             /* the exit status of the last attempt to open it */
 	bool is_configured;          /* a current --serve line lists it */
 	bool is_drained;             /* a drain has made it leave */
 	bool differs;                /* that line differs from `line` */
-	bool has_other_rules;        /* than that line */
+	const char *conflict;        /* with that line; NULL: none */
 	struct store_line corrected; /* replaces `line` before the next attempt to open the store; kind NULL: none */
 	msec backoff, retry_at;
 	uint64_t replayed;           /* the position at replayed_at */
@@ -117,12 +117,16 @@ static void over(void *self, int status)
 	store->phase = status == EXIT_YES ? STORE_OVER : STORE_HALTED;   /* the error was already printed */
 }
 
-static const char *why_unusable(const struct stores *stores)
+static const char *why_unusable(const struct stores *stores, int status)
 {
 	const uint64_t room_min = 64u << 10;   /* bytes; enough for an empty store */
 	struct statvfs disk;
 	bool is_full = stores->data && statvfs(stores->data, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < room_min;
 
+	if (status == EXIT_REFUSED)
+		return "the host certificate does not allow it";
+	if (status == EXIT_CONFIG)
+		return "its data has other options, another owner or a newer version";
 	return is_full ? "its data cannot be used, and its disk is full" : "its data cannot be used";
 }
 
@@ -133,7 +137,7 @@ static void set_trouble(const struct served_store *store)
 
 	if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->host.line.kind, store->host.line.name,
-			store->is_denied ? "the host certificate does not allow it" : why_unusable(store->stores));
+			why_unusable(store->stores, store->open_status));
 	else if (is_queued(store))
 		snprintf(text, sizeof text, "%s '%s' is not served: it is being opened", store->host.line.kind,
 			store->host.line.name);
@@ -343,15 +347,28 @@ static void warn_of_new_options(const struct served_store *store)
 		store->host.line.kind, store->host.line.name);
 }
 
-/* The operator may believe that the store is protected as the configuration says. */
-static void set_rules_fault(const struct served_store *store)
+static const char *conflict_with(struct served_store *store, struct store_line *line)
+{
+	const struct common *common = store->stores->session->common;
+	struct id served, configured;
+
+	if (strcmp(store->host.line.rules ? store->host.line.rules : "", line->rules ? line->rules : "") != 0)
+		return "does not enforce the --require-ticket rules of the reloaded configuration";
+	if (store->differs && store_line_group(&store->host.line, common, &served) &&
+		store_line_group(line, common, &configured) && !id_equal(&served, &configured))
+		return "needs a migration to its reloaded options before the next restart";
+	return NULL;
+}
+
+/* The operator may believe that the store runs as the configuration says. */
+static void set_conflict_fault(const struct served_store *store)
 {
 	char about[ENTRY_NAME_MAX + 16], text[ENTRY_NAME_MAX + 96];
-	bool has_fault = store->is_configured && store->has_other_rules && is_open(store);
+	bool has_fault = store->is_configured && store->conflict && is_open(store);
 
 	snprintf(about, sizeof about, "rules %s", store->host.line.listed);
-	snprintf(text, sizeof text, "%s '%s' does not enforce the --require-ticket rules of the reloaded configuration",
-		store->host.line.kind, store->host.line.name);
+	snprintf(text, sizeof text, "%s '%s' %s", store->host.line.kind, store->host.line.name,
+		has_fault ? store->conflict : "");
 	node_set_fault(runtime_node(store->stores->session->runtime), about,
 		(struct node_fault){FAULT_OTHER, store->host.line.kind, store->host.line.name, has_fault ? text : NULL});
 }
@@ -379,7 +396,7 @@ static void opened(void *self, int status)
 	msec now = runtime_now(store->stores->session->runtime);
 
 	store->stores->opening--;
-	store->is_denied = status == EXIT_REFUSED;
+	store->open_status = status;
 	if (status != EXIT_YES) {
 		retry_later(store, now);
 		return;
@@ -397,7 +414,7 @@ static void opened(void *self, int status)
 			store->host.line.kind, store->host.line.name);
 	store->machine = supervisor_new(&store->host.participant, &store->host.line);
 	set_trouble(store);
-	set_rules_fault(store);
+	set_conflict_fault(store);
 	if (store->backoff > 0)
 		warn("%s '%s' is served again", store->host.line.kind, store->host.line.name);
 }
@@ -443,8 +460,7 @@ static void add(void *self, const struct store_line *line)
 		if (store->is_configured)
 			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
 		store->differs = !store_line_equal(&store->host.line, line);
-		store->has_other_rules = strcmp(store->host.line.rules ? store->host.line.rules : "",
-						 line->rules ? line->rules : "") != 0;
+		store->conflict = conflict_with(store, &taken);
 		store->is_configured = true;
 		store_line_fini(&store->corrected);
 		if (store->differs && !is_open(store))
@@ -503,7 +519,7 @@ void stores_apply(struct stores *stores)
 
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		count++;
-		set_rules_fault(store);
+		set_conflict_fault(store);
 		store->removal = (struct group_removal){0};
 		if (store->phase == STORE_SERVED || is_untried(store))
 			set_trouble(store);
@@ -547,7 +563,7 @@ static void correct_line(struct served_store *store, msec now)
 	store_line_fini(&store->host.line);
 	store->host.line = store->corrected;
 	store->corrected = (struct store_line){0};
-	store->has_other_rules = false;
+	store->conflict = NULL;
 	store->phase = STORE_CLOSED;
 	store->retry_at = now;
 	set_trouble(store);

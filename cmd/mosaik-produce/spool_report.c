@@ -61,7 +61,7 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 		owner = add_origin(report, &owner);
 	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
 	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
-	report->spool = open_holder(&report->place, id_derive(&owner, bytes_of_text(directory)), "spool-epoch");
+	report->spool = open_holder(&report->place, owner, "spool-epoch");
 	report->follower = open_holder(&report->place, id_derive(&report->spool.id, bytes_of_text("follower")), "gaps-epoch");
 }
 
@@ -183,7 +183,7 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 	struct report_backlog row = row_of(report, BACKLOG_SPOOL, FATE_LEFT);
 	const struct holder_ending ending = {.producer = producer,
 		.has_disk = holders_find(node_holders(report->node), now, &report->spool.id, &row),
-		.is_service = settings->follow || settings->files.count > 0,
+		.is_service = settings->follow || settings->collect || settings->files.count > 0,
 		.cause = status == EXIT_IO                              ? HOLDER_IO_ERROR
 			: status == EXIT_YES || status >= EXIT_DEADLINE ? HOLDER_STOPPED
 									: HOLDER_ERROR};

@@ -46,6 +46,10 @@ groups:
   - alert: MosaikStalled
     expr: mosaik_backlog_stalled == 1
     for: 1m
+  # For 'mosaik status', the remaining states are notes or figures, because they may be intended.
+  - alert: MosaikNoFile
+    expr: mosaik_backlog_no_file == 1
+    for: 10m
   - alert: MosaikJobsWaiting
     expr: max by (store) (mosaik_store_jobs_ready) > 0 and max by (store) (mosaik_store_jobs_running) == 0
     for: 10m

@@ -196,3 +196,72 @@ leave_failure() {
 	[ "$(value syncs_total)" -gt "$syncs" ]
 	[ "$(value failed_requests_total)" = 0 ]
 }
+
+@test "a stopped spool that is moved stays the same, and one that is wiped was replaced" {
+	visit() { # DIRECTORY
+		ready mosaik-produce --name a --data "$1" --follow "${options[@]}" $kind 2>>producer.err </dev/null
+		eventually grep -qa "/$1" a/known-stores.spools
+		stop "$pid"
+	}
+	daemon a
+	for kind in plain replicated; do
+		options=()
+		[ $kind = plain ] || options=(--replicated)
+		seq 3 | mosaik-produce --data old-$kind --enqueue $kind
+		visit old-$kind
+		mv old-$kind new-$kind
+		visit new-$kind
+		omits "old-$kind\|^replaced"
+		rm -r new-$kind
+		ready mosaik-produce --name a --data new-$kind --follow "${options[@]}" $kind 2>>producer.err </dev/null
+		eventually reports "^replaced: the spool .*new-$kind.* 3 records"
+		exports a "backlog_stalled.stream=\"$kind\".* 1$"
+		mosaik-node dismiss $kind | grep 'with 3 waiting, 0 lost'
+		omits '^replaced'
+	done
+}
+
+@test "a daemon exports what a producer and a replica know on hosts without a daemon" {
+	daemon a --serve 'map conf --lan'
+	mosaik-map put conf key 0 -w "$(scaled 60)"
+	ready mosaik-map serve solo --lan --name far --data solo -p "$at_a" 2>solo.err
+	eventually grep -qa conf solo/known-stores.2
+	crash "$pid_a"
+	rm -r a
+	daemon a --serve 'map conf --lan'
+	ready mosaik-produce --name edge --data spool --retry 1 --follow jobs 2>producer.err </dev/null
+	fail_one
+	eventually exports a 'backlog_failed_records.*group="g",host="edge"} 1'
+	eventually exports a 'absent.*name="conf".* 1$'
+}
+
+@test "options that do not fit a store's data are a fault after a reload and after a restart" {
+	echo 'serve pqueue q --lan --capacity 5' >conf
+	daemon a --config conf
+	mosaik-pqueue push q 1 k v -w "$(scaled 60)"
+	sed -i s/5/6/ conf
+	kill -HUP "$pid_a"
+	eventually reports "^fault: .*'q' needs a migration"
+	stop "$pid_a"
+	daemon a --config conf
+	eventually reports "^fault: .*'q' is not served: its data has other options"
+}
+
+@test "a collector that ends with an error has stalled" {
+	daemon a --serve 'stream all --keep all --lan'
+	printf '%1500000s\n' x | mosaik-produce --data spool --enqueue jobs
+	producer
+	run -65 mosaik-produce --data collected --collect jobs --replicated all
+	eventually reports '^stalled: the spool .*collected.* ended with an error'
+}
+
+@test "without a quorum, an idle worker exits with 69, and status does not advise a removal" {
+	daemon a --expect 2 --serve 'pqueue q --lan'
+	daemon b -p "$at_a" --expect 2 --serve 'pqueue q --lan'
+	daemon c -p "$at_a" --expect 2 --serve 'pqueue q --lan'
+	eventually eval 'mosaik-status -j q | jq -e "all(.stores[]; .up == 3 and .health == \"good\")"'
+	crash "$pid_b"
+	crash "$pid_c"
+	run -69 mosaik-pqueue work q --idle 10ms -- true
+	eventually reports '^voter-down: .*cannot be removed without a quorum'
+}

@@ -41,7 +41,7 @@ cells() {
 		unread|no-consumer: consumer group 'g' of stream 'spool'|backlog_records.stream="spool",group="g". 4|BacklogOld
 		unread|no-consumer: pqueue 'pqueue' has 1 job|store_jobs_ready.* 1|JobsWaiting
 		name|stalled: the spool .* of stream 'straem' finds no replicated stream|backlog_stalled.stream="straem".* 1|Stalled
-		name|no-file: the follower .* of stream 'stream' .*/ap.log|backlog_stalled.stream="stream".*"file". 1|Stalled
+		name|no-file: the follower .* of stream 'stream' .*/ap.log|backlog_no_file.stream="stream".*"file". 1|NoFile
 		name|no-consumer: stream 'spol' has no consumer|backlog_records.stream="spol".* 1|BacklogOld
 	END
 }
@@ -470,7 +470,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually reports '^lost: the follower .* has 2 gaps'
 }
 
-@test "a new spool does not replace a vanished one in its directory" {
+@test "a new spool does not hide a vanished one in its directory" {
 	daemon hub
 	seq 50 | enqueue edge shipped
 	producer edge --replicated --follow shipped
@@ -479,7 +479,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	status_of "$pid_edge"
 	rm -r edge
 	producer edge --replicated --follow shipped
-	eventually reports '^absent: the publisher of the spool .* with 50 records waiting'
+	eventually reports '^replaced: the spool .* with 50 records waiting'
 }
 
 @test "a daemon that cannot store what it has seen reports a fault" {

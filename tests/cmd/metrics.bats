@@ -67,16 +67,20 @@ daemon() { # OPTION...
 	background mosaik-consume -q --as workers --from begin jobs -- tail -f /dev/null
 	both_have_the_group() { [ "$(mosaik-catalog backlog -o members | xargs)" = "1 1" ]; }
 	eventually both_have_the_group
-	serves() { fetch 'GET /metrics' && [ "$(sed -n 's/^mosaik_backlog_\(records\|members\){stream="jobs",.*} //p' body | xargs)" = "$1" ]; }
+	serves() {
+		fetch 'GET /metrics' && grep '^mosaik_backlog_records.*"workers",host="elsewhere"} 5$' body &&
+			grep -v ',host="elsewhere"' body >own &&
+			[ "$(sed -n 's/^mosaik_backlog_\(records\|members\){stream="jobs",.*} //p' own | xargs)" = "$1" ]
+	}
 	eventually serves "10 1"
 	well_formed body
 	mosaik-catalog metrics >metrics
 	well_formed metrics
-	[ "$(grep '^mosaik_backlog_records' metrics)" = "$(grep '^mosaik_backlog_records' body)" ]
+	[ "$(grep '^mosaik_backlog_records' metrics)" = "$(grep '^mosaik_backlog_records' own)" ]
 	kill "$here"
 	eventually serves "10 0"
 	grep -E '^mosaik_backlog_records\{stream="jobs",group=".*/here",kind="spool"\} 10$' body
-	run -1 grep workers body
+	run -1 grep workers own
 }
 
 @test "idle connections block neither a store nor a scrape, however many they are" {

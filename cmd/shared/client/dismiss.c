@@ -77,9 +77,13 @@ static void send_for_backlog(struct dismiss_run *run, const struct backlog_row *
 			row->label, run->request.name, run->request.retries ? "retry" : "dismiss", run->request.name,
 			row->label);
 	run->replicated += choice == DISMISSAL_REPLICATED;
+	char waiting[40] = "";
+
+	if (sent && dismissal.seen != 0 && row->records > 0 && row->records != REPORT_UNKNOWN)
+		snprintf(waiting, sizeof waiting, "%" PRIu64 " waiting, ", row->records);
 	if (sent)
-		snprintf(sent->text, sizeof sent->text, "%s '%s' with %" PRIu64 " lost and %" PRIu64 " failed",
-			backlogs_kind_word(row->kind), row->label, dismissal.lost, dismissal.failed);
+		snprintf(sent->text, sizeof sent->text, "%s '%s' with %s%" PRIu64 " lost and %" PRIu64 " failed",
+			backlogs_kind_word(row->kind), row->label, waiting, dismissal.lost, dismissal.failed);
 }
 
 static void send_all(struct dismiss_run *run)

@@ -120,13 +120,16 @@ static const struct backlog_metric {
 	{"mosaik_backlog_members", "Connected members of the group."},
 	{"mosaik_backlog_archive", "1 if the stream is retained and has no consumer group."},
 	{"mosaik_backlog_blocked_keys", "Keys of an ordered group that a failed record blocks."},
+	{"mosaik_backlog_no_file", "1 if a pattern of a follower matches no file."},
 };
 
 /* n: an index into backlog_metrics. */
 static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 {
+	bool lacks_file = row->fate == FATE_PRESENT && row->stall == STALL_NO_FILE;
+	bool is_stalled = row->fate == FATE_VANISHED || row->fate == FATE_REPLACED || (backlogs_is_stalled(row) && !lacks_file);
 	const uint64_t values[] = {row->records, row->bytes, backlogs_oldest_seconds(row), row->in_flight, row->failed,
-		row->lost, row->fate == FATE_VANISHED || backlogs_is_stalled(row), row->members, row->is_archive, row->blocked};
+		row->lost, is_stalled, row->members, row->is_archive, row->blocked, lacks_file};
 
 	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");
@@ -191,6 +194,21 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 	exposition->item = memory_grow(exposition->item, &exposition->capacity, exposition->count + 1,
 		sizeof *exposition->item);
 	exposition->item[exposition->count++] = added;
+}
+
+void exposition_add_remote(struct exposition *exposition, const struct card *from, const struct report_backlog *backlog)
+{
+	const char *name = card_name(from, &backlog->stream);
+	char stream[ID_SHORT_SIZE], peer[ID_SHORT_SIZE];
+
+	backlogs_add(&exposition->backlogs, &from->peer, backlog);
+	struct backlog_row *row = &exposition->backlogs.row[exposition->backlogs.count - 1];
+
+	id_format_short(&backlog->stream, stream);
+	id_format_short(&from->peer, peer);
+	snprintf(row->name, sizeof row->name, "%s", name ? name : stream);
+	snprintf(row->detail, sizeof row->detail, "%s", from->host ? from->host : peer);
+	row->stream = id_derive(&backlog->stream, bytes_of_text(row->detail));
 }
 
 void exposition_fini(struct exposition *exposition)
@@ -288,6 +306,8 @@ static void print_backlog_labels(const struct catalog *catalog, const struct bac
 	print_label(",group", bytes_of_text(row->label[0] ? row->label : group), out);
 	if (row->kind != BACKLOG_GROUP)
 		print_label(",kind", bytes_of_text(backlogs_kind_word(row->kind)), out);
+	else if (row->detail[0])
+		print_label(",host", bytes_of_text(row->detail), out);
 	putc('}', out);
 }
 

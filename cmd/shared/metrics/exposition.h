@@ -22,6 +22,8 @@ struct exposition {                 /* zero-initialised: empty */
 void exposition_add(void *self, const struct id *peer, const struct report_item *item);
 /* card: of that node, for the names. The backlog is summed for each stream and consumer group, and named from the catalog. */
 void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out);
+/* Copies a consumer group of another host. Its series get the label `host`, and stay out of the sums of this host. */
+void exposition_add_remote(struct exposition *exposition, const struct card *from, const struct report_backlog *backlog);
 void exposition_fini(struct exposition *exposition);
 
 #endif

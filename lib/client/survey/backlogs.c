@@ -166,6 +166,29 @@ bool backlogs_is_finished(const struct backlog_row *row)
 	return row->fate == (row->kind == BACKLOG_FILE ? FATE_VANISHED : FATE_LEFT); /* a vanished follower has a spool */
 }
 
+/* Whether another holder of the stream has used the same host and directory since. */
+static bool has_successor(const struct backlog_row *row, const struct backlog_row *rows, size_t count)
+{
+	for (const struct backlog_row *other = rows; row->label[0] && other < rows + count; other++)
+		if (other->kind == row->kind && other->version > row->version && id_equal(&other->stream, &row->stream) &&
+			strcmp(other->label, row->label) == 0)
+			return true;
+	return false;
+}
+
+static void mark_replaced(struct backlog_row *rows, size_t count)
+{
+	for (struct backlog_row *row = rows; row < rows + count; row++) {
+		if (row->fate == FATE_PRESENT || backlogs_is_finished(row) || !has_successor(row, rows, count))
+			continue;
+		row->stall = STALL_NONE;
+		if (row->kind == BACKLOG_FILE)
+			row->fate = FATE_VANISHED; /* only its gaps still count */
+		else if (row->fate == FATE_VANISHED || row->records > 0)
+			row->fate = FATE_REPLACED;
+	}
+}
+
 void backlogs_sum(struct backlogs *backlogs)
 {
 	size_t kept = 0;
@@ -176,6 +199,8 @@ void backlogs_sum(struct backlogs *backlogs)
 			add_up(&backlogs->row[kept - 1], &backlogs->row[i]);
 		else
 			backlogs->row[kept++] = backlogs->row[i];
+	if (kept > 0)
+		mark_replaced(backlogs->row, kept);
 	backlogs->count = 0;
 	for (size_t i = 0; i < kept; i++)
 		if (!backlogs_is_finished(&backlogs->row[i]))

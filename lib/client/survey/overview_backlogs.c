@@ -37,6 +37,8 @@ static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
 	"start it again, or if it is gone for good, " NODE_DISMISS};
+static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
+	"start its publisher with the former data directory, or " NODE_DISMISS};
 static const struct problem_kind ended = {"stalled", OVERVIEW_DEGRADED,
 	"remove the cause and start it again, or " NODE_DISMISS};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY,
@@ -205,6 +207,8 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 		snprintf(waiting, sizeof waiting, ", with %" PRIu64 " record%s waiting", count, plural(count));
 	if (row->fate == FATE_VANISHED && row->kind == BACKLOG_SPOOL)
 		overview_add_problem(overview, &vanished, "the publisher of %s has vanished%s", subject, waiting);
+	else if (row->fate == FATE_REPLACED)
+		overview_add_problem(overview, &replaced, "%s may have lost records: it was replaced%s", subject, waiting);
 	else if (backlogs_is_stalled(row))
 		overview_add_problem(overview,
 			row->fate == FATE_PRESENT || row->stall == STALL_LONG_LINE ? &stalls[row->stall].kind : &ended,

@@ -56,6 +56,8 @@ static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
 	"read the log of its leader, and restart the standbys one at a time"};
 static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
 	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
+static const struct problem_kind needed_voter = {"voter-down", OVERVIEW_DEGRADED,
+	"start it; a voter cannot be removed without a quorum"};
 static const struct problem_kind former_voter = {"voter-down", OVERVIEW_DEGRADED,
 	"another node of that host is up; start this one, or if it is gone, run 'mosaik node remove ID' with its id"};
 static const struct problem_kind unserved = {"voter-down", OVERVIEW_DEGRADED,
@@ -815,6 +817,8 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 			overview_node_label(&node->peer, node->host, who), store_label(impaired->first, store), more);
 		return;
 	}
+	if (kind == &voter_down && impaired->first->status.health.level == HEALTH_DOWN)
+		kind = &needed_voter;
 	if (kind == &voter_down && is_host_up(overview, node->host))
 		kind = &former_voter;
 	overview_add_problem(overview, kind, "%s %s, which affects %s%s", overview_node_label(&node->peer, node->host, who),

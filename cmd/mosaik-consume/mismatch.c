@@ -12,6 +12,8 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 					 "use -F raw for an exact copy",
 		[FORM_DROPS_LINE_FEEDS] = "was sent as lines, so the output lacks their line feeds; "
 					  "for an exact copy, give -F raw to the producer too",
+		[FORM_DROPS_NULS] = "was sent with -F null, so the output lacks its NUL bytes; "
+				    "for an exact copy, give -F raw to the producer too",
 		[FORM_MAY_ADD_LINE_FEEDS] = "has records that are not lines of text, and the output adds a line feed to each; "
 					    "use -F raw on both sides for an exact copy, or -F lines to confirm",
 		[FORM_MAY_DROP_LINE_FEEDS] = "looks like lines, and the output has no line feeds between them; "

@@ -11,6 +11,7 @@
 #include "disk/journal/journal_rekey.h"
 
 #define IN_FLIGHT_MAX 4096 /* maximum number of records in flight from one producer */
+#define ABSENT_AFTER 10000 /* msec without a first producer until a warning, unless -w is shorter */
 
 struct collector_link {
 	struct blob *origin; /* for records that have none yet */
@@ -54,10 +55,14 @@ void collector_open(struct collector *collector, struct spool *spool, struct ses
 		.room = IN_FLIGHT_MAX,
 		.from = {.kind = ORIGIN_OLDEST},
 		.label = collector->label,
+		.wants_about = true,
 		.wants_stamps = true,
 		.rejoins = true};
 	char peer[ID_SHORT_SIZE];
 
+	msec wait = settings->common.has_wait ? msec_min(settings->common.wait, ABSENT_AFTER) : ABSENT_AFTER;
+	collector->absent_at = settings->collect ? session->started_at + wait : MSEC_NEVER;
+	collector->source = settings->collect;
 	collector->spool = spool;
 	collector->session = session;
 	id_format_short(&session->identity.public_key, peer);
@@ -85,6 +90,11 @@ static void take_batch(struct collector *collector, struct collector_link *link,
 		.credit = blob_size(fact->message),
 		.received = link->received += fact->count};
 
+	if (fact->about.forms.form == RECORD_FORM_RAW && !collector->has_warned_of_raw) {
+		warn("stream '%s' was sent with -F raw, which a collector does not pass on; its consumers need -F raw",
+			collector->source);
+		collector->has_warned_of_raw = true;
+	}
 	memcpy(batch.records->data + batch.records->end, fact->records.data, fact->records.size);
 	batch.records->end += fact->records.size;
 	batch.stamp.again = fact->again > fact->sequence;
@@ -97,6 +107,7 @@ static void open_link(struct collector *collector, const struct streams_fact *fa
 	struct collector_link *link = memory_new(sizeof *link);
 	struct blob *claim = stamp_origin_new(&fact->peer, session_host_of(collector->session, &fact->peer));
 
+	collector->absent_at = MSEC_NEVER;
 	link->origin = with_source(claim, fact);
 	blob_drop(claim);
 	number_table_put(&collector->links, fact->link, link);
@@ -170,6 +181,10 @@ void collector_turn(struct collector *collector, msec now, uint64_t synced)
 
 	if (!collector->consumer)
 		return;
+	if (now >= collector->absent_at) {
+		warn("--collect: no producer of stream '%s' has connected; waiting for one", collector->source);
+		collector->absent_at = MSEC_NEVER;
+	}
 	while (!collector->is_stopping && spool_has_room(collector->spool, false) &&
 		queue_take(&collector->arrived, &batch, sizeof batch)) {
 		struct collector_link *link = number_table_get(&collector->links, batch.link);

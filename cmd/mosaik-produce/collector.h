@@ -18,6 +18,9 @@ struct collector {
 	struct queue arrived;      /* struct collector_batch: waiting for room in the journal */
 	struct queue unsynced;     /* struct collector_batch, without records */
 	uint64_t records, bytes;   /* written so far */
+	const char *source;        /* the collected stream */
+	msec absent_at;            /* when to warn that no producer has connected; MSEC_NEVER: not at all */
+	bool has_warned_of_raw;
 	bool is_stopping;
 };
 

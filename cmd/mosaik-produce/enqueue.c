@@ -29,7 +29,7 @@ struct enqueue {
 	int signals;           /* a signalfd */
 	int died_of;
 	uint64_t long_warned;
-	bool has_ended;
+	bool has_read, has_ended;
 };
 
 static msec monotonic(void)
@@ -111,6 +111,9 @@ static int fill(struct enqueue *enqueue)
 		report("stdin", NULL, "cannot read stdin: %s; " NOTHING, strerror(errno));
 		return EXIT_IO;
 	}
+	if (size > 0 && !enqueue->has_read)
+		settings_check_input(enqueue->settings, bytes_of(space, (size_t)size));
+	enqueue->has_read |= size > 0;
 	if (size > 0)
 		record_reader_filled(enqueue->reader, (size_t)size);
 	enqueue->has_ended = size == 0;

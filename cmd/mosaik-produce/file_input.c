@@ -75,12 +75,12 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		break;
 	case FOLLOWER_VANISHED:
 		warn("'%s' was deleted, compressed, moved away or linked to another file: any lines after byte %" PRIu64
-		     " were not read, nor any later file that went the same way",
+		     " were not read, nor any later file that went the same way; a replacement is read from its start",
 			notice->path, notice->offset);
 		break;
 	case FOLLOWER_TRUNCATED:
 		warn("'%s' was truncated or rewritten, and has no readable copy: any old lines after byte %" PRIu64
-		     " were not read",
+		     " were not read, and any that it kept are sent again",
 			notice->path, notice->offset);
 		break;
 	case FOLLOWER_UNMATCHED:
@@ -96,6 +96,9 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		warn("a rotation of '%s' left no readable copy: any lines that were rotated away "
 		     "while this producer was stopped or paused were not read",
 			notice->path);
+		break;
+	case FOLLOWER_REWRITTEN:
+		warn("'%s' was replaced and is read from its start: any lines that it kept are sent again", notice->path);
 		break;
 	case FOLLOWER_UTF16:
 		warn("'%s' is UTF-16, and is sent without conversion, so its records are not lines of text; "

@@ -179,6 +179,8 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	most = is_stopping ? 1 : most;
 	status = input_read(intake->input, space, room < most ? room : most, &size);
 	if (status == STDIO_OK) {
+		if (!intake->has_read)
+			settings_check_input(intake->settings, bytes_of(space, size));
 		if (intake->tee && intake->tee->output)
 			output_put(intake->tee->output, bytes_of(space, size));
 		warn_of_utf16(intake, bytes_of(space, size));

@@ -417,6 +417,8 @@ static msec deadline(void *self)
 	msec now = runtime_now(produce->session->runtime);
 	msec due = msec_min(produce->session->stats_due, publisher_deadline(&produce->publisher, now));
 
+	if (produce->hub.absent_at > now)
+		due = msec_min(due, produce->hub.absent_at);
 	if (produce->intake.stop_by > now)
 		due = msec_min(due, produce->intake.stop_by);
 	due = msec_min(due, msec_min(file_input_deadline(&produce->file_input), spool_report_deadline(&produce->report)));

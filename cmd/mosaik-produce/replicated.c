@@ -303,7 +303,7 @@ static void turn(struct publication *self, msec now)
 static msec deadline(const struct publication *self, msec now)
 {
 	const msec due[] = {self->intake.stop_by, self->forwarder.appender.progress_at + OUTAGE_WARNING, self->stop_at,
-		gives_up_at(self), spool_report_deadline(&self->report)};
+		gives_up_at(self), spool_report_deadline(&self->report), self->collector.absent_at};
 	msec first = forwarder_deadline(&self->forwarder, now);
 
 	for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)

@@ -8,10 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "core/base/one_line.h"
 #include "disk/inotify/watched_files.h"
 #include "streams/replica/stream_batch.h"
 
+#define TEXT_SAMPLE 4096 /* bytes at the start of the input in which a NUL means binary data */
 #define FIELD(member, type) OPTION_FIELD(struct produce_settings, member, type)
 
 #define MIN_CONSUMERS_DEFAULT 1
@@ -126,6 +129,33 @@ static void read_keep(struct produce_settings *settings)
 		usage_error("--keep %s needs --data DIR; without it, give a size such as 64M", text);
 }
 
+void settings_check_input(const struct produce_settings *settings, struct bytes start)
+{
+	if (!is_utf16(start) && memchr(start.data, '\0', start.size < settings->text_sample ? start.size : settings->text_sample))
+		refuse_or_warn("the input has NUL bytes, but is split into lines; use -F raw on both sides for an exact copy, "
+			"-0 for records that end with NUL, or -F lines to confirm");
+}
+
+/* A file is checked before a consumer connects, and a pipe at its first read. */
+static void check_stdin(struct produce_settings *settings)
+{
+	const char *variable = getenv("MOSAIK_FRAMING");
+	uint8_t start[TEXT_SAMPLE];
+
+	if (settings->message || settings->collect || settings->files.count > 0 || settings->rewind || settings->delete_group ||
+		settings->common.framing != FRAMING_LINES || (variable && *variable) || options_was_typed(&command, &settings->common, "framing"))
+		return;
+	settings->text_sample = TEXT_SAMPLE;
+	off_t offset = lseek(STDIN_FILENO, 0, SEEK_CUR);
+	struct stat about;
+	bool is_file = offset >= 0 && fstat(STDIN_FILENO, &about) == 0 && about.st_size > 0;
+	ssize_t size = is_file ? pread(STDIN_FILENO, start, sizeof start, offset) : 0;
+	if (size > 0) {
+		settings_check_input(settings, bytes_of(start, (size_t)size));
+		settings->text_sample = 0;
+	}
+}
+
 void settings_read(struct produce_settings *settings)
 {
 	/* A collector spools a longer record and stops there. If it refused the record, the source would drop it. */
@@ -136,6 +166,7 @@ void settings_read(struct produce_settings *settings)
 	read_keep(settings);
 	read_choices(settings);
 	read_rate(settings);
+	check_stdin(settings);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)
 		settings->linger = LINGER_DEFAULT;
@@ -172,6 +203,18 @@ void settings_compile_join(const struct produce_settings *settings, regex_t *out
 			usage_error("--join: extended regular expressions have no \\%c; use [0-9], [^0-9] or \\s", at[1]);
 }
 
+static void check_exclusion(const char *pattern)
+{
+	const char *any = strstr(pattern, ".*");
+	struct stat about;
+
+	if (pattern[0] == '^' || strpbrk(pattern, "$|") || strstr(pattern, "\\.") || strstr(pattern, ".+") || strstr(pattern, "**/") ||
+		(any == pattern && isalnum((unsigned char)any[2])))
+		refuse_or_warn("--exclude: '%s' is read as a shell pattern such as '*debug.log', without regular expressions or **", pattern);
+	else if (!strchr(pattern, '/') && stat(pattern, &about) == 0 && S_ISDIR(about.st_mode))
+		refuse_or_warn("--exclude: '%s' matches only file names; write '%s/' for the directory", pattern, pattern);
+}
+
 static void check_files(const struct produce_settings *settings)
 {
 	const struct common *common = &settings->common;
@@ -183,6 +226,8 @@ static void check_files(const struct produce_settings *settings)
 		return;
 	if (settings->with_filename && settings->max_record < FOLLOWER_NAMED_MIN)
 		usage_error("--with-filename needs a --max-record of at least 8K, because the name is part of each record");
+	for (size_t i = 0; i < settings->exclusions.count; i++)
+		check_exclusion(settings->exclusions.text[i]);
 	if (settings->join) {
 		regex_t join;
 

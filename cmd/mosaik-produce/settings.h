@@ -42,6 +42,7 @@ struct produce_settings {
 	const char *rate_text;         /* NULL: none */
 	struct rate rate;              /* from it */
 	bool replicated, resend;
+	size_t text_sample;            /* bytes of stdin that settings_check_input has yet to examine */
 	bool tee;
 	bool replies;                  /* print what consumers answer */
 	uint64_t retry;                /* tries of a record that consumers with --as fail at */
@@ -63,6 +64,8 @@ static inline bool settings_keep(const struct produce_settings *settings)
 
 /* To be called after the options are parsed: interprets their texts. Exits with 64 if one is invalid. */
 void settings_read(struct produce_settings *settings);
+/* Calls refuse_or_warn if the first bytes of stdin are binary and no framing was chosen. */
+void settings_check_input(const struct produce_settings *settings, struct bytes start);
 /* Compiles --join, or exits with status 64. The caller calls regfree. */
 void settings_compile_join(const struct produce_settings *settings, regex_t *out);
 

@@ -121,8 +121,10 @@ has() { printf '%s\n' "$@" | cmp - out; }
 @test "records have their file's name and their stack trace, without old or excluded lines" {
 	echo old | tee app.log >debug.log
 	ready mosaik-consume -0 --as archive logs >out
-	start --file '*.log' --exclude 'debug*' --exclude ./trace.log --from-end --with-filename --join '^\s|^Caused by$'
-	echo excluded | tee trace.log >>debug.log
+	mkdir old
+	start --file '*.log' --file '*/*.log' --exclude old/ --exclude 'debug*' --exclude ./trace.log \
+		--from-end --with-filename --join '^\s|^Caused by$'
+	echo excluded | tee trace.log old/a.log >>debug.log
 	cat >>app.log <<<$'error\n\tat main\nCaused by\r\nnext'
 	printf '%s/app.log\t%s\0' "$(pwd -P)" $'error\n\tat main\nCaused by\r' "$(pwd -P)" next >expected
 	eventually cmp expected out

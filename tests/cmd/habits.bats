@@ -105,12 +105,35 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	grep -q 'adds a line feed' said
 	transfer lines -F raw
 	grep -q 'was sent as lines' said
+	transfer null -F raw
+	grep -q 'lacks its NUL bytes' said
 	transfer lines
 	grep -q 'not lines of text' said
 	mosaik-produce --data d --enqueue -F raw spooled <photo
 	ready mosaik-produce --data d spooled </dev/null
 	mosaik-consume -e spooled >copy 2>said
 	grep -q 'not lines of text' said
+}
+
+@test "binary input without -F, and an --exclude that is no shell pattern, are ambiguous" {
+	printf 'a\0b' >photo
+	run -64 at_terminal 'mosaik-produce s <photo'
+	[[ $output == *'-F raw on both sides'* ]]
+	run -64 at_terminal 'cat photo | mosaik-produce --min-consumers 0 s'
+	run -0 mosaik-produce --data d --enqueue s < <(cat photo)
+	[[ $output == *'has NUL bytes'* ]]
+	at_terminal 'mosaik-produce --data d --enqueue -F lines s <photo'
+	for pattern in 'debug\.log$' d; do
+		run -64 at_terminal "mosaik-produce --data d --file app.log --exclude '$pattern' s"
+		[[ $output == *"--exclude: '$pattern'"* ]]
+	done
+}
+
+@test "a collector reports an absent source, and a raw one" {
+	ready mosaik-produce --data d --collect source -w 0.1 s 2>said
+	eventually grep -q "no producer of stream 'source'" said
+	printf ab | mosaik-produce -F raw source
+	eventually grep -q 'consumers need -F raw' said
 }
 
 @test "a replicated stream knows which records are raw, also after a restart" {

@@ -462,6 +462,16 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 
 static const struct seed_runner runner = {run_seed, SEEDS, counter_name, COUNTERS};
 
+static void the_first_rotations_into_an_olddir_lose_and_repeat_nothing(void **state)
+{
+	static const uint64_t seed[] = {910160, 910307, 920225, 920766, 930217};
+	uint64_t count[COUNTERS] = {0};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof seed / sizeof seed[0]; i++)
+		assert_null(run_seed(seed[i], false, count));
+}
+
 static void the_default_seeds_pass(void **state)
 {
 	char name[] = "follower_test", *argv[] = {name, NULL};
@@ -472,7 +482,8 @@ static void the_default_seeds_pass(void **state)
 
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
+		cmocka_unit_test(the_first_rotations_into_an_olddir_lose_and_repeat_nothing)};
 
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

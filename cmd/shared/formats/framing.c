@@ -61,6 +61,8 @@ enum record_form framing_form(enum framing framing)
 {
 	if (framing == FRAMING_LINES)
 		return RECORD_FORM_LINES;
+	if (framing == FRAMING_NULL)
+		return RECORD_FORM_NULL;
 	return framing == FRAMING_RAW ? RECORD_FORM_RAW : framing == FRAMING_WHOLE ? RECORD_FORM_WHOLE : RECORD_FORM_DELIMITED;
 }
 

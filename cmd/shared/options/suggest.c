@@ -17,7 +17,7 @@ struct habit {
 
 static const struct habit verb_habits[] = {
 	{"mosaik mosaik-stream", "tail last head", "'mosaik consume --last 10 STREAM'"},
-	{"mosaik", "send cp recv receive", "'mosaik produce -F raw STREAM <FILE' and 'mosaik consume -e STREAM >COPY'"},
+	{"mosaik", "send cp recv receive", "'mosaik produce -F raw STREAM <FILE' and 'mosaik consume -e -F raw STREAM >COPY'"},
 	{"mosaik mosaik-stream", "produce send pub publish write append",
 		"'mosaik produce STREAM', with -F raw for a file, or --replicated for a replicated stream"},
 	{"mosaik mosaik-stream", "consume recv receive sub subscribe read cat", "'mosaik consume STREAM'"},

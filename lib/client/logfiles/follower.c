@@ -87,8 +87,11 @@ bool follower_matches(const char *const *pattern, size_t count, const char *path
 
 static bool is_excluded(const struct follower_options *options, const char *path)
 {
-	return follower_matches(options->exclusion, options->exclusions, path) ||
-		follower_matches(options->exclusion, options->exclusions, rotated_name_base(path));
+	for (size_t i = 0; i < options->exclusions; i++)
+		if (options->exclusion[i][0] == '/' &&
+			fnmatch(options->exclusion[i], path, FNM_PATHNAME | FNM_PERIOD | FNM_LEADING_DIR) == 0)
+			return true;
+	return follower_matches(options->exclusion, options->exclusions, rotated_name_base(path));
 }
 
 bool follower_wants(const struct follower *follower, const char *path)
@@ -177,8 +180,7 @@ bool follower_notice_is_gap(enum follower_long on_long, const struct follower_no
 {
 	if (notice->kind == FOLLOWER_LONG_LINE)
 		return on_long == FOLLOWER_LONG_SKIP;
-	return !notice->is_lasting && notice->kind != FOLLOWER_UNMATCHED && notice->kind != FOLLOWER_UNANCHORED &&
-		notice->kind != FOLLOWER_UTF16;
+	return !notice->is_lasting && notice->kind != FOLLOWER_REWRITTEN && notice->kind != FOLLOWER_UTF16;
 }
 
 static void add_lag(struct follower *follower, struct followed *file, struct follower_backlog *backlog)

@@ -36,10 +36,11 @@ enum follower_notice_kind {
 	FOLLOWER_VANISHED, /* anything after `offset` was not read */
 	FOLLOWER_TRUNCATED, /* the same, and no copy was found */
 	FOLLOWER_LONG_LINE, /* at `offset` */
-	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name has an unknown form, so it is not read */
+	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name or directory is unknown, so it is not read */
 	FOLLOWER_UNANCHORED, /* a log without a position or a known rotation was written during a stop */
 	FOLLOWER_UNVERIFIED, /* a rotation during a stop or pause would have left no trace */
-	FOLLOWER_UTF16 /* the file is still split at each byte 10 */
+	FOLLOWER_UTF16, /* the file is still split at each byte 10 */
+	FOLLOWER_REWRITTEN /* a file with other content has replaced the log, and is read from its start */
 };
 
 struct follower_notice {
@@ -66,7 +67,8 @@ struct follower_options {
 	bool has_lost_positions; /* the patterns may have been used before, so no rotated file is skipped */
 	bool starts_at_end; /* skip the lines that exist when a pattern is first used */
 	bool adds_names; /* each record starts with the path of its log and a tab */
-	const char *const *exclusion; /* patterns of logs to ignore; one without a slash applies to the file name */
+	const char *const
+		*exclusion; /* patterns of logs or directories to ignore; one without a slash applies to the file name */
 	size_t exclusions;
 	bool (*joins)(void *listener, struct bytes line); /* whether the line continues a record; NULL: none does */
 };

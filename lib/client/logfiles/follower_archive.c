@@ -168,7 +168,7 @@ static bool is_short_copy(const struct directory_scan *scan, const struct follow
 	}
 	position.modified = UINT64_MAX;
 	return old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) == 0 && time < known + PACK_WITHIN &&
-		(time >= known || archive->packing == PACKING_NEW) &&
+		(time >= known || archive->packing == PACKING_NEW || archive->role == NAME_OTHER) &&
 		!lists_archive(scan, old->origin, previous + 1, time - 1) &&
 		follower_is_short_copy(scan->follower, archive, &position);
 }

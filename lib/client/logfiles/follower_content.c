@@ -1,5 +1,6 @@
 /* follower_content.c - compares files with positions and with each other, by samples from both ends. */
 #include "client/logfiles/follower_internal.h"
+#include "client/logfiles/rotated_name.h"
 
 #define HOLE_MIN 4 /* bytes; fewer NUL bytes can begin a character of UTF-16 or UTF-32 */
 
@@ -171,4 +172,18 @@ bool follower_is_noise(struct follower *follower, int handle)
 		occurs[byte] = true;
 	}
 	return high > data.size / 3 && controls > data.size / 25 && values > UINT8_MAX / 2;
+}
+
+bool follower_path_continues(struct follower *follower, const char *path, const struct file_position *position)
+{
+	const struct follower_options *options = &follower->options;
+	int handle;
+
+	if (position->offset == 0 || options->ops->open(options->files, path, &handle) != 0)
+		return false;
+	bool continues = (!rotated_name_is_gzip(path) || options->ops->unpack(options->files, handle) == 0) &&
+		follower_continues(follower, handle, position);
+	options->ops->close(options->files, handle);
+	follower->error = 0; /* the scan reports it */
+	return continues;
 }

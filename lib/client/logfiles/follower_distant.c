@@ -7,21 +7,6 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
-#define CREATE_WITHIN 1000000000 /* nanoseconds from the rename of a log to the creation of the next one */
-
-static bool was_replaced_by_copy(struct follower *follower, const struct followed *file)
-{
-	const struct follower_options *options = &follower->options;
-	int handle;
-
-	if (file->position.offset == 0 || options->ops->open(options->files, file->path, &handle) != 0)
-		return false;
-	bool continues = follower_continues(follower, handle, &file->position);
-	options->ops->close(options->files, handle);
-	follower->error = 0; /* the scan reports it */
-	return continues;
-}
-
 /* Counts the listed rotated files of the log that were written at or after this time. */
 static size_t generations_since(const struct directory_scan *scan, const char *log, uint64_t time)
 {
@@ -40,7 +25,7 @@ static bool needs_search(const struct directory_scan *scan, const struct followe
 	const struct scanned_name *name = follower_find_name(scan, &file->facts);
 	if (!name)
 		return generations_since(scan, file->origin, file->position.modified) == 0 &&
-			!was_replaced_by_copy(scan->follower, file);
+			!follower_path_continues(scan->follower, file->path, &file->position);
 	const struct file_facts *live = name->origin ? follower_facts_at(scan, file->origin) : NULL;
 	return live && live->born > name->listed.facts.changed &&
 		generations_since(scan, file->origin, name->listed.facts.modified) == 1;
@@ -59,7 +44,7 @@ static enum name_role role_for(const struct directory_scan *scan, const struct f
 	if (!renamed)
 		return file->position.offset >= FOLLOWER_SAMPLE ? NAME_OTHER : NAME_NONE;
 	bool lies_between = live && facts->owner == live->owner && facts->born >= renamed->listed.facts.changed &&
-		facts->changed <= live->born && live->born - facts->changed < CREATE_WITHIN;
+		facts->changed <= live->born && live->born - facts->changed < FOLLOWER_CREATE_WITHIN;
 	return lies_between ? NAME_ROTATED : NAME_NONE;
 }
 

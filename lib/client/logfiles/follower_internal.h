@@ -24,6 +24,7 @@
 #define FOLLOWER_SAMPLE FOLLOWER_READ_MIN /* bytes that are compared at each end of the part that was read */
 #define FOLLOWER_WINDOW ((size_t)64 * 1024) /* bytes in one read */
 #define FOLLOWER_SEARCH 200 /* msec until a second scan confirms that a file is gone; a listing can miss a renamed file */
+#define FOLLOWER_CREATE_WITHIN 1000000000 /* nanoseconds from the rename of a log to the creation of the next one */
 
 struct file_position {
 	uint64_t start; /* bytes of NUL before the first line */
@@ -101,10 +102,14 @@ struct follower {
 	size_t snapshot_size, changes_size; /* bytes of the last snapshot, and of what was stored after it */
 };
 
+/* Whether a file in an unknown directory belongs to the log whose rotated name it has. */
+enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK, EVIDENCE_ENOUGH };
+
 struct scanned_name {
 	struct listed_file listed;
 	enum name_role role;
 	char *origin; /* the matching path of which this is a rotated form; NULL: none */
+	enum origin_evidence evidence; /* EVIDENCE_WEAK: it is reported instead of read */
 	bool is_taken;
 	bool is_skipped; /* an archive whose time must be stored, so that no later scan reads it */
 };
@@ -150,6 +155,7 @@ bool follower_advance(struct follower *follower, int handle, struct bytes data, 
 struct file_position follower_end_of(struct follower *follower, const struct followed *file);
 struct file_position follower_after_last_line(struct follower *follower, const struct followed *file);
 bool follower_continues(struct follower *follower, int handle, const struct file_position *position);
+bool follower_path_continues(struct follower *follower, const char *path, const struct file_position *position);
 bool follower_is_short_copy(struct follower *follower, const struct followed *copy, const struct file_position *position);
 bool follower_is_prefix(struct follower *follower, const struct followed *part, const struct followed *whole);
 bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
@@ -160,6 +166,7 @@ char *follower_parent_directory(const char *path); /* of the file's directory, w
 const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log); /* NULL: it is missing */
 void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */
 void follower_adopt_names(struct directory_scan *scan); /* gives later generations of moved files the role NAME_ROTATED */
+void follower_adopt_olddirs(const struct directory_scan *scan); /* the same for moves that this scan has found */
 void follower_search(const struct directory_scan *scan, struct queue *out); /* appends struct scanned_name */
 /* Whether a file was created after `moved`, and before the file that now has the name of that log. */
 bool follower_lies_between(const struct directory_scan *scan, const struct followed *moved, const struct file_facts *facts);
@@ -207,6 +214,9 @@ void follower_check_chain(const struct directory_scan *scan, const struct follow
 void follower_check_gap(const struct follower *follower, const struct followed *file); /* after the files are placed */
 void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);
 void follower_check_interval(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
+void follower_check_numbers(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
+void follower_check_rewrite(const struct follower *follower, const struct followed *old); /* no file continues `old` */
+void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name);
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_unread(const struct directory_scan *scan, struct followed *file); /* after all archives of a scan */
 

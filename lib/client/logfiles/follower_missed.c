@@ -116,6 +116,83 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 	}
 }
 
+void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name)
+{
+	const struct follower *follower = scan->follower;
+	const struct listed_file *listed = &name->listed;
+
+	if (scan->is_stale || listed->facts.size == 0)
+		return;
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (file->id != 0 && strcmp(file->origin, name->origin) == 0 &&
+			rotated_name_shares_directory(file->path, listed->path) &&
+			file->position.modified <= listed->facts.modified)
+			return; /* follower_adopt_names covers it */
+	}
+	for (size_t i = 0; i < follower->files; i++)
+		if (strcmp(follower->file[i]->path, name->origin) == 0) /* so that it is reported once */
+			follower->file[i]->archived = u64_max(follower->file[i]->archived, listed->facts.modified);
+	notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+}
+
+/* sed -i and rsync write the new file before they delete the old one. */
+void follower_check_rewrite(const struct follower *follower, const struct followed *old)
+{
+	for (size_t i = 0; old->facts.is_deleted && old->position.offset > 0 && i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (file->state == FOLLOWED_NEW && file->facts.size > 0 && strcmp(file->path, old->path) == 0 &&
+			file->facts.born <= old->facts.changed && file->archived < old->position.modified)
+			notify(follower, FOLLOWER_REWRITTEN, file->path);
+	}
+}
+
+/* Numbers rise with age, as with logrotate, unless the times show the opposite. */
+static bool lacks_next_number(const struct directory_scan *scan, const struct followed *file)
+{
+	unsigned own = rotated_name_number(file->path, file->origin), highest = own;
+	bool has_lower = own <= 1, has_higher = false, newest_is_highest = false;
+
+	for (const struct scanned_name *name = scan->name; own > 0 && name < scan->name + scan->names; name++) {
+		unsigned number = name->origin && strcmp(name->origin, file->origin) == 0
+			? rotated_name_number(name->listed.path, file->origin)
+			: 0;
+		uint64_t time = name->listed.facts.modified;
+
+		if (number == 0 || number == own)
+			continue;
+		has_lower |= number == own - 1;
+		has_higher |= number == own + 1;
+		highest = number > highest ? number : highest;
+		newest_is_highest |= number > own ? time > file->facts.modified : time < file->facts.modified;
+	}
+	return newest_is_highest ? highest > own && !has_higher : !has_lower;
+}
+
+/* Only after a stop or pause, because a rotation in progress leaves a number unused for a moment. */
+void follower_check_numbers(const struct directory_scan *scan, const struct followed *file)
+{
+	const struct follower *follower = scan->follower;
+	bool is_new = file->id > scan->last_id; /* a new olddir takes up to three scans */
+	bool is_due = follower->scans == 1 || (follower->scans <= 3 && is_new) ||
+		(follower->was_paused && follower->last_id > scan->last_id);
+
+	if (!is_due || file->state != FOLLOWED_OPEN || file->is_finished || !follower_is_rotated(file) ||
+		!follower_matches(follower->known.item, scan->known, file->origin))
+		return;
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *next = follower->file[i];
+
+		if (next->id > file->id && next->id <= scan->last_id && !follower_is_separated(next) &&
+			strcmp(next->origin, file->origin) == 0)
+			return;
+	}
+	if (lacks_next_number(scan, file))
+		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
+}
+
 /* No scan saw the time between the log's removal and the creation of its present file, so other files may have had the name. */
 static bool has_gap_after(const struct follower *follower, const struct followed *file)
 {

@@ -137,30 +137,70 @@ static char *origin_by_example(const struct directory_scan *scan, const struct f
 	return NULL;
 }
 
+static void adopt_beside(const struct directory_scan *scan, const struct followed *moved)
+{
+	if (strcmp(moved->path, moved->origin) == 0 || !follower_wants(scan->follower, moved->origin))
+		return;
+	for (struct scanned_name *name = scan->name; name < scan->name + scan->names; name++) {
+		if (name->role != NAME_OTHER || !rotated_name_shares_directory(name->listed.path, moved->path))
+			continue;
+		char *origin = origin_by_example(scan, moved, &name->listed);
+		if (origin) {
+			memory_free(name->origin);
+			name->origin = origin;
+			name->role = NAME_ROTATED;
+		}
+	}
+}
+
 void follower_adopt_names(struct directory_scan *scan)
 {
-	for (size_t i = 0; i < scan->follower->files; i++) {
-		const struct followed *moved = scan->follower->file[i];
+	for (size_t i = 0; i < scan->follower->files; i++)
+		adopt_beside(scan, scan->follower->file[i]);
+}
 
-		if (strcmp(moved->path, moved->origin) == 0 || !follower_wants(scan->follower, moved->origin))
-			continue;
-		for (struct scanned_name *name = scan->name; name < scan->name + scan->names; name++) {
-			if (name->role != NAME_OTHER || !rotated_name_shares_directory(name->listed.path, moved->path))
-				continue;
-			name->origin = origin_by_example(scan, moved, &name->listed);
-			name->role = name->origin ? NAME_ROTATED : NAME_OTHER;
+/* By the next scan, a generation may be compressed, and would then look older than the positions. */
+void follower_adopt_olddirs(const struct directory_scan *scan)
+{
+	const struct follower *follower = scan->follower;
+
+	for (size_t i = 0; i < follower->files; i++)
+		if (follower->file[i]->review_scan > follower->scans && is_in_olddir(follower->file[i]))
+			adopt_beside(scan, follower->file[i]);
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *file = follower->file[i];
+		const struct scanned_name *name = file->role == NAME_OTHER ? follower_find_name(scan, &file->facts) : NULL;
+
+		if (name && name->role == NAME_ROTATED && file->state <= FOLLOWED_COPY) {
+			file->role = NAME_ROTATED;
+			follower_set_name(&file->origin, name->origin);
 		}
 	}
 }
 
 /* ---- unknown places ---- */
 
+static bool is_intact(struct follower *follower, const struct followed *file, const char *path)
+{
+	if (file->handle < 0)
+		return follower_path_continues(follower, path, &file->position);
+	bool continues = follower_continues(follower, file->handle, &file->position);
+	follower->error = 0; /* the scan reports it */
+	return continues;
+}
+
 static bool is_lost(const struct directory_scan *scan, const struct followed *file)
 {
 	if ((file->is_finished && !follower_is_in_transit(file)) || !follower_wants(scan->follower, file->origin))
 		return false;
-	return file->state == FOLLOWED_TRUNCATED ||
-		((file->state == FOLLOWED_MISSING || file->state == FOLLOWED_OPEN) && !follower_find_name(scan, &file->facts));
+	if (file->state != FOLLOWED_MISSING && file->state != FOLLOWED_OPEN)
+		return file->state == FOLLOWED_TRUNCATED;
+	const struct scanned_name *name = follower_find_name(scan, &file->facts);
+	if (!name)
+		return true;
+/* The copies must be listed by the scan that finds the truncation; afterwards they look older than the log. */
+	return file->position.offset > 0 && (file->handle < 0 || name->listed.facts.modified != file->position.modified) &&
+		!is_intact(scan->follower, file, follower_real_path(&name->listed));
 }
 
 /* Of a log whose way of rotation is still unknown. */
@@ -180,7 +220,7 @@ static bool was_written_unread(const struct directory_scan *scan, const struct f
 }
 
 /* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file nearby
- * counts as a generation, unless the log has a position and is known to rotate in its own directory. */
+ * may be a generation, unless the log has a position and is known to rotate in its own directory. */
 static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct file_facts *facts)
 {
 	uint64_t of_log = 0, of_all = 0;
@@ -227,6 +267,47 @@ static const char *unread_log_of(const struct directory_scan *scan, const char *
 	return NULL;
 }
 
+/* The log was renamed in its own directory. A later generation must have lived while no other file had the log's name. */
+static enum origin_evidence weigh_lifetime(const struct directory_scan *scan, const char *log, const struct file_facts *facts)
+{
+	const struct file_facts *live = follower_facts_at(scan, log);
+
+	if (!live || facts->owner != live->owner || facts->born >= live->born || facts->modified > live->born)
+		return EVIDENCE_NONE;
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+		if (name->origin && name->listed.facts.changed > facts->born && strcmp(name->origin, log) == 0)
+			return EVIDENCE_NONE;
+	return facts->changed <= live->born && live->born - facts->changed < FOLLOWER_CREATE_WITHIN ? EVIDENCE_ENOUGH
+												    : EVIDENCE_WEAK;
+}
+
+/* A position that has left the log's directory is sought by inode and content, and then shows where the later files are. */
+static enum origin_evidence weigh(const struct directory_scan *scan, const char *log, const struct listed_file *found,
+	bool is_below)
+{
+	struct follower *follower = scan->follower;
+	bool may_rotate_here = is_below;
+
+	for (size_t i = 0; i < follower->files; i++) {
+		const struct followed *file = follower->file[i];
+
+		if (strcmp(file->origin, log) != 0)
+			continue;
+		const struct scanned_name *name = follower_find_name(scan, &file->facts);
+		bool is_renamed = name && name->origin && strcmp(name->origin, log) == 0;
+
+		may_rotate_here &= !is_renamed;
+		if (strcmp(file->path, log) != 0 || file->state == FOLLOWED_GONE || file->position.offset == 0)
+			continue;
+		if (is_renamed)
+			return weigh_lifetime(scan, log, &found->facts);
+		bool shares_header = name && is_intact(follower, file, log) &&
+			follower_path_continues(follower, found->path, &file->position);
+		return shares_header ? EVIDENCE_ENOUGH : EVIDENCE_NONE;
+	}
+	return may_rotate_here ? EVIDENCE_ENOUGH : EVIDENCE_WEAK;
+}
+
 /* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
 static struct scanned_name classify_found(const struct directory_scan *scan, struct listed_file listed)
 {
@@ -236,12 +317,17 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 
 	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
+	enum origin_evidence evidence = EVIDENCE_NONE;
 	if (origin && is_unseen_generation(follower, origin, &listed.facts))
-		return (struct scanned_name){listed, NAME_ROTATED, .origin = origin};
+		evidence = weigh(scan, origin, &listed, !sibling);
+	if (evidence != EVIDENCE_NONE)
+		return (struct scanned_name){listed, evidence == EVIDENCE_ENOUGH ? NAME_ROTATED : NAME_OTHER, origin,
+			.evidence = evidence};
 	memory_free(origin);
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
-		bool may_be_short_copy = file->state == FOLLOWED_TRUNCATED && listed.facts.size < file->position.offset;
+		bool may_be_short_copy = listed.facts.size < file->position.offset &&
+			(file->state == FOLLOWED_TRUNCATED || follower_find_name(scan, &file->facts));
 
 		if ((listed.facts.modified >= file->position.modified || may_be_short_copy) &&
 			rotated_name_derives(listed.path, file->origin) && is_lost(scan, file))

@@ -275,9 +275,14 @@ void follower_place_new(const struct directory_scan *scan)
 	for (size_t i = 0; i < follower->files; i++) {
 		struct followed *old = follower->file[i];
 
-		if (needs_successor(old) && !hand_over(follower, now, old, false) && old->handle < 0)
+		if (!needs_successor(old) || hand_over(follower, now, old, false))
+			continue;
+		if (old->handle >= 0)
+			follower_check_rewrite(follower, old);
+		else
 			(void)hand_over(follower, now, old, true);
 	}
+	follower_adopt_olddirs(scan);
 	for (size_t i = 0; i < follower->files; i++)
 		if (is_unplaced(follower->file[i]))
 			admit(follower, now, follower->file[i]);

@@ -309,7 +309,9 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 
 static void note_unread(const struct directory_scan *scan, const struct scanned_name *name)
 {
-	if (!rotated_name_is_compressed(name->listed.path)) {
+	if (name->evidence == EVIDENCE_WEAK) {
+		follower_check_unproven(scan, name);
+	} else if (!rotated_name_is_compressed(name->listed.path)) {
 		if (name->role == NAME_OTHER && !name->is_taken && follower_find_name(scan, &name->listed.facts) == name)
 			follower_check_unmatched(scan, &name->listed);
 	} else if (rotated_name_is_gzip(name->listed.path) &&
@@ -320,6 +322,8 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 	} else if (name->role == NAME_MATCHED) {
 		follower_note_problem(scan->follower, scan->now,
 			(struct follower_notice){FOLLOWER_COMPRESSED, .path = follower_real_path(&name->listed)});
+		if (name->origin)
+			follower_check_archive(scan, &name->listed, name->origin);
 	} else if (name->origin) {
 		follower_check_archive(scan, &name->listed, name->origin);
 	}
@@ -356,6 +360,14 @@ static void check_pattern(const struct directory_scan *scan, const char *pattern
 	follower_store_pattern(scan->follower, pattern);
 }
 
+/* The next scan would take a file that was opened only for comparison as a generation. */
+static void drop_candidates(const struct directory_scan *scan)
+{
+	for (size_t i = 0; i < scan->follower->files; i++)
+		if (scan->follower->file[i]->state == FOLLOWED_NEW && scan->follower->file[i]->role == NAME_OTHER)
+			follower_close(scan->follower, scan->now, scan->follower->file[i], FOLLOWED_DROPPED);
+}
+
 size_t follower_scan(struct follower *follower, msec now)
 {
 	struct directory_scan scan = {.follower = follower,
@@ -375,6 +387,7 @@ size_t follower_scan(struct follower *follower, msec now)
 	for (size_t i = follower->files; i-- > 0;)
 		if (follower->file[i]->state == FOLLOWED_MISSING || follower->file[i]->state == FOLLOWED_GONE)
 			reopen(&scan, follower->file[i]);
+	follower_adopt_olddirs(&scan);
 	for (struct scanned_name *name = scan.name; name < scan.name + scan.names; name++) {
 		if (!name->is_taken && name->listed.error == 0 && follower_find_name(&scan, &name->listed.facts) == name)
 			open_new(&scan, name);
@@ -382,12 +395,14 @@ size_t follower_scan(struct follower *follower, msec now)
 			note_unreadable(&scan, name);
 	}
 	if (scan.is_stale) {
+		drop_candidates(&scan);
 		follower_scan_by(follower, 0);
 	} else {
 		follower_place_new(&scan);
 		for (size_t i = 0; i < follower->files; i++) {
 			follower_check_gap(follower, follower->file[i]);
 			follower_check_interval(&scan, follower->file[i]);
+			follower_check_numbers(&scan, follower->file[i]);
 			follower_check_chain(&scan, follower->file[i]);
 		}
 		follower_retire_old(follower, now);

@@ -137,6 +137,19 @@ bool rotated_name_derives(const char *path, const char *origin)
 		strncmp(name + stem + size - base_size, base + stem, base_size - stem) == 0;
 }
 
+unsigned rotated_name_number(const char *path, const char *origin)
+{
+	const char *name = rotated_name_base(path), *base = rotated_name_base(origin);
+	size_t stem = strncmp(name, base, strlen(base)) == 0 ? strlen(base) : (size_t)(rotated_name_extension(base) - base);
+	unsigned number = 0;
+
+	if (strncmp(name, base, stem) != 0 || name[stem] != '.')
+		return 0;
+	for (name += stem + 1; *name && strchr(DIGITS, *name) && number < 100; name++)
+		number = number * 10 + (unsigned)(*name - '0');
+	return !*name || (*name == '.' && !strchr(DIGITS, name[1])) ? number : 0;
+}
+
 int rotated_name_compare(const char *a, const char *b)
 {
 	size_t at = 0;

@@ -18,6 +18,7 @@ bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log
 bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all */
 bool rotated_name_is_compressed(const char *path);
 bool rotated_name_is_gzip(const char *path);
+unsigned rotated_name_number(const char *path, const char *origin); /* N of app.log.N or app.N.log, below 1000; 0: none */
 /* Negative if `a` is the older of two rotated forms of one name: it has the higher number or the earlier date. */
 int rotated_name_compare(const char *a, const char *b);
 

@@ -35,7 +35,9 @@ static size_t count_text_lines(struct bytes records)
 
 enum form_verdict record_form_judge(enum record_form sent, enum record_form output, struct bytes records)
 {
-	if (sent == RECORD_FORM_DELIMITED || output == RECORD_FORM_DELIMITED)
+	if (sent == RECORD_FORM_NULL)
+		return output == RECORD_FORM_RAW || output == RECORD_FORM_WHOLE ? FORM_DROPS_NULS : FORM_MATCHES;
+	if (sent == RECORD_FORM_DELIMITED || output == RECORD_FORM_NULL || output == RECORD_FORM_DELIMITED)
 		return FORM_MATCHES;
 	if (output == RECORD_FORM_LINES)
 		return sent == RECORD_FORM_RAW ? FORM_ADDS_LINE_FEEDS : FORM_MATCHES;
@@ -64,7 +66,7 @@ struct form_span record_form_get_span(struct cbor *in)
 	struct form_span span;
 
 	cbor_array_of(in, 3);
-	span.form = (enum record_form)cbor_uint_up_to(in, RECORD_FORM_DELIMITED);
+	span.form = (enum record_form)cbor_uint_up_to(in, RECORD_FORM_NULL);
 	span.first = cbor_uint(in);
 	span.end = cbor_uint(in);
 	return span;

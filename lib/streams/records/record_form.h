@@ -18,6 +18,7 @@ enum record_form {
 	RECORD_FORM_RAW, /* parts of a byte stream */
 	RECORD_FORM_WHOLE,
 	RECORD_FORM_DELIMITED, /* any other framing */
+	RECORD_FORM_NULL,
 	RECORD_FORM_MIXED
 };
 
@@ -32,6 +33,7 @@ enum form_verdict {
 	FORM_NEEDS_RAW, /* write the records without separators */
 	FORM_ADDS_LINE_FEEDS,
 	FORM_DROPS_LINE_FEEDS,
+	FORM_DROPS_NULS,
 	FORM_MAY_ADD_LINE_FEEDS,
 	FORM_MAY_DROP_LINE_FEEDS
 };

@@ -163,6 +163,55 @@ static void an_archive_with_a_rounded_time_repeats_no_line(void **state)
 	EXPECT_LATER("2|3|");
 }
 
+static void the_rotated_log_of_another_directory_is_not_read(void **state)
+{
+	const char *const name[] = {"/other/app.log.1", "/other/app-20261231.log", "/log/other/app.log.1"};
+
+	for (size_t i = 0; i < sizeof name / sizeof name[0]; i++) {
+		read_one_line_and_stop();
+		put(name[i], "foreign\n");
+		move(LOG, LOG ".1");
+		put(LOG, "2\n");
+		EXPECT_LATER("2|");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_missing_number_is_reported_once(void **state)
+{
+	for (int rises = 0; rises < 2; rises++) {
+		read_one_line_and_stop();
+		pack(LOG, rises ? LOG ".1.gz" : LOG ".3.gz");
+		put(rises ? LOG ".3" : LOG ".1", "3\n");
+		put(LOG, "4\n");
+		EXPECT_LATER("<unverified " LOG " 0>3|4|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_rewritten_log_is_reported(void **state)
+{
+	(void)state;
+	put(LOG, "1\n2\n");
+	EXPECT("1|2|");
+	put("/log/sed", "2\n");
+	move(LOG, "");
+	move("/log/sed", LOG);
+	EXPECT_LATER("<rewritten " LOG " 0>2|");
+}
+
+static void warnings_of_unread_lines_are_gaps(void **state)
+{
+	(void)state;
+	for (enum follower_notice_kind kind = FOLLOWER_COMPRESSED; kind <= FOLLOWER_REWRITTEN; kind++)
+		assert_int_equal(follower_notice_is_gap(FOLLOWER_LONG_SKIP, &(struct follower_notice){.kind = kind}),
+			kind < FOLLOWER_UTF16);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -176,6 +225,10 @@ int main(void)
 		TEST(a_switched_link_is_found_without_an_event_and_is_no_gap),
 		TEST(a_copy_that_is_older_than_its_unread_log_is_found_as_an_archive),
 		TEST(an_archive_with_a_rounded_time_repeats_no_line),
+		TEST(the_rotated_log_of_another_directory_is_not_read),
+		TEST(a_missing_number_is_reported_once),
+		TEST(a_rewritten_log_is_reported),
+		TEST(warnings_of_unread_lines_are_gaps),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

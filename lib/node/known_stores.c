@@ -382,16 +382,17 @@ bool known_stores_next_ended(const struct known_stores *known, size_t *at, struc
 	return false;
 }
 
-void known_stores_merge_ended(struct known_stores *known, const struct report_absent *item)
+void known_stores_merge_ended(struct known_stores *known, msec wall, const struct report_absent *item)
 {
 	struct seen_store *store = id_table_get(&known->stores, &item->id);
 
-	if (!store || store->fate == FATE_PRESENT || store->version.update > item->seen)
+	/* An entry without a revision is from the disk, which may be out of date. */
+	if (!store || (store->fate == FATE_PRESENT && store->revision != 0) || store->version.update > item->seen)
 		return;
 	if (item->fate == FATE_DISMISSED)
-		known_stores_dismiss(known, store->absent_since, &item->id, item->seen);
+		known_stores_dismiss(known, wall, &item->id, item->seen);
 	else if (item->fate == FATE_LEFT && store->fate == FATE_VANISHED)
-		set_fate(known, store, FATE_LEFT, store->absent_since);
+		set_fate(known, store, FATE_LEFT, wall);
 }
 
 /* ---- the stored forms ---- */

@@ -80,7 +80,7 @@ bool known_stores_is_expected(const struct seen_store *store); /* it is a named 
 void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen);
 /* Iterates, from *at = 0, over the dismissals and goodbyes that another node may have missed. *out borrows its name. */
 bool known_stores_next_ended(const struct known_stores *known, size_t *at, struct report_absent *out);
-void known_stores_merge_ended(struct known_stores *known, const struct report_absent *item);
+void known_stores_merge_ended(struct known_stores *known, msec wall, const struct report_absent *item);
 
 void known_stores_encode(const struct known_stores *known, const struct id *network, unsigned format, struct buffer *out);
 /* Reads either form, and adds the entries that `out` lacks, or none. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK. */

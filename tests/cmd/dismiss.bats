@@ -151,6 +151,7 @@ leave_failure() {
 	eventually mosaik-status stream "${kinds[@]}"
 	producer -i producer.key
 	for name in a b; do eventually grep -qa jobs $name/known-stores.2; done
+	cp b/known-stores.2 outdated
 	crash "$pid_wiped"
 	crash "$producer"
 	rm -r wiped spool
@@ -161,6 +162,7 @@ leave_failure() {
 	for kind in stream "${kinds[@]}"; do grep "^replaced: $kind '$kind' may have lost its data" status.err; done
 	stop "$pid_b"
 	for name in jobs stream "${kinds[@]}"; do mosaik-node dismiss "$name"; done
+	cp outdated b/known-stores.2 # as after a crash before its last write
 	daemon b -p "$at_a"
 	eventually has_replaced b 0
 	eventually omits '^replaced'

@@ -180,9 +180,9 @@ taken() {
 }
 
 @test "--stats: a run that is shorter than the interval has its line as well" {
-	ready mosaik-consume -e --stats s >out 2>consume.err
+	ready mosaik-consume -e --stats=1h s >out 2>consume.err
 	consumer=$pid
-	seq 5 | mosaik-produce --stats s 2>produce.err
+	seq 5 | mosaik-produce --stats=1h s 2>produce.err
 	status_of "$consumer"
 	[ "$(grep -c "stats records=5 " produce.err)" = 1 ]
 	[ "$(grep -c "stats records=5 " consume.err)" = 1 ]

@@ -48,16 +48,16 @@ _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 
 struct id spool_journal_id(const struct produce_settings *settings, const char *stream)
 {
-	struct id id;
-	enum error error = id_from_text(stream, &id);
-
-	ASSERT(error == OK);
-	return journal_rekey_id(&settings->common.network, &id);
+	return spool_label(settings, stream).journal;
 }
 
 struct journal_label spool_label(const struct produce_settings *settings, const char *stream)
 {
-	return (struct journal_label){settings->data, spool_journal_id(settings, stream), options_id("stream", stream)};
+	struct id id;
+	enum error error = id_from_text(stream, &id);
+
+	ASSERT(error == OK);
+	return (struct journal_label){settings->data, journal_rekey_id(&settings->common.network, &id), id};
 }
 
 static void key_path(const struct produce_settings *settings, const struct id *stream, char path[STORE_PATH_MAX])

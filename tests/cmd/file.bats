@@ -290,23 +290,21 @@ has() { printf '%s\n' "$@" | cmp - out; }
 }
 
 @test "100 idle files cause no system call between routine scans" {
-	local n before
+	local n
 	needs_strace
 	mkdir idle
 	for n in {1..100}; do echo "$n" >"idle/$n.log"; done
 	ready strace -D -y -o trace -e trace=%file,%desc,%statfs mosaik-produce --data data --file 'idle/*.log' --stats=100ms logs 2>stats
 	has_reports() { [ "$(grep -c "records=$1 " stats)" -ge "$2" ]; }
 	eventually has_reports 100 10
-	# A routine scan spoils one attempt. Polling would spoil all.
+	# The reports in the trace serve as a clock.
+	eventually awk '/\/idle/ { quiet = 0 } /write.*stats/ && ++quiet == 25 { found = 1 } END { exit !found }' trace
 	touches_only_the_written_file() {
-		before=$(grep -c /idle trace)
-		eventually has_reports "$n" $(($(grep -c "records=$n " stats) + 25))
-		[ "$(grep -c /idle trace)" = "$before" ] || return
 		echo more >>idle/57.log
-		eventually has_reports $((++n)) 1
-		[ "$(grep /idle trace | tail -n "+$((before + 1))" | grep -o '/idle[^>"]*' | sort -u)" = /idle/57.log ]
+		awk '/\/idle\/57/ { own = quiet > 0; next } /\/idle/ { own = quiet = 0 } /write.*stats/ && ++quiet >= 10 && own { found = 1 }
+			END { exit !found }' trace
 	}
-	touches_only_the_written_file || touches_only_the_written_file || touches_only_the_written_file
+	eventually touches_only_the_written_file
 }
 
 @test "positions of format 1 are opened" {

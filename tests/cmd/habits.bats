@@ -44,7 +44,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[[ $output == *'mosaik map serve m'* ]]
 	ready mosaik-consume other
 	run -69 mosaik-stream info s
-	[[ $output == *'serve s --data DIR --keep'* ]]
+	[[ $output == *'serve s -n '*' --data DIR --keep'* ]]
 }
 
 @test "a position without a unit is refused at a terminal, and causes a warning in a script" {

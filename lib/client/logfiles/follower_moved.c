@@ -198,7 +198,7 @@ static bool is_lost(const struct directory_scan *scan, const struct followed *fi
 	const struct scanned_name *name = follower_find_name(scan, &file->facts);
 	if (!name)
 		return true;
-/* The copies must be listed by the scan that finds the truncation; afterwards they look older than the log. */
+	/* The copies must be listed by the scan that finds the truncation; afterwards they look older than the log. */
 	return file->position.offset > 0 && (file->handle < 0 || name->listed.facts.modified != file->position.modified) &&
 		!is_intact(scan->follower, file, follower_real_path(&name->listed));
 }
@@ -282,11 +282,10 @@ static enum origin_evidence weigh_lifetime(const struct directory_scan *scan, co
 }
 
 /* A position that has left the log's directory is sought by inode and content, and then shows where the later files are. */
-static enum origin_evidence weigh(const struct directory_scan *scan, const char *log, const struct listed_file *found,
-	bool is_below)
+static enum origin_evidence weigh(const struct directory_scan *scan, const char *log, const struct listed_file *found)
 {
 	struct follower *follower = scan->follower;
-	bool may_rotate_here = is_below;
+	bool may_rotate_here = true;
 
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
@@ -319,7 +318,7 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 	memory_free(parent);
 	enum origin_evidence evidence = EVIDENCE_NONE;
 	if (origin && is_unseen_generation(follower, origin, &listed.facts))
-		evidence = weigh(scan, origin, &listed, !sibling);
+		evidence = weigh(scan, origin, &listed);
 	if (evidence != EVIDENCE_NONE)
 		return (struct scanned_name){listed, evidence == EVIDENCE_ENOUGH ? NAME_ROTATED : NAME_OTHER, origin,
 			.evidence = evidence};

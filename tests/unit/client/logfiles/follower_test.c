@@ -543,7 +543,7 @@ static void generations_that_may_have_passed_during_a_pause_are_read_or_reported
 	EXPECT("");
 	put("/old/app.log.1", "0\n");
 	put(LOG, "1\n");
-	EXPECT("<unmatched /old/app.log.1 0>1|");
+	EXPECT("0|1|");
 	move(LOG, "");
 	scene.files.clock += 1000000000;
 	put(LOG, "3\n");
@@ -635,7 +635,7 @@ static void an_empty_log_that_may_have_been_copied_far_away_is_reported(void **s
 	EXPECT_LATER("3|");
 }
 
-static void a_copy_in_a_sibling_directory_is_reported_if_the_log_was_empty_at_the_stop(void **state)
+static void a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop(void **state)
 {
 	(void)state;
 	put("/old/app.log.2", "before the first start\n");
@@ -644,7 +644,7 @@ static void a_copy_in_a_sibling_directory_is_reported_if_the_log_was_empty_at_th
 	stop();
 	put("/old/app.log.1", "1\n");
 	put(LOG, "2\n");
-	EXPECT_LATER("<unmatched /old/app.log.1 0>2|");
+	EXPECT_LATER("1|2|");
 }
 
 int main(void)
@@ -692,7 +692,7 @@ int main(void)
 		TEST(an_empty_log_that_is_copied_and_then_renamed_stays_in_order),
 		TEST(rotated_names_have_a_number_or_a_date),
 		TEST(an_empty_log_that_may_have_been_copied_far_away_is_reported),
-		TEST(a_copy_in_a_sibling_directory_is_reported_if_the_log_was_empty_at_the_stop),
+		TEST(a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -171,6 +171,14 @@ static void take_name(const struct directory_scan *scan, struct followed *file, 
 		follower_store_file(scan->follower, file);
 }
 
+/* Without content or a time of birth, only the unchanged time of a rotated file shows that its inode was not reused. */
+static bool may_be_reused(const struct followed *file, const struct listed_file *listed)
+{
+	return file->position.offset == 0 && file->facts.born == 0 &&
+		(listed->facts.modified != file->position.modified || strcmp(file->path, file->origin) == 0 ||
+			!rotated_name_derives(listed->path, file->origin));
+}
+
 static void reopen(struct directory_scan *scan, struct followed *file)
 {
 	struct follower *follower = scan->follower;
@@ -186,14 +194,12 @@ static void reopen(struct directory_scan *scan, struct followed *file)
 		name->is_taken = true;
 		return;
 	}
-	/* Without content or a time of birth, nothing would reveal that the inode was reused. */
-	if (file->position.offset == 0 && file->facts.born == 0 &&
-		follower_newest_archive(scan, file->origin) >= file->position.modified) {
+	if (may_be_reused(file, &name->listed) && follower_newest_archive(scan, file->origin) >= file->position.modified) {
 		file->facts.inode = 0;
 		file->is_finished = true; /* no warning is due unless an archive takes over */
 		return;
 	}
-	if (file->position.offset == 0 && file->facts.born == 0 && strcmp(file->origin, name->listed.path) != 0) {
+	if (may_be_reused(file, &name->listed) && strcmp(file->origin, name->listed.path) != 0) {
 		follower_close(follower, scan->now, file, FOLLOWED_DROPPED);
 		return;
 	}

@@ -151,6 +151,29 @@ static void a_copy_that_is_older_than_its_unread_log_is_found_as_an_archive(void
 	EXPECT_LATER("1|");
 }
 
+static void an_unread_file_that_is_being_compressed_at_a_restart_is_read_once(void **state)
+{
+	(void)state;
+	scene.files.lacks_birth_times = true;
+	follow_one_rename(LOG ".3");
+	stop();
+	move(LOG, LOG ".2");
+	const struct sim_file *source = put(LOG ".1", "3\n");
+	bool is_snapshot;
+	put(LOG, "");
+	run_for(0);
+	follower_turn(scene.follower, scene.now);
+	buffer_append(&scene.stored, follower_take_changes(scene.follower, &is_snapshot));
+	stop();
+	struct sim_file *archive = copy_file(LOG ".1", LOG ".1.gz");
+	archive->is_gzip = true;
+	archive->modified = source->modified;
+	assert_string_equal(run_for(50), "3|");
+	stop();
+	move(LOG ".1", "");
+	EXPECT_LATER("");
+}
+
 static void an_archive_with_a_rounded_time_repeats_no_line(void **state)
 {
 	(void)state;
@@ -224,6 +247,7 @@ int main(void)
 		TEST(a_generation_in_a_new_olddir_is_read_or_reported),
 		TEST(a_switched_link_is_found_without_an_event_and_is_no_gap),
 		TEST(a_copy_that_is_older_than_its_unread_log_is_found_as_an_archive),
+		TEST(an_unread_file_that_is_being_compressed_at_a_restart_is_read_once),
 		TEST(an_archive_with_a_rounded_time_repeats_no_line),
 		TEST(the_rotated_log_of_another_directory_is_not_read),
 		TEST(a_missing_number_is_reported_once),

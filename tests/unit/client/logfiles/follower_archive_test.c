@@ -201,6 +201,20 @@ static void the_rotated_log_of_another_directory_is_not_read(void **state)
 	}
 }
 
+static void another_directory_is_not_read_if_the_unread_log_was_compressed_in_its_own(void **state)
+{
+	(void)state;
+	put(LOG ".2.gz", "old\n")->is_gzip = true;
+	put(LOG, "");
+	EXPECT("");
+	stop();
+	put("/other/app.log.1.gz", "foreign\n")->is_gzip = true;
+	put(LOG, "1\n");
+	pack(LOG, LOG ".1.gz");
+	put(LOG, "2\n");
+	EXPECT_LATER("<unmatched /other/app.log.1.gz 0>1|2|");
+}
+
 static void a_missing_number_is_reported_once(void **state)
 {
 	for (int rises = 0; rises < 2; rises++) {
@@ -250,6 +264,7 @@ int main(void)
 		TEST(an_unread_file_that_is_being_compressed_at_a_restart_is_read_once),
 		TEST(an_archive_with_a_rounded_time_repeats_no_line),
 		TEST(the_rotated_log_of_another_directory_is_not_read),
+		TEST(another_directory_is_not_read_if_the_unread_log_was_compressed_in_its_own),
 		TEST(a_missing_number_is_reported_once),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),

@@ -63,6 +63,7 @@ void collector_open(struct collector *collector, struct spool *spool, struct ses
 	msec wait = settings->common.has_wait ? msec_min(settings->common.wait, ABSENT_AFTER) : ABSENT_AFTER;
 	collector->absent_at = settings->collect ? session->started_at + wait : MSEC_NEVER;
 	collector->source = settings->collect;
+	collector->target = settings->replicated ? stream : NULL;
 	collector->spool = spool;
 	collector->session = session;
 	id_format_short(&session->identity.public_key, peer);
@@ -108,6 +109,12 @@ static void open_link(struct collector *collector, const struct streams_fact *fa
 	struct blob *claim = stamp_origin_new(&fact->peer, session_host_of(collector->session, &fact->peer));
 
 	collector->absent_at = MSEC_NEVER;
+	if (collector->target && !fact->about.has_group && fact->about.end > 0) {
+		warn("this collector is new to stream '%s', and starts at its oldest record; "
+		     "records that an earlier collector has copied into '%s' are repeated",
+			collector->source, collector->target);
+		collector->target = NULL;
+	}
 	link->origin = with_source(claim, fact);
 	blob_drop(claim);
 	number_table_put(&collector->links, fact->link, link);

@@ -19,6 +19,7 @@ struct collector {
 	struct queue unsynced;     /* struct collector_batch, without records */
 	uint64_t records, bytes;   /* written so far */
 	const char *source;        /* the collected stream */
+	const char *target;        /* the replicated stream, which outlives the spool; NULL: none, or the warning was printed */
 	msec absent_at;            /* when to warn that no producer has connected; MSEC_NEVER: not at all */
 	bool has_warned_of_raw;
 	bool is_stopping;

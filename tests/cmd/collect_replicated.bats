@@ -46,6 +46,10 @@ copy_through_faults() {
 	echo 9101 | send
 	eventually has_copied 9101
 	[ "$(copied | wc -l)" = $(($(wc -l <records) + 1)) ]
+	crash "$collector"
+	rm -r spool collector.err
+	collect
+	eventually grep "this collector is new" collector.err
 }
 
 @test "a replicated stream is copied in order through crashes of the collector and of both sides" {

@@ -136,7 +136,8 @@ given() {
 		fi
 		cmp "$file" out
 	done
-	[ "$(cat err.crlf err.mark err.nul err.latin1)" = "" ]
+	[ "$(cat err.crlf err.mark err.latin1)" = "" ]
+	grep -q "has NUL bytes" err.nul
 	grep -q "the input is UTF-16 and is sent unchanged" err.utf16be
 	grep -q "the input is UTF-16 and is sent unchanged" err.utf16le
 }

@@ -97,6 +97,12 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		     "while this producer was stopped or paused were not read",
 			notice->path);
 		break;
+	case FOLLOWER_ASSUMED:
+		warn("'%s' is read as a rotated file because of its name and time alone, as are later ones beside it; "
+		     "if it is another program's, any copy of the log in a distant olddir is not read; "
+		     "--exclude with a directory prevents such a guess",
+			notice->path);
+		break;
 	case FOLLOWER_REWRITTEN:
 		warn("'%s' was replaced and is read from its start: any lines that it kept are sent again", notice->path);
 		break;

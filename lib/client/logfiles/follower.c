@@ -85,13 +85,19 @@ bool follower_matches(const char *const *pattern, size_t count, const char *path
 	return false;
 }
 
-static bool is_excluded(const struct follower_options *options, const char *path)
+bool follower_excludes_path(const struct follower_options *options, const char *path)
 {
 	for (size_t i = 0; i < options->exclusions; i++)
 		if (options->exclusion[i][0] == '/' &&
 			fnmatch(options->exclusion[i], path, FNM_PATHNAME | FNM_PERIOD | FNM_LEADING_DIR) == 0)
 			return true;
-	return follower_matches(options->exclusion, options->exclusions, rotated_name_base(path));
+	return false;
+}
+
+static bool is_excluded(const struct follower_options *options, const char *path)
+{
+	return follower_excludes_path(options, path) ||
+		follower_matches(options->exclusion, options->exclusions, rotated_name_base(path));
 }
 
 bool follower_wants(const struct follower *follower, const char *path)

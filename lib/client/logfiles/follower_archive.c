@@ -3,7 +3,8 @@
  *
  * Unpacking is slow, so times select the candidates: an archive that is newer than every known generation of its log, or one
  * that may hold a sought file. The content then decides. gzip and logrotate give an archive the time of its source; other
- * programs leave the time of the compression. An archive is closed at its end, and only its position is remembered.
+ * programs leave the time of the compression. With copytruncate, logrotate uses the time of the log, so the archive looks older
+ * than the copy that it holds. An archive is closed at its end, and only its position is remembered.
  */
 #include "core/base/minmax.h"
 #include "client/logfiles/follower_internal.h"
@@ -80,8 +81,9 @@ static bool may_hold(const struct directory_scan *scan, const struct scanned_nam
 		return false;
 	if (name->origin ? !is_of_log(old, name->origin) : !rotated_name_derives(name->listed.path, old->origin))
 		return false;
-	if (time < known &&
-		(old->state != FOLLOWED_TRUNCATED || old->is_finished || lists_archive(scan, old->origin, time + 1, known)))
+	bool may_be_older = old->state == FOLLOWED_TRUNCATED ||
+		(strcmp(old->path, old->origin) != 0 && !rotated_name_is_gzip(old->path) && name->listed.facts.born >= known);
+	if (time < known && (!may_be_older || old->is_finished || lists_archive(scan, old->origin, time + 1, known)))
 		return false;
 	return (old->position.offset > 0 || name->role == NAME_ROTATED) && !is_claimed(scan->follower, time, old);
 }
@@ -99,7 +101,7 @@ static bool has_listed_source(const struct directory_scan *scan, const struct li
 {
 	for (const struct scanned_name *other = scan->name; other < scan->name + scan->names; other++)
 		if (other->origin && is_archive_of(archive->path, other->listed.path) &&
-			(other->listed.facts.modified <= archive->facts.modified ||
+			(other->listed.facts.modified <= u64_max(archive->facts.modified, archive->facts.changed) ||
 				other->listed.facts.born > archive->facts.born))
 			return true;
 	return false;
@@ -236,11 +238,29 @@ static bool repeats_generation(const struct directory_scan *scan, const struct f
 	return false;
 }
 
-static bool is_beside_generation(const struct follower *follower, const struct followed *archive)
+/* Returns the deleted copy, still open, whose content the archive has under an earlier time; NULL: none. */
+static struct followed *find_packed_copy(const struct directory_scan *scan, const struct followed *archive)
+{
+	uint64_t time = archive->facts.modified;
+
+	for (size_t i = 0; i < scan->follower->files; i++) {
+		struct followed *copy = scan->follower->file[i];
+
+		if (copy->handle >= 0 && copy->packing == PACKING_NONE && copy->facts.is_deleted &&
+			strcmp(copy->path, copy->origin) != 0 && is_of_log(copy, archive->origin) &&
+			copy->facts.size == archive->facts.size && time < copy->facts.modified &&
+			!lists_archive(scan, archive->origin, time + 1, copy->facts.changed) &&
+			follower_is_prefix(scan->follower, archive, copy))
+			return copy;
+	}
+	return NULL;
+}
+
+bool follower_is_beside_generation(const struct follower *follower, const struct followed *file)
 {
 	for (size_t i = 0; i < follower->files; i++)
-		if (follower->file[i]->id != 0 && is_of_log(follower->file[i], archive->origin) &&
-			rotated_name_shares_directory(follower->file[i]->path, archive->path))
+		if (follower->file[i]->id != 0 && is_of_log(follower->file[i], file->origin) &&
+			rotated_name_shares_directory(follower->file[i]->path, file->path))
 			return true;
 	return false;
 }
@@ -269,12 +289,20 @@ static void place_archive(const struct directory_scan *scan, struct followed *ar
 	struct follower *follower = scan->follower;
 	struct followed *old = find_predecessor(scan, name, archive);
 	bool is_new = archive->packing == PACKING_NEW && name->origin, repeats = repeats_generation(scan, archive, old);
+	struct followed *copy = is_new && !repeats ? find_packed_copy(scan, archive) : NULL;
 
 	if (follower_check_error(follower, scan->now, archive)) {
 		name->is_taken = false;
-	} else if (old && !repeats) {
+		return;
+	}
+	/* The archive is read instead of the copy, because a restart can find it again. */
+	if (copy && copy->id != 0)
+		old = copy;
+	else if (copy)
+		follower_close(follower, scan->now, copy, FOLLOWED_DROPPED);
+	if (old && !repeats) {
 		take_over(scan, archive, old);
-	} else if (is_new && !repeats && (archive->role != NAME_OTHER || is_beside_generation(follower, archive))) {
+	} else if (is_new && !repeats && (archive->role != NAME_OTHER || follower_is_beside_generation(follower, archive))) {
 		archive->role = NAME_ROTATED;
 	} else {
 		name->is_taken = !is_new || repeats;

@@ -54,11 +54,15 @@ enum followed_packing {
 	PACKING_NEW /* one that is newer than every known generation */
 };
 
+/* Whether a file in an unknown directory belongs to the log whose rotated name it has. */
+enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK, EVIDENCE_ASSUMED, EVIDENCE_ENOUGH };
+
 struct followed {
 	uint64_t id; /* ascending with the age of the content; 0: not stored */
 	enum followed_state state;
 	enum name_role role; /* of `path`, in the last scan */
 	enum followed_packing packing;
+	enum origin_evidence evidence; /* EVIDENCE_ASSUMED: it is reported when it is placed */
 	char *path; /* its last known name */
 	char *origin; /* its name before any rotation */
 	int handle; /* -1: closed */
@@ -102,9 +106,6 @@ struct follower {
 	size_t snapshot_size, changes_size; /* bytes of the last snapshot, and of what was stored after it */
 };
 
-/* Whether a file in an unknown directory belongs to the log whose rotated name it has. */
-enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK, EVIDENCE_ENOUGH };
-
 struct scanned_name {
 	struct listed_file listed;
 	enum name_role role;
@@ -125,6 +126,7 @@ struct directory_scan {
 };
 
 /* follower.c */
+bool follower_excludes_path(const struct follower_options *options, const char *path); /* by an exclusion with a slash */
 bool follower_wants(const struct follower *follower, const char *path); /* a pattern of this run matches it */
 /* The wanted path of which this is a rotated form, or NULL. The caller frees it. */
 char *follower_origin_of(const struct follower *follower, const char *path);
@@ -175,6 +177,7 @@ bool follower_lies_between(const struct directory_scan *scan, const struct follo
 void follower_search_distant(const struct directory_scan *scan, struct queue *out); /* appends struct scanned_name */
 
 /* follower_archive.c */
+bool follower_is_beside_generation(const struct follower *follower, const struct followed *file); /* a placed one of its log */
 uint64_t follower_known_until(const struct directory_scan *scan, const char *log); /* as of the last scan */
 /* Returns PACKING_NONE if the gzip file need not be opened, and then sets is_taken unless its lines may be missed. */
 enum followed_packing follower_judge_archive(const struct directory_scan *scan, struct scanned_name *name);

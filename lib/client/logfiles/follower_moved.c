@@ -315,7 +315,7 @@ static enum origin_evidence weigh(const struct directory_scan *scan, const char 
 			follower_path_continues(follower, found->path, &file->position);
 		return shares_header ? EVIDENCE_ENOUGH : EVIDENCE_NONE;
 	}
-	return may_rotate_here ? EVIDENCE_ENOUGH : EVIDENCE_WEAK;
+	return may_rotate_here ? EVIDENCE_ASSUMED : EVIDENCE_WEAK;
 }
 
 /* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
@@ -323,15 +323,19 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 {
 	const struct follower *follower = scan->follower;
 	char *parent = follower_parent_directory(listed.path), *origin = origin_beside(follower, parent, listed.path);
-	const char *sibling = origin ? NULL : unread_log_of(scan, parent, &listed);
+	const char *sibling = origin || follower_excludes_path(&follower->options, listed.path)
+		? NULL
+		: unread_log_of(scan, parent, &listed);
 
 	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
 	enum origin_evidence evidence = EVIDENCE_NONE;
 	if (origin && is_unseen_generation(follower, origin, &listed.facts))
 		evidence = weigh(scan, origin, &listed);
+	if (evidence == EVIDENCE_ASSUMED && !sibling)
+		evidence = EVIDENCE_ENOUGH; /* it is below the log's own directory */
 	if (evidence != EVIDENCE_NONE)
-		return (struct scanned_name){listed, evidence == EVIDENCE_ENOUGH ? NAME_ROTATED : NAME_OTHER, origin,
+		return (struct scanned_name){listed, evidence == EVIDENCE_WEAK ? NAME_OTHER : NAME_ROTATED, origin,
 			.evidence = evidence};
 	memory_free(origin);
 	for (size_t i = 0; i < follower->files; i++) {

@@ -215,6 +215,73 @@ static void another_directory_is_not_read_if_the_unread_log_was_compressed_in_it
 	EXPECT_LATER("<unmatched /other/app.log.1.gz 0>1|2|");
 }
 
+static void a_guess_in_a_sibling_directory_is_reported_once_or_excluded(void **state)
+{
+	static const char *const exclusion = "/other";
+	static const char *const expected[] = {"<assumed /other/app-20261231.log 0>foreign|2|",
+		"<assumed /other/app.log.1.gz 0>foreign|2|", "<unanchored " LOG " 0>2|", "<unanchored " LOG " 0>2|"};
+
+	for (size_t variant = 0; variant < 4; variant++) {
+		scene.options.exclusion = &exclusion;
+		scene.options.exclusions = variant / 2;
+		put(LOG, "");
+		EXPECT("");
+		stop();
+		put("/far/away/app.log.1", "1\n");
+		put(variant & 1 ? "/other/app.log.1.gz" : "/other/app-20261231.log", "foreign\n")->is_gzip = variant & 1;
+		put(LOG, "2\n");
+		EXPECT_LATER(expected[variant]);
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+/* As logrotate with copytruncate and compress. Each bit of `scans` allows one scan between two steps. */
+static void copy_truncate_and_pack(const char *line, int scans)
+{
+	uint64_t written = put(LOG, line)->modified;
+
+	EXPECT("");
+	if (sim_files_find(&scene.files, LOG ".2.gz"))
+		move(LOG ".2.gz", LOG ".3.gz");
+	if (sim_files_find(&scene.files, LOG ".1.gz"))
+		move(LOG ".1.gz", LOG ".2.gz");
+	copy_file(LOG, LOG ".1");
+	assert_string_equal(run_for(scans & 1 ? 10 : 0), "");
+	resize(0);
+	scene.files.was_renamed = true;
+	assert_string_equal(run_for(scans & 2 ? 10 : 0), "");
+	struct sim_file *archive = copy_file(LOG ".1", LOG ".1.gz");
+	archive->is_gzip = true;
+	archive->modified = written;
+	assert_string_equal(run_for(scans & 4 ? 10 : 0), "");
+	move(LOG ".1", "");
+	EXPECT("");
+}
+
+static void copies_that_are_compressed_while_the_spool_is_full_are_read_once(void **state)
+{
+	for (int variant = 0; variant < 16; variant++) {
+		put(LOG, "1\n");
+		EXPECT("1|");
+		scene.is_spool_full = true;
+		copy_truncate_and_pack("2\n", variant);
+		copy_truncate_and_pack("3\n", variant);
+		copy_truncate_and_pack("4\n", variant);
+		put(LOG, "5\n");
+		if (variant & 8)
+			stop();
+		scene.is_spool_full = false;
+		EXPECT_LATER("2|3|4|5|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 static void a_missing_number_is_reported_once(void **state)
 {
 	for (int rises = 0; rises < 2; rises++) {
@@ -265,6 +332,8 @@ int main(void)
 		TEST(an_archive_with_a_rounded_time_repeats_no_line),
 		TEST(the_rotated_log_of_another_directory_is_not_read),
 		TEST(another_directory_is_not_read_if_the_unread_log_was_compressed_in_its_own),
+		TEST(a_guess_in_a_sibling_directory_is_reported_once_or_excluded),
+		TEST(copies_that_are_compressed_while_the_spool_is_full_are_read_once),
 		TEST(a_missing_number_is_reported_once),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),

@@ -25,12 +25,13 @@ static struct {
 	struct follower *follower;
 	struct buffer stored, output; /* each line ends with '|', and notices are in angle brackets */
 	msec now;
+	bool is_spool_full; /* the follower scans, but does not read */
 } scene;
 
 static inline void on_notice(void *listener, const struct follower_notice *notice)
 {
 	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long", "unmatched",
-		"unanchored", "unverified", "utf-16", "rewritten"};
+		"unanchored", "unverified", "assumed", "utf-16", "rewritten"};
 	char text[128];
 
 	(void)listener;
@@ -90,7 +91,7 @@ static inline void turn(void)
 	bool is_snapshot;
 
 	follower_turn(scene.follower, scene.now);
-	while (status == FOLLOWER_BUSY) {
+	while (status == FOLLOWER_BUSY && !scene.is_spool_full) {
 		status = follower_read(scene.follower, scene.now, (struct follower_limit){1, SIZE_MAX}, &batch);
 		struct bytes rest = batch.records ? blob_bytes(batch.records) : bytes_of(NULL, 0), line;
 		while (records_next(&rest, &line)) {

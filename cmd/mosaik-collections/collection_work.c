@@ -30,6 +30,7 @@ struct work {
 	enum error refusal;             /* the last one that was logged */
 	const char *outage;             /* the same for remote_outage */
 	msec refused_since;             /* by the guardian's clock; valid while `refusal` is set */
+	msec answered_at;               /* by that clock: of the last successful request */
 	msec retry_at;                  /* by that clock: the end of the last backoff of a job that failed here */
 	int status;
 };
@@ -152,6 +153,8 @@ static void on_answer(struct work *work, const struct client_fact *fact)
 	work->refusal = fact->reason;
 	if (fact->reason != OK)
 		(void)remote_retry(work->remote, fact->reason);
+	else
+		work->answered_at = guardian_clock();
 }
 
 /* The list of members is as old as the last failover. Members refuse a claim if it is outdated. */
@@ -177,10 +180,18 @@ static void receive(struct work *work)
 
 /* ---- the loop ---- */
 
+/* When the claim that should confirm --idle counts as unanswered. A leader without a quorum neither commits nor refuses it. */
+static msec unanswered_at(const struct work *work)
+{
+	msec idle_at = work->claim.pool.idle_at;
+
+	return idle_at == MSEC_NEVER ? MSEC_NEVER : msec_max(idle_at, work->answered_at) + (msec)2 * COLLECTION_TIMEOUT;
+}
+
 /* An idle worker has no request that could fail. Refusals are an outage once they have outlasted an election. */
 static void check_outage(struct work *work)
 {
-	const char *outage = remote_outage(work->remote);
+	const char *outage = guardian_clock() >= unanswered_at(work) ? "no answer" : remote_outage(work->remote);
 	bool is_down = outage || (work->refusal != OK && guardian_clock() - work->refused_since >= COLLECTION_TIMEOUT);
 
 	if (outage && outage != work->outage)
@@ -237,6 +248,8 @@ static bool await_event(struct work *work)
 		until = msec_min(until, job_runner_deadline(&work->runner[i]));
 	if (work->claim.pool.idle_at > guardian_clock())
 		until = msec_min(until, work->claim.pool.idle_at);   /* for check_outage */
+	else if (unanswered_at(work) > guardian_clock())
+		until = msec_min(until, unanswered_at(work));
 	until = lease_supervisor_loop_time(work->remote, until);
 	return remote_wait(work->remote, true,
 		work->claim.pool.phase == JOB_POOL_WORKING ? msec_min(until, work->drain_at) : until);

@@ -31,6 +31,13 @@ static bool read_named_group(struct stream_client *client, struct id name, struc
 {
 	if (read_group(client, STREAM_QUERY_GROUP, name, out))
 		return true;
+	/* The group of a collector is listed under a label that does not hash to its id. */
+	for (name = (struct id){{0}}; client->status == EXIT_YES && read_group(client, STREAM_QUERY_NEXT_GROUP, name, out);
+		name = out->stored.name) {
+		if (bytes_equal(out->checkpoint.label, bytes_of_text(client->invocation->operand[0])))
+			return true;
+		checkpoint_records_fini(&out->checkpoint.records);
+	}
 	if (client->status == EXIT_YES) {
 		report("no-group", NULL, "stream '%s' has no consumer group '%s'; 'mosaik-stream groups' lists them",
 			client->invocation->name, client->invocation->operand[0]);
@@ -195,7 +202,9 @@ static void edit_group(struct stream_client *client, struct group_edit *edit)
 
 	for (int n = 1; n <= SWAP_ATTEMPTS && result.kind != STREAM_APPLIED && read_named_group(client, edit->name, &group);
 		n++) {
-		struct stream_command put = {.kind = STREAM_PUT_GROUP, .id = edit->name, .expected = group.stored.version};
+		struct stream_command put = {.kind = STREAM_PUT_GROUP,
+			.id = group.stored.name,
+			.expected = group.stored.version};
 		struct buffer encoded = {0};
 		uint64_t random;
 

@@ -56,6 +56,11 @@ copy_through_faults() {
 	start_source() { replica in; }
 	send() { mosaik-produce --replicated --name edge -w "$(scaled 60)" in; }
 	copy_through_faults
+	kill "$collector" && status_of "$collector"
+	name=$(mosaik-stream groups in -o group | sed -n 1p)
+	[[ $name == collector-* ]]
+	mosaik-stream rewind in "$name" 7
+	[ "$(mosaik-stream groups in "$name" -o offset)" = 7 ]
 }
 
 @test "a plain stream is copied in order through crashes of the collector and of both sides" {

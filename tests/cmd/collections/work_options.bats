@@ -58,6 +58,17 @@ evaluator() {
 	[[ $output == *"awaits its retry"* ]]
 }
 
+@test "--idle ends with a warning when the queue stops answering" {
+	replicas pqueue q a
+	local frozen=$pid
+	add a
+	background mosaik-pqueue work q --idle "$(scaled 5)" -- true 2>worker.err
+	eventually sh -c '[ -z "$(mosaik-pqueue dump q)" ]'
+	kill -STOP "$frozen"
+	status_of "$pid" "$(scaled 45)"
+	grep "is unavailable" worker.err
+}
+
 @test "one persistent command answers many jobs, sees repeats, and exits at the end of its input" {
 	replicas pqueue q a
 	evaluator

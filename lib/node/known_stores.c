@@ -5,7 +5,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "core/base/memory.h"
@@ -99,8 +98,13 @@ static struct known_origin origin_of(const struct card *card, const struct id *s
 {
 	struct id note = origin_note(subject);
 	const char *text = card_name(card, &note);
+	static const char digits[] = "0123456789abcdef";
+	struct known_origin origin = {.is_on_disk = text && text[0] == 'd'};
+	const char *digit;
 
-	return text ? (struct known_origin){strtoull(text + 1, NULL, 16), text[0] == 'd'} : (struct known_origin){0};
+	while (text && *text && (digit = memchr(digits, *++text, sizeof digits - 1)) != NULL)
+		origin.created = origin.created << 4 | (uint64_t)(digit - digits);
+	return origin;
 }
 
 /* Returns false if the card has other, later data. A node that changes its data while it runs was told to do so. */

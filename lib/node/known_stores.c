@@ -102,7 +102,7 @@ static struct known_origin origin_of(const struct card *card, const struct id *s
 	struct known_origin origin = {.is_on_disk = text && text[0] == 'd'};
 	const char *digit;
 
-	while (text && *text && (digit = memchr(digits, *++text, sizeof digits - 1)) != NULL)
+	for (size_t i = 1; text && text[0] && (digit = memchr(digits, text[i], sizeof digits - 1)) != NULL; i++)
 		origin.created = origin.created << 4 | (uint64_t)(digit - digits);
 	return origin;
 }

@@ -12,6 +12,7 @@
  *
  * Runs until it is killed.
  */
+#include "core/base/list.h"
 #include "core/base/memory.h"
 #include "io/links/hello.h"
 #include "io/quic/quic_internal.h"
@@ -28,11 +29,17 @@ struct stranger {
 	uv_loop_t loop;
 	uv_prepare_t prepare;
 	struct quic *quic;
-	struct quic_connection *done;
+	struct list done;      /* struct heard_dialer: those whose hello is complete */
 	uint64_t code;
 	const char *network;
 	char **text;
 	int text_count;
+	struct bytes heard;    /* of the dialer that is being examined */
+};
+
+struct heard_dialer {
+	struct list place;
+	struct quic_connection *connection;
 	struct buffer heard;
 	size_t handshake;      /* bytes of it that came before the hello */
 };
@@ -76,7 +83,7 @@ static const char *secret_in(const struct stranger *stranger)
 }
 
 /* What the dialer said before its hello: a server's name, the protocol, and the ids of the connection. */
-static void hear_handshake(struct stranger *stranger, const struct quic_connection *connection)
+static void hear_handshake(struct heard_dialer *dialer, const struct quic_connection *connection)
 {
 	const ngtcp2_cid *ids[] = {ngtcp2_conn_get_client_initial_dcid(connection->conn), ngtcp2_conn_get_dcid(connection->conn)};
 	char name[256];
@@ -84,17 +91,22 @@ static void hear_handshake(struct stranger *stranger, const struct quic_connecti
 	unsigned type;
 
 	if (gnutls_server_name_get(connection->tls.session, name, &size, &type, 0) == 0)
-		buffer_append(&stranger->heard, bytes_of(name, size));
-	buffer_append(&stranger->heard, quic_alpn(connection));
+		buffer_append(&dialer->heard, bytes_of(name, size));
+	buffer_append(&dialer->heard, quic_alpn(connection));
 	for (size_t i = 0; i < sizeof ids / sizeof *ids; i++)
-		buffer_append(&stranger->heard, bytes_of(ids[i]->data, ids[i]->datalen));
-	stranger->handshake = stranger->heard.size;
+		buffer_append(&dialer->heard, bytes_of(ids[i]->data, ids[i]->datalen));
+	dialer->handshake = dialer->heard.size;
 }
 
 static void on_ready(void *self, struct quic_connection *connection)
 {
-	quic_set_owner(connection, self);
-	hear_handshake(self, connection);
+	struct heard_dialer *dialer = memory_new(sizeof *dialer);
+
+	(void)self;
+	list_init(&dialer->place);
+	dialer->connection = connection;
+	quic_set_owner(connection, dialer);
+	hear_handshake(dialer, connection);
 }
 
 static void on_opened(void *self, struct quic_connection *connection, struct quic_stream *stream)
@@ -106,10 +118,11 @@ static void on_opened(void *self, struct quic_connection *connection, struct qui
 static void on_data(void *self, struct quic_stream *stream, struct bytes data, bool last)
 {
 	struct stranger *stranger = self;
+	struct heard_dialer *dialer = quic_owner(quic_stream_owner(stream));
 
-	buffer_append(&stranger->heard, data);
-	if (last)
-		stranger->done = quic_stream_owner(stream);
+	buffer_append(&dialer->heard, data);
+	if (last && !list_is_linked(&dialer->place))
+		list_append(&stranger->done, &dialer->place);
 }
 
 static void on_acked(void *self, struct quic_stream *stream, size_t bytes)
@@ -138,28 +151,35 @@ static void on_roomier(void *self, struct quic_connection *connection)
 	(void)connection;
 }
 
+static void forget(struct heard_dialer *dialer)
+{
+	list_remove(&dialer->place);
+	buffer_fini(&dialer->heard);
+	memory_free(dialer);
+}
+
 static void on_closed(void *self, struct quic_connection *connection, const struct quic_end *end)
 {
-	struct stranger *stranger = self;
-
+	(void)self;
 	(void)end;
-	if (stranger->done == connection)
-		stranger->done = NULL;
+	forget(quic_owner(connection));
 }
 
 static void on_turn(void *self)
 {
 	struct stranger *stranger = self;
-	const char *secret;
 
-	if (!stranger->done)
-		return;
-	secret = secret_in(stranger);
-	printf("heard %zu%s%s\n", stranger->heard.size - stranger->handshake, secret ? " with " : "", secret ? secret : "");
-	fflush(stdout);
-	quic_close(stranger->done, stranger->code);
-	stranger->done = NULL;
-	buffer_clear(&stranger->heard);
+	LIST_EACH_SAFE(node, after, &stranger->done) {
+		struct heard_dialer *dialer = LIST_OF(node, struct heard_dialer, place);
+		const char *secret;
+
+		stranger->heard = buffer_bytes(&dialer->heard);
+		secret = secret_in(stranger);
+		printf("heard %zu%s%s\n", dialer->heard.size - dialer->handshake, secret ? " with " : "", secret ? secret : "");
+		fflush(stdout);
+		quic_close(dialer->connection, stranger->code);
+		forget(dialer);
+	}
 }
 
 static void on_prepare(uv_prepare_t *prepare)
@@ -189,6 +209,7 @@ int main(int argc, char **argv)
 	stranger.network = argc > 2 ? argv[2] : NULL;
 	stranger.text = argv + 3;
 	stranger.text_count = argc > 3 ? argc - 3 : 0;
+	list_init(&stranger.done);
 	key_random(&keys);
 	uv_loop_init(&stranger.loop);
 	if (quic_open(&options, &stranger.quic) != OK) {

@@ -107,7 +107,7 @@ static struct known_origin origin_of(const struct card *card, const struct id *s
 	return origin;
 }
 
-/* Returns false if the card has other, later data. A node that changes its data while it runs was told to do so. */
+/* Returns false if the card has other, later data. A change within one run comes from an operator command. */
 static bool follow_origin(struct known_stores *known, struct seen_store *store, const struct card *card,
 	struct known_origin origin)
 {

@@ -3,7 +3,7 @@
  * Reports name those that are absent, so that `status` and backups can tell a complete network from the rest of one.
  *
  * A card has a note with the origin of each store and spool: the time at which its data was created. If only later origins are
- * listed, the data was replaced. For nodes without such notes, the identities of the nodes that listed a store stand in.
+ * listed, the data was replaced. Without such notes, the identities of the nodes that listed a store are compared.
  *
  * There are two stored forms. Version 0.4 knows only the first, which has only the stores.
  *

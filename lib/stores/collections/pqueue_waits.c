@@ -1,7 +1,7 @@
 /*
  * pqueue_waits.c - counts the ready jobs by the second of this member's clock in which they became ready. It is not replicated.
  *
- * Second 0 stands for content that was loaded before the state had a time; those jobs wait since `loaded_at`.
+ * Second 0 denotes content that was loaded before the state had a time; those jobs wait since `loaded_at`.
  */
 #include <stdlib.h>
 #include <string.h>

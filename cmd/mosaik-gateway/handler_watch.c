@@ -46,8 +46,8 @@ static bool is_wanted(const struct task *task, const struct change *change)
 /* change: NULL for a reset. */
 static void put_change(struct task *task, enum verb_form form, uint64_t version, const struct change *change)
 {
-	change_text_put(task_shape(task), &(struct change_form){.form = form}, &(struct change_told){version, change},
-		&task->output);
+	change_text_put(task_shape(task), &(struct change_form){.form = form},
+		&(struct change_told){.version = version, .change = change}, &task->output);
 }
 
 /* Completes the open object in the output. */

@@ -24,7 +24,7 @@ static void expect(const struct collection_shape *shape, enum verb_form form, co
 {
 	struct buffer out = {0};
 
-	change_text_put(shape, &(struct change_form){.form = form}, &(struct change_told){7, change}, &out);
+	change_text_put(shape, &(struct change_form){.form = form}, &(struct change_told){7, .change = change}, &out);
 	assert_int_equal(out.size, wanted.size);
 	assert_memory_equal(out.data, wanted.data, wanted.size);
 	buffer_fini(&out);
@@ -88,7 +88,7 @@ static void expect_chosen(const char *columns, enum verb_form form, struct bytes
 	const char *unknown;
 
 	assert_true(change_columns_read(COLLECTION_MAP, columns, &chosen.columns, &unknown));
-	change_text_put(&shape, &chosen, &(struct change_told){7, &put}, &out);
+	change_text_put(&shape, &chosen, &(struct change_told){7, .change = &put}, &out);
 	assert_int_equal(out.size, wanted.size);
 	assert_memory_equal(out.data, wanted.data, wanted.size);
 	buffer_fini(&out);
@@ -137,7 +137,7 @@ static void a_command_gets_texts_as_they_are(void **state)
 	(void)state;
 	type_put_u64(5, five);
 	setenv("MOSAIK_PRIORITY", "somebody else's", 1);
-	change_text_environment(&shape, &(struct change_told){12, &change}, &value);
+	change_text_environment(&shape, &(struct change_told){12, .change = &change}, &value);
 	assert_string_equal(getenv("MOSAIK_VERSION"), "12");
 	assert_string_equal(getenv("MOSAIK_OP"), "put");
 	assert_string_equal(getenv("MOSAIK_KEY"), "a\t'b\n");
@@ -145,10 +145,10 @@ static void a_command_gets_texts_as_they_are(void **state)
 	assert_true(bytes_equal(buffer_bytes(&value), bytes_of_text("5")));
 	/* No environment holds a NUL. */
 	change.key = bytes_of("a\0b", 3);
-	change_text_environment(&shape, &(struct change_told){12, &change}, &value);
+	change_text_environment(&shape, &(struct change_told){12, .change = &change}, &value);
 	assert_null(getenv("MOSAIK_KEY"));
 	assert_string_equal(getenv("MOSAIK_KEY_B64"), "YQBi");
-	change_text_environment(&shape, &(struct change_told){13, NULL}, &value);
+	change_text_environment(&shape, &(struct change_told){13, .change = NULL}, &value);
 	assert_string_equal(getenv("MOSAIK_OP"), "reset");
 	assert_null(getenv("MOSAIK_KEY_B64"));
 	buffer_fini(&value);
@@ -164,18 +164,18 @@ static void what_no_environment_holds_is_left_out(void **state)
 
 	(void)state;
 	memset(key, 'k', sizeof key);
-	change_text_environment(&shape, &(struct change_told){1, &change}, &value);
+	change_text_environment(&shape, &(struct change_told){1, .change = &change}, &value);
 	assert_null(getenv("MOSAIK_KEY"));
 	assert_int_equal(system("true"), 0);
 	change.key.size = 128 * 1024 - sizeof "MOSAIK_KEY=";
-	change_text_environment(&shape, &(struct change_told){2, &change}, &value);
+	change_text_environment(&shape, &(struct change_told){2, .change = &change}, &value);
 	assert_int_equal(strlen(getenv("MOSAIK_KEY")), change.key.size);
 	assert_int_equal(system("true"), 0);
 	change.key.size++;
-	change_text_environment(&shape, &(struct change_told){3, &change}, &value);
+	change_text_environment(&shape, &(struct change_told){3, .change = &change}, &value);
 	assert_null(getenv("MOSAIK_KEY"));
 	memset(key, 0, sizeof key);
-	change_text_environment(&shape, &(struct change_told){4, &change}, &value);
+	change_text_environment(&shape, &(struct change_told){4, .change = &change}, &value);
 	assert_null(getenv("MOSAIK_KEY_B64"));
 	assert_int_equal(system("true"), 0);
 	buffer_fini(&value);

@@ -412,12 +412,18 @@ static bool has_answered(const struct consume *consume, const struct consume_sou
 	return source->has_producer && source->leader < LEADER_LOST && member_lease_is_answered(source->consumer, consume->probed_at);
 }
 
+/* All streams have the same options. */
+static enum probe_need probe_need(const struct consume *consume, enum time_limit limit)
+{
+	return member_lease_probe_need(consume->source[0].consumer, limit, consume->records);
+}
+
 /* Probes the sources once, and returns whether an answer may still arrive. A source may have frozen a moment ago. */
-static bool awaits_answers(struct consume *consume, msec now)
+static bool awaits_answers(struct consume *consume, msec now, enum time_limit limit)
 {
 	bool is_first = consume->probed_at == 0, is_answered = true;
 
-	if (consume->done || (consume->records > 0 && (!consume->worker.is_on || is_given(consume->settings.run_for))))
+	if (consume->done || probe_need(consume, limit) == PROBE_NEEDLESS)
 		return false;
 	consume->probed_at = is_first ? now : consume->probed_at;
 	for (size_t i = 0; i < consume->source_count; i++) {
@@ -429,11 +435,10 @@ static bool awaits_answers(struct consume *consume, msec now)
 }
 
 /* The end of --idle or --for. Status 1 means that there was no record, which only a source can confirm. */
-static void finish_on_time(struct consume *consume)
+static void finish_on_time(struct consume *consume, enum time_limit limit)
 {
 	int status = consume->records > 0 ? EXIT_YES : EXIT_NO;
-	/* In an ordered group, --idle also promises that the whole backlog is finished. */
-	bool needs_answer = consume->records == 0 || (consume->settings.mode.order != ORDER_NONE && !is_given(consume->settings.run_for));
+	bool needs_answer = probe_need(consume, limit) == PROBE_REQUIRED;
 	char hint[AWAITED_HINT_SIZE];
 
 	if (!consume->done && ordered_report_stuck(consume))
@@ -472,12 +477,12 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 	if (session_is_late(&consume->session, now)) {
 		interrupt(consume, SIGKILL, EXIT_DEADLINE);
 	} else if (is_given(settings->idle) && is_dry && !is_busy(consume) && now - consume->last_record_at >= settings->idle) {
-		if (replicated_confirms_idle(consume, now) && !awaits_answers(consume, now))
-			finish_on_time(consume);
+		if (replicated_confirms_idle(consume, now) && !awaits_answers(consume, now, TIME_LIMIT_IDLE))
+			finish_on_time(consume, TIME_LIMIT_IDLE);
 	} else if (is_given(settings->run_for) && now - consume->session.started_at >= settings->run_for) {
-		if (awaits_answers(consume, now))
+		if (awaits_answers(consume, now, TIME_LIMIT_TOTAL))
 			return;
-		finish_on_time(consume);
+		finish_on_time(consume, TIME_LIMIT_TOTAL);
 		start_no_more(consume);
 	} else if (!was_served(consume) && now >= wait_ends_at(consume)) {
 		no_producer(consume);

@@ -54,7 +54,7 @@ struct runner *runner_new(struct runtime *runtime, char *const *argv, const stru
 	runner->of = memory_new(parallel * sizeof *runner->of);
 	for (size_t i = 0; settings->persistent && i < parallel; i++)
 		runner->of[i].slot.persistent = persistent_command_new(runtime_loop(runtime), argv, MEMBER_LEASE_GRACE);
-	lease_clock_update(&runner->clock);
+	slot_update_clock(&runner->clock);
 	return runner;
 }
 
@@ -141,7 +141,7 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 	if (started->slot.persistent)
 		warn("record %llu has failed: %s", offset, persistent_command_failure(started->slot.persistent));
 	else
-		warn("'%s' exited with status %d", runner->argv[0], end->status);
+		warn("'%s' exited with status %d for record %llu", runner->argv[0], end->status, offset);
 	return runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
 }
 
@@ -151,7 +151,7 @@ struct runner_ended runner_reap(struct runner *runner)
 	struct guardian_end end;
 
 	runner->rejected = 0;
-	lease_clock_update(&runner->clock);
+	slot_update_clock(&runner->clock);
 	for (struct started *started = runner->of; started < runner->of + runner->parallel; started++) {
 		struct runner_outcome *record = &started->record;
 

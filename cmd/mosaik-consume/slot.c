@@ -8,8 +8,6 @@
 #include "cmd/shared/stdio/command.h"
 #include "node/node.h"
 
-#define SUSPENSION_MIN 100 /* msec; a smaller change of the offset is within the margin of a lease */
-
 int slot_start(struct command_slot *slot, struct runtime *runtime, const struct slot_job *job)
 {
 	int status = 0;
@@ -82,21 +80,11 @@ void slot_signal(struct command_slot *slot, int signal_number)
 }
 
 /* A delay between the two readings only makes the offset smaller. */
-void lease_clock_update(struct lease_clock *clock)
+void slot_update_clock(struct lease_clock *clock)
 {
 	msec since_boot = guardian_clock();
 	struct timespec time;
 
 	clock_gettime(CLOCK_MONOTONIC, &time);
-	msec now = (msec)time.tv_sec * 1000 + time.tv_nsec / 1000000;
-
-	if (clock->void_until == 0)
-		*clock = (struct lease_clock){since_boot - now, now};
-	else if (since_boot - now > clock->offset + SUSPENSION_MIN)
-		*clock = (struct lease_clock){since_boot - now, now + MEMBER_LEASE_VALID};
-}
-
-msec lease_clock_convert(const struct lease_clock *clock, msec until)
-{
-	return until > clock->void_until ? until + clock->offset : 1;
+	lease_clock_update(clock, (msec)time.tv_sec * 1000 + time.tv_nsec / 1000000, since_boot);
 }

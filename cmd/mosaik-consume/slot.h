@@ -30,12 +30,7 @@ bool slot_turn(struct command_slot *slot, msec lease_until, struct guardian_end 
 void slot_idle_turn(struct command_slot *slot); /* call it in every turn without a job */
 void slot_signal(struct command_slot *slot, int signal_number);
 
-/* Converts the end of a lease from the loop's clock, which stops while the host is suspended. Starts zeroed. */
-struct lease_clock {
-	msec offset; /* guardian_clock minus the loop's clock */
-	msec void_until; /* leases up to this time may be from before the last suspension */
-};
-void lease_clock_update(struct lease_clock *clock);
-msec lease_clock_convert(const struct lease_clock *clock, msec until);
+struct lease_clock;
+void slot_update_clock(struct lease_clock *clock); /* from the clocks of this host */
 
 #endif

@@ -128,6 +128,23 @@ blocks_one_key() { # own|replicated
 	run -69 consume --ordered --idle "$(scaled 3)" -- sh -c "kill -KILL $server"
 }
 
+@test "neither does --idle together with a later --for" {
+	serve own
+	events a a | publish own
+	run -69 consume --ordered --idle "$(scaled 3)" --for 1h -- sh -c "kill -KILL $server"
+}
+
+@test "a group that is deleted and created again waits for the commands of the deleted one" {
+	serve own
+	events a | publish own
+	background mosaik-consume --as db --ordered events -- sh -c 'echo $$ >first; exec tail -f /dev/null' 2>a.err
+	eventually test -s first
+	kill -STOP "$pid"
+	mosaik-produce --data d --delete-group db events
+	consume --ordered --from 0 -c 1 -- sh -c 'kill -0 "$(cat first)" 2>&- && echo overlap; echo $MOSAIK_SEQUENCE' >applied
+	prints 0 cat applied
+}
+
 @test "a persistent command is restarted after a crash, and its key keeps the order" {
 	serve replicated
 	events a a a | publish replicated

@@ -190,7 +190,8 @@ uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence);
 /* Appends what the next start needs. Accounts of plain consumers are stored as closed, and as awaited readers. */
 void ledger_encode(const struct ledger *ledger, struct buffer *out);
 /* Whether that output fits into `limit` bytes with one more group, and with a reserve for the progress of all groups. */
-bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria, size_t limit);
+bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria,
+	const struct group_mode *mode, size_t limit);
 /* Reads any stored format into a newly initialised ledger; empty input is a new ledger. Offsets above `next` are clamped.
  * Groups are PRESENCE_AWAITED. Returns false if the input is malformed; the ledger then holds the part before the error. */
 bool ledger_decode(struct ledger *ledger, struct bytes stored);

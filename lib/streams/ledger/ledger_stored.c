@@ -234,16 +234,25 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	ledger_fini(&closed);
 }
 
-bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria, size_t limit)
+/* An ordered group also stores its next member. */
+static size_t growth_of(const struct group_mode *mode)
 {
-	size_t size = NEW_GROUP_SIZE + bytes_of_text(label).size + criteria_bytes(criteria).size + GROUP_GROWTH;
+	return GROUP_GROWTH + (mode->order != ORDER_NONE ? 2u * RUN_SIZE : 0u);
+}
+
+bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria,
+	const struct group_mode *mode, size_t limit)
+{
+	size_t size = NEW_GROUP_SIZE + bytes_of_text(label).size + criteria_bytes(criteria).size + growth_of(mode);
 	struct buffer encoded = {0};
 
 	ledger_encode(ledger, &encoded);
+	if (!group_mode_is_default(mode))
+		put_mode(&encoded, &(struct account){.mode = *mode});
 	size += encoded.size;
 	buffer_fini(&encoded);
 	LIST_EACH (node, &ledger->accounts)
-		size += account_of(node)->is_group ? GROUP_GROWTH : 0;
+		size += account_of(node)->is_group ? growth_of(&account_of(node)->mode) : 0;
 	return size <= limit;
 }
 

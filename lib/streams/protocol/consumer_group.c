@@ -257,7 +257,7 @@ bool crew_can_be_stored(const struct producer *producer, const struct wish *wish
 	if (producer->options.is_leader)
 		return crew_find(producer, &wish->name) != NULL || leader_has_room_for_group(producer);
 	return wish->room == 0 || producer->offsets_limit == 0 || crew_find(producer, &wish->name) != NULL ||
-		ledger_fits_new_group(&producer->ledger, wish->label, wish->criteria, producer->offsets_limit);
+		ledger_fits_new_group(&producer->ledger, wish->label, wish->criteria, &wish->mode, producer->offsets_limit);
 }
 
 static struct crew *create_group(const struct subscription *worker, msec now, const struct wish *wish)
@@ -273,6 +273,7 @@ static struct crew *create_group(const struct subscription *worker, msec now, co
 	account->missed = begin.missed;
 	account->exposed = begin.again;
 	struct crew *crew = crew_new(producer, now, account);
+	crew_leases_inherit(crew, now);
 	if (producer->options.stores_groups)
 		crew->number = ++producer->groups_created;
 	return crew;
@@ -374,6 +375,7 @@ bool producer_change_group(struct streams *streams, msec now, struct producer *p
 		return false;
 	disconnect_members(crew, now, out);
 	if (change->deletes) {
+		crew_leases_note_deletion(crew, now);
 		crew_delete(crew);
 	} else {
 		ledger_rewind(&producer->ledger, crew->account, offset < producer->next ? offset : producer->next);
@@ -395,6 +397,7 @@ void crews_fini(struct producer *producer)
 	while (!list_is_empty(&producer->absent))
 		crew_free(crew_of(producer->absent.next));
 	heap_fini(&producer->cursors);
+	queue_fini(&producer->deleted_groups);
 }
 
 static size_t length_of(const struct list *list)

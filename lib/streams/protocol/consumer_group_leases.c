@@ -6,6 +6,7 @@
  *      L3  A leader grants a lease only to a lessee that a committed checkpoint lists.
  *      L4  That lease counts from the time at which the checkpoint was taken. Any later leader starts after that time, so a
  *          deposed leader cannot extend a lease beyond the wait of L2.
+ *      L5  A group that replaces a deleted one delivers nothing until the leases of the deleted one have expired.
  */
 #include "streams/protocol/streams_internal.h"
 
@@ -23,6 +24,11 @@ struct lessee {
 	msec granted_until; /* on the current link, approximately */
 	msec request; /* the time in its unanswered RENEW */
 	msec answer_at; /* MSEC_NEVER: there is none */
+};
+
+struct deleted_group {
+	struct id name;
+	msec leases_expire_at;
 };
 
 static void update_stored_list(struct crew *crew)
@@ -77,6 +83,35 @@ void crew_leases_restore(struct crew *crew, msec now)
 	for (size_t at = 0; crew_is_ordered(crew) && at + sizeof(uint64_t) <= stored.size; at += sizeof(uint64_t))
 		if (number_table_get(&crew->lessees, bytes_get_be64(stored.data + at)) == NULL)
 			(void)add_lessee(crew, now, bytes_get_be64(stored.data + at));
+}
+
+void crew_leases_note_deletion(const struct crew *crew, msec now)
+{
+	struct queue *groups = &crew->producer->deleted_groups;
+	struct deleted_group *oldest, expired;
+
+	while ((oldest = queue_first(groups, sizeof *oldest)) != NULL && oldest->leases_expire_at <= now)
+		(void)queue_take(groups, &expired, sizeof expired);
+	if (crew->lessees.count == 0)
+		return;
+	struct deleted_group *deleted = queue_put(groups, sizeof *deleted);
+
+	*deleted = (struct deleted_group){crew->account->name, now + MEMBER_LEASE_EXPIRY};
+}
+
+/* L5 */
+void crew_leases_inherit(struct crew *crew, msec now)
+{
+	const struct queue *groups = &crew->producer->deleted_groups;
+	const struct deleted_group *deleted = groups->item;
+
+	for (size_t i = groups->first; crew_is_ordered(crew) && i < groups->count; i++) {
+		if (now < deleted[i].leases_expire_at && id_equal(&deleted[i].name, &crew->account->name)) {
+			buffer_append(&crew->account->lessees, group_lessees_unknown());
+			crew_leases_restore(crew, now);
+			return;
+		}
+	}
 }
 
 void crew_leases_fini(struct crew *crew)

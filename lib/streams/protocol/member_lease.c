@@ -5,6 +5,7 @@
 #include "streams/protocol/source.h"
 
 #define CARRIED_MAX 400 /* fits into one message; a member runs fewer commands, and soon returns the other records */
+#define SUSPENSION_MIN 100 /* msec; a smaller change of the offset is within the margin of a lease */
 #define RESULT_AGE_MAX 60000 /* msec after its lease for which a result waits for its producer */
 
 /* A record from its arrival until its producer has the result. It outlives its source. */
@@ -164,6 +165,16 @@ struct group_standing member_lease_standing(const struct consumer *consumer)
 	return all;
 }
 
+enum probe_need member_lease_probe_need(const struct consumer *consumer, enum time_limit limit, uint64_t records)
+{
+	if (records == 0)
+		return PROBE_REQUIRED;
+	if (limit == TIME_LIMIT_TOTAL || consumer->options.room == 0)
+		return PROBE_NEEDLESS;
+	/* An idle member of an ordered group also promises that the whole backlog is finished. */
+	return consumer->options.mode.order != ORDER_NONE ? PROBE_REQUIRED : PROBE_ADVISORY;
+}
+
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
 {
 	for (size_t i = 0; i < consumer->sources.count; i++) {
@@ -206,4 +217,17 @@ bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
 		}
 	}
 	return !has_suspected_producer(consumer, probed_at);
+}
+
+void lease_clock_update(struct lease_clock *clock, msec now, msec since_boot)
+{
+	if (clock->void_until == 0)
+		*clock = (struct lease_clock){since_boot - now, now};
+	else if (since_boot - now > clock->offset + SUSPENSION_MIN)
+		*clock = (struct lease_clock){since_boot - now, now + MEMBER_LEASE_VALID};
+}
+
+msec lease_clock_convert(const struct lease_clock *clock, msec until)
+{
+	return until > clock->void_until ? until + clock->offset : 1;
 }

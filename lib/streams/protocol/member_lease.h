@@ -37,9 +37,26 @@ msec member_lease_until(const struct streams *streams, link_id link, uint64_t of
 /* Combines the last reports of the connected producers. PROGRESS_PENDING takes precedence. */
 struct group_standing member_lease_standing(const struct consumer *consumer);
 
+enum time_limit { TIME_LIMIT_IDLE, TIME_LIMIT_TOTAL };
+enum probe_need {
+	PROBE_NEEDLESS,
+	PROBE_ADVISORY, /* the answers can only add a warning */
+	PROBE_REQUIRED /* without all answers, the consumer fails */
+};
+
+/* What a consumer needs from its producers before it exits at a time limit. records: the number that it has received. */
+enum probe_need member_lease_probe_need(const struct consumer *consumer, enum time_limit limit, uint64_t records);
 /* Any consumer may send RENEW as a probe. The answer follows the records that the producer has already sent. */
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out);
 /* Whether every known producer has ended, has refused the consumer, or has answered a probe of that time or later. */
 bool member_lease_is_answered(const struct consumer *consumer, msec probed_at);
+
+/* Converts the end of a lease from the loop's clock, which stops during a suspension, to the boot clock. Starts zeroed. */
+struct lease_clock {
+	msec offset; /* the boot clock minus the loop's clock */
+	msec void_until; /* leases up to this time may be from before the last suspension */
+};
+void lease_clock_update(struct lease_clock *clock, msec now, msec since_boot);
+msec lease_clock_convert(const struct lease_clock *clock, msec until); /* a void lease ends in the past */
 
 #endif

@@ -186,6 +186,7 @@ struct producer {
 	struct list crews;                     /* struct crew, connected or awaited; see consumer_group.c */
 	struct list absent;                    /* the other groups, the longest absent first */
 	size_t absent_count;
+	struct queue deleted_groups;           /* whose members may still hold leases; see consumer_group_leases.c */
 	uint64_t groups_created, groups_stored; /* in this run; counted only with options.stores_groups */
 	size_t offsets_limit;                  /* see producer_limit_offsets */
 	struct heap cursors;                   /* struct crew, by cursor: those that are served from memory */
@@ -598,6 +599,8 @@ msec crew_delay_successor(struct crew *crew, msec now, struct outbox *out);
 /* consumer_group_leases.c; a group without order has no leases. */
 void crew_leases_restore(struct crew *crew, msec now);
 void crew_leases_fini(struct crew *crew);
+void crew_leases_note_deletion(const struct crew *crew, msec now);
+void crew_leases_inherit(struct crew *crew, msec now);         /* for a new group, from a deleted one of its name */
 void crew_lease_join(struct subscription *worker, msec now);
 void crew_lease_leave(struct subscription *worker, const struct departure *how); /* before crew_take_back */
 void crew_lease_renew(struct subscription *worker, msec now, const struct stream_message *renew); /* it has a lessee */

@@ -415,6 +415,28 @@ static void format_3_keeps_the_offset_of_a_filter_change(void **state)
 	ledger_fini(&ledger);
 }
 
+static void an_ordered_group_is_admitted_only_if_its_mode_and_first_member_fit(void **state)
+{
+	const struct group_mode mode = {.order = ORDER_BY_KEY, .field = "customer.billing.account.number"};
+	struct buffer stored = {0};
+	struct ledger ledger;
+	size_t limit = 0;
+
+	(void)state;
+	ledger_init(&ledger, 0, 20);
+	while (limit < KIB && !ledger_fits_new_group(&ledger, "db", NULL, &mode, limit))
+		limit++;
+	struct account *group = group_at(&ledger, "db", 0, 1);
+
+	group->mode = mode;
+	buffer_append(&group->lessees, group_lessees_unknown());
+	account_open(group, 0, none);
+	ledger_encode(&ledger, &stored);
+	assert_in_range(limit, stored.size, KIB - 1);
+	ledger_fini(&ledger);
+	buffer_fini(&stored);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -432,6 +454,7 @@ int main(void)
 		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
 		cmocka_unit_test(records_above_a_running_job_stay_unclaimed_after_the_filter_is_removed),
 		cmocka_unit_test(format_3_keeps_the_offset_of_a_filter_change),
+		cmocka_unit_test(an_ordered_group_is_admitted_only_if_its_mode_and_first_member_fit),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

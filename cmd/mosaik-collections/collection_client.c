@@ -84,6 +84,7 @@ struct verb_options collection_verb_options(const struct collection_settings *se
 		.ttl = settings->ttl,
 		.delay = settings->delay,
 		.push = settings->push,
+		.revision = settings->revision,
 		.highest = settings->highest,
 		.descending = settings->descending,
 		.columns = settings->columns,

@@ -95,6 +95,23 @@ static void check_options(enum collection_kind kind, const struct verb *verb, st
 		usage_error("there is no column '%.*s'", (int)strcspn(unknown, ","), unknown);
 	if (strcmp(verb->row.name, "keys") == 0 && (settings->columns.count > 1 || settings->columns.one[0] != COLUMN_OF_KEY))
 		usage_error("-o: 'keys' prints only the column 'key'; use 'ls' for other columns");
+	if (!columns_has(&settings->columns, watches ? CHANGE_REVISION : COLUMN_OF_REVISION))
+		return;
+	if (!verb_has_option(verb, "revisions"))
+		usage_error("-o: '%s' has no column 'revision'; use 'get'", verb->row.name);
+	settings->revision.is_shown = true;
+}
+
+static void check_revisions(const struct verb *verb, const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+
+	if (verb->writes && (settings->revision.required || settings->revision.is_shown) &&
+		(settings->holds || settings->prefix || takes_records(invocation)))
+		usage_error("--%s needs exactly one KEY, and cannot be combined with --while or --prefix",
+			settings->revision.required ? "if-revision" : "revisions");
+	if (settings->revision.is_shown && invocation->command && !settings->common.json)
+		usage_error("--revisions with CMD needs -j, which passes the whole change on stdin");
 }
 
 /* MOSAIK_FRAMING, -j and -0 do not change the stdin of a job, because released workers accept and ignore them. */
@@ -149,6 +166,7 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		usage_error("'%s' needs the name of a %s", verb, collection_kind_name(kind));
 	group_name_check(collection_kind_name(kind), invocation.store);
 	check_options(kind, row, settings);
+	check_revisions(row, &invocation);
 	if (settings->ttl > 0 && (settings->holds || settings->ttl == MSEC_NEVER || takes_records(&invocation) ||
 		(kind == COLLECTION_SET && invocation.count != 1)))
 		usage_error("--ttl needs a finite duration and exactly one entry, and cannot be combined with --while");

@@ -18,6 +18,7 @@ struct event {
 	struct list place;
 	uint64_t version;
 	struct buffer change;        /* empty: a reset */
+	bool is_last;
 };
 
 struct collection_events {
@@ -72,7 +73,7 @@ void events_free(struct collection_events *events)
 	memory_free(events);
 }
 
-enum error events_add(struct collection_events *events, uint64_t version, struct bytes change)
+enum error events_add(struct collection_events *events, uint64_t version, struct bytes change, bool is_last)
 {
 	struct change decoded;
 	struct event *event;
@@ -80,7 +81,7 @@ enum error events_add(struct collection_events *events, uint64_t version, struct
 	if (change.size > 0 && (change_decode(change, &decoded) != OK || !change_text_is_sound(&events->options.shape, &decoded)))
 		return ERROR_MALFORMED;
 	event = memory_new(sizeof *event);
-	*event = (struct event){.version = version};
+	*event = (struct event){.version = version, .is_last = is_last};
 	buffer_append(&event->change, change);
 	events->bytes += event->change.size + sizeof *event;
 	list_append(&events->queue, &event->place);
@@ -101,7 +102,7 @@ static bool all_told(const struct collection_events *events)
 static struct change_told first_of(const struct collection_events *events, struct change *change)
 {
 	const struct event *event = LIST_OF(events->queue.next, struct event, place);
-	struct change_told told = {.version = event->version};
+	struct change_told told = {.version = event->version, .is_last = event->is_last};
 
 	if (event->change.size > 0 && change_decode(buffer_bytes(&event->change), change) == OK)
 		told.change = change;

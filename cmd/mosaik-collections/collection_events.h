@@ -27,7 +27,7 @@ struct collection_events *events_new(const struct collection_events_options *opt
 void events_free(struct collection_events *events);   /* ends a CMD that runs; the loop must run once more; NULL is fine */
 
 /* change: encoded, copied; empty: a reset. ERROR_MALFORMED: it is not a change of this shape. */
-MUST_CHECK enum error events_add(struct collection_events *events, uint64_t version, struct bytes change);
+MUST_CHECK enum error events_add(struct collection_events *events, uint64_t version, struct bytes change, bool is_last);
 size_t events_bytes(const struct collection_events *events);     /* in the queue */
 
 /*

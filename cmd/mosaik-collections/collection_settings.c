@@ -31,6 +31,8 @@ static const struct option_row rows[] = {
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{0, "min-version", OPTION_NUMBER, FIELD(min_version, uint64_t), "N", NULL, "wait until the replica has version N"},
 	{0, "print-version", OPTION_FLAG, FIELD(print_version, bool), NULL, NULL, "print the store's version after the write"},
+	{0, "revisions", OPTION_FLAG, FIELD(revision.is_shown, bool), NULL, NULL, "print the revision of each key"},
+	{0, "if-revision", OPTION_TEXT, FIELD(revision.required, const char *), "N", NULL, "require that KEY has revision N (0: is absent)"},
 	{0, "prefix", OPTION_TEXTS, FIELD(prefixes, struct texts), "P", NULL, "select the keys that start with P"},
 	{0, "from", OPTION_TEXT, FIELD(from, const char *), "V", NULL, "require that the value is V"},
 	{0, "to", OPTION_TEXT, FIELD(to, const char *), "V", NULL, "write the value V"},

@@ -42,6 +42,7 @@ struct collection_settings {
 	bool local;                    /* -L */
 	uint64_t min_version;          /* 0: any; for `wait`, the version to wait for */
 	bool print_version;
+	struct revision_options revision;
 	struct texts prefixes;         /* every --prefix */
 	const char *prefix;            /* the last of them; NULL: all keys */
 	/* cas, wait, watch */

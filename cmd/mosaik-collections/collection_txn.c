@@ -3,7 +3,8 @@
  *
  *      is alice 17             conditions come first: the key has this value,
  *      has bob                 exists,
- *      absent carol            does not exist
+ *      absent carol            does not exist,
+ *      revision dave N         has this revision
  *      put alice 12
  *      del bob
  *
@@ -15,7 +16,6 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/line_words.h"
 #include "cmd/shared/formats/text_in.h"
-#include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 
 #define TEXT_MAX (2 * GROUP_COMMAND_MAX)      /* bytes of stdin, including escapes and verbs */
@@ -28,6 +28,7 @@ static const struct step_verb {
 	{"is", MAP_STEP_IS, true},
 	{"has", MAP_STEP_HAS, false},
 	{"absent", MAP_STEP_ABSENT, false},
+	{"revision", MAP_STEP_REVISION, true},
 	{"put", MAP_STEP_PUT, true},
 	{"set", MAP_STEP_PUT, true},
 	{"del", MAP_STEP_DELETE, false},
@@ -36,7 +37,7 @@ static const struct step_verb {
 
 struct transaction {
 	const struct collection_shape *shape;
-	struct buffer steps;
+	struct map_txn txn;
 	struct buffer conditions;   /* as NUL-terminated input lines, to print the one that fails */
 	bool changes;               /* a change was read */
 };
@@ -66,7 +67,10 @@ static const struct step_verb *verb_of(const struct line_words *words)
 static bool add_step(struct transaction *transaction, enum map_step_kind kind, const char *key, const char *value,
 	char problem[VALUES_PROBLEM_SIZE])
 {
-	const enum type *type = transaction->shape->type;
+	bool is_revision = kind == MAP_STEP_REVISION;
+	const enum type type[PARTS] = {[PART_KEY] = transaction->shape->type[PART_KEY],
+		[PART_VALUE] = is_revision ? TYPE_U64 : transaction->shape->type[PART_VALUE]};
+	const char *const name[PARTS] = {[PART_KEY] = "the key ", [PART_VALUE] = is_revision ? "the revision " : "the value "};
 	struct buffer stored_key = {0}, stored_value = {0};
 	enum part wrong = PARTS;
 
@@ -75,11 +79,10 @@ static bool add_step(struct transaction *transaction, enum map_step_kind kind, c
 	else if (value && values_parse(type[PART_VALUE], bytes_of_text(value), &stored_value) != OK)
 		wrong = PART_VALUE;
 	if (wrong == PARTS)
-		map_step_put(&transaction->steps,
+		map_step_put(&transaction->txn.steps,
 			&(struct map_step){kind, buffer_bytes(&stored_key), buffer_bytes(&stored_value)});
 	else
-		values_explain(wrong == PART_KEY ? "the key " : "the value ", type[wrong],
-			bytes_of_text(wrong == PART_KEY ? key : value), problem);
+		values_explain(name[wrong], type[wrong], bytes_of_text(wrong == PART_KEY ? key : value), problem);
 	buffer_fini(&stored_key);
 	buffer_fini(&stored_value);
 	return wrong == PARTS;
@@ -118,10 +121,13 @@ static const char *add_words(struct transaction *transaction, struct line_words 
 	const struct step_verb *verb = verb_of(words);
 
 	if (!verb) {
-		(void)line_words_refuse(words, 0, "is not a step: a line must begin with is, has, absent, put or del");
+		(void)line_words_refuse(words, 0,
+			"is not a step: a line must begin with is, has, absent, revision, put or del");
 		return words->problem;
 	}
 	line_words_trim(words, verb->has_value ? 3 : 2, !verb->has_value);
+	if (verb->kind == MAP_STEP_REVISION && words->count != 3)
+		return "'revision' takes KEY N";
 	if (verb->has_value ? words->count != 3 : words->count < 2)
 		return verb->has_value ? "'is' and 'put' take KEY VALUE; if these contain spaces, separate the words with TABs"
 				       : "'has', 'absent' and 'del' take KEY...";
@@ -154,11 +160,9 @@ static int make_steps(struct transaction *transaction, struct text_in *text)
 		wrong = text_in_problem(text);
 	if (wrong)
 		report("line", NULL, "line %" PRIu64 " of stdin: %s; nothing was changed", text_in_line(text), wrong);
-	else if (transaction->steps.size == 0)
+	else if (transaction->txn.steps.size == 0)
 		report("empty", NULL,
-			"the transaction on stdin is empty; write one step per line: is, has, absent, put or del");
-	else if (transaction->steps.size > GROUP_COMMAND_MAX - 64)
-		report("too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX - 64);
+			"the transaction on stdin is empty; write one step per line: is, has, absent, revision, put or del");
 	else
 		return EXIT_YES;
 	return EXIT_DATA;
@@ -176,26 +180,40 @@ static void show_condition(const struct transaction *transaction, uint64_t numbe
 		buffer_append(output, bytes_of_text(line));
 }
 
-static int commit(struct remote *remote, const struct collection_settings *settings, const struct transaction *transaction,
+/* Returns the exit status. */
+static int propose(struct remote *remote, const struct map_txn *txn, struct client_fact *answer)
+{
+	struct buffer command = {0};
+	uint64_t skills = map_txn_encode(txn, &command);
+	struct client_request request = {.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)};
+	int status = EXIT_PROTOCOL;
+
+	if (txn->steps.size > GROUP_COMMAND_MAX - 64) {
+		report("too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX - 64);
+		status = EXIT_DATA;
+	} else if (remote_check_capability(remote, skills)) {
+		enum error error = remote_ask(remote, &request, answer);
+
+		status = error == OK ? EXIT_YES : remote_outcome(remote, error);
+	}
+	buffer_fini(&command);
+	return status;
+}
+
+static int commit(struct remote *remote, const struct collection_settings *settings, struct transaction *transaction,
 	struct buffer *output)
 {
-	struct client_request request = {.kind = REQUEST_PROPOSE};
-	struct buffer command = {0}, timed = {0};
-	struct client_fact answer;
-	struct result result = {.outcome = OUTCOME_MALFORMED};
-	enum error error;
+	struct client_fact answer = {0};
+	struct result result;
 
-	map_transaction(&command, buffer_bytes(&transaction->steps));
-	if (settings->ttl > 0)
-		lease_with_lifetime(&timed, (uint64_t)settings->ttl, buffer_bytes(&command));
-	request.bytes = buffer_bytes(settings->ttl > 0 ? &timed : &command);
-	error = remote_ask(remote, &request, &answer);
-	buffer_fini(&command);
-	buffer_fini(&timed);
-	if (error != OK)
-		return remote_outcome(remote, error);
-	if (result_decode(answer.bytes, &result) != OK || result.outcome == OUTCOME_MALFORMED)
-		return remote_malformed();
+	do {
+		int status = propose(remote, &transaction->txn, &answer);
+
+		if (status != EXIT_YES)
+			return status;
+		if (result_decode(answer.bytes, &result) != OK || result.outcome == OUTCOME_MALFORMED)
+			return remote_malformed();
+	} while (map_txn_respell(&transaction->txn, transaction->shape->type[PART_VALUE], &result));
 	if (outcome_is_refusal(result.outcome)) {
 		char limit[VALUES_LIMIT_SIZE];
 
@@ -205,7 +223,9 @@ static int commit(struct remote *remote, const struct collection_settings *setti
 	}
 	if (result.outcome == OUTCOME_MISMATCH)
 		show_condition(transaction, result.count, output);
-	else if (settings->print_version)
+	else if (settings->revision.is_shown)
+		verb_show_revision(collection_verb_options(settings).form, result.revision, output);
+	if (result.outcome != OUTCOME_MISMATCH && settings->print_version)
 		collection_put_version(answer.position, output);
 	return result.outcome == OUTCOME_DONE ? EXIT_YES : EXIT_NO;
 }
@@ -213,7 +233,8 @@ static int commit(struct remote *remote, const struct collection_settings *setti
 int collection_txn_run(const struct collection_invocation *invocation)
 {
 	struct collection_shape shape;
-	struct transaction transaction = {.shape = &shape};
+	struct transaction transaction = {.shape = &shape,
+		.txn = {.ttl = (uint64_t)invocation->settings->ttl, .wants_revision = invocation->settings->revision.is_shown}};
 	struct buffer output = {0};
 	struct text_in *text;
 	struct remote *remote;
@@ -226,12 +247,10 @@ int collection_txn_run(const struct collection_invocation *invocation)
 	remote = collection_find(invocation, (struct remote_wanted){.permission = ACCESS_WRITE}, &shape);
 	status = make_steps(&transaction, text);
 	if (status == EXIT_YES)
-		status = remote_check_capability(remote, invocation->settings->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS)
-			? commit(remote, invocation->settings, &transaction, &output)
-			: EXIT_PROTOCOL;
+		status = commit(remote, invocation->settings, &transaction, &output);
 	status = collection_end(remote, &output, status);
 	text_in_free(text);
-	buffer_fini(&transaction.steps);
+	buffer_fini(&transaction.txn.steps);
 	buffer_fini(&transaction.conditions);
 	return status;
 }

@@ -56,7 +56,8 @@ static bool shows_one_value(const struct verb_call *call)
 {
 	const struct verb *verb = call->verb;
 
-	if (call->options->form != VERB_TEXT || call->options->columns.count > 0 || call->count > strlen(verb->spec))
+	if (call->options->form != VERB_TEXT || call->options->columns.count > 0 || call->revision != 0 ||
+		call->count > strlen(verb->spec))
 		return false;
 	return verb_is_swap(verb) || verb->shown == SHOWN_STANDING || (verb->shown == SHOWN_VALUE && !verb->writes);
 }
@@ -78,7 +79,7 @@ static int show_answer(const struct collection_settings *settings, struct verb_c
 
 	if (status != EXIT_YES && status != EXIT_NO)
 		report("refused", NULL, "%s", call->problem);
-	else if (settings->print_version && status == EXIT_YES)
+	else if (settings->print_version && status == EXIT_YES && !call->is_respelled)
 		collection_put_version(version, output);
 	else if (!settings->print_version && output->size > 0)
 		end_value(call, output);

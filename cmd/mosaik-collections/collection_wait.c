@@ -44,7 +44,7 @@ static bool condition_holds(const struct awaited_value *awaited, bool is_there, 
 		return settings->absent && !is_there;
 	if (!settings->value || bytes_equal(value, wanted))
 		return true;
-	return awaited->shape.type[PART_VALUE] == TYPE_JSON && document_same(value, wanted);
+	return awaited->shape.type[PART_VALUE] == TYPE_JSON && document_equivalent(value, wanted);
 }
 
 /* Returns the exit status; EXIT_NO: the condition does not hold yet. changed_at: the version of a change that this member has

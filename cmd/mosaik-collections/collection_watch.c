@@ -14,6 +14,7 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
+#include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
 
 #define TRIES_MAX 1000           /* attempts to read the content without a change between its pages */
@@ -26,6 +27,7 @@ struct watcher {
 	struct buffer filter;   /* in stored form; empty: everything */
 	bool exact;             /* the filter is a whole key, not a prefix */
 	struct collection_events *events;
+	struct collection_pages pages;
 	struct buffer entries;  /* the content as a sequence of changes; printed once all pages have the same version */
 	bool is_single;         /* one key, or a cell or once */
 	bool has_last;          /* `last` is what the reader last received */
@@ -53,6 +55,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 
 	if (collection_has(kind, PART_KEY) && !is_wanted(watcher, part[PART_KEY]))
 		return;
+	change.revision = watcher->pages.revision;
 	change_put(&encoded, &change);
 	sequence_put(&watcher->entries, buffer_bytes(&encoded));
 	buffer_fini(&encoded);
@@ -61,19 +64,21 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 /* Reads the whole content, and retries until all pages have the same version. Returns the exit status. */
 static int read_content(struct watcher *watcher, uint64_t *version)
 {
+	struct collection_pages *pages = &watcher->pages;
 	int status;
 
 	for (int tries = 0; tries < TRIES_MAX; tries++) {
-		struct collection_pages pages = {.shape = &watcher->shape,
+		*pages = (struct collection_pages){.shape = &watcher->shape,
+			.with_revisions = watcher->invocation->settings->revision.is_shown,
 			.prefix = buffer_bytes(&watcher->filter),
 			.entry = on_entry,
 			.self = watcher};
 
-		while ((status = collection_read_page(watcher->remote, watcher->invocation->settings, &pages)) == EXIT_YES &&
-			pages.first == pages.last)
+		while ((status = collection_read_page(watcher->remote, watcher->invocation->settings, pages)) == EXIT_YES &&
+			pages->first == pages->last)
 			;
-		*version = pages.last;
-		pages_fini(&pages);
+		*version = pages->last;
+		pages_fini(pages);
 		if (status != EXIT_YES)
 			return status == EXIT_NO ? EXIT_YES : status;
 		buffer_fini(&watcher->entries);
@@ -86,10 +91,13 @@ static int read_content(struct watcher *watcher, uint64_t *version)
 /* Returns the exit status. */
 static int read_version(struct watcher *watcher, uint64_t *version)
 {
-	struct client_request barrier = collection_query(watcher->invocation->settings, bytes_of(NULL, 0));
+	struct buffer query = {0};
 	struct client_fact answer;
-	enum error error = remote_ask(watcher->remote, &barrier, &answer);
+	enum error error;
 
+	if (watcher->invocation->settings->revision.is_shown)
+		map_get_revision(&query, bytes_of(NULL, 0)); /* which enables revisions */
+	error = collection_fetch(watcher->remote, watcher->invocation->settings, &query, &answer);
 	if (error != OK)
 		return remote_outcome(watcher->remote, error);
 	*version = answer.position;
@@ -129,11 +137,11 @@ static int begin(struct watcher *watcher, bool is_first)
 
 	if (status == EXIT_YES && watcher->is_single) {
 		change = single_change(watcher, is_first, &end);
-		if (change.size > 0 && events_add(watcher->events, version, change) != OK)
+		if (change.size > 0 && events_add(watcher->events, version, change, true) != OK)
 			status = remote_malformed();
 	} else {
 		while (status == EXIT_YES && sequence_next(&entries, &change))
-			if (events_add(watcher->events, version, change) != OK)
+			if (events_add(watcher->events, version, change, entries.size == 0) != OK)
 				status = remote_malformed();
 	}
 	buffer_fini(&end);
@@ -148,6 +156,7 @@ static int begin(struct watcher *watcher, bool is_first)
 /* Returns the exit status. */
 static int on_change(struct watcher *watcher, const struct client_fact *fact)
 {
+	bool is_last = fact->ends & (watcher->exact ? ENDS_KEY : ENDS_PREFIX);
 	struct change change;
 
 	if (change_decode(fact->bytes, &change) != OK)
@@ -158,9 +167,11 @@ static int on_change(struct watcher *watcher, const struct client_fact *fact)
 		watcher->has_last = change.op == CHANGE_PUT || change.op == CHANGE_REMOVE || change.op == CHANGE_CLEAR;
 		buffer_clear(&watcher->last);
 	}
+	if (!watcher->invocation->settings->revision.is_shown)
+		change.revision = 0; /* as in on_entry */
 	if (watcher->is_single && change.op == CHANGE_PUT)
-		buffer_append(&watcher->last, fact->bytes);
-	return events_add(watcher->events, fact->position, fact->bytes) == OK ? EXIT_YES : remote_malformed();
+		change_put(&watcher->last, &change);
+	return events_add(watcher->events, fact->position, fact->bytes, is_last) == OK ? EXIT_YES : remote_malformed();
 }
 
 /* Returns the exit status. */
@@ -175,7 +186,7 @@ static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 	if (fact->event == EVENT_CHANGE)
 		return on_change(watcher, fact);
 	if (!watcher->is_single) {
-		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0));
+		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0), false);
 		ASSERT(error == OK); /* a reset is always valid */
 		if (!watcher->invocation->settings->initial)
 			return EXIT_YES;
@@ -257,21 +268,26 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	struct watcher watcher = {.invocation = invocation,
 		.follows = settings->outcomes ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES};
 	uint64_t from = settings->from ? parse_version(settings->from) : 0;
+	uint64_t skills = settings->outcomes ? SKILL_JOBS : 0, version;
 	int status;
 
 	check(invocation);
 	watcher.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &watcher.shape);
-	if (settings->outcomes && !remote_check_capability(watcher.remote, SKILL_JOBS))
+	if (settings->revision.is_shown || columns_has(&settings->columns, CHANGE_LAST))
+		skills |= SKILL_GATE;
+	if (skills != 0 && !remote_check_capability(watcher.remote, skills))
 		return remote_free(watcher.remote, EXIT_PROTOCOL);
 	watcher.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watcher.remote),
 		.shape = watcher.shape,
-		.form = {collection_verb_options(settings).form, settings->columns},
+		.form = {collection_verb_options(settings).form, settings->columns, settings->revision.is_shown},
 		.command = invocation->command,
 		.retries = settings->retries,
 		.settle = settings->settle,
 		.most = settings->count});
 	watcher.is_single = invocation->count > 0 || invocation->kind == COLLECTION_CELL || invocation->kind == COLLECTION_ONCE;
 	status = read_filter(&watcher);
+	if (status == EXIT_YES && settings->from && settings->revision.is_shown)
+		status = read_version(&watcher, &version);
 	if (status == EXIT_YES && settings->from)
 		remote_follow(watcher.remote, watcher.follows, from > 0 ? from : 1, buffer_bytes(&watcher.filter));
 	else if (status == EXIT_YES)

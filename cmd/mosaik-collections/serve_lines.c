@@ -161,6 +161,9 @@ static bool may_begin(const struct serve_lines *lines, const struct group *group
 		return false;
 	if (!lines->next || list_is_empty(&lines->lines))
 		return true;
+	/* A cas of JSON may be sent twice (result_respells), and later writes must not overtake it. */
+	if (lines->options.shape.type[PART_VALUE] == TYPE_JSON && LIST_OF(lines->lines.prev, struct line, place)->text.options.from)
+		return false;
 	first = LIST_OF(lines->lines.next, struct line, place);
 	return first->text.verb->writes == lines->next->text.verb->writes;
 }

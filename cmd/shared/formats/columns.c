@@ -7,21 +7,12 @@
 
 #include "core/base/check.h"
 
-static bool has(const struct columns *columns, size_t which)
-{
-	for (size_t i = 0; i < columns->count; i++)
-		if (columns->one[i] == which)
-			return true;
-	return false;
-}
-
 static bool add(const char *text, size_t size, const char *const *name, size_t count, struct columns *out)
 {
 	for (size_t i = 0; i < count; i++) {
 		if (!name[i] || strlen(name[i]) != size || memcmp(name[i], text, size) != 0)
 			continue;
-		if (!has(out, i))        /* because a JSON object can have a member only once */
-			out->one[out->count++] = i;
+		columns_add(out, i);     /* a JSON object can have a member only once */
 		return true;
 	}
 	return false;
@@ -40,4 +31,18 @@ bool columns_read(const char *text, const char *const *name, size_t count, struc
 		rest += size;
 	}
 	return true;
+}
+
+bool columns_has(const struct columns *columns, size_t column)
+{
+	for (size_t i = 0; i < columns->count; i++)
+		if (columns->one[i] == column)
+			return true;
+	return false;
+}
+
+void columns_add(struct columns *columns, size_t column)
+{
+	if (!columns_has(columns, column))
+		columns->one[columns->count++] = column;
 }

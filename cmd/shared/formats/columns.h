@@ -20,5 +20,7 @@ struct columns {
  * comma or NUL.
  */
 bool columns_read(const char *text, const char *const *name, size_t count, struct columns *out, const char **unknown);
+bool columns_has(const struct columns *columns, size_t column);
+void columns_add(struct columns *columns, size_t column);   /* at the end, unless it is there */
 
 #endif

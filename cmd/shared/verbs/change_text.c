@@ -13,7 +13,7 @@
 
 #define VARIABLE_SIZE_MAX (128u * 1024)      /* bytes of NAME=TEXT with the final NUL */
 
-/* Fills in the columns that have a type: from CHANGE_KEY on. */
+/* Fills in the columns that have a type: from CHANGE_KEY to CHANGE_PRIORITY. */
 static void fields_of(const struct collection_shape *shape, const struct change *change, struct row_field field[CHANGE_COLUMNS])
 {
 	bool is_vec = shape->kind == COLLECTION_VEC;
@@ -41,7 +41,7 @@ bool change_text_is_sound(const struct collection_shape *shape, const struct cha
 	struct row_field field[CHANGE_COLUMNS];
 
 	fields_of(shape, change, field);
-	for (size_t i = CHANGE_KEY; i < CHANGE_COLUMNS; i++)
+	for (size_t i = CHANGE_KEY; i <= CHANGE_PRIORITY; i++)
 		if (field[i].is_there && !type_holds(field[i].type, field[i].stored))
 			return false;
 	return true;
@@ -80,6 +80,8 @@ static void names_of(enum collection_kind kind, const char *name[CHANGE_COLUMNS]
 	name[CHANGE_KEY] = kind == COLLECTION_VEC ? "index" : "key";
 	name[CHANGE_VALUE] = "value";
 	name[CHANGE_PRIORITY] = kind == COLLECTION_PQUEUE ? "priority" : NULL;
+	name[CHANGE_REVISION] = kind == COLLECTION_MAP ? "revision" : NULL;
+	name[CHANGE_LAST] = "last";
 }
 
 bool change_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown)
@@ -96,7 +98,7 @@ static struct columns all_columns(enum collection_kind kind)
 	const char *name[CHANGE_COLUMNS];
 
 	names_of(kind, name);
-	for (size_t i = 0; i < CHANGE_COLUMNS; i++)
+	for (size_t i = 0; i <= CHANGE_PRIORITY; i++)
 		if (name[i])
 			all.one[all.count++] = i;
 	return all;
@@ -109,15 +111,21 @@ void change_text_put(const struct collection_shape *shape, const struct change_f
 {
 	static const struct change nothing;
 	struct columns columns = form->columns.count > 0 ? form->columns : all_columns(shape->kind);
-	uint8_t version[TYPE_NUMBER_SIZE];
+	const struct change *change = told->change ? told->change : &nothing;
+	uint8_t version[TYPE_NUMBER_SIZE], revision[TYPE_NUMBER_SIZE], is_last = told->is_last;
 	struct row_field field[CHANGE_COLUMNS];
 	struct buffer key = {0}, priority = {0};
 
-	fields_of(shape, told->change ? told->change : &nothing, field);
+	fields_of(shape, change, field);
 	show_fields(field, &key, &priority);
 	type_put_u64(told->version, version);
 	field[CHANGE_VERSION] = (struct row_field){true, TYPE_U64, bytes_of(version, sizeof version), "version"};
 	field[CHANGE_OP] = (struct row_field){true, TYPE_STR, bytes_of_text(op_of(told)), "op"};
+	type_put_u64(change->revision, revision);
+	field[CHANGE_REVISION] = (struct row_field){change->revision != 0, TYPE_U64, bytes_of(revision, sizeof revision), "revision"};
+	field[CHANGE_LAST] = (struct row_field){true, TYPE_BOOL, bytes_of(&is_last, 1), "last"};
+	if (form->shows_revision)
+		columns_add(&columns, CHANGE_REVISION);
 	verb_put_row(form->form, &columns, field, out);
 	buffer_fini(&key);
 	buffer_fini(&priority);

@@ -24,16 +24,22 @@ struct change change_of_entry(enum collection_kind kind, uint64_t index, const s
 struct change_told {
 	uint64_t version;
 	const struct change *change;     /* NULL: a reset */
+	bool is_last;                    /* of the changes of its version that the reader receives */
 };
 
-enum change_column { CHANGE_VERSION, CHANGE_OP, CHANGE_KEY, CHANGE_VALUE, CHANGE_PRIORITY, CHANGE_COLUMNS };
+enum change_column {
+	CHANGE_VERSION, CHANGE_OP, CHANGE_KEY, CHANGE_VALUE, CHANGE_PRIORITY,
+	CHANGE_REVISION, CHANGE_LAST,    /* only on request */
+	CHANGE_COLUMNS
+};
 
-/* Reads -o: version, op, key (vec: index), value, priority. Returns false if this kind has no such column; see columns.h. */
+/* Reads -o. Returns false if this kind has no such column; see columns.h. */
 bool change_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown);
 
 struct change_form {
 	enum verb_form form;
 	struct columns columns;          /* count 0: all columns of the kind */
+	bool shows_revision;             /* adds that column */
 };
 
 void change_text_put(const struct collection_shape *shape, const struct change_form *form, const struct change_told *told,

@@ -29,7 +29,7 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 	switch (pages->shape->kind) {
 	case COLLECTION_MAP:
 		map_list(query, &(struct map_list){.prefix = pages->prefix, .resumes = pages->resumes, .after = after,
-			.limit = pages->limit, .parts = pages->only_keys ? MAP_KEYS : MAP_PAIRS});
+			.limit = pages->limit, .parts = pages->only_keys ? MAP_KEYS : pages->with_revisions ? MAP_REVISED_PAIRS : MAP_PAIRS});
 		break;
 	case COLLECTION_SET:
 		set_list(query, &(struct set_list){.prefix = pages->prefix, .resumes = pages->resumes, .after = after,
@@ -104,6 +104,16 @@ static bool next_lease(struct collection_pages *pages, struct bytes *rest)
 	return true;
 }
 
+static bool next_revision(struct collection_pages *pages, struct bytes *rest)
+{
+	struct bytes stored;
+
+	if (!sequence_next(rest, &stored) || !type_holds(TYPE_U64, stored))
+		return false;
+	pages->revision = type_get_u64(stored.data);
+	return true;
+}
+
 static bool next_state(struct collection_pages *pages, struct bytes *states)
 {
 	if (!export_next_state(states, &pages->state))
@@ -123,7 +133,7 @@ static enum error read_page(struct collection_pages *pages, struct bytes rest, s
 	while (rest.size > 0) {
 		if (!next_entry(pages, &rest, part) || (pages->list != PAGES_READY && !next_lease(pages, &rest)))
 			return ERROR_MALFORMED;
-		if (!next_state(pages, &states))
+		if (!next_state(pages, &states) || (pages->with_revisions && !next_revision(pages, &rest)))
 			return ERROR_MALFORMED;
 		pages->entry(pages->self, pages->index++, part);
 		any = true;

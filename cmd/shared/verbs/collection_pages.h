@@ -22,6 +22,7 @@ struct collection_pages {
 	uint64_t from;                   /* vec: the first index */
 	uint64_t limit;                  /* map, set: entries on a page; 0: as many as fit */
 	bool only_keys;                  /* map: request no values */
+	bool with_revisions;             /* map: request `revision`; not with only_keys or with_states */
 	bool descending;                 /* pqueue */
 	bool is_live;                    /* collection_read_page reads each page from the current state, not from a snapshot */
 	enum pages_list list, last_list; /* pqueue: the first and the last list to read; `list` advances */
@@ -37,6 +38,7 @@ struct collection_pages {
 	struct buffer after_priority, after_key;
 	struct bytes host, tries;        /* during `entry`, of a taken or failed job: its last host, and its attempts as a u64 */
 	uint64_t failure;                /* during `entry`, for lease_failure_unpack (collections/lease.h) */
+	uint64_t revision;               /* during `entry`; 0 without with_revisions */
 	struct entry_state state;        /* during `entry`. Without with_states, only that of a taken or failed job */
 	uint64_t first, last;            /* versions of the first and the last page */
 };

@@ -11,6 +11,7 @@
 #include "cmd/shared/verbs/collection_value.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
+#include "stores/collections/map_wire.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/vec_wire.h"
@@ -160,9 +161,14 @@ bool verb_is_push(const struct verb *verb)
 	return verb->other == verb_encode_push || verb->other == verb_encode_add;
 }
 
+static bool uses_revisions(const struct verb_call *call)
+{
+	return call->options->revision.is_shown || call->options->revision.required;
+}
+
 uint64_t verb_capabilities(const struct verb_call *call)
 {
-	uint64_t skills = 0;
+	uint64_t skills = uses_revisions(call) ? SKILL_GATE : 0;
 
 	if (call->options->ttl > 0)
 		skills |= call->verb->other == verb_encode_swap ? SKILL_JOBS : SKILL_HOLDING;
@@ -257,6 +263,12 @@ static bool read_operands(struct verb_call *call)
 		else if (at < 2)
 			call->given[at] = which;
 	}
+	if (options->revision.required && call->count > strlen(verb->spec)) {
+		snprintf(call->problem, sizeof call->problem, "a revision can be required for only one key; use txn for several");
+		return false;
+	}
+	if (options->revision.required && !parse_number(call, options->revision.required, &call->number[0]))
+		return false;
 	if (verb->other == verb_encode_add && call->shape->type[PART_KEY] == TYPE_BOOL) {
 		snprintf(call->problem, sizeof call->problem, VERB_NO_NEW_KEYS);
 		return false;
@@ -284,12 +296,34 @@ static void encode_for(const struct verb_call *call, struct buffer *out)
 	lease_put_ttl(out, key, buffer_bytes(&call->part[PART_VALUE]), (uint64_t)call->options->ttl);
 }
 
+/* With revisions, put and del are transactions. */
+static void encode_revised(const struct verb_call *call, struct buffer *out)
+{
+	struct map_txn txn = {.ttl = (uint64_t)call->options->ttl, .wants_revision = true};
+	struct bytes key = buffer_bytes(&call->part[PART_KEY]);
+	uint8_t required[TYPE_NUMBER_SIZE];
+
+	if (!call->verb->writes) {
+		map_get_revision(out, key);
+		return;
+	}
+	type_put_u64(call->number[0], required);
+	if (call->options->revision.required)
+		map_step_put(&txn.steps, &(struct map_step){MAP_STEP_REVISION, key, bytes_of(required, sizeof required)});
+	map_step_put(&txn.steps, &(struct map_step){call->verb->parts == map_put ? MAP_STEP_PUT : MAP_STEP_DELETE, key,
+		buffer_bytes(&call->part[PART_VALUE])});
+	(void)map_txn_encode(&txn, out);
+	buffer_fini(&txn.steps);
+}
+
 static void encode(const struct verb_call *call, struct buffer *out)
 {
 	const struct verb *verb = call->verb;
 	struct bytes first = buffer_bytes(&call->part[call->given[0]]), second = buffer_bytes(&call->part[call->given[1]]);
 
-	if (call->options->ttl > 0)
+	if (uses_revisions(call) && !verb_is_list(verb))
+		encode_revised(call, out);
+	else if (call->options->ttl > 0)
 		encode_for(call, out);
 	else if (verb->bare)
 		verb->bare(out);
@@ -309,6 +343,11 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 {
 	size_t requests = call->verb->repeats && !call->verb->writes ? call->count : 1;
 
+	if (call->is_respelled) {
+		call->is_respelled = false;
+		encode(call, request);
+		return true;
+	}
 	if (call->ended || (!call->pages.resumes && call->asked == requests))
 		return false;
 	call->problem[0] = '\0';
@@ -323,7 +362,8 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 	}
 	if (call->asked == 0)
 		call->pages = (struct collection_pages){.shape = call->shape, .prefix = prefix_of(call),
-			.only_keys = strcmp(call->verb->row.name, "keys") == 0, .descending = call->options->descending};
+			.only_keys = strcmp(call->verb->row.name, "keys") == 0, .descending = call->options->descending,
+			.with_revisions = call->options->revision.is_shown};
 	if (!call->pages.resumes)
 		call->asked++;
 	encode(call, request);

@@ -24,8 +24,11 @@ enum verb_form {
 	VERB_JSON_OPEN       /* only for a change or a new key: the caller adds members, and ends the object and the line */
 };
 
-/* The columns that -o can name. A vec has an index; the other columns are stored parts. */
-enum verb_column { COLUMN_OF_PRIORITY = PART_PRIORITY, COLUMN_OF_KEY = PART_KEY, COLUMN_OF_VALUE = PART_VALUE, COLUMN_OF_INDEX = PARTS };
+/* The columns that -o can name. A vec has an index, and a map a revision; the other columns are stored parts. */
+enum verb_column {
+	COLUMN_OF_PRIORITY = PART_PRIORITY, COLUMN_OF_KEY = PART_KEY, COLUMN_OF_VALUE = PART_VALUE, COLUMN_OF_INDEX = PARTS,
+	COLUMN_OF_REVISION, VERB_COLUMNS
+};
 
 /* Returns false if this kind of collection has no such column; see columns.h. */
 bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown);
@@ -45,6 +48,12 @@ struct push_conditions {
 	bool if_absent, no_evict;
 };
 
+/* For the keys of a map; see collections/map_wire.h. */
+struct revision_options {
+	const char *required;        /* put, del: a number; NULL: any */
+	bool is_shown;
+};
+
 struct verb_options {
 	const char *from, *to;       /* cas; NULL: not given */
 	const char *prefix;          /* of keys; NULL: all */
@@ -53,6 +62,7 @@ struct verb_options {
 	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
 	msec delay;                  /* push to a pqueue: until the job is ready; 0: none */
 	struct push_conditions push;
+	struct revision_options revision;
 	bool highest;                /* take the highest, not the lowest */
 	bool descending;
 	const struct bytes *input;   /* what `-` as the last operand stands for; NULL: `-` itself */
@@ -132,6 +142,8 @@ struct verb_call {
 
 	/* State of the call. */
 	bool ended;
+	bool is_respelled;           /* cas: it is to be repeated, with the stored spelling in `from` */
+	uint64_t revision;           /* in the last answer; 0: none */
 	size_t asked;                /* how many requests were made */
 	struct collection_pages pages;   /* of a list */
 
@@ -168,6 +180,8 @@ void verb_show_entry(const struct verb_call *call, uint64_t index, const struct 
 void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buffer *output);
 /* Appends a number as `len` prints it. Only call->options is used. */
 void verb_show_count(const struct verb_call *call, uint64_t count, struct buffer *output);
+/* Appends the revision that a write has assigned. */
+void verb_show_revision(enum verb_form form, uint64_t revision, struct buffer *output);
 void verb_fini(struct verb_call *call);
 
 #endif

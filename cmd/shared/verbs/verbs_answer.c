@@ -20,23 +20,26 @@ struct shown {
 	unsigned mask;
 	struct bytes part[PARTS];
 	uint64_t index;
+	uint64_t revision;   /* 0: none */
 };
 
 /* ---- columns ---- */
 
-static const char *const column_names[PARTS + 1] = {
-	[COLUMN_OF_PRIORITY] = "priority", [COLUMN_OF_KEY] = "key", [COLUMN_OF_VALUE] = "value", [COLUMN_OF_INDEX] = "index"};
+static const char *const column_names[VERB_COLUMNS] = {
+	[COLUMN_OF_PRIORITY] = "priority", [COLUMN_OF_KEY] = "key", [COLUMN_OF_VALUE] = "value", [COLUMN_OF_INDEX] = "index",
+	[COLUMN_OF_REVISION] = "revision"};
 
 bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown)
 {
-	const char *name[PARTS + 1];
+	const char *name[VERB_COLUMNS];
 
-	for (unsigned i = 0; i <= PARTS; i++) {
-		bool is_there = i < PARTS ? collection_has(kind, (enum part)i) : kind == COLLECTION_VEC;
+	for (unsigned i = 0; i < VERB_COLUMNS; i++) {
+		bool is_there = i < PARTS ? collection_has(kind, (enum part)i)
+			: kind == (i == COLUMN_OF_INDEX ? COLLECTION_VEC : COLLECTION_MAP);
 
 		name[i] = is_there ? column_names[i] : NULL;
 	}
-	return columns_read(text, name, PARTS + 1, out, unknown);
+	return columns_read(text, name, VERB_COLUMNS, out, unknown);
 }
 
 /* Without -o: the parts that are shown. In JSON, the index of a vec comes first. */
@@ -93,9 +96,15 @@ static void show(const struct verb_call *call, const struct shown *shown, struct
 {
 	struct buffer room[PARTS] = {{0}};
 	struct columns columns = call->options->columns.count > 0 ? call->options->columns : default_columns(call, shown->mask);
-	struct row_field field[PARTS + 1] = {{0}};
-	uint8_t index[TYPE_NUMBER_SIZE];
+	struct row_field field[VERB_COLUMNS] = {{0}};
+	uint8_t index[TYPE_NUMBER_SIZE], revision[TYPE_NUMBER_SIZE];
 
+	if (shown->revision != 0) {
+		columns_add(&columns, COLUMN_OF_REVISION);
+		type_put_u64(shown->revision, revision);
+		field[COLUMN_OF_REVISION] = (struct row_field){true, TYPE_U64, bytes_of(revision, sizeof revision),
+			column_names[COLUMN_OF_REVISION]};
+	}
 	type_put_u64(shown->index, index);
 	field[COLUMN_OF_INDEX] = (struct row_field){true, TYPE_U64, bytes_of(index, sizeof index), column_names[COLUMN_OF_INDEX]};
 	for (unsigned i = 0; i < PARTS; i++)
@@ -109,7 +118,7 @@ static void show(const struct verb_call *call, const struct shown *shown, struct
 
 static void show_value(const struct verb_call *call, struct bytes value, uint64_t index, struct buffer *out)
 {
-	struct shown shown = {.mask = MASK(PART_VALUE), .part = {[PART_VALUE] = value}, .index = index};
+	struct shown shown = {.mask = MASK(PART_VALUE), .part = {[PART_VALUE] = value}, .index = index, .revision = call->revision};
 	bool with_key = call->options->form == VERB_JSON || call->options->columns.count > 0;
 
 	if (with_key && collection_has(call->shape->kind, PART_KEY)) {
@@ -151,9 +160,9 @@ void verb_show_new_key(const struct verb_call *call, uint64_t serial, struct buf
 }
 
 /* name: of the member in JSON. number: NULL if there is none. */
-static void show_number(const struct verb_call *call, const char *name, const uint64_t *number, struct buffer *out)
+static void show_number(enum verb_form form, const char *name, const uint64_t *number, struct buffer *out)
 {
-	bool is_json = call->options->form == VERB_JSON;
+	bool is_json = form == VERB_JSON;
 	char text[24];
 
 	if (number)
@@ -164,13 +173,18 @@ static void show_number(const struct verb_call *call, const char *name, const ui
 		json_put_close(out, "}\n");
 	} else {
 		buffer_append(out, bytes_of_text(number ? text : "none"));
-		buffer_append(out, bytes_of(call->options->form == VERB_NUL ? "\0" : "\n", 1));
+		buffer_append(out, bytes_of(form == VERB_NUL ? "\0" : "\n", 1));
 	}
 }
 
 void verb_show_count(const struct verb_call *call, uint64_t count, struct buffer *output)
 {
-	show_number(call, "count", &count, output);
+	show_number(call->options->form, "count", &count, output);
+}
+
+void verb_show_revision(enum verb_form form, uint64_t revision, struct buffer *output)
+{
+	show_number(form, column_names[COLUMN_OF_REVISION], &revision, output);
 }
 
 /* left: msec; 0: the key has no TTL. Text has whole seconds, rounded up. */
@@ -178,7 +192,7 @@ static void show_ttl(const struct verb_call *call, uint64_t left, struct buffer 
 {
 	uint64_t shown = call->options->form == VERB_JSON ? left : left / 1000 + (left % 1000 > 0);
 
-	show_number(call, "ttl_ms", left > 0 ? &shown : NULL, out);
+	show_number(call->options->form, "ttl_ms", left > 0 ? &shown : NULL, out);
 }
 
 /* ---- entries ---- */
@@ -192,7 +206,7 @@ struct page_printer {
 static void show_listed(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	const struct page_printer *printer = self;
-	struct shown shown = {.mask = printer->mask, .index = index};
+	struct shown shown = {.mask = printer->mask, .index = index, .revision = printer->call->pages.revision};
 
 	memcpy(shown.part, part, sizeof shown.part);
 	show(printer->call, &shown, printer->out);
@@ -261,6 +275,12 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 		return EXIT_NO;
 	if (!type_holds(call->shape->type[PART_VALUE], result->value[0]))
 		return nonsense(call);
+	if (call->options->from && result_respells(result, call->shape->type[PART_VALUE], buffer_bytes(&call->from))) {
+		buffer_clear(&call->from);
+		buffer_append(&call->from, result->value[0]);
+		call->is_respelled = true;
+		return EXIT_YES;
+	}
 	show_value(call, result->value[0], 0, out);
 	return EXIT_NO;
 }
@@ -274,12 +294,15 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 	call->problem[0] = '\0';
 	if (result_decode(answer, &result) != OK)
 		return nonsense(call);
+	call->revision = result.revision;
 	if (result.outcome != OUTCOME_DONE)
 		return answer_no(call, &result, output);
 	is_list = result.values == 1;
 	is_value = is_list && type_holds(call->shape->type[PART_VALUE], result.value[0]);
 	switch (call->verb->shown) {
 	case SHOWN_NOTHING:
+		if (call->options->revision.is_shown)
+			verb_show_revision(call->options->form, result.revision, output);
 		return EXIT_YES;
 	case SHOWN_COUNT:
 		verb_show_count(call, result.count, output);

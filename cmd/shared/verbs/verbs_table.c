@@ -74,7 +74,7 @@
 
 static const struct verb map_verbs[] = {
 	SERVE_AND_REPAIR("K:V", ""),
-	{{"get", "STORE KEY...", NULL, READS " columns", NULL,
+	{{"get", "STORE KEY...", NULL, READS " columns revisions", NULL,
 		"Print the value of each KEY. Exit with status 1 if any is missing.\n"
 		"Example: mosaik-map get conf color"},
 		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_VALUE, .part = map_get},
@@ -85,11 +85,12 @@ static const struct verb map_verbs[] = {
 	{{"has", "STORE KEY", "print values or a TTL; test whether KEY exists", READS, NULL,
 		"Exit with status 0 if KEY exists, and with status 1 otherwise."},
 		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_NOTHING, .part = map_get},
-	{{"put", "STORE KEY VALUE|-", "set a value (- is stdin); --ttl DUR expires it", WRITES " while ttl", NULL,
+	{{"put", "STORE KEY VALUE|-", "set a value (- is stdin); --ttl DUR expires it",
+		WRITES " while ttl if-revision revisions", NULL,
 		"Set the value of KEY. A VALUE of - is read from stdin.\n"
 		"Example: mosaik-map put conf color red --ttl 1h"},
 		VERB_IS_REQUEST, "KEY VALUE|-", "kv", false, true, false, SHOWN_NOTHING, .parts = map_put},
-	{{"del", "STORE KEY...|-", "delete keys (- is stdin)", WRITES " prefix", NULL,
+	{{"del", "STORE KEY...|-", "delete keys (- is stdin)", WRITES " prefix if-revision", NULL,
 		"Delete keys. A missing key is not an error. With -, read the keys from stdin."},
 		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = map_remove_many},
 	{{"clear", "STORE", "delete all keys", WRITES, "STORE",
@@ -102,25 +103,26 @@ static const struct verb map_verbs[] = {
 	{{"incr", "STORE KEY", "add 1 (or --by N) and print the sum", WRITES " by columns", NULL,
 		"Add to a number atomically, and print the sum. A missing key counts as 0."},
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_VALUE, .next = verb_next_sum},
-	{{"txn", "STORE", "apply the steps on stdin atomically", WRITES " ttl", NULL,
+	{{"txn", "STORE", "apply the steps on stdin atomically", WRITES " ttl revisions", NULL,
 		"Apply the steps on stdin atomically, one per line. Conditions come first:\n"
-		"'is KEY VALUE', 'has KEY', 'absent KEY'. Changes follow: 'put KEY VALUE',\n"
-		"'del KEY'. If a condition fails, change nothing and exit with status 1."}, .action = VERB_DO_TXN},
+		"'is KEY VALUE', 'has KEY', 'absent KEY', 'revision KEY N'. Changes follow:\n"
+		"'put KEY VALUE', 'del KEY'. If a condition fails, change nothing and exit\n"
+		"with status 1."}, .action = VERB_DO_TXN},
 	{{"len", "STORE", NULL, READS " prefix", "STORE",
 		"Print the number of entries."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .part = map_len},
 	{{"keys", "STORE", NULL, READS " prefix columns", NULL,
 		"Print the keys, in order."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	{{"values", "STORE", NULL, READS " prefix columns", NULL,
+	{{"values", "STORE", NULL, READS " prefix columns revisions", NULL,
 		"Print the values, in the order of their keys."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	{{"ls", "STORE [--prefix P]", "count or list entries; P selects keys", READS " prefix columns", "STORE",
+	{{"ls", "STORE [--prefix P]", "count or list entries; P selects keys", READS " prefix columns revisions", "STORE",
 		"Print the entries, in order."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
 	UPDATE("STORE KEY -- CMD"),
 	DUMP_AND_LOAD(" prefix", ""),
-	WATCH_AND_WAIT_FOR_KEY(""),
+	WATCH_AND_WAIT_FOR_KEY(" revisions"),
 	STATUS,
 	{.row.name = NULL},
 };

@@ -28,7 +28,7 @@ void group_note_rival(struct group *group)
 bool group_rival_turn(struct group *group)
 {
 	if (group->rival_served_until == 0 || group->now >= group->rival_served_until + NOTICE_FOR ||
-		group->now < group->rival_notice_at || group->replica.state.ops->prepare == NULL ||
+		group->now < group->rival_notice_at || group->replica.state.ops->take_token == NULL ||
 		!group_is_operational(group) || !group_may_propose(group) || group->redirects)
 		return false;
 	group->rival_notice_at = group->now + NOTICE_EVERY;
@@ -79,8 +79,10 @@ enum error group_prepare_all(const struct group *group, struct bytes *commands, 
 	if (group->replica.state.ops->prepare == NULL)
 		return OK;
 	while (error == OK && session_command_next(&rest, &command)) {
-		error = group_prepare(group, &command, &one);
-		cbor_put_bytes(room, command);
+		struct bytes prepared = command;
+
+		error = group_prepare(group, &prepared, &one);
+		cbor_put_bytes(room, room->size + prepared.size + rest.size <= GROUP_COMMAND_MAX ? prepared : command);
 	}
 	buffer_fini(&one);
 	if (error == OK && room->size <= GROUP_COMMAND_MAX + CBOR_HEAD_MAX)

@@ -7,6 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "consensus/member/client_sessions.h"
 #include "consensus/member/group_role.h"
 
 void group_ask(struct group *group, uint64_t ticket, const struct asked *asked)
@@ -182,13 +183,47 @@ static bool is_due(const struct group *group, const struct pending_query *query)
 		&& group->replica.position >= query->position;
 }
 
-/* Returns whether the query is finished. */
-static bool step(struct group *group, struct pending_query *query)
+/* The command may be lost in an election, so it is repeated while the query waits. */
+static enum error propose_prerequisite(struct group *group, struct pending_query *query, struct bytes command)
 {
-	if (is_due(group, query)) {
+	enum error error = group_accepts(group, command) ? client_sessions_refusal(group, 0) : ERROR_OLDER_MEMBER;
+	struct buffer prepared = {0};
+
+	if (error != OK || group->now < query->ask_at || !handle_has_room(&group->handle))
+		return error;
+	query->ask_at = group->now + group->options.terms.timing.election_timeout;
+	error = group_prepare(group, &command, &prepared);
+	if (error == OK)
+		handle_propose(&group->handle, group->now, GROUP_DUE_TICKET, command);
+	buffer_fini(&prepared);
+	return error;
+}
+
+/* Returns false if the query must wait for its prerequisite. */
+static bool try_answer(struct group *group, struct pending_query *query)
+{
+	const struct state *state = &group->replica.state;
+	struct buffer command = {0};
+	enum error error;
+
+	if (query->bytes != NULL && state->ops->prerequisite != NULL)
+		state->ops->prerequisite(state->self, blob_bytes(query->bytes), &command);
+	if (command.size == 0) {
 		answer(group, query);
 		return true;
 	}
+	error = propose_prerequisite(group, query, buffer_bytes(&command));
+	buffer_fini(&command);
+	if (error != OK)
+		fail(group, query->ticket, error);
+	return error != OK;
+}
+
+/* Returns whether the query is finished. */
+static bool step(struct group *group, struct pending_query *query)
+{
+	if (is_due(group, query) && try_answer(group, query))
+		return true;
 	/* Empty histories merge whenever several nodes start at once, which should not fail a read. */
 	if (!query->passed && group->replica.frozen && group->replica.live_position > 0 && query->ticket != 0) {
 		fail(group, query->ticket, ERROR_FROZEN);
@@ -232,16 +267,20 @@ bool group_queries_turn(struct group *group)
 {
 	size_t kept = 0;
 	uint64_t asked = group->last_read;
+	bool has_proposed = false;
 
 	expire_questions(group);
 	for (size_t i = 0; i < group->query_count; i++) {
+		msec ask_at = group->query[i].ask_at;
+
 		if (step(group, &group->query[i]))
 			blob_drop(group->query[i].bytes);
 		else
 			group->query[kept++] = group->query[i];
+		has_proposed |= group->query[i].ask_at != ask_at;
 	}
 	group->query_count = kept;
-	return group->last_read != asked;   /* raft was asked, and has outputs */
+	return has_proposed || group->last_read != asked;   /* there is something to send */
 }
 
 msec group_queries_deadline(const struct group *group)
@@ -252,7 +291,7 @@ msec group_queries_deadline(const struct group *group)
 		const struct pending_query *query = &group->query[i];
 
 		at = msec_min(at, query->deadline);
-		if (!query->passed && query->read == 0 && group->online)
+		if (query->passed ? query->ask_at > group->now : query->read == 0 && group->online)
 			at = msec_min(at, query->ask_at);
 	}
 	return at;

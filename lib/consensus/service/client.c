@@ -190,6 +190,13 @@ static void send_waiting(struct client *client, struct outbox *out)
 	}
 }
 
+static struct blob *encode_follow(const struct client *client, struct client_request request)
+{
+	request.is_detailed = (request.what == FOLLOW_CHANGES || request.what == FOLLOW_ALL_CHANGES) &&
+		client->state >= CLIENT_PROVING && (client->link.skills & SKILL_GATE) != 0;
+	return client_wire_request(&request);
+}
+
 enum error client_ask(struct client *client, msec now, const struct client_request *request, struct outbox *out)
 {
 	bool needs_room = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_QUERY;
@@ -208,7 +215,7 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 		client->choked = true;
 		return ERROR_FULL;
 	}
-	message = client_wire_request(request);
+	message = request->kind == REQUEST_FOLLOW ? encode_follow(client, *request) : client_wire_request(request);
 	ask = memory_new(sizeof *ask);
 	*ask = (struct client_ask){.ticket = request->ticket, .kind = request->kind, .size = blob_size(message),
 		.deadline = has_limit ? now + (msec)request->wait : MSEC_NEVER};
@@ -449,6 +456,7 @@ static void hear(struct client *client, const struct client_reply *reply, struct
 	fact->event = reply->event;
 	fact->position = reply->position;
 	fact->term = reply->term;
+	fact->ends = reply->ends;
 	fact->bytes = reply->bytes;
 	fact->message = blob_keep(message);
 	if (reply->kind == REPLY_RESULT)

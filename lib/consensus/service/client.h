@@ -11,6 +11,7 @@
  *     C -> M  QUERY   [2, ticket, level, position, wait, query, snapshot]     snapshot: enum client_snapshot, not 0
  *     C -> M  STATUS  [3, ticket]
  *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
+ *             FOLLOW  [4, ticket, what, position, filter, true]     detailed; needs SKILL_GATE
  *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`;
  *                                                              4 group_gate_open, which needs SKILL_GATE
  *     C -> M  HISTORIES [7, ticket]                            result: [profile ...], see group_histories
@@ -20,6 +21,7 @@
  *     M -> C  RESULT  [1, ticket, outcome, position, result]   to everything but FOLLOW; to FOLLOW only if it is refused
  *     M -> C  EVENT   [2, ticket, kind, position, term, bytes] for FOLLOW, without end. kind: 0 record, 1 change, 2 reset,
  *                                                              3 status
+ *             EVENT   [2, ticket, kind, position, term, bytes, ends]     for a detailed FOLLOW; ends: enum change_end, not 0
  *
  * HISTORIES and the verb 3 need SKILL_HISTORIES at the member, and `snapshot` needs SKILL_SNAPSHOT_READS.
  * HEALTH needs SKILL_HEALTH. A FOLLOW of the status with a filter that is not empty requests events in the form of HEALTH;
@@ -144,6 +146,7 @@ struct client_request {
 	uint64_t unit;                       /* PROPOSE: unit_position (unit.h); 0: a command of its own */
 	uint64_t wait;                       /* QUERY: msec until ERROR_TIMEOUT; 0: the longest that the member allows */
 	enum follow_what what;               /* FOLLOW */
+	bool is_detailed;                    /* FOLLOW: with `ends`, and without state_ops.older_change; client_ask sets it */
 	enum client_verb verb;               /* ADMIN */
 	struct id peer;                      /* ADMIN */
 	/*
@@ -170,6 +173,9 @@ void client_hang_up(struct client *client, struct outbox *out);
 
 enum client_event { EVENT_RECORD, EVENT_CHANGE, EVENT_RESET, EVENT_STATUS };
 
+/* Marks the last change of a command that passes the filter of a follow, as a prefix or as a whole key. */
+enum change_end { ENDS_PREFIX = 1, ENDS_KEY = 2 };
+
 struct client_fact {
 	enum {
 		CLIENT_UP,                   /* peer: both proofs were right */
@@ -184,6 +190,7 @@ struct client_fact {
 		CLIENT_ROOM                  /* there is room again after ERROR_FULL, or a session */
 	} kind;
 	enum client_event event;
+	unsigned ends;                       /* EVENT_CHANGE: a set of enum change_end; 0 from a member without SKILL_GATE */
 	struct id peer;
 	enum error reason;
 	uint64_t ticket;

@@ -74,7 +74,7 @@ struct blob *client_wire_request(const struct client_request *request)
 
 	if (request->is_staged)
 		return encode_stage(request);
-	cbor_put_array(&out, request_fields(request->kind) + has_snapshot + is_chained + (has_unit ? 2 : 0));
+	cbor_put_array(&out, request_fields(request->kind) + has_snapshot + is_chained + request->is_detailed + (has_unit ? 2 : 0));
 	cbor_put_uint(&out, request->kind);
 	cbor_put_uint(&out, request->ticket);
 	switch (request->kind) {
@@ -100,6 +100,8 @@ struct blob *client_wire_request(const struct client_request *request)
 		cbor_put_uint(&out, request->what);
 		cbor_put_uint(&out, request->position);
 		cbor_put_bytes(&out, request->bytes);
+		if (request->is_detailed)
+			cbor_put_bool(&out, true);
 		break;
 	case REQUEST_ADMIN:
 		cbor_put_uint(&out, request->verb);
@@ -183,7 +185,8 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 	bool has_snapshot = kind == REQUEST_QUERY && fields == request_fields(kind) + 1;
 	bool has_unit = kind == REQUEST_PROPOSE && fields == request_fields(kind) + 2;
 	bool is_chained = kind == REQUEST_PROPOSE && fields == request_fields(kind) + 1;
-	if (fields == 0 || fields != request_fields(kind) + has_snapshot + is_chained + (has_unit ? 2 : 0))
+	read.is_detailed = kind == REQUEST_FOLLOW && fields == request_fields(kind) + 1;
+	if (fields == 0 || fields != request_fields(kind) + has_snapshot + is_chained + read.is_detailed + (has_unit ? 2 : 0))
 		return ERROR_MALFORMED;
 	read.is_staged = kind == WIRE_STAGE;
 	read.kind = read.is_staged ? REQUEST_PROPOSE : (enum client_request_kind)kind;
@@ -193,6 +196,8 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 	decode_fields(&in, &read);
 	if (is_chained)
 		read.is_chained = cbor_bool(&in);
+	if (read.is_detailed && !cbor_bool(&in))
+		cbor_fail(&in);
 	if (has_unit)
 		read.unit = decode_unit(&in);
 	if (has_snapshot)
@@ -210,7 +215,7 @@ struct blob *client_wire_reply(const struct client_reply *reply)
 	struct buffer out = {0};
 	bool is_event = reply->kind == REPLY_EVENT;
 
-	cbor_put_array(&out, is_event ? 6 : 5);
+	cbor_put_array(&out, is_event ? 6u + (reply->ends != 0) : 5);
 	cbor_put_uint(&out, reply->kind);
 	cbor_put_uint(&out, reply->ticket);
 	cbor_put_uint(&out, is_event ? (uint64_t)reply->event : outcome_number(reply->outcome));
@@ -218,6 +223,8 @@ struct blob *client_wire_reply(const struct client_reply *reply)
 	if (is_event)
 		cbor_put_uint(&out, reply->term);
 	cbor_put_bytes(&out, reply->bytes);
+	if (reply->ends != 0)
+		cbor_put_uint(&out, reply->ends);
 	return blob_from_buffer(&out);
 }
 
@@ -229,7 +236,7 @@ enum error client_wire_decode_reply(struct bytes message, struct client_reply *o
 	cbor_init(&in, message);
 	size_t fields = cbor_array(&in, FIELDS_MAX);
 	uint64_t kind = cbor_uint(&in);
-	if ((kind != REPLY_RESULT || fields != 5) && (kind != REPLY_EVENT || fields != 6))
+	if ((kind != REPLY_RESULT || fields != 5) && (kind != REPLY_EVENT || fields < 6))
 		return ERROR_MALFORMED;
 	read.kind = (enum client_reply_kind)kind;
 	read.ticket = cbor_uint(&in);
@@ -241,7 +248,9 @@ enum error client_wire_decode_reply(struct bytes message, struct client_reply *o
 	if (kind == REPLY_EVENT)
 		read.term = cbor_uint(&in);
 	read.bytes = cbor_bytes(&in);
-	if (cbor_end(&in) != OK)
+	if (fields == 7)
+		read.ends = (unsigned)cbor_uint_up_to(&in, ENDS_PREFIX | ENDS_KEY);
+	if (cbor_end(&in) != OK || (fields == 7 && read.ends == 0))
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;

@@ -19,6 +19,7 @@ struct client_reply {
 	enum client_event event;         /* EVENT */
 	uint64_t position;
 	uint64_t term;                   /* EVENT */
+	unsigned ends;                   /* EVENT */
 	struct bytes bytes;              /* borrowed */
 };
 

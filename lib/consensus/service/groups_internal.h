@@ -234,6 +234,7 @@ struct follow {
 	bool is_parked;                      /* see serve_follow.c */
 	uint64_t ticket;
 	enum follow_what what;
+	bool is_detailed;                    /* see client_request */
 	struct blob *filter;
 	uint64_t next;                       /* number in the history of the next event to look at */
 	uint64_t pumped;                     /* fanout.settled at its last turn */

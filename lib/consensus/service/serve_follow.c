@@ -249,7 +249,7 @@ bool follow_begin(struct served *served, const struct client_request *request, s
 		return false;
 	follow = &served->follow[served->follow_count++];
 	*follow = (struct follow){.ticket = request->ticket, .what = request->what, .filter = blob_copy(request->bytes),
-		.next = history->next, .changed = true, .served = served};
+		.next = history->next, .changed = true, .served = served, .is_detailed = request->is_detailed};
 	list_append(&served->hosted->follows, &follow->entry.place);
 	served->hosted->status_followers += follow->what == FOLLOW_STATUS;
 	if (request->position > 0) {
@@ -323,15 +323,47 @@ static void tell_with_origin(struct served *served, uint64_t ticket, const struc
 	buffer_fini(&bytes);
 }
 
+/* Returns the ways in which an event matches the filter of a follow of changes, as a set of enum change_end. */
+static unsigned matches(const struct follow *follow, const struct history_event *event)
+{
+	struct bytes key;
+
+	if (event->kind != EVENT_CHANGE || !passes(follow, event) || (follow->what == FOLLOW_CHANGES && is_optional(event)))
+		return 0;
+	return event->bytes && key_of(event->bytes, &key) && key.size > blob_size(follow->filter) ? ENDS_PREFIX
+		: ENDS_PREFIX | ENDS_KEY;
+}
+
+/* The event is the one before follow->next. All changes of its command are in the history, because it has been settled. */
+static void tell_change(struct served *served, const struct follow *follow, const struct history_event *event, struct outbox *out)
+{
+	const struct state_ops *ops = group_state(served->hosted->group)->ops;
+	const struct history *history = &served->hosted->history;
+	struct bytes change = event->bytes ? blob_bytes(event->bytes) : bytes_of(NULL, 0);
+	unsigned ends = matches(follow, event);
+	struct buffer older = {0};
+
+	if (ends == 0)
+		return;
+	for (uint64_t n = follow->next; ends != 0 && n < history->next && history_at(history, n)->position == event->position; n++)
+		ends &= ~matches(follow, history_at(history, n));
+	if (!follow->is_detailed && ops->older_change)
+		ops->older_change(change, &older);
+	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = follow->ticket, .event = EVENT_CHANGE,
+		.position = event->position, .term = event->term, .ends = follow->is_detailed ? ends : 0,
+		.bytes = older.size > 0 ? buffer_bytes(&older) : change}, out);
+	buffer_fini(&older);
+}
+
 static void tell_event(struct served *served, const struct follow *follow, const struct history_event *event, struct outbox *out)
 {
-	bool wanted = follow->what == FOLLOW_LOG ? event->kind == EVENT_RECORD : event->kind == EVENT_CHANGE;
-
-	if (!wanted || (event->kind == EVENT_CHANGE && !passes(follow, event)))
+	if (follow->what != FOLLOW_LOG) {
+		tell_change(served, follow, event, out);
 		return;
-	if (follow->what == FOLLOW_CHANGES && is_optional(event))
+	}
+	if (event->kind != EVENT_RECORD)
 		return;
-	if (follow->what == FOLLOW_LOG && blob_size(follow->filter) > 0 && log_state_is(group_state(served->hosted->group))) {
+	if (blob_size(follow->filter) > 0 && log_state_is(group_state(served->hosted->group))) {
 		tell_with_origin(served, follow->ticket, event, out);
 		return;
 	}

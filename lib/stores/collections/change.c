@@ -32,12 +32,14 @@ const char *change_name(enum change_op op)
 void change_put(struct buffer *out, const struct change *change)
 {
 	ASSERT(is_op(change->op));
-	cbor_put_array(out, change->has_priority ? 4 : 3);
+	cbor_put_array(out, change->has_priority || change->revision != 0 ? 4 : 3);
 	cbor_put_uint(out, change->op);
 	command_optional(out, change->has_key, change->key);
 	command_optional(out, change->has_value, change->value);
 	if (change->has_priority)
 		cbor_put_bytes(out, change->priority);
+	else if (change->revision != 0)
+		cbor_put_uint(out, change->revision);
 }
 
 enum error change_decode(struct bytes encoded, struct change *out)
@@ -52,7 +54,9 @@ enum error change_decode(struct bytes encoded, struct change *out)
 	op = cbor_uint(&in);
 	change.key = call_optional(&in, &change.has_key);
 	change.value = call_optional(&in, &change.has_value);
-	change.has_priority = parts == 4;
+	if (parts == 4 && cbor_peek(&in) == CBOR_UINT)
+		change.revision = cbor_uint(&in);
+	change.has_priority = parts == 4 && change.revision == 0;
 	if (change.has_priority)
 		change.priority = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || !is_op(op))

@@ -2,6 +2,7 @@
  * change.h - what a command changed, for watchers. Each change is one CBOR item:
  *
  *      [op, key, value]  or  [op, key, value, priority]        null for what a change does not have
+ *      [op, key, value, revision]                              a put in a map that has revisions
  *
  * A watcher that applies all changes to an empty collection ends up with the same content.
  *
@@ -37,6 +38,7 @@ struct change {
 	enum change_op op;
 	bool has_key, has_value, has_priority;
 	struct bytes key, value, priority;       /* borrowed; stored forms */
+	uint64_t revision;                       /* 0: none */
 };
 
 const char *change_name(enum change_op op);                  /* "put" */

@@ -216,6 +216,7 @@ void call_changed(struct call *call, enum change_op op, const struct parts *part
 		.priority = parts->part[PART_PRIORITY],
 		.key = parts->part[PART_KEY],
 		.value = parts->part[PART_VALUE],
+		.revision = op == CHANGE_PUT && call->self->base_revision != 0 ? call->self->serial : 0,
 	};
 
 	if (call->changes != NULL)
@@ -307,8 +308,10 @@ static uint64_t needs(const void *self, struct bytes command)
 
 	if (in.failed)
 		return 0;
+	if (revision_command(op) != NULL)
+		return REVISION_OPS_NEED;
 	if (op >= JOB_STAMP)
-		return JOB_OPS_NEED | (op >= JOB_GATED && op <= JOB_DISMISS ? SKILL_GATE : 0);
+		return JOB_OPS_NEED | (op >= JOB_GATED && op <= JOB_RENEW_FOR ? SKILL_GATE : 0);
 	if (op > HOLD_LIFETIME)
 		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
 	if (op >= HOLD_PUT)
@@ -320,6 +323,8 @@ command_function *command_of(const struct kind *kind, uint64_t op)
 {
 	if (op < kind->command_count)
 		return kind->commands[op];
+	if (op >= REVISION_STAMP)
+		return kind == &map_kind ? revision_command(op) : NULL;
 	if (op >= JOB_STAMP)
 		return kind == &pqueue_kind ? pqueue_job_command(op) : NULL;
 	if (op >= STAGING_BEGIN)
@@ -345,6 +350,7 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	uint64_t op;
 
 	(void)moment;
+	collection->next_revision = collection->serial + 1;
 	cbor_init(&call.in, command);
 	cbor_array(&call.in, SIZE_MAX);
 	op = cbor_uint(&call.in);
@@ -457,22 +463,26 @@ static void *freeze(const void *self)
 	frozen->due = tree_snapshot(&collection->due);
 	frozen->age = collection->age;
 	frozen->serial = collection->serial;
+	frozen->base_revision = collection->base_revision;
 	frozen->suspects = tree_snapshot(&collection->suspects);
 	frozen->evictions = collection->evictions;
 	frozen->staging = staging_freeze(collection->staging);
 	return frozen;
 }
 
-static void put_item(const struct collection *self, const struct tree_entry *entry, struct buffer *item)
+static void put_item(const struct collection *self, enum item_form form, const struct tree_entry *entry, struct buffer *item)
 {
+	bool has_tag = form == ITEMS_OF_SNAPSHOT && entry->has_tag;
 	struct parts parts = collection_parts(self, entry);
 
 	buffer_clear(item);
-	cbor_put_array(item, parts_count(parts.mask));
+	cbor_put_array(item, parts_count(parts.mask) + has_tag);
 	for (unsigned part = 0; part < PARTS; part++) {
 		if (parts.mask & PART_BIT(part))
 			cbor_put_bytes(item, parts.part[part]);
 	}
+	if (has_tag)
+		cbor_put_uint(item, tree_entry_tag(entry));
 }
 
 /* [null, key, what is known beside its value] */
@@ -499,7 +509,7 @@ static void put_age(const struct collection *self, struct buffer *item)
 }
 
 /* Behind all entries come holds, then times to live and the age: a store without them has none of these items. */
-bool collection_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
+bool collection_items(void *frozen, enum item_form form, uint64_t *cursor, size_t enough, struct buffer *out)
 {
 	const struct collection *self = frozen;
 	const struct tree *part[] = {&self->tree, &self->holds, &self->due};
@@ -517,7 +527,7 @@ bool collection_items(void *frozen, uint64_t *cursor, size_t enough, struct buff
 		}
 		for (walk = tree_seek(part[i], *cursor - first); *cursor < first + count && out->size - before < enough; ++*cursor) {
 			if (i == 0)
-				put_item(self, tree_next(&walk), &item);
+				put_item(self, form, tree_next(&walk), &item);
 			else
 				put_beside(tree_next(&walk), &item);
 			cbor_put_bytes(out, buffer_bytes(&item));
@@ -554,7 +564,7 @@ static void empty_with(struct collection *collection, void (*empty_tree)(struct 
 	staging_discard(collection);
 	tree_fini(&collection->suspects);
 	buffer_fini(&collection->waits);
-	collection->serial = collection->evictions = 0;
+	collection->serial = collection->base_revision = collection->evictions = 0;
 	collection->is_cleared = false;
 	hold_idle(collection);
 }
@@ -621,13 +631,14 @@ static enum error restore_beside(struct collection *self, struct cbor *in)
 	return OK;
 }
 
-enum error collection_add_item(void *self, struct bytes item)
+enum error collection_add_item(void *self, enum item_form form, struct bytes item)
 {
 	struct collection *collection = self;
 	struct parts parts = {.mask = collection->kind->mask};
 	struct buffer packed = {0};
 	struct bytes value;
 	struct cbor in;
+	uint64_t tag = 0;
 	size_t count;
 
 	keep_hash_up(collection);
@@ -639,7 +650,9 @@ enum error collection_add_item(void *self, struct bytes item)
 		if (parts.mask & PART_BIT(part))
 			parts.part[part] = cbor_bytes(&in);
 	}
-	if (count != parts_count(parts.mask) || cbor_end(&in) != OK || !may_follow(collection, &parts))
+	if (count == PARTS && form == ITEMS_OF_SNAPSHOT && collection->kind == &map_kind)
+		tag = cbor_uint(&in);
+	if (count != parts_count(parts.mask) + (tag != 0) || cbor_end(&in) != OK || !may_follow(collection, &parts))
 		return ERROR_MALFORMED;
 	value = parts.part[PART_VALUE];
 	if (parts.mask & WITH_PRIORITY) {
@@ -647,7 +660,7 @@ enum error collection_add_item(void *self, struct bytes item)
 		pqueue_enter(collection, &parts);
 		value = buffer_bytes(&packed);
 	}
-	tree_insert_at(&collection->tree, tree_count(&collection->tree), parts.part[PART_KEY], value);
+	tree_append_tagged(&collection->tree, parts.part[PART_KEY], value, tag);
 	buffer_fini(&packed);
 	return OK;
 }
@@ -704,6 +717,22 @@ static const struct state_ops queue_ops = {
 	.hash = gated_hash,
 };
 
+static const struct state_ops map_ops = {
+	COMMON_OPS,
+	.prepare = revision_prepare,
+	.prerequisite = revision_prerequisite,
+	.older_change = revision_strip_change,
+	.content_needs = revision_content_needs,
+	.items = serial_items,
+	.restore = revision_add_item,
+	.hash = serial_hash,
+};
+
+static const struct state_ops *ops_of(enum collection_kind kind)
+{
+	return kind == COLLECTION_PQUEUE ? &queue_ops : kind == COLLECTION_MAP ? &map_ops : &ops;
+}
+
 struct state collection_new(const struct collection_shape *shape)
 {
 	struct collection *self = memory_new(sizeof *self);
@@ -712,7 +741,7 @@ struct state collection_new(const struct collection_shape *shape)
 	ASSERT(shape->kind == COLLECTION_PQUEUE || shape->capacity == 0);
 	self->kind = kinds[shape->kind];
 	self->shape = *shape;
-	return (struct state){.ops = shape->kind == COLLECTION_PQUEUE ? &queue_ops : &ops, .self = self};
+	return (struct state){.ops = ops_of(shape->kind), .self = self};
 }
 
 void collection_check(const struct state *state)
@@ -721,7 +750,7 @@ void collection_check(const struct state *state)
 	struct tree_cursor cursor = tree_seek(&self->tree, 0);
 	const struct tree_entry *entry;
 
-	ASSERT(state->ops == &ops || state->ops == &queue_ops);
+	ASSERT(state->ops == ops_of(self->shape.kind));
 	tree_check(&self->tree);
 	if (self->kind->mask & WITH_KEY)
 		tree_check_order(&self->tree);

@@ -19,7 +19,8 @@
 /* Commands and queries are [op, argument, ...]; op is an index into the tables of the kind. */
 enum map_op { MAP_PUT, MAP_PUT_MANY, MAP_REMOVE, MAP_REMOVE_MANY, MAP_CLEAR, MAP_CAS, MAP_TRANSACTION };
 enum set_op { SET_ADD, SET_ADD_MANY, SET_REMOVE, SET_REMOVE_MANY, SET_CLEAR };
-enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL, KEYED_TTL };   /* of map and set */
+/* Of map and set; the last is only of map. */
+enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL, KEYED_TTL, KEYED_REVISION };
 /* Those of lease.h, for map, set and pqueue. */
 enum hold_op {
 	HOLD_PUT = 32, HOLD_RENEW, HOLD_RELEASE, HOLD_END, HOLD_TAKE, HOLD_BACK, HOLD_PUT_FOR, HOLD_PASS,
@@ -28,8 +29,10 @@ enum hold_op {
 	HOLD_OPS_END
 };
 enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END };  /* staging.h; of all kinds */
-enum job_op { JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL, JOB_GATED, JOB_TIME, JOB_DISMISS };   /* of pqueue */
+enum job_op { JOB_STAMP = 49, JOB_PUSH_WITH, JOB_ADD, JOB_FAIL, JOB_GATED, JOB_TIME, JOB_DISMISS, JOB_RENEW_FOR };   /* of pqueue */
 #define JOB_OPS_NEED (SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS)
+enum revision_op { REVISION_STAMP = 64, REVISION_TRANSACTION };   /* of map */
+#define REVISION_OPS_NEED (JOB_OPS_NEED | SKILL_TRANSACTIONS | SKILL_GATE)
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
 	VEC_CLEAR
@@ -65,7 +68,9 @@ struct collection {
 	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
-	uint64_t serial;             /* pqueue: the counter of pqueue_stamp.h; 0: it has none */
+	uint64_t serial;             /* the counter of pqueue_stamp.h or map_revision.c; 0: it has none */
+	uint64_t base_revision;      /* map: of the entries without a tag; 0: it has no revisions yet */
+	uint64_t next_revision;      /* map: of the command that is being applied; not part of the content */
 	struct tree suspects;        /* pqueue: see pqueue_workers.c */
 	uint64_t evictions;          /* pqueue: since the last pqueue_dismiss */
 	struct staging *staging;     /* the restore in progress (staging.h), or NULL */
@@ -175,8 +180,9 @@ struct parts parts_of_value(struct bytes value);
 struct parts parts_of_pair(struct bytes key, struct bytes value);
 
 /* Like items, restore and hash in state.h, but only for the visible content. */
-bool collection_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
-MUST_CHECK enum error collection_add_item(void *self, struct bytes item);
+enum item_form { ITEMS_OF_SNAPSHOT, ITEMS_OF_BACKUP };   /* a backup has no revisions */
+bool collection_items(void *frozen, enum item_form form, uint64_t *cursor, size_t enough, struct buffer *out);
+MUST_CHECK enum error collection_add_item(void *self, enum item_form form, struct bytes item);
 struct id collection_hash(const void *self);
 
 /* In staging.c. */
@@ -210,6 +216,18 @@ bool gated_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *o
 MUST_CHECK enum error gated_add_item(void *self, struct bytes item);
 struct id gated_hash(const void *self);
 uint64_t gated_content_needs(const void *self);
+
+/* In map_revision.c. The last five are operations of state.h. */
+uint64_t revision_of(const struct collection *self, const struct tree_entry *entry);   /* 0 for NULL */
+uint64_t revision_assign(struct collection *self);   /* for a key that the current command writes; 0: not enabled */
+void revision_enable(struct collection *self);
+command_function *revision_command(uint64_t op);     /* NULL: not one of enum revision_op */
+MUST_CHECK enum error revision_prepare(const void *self, const struct state_proposer *proposer, struct bytes command,
+	struct buffer *out);
+void revision_prerequisite(const void *self, struct bytes query, struct buffer *command);
+void revision_strip_change(struct bytes encoded, struct buffer *out);
+MUST_CHECK enum error revision_add_item(void *self, struct bytes item);
+uint64_t revision_content_needs(const void *self);
 
 /* In lease.c. */
 struct lease;

@@ -166,7 +166,8 @@ static enum error read_items(struct view *view, struct cbor *in, struct buffer *
 		return OK;
 	}
 	if (unsent->size <= EXPORT_PART_MAX)
-		(void)collection_items(view->frozen, &view->cursor, EXPORT_PART_MAX + 1 - unsent->size, unsent);
+		(void)collection_items(view->frozen, ITEMS_OF_BACKUP, &view->cursor, EXPORT_PART_MAX + 1 - unsent->size,
+			unsent);
 	size = unsent->size < EXPORT_PART_MAX ? unsent->size : EXPORT_PART_MAX;
 	answer_put(answer,
 		&(struct result){.outcome = OUTCOME_DONE,
@@ -185,7 +186,7 @@ static bool has_next_page(const struct collection *self, uint64_t op, struct byt
 	struct result result;
 
 	_Static_assert(KEYED_GET == (int)VEC_GET && KEYED_GET == (int)PQUEUE_GET, "all kinds number their get alike");
-	if (op == KEYED_GET && !self->kind->single)
+	if ((op == KEYED_GET && !self->kind->single) || (op == KEYED_REVISION && self->kind == &map_kind))
 		return true; /* the client may read further entries of this version */
 	if (op == EXPORT_STATES && self->shape.kind == COLLECTION_PQUEUE)
 		return true;

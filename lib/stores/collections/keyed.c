@@ -5,13 +5,14 @@
 
 #include "core/base/check.h"
 #include "stores/collections/lease.h"
+#include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
 
 /* --- commands --- */
 
 void keyed_put(struct call *call, const struct parts *parts, struct tree_entry **old)
 {
-	*old = tree_put(&call->self->tree, parts->part[PART_KEY], parts->part[PART_VALUE]);
+	*old = tree_put_tagged(&call->self->tree, parts->part[PART_KEY], parts->part[PART_VALUE], revision_assign(call->self));
 	if (!call->keeps_lifetime)
 		hold_forget(call->self, parts->part[PART_KEY]);
 	if (call->ttl > 0)
@@ -134,7 +135,7 @@ command_function *const keyed_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 
 /* --- queries --- */
 
-static void query_get(const struct collection *self, struct cbor *in, struct buffer *answer)
+static void answer_entry(const struct collection *self, struct cbor *in, bool with_revision, struct buffer *answer)
 {
 	struct bytes key = cbor_bytes(in);
 	const struct tree_entry *entry;
@@ -146,8 +147,19 @@ static void query_get(const struct collection *self, struct cbor *in, struct buf
 	if (entry != NULL) {
 		result = (struct result){.outcome = OUTCOME_DONE, .count = 1, .value = {tree_entry_value(entry)}};
 		result.values = self->kind->mask & WITH_VALUE ? 1 : 0;
+		result.revision = with_revision ? revision_of(self, entry) : 0;
 	}
 	answer_put(answer, &result);
+}
+
+static void query_get(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	answer_entry(self, in, false, answer);
+}
+
+static void query_revision(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	answer_entry(self, in, true, answer);
 }
 
 static void query_len(const struct collection *self, struct cbor *in, struct buffer *answer)
@@ -172,7 +184,7 @@ static void query_rank(const struct collection *self, struct cbor *in, struct bu
 static void query_list(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
 	struct bytes prefix = cbor_bytes(in), after;
-	bool has_after;
+	bool has_after, with_revisions;
 	struct page page;
 	struct tree_cursor cursor;
 	uint64_t from, to, mask;
@@ -180,7 +192,8 @@ static void query_list(const struct collection *self, struct cbor *in, struct bu
 	after = call_optional(in, &has_after);
 	page = page_new(cbor_uint(in));
 	mask = cbor_uint(in);
-	if (mask == 0 || (mask & ~(uint64_t)self->kind->mask) != 0)
+	with_revisions = self->kind == &map_kind && mask == MAP_REVISED_PAIRS;
+	if (mask == 0 || ((mask & ~(uint64_t)self->kind->mask) != 0 && !with_revisions))
 		cbor_fail(in);
 	if (cbor_end(in) != OK)
 		return;
@@ -193,12 +206,18 @@ static void query_list(const struct collection *self, struct cbor *in, struct bu
 		from = from < to ? from : to;
 	}
 	for (cursor = tree_seek(&self->tree, from); cursor.rank < to;) {
-		struct parts parts = collection_parts(self, tree_next(&cursor));
+		const struct tree_entry *entry = tree_next(&cursor);
+		struct parts parts = collection_parts(self, entry);
+		uint8_t revision[TYPE_NUMBER_SIZE];
 
 		parts.mask &= (unsigned)mask;
 		if (!page_add(&page, &parts)) {
 			cursor.rank--;
 			break;
+		}
+		if (with_revisions) {
+			type_put_u64(revision_of(self, entry), revision);
+			sequence_put(&page.entries, bytes_of(revision, sizeof revision));
 		}
 	}
 	page_answer(&page, cursor.rank < to, answer);
@@ -229,11 +248,12 @@ static void query_ttl(const struct collection *self, struct cbor *in, struct buf
 		answer_outcome(answer, tree_get(&self->tree, key) != NULL ? OUTCOME_DONE : OUTCOME_NOTHING, expiry_left(self, key));
 }
 
-query_function *const keyed_queries[KEYED_TTL + 1] = {
+query_function *const keyed_queries[KEYED_REVISION + 1] = {
 	[KEYED_GET] = query_get,
 	[KEYED_LEN] = query_len,
 	[KEYED_RANK] = query_rank,
 	[KEYED_LIST] = query_list,
 	[KEYED_HAS_ALL] = query_has_all,
 	[KEYED_TTL] = query_ttl,
+	[KEYED_REVISION] = query_revision,
 };

@@ -3,6 +3,7 @@
  */
 #include "core/base/check.h"
 #include "stores/collections/keyed_internal.h"
+#include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 
 static void put(struct call *call)
@@ -74,7 +75,7 @@ static struct parts parts_of_step(const struct map_step *step)
 }
 
 /* Whether each step is well-formed and acceptable, and no condition comes after a change. If not, the call is over. */
-static bool accepts_steps(struct call *call, struct bytes steps)
+static bool accepts_steps(struct call *call, struct bytes steps, bool with_revisions)
 {
 	bool changes = false, in_order = true;
 	struct map_step step;
@@ -82,7 +83,9 @@ static bool accepts_steps(struct call *call, struct bytes steps)
 	while (in_order && map_step_next(&steps, &step)) {
 		struct parts parts = parts_of_step(&step);
 
-		if (!call_accepts(call, &parts))
+		if (step.kind == MAP_STEP_REVISION && !with_revisions)
+			cbor_fail(&call->in);
+		if (call->in.failed || !call_accepts(call, &parts))
 			return false;
 		in_order = map_step_changes(step.kind) || !changes;
 		changes = map_step_changes(step.kind);
@@ -96,6 +99,8 @@ static bool holds(const struct collection *self, const struct map_step *step, co
 {
 	if (step->kind == MAP_STEP_ABSENT)
 		return entry == NULL;
+	if (step->kind == MAP_STEP_REVISION)
+		return revision_of(self, entry) == type_get_u64(step->value.data);
 	return entry != NULL && (step->kind == MAP_STEP_HAS || collection_same_value(self, tree_entry_value(entry), step->value));
 }
 
@@ -114,15 +119,17 @@ static bool change(struct call *call, const struct map_step *step)
 	return changed;
 }
 
-static void transaction(struct call *call)
+static void apply_steps(struct call *call, bool with_revisions)
 {
 	struct bytes steps = cbor_bytes(&call->in), rest = steps;
 	struct result result = {.outcome = OUTCOME_DONE};
 	uint64_t held = 0;
 	struct map_step step;
 
-	if (cbor_end(&call->in) != OK || !accepts_steps(call, steps))
+	if (cbor_end(&call->in) != OK || !accepts_steps(call, steps, with_revisions))
 		return;
+	if (with_revisions)
+		revision_enable(call->self);
 	while (result.outcome == OUTCOME_DONE && map_step_next(&rest, &step)) {
 		const struct tree_entry *entry = tree_get(&call->self->tree, step.key);
 
@@ -133,8 +140,23 @@ static void transaction(struct call *call)
 		else
 			result = (struct result){.outcome = OUTCOME_MISMATCH, .count = held,
 				.value = {entry != NULL ? tree_entry_value(entry) : bytes_of(NULL, 0)}, .values = entry != NULL};
+		if (with_revisions && step.kind == MAP_STEP_PUT)
+			result.revision = call->self->serial;
+		else if (with_revisions && result.outcome == OUTCOME_MISMATCH)
+			result.revision = revision_of(call->self, entry);
 	}
 	call_answer(call, &result);
+}
+
+static void transaction(struct call *call)
+{
+	apply_steps(call, false);
+}
+
+void map_apply_revised(struct call *call)
+{
+	call->ttl = cbor_uint_up_to(&call->in, LEASE_TTL_MAX);
+	apply_steps(call, true);
 }
 
 static uint64_t needs(uint64_t op)
@@ -160,5 +182,5 @@ const struct kind map_kind = {
 	.hold_commands = keyed_hold_commands,
 	.needs = needs,
 	.queries = keyed_queries,
-	.query_count = KEYED_TTL + 1,
+	.query_count = KEYED_REVISION + 1,
 };

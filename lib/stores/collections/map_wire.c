@@ -4,6 +4,7 @@
 #include "stores/collections/map_wire.h"
 
 #include "stores/collections/collection_internal.h"
+#include "stores/collections/lease.h"
 #include "stores/collections/sequence.h"
 
 _Static_assert(MAP_KEYS == WITH_KEY && MAP_VALUES == WITH_VALUE, "a list names parts as the state does");
@@ -41,7 +42,7 @@ void map_cas(struct buffer *out, const struct map_swap *swap)
 /* A step is a string of the kind and the key, and one of the value if it has one. */
 static bool has_value(enum map_step_kind kind)
 {
-	return kind == MAP_STEP_IS || kind == MAP_STEP_PUT;
+	return kind == MAP_STEP_IS || kind == MAP_STEP_PUT || kind == MAP_STEP_REVISION;
 }
 
 void map_step_put(struct buffer *steps, const struct map_step *step)
@@ -61,9 +62,11 @@ bool map_step_next(struct bytes *steps, struct map_step *out)
 {
 	struct bytes rest = *steps, head, value = {0};
 
-	if (!sequence_next(&rest, &head) || head.size == 0 || head.data[0] > MAP_STEP_DELETE)
+	if (!sequence_next(&rest, &head) || head.size == 0 || head.data[0] > MAP_STEP_REVISION)
 		return false;
 	if (has_value((enum map_step_kind)head.data[0]) && !sequence_next(&rest, &value))
+		return false;
+	if (head.data[0] == MAP_STEP_REVISION && !type_holds(TYPE_U64, value))
 		return false;
 	*out = (struct map_step){(enum map_step_kind)head.data[0], bytes_of(head.data + 1, head.size - 1), value};
 	*steps = rest;
@@ -75,9 +78,57 @@ void map_transaction(struct buffer *out, struct bytes steps)
 	command_with_bytes(out, MAP_TRANSACTION, steps);
 }
 
+uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out)
+{
+	struct bytes steps = buffer_bytes(&txn->steps), rest = steps;
+	bool has_revisions = txn->wants_revision;
+	struct buffer plain = {0};
+	struct map_step step;
+
+	while (!has_revisions && map_step_next(&rest, &step))
+		has_revisions = step.kind == MAP_STEP_REVISION;
+	if (has_revisions) {
+		command_head(out, REVISION_TRANSACTION, 2);
+		cbor_put_uint(out, txn->ttl);
+		cbor_put_bytes(out, steps);
+		return SKILL_GATE;
+	}
+	map_transaction(txn->ttl > 0 ? &plain : out, steps);
+	if (txn->ttl > 0)
+		lease_with_lifetime(out, txn->ttl, buffer_bytes(&plain));
+	buffer_fini(&plain);
+	return txn->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS;
+}
+
+bool map_txn_respell(struct map_txn *txn, enum type value_type, const struct result *result)
+{
+	struct bytes rest = buffer_bytes(&txn->steps);
+	struct buffer steps = {0};
+	struct map_step step;
+	bool has_changed = false;
+
+	if (result->outcome != OUTCOME_MISMATCH)
+		return false;
+	for (uint64_t n = 0; map_step_next(&rest, &step); n++) {
+		if (n == result->count && step.kind == MAP_STEP_IS && result_respells(result, value_type, step.value)) {
+			step.value = result->value[0];
+			has_changed = true;
+		}
+		map_step_put(&steps, &step);
+	}
+	buffer_fini(&txn->steps);
+	txn->steps = steps;
+	return has_changed;
+}
+
 void map_get(struct buffer *out, struct bytes key)
 {
 	command_with_bytes(out, KEYED_GET, key);
+}
+
+void map_get_revision(struct buffer *out, struct bytes key)
+{
+	command_with_bytes(out, KEYED_REVISION, key);
 }
 
 void map_len(struct buffer *out, struct bytes prefix)

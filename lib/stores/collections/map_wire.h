@@ -3,12 +3,17 @@
  *
  * Each function appends one command or query to a buffer. Answers are results (result.h). Keys and values are
  * in their stored form (type.h).
+ *
+ * The revision of a key identifies the command that last wrote it. Revisions grow, have 16 digits, and are exact as a double.
+ * A map has none until a command or query needs them, which requires SKILL_GATE.
  */
 #ifndef COLLECTIONS_MAP_WIRE_H
 #define COLLECTIONS_MAP_WIRE_H
 
 #include "core/base/bytes.h"
 #include "core/wire/skill.h"
+#include "stores/collections/result.h"
+#include "stores/values/type.h"
 
 /* Commands. DONE; count is 1 if the key was new, else 0 with the value that was replaced. */
 void map_put(struct buffer *out, struct bytes key, struct bytes value);
@@ -33,16 +38,17 @@ enum map_step_kind {
 	MAP_STEP_HAS,                    /* is there, */
 	MAP_STEP_ABSENT,                 /* is not */
 	MAP_STEP_PUT,                    /* changes */
-	MAP_STEP_DELETE
+	MAP_STEP_DELETE,
+	MAP_STEP_REVISION                /* a condition, only for map_txn: the key has this revision; 0: it is absent */
 };
 struct map_step {
 	enum map_step_kind kind;
 	struct bytes key;
-	struct bytes value;              /* IS, PUT */
+	struct bytes value;              /* IS, PUT; REVISION: a stored u64 */
 };
 static inline bool map_step_changes(enum map_step_kind kind)
 {
-	return kind >= MAP_STEP_PUT;
+	return kind == MAP_STEP_PUT || kind == MAP_STEP_DELETE;
 }
 void map_step_put(struct buffer *steps, const struct map_step *step);
 /* Takes the first step off. false: the end; if *steps is not empty then, the rest is malformed. */
@@ -54,11 +60,24 @@ bool map_step_next(struct bytes *steps, struct map_step *out);
  */
 void map_transaction(struct buffer *out, struct bytes steps);
 
+/* A transaction with its options. */
+struct map_txn {
+	struct buffer steps;             /* the owner frees it */
+	uint64_t ttl;                    /* msec, for the keys that it writes; 0: none */
+	bool wants_revision;             /* in the result: of the keys that it wrote, or of the key whose condition failed */
+};
+/* Appends the oldest command that can express it, and returns the capabilities that every member needs for that. */
+uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out);
+/* Applies result_respells to the condition that failed. Returns true if it changed the steps, which must then be sent again. */
+bool map_txn_respell(struct map_txn *txn, enum type value_type, const struct result *result);
+
 /* Queries. */
 void map_get(struct buffer *out, struct bytes key);              /* DONE with the value, or NOTHING */
+void map_get_revision(struct buffer *out, struct bytes key);     /* the same, with result.revision */
 void map_len(struct buffer *out, struct bytes prefix);           /* count: keys with this prefix */
 
-enum map_parts { MAP_KEYS = 2, MAP_VALUES = 4, MAP_PAIRS = MAP_KEYS | MAP_VALUES };
+/* With MAP_REVISED_PAIRS, a stored u64 follows each pair. */
+enum map_parts { MAP_KEYS = 2, MAP_VALUES = 4, MAP_PAIRS = MAP_KEYS | MAP_VALUES, MAP_REVISED_PAIRS = MAP_PAIRS | 8 };
 struct map_list {
 	struct bytes prefix;             /* of keys; empty: all */
 	bool resumes;                    /* begins after the key `after` */

@@ -115,6 +115,7 @@ enum error pqueue_prepare(const void *self, const struct state_proposer *propose
 bool serial_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
 {
 	uint64_t serial = ((const struct collection *)frozen)->serial;
+	uint64_t base = ((const struct collection *)frozen)->base_revision;
 	struct buffer item = {0};
 	size_t before = out->size;
 
@@ -123,9 +124,11 @@ bool serial_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *
 	(void)staging_items(frozen, cursor, enough, out);
 	if (serial == 0 || out->size - before >= enough)
 		return out->size > before;
-	cbor_put_array(&item, 2);
+	cbor_put_array(&item, base != 0 ? 3 : 2);
 	cbor_put_null(&item);
 	cbor_put_uint(&item, serial);
+	if (base != 0)
+		cbor_put_uint(&item, base);
 	cbor_put_bytes(out, buffer_bytes(&item));
 	buffer_fini(&item);
 	*cursor = END_CURSOR;
@@ -152,6 +155,7 @@ enum error serial_add_item(void *self, struct bytes item)
 struct id serial_hash(const void *self)
 {
 	uint64_t serial = ((const struct collection *)self)->serial;
+	uint64_t base = ((const struct collection *)self)->base_revision;
 	struct id digest = staging_hash(self);
 	struct buffer all = {0};
 
@@ -159,6 +163,8 @@ struct id serial_hash(const void *self)
 		return digest;
 	cbor_put_id(&all, &digest);
 	cbor_put_uint(&all, serial);
+	if (base != 0)
+		cbor_put_uint(&all, base);
 	digest = id_hash(buffer_bytes(&all));
 	buffer_fini(&all);
 	return digest;

@@ -2,6 +2,7 @@
  * result.h - what a command did or what a query found, in one form for all collections.
  *
  *      [outcome, count, [value, ...]]        the values as in their stored form (type.h); [null]: left out, too long
+ *      [outcome, count, [value, ...], revision]        only if the request asked for a revision
  */
 #ifndef COLLECTIONS_RESULT_H
 #define COLLECTIONS_RESULT_H
@@ -9,6 +10,7 @@
 #include "core/base/bytes.h"
 #include "core/base/error.h"
 #include "core/wire/limits.h"   /* COLLECTION_ENTRY_MAX */
+#include "stores/values/type.h"
 
 enum outcome {
 	OUTCOME_DONE,            /* yes: done, found, swapped, won */
@@ -33,11 +35,17 @@ struct result {
 	struct bytes value[RESULT_VALUES_MAX];           /* borrowed */
 	size_t values;
 	bool left_out;                                   /* the values were too long for a result; `values` is 0 */
+	uint64_t revision;                               /* see map_wire.h; 0: none */
 };
 
 /* Appends a result. Leaves out the values if the result might otherwise be longer than `most` bytes. */
 void result_put(struct buffer *out, const struct result *result, size_t most);
 bool result_fits(const struct result *result, size_t most);
 MUST_CHECK enum error result_decode(struct bytes encoded, struct result *out);     /* ERROR_MALFORMED */
+/*
+ * Whether a comparison failed only because value[0] spells a JSON number differently, such as 1.0 for 1. The comparison in the
+ * log can never change, so the client repeats its command with value[0] in place of `expected`.
+ */
+bool result_respells(const struct result *result, enum type type, struct bytes expected);
 
 #endif

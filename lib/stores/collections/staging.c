@@ -154,7 +154,7 @@ static enum error add_items(struct staging *staging, struct bytes *rest)
 			return ERROR_MALFORMED;
 		if (length > rest->size - head)
 			return OK;
-		if (collection_add_item(staging->hidden.self, bytes_of(rest->data + head, length)) != OK)
+		if (collection_add_item(staging->hidden.self, ITEMS_OF_BACKUP, bytes_of(rest->data + head, length)) != OK)
 			return ERROR_MALFORMED;
 		*rest = bytes_of(rest->data + head + length, rest->size - head - length);
 	}
@@ -257,6 +257,7 @@ static void replace_content(struct collection *self)
 	expiry_restart(hidden);
 	*self = *hidden;
 	self->shape = old.shape;
+	self->base_revision = revision_assign(&old);
 	self->serial = old.serial;
 	self->evictions = old.evictions;
 	self->staging = staging;
@@ -386,7 +387,7 @@ bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer 
 	if (*cursor < HEAD_CURSOR) {
 		struct buffer head = {0};
 
-		collection_items(frozen, cursor, enough, out);
+		collection_items(frozen, ITEMS_OF_SNAPSHOT, cursor, enough, out);
 		if (staging == NULL || out->size - before >= enough)
 			return out->size > before;
 		put_head(staging, &head);
@@ -397,7 +398,7 @@ bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer 
 	if (staging != NULL && out->size - before < enough) {
 		uint64_t inner = *cursor - HEAD_CURSOR;
 
-		collection_items(staging->hidden.self, &inner, enough - (out->size - before), out);
+		collection_items(staging->hidden.self, ITEMS_OF_BACKUP, &inner, enough - (out->size - before), out);
 		*cursor = HEAD_CURSOR + inner;
 	}
 	return out->size > before;
@@ -410,7 +411,7 @@ static enum error add_hidden_item(struct collection *self, struct bytes item)
 	enum error error;
 
 	hidden->shape.capacity = self->shape.capacity;
-	error = collection_add_item(hidden, item);
+	error = collection_add_item(hidden, ITEMS_OF_BACKUP, item);
 	hidden->shape.capacity = 0;
 	return error;
 }
@@ -426,7 +427,7 @@ enum error staging_add_item(void *self, struct bytes item)
 
 	if (collection->staging != NULL)
 		return add_hidden_item(collection, item);
-	error = collection_add_item(self, item);   /* it refuses a head, which has more elements than an entry */
+	error = collection_add_item(self, ITEMS_OF_SNAPSHOT, item);   /* it refuses a head, which has more elements */
 	if (error == OK)
 		return OK;
 	cbor_init(&in, item);

@@ -33,13 +33,13 @@
 
 /* --- entries --- */
 
-static struct tree_entry *entry_new(struct tree *tree, struct bytes key, struct bytes value)
+static struct tree_entry *entry_new(struct tree *tree, struct bytes key, struct bytes value, uint64_t tag)
 {
 	if (tree->pool == NULL && tree_count(tree) >= TREE_POOL_COUNT_MIN)
 		tree->pool = tree_pool_new();
 	if (tree->pool != NULL)
 		tree_sweep(tree->pool, 1);   /* so that writes cannot outrun tree_defragment */
-	return tree_pool_entry(tree->pool, key, value);
+	return tree_pool_entry(tree->pool, key, value, tag);
 }
 
 static void entry_keep(struct tree_entry *entry)
@@ -653,7 +653,12 @@ const struct tree_entry *tree_get(const struct tree *tree, struct bytes key)
 
 struct tree_entry *tree_put(struct tree *tree, struct bytes key, struct bytes value)
 {
-	struct tree_entry *entry = entry_new(tree, key, value);
+	return tree_put_tagged(tree, key, value, 0);
+}
+
+struct tree_entry *tree_put_tagged(struct tree *tree, struct bytes key, struct bytes value, uint64_t tag)
+{
+	struct tree_entry *entry = entry_new(tree, key, value, tag);
 	const struct tree_entry *old;
 	uint64_t rank = find(tree, key, false, &old);
 
@@ -714,7 +719,12 @@ const struct tree_entry *tree_at(const struct tree *tree, uint64_t rank)
 void tree_insert_at(struct tree *tree, uint64_t rank, struct bytes key, struct bytes value)
 {
 	ASSERT(rank <= tree_count(tree));
-	insert_entry(tree, rank, entry_new(tree, key, value));
+	insert_entry(tree, rank, entry_new(tree, key, value, 0));
+}
+
+void tree_append_tagged(struct tree *tree, struct bytes key, struct bytes value, uint64_t tag)
+{
+	insert_entry(tree, tree_count(tree), entry_new(tree, key, value, tag));
 }
 
 struct tree_entry *tree_remove_at(struct tree *tree, uint64_t rank)

@@ -8,7 +8,7 @@
  * A snapshot shares everything with its tree until one of the two changes; then only the path to the change is copied.
  * Every call costs O(log n) unless stated otherwise. Recursion is as deep as the tree, at most TREE_DEPTH_MAX. An entry
  * costs about 40 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
- * values are shorter than 4 GiB.
+ * values are shorter than 2 GiB.
  */
 #ifndef BASE_TREE_H
 #define BASE_TREE_H
@@ -33,9 +33,10 @@ struct tree {
 struct tree_entry {
 	uint32_t references;
 	uint32_t key_size;
-	uint32_t value_size;
+	uint32_t value_size : 31;
+	uint32_t has_tag : 1;
 	uint16_t slab_offset;                    /* bytes from the start of its slab (tree_pool.h); 0: it is from malloc */
-	uint8_t data[];                          /* key, then value */
+	uint8_t data[];                          /* key, value, and the tag if it has one */
 };
 
 static inline struct bytes tree_entry_key(const struct tree_entry *entry)
@@ -46,6 +47,12 @@ static inline struct bytes tree_entry_key(const struct tree_entry *entry)
 static inline struct bytes tree_entry_value(const struct tree_entry *entry)
 {
 	return (struct bytes){entry->data + entry->key_size, entry->value_size};
+}
+
+/* A tag is a number that the owner attaches to an entry. It counts in the digest. 0 means none, and takes no memory. */
+static inline uint64_t tree_entry_tag(const struct tree_entry *entry)
+{
+	return entry->has_tag ? bytes_get_be64(entry->data + entry->key_size + entry->value_size) : 0;
 }
 
 void tree_entry_drop(struct tree_entry *entry);                    /* NULL is fine */
@@ -71,9 +78,10 @@ bool tree_defragment(struct tree *tree);
 
 /* By key. The entry is borrowed until the tree changes; NULL: absent. */
 const struct tree_entry *tree_get(const struct tree *tree, struct bytes key);
-/* Both return the entry that was there before, which the caller must drop, or NULL. */
+/* These return the entry that was there before, which the caller must drop, or NULL. */
 MUST_CHECK struct tree_entry *tree_put(struct tree *tree, struct bytes key, struct bytes value);
 MUST_CHECK struct tree_entry *tree_remove(struct tree *tree, struct bytes key);
+MUST_CHECK struct tree_entry *tree_put_tagged(struct tree *tree, struct bytes key, struct bytes value, uint64_t tag);
 uint64_t tree_rank(const struct tree *tree, struct bytes key);     /* how many keys are smaller */
 /*
  * How many keys are smaller than `prefix` or begin with it. Keys that begin with it have the ranks from tree_rank up to
@@ -84,6 +92,7 @@ uint64_t tree_rank_past(const struct tree *tree, struct bytes prefix);
 /* By rank: rank < count, for an insertion rank <= count. The caller must drop what is removed. */
 const struct tree_entry *tree_at(const struct tree *tree, uint64_t rank);   /* borrowed until the tree changes */
 void tree_insert_at(struct tree *tree, uint64_t rank, struct bytes key, struct bytes value);
+void tree_append_tagged(struct tree *tree, struct bytes key, struct bytes value, uint64_t tag);
 MUST_CHECK struct tree_entry *tree_remove_at(struct tree *tree, uint64_t rank);
 void tree_swap_at(struct tree *tree, uint64_t a, uint64_t b);
 

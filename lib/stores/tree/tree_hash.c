@@ -52,7 +52,7 @@ static const uint8_t schedule[ROUNDS][BLOCK_WORDS] = {
 
 static size_t message_size(const struct tree_entry *entry)
 {
-	return SIZES_SIZE + (size_t)entry->key_size + entry->value_size;
+	return SIZES_SIZE + (size_t)entry->key_size + entry->value_size + (entry->has_tag ? sizeof(uint64_t) : 0);
 }
 
 static void put_sizes(const struct tree_entry *entry, uint8_t out[SIZES_SIZE])

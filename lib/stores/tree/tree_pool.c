@@ -20,8 +20,8 @@
 
 /* Bytes. With malloc's header a slab takes 64 KiB, so four of them fill the gap that a chunk of a snapshot leaves. */
 #define SLAB_SIZE (65536 - 16)
-#define SLOT_STEP 16    /* bytes between two size classes */
-#define CLASSES 64
+#define SLOT_STEP 8     /* bytes between two size classes */
+#define CLASSES 128
 #define UNUSED_SHARE 32 /* a pass begins when this further fraction of the pool is unused */
 #define FILL_STEPS 4
 
@@ -163,12 +163,12 @@ static void free_slot(struct tree_entry *entry)
 
 /* ---- entries ---- */
 
-struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value)
+struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value, uint64_t tag)
 {
-	size_t size = offsetof(struct tree_entry, data) + key.size + value.size;
+	size_t size = offsetof(struct tree_entry, data) + key.size + value.size + (tag != 0 ? sizeof tag : 0);
 	struct tree_entry *entry;
 
-	ASSERT(key.size <= UINT32_MAX && value.size <= UINT32_MAX);
+	ASSERT(key.size <= UINT32_MAX && value.size <= INT32_MAX);
 	if (pool != NULL && size <= (size_t)CLASSES * SLOT_STEP) {
 		entry = take_slot(open_slab(pool, size), size);
 	} else {
@@ -177,7 +177,10 @@ struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, str
 	}
 	entry->references = 1;
 	entry->key_size = (uint32_t)key.size;
-	entry->value_size = (uint32_t)value.size;
+	entry->value_size = value.size & INT32_MAX;
+	entry->has_tag = tag != 0;
+	if (tag != 0)
+		bytes_put_be64(entry->data + key.size + value.size, tag);
 	if (key.size > 0)
 		memcpy(entry->data, key.data, key.size);
 	if (value.size > 0)
@@ -250,7 +253,7 @@ struct tree_entry *tree_pool_move(struct tree_pool *pool, struct tree_entry *ent
 	if (entry->slab_offset == 0 || !slab_of(entry)->is_draining)
 		return entry;
 	ASSERT(entry->references == 1);
-	copy = tree_pool_entry(pool, tree_entry_key(entry), tree_entry_value(entry));
+	copy = tree_pool_entry(pool, tree_entry_key(entry), tree_entry_value(entry), tree_entry_tag(entry));
 	tree_entry_drop(entry);
 	return copy;
 }

@@ -39,7 +39,7 @@ struct tree_pool *tree_pool_new(void);
 void tree_pool_drop(struct tree_pool *pool);
 
 /* Returns an entry with one reference, for tree_entry_drop. Without a pool, or if it is long, it comes from malloc. */
-struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value);
+struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value, uint64_t tag);
 
 /* If enough memory is unused, selects the slabs to be emptied and begins a pass. Returns whether it did. */
 bool tree_pool_begin_pass(struct tree_pool *pool);

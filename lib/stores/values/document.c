@@ -425,20 +425,67 @@ static size_t value_size(struct bytes text)
 	return at;
 }
 
+/* Appends the digits of a number without its exponent, and without leading or trailing zeros. */
+static void put_significant(struct bytes number, struct buffer *out)
+{
+	for (size_t i = 0; i < number.size && (number.data[i] | 0x20) != 'e'; i++)
+		if (number.data[i] >= (out->size > 0 ? '0' : '1'))
+			buffer_append(out, bytes_of(number.data + i, 1));
+	while (out->size > 0 && out->data[out->size - 1] == '0')
+		out->size--;
+}
+
+/* The digits are compared too, because different large integers can round to the same double. */
+static bool is_same_number(struct bytes a, struct bytes b)
+{
+	struct buffer one = {0}, other = {0};
+	bool is_same = document_same(a, b);
+	double x, y;
+
+	if (is_same || !read_double(a, &x) || !read_double(b, &y) || x < y || x > y)
+		return is_same;
+	put_significant(a, &one);
+	put_significant(b, &other);
+	is_same = bytes_equal(buffer_bytes(&one), buffer_bytes(&other));
+	buffer_fini(&one);
+	buffer_fini(&other);
+	return is_same;
+}
+
+static bool starts_number(struct bytes text)
+{
+	return text.data[0] == '-' || (text.data[0] >= '0' && text.data[0] <= '9');
+}
+
+/* Takes a string, a number or one other byte off a text that is not empty. */
+static struct bytes take_token(struct bytes *rest)
+{
+	struct bytes token = {rest->data, rest->data[0] == '"' ? string_size(*rest) : starts_number(*rest) ? number_size(*rest) : 1};
+
+	*rest = bytes_of(rest->data + token.size, rest->size - token.size);
+	return token;
+}
+
+bool document_equivalent(struct bytes a, struct bytes b)
+{
+	while (a.size > 0 && b.size > 0) {
+		struct bytes one = take_token(&a), other = take_token(&b);
+
+		if (starts_number(one) && starts_number(other) ? !is_same_number(one, other) : !bytes_equal(one, other))
+			return false;
+	}
+	return a.size == b.size;
+}
+
 void document_print(struct bytes stored, struct buffer *out)
 {
-	size_t at = 0, size;
+	while (stored.size > 0) {
+		struct bytes token = take_token(&stored);
 
-	for (; at < stored.size; at += size) {
-		struct bytes rest = {stored.data + at, stored.size - at};
-
-		size = rest.data[0] == '"' ? string_size(rest) : 1;
-		if (rest.data[0] != '-' && (rest.data[0] < '0' || rest.data[0] > '9')) {
-			buffer_append(out, bytes_of(rest.data, size));
-			continue;
-		}
-		size = value_size(rest);
-		put_number(bytes_of(rest.data, size), DIGITS_MIN, out);
+		if (starts_number(token))
+			put_number(token, DIGITS_MIN, out);
+		else
+			buffer_append(out, token);
 	}
 }
 

@@ -34,6 +34,8 @@ bool document_read(struct bytes text, enum document_numbers numbers, struct buff
 /* ---- these take stored forms ---- */
 
 bool document_same(struct bytes a, struct bytes b);
+/* Like document_same, but a whole number also equals its other spellings, such as 1000, 1000.0 and 1e3. */
+bool document_equivalent(struct bytes a, struct bytes b);
 /* Appends the value as people write it: 19.99 where the one form of numbers has 19.989999999999998. */
 void document_print(struct bytes stored, struct buffer *out);
 /* Finds a member of an object; *value is part of it. Returns false if there is none, or if it is no object. */

@@ -1,0 +1,93 @@
+#!/usr/bin/env bats
+# The revisions of a map's keys, comparisons of JSON numbers, and the last change of a write.
+# tests/run: sanitized
+load ../helper
+load ../collections
+
+revision() { mosaik-map get m "$1" -o revision; }
+
+@test "put, del and txn require a revision, and get, ls and watch show it" {
+	replicas map m a
+	mosaik-map put m a 1
+	first=$(revision a)
+	((first > 10 ** 15 && first < 2 ** 53))
+	ready mosaik-map watch m --initial -o op,key,revision -c 4 >seen
+	second=$(mosaik-map put m a 1 --if-revision "$first" --revisions --ttl 1h)
+	((second > first && $(mosaik-map ttl m a) > 3000))
+	for stale in 0 "$first"; do
+		run -1 mosaik-map put m a 2 --if-revision "$stale"
+		[ "$output" = "1	$second" ]
+		run -1 mosaik-map del m a --if-revision "$stale" -j
+		[ "$output" = "{\"key\":\"a\",\"value\":\"1\",\"revision\":$second}" ]
+		run -1 mosaik-map txn m <<<"revision a $stale"$'\ndel a'
+		[ "$output" = "revision	a	$stale" ]
+	done
+	third=$(printf '%s\r\n' "revision a $second" 'revision b 0' 'put b 2' | mosaik-map txn m --revisions)
+	[ "$(mosaik-map ls m --revisions | xargs)" = "a 1 $second b 2 $third" ]
+	[ "$(mosaik-map get m b -j)" = '{"key":"b","value":"2"}' ]
+	mosaik-map del m a --if-revision "$second"
+	run -1 mosaik-map put m a 3 --if-revision "$second"
+	status_of "$pid"
+	[ "$(xargs <seen)" = "put a $first put a $second put b $third remove a" ]
+	for wrong in 'del m a b' 'del m -' 'del m --prefix a' 'put m -' 'put m a 1 --while -- true'; do
+		# shellcheck disable=SC2086
+		run -64 mosaik-map --if-revision 0 $wrong </dev/null
+	done
+	run -64 mosaik-map put m a 1 --if-revision ''
+	run -65 mosaik-map txn m <<<'revision a x'
+}
+
+@test "the first read enables revisions, at a follower or a read-only replica too" {
+	replicas map m a b c -- other
+	replica map m reader other --reader -b "${reader:=$(free_address)}"
+	mosaik-map put other k v -w "$(scaled 20)"
+	eventually mosaik-map get other k -L --no-local -p "$reader"
+	first=$(mosaik-map get other k -o revision -L --no-local -p "$reader")
+	[ "$(mosaik-map get other k -o revision)" = "$first" ]
+	ready mosaik-map watch m -o revision -c 1 >seen
+	mosaik-map put m k v
+	status_of "$pid"
+	holds seen "$(revision k)"
+}
+
+@test "a revision survives a restart, and does not repeat after a recovery from an old copy" {
+	replicas map m a -- --data data
+	kept=$(mosaik-map put m k 1 --revisions)
+	crash a
+	cp -a data old
+	replicas map m a -- --data data
+	[ "$(revision k)" = "$kept" ]
+	mosaik-map put m k 2
+	lost=$(revision k)
+	crash a
+	mosaik-map recover m --lan --data old --from-survivors
+	replicas map m a -- --data old
+	[ "$(revision k)" = "$kept" ]
+	mosaik-map put m k 3
+	(($(revision k) > lost))
+}
+
+@test "cas and txn match another spelling of a JSON number" {
+	replicas map m a -- -T str:json
+	mosaik-map put m k '{"n":1.0}'
+	mosaik-map put m j 1e3
+	run -1 mosaik-map cas m k --from '{"n":10}' --to 0
+	run -0 mosaik-map cas m k --from '{"n":1}' --to 2 --print-version
+	[ "$output" = 5 ]
+	printf 'is k 2.0\nis j 1000\nput k 3\n' | mosaik-map txn m
+	mosaik-map wait m k --value 3.0
+	printf 'set 1.0\ncas --from 1 --to 2\ncas --from 2 --to 3\nget\n' >lines
+	background mosaik-cell serve c - -T json --lan -q --expect 1 <lines >out
+	eventually holds out 3
+}
+
+@test "watch marks the last change of each write that its filter selects" {
+	last() { mosaik-map watch m -o key,last "$@" | xargs; }
+	replicas map m a
+	printf 'put a 1\nput ab 2\nput b 3\ndel missing\n' | mosaik-map txn m
+	mosaik-map del m a
+	[ "$(last --from 1 -c 4)" = 'a false ab false b true a true' ]
+	[ "$(last --from 1 -c 3 --prefix a)" = 'a false ab true a true' ]
+	[ "$(last --from 1 -c 2 a)" = 'a true a true' ]
+	[ "$(last --initial -c 2)" = 'ab false b true' ]
+}

@@ -88,8 +88,8 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 			notice->path);
 		break;
 	case FOLLOWER_UNANCHORED:
-		warn("'%s' was empty or unread at the last stop, and has changed: if copytruncate has since rotated it "
-		     "to a distant olddir, that copy is not read",
+		warn("'%s' was empty or unread at the last stop, so a rotated copy that has since been deleted "
+		     "or moved far away would not be noticed",
 			notice->path);
 		break;
 	case FOLLOWER_UNVERIFIED:

@@ -185,8 +185,9 @@ void follower_note_problem(struct follower *follower, msec now, struct follower_
 bool follower_notice_is_gap(enum follower_long on_long, const struct follower_notice *notice)
 {
 	if (notice->kind == FOLLOWER_LONG_LINE)
-		return on_long == FOLLOWER_LONG_SKIP;
-	return !notice->is_lasting && notice->kind != FOLLOWER_REWRITTEN && notice->kind != FOLLOWER_UTF16;
+		return on_long != FOLLOWER_LONG_FAIL;
+	return !notice->is_lasting && notice->kind != FOLLOWER_REWRITTEN && notice->kind != FOLLOWER_UTF16 &&
+		notice->kind != FOLLOWER_UNANCHORED;
 }
 
 static void add_lag(struct follower *follower, struct followed *file, struct follower_backlog *backlog)

@@ -37,7 +37,7 @@ enum follower_notice_kind {
 	FOLLOWER_TRUNCATED, /* the same, and no copy was found */
 	FOLLOWER_LONG_LINE, /* at `offset` */
 	FOLLOWER_UNMATCHED, /* the file seems to be a rotated log, but its name or directory is unknown, so it is not read */
-	FOLLOWER_UNANCHORED, /* a log without a position or a known rotation was written during a stop */
+	FOLLOWER_UNANCHORED, /* a log without a position or a known rotation was written during a stop; no sign of a loss */
 	FOLLOWER_UNVERIFIED, /* a rotation during a stop or pause would have left no trace */
 	FOLLOWER_ASSUMED, /* a file in a sibling directory is read for its name and time; the real copy may be elsewhere */
 	FOLLOWER_UTF16, /* the file is still split at each byte 10 */

@@ -2,7 +2,8 @@
  * follower_distant.c - searches a whole directory tree for generations that were moved during a stop.
  *
  * The tree may have the logs of other programs, so a name is not enough. A file counts if it has the inode or the content of
- * a sought one, or if it lived from a known rotation until the present log was created.
+ * a sought one, or if it lived from a known rotation until the present log was created. A possible copy of an unread log is
+ * only reported.
  */
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
@@ -17,7 +18,7 @@ static size_t generations_since(const struct directory_scan *scan, const char *l
 	return count;
 }
 
-/* Whether the file is missing, or was renamed some time before its only known successor was created. */
+/* Whether the file is missing, was unread and has changed, or was renamed some time before its only known successor was created. */
 static bool needs_search(const struct directory_scan *scan, const struct followed *file)
 {
 	if (file->state != FOLLOWED_MISSING || file->is_finished || !follower_wants(scan->follower, file->origin))
@@ -26,12 +27,15 @@ static bool needs_search(const struct directory_scan *scan, const struct followe
 	if (!name)
 		return generations_since(scan, file->origin, file->position.modified) == 0 &&
 			!follower_path_continues(scan->follower, file->path, &file->position);
+	if (!name->origin && file->position.offset == 0 && name->listed.facts.modified > file->position.modified)
+		return generations_since(scan, file->origin, file->position.modified + 1) == 0;
 	const struct file_facts *live = name->origin ? follower_facts_at(scan, file->origin) : NULL;
 	return live && live->born > name->listed.facts.changed &&
 		generations_since(scan, file->origin, name->listed.facts.modified) == 1;
 }
 
-static enum name_role role_for(const struct directory_scan *scan, const struct followed *file, const struct listed_file *found)
+static enum name_role role_for(const struct directory_scan *scan, const struct followed *file, const struct listed_file *found,
+	enum origin_evidence *evidence)
 {
 	const struct file_facts *facts = &found->facts;
 
@@ -43,6 +47,12 @@ static enum name_role role_for(const struct directory_scan *scan, const struct f
 	const struct file_facts *live = follower_facts_at(scan, file->origin);
 	if (!renamed)
 		return file->position.offset >= FOLLOWER_SAMPLE ? NAME_OTHER : NAME_NONE;
+	if (!renamed->origin && facts->modified > file->position.modified &&
+		facts->modified <= renamed->listed.facts.modified &&
+		!follower_excludes_path(&scan->follower->options, found->path)) {
+		*evidence = EVIDENCE_WEAK;
+		return NAME_OTHER;
+	}
 	bool lies_between = live && facts->owner == live->owner && facts->born >= renamed->listed.facts.changed &&
 		facts->changed <= live->born && live->born - facts->changed < FOLLOWER_CREATE_WITHIN;
 	return lies_between ? NAME_ROTATED : NAME_NONE;
@@ -73,7 +83,7 @@ void follower_search_distant(const struct directory_scan *scan, struct queue *ou
 		for (size_t i = 0; is_unknown && i < sought.count && !name.origin; i++) {
 			const struct followed *file = follower->file[((const size_t *)sought.item)[i]];
 
-			name.role = role_for(scan, file, &listed);
+			name.role = role_for(scan, file, &listed, &name.evidence);
 			name.origin = name.role != NAME_NONE ? memory_copy_text(file->origin) : NULL;
 		}
 		if (name.origin)

@@ -213,6 +213,7 @@ bool follower_only_repeats(struct follower *follower, msec now, const struct fol
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
 
 /* follower_missed.c */
+bool follower_has_other_generation(const struct follower *follower, const struct followed *file); /* a stored one */
 void follower_check_chain(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
 void follower_check_gap(const struct follower *follower, const struct followed *file); /* after the files are placed */
 void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);

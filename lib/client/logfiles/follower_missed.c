@@ -171,6 +171,25 @@ static bool lacks_next_number(const struct directory_scan *scan, const struct fo
 	return newest_is_highest ? highest > own && !has_higher : !has_lower;
 }
 
+/* Whether the next date is further away than the earlier rotations were apart. Without any, the periods of logrotate apply. */
+static bool lacks_next_date(const struct directory_scan *scan, const struct followed *file)
+{
+	uint64_t own = rotated_name_day(file->path, file->origin), previous = 0, next = UINT64_MAX;
+
+	for (const struct scanned_name *name = scan->name; own > 0 && name < scan->name + scan->names; name++) {
+		if (!name->origin || strcmp(name->origin, file->origin) != 0)
+			continue;
+		uint64_t day = rotated_name_day(name->listed.path, file->origin);
+		if (day > own && !rotated_name_is_compressed(name->listed.path) &&
+			name->listed.facts.born - file->facts.changed < GAP_MIN)
+			return false; /* it was created at this file's rotation, so notifempty has skipped the days */
+		previous = day < own ? u64_max(previous, day) : previous;
+		next = day > own ? u64_min(next, day) : next;
+	}
+	uint64_t days = next == UINT64_MAX ? 0 : next - own;
+	return previous > 0 ? 2 * days > 3 * (own - previous) : days > 1 && days != 7 && (days < 28 || days > 31);
+}
+
 /* Only after a stop or pause, because a rotation in progress leaves a number unused for a moment. */
 void follower_check_numbers(const struct directory_scan *scan, const struct followed *file)
 {
@@ -189,7 +208,7 @@ void follower_check_numbers(const struct directory_scan *scan, const struct foll
 			strcmp(next->origin, file->origin) == 0)
 			return;
 	}
-	if (lacks_next_number(scan, file))
+	if (lacks_next_number(scan, file) || lacks_next_date(scan, file))
 		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
 }
 
@@ -276,15 +295,13 @@ static bool was_truncated_without_copy(const struct follower *follower, const st
 	return last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0;
 }
 
-static bool has_other_generation(const struct directory_scan *scan, const struct followed *file)
+bool follower_has_other_generation(const struct follower *follower, const struct followed *file)
 {
-	const struct follower *follower = scan->follower;
-
 	for (size_t i = 0; i < follower->files; i++)
 		if (follower->file[i] != file && follower->file[i]->id != 0 &&
 			strcmp(follower->file[i]->origin, file->origin) == 0)
 			return true;
-	return follower_newest_archive(scan, file->origin) != 0;
+	return false;
 }
 
 void follower_check_unread(const struct directory_scan *scan, struct followed *file)
@@ -300,7 +317,8 @@ void follower_check_unread(const struct directory_scan *scan, struct followed *f
 		/* An empty log that was copied to an unknown place and truncated looks like one that has only grown. */
 		if (was_truncated_without_copy(follower, file))
 			notify(follower, FOLLOWER_UNVERIFIED, file->path);
-		else if (!follower_is_rotated(file) && file->id <= scan->last_id && !has_other_generation(scan, file))
+		else if (!follower_is_rotated(file) && file->id <= scan->last_id &&
+			!follower_has_other_generation(follower, file) && follower_newest_archive(scan, file->origin) == 0)
 			notify(follower, FOLLOWER_UNANCHORED, file->path);
 	}
 }

@@ -293,10 +293,11 @@ static bool has_new_archive_beside(const struct directory_scan *scan, const char
 }
 
 /* A position that has left the log's directory is sought by inode and content, and then shows where the later files are. */
-static enum origin_evidence weigh(const struct directory_scan *scan, const char *log, const struct listed_file *found)
+static enum origin_evidence weigh(const struct directory_scan *scan, const char *log, const struct listed_file *found,
+	bool is_usual_place)
 {
 	struct follower *follower = scan->follower;
-	bool may_rotate_here = !has_new_archive_beside(scan, log);
+	bool may_rotate_here = !has_new_archive_beside(scan, log), was_removed = false;
 
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];
@@ -307,7 +308,10 @@ static enum origin_evidence weigh(const struct directory_scan *scan, const char 
 		bool is_renamed = name && name->origin && strcmp(name->origin, log) == 0;
 
 		may_rotate_here &= !is_renamed;
-		if (strcmp(file->path, log) != 0 || file->state == FOLLOWED_GONE || file->position.offset == 0)
+		if (strcmp(file->path, log) != 0 || file->state == FOLLOWED_GONE)
+			continue;
+		was_removed |= !name;
+		if (file->position.offset == 0)
 			continue;
 		if (is_renamed)
 			return weigh_lifetime(scan, log, &found->facts);
@@ -315,7 +319,9 @@ static enum origin_evidence weigh(const struct directory_scan *scan, const char 
 			follower_path_continues(follower, found->path, &file->position);
 		return shares_header ? EVIDENCE_ENOUGH : EVIDENCE_NONE;
 	}
-	return may_rotate_here ? EVIDENCE_ASSUMED : EVIDENCE_WEAK;
+	if (may_rotate_here && is_usual_place)
+		return EVIDENCE_ENOUGH;
+	return may_rotate_here && was_removed ? EVIDENCE_ASSUMED : EVIDENCE_WEAK;
 }
 
 /* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
@@ -331,9 +337,7 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 	memory_free(parent);
 	enum origin_evidence evidence = EVIDENCE_NONE;
 	if (origin && is_unseen_generation(follower, origin, &listed.facts))
-		evidence = weigh(scan, origin, &listed);
-	if (evidence == EVIDENCE_ASSUMED && !sibling)
-		evidence = EVIDENCE_ENOUGH; /* it is below the log's own directory */
+		evidence = weigh(scan, origin, &listed, !sibling || rotated_name_is_in_archive(listed.path));
 	if (evidence != EVIDENCE_NONE)
 		return (struct scanned_name){listed, evidence == EVIDENCE_WEAK ? NAME_OTHER : NAME_ROTATED, origin,
 			.evidence = evidence};

@@ -2,6 +2,7 @@
 #include "client/logfiles/rotated_name.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "core/base/memory.h"
 
@@ -148,6 +149,32 @@ unsigned rotated_name_number(const char *path, const char *origin)
 	for (name += stem + 1; *name && strchr(DIGITS, *name) && number < 100; name++)
 		number = number * 10 + (unsigned)(*name - '0');
 	return !*name || (*name == '.' && !strchr(DIGITS, name[1])) ? number : 0;
+}
+
+unsigned rotated_name_day(const char *path, const char *origin)
+{
+	const char *name = rotated_name_base(path), *base = rotated_name_base(origin);
+	unsigned date = 0;
+
+	for (; *base && *name == *base; base++)
+		name++;
+	for (; *name && date < 10000000; name++)
+		date = strchr(DIGITS, *name) ? date * 10 + (unsigned)(*name - '0') : date;
+	unsigned month = date / 100 % 100, year = date / 10000 - (month < 3); /* from March on, so a leap day comes last */
+	if (date / 1000000 != 20 || month < 1 || month > 12)
+		return 0;
+	return year * 365 + year / 4 + (153 * ((month + 9) % 12) + 2) / 5 + date % 100;
+}
+
+bool rotated_name_is_in_archive(const char *path)
+{
+	static const char *const word[] = {"old", "archiv", "backup", "bak", "hist", "rotat"};
+
+	for (size_t at = (size_t)(rotated_name_base(path) - path); at > 2 && path[at - 2] != '/'; at--)
+		for (size_t i = 0; i < sizeof word / sizeof word[0]; i++)
+			if (strchr(SEPARATORS "/", path[at - 3]) && strncasecmp(path + at - 2, word[i], strlen(word[i])) == 0)
+				return true;
+	return false;
 }
 
 int rotated_name_compare(const char *a, const char *b)

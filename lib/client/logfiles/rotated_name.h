@@ -19,6 +19,8 @@ bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at 
 bool rotated_name_is_compressed(const char *path);
 bool rotated_name_is_gzip(const char *path);
 unsigned rotated_name_number(const char *path, const char *origin); /* N of app.log.N or app.N.log, below 1000; 0: none */
+unsigned rotated_name_day(const char *path, const char *origin); /* of YYYYMMDD or YYYY-MM-DD, as a count of days; 0: none */
+bool rotated_name_is_in_archive(const char *path); /* its directory has a name such as old, log.archive or backups */
 /* Negative if `a` is the older of two rotated forms of one name: it has the higher number or the earlier date. */
 int rotated_name_compare(const char *a, const char *b);
 

@@ -215,11 +215,11 @@ static void another_directory_is_not_read_if_the_unread_log_was_compressed_in_it
 	EXPECT_LATER("<unmatched /other/app.log.1.gz 0>1|2|");
 }
 
-static void a_guess_in_a_sibling_directory_is_reported_once_or_excluded(void **state)
+static void a_similar_name_in_a_sibling_directory_is_only_reported_or_excluded(void **state)
 {
 	static const char *const exclusion = "/other";
-	static const char *const expected[] = {"<assumed /other/app-20261231.log 0>foreign|2|",
-		"<assumed /other/app.log.1.gz 0>foreign|2|", "<unanchored " LOG " 0>2|", "<unanchored " LOG " 0>2|"};
+	static const char *const expected[] = {"<unmatched /other/app-20261231.log 0>2|", "<unmatched /other/app.log.1.gz 0>2|",
+		"<unmatched /far/away/app.log.1 0>2|", "<unmatched /far/away/app.log.1 0>2|"};
 
 	for (size_t variant = 0; variant < 4; variant++) {
 		scene.options.exclusion = &exclusion;
@@ -297,6 +297,50 @@ static void a_missing_number_is_reported_once(void **state)
 	}
 }
 
+static void a_missing_date_is_reported_once(void **state)
+{
+	static const char *const row[][3] = {
+		{LOG "-20261227.gz", LOG "-20261229.gz", "<unverified " LOG " 0>3|4|"},
+		{"/log/app-2028-02-28.log.gz", "/log/app-2028-03-01.log.gz", "<unverified " LOG " 0>3|4|"},
+		{LOG "-20270228.gz", LOG "-20270301.gz", "3|4|"},
+		{LOG "-20261227.gz", LOG "-20270103.gz", "3|4|"},
+		{LOG "-1798000000.gz", LOG "-1798000500.gz", "3|4|"},
+	};
+
+	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
+		read_one_line_and_stop();
+		pack(LOG, row[i][0]);
+		put(row[i][1], "3\n")->is_gzip = true;
+		put(LOG, "4\n");
+		EXPECT_LATER(row[i][2]);
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void the_first_rotation_of_an_empty_log_is_read(void **state)
+{
+	static const char *const row[][2] = {
+		{LOG ".1.gz", "<unanchored " LOG " 0>1|2|"},
+		{"/log.Archive/app.log.1.gz", "<unanchored " LOG " 0>1|2|"},
+		{"/folder/app.log.1.gz", "<unanchored " LOG " 0><assumed /folder/app.log.1.gz 0>1|2|"},
+	};
+
+	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
+		put(LOG, "");
+		EXPECT("");
+		stop();
+		put(LOG, "1\n");
+		pack(LOG, row[i][0]);
+		put(LOG, "2\n");
+		EXPECT_LATER(row[i][1]);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 static void a_rewritten_log_is_reported(void **state)
 {
 	(void)state;
@@ -313,7 +357,8 @@ static void warnings_of_unread_lines_are_gaps(void **state)
 	(void)state;
 	for (enum follower_notice_kind kind = FOLLOWER_COMPRESSED; kind <= FOLLOWER_REWRITTEN; kind++)
 		assert_int_equal(follower_notice_is_gap(FOLLOWER_LONG_SKIP, &(struct follower_notice){.kind = kind}),
-			kind < FOLLOWER_UTF16);
+			kind < FOLLOWER_UTF16 && kind != FOLLOWER_UNANCHORED);
+	assert_true(follower_notice_is_gap(FOLLOWER_LONG_CUT, &(struct follower_notice){.kind = FOLLOWER_LONG_LINE}));
 }
 
 int main(void)
@@ -332,9 +377,11 @@ int main(void)
 		TEST(an_archive_with_a_rounded_time_repeats_no_line),
 		TEST(the_rotated_log_of_another_directory_is_not_read),
 		TEST(another_directory_is_not_read_if_the_unread_log_was_compressed_in_its_own),
-		TEST(a_guess_in_a_sibling_directory_is_reported_once_or_excluded),
+		TEST(a_similar_name_in_a_sibling_directory_is_only_reported_or_excluded),
 		TEST(copies_that_are_compressed_while_the_spool_is_full_are_read_once),
 		TEST(a_missing_number_is_reported_once),
+		TEST(a_missing_date_is_reported_once),
+		TEST(the_first_rotation_of_an_empty_log_is_read),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),
 	};

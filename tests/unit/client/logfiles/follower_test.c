@@ -543,7 +543,7 @@ static void generations_that_may_have_passed_during_a_pause_are_read_or_reported
 	EXPECT("");
 	put("/old/app.log.1", "0\n");
 	put(LOG, "1\n");
-	EXPECT("<assumed /old/app.log.1 0>0|1|");
+	EXPECT("0|1|");
 	move(LOG, "");
 	scene.files.clock += 1000000000;
 	put(LOG, "3\n");
@@ -629,7 +629,7 @@ static void an_empty_log_that_may_have_been_copied_far_away_is_reported(void **s
 	copy_file(LOG, "/far/away/app.log.1");
 	resize(0);
 	put(LOG, "2\n");
-	EXPECT_LATER("<unanchored " LOG " 0>2|");
+	EXPECT_LATER("<unmatched /far/away/app.log.1 0>2|");
 	stop();
 	put(LOG, "3\n");
 	EXPECT_LATER("3|");
@@ -644,7 +644,7 @@ static void a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_st
 	stop();
 	put("/old/app.log.1", "1\n");
 	put(LOG, "2\n");
-	EXPECT_LATER("<assumed /old/app.log.1 0>1|2|");
+	EXPECT_LATER("1|2|");
 }
 
 int main(void)

@@ -134,7 +134,8 @@ static int store_batches(struct enqueue *enqueue)
 			return EXIT_DATA;
 		if (!batch)
 			break;
-		status = check_storage(enqueue, inbox_writer_add(enqueue->writer, batch, count, host_wall()));
+		status = check_storage(enqueue,
+			inbox_writer_add(enqueue->writer, batch, count, host_wall(), enqueue->settings->form));
 		blob_drop(batch);
 	}
 	return status;

@@ -475,8 +475,6 @@ static void open_producer(struct produce *produce)
 	rule_add_tickets(&produce->accept, &settings->tickets);
 	rule_add_tags(&produce->counted, &settings->consumer_tags);
 	options.accept = rule_of(&produce->accept);
-	if (!settings->data)
-		options.forms = (struct form_span){settings->message ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing), 0, UINT64_MAX};
 	publisher_init(&produce->publisher, produce->router ? runtime_now(produce->session->runtime) : produce->session->started_at,
 		&(struct publisher_options){.ops = &ops, .self = produce, .consumers_min = (size_t)settings->min_consumers,
 			.counted = rule_of(&produce->counted), .wait = settings->common.has_wait ? settings->common.wait : MSEC_NEVER,

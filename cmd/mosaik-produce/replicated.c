@@ -404,9 +404,10 @@ static void open_forwarder(struct publication *self, msec now)
 		options.spool = &self->spool;
 	}
 	forwarder_init(&self->forwarder, now, &options);
-	if (!settings->data && !settings->message &&
-		(settings->common.framing == FRAMING_RAW || settings->common.framing == FRAMING_WHOLE))
-		self->forwarder.appender.undeclared = framing_form(settings->common.framing);
+	if (!settings->data && (settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
+		self->forwarder.appender.undeclared = settings->form;
+	else if (settings->form == RECORD_FORM_RAW)
+		warn("a spool does not pass -F raw on to a replicated stream; its consumers need -F raw");
 	if (settings->data)
 		journal_sync(self->files.journal);
 }

@@ -167,6 +167,7 @@ void settings_read(struct produce_settings *settings)
 	read_choices(settings);
 	read_rate(settings);
 	check_stdin(settings);
+	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)
 		settings->linger = LINGER_DEFAULT;

@@ -43,6 +43,7 @@ struct produce_settings {
 	struct rate rate;              /* from it */
 	bool replicated, resend;
 	size_t text_sample;            /* bytes of stdin that settings_check_input has yet to examine */
+	enum record_form form;         /* of the input */
 	bool tee;
 	bool replies;                  /* print what consumers answer */
 	uint64_t retry;                /* tries of a record that consumers with --as fail at */

@@ -171,6 +171,8 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 	*files = (struct journal_spool){.directory = settings->data,
 		.journal = journal,
 		.inbox = inbox_open(settings->data, &options.stream, journal),
+		.forms = journal_forms_open(label, &found),
+		.form = settings->form,
 		.on_notice = messages_on_journal};
 	return found;
 }
@@ -191,6 +193,7 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 	if (settings->keep > 0)
 		spool.rule = settings->keep_for != MSEC_NEVER ? DELETE_BY_AGE : DELETE_BY_SIZE;
 	options.keep = settings->keep > SIZE_MAX ? SIZE_MAX : (size_t)settings->keep;
+	options.forms = (struct form_span){settings->form, 0, UINT64_MAX};
 	if (settings->data) {
 		struct journal_found found = spool_open_journal(settings, runtime, stream, files);
 
@@ -203,6 +206,7 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 		messages->has_retention = found.retention.bytes > 0;
 		past.is_spool = settings->keep == 0 && found.retention.bytes == 0;
 		options.keep = CACHE_BYTES;
+		options.forms = files->forms.span;
 		options.past = &past;
 		options.stores_groups = true;
 		spool.journal = files;

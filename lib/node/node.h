@@ -149,6 +149,7 @@ void node_end(struct node *node, msec now, struct producer *producer);
 void node_supply(struct node *node, msec now, struct producer *producer, struct supply batch);
 void node_sought(struct node *node, msec now, link_id link, uint64_t sequence);
 void node_reach_end(struct node *node, msec now, struct producer *producer); /* see producer_reach_end */
+void node_set_forms(struct node *node, msec now, struct producer *producer, struct form_span forms); /* see leader_set_forms */
 void node_groups_stored(struct node *node, msec now, struct producer *producer, uint64_t count); /* producer_groups_stored */
 /* See producer_retained_from, producer_dead_letters_stored, producer_change_group and producer_shut_down. */
 void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first);

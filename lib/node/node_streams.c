@@ -60,6 +60,11 @@ void node_reach_end(struct node *node, msec now, struct producer *producer)
 	producer_reach_end(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));
 }
 
+void node_set_forms(struct node *node, msec now, struct producer *producer, struct form_span forms)
+{
+	leader_set_forms(producer, now, forms, node_outbox(node, PROTOCOL_STREAMS));
+}
+
 static void forget_producer(struct node *node, const struct producer *producer)
 {
 	struct node_producer **place = &node->producers, *gone;

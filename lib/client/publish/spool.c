@@ -144,6 +144,7 @@ static void feed_producer(struct spool *spool, msec now)
 	struct spool_batch batch;
 	struct supply part;
 
+	node_set_forms(spool->node, now, spool->producer, state_of(spool).forms);
 	while (spool->ops->next_synced(spool->journal, &batch)) {
 		spool->unsynced -= spool->unsynced < blob_size(batch.records) ? spool->unsynced : blob_size(batch.records);
 		deliver(spool, now, &batch);

@@ -24,6 +24,7 @@ struct spool_journal_state {
 	bool are_offsets_blocked; /* the last attempt to store them did not fit */
 	bool is_importing; /* a scan found records that are not appended yet; nothing else may be appended */
 	int error; /* errno of a fatal error; 0: none */
+	struct form_span forms; /* of the appended records */
 };
 
 struct spool_journal_end {

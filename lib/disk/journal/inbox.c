@@ -263,7 +263,7 @@ static struct blob *next_batch(struct inbox *inbox, struct journal_head *head)
 }
 
 /* Appends one batch of the current file. Returns its cost in bytes; 0: no progress is possible now. */
-static size_t import_batch(struct inbox *inbox, msec wall)
+static size_t import_batch(struct inbox *inbox, msec wall, struct journal_forms *forms)
 {
 	struct journal_head head;
 	struct blob *records = next_batch(inbox, &head);
@@ -278,6 +278,8 @@ static size_t import_batch(struct inbox *inbox, msec wall)
 	}
 	if (records) {
 		cost += head.size;
+		journal_forms_note(forms, head.wall < RECORD_FORM_MIXED ? (enum record_form)head.wall : RECORD_FORM_UNKNOWN,
+			journal_written(inbox->journal));
 		journal_append(inbox->journal, records, head.count, wall, &(struct stamp){.produced = head.produced});
 		journal_scan_skip(&inbox->scan, &head);
 		inbox->current.done += head.count;
@@ -347,14 +349,14 @@ bool inbox_is_importing(const struct inbox *inbox)
 	return inbox->error != 0 || inbox->has_current || !queue_is_empty(&inbox->resumed) || !queue_is_empty(&inbox->waiting);
 }
 
-uint64_t inbox_import(struct inbox *inbox, msec wall)
+uint64_t inbox_import(struct inbox *inbox, msec wall, struct journal_forms *forms)
 {
 	uint64_t before = journal_written(inbox->journal);
 	size_t spent = 0, cost = 1;
 
 	while (cost > 0 && spent < IMPORT_BYTES && inbox->error == 0 && !inbox->is_blocked &&
 		journal_has_room(inbox->journal)) {
-		cost = inbox->has_current ? import_batch(inbox, wall) : open_next(inbox);
+		cost = inbox->has_current ? import_batch(inbox, wall, forms) : open_next(inbox);
 		spent += cost;
 	}
 	return journal_written(inbox->journal) - before;

@@ -7,12 +7,14 @@
  * Before its first record is appended, a file is renamed to include that record's offset. After a crash, the end of the journal
  * therefore shows how much of it was imported. This holds only if nothing else is appended while inbox_is_importing is true.
  *
+ * The import sets the time at which a batch was written, so that field holds its enum record_form. Version 0.4 stores a time.
+ *
  * All functions block. Those that return int return 0 or errno.
  */
 #ifndef JOURNAL_INBOX_H
 #define JOURNAL_INBOX_H
 
-#include "disk/journal/journal.h"
+#include "disk/journal/journal_forms.h"
 
 enum inbox_command_kind { INBOX_REWIND_OLDEST, INBOX_REWIND_END, INBOX_REWIND_OFFSET, INBOX_REWIND_TIME, INBOX_DELETE_GROUP };
 
@@ -28,7 +30,8 @@ struct inbox_writer;
 
 MUST_CHECK int inbox_writer_open(const char *directory, const struct id *stream, struct inbox_writer **out);
 /* `records` is borrowed; `wall` becomes their timestamp. After a failure, only inbox_writer_close may be called. */
-MUST_CHECK int inbox_writer_add(struct inbox_writer *writer, struct blob *records, uint64_t count, msec wall);
+MUST_CHECK int inbox_writer_add(struct inbox_writer *writer, struct blob *records, uint64_t count, msec wall,
+	enum record_form form);
 /* Syncs the records without publishing them. ENOSPC also if the disk would have no room left to import a batch. */
 MUST_CHECK int inbox_writer_sync(struct inbox_writer *writer);
 /* Syncs and publishes the records, if there are any. On failure nothing is enqueued. */
@@ -52,7 +55,7 @@ bool inbox_is_importing(const struct inbox *inbox);   /* a scanned file is not f
  * Appends about 1 MiB at most, while the journal has room. Returns the number of records. If that is 0 although a file is being
  * imported, call it again after the journal's next sync or the next scan.
  */
-uint64_t inbox_import(struct inbox *inbox, msec wall);
+uint64_t inbox_import(struct inbox *inbox, msec wall, struct journal_forms *forms);
 void inbox_remove_synced(struct inbox *inbox);        /* deletes the files whose records or resulting offsets are synced */
 uint64_t inbox_backlog(struct inbox *inbox);          /* scans; returns the number of records that are not appended yet */
 /* The caller applies the command and calls journal_put_offsets at once. After a crash, a command may be returned again. */

@@ -135,9 +135,9 @@ int inbox_writer_open(const char *directory, const struct id *stream, struct inb
 	return error;
 }
 
-int inbox_writer_add(struct inbox_writer *writer, struct blob *records, uint64_t count, msec wall)
+int inbox_writer_add(struct inbox_writer *writer, struct blob *records, uint64_t count, msec wall, enum record_form form)
 {
-	struct journal_batch batch = {records, writer->name.count, count, msec_max(0, wall), {.produced = wall}};
+	struct journal_batch batch = {records, writer->name.count, count, (msec)form, {.produced = wall}};
 	int error = writer->file.size == 0 ? journal_segment_begin(&writer->file) : 0;
 	size_t written;
 

@@ -17,58 +17,74 @@
 #define PREFIX "stream."
 #define PREFIX_LENGTH (sizeof PREFIX - 1)
 
-void journal_label_write(const struct journal_label *label)
+/* Returns DIR/ID/name, or an empty path if that is too long. */
+static const char *path_of(const struct journal_label *label, const char *name, char path[PATH_MAX])
 {
-	char journal[ID_TEXT_SIZE], stream[ID_TEXT_SIZE], path[PATH_MAX];
+	char journal[ID_TEXT_SIZE];
 
 	id_format(&label->journal, journal);
-	id_format(&label->stream, stream);
-	if (snprintf(path, sizeof path, "%s/%s/" PREFIX "%s", label->directory, journal, stream) >= PATH_MAX)
-		return;
-	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	return snprintf(path, PATH_MAX, "%s/%s/%s", label->directory, journal, name) < PATH_MAX ? path : "";
+}
+
+void journal_label_write(const struct journal_label *label)
+{
+	char name[PREFIX_LENGTH + ID_TEXT_SIZE] = PREFIX, path[PATH_MAX];
+
+	id_format(&label->stream, name + PREFIX_LENGTH);
+	int fd = open(path_of(label, name, path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd >= 0)
 		close(fd);
 }
 
-static int open_directory(const struct journal_label *label)
+int journal_label_write_numbers(const struct journal_label *label, const char *name, const uint64_t *value, size_t count)
 {
-	char journal[ID_TEXT_SIZE], path[PATH_MAX];
-
-	id_format(&label->journal, journal);
-	return directory_join(label->directory, journal, path) == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-}
-
-int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value)
-{
-	char temporary[NAME_MAX + 1];
-	uint8_t number[8];
-	int directory = open_directory(label);
+	char temporary[NAME_MAX + 1], path[PATH_MAX];
+	uint8_t number[JOURNAL_LABEL_NUMBERS_MAX][8];
+	int directory = open(path_of(label, "", path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (directory < 0)
 		return errno;
 	snprintf(temporary, sizeof temporary, "%s.new", name);
-	bytes_put_be64(number, value);
+	for (size_t i = 0; i < count; i++)
+		bytes_put_be64(number[i], value[i]);
 	int error = file_replace_at(directory,
-		&(struct file_replacement){name, temporary, 0600, true, .content = bytes_of(number, sizeof number)});
+		&(struct file_replacement){name, temporary, 0600, true, .content = bytes_of(number, count * sizeof *number)});
 
 	close(directory);
 	return error;
 }
 
-uint64_t journal_label_read_number(const struct journal_label *label, const char *name)
+void journal_label_read_numbers(const struct journal_label *label, const char *name, uint64_t *value, size_t count)
 {
-	uint8_t number[8];
-	int directory = open_directory(label);
+	uint8_t number[JOURNAL_LABEL_NUMBERS_MAX][8];
+	char path[PATH_MAX];
+	int fd = open(path_of(label, name, path), O_RDONLY | O_CLOEXEC);
+	bool is_read = fd >= 0 && read(fd, number, sizeof number) >= (ssize_t)(count * sizeof *number);
 
-	if (directory < 0)
-		return 0;
-	int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
-	bool is_read = fd >= 0 && read(fd, number, sizeof number) == (ssize_t)sizeof number;
-
+	for (size_t i = 0; i < count; i++)
+		value[i] = is_read ? bytes_get_be64(number[i]) : 0;
 	if (fd >= 0)
 		close(fd);
-	close(directory);
-	return is_read ? bytes_get_be64(number) : 0;
+}
+
+void journal_label_remove(const struct journal_label *label, const char *name)
+{
+	char path[PATH_MAX];
+
+	(void)unlink(path_of(label, name, path));
+}
+
+int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value)
+{
+	return journal_label_write_numbers(label, name, &value, 1);
+}
+
+uint64_t journal_label_read_number(const struct journal_label *label, const char *name)
+{
+	uint64_t value;
+
+	journal_label_read_numbers(label, name, &value, 1);
+	return value;
 }
 
 void journal_label_write_first_run(const struct journal_label *label, uint64_t run)

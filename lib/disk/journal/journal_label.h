@@ -12,6 +12,8 @@
 #include "core/base/id.h"
 #include "client/publish/network_match.h"
 
+#define JOURNAL_LABEL_NUMBERS_MAX 4 /* in one file */
+
 struct journal_label {
 	const char *directory; /* borrowed */
 	struct id journal;     /* depends on the network */
@@ -28,5 +30,8 @@ uint64_t journal_label_read_gaps(const struct journal_label *label);
 /* name: of the file. Writing returns 0 or errno. A file that cannot be read has the value 0. */
 int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value);
 uint64_t journal_label_read_number(const struct journal_label *label, const char *name);
+int journal_label_write_numbers(const struct journal_label *label, const char *name, const uint64_t *value, size_t count);
+void journal_label_read_numbers(const struct journal_label *label, const char *name, uint64_t *value, size_t count);
+void journal_label_remove(const struct journal_label *label, const char *name);
 
 #endif

@@ -19,12 +19,14 @@ static struct inbox *inbox_of(const struct journal_spool *files)
 
 static struct spool_journal_state state(void *self)
 {
-	const struct journal *journal = journal_of(self);
+	const struct journal_spool *files = self;
+	const struct journal *journal = files->journal;
 
 	return (struct spool_journal_state){.written = journal_written(journal),
 		.synced = journal_synced(journal),
 		.offsets_put = journal_offsets_version(journal),
 		.offsets_synced = journal_offsets_synced(journal),
+		.forms = files->forms.span,
 		.has_room = journal_has_room(journal),
 		.is_idle = journal_is_idle(journal),
 		.is_full = journal_is_full(journal),
@@ -45,9 +47,11 @@ static uint64_t free_bytes(void *self)
 
 static void append(void *self, struct spool_batch batch)
 {
+	struct journal_spool *files = self;
 	msec wall = batch.stamp.origin ? host_wall() : batch.stamp.produced;
 
-	journal_append(journal_of(self), batch.records, batch.count, wall, &batch.stamp);
+	journal_forms_note(&files->forms, files->form, journal_written(files->journal));
+	journal_append(files->journal, batch.records, batch.count, wall, &batch.stamp);
 }
 
 static bool next_synced(void *self, struct spool_batch *out)
@@ -136,7 +140,9 @@ static uint64_t enqueued(void *self)
 
 static uint64_t import_part(void *self)
 {
-	return inbox_import(inbox_of(self), host_wall());
+	struct journal_spool *files = self;
+
+	return inbox_import(files->inbox, host_wall(), &files->forms);
 }
 
 static bool next_command(void *self, struct group_change *out)

@@ -10,6 +10,8 @@ struct journal_spool {
 	const char *directory; /* borrowed */
 	struct journal *journal;
 	struct inbox *inbox;
+	struct journal_forms forms;
+	enum record_form form; /* of the records that `append` gets */
 	void (*on_notice)(const struct journal_notice *notice);
 	struct journal_part part; /* internal, initially zero: holds the stamps of the last read */
 };

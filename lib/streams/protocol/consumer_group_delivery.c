@@ -149,6 +149,7 @@ static bool fits(const struct subscription *worker, const struct assignment *ass
 	const struct open_record *first = assignment->first;
 
 	return record != NULL && record->offset == first->offset + assignment->count &&
+		record->offset < record_form_boundary(worker->producer->options.forms, first->offset) &&
 		assignment->records.size + record->encoded.size <= MESSAGE_BYTES && tries_of(record) == tries_of(first) &&
 		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
 }

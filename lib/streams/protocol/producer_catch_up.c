@@ -11,6 +11,7 @@
 
 #include "core/base/check.h"
 #include "core/base/checksum.h"
+#include "core/base/minmax.h"
 
 /* Returns how many of the next `max` records fit one message, and deducts them from *allowed, the rate limit's budget. */
 static uint64_t piece_length(const struct subscription *subscription, uint64_t max, uint64_t *allowed)
@@ -113,6 +114,7 @@ static bool send_next(struct subscription *subscription, struct outbox *out)
 
 	if (!subscription->wants_stamps)
 		end = record_cursor->end;
+	end = u64_min(end, record_form_boundary(subscription->producer->options.forms, record_cursor->offset));
 	if (end > subscription->limit)
 		end = subscription->limit;
 	if (end > next_skip(subscription).first)

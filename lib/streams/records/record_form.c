@@ -18,6 +18,11 @@ enum record_form record_form_at(struct form_span span, uint64_t first, uint64_t 
 	return first >= span.first && end <= span.end ? span.form : RECORD_FORM_MIXED;
 }
 
+uint64_t record_form_boundary(struct form_span span, uint64_t offset)
+{
+	return offset < span.first ? span.first : offset < span.end ? span.end : UINT64_MAX;
+}
+
 /* Returns the number of records that were examined, or 0 if one cannot be a line of text. */
 static size_t count_text_lines(struct bytes records)
 {

@@ -40,6 +40,7 @@ enum form_verdict {
 
 /* Returns the form of the records from offset `first` up to `end`. */
 enum record_form record_form_at(struct form_span span, uint64_t first, uint64_t end);
+uint64_t record_form_boundary(struct form_span span, uint64_t offset); /* where the form changes next; UINT64_MAX: never */
 /* output: RECORD_FORM_UNKNOWN if the user chose none, which means lines. records: as in records.h. */
 enum form_verdict record_form_judge(enum record_form sent, enum record_form output, struct bytes records);
 

@@ -16,7 +16,7 @@ static void enqueue(struct journal_scene *scene, uint64_t first, uint64_t batche
 	for (uint64_t i = 0; i < batches; i++) {
 		struct blob *records = records_new(first + 10 * i, 10);
 
-		assert_int_equal(inbox_writer_add(writer, records, 10, ENQUEUED_AT), 0);
+		assert_int_equal(inbox_writer_add(writer, records, 10, ENQUEUED_AT, RECORD_FORM_LINES), 0);
 		blob_drop(records);
 	}
 	assert_int_equal(inbox_writer_commit(writer), 0);
@@ -47,7 +47,7 @@ static void import_all(struct journal_scene *scene, struct inbox *inbox)
 {
 	while (inbox_is_importing(inbox) && !journal_is_full(scene->journal)) {
 		assert_int_equal(inbox_error(inbox), 0);
-		inbox_import(inbox, 100);
+		inbox_import(inbox, 100, &(struct journal_forms){0});
 		sync_all(scene);
 	}
 }
@@ -80,7 +80,7 @@ static void files_are_imported_in_order_and_deleted_after_the_sync(void **state)
 	enqueue(scene, 0, 0);
 	inbox = start(scene);
 	assert_true(inbox_is_importing(inbox) && inbox_backlog(inbox) == 100);
-	assert_int_equal(inbox_import(inbox, 100), 100);
+	assert_int_equal(inbox_import(inbox, 100, &(struct journal_forms){0}), 100);
 	inbox_remove_synced(inbox);
 	assert_true(count_files(scene, NULL) == 5 && inbox_backlog(inbox) == 0 && !inbox_is_importing(inbox));
 	sync_all(scene);
@@ -134,7 +134,7 @@ static void a_claim_after_lost_input_is_renewed(void **state)
 	disk.is_limited = true;
 	put(scene, 7, 1); /* never synced, so the file's claim on offset 7 is outdated */
 	inbox_scan(inbox);
-	assert_int_equal(inbox_import(inbox, 100), 20);
+	assert_int_equal(inbox_import(inbox, 100, &(struct journal_forms){0}), 20);
 	crash(scene, inbox);
 	disk.is_limited = false;
 	inbox = start(scene);
@@ -177,13 +177,13 @@ static void only_the_files_of_killed_writers_are_removed(void **state)
 	struct blob *records = records_new(0, 1);
 
 	assert_int_equal(inbox_writer_open(scene->directory, &scene->options.stream, &writer), 0);
-	assert_int_equal(inbox_writer_add(writer, records, 1, 1), 0);
+	assert_int_equal(inbox_writer_add(writer, records, 1, 1, RECORD_FORM_LINES), 0);
 	file_write(path_of(scene, "inbox/123.tmp"), bytes_of_text("left over"));
 	assert_true(inbox_backlog(inbox) == 0 && count_files(scene, NULL) == 1);
 	assert_int_equal(size_of(path_of(scene, "inbox/123.tmp")), -1);
 	disk.room = 0;
 	disk.is_limited = true;
-	assert_int_equal(inbox_writer_add(writer, records, 1, 1), ENOSPC);
+	assert_int_equal(inbox_writer_add(writer, records, 1, 1, RECORD_FORM_LINES), ENOSPC);
 	inbox_writer_close(writer);
 	blob_drop(records);
 	assert_true(stop(scene, inbox) == 0 && count_files(scene, NULL) == 0);

@@ -1,0 +1,48 @@
+/* journal_forms.c - see journal_forms.h. */
+#include "disk/journal/journal_forms.h"
+
+#include "core/base/minmax.h"
+
+#define NAME "framing"
+
+enum { FORM, FIRST, END, RUN, FIELDS };
+
+static void store(const struct journal_forms *forms)
+{
+	const uint64_t field[FIELDS] = {forms->span.form, forms->span.first, forms->span.end, forms->run};
+
+	if (journal_label_write_numbers(&forms->label, NAME, field, FIELDS) != 0)
+		journal_label_remove(&forms->label, NAME);
+}
+
+struct journal_forms journal_forms_open(struct journal_label label, const struct journal_found *found)
+{
+	struct journal_forms forms = {.label = label};
+	uint64_t field[FIELDS];
+
+	journal_label_read_numbers(&label, NAME, field, FIELDS);
+	uint64_t end = field[RUN] == 0 ? found->next : 0;
+	for (size_t i = 1; i < found->runs; i++)
+		if (found->run[i - 1].number == field[RUN])
+			end = found->run[i].first;
+	if (field[FORM] < RECORD_FORM_MIXED && field[FIRST] < end)
+		forms.span = (struct form_span){(enum record_form)field[FORM], field[FIRST], u64_min(field[END], end)};
+	if (field[RUN] != 0 || field[END] != forms.span.end)
+		store(&forms);
+	forms.run = found->run[found->runs - 1].number;
+	return forms;
+}
+
+void journal_forms_note(struct journal_forms *forms, enum record_form form, uint64_t offset)
+{
+	struct form_span *span = &forms->span;
+	bool is_stored = form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE || form == RECORD_FORM_NULL;
+
+	if (span->end == UINT64_MAX ? span->form == form : !is_stored)
+		return;
+	if (is_stored)
+		*span = (struct form_span){form, span->form == form && span->end == offset ? span->first : offset, UINT64_MAX};
+	else
+		span->end = offset;
+	store(forms);
+}

@@ -344,6 +344,8 @@ _Noreturn static void refuse(const struct parse *parse, int code)
 	const struct option_row *row = i < parse->rows.count ? parse->rows.row[i] : NULL;
 
 	if (code == ':' && row)
+		suggest_value(parse->command, row->name, NULL);
+	if (code == ':' && row)
 		usage_error("option '--%s' needs a value: %s", row->name, row->value);
 	if (row && optopt >= CODE_ROW)
 		usage_error("option '--%s' takes no value", row->name);
@@ -385,6 +387,7 @@ static void take_option(struct parse *parse, int code)
 	((struct common *)parse->settings)->said[i / 64] |= UINT64_C(1) << i % 64;
 	if (optarg) {
 		snprintf(source, sizeof source, "--%s", row->name);
+		suggest_value(parse->command, row->name, optarg);
 		options_assign(row, parse->settings, source, optarg);
 	} else if (options_has_optional_text(row)) {
 		options_assign(row, parse->settings, row->name, "");

@@ -50,6 +50,7 @@ void options_print_list(const struct command *command, const struct option_rows 
 
 /* Sets the name and the verbosity with which the program speaks on stderr from now on. */
 void options_tell_as(const char *name, bool quiet, bool verbose);
+void options_tell_verb(const char *verb); /* borrowed; usage errors then point to its help */
 bool options_tell_has_place(void);   /* see options_tell_place */
 
 #endif

@@ -110,6 +110,7 @@ const struct subcommand *options_subcommand(const struct command *command, const
 		usage_error("missing subcommand; usage: %s %s", command->name, command->usage);
 	if (found) {
 		refuse_out_of_scope(command, common, word);
+		options_tell_verb(found->name);
 		return found;
 	}
 	suggest_verb(command, "subcommand", word);

@@ -28,6 +28,7 @@
 /* A process is one program with one stderr, so here a global variable describes reality. */
 static struct {
 	const char *name;
+	const char *verb;      /* NULL: none is known */
 	const char *place;     /* in a configuration file; NULL: none */
 	int usage_status;      /* while there is a place */
 	bool quiet;
@@ -47,6 +48,11 @@ void options_tell_as(const char *name, bool quiet, bool verbose)
 	speaker.name = name;
 	speaker.quiet = quiet;
 	speaker.verbose = verbose;
+}
+
+void options_tell_verb(const char *verb)
+{
+	speaker.verb = verb;
 }
 
 void options_tell_place(const char *place, int status)
@@ -257,7 +263,7 @@ void usage_error(const char *format, ...)
 		put_line(true, "try: man mosaik.conf\n");
 		exit_early(speaker.usage_status);
 	}
-	put_line(true, "try: %s -h\n", speaker_name());
+	put_line(true, "try: %s%s%s -h\n", speaker_name(), speaker.verb ? " " : "", speaker.verb ? speaker.verb : "");
 	exit_early(EXIT_USAGE);
 }
 

@@ -1,12 +1,15 @@
 /* suggest.c - see suggest.h. tests/cmd/habits.bats checks that the verbs of every program are covered. */
 #include "cmd/shared/options/suggest.h"
 
+#include <string.h>
+
 #include "core/base/near.h"
 
 #define DELETING \
 	"clear declare-dead del delete-group dismiss drain drop keep pop pop-front recover remove resolve restore revoke " \
 	"rewind rm rm-range take trim truncate"
 #define ONCE_SERVED(kind) ", while 'mosaik " kind " serve STORE --data DIR' runs"
+#define COUNT_RECORDS "'mosaik consume --peek --from begin --to end STREAM | wc -l'"
 
 /* The lists are separated by blanks. The first row that matches applies. */
 struct habit {
@@ -31,10 +34,11 @@ static const struct habit verb_habits[] = {
 	{"mosaik", "start daemon server agent", "'mosaik bootstrap'"},
 	{"mosaik", "init", "'mosaik key network' for a new network, or 'mosaik access init' for its CA"},
 	{"mosaik", "members", "'mosaik catalog peers', or 'mosaik map members STORE'"},
-	{"mosaik mosaik-map", "incr count counter increment",
+	{"mosaik", "count wc", COUNT_RECORDS " for records, 'mosaik map len STORE' for keys, or 'mosaik map incr STORE KEY'"},
+	{"mosaik mosaik-map", "incr incrby count counter increment",
 		"'mosaik map incr STORE KEY' or 'mosaik map len STORE'" ONCE_SERVED("map")},
 	{"mosaik mosaik-map", "decr dec decrement", "'mosaik map incr STORE KEY --by -1'"},
-	{"mosaik-stream", "len count size", "'info'"},
+	{"mosaik-stream", "len count size wc", COUNT_RECORDS ", or 'info' for a replicated stream"},
 	{"mosaik-pqueue", "put enqueue submit", "'add' or 'push'"},
 	{"mosaik-pqueue", "pop run worker consume", "'work STORE -- CMD' to run the jobs"},
 	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue", "list", "'ls'"},
@@ -110,4 +114,11 @@ void suggest_verb(const struct command *command, const char *noun, const char *w
 void suggest_option(const struct command *command, const char *option)
 {
 	suggest_habit(option_habits, command, "option", option);
+}
+
+void suggest_value(const struct command *command, const char *name, const char *value)
+{
+	if (strcmp(command->name, "mosaik-consume") == 0 && strcmp(name, "count") == 0 &&
+		(!value || !strchr("-0123456789", *value)))
+		usage_error("--count needs a number, and reads that many records; to count them, use " COUNT_RECORDS);
 }

@@ -21,6 +21,7 @@ struct consume_source {
 	const char *name;
 	struct consumer *consumer;
 	bool has_producer;         /* a producer has accepted a subscription */
+	bool is_drained;           /* it is a spool, and no option confirms the deletion of its records */
 	bool has_ignored;          /* the warning about a producer beside a replicated stream was printed */
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;

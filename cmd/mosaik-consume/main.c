@@ -15,6 +15,7 @@
 
 #include "core/base/memory.h"
 #include "cmd/mosaik-consume/intake.h"
+#include "cmd/mosaik-consume/mismatch.h"
 #include "cmd/mosaik-consume/ordered.h"
 #include "cmd/mosaik-consume/replicated.h"
 #include "cmd/mosaik-consume/resume.h"
@@ -27,6 +28,7 @@
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
 #define ANSWER_WITHIN 3000         /* msec for the sources to confirm that they have no record */
+#define FIRST_IDLE_MIN 500         /* msec that even a shorter --idle allows for finding the producers */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */
 
 static void on_output(void *self)
@@ -124,6 +126,7 @@ static void leave(struct consume *consume, int status)
 		print_stats(consume, now);
 	replicated_warn_at_exit(consume, status);
 	resume_warn_at_exit(consume, status);
+	mismatch_check_reader(consume);
 	runner_close(consume->runner);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);
@@ -693,7 +696,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	options.criteria = buffer_bytes(&consume->criteria);
 	session_open(&consume->session, &(struct session_options){.common = &settings->common, .program = &program,
 		.self = consume, .record_max = settings->max_record});
-	consume->last_record_at = consume->session.started_at;
+	consume->last_record_at = consume->session.started_at + msec_max(0, FIRST_IDLE_MIN - settings->idle);
 	consume->output = output_open(runtime_loop(consume->session.runtime), STDOUT_FILENO, on_output, consume);
 	output_require_name(consume->output);
 	named_file_init(&consume->output_file, STDOUT_FILENO, settings->common.framing != FRAMING_RAW);

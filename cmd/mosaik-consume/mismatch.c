@@ -2,8 +2,14 @@
 #include "cmd/mosaik-consume/mismatch.h"
 
 #include <inttypes.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "core/base/minmax.h"
+
+#define DRAIN_TEXT \
+	"stream '%s' is a spool, which deletes the records that are read; add --peek to keep them, or --ack to confirm"
 
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
 {
@@ -31,21 +37,33 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 	source->warned_of = verdict;
 }
 
-void mismatch_check_drain(struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)
+void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
-	static const char text[] = "is a spool, so --to deletes the records that it reads; "
-				   "add --peek to keep them, or -e to confirm";
 	const struct consume_settings *settings = &consume->settings;
+	bool has_limit = settings->to.kind != LIMIT_NONE;
+	struct stat output;
 
-	if (!fact->about.is_spool || fact->resumes || settings->to.kind == LIMIT_NONE || settings->peek ||
-		options_was_typed(&command, &settings->common, "end"))
+	if (!fact->about.is_spool || source->is_drained || settings->peek || settings->ack || consume->worker.is_on)
 		return;
-	if (!refuses_ambiguity()) {
-		warn("stream '%s' %s", source->name, text);
+	if (!has_limit && (consume->runner || settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
+		return;
+	bool is_piped = settings->count == 0 && fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode);
+	if (refuses_ambiguity() && (has_limit || is_piped)) {
+		report("usage", NULL, DRAIN_TEXT, source->name);
+		consume_finish(consume, EXIT_USAGE);
 		return;
 	}
-	report("usage", NULL, "stream '%s' %s", source->name, text);
-	consume_finish(consume, EXIT_USAGE);
+	if (has_limit || isatty(STDOUT_FILENO))
+		warn(DRAIN_TEXT, source->name);
+	source->is_drained = true;
+}
+
+void mismatch_check_reader(const struct consume *consume)
+{
+	for (size_t i = 0; i < consume->source_count; i++)
+		if (consume->source[i].is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
+			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
+				consume->source[i].name);
 }
 
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)

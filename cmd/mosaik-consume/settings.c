@@ -23,7 +23,8 @@ static const struct option_row rows[] = {
 	{0, "persistent", OPTION_FLAG, FIELD(persistent, bool), NULL, NULL, NULL},
 	{0, "arg", OPTION_FLAG, FIELD(argument, bool), NULL, NULL, NULL},
 	{0, "last", OPTION_POSITIVE, FIELD(last, uint64_t), "N", NULL, "peek at the last N records, and exit"},
-	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging"},
+	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging, so nothing is deleted"},
+	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", NULL},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", NULL},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end[-N], an offset, -10m or a time"},
 	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, or before OFFSET"},
@@ -229,7 +230,7 @@ const struct consume_settings settings_defaults = {
 static const char *const examples[] = {
 	"mosaik-consume -n demo logs                     print every record",
 	"mosaik-consume -n demo -e -F raw backup >copy   receive and verify a file",
-	"mosaik-consume -n demo -j logs audit | jq .     read two streams as JSON",
+	"mosaik-consume --peek --to end logs | wc -l     count the waiting records",
 	"mosaik-consume -n demo -P 4 jobs -- ./work      run a command for each record",
 	NULL
 };

@@ -35,6 +35,7 @@ struct consume_settings {
 	uint64_t max_record;
 	bool strict;
 	bool peek;
+	bool ack;                      /* see mismatch_check_drain */
 	bool ordered;
 	const char *order_by;
 	uint64_t attempts;             /* 0: not given */

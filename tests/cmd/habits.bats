@@ -19,6 +19,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises "'mosaik catalog top'" top
 	advises 'consume --last' stream tail s
 	advises 'comes first' map conf put k v
+	advises '| wc -l' count s
+	advises '| wc -l' consume s --count
+	run -64 mosaik map incr -n demo m k 5
+	[ "${lines[1]}" = 'try: mosaik-map incr -h' ]
 	advises '--by -1' map decr m k
 	advises '--last N' consume -10 s
 	advises 'mosaik key network' map get m k
@@ -109,10 +113,30 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	grep -q 'lacks its NUL bytes' said
 	transfer lines
 	grep -q 'not lines of text' said
-	mosaik-produce --data d --enqueue -F raw spooled <photo
-	ready mosaik-produce --data d spooled </dev/null
-	mosaik-consume -e spooled >copy 2>said
-	grep -q 'not lines of text' said
+}
+
+@test "a spool knows which records are raw, also after a crash" {
+	echo first | mosaik-produce --data d --enqueue s
+	ready mosaik-produce --data d --keep all --follow -F raw s < <(printf ab)
+	local producer=$pid
+	ready mosaik-consume --from begin s >live
+	eventually grep -qx ab live
+	kill -KILL "$producer"
+	status_of "$producer"
+	ready mosaik-produce --data d --keep all --follow s </dev/null
+	printf cd | mosaik-produce --data d --enqueue -F raw s
+	echo last | mosaik-produce --data d --enqueue s
+	eventually grep -qx abcdlast live
+	[ "$(mosaik-consume --to end --from begin s 2>&1)" = $'first\nabcdlast' ]
+}
+
+@test "the stored framing does not apply to records that version 0.4 has appended" {
+	use_sample_network framed
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/framing-1.tar.gz"
+	ready mosaik-produce --data spool --keep all --follow s </dev/null
+	[ "$(mosaik-consume --from 0 --to 4 s 2>&1)" = $'ab1\n2\n3' ]
+	ready mosaik-produce --data spool --keep all --follow enqueued </dev/null
+	mosaik-consume --from begin -c 1 enqueued | cmp - <(printf cd)
 }
 
 @test "binary input without -F, and an --exclude that is no shell pattern, are ambiguous" {
@@ -189,7 +213,30 @@ positions_work() { # REWIND_COMMAND...
 	[ "$output" = "$(seq 3)" ]
 	# shellcheck disable=SC2154  # bats sets it
 	[[ $stderr == *'add --peek'* ]]
-	run -0 at_terminal mosaik-consume -e --to end s
+	run -0 at_terminal mosaik-consume --ack --to end s
+}
+
+@test "a pipe from a spool is refused at a terminal, and warns in a script if its reader exits" {
+	seq 9 | mosaik-produce --data d --enqueue s
+	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
+	for words in 's | head -2' '-e s | wc -l'; do
+		run at_terminal "mosaik-consume $words"
+		[[ $output == *error*'add --peek'* ]]
+	done
+	run -69 mosaik-stream info s
+	[[ $output == *'it is a plain stream'* ]]
+	run -0 at_terminal mosaik-consume -c 1 s
+	[[ $output == *warning*'add --peek'* ]]
+	[ "$(mosaik-consume s 2>said | head -1)" = 2 ]
+	grep -q 'may have discarded records' said
+}
+
+@test "--idle 0 asks the producer before it exits" {
+	ready mosaik-produce --data d --follow s </dev/null
+	finds_nothing() { mosaik-consume --idle 0 s || [ $? = 1 ]; }
+	eventually finds_nothing
+	mosaik-produce --data d --enqueue -m one s
+	eventually mosaik-consume --idle 0 s
 }
 
 @test "the {} of xargs and the lock file of flock are refused at a terminal" {

@@ -36,8 +36,8 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 	eventually said_once "the node at $there runs an older, incompatible version" consume.err
 	eventually was_dialled 3
 	said_once "older, incompatible version" consume.err
-	run -76 mosaik-consume --no-local -p "$there" -w 300ms events
-	run -76 mosaik-produce --no-local -p "$there" -w 300ms events </dev/null
+	run -76 mosaik-consume --no-local -p "$there" -w "$(scaled 3)" events
+	run -76 mosaik-produce --no-local -p "$there" -w "$(scaled 3)" events </dev/null
 }
 
 @test "a node of a later release that speaks nothing of ours is named as such" {

@@ -18,7 +18,7 @@ static size_t generations_since(const struct directory_scan *scan, const char *l
 	return count;
 }
 
-/* Whether the file is missing, was unread and has changed, or was renamed some time before its only known successor was created. */
+/* Whether the file is missing, has changed unread, or was renamed some time before its only known successor was created. */
 static bool needs_search(const struct directory_scan *scan, const struct followed *file)
 {
 	if (file->state != FOLLOWED_MISSING || file->is_finished || !follower_wants(scan->follower, file->origin))

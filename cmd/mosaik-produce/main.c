@@ -212,6 +212,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	struct stream_outcome outcome = producer_outcome(produce->producer, closed.unwritten);
 	produce->status = messages_print_outcome(&produce->messages, now, produce->producer, &outcome, status_of[closed.cause]);
 	spool_report_end(&produce->report, now, produce->producer,
+		produce->publisher.spool.phase == SPOOL_FAILED ? EXIT_IO :
 		produce->session->died_of != 0 ? status_of[PUBLISHER_STOPPED] : produce->status);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;

@@ -1,6 +1,7 @@
 /* replicated.c - see replicated.h. */
 #include "cmd/mosaik-produce/replicated.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -431,6 +432,12 @@ static void print_outcome(const struct publication *self, const struct forwarder
 {
 	const char *data = self->settings->data;
 
+	if (outcome->error == ENOENT) {
+		report("storage", NULL,
+			"files of '%s' are missing; %" PRIu64 " records were confirmed, and up to %" PRIu64 " are lost", data,
+			outcome->confirmed, outcome->spooled + outcome->lost);
+		return;
+	}
 	if (outcome->verdict == FORWARDED_UNSTORED)
 		report("storage", NULL, "cannot write to '%s': %s; %" PRIu64 " records were read and are lost", data,
 			outcome->error != 0 ? strerror(outcome->error) : "the disk is full", outcome->lost);
@@ -478,7 +485,7 @@ static int finish(struct publication *self, msec now)
 	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
 		print_outcome(self, &outcome);
 	intake_close(&self->intake);
-	spool_report_end(&self->report, now, NULL, self->signal != 0 ? 128 + self->signal : status);
+	spool_report_end(&self->report, now, NULL, self->signal != 0 && status != EXIT_IO ? 128 + self->signal : status);
 	post_farewell(self, now);
 	intake_free(&self->intake);
 	spool_fini(&self->spool);

@@ -160,11 +160,12 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 	if (!report->place.directory)
 		return;
 	struct report_backlog row = row_of(report, BACKLOG_SPOOL, fate);
+	const struct journal_spool *disk = report->files->gate->spool->journal;
 
 	if (report->files->follower)
 		put_follower(report, fate);
 	row.records = figures.records;
-	row.stall = figures.stall;
+	row.stall = journal_lacks_files(disk->journal) ? STALL_DELETED : figures.stall;
 	if (figures.records == REPORT_UNKNOWN) {
 		row.bytes = REPORT_UNKNOWN;
 	} else if (figures.records > 0) {

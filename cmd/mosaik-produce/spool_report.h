@@ -37,7 +37,7 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 bool spool_report_is_due(const struct spool_report *report, msec now);
 /* fate: FATE_LEFT in the last call, which must precede file_input_close. */
 void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate);
-/* After the last update. producer: a plain one, whose groups have the figures, or NULL. status: 128 + N after a signal. */
+/* After the last update. producer: a plain one, whose groups have the figures, or NULL. status: of the program. */
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status);
 msec spool_report_deadline(const struct spool_report *report);
 

@@ -280,21 +280,31 @@ bool holders_conclude(const struct holder_ending *ending, msec now, struct repor
 		sum_groups(ending->producer, now, figures);
 	if (!ending->has_disk)
 		figures->records = figures->blocked = 0;
-	else if (ending->cause == HOLDER_IO_ERROR || (ending->is_service && ending->cause == HOLDER_ERROR))
+	else if (figures->stall != STALL_DELETED &&
+		(ending->cause == HOLDER_IO_ERROR || (ending->is_service && ending->cause == HOLDER_ERROR)))
 		figures->stall = STALL_ENDED;
 	return ending->has_disk || figures->lost > 0 || figures->failed > 0;
 }
 
 /* ---- the stored form ---- */
 
-void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out)
+/* leaver: the producer that adds its goodbye, or NULL. */
+static void encode(const struct holder_table *holders, msec now, msec wall, const struct id *leaver, struct buffer *out)
 {
 	struct report_item item = {.kind = REPORT_HOLDER};
 	struct buffer items = {0};
 	size_t count = 0;
 
-	for (; holders_at(holders, now, count, &item.backlog); count++)
+	for (size_t n = 0; holders_at(holders, now, n, &item.backlog); n++, count++) {
 		report_put_item(&items, &item);
+		if (!leaver || item.backlog.kind != BACKLOG_SPOOL)
+			continue;
+		const struct report_absent goodbye = {known_producer_id(leaver, &item.backlog.stream), KNOWN_PRODUCER,
+			bytes_of_text("-"), .fate = FATE_LEFT, .seen = (uint64_t)wall};
+
+		report_put_item(&items, &(struct report_item){REPORT_ABSENT, .absent = goodbye});
+		count++;
+	}
 	struct blob *post = report_encode_post(count, buffer_bytes(&items));
 
 	bytes_put_be64(buffer_extend(out, WALL_SIZE), (uint64_t)wall);
@@ -303,7 +313,7 @@ void holders_encode(const struct holder_table *holders, msec now, msec wall, str
 	buffer_fini(&items);
 }
 
-enum error holders_decode(struct holder_table *holders, msec now, msec wall, struct bytes stored)
+static enum error decode(struct holder_table *holders, msec now, msec wall, struct bytes stored, struct known_stores *known)
 {
 	struct report_message post;
 	struct report_item item;
@@ -316,5 +326,28 @@ enum error holders_decode(struct holder_table *holders, msec now, msec wall, str
 	while (report_next_item(&post, &item))
 		if (item.kind == REPORT_HOLDER)
 			holders_merge(holders, now - since, &item.backlog);
+		else if (item.kind == REPORT_ABSENT && known)
+			known_stores_merge_ended(known, wall, &item.absent);
 	return OK;
+}
+
+void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out)
+{
+	encode(holders, now, wall, NULL, out);
+}
+
+enum error holders_decode(struct holder_table *holders, msec now, msec wall, struct bytes stored)
+{
+	return decode(holders, now, wall, stored, NULL);
+}
+
+void node_encode_farewell(const struct node *node, msec now, msec wall, struct buffer *out)
+{
+	if (reports_have_lost_server(node->reports))
+		encode(&node->holders, now, wall, &node->catalog.self, out);
+}
+
+enum error node_accept_farewell(struct node *node, msec now, msec wall, struct bytes stored)
+{
+	return decode(&node->holders, now, wall, stored, &node->known_stores);
 }

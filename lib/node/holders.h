@@ -81,5 +81,8 @@ const struct card *holders_choose_server(const struct catalog *catalog, const st
 	const struct id_table *excluded);
 /* Returns false while the node's last change has not reached a server, and a server may still accept it. */
 bool node_has_posted(const struct node *node);
+/* Appends the stored form of the own holders and a goodbye, if a server has seen them run and none has seen them stop. */
+void node_encode_farewell(const struct node *node, msec now, msec wall, struct buffer *out);
+MUST_CHECK enum error node_accept_farewell(struct node *node, msec now, msec wall, struct bytes stored); /* ERROR_MALFORMED */
 
 #endif

@@ -7,7 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "mesh/discovery/group_name.h"
 #include "node/node_card.h"
 #include "node/node_internal.h"
@@ -15,7 +17,9 @@
 #include "streams/protocol/replica_note.h"
 
 #define FORMAT_1_FIELDS 3
-#define FORMAT_2_FIELDS 14
+#define FORMAT_2_FIELDS 20
+#define FORMAT_2_FIELDS_MIN 14
+#define PROGRESS_STORED_EVERY 30000 /* msec */
 #define FILTER_BITS 3 /* for each peer */
 #define UNNAMED "store " /* is followed by the short id */
 
@@ -52,6 +56,16 @@ bool known_is_permanent(const struct card *card)
 	return (card->groups.count > 0 || (card->skills & (SKILL_RELAYING | SKILL_DURABLE)) != 0) && known_is_daemon(card);
 }
 
+struct id known_producer_id(const struct id *peer, const struct id *stream)
+{
+	return id_derive(peer, bytes_of(stream->byte, ID_SIZE));
+}
+
+static bool has_failed(const struct seen_store *store)
+{
+	return store->failed_run != 0 && store->failed_run == store->version.start;
+}
+
 static bool is_unnamed(const char *listed)
 {
 	return strncmp(listed, UNNAMED, strlen(UNNAMED)) == 0;
@@ -69,7 +83,11 @@ static struct seen_store *add(struct known_stores *known, const struct id *id, s
 
 static void set_fate(struct known_stores *known, struct seen_store *store, enum report_fate fate, msec wall)
 {
+	if (fate == FATE_LEFT && has_failed(store))
+		fate = FATE_VANISHED;
 	known->changes += store->fate != fate;
+	if (fate == FATE_PRESENT && store->fate != FATE_PRESENT)
+		store->failed_run = 0;
 	store->fate = fate;
 	if (fate == FATE_LEFT && store->kind == KNOWN_PRODUCER)
 		store->origin = 0; /* it has posted what its spool holds */
@@ -173,7 +191,7 @@ static bool has_its_data(struct known_stores *known, struct seen_store *store, s
 {
 	bool is_exact = store->origin != 0 && listing.origin.created != 0;
 
-	if (!is_exact && store->origin != 0 && store->fate == FATE_REPLACED)
+	if (store->lost_up_to != 0 || (!is_exact && store->origin != 0 && store->fate == FATE_REPLACED))
 		return false;
 	if (!is_exact && store->kind == KNOWN_STORE && is_missing(store) &&
 		!has_listed(&store->listers, &listing.card->peer, false)) {
@@ -245,7 +263,7 @@ static void observe_node(struct known_stores *known, const struct card *card)
 	for (size_t i = 0; i < card->groups.count; i++)
 		observe_group(known, card, &card->groups.id[i]);
 	for (size_t i = 0; card->groups.count == 0 && may_have_spool && i < card->streams.count; i++) {
-		struct id key = id_derive(&card->peer, bytes_of(card->streams.id[i].byte, ID_SIZE));
+		struct id key = known_producer_id(&card->peer, &card->streams.id[i]);
 		const char *name = card_name(card, &card->streams.id[i]);
 		struct id note = replica_note_id(&card->streams.id[i]);
 
@@ -363,7 +381,7 @@ void known_stores_dismiss(struct known_stores *known, msec wall, const struct id
 	if (!store || store->version.update > seen)
 		return;
 	store->version.update = store->dismissed = seen;
-	store->origin = store->rival_revision = 0;
+	store->origin = store->rival_revision = store->lost_up_to = 0;
 	set_fate(known, store, FATE_DISMISSED, wall);
 	known->revision = 0; /* a replaced store is listed, which the next scan notes */
 }
@@ -373,12 +391,14 @@ bool known_stores_next_ended(const struct known_stores *known, size_t *at, struc
 	while (*at < known->stores.count) {
 		const struct id_table_slot *slot = &known->stores.slot[(*at)++];
 		const struct seen_store *store = slot->value;
-		bool has_left = store->fate == FATE_LEFT && !id_is_zero(&store->peer);
+		bool has_left = (store->fate == FATE_LEFT && !id_is_zero(&store->peer)) ||
+			known_stores_cause(store) == ABSENCE_FAILURE;
 
 		*out = (struct report_absent){.id = slot->key,
 			.kind = store->kind,
 			.name = bytes_of_text(store->listed),
-			.fate = has_left ? FATE_LEFT : FATE_DISMISSED,
+			.fate = has_left ? store->fate : FATE_DISMISSED,
+			.cause = has_left ? known_stores_cause(store) : ABSENCE_UNEXPLAINED,
 			.seen = has_left ? store->version.update : store->dismissed};
 		if (out->seen != 0)
 			return true;
@@ -393,10 +413,68 @@ void known_stores_merge_ended(struct known_stores *known, msec wall, const struc
 	/* An entry without a revision is from the disk, which may be out of date. */
 	if (!store || (store->fate == FATE_PRESENT && store->revision != 0) || store->version.update > item->seen)
 		return;
-	if (item->fate == FATE_DISMISSED)
+	if (item->fate == FATE_DISMISSED) {
 		known_stores_dismiss(known, wall, &item->id, item->seen);
-	else if (item->fate == FATE_LEFT && store->fate == FATE_VANISHED)
+	} else if (store->fate != FATE_REPLACED && store->fate != FATE_DISMISSED) {
+		if (item->cause == ABSENCE_FAILURE)
+			store->failed_run = store->version.start;
+		else if (item->seen > store->version.update)
+			store->failed_run = 0;
+		store->version.update = item->seen;
 		set_fate(known, store, FATE_LEFT, wall);
+	}
+}
+
+/* ---- what replicas post ---- */
+
+static void begin_period(struct known_stores *known, msec wall, struct seen_store *store, const struct sole_period *next)
+{
+	bool is_same = id_equal(&store->sole.history, &next->history);
+
+	if (is_same && next->first < store->sole.reached) {
+		store->lost_up_to = u64_max(store->lost_up_to, store->sole.reached);
+		store->version.start = 0; /* after a dismissal, the current card counts as a return */
+		set_fate(known, store, FATE_REPLACED, wall);
+	} else if (is_same && store->sole.reached < store->lost_up_to && next->first >= store->lost_up_to) {
+		store->lost_up_to = known->revision = 0; /* the newer copy is back, which the next scan notes */
+	}
+	store->sole = *next;
+	store->sole_changed_at = 0;
+}
+
+void known_stores_merge_replica(struct known_stores *known, msec wall, const struct report_replica *item)
+{
+	struct seen_store *store = id_table_get(&known->stores, &item->group);
+
+	if (!store || store->kind != KNOWN_STORE)
+		return;
+	if (item->sole.since > store->sole.since)
+		begin_period(known, wall, store, &item->sole);
+	else if (item->sole.since == store->sole.since)
+		store->sole.reached = u64_max(store->sole.reached, item->sole.reached);
+	if (item->phase == REPLICA_HAS_FAILED && (!has_failed(store) || store->fate == FATE_PRESENT))
+		store->failed_run = item->run;
+	if (store->fate == FATE_LEFT && has_failed(store))
+		set_fate(known, store, FATE_VANISHED, wall);
+	if (item->phase != REPLICA_RUNS || wall - store->sole_changed_at >= PROGRESS_STORED_EVERY) {
+		store->sole_changed_at = wall;
+		known->changes++;
+	}
+}
+
+enum absence_cause known_stores_cause(const struct seen_store *store)
+{
+	if (store->lost_up_to != 0)
+		return ABSENCE_ROLLBACK;
+	return store->fate == FATE_VANISHED && has_failed(store) ? ABSENCE_FAILURE : ABSENCE_UNEXPLAINED;
+}
+
+void known_stores_set_waits(struct known_stores *known, struct seen_store *store, struct bytes waits)
+{
+	ASSERT(waits.size <= sizeof store->waits);
+	known->changes += !bytes_equal(waits, bytes_of(store->waits, store->waits_size));
+	store->waits_size = waits.size;
+	(void)bytes_move_to(&waits, store->waits);
 }
 
 /* ---- the stored forms ---- */
@@ -425,6 +503,12 @@ static void encode_store(const struct id *id, const struct seen_store *store, un
 	cbor_put_uint(out, store->origin);
 	cbor_put_uint(out, store->witness);
 	cbor_put_uint(out, store->dismissed);
+	cbor_put_uint(out, store->failed_run);
+	cbor_put_id(out, &store->sole.history);
+	cbor_put_uint(out, store->sole.since);
+	cbor_put_uint(out, store->sole.reached);
+	cbor_put_uint(out, store->lost_up_to);
+	cbor_put_bytes(out, bytes_of(store->waits, store->waits_size));
 }
 
 void known_stores_encode(const struct known_stores *known, const struct id *network, unsigned format, struct buffer *out)
@@ -446,7 +530,7 @@ void known_stores_encode(const struct known_stores *known, const struct id *netw
 
 static bool decode_store(struct cbor *in, uint64_t format, struct known_stores *out)
 {
-	cbor_array_of(in, format == 1 ? FORMAT_1_FIELDS : FORMAT_2_FIELDS);
+	size_t fields = cbor_array(in, FORMAT_2_FIELDS);
 	struct id id = cbor_id(in);
 	struct bytes listed = cbor_text(in);
 
@@ -457,7 +541,7 @@ static bool decode_store(struct cbor *in, uint64_t format, struct known_stores *
 	store->absent_since = (msec)cbor_uint_up_to(in, INT64_MAX);
 	store->fate = store->absent_since != 0 ? FATE_LEFT : FATE_PRESENT;
 	if (format == 1)
-		return true;
+		return fields == FORMAT_1_FIELDS;
 	store->kind = (enum known_kind)cbor_uint_up_to(in, KNOWN_KINDS - 1);
 	store->fate = (enum report_fate)cbor_uint_up_to(in, FATE_DISMISSED);
 	store->is_durable = cbor_bool(in);
@@ -472,6 +556,18 @@ static bool decode_store(struct cbor *in, uint64_t format, struct known_stores *
 	store->origin = cbor_uint(in);
 	store->witness = cbor_uint(in);
 	store->dismissed = cbor_uint(in);
+	if (fields != FORMAT_2_FIELDS)
+		return fields == FORMAT_2_FIELDS_MIN;
+	store->failed_run = cbor_uint(in);
+	store->sole.history = cbor_id(in);
+	store->sole.since = cbor_uint(in);
+	store->sole.reached = cbor_uint(in);
+	store->lost_up_to = cbor_uint(in);
+	struct bytes waits = cbor_bytes(in);
+
+	if (waits.size > sizeof store->waits)
+		return false;
+	known_stores_set_waits(out, store, waits);
 	return true;
 }
 

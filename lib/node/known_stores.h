@@ -4,12 +4,15 @@
  *
  * A card has a note with the origin of each store and spool: the time at which its data was created. If only later origins are
  * listed, the data was replaced. Without such notes, the identities of the nodes that listed a store are compared.
+ * A store was rolled back if its sole voter starts below an index that was posted as committed (own_replicas.h).
  *
  * There are two stored forms. Version 0.4 knows only the first, which has only the stores.
  *
  *      [1, network fingerprint, [[id, listed name, absent since]...]]
  *      [2, network fingerprint, [[id, listed name, absent since, kind, fate, is durable, peer, start, update, listers,
- *          host, origin, witness, dismissed]...]]
+ *          host, origin, witness, dismissed, failed run, history, sole since, reached, lost up to, waits]...]]
+ *
+ * The last six fields may be missing.
  */
 #ifndef NODE_KNOWN_STORES_H
 #define NODE_KNOWN_STORES_H
@@ -22,6 +25,7 @@
 #define KNOWN_STORES_SPAN ((msec)35 * 24 * 3600000) /* msec for which a clean departure is remembered; covers monthly backups */
 #define KNOWN_STORES_SIZE_MAX (2u << 20) /* bytes of a stored form */
 #define KNOWN_STORES_FORMATS 2
+#define KNOWN_WAITS_SIZE 256 /* bytes */
 
 struct node;
 
@@ -36,6 +40,12 @@ struct seen_store {
 	uint64_t witness; /* version.start of the last card with that origin */
 	uint64_t origin_revision, rival_revision; /* of the last catalogs with that origin, and with a later one */
 	uint64_t dismissed; /* `seen` of the last dismissal; 0: none */
+	uint64_t failed_run; /* version.start of the last node whose replica has ended with an error; 0: none */
+	struct sole_period sole; /* the latest one; `first` is not stored */
+	msec sole_changed_at; /* wall clock: when `sole` last counted as a change */
+	uint64_t lost_up_to; /* the index that was committed before a rollback; 0: there was none */
+	uint8_t waits[KNOWN_WAITS_SIZE]; /* of this node's own replica of a queue; see collections/pqueue_waits.h */
+	size_t waits_size;
 	/* The last node that listed it. */
 	struct id peer;
 	struct version version;
@@ -78,9 +88,13 @@ msec known_stores_age(const struct seen_store *store, msec wall);
 bool known_stores_is_expected(const struct seen_store *store); /* it is a named store, and was not dismissed */
 /* Has no effect if the entry was listed after `seen`, which is the `update` of a version. It ends when that happens. */
 void known_stores_dismiss(struct known_stores *known, msec wall, const struct id *id, uint64_t seen);
-/* Iterates, from *at = 0, over the dismissals and goodbyes that another node may have missed. *out borrows its name. */
+/* Iterates, from *at = 0, over dismissals, goodbyes and failures, which a node may have missed. *out borrows its name. */
 bool known_stores_next_ended(const struct known_stores *known, size_t *at, struct report_absent *out);
 void known_stores_merge_ended(struct known_stores *known, msec wall, const struct report_absent *item);
+void known_stores_merge_replica(struct known_stores *known, msec wall, const struct report_replica *item);
+enum absence_cause known_stores_cause(const struct seen_store *store);
+struct id known_producer_id(const struct id *peer, const struct id *stream); /* the key of its entry */
+void known_stores_set_waits(struct known_stores *known, struct seen_store *store, struct bytes waits); /* copies them */
 
 void known_stores_encode(const struct known_stores *known, const struct id *network, unsigned format, struct buffer *out);
 /* Reads either form, and adds the entries that `out` lacks, or none. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK. */

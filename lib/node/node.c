@@ -84,6 +84,7 @@ void node_free(struct node *node)
 	sightings_fini(&node->sightings);
 	known_stores_fini(&node->known_stores);
 	holders_fini(&node->holders);
+	id_table_free_all(&node->replicas.table);
 	while (node->troubles)
 		node_set_trouble(node, node->troubles->about, NULL);
 	node_free_groups(node);

@@ -204,6 +204,7 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 void node_group_turn(struct node *node, msec now, const struct id *group)
 {
 	groups_turn(node->groups, now, group, node_outbox(node, PROTOCOL_GROUPS));
+	own_replicas_advance(node, group);
 }
 
 static void quit(struct node *node, msec now, struct id group)
@@ -211,6 +212,7 @@ static void quit(struct node *node, msec now, struct id group)
 	struct card *card = announce_card(node->announce);
 
 	node->outbox.protocol = PROTOCOL_GROUPS;
+	own_replicas_end(node, &group, REPLICA_HAS_STOPPED);
 	node_names_remove(node, &group);
 	groups_remove(node->groups, now, &group, &node->outbox);
 	publish_origin(node, now, &group);
@@ -269,8 +271,10 @@ bool node_next_group_fact(struct node *node, struct node_fact *fact)
 		fact->kind = NODE_GROUP;
 		fact->group_fact = told.fact;
 		node_gate_on_fact(node, node->now, &told.fact);
-		if (told.fact.kind == GROUP_ONLINE || told.fact.kind == GROUP_VOTERS || told.fact.kind == GROUP_DISSOLVED)
+		if (told.fact.kind == GROUP_ONLINE || told.fact.kind == GROUP_VOTERS || told.fact.kind == GROUP_DISSOLVED) {
 			publish_origin(node, node->now, &told.group);
+			own_replicas_review(node, &told.group);
+		}
 	}
 	return true;
 }

@@ -9,6 +9,7 @@
 #include "core/base/rng.h"
 #include "node/holders.h"
 #include "node/known_stores.h"
+#include "node/own_replicas.h"
 #include "node/node.h"
 #include "node/sightings.h"
 
@@ -74,6 +75,7 @@ struct node {
 	struct node_trouble *troubles;
 	struct known_stores known_stores;
 	struct holder_table holders;
+	struct own_replicas replicas;
 	struct sightings sightings;
 	uint64_t refusals_sent, refusals_received;
 	uint64_t stored_policy[ACCESS_CAS_MAX];   /* versions */

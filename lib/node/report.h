@@ -4,7 +4,7 @@
  *
  *      A -> B  ASK   [1, parts]            parts: bit mask of enum report_part
  *      B -> A  TELL  [2, rest, [item...]]  rest: 0 complete, 1 more messages follow, 2 truncated
- *      A -> B  POST  [3, [item...]]        holders (holders.h) and ended absences; B answers with an empty TELL
+ *      A -> B  POST  [3, [item...]]        holders, own replicas and ended absences; B answers with an empty TELL
  *      A -> B  DISMISS  [4, subject, group, lost, failed, seen, epoch, retries]   later reports on the link have a RECEIPT
  *
  * Any node or client of the network may request a report. A report never includes the content of a group or stream. The link
@@ -55,6 +55,7 @@ void reports_ask_again(struct reports *reports, link_id link, uint64_t parts, st
 /* Sends a dismissal on such a link. A later request shows its effect. */
 void reports_dismiss(struct reports *reports, link_id link, const struct report_dismissal *dismissal, struct outbox *out);
 bool reports_have_posted(const struct reports *reports);   /* see node_has_posted */
+bool reports_have_lost_server(const struct reports *reports); /* one has earlier figures of our holders, but not the last */
 /* Closes an outgoing link, if it still exists. No fact follows. */
 void reports_close(struct reports *reports, link_id link, struct outbox *out);
 

@@ -357,6 +357,7 @@ static void add_absent(struct builder *builder)
 						.host = name_or_empty(seen->host),
 						.peer = seen->peer,
 						.fate = seen->fate,
+						.cause = known_stores_cause(seen),
 						.is_durable = seen->is_durable,
 						.seen = seen->version.update,
 						.age = known_stores_age(seen, wall)}});

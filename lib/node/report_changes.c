@@ -71,6 +71,8 @@ size_t report_accept_post(struct node *node, msec now, const struct link *link, 
 			size += accept_holder(node, now, link, &item.backlog, out);
 		else if (item.kind == REPORT_ABSENT && is_of_server(link))
 			known_stores_merge_ended(&node->known_stores, catalog_wall(&node->catalog, now), &item.absent);
+		else if (item.kind == REPORT_REPLICA && is_of_server(link))
+			known_stores_merge_replica(&node->known_stores, catalog_wall(&node->catalog, now), &item.replica);
 	return size + send(link->id, report_encode_tell(REPORT_COMPLETE, 0, bytes_of(NULL, 0)), out);
 }
 

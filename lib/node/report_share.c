@@ -1,5 +1,5 @@
 /*
- * report_share.c - copies a server's holders to the other servers, so that the loss of one server hides nothing.
+ * report_share.c - copies a server's holders and own_replicas.h to the other servers, so that the loss of one server hides nothing.
  *
  * A server that appears gets all holders, and the goodbyes and dismissals that it may have missed. After that, it gets each
  * change at once, and the figures of running holders periodically. Without either, there is no traffic.
@@ -12,7 +12,8 @@
 #define RETRY_AFTER 5000 /* msec */
 
 struct share_mark {
-	uint64_t changes, serial; /* of the table of holders */
+	uint64_t changes; /* of both tables */
+	uint64_t holders, replicas; /* their serials */
 };
 
 struct share_server {
@@ -24,6 +25,11 @@ struct share_server {
 	struct share_mark sent, confirmed;
 	bool lacks_absences;
 };
+
+static struct share_mark mark_of(const struct node *node)
+{
+	return (struct share_mark){node->holders.changes + node->replicas.changes, node->holders.serial, node->replicas.serial};
+}
 
 static bool is_active(const struct node *node)
 {
@@ -77,14 +83,20 @@ static void send_updates(const struct node *node, msec now, struct share_server 
 
 	for (size_t n = 0; holders_at(&node->holders, now, n, &holder.backlog); n++) {
 		holder.backlog.age = msec_max(holder.backlog.age, 1);
-		if (holders_serial_at(&node->holders, n) > server->confirmed.serial)
+		if (holders_serial_at(&node->holders, n) > server->confirmed.holders)
 			post_batch_add(&batch, &holder);
+	}
+	for (size_t i = 0; i < node->replicas.table.count; i++) {
+		const struct own_replica *own = node->replicas.table.slot[i].value;
+
+		if (own->serial > server->confirmed.replicas)
+			post_batch_add(&batch, &(struct report_item){REPORT_REPLICA, .replica = own->item});
 	}
 	for (size_t at = 0; server->lacks_absences && known_stores_next_ended(&node->known_stores, &at, &ended.absent);)
 		post_batch_add(&batch, &ended);
 	post_batch_send(&batch);
 	server->unanswered = batch.messages;
-	server->sent = (struct share_mark){node->holders.changes, node->holders.serial};
+	server->sent = mark_of(node);
 }
 
 static struct share_server *server_of(const struct sharer *sharer, link_id link)
@@ -97,13 +109,14 @@ static struct share_server *server_of(const struct sharer *sharer, link_id link)
 
 static msec due_of(const struct sharer *sharer, const struct share_server *server)
 {
-	const struct holder_table *holders = &sharer->node->holders;
+	const struct share_mark mark = mark_of(sharer->node);
 
 	if (server->phase != SHARE_IDLE)
 		return server->due;
-	if (server->lacks_absences || server->confirmed.changes != holders->changes)
+	if (server->lacks_absences || server->confirmed.changes != mark.changes)
 		return 0;
-	return server->confirmed.serial != holders->serial ? server->due : MSEC_NEVER;
+	return server->confirmed.holders != mark.holders || server->confirmed.replicas != mark.replicas ? server->due
+													: MSEC_NEVER;
 }
 
 static msec scan_due(const struct sharer *sharer)
@@ -184,7 +197,7 @@ bool sharer_is_done(const struct sharer *sharer)
 	for (size_t i = 0; i < sharer->servers.count; i++) {
 		const struct share_server *server = sharer->servers.slot[i].value;
 
-		if (server->confirmed.changes == sharer->node->holders.changes)
+		if (server->confirmed.changes == mark_of(sharer->node).changes)
 			return true;
 		failed += server->phase == SHARE_FAILED;
 	}
@@ -195,5 +208,5 @@ bool sharer_reaches(const struct sharer *sharer, const struct id *peer)
 {
 	const struct share_server *server = id_table_get(&sharer->servers, peer);
 
-	return server && server->confirmed.changes > 0 && server->phase != SHARE_FAILED;
+	return server && server->confirmed.holders > 0 && server->phase != SHARE_FAILED;
 }

@@ -106,12 +106,16 @@ static const struct report_field {
 	[REPORT_RECEIPT] = {FIELD(receipt.refused_backlogs), FIELD(receipt.refused_absences), FIELD(receipt.retried),
 		FIELD(receipt.is_stored)},
 	[REPORT_ABSENT] = {FIELD(absent.id), FIELD(absent.kind), FIELD(absent.name), FIELD_AS(AS_OPTIONAL_TEXT, absent.host),
-		FIELD(absent.peer), FIELD(absent.fate), FIELD(absent.is_durable), FIELD(absent.seen), FIELD(absent.age)},
+		FIELD(absent.peer), FIELD(absent.fate), FIELD(absent.is_durable), FIELD(absent.seen), FIELD(absent.age),
+		FIELD(absent.cause)},
+	[REPORT_REPLICA] = {FIELD(replica.group), FIELD(replica.run), FIELD(replica.phase), FIELD(replica.sole.history),
+		FIELD(replica.sole.since), FIELD(replica.sole.first), FIELD(replica.sole.reached)},
 };
 _Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
 
 /* Older versions omit this many fields at the end of a layout. */
-static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1};
+static const uint8_t optional_fields[REPORT_KINDS] = {
+	[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1, [REPORT_ABSENT] = 1};
 /* Version 0.4 omits this many, which follow the optional ones. They too are all present or all absent. */
 static const uint8_t newer_fields[REPORT_KINDS] = {
 	[REPORT_GROUP] = 3, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3};
@@ -220,6 +224,7 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 	size_t count = layout_size(item->kind) - (needs_newer_fields(item) ? 0 : newer_fields[item->kind]);
 
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
+		(item->kind == REPORT_ABSENT && item->absent.cause == ABSENCE_UNEXPLAINED) ||
 		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && !needs_newer_fields(item)) ||
 		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
 		count -= optional_fields[item->kind];

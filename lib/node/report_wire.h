@@ -30,8 +30,9 @@
  *      STORING     [21, group]                                               its disk lacks entries that it has applied
  *      HOLDER      [22, the fields of BACKLOG, kind, fate, age, name or null, detail or null, version, epoch, dismissed lost,
  *                  dismissed failed, is copy]                                a spool or a follower of files; see holders.h
- *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age]   see known_stores.h
+ *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age, cause if any]   see known_stores.h
  *      RECEIPT     [24, refused backlogs, refused absences, retried, is stored]   of the DISMISS messages on this link
+ *      REPLICA     [25, group, run, phase, history, sole since, first, reached]   only in a POST; see own_replicas.h
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
@@ -77,6 +78,7 @@ enum backlog_stall {
 	STALL_ENDED, /* a program that should keep running has ended with an error */
 	STALL_LONG_LINE, /* a follower has stopped at a line above the record limit */
 	STALL_PAUSED, /* see group_backlog.is_paused */
+	STALL_DELETED, /* files of the spool are missing */
 	STALL_KINDS
 };
 
@@ -88,6 +90,14 @@ enum report_fate {
 	FATE_LEFT,
 	FATE_DISMISSED
 };
+
+enum absence_cause {
+	ABSENCE_UNEXPLAINED,
+	ABSENCE_FAILURE, /* with FATE_VANISHED: the last replica has ended with an error */
+	ABSENCE_ROLLBACK /* with FATE_REPLACED: the history is the same, but lacks committed entries */
+};
+
+enum replica_phase { REPLICA_RUNS, REPLICA_HAS_STOPPED, REPLICA_HAS_FAILED };
 
 enum known_kind { KNOWN_STORE, KNOWN_DAEMON, KNOWN_PRODUCER, KNOWN_KINDS };
 
@@ -116,6 +126,7 @@ enum report_kind {
 	REPORT_HOLDER,
 	REPORT_ABSENT,
 	REPORT_RECEIPT,
+	REPORT_REPLICA,
 	REPORT_KINDS
 };
 
@@ -283,6 +294,21 @@ struct report_absent {
 	bool is_durable;
 	uint64_t seen;
 	msec age;
+	uint64_t cause; /* enum absence_cause */
+};
+
+/* A period in which one replica with a disk was the only voter. */
+struct sole_period {
+	struct id history;
+	uint64_t since; /* msec since 1970; 0: there was none */
+	uint64_t first, reached; /* log indexes: the last one at the start of the period, and the last committed one */
+};
+
+struct report_replica {
+	struct id group;
+	uint64_t run; /* version.start of its node's card */
+	uint64_t phase; /* enum replica_phase */
+	struct sole_period sole;
 };
 
 struct report_receipt {
@@ -310,6 +336,7 @@ struct report_item {
 		struct report_backlog backlog; /* BACKLOG and HOLDER */
 		struct report_absent absent;
 		struct report_receipt receipt;
+		struct report_replica replica;
 		struct report_member member;
 		struct report_seed seed;
 		struct report_keys keys;

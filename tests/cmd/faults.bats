@@ -17,6 +17,8 @@ cells() {
 		echo "quorum|no-quorum: $kind '$kind' has no|store_online.kind=\"$kind\".* 0|StoreOffline"
 		echo "death|absent: no node serves $kind '$kind'|absent.kind=\"$kind\",name=\"$kind\".* 1|Absent"
 		echo "disk|$kind '$kind' .*full disk|store_disk_fault.kind=\"$kind\".* 1|DiskFault"
+		echo "failure|absent: no node serves $kind '$kind'.* storage error|absent.kind=\"$kind\".* 1|Absent"
+		echo "rollback|replaced: $kind '$kind' has lost writes|absent.kind=\"$kind\".* 1|Absent"
 	done
 	cat <<-'END'
 		quorum|no-quorum: the lock group has no|store_online.kind="locks".* 0|StoreOffline
@@ -26,6 +28,8 @@ cells() {
 		death|absent: the publisher of the spool .* of stream 'shipped'|backlog_stalled.stream="shipped".*"spool". 1|Stalled
 		disk|disk-full: the spool .* of stream 'spool'|backlog_stalled.stream="spool".* 1|Stalled
 		disk|disk-full: the spool .* of stream 'stream'|backlog_stalled.stream="stream".*"spool". 1|Stalled
+		failure|lost: the spool .* of stream 'spool' has lost files|backlog_stalled.stream="spool".*"spool". 1|Stalled
+		failure|lost: the spool .* of stream 'shipped' has lost files|backlog_stalled.stream="shipped".*"spool". 1|Stalled
 		retention|lost: consumer group 'g' of stream 'stream' has lost 4 records|backlog_lost_records.stream="stream".* 4|RecordsLost
 		retention|lost: consumer group 'g' of stream 'spool' has lost 4 records|backlog_lost_records.stream="spool".* 4|RecordsLost
 		retention|lost: pqueue 'small' has lost 1 job|store_jobs_lost.* 1|JobsLost
@@ -299,6 +303,50 @@ check() {
 	check death remedy
 }
 
+@test "the files of every kind are deleted, and its program ends" {
+	daemon hub
+	for kind in "${stores[@]}"; do
+		case $kind in
+		group) words=(join) ;;
+		stream) words=(serve --keep all) ;;
+		*) words=(serve) ;;
+		esac
+		ready "mosaik-$kind" "${words[@]}" "$kind" --lan --data "alone/$kind" </dev/null >/dev/null 2>>alone.err
+	done
+	seq 3 | enqueue plain spool
+	seq 3 | enqueue publisher shipped
+	producer plain --follow spool
+	producer publisher --replicated --follow shipped
+	for name in "${stores[@]}"; do eventually grep -qa "$name" hub/known-stores.2; done
+	for directory in alone plain publisher; do remove_in_use $directory; done
+	for kind in "${stores[@]}"; do background write "$kind" <<<value &>>writers.log; done
+	eventually has_cells failure 2 mosaik-status
+	kill "$pid_plain" "$pid_publisher" || true # the error may have ended them
+	for pid in "$pid_plain" "$pid_publisher"; do status_of "$pid"; done
+	grep "up to 3 are lost" publisher.err
+	remedy() { for name in "${stores[@]}" spool shipped; do mosaik-node dismiss "$name"; done; }
+	check failure remedy
+}
+
+@test "the only replica of every kind is rolled back" {
+	restart() { stop "$pid_other" && "$@" && daemon other "${stores[@]}"; }
+	swap() { mv other swapped && mv copy other && mv swapped copy; }
+	daemon hub
+	daemon other "${stores[@]}"
+	eventually is_healthy "${stores[@]}"
+	restart cp -a other copy
+	eventually is_healthy "${stores[@]}"
+	for kind in "${stores[@]}"; do write "$kind" <<<value; done
+	mosaik-pqueue del pqueue key
+	restart swap
+	remedy() {
+		mosaik-node dismiss map
+		eventually eval '! reports "^replaced: map"'
+		restart swap
+	}
+	check rollback remedy
+}
+
 @test "the disk of every kind is full" {
 	small_disk 96m
 	disk=disk
@@ -482,6 +530,49 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually reports '^replaced: the spool .* with 50 records waiting'
 }
 
+@test "a new spool has no blocked key, and a dismissal of a stopped group names the right command" {
+	daemon hub
+	eventually is_healthy
+	producer plain --retry 1 --follow spool
+	echo bad | enqueue plain spool
+	background mosaik-consume --as o --ordered spool -- false 2>worker.err
+	eventually has_row '.blocked == 1'
+	stop "$pid_plain"
+	run -1 mosaik-node dismiss spool o
+	[[ $output == *"run 'mosaik node dismiss spool'" ]]
+	rm -r plain
+	producer plain --follow spool
+	eventually reports '^replaced: '
+	run -1 reports '^blocked: '
+}
+
+@test "the dead letters of a group that has left are failed, not lost" {
+	daemon hub
+	eventually is_healthy
+	seq 3 >records
+	background mosaik-produce --undelivered letters memory <records 2>producer.err
+	producing=$pid
+	background mosaik-consume --as o --ordered --attempts 1 memory -- false 2>worker.err
+	eventually has_row '.blocked == 1'
+	stop "$pid"
+	status_of "$producing"
+	cmp records letters
+	has_row '.failed == 3 and .lost == 0'
+}
+
+@test "the age of a queue survives a crash of its only replica" {
+	daemon hub pqueue
+	mosaik-pqueue push pqueue 1 key job -w "$(scaled 60)"
+	eventually has_row '.oldest_s >= 4'
+	daemon other
+	eventually grep -qa other hub/known-stores.2
+	kill -KILL "$pid_hub"
+	status_of "$pid_hub"
+	daemon hub pqueue
+	eventually has_row '.lag == 1'
+	has_row '.oldest_s >= 3'
+}
+
 @test "a daemon that cannot store what it has seen reports a fault" {
 	mkdir -p hub/known-stores.2/obstacle
 	daemon hub
@@ -505,6 +596,17 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	status_of "$pid"
 	kill -CONT "$pid_frozen"
 	run -1 grep '^silent: hub' out
+}
+
+@test "producers that stop while the daemon of their host is down have not vanished" {
+	daemon hub shipped
+	producer plain --follow spool
+	producer edge --replicated --follow shipped
+	for name in plain edge; do eventually grep -qa $name hub/known-stores.spools; done
+	for pid in "$pid_hub" "$pid_plain" "$pid_edge"; do stop "$pid"; done
+	daemon hub shipped
+	eventually is_healthy shipped
+	run -1 has_row '.kind == "spool" or .stream == "spool"'
 }
 
 @test "a publisher that has moved to another daemon fires no alert on the first one" {

@@ -191,7 +191,10 @@ static int dismiss(struct dismiss_run *run)
 		warn("%zu nodes did not answer, and have changed nothing", silent);
 	if (run->sent.count > 0)
 		return status;
-	if (run->replicated == 0)
+	if (run->replicated == 0 && run->request.group && !run->request.retries)
+		warn("no running producer reports a loss of group '%s'; for a stopped or absent producer, run 'mosaik node dismiss %s'",
+			run->request.group, run->request.name);
+	else if (run->replicated == 0)
 		warn("no %s of '%s'; 'mosaik status' names the remedy for each problem",
 			run->request.retries ? "running producer reports a blocked key" : "node reports a loss or an absence",
 			run->request.name);

@@ -28,6 +28,7 @@
 #include "stores/locks/lock_list.h"
 #include "stores/locks/lock_state.h"
 #include "node/known_stores.h"
+#include "node/own_replicas.h"
 #include "io/os/async_job.h"
 #include "disk/raftlog/store_census.h"
 
@@ -352,8 +353,7 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 				"the leader of %s '%s' lacks writes of this member, which was fetching a snapshot; "
 				"nothing was erased, and the member must start again to read its data",
 				participant->options.kind, participant->options.name);
-		quit(participant, now);
-		end(participant, fact->reason == ERROR_STALE ? EXIT_TEMPORARY : EXIT_IO);
+		participant_halt(participant, fact->reason == ERROR_STALE ? EXIT_TEMPORARY : EXIT_IO);
 		break;
 	case GROUP_LEFT:
 		quit(participant, now);
@@ -518,6 +518,7 @@ void participant_leave(struct participant *participant, msec now, int status)
 
 void participant_halt(struct participant *participant, int status)
 {
+	own_replicas_end(node_of(participant), &participant->id, REPLICA_HAS_FAILED);
 	quit(participant, runtime_now(participant->session->runtime));
 	end(participant, status);
 	runtime_again(participant->session->runtime);

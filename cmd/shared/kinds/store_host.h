@@ -9,6 +9,7 @@ struct store_host {
 	struct store_line line; /* first: see store_line_options */
 	struct participant participant;
 	struct stream_member *stream; /* NULL: it is closed, or is no stream */
+	msec sample_at; /* a queue: when the ages of its jobs are stored next; 0: they are not restored yet */
 };
 
 /* `self` is the host, so the owner's callbacks may take it for a struct that starts with the host. */

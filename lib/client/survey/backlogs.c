@@ -150,7 +150,7 @@ void backlogs_sort(struct backlogs *backlogs)
 bool backlogs_is_stalled(const struct backlog_row *row)
 {
 	return row->stall == STALL_ENDED || row->stall == STALL_SPOOL_FULL || row->stall == STALL_LONG_LINE ||
-		(row->fate == FATE_PRESENT && row->stall != STALL_NONE);
+		row->stall == STALL_DELETED || (row->fate == FATE_PRESENT && row->stall != STALL_NONE);
 }
 
 bool backlogs_is_finished(const struct backlog_row *row)
@@ -186,6 +186,8 @@ static void mark_replaced(struct backlog_row *rows, size_t count)
 			row->fate = FATE_VANISHED; /* only its gaps still count */
 		else if (row->fate == FATE_VANISHED || row->records > 0)
 			row->fate = FATE_REPLACED;
+		row->failed -= u64_min(row->blocked, row->failed); /* no record is left to retry */
+		row->blocked = 0;
 	}
 }
 

@@ -69,6 +69,16 @@ static void add_fault(struct overview_node *node, struct fault fault)
 	node->fault[node->faults++] = copy;
 }
 
+/* A node that knows the cause of an absence overrules one that has only seen the goodbye. */
+static bool overrules(const struct report_absent *item, const struct overview_absent *absent)
+{
+	if (item->seen != absent->seen)
+		return item->seen > absent->seen;
+	if (item->cause != absent->cause && (item->fate == FATE_LEFT || absent->fate == FATE_LEFT))
+		return item->cause > absent->cause;
+	return item->fate > absent->fate;
+}
+
 void overview_add_absent(struct id_table *table, const struct report_absent *item)
 {
 	struct overview_absent *absent = id_table_get(table, &item->id);
@@ -78,11 +88,12 @@ void overview_add_absent(struct id_table *table, const struct report_absent *ite
 	if (!absent) {
 		absent = memory_new(sizeof *absent);
 		id_table_put(table, &item->id, absent);
-	} else if (item->seen != absent->seen ? item->seen < absent->seen : item->fate <= absent->fate) {
+	} else if (!overrules(item, absent)) {
 		return;
 	}
 	*absent = (struct overview_absent){.kind = (enum known_kind)item->kind,
 		.fate = (enum report_fate)item->fate,
+		.cause = item->cause,
 		.is_durable = item->is_durable,
 		.peer = item->peer,
 		.seen = item->seen,

@@ -80,6 +80,7 @@ struct overview_stream {
 struct overview_absent {
 	enum known_kind kind;
 	enum report_fate fate;
+	uint64_t cause; /* enum absence_cause */
 	bool is_durable;
 	struct id peer;
 	uint64_t seen;

@@ -1,7 +1,8 @@
 /*
  * overview_absent.c - judges the stores, daemons and producers that nodes remember, and that the catalog no longer lists.
  *
- * Only a daemon, or something with data on disk, that has vanished without a goodbye is a problem. Other departures are notes.
+ * Only a daemon, or something with data on disk, that has vanished without a goodbye or has failed is a problem.
+ * Other departures are notes.
  */
 #include "client/survey/overview_internal.h"
 
@@ -19,6 +20,10 @@ static const struct problem_kind vanished_producer = {"absent", OVERVIEW_DEGRADE
 static const struct problem_kind vanished_from_memory = {"absent", OVERVIEW_HEALTHY, "its content is lost; " DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
 	"start one of its former replicas; or restore a backup if it needs one, and then run 'mosaik node dismiss NAME'"};
+static const struct problem_kind failed = {"absent", OVERVIEW_DEGRADED,
+	"read its log, check its disk and start it again, or " DISMISS};
+static const struct problem_kind rolled_back = {"replaced", OVERVIEW_DEGRADED,
+	"start it with its newest data, or accept the loss with 'mosaik node dismiss NAME'"};
 static const struct problem_kind replaced_spool = {"replaced", OVERVIEW_DEGRADED,
 	"start it with its former data directory, or run 'mosaik node dismiss STREAM'"};
 static const struct problem_kind vanished_older = {"absent", OVERVIEW_HEALTHY,
@@ -122,10 +127,18 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 	char who[OVERVIEW_LABEL_SIZE];
 
 	overview_node_label(&absent->peer, absent->host, who);
+	if (absent->cause == ABSENCE_FAILURE) {
+		kind = &failed;
+		event = "has ended with a storage error";
+	}
 	if (absent->fate == FATE_REPLACED && absent->kind == KNOWN_PRODUCER)
 		overview_add_problem(overview, &replaced_spool,
 			"the producer of stream '%s' on %s may have lost records: it has returned with a new spool",
 			absent->listed, who);
+	else if (absent->cause == ABSENCE_ROLLBACK)
+		overview_add_problem(overview, &rolled_back,
+			"%.*s '%.*s' has lost writes: its only voter was rolled back to an older copy", (int)name.kind.size,
+			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data);
 	else if (absent->fate == FATE_REPLACED)
 		overview_add_problem(overview, &replaced,
 			"%.*s '%.*s' may have lost its data: no replica has its earlier history", (int)name.kind.size,
@@ -134,7 +147,8 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 		overview_add_problem(overview, kind, "the daemon %s %s", who, event);
 	else if (absent->kind == KNOWN_PRODUCER)
 		overview_add_problem(overview, absent->is_durable ? &vanished_producer : &vanished_older,
-			"the producer of stream '%s' on %s has vanished, so its backlog is unknown", absent->listed, who);
+			"the producer of stream '%s' on %s has vanished: no daemon saw it stop, so its backlog is unknown",
+			absent->listed, who);
 	else
 		overview_add_problem(overview, kind, "no node serves %.*s '%.*s': its last replica%s%s %s", (int)name.kind.size,
 			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data,

@@ -65,8 +65,10 @@ static const struct {
 		"has no publisher, because that has ended with an error"},
 	[STALL_LONG_LINE] = {{"stalled", OVERVIEW_DEGRADED, "start it with a larger --max-record, or with --on-long"},
 		"has stopped at an over-long line in "},
+	[STALL_DELETED] = {{"lost", OVERVIEW_DEGRADED, "put them back, or restart its producer and " NODE_DISMISS},
+		"has lost files: they were deleted or moved"},
 	[STALL_PAUSED] = {{"paused", OVERVIEW_DEGRADED, "it resumes when you dismiss the loss"},
-		"is paused, because it keeps order and has lost records"},
+		"is paused, because it keeps order and has missed records"},
 };
 
 /* ---- further rows ---- */
@@ -109,7 +111,7 @@ static void add_queue(struct overview *overview, const struct overview_store *st
 	row->failed = store->source->report.jobs_failed;
 	if (store->source->report.has_job_history)
 		row->lost = store->source->report.jobs_lost;
-	for (size_t i = 0; i < store->replicas.count; i++) { /* a restart resets a replica's age */
+	for (size_t i = 0; i < store->replicas.count; i++) { /* a new replica knows no earlier age */
 		const struct report_group *report = &((const struct overview_replica *)store->replicas.slot[i].value)->report;
 
 		if (report->has_job_history && report->status.online && report->jobs_age <= REPORT_SPAN_MAX)
@@ -211,7 +213,9 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 		overview_add_problem(overview, &replaced, "%s may have lost records: it was replaced%s", subject, waiting);
 	else if (backlogs_is_stalled(row))
 		overview_add_problem(overview,
-			row->fate == FATE_PRESENT || row->stall == STALL_LONG_LINE ? &stalls[row->stall].kind : &ended,
+			row->fate == FATE_PRESENT || row->stall == STALL_LONG_LINE || row->stall == STALL_DELETED
+				? &stalls[row->stall].kind
+				: &ended,
 			"%s %s%s%s", subject, stalls[row->stall].text, row->detail, waiting);
 	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))
 		overview_add_problem(overview, &stopped, "%s%s was stopped%s",

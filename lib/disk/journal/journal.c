@@ -10,6 +10,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/keys/key.h"
+#include "io/os/file.h"
 #include "io/os/needs.h"
 #include "disk/journal/journal_internal.h"
 #include "disk/raftlog/store_directory.h"
@@ -326,19 +327,31 @@ static void store_offsets_anyway(struct journal *journal)
 }
 
 /* The next start would not find the records of a segment that was deleted or renamed after its last write. */
+static bool is_segment_lost(const struct journal *journal, size_t n)
+{
+	const struct journal_segment *segment = journal_table_at(journal, n);
+	struct journal_range records = unreported(journal,
+		(struct journal_range){segment->first, journal_table_end(journal, n)});
+	char name[JOURNAL_NAME_SIZE];
+
+	journal_segment_name(segment->first, name);
+	return records.first < records.end && faccessat(journal->directory, name, F_OK, 0) != 0 && errno == ENOENT;
+}
+
 static bool has_lost_segment(const struct journal *journal)
 {
-	for (size_t n = 0; n < journal_table_count(journal); n++) {
-		const struct journal_segment *segment = journal_table_at(journal, n);
-		struct journal_range records = unreported(journal,
-			(struct journal_range){segment->first, journal_table_end(journal, n)});
-		char name[JOURNAL_NAME_SIZE];
-
-		journal_segment_name(segment->first, name);
-		if (records.first < records.end && faccessat(journal->directory, name, F_OK, 0) != 0 && errno == ENOENT)
+	for (size_t n = 0; n < journal_table_count(journal); n++)
+		if (is_segment_lost(journal, n))
 			return true;
-	}
 	return false;
+}
+
+bool journal_lacks_files(const struct journal *journal)
+{
+	struct file_inode directory;
+
+	return journal->error == ENOENT || (file_inode_at(journal->directory, "", &directory) == 0 && directory.links == 0) ||
+		(journal_table_at(journal, 0)->first < journal_synced(journal) && is_segment_lost(journal, 0));
 }
 
 struct journal_closed journal_close(struct journal *journal)

@@ -74,6 +74,7 @@ uint64_t journal_written(const struct journal *journal);   /* offset of the next
 uint64_t journal_synced(const struct journal *journal);    /* offset after the last synced record */
 bool journal_is_idle(const struct journal *journal);       /* every batch was synced and returned */
 bool journal_is_full(const struct journal *journal);       /* batches or offsets are waiting for disk space */
+bool journal_lacks_files(const struct journal *journal); /* checks its directory and its oldest segment */
 int journal_error(const struct journal *journal);          /* errno of a fatal error; 0: none */
 
 /* Replaces the consumer offsets, which are opaque to the journal. They are stored within one or two syncs. */

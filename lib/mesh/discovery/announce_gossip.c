@@ -17,6 +17,7 @@
 #include <string.h>
 
 /* A goodbye has the version of the peer's last entry, which may have been signed this long ago. */
+#define SKEW_JITTER_MAX ((msec)1000)   /* between the delays of two entries */
 #define GOODBYE_AGE_MAX (ANNOUNCE_DRIFT_MAX + 2 * ANNOUNCE_INTERVAL_MAX)
 
 /* msec. A new neighbour may have missed news that went round before its link was up; a join with lost packets takes so long. */
@@ -53,12 +54,30 @@ bool announce_gossip_is_young(const struct announce *announce, const struct vers
 	return is_within(drift_of(announce, version), ANNOUNCE_DRIFT_MAX);
 }
 
+/* An entry is also late if a process on its way was paused. Only a slow clock makes the peer's next entries equally late. */
+static bool is_steadily_late(const struct announce *announce, struct announce_link *link, const struct id *peer, msec drift)
+{
+	bool is_same = link->late.drift != 0 && id_equal(&link->late.peer, peer);
+	msec elapsed = announce->now - link->late.at;
+
+	if (is_same && is_within(drift - link->late.drift, SKEW_JITTER_MAX))
+		return elapsed > 2 * SKEW_JITTER_MAX;
+	if (is_same || link->late.drift == 0 || elapsed > ANNOUNCE_INTERVAL_MAX) {
+		link->late.peer = *peer;
+		link->late.at = announce->now;
+		link->late.drift = drift;
+	}
+	return false;
+}
+
 static void name_skew(const struct announce *announce, struct announce_link *link, const struct id *peer, msec drift)
 {
 	char text[ID_SHORT_SIZE];
 
 	if (link->skew_named)
 		return;   /* once per link: its entries keep coming */
+	if (drift < 0 && !is_steadily_late(announce, link, peer, drift))
+		return;
 	link->skew_named = true;
 	id_format_short(peer, text);
 	log_event(announce->options.log, LOG_WARN, announce->now, protocol,
@@ -344,6 +363,8 @@ static enum error receive_entry(struct announce *announce, struct announce_link 
 			if (!head.is_goodbye)
 				name_skew(announce, link, &head.peer, drift_of(announce, &head.version));
 			return OK;
+		} else if (id_equal(&head.peer, &link->late.peer)) {
+			link->late.drift = 0;
 		}
 	}
 	if (catalog_put_signed(announce->catalog, announce->now, whole->signed_bytes, &result, &entry) != OK ||

@@ -61,6 +61,10 @@ struct announce_link {
 	bool has_joined;         /* it was JOIN: the peer knows nobody */
 	size_t outstanding;      /* bytes sent and not acknowledged */
 	unsigned bad;            /* entries on it that were malformed or badly signed */
+	struct {
+		struct id peer;
+		msec at, drift;  /* drift 0: there is none */
+	} late;                  /* an entry that was too old; see is_steadily_late */
 	bool skew_named;         /* the log has named its clock */
 };
 

@@ -254,7 +254,10 @@ void write_off_group(struct producer *producer, struct account *group)
 
 	ASSERT(producer->options.keep == 0 && group->is_group);
 	add_matching(producer, group->criteria, (struct range){group->cursor, producer->next}, &left);
-	account_lose(group, group->open_count + ranges_size(&left));
+	uint64_t count = group->open_count + ranges_size(&left);
+
+	group->missed += count;
+	*(producer->options.tell_undelivered ? &group->failed : &group->lost) += count;
 	group->cursor = producer->next;
 	LIST_EACH_SAFE (node, after, &group->open) {
 		struct open_record *record = open_record_of(node);

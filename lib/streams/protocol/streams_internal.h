@@ -532,7 +532,9 @@ static inline bool crew_is_ordered(const struct crew *crew)
 /* The keys of lost records are unknown, so no key may continue. */
 static inline bool crew_is_paused(const struct crew *crew)
 {
-	return crew_is_ordered(crew) && crew->account->lost > 0;
+	bool has_skipped = crew->producer->options.keep == 0 && crew->account->failed > 0; /* see write_off_group */
+
+	return crew_is_ordered(crew) && (crew->account->lost > 0 || has_skipped);
 }
 
 static inline struct subscription *crew_member_of(struct list *node)

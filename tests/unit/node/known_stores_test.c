@@ -205,6 +205,67 @@ static void only_later_data_after_a_restart_replaces_a_store(void **state)
 	relay_catalog_free(catalog);
 }
 
+static void reload(struct known_stores *known, const struct catalog *catalog)
+{
+	struct buffer stored = {0};
+
+	known_stores_encode(known, &catalog->network, 2, &stored);
+	known_stores_fini(known);
+	assert_int_equal(known_stores_decode(buffer_bytes(&stored), &catalog->network, known), OK);
+	buffer_fini(&stored);
+}
+
+static void a_sole_voter_that_starts_below_its_commit_index_was_rolled_back(void **state)
+{
+	static const struct {
+		uint64_t since, first, reached;
+		enum report_fate fate;
+	} steps[] = {{1, 1, 5, FATE_PRESENT}, {2, 5, 9, FATE_PRESENT}, {1, 1, 5, FATE_PRESENT}, /* a late post */
+		{3, 6, 7, FATE_REPLACED}, {4, 9, 9, FATE_PRESENT}, /* the newer copy */
+		{5, 6, 20, FATE_REPLACED}, {6, 21, 21, FATE_REPLACED}}; /* the older copy has grown */
+	struct catalog *catalog = relay_catalog_new();
+	struct known_stores known = {0};
+
+	(void)state;
+	put_daemon(catalog, 1, (struct version){1, 2});
+	expect_fates(&known, catalog, FATE_PRESENT, FATE_PRESENT);
+	for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+		known_stores_merge_replica(&known, 1000,
+			&(struct report_replica){id_hash(bytes_of_text("stream s")),
+				.sole = {{{1}}, steps[i].since, steps[i].first, steps[i].reached}});
+		reload(&known, catalog);
+		expect_fates(&known, catalog, FATE_PRESENT, steps[i].fate);
+	}
+	known_stores_fini(&known);
+	relay_catalog_free(catalog);
+}
+
+static void a_goodbye_hides_no_failure_of_its_run(void **state)
+{
+	struct catalog *catalog = relay_catalog_new();
+	struct known_stores known = {0};
+
+	(void)state;
+	for (uint64_t run = 1; run <= 3; run++) { /* it fails before the goodbye, after it, and not at all */
+		const struct report_replica failure = {id_hash(bytes_of_text("stream s")), run, .phase = REPLICA_HAS_FAILED};
+		struct entry *goodbye = fake_goodbye(1, run, run);
+
+		put_daemon(catalog, 1, (struct version){run, run});
+		expect_fates(&known, catalog, FATE_PRESENT, FATE_PRESENT);
+		if (run == 1)
+			known_stores_merge_replica(&known, 1000, &failure);
+		assert_true(catalog_is_news(catalog_put(catalog, 0, goodbye)));
+		known_stores_observe(&known, known.scan_at, catalog);
+		if (run == 2)
+			known_stores_merge_replica(&known, 1000, &failure);
+		reload(&known, catalog);
+		expect_fates(&known, catalog, FATE_LEFT, run < 3 ? FATE_VANISHED : FATE_LEFT);
+		entry_drop(goodbye);
+	}
+	known_stores_fini(&known);
+	relay_catalog_free(catalog);
+}
+
 static void a_producer_of_an_older_version_can_vanish(void **state)
 {
 	struct catalog *catalog = relay_catalog_new();
@@ -232,6 +293,8 @@ static void a_producer_of_an_older_version_can_vanish(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_sole_voter_that_starts_below_its_commit_index_was_rolled_back),
+		cmocka_unit_test(a_goodbye_hides_no_failure_of_its_run),
 		cmocka_unit_test(only_later_data_after_a_restart_replaces_a_store),
 		cmocka_unit_test(a_producer_of_an_older_version_can_vanish),
 		cmocka_unit_test(an_absent_collection_is_remembered_until_it_expires),

@@ -420,7 +420,7 @@ static void say_losses(void)
 	say_item(&(struct report_item){REPORT_TROUBLE, .trouble = text, .fault_code = FAULT_DISK, .fault_kind = text, .fault_name = text});
 	say_item(&(struct report_item){REPORT_COUNTS, .counted = {[COUNT_FAILED_REQUESTS] = 1, 2, 3, 4, 5}});
 	say_item(&(struct report_item){REPORT_BACKLOG, .backlog = backlog});
-	say_item(&(struct report_item){REPORT_ABSENT, .absent = {named("group"), KNOWN_PRODUCER, text, text, named("peer"), FATE_LEFT, true, 9, 10}});
+	say_item(&(struct report_item){REPORT_ABSENT, .absent = {named("group"), KNOWN_PRODUCER, text, text, named("peer"), FATE_LEFT, true, 9, 10, 0}});
 	holder.backlog.kind = BACKLOG_FILE;
 	holder.backlog.stall = STALL_UNREADABLE;
 	holder.backlog.fate = FATE_VANISHED;
@@ -429,6 +429,8 @@ static void say_losses(void)
 	say("report", REPORT_DISMISS, report_encode_dismiss(&(struct report_dismissal){named("stream"), named("group"), 1, 2, 3, 4, true}), read_report);
 	say_item(&(struct report_item){REPORT_RECEIPT, .receipt = {1, 2, 3, true}});
 	say_item(&(struct report_item){REPORT_GROUP, .group = {.has_job_history = true, .jobs_lost = 1, .jobs_age = 2}});
+	say_item(&(struct report_item){REPORT_ABSENT, .absent = {.name = text, .fate = FATE_VANISHED, .cause = ABSENCE_FAILURE}});
+	say_item(&(struct report_item){REPORT_REPLICA, .replica = {named("group"), 1, REPLICA_HAS_FAILED, {named("history"), 3, 4, 5}}});
 	buffer_fini(&items);
 }
 

@@ -235,7 +235,13 @@ static void a_skewed_clock_is_named_and_not_passed_on(void **state)
 	assert_non_null(strstr(solo.warning, "clock 73 s ahead"));
 	assert_int_equal(hear(&solo, 1, fake_entry(1, WALL, WALL + 88000)), OK);
 	assert_int_equal(solo.warnings, 1);
+	/* After a pause, old entries arrive together. */
+	assert_int_equal(hear(&solo, 3, fake_entry(2, WALL - 60000, WALL - 26000)), OK);
+	assert_int_equal(hear(&solo, 3, fake_entry(2, WALL - 60000, WALL - 11020)), OK);
 	assert_int_equal(hear(&solo, 3, fake_entry(2, WALL - 60000, WALL - 11000)), OK);
+	assert_int_equal(solo.warnings, 1);
+	solo.now += 3000;
+	assert_int_equal(hear(&solo, 3, fake_entry(2, WALL - 60000, WALL - 8000)), OK);
 	assert_non_null(strstr(solo.warning, "clock 11 s behind"));
 	assert_int_equal(solo.catalog.live, 1);
 	assert_int_equal(hear(&solo, 3, fake_entry(2, 1, WALL + ANNOUNCE_DRIFT_MAX)), OK);

@@ -5,6 +5,7 @@
 
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_stamp.h"
+#include "stores/collections/pqueue_waits.h"
 #include "stores/collections/pqueue_workers.h"
 #include "replicas.h"
 
@@ -162,6 +163,26 @@ static void the_age_is_that_of_the_oldest_ready_job(void **state)
 	assert_int_equal(figures_of(r).jobs_age, 0);
 }
 
+static void a_sample_restores_only_the_ages_of_its_jobs(void **state)
+{
+	struct replicas *r = *state;
+	struct buffer sample = {0};
+
+	r->state.ops->set_time(r->state.self, 1000);
+	push(r, CLOSED, "a", 0);
+	r->state.ops->set_time(r->state.self, 4000);
+	pqueue_waits_sample(&r->state, PQUEUE_WALL_MIN, 64, &sample);
+	push(r, CLOSED, "b", 0);
+	pqueue_waits_restore(&r->state, PQUEUE_WALL_MIN + 60000, bytes_of(sample.data, sample.size - 1));
+	assert_int_equal(figures_of(r).jobs_age, 3000);
+	pqueue_waits_restore(&r->state, PQUEUE_WALL_MIN + 60000, buffer_bytes(&sample));
+	assert_int_equal(figures_of(r).jobs_age, 63000);
+	pqueue_take_min(&r->command);
+	propose(r, CLOSED);
+	assert_int_equal(figures_of(r).jobs_age, 0);
+	buffer_fini(&sample);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_queue, close_queue)
 
 int main(void)
@@ -170,6 +191,7 @@ int main(void)
 		TEST(evictions_count_from_the_gate_until_they_are_dismissed),
 		TEST(a_crash_counts_only_against_a_job_that_ran_alone),
 		TEST(a_stored_delay_keeps_its_remaining_time_beside_a_due_time),
+		TEST(a_sample_restores_only_the_ages_of_its_jobs),
 		TEST(the_age_is_that_of_the_oldest_ready_job),
 	};
 

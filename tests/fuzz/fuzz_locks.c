@@ -67,6 +67,7 @@ static void apply_verb(struct rig *rig, uint8_t verb, struct bytes *rest)
 		.owner = id_hash(bytes_of(&client, 1)),
 		.token_min = verb == LOCK_RENEW ? rig->token[lock] : number,
 		.grace = number,
+		.span = verb == LOCK_RENEW ? number / 64 * 8000U : 0,
 		.renewals = verb == LOCK_RESUME ? lock_state_pause(&rig->state).number - number % 2 : number % 4U};
 	struct buffer encoded = {0};
 	struct lock_standing standing;

@@ -6,6 +6,8 @@
 #include "core/base/memory.h"
 
 #define SCAN_EVERY 250       /* msec; an expiry may be this late */
+#define MARGIN 500           /* msec */
+#define DRIFT 500            /* clocks may differ by one part in this many */
 
 struct seen {
 	struct id holder;
@@ -13,6 +15,11 @@ struct seen {
 	msec since;
 	uint64_t scan;               /* the last scan that saw it */
 };
+
+uint32_t lease_span(msec length)
+{
+	return (uint32_t)(length + length / DRIFT + MARGIN);
+}
 
 bool lease_expiry_scan(struct lease_expiry *lease_expiry, msec now)
 {

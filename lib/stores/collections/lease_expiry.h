@@ -29,6 +29,12 @@ struct lease_expiry_holder {
 	msec span;           /* allowed between renewals */
 };
 
+#define LEASE_LENGTH_MIN 1000 /* msec; the limits of a length that a holder chooses */
+#define LEASE_LENGTH_MAX 3600000
+
+/* Returns the span for a holder that relies on its lease for `length`. It allows for clocks that run at different rates. */
+uint32_t lease_span(msec length);
+
 /* Starts a scan if one is due. Returns whether a scan is in progress. */
 bool lease_expiry_scan(struct lease_expiry *lease_expiry, msec now);
 /* Returns whether the holder's lease has expired. Call it once per scan for every holder. */

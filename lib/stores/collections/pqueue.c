@@ -500,9 +500,9 @@ static command_function *const commands[] = {
 command_function *pqueue_job_command(uint64_t op)
 {
 	static command_function *const job_commands[] = {pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails,
-		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses};
+		pqueue_applies_gated, expiry_commits_time, pqueue_dismisses, pqueue_renews_for};
 
-	return op >= JOB_STAMP && op <= JOB_DISMISS ? job_commands[op - JOB_STAMP] : NULL;
+	return op >= JOB_STAMP && op <= JOB_RENEW_FOR ? job_commands[op - JOB_STAMP] : NULL;
 }
 
 /* ---- queries ---- */

@@ -34,6 +34,14 @@ void pqueue_dismiss(struct buffer *out)
 	command_head(out, JOB_DISMISS, 0);
 }
 
+void pqueue_renew_for(struct buffer *out, struct bytes key, const struct id *holder, uint32_t span)
+{
+	command_head(out, JOB_RENEW_FOR, 3);
+	cbor_put_bytes(out, key);
+	cbor_put_id(out, holder);
+	cbor_put_uint(out, span);
+}
+
 void pqueue_applies_gated(struct call *call)
 {
 	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes, .is_gated = true};

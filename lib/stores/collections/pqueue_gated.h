@@ -12,7 +12,7 @@
 #ifndef COLLECTIONS_PQUEUE_GATED_H
 #define COLLECTIONS_PQUEUE_GATED_H
 
-#include "core/base/bytes.h"
+#include "core/base/id.h"
 #include "core/base/time.h"
 
 /* Wraps a command, and has its result. wall: when its delays start, in msec since 1970; 0: at the next commit of time. */
@@ -21,5 +21,7 @@ void pqueue_gated(struct buffer *out, msec wall, struct bytes command);
 void pqueue_commit_time(struct buffer *out, msec earliest, msec latest);
 /* Resets the count of evictions. DONE; count: its previous value. */
 void pqueue_dismiss(struct buffer *out);
+/* Like lease_renew, but from now on the lease expires `span` msec after each renewal. */
+void pqueue_renew_for(struct buffer *out, struct bytes key, const struct id *holder, uint32_t span);
 
 #endif

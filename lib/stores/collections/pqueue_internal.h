@@ -13,7 +13,7 @@ void pqueue_query_held(const struct collection *self, struct cbor *in, struct bu
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
 query_function pqueue_query_failures;
 command_function pqueue_stamps, pqueue_pushes_with, pqueue_adds, pqueue_fails;         /* enum job_op */
-command_function pqueue_applies_gated, pqueue_dismisses;
+command_function pqueue_applies_gated, pqueue_dismisses, pqueue_renews_for;
 bool pqueue_may_delay_or_evict(const struct collection *self, struct bytes command);
 
 /* pqueue_workers.c */

@@ -121,6 +121,20 @@ static bool check_holder(struct call *call, struct bytes key, const struct id *h
 	return holds;
 }
 
+void pqueue_renews_for(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	uint64_t span = cbor_uint_up_to(&call->in, SPAN_CLAIM_EXPIRED - 1);
+	struct lease lease;
+
+	if (!check_holder(call, key, &holder, &lease) || lease.form == LEASE_REVOKED)
+		return;
+	lease.renewals++;
+	lease.span = (uint32_t)span;
+	hold_set(call->self, key, &lease);
+}
+
 static void end(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in);

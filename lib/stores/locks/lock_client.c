@@ -3,6 +3,8 @@
  */
 #include "stores/locks/lock_client.h"
 
+#include "stores/collections/lease_expiry.h"
+
 #define RENEW_EVERY 2000     /* msec between sending two lease renewals */
 #define POLL_EVERY 5000      /* msec between polls at the back of a long queue; a grant also wakes the client */
 #define POLL_NEXT_EVERY 1000 /* the same for the next holder, whose server may die before it sends the grant */
@@ -13,6 +15,11 @@
 #define RELEASE_TIMEOUT 2000
 #define RELEASE_LATE_TIMEOUT 250   /* msec after the user's deadline */
 #define RELEASE_HELD_TIMEOUT 7000   /* msec; enough to fail over twice, which spares the next holder the lease */
+
+static msec lease_of(const struct lock_client *lock_client)
+{
+	return lock_client->options.lease > 0 ? lock_client->options.lease : LOCK_CLIENT_LEASE;
+}
 
 void lock_client_init(struct lock_client *lock_client, msec now, const struct lock_client_options *options)
 {
@@ -27,7 +34,7 @@ void lock_client_resume(struct lock_client *lock_client, msec now, const struct 
 	lock_client_started(lock_client);
 	lock_client->is_ours = lock_client->may_be_queued = true;
 	lock_client->history = *history;
-	lock_client->lease_until = now + LOCK_CLIENT_LEASE; /* an upper bound, which only limits the time for a release */
+	lock_client->lease_until = now + lease_of(lock_client); /* an upper bound, which only limits the time for a release */
 }
 
 /* ---- requests ---- */
@@ -52,6 +59,8 @@ static struct lock_command next_proposal(struct lock_client *lock_client, msec n
 		.token_min = lock_client->is_ours || lock_client->token > by_clock ? lock_client->token : by_clock,
 		.grace = (uint64_t)lock_client->options.grace};
 
+	if (proposal.verb == LOCK_RENEW && lock_client->options.lease > 0)
+		proposal.span = lease_span(lock_client->options.lease);
 	if (proposal.verb == LOCK_RELEASE)
 		proposal.renewals = !lock_client->has_run;   /* the next holder inherits any wait, even one we never saw */
 	lock_client->may_be_queued = true;
@@ -174,8 +183,8 @@ static enum lock_client_event held(struct lock_client *lock_client, msec now, co
 		lock_client->send_at = 0;
 		return LOCK_CLIENT_NO_EVENT;
 	}
-	lock_client->lease_until = lock_client->sent_at + LOCK_CLIENT_LEASE;
-	lock_client->send_at = lock_client->sent_at + RENEW_EVERY;
+	lock_client->lease_until = lock_client->sent_at + lease_of(lock_client);
+	lock_client->send_at = lock_client->sent_at + msec_min(RENEW_EVERY, lease_of(lock_client) / 3);
 	if (lock_client->phase == LOCK_PHASE_RUNNING)
 		return LOCK_CLIENT_RENEWED;
 	if (!standing->is_open) {

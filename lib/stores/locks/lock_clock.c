@@ -9,7 +9,9 @@
 
 static bool has_expired(struct lock_clock *clock, msec now, const struct lock_holding *holding)
 {
-	struct lease_expiry_holder holder = {.name = holding->name, .renewals = holding->renewals, .span = LOCK_EXPIRY};
+	struct lease_expiry_holder holder = {.name = holding->name,
+		.renewals = holding->renewals,
+		.span = holding->span > 0 ? holding->span : LOCK_EXPIRY};
 
 	bytes_put_be64(holder.holder.byte, holding->token);      /* the fencing token identifies the grant */
 	return lease_expiry_check(&clock->lease_expiry, now, &holder);
@@ -34,6 +36,11 @@ static bool next_expired(struct lock_clock *clock, msec now, const struct state 
 msec lock_clock_pause(uint64_t grace)
 {
 	return LOCK_EXPIRY + (msec)(grace + grace / DRIFT) + MARGIN;
+}
+
+uint64_t lock_clock_overrun(uint64_t grace, uint32_t span)
+{
+	return grace < LOCK_ENDLESS && span > LOCK_EXPIRY ? grace + span - LOCK_EXPIRY : grace;
 }
 
 static bool must_open(struct lock_clock *clock, msec now, const struct state *state)

@@ -14,7 +14,7 @@
 #include "stores/locks/lock_state.h"
 #include "stores/collections/lease_expiry.h"
 
-#define LOCK_EXPIRY 10500            /* msec without a renewal */
+#define LOCK_EXPIRY 10500            /* msec without a renewal, unless the holder has chosen a span */
 
 struct lock_clock {
 	struct lease_expiry lease_expiry;
@@ -29,5 +29,7 @@ msec lock_clock_deadline(const struct lock_clock *clock, const struct state *sta
 void lock_clock_stop(struct lock_clock *clock);      /* resets the timers after losing leadership; the clock stays usable */
 /* Returns the msec until all commands of an ended history have stopped. grace: their longest, below LOCK_ENDLESS. */
 msec lock_clock_pause(uint64_t grace);
+/* Returns the msec by which the work of a holder may outlast LOCK_EXPIRY. See lock_command for the arguments. */
+uint64_t lock_clock_overrun(uint64_t grace, uint32_t span);
 
 #endif

@@ -33,6 +33,7 @@ struct lock {
 	size_t capacity;
 	uint64_t token;                  /* of the holder; if there is none, the last one given */
 	uint64_t renewals;
+	uint32_t span;                   /* of the holder; see lock_command. 0 if there is none */
 	uint64_t wait;                   /* grace of the previous holder, if it was expired */
 	msec wait_ends_at;               /* by the leader's clock, and not part of the content; 0: not timed yet */
 };
@@ -163,6 +164,7 @@ static void dequeue(struct locks *locks, struct lock *lock, size_t at, uint64_t 
 	lock->count--;
 	if (at > 0)
 		return;
+	lock->span = 0;
 	lock->wait = wait;   /* even if nobody waits: the next owner must know */
 	if (lock->count > 0)
 		hold(locks, lock, next_token(locks, 0));
@@ -179,6 +181,7 @@ static void renew(struct locks *locks, struct lock *lock, const struct lock_comm
 	if (lock->count == 0 || !id_equal(&lock->queue[0].id, &command->owner))
 		return;
 	lock->renewals++;
+	lock->span = command->span;
 	if (command->grace > lock->queue[0].grace)
 		lock->queue[0].grace = command->grace;
 }
@@ -202,8 +205,8 @@ static void begin_pause(struct locks *locks, uint64_t position, const struct loc
 
 		lock->wait_ends_at = 0;
 		if (lock->count > 0)
-			lock->wait = u64_max(lock->wait, lock->queue[0].grace);
-		lock->count = 0;
+			lock->wait = u64_max(lock->wait, lock_clock_overrun(lock->queue[0].grace, lock->span));
+		lock->count = lock->span = 0;
 	}
 }
 
@@ -351,7 +354,7 @@ void lock_query_encode(struct bytes name, const struct id *owner, struct buffer 
 
 static void encode_lock(const struct lock *lock, struct buffer *out)
 {
-	cbor_put_array(out, 5);
+	cbor_put_array(out, 5 + (lock->span > 0));
 	cbor_put_bytes(out, buffer_bytes(&lock->name));
 	cbor_put_uint(out, lock->token);
 	cbor_put_uint(out, lock->renewals);
@@ -361,6 +364,8 @@ static void encode_lock(const struct lock *lock, struct buffer *out)
 		cbor_put_id(out, &lock->queue[i].id);
 		cbor_put_uint(out, lock->queue[i].grace);
 	}
+	if (lock->span > 0)
+		cbor_put_uint(out, lock->span);
 }
 
 static void signature(const void *self, struct buffer *out)
@@ -401,12 +406,19 @@ static uint64_t needs(const void *self, struct bytes command)
 	struct lock_command read;
 
 	(void)self;
-	return lock_command_decode(command, &read) == OK && read.verb >= LOCK_PAUSE ? SKILL_LOCK_SERVERS : 0;
+	if (lock_command_decode(command, &read) != OK)
+		return 0;
+	return read.span > 0 ? SKILL_GATE : read.verb >= LOCK_PAUSE ? SKILL_LOCK_SERVERS : 0;
 }
 
 static uint64_t content_needs(const void *self)
 {
-	return ((const struct locks *)self)->pause.number != 0 ? SKILL_LOCK_SERVERS : 0;
+	const struct locks *locks = self;
+	uint64_t skills = locks->pause.number != 0 ? SKILL_LOCK_SERVERS : 0;
+
+	for (size_t i = 0; i < locks->count; i++)
+		skills |= locks->lock[i].span > 0 ? SKILL_GATE : 0;
+	return skills;
 }
 
 /* ---- waits that have passed ---- */
@@ -591,7 +603,8 @@ static enum error restore(void *self, struct bytes item)
 	if (restore_common(locks, item))
 		return OK;
 	cbor_init(&in, item);
-	cbor_array_of(&in, 5);
+	size_t fields = cbor_array(&in, 6);
+
 	name = cbor_bytes(&in);
 	read.token = cbor_uint(&in);
 	read.renewals = cbor_uint(&in);
@@ -606,6 +619,9 @@ static enum error restore(void *self, struct bytes item)
 		read.queue[i].id = cbor_id(&in);
 		read.queue[i].grace = cbor_uint(&in);
 	}
+	read.span = fields == 6 ? (uint32_t)cbor_uint_up_to(&in, UINT32_MAX) : 0;
+	if (fields != 5 && (read.span == 0 || read.count == 0))
+		cbor_fail(&in);
 	if (cbor_end(&in) != OK || name.size > LOCK_NAME_MAX || find(locks, name) || locks->count == LOCK_QUEUE_MAX) {
 		memory_free(read.queue);
 		return ERROR_MALFORMED;
@@ -655,7 +671,7 @@ size_t lock_state_held(const struct state *state, size_t from, struct lock_holdi
 	if (from == locks->count)
 		return 0;
 	*out = (struct lock_holding){.name = buffer_bytes(&locks->lock[from].name), .holder = locks->lock[from].queue[0].id,
-		.token = locks->lock[from].token, .renewals = locks->lock[from].renewals};
+		.token = locks->lock[from].token, .renewals = locks->lock[from].renewals, .span = locks->lock[from].span};
 	return from + 1;
 }
 
@@ -692,7 +708,7 @@ void lock_state_legacy(const struct state *state, struct lock_carryover *legacy)
 		if (lock->wait > 0)
 			lock_carryover_add(legacy, buffer_bytes(&lock->name), lock->wait);
 		for (size_t at = 0; at < lock->count; at++)
-			lock_carryover_add(legacy, buffer_bytes(&lock->name), lock->queue[at].grace);
+			lock_carryover_add(legacy, buffer_bytes(&lock->name), lock_clock_overrun(lock->queue[at].grace, lock->span));
 	}
 }
 

@@ -50,6 +50,7 @@ struct lock_command {
 	uint64_t token_min;        /* ACQUIRE, TRY: the token is at least this; the owner's wall clock in msec */
 	uint64_t grace;            /* ACQUIRE, TRY: msec for which the owner's work may outlive its right; RENEW: raises it */
 	uint64_t renewals;         /* EXPIRE: seen; RELEASE: not 0 if an expired holder's work was not waited for */
+	uint32_t span;             /* RENEW: msec without a renewal until the holder expires; 0: the default. Needs SKILL_GATE */
 };
 
 /* The result of every command, and the answer to a query for a name: how the lock stands afterwards. */
@@ -82,6 +83,7 @@ struct lock_holding {
 	struct id holder;
 	uint64_t token;
 	uint64_t renewals;
+	uint32_t span;             /* see lock_command */
 };
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out);
 bool lock_state_is_open(const struct state *state);

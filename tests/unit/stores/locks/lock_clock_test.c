@@ -10,6 +10,8 @@
 
 #include <cmocka.h>
 
+#include "stores/locks/lock_carryover.h"
+
 static const struct id holder = {{1}}, other = {{2}};
 
 static void run(struct state *state, const struct lock_command *command)
@@ -74,11 +76,41 @@ static void an_unrenewed_lease_expires(void **unused)
 	state.ops->free(state.self);
 }
 
+static void a_chosen_span_applies_to_its_holder_only(void **unused)
+{
+	(void)unused;
+	for (uint32_t span = 2000; span <= 200000; span *= 10) {
+		struct lock_clock clock = LOCK_CLOCK_NEW;
+		struct state state = lock_state_new();
+		struct lock_carryover carryover = {0};
+		struct lock_command command = {.verb = LOCK_RENEW, .name = bytes_of_text("a"), .owner = holder, .span = span};
+
+		apply(&state, LOCK_OPEN, &other, "");
+		apply(&state, LOCK_ACQUIRE, &holder, "a");
+		apply(&state, LOCK_ACQUIRE, &other, "a");
+		run(&state, &command);
+		lock_state_legacy(&state, &carryover);
+		assert_true(lock_clock_pause(carryover.grace) > span);
+		assert_false(lock_clock_next(&clock, 0, &state, &command));
+		assert_false(lock_clock_next(&clock, span - 1, &state, &command));
+		assert_true(lock_clock_next(&clock, span, &state, &command));
+		run(&state, &command);
+		assert_false(lock_clock_next(&clock, span, &state, &command));
+		assert_false(lock_clock_next(&clock, span + 250, &state, &command));
+		assert_false(lock_clock_next(&clock, span + LOCK_EXPIRY - 1, &state, &command));
+		assert_true(lock_clock_next(&clock, span + LOCK_EXPIRY + 250, &state, &command));
+		lock_carryover_fini(&carryover);
+		lock_clock_stop(&clock);
+		state.ops->free(state.self);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_history_opens_after_a_delay),
 		cmocka_unit_test(an_unrenewed_lease_expires),
+		cmocka_unit_test(a_chosen_span_applies_to_its_holder_only),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -295,7 +295,8 @@ static void a_snapshot_restores_every_lock(void **state)
 		run(&bench, &(struct lock_command){.verb = (enum lock_verb)rng_below(&rng, LOCK_FREE + 1), .name = {&name, 1},
 			.owner = owner((int)rng_below(&rng, 8)), .renewals = rng_below(&rng, 3)});
 	}
-	assert_int_equal(copy_to(&bench, &other), 21);
+	run(&bench, &(struct lock_command){.verb = LOCK_RENEW, .name = bytes_of_text("z"), .owner = owner(1), .span = 60000});
+	assert_int_equal(copy_to(&bench, &other), 22);
 	bench_fini(&bench);
 	bench_fini(&other);
 }

@@ -44,13 +44,16 @@ static void note_similar(struct find_search *search, const char *listed)
 	char name[ENTRY_NAME_MAX + 1];
 
 	snprintf(name, sizeof name, "%.*s", (int)read.name.size, (const char *)read.name.data);
+	if (near->best && near->distance == 0)
+		return;
 	if (bytes_equal(read.kind, bytes_of_text(query->kind)))
 		near_offer(near, name);
-	if (near->best != name && (near->best || strcmp(name, query->name) != 0))
+	else if (strcmp(name, query->name) == 0)
+		*near = (struct near){.word = near->word, .best = name}; /* the wrong kind is more likely than a typo */
+	if (near->best != name)
 		return;
 	snprintf(search->result->near, sizeof search->result->near, "%s", listed);
-	if (near->best)
-		near->best = search->result->near;
+	near->best = search->result->near;
 }
 
 static bool is_wanted(const struct find_query *query, const struct id *group, const char *types)

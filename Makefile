@@ -67,6 +67,9 @@ TEST_MODULES := cmocka=libcmocka-dev
 STYLE_TOOLS := clang-format-19=clang-format-19 clang-tidy-19=clang-tidy-19
 # For the lint and the test of the status page. They are large, so make demo does not install them.
 PAGE_TOOLS := chromium=chromium eslint=eslint tsc=node-typescript
+# For the test of the gateway's OpenAPI document.
+missing_openapi = $(if $(wildcard /usr/share/openapi-specification),,openapi-specification) \
+	$(if $(wildcard /usr/lib/python3/dist-packages/jsonschema),,python3-jsonschema)
 missing_torrent = $(if $(wildcard /usr/lib/python3/dist-packages/libtorrent*),,python3-libtorrent)
 ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck
 # Clang's sanitizers and libFuzzer. GCC's sanitizers are installed with the compiler.
@@ -124,12 +127,24 @@ define UNPACK_PROMTOOL
 	echo "  promtool is not available: the tests of the alert rules will be skipped"
 endef
 
+# The packages of nginx and haproxy start servers too, so only their libraries are installed.
+define UNPACK_PROXIES
+@for p in $(call missing_tools,nginx haproxy); do build/tools/$$p -v >/dev/null 2>&1 || ( mkdir -p build/tools && cd build/tools && \
+	rm -f $${p}_*.deb && { apt-get -qq download $$p || { apt-get -qq update && apt-get -qq download $$p; }; } && \
+	dpkg-deb --fsys-tarfile $${p}_*.deb | tar -x --strip-components=3 ./usr/sbin/$$p && \
+	libraries=$$(dpkg-deb -f $${p}_*.deb Depends | tr , '\n' | grep '^ *lib' | paste -sd,) && rm $${p}_*.deb && \
+	{ ./$$p -v || DEBIAN_FRONTEND=noninteractive apt-get -qq -y satisfy --no-install-recommends "$$libraries"; } \
+	) >/dev/null 2>&1 || echo "  $$p is not available: its tests will be skipped"; done
+endef
+
 deps:
 	$(call INSTALL,$(call packages,$(missing_build) $(missing_tests)) $(if $(IS_CLANG),$(missing_clang_runtime)))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(call packages,$(call missing_tools,$(STYLE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(missing_torrent)))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call INSTALL,$(call packages,$(call missing_tools,$(PAGE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(if $(call missing_tools,promtool),$(UNPACK_PROMTOOL)))
+	$(if $(filter demo,$(MAKECMDGOALS)),,$(call INSTALL,$(missing_openapi)))
+	$(if $(filter demo,$(MAKECMDGOALS)),,$(UNPACK_PROXIES))
 analyze-deps: deps
 	$(call INSTALL,$(call packages,$(call missing_tools,$(ANALYZE_TOOLS))) $(missing_clang_runtime))
 deb-deps:

@@ -5,8 +5,7 @@
 #include <string.h>
 
 #include "cmd/mosaik-collections/subcommands.h"
-#include "cmd/shared/verbs/collection_pages.h"
-#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/verbs/job_text.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
 
@@ -25,18 +24,6 @@ static void put_field(struct job_list *list, enum type type, struct bytes value,
 	buffer_append(&list->output, bytes_of(has_nul ? "" : separator, 1));
 }
 
-static void put_failure(struct lease_failure failure, struct buffer *output)
-{
-	if (failure.status != LEASE_NO_STATUS)
-		json_put_number(output, "status", (uint64_t)failure.status);
-	else
-		json_put_null(output, "status");
-	if (failure.wall != 0)
-		json_put_number(output, "failed_at", (uint64_t)failure.wall);
-	else
-		json_put_null(output, "failed_at");
-}
-
 static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	struct job_list *list = self;
@@ -47,14 +34,7 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 		return;
 	}
 	if (list->options.form == VERB_JSON) {
-		values_entry_open(&list->shape, part, output);
-		buffer_append(output, bytes_of_text(","));
-		values_member("host", TYPE_BYTES, list->pages.host, output);
-		buffer_append(output, bytes_of_text(","));
-		values_member("try", TYPE_U64, list->pages.tries, output);
-		if (list->pages.list == PAGES_FAILED)
-			put_failure(lease_failure_unpack(list->pages.failure), output);
-		buffer_append(output, bytes_of_text("}\n"));
+		job_text_put(&list->pages, part, output);
 		return;
 	}
 	for (unsigned i = 0; i < PARTS; i++)

@@ -10,6 +10,7 @@
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
+#include "stores/collections/lease_expiry.h"
 #include "stores/values/document.h"
 
 #define WAIT_MAX 600000 /* msec */
@@ -17,14 +18,7 @@
 #define OFFSET_MAX (UINT64_C(1) << 53)
 #define BASE64_SUFFIX "_b64"
 
-/* Only the store's types can decide whether data is valid. */
-enum api_syntax { SYNTAX_DATA, SYNTAX_DATA_ARRAY, SYNTAX_ARRAY, SYNTAX_TEXT, SYNTAX_FLAG, SYNTAX_NUMBER, SYNTAX_DURATION };
-
-static const struct api_rule {
-	const char *name;
-	enum api_syntax syntax;
-	uint64_t least, most; /* of api_value.number */
-} rules[API_MEMBERS] = {
+static const struct api_rule rules[API_MEMBERS] = {
 	[API_OP] = {"op", SYNTAX_TEXT, 0, 0},
 	[API_PRIORITY] = {"priority", SYNTAX_DATA, 0, 0},
 	[API_KEY] = {"key", SYNTAX_DATA, 0, 0},
@@ -64,6 +58,14 @@ static const struct api_rule {
 	[API_FROM_OFFSET] = {"from", SYNTAX_NUMBER, 0, OFFSET_MAX},
 	[API_TO_OFFSET] = {"to", SYNTAX_NUMBER, 0, OFFSET_MAX},
 	[API_RUN] = {"run", SYNTAX_NUMBER, 1, UINT64_MAX},
+	[API_COUNT] = {"count", SYNTAX_NUMBER, 1, OFFSET_MAX},
+	[API_TAKEN] = {"taken", SYNTAX_FLAG, 1, 1},
+	[API_FAILED] = {"failed", SYNTAX_FLAG, 1, 1},
+	[API_ALL] = {"all", SYNTAX_FLAG, 1, 1},
+	[API_LEASE_TTL] = {"ttl", SYNTAX_DURATION, LEASE_LENGTH_MIN, LEASE_LENGTH_MAX},
+	[API_REVISION] = {"revision", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_IF_REVISION] = {"if_revision", SYNTAX_NUMBER, 0, OFFSET_MAX},
+	[API_REVISIONS] = {"revisions", SYNTAX_FLAG, 1, 1},
 };
 
 static const struct {
@@ -77,6 +79,11 @@ static const struct {
 	[SYNTAX_NUMBER] = {"a whole number that is not negative", ""},
 	[SYNTAX_DURATION] = {"a number of seconds, or a duration such as 250ms or 5m", " ms"},
 };
+
+const struct api_rule *api_body_rule(enum api_member member)
+{
+	return &rules[member];
+}
 
 static bool is_word(struct bytes json, const char *word)
 {
@@ -146,8 +153,7 @@ static bool read_value(const struct api_rule *rule, struct api_value *value, str
 	struct buffer scratch = {0};
 	bool is_valid;
 
-	if ((rule->syntax != SYNTAX_DATA && is_word(value->json, "null")) ||
-		(rule->syntax == SYNTAX_FLAG && is_word(value->json, "false")))
+	if (rule->syntax == SYNTAX_FLAG && is_word(value->json, "false"))
 		return true;
 	value->name = rule->name;
 	is_valid = read_syntax(rule->syntax, value, &scratch);
@@ -204,6 +210,8 @@ bool api_body_read(struct bytes object, struct api_form form, struct api_value m
 
 		if (at == API_MEMBERS)
 			return refuse_unknown(name, form.required | form.optional, error);
+		if ((is_base64 || rules[at].syntax != SYNTAX_DATA) && is_word(json, "null"))
+			continue;
 		if (member[at].name)
 			return api_fail(error, 400, "usage", "'%s' and '%s_b64' cannot be combined", rules[at].name,
 				rules[at].name);

@@ -47,9 +47,27 @@ enum api_member {
 	API_FROM_OFFSET,
 	API_TO_OFFSET,
 	API_RUN,
+	API_COUNT,
+	API_TAKEN,
+	API_FAILED,
+	API_ALL,
+	API_LEASE_TTL,
+	API_REVISION,
+	API_IF_REVISION,
+	API_REVISIONS,
 	API_MEMBERS,
 };
 #define API_BIT(member) (UINT64_C(1) << (member))
+#define API_STEP_OPS "is has absent revision put del"
+
+/* Only the store's types can decide whether data is valid. */
+enum api_syntax { SYNTAX_DATA, SYNTAX_DATA_ARRAY, SYNTAX_ARRAY, SYNTAX_TEXT, SYNTAX_FLAG, SYNTAX_NUMBER, SYNTAX_DURATION };
+
+struct api_rule {
+	const char *name;
+	enum api_syntax syntax;
+	uint64_t least, most; /* of api_value.number */
+};
 
 struct api_value {
 	const char *name; /* NULL: the member is absent. An option that is null or false counts as absent */
@@ -62,6 +80,7 @@ struct api_form {
 	uint64_t required, optional; /* sets of API_BIT */
 };
 
+const struct api_rule *api_body_rule(enum api_member member);
 /* object: in the form of values/document.h. `member` must be zeroed. Returns false if the object does not have this form. */
 bool api_body_read(struct bytes object, struct api_form form, struct api_value member[API_MEMBERS], struct api_error *error);
 /* Returns false unless exactly one of the two members is present. */

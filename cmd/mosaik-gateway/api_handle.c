@@ -8,6 +8,7 @@
 #include "core/base/base64.h"
 #include "cmd/shared/formats/json_put.h"
 #include "core/wire/cbor.h"
+#include "stores/collections/lease_expiry.h"
 
 #define FORMAT 1
 #define ITEMS 6
@@ -18,12 +19,14 @@ static void encode(const struct api_request *request, const struct api_handle *h
 	struct hash hash;
 	struct id checksum;
 
-	cbor_put_array(out, ITEMS);
+	cbor_put_array(out, ITEMS + (handle->length > 0));
 	cbor_put_uint(out, FORMAT);
 	cbor_put_id(out, &handle->id);
 	cbor_put_uint(out, handle->number);
 	cbor_put_uint(out, handle->count);
 	cbor_put_bytes(out, handle->bytes);
+	if (handle->length > 0)
+		cbor_put_uint(out, (uint64_t)handle->length);
 	hash_init(&hash);
 	hash_update(&hash, buffer_bytes(out));
 	hash_update(&hash, bytes_of(use, sizeof use));
@@ -51,12 +54,14 @@ static bool decode(const struct api_request *request, struct bytes encoded, stru
 	bool is_intact;
 
 	cbor_init(&in, encoded);
-	cbor_array_of(&in, ITEMS);
+	size_t items = cbor_array(&in, ITEMS + 1);
+
 	(void)cbor_uint(&in);
 	out->id = cbor_id(&in);
 	out->number = cbor_uint_up_to(&in, INT64_MAX);
 	out->count = cbor_uint_up_to(&in, UINT32_MAX);
 	out->bytes = cbor_bytes(&in);
+	out->length = items > ITEMS ? (msec)cbor_uint_up_to(&in, LEASE_LENGTH_MAX) : 0;
 	(void)cbor_uint(&in);
 	if (cbor_end(&in) != OK || (request->kind == API_LOCK && out->bytes.size != ID_SIZE))
 		return false;

@@ -1,7 +1,7 @@
 /*
  * api_handle.h - leases and cursors: the strings that carry state from one request to the next, through any gateway.
  *
- *      base64url([1, id, number, count, bytes, checksum])
+ *      base64url([1, id, number, count, bytes, length unless it is 0, checksum])
  *
  * The checksum also covers the kind and name of the route. It detects mistakes, and is no protection against forgery.
  */
@@ -15,6 +15,7 @@ struct api_handle {
 	uint64_t number; /* lease: the fencing token. Cursor: the version */
 	uint64_t count; /* job: the attempt. Cursor: the changes of that version that were delivered */
 	struct bytes bytes; /* job: its key. Lock: the history. Cursor: a digest of the filter. Borrowed */
+	msec length; /* of a lease, if its holder has chosen one; otherwise 0 */
 };
 
 /* Appends the JSON member "cursor" for a watch, and otherwise "lease". */

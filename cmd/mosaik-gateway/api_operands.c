@@ -6,13 +6,13 @@
 #include <stdio.h>
 
 #include "core/base/memory.h"
-#include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
+#include "stores/collections/sequence.h"
 #include "streams/replica/stream_batch.h"
 #include "stores/values/document.h"
 #include "core/wire/cbor.h"
 
-#define OPTION_TEXTS_MAX 4
+#define OPTION_TEXTS_MAX 5
 
 /* ---- verbs ---- */
 
@@ -60,12 +60,14 @@ static bool read_options(const struct api_value member[API_MEMBERS], struct api_
 		{API_TO, &options->to, &options->to_size},
 		{API_PREFIX, &options->prefix, &options->prefix_size},
 		{API_BY, &options->value, &unused},
+		{API_IF_REVISION, &options->revision.required, &unused},
 	};
 
 	*options = (struct verb_options){.form = VERB_JSON,
 		.ttl = (msec)member[API_TTL].number,
 		.delay = (msec)member[API_DELAY].number,
 		.push = {.if_absent = member[API_IF_ABSENT].number, .no_evict = member[API_NO_EVICT].number},
+		.revision.is_shown = member[API_REVISIONS].number,
 		.highest = member[API_MAX].number,
 		.descending = member[API_DESC].number};
 	for (size_t i = 0; i < OPTION_TEXTS_MAX; i++) {
@@ -128,6 +130,42 @@ bool api_operands_part(const struct api_value *value, const struct collection_sh
 	return is_valid;
 }
 
+/* ---- batches ---- */
+
+bool api_operands_prefix(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
+	struct api_error *error)
+{
+	enum type type = shape->type[PART_KEY];
+
+	if (type != TYPE_BYTES && type != TYPE_STR)
+		return api_fail(error, 400, "usage", "'prefix' needs keys of type str or bytes, not %s", type_name(type));
+	return api_value_text(&request->member[API_PREFIX], TYPE_BYTES, out, error) &&
+		(out->size > 0 || api_fail(error, 400, "usage", "'prefix' is empty; use clear to delete all keys"));
+}
+
+static bool add_key(const struct api_value *value, const struct collection_shape *shape, struct buffer *out,
+	struct api_error *error)
+{
+	struct buffer key = {0};
+	bool is_valid = api_operands_part(value, shape, PART_KEY, &key, error);
+
+	sequence_put(out, buffer_bytes(&key));
+	buffer_fini(&key);
+	return is_valid;
+}
+
+bool api_operands_keys(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
+	struct api_error *error)
+{
+	struct api_value element = request->member[API_KEYS];
+	struct bytes rest = element.json;
+
+	while (element.name && document_element(&rest, &element.json))
+		if (!add_key(&element, shape, out, error))
+			return false;
+	return !request->member[API_KEY].name || add_key(&request->member[API_KEY], shape, out, error);
+}
+
 /* ---- transactions ---- */
 
 static bool read_step_kind(struct bytes step, enum map_step_kind *kind, struct api_error *error)
@@ -135,6 +173,7 @@ static bool read_step_kind(struct bytes step, enum map_step_kind *kind, struct a
 	static const char *const names[] = {[MAP_STEP_IS] = "\"is\"",
 		[MAP_STEP_HAS] = "\"has\"",
 		[MAP_STEP_ABSENT] = "\"absent\"",
+		[MAP_STEP_REVISION] = "\"revision\"",
 		[MAP_STEP_PUT] = "\"put\"",
 		[MAP_STEP_DELETE] = "\"del\""};
 	bool follows_change = map_step_changes(*kind);
@@ -148,20 +187,23 @@ static bool read_step_kind(struct bytes step, enum map_step_kind *kind, struct a
 		return !follows_change || map_step_changes(*kind) ||
 			api_fail(error, 400, "usage", "conditions must come before changes");
 	}
-	return api_fail(error, 400, "usage", "expected an object whose 'op' is one of: is has absent put del");
+	return api_fail(error, 400, "usage", "expected an object whose 'op' is one of: " API_STEP_OPS);
 }
 
 static bool add_step(struct bytes step, enum map_step_kind kind, const struct collection_shape *shape, struct buffer *steps,
 	struct api_error *error)
 {
 	bool has_value = kind == MAP_STEP_IS || kind == MAP_STEP_PUT;
-	struct api_form form = {.required = API_BIT(API_OP) | API_BIT(API_KEY) | (has_value ? API_BIT(API_VALUE) : 0)};
+	struct api_form form = {.required = API_BIT(API_OP) | API_BIT(API_KEY) | (has_value ? API_BIT(API_VALUE) : 0) |
+			(kind == MAP_STEP_REVISION ? API_BIT(API_REVISION) : 0)};
 	struct api_value member[API_MEMBERS] = {{0}};
 	struct buffer key = {0}, value = {0};
 	bool is_valid = api_body_read(step, form, member, error) &&
 		api_operands_part(&member[API_KEY], shape, PART_KEY, &key, error) &&
 		(!has_value || api_operands_part(&member[API_VALUE], shape, PART_VALUE, &value, error));
 
+	if (kind == MAP_STEP_REVISION)
+		type_put_u64(member[API_REVISION].number, buffer_extend(&value, TYPE_NUMBER_SIZE));
 	if (is_valid)
 		map_step_put(steps, &(struct map_step){kind, buffer_bytes(&key), buffer_bytes(&value)});
 	buffer_fini(&key);
@@ -169,26 +211,16 @@ static bool add_step(struct bytes step, enum map_step_kind kind, const struct co
 	return is_valid;
 }
 
-bool api_operands_transaction(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
+bool api_operands_steps(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
 	struct api_error *error)
 {
 	struct bytes rest = request->member[API_STEPS].json, step;
-	uint64_t ttl = request->member[API_TTL].number;
-	struct buffer steps = {0}, plain = {0};
 	enum map_step_kind kind = MAP_STEP_IS;
 	struct api_error cause;
 
-	for (size_t i = 0; document_element(&rest, &step); i++) {
-		if (!read_step_kind(step, &kind, &cause) || !add_step(step, kind, shape, &steps, &cause)) {
-			buffer_fini(&steps);
+	for (size_t i = 0; document_element(&rest, &step); i++)
+		if (!read_step_kind(step, &kind, &cause) || !add_step(step, kind, shape, out, &cause))
 			return api_fail(error, cause.status, cause.word, "steps[%zu]: %s", i, cause.detail);
-		}
-	}
-	map_transaction(ttl > 0 ? &plain : out, buffer_bytes(&steps));
-	if (ttl > 0)
-		lease_with_lifetime(out, ttl, buffer_bytes(&plain));
-	buffer_fini(&steps);
-	buffer_fini(&plain);
 	return true;
 }
 

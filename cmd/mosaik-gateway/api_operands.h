@@ -22,8 +22,14 @@ void api_operands_fini(struct api_operands *operands); /* accepts a zeroed one *
 /* Appends the stored form of a key or value. */
 bool api_operands_part(const struct api_value *value, const struct collection_shape *shape, enum part part, struct buffer *out,
 	struct api_error *error);
-/* Appends the command of a `txn`. */
-bool api_operands_transaction(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
+/* Fills an empty buffer with the prefix of the keys to remove. */
+bool api_operands_prefix(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
+	struct api_error *error);
+/* Appends `key` or `keys`, if there is one, as a sequence (collections/sequence.h). */
+bool api_operands_keys(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
+	struct api_error *error);
+/* Appends the steps of a `txn`, for struct map_txn. */
+bool api_operands_steps(const struct api_request *request, const struct collection_shape *shape, struct buffer *out,
 	struct api_error *error);
 /* Fills an empty buffer with the records of an `append`, in the form of records/records.h. */
 bool api_operands_records(const struct api_request *request, struct buffer *out, struct api_error *error);

@@ -5,108 +5,22 @@
 
 #include <string.h>
 
-#include "cmd/shared/options/options.h"
 #include "mesh/discovery/card.h"
 #include "stores/values/document.h"
 
 #define PREFIX "/v1/"
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
-#define WATCH_OPTIONS (API_BIT(API_INITIAL) | API_BIT(API_CURSOR))
-#define PUBLISHER_OPTIONS (API_BIT(API_PUBLISHER) | API_BIT(API_NUMBER) | API_BIT(API_AFTER))
-#define FILTERS (API_BIT(API_KEY) | API_BIT(API_PREFIX))
-
-/* The routes that verbs.h lacks. */
-static const struct api_route {
-	const char *kinds, *verb;
-	enum api_action action;
-	struct api_form form;
-} routes[] = {
-	{"map", "txn", API_DO_TXN, {API_BIT(API_STEPS), API_BIT(API_TTL)}},
-	{"map set", "watch", API_DO_WATCH, {0, WATCH_OPTIONS | FILTERS}},
-	{"vec cell once", "watch", API_DO_WATCH, {0, WATCH_OPTIONS}},
-	{"pqueue", "watch", API_DO_WATCH, {0, WATCH_OPTIONS | FILTERS | API_BIT(API_OUTCOMES)}},
-	{"pqueue", "claim", API_DO_CLAIM, {0, API_BIT(API_WAIT) | API_BIT(API_MAX) | API_BIT(API_RETRY)}},
-	{"pqueue", "renew", API_DO_RENEW_JOB, {API_BIT(API_LEASE), 0}},
-	{"pqueue", "ack", API_DO_ACK, {API_BIT(API_LEASE), 0}},
-	{"pqueue", "fail", API_DO_FAIL, {API_BIT(API_LEASE), API_BIT(API_STATUS)}},
-	{"lock", "acquire", API_DO_ACQUIRE, {0, API_BIT(API_WAIT)}},
-	{"lock", "renew", API_DO_RENEW_LOCK, {API_BIT(API_LEASE), 0}},
-	{"lock", "release", API_DO_RELEASE, {API_BIT(API_LEASE), 0}},
-	{"stream", "append", API_DO_APPEND, {0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | PUBLISHER_OPTIONS}},
-	{"stream", "read", API_DO_READ, {0, API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_RUN)}},
-	{"stream", "info", API_DO_INFO, {0, 0}},
-};
-
-/* The options of the command line that a request can have too. */
-static const char *const option_of[API_MEMBERS] = {
-	[API_FROM] = "from",
-	[API_ABSENT] = "absent",
-	[API_TO] = "to",
-	[API_DELETE] = "delete",
-	[API_BY] = "by",
-	[API_PREFIX] = "prefix",
-	[API_TTL] = "ttl",
-	[API_DELAY] = "delay",
-	[API_IF_ABSENT] = "if-absent",
-	[API_NO_EVICT] = "no-evict",
-	[API_MAX] = "max",
-	[API_DESC] = "desc",
-};
-
-enum api_member api_operand_member(const struct verb *verb, size_t position)
-{
-	switch (verb->spec[position]) {
-	case 'k':
-		return API_KEY;
-	case 'v':
-		return API_VALUE;
-	case 'p':
-		return API_PRIORITY;
-	case 'r':
-		return API_RANGE;
-	default:
-		if (strcmp(verb->row.name, "truncate") == 0)
-			return API_LENGTH;
-		return position == 0 ? API_INDEX : API_OTHER;
-	}
-}
 
 /* ---- the path ---- */
-
-const char *api_kind_name(unsigned kind)
-{
-	return kind == API_LOCK ? "lock" : kind == API_STREAM ? "stream" : collection_kind_name(kind);
-}
-
-static struct api_form form_of(const struct verb *verb)
-{
-	struct api_form form = {0, 0};
-
-	for (size_t i = 0; verb->spec[i] != '\0'; i++)
-		form.required |= API_BIT(api_operand_member(verb, i));
-	if (verb->repeats)
-		form = (struct api_form){.optional = form.required | API_BIT(api_operand_member(verb, 0) + 1)};
-	for (unsigned member = 0; member < API_MEMBERS; member++)
-		if (option_of[member] && verb_has_option(verb, option_of[member]))
-			form.optional |= API_BIT(member);
-	return form;
-}
-
-static void add_word(struct buffer *words, const char *word)
-{
-	buffer_append(words, bytes_of_text(" "));
-	buffer_append(words, bytes_of_text(word));
-}
 
 static bool refuse_verb(unsigned kind, const char *name, struct api_error *error)
 {
 	struct buffer known = {0};
 
-	for (size_t i = 0; kind < COLLECTION_KINDS && verb_list(kind, i); i++)
-		add_word(&known, verb_list(kind, i)->row.name);
-	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
-		if (options_has_word(routes[i].kinds, api_kind_name(kind)))
-			add_word(&known, routes[i].verb);
+	for (const struct api_route *route = api_routes(kind); route->name; route++) {
+		buffer_append(&known, bytes_of_text(" "));
+		buffer_append(&known, bytes_of_text(route->name));
+	}
 	api_fail(error, 400, "route", "a %s has no verb '%.40s'; use one of:%.*s", api_kind_name(kind), name, (int)known.size,
 		(const char *)known.data);
 	buffer_fini(&known);
@@ -115,20 +29,18 @@ static bool refuse_verb(unsigned kind, const char *name, struct api_error *error
 
 static bool read_verb(const char *name, struct api_request *request, struct api_form *form, struct api_error *error)
 {
-	request->verb = request->kind >= COLLECTION_KINDS ? NULL : verb_find(request->kind, name);
-	if (request->verb) {
-		request->action = verb_is_list(request->verb) ? API_DO_LIST : request->verb->next ? API_DO_UPDATE : API_DO_VERB;
-		request->writes = request->verb->writes;
-		*form = form_of(request->verb);
-		return true;
-	}
-	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
-		if (strcmp(routes[i].verb, name) != 0 || !options_has_word(routes[i].kinds, api_kind_name(request->kind)))
+	struct bytes wanted = api_framing_stem(name);
+
+	for (const struct api_route *route = api_routes(request->kind); route->name; route++) {
+		if (!bytes_equal(wanted, bytes_of_text(route->name)))
 			continue;
-		request->action = routes[i].action;
-		request->writes = request->action != API_DO_WATCH && request->action != API_DO_READ &&
-			request->action != API_DO_INFO;
-		*form = routes[i].form;
+		request->verb = route->verb;
+		request->action = route->action;
+		request->answer = route->answer;
+		request->writes = route->verb
+			? route->verb->writes
+			: route->action != API_DO_WATCH && route->action != API_DO_READ && route->action != API_DO_INFO;
+		*form = route->form;
 		return true;
 	}
 	return refuse_verb(request->kind, name, error);
@@ -174,7 +86,9 @@ static bool read_path(const char *path, struct api_request *request, struct api_
 
 static bool check_combinations(const struct api_request *request, struct api_error *error)
 {
-	static const enum api_member conflicts[][2] = {{API_KEY, API_PREFIX}, {API_DELETE, API_TTL}, {API_KEYS, API_TTL}};
+	static const enum api_member conflicts[][2] = {{API_KEY, API_PREFIX}, {API_DELETE, API_TTL}, {API_KEYS, API_TTL},
+		{API_KEYS, API_PREFIX}, {API_IF_REVISION, API_PREFIX}, {API_KEY, API_ALL}, {API_KEYS, API_ALL},
+		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}};
 	const struct api_value *member = request->member;
 	const struct verb *verb = request->verb;
 
@@ -188,6 +102,8 @@ static bool check_combinations(const struct api_request *request, struct api_err
 		return api_fail(error, 400, "usage", "'publisher', 'number' and 'after' must be given together");
 	if (request->action == API_DO_APPEND)
 		return api_body_has_either(member, API_DATA, API_RECORDS, error);
+	if (request->action == API_DO_BATCH)
+		return member[API_PREFIX].name || member[API_ALL].name || api_body_has_either(member, API_KEY, API_KEYS, error);
 	if (verb && verb->repeats)
 		return api_body_has_either(member, api_operand_member(verb, 0), api_operand_member(verb, 0) + 1, error);
 	if (verb && verb_is_swap(verb))
@@ -209,7 +125,23 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		body = bytes_of(body.data + mark, body.size - mark);
 	if (!document_read(body.size > 0 ? body : bytes_of_text("{}"), DOCUMENT_AS_GIVEN, &out->object, &fault))
 		return api_fail(error, 400, "json", "the body is not JSON in UTF-8: %s, at byte %zu", fault.what, fault.at);
-	return api_body_read(buffer_bytes(&out->object), form, out->member, error) && check_combinations(out, error);
+	if (!api_body_read(buffer_bytes(&out->object), form, out->member, error))
+		return false;
+	if (out->member[API_TAKEN].name || out->member[API_FAILED].name)
+		out->action = API_DO_LIST_JOBS;
+	else if (out->writes && out->member[API_PREFIX].name)
+		out->action = API_DO_BATCH;
+	return check_combinations(out, error);
+}
+
+void api_request_select_json(struct api_request *request)
+{
+	if (request->answer >= API_GIVES_ENTRIES)
+		request->framing = API_AS_ARRAY;
+	else if (request->answer == API_GIVES_LOOKUP && (request->member[API_KEYS].name || request->member[API_INDEXES].name))
+		request->framing = API_AS_FOUND;
+	else if (request->answer != API_GIVES_CHANGES)
+		request->framing = API_AS_OBJECT;
 }
 
 void api_request_fini(struct api_request *request)
@@ -224,6 +156,6 @@ bool api_request_waits(const struct api_request *request)
 
 bool api_request_needs_snapshot(const struct api_request *request)
 {
-	return request->action == API_DO_LIST ||
+	return request->action == API_DO_LIST || request->action == API_DO_LIST_JOBS ||
 		(!request->writes && request->member[API_KEYS].number + request->member[API_INDEXES].number > 1);
 }

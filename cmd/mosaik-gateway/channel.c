@@ -14,6 +14,8 @@
 #define IDLE_MAX 30000
 #define CATALOG_PATIENCE 300 /* so that a frozen source of the catalog blocks no request */
 #define CATALOG_REFRESH 5000 /* so that the gateway knows other nodes when its source fails */
+#define CHECK_INTERVAL 1000 /* the least between two requests for health checks, and the patience with one source */
+#define CHECK_TIMEOUT 3000
 
 static msec now_of(const struct channel *channel)
 {
@@ -85,8 +87,8 @@ static void start_client(struct channel *channel)
 	channel->catalog_due = MSEC_NEVER;
 	group_client_init(&channel->client, &channel->fetch, &options);
 	memory_wipe(&options.key, sizeof options.key);
-	if (channel->use == CHANNEL_CLAIMS)
-		group_client_follow(&channel->client, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
+	if (channel->use == CHANNEL_CLAIMS || channel->use == CHANNEL_TAILS)
+		group_client_follow(&channel->client, writes ? FOLLOW_CHANGES : FOLLOW_LOG, 0, bytes_of(NULL, 0));
 	channel_touch(channel);
 }
 
@@ -160,14 +162,14 @@ static void request_catalog(struct channel *channel, msec now)
  * A failed incremental request only shows that its link has ended, so a full one follows. Only that, or an answer, lets a
  * search conclude that a group is missing.
  */
-static void on_catalog(struct channel_pool *pool, bool is_conclusive)
+static void on_catalog(struct channel_pool *pool, bool is_answered)
 {
 	struct catalog_fetch *source = &pool->catalog->fetch;
 
-	if (!is_conclusive)
-		return;
+	pool->fetched_at = catalog_client_now(pool->catalog);
+	pool->connected_until = is_answered ? pool->fetched_at + CATALOG_REFRESH + CHECK_TIMEOUT : 0;
 	source->is_partial = false;
-	source->ask_at = catalog_client_now(pool->catalog) + CATALOG_REFRESH;
+	source->ask_at = pool->fetched_at + CATALOG_REFRESH;
 	LIST_EACH (place, &pool->channels) {
 		struct channel *channel = LIST_OF(place, struct channel, place);
 
@@ -176,16 +178,20 @@ static void on_catalog(struct channel_pool *pool, bool is_conclusive)
 	}
 }
 
-/* The source may have died without closing its link, so the other nodes are asked too. An old catalog ends no search. */
-static void on_catalog_late(struct channel *channel, msec now)
+/* The source may have died without closing its link, so the other nodes are asked too. */
+static void ask_other_nodes(struct catalog_fetch *source, msec now)
 {
-	struct catalog_fetch *source = &channel->pool->catalog->fetch;
-
 	if (source->state == CATALOG_FETCH_INCREMENTAL) {
 		source->state = CATALOG_FETCH_IDLE;
 		source->is_partial = true;
 		source->ask_at = now;
 	}
+}
+
+/* An old catalog ends no search. */
+static void on_catalog_late(struct channel *channel, msec now)
+{
+	ask_other_nodes(&channel->pool->catalog->fetch, now);
 	channel->fetch.grace_until = msec_max(channel->fetch.grace_until, now + 1);
 	give_catalog(channel);
 }
@@ -267,9 +273,9 @@ void channel_pool_receive(struct channel_pool *pool)
 		if (event == CATALOG_CLIENT_NONE)
 			return;
 		if (event != CATALOG_CLIENT_FACT) {
-			on_catalog(pool,
-				event == CATALOG_CLIENT_FETCHED ||
-					!(was_incremental || runtime_is_resolving(pool->catalog->runtime)));
+			if (event == CATALOG_CLIENT_FETCHED ||
+				!(was_incremental || runtime_is_resolving(pool->catalog->runtime)))
+				on_catalog(pool, event == CATALOG_CLIENT_FETCHED);
 		} else if (fact.kind == NODE_CLIENT) {
 			on_client_fact(pool, fact.client, fact.client_fact);
 			blob_drop(fact.client_fact.message);
@@ -312,6 +318,13 @@ static void tick(struct channel *channel, msec now)
 	heap_set(&channel->pool->timers, &channel->timer, (uint64_t)msec_max(due, now + 1));
 }
 
+static msec source_late_at(const struct catalog_fetch *source)
+{
+	return source->state == CATALOG_FETCH_INCREMENTAL && source->ask_at != MSEC_NEVER
+		? msec_max(source->ask_at, source->started_at) + CHECK_INTERVAL
+		: MSEC_NEVER;
+}
+
 msec channel_pool_tick(struct channel_pool *pool)
 {
 	msec now = catalog_client_now(pool->catalog);
@@ -325,7 +338,19 @@ msec channel_pool_tick(struct channel_pool *pool)
 		else
 			tick(channel, now);
 	}
-	return first ? (msec)first->key : MSEC_NEVER;
+	if (now >= source_late_at(&pool->catalog->fetch))
+		ask_other_nodes(&pool->catalog->fetch, now);
+	return msec_min(first ? (msec)first->key : MSEC_NEVER, source_late_at(&pool->catalog->fetch));
+}
+
+bool channel_pool_check(struct channel_pool *pool)
+{
+	struct catalog_client *catalog = pool->catalog;
+	msec now = catalog_client_now(catalog);
+
+	if (catalog->fetch.state == CATALOG_FETCH_IDLE && now >= pool->fetched_at + CHECK_INTERVAL)
+		catalog->due = catalog->fetch.ask_at = now;
+	return now < pool->connected_until;
 }
 
 /* ---- users ---- */

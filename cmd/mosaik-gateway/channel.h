@@ -16,6 +16,7 @@ enum channel_use {
 	CHANNEL_READS, /* shared */
 	CHANNEL_WRITES, /* shared; that of a collection has a session */
 	CHANNEL_CLAIMS, /* the same, and it follows the store's changes */
+	CHANNEL_TAILS, /* shared; it follows the log of a stream */
 	CHANNEL_PRIVATE /* for a snapshot or a follow, of which a link has only one */
 };
 
@@ -27,6 +28,8 @@ struct channel_pool {
 	struct number_table by_link; /* a cache: channels by their last_link */
 	struct id_table shared;
 	struct heap timers;
+	msec fetched_at; /* when the last request for the catalog ended */
+	msec connected_until; /* until when its answer shows that the network can be reached */
 };
 
 struct channel { /* users may read it, and may use the client of a private one */
@@ -65,6 +68,8 @@ void channel_pool_init(struct channel_pool *pool, struct catalog_client *catalog
 void channel_pool_fini(struct channel_pool *pool); /* all users have left */
 void channel_pool_receive(struct channel_pool *pool); /* delivers the node's facts */
 msec channel_pool_tick(struct channel_pool *pool); /* call it last before the loop sleeps; returns when it is due again */
+/* Returns whether a node has answered recently. Frequent calls make the result more recent. */
+bool channel_pool_check(struct channel_pool *pool);
 
 struct access_target channel_target(unsigned kind, const char *name);
 void channel_join(struct channel_pool *pool, const struct api_request *request, enum channel_use use,

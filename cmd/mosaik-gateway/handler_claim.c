@@ -3,6 +3,7 @@
  *
  * An empty claim is a log entry too, so of the requests that wait for one queue, only the first reacts to a new job.
  * This handler also completes a `take` whose job is too large for the result of a command.
+ * A claim has the default length, so handler_job.c completes one with `ttl` by renewing it.
  */
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/lease/lease_holder.h"
@@ -38,7 +39,7 @@ static void start(struct task *task)
 				.host = bytes_of_text(claim->holder.host),
 				.highest = member[API_MAX].number,
 				.tries_max = member[API_RETRY].name ? (uint32_t)member[API_RETRY].number + 1 : 0}});
-	claim->pool.can_claim = task_require(task, SKILL_JOBS);
+	claim->pool.can_claim = task_require(task, SKILL_JOBS | (task->handle.length > 0 ? SKILL_GATE : 0));
 }
 
 static void deliver(struct task *task, const struct job_slot *slot)
@@ -50,8 +51,15 @@ static void deliver(struct task *task, const struct job_slot *slot)
 	values_entry_open(task_shape(task), part, &task->output);
 	if (!is_take(task)) {
 		json_put_number(&task->output, "try", slot->attempt);
-		task_put_lease(task, &(struct api_handle){slot->holder, slot->version, slot->attempt, part[PART_KEY]},
-			slot->timing.renewed_at + JOB_LEASE_VALID);
+		buffer_append(&task->handle_storage, part[PART_KEY]);
+		task->handle = (struct api_handle){slot->holder, slot->version, slot->attempt,
+			buffer_bytes(&task->handle_storage), task->handle.length};
+		if (task->handle.length > 0) {
+			task_extend(task);
+			task_hand_over(task, &handler_job);
+			return;
+		}
+		task_put_lease(task, &task->handle, slot->timing.renewed_at + JOB_LEASE_VALID);
 	}
 	json_put_close(&task->output, "}\n");
 	task_finish(task);

@@ -1,9 +1,17 @@
 /*
  * handler_job.c - `renew`, `ack` and `fail` for the lease of a job. Each is one command of collections/lease.h.
+ *
+ * It also sets the length of a new claim, whose job handler_claim.c has left as an open object in the output.
  */
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "stores/collections/lease_expiry.h"
+#include "stores/collections/pqueue_gated.h"
 #include "stores/jobs/job_pool.h"
+
+struct job_task {
+	msec sent_at;
+};
 
 static void step(struct task *task)
 {
@@ -12,7 +20,10 @@ static void step(struct task *task)
 
 	if (!task_require(task, status->name ? SKILL_JOB_STAMPS : SKILL_JOBS))
 		return;
-	if (task->request.action == API_DO_RENEW_JOB)
+	((struct job_task *)task->state)->sent_at = task_now(task);
+	if (task->request.action == API_DO_CLAIM)
+		pqueue_renew_for(&task->command, lease->bytes, &lease->id, lease_span(lease->length));
+	else if (task->request.action == API_DO_RENEW_JOB)
 		lease_renew(&task->command, lease->bytes, &lease->id);
 	else if (task->request.action == API_DO_ACK)
 		lease_end(&task->command, lease->bytes, &lease->id);
@@ -23,28 +34,45 @@ static void step(struct task *task)
 	task_propose(task);
 }
 
+/* The work on a changed job has ended, or a claim was not delivered. So the job need not wait for the lease to expire. */
+static bool must_requeue(struct task *task, enum outcome outcome)
+{
+	if (!task->exchange)
+		return false;
+	if (task->request.action == API_DO_CLAIM)
+		return task->error.status != 0 || task_is_unwanted(task);
+	return task->request.action == API_DO_ACK && outcome == OUTCOME_MISMATCH;
+}
+
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
 	struct result result = {.outcome = OUTCOME_MALFORMED};
+	msec length = task->handle.length > 0 ? task->handle.length : JOB_LEASE_VALID;
 
-	if (result_decode(answer->bytes, &result) != OK || outcome_is_refusal(result.outcome)) {
+	if (answer->reason != OK) {
+		task_explain(task, answer->reason);
+	} else if (result_decode(answer->bytes, &result) != OK || outcome_is_refusal(result.outcome)) {
 		task_explain(task, ERROR_MALFORMED);
 	} else if (result.outcome != OUTCOME_DONE) {
 		api_fail(&task->error, 410, "lost",
 			"the lease has ended: it expired, or its job was finished, changed or removed");
 	} else if (task->request.action == API_DO_RENEW_JOB) {
 		json_put_open(&task->output, NULL, '{');
-		task_put_lease(task, &task->handle, task->received_at + JOB_LEASE_VALID);
+		task_put_lease(task, &task->handle, task->received_at + length);
+		json_put_close(&task->output, "}\n");
+	} else if (task->request.action == API_DO_CLAIM) {
+		task_put_lease(task, &task->handle, ((struct job_task *)task->state)->sent_at + length);
 		json_put_close(&task->output, "}\n");
 	}
-	if (task->request.action != API_DO_ACK || result.outcome != OUTCOME_MISMATCH || !task->exchange) {
+	if (!must_requeue(task, result.outcome)) {
 		task_finish(task);
 		return;
 	}
-	/* The work has ended, so the changed job need not wait for the revoked claim to expire. */
 	task_respond(task);
+	task_extend(task);
 	lease_requeue(&task->command, task->handle.bytes, &task->handle.id, 0, true);
 	task_propose(task);
 }
 
-const struct task_handler handler_job = {.step = step, .on_answer = on_answer};
+const struct task_handler handler_job = {
+	.size = sizeof(struct job_task), .step = step, .on_answer = on_answer, .takes_failures = true};

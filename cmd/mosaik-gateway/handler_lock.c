@@ -95,7 +95,9 @@ static void grant(struct task *task, const struct lock_task *lock)
 	const struct lock_client *client = &lock->client;
 
 	json_put_open(&task->output, NULL, '{');
-	task_put_lease(task, &(struct api_handle){lock->owner, client->token, 0, bytes_of(client->history.byte, ID_SIZE)},
+	task_put_lease(task,
+		&(struct api_handle){lock->owner, client->token, 0, bytes_of(client->history.byte, ID_SIZE),
+			task->handle.length},
 		client->lease_until);
 	json_put_close(&task->output, "}\n");
 	task_finish(task);
@@ -135,6 +137,12 @@ static void on_lease_ended(struct task *task)
 		api_fail(&task->error, 410, "lost", "the lease has ended: it expired, or the lock was released");
 	task->effect = API_NOT_APPLIED;
 	task_finish(task);
+}
+
+static void on_older_server(struct task *task, struct lock_task *lock)
+{
+	task_explain(task, ERROR_OLDER_MEMBER);
+	give_up(task, lock);
 }
 
 /* ---- replies ---- */
@@ -189,6 +197,8 @@ static void on_result(struct task *task, struct lock_task *lock, const struct cl
 
 	if (lock->sent == REQUEST_STATUS)
 		on_status(task, lock, fact);
+	else if (fact->reason == ERROR_OLDER_MEMBER)
+		on_older_server(task, lock);
 	else if (fact->reason != OK || lock_standing_decode(fact->bytes, &standing) != OK)
 		(void)lock_client_on_reply(&lock->client, task_now(task), NULL);
 	else if (lock->sent == REQUEST_PROPOSE)
@@ -230,6 +240,7 @@ static void start_client(struct task *task, struct lock_task *lock, bool queues)
 		&(struct lock_client_options){.name = bytes_of(lock->id.byte, ID_SIZE),
 			.owner = lock->owner,
 			.token = acquires(task) ? next_token(task, (uint64_t)host_wall()) : task->handle.number,
+			.lease = task->handle.length,
 			.is_try = !queues});
 }
 
@@ -260,6 +271,8 @@ static void start(struct task *task)
 	char group[API_NAME_MAX + 1], *name = memcpy(group, task->request.name, sizeof group);
 	struct id history;
 
+	if (task->handle.length > 0 && !task_require(task, SKILL_GATE))
+		return;
 	(void)strsep(&name, "/");
 	lock->id = lock_identity_of_lock(common, group, name ? name : "", NULL);
 	lock->owner = acquires(task) ? lock_identity_new_owner(common) : task->handle.id;

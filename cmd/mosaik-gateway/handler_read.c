@@ -2,6 +2,7 @@
  * handler_read.c - `info` and `read` of a replicated stream. The next page is read when the caller has room for it.
  *
  * `recover` and `restore` start a new run, which uses offsets again. So the runs are checked at each new member.
+ * A read with `wait` repeats `info` after each new log entry, until there is a record.
  */
 #include <inttypes.h>
 
@@ -12,13 +13,15 @@
 #include "streams/replica/stream_query.h"
 
 #define RETRY_DELAY 100 /* msec */
+#define POLL_INTERVAL 1000 /* msec; a replica that has lost its leader reports no entries */
 
 struct read_task {
-	enum { READ_INFO, READ_RECORDS, READ_RETRY } phase;
+	enum { READ_INFO, READ_WAITING, READ_RECORDS, READ_RETRY } phase;
 	uint64_t run; /* that `range` belongs to; 0: the range is not known yet */
 	struct range range; /* that is left to read */
 	size_t connections; /* of the channel, at the last info */
-	msec retry_at;
+	msec retry_at, poll_at;
+	uint64_t sent; /* records */
 	struct buffer page; /* the last answer, until all of it is sent */
 };
 
@@ -41,7 +44,9 @@ static bool set_range(struct task *task, struct read_task *read, const struct st
 	if (read->run == 0) {
 		read->run = member[API_RUN].number;
 		read->range.first = member[API_FROM_OFFSET].name ? member[API_FROM_OFFSET].number : info->first;
-		read->range.end = member[API_TO_OFFSET].name ? member[API_TO_OFFSET].number : info->next;
+		read->range.end = member[API_TO_OFFSET].name ? member[API_TO_OFFSET].number : UINT64_MAX;
+		if (member[API_COUNT].name)
+			read->range.end = u64_min(read->range.end, read->range.first + member[API_COUNT].number);
 	}
 	if (read->run != 0 && !is_intact(info, read->run, read->range.first))
 		return api_fail(&task->error, 410, "gap",
@@ -52,7 +57,11 @@ static bool set_range(struct task *task, struct read_task *read, const struct st
 	if (read->range.first < info->first)
 		return api_fail(&task->error, 410, "missed", "the records before offset %" PRIu64 " were deleted", info->first);
 	read->run = info->run[info->runs - 1].number;
-	read->range.end = u64_min(read->range.end, info->next);
+	if (read->sent == 0 && read->range.first == info->next && read->range.end > info->next &&
+		task_now(task) < task_waits_until(task))
+		read->phase = READ_WAITING;
+	else
+		read->range.end = u64_min(read->range.end, info->next);
 	return true;
 }
 
@@ -60,6 +69,8 @@ static void retry(struct task *task, struct read_task *read, enum error reason)
 {
 	read->phase = READ_RETRY;
 	read->retry_at = task_now(task) + RETRY_DELAY;
+	if (read->sent == 0 && task_now(task) < task_waits_until(task))
+		task_extend(task);
 	if (read->retry_at + RETRY_DELAY >= task->deadline)
 		task_fail(task, reason);
 }
@@ -108,7 +119,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 }
 
 /* The members are a subset of those of `mosaik-consume -j`. */
-static void send_record(struct task *task, struct read_task *read, msec produced, struct bytes record)
+static void put_record(struct task *task, struct read_task *read, msec produced, struct bytes record)
 {
 	json_put_open(&task->output, NULL, '{');
 	json_put_number(&task->output, "run", read->run);
@@ -117,10 +128,10 @@ static void send_record(struct task *task, struct read_task *read, msec produced
 	json_put_name(&task->output, NULL);
 	values_member("data", TYPE_BYTES, record, &task->output);
 	json_put_close(&task->output, "}\n");
-	task_stream(task);
+	read->sent++;
 }
 
-/* Returns false if the caller has no room for the rest. The lines of small records are many times larger than their page. */
+/* Returns false as task_send_page does. The lines of small records are many times larger than their page. */
 static bool send_page(struct task *task, struct read_task *read)
 {
 	struct bytes rest = buffer_bytes(&read->page), record;
@@ -132,7 +143,9 @@ static bool send_page(struct task *task, struct read_task *read)
 		while (records_next(&batch.records, &record)) {
 			if (!http_has_room(task->exchange))
 				return false;
-			send_record(task, read, batch.produced, record);
+			put_record(task, read, batch.produced, record);
+			if (!task_send_page(task))
+				return false;
 		}
 	}
 	buffer_fini(&read->page);
@@ -146,13 +159,24 @@ static void step(struct task *task)
 	struct stream_query query = {.kind = STREAM_QUERY_INFO};
 	msec deadline = task->deadline;
 
-	if (http_has_begun(task->exchange) && task_is_unwanted(task)) {
+	if ((read->sent > 0 || api_request_waits(&task->request)) && task_is_unwanted(task)) {
 		task_finish(task);
 		return;
 	}
 	if (read->page.size > 0 && !send_page(task, read))
 		return;
-	if (read->phase == READ_RETRY && task_now(task) < read->retry_at) {
+	if (read->sent == 0 && task_now(task) < task_waits_until(task) && task->user.channel->failure.status != 0) {
+		read->phase = READ_INFO;
+		task_reconnect(task);
+		return;
+	}
+	if (read->phase == READ_WAITING && task_now(task) >= read->poll_at) {
+		read->phase = READ_INFO;
+		task_extend(task);
+	}
+	if (read->phase == READ_WAITING) {
+		task_wake_at(task, read->poll_at);
+	} else if (read->phase == READ_RETRY && task_now(task) < read->retry_at) {
 		task_wake_at(task, read->retry_at);
 	} else if (read->phase == READ_RETRY) {
 		read->phase = READ_INFO;
@@ -163,8 +187,19 @@ static void step(struct task *task)
 	} else {
 		if (read->phase == READ_RECORDS)
 			query = (struct stream_query){.kind = STREAM_QUERY_RECORDS, .number = read->range.first};
+		read->poll_at = msec_min(task_now(task) + POLL_INTERVAL, task_waits_until(task));
 		stream_query_encode(&query, &task->command);
 		task_query(task, SNAPSHOT_NONE);
+	}
+}
+
+static void on_fact(struct task *task, const struct client_fact *fact)
+{
+	struct read_task *read = task->state;
+
+	if (fact->kind == CLIENT_EVENT || fact->kind == CLIENT_UP) {
+		read->poll_at = 0;
+		task_wake_at(task, 0);
 	}
 }
 
@@ -175,5 +210,9 @@ static void fini(struct task *task)
 	buffer_fini(&read->page);
 }
 
-const struct task_handler handler_read = {
-	.size = sizeof(struct read_task), .step = step, .on_answer = on_answer, .takes_failures = true, .fini = fini};
+const struct task_handler handler_read = {.size = sizeof(struct read_task),
+	.step = step,
+	.on_answer = on_answer,
+	.takes_failures = true,
+	.on_fact = on_fact,
+	.fini = fini};

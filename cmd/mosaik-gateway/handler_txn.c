@@ -3,14 +3,23 @@
  */
 #include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "stores/collections/map_wire.h"
 #include "stores/values/document.h"
+
+static void start(struct task *task)
+{
+	const struct api_value *member = task->request.member;
+	struct map_txn *txn = task->state;
+
+	*txn = (struct map_txn){.ttl = member[API_TTL].number, .wants_revision = member[API_REVISIONS].number};
+	task->shows_version = true;
+	if (!api_operands_steps(&task->request, task_shape(task), &txn->steps, &task->error))
+		task_finish(task);
+}
 
 static void step(struct task *task)
 {
-	task->shows_version = true;
-	if (!api_operands_transaction(&task->request, task_shape(task), &task->command, &task->error))
-		task_finish(task);
-	else if (task_require(task, task->request.member[API_TTL].name ? SKILL_JOBS : SKILL_TRANSACTIONS))
+	if (task_require(task, map_txn_encode(task->state, &task->command)))
 		task_propose(task);
 }
 
@@ -37,10 +46,22 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	} else if (outcome_is_refusal(result.outcome)) {
 		values_limit(COLLECTION_MAP, limit);
 		api_fail(&task->error, 400, "refused", "%s", limit);
+	} else if (map_txn_respell(task->state, task_shape(task)->type[PART_VALUE], &result)) {
+		return;
 	} else if (result.outcome != OUTCOME_DONE) {
 		explain_mismatch(task, result.count);
+	} else if (task->request.member[API_REVISIONS].name) {
+		verb_show_revision(VERB_JSON, result.revision, &task->output);
 	}
 	task_finish(task);
 }
 
-const struct task_handler handler_txn = {.step = step, .on_answer = on_answer};
+static void fini(struct task *task)
+{
+	struct map_txn *txn = task->state;
+
+	buffer_fini(&txn->steps);
+}
+
+const struct task_handler handler_txn = {
+	.size = sizeof(struct map_txn), .start = start, .step = step, .on_answer = on_answer, .fini = fini};

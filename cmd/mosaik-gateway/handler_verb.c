@@ -30,24 +30,13 @@ static bool continues_snapshot(const struct verb_call *call)
 	return call->pages.resumes || call->asked > 1;
 }
 
-static bool may_read_next_page(struct task *task)
-{
-	if (task_is_unwanted(task)) {
-		task_finish(task);
-		return false;
-	}
-	task_stream(task);
-	task_extend(task);
-	return http_has_room(task->exchange);
-}
-
 static void step(struct task *task)
 {
 	struct verb_task *state = task->state;
 	struct verb_call *call = &state->operands.call;
 	bool is_too_large = !verb_is_list(call->verb) && task->output.size > OUTPUT_MAX;
 
-	if (call->pages.resumes && !may_read_next_page(task))
+	if (call->pages.resumes && !task_next_page(task))
 		return;
 	if (!is_too_large && !verb_next(call, &task->command)) {
 		if (call->problem[0] != '\0')
@@ -75,6 +64,8 @@ static void explain_no(struct task *task, enum outcome outcome)
 		api_fail(&task->error, 404, "not-found", "there is no such entry");
 	else if (outcome == OUTCOME_FULL)
 		api_fail(&task->error, 409, "full", "the queue is full, so the job was not stored");
+	else if (task->request.member[API_IF_REVISION].name)
+		api_fail(&task->error, 409, "mismatch", "the key does not have the required revision");
 	else if (verb_is_swap(task->request.verb))
 		api_fail(&task->error, 409, "mismatch", "the comparison failed");
 	else
@@ -127,8 +118,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		return;
 	}
 	if (continues_snapshot(call) && answer->position != state->snapshot) {
-		api_fail(&task->error, 503, "busy", "the replica has failed or did not keep the snapshot; repeat the request");
-		task_finish(task);
+		task_fail_snapshot(task);
 		return;
 	}
 	state->snapshot = answer->position;

@@ -13,6 +13,7 @@
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
+#include "stores/collections/map_wire.h"
 
 #define READY_INTERVAL 10000 /* msec */
 #define DIGEST_SIZE 4
@@ -33,6 +34,11 @@ struct watch_task {
 
 /* ---- lines ---- */
 
+static bool shows_revisions(const struct task *task)
+{
+	return task->request.member[API_REVISIONS].name;
+}
+
 static bool is_wanted(const struct task *task, const struct change *change)
 {
 	const struct watch_task *watch = task->state;
@@ -46,7 +52,7 @@ static bool is_wanted(const struct task *task, const struct change *change)
 /* change: NULL for a reset. */
 static void put_change(struct task *task, enum verb_form form, uint64_t version, const struct change *change)
 {
-	change_text_put(task_shape(task), &(struct change_form){.form = form},
+	change_text_put(task_shape(task), &(struct change_form){.form = form, .shows_revision = shows_revisions(task)},
 		&(struct change_told){.version = version, .change = change}, &task->output);
 }
 
@@ -75,6 +81,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	uint8_t stored[TYPE_NUMBER_SIZE];
 	struct change change = change_of_entry(task->request.kind, index, part, stored);
 
+	change.revision = ((const struct watch_task *)task->state)->pages.revision;
 	if (is_wanted(task, &change))
 		put_change(task, VERB_JSON, task->position, &change);
 }
@@ -113,6 +120,8 @@ static void start(struct task *task)
 		task_finish(task);
 	else if (task->request.member[API_OUTCOMES].name)
 		(void)task_require(task, SKILL_JOBS);
+	else if (shows_revisions(task))
+		(void)task_require(task, SKILL_GATE);
 }
 
 static void follow(struct task *task, struct watch_task *watch)
@@ -155,10 +164,11 @@ static void on_history(struct task *task, struct watch_task *watch, const struct
 		watch->cursor_state = CURSOR_LOST;
 		put_change(task, VERB_JSON, watch->version, NULL);
 	}
-	watch->cursor = (struct api_handle){*history, watch->version + 1, 0, bytes_of(watch->digest.byte, DIGEST_SIZE)};
+	watch->cursor = (struct api_handle){*history, watch->version + 1, 0, bytes_of(watch->digest.byte, DIGEST_SIZE), 0};
 	pages_fini(&watch->pages);
 	watch->pages = (struct collection_pages){.shape = task_shape(task),
 		.prefix = buffer_bytes(&watch->filter),
+		.with_revisions = shows_revisions(task),
 		.entry = on_entry,
 		.self = task};
 	if (task->request.member[API_INITIAL].name)
@@ -237,7 +247,8 @@ static void pause_watch(struct task *task, struct watch_task *watch)
 	task_wake_at(task, 0);
 }
 
-static void on_change(struct task *task, struct watch_task *watch, const struct change *change)
+/* ends: see client_fact. */
+static void on_change(struct task *task, struct watch_task *watch, const struct change *change, unsigned ends)
 {
 	const struct resume *resume = &task->user.channel->client.follow.resume;
 
@@ -246,6 +257,8 @@ static void on_change(struct task *task, struct watch_task *watch, const struct 
 	if (!is_wanted(task, change))
 		return;
 	put_change(task, VERB_JSON_OPEN, resume->at, change);
+	if (ends & (task->request.member[API_KEY].name ? ENDS_KEY : ENDS_PREFIX))
+		json_put_raw(&task->output, "last", bytes_of_text("true"));
 	send_with_cursor(task);
 }
 
@@ -269,7 +282,7 @@ static void on_fact(struct task *task, const struct client_fact *fact)
 	} else if (!http_has_room(task->exchange)) {
 		pause_watch(task, watch);
 	} else if (change_decode(fact->bytes, &change) == OK && change_text_is_sound(task_shape(task), &change)) {
-		on_change(task, watch, &change);
+		on_change(task, watch, &change, fact->ends);
 	} else {
 		task_fail(task, ERROR_MALFORMED);
 	}
@@ -291,6 +304,8 @@ static void step(struct task *task)
 		follow(task, watch);
 	switch (watch->phase) {
 	case WATCH_VERSION:
+		if (shows_revisions(task))
+			map_get_revision(&task->command, bytes_of(NULL, 0)); /* the first use enables them */
 		task_query(task, SNAPSHOT_NONE);
 		break;
 	case WATCH_HISTORY:

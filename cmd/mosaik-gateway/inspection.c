@@ -19,20 +19,26 @@
 #define OUTPUT_MAX ((size_t)64 << 20)
 
 static const struct inspection_route {
-	const char *path, *program, *subcommand, *content_type;
+	const char *path, *program, *subcommand;
+	enum api_framing framing; /* as one JSON value */
 } routes[] = {
-	{"/v1/status", "mosaik-status", NULL, "application/json"},
-	{"/v1/graph", "mosaik-catalog", "graph", TASK_LINES_TYPE},
-	{"/v1/locks", "mosaik-group", "locks", TASK_LINES_TYPE},
+	{"/v1/status", "mosaik-status", NULL, API_AS_OBJECT},
+	{"/v1/graph", "mosaik-catalog", "graph", API_AS_ARRAY},
+	{"/v1/locks", "mosaik-group", "locks", API_AS_ARRAY},
 };
 #define ROUTES (sizeof routes / sizeof *routes)
+
+struct inspection_caller {
+	struct http_exchange *exchange;
+	struct api_framer framer;
+};
 
 struct inspection {
 	const struct inspection_route *route;
 	struct child *child; /* NULL: none runs */
 	int printed; /* a file with its stdout and stderr */
 	msec until; /* the deadline of the child, or else the expiry of the result */
-	struct queue waiting; /* struct http_exchange * */
+	struct queue waiting; /* struct inspection_caller */
 	struct buffer output;
 	struct api_error error;
 };
@@ -169,15 +175,26 @@ static void end_child(struct inspection *one)
 
 /* ---- requests ---- */
 
+static void answer(struct inspection_caller *caller, struct bytes lines)
+{
+	struct buffer body = {0};
+
+	buffer_append(&body, lines);
+	api_framing_convert(&caller->framer, &body);
+	api_framing_end(&caller->framer, &body);
+	http_respond(caller->exchange, 200, api_framing_type(caller->framer.framing), buffer_bytes(&body));
+	buffer_fini(&body);
+}
+
 static void answer_all(struct inspection *one)
 {
-	struct http_exchange *exchange;
+	struct inspection_caller caller;
 
-	while (queue_take(&one->waiting, &exchange, sizeof(struct http_exchange *))) {
+	while (queue_take(&one->waiting, &caller, sizeof caller)) {
 		if (one->error.status != 0)
-			task_refuse(exchange, &one->error, API_READS_ONLY);
+			task_refuse(caller.exchange, &one->error, API_READS_ONLY);
 		else
-			http_respond(exchange, 200, one->route->content_type, buffer_bytes(&one->output));
+			answer(&caller, buffer_bytes(&one->output));
 	}
 }
 
@@ -185,7 +202,7 @@ static size_t find_route(const char *path)
 {
 	size_t at = 0;
 
-	while (at < ROUTES && strcmp(routes[at].path, path) != 0)
+	while (at < ROUTES && !bytes_equal(bytes_of_text(routes[at].path), api_framing_stem(path)))
 		at++;
 	return at;
 }
@@ -195,15 +212,17 @@ bool inspections_serve(const char *path)
 	return find_route(path) < ROUTES;
 }
 
-void inspections_add(struct inspections *all, const char *path, struct http_exchange *exchange)
+void inspections_add(struct inspections *all, const char *path, bool wants_json, struct http_exchange *exchange)
 {
 	size_t at = find_route(path);
 
 	ASSERT(at < ROUTES);
 	struct inspection *one = &all->one[at];
+	enum api_framing framing = wants_json || one->route->framing == API_AS_OBJECT ? one->route->framing : API_AS_LINES;
+	struct inspection_caller caller = {exchange, {.framing = framing}};
 
 	http_add_header(exchange, "Cache-Control", "no-store");
-	*(struct http_exchange **)queue_put(&one->waiting, sizeof(struct http_exchange *)) = exchange;
+	*(struct inspection_caller *)queue_put(&one->waiting, sizeof caller) = caller;
 	if (!one->child && catalog_client_now(all->catalog) >= one->until)
 		start(all->catalog, one);
 	if (!one->child)

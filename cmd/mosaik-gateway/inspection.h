@@ -15,7 +15,8 @@ struct inspections;
 struct inspections *inspections_new(struct catalog_client *catalog); /* borrowed, and open until inspections_free */
 void inspections_free(struct inspections *all);
 bool inspections_serve(const char *path);
-void inspections_add(struct inspections *all, const char *path, struct http_exchange *exchange); /* takes the exchange */
+/* Takes the exchange. wants_json: see api_framing_wants_json. */
+void inspections_add(struct inspections *all, const char *path, bool wants_json, struct http_exchange *exchange);
 msec inspections_run(struct inspections *all); /* returns when it is due again */
 void inspections_stop(struct inspections *all); /* ends the commands, and fails their requests */
 

@@ -162,6 +162,10 @@ static void serve(struct gateway *gateway)
 	msec stop_at, due;
 
 	notice_never_block();
+	if (gateway->settings.logs_requests) {
+		notice_enable();
+		notice_add_times();
+	}
 	session_ready(&catalog->session);
 	while (*catalog->signalled == 0 && is_admitted(catalog) && catalog_client_wait(catalog, true, turn(gateway)))
 		continue;
@@ -215,6 +219,7 @@ int main(int argc, char **argv)
 		.body_max = GATEWAY_BODY_MAX,
 		.on_head = routes_on_head,
 		.on_body = routes_on_body,
+		.on_done = routes_on_done,
 		.self = &gateway};
 	int first = options_parse(&command, argc, argv, settings), status;
 	char path[LOCAL_PATH_SIZE];

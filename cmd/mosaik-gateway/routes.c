@@ -5,13 +5,20 @@
 
 #include "mesh/access/access.h"
 #include "cmd/mosaik-gateway/api_guard.h"
+#include "cmd/mosaik-gateway/api_openapi.h"
 #include "cmd/mosaik-gateway/handlers.h"
 #include "cmd/mosaik-gateway/page.h"
+
+#define HEALTH_PATH "/health"
+#define METRICS_PATH "/metrics"
+#define OPENAPI_PATH "/v1/openapi.json"
 
 static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_VERB] = &handler_verb,
 	[API_DO_LIST] = &handler_verb,
 	[API_DO_UPDATE] = &handler_update,
+	[API_DO_LIST_JOBS] = &handler_job_list,
+	[API_DO_BATCH] = &handler_batch,
 	[API_DO_TXN] = &handler_txn,
 	[API_DO_WATCH] = &handler_watch,
 	[API_DO_CLAIM] = &handler_claim,
@@ -36,19 +43,45 @@ static bool is_get(const struct http_request *request)
 	return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
 }
 
+/* haproxy checks with OPTIONS by default. */
+static bool is_health_check(const struct http_request *request)
+{
+	return strcmp(request->path, HEALTH_PATH) == 0 && (is_get(request) || strcmp(request->method, "OPTIONS") == 0);
+}
+
+static bool is_document(const char *path)
+{
+	return strcmp(path, METRICS_PATH) == 0 || strcmp(path, OPENAPI_PATH) == 0;
+}
+
+static const char *methods_of(const char *path)
+{
+	struct page_file file;
+
+	if (strcmp(path, HEALTH_PATH) == 0)
+		return "GET, HEAD, OPTIONS";
+	return is_document(path) || inspections_serve(path) || page_find(path, &file) ? "GET, HEAD" : "POST";
+}
+
 static void refuse(struct http_exchange *exchange, const struct http_request *request, const struct api_error *error)
 {
 	if (error->status == 401)
 		http_add_header(exchange, "WWW-Authenticate", "Bearer");
+	if (error->status == 405)
+		http_add_header(exchange, "Allow", methods_of(request->path));
 	task_refuse(exchange, error, is_post(request) ? API_NOT_APPLIED : API_READS_ONLY);
 }
 
 static bool check_route(const struct http_request *request, struct api_error *error)
 {
+	if (!is_post(request) && !is_get(request))
+		return api_fail(error, 405, "route", "this path allows only %s", methods_of(request->path));
 	if (request->has_query)
 		return api_fail(error, 400, "route", "a URL must have no query; operands and options belong in the body");
-	return is_post(request) || (is_get(request) && inspections_serve(request->path)) ||
-		api_fail(error, 400, "route", "use POST /v1/KIND/NAME/VERB, or GET /v1/status, /v1/graph, /v1/locks or /");
+	return is_post(request) || is_document(request->path) || inspections_serve(request->path) ||
+		api_fail(error, 400, "route",
+			"use POST /v1/KIND/NAME/VERB, or GET /v1/status, /v1/graph, /v1/locks, "
+			"/v1/openapi.json, /health, /metrics or /");
 }
 
 static bool check_limits(const struct gateway *gateway, const struct http_request *request, struct api_error *error)
@@ -96,13 +129,45 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 	return api_fail(error, 403, "not-allowed", "the gateway's host certificate lacks %s", permission);
 }
 
+static void answer_health(struct gateway *gateway, struct http_exchange *exchange, const struct http_request *request)
+{
+	struct api_error error;
+
+	http_add_header(exchange, "Cache-Control", "no-store");
+	if (check_limits(gateway, request, &error) &&
+		(channel_pool_check(&gateway->runner.channels) ||
+			api_fail(&error, 503, "no-peer", "the gateway reaches no node of its network")))
+		http_respond(exchange, 200, API_JSON_TYPE, bytes_of_text("{\"status\":\"ok\"}\n"));
+	else
+		refuse(exchange, request, &error);
+}
+
+static void answer_document(struct gateway *gateway, struct http_exchange *exchange, const char *path)
+{
+	bool is_metrics = strcmp(path, METRICS_PATH) == 0;
+	struct buffer text = {0};
+
+	if (is_metrics)
+		monitor_put(&gateway->runner.monitor,
+			(struct monitor_gauges){.requests = http_server_exchanges(gateway->server),
+				.requests_max = gateway->settings.requests_max,
+				.is_connected = channel_pool_check(&gateway->runner.channels)},
+			&text);
+	else
+		api_openapi_put(&text);
+	http_respond(exchange, 200, is_metrics ? MONITOR_TYPE : API_JSON_TYPE, buffer_bytes(&text));
+	buffer_fini(&text);
+}
+
+/* Health checks and metrics do not count as open requests, so they also work under overload. */
 void routes_on_head(void *self, struct http_exchange *exchange, const struct http_request *request)
 {
-	const struct gateway *gateway = self;
+	struct gateway *gateway = self;
 	const struct api_caller caller = {.posts = is_post(request),
 		.host = http_request_header(exchange, "Host"),
 		.origin = http_request_header(exchange, "Origin"),
 		.authorization = http_request_header(exchange, "Authorization")};
+	bool is_immediate = !caller.posts && is_document(request->path);
 	struct api_error error;
 	struct page_file file;
 
@@ -112,27 +177,45 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 		http_add_header(exchange, "Content-Security-Policy", PAGE_SECURITY_POLICY);
 		http_add_header(exchange, "Cache-Control", "no-cache");
 		http_respond(exchange, 200, file.content_type, file.content);
+	} else if (is_health_check(request)) {
+		answer_health(gateway, exchange, request);
 	} else if (!api_guard_admits(&gateway->token, &caller, &error) || !check_route(request, &error) ||
-		!check_limits(gateway, request, &error) || !check_capacity(gateway, &error)) {
+		!check_limits(gateway, request, &error) || (!is_immediate && !check_capacity(gateway, &error))) {
 		refuse(exchange, request, &error);
+	} else if (is_immediate) {
+		answer_document(gateway, exchange, request->path);
 	}
 }
 
 void routes_on_body(void *self, struct http_exchange *exchange, const struct http_request *request)
 {
 	struct gateway *gateway = self;
+	bool wants_json = api_framing_wants_json(request->path, http_request_header(exchange, "Accept"));
 	struct api_request parsed;
 	struct api_error error;
 
 	if (!check_limits(gateway, request, &error)) {
 		refuse(exchange, request, &error);
 	} else if (is_get(request)) {
-		inspections_add(gateway->inspections, request->path, exchange);
+		inspections_add(gateway->inspections, request->path, wants_json, exchange);
 	} else if (api_request_read(request->path, request->body, &parsed, &error) &&
 		check_permission(gateway, &parsed, &error) && check_waiting(gateway, &parsed, &error)) {
+		if (wants_json)
+			api_request_select_json(&parsed);
 		task_runner_add(&gateway->runner, exchange, &parsed, handlers[parsed.action]);
 	} else {
 		api_request_fini(&parsed);
 		refuse(exchange, request, &error);
 	}
+}
+
+void routes_on_done(void *self, const struct http_request *request, const struct http_outcome *outcome)
+{
+	struct gateway *gateway = self;
+
+	if (is_health_check(request))
+		return;
+	monitor_add_response(&gateway->runner.monitor, outcome);
+	if (gateway->settings.logs_requests)
+		monitor_log(request, outcome);
 }

@@ -24,5 +24,6 @@ struct gateway {
 /* The callbacks of http_server_options, whose `self` is the gateway. */
 void routes_on_head(void *self, struct http_exchange *exchange, const struct http_request *request);
 void routes_on_body(void *self, struct http_exchange *exchange, const struct http_request *request);
+void routes_on_done(void *self, const struct http_request *request, const struct http_outcome *outcome);
 
 #endif

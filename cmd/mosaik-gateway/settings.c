@@ -15,6 +15,7 @@ static const struct option_row rows[] = {
 	{0, "read-only", OPTION_FLAG, FIELD(read_only, bool), NULL, NULL, "refuse writes, claims and locks"},
 	{0, "plaintext", OPTION_FLAG, FIELD(plaintext, bool), NULL, NULL, "allow an address other than loopback, without TLS"},
 	{0, "max-requests", OPTION_POSITIVE, FIELD(requests_max, uint64_t), "N", NULL, "allow N open requests (default 2048)"},
+	{0, "log-requests", OPTION_FLAG, FIELD(logs_requests, bool), NULL, NULL, "log each request on stderr"},
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", NULL, "use only stores with this key; repeatable"},
 	{.name = NULL},
 };

@@ -55,7 +55,7 @@ static void send_error(struct http_exchange *exchange, const struct api_error *e
 		http_write(exchange, buffer_bytes(&line));
 		http_abort(exchange);
 	} else {
-		http_respond(exchange, error->status, API_ERROR_TYPE, buffer_bytes(&line));
+		http_respond(exchange, error->status, API_ERROR_TYPE API_CHARSET, buffer_bytes(&line));
 	}
 	buffer_fini(&line);
 }
@@ -75,27 +75,77 @@ static void add_version(const struct task *task)
 	http_add_header(task->exchange, "Mosaik-Version", text);
 }
 
-void task_stream(struct task *task)
+static void send_output(struct task *task)
 {
 	if (!http_has_begun(task->exchange)) {
 		add_version(task);
-		http_begin(task->exchange, 200, TASK_LINES_TYPE);
+		http_begin(task->exchange, 200, api_framing_type(task->framer.framing));
 	}
 	http_write(task->exchange, buffer_bytes(&task->output));
 	buffer_fini(&task->output);
+}
+
+void task_stream(struct task *task)
+{
+	api_framing_convert(&task->framer, &task->output);
+	send_output(task);
+}
+
+static bool hold_output(struct task *task)
+{
+	api_framing_convert(&task->framer, &task->output);
+	enum http_excess excess = http_hold(task->exchange, buffer_bytes(&task->output));
+
+	buffer_clear(&task->output);
+	if (excess == HTTP_BODY_TOO_LARGE)
+		return api_fail(&task->error, 400, "too-large",
+			"the response exceeds the limit of %zu bytes for HTTP/1.0; request less, "
+			"or use HTTP/1.1 (in nginx: proxy_http_version 1.1)",
+			HTTP_HELD_MAX);
+	return excess == HTTP_WITHIN_LIMITS ||
+		api_fail(&task->error, 503, "busy", "the unsent responses exceed the limit of %zu bytes", HTTP_BUFFERED_MAX);
+}
+
+bool task_send_page(struct task *task)
+{
+	if (http_has_chunks(task->exchange)) {
+		task_stream(task);
+	} else if (!hold_output(task)) {
+		task_finish(task);
+		return false;
+	}
+	task_extend(task);
+	return http_has_room(task->exchange);
+}
+
+bool task_next_page(struct task *task)
+{
+	if (!task_is_unwanted(task))
+		return task_send_page(task);
+	task_finish(task);
+	return false;
 }
 
 void task_respond(struct task *task)
 {
 	if (!task->exchange)
 		return;
+	if (!api_request_waits(&task->request))
+		monitor_add_duration(&task->runner->monitor, task_now(task) - task->received_at);
+	if (task->error.status == 0 && !task->request.writes && !http_has_chunks(task->exchange) &&
+		!http_has_begun(task->exchange))
+		(void)hold_output(task); /* the limits also apply to the last page */
 	if (task->error.status == 0) {
-		task_stream(task);
+		api_framing_convert(&task->framer, &task->output);
+		api_framing_end(&task->framer, &task->output);
+		send_output(task);
 		http_end(task->exchange);
 	} else if ((task->error.status == 404 || task->error.status == 409) && !http_has_begun(task->exchange)) {
 		add_version(task);
 		send_error(task->exchange, &task->error, task->effect, buffer_bytes(&task->output));
 	} else {
+		if (task->framer.lines > 0 && http_has_begun(task->exchange))
+			http_write(task->exchange, bytes_of_text("\n"));
 		task_refuse(task->exchange, &task->error, task->effect);
 	}
 	task->exchange = NULL;
@@ -130,6 +180,12 @@ void task_fail(struct task *task, enum error reason)
 	task_finish(task);
 }
 
+void task_fail_snapshot(struct task *task)
+{
+	api_fail(&task->error, 503, "busy", "the replica has failed or did not keep the snapshot; repeat the request");
+	task_finish(task);
+}
+
 static bool explain_stop(struct task *task)
 {
 	return api_fail(&task->error, 503, "stopping", "the gateway is stopping");
@@ -151,6 +207,11 @@ void task_put_lease(struct task *task, const struct api_handle *lease, msec unti
 	api_handle_put(&task->request, lease, &task->output);
 	json_put_number(&task->output, "token", lease->number);
 	json_put_number(&task->output, "valid_ms", (uint64_t)(until - task->received_at));
+}
+
+void task_put_count(struct task *task, uint64_t count)
+{
+	verb_show_count(&(struct verb_call){.options = &(struct verb_options){.form = VERB_JSON}}, count, &task->output);
 }
 
 /* ---- calls ---- */
@@ -247,7 +308,7 @@ static enum channel_use use_of(const struct api_request *request)
 	if (request->kind == API_LOCK || request->action == API_DO_WATCH || api_request_needs_snapshot(request))
 		return CHANNEL_PRIVATE;
 	if (request->member[API_WAIT].number > 0)
-		return CHANNEL_CLAIMS;
+		return request->writes ? CHANNEL_CLAIMS : CHANNEL_TAILS;
 	return request->writes ? CHANNEL_WRITES : CHANNEL_READS;
 }
 
@@ -272,7 +333,9 @@ void task_hand_over(struct task *task, const struct task_handler *handler)
 	free_state(task);
 	task->handler = handler;
 	task->state = memory_new(handler->size);
-	handler->start(task);
+	if (handler->start)
+		handler->start(task);
+	task_wake_at(task, 0);
 }
 
 void task_runner_add(struct task_runner *runner, struct http_exchange *exchange, struct api_request *request,
@@ -285,6 +348,8 @@ void task_runner_add(struct task_runner *runner, struct http_exchange *exchange,
 		.handler = handler,
 		.state = memory_new(handler->size),
 		.request = *request,
+		.handle.length = (msec)request->member[API_LEASE_TTL].number,
+		.framer.framing = request->framing,
 		.exchange = exchange,
 		.user = {.wake = on_channel, .on_fact = on_fact},
 		.effect = request->writes ? API_NOT_APPLIED : API_READS_ONLY};

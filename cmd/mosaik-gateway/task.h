@@ -9,15 +9,14 @@
 #include "core/base/queue.h"
 #include "cmd/mosaik-gateway/api_handle.h"
 #include "cmd/mosaik-gateway/channel.h"
-#include "io/runtime/http_server.h"
-
-#define TASK_LINES_TYPE "application/x-ndjson"
+#include "cmd/mosaik-gateway/monitor.h"
 
 struct task;
 
 struct task_runner {
 	struct channel_pool channels;
 	struct lock_peers *lock_peers;
+	struct monitor monitor;
 	msec timeout; /* of a request, apart from its `wait` */
 	bool is_stopping;
 	struct list tasks;
@@ -42,7 +41,7 @@ struct task {
 	void *state;
 	enum { TASK_CONNECTING, TASK_RUNNING, TASK_OVER } phase;
 	struct api_request request;
-	struct api_handle handle; /* the request's lease or cursor */
+	struct api_handle handle; /* the request's lease or cursor; for a new lease, its length */
 	struct buffer handle_storage;
 	struct http_exchange *exchange; /* NULL: the response has ended */
 	struct channel_user user;
@@ -50,6 +49,7 @@ struct task {
 	msec deadline; /* of connecting and of calls */
 	struct buffer command; /* for the next call; emptied at its answer */
 	struct buffer output; /* JSON lines. With an error of status 404 or 409, they become its member "found" */
+	struct api_framer framer;
 	bool shows_version; /* `position` is the version of the store, for a header of the response */
 	uint64_t position; /* of the last answer */
 	struct api_error error;
@@ -93,9 +93,14 @@ bool task_is_unwanted(struct task *task);
 void task_explain(struct task *task, enum error reason);
 /* Appends the members of a lease that lasts until this time. */
 void task_put_lease(struct task *task, const struct api_handle *lease, msec until);
+void task_put_count(struct task *task, uint64_t count); /* appends a line */
 void task_stream(struct task *task); /* sends task.output as a part of the response */
+/* The same for a response that ends. Returns false if the task has finished, or must wait until the caller has room. */
+bool task_send_page(struct task *task);
+bool task_next_page(struct task *task); /* the same, but finishes a task that is unwanted */
 void task_respond(struct task *task); /* ends the response with task.output or task.error, unless it has ended */
 void task_finish(struct task *task); /* responds; only `fini` follows */
 void task_fail(struct task *task, enum error reason); /* explains and finishes */
+void task_fail_snapshot(struct task *task); /* the same if two pages have different versions */
 
 #endif

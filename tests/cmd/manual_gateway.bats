@@ -48,6 +48,9 @@ has_waiter() { [ "$(mosaik-group locks -o waiters)" = 1 ]; }
 	printf 'del a\nput b 2\n' | mosaik-map txn conf
 	tcp_gateway "$address"
 	eventually grep -qx "{'b': '2'}" config.out
+	run -1 grep -x '{}' config.out
+	printf '\xff' | mosaik-map put conf b -
+	eventually grep -qxF "{'b': b'\\xff'}" config.out
 
 	sed -n '/^# backup\.py$/,/^```$/{/^```/!p}' "${page%/*}/mosaik-collections.7.md" >backup.py
 	eventually python3 backup.py

@@ -32,9 +32,11 @@ static bool encode(const struct api_request *request, enum type type, struct buf
 	if (request->member[API_LEASE].name || request->member[API_CURSOR].name)
 		return api_handle_read(request, out, &handle, error);
 	if (request->action == API_DO_TXN)
-		return api_operands_transaction(request, &shape, out, error);
+		return api_operands_steps(request, &shape, out, error);
 	if (request->action == API_DO_APPEND)
 		return api_operands_records(request, out, error);
+	if (request->action == API_DO_BATCH)
+		return (request->verb ? api_operands_prefix : api_operands_keys)(request, &shape, out, error);
 	if (!request->verb)
 		return true;
 	is_valid = api_operands_read(request, &shape, &operands, error);
@@ -66,6 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!api_request_read(path, bytes_of(data + body_at, size - body_at), &request, &error) ||
 		!encode(&request, (enum type)(data[0] % TYPES), &out, &error))
 		check_refusal(&error);
+	(void)api_framing_wants_json(path, field);
 	ASSERT(!api_guard_admits(&(struct id){{1}}, &(struct api_caller){.authorization = field}, &error));
 	if (!api_guard_admits(&(struct id){{0}}, &(struct api_caller){.host = field}, &error))
 		check_refusal(&error);

@@ -60,16 +60,18 @@ struct http_exchange {
 	struct http_server *server;
 	struct http_connection *connection; /* NULL: closed */
 	enum { HTTP_RECEIVING, HTTP_PENDING, HTTP_SENDING, HTTP_ENDED, HTTP_ABORTED } phase;
-	bool is_accepted;
+	bool is_accepted, has_chunks;
+	bool is_unheard; /* the response is an error for a client that had left */
 	struct http_request request;
 	struct buffer body;
 	size_t received; /* bytes of the body, including discarded ones */
 	size_t charged; /* to body_bytes. The owner keeps what it has parsed, so this lasts as long as the exchange */
-	uint64_t polled_until; /* msec of the loop */
+	uint64_t began_at, polled_until; /* msec of the loop */
 	unsigned status;
 	struct buffer headers; /* names and values, each with its NUL */
 	struct buffer output;
 	size_t sent; /* bytes of `output` */
+	uint64_t flushed; /* bytes before `output` */
 	void (*wake)(void *owner);
 	void *owner;
 };
@@ -91,14 +93,20 @@ static bool has_ended(const struct http_exchange *exchange)
 	return exchange->phase == HTTP_ENDED || exchange->phase == HTTP_ABORTED;
 }
 
+static void drop_output(struct http_exchange *exchange)
+{
+	exchange->server->output_bytes -= exchange->output.size;
+	exchange->sent = 0;
+	buffer_fini(&exchange->output);
+}
+
 static void free_exchange(struct http_exchange *exchange)
 {
 	exchange->server->accepted -= exchange->is_accepted;
 	exchange->server->body_bytes -= exchange->charged;
-	exchange->server->output_bytes -= exchange->output.size;
 	buffer_fini(&exchange->body);
 	buffer_fini(&exchange->headers);
-	buffer_fini(&exchange->output);
+	drop_output(exchange);
 	memory_free(exchange);
 }
 
@@ -143,7 +151,27 @@ bool http_is_abandoned(const struct http_exchange *exchange)
 
 bool http_has_room(const struct http_exchange *exchange)
 {
-	return exchange->output.size < (exchange->server->output_bytes < HTTP_BUFFERED_MAX ? UNSENT_MAX : SMALL_SIZE);
+	return !http_has_begun(exchange) ||
+		exchange->output.size < (exchange->server->output_bytes < HTTP_BUFFERED_MAX ? UNSENT_MAX : SMALL_SIZE);
+}
+
+bool http_has_chunks(const struct http_exchange *exchange)
+{
+	return exchange->has_chunks;
+}
+
+enum http_excess http_hold(struct http_exchange *exchange, struct bytes data)
+{
+	size_t size = exchange->output.size + data.size;
+
+	ASSERT(!http_has_begun(exchange));
+	if (size > HTTP_HELD_MAX)
+		return HTTP_BODY_TOO_LARGE;
+	if (size > SMALL_SIZE && exchange->server->output_bytes >= HTTP_BUFFERED_MAX)
+		return HTTP_BUFFERS_FULL;
+	buffer_append(&exchange->output, data);
+	exchange->server->output_bytes += data.size;
+	return HTTP_WITHIN_LIMITS;
 }
 
 void http_add_header(struct http_exchange *exchange, const char *name, const char *value)
@@ -157,6 +185,7 @@ void http_begin(struct http_exchange *exchange, unsigned status, const char *con
 {
 	http_add_header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE, content_type);
 	exchange->status = status;
+	exchange->is_unheard = status >= MHD_HTTP_BAD_REQUEST && http_is_abandoned(exchange);
 	exchange->phase = HTTP_SENDING;
 	resume(exchange);
 }
@@ -195,6 +224,7 @@ void http_abort(struct http_exchange *exchange)
 
 void http_respond(struct http_exchange *exchange, unsigned status, const char *content_type, struct bytes body)
 {
+	drop_output(exchange);
 	http_begin(exchange, status, content_type);
 	http_write(exchange, body);
 	http_end(exchange);
@@ -218,9 +248,8 @@ static ssize_t read_output(void *self, uint64_t position, char *out, size_t room
 	memcpy(out, exchange->output.data + exchange->sent, size);
 	exchange->sent += size;
 	if (exchange->sent == exchange->output.size) {
-		exchange->server->output_bytes -= exchange->output.size;
-		exchange->sent = 0;
-		buffer_fini(&exchange->output);
+		exchange->flushed += exchange->sent;
+		drop_output(exchange);
 		wake_owner(exchange);
 	}
 	return (ssize_t)size;
@@ -235,6 +264,8 @@ static enum MHD_Result queue_response(struct http_exchange *exchange)
 
 	if (!response)
 		return MHD_NO;
+	if (exchange->phase != HTTP_ENDED) /* nginx would wait for a full buffer */
+		(void)MHD_add_response_header(response, "X-Accel-Buffering", "no");
 	for (size_t at = 0; at < exchange->headers.size;) {
 		const char *name = (const char *)exchange->headers.data + at, *value = name + strlen(name) + 1;
 
@@ -310,12 +341,14 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 	struct http_exchange *exchange = *state;
 	size_t size = *upload_size;
 
-	(void)version;
 	if (!exchange || exchange->phase != HTTP_PENDING)
 		schedule(server);
 	if (!exchange) {
 		*state = exchange = memory_new(sizeof *exchange);
-		*exchange = (struct http_exchange){.server = server, .request = {.method = method, .path = path}};
+		*exchange = (struct http_exchange){.server = server,
+			.has_chunks = strcmp(version, MHD_HTTP_VERSION_1_0) != 0,
+			.began_at = uv_now(server->options.loop),
+			.request = {.method = method, .path = path}};
 		exchange->connection = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 		exchange->connection->exchange = exchange;
 		return exchange->connection->is_displaced ? MHD_NO : receive_head(exchange);
@@ -329,6 +362,7 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 		exchange->polled_until = uv_now(server->options.loop) + POLL_TIME;
 		exchange->request.body = buffer_bytes(&exchange->body);
 		server->options.on_body(server->options.self, exchange, &exchange->request);
+		exchange->request.body = bytes_of(NULL, 0);
 		buffer_fini(&exchange->body);
 	}
 	if (http_has_begun(exchange))
@@ -348,6 +382,10 @@ static void on_completed(void *self, struct MHD_Connection *handle, void **state
 	if (!exchange)
 		return;
 	*state = NULL;
+	if (server->options.on_done)
+		server->options.on_done(server->options.self, &exchange->request,
+			&(struct http_outcome){exchange->is_unheard ? 0 : exchange->status,
+				exchange->flushed + exchange->output.size, uv_now(server->options.loop) - exchange->began_at});
 	if (exchange->is_accepted)
 		list_append(&server->idle, &exchange->connection->place);
 	exchange->connection->exchange = NULL;

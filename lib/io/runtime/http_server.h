@@ -12,6 +12,7 @@
 #include "core/base/error.h"
 
 #define HTTP_BUFFERED_MAX ((size_t)256 << 20) /* bytes in the request bodies of all exchanges; the same for unsent output */
+#define HTTP_HELD_MAX ((size_t)64 << 20) /* bytes of one response, for http_hold */
 
 struct uv_loop_s;
 struct http_server;
@@ -28,6 +29,12 @@ struct http_request { /* borrowed during a callback */
 	struct bytes body; /* empty in on_head */
 };
 
+struct http_outcome {
+	unsigned status; /* 0: the client left before the response began */
+	uint64_t bytes; /* of the response's body */
+	uint64_t elapsed; /* msec since the head arrived */
+};
+
 struct http_server_options {
 	struct uv_loop_s *loop;
 	struct address at; /* TCP address; port 0: the system picks one */
@@ -39,6 +46,8 @@ struct http_server_options {
 	/* Called before the body is read. Unless it ends the exchange, that is accepted, and on_body follows. */
 	void (*on_head)(void *self, struct http_exchange *exchange, const struct http_request *request);
 	void (*on_body)(void *self, struct http_exchange *exchange, const struct http_request *request);
+	/* The response was sent, or the connection has closed. The request has no body any more. May be NULL. */
+	void (*on_done)(void *self, const struct http_request *request, const struct http_outcome *outcome);
 	void *self;
 };
 
@@ -55,6 +64,11 @@ const char *http_request_header(const struct http_exchange *exchange, const char
 void http_watch(struct http_exchange *exchange, void (*wake)(void *owner), void *owner);
 bool http_is_abandoned(const struct http_exchange *exchange); /* the client has closed at least its sending side */
 bool http_has_room(const struct http_exchange *exchange); /* false: the owner should write no more until it is woken */
+
+/* HTTP/1.0 has no chunks, so its clients detect a truncation only if the response has a length; see http_hold. */
+bool http_has_chunks(const struct http_exchange *exchange);
+/* Before http_begin: adds a part of the body, unless that would exceed a limit. http_respond discards these parts. */
+MUST_CHECK enum http_excess http_hold(struct http_exchange *exchange, struct bytes data);
 
 /* All arguments are copied. Headers precede http_begin. A response that ends before the loop runs is not chunked. */
 void http_add_header(struct http_exchange *exchange, const char *name, const char *value);

@@ -36,6 +36,10 @@ static void invalid_requests_name_their_cause(void **state)
 		{"/v1/lock/l/acquire", "{\"wait\":\"inf\"}", "0 to 600000 ms"},
 		{"/v1/map/m/txn", "{\"steps\":[{\"op\":\"del\",\"key\":\"k\"},{\"op\":\"has\",\"key\":\"k\"}]}",
 			"steps[1]: conditions"},
+		{"/v1/lock/l/acquire", "{\"ttl\":0.5}", "1000 to 3600000 ms"},
+		{"/v1/map/m/del", "{\"keys\":[\"a\"],\"prefix\":\"a\"}", "cannot be combined"},
+		{"/v1/pqueue/q/ls", "{\"taken\":true,\"failed\":true}", "cannot be combined"},
+		{"/v1/pqueue/q/retry", "", "is required"},
 		{"/v1/pqueue/r/ack", "{" LEASE "}", "does not belong to 'r'"},
 	};
 
@@ -51,7 +55,7 @@ static void invalid_requests_name_their_cause(void **state)
 		if (is_read && request.verb)
 			assert_false(api_operands_read(&request, &shape, &operands, &error));
 		else if (is_read && request.action == API_DO_TXN)
-			assert_false(api_operands_transaction(&request, &shape, &out, &error));
+			assert_false(api_operands_steps(&request, &shape, &out, &error));
 		else if (is_read)
 			assert_false(api_handle_read(&request, &out, &(struct api_handle){0}, &error));
 		if (error.status != 400 || !strstr(error.detail, cases[i][2]))
@@ -71,7 +75,7 @@ static void a_lease_keeps_its_format(void **state)
 
 	(void)state;
 	assert_true(api_request_read("/v1/pqueue/q/ack", bytes_of_text("{" LEASE "}"), &request, &error));
-	api_handle_put(&request, &(struct api_handle){{{1}}, 2, 3, bytes_of_text("k")}, &text);
+	api_handle_put(&request, &(struct api_handle){{{1}}, 2, 3, bytes_of_text("k"), 0}, &text);
 	buffer_append(&text, bytes_of("", 1));
 	assert_string_equal(text.data, LEASE);
 	assert_true(api_handle_read(&request, &storage, &read, &error));
@@ -101,11 +105,25 @@ static void only_local_hosts_need_no_token(void **state)
 	}
 }
 
+static void only_json_alone_selects_one_value(void **state)
+{
+	static const char *const lines[] = {NULL, "", "*/*", "application/json, text/plain, */*", "application/json-seq"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+		assert_false(api_framing_wants_json("/v1/map/m.json/ls", lines[i]));
+		assert_true(api_framing_wants_json("/v1/map/m/ls.json", lines[i]));
+	}
+	assert_true(api_framing_wants_json("/v1/map/m/ls", "application/json"));
+	assert_true(api_framing_wants_json("/v1/map/m/ls", "Application/JSON; charset=utf-8"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(invalid_requests_name_their_cause),
 		cmocka_unit_test(a_lease_keeps_its_format),
+		cmocka_unit_test(only_json_alone_selects_one_value),
 		cmocka_unit_test(only_local_hosts_need_no_token),
 	};
 

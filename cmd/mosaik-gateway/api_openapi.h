@@ -1,0 +1,11 @@
+/*
+ * api_openapi.h - the OpenAPI 3.0 document of the gateway.
+ */
+#ifndef CMD_GATEWAY_API_OPENAPI_H
+#define CMD_GATEWAY_API_OPENAPI_H
+
+#include "core/base/bytes.h"
+
+void api_openapi_put(struct buffer *out); /* fills an empty buffer */
+
+#endif

@@ -1,0 +1,151 @@
+/*
+ * api_route.c - see api_route.h.
+ */
+#include "cmd/mosaik-gateway/api_route.h"
+
+#include <string.h>
+
+#include "cmd/shared/options/options.h"
+
+#define ROUTES_MAX 32 /* of one kind */
+#define WATCH_OPTIONS (API_BIT(API_INITIAL) | API_BIT(API_CURSOR))
+#define PUBLISHER_OPTIONS (API_BIT(API_PUBLISHER) | API_BIT(API_NUMBER) | API_BIT(API_AFTER))
+#define FILTERS (API_BIT(API_KEY) | API_BIT(API_PREFIX))
+#define RANGE_OPTIONS (API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_COUNT) | API_BIT(API_RUN))
+#define LEASE_OPTIONS (API_BIT(API_WAIT) | API_BIT(API_LEASE_TTL))
+#define WATCH_SUMMARY "Stream the changes, one per line, without end."
+#define RENEW_SUMMARY "Extend a lease by its length."
+
+/* The routes that verbs.h lacks. */
+static const struct api_extra {
+	const char *kinds, *name;
+	enum api_action action;
+	enum api_answer answer;
+	struct api_form form;
+	const char *summary;
+} extras[] = {
+	{"map", "txn", API_DO_TXN, API_GIVES_DONE, {API_BIT(API_STEPS), API_BIT(API_TTL) | API_BIT(API_REVISIONS)},
+		"Apply the steps atomically. Conditions come first."},
+	{"map", "watch", API_DO_WATCH, API_GIVES_CHANGES, {0, WATCH_OPTIONS | FILTERS | API_BIT(API_REVISIONS)}, WATCH_SUMMARY},
+	{"set", "watch", API_DO_WATCH, API_GIVES_CHANGES, {0, WATCH_OPTIONS | FILTERS}, WATCH_SUMMARY},
+	{"vec cell once", "watch", API_DO_WATCH, API_GIVES_CHANGES, {0, WATCH_OPTIONS}, WATCH_SUMMARY},
+	{"pqueue", "watch", API_DO_WATCH, API_GIVES_CHANGES, {0, WATCH_OPTIONS | FILTERS | API_BIT(API_OUTCOMES)},
+		WATCH_SUMMARY},
+	{"pqueue", "claim", API_DO_CLAIM, API_GIVES_CLAIM, {0, LEASE_OPTIONS | API_BIT(API_MAX) | API_BIT(API_RETRY)},
+		"Take a job under a lease."},
+	{"pqueue", "renew", API_DO_RENEW_JOB, API_GIVES_LEASE, {API_BIT(API_LEASE), 0}, RENEW_SUMMARY},
+	{"pqueue", "ack", API_DO_ACK, API_GIVES_DONE, {API_BIT(API_LEASE), 0}, "Remove a claimed job."},
+	{"pqueue", "fail", API_DO_FAIL, API_GIVES_DONE, {API_BIT(API_LEASE), API_BIT(API_STATUS)},
+		"Return a claimed job, and count the attempt."},
+	{"pqueue", "retry", API_DO_BATCH, API_GIVES_COUNT, {0, API_BIT(API_KEY) | API_BIT(API_KEYS) | API_BIT(API_ALL)},
+		"Requeue failed jobs."},
+	{"lock", "acquire", API_DO_ACQUIRE, API_GIVES_LEASE, {0, LEASE_OPTIONS}, "Take the lock under a lease."},
+	{"lock", "renew", API_DO_RENEW_LOCK, API_GIVES_LEASE, {API_BIT(API_LEASE), 0}, RENEW_SUMMARY},
+	{"lock", "release", API_DO_RELEASE, API_GIVES_DONE, {API_BIT(API_LEASE), 0}, "Release the lock."},
+	{"stream", "append", API_DO_APPEND, API_GIVES_APPEND, {0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | PUBLISHER_OPTIONS},
+		"Commit records."},
+	{"stream", "read", API_DO_READ, API_GIVES_RECORDS, {0, RANGE_OPTIONS | API_BIT(API_WAIT)}, "Read a range of records."},
+	{"stream", "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the retained offsets."},
+};
+
+/* The options of the command line that a request can have too. */
+static const char *const option_of[API_MEMBERS] = {
+	[API_FROM] = "from",
+	[API_ABSENT] = "absent",
+	[API_TO] = "to",
+	[API_DELETE] = "delete",
+	[API_BY] = "by",
+	[API_PREFIX] = "prefix",
+	[API_TTL] = "ttl",
+	[API_DELAY] = "delay",
+	[API_IF_ABSENT] = "if-absent",
+	[API_NO_EVICT] = "no-evict",
+	[API_MAX] = "max",
+	[API_DESC] = "desc",
+	[API_TAKEN] = "taken",
+	[API_FAILED] = "failed",
+	[API_IF_REVISION] = "if-revision",
+	[API_REVISIONS] = "revisions",
+};
+
+enum api_member api_operand_member(const struct verb *verb, size_t position)
+{
+	switch (verb->spec[position]) {
+	case 'k':
+		return API_KEY;
+	case 'v':
+		return API_VALUE;
+	case 'p':
+		return API_PRIORITY;
+	case 'r':
+		return API_RANGE;
+	default:
+		if (strcmp(verb->row.name, "truncate") == 0)
+			return API_LENGTH;
+		return position == 0 ? API_INDEX : API_OTHER;
+	}
+}
+
+const char *api_kind_name(unsigned kind)
+{
+	return kind == API_LOCK ? "lock" : kind == API_STREAM ? "stream" : collection_kind_name(kind);
+}
+
+static struct api_form form_of(const struct verb *verb)
+{
+	struct api_form form = {0, 0};
+
+	for (size_t i = 0; verb->spec[i] != '\0'; i++)
+		form.required |= API_BIT(api_operand_member(verb, i));
+	if (verb->repeats)
+		form = (struct api_form){.optional = form.required | API_BIT(api_operand_member(verb, 0) + 1)};
+	for (unsigned member = 0; member < API_MEMBERS; member++)
+		if (option_of[member] && options_has_word(verb->row.options, option_of[member]))
+			form.optional |= API_BIT(member);
+	return form;
+}
+
+static enum api_answer answer_of(unsigned kind, const struct verb *verb)
+{
+	if (verb_is_list(verb))
+		return kind == COLLECTION_PQUEUE ? API_GIVES_JOBS : API_GIVES_ENTRIES;
+	if (verb_is_push(verb))
+		return API_GIVES_PUSH;
+	switch ((int)verb->shown) {
+	case SHOWN_NOTHING:
+		return API_GIVES_DONE;
+	case SHOWN_COUNT:
+		return API_GIVES_COUNT;
+	case SHOWN_TTL:
+		return API_GIVES_TTL;
+	default:
+		return verb->repeats ? API_GIVES_LOOKUP : API_GIVES_ENTRY;
+	}
+}
+
+static void list_routes(unsigned kind, struct api_route out[ROUTES_MAX])
+{
+	const struct verb *verb;
+	size_t count = 0;
+
+	while (kind < COLLECTION_KINDS && (verb = verb_list(kind, count)) != NULL) {
+		enum api_action action = verb_is_list(verb) ? API_DO_LIST : verb->next ? API_DO_UPDATE : API_DO_VERB;
+
+		out[count++] = (struct api_route){verb->row.name, action, answer_of(kind, verb), form_of(verb), NULL, verb};
+		ASSERT(count < ROUTES_MAX);
+	}
+	for (const struct api_extra *row = extras; row < extras + sizeof extras / sizeof *extras; row++) {
+		if (options_has_word(row->kinds, api_kind_name(kind)))
+			out[count++] = (struct api_route){row->name, row->action, row->answer, row->form, row->summary, NULL};
+		ASSERT(count < ROUTES_MAX);
+	}
+}
+
+const struct api_route *api_routes(unsigned kind)
+{
+	static struct api_route routes[API_KINDS][ROUTES_MAX];
+
+	if (!routes[kind][0].name)
+		list_routes(kind, routes[kind]);
+	return routes[kind];
+}

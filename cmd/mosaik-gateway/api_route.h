@@ -1,0 +1,69 @@
+/*
+ * api_route.h - the table of the POST routes, from which requests are parsed and the OpenAPI document is generated.
+ */
+#ifndef CMD_GATEWAY_API_ROUTE_H
+#define CMD_GATEWAY_API_ROUTE_H
+
+#include "cmd/shared/verbs/verbs.h"
+#include "cmd/mosaik-gateway/api_body.h"
+
+/* The kinds of route continue after those of collections. */
+#define API_LOCK COLLECTION_KINDS
+#define API_STREAM (COLLECTION_KINDS + 1)
+#define API_KINDS (COLLECTION_KINDS + 2)
+
+enum api_action {
+	API_DO_VERB, /* a verb of verbs.h, unless another action applies */
+	API_DO_LIST,
+	API_DO_UPDATE,
+	API_DO_LIST_JOBS, /* `ls` or `len` of taken or failed jobs */
+	API_DO_BATCH, /* `retry`, or a removal by prefix */
+	API_DO_TXN,
+	API_DO_WATCH,
+	API_DO_CLAIM,
+	API_DO_RENEW_JOB,
+	API_DO_ACK,
+	API_DO_FAIL,
+	API_DO_ACQUIRE,
+	API_DO_RENEW_LOCK,
+	API_DO_RELEASE,
+	API_DO_APPEND,
+	API_DO_READ,
+	API_DO_INFO,
+	API_ACTIONS
+};
+
+/* The objects of a successful response; api_schema.c lists their members. */
+enum api_answer {
+	API_GIVES_DONE,
+	API_GIVES_ENTRY,
+	API_GIVES_LOOKUP, /* one entry, or several */
+	API_GIVES_COUNT,
+	API_GIVES_TTL,
+	API_GIVES_PUSH,
+	API_GIVES_CLAIM,
+	API_GIVES_LEASE,
+	API_GIVES_APPEND,
+	API_GIVES_INFO,
+	API_GIVES_CHANGES, /* without end */
+	API_GIVES_ENTRIES, /* this and the following are lists */
+	API_GIVES_JOBS,
+	API_GIVES_RECORDS,
+	API_ANSWERS
+};
+
+struct api_route {
+	const char *name; /* of the verb */
+	enum api_action action;
+	enum api_answer answer;
+	struct api_form form;
+	const char *summary; /* NULL: none */
+	const struct verb *verb; /* NULL: it is no request of verbs.h */
+};
+
+const char *api_kind_name(unsigned kind);
+const struct api_route *api_routes(unsigned kind); /* static; ends with a row without a name */
+/* Returns the member for the operand at this position of verb.spec. If the verb repeats, the next member is its array. */
+enum api_member api_operand_member(const struct verb *verb, size_t position);
+
+#endif

@@ -1,0 +1,222 @@
+/*
+ * api_schema.c - see api_schema.h.
+ */
+#include "cmd/mosaik-gateway/api_schema.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/shared/formats/json_put.h"
+#include "cmd/shared/options/options.h"
+
+#define NAME_SIZE 64
+#define ENTRY "index priority key value revision"
+#define LEASE "lease token valid_ms"
+
+/* The members of responses by their type. All others are whole numbers. */
+#define DATA_MEMBERS "priority key value evicted host data"
+#define TEXT_MEMBERS "op lease cursor error detail applied"
+#define FLAG_MEMBERS "omitted last"
+#define NULLABLE_MEMBERS "ttl_ms status failed_at"
+
+static const struct api_object {
+	const char *name; /* NULL: the answer is a list of "Entry" */
+	const char *required, *optional;
+} answers[API_ANSWERS] = {
+	[API_GIVES_DONE] = {"Done", "", "count revision"},
+	[API_GIVES_ENTRY] = {"Entry", "", ENTRY},
+	[API_GIVES_LOOKUP] = {"Lookup", "", ENTRY " found"},
+	[API_GIVES_COUNT] = {"Count", "count", ""},
+	[API_GIVES_TTL] = {"Lifetime", "ttl_ms", ""},
+	[API_GIVES_PUSH] = {"Pushed", "", "key evicted"},
+	[API_GIVES_CLAIM] = {"Claim", LEASE " try", "priority key value"},
+	[API_GIVES_LEASE] = {"Lease", LEASE, ""},
+	[API_GIVES_APPEND] = {"Appended", "added next", "offset number"},
+	[API_GIVES_INFO] = {"StreamInfo", "first next run run_first", ""},
+	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
+	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at"},
+	[API_GIVES_RECORDS] = {"StreamRecord", "run produced seq", "data"},
+};
+
+static const struct api_object others[] = {
+	{"Problem", "status error detail", "applied found"},
+	{"Found", "", ENTRY " op omitted offset added next number"},
+	{"Step", "op", "key value revision"},
+};
+
+void api_schema_put_reference(const char *member, const char *name, struct buffer *out)
+{
+	char target[2 * NAME_SIZE];
+
+	snprintf(target, sizeof target, "#/components/schemas/%s", name);
+	json_put_open(out, member, '{');
+	json_put_text(out, "$ref", target);
+	json_put_close(out, "}");
+}
+
+/* type: NULL for a key, value or priority. */
+static void open_schema(const char *name, const char *type, struct buffer *out)
+{
+	json_put_open(out, name, '{');
+	json_put_text(out, type ? "type" : "description", type ? type : "Of the store's type; a string by default.");
+	if (type && strcmp(type, "integer") == 0)
+		json_put_text(out, "format", "int64");
+	else if (type && strcmp(type, "number") == 0)
+		json_put_text(out, "format", "double");
+}
+
+static void put_nullable(struct buffer *out)
+{
+	json_put_raw(out, "nullable", bytes_of_text("true"));
+}
+
+/* Unless an optional array is nullable, some generated clients send an empty one. */
+static void put_typed(const char *name, const char *type, bool is_array, struct buffer *out)
+{
+	if (is_array) {
+		open_schema(name, "array", out);
+		put_nullable(out);
+	}
+	open_schema(is_array ? "items" : name, type, out);
+	json_put_close(out, is_array ? "}}" : "}");
+}
+
+static void put_data(const char *name, bool is_array, struct buffer *out)
+{
+	char base64[2 * NAME_SIZE];
+
+	snprintf(base64, sizeof base64, "%s_b64", name);
+	put_typed(name, NULL, is_array, out);
+	put_typed(base64, "string", is_array, out);
+}
+
+static void put_list(const char *name, const char *element, struct buffer *out)
+{
+	open_schema(name, "array", out);
+	api_schema_put_reference("items", element, out);
+	json_put_close(out, "}");
+}
+
+/* Closes the properties and their object. required: the elements of that array, which must not be empty; taken. */
+static void close_object(struct buffer *required, struct buffer *out)
+{
+	json_put_close(out, "}");
+	if (required->size > 0) {
+		json_put_open(out, "required", '[');
+		buffer_append(out, buffer_bytes(required));
+		json_put_close(out, "]");
+	}
+	json_put_close(out, "}");
+	buffer_fini(required);
+}
+
+/* ---- requests ---- */
+
+static void put_bounded(const struct api_rule *rule, struct buffer *out)
+{
+	uint64_t unit = rule->syntax == SYNTAX_DURATION ? 1000 : 1;
+
+	open_schema(rule->name, unit > 1 ? "number" : "integer", out);
+	if (unit > 1)
+		json_put_text(out, "description", "Seconds.");
+	json_put_number(out, "minimum", rule->least / unit);
+	if (rule->most <= INT32_MAX)
+		json_put_number(out, "maximum", rule->most / unit);
+	json_put_close(out, "}");
+}
+
+static void put_operand(enum api_member member, struct buffer *out)
+{
+	const struct api_rule *rule = api_body_rule(member);
+
+	if (rule->syntax <= SYNTAX_DATA_ARRAY)
+		put_data(rule->name, rule->syntax == SYNTAX_DATA_ARRAY, out);
+	else if (member == API_STEPS)
+		put_list(rule->name, "Step", out);
+	else if (rule->syntax == SYNTAX_ARRAY)
+		put_typed(rule->name, "integer", true, out);
+	else if (rule->syntax == SYNTAX_TEXT || rule->syntax == SYNTAX_FLAG)
+		put_typed(rule->name, rule->syntax == SYNTAX_TEXT ? "string" : "boolean", false, out);
+	else
+		put_bounded(rule, out);
+}
+
+/* Data is never listed as required, because its base64 form can replace it. */
+void api_schema_put_request(const char *name, struct api_form form, struct buffer *out)
+{
+	struct buffer required = {0};
+
+	open_schema(name, "object", out);
+	json_put_raw(out, "additionalProperties", bytes_of_text("false"));
+	json_put_open(out, "properties", '{');
+	for (unsigned member = 0; member < API_MEMBERS; member++) {
+		if ((form.required | form.optional) & API_BIT(member))
+			put_operand(member, out);
+		if ((form.required & API_BIT(member)) && api_body_rule(member)->syntax > SYNTAX_DATA_ARRAY)
+			json_put_text(&required, NULL, api_body_rule(member)->name);
+	}
+	close_object(&required, out);
+}
+
+/* ---- responses ---- */
+
+static void put_member(const struct api_object *object, const char *name, struct buffer *out)
+{
+	if (options_has_word(DATA_MEMBERS, name)) {
+		put_data(name, false, out);
+	} else if (strcmp(name, "found") == 0) {
+		put_list(name, object == &answers[API_GIVES_LOOKUP] ? "Entry" : "Found", out);
+	} else if (options_has_word(TEXT_MEMBERS, name)) {
+		open_schema(name, "string", out);
+		if (strcmp(object->name, "Step") == 0)
+			json_put_text(out, "description", "One of: " API_STEP_OPS);
+		json_put_close(out, "}");
+	} else {
+		open_schema(name, options_has_word(FLAG_MEMBERS, name) ? "boolean" : "integer", out);
+		if (options_has_word(NULLABLE_MEMBERS, name))
+			put_nullable(out);
+		json_put_close(out, "}");
+	}
+}
+
+static bool next_word(const char **words, char out[NAME_SIZE])
+{
+	size_t size = strcspn(*words, " ");
+
+	snprintf(out, NAME_SIZE, "%.*s", (int)size, *words);
+	*words += size + strspn(*words + size, " ");
+	return size > 0;
+}
+
+static void put_object(const struct api_object *object, struct buffer *out)
+{
+	struct buffer required = {0};
+	char name[NAME_SIZE];
+
+	open_schema(object->name, "object", out);
+	json_put_open(out, "properties", '{');
+	for (const char *rest = object->required; next_word(&rest, name);) {
+		put_member(object, name, out);
+		json_put_text(&required, NULL, name);
+	}
+	for (const char *rest = object->optional; next_word(&rest, name);)
+		put_member(object, name, out);
+	close_object(&required, out);
+}
+
+void api_schema_put_shared(struct buffer *out)
+{
+	for (size_t i = 0; i < API_ANSWERS; i++)
+		if (answers[i].name)
+			put_object(&answers[i], out);
+	for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+		put_object(&others[i], out);
+}
+
+void api_schema_put_answer(enum api_answer answer, struct buffer *out)
+{
+	if (answer >= API_GIVES_ENTRIES)
+		put_list("schema", answers[answer].name ? answers[answer].name : "Entry", out);
+	else
+		api_schema_put_reference("schema", answers[answer].name, out);
+}

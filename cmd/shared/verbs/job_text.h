@@ -1,0 +1,12 @@
+/*
+ * job_text.h - a taken or failed job as JSON.
+ */
+#ifndef CMD_JOB_TEXT_H
+#define CMD_JOB_TEXT_H
+
+#include "cmd/shared/verbs/collection_pages.h"
+
+/* Appends one line. Call it from pages->entry. */
+void job_text_put(const struct collection_pages *pages, const struct bytes part[PARTS], struct buffer *output);
+
+#endif

@@ -1,0 +1,125 @@
+#!/usr/bin/env bats
+# mosaik-gateway: its OpenAPI document, monitoring, reads that wait, and leases of a chosen length.
+# tests/run: sanitized
+load helper
+load collections
+load gateway
+
+has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; }
+
+@test "the OpenAPI document is valid, and describes the responses of every route" {
+	[ -d /usr/share/openapi-specification ] && /usr/bin/python3 -c 'import jsonschema' ||
+		skip "needs openapi-specification and python3-jsonschema"
+	daemon {map,set,vec,cell,once}' s' 'pqueue s --capacity 2' 'stream s --keep 1G'
+	tcp_gateway
+	/usr/bin/python3 -B "$BATS_TEST_DIRNAME/gateway_openapi.py"
+}
+
+@test "Accept selects one JSON value, and errors name the allowed methods and the right kind" {
+	daemon 'map docs' 'pqueue jobs'
+	gateway g
+	get 200 map/docs/put -d '{"key":"a","key_b64":null,"value":"b"}' -H 'Accept: application/json'
+	[ "$reply" = '{}' ]
+	get 200 map/docs/keys -d '' -i -H 'Accept: application/json, text/plain, */*'
+	[[ $reply == *'application/x-ndjson; charset=utf-8'*$'\n{"key":"a"}' ]]
+	get 405 map/docs/del -X DELETE -i
+	[[ $reply == *'Allow: POST'* ]]
+	get 405 status -X PUT -i
+	[[ $reply == *'Allow: GET, HEAD'* ]]
+	post 503 map/jobs/len '' "*did you mean 'pqueue jobs*"
+	seq -f $'x%g\tv' 4100 | mosaik-map load docs
+	post 200 map/docs/del '{"prefix":"x"}' '{"count":4100}'
+	post 200 map/docs/len '' '{"count":1}'
+}
+
+@test "numbers match in any spelling, and a watch marks the end of a transaction" {
+	daemon 'map m -T str:json'
+	gateway g
+	post 200 map/m/put '{"key":"a","value":[1.0]}'
+	post 200 map/m/cas '{"key":"a","from":[1],"to":2.0}' ''
+	post_later map/m/watch '' >all
+	post_later map/m/watch '{"key":"a","revisions":true}' >one
+	eventually test -s all -a -s one
+	post 200 map/m/txn '{"steps":[{"op":"is","key":"a","value":2},{"op":"put","key":"a","value":3},{"op":"put","key":"ab","value":4}]}' ''
+	eventually grep -q '"value":4,"last":true' all
+	grep -q '"value":3,"cursor"' all
+	eventually grep -q '"value":3,"revision":[0-9]*,"last":true' one
+}
+
+@test "the health check needs no token, and follows the network" {
+	(umask 077 && printf %032d 0 >token)
+	gateway g --token-file token
+	get 401 ../metrics
+	get 503 ../health
+	daemon
+	eventually get 200 ../health
+	[ "$reply" = '{"status":"ok"}' ]
+	kill -STOP "$pid_daemon"
+	eventually get 503 ../health
+	kill -CONT "$pid_daemon"
+	eventually get 200 ../health
+}
+
+@test "a read waits for a record, also across a restart; metrics and the log show it" {
+	daemon 'stream s --keep 1G'
+	gateway g --log-requests --max-requests 1
+	post_later stream/s/read '{"wait":600}'
+	eventually has_metric 'open_requests 1'
+	get 200 ../health
+	kill "$pid"
+	eventually has_metric 'requests_total{code="499"} 1'
+	post_later stream/s/read '{"wait":600,"count":1}' >record
+	reader=$pid
+	eventually has_metric 'open_requests 1'
+	crash daemon
+	daemon 'stream s --keep 1G'
+	seq 2 | mosaik-produce --replicated s
+	wait "$reader"
+	[ "$(jq -r .data record)" = 1 ]
+	eventually grep -q "POST /v1/stream/s/read status=200 bytes=$(wc -c <record) ms=" g.err
+	run -1 grep health g.err
+	post 200 stream/s/info
+	has_metric 'request_seconds_count 1'
+	! command -v promtool || promtool check metrics <<<"$reply"
+}
+
+@test "a long lease outlasts a later one of the default length, and a short one ends first" {
+	daemon 'pqueue q'
+	gateway g
+	printf '1,a,x\n2,b,x\n3,c,x\n' | mosaik-pqueue load q
+	post 200 lock/long/acquire '{"wait":600,"ttl":"1h"}' '*"valid_ms":3??????}'
+	lock=$(lease_of "$reply")
+	post 200 pqueue/q/claim '{"ttl":"1h"}' '*"key":"a"*"valid_ms":3??????}'
+	job=$(lease_of "$reply")
+	post 200 lock/long/renew "$lock" '*"valid_ms":3??????}'
+	post 200 pqueue/q/renew "$job" '*"valid_ms":3600000}'
+	post 200 lock/default/acquire
+	post 200 pqueue/q/claim '' '*"key":"b"*'
+	post 200 pqueue/q/claim '{"ttl":1}' '*"key":"c"*'
+	post 200 pqueue/q/claim '{"wait":600,"ttl":600,"max":true}' '*"key":"c"*"try":2*'
+	post 200 pqueue/q/claim '{"wait":600}' '*"key":"b"*'
+	post 200 lock/default/acquire '{"wait":600}'
+	post 409 lock/long/acquire
+	post 200 lock/long/release "$lock"
+	post 200 lock/long/acquire
+	post 200 pqueue/q/ack "$job"
+}
+
+@test "a chosen length waits for the end of an upgrade, and its refusal holds nothing" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-1.tar.gz"
+	use_sample_network stored
+	ready mosaik-bootstrap -q -b "$(free_address)" --data closed --config conf >/dev/null
+	gateway g
+	post 500 pqueue/q/claim '{"wait":600,"ttl":60}' '*"older-member"*end-upgrade*"applied":"no"*'
+	post 200 pqueue/q/claim '{"wait":600}' '*"try":1,*'
+	post 500 lock/l/acquire '{"wait":600,"ttl":"1h"}' '*"older-member"*'
+	post 200 lock/l/acquire '{"wait":600}'
+}
+
+@test "stored leases of a chosen length open" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/leases-1.tar.gz" --no-same-owner
+	use_sample_network stored
+	daemon 'pqueue q'
+	gateway g
+	post 200 pqueue/q/renew "$(lease_of "$(<job)")" '*"valid_ms":3600000}'
+}

@@ -183,7 +183,8 @@ static void check_inbox(const struct produce_settings *settings)
 	if (actions + settings->follow > 1)
 		usage_error("--enqueue, --follow, --rewind and --delete-group exclude each other");
 	if (actions + settings->follow > 0 && !settings->data)
-		usage_error("--enqueue, --follow, --rewind and --delete-group need --data DIR");
+		usage_error("--enqueue, --follow, --rewind and --delete-group need --data DIR%s",
+			settings->follow ? "; to follow a log, use --data DIR --file FILE" : "");
 	if (actions > 0 && (settings->collect || settings->tee))
 		usage_error("--collect and --tee do not work with --enqueue, --rewind or --delete-group");
 	if (actions > 0 && !settings->enqueue && settings->message)

@@ -23,6 +23,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises '| wc -l' consume s --count
 	run -64 mosaik map incr -n demo m k 5
 	[ "${lines[1]}" = 'try: mosaik-map incr -h' ]
+	advises 'lower case' map SET m k v
+	advises 'map put' set color blue
+	advises 'sh -c' group lock cron -c true
+	advises '--file' produce -n demo --follow app.log s
 	advises '--by -1' map decr m k
 	advises '--last N' consume -10 s
 	advises 'mosaik key network' map get m k

@@ -23,7 +23,7 @@ static const struct habit verb_habits[] = {
 	{"mosaik", "send cp recv receive", "'mosaik produce -F raw STREAM <FILE' and 'mosaik consume -e -F raw STREAM >COPY'"},
 	{"mosaik mosaik-stream", "produce send pub publish write append",
 		"'mosaik produce STREAM', with -F raw for a file, or --replicated for a replicated stream"},
-	{"mosaik mosaik-stream", "consume recv receive sub subscribe read cat", "'mosaik consume STREAM'"},
+	{"mosaik mosaik-stream", "consume recv receive sub subscribe read cat view", "'mosaik consume STREAM'"},
 	{"mosaik", "ship follow logs", "'mosaik produce --data DIR --file FILE STREAM'"},
 	{"mosaik mosaik-stream mosaik-catalog mosaik-node", "ls list nodes hosts topics stores",
 		"'mosaik catalog peers', 'streams' or 'groups'; 'mosaik map ls STORE' lists a map"},
@@ -39,6 +39,10 @@ static const struct habit verb_habits[] = {
 		"'mosaik map incr STORE KEY' or 'mosaik map len STORE'" ONCE_SERVED("map")},
 	{"mosaik mosaik-map", "decr dec decrement", "'mosaik map incr STORE KEY --by -1'"},
 	{"mosaik-stream", "len count size wc", COUNT_RECORDS ", or 'info' for a replicated stream"},
+	{"mosaik-stream", "add", "'serve' to create a stream, or 'mosaik produce --replicated STREAM' to publish"},
+	{"mosaik mosaik-map", "exists", "'mosaik map has STORE KEY'"},
+	{"mosaik mosaik-map", "expire setex", "'mosaik map put STORE KEY VALUE --ttl DUR'"},
+	{"mosaik mosaik-map", "setnx", "'mosaik map cas STORE KEY --absent --to VALUE'"},
 	{"mosaik-pqueue", "put enqueue submit", "'add' or 'push'"},
 	{"mosaik-pqueue", "pop run worker consume", "'work STORE -- CMD' to run the jobs"},
 	{"mosaik-map mosaik-vec mosaik-set mosaik-pqueue", "list", "'ls'"},
@@ -55,6 +59,8 @@ static const struct habit option_habits[] = {
 	{"mosaik-consume", "--offset --since --from-beginning --all", "--from begin, --from OFFSET or --from -10m"},
 	{"mosaik-consume", "-g -G --group --queue", "--as NAME"},
 	{"mosaik-produce", "-f", "--data DIR --file FILE to follow a log, or -F raw <FILE to send a file"},
+	{"mosaik-consume mosaik-produce", "-C -P --topic --subject", "only the name of the stream, as an operand"},
+	{"mosaik-group", "-x -e --exclusive", "'lock NAME -- CMD', which is exclusive"},
 	{"mosaik-group", "--nonblock --nb --no-wait --nowait", "--try"},
 	{.words = NULL},
 };
@@ -109,6 +115,10 @@ void suggest_verb(const struct command *command, const char *noun, const char *w
 		usage_error("unknown %s '%s'; it is a verb of another program: 'mosaik %s %s'", noun, word, home, word);
 	if (near.best)
 		usage_error("unknown %s '%s'; did you mean '%s'?", noun, word, near.best);
+	if (word[strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == '\0')
+		usage_error("unknown %s '%s'; write it in lower case", noun, word);
+	if (strcmp(command->name, "mosaik-set") == 0)
+		usage_error("unknown %s '%s'; to set a key, use 'mosaik map put STORE KEY VALUE'", noun, word);
 }
 
 void suggest_option(const struct command *command, const char *option)
@@ -118,7 +128,10 @@ void suggest_option(const struct command *command, const char *option)
 
 void suggest_value(const struct command *command, const char *name, const char *value)
 {
-	if (strcmp(command->name, "mosaik-consume") == 0 && strcmp(name, "count") == 0 &&
-		(!value || !strchr("-0123456789", *value)))
+	if (strcmp(name, "count") != 0 || (value && strchr("-0123456789", *value)))
+		return;
+	if (strcmp(command->name, "mosaik-group") == 0)
+		usage_error("--count needs a number; for the -c of flock, use 'lock NAME -- sh -c CMD'");
+	if (strcmp(command->name, "mosaik-consume") == 0)
 		usage_error("--count needs a number, and reads that many records; to count them, use " COUNT_RECORDS);
 }

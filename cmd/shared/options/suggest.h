@@ -11,7 +11,7 @@
 void suggest_verb(const struct command *command, const char *noun, const char *word);
 /* The same for an option of another tool, with its dashes. */
 void suggest_option(const struct command *command, const char *option);
-/* The same for an option that takes no value in another tool. name: its long one. value: NULL if it is missing. */
+/* The same for an option that has another meaning in another tool. name: its long one. value: NULL if it is missing. */
 void suggest_value(const struct command *command, const char *name, const char *value);
 
 #endif

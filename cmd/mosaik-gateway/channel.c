@@ -88,7 +88,7 @@ static void start_client(struct channel *channel)
 	group_client_init(&channel->client, &channel->fetch, &options);
 	memory_wipe(&options.key, sizeof options.key);
 	if (channel->use == CHANNEL_CLAIMS || channel->use == CHANNEL_TAILS)
-		group_client_follow(&channel->client, writes ? FOLLOW_CHANGES : FOLLOW_LOG, 0, bytes_of(NULL, 0));
+		group_client_follow(&channel->client, writes ? FOLLOW_CHANGES : FOLLOW_STATUS, 0, bytes_of(NULL, 0));
 	channel_touch(channel);
 }
 

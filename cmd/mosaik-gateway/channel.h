@@ -16,7 +16,7 @@ enum channel_use {
 	CHANNEL_READS, /* shared */
 	CHANNEL_WRITES, /* shared; that of a collection has a session */
 	CHANNEL_CLAIMS, /* the same, and it follows the store's changes */
-	CHANNEL_TAILS, /* shared; it follows the log of a stream */
+	CHANNEL_TAILS, /* shared; it follows the status of a stream, which changes with each batch */
 	CHANNEL_PRIVATE /* for a snapshot or a follow, of which a link has only one */
 };
 

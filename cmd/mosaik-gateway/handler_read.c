@@ -2,7 +2,7 @@
  * handler_read.c - `info` and `read` of a replicated stream. The next page is read when the caller has room for it.
  *
  * `recover` and `restore` start a new run, which uses offsets again. So the runs are checked at each new member.
- * A read with `wait` repeats `info` after each new log entry, until there is a record.
+ * A read with `wait` repeats `info` after each change of the replica's status, until there is a record.
  */
 #include <inttypes.h>
 
@@ -13,7 +13,7 @@
 #include "streams/replica/stream_query.h"
 
 #define RETRY_DELAY 100 /* msec */
-#define POLL_INTERVAL 1000 /* msec; a replica that has lost its leader reports no entries */
+#define POLL_INTERVAL 1000 /* msec; a frozen replica reports no changes */
 
 struct read_task {
 	enum { READ_INFO, READ_WAITING, READ_RECORDS, READ_RETRY } phase;

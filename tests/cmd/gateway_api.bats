@@ -116,10 +116,13 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 	post 200 lock/l/acquire '{"wait":600}'
 }
 
-@test "stored leases of a chosen length open" {
+@test "stored leases of a chosen length open, and a recovery waits for the lock's" {
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/leases-1.tar.gz" --no-same-owner
 	use_sample_network stored
 	daemon 'pqueue q'
 	gateway g
 	post 200 pqueue/q/renew "$(lease_of "$(<job)")" '*"valid_ms":3600000}'
+	crash daemon
+	run -0 mosaik-group recover --locks --data data --from-survivors
+	[[ $output == *'grants no lock for 36'??' s'* ]]
 }

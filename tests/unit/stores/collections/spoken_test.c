@@ -322,6 +322,8 @@ static void say_gated(void)
 	pqueue_tag_holder(&take.holder, YIELD_ALL);
 	lease_claim(&said, &take, false);
 	say("claim of a tagged holder");
+	pqueue_renew_for(&said, bytes_of_text("k"), &(struct id){{0}}, 60000);
+	say("pqueue renew for");
 }
 
 static void every_command_is_said_as_ever(void **state)

@@ -41,7 +41,8 @@ static void on_long_line(struct file_input *input, const struct follower_notice 
 void file_input_dismiss(struct file_input *input, uint64_t count)
 {
 	input->gaps.count -= count;
-	if (input->gaps.count != input->gaps.stored && journal_label_write_gaps(&input->label, input->gaps.count) == 0)
+	if (input->gaps.count != input->gaps.stored &&
+		journal_label_write_number(&input->label, "gaps", input->gaps.count) == 0)
 		input->gaps.stored = input->gaps.count;
 }
 
@@ -55,66 +56,45 @@ static void count_gap(struct file_input *input, const struct follower_notice *no
 		file_input_dismiss(input, 0);
 }
 
+/* The warnings that only need the path in front. */
+static const char *const text_after_path[] = {
+	[FOLLOWER_COMPRESSED] = "is compressed and is not read, as only intact rotated .gz files are; "
+				"if its lines are missing, unpack it into --enqueue",
+	[FOLLOWER_UNMATCHED] = "may be a rotated file or another log, and is not read; to read it, match it with --file",
+	[FOLLOWER_UNANCHORED] = "was empty or unread at the last stop, so a deleted rotated copy would not be noticed",
+	[FOLLOWER_ASSUMED] = "is read as a rotated file because of its name and time alone, as are later ones beside it; "
+			     "if it is another program's, --exclude its directory, and look for the real copy",
+	[FOLLOWER_UTF16] = "is UTF-16, and is sent without conversion, so its records are not lines of text; "
+			   "write the log in UTF-8, or pipe it through 'iconv -f UTF-16'",
+	[FOLLOWER_REWRITTEN] = "was replaced and is read from its start: any lines that it kept are sent again",
+};
+
 static void on_notice(void *listener, const struct follower_notice *notice)
 {
 	struct file_input *input = listener;
 
 	if (follower_notice_is_gap(on_long[input->settings->on_long], notice))
 		count_gap(input, notice);
-	switch (notice->kind) {
-	case FOLLOWER_NO_MATCH:
+	if (notice->kind == FOLLOWER_LONG_LINE)
+		on_long_line(input, notice);
+	else if (notice->kind == FOLLOWER_NO_MATCH)
 		warn("no regular file matches '%s'; waiting for one", notice->path);
-		break;
-	case FOLLOWER_UNREADABLE:
+	else if (notice->kind == FOLLOWER_UNREADABLE)
 		warn("cannot read '%s': %s; trying again", notice->path, strerror(notice->error));
-		break;
-	case FOLLOWER_COMPRESSED:
-		warn("'%s' is compressed and is not read, as only intact rotated .gz files are; "
-		     "if its lines are missing, unpack it into --enqueue",
-			notice->path);
-		break;
-	case FOLLOWER_VANISHED:
+	else if (notice->kind == FOLLOWER_VANISHED)
 		warn("'%s' was deleted, compressed, moved away or linked to another file: any lines after byte %" PRIu64
 		     " were not read, nor any later file that went the same way; a replacement is read from its start",
 			notice->path, notice->offset);
-		break;
-	case FOLLOWER_TRUNCATED:
+	else if (notice->kind == FOLLOWER_TRUNCATED)
 		warn("'%s' was truncated or rewritten, and has no readable copy: any old lines after byte %" PRIu64
 		     " were not read, and any that it kept are sent again",
 			notice->path, notice->offset);
-		break;
-	case FOLLOWER_UNMATCHED:
-		warn("'%s' may be a rotated file or another log, and is not read; to read it, match it with --file",
-			notice->path);
-		break;
-	case FOLLOWER_UNANCHORED:
-		warn("'%s' was empty or unread at the last stop, so a rotated copy that has since been deleted "
-		     "or moved far away would not be noticed",
-			notice->path);
-		break;
-	case FOLLOWER_UNVERIFIED:
+	else if (notice->kind == FOLLOWER_UNVERIFIED)
 		warn("a rotation of '%s' left no readable copy: any lines that were rotated away "
 		     "while this producer was stopped or paused were not read",
 			notice->path);
-		break;
-	case FOLLOWER_ASSUMED:
-		warn("'%s' is read as a rotated file because of its name and time alone, as are later ones beside it; "
-		     "if it is another program's, any copy of the log in a distant olddir is not read; "
-		     "--exclude with a directory prevents such a guess",
-			notice->path);
-		break;
-	case FOLLOWER_REWRITTEN:
-		warn("'%s' was replaced and is read from its start: any lines that it kept are sent again", notice->path);
-		break;
-	case FOLLOWER_UTF16:
-		warn("'%s' is UTF-16, and is sent without conversion, so its records are not lines of text; "
-		     "write the log in UTF-8, or pipe it through 'iconv -f UTF-16'",
-			notice->path);
-		break;
-	case FOLLOWER_LONG_LINE:
-		on_long_line(listener, notice);
-		break;
-	}
+	else
+		warn("'%s' %s", notice->path, text_after_path[notice->kind]);
 }
 
 /* ---- opening ---- */
@@ -195,7 +175,7 @@ void file_input_open(struct file_input *input, struct journal_label label)
 		settings_compile_join(settings, &input->join);
 	input->files = watched_files_open(runtime_loop(input->runtime), &input->follower);
 	input->label = label;
-	input->gaps.count = input->gaps.stored = journal_label_read_gaps(&label);
+	input->gaps.count = input->gaps.stored = journal_label_read_number(&label, "gaps");
 	exclude_own_files(input, &label.journal);
 	struct follower_options options = {.ops = &watched_files_ops,
 		.files = input->files,

@@ -260,7 +260,7 @@ static void store_first_run(struct publication *self)
 	struct journal_label label = spool_label(self->settings, self->stream);
 
 	self->first_run = self->forwarder.appender.first_run;
-	journal_label_write_first_run(&label, self->first_run);
+	(void)journal_label_write_number(&label, "first-run", self->first_run);
 }
 
 static void turn(struct publication *self, msec now)
@@ -392,7 +392,7 @@ static void open_forwarder(struct publication *self, msec now)
 			&self->files);
 		struct journal_label label = spool_label(settings, self->stream);
 
-		options.first_run = self->first_run = journal_label_read_first_run(&label);
+		options.first_run = self->first_run = journal_label_read_number(&label, "first-run");
 		for (size_t i = 0; i < found.runs; i++)
 			self->run[i] = (struct stream_run){found.run[i].number, found.run[i].first};
 		options.past = (struct past){.first = found.first,

@@ -200,8 +200,7 @@ static void take_over(const struct directory_scan *scan, struct followed *archiv
 	/* Without content to compare, only an older archive shows that no generation has expired in between. */
 	bool is_first = strcmp(old->path, old->origin) == 0 && !follower_has_other_generation(follower, old);
 	if (old->position.offset == 0 && !lists_archive(scan, old->origin, 0, old->position.modified))
-		follower->options.notify(follower->options.listener,
-			&(struct follower_notice){is_first ? FOLLOWER_UNANCHORED : FOLLOWER_UNVERIFIED, .path = old->origin});
+		follower_notify(follower, is_first ? FOLLOWER_UNANCHORED : FOLLOWER_UNVERIFIED, old->origin);
 	if (old->position.offset > archive->facts.size)
 		old->position = follower_end_of(follower, archive);
 	old->id = 0;

@@ -213,12 +213,10 @@ bool follower_only_repeats(struct follower *follower, msec now, const struct fol
 bool follower_skip_repeated(struct follower *follower, msec now, const struct followed *file, struct file_position *start);
 
 /* follower_missed.c */
+void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path);
 bool follower_has_other_generation(const struct follower *follower, const struct followed *file); /* a stored one */
-void follower_check_chain(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
-void follower_check_gap(const struct follower *follower, const struct followed *file); /* after the files are placed */
+void follower_check_gap(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
 void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);
-void follower_check_interval(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
-void follower_check_numbers(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
 void follower_check_rewrite(const struct follower *follower, const struct followed *old); /* no file continues `old` */
 void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name);
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);

@@ -7,7 +7,7 @@
 #define INTERVAL_MIN 60000000000 /* nanoseconds; a program may need some time to create its log again */
 #define EMPTY_GZIP_SIZE 20 /* bytes */
 
-static void notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
+void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path)
 {
 	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, .path = path});
 }
@@ -93,7 +93,7 @@ void follower_check_archive(const struct directory_scan *scan, const struct list
 		is_missed = is_missed || !has_known_source(follower, archive, origin);
 	}
 	if (is_missed)
-		notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
+		follower_notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));
 }
 
 /* If a file of the log got a name of an unknown style, such as app.log.Monday, its neighbours may be later generations. */
@@ -110,7 +110,7 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 		if (rotated_name_derives(listed->path, file->origin) ||
 			(strcmp(rotated_name_extension(listed->path), rotated_name_extension(file->path)) == 0 &&
 				follower_lies_between(scan, file, &listed->facts))) {
-			notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+			follower_notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 			return;
 		}
 	}
@@ -134,7 +134,7 @@ void follower_check_unproven(const struct directory_scan *scan, const struct sca
 	for (size_t i = 0; i < follower->files; i++)
 		if (strcmp(follower->file[i]->path, name->origin) == 0) /* so that it is reported once */
 			follower->file[i]->archived = u64_max(follower->file[i]->archived, listed->facts.modified);
-	notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+	follower_notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 }
 
 /* sed -i and rsync write the new file before they delete the old one. */
@@ -145,7 +145,7 @@ void follower_check_rewrite(const struct follower *follower, const struct follow
 
 		if (file->state == FOLLOWED_NEW && file->facts.size > 0 && strcmp(file->path, old->path) == 0 &&
 			file->facts.born <= old->facts.changed && file->archived < old->position.modified)
-			notify(follower, FOLLOWER_REWRITTEN, file->path);
+			follower_notify(follower, FOLLOWER_REWRITTEN, file->path);
 	}
 }
 
@@ -191,7 +191,7 @@ static bool lacks_next_date(const struct directory_scan *scan, const struct foll
 }
 
 /* Only after a stop or pause, because a rotation in progress leaves a number unused for a moment. */
-void follower_check_numbers(const struct directory_scan *scan, const struct followed *file)
+static bool lacks_next_name(const struct directory_scan *scan, const struct followed *file)
 {
 	const struct follower *follower = scan->follower;
 	bool is_new = file->id > scan->last_id; /* a new olddir takes up to three scans */
@@ -200,16 +200,15 @@ void follower_check_numbers(const struct directory_scan *scan, const struct foll
 
 	if (!is_due || file->state != FOLLOWED_OPEN || file->is_finished || !follower_is_rotated(file) ||
 		!follower_matches(follower->known.item, scan->known, file->origin))
-		return;
+		return false;
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *next = follower->file[i];
 
 		if (next->id > file->id && next->id <= scan->last_id && !follower_is_separated(next) &&
 			strcmp(next->origin, file->origin) == 0)
-			return;
+			return false;
 	}
-	if (lacks_next_number(scan, file) || lacks_next_date(scan, file))
-		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
+	return lacks_next_number(scan, file) || lacks_next_date(scan, file);
 }
 
 /* No scan saw the time between the log's removal and the creation of its present file, so other files may have had the name. */
@@ -229,31 +228,22 @@ static bool has_gap_after(const struct follower *follower, const struct followed
 	return false;
 }
 
-void follower_check_gap(const struct follower *follower, const struct followed *file)
-{
-	if (has_gap_after(follower, file))
-		notify(follower, FOLLOWER_UNVERIFIED, file->path);
-}
-
 /* After a stop with rotations, the present log must directly follow one of them. Otherwise a file went to an unknown place. */
-void follower_check_interval(const struct directory_scan *scan, const struct followed *file)
+static bool has_late_successor(const struct directory_scan *scan, const struct followed *file)
 {
-	const struct follower *follower = scan->follower;
-
-	if (follower->scans != 1 || file->rotation_scan != 1)
-		return;
+	if (scan->follower->scans != 1 || file->rotation_scan != 1)
+		return false;
 	const struct file_facts *live = follower_facts_at(scan, file->origin);
 	uint64_t rotated = file->facts.changed;
 
 	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
 		if (name->origin && strcmp(name->origin, file->origin) == 0)
 			rotated = u64_max(rotated, name->listed.facts.changed);
-	if (live && live->born > rotated + INTERVAL_MIN)
-		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
+	return live && live->born > rotated + INTERVAL_MIN;
 }
 
 /* Rotation deletes the oldest files first. If no known generation is left before a new one, unknown ones may be gone too. */
-void follower_check_chain(const struct directory_scan *scan, const struct followed *file)
+static bool lacks_predecessor(const struct directory_scan *scan, const struct followed *file)
 {
 	const struct follower *follower = scan->follower;
 	bool has_lost_link = false;
@@ -261,7 +251,7 @@ void follower_check_chain(const struct directory_scan *scan, const struct follow
 
 	if (file->id <= scan->last_id || file->position.offset > 0 || file->facts.size == 0 ||
 		strcmp(file->path, file->origin) == 0)
-		return;
+		return false;
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *older = follower->file[i];
 		bool is_listed = older->handle >= 0 && older->role != NAME_NONE;
@@ -269,17 +259,23 @@ void follower_check_chain(const struct directory_scan *scan, const struct follow
 		if (older->id == 0 || older->id >= file->id || strcmp(older->origin, file->origin) != 0)
 			continue;
 		if ((is_listed && follower_is_rotated(older)) || (follower_is_sought(older) && !older->is_finished))
-			return;
+			return false;
 		if (has_gap_after(follower, older))
-			return;
+			return false;
 		has_lost_link |= !is_listed && older->state != FOLLOWED_GONE;
 		known_until = u64_max(known_until, older->position.modified);
 	}
 	for (const struct scanned_name *name = scan->name; has_lost_link && name < scan->name + scan->names; name++)
 		if (name->origin && strcmp(name->origin, file->origin) == 0 && name->listed.facts.modified <= known_until)
-			return;
-	if (has_lost_link)
-		notify(follower, FOLLOWER_UNVERIFIED, file->origin);
+			return false;
+	return has_lost_link;
+}
+
+void follower_check_gap(const struct directory_scan *scan, const struct followed *file)
+{
+	if (has_gap_after(scan->follower, file) || has_late_successor(scan, file) || lacks_next_name(scan, file) ||
+		lacks_predecessor(scan, file))
+		follower_notify(scan->follower, FOLLOWER_UNVERIFIED, file->origin);
 }
 
 static bool was_truncated_without_copy(const struct follower *follower, const struct followed *file)
@@ -316,9 +312,9 @@ void follower_check_unread(const struct directory_scan *scan, struct followed *f
 	} else if (follower->scans == 1 && file->facts.modified > file->position.modified) {
 		/* An empty log that was copied to an unknown place and truncated looks like one that has only grown. */
 		if (was_truncated_without_copy(follower, file))
-			notify(follower, FOLLOWER_UNVERIFIED, file->path);
+			follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
 		else if (!follower_is_rotated(file) && file->id <= scan->last_id &&
 			!follower_has_other_generation(follower, file) && follower_newest_archive(scan, file->origin) == 0)
-			notify(follower, FOLLOWER_UNANCHORED, file->path);
+			follower_notify(follower, FOLLOWER_UNANCHORED, file->path);
 	}
 }

@@ -281,23 +281,12 @@ static enum origin_evidence weigh_lifetime(const struct directory_scan *scan, co
 												    : EVIDENCE_WEAK;
 }
 
-static bool has_new_archive_beside(const struct directory_scan *scan, const char *log)
-{
-	uint64_t known = follower_known_until(scan, log);
-
-	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
-		if (name->origin && name->listed.facts.modified > known && strcmp(name->origin, log) == 0 &&
-			rotated_name_is_compressed(name->listed.path) && rotated_name_shares_directory(name->listed.path, log))
-			return true;
-	return false;
-}
-
 /* A position that has left the log's directory is sought by inode and content, and then shows where the later files are. */
 static enum origin_evidence weigh(const struct directory_scan *scan, const char *log, const struct listed_file *found,
 	bool is_usual_place)
 {
 	struct follower *follower = scan->follower;
-	bool may_rotate_here = !has_new_archive_beside(scan, log), was_removed = false;
+	bool may_rotate_here = follower_newest_archive(scan, log) <= follower_known_until(scan, log), was_removed = false;
 
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *file = follower->file[i];

@@ -54,7 +54,7 @@ void follower_separate(struct follower *follower, msec now, struct followed *fil
 		follower_store_file(follower, file);
 		return;
 	}
-	follower->options.notify(follower->options.listener, &(struct follower_notice){FOLLOWER_UNMATCHED, .path = file->path});
+	follower_notify(follower, FOLLOWER_UNMATCHED, file->path);
 	file->position = (struct file_position){.modified = file->facts.modified};
 	follower_close(follower, now, file, FOLLOWED_GONE);
 }

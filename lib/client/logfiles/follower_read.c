@@ -212,8 +212,7 @@ static void commit(struct follower *follower, const struct line_reading *reading
 	if (file->position.offset == 0)
 		file->begun = reading->position.modified;
 	if (file->position.offset == 0 && follower_is_utf16(bytes_of(reading->position.head, reading->position.head_size)))
-		follower->options.notify(follower->options.listener,
-			&(struct follower_notice){FOLLOWER_UTF16, .path = file->path});
+		follower_notify(follower, FOLLOWER_UTF16, file->path);
 	file->position = reading->position;
 	file->is_finished = false;
 	if (has_new_head)

@@ -140,8 +140,7 @@ void follower_place(struct follower *follower, struct followed *file, uint64_t i
 {
 	ASSERT(is_unplaced(file) && id != 0);
 	if (file->evidence == EVIDENCE_ASSUMED && position->offset == 0)
-		follower->options.notify(follower->options.listener,
-			&(struct follower_notice){FOLLOWER_ASSUMED, .path = file->path});
+		follower_notify(follower, FOLLOWER_ASSUMED, file->path);
 	file->id = id;
 	file->state = FOLLOWED_OPEN;
 	file->position = *position;

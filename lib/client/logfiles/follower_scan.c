@@ -407,12 +407,8 @@ size_t follower_scan(struct follower *follower, msec now)
 		follower_scan_by(follower, 0);
 	} else {
 		follower_place_new(&scan);
-		for (size_t i = 0; i < follower->files; i++) {
-			follower_check_gap(follower, follower->file[i]);
-			follower_check_interval(&scan, follower->file[i]);
-			follower_check_numbers(&scan, follower->file[i]);
-			follower_check_chain(&scan, follower->file[i]);
-		}
+		for (size_t i = 0; i < follower->files; i++)
+			follower_check_gap(&scan, follower->file[i]);
 		follower_retire_old(follower, now);
 		for (size_t i = 0; i < follower->options.patterns; i++)
 			check_pattern(&scan, follower->options.pattern[i]);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "disk/inotify/gzip_reader.h"
+#include "io/os/file.h"
 
 #define RESERVE 48 /* descriptors for the journal and the consumers, in addition to a quarter of the limit */
 #define OPEN_MIN 4
@@ -176,17 +177,7 @@ int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t o
 	if (cache->file[handle].gzip)
 		return gzip_reader_read(cache->file[handle].gzip, fd, offset, size, out);
 	buffer_clear(out);
-	(void)buffer_extend(out, size);
-	for (out->size = 0; out->size < size;) {
-		ssize_t got = pread(fd, out->data + out->size, size - out->size, (off_t)(offset + out->size));
-
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got <= 0)
-			return got < 0 ? errno : 0;
-		out->size += (size_t)got;
-	}
-	return 0;
+	return lseek(fd, (off_t)offset, SEEK_SET) < 0 ? errno : file_read(fd, size, out);
 }
 
 void descriptor_cache_close(struct descriptor_cache *cache, int handle)

@@ -12,8 +12,6 @@
 #include "io/os/directory.h"
 #include "io/os/file.h"
 
-#define FIRST_RUN "first-run"
-#define GAPS "gaps"
 #define PREFIX "stream."
 #define PREFIX_LENGTH (sizeof PREFIX - 1)
 
@@ -85,26 +83,6 @@ uint64_t journal_label_read_number(const struct journal_label *label, const char
 
 	journal_label_read_numbers(label, name, &value, 1);
 	return value;
-}
-
-void journal_label_write_first_run(const struct journal_label *label, uint64_t run)
-{
-	(void)journal_label_write_number(label, FIRST_RUN, run);
-}
-
-uint64_t journal_label_read_first_run(const struct journal_label *label)
-{
-	return journal_label_read_number(label, FIRST_RUN);
-}
-
-int journal_label_write_gaps(const struct journal_label *label, uint64_t count)
-{
-	return journal_label_write_number(label, GAPS, count);
-}
-
-uint64_t journal_label_read_gaps(const struct journal_label *label)
-{
-	return journal_label_read_number(label, GAPS);
 }
 
 static enum journal_use use_of(DIR *journal)

@@ -23,10 +23,6 @@ struct journal_label {
 void journal_label_write(const struct journal_label *label); /* DIR/ID must exist */
 struct journal_uses journal_label_find_uses(const struct journal_label *label);
 
-void journal_label_write_first_run(const struct journal_label *label, uint64_t run);
-uint64_t journal_label_read_first_run(const struct journal_label *label); /* 0: unknown */
-MUST_CHECK int journal_label_write_gaps(const struct journal_label *label, uint64_t count); /* returns 0 or errno */
-uint64_t journal_label_read_gaps(const struct journal_label *label);
 /* name: of the file. Writing returns 0 or errno. A file that cannot be read has the value 0. */
 int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value);
 uint64_t journal_label_read_number(const struct journal_label *label, const char *name);

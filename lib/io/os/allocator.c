@@ -17,7 +17,6 @@
 #define WORK_MIN 50  /* msec of CPU time between two trims */
 #define STEP_TIME 5 /* msec of CPU time */
 #define STEP_FREES 512 /* blocks */
-#define MISSES_MAX 16 /* blocks */
 
 /* In bytes. */
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
@@ -32,6 +31,14 @@ void allocator_tune(void)
 	mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
 	/* A thread loads a store. With an arena of its own, the loop could not reuse the memory of replaced entries. */
 	mallopt(M_ARENA_MAX, 1);
+#endif
+}
+
+/* free() would return all of the heap's free end in one call, which takes 0.3 s after a store of 2 GiB was cleared. */
+static void disable_automatic_trims(void)
+{
+#ifdef __GLIBC__
+	mallopt(M_TRIM_THRESHOLD, -1);
 #endif
 }
 
@@ -63,23 +70,21 @@ void allocator_trim_begin(struct allocator_trim *trim)
 #endif
 }
 
-/* Allocates a block and releases its pages. Returns false if the heap has no more resident, free blocks of that size. */
+/* Allocates a block and releases its pages. Returns false if the heap has no more free blocks of that size. */
 static bool release_block(struct allocator_trim *trim)
 {
+	extern char end; /* of the program's data, which the heap follows; see end(3) */
 	const size_t page = (size_t)sysconf(_SC_PAGESIZE), size = trim->block_size;
 	const void *heap_end = sbrk(0);
 	char *block = size >= 4 * page ? malloc(size) : NULL, *pages;
-	unsigned char status = 0;
 
 	if (!block)
 		return false;
 	pages = block + page - (uintptr_t)block % page;
-	(void)mincore(pages + size / 2, 1, &status);
-	trim->misses = status & 1 ? 0 : trim->misses + 1;
 	(void)madvise(pages, size - page, MADV_DONTNEED);
 	*(void **)block = (void *)trim->blocks;
 	trim->blocks = (void **)block;
-	return trim->misses < MISSES_MAX && (uintptr_t)block + size <= (uintptr_t)heap_end;
+	return (uintptr_t)block > (uintptr_t)&end && (uintptr_t)block + size <= (uintptr_t)heap_end;
 }
 
 static void release_blocks(struct allocator_trim *trim)
@@ -88,10 +93,8 @@ static void release_blocks(struct allocator_trim *trim)
 
 	for (size_t size = 0; trim->block_size >= BLOCK_MIN && size < STEP_SIZE && allocator_cpu_time() < until;) {
 		size += trim->block_size;
-		if (!release_block(trim)) {
+		if (!release_block(trim))
 			trim->block_size /= 2;
-			trim->misses = 0;
-		}
 	}
 }
 
@@ -156,6 +159,8 @@ bool allocator_should_trim(struct allocator_load *load, msec cpu_time)
 {
 	bool is_due = cpu_time - load->seen <= IDLE_MAX && cpu_time - load->trimmed >= WORK_MIN;
 
+	if (load->seen == 0)
+		disable_automatic_trims();
 	load->seen = cpu_time;
 	if (is_due)
 		load->trimmed = cpu_time;

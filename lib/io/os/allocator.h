@@ -18,13 +18,15 @@ struct allocator_load {
 };
 
 msec allocator_cpu_time(void); /* of this process */
-/* Call it about once a second. Returns true, once, when the process has become idle after work. */
+/*
+ * Call it about once a second. Returns true, once, when the process has become idle after work.
+ * From the first call on, only allocator_trim_step shrinks the heap.
+ */
 bool allocator_should_trim(struct allocator_load *load, msec cpu_time);
 
 /* Returns free pages to the kernel in steps. Zero-initialise it. */
 struct allocator_trim {
 	bool is_running;
-	size_t misses;     /* consecutive blocks that were not resident */
 	size_t block_size; /* bytes of the next block to take from the allocator */
 	void **blocks;     /* those taken, each of which starts with a pointer to the next */
 };

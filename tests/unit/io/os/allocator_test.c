@@ -20,7 +20,7 @@
 
 #define BLOCKS 20000
 #define BLOCK_SIZE 200
-#define LARGE_BLOCKS 100
+#define LARGE_BLOCKS 200
 #define LARGE_SIZE ((size_t)1000000)
 
 static void allocate_all(void *self)
@@ -69,7 +69,7 @@ static void a_trim_follows_work_once_the_process_is_idle(void **state)
 	assert_true(allocator_should_trim(&load, 1500));
 }
 
-/* Counts the blocks whose middle page is resident. */
+/* Counts the blocks whose middle page is mapped and resident. */
 static size_t count_resident(uint8_t *const *block)
 {
 	size_t count = 0;
@@ -77,39 +77,49 @@ static size_t count_resident(uint8_t *const *block)
 	for (size_t i = 0; i < LARGE_BLOCKS; i++) {
 		uint8_t *middle = block[i] + LARGE_SIZE / 2, status = 0;
 
-		assert_int_equal(mincore(middle - (uintptr_t)middle % (size_t)sysconf(_SC_PAGESIZE), 1, &status), 0);
-		count += status & 1;
+		if (mincore(middle - (uintptr_t)middle % (size_t)sysconf(_SC_PAGESIZE), 1, &status) == 0)
+			count += status & 1;
 	}
 	return count;
 }
 
-static void each_step_of_a_trim_releases_a_part_of_the_free_memory(void **state)
+/* Only the second half of the blocks is resident, as if an earlier trim had released the first. */
+static void check_trim(bool is_at_heap_end)
 {
 	struct allocator_trim trim = {0};
 	struct allocator_load load = {0};
-	uint8_t *block[LARGE_BLOCKS + 1]; /* the last one keeps the heap from shrinking */
-	size_t resident = LARGE_BLOCKS;
+	uint8_t *block[LARGE_BLOCKS + 1];
+	size_t resident = LARGE_BLOCKS / 2;
 	bool has_more;
 
-	(void)state;
 	allocator_tune();
+	assert_false(allocator_should_trim(&load, 1));
 	for (size_t i = 0; i <= LARGE_BLOCKS; i++)
-		block[i] = memset(memory_resize(NULL, LARGE_SIZE), 1, LARGE_SIZE);
-	for (size_t i = 0; i < LARGE_BLOCKS; i++)
+		block[i] = memset(memory_resize(NULL, LARGE_SIZE), 1, i < LARGE_BLOCKS / 2 ? 1 : LARGE_SIZE);
+	has_more = mallinfo2().arena >= LARGE_BLOCKS * LARGE_SIZE; /* false if a sanitizer replaces glibc's malloc */
+	for (size_t i = 0; i < LARGE_BLOCKS + (size_t)is_at_heap_end; i++)
 		memory_free(block[i]);
 	allocator_trim_begin(&trim);
-	has_more = mallinfo2().fordblks >= LARGE_BLOCKS * LARGE_SIZE; /* false if a sanitizer replaces glibc's malloc */
 	while (has_more) {
 		size_t before = resident;
 
 		has_more = allocator_trim_step(&trim, &load);
 		resident = count_resident(block);
-		assert_true(resident + LARGE_BLOCKS / 2 > before);
+		assert_true(resident + LARGE_BLOCKS / 4 > before);
 		assert_true(has_more || (resident <= 1 && load.trimmed > 0));
 	}
 	assert_null(trim.blocks);
+	if (is_at_heap_end)
+		return;
 	assert_int_equal(block[LARGE_BLOCKS][0], 1);
 	memory_free(block[LARGE_BLOCKS]);
+}
+
+static void each_step_of_a_trim_releases_a_part_of_the_free_memory(void **state)
+{
+	(void)state;
+	check_trim(false);
+	check_trim(true);
 }
 
 int main(void)

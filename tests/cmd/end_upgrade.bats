@@ -43,6 +43,11 @@ has_content() {
 	has_content
 	run -76 mosaik-consume --as g --ordered -c 1 r -- cat
 	[[ $output == *"mosaik node end-upgrade"* ]]
+	for use in 'get m k --revisions' 'watch m --revisions' 'del m k --if-revision 0'; do
+		# shellcheck disable=SC2086
+		run -76 mosaik-map $use
+		[[ $output == *"mosaik node end-upgrade"* ]]
+	done
 	eventually reminds_of 9
 	run -0 mosaik-status
 	[[ $output == *"note: "*"mosaik node end-upgrade"* ]]
@@ -52,10 +57,12 @@ has_content() {
 	reminds_of 1
 	[ "$(states -k key)" = '1 ended 8 unchanged' ]
 	[ "$(mosaik-consume --as g --ordered -c 1 r -- cat)" = kept ]
+	revision=$(mosaik-map get m k -o revision)
 	[ -z "$(notes)" ]
 	stop "$daemon"
 	mosaik-map recover m --lan --data closed --from-survivors
 	daemon closed
+	mosaik-map put m k kept --if-revision "$revision"
 	[ "$(states -k key)" = '9 unchanged' ]
 	has_content
 }

@@ -34,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_again(buffer_bytes(&given), DOCUMENT_AS_GIVEN);
 	read_again(buffer_bytes(&common), DOCUMENT_ONE_FORM);
 	ASSERT(document_same(buffer_bytes(&given), buffer_bytes(&common)));
+	ASSERT(document_equivalent(buffer_bytes(&given), buffer_bytes(&common)));
 	document_print(buffer_bytes(&common), &printed);
 	ASSERT(document_same(buffer_bytes(&printed), buffer_bytes(&common)));
 	if (document_member(buffer_bytes(&given), "key", &value))

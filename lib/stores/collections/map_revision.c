@@ -1,7 +1,7 @@
 /*
  * map_revision.c - the revisions of a map's keys; see map_wire.h.
  *
- * Revisions come from a counter like that of pqueue_stamp.h. The first command that uses them starts it, and the keys that exist
+ * Revisions come from a counter like that of pqueue_stamp.h. Their first use starts it, and the keys that exist
  * then share `base_revision`. So do all keys after a restore. Any other key has its revision in the tag of its tree entry.
  *
  *      STAMP [64, wall, command]        added by the member that accepts a command; raises its revision to the clock

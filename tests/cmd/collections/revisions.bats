@@ -37,7 +37,7 @@ revision() { mosaik-map get m "$1" -o revision; }
 	run -65 mosaik-map txn m <<<'revision a x'
 }
 
-@test "the first read enables revisions, at a follower or a read-only replica too" {
+@test "the first read enables revisions, even if it is sent to a read-only replica" {
 	replicas map m a b c -- other
 	replica map m reader other --reader -b "${reader:=$(free_address)}"
 	mosaik-map put other k v -w "$(scaled 20)"
@@ -65,6 +65,22 @@ revision() { mosaik-map get m "$1" -o revision; }
 	[ "$(revision k)" = "$kept" ]
 	mosaik-map put m k 3
 	(($(revision k) > lost))
+}
+
+@test "a stored sample opens with its revisions" {
+	tar -xzf "$BATS_TEST_DIRNAME/../../stores/revisions-1.tar.gz" --no-same-owner
+	use_sample_network stored
+	replicas map m a -- --data data
+	mosaik-map ls m --revisions | cmp - listed
+}
+
+@test "the keys of an older version's backup get new revisions" {
+	replicas map sample_map a
+	before=$(mosaik-map put sample_map motd hello --revisions)
+	mosaik-backup restore "$BATS_TEST_DIRNAME/../../stores/backup-2.mosaik" sample_map
+	after=$(mosaik-map get sample_map motd -o revision)
+	((after > before))
+	[ "$(mosaik-map ls sample_map --revisions | xargs)" = "motd hello $after session token $after" ]
 }
 
 @test "cas and txn match another spelling of a JSON number" {

@@ -63,8 +63,10 @@ struct group {
 
 static inline struct group *fake_group(const struct id *self, const char *name, uint64_t incarnation)
 {
+	static const struct state_ops no_ops;
 	struct group *group = memory_new(sizeof *group);
 
+	group->state.ops = &no_ops;
 	group->self = *self;
 	group->id = id_hash(bytes_of_text(name));
 	group->hello.incarnation = incarnation;

@@ -21,7 +21,7 @@ static void put_text(struct listing *listing, size_t column, const char *text)
 
 /* ---- nodes ---- */
 
-enum { NODE_ID, NODE_HOST, NODE_ROLE, NODE_VERSION, NODE_STATE };
+enum { NODE_ID, NODE_HOST, NODE_ROLE, NODE_VERSION, NODE_STATE, NODE_ADDRESS, NODE_FREE };
 
 static const struct column node_columns[] = {
 	{"node", COLUMN_ID},
@@ -29,13 +29,18 @@ static const struct column node_columns[] = {
 	{"role", COLUMN_TEXTS},
 	{"version", COLUMN_TEXT},
 	{"state", COLUMN_TEXT},
+	{"address", COLUMN_TEXT},
+	{"free_bytes", COLUMN_NUMBER},
 	{.name = NULL},
 };
 
-static void put_node(struct listing *listing, const struct overview_node *node)
+static void put_node(const struct overview *overview, struct listing *listing, const struct overview_node *node)
 {
 	static const char *const states[] = {[SURVEY_SILENT] = "silent", [SURVEY_TRUNCATED] = "up", [SURVEY_COMPLETE] = "up"};
+	char address[ADDRESS_TEXT_SIZE] = "";
 
+	if (node->address.port != 0)
+		address_format(&node->address, address);
 	listing_id(listing, NODE_ID, &node->peer);
 	put_text(listing, NODE_HOST, node->host);
 	put_text(listing, NODE_ROLE, node->is_daemon ? "daemon" : NULL);
@@ -45,6 +50,8 @@ static void put_node(struct listing *listing, const struct overview_node *node)
 	put_text(listing, NODE_ROLE, overview_is_server(node) || node->is_producer ? NULL : "other");
 	put_text(listing, NODE_VERSION, node->version);
 	put_text(listing, NODE_STATE, states[node->answer]);
+	put_text(listing, NODE_ADDRESS, address);
+	listing_figure(listing, NODE_FREE, overview_free_disk(overview, node));
 	listing_end_row(listing);
 }
 
@@ -77,7 +84,7 @@ static void put_nodes(const struct screen *screen, struct listing *listing)
 
 	for (size_t i = 0; i < nodes->count; i++)
 		if (screen->is_json || nodes->count <= NODES_SHOWN || overview_is_server(slot[i].value))
-			put_node(listing, slot[i].value);
+			put_node(screen->overview, listing, slot[i].value);
 	memory_free(slot);
 }
 
@@ -376,6 +383,7 @@ static void print_json(const struct screen *screen)
 		json_put_null(&out, "locks");
 	else
 		json_put_number(&out, "locks", screen->overview->locks);
+	json_put_text(&out, "network", screen->network);
 	json_put_close(&out, "}\n");
 	fwrite(out.data, 1, out.size, stdout);
 	buffer_fini(&out);
@@ -385,7 +393,8 @@ static void print_json(const struct screen *screen)
 static void print_text(const struct screen *screen)
 {
 	const struct overview *overview = screen->overview;
-	size_t hidden = overview->nodes.count - print_rows(screen, stdout, node_columns, NULL, put_nodes);
+	size_t hidden = overview->nodes.count -
+		print_rows(screen, stdout, node_columns, "node,host,role,version,state", put_nodes);
 
 	if (hidden > 0)
 		printf("%zu producers, consumers and other nodes are not shown; -j lists them\n", hidden);

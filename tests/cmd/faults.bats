@@ -10,6 +10,8 @@ load browser
 # Each store is named after its kind. "spool" is the stream of a producer with --data, and "shipped" that of a publisher.
 stores=(map set vec cell once pqueue group stream)
 
+# Retention, attempts and consumers concern only queues and streams, and gaps only files. A wrong name of a store stalls nothing,
+# because its client fails.
 # Prints FAULT|a line of status|a metric|ALERT, as extended regular expressions.
 cells() {
 	local kind
@@ -23,6 +25,10 @@ cells() {
 	cat <<-'END'
 		quorum|no-quorum: the lock group has no|store_online.kind="locks".* 0|StoreOffline
 		quorum|stalled: the spool .* of stream 'stream' reaches no leader, with 1 record|backlog_stalled.*"spool". 1|Stalled
+		quorum|stalled: the spool .*/follower of stream 'stream' reaches no leader|backlog_stalled.*/follower".* 1|Stalled
+		death|absent: the publisher of the spool .*/follower|backlog_stalled.*/follower".* 1|Stalled
+		disk|disk-full: the spool .*/follower|backlog_stalled.*/follower".* 1|Stalled
+		unread|no-consumer: stream 'lines' has no consumer|backlog_records.stream="lines".* 1|BacklogOld
 		death|absent: the daemon other|absent.kind="daemon",name="other".* 1|Absent
 		death|absent: the producer of stream 'spool'|absent.kind="producer",name="spool".* 1|Absent
 		death|absent: the publisher of the spool .* of stream 'shipped'|backlog_stalled.stream="shipped".*"spool". 1|Stalled
@@ -71,6 +77,7 @@ producer() { # DIRECTORY ARGUMENT...
 	declare -g "pid_$1=$pid"
 }
 
+follower() { touch app.log && producer follower --file "$PWD/app.log" "$@"; }
 stop() { kill "$1" && status_of "$1"; }
 enqueue() { mosaik-produce --data "${disk:-.}/$1" --enqueue "$2"; } # DIRECTORY STREAM
 publish() { mosaik-produce --replicated -w "$(scaled 60)" stream; }
@@ -168,6 +175,7 @@ check() {
 
 # ---- the faults ----
 
+# bats test_tags=cells
 @test "retention overtakes a group; the count survives its next member and a restart" {
 	daemon hub stream small
 	for n in 1 2; do mosaik-pqueue push small $n key$n job -w "$(scaled 60)"; done
@@ -200,6 +208,7 @@ check() {
 	check retention remedy
 }
 
+# bats test_tags=cells
 @test "records and jobs use up their attempts" {
 	daemon hub stream pqueue
 	producer plain --follow --retry 1 --keep 1G spool
@@ -226,6 +235,7 @@ check() {
 	check attempts remedy
 }
 
+# bats test_tags=cells
 @test "a followed file has a gap; the count survives a restart" {
 	follow() {
 		producer plain -q --file "$PWD/app.log" spool
@@ -251,45 +261,58 @@ check() {
 	check gap remedy
 }
 
+# bats test_tags=cells
 @test "records and jobs have no consumer" {
 	daemon hub stream pqueue
 	producer plain --follow spool
+	echo line >app.log
+	follower lines
 	leave_unread
 	mosaik-pqueue push pqueue 1 key job -w "$(scaled 60)"
 	remedy() {
 		for stream in stream spool; do mosaik-consume --as g -c 4 $stream; done
+		mosaik-consume -c 1 lines
 		mosaik-pqueue work pqueue -c 1 -- true
 	}
 	check unread remedy
 }
 
+# bats test_tags=cells
 @test "every kind loses its quorum; its backlog is unknown" {
 	serve_options='--expect 3'
 	for name in hub second third; do daemon $name "${stores[@]}"; done
 	producer publisher --replicated --follow stream
+	follower --replicated stream
 	eventually eval '[ "$(mosaik-status -j | jq "[.stores[] | select(.up == 3 and .health == \"good\")] | length")" = 9 ]'
 	kill -KILL "$pid_second" "$pid_third"
-	echo record | enqueue publisher stream
+	echo record | tee app.log | enqueue publisher stream
 	remedy() {
 		has_row '.stream == "stream" and .kind == "group" and .lag == null'
 		has_row '.stream == "pqueue" and .lag == null'
 		run -69 mosaik-catalog backlog stream
-		[ -z "${browser_pid:-}" ] || { eventually shows figcaption 'The backlog is unknown' && eventually shows '#hosts .bad' third; }
+		if [ -n "${browser_pid:-}" ]; then
+			eventually shows '#backlogs tr' streamunknown
+			eventually shows '#hosts .bad' third
+			eventually shows '#reasons li:first-child' 'voter-down third'
+			eventually holds 'reasons.textContent.split("Bring the other voters back").length === 2'
+		fi
 		for name in second third; do daemon $name "${stores[@]}"; done
 	}
 	check quorum remedy
 }
 
+# bats test_tags=cells
 @test "the only host of every kind dies; a daemon remembers that across its restart" {
 	daemon hub shipped
 	daemon other "${stores[@]}"
 	producer plain --follow spool
 	producer publisher --replicated --follow shipped
+	follower --replicated shipped
 	eventually is_healthy "${stores[@]}"
 	eventually has_row '.kind == "spool"'
 	for name in "${stores[@]/group/}" spool; do eventually grep -qa "$name" hub/known-stores.2; done
-	eventually grep -qa publisher hub/known-stores.spools
-	kill -KILL "$pid_other" "$pid_plain" "$pid_publisher"
+	for name in publisher follower; do eventually grep -qa $name hub/known-stores.spools; done
+	kill -KILL "$pid_follower" "$pid_other" "$pid_plain" "$pid_publisher"
 	stop "$pid_hub"
 	daemon hub shipped
 	remedy() {
@@ -303,6 +326,7 @@ check() {
 	check death remedy
 }
 
+# bats test_tags=cells
 @test "the files of every kind are deleted, and its program ends" {
 	daemon hub
 	for kind in "${stores[@]}"; do
@@ -328,6 +352,7 @@ check() {
 	check failure remedy
 }
 
+# bats test_tags=cells
 @test "the only replica of every kind is rolled back" {
 	restart() { stop "$pid_other" && "$@" && daemon other "${stores[@]}"; }
 	swap() { mv other swapped && mv copy other && mv swapped copy; }
@@ -347,12 +372,14 @@ check() {
 	check rollback remedy
 }
 
+# bats test_tags=cells
 @test "the disk of every kind is full" {
 	small_disk 96m
 	disk=disk
 	daemon hub "${stores[@]}"
 	producer plain --follow spool
 	producer publisher --replicated --follow stream
+	follower --replicated stream
 	background mosaik-consume --as g spool >/dev/null
 	eventually is_healthy "${stores[@]}"
 	fill() { run ! dd if=/dev/zero of=disk/ballast bs=1M oflag=append conv=notrunc; }
@@ -375,6 +402,7 @@ check() {
 	check disk remedy
 }
 
+# bats test_tags=cells
 @test "a stream or a file has a wrong name" {
 	daemon hub stream pqueue
 	echo line >app.log

@@ -45,18 +45,27 @@ start_gateway() {
 	eventually shows '#stores tr' 'lock groupgood1 crash3 of 3web'
 	background mosaik-group lock --name app1 -w "$(scaled 60)" deploy/web -- tail --pid $$ -f /dev/null 2>lock.err
 	eventually shows '#locks tr' deploy/webapp1
-	eventually shows figcaption '<b>orders / billing no consumer 1,000 records'
+	eventually shows '#backlogs tr' '<b>orders / billingno consumer 1,000'
+	eventually shows '#backlogs tr' ' ssteadygroup'
+	eventually holds '/app1[1-9][0-9]* s/.test(locks.textContent)'
+	eventually holds '/web1up[0-9.]+ .iB127.0.0.1:/.test(addresses.textContent)'
+	shows '#network' "$(mosaik-status -j | jq -r .network)"
 	eventually shows '#hosts line' 'web1 and web2: direct'
-	eventually holds 'document.querySelector("figure path").getAttribute("d").includes("L")'
+	eventually holds 'document.querySelector("#backlogs path").getAttribute("d").includes("L")'
 	holds 'document.scripts.length === 1 && document.cookie === "" && localStorage.length === 0 && location.search === ""'
 	fits_screens healthy
 
 	kill -KILL "$replica"
 	eventually shows '#verdict' degraded
 	eventually shows '#reasons' 'voter-down web3'
+	eventually shows '#reasons code' 'mosaik node remove web3'
 	eventually shows '#hosts .bad' web3
 	eventually shows '#stores tr' 'confdegradedno crash2 of 3'
 	fits_screens degraded
+	browser eval 'filter.focus()'
+	browser type 'MAP conf'
+	eventually shows '#stores' '1 of 3 rows'
+	run ! shows '#stores' 'lock group'
 
 	kill "$gateway"
 	status_of "$gateway"

@@ -47,7 +47,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	kill -STOP "${daemons[3]}"
 	eventually reports 1 '[.problems[].problem] == ["voter-down"] and [.stores[].up] == [2, 2]'
 	run -1 mosaik status
-	[[ ${lines[-1]} == "voter-down: web3 ("*"; start it, or "*"'mosaik node remove HOST'"* ]]
+	[[ ${lines[-1]} == "voter-down: web3 ("*"; start it, or "*"'mosaik node remove web3'"* ]]
 	eventually health_is 1 200 ok
 	eventually logs 1 "warning: map 'conf': voter web3 .* is lost: "
 

@@ -2,17 +2,18 @@
 
 /**
  * The members of the answers that this page uses; see mosaik-status(1), mosaik-catalog(1) and mosaik-group(1).
- * @typedef {{node: string, host: ?string, role: string[], version: ?string, state: string}} Peer
+ * @typedef {{node: string, host: ?string, role: string[], version: ?string, state: string, address?: ?string,
+ *     free_bytes?: ?number}} Peer
  * @typedef {{store: string, kind: ?string, health: string, leader: ?string, voters: ?number, up: ?number,
- *     survives: ?number, lag: ?number, disk: ?string}} Store
+ *     survives: ?number, lag: ?number, disk_bytes: ?number}} Store
  * @typedef {{stream: string, group: ?string, members: ?number, lag: ?number, oldest_s: ?number, failed: ?number, lost: ?number,
  *     blocked: ?number, kind: string}} Backlog
  * @typedef {{absent: string, kind: string, host: ?string, node: ?string, state: string}} Absent
  * @typedef {{problem?: string, note?: string, severity?: string, text: string, advice: string}} Reason
  * @typedef {{status: string, problems: Reason[], notes: Reason[], nodes: Peer[], stores: Store[],
- *     backlogs: Backlog[], absent: Absent[]}} Status
+ *     backlogs: Backlog[], absent: Absent[], network: string}} Status
  * @typedef {{from: string, to: ?string, rtt_ms: ?number, way: ?string}} Link
- * @typedef {{name: string, host: ?string, certified_host: ?string, token: number, waiters: number}} HeldLock
+ * @typedef {{name: string, host: ?string, certified_host: ?string, token: number, waiters: number, held_s: ?number}} HeldLock
  */
 
 /** @typedef {Element | string | number | null} Content */
@@ -22,12 +23,21 @@
 const POLL_MS = 2000;
 const TIMEOUT_MS = 10000;
 const SAMPLES_MAX = 300;
+const RATE_SPAN_MS = 30000;
+const REASONS_SHOWN = 3;
+const ROWS_UNCOUNTED = 10;
 const TOKEN_KEY = 'mosaik-token';
 const SHORT_ID = 10;
 
 /** @type {Record<string, string>} The CSS class for each word that describes health. */
 const TONES = {healthy: 'good', good: 'good', up: 'good', degraded: 'warn', weak: 'warn', silent: 'warn', stopped: 'note'};
 
+/** Problems that can cause those after them, and all others. */
+const CAUSES = ['isolated', 'disk-full', 'disk-stalled', 'voter-down', 'silent', 'partitioned', 'fault', 'absent', 'split',
+	'no-quorum'];
+
+/** @type {Map<string, () => void>} Draws each table again. */
+const tables = new Map();
 /** @type {Map<string, Sample[]>} The history of each backlog. */
 const series = new Map();
 /** @type {Peer[]} */
@@ -89,13 +99,51 @@ function muted(text) {
 	return html('p', {class: 'muted'}, text);
 }
 
-/** @param {string[]} headings @param {Content[][]} rows @param {string} ifEmpty */
-function table(headings, rows, ifEmpty) {
-	if (rows.length === 0)
-		return muted(ifEmpty);
-	return html('table', {},
+/** A name that may wrap. @param {Content[]} parts */
+function nameCell(...parts) {
+	return html('span', {class: 'name'}, ...parts);
+}
+
+/**
+ * Shows the rows that contain every word of the filter.
+ * @param {string} id @param {string[]} headings @param {Content[][]} rows @param {string} ifEmpty
+ */
+function showTable(id, headings, rows, ifEmpty) {
+	const words = /** @type {HTMLInputElement} */ (byId('filter')).value.toLowerCase().split(/\s+/);
+	/** @param {Content} cell */
+	const copy = cell => cell instanceof Element ? /** @type {Element} */ (cell.cloneNode(true)) : cell;
+	const matching = rows.filter(row => {
+		const text = row.map(cell => cell instanceof Element ? cell.textContent : cell).join(' ').toLowerCase();
+		return words.every(word => text.includes(word));
+	});
+	const total = (matching.length < rows.length ? `${matching.length} of ` : '') + count(rows.length, 'row');
+
+	tables.set(id, () => showTable(id, headings, rows, ifEmpty));
+	show(id, rows.length === 0 ? muted(ifEmpty) : html('table', {},
+		matching.length < rows.length || rows.length > ROWS_UNCOUNTED ? html('caption', {}, total) : '',
 		html('thead', {}, html('tr', {}, ...headings.map(heading => html('th', {scope: 'col'}, heading)))),
-		html('tbody', {}, ...rows.map(row => html('tr', {}, ...row.map(cell => html('td', {}, cell))))));
+		html('tbody', {}, ...matching.map(row => html('tr', {}, ...row.map(cell => html('td', {}, copy(cell))))))));
+}
+
+// ---- text ----
+
+const byName = new Intl.Collator('en', {numeric: true}).compare;
+
+/** @param {?number} seconds */
+function duration(seconds) {
+	if (seconds === null)
+		return null;
+	const [unit, size] = Object.entries({d: 86400, h: 3600, min: 60}).find(entry => seconds >= 2 * entry[1]) || ['s', 1];
+	return `${Math.round(seconds / size)} ${unit}`;
+}
+
+/** @param {?number} bytes */
+function byteSize(bytes) {
+	if (bytes === null || !Number.isFinite(bytes))
+		return null;
+	const power = Math.floor(Math.log2(Math.max(bytes, 1024)) / 10);
+	const size = bytes / 1024 ** power;
+	return `${size.toFixed(size < 10 ? 1 : 0)} ${'KMGTPE'[power - 1]}iB`;
 }
 
 /** @param {number} number @param {string} noun */
@@ -111,15 +159,48 @@ function clock(time) {
 
 // ---- verdict, stores and locks ----
 
+/**
+ * Groups the reasons whose advice differs only in the operands of its commands. Causes precede their effects.
+ * @param {Reason[]} reasons
+ */
+function groupReasons(reasons) {
+	/** @param {Reason} reason */
+	const rank = reason => [...CAUSES, reason.problem].indexOf(reason.problem);
+	/** @type {Map<string, Reason[]>} */
+	const groups = new Map();
+
+	for (const reason of [...reasons].sort((a, b) => rank(a) - rank(b) || byName(a.text, b.text))) {
+		const key = reason.advice.replace(/('mosaik \w+ \w+)[^']*/g, '$1');
+		groups.set(key, [...groups.get(key) || [], reason]);
+	}
+	return [...groups];
+}
+
+/** @param {[string, Reason[]]} group */
+function drawReasons([key, reasons]) {
+	const lines = reasons.map(reason => html('p', {},
+		badge(reason.problem || `note: ${reason.note}`, reason.severity ? toneOf(reason.severity) : 'note'), ' ',
+		html('strong', {}, reason.text)));
+	const rest = lines.length > REASONS_SHOWN + 1 ? lines.splice(REASONS_SHOWN) : [];
+	const isOpen = [...document.querySelectorAll('details')].some(old => old.open && old.dataset.key === key);
+	const advice = reasons[0].advice;
+	const parts = (advice[0].toUpperCase() + advice.slice(1)).split(/'(mosaik [^']*)'/);
+
+	return html('li', {}, ...lines,
+		rest.length === 0 ? '' : html('details', {'data-key': key, ...(isOpen && {open: ''})},
+			html('summary', {}, `${rest.length} more`), ...rest),
+		html('p', {}, ...parts.map((part, index) => index % 2 ? html('code', {}, part) : part),
+			reasons.some(reason => reason.advice !== advice) ? '. Do the same for the others.' : '.'));
+}
+
 /** @param {Status} status */
 function showVerdict(status) {
-	const reasons = [...status.problems, ...status.notes].map(reason => html('li', {},
-		badge(reason.problem || `note: ${reason.note}`, reason.severity ? toneOf(reason.severity) : 'note'), ' ',
-		html('strong', {}, reason.text), html('p', {}, reason.advice)));
+	const reasons = [status.problems, status.notes].flatMap(groupReasons).map(drawReasons);
 	const totals = `No problem in ${count(status.nodes.length, 'node')} and ${count(status.stores.length, 'store')}.`;
 
 	document.title = `${status.status} - mosaik`;
 	byId('summary').className = toneOf(status.status);
+	show('network', `network ${status.network}`);
 	show('verdict', status.status);
 	show('reasons', ...(status.problems.length === 0 ? [html('li', {}, totals)] : []), ...reasons);
 }
@@ -139,27 +220,32 @@ function isNode(absent) {
 /** @param {Store[]} stores @param {Absent[]} absent */
 function showStores(stores, absent) {
 	const worstFirst = ['down', 'weak', 'good'];
-	const rows = [...stores].sort((a, b) => worstFirst.indexOf(a.health) - worstFirst.indexOf(b.health)).map(store => [
-		store.kind === 'locks' ? html('em', {}, 'lock group') : store.store,
+	const sorted = [...stores].sort((a, b) => (
+		worstFirst.indexOf(a.health) - worstFirst.indexOf(b.health) || byName(a.store, b.store)));
+	const rows = sorted.map(store => [
+		store.kind === 'locks' ? html('em', {}, 'lock group') : nameCell(store.store),
 		badge(store.health === 'weak' ? 'degraded' : store.health), survives(store),
-		store.voters === null ? null : `${store.up} of ${store.voters}`, store.leader, store.kind, store.lag, store.disk,
+		store.voters === null ? null : `${store.up} of ${store.voters}`, store.leader, store.kind, store.lag,
+		byteSize(store.disk_bytes),
 	]);
 	const gone = absent.filter(store => !isNode(store)).map(store => [
-		store.absent, badge(store.state), null, null, null, store.kind, null, null,
+		nameCell(store.absent), badge(store.state), null, null, null, store.kind, null, null,
 	]);
-	const headings = ['Name', 'Health', 'Survives', 'Voters up', 'Leader', 'Kind', 'Lag', 'Disk'];
+	const headings = ['Name', 'Health', 'Survives', 'Voters up', 'Leader', 'Kind', 'Lag', 'Size'];
 
-	show('stores', table(headings, [...gone, ...rows], 'No store is served.'));
+	showTable('stores', headings, [...gone, ...rows], 'No store is served.');
 }
 
 /** @param {HeldLock[] | Error} locks */
 function showLocks(locks) {
 	if (locks instanceof Error) {
-		show('locks', muted(`The locks are unknown: ${locks.message}`));
+		showTable('locks', [], [], `The locks are unknown: ${locks.message}`);
 		return;
 	}
-	const rows = locks.map(lock => [lock.name, lock.certified_host || lock.host, lock.waiters, lock.token]);
-	show('locks', table(['Name', 'Holder', 'Waiters', 'Fencing token'], rows, 'No lock is held.'));
+	const rows = locks.map(lock => [
+		nameCell(lock.name), lock.certified_host || lock.host, duration(lock.held_s), lock.waiters, lock.token,
+	]);
+	showTable('locks', ['Name', 'Holder', 'Held for', 'Waiters', 'Fencing token'], rows, 'No lock is held.');
 }
 
 // ---- hosts ----
@@ -184,19 +270,32 @@ function updatePeers(status) {
 function placeHosts() {
 	/** @param {Peer} peer */
 	const nameOf = peer => peer.host || peer.node.slice(0, SHORT_ID);
-	const names = [...new Set(peers.map(nameOf))].sort((a, b) => a.localeCompare(b, 'en', {numeric: true}));
+	const names = [...new Set(peers.map(nameOf))].sort(byName);
 	const radius = Math.max(140, names.length * 21);
 
 	return names.map((name, index) => {
 		const angle = 2 * Math.PI * index / names.length;
 		const own = peers.filter(peer => nameOf(peer) === name);
-		return {name, peers: own, x: radius * Math.sin(angle), y: -0.7 * radius * Math.cos(angle)};
+		return {name, peers: own, x: radius * Math.sin(angle), y: (names.length > 4 ? -0.7 : -0.45) * radius * Math.cos(angle)};
 	});
 }
 
 /** @param {Host} host */
+function worstPeer(host) {
+	return host.peers.find(peer => toneOf(peer.state) === 'bad') || host.peers.find(peer => peer.state !== 'up');
+}
+
+/** @param {Host} host */
+function hostRow(host) {
+	const main = host.peers.find(peer => peer.role.includes('daemon')) || host.peers[0];
+	const free = Math.min(...host.peers.map(peer => peer.free_bytes ?? Infinity));
+
+	return [nameCell(host.name), badge((worstPeer(host) || main).state), byteSize(free), main.address || null];
+}
+
+/** @param {Host} host */
 function drawHost(host) {
-	const worst = host.peers.find(peer => toneOf(peer.state) === 'bad') || host.peers.find(peer => peer.state !== 'up');
+	const worst = worstPeer(host);
 	const letters = [...host.name];
 
 	return svg('g', {class: toneOf(worst ? worst.state : 'up'), transform: `translate(${host.x} ${host.y})`},
@@ -241,9 +340,10 @@ function showHosts() {
 		svg('svg', {viewBox, role: 'group', 'aria-label': 'Hosts and their links'},
 			...drawLinks(hosts, links instanceof Error ? [] : links), ...hosts.map(drawHost)),
 		muted(links instanceof Error ? `The links are unknown: ${links.message}` : 'Solid: direct. Dashed: relayed or piped.'));
-	show('nodes', table(['Host', 'State', 'Node', 'Version', 'Role'],
+	showTable('addresses', ['Name', 'State', 'Free disk', 'Address'], hosts.map(hostRow), 'No node answered.');
+	showTable('nodes', ['Host', 'State', 'Node', 'Version', 'Role'],
 		peers.map(peer => [peer.host, badge(peer.state), peer.node.slice(0, SHORT_ID), peer.version, peer.role.join(', ')]),
-		'No node answered.'));
+		'No node answered.');
 }
 
 // ---- backlogs ----
@@ -283,7 +383,7 @@ function addSample(backlog, time, previousTime) {
 
 /** @param {Sample[]} samples at least one, oldest first */
 function drawPlot(samples) {
-	const [left, right, top, bottom] = [40, 316, 10, 80];
+	const [left, right, top, bottom] = [2, 158, 2, 22];
 	const start = samples[0].time;
 	const span = Math.max(1, samples[samples.length - 1].time - start);
 	const peak = Math.max(...samples.map(sample => sample.lag));
@@ -293,43 +393,54 @@ function drawPlot(samples) {
 		return sample.afterGap ? `M${point}h0` : `L${point}`;
 	});
 
-	return svg('svg', {viewBox: '0 0 320 100', role: 'img', 'aria-label': `At most ${count(peak, 'record')} since ${clock(start)}`},
-		...[[top, scale], [bottom, 0]].flatMap(([y, lag]) => [
-			svg('line', {x1: left, x2: right, y1: y, y2: y}),
-			svg('text', {x: left - 6, y: y + 4, 'text-anchor': 'end'}, lag.toLocaleString('en', {notation: 'compact'})),
-		]),
-		svg('text', {x: left, y: 96}, clock(start)),
-		svg('text', {x: right, y: 96, 'text-anchor': 'end'}, clock(start + span)),
+	return svg('svg', {width: 160, height: 24, role: 'img'},
+		svg('title', {}, `At most ${peak.toLocaleString('en')} since ${clock(start)}`),
+		svg('line', {x1: left, x2: right, y1: bottom, y2: bottom}),
 		svg('path', {d: path.join('')}));
 }
 
-/** @param {Backlog} backlog */
-function describeBacklog(backlog) {
-	if (backlog.lag === null)
-		return backlog.members === null ? 'The backlog is unknown.' : backlog.kind === 'file' ? 'Followed files' : 'Spool';
-	return [
-		count(backlog.lag, backlog.kind === 'queue' ? 'job' : 'record') + (backlog.kind === 'spool' ? ' in the spool' : ''),
-		...(backlog.lag > 0 && backlog.oldest_s !== null ? [`oldest ${backlog.oldest_s} s`] : []),
-		...(backlog.blocked ? [count(backlog.blocked, 'blocked key')] : []),
-		...(backlog.kind === 'group' ? [count(Number(backlog.members), 'consumer')] : []),
-	].join(', ');
+/** The recent growth of a backlog. @param {Sample[]} samples oldest first */
+function describeRate(samples) {
+	const last = samples[samples.length - 1];
+	const first = samples.find(sample => last.time - sample.time <= RATE_SPAN_MS);
+	if (!first || first === last)
+		return null;
+	const rate = 1000 * (last.lag - first.lag) / (last.time - first.time);
+	const text = `${rate > 0 ? '+' : ''}${rate.toLocaleString('en', {maximumSignificantDigits: 2})}/s`;
+
+	return rate === 0 ? 'steady' : rate < 0 && last.lag > 0 ? `${text}, empty in ${duration(last.lag / -rate)}` : text;
 }
 
-/** @param {Backlog} backlog @param {Sample[]} samples none if the lag is not known */
-function drawBacklog(backlog, samples) {
-	const isUnknown = backlog.lag === null && backlog.members === null;
-	const lost = backlog.kind === 'file' ? count(Number(backlog.lost), 'gap') : `${backlog.lost} lost`;
+/** @param {Backlog} backlog */
+function backlogBadges(backlog) {
+	return [
+		backlog.lost ? badge(backlog.kind === 'file' ? count(backlog.lost, 'gap') : count(backlog.lost, 'lost', 'lost')) : [],
+		backlog.failed ? badge(count(backlog.failed, 'failed', 'failed')) : [],
+		backlog.blocked ? badge(count(backlog.blocked, 'blocked key')) : [],
+		backlog.lag === null ? badge('unknown', 'warn') : [],
+		backlog.members === 0 ? badge(backlog.kind === 'group' ? 'no consumer' : 'stopped', backlog.lag ? 'warn' : 'note') : [],
+	].flat();
+}
 
-	return html('figure', {},
-		html('figcaption', {},
-			html('strong', {}, backlog.stream), backlog.group === null ? ' ' : ` / ${backlog.group} `,
-			isUnknown ? badge('unknown', 'warn') : '',
-			backlog.members === 0 ? badge(backlog.kind === 'group' ? 'no consumer' : 'stopped', 'warn') : '', ' ',
-			backlog.failed ? badge(`${backlog.failed} failed`, 'bad') : '',
-			backlog.failed && backlog.lost ? ' ' : '',
-			backlog.lost ? badge(lost, 'bad') : '',
-			muted(describeBacklog(backlog))),
-		samples.length > 0 ? drawPlot(samples) : '');
+/** @param {Backlog[]} backlogs @param {number} previousTime see addSample */
+function showBacklogs(backlogs, previousTime) {
+	/** @param {Backlog} backlog */
+	const rank = backlog => backlog.lost || backlog.failed ? 0 : backlog.lag === null ? 1 : backlog.oldest_s ? 2 : 3;
+	const rows = [...backlogs].sort((a, b) => rank(a) - rank(b) || byName(a.stream, b.stream)).map(backlog => {
+		const samples = backlog.lag === null ? [] : addSample(backlog, updatedAt, previousTime);
+		const badges = backlogBadges(backlog);
+		const members = backlog.kind === 'group' ? count(Number(backlog.members), 'consumer') : null;
+
+		return [
+			nameCell(backlog.stream, backlog.group === null ? '' : html('span', {class: 'muted'}, ` / ${backlog.group}`)),
+			badges.length > 0 ? nameCell(...badges.flatMap(one => [one, ' '])) : members,
+			backlog.lag && backlog.lag.toLocaleString('en'), backlog.lag ? duration(backlog.oldest_s) : null,
+			describeRate(samples), backlog.kind, samples.length > 0 ? drawPlot(samples) : null,
+		];
+	});
+
+	showTable('backlogs', ['Name', 'State', 'Waiting', 'Oldest', 'Growth', 'Kind', 'History'], rows,
+		'No stream or queue is listed.');
 }
 
 // ---- polling ----
@@ -350,14 +461,12 @@ function showStatus(answer) {
 	const [status] = answer;
 	const previousTime = byId('stale').hidden ? updatedAt : 0;
 	updatedAt = Date.now();
-	const plots = status.backlogs.map(backlog => (
-		drawBacklog(backlog, backlog.lag === null ? [] : addSample(backlog, updatedAt, previousTime))));
 
 	showVerdict(status);
 	showStores(status.stores, status.absent);
 	updatePeers(status);
 	showHosts();
-	show('backlogs', ...(plots.length > 0 ? plots : [muted('No stream or queue is listed.')]));
+	showBacklogs(status.backlogs, previousTime);
 	show('updated', `Updated ${clock(updatedAt)}`);
 	byId('stale').hidden = true;
 	byId('data').hidden = false;
@@ -420,6 +529,8 @@ byId('login').addEventListener('submit', event => {
 	byId('login').hidden = true;
 	show('updated', 'Loading');
 });
+
+byId('filter').addEventListener('input', () => tables.forEach(draw => draw()));
 
 // Browsers suspend the timers of hidden pages.
 document.addEventListener('visibilitychange', () => {

@@ -157,10 +157,14 @@ void overview_fini(struct overview *overview)
 		store_free(overview->stores.slot[i].value);
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		node_drop(overview->nodes.slot[i].value);
-	for (size_t i = 0; i < overview->problems; i++)
+	for (size_t i = 0; i < overview->problems; i++) {
 		memory_free(overview->problem[i].text);
-	for (size_t i = 0; i < overview->notes; i++)
+		memory_free(overview->problem[i].advice);
+	}
+	for (size_t i = 0; i < overview->notes; i++) {
 		memory_free(overview->note[i].text);
+		memory_free(overview->note[i].advice);
+	}
 	for (size_t i = 0; i < overview->streams.count; i++)
 		id_table_fini(&((struct overview_stream *)overview->streams.slot[i].value)->nodes);
 	id_table_free_all(&overview->streams);
@@ -201,6 +205,7 @@ void overview_add_node(struct overview *overview, const struct card *card)
 	*node = (struct overview_node){.peer = card->peer,
 		.skills = card->skills,
 		.start = card->version.start,
+		.address = card->address_count > 0 ? card->address[0] : (struct address){0},
 		.is_daemon = known_is_daemon(card),
 		.is_producer = card->streams.count > 0};
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
@@ -340,6 +345,20 @@ const char *overview_verdict_word(enum overview_verdict verdict)
 		{[OVERVIEW_HEALTHY] = "healthy", [OVERVIEW_DEGRADED] = "degraded", [OVERVIEW_UNAVAILABLE] = "unavailable"};
 
 	return words[verdict];
+}
+
+uint64_t overview_free_disk(const struct overview *overview, const struct overview_node *node)
+{
+	uint64_t least = OVERVIEW_UNKNOWN;
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+		const struct overview_replica *replica = id_table_get(&store->replicas, &node->peer);
+
+		if (replica && replica->has_report && replica->report.disk_free < least)
+			least = replica->report.disk_free;
+	}
+	return least;
 }
 
 bool overview_is_server(const struct overview_node *node)

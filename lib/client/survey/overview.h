@@ -25,6 +25,7 @@ struct overview_node {
 	struct id peer;
 	char host[ENTRY_HOST_MAX + 1];      /* empty: not published */
 	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
+	struct address address; /* the first one of its card; zero: none */
 	bool is_daemon, is_replica, is_lock_server, is_producer;
 	uint64_t skills; /* enum skill */
 	uint64_t start; /* of the version of its card */
@@ -94,7 +95,7 @@ struct overview_problem {
 	enum overview_verdict verdict;
 	const char *word;            /* stable; mosaik-status(1) lists them */
 	char *text;                  /* what is wrong */
-	const char *advice;          /* what to do */
+	char *advice; /* what to do */
 };
 
 struct overview {      /* zero-initialised: empty */
@@ -109,6 +110,7 @@ struct overview {      /* zero-initialised: empty */
 	size_t problems, problem_capacity;
 	struct overview_problem *note; /* these impair no store now, so their verdict is OVERVIEW_HEALTHY */
 	size_t notes, note_capacity;
+	const char *operand, *group_operand; /* see overview_add_problem; borrowed */
 	enum overview_verdict verdict;
 	uint64_t locks;              /* that are held; or OVERVIEW_UNKNOWN */
 };
@@ -146,6 +148,8 @@ const char *overview_verdict_word(enum overview_verdict verdict);
 bool overview_awaits_election(const struct overview *overview);
 /* Whether the network's health depends on this node. Consumers and producers come and go, so their silence is no problem. */
 bool overview_is_server(const struct overview_node *node);
+/* Bytes on the fullest disk of the node's stores, or OVERVIEW_UNKNOWN. */
+uint64_t overview_free_disk(const struct overview *overview, const struct overview_node *node);
 /* If a producer with data on disk is silent, returns a server that has answered. Otherwise NULL. */
 const struct overview_node *overview_witness(const struct overview *overview);
 /* Marks the silent producers that have stopped or restarted, according to a later report and catalog of the witness. */

@@ -124,8 +124,10 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 								    : &vanished_from_memory;
 	const char *event = absent->fate == FATE_LEFT ? "was stopped" : "has vanished";
 	struct group_name name = overview_absent_name(absent);
-	char who[OVERVIEW_LABEL_SIZE];
+	char who[OVERVIEW_LABEL_SIZE], operand[ENTRY_NAME_MAX + 1];
 
+	snprintf(operand, sizeof operand, "%.*s", (int)name.name.size, (const char *)name.name.data);
+	overview->operand = operand;
 	overview_node_label(&absent->peer, absent->host, who);
 	if (absent->cause == ABSENCE_FAILURE) {
 		kind = &failed;
@@ -153,6 +155,7 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 		overview_add_problem(overview, kind, "no node serves %.*s '%.*s': its last replica%s%s %s", (int)name.kind.size,
 			(const char *)name.kind.data, (int)name.name.size, (const char *)name.name.data,
 			absent->host[0] ? " on " : "", absent->host, event);
+	overview->operand = NULL;
 }
 
 void overview_judge_absent(struct overview *overview, const struct id_table *explained)

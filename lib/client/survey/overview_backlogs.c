@@ -28,8 +28,9 @@ static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADE
 static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
 	"run 'mosaik pqueue retry STORE --all', or give one up with 'mosaik pqueue del STORE KEY'"};
 static const struct problem_kind blocked = {"blocked", OVERVIEW_DEGRADED,
-	"while the producer runs, run 'mosaik node retry STREAM GROUP', or drop those "
-	"records with 'mosaik node dismiss STREAM GROUP'"};
+	"run 'mosaik node retry STREAM GROUP', or drop those records with 'mosaik node dismiss STREAM GROUP'"};
+static const struct problem_kind blocked_stopped = {"blocked", OVERVIEW_DEGRADED,
+	"start its producer and run 'mosaik node retry STREAM', or to drop those records, " NODE_DISMISS};
 static const struct problem_kind blocked_replicated = {"blocked", OVERVIEW_DEGRADED,
 	"run 'mosaik stream retry STREAM GROUP', or give up those records with " STREAM_DISMISS};
 static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
@@ -189,7 +190,10 @@ static void judge_losses(struct overview *overview, const struct backlog_row *ro
 		overview_add_problem(overview, is_replicated && row->kind == BACKLOG_GROUP ? &lost_replicated : &lost,
 			"%s has lost %" PRIu64 " record%s", subject, row->lost, plural(row->lost));
 	if (is_positive(row->blocked))
-		overview_add_problem(overview, is_replicated ? &blocked_replicated : &blocked,
+		overview_add_problem(overview,
+			is_replicated                        ? &blocked_replicated
+				: row->kind == BACKLOG_GROUP ? &blocked
+							     : &blocked_stopped,
 			"%s has %" PRIu64 " key%s blocked by a failed record", subject, row->blocked, plural(row->blocked));
 	if (is_positive(row->failed) && row->failed > row->blocked)
 		overview_add_problem(overview,
@@ -240,7 +244,10 @@ void overview_judge_backlogs(struct overview *overview)
 
 		if (stream && !row->name[0])
 			memcpy(row->name, stream->name, sizeof row->name);
+		overview->operand = row->name;
+		overview->group_operand = row->kind == BACKLOG_GROUP ? row->label : NULL;
 		judge_losses(overview, row, subject_of(row, subject), stream && stream->is_replicated);
 		judge_progress(overview, row, subject);
 	}
+	overview->operand = overview->group_operand = NULL;
 }

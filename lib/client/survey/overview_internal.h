@@ -1,7 +1,8 @@
 /*
  * overview_internal.h - what the parts of overview_judge share.
  *
- *      overview_judge.c      stores and nodes, and the list of problems
+ *      overview_judge.c      stores and nodes
+ *      overview_problem.c    the list of problems
  *      overview_backlogs.c   records that wait, have failed or are lost
  *      overview_absent.c     what the catalog no longer lists
  */
@@ -10,6 +11,7 @@
 
 #include "client/survey/overview.h"
 
+#define OVERVIEW_TEXT_SIZE 1024
 #define OVERVIEW_LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
 
 struct problem_kind {
@@ -18,6 +20,7 @@ struct problem_kind {
 	const char *advice;
 };
 
+/* In the advice, overview.operand replaces NAME, HOST, ID, STREAM and STORE, and overview.group_operand replaces GROUP. */
 __attribute__((format(printf, 3, 4))) void overview_add_problem(struct overview *overview, const struct problem_kind *kind,
 	const char *format, ...);
 const char *overview_node_label(const struct id *peer, const char *host, char out[OVERVIEW_LABEL_SIZE]);

@@ -5,7 +5,6 @@
  */
 #include "client/survey/overview_internal.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +12,6 @@
 #include "core/base/minmax.h"
 #include "client/survey/upgrade.h"
 
-#define TEXT_SIZE 1024
 #define VOTERS_CAP 5 /* the default of raft_options.voters_cap; further replicas are standbys */
 #define LABEL_SIZE OVERVIEW_LABEL_SIZE
 
@@ -59,7 +57,7 @@ static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
 static const struct problem_kind needed_voter = {"voter-down", OVERVIEW_DEGRADED,
 	"start it; a voter cannot be removed without a quorum"};
 static const struct problem_kind former_voter = {"voter-down", OVERVIEW_DEGRADED,
-	"another node of that host is up; start this one, or if it is gone, run 'mosaik node remove ID' with its id"};
+	"another node of that host is up; start this one, or if it is gone, run 'mosaik node remove ID'"};
 static const struct problem_kind unserved = {"voter-down", OVERVIEW_DEGRADED,
 	"read the log of that node, and check its configuration and data directory"};
 static const struct problem_kind disk_full = {"disk-full", OVERVIEW_DEGRADED, "free some space on that host"};
@@ -125,30 +123,6 @@ struct judgement {
 	struct overview *overview;
 	struct id_table impaired;   /* struct impaired; only a node's first condition is kept */
 };
-
-void overview_add_problem(struct overview *overview, const struct problem_kind *kind, const char *format, ...)
-{
-	size_t at = overview->problems;
-	char text[TEXT_SIZE];
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(text, sizeof text, format, arguments);
-	va_end(arguments);
-	if (kind->verdict == OVERVIEW_HEALTHY) {
-		overview->note = memory_grow(overview->note, &overview->note_capacity, overview->notes + 1,
-			sizeof *overview->note);
-		overview->note[overview->notes++] = (struct overview_problem){kind->verdict, kind->word, memory_copy_text(text),
-			kind->advice};
-		return;
-	}
-	overview->problem = memory_grow(overview->problem, &overview->problem_capacity, ++overview->problems,
-		sizeof *overview->problem);
-	for (; at > 0 && overview->problem[at - 1].verdict < kind->verdict; at--)
-		overview->problem[at] = overview->problem[at - 1];
-	overview->problem[at] = (struct overview_problem){kind->verdict, kind->word, memory_copy_text(text), kind->advice};
-	overview->verdict = overview->problem[0].verdict;
-}
 
 static const char *store_label(const struct overview_store *store, char out[LABEL_SIZE])
 {
@@ -805,7 +779,7 @@ static bool is_host_up(const struct overview *overview, const char *host)
 static void judge_impaired(struct overview *overview, const struct impaired *impaired)
 {
 	const struct overview_voter *node = &impaired->node;
-	char who[LABEL_SIZE], store[LABEL_SIZE], more[48] = "";
+	char who[LABEL_SIZE], store[LABEL_SIZE], id[ID_SHORT_SIZE], more[48] = "";
 	bool is_older = impaired->is_older && node->condition == CONDITION_PARTITIONED;
 	bool is_refused = !condition_is_disk_fault(node->condition) && lacks_ticket(impaired->first, &node->peer);
 	const struct problem_kind *kind = is_older ? &older_member : conditions[node->condition].kind;
@@ -821,9 +795,12 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 		kind = &needed_voter;
 	if (kind == &voter_down && is_host_up(overview, node->host))
 		kind = &former_voter;
+	id_format_short(&node->peer, id);
+	overview->operand = kind == &former_voter || !node->host[0] ? id : node->host;
 	overview_add_problem(overview, kind, "%s %s, which affects %s%s", overview_node_label(&node->peer, node->host, who),
 		is_older ? "runs an older version and receives no data" : conditions[node->condition].text,
 		store_label(impaired->first, store), more);
+	overview->operand = NULL;
 }
 
 static const struct problem_kind *kind_of_fault(enum fault_code code)

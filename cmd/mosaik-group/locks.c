@@ -10,7 +10,7 @@
 #include "cmd/shared/options/printed.h"
 #include "stores/locks/lock_list.h"
 
-enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS, LOCKS_CERTIFIED };
+enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS, LOCKS_CERTIFIED, LOCKS_HELD };
 
 static const struct column columns[] = {
 	{"name", COLUMN_NAME},
@@ -18,6 +18,7 @@ static const struct column columns[] = {
 	{"token", COLUMN_NUMBER},
 	{"waiters", COLUMN_NUMBER},
 	{"certified_host", COLUMN_DETAIL_TEXT},
+	{"held_s", COLUMN_EXTRA_NUMBER},
 	{.name = NULL},
 };
 
@@ -37,6 +38,8 @@ static void print_lock(void *self, const struct lock_listed *lock)
 	listing_number(listing, LOCKS_WAITERS, lock->waiters);
 	if (lock->certified.size > 0)
 		listing_text(listing, LOCKS_CERTIFIED, lock->certified);
+	if (lock->age > 0)
+		listing_number(listing, LOCKS_HELD, lock->age / 1000);
 	listing_end_row(listing);
 }
 
@@ -69,7 +72,10 @@ static int list(const struct common *common, struct remote *remote)
 		report("older-member", NULL, "all lock servers run an older version, which cannot list locks: upgrade one");
 		return EXIT_PROTOCOL;
 	}
-	if (host_access_peek(common) && remote_member_has(remote, SKILL_CERTIFIED_NAMES)) {
+	if (remote_member_has(remote, SKILL_GATE)) {
+		remote_require(remote, SKILL_LOCK_LIST | SKILL_GATE);
+		lock_list_encode_timed_query(host_access_peek(common) != NULL, &query);
+	} else if (host_access_peek(common) && remote_member_has(remote, SKILL_CERTIFIED_NAMES)) {
 		remote_require(remote, SKILL_LOCK_LIST | SKILL_CERTIFIED_NAMES);
 		lock_list_encode_certified_query(&query);
 	} else {

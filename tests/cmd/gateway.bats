@@ -265,7 +265,7 @@ has_waiters() { [ "$(mosaik-group locks -o name,waiters)" = "app/l	$1" ]; }
 	for waiter in "${waiters[@]}"; do kill "$waiter" && status_of "$waiter"; done
 	eventually has_waiters 0
 	eventually get 200 locks
-	[ "$reply" = "$(mosaik-group locks -j)" ]
+	[ "$(jq "del(.held_s)" <<<"$reply")" = "$(mosaik-group locks -j | jq "del(.held_s)")" ]
 	post_later lock/app/l/acquire '{"wait":600}' >granted
 	eventually has_waiters 1
 	echo >release

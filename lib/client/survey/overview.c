@@ -205,9 +205,10 @@ void overview_add_node(struct overview *overview, const struct card *card)
 	*node = (struct overview_node){.peer = card->peer,
 		.skills = card->skills,
 		.start = card->version.start,
-		.address = card->address_count > 0 ? card->address[0] : (struct address){0},
 		.is_daemon = known_is_daemon(card),
 		.is_producer = card->streams.count > 0};
+	if (card->address_count > 0)
+		node->address = card->address[0];
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
 	id_table_put(&overview->nodes, &card->peer, node);
 	for (size_t i = 0; i < card->streams.count; i++)

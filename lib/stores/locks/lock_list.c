@@ -69,16 +69,25 @@ void lock_list_encode_certified_query(struct buffer *out)
 	cbor_put_bool(out, true);
 }
 
+void lock_list_encode_timed_query(bool has_notes, struct buffer *out)
+{
+	cbor_put_array(out, 2);
+	cbor_put_bool(out, has_notes);
+	cbor_put_bool(out, true);
+}
+
 void lock_list_put(const struct lock_listed *lock, struct buffer *out)
 {
-	cbor_put_array(out, lock->certified.size > 0 ? 6 : 5);
+	cbor_put_array(out, lock->age > 0 ? 7 : lock->certified.size > 0 ? 6 : 5);
 	cbor_put_bytes(out, lock->name);
 	cbor_put_bytes(out, lock->label);
 	cbor_put_id(out, &lock->holder);
 	cbor_put_uint(out, lock->token);
 	cbor_put_uint(out, lock->waiters);
-	if (lock->certified.size > 0)
+	if (lock->certified.size > 0 || lock->age > 0)
 		cbor_put_bytes(out, lock->certified);
+	if (lock->age > 0)
+		cbor_put_uint(out, lock->age);
 }
 
 static enum error walk(struct bytes answer, void (*each)(void *self, const struct lock_listed *lock), void *self)
@@ -88,7 +97,7 @@ static enum error walk(struct bytes answer, void (*each)(void *self, const struc
 
 	cbor_init(&in, answer);
 	for (size_t left = cbor_array(&in, LOCK_QUEUE_MAX); left > 0; left--) {
-		size_t count = cbor_array(&in, 6);
+		size_t count = cbor_array(&in, 7);
 
 		if (count < 5)
 			cbor_fail(&in);
@@ -97,7 +106,8 @@ static enum error walk(struct bytes answer, void (*each)(void *self, const struc
 		lock.holder = cbor_id(&in);
 		lock.token = cbor_uint(&in);
 		lock.waiters = cbor_uint(&in);
-		lock.certified = count == 6 ? cbor_bytes(&in) : bytes_of(NULL, 0);
+		lock.certified = count >= 6 ? cbor_bytes(&in) : bytes_of(NULL, 0);
+		lock.age = count == 7 ? cbor_uint(&in) : 0;
 		if (each)
 			each(self, &lock);
 	}

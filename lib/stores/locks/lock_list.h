@@ -31,12 +31,15 @@ struct lock_listed {
 	uint64_t token;
 	uint64_t waiters;
 	struct bytes certified; /* the holder's note; borrowed; empty: none */
+	uint64_t age; /* msec for which the server has seen this grant, at least 1; 0: unknown */
 };
 
 /* The query is an empty array, and needs SKILL_LOCK_LIST. Its answer is an array with one item for each held lock. */
 void lock_list_encode_query(struct buffer *out);
 /* The query [true] needs SKILL_CERTIFIED_NAMES. An item of its answer ends with the note, if there is one. */
 void lock_list_encode_certified_query(struct buffer *out);
+/* The query [has_notes, true] needs SKILL_GATE of the server. Each item has a note, which may be empty, and the age. */
+void lock_list_encode_timed_query(bool has_notes, struct buffer *out);
 void lock_list_put(const struct lock_listed *lock, struct buffer *out);
 /* Calls `each`, if not NULL, for every lock, unless the answer is malformed (ERROR_MALFORMED). */
 MUST_CHECK enum error lock_list_decode(struct bytes answer, void (*each)(void *self, const struct lock_listed *lock),

@@ -36,6 +36,7 @@ struct lock {
 	uint32_t span;                   /* of the holder; see lock_command. 0 if there is none */
 	uint64_t wait;                   /* grace of the previous holder, if it was expired */
 	msec wait_ends_at;               /* by the leader's clock, and not part of the content; 0: not timed yet */
+	msec granted_at;                 /* by this server's clock, and not part of the content; 0: see locks.started_at */
 };
 
 struct locks {
@@ -45,6 +46,7 @@ struct locks {
 	uint64_t last;                   /* greatest token that was given out, for any lock */
 	bool is_open;
 	struct lock_pause pause;
+	msec now, started_at;            /* this server's clock, and its first value; not part of the content */
 };
 
 /* ---- the set of locks ---- */
@@ -132,6 +134,7 @@ static size_t queue_place(const struct lock *lock, const struct id *owner)
 static void hold(struct locks *locks, struct lock *lock, uint64_t token)
 {
 	lock->token = token;
+	lock->granted_at = locks->now;
 	lock->renewals = 0;
 	if (token > locks->last)
 		locks->last = token;
@@ -470,7 +473,16 @@ static void idle(void *self)
 
 /* ---- queries and snapshots ---- */
 
-static void encode_list(const struct locks *locks, bool has_notes, struct buffer *out)
+static void set_time(void *self, msec now)
+{
+	struct locks *locks = self;
+
+	locks->now = now;
+	if (locks->started_at == 0)
+		locks->started_at = now;
+}
+
+static void encode_list(const struct locks *locks, bool has_notes, bool has_ages, struct buffer *out)
 {
 	size_t held = 0;
 
@@ -479,11 +491,12 @@ static void encode_list(const struct locks *locks, bool has_notes, struct buffer
 	cbor_put_array(out, held);
 	for (size_t i = 0; i < locks->count; i++) {
 		const struct lock *lock = &locks->lock[i];
+		msec age = msec_max(locks->now - msec_max(lock->granted_at, locks->started_at), 1);
 
 		if (lock->count > 0)
 			lock_list_put(&(struct lock_listed){buffer_bytes(&lock->name), buffer_bytes(&lock->label),
 				lock->queue[0].id, lock->token, lock->count - 1,
-				bytes_of_text(has_notes ? lock->queue[0].note : "")}, out);
+				bytes_of_text(has_notes ? lock->queue[0].note : ""), has_ages ? (uint64_t)age : 0}, out);
 	}
 }
 
@@ -494,9 +507,10 @@ static enum error query(const void *self, struct bytes query, struct buffer *ans
 	struct cbor in;
 
 	cbor_init(&in, query);
-	bool has_notes = cbor_array(&in, 1) == 1 && cbor_bool(&in);
+	size_t flags = cbor_array(&in, 2);
+	bool has_notes = flags >= 1 && cbor_bool(&in), has_ages = flags == 2 && cbor_bool(&in);
 	if (cbor_end(&in) == OK) {
-		encode_list(self, has_notes, answer);
+		encode_list(self, has_notes, has_ages, answer);
 		return OK;
 	}
 	cbor_init(&in, query);
@@ -660,7 +674,7 @@ static void figures(const void *self, struct state_figures *out)
 
 static const struct state_ops ops = {.signature = signature, .apply = apply, .query = query, .freeze = freeze, .items = items,
 	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free, .needs = needs,
-	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle, .figures = figures};
+	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle, .figures = figures, .set_time = set_time};
 
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out)
 {

@@ -163,7 +163,7 @@ static void the_encodings_of_version_0_3_stay(void **state)
 	assert_encoded(&encoded, query, sizeof query - 1);
 	lock_list_encode_label(&lock, &owner, "x/y", &encoded);
 	assert_encoded(&encoded, label, sizeof label - 1);
-	lock_list_put(&(struct lock_listed){bytes_of(lock.byte, ID_SIZE), bytes_of_text("x/y"), owner, 7, 2, {0}}, &encoded);
+	lock_list_put(&(struct lock_listed){bytes_of(lock.byte, ID_SIZE), bytes_of_text("x/y"), owner, 7, 2, {0}, 0}, &encoded);
 	assert_encoded(&encoded, item, sizeof item - 1);
 }
 

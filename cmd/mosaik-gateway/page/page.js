@@ -395,7 +395,6 @@ function drawPlot(samples) {
 
 	return svg('svg', {width: 160, height: 24, role: 'img'},
 		svg('title', {}, `At most ${peak.toLocaleString('en')} since ${clock(start)}`),
-		svg('line', {x1: left, x2: right, y1: bottom, y2: bottom}),
 		svg('path', {d: path.join('')}));
 }
 
@@ -508,7 +507,7 @@ async function get(route) {
 	}
 	if (!response.ok) {
 		const problem = await response.json().catch(() => ({}));
-		throw new Error(problem.detail || `HTTP status ${response.status}`);
+		throw new Error(problem.detail?.replace(/^mosaik-\w+: /, '') || `HTTP status ${response.status}`);
 	}
 	return (await response.text()).split('\n').filter(Boolean).map(line => JSON.parse(line));
 }

@@ -181,11 +181,13 @@ static void show_condition(const struct transaction *transaction, uint64_t numbe
 }
 
 /* Returns the exit status. */
-static int propose(struct remote *remote, const struct map_txn *txn, struct client_fact *answer)
+static int send_next(struct remote *remote, const struct map_txn *txn, struct client_fact *answer)
 {
 	struct buffer command = {0};
 	uint64_t skills = map_txn_encode(txn, &command);
-	struct client_request request = {.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)};
+	struct client_request request = {.kind = txn->reads_step > 0 ? REQUEST_QUERY : REQUEST_PROPOSE,
+		.level = QUERY_STRONG,
+		.bytes = buffer_bytes(&command)};
 	int status = EXIT_PROTOCOL;
 
 	if (txn->steps.size > GROUP_COMMAND_MAX - 64) {
@@ -207,7 +209,7 @@ static int commit(struct remote *remote, const struct collection_settings *setti
 	struct result result;
 
 	do {
-		int status = propose(remote, &transaction->txn, &answer);
+		int status = send_next(remote, &transaction->txn, &answer);
 
 		if (status != EXIT_YES)
 			return status;

@@ -79,7 +79,7 @@ static int show_answer(const struct collection_settings *settings, struct verb_c
 
 	if (status != EXIT_YES && status != EXIT_NO)
 		report("refused", NULL, "%s", call->problem);
-	else if (settings->print_version && status == EXIT_YES && !call->is_respelled)
+	else if (settings->print_version && status == EXIT_YES && call->respelling == RESPELLING_NONE)
 		collection_put_version(version, output);
 	else if (!settings->print_version && output->size > 0)
 		end_value(call, output);
@@ -132,7 +132,7 @@ static struct client_request request_of(const struct collection_settings *settin
 {
 	struct client_request request = collection_query(settings, buffer_bytes(text));
 
-	if (call->verb->writes)
+	if (verb_proposes(call))
 		request = (struct client_request){.kind = REQUEST_PROPOSE, .bytes = request.bytes};
 	if (verb_is_list(call->verb))
 		request.snapshot = call->pages.resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;

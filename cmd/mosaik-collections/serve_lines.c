@@ -116,7 +116,7 @@ static void put_next(struct serve_lines *lines, struct line *line, struct group 
 		if (line->call.problem[0] != '\0')
 			complain(line, line->call.problem);
 		line->is_done = true;
-	} else if (line->text.verb->writes) {
+	} else if (verb_proposes(&line->call)) {
 		line->ticket = ++lines->ticket;
 		group_propose(group, now, line->ticket, buffer_bytes(&line->request));
 	} else {

@@ -19,7 +19,12 @@ static void start(struct task *task)
 
 static void step(struct task *task)
 {
-	if (task_require(task, map_txn_encode(task->state, &task->command)))
+	const struct map_txn *txn = task->state;
+	uint64_t skills = map_txn_encode(txn, &task->command);
+
+	if (txn->reads_step > 0)
+		task_query(task, SNAPSHOT_NONE);
+	else if (task_require(task, skills))
 		task_propose(task);
 }
 

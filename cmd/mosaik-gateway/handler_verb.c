@@ -46,7 +46,7 @@ static void step(struct task *task)
 		api_fail(&task->error, 400, "too-large", "the response exceeds the limit of %u bytes; request fewer entries",
 			OUTPUT_MAX);
 		task_finish(task);
-	} else if (call->verb->writes) {
+	} else if (verb_proposes(call)) {
 		task_propose(task);
 	} else if (continues_snapshot(call)) {
 		task_extend(task);
@@ -124,6 +124,8 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	state->snapshot = answer->position;
 	if (verb_is_push(call->verb) && result.outcome == OUTCOME_DONE)
 		state->operands.options.form = VERB_JSON_OPEN;
+	if (call->respelling == RESPELLING_READS)
+		result = (struct result){.outcome = OUTCOME_MISMATCH, .left_out = true}; /* that of the cas */
 	status = verb_answer(call, answer->bytes, &task->output);
 	if (status == EXIT_NO) {
 		explain_no(task, result.outcome);

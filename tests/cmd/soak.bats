@@ -21,6 +21,10 @@ load helper
 	[ "$status" = 0 ]
 }
 
+@test "writes that require a revision are linearizable, across snapshots and a restore" {
+	"$BATS_TEST_DIRNAME/../soak/revisions" "$MOSAIK_BIN/.." 40
+}
+
 @test "a reader that was stopped under writes catches up by the log" {
 	run "$BATS_TEST_DIRNAME/../soak/stopped-reader" "$MOSAIK_BIN/.." 3
 	echo "$output"

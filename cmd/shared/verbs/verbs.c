@@ -343,8 +343,12 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 {
 	size_t requests = call->verb->repeats && !call->verb->writes ? call->count : 1;
 
-	if (call->is_respelled) {
-		call->is_respelled = false;
+	if (call->respelling == RESPELLING_READS) {
+		value_query(call->shape, buffer_bytes(&call->part[PART_KEY]), request);
+		return true;
+	}
+	if (call->respelling == RESPELLING_REPEATS) {
+		call->respelling = RESPELLING_NONE;
 		encode(call, request);
 		return true;
 	}
@@ -368,6 +372,11 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 		call->asked++;
 	encode(call, request);
 	return true;
+}
+
+bool verb_proposes(const struct verb_call *call)
+{
+	return call->verb->writes && call->respelling != RESPELLING_READS;
 }
 
 void verb_fini(struct verb_call *call)

@@ -1,7 +1,7 @@
 /*
  * verbs.h - the one-shot verbs of the collections: what a word and its operands ask for, and what the answer means
  * for stdout and the exit status. Nothing here knows about networks. The caller sends each request that verb_next
- * makes to a member, as a command if the verb writes and as a query otherwise, and passes the answer to verb_answer.
+ * makes to a member, as a command if verb_proposes and as a query otherwise, and passes the answer to verb_answer.
  *
  *      while (verb_next(&call, &request))          one request after the other; a list goes on page by page
  *              status = verb_answer(&call, answer of the request, &output);
@@ -142,7 +142,8 @@ struct verb_call {
 
 	/* State of the call. */
 	bool ended;
-	bool is_respelled;           /* cas: it is to be repeated, with the stored spelling in `from` */
+	/* After a cas has failed: it reads a value that the result left out, or repeats with the spelling of result_respells. */
+	enum { RESPELLING_NONE, RESPELLING_READS, RESPELLING_REPEATS } respelling;
 	uint64_t revision;           /* in the last answer; 0: none */
 	size_t asked;                /* how many requests were made */
 	struct collection_pages pages;   /* of a list */
@@ -170,6 +171,7 @@ bool verb_takes(const struct verb *verb, size_t count);
  * is not empty, and it is a usage error.
  */
 bool verb_next(struct verb_call *call, struct buffer *request);
+bool verb_proposes(const struct verb_call *call);   /* whether that request is a command */
 /* Appends what is to be printed. Returns the exit status so far; if that is neither yes nor no, call->problem says why. */
 int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output);
 /* Appends a value as the options want it shown. */

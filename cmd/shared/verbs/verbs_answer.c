@@ -10,6 +10,7 @@
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/options/exit.h"
+#include "cmd/shared/verbs/collection_value.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
 
@@ -263,6 +264,32 @@ static int nonsense(struct verb_call *call)
 	return EXIT_PROTOCOL;
 }
 
+/* Returns whether a cas that has failed continues with another request. */
+static bool respell(struct verb_call *call, const struct result *result)
+{
+	enum type type = call->shape->type[PART_VALUE];
+
+	if (type == TYPE_JSON && result->left_out) {
+		call->respelling = RESPELLING_READS;
+	} else if (result_respells(result, type, buffer_bytes(&call->from))) {
+		buffer_clear(&call->from);
+		buffer_append(&call->from, result->value[0]);
+		call->respelling = RESPELLING_REPEATS;
+	}
+	return call->respelling != RESPELLING_NONE;
+}
+
+static int answer_reread(struct verb_call *call, struct bytes answer)
+{
+	struct result found = {.outcome = OUTCOME_MISMATCH, .values = 1};
+	bool is_there;
+
+	call->respelling = RESPELLING_NONE;
+	if (value_read(call->shape, answer, &is_there, &found.value[0]) != OK)
+		return nonsense(call);
+	return is_there && respell(call, &found) ? EXIT_YES : EXIT_NO;
+}
+
 /* After a compare-and-swap or a once that did nothing, shows the value that is there. */
 static int answer_no(struct verb_call *call, const struct result *result, struct buffer *out)
 {
@@ -271,16 +298,12 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 		return call->verb->minds ? EXIT_NO : EXIT_YES;
 	if (result->outcome != OUTCOME_MISMATCH)
 		return result->outcome == OUTCOME_FULL ? EXIT_NO : refuse(call, result);
+	if (call->options->from && respell(call, result))
+		return EXIT_YES;
 	if (result->values == 0)
 		return EXIT_NO;
 	if (!type_holds(call->shape->type[PART_VALUE], result->value[0]))
 		return nonsense(call);
-	if (call->options->from && result_respells(result, call->shape->type[PART_VALUE], buffer_bytes(&call->from))) {
-		buffer_clear(&call->from);
-		buffer_append(&call->from, result->value[0]);
-		call->is_respelled = true;
-		return EXIT_YES;
-	}
 	show_value(call, result->value[0], 0, out);
 	return EXIT_NO;
 }
@@ -292,6 +315,8 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 	bool is_value, is_list, is_shown = true;
 
 	call->problem[0] = '\0';
+	if (call->respelling == RESPELLING_READS)
+		return answer_reread(call, answer);
 	if (result_decode(answer, &result) != OK)
 		return nonsense(call);
 	call->revision = result.revision;

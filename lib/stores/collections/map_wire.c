@@ -85,6 +85,12 @@ uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out)
 	struct buffer plain = {0};
 	struct map_step step;
 
+	for (uint64_t n = 1; txn->reads_step > 0 && map_step_next(&rest, &step); n++) {
+		if (n == txn->reads_step) {
+			map_get(out, step.key);
+			return 0;
+		}
+	}
 	while (!has_revisions && map_step_next(&rest, &step))
 		has_revisions = step.kind == MAP_STEP_REVISION;
 	if (has_revisions) {
@@ -100,17 +106,25 @@ uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out)
 	return txn->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS;
 }
 
-bool map_txn_respell(struct map_txn *txn, enum type value_type, const struct result *result)
+bool map_txn_respell(struct map_txn *txn, enum type value_type, struct result *result)
 {
 	struct bytes rest = buffer_bytes(&txn->steps);
 	struct buffer steps = {0};
 	struct map_step step;
 	bool has_changed = false;
 
-	if (result->outcome != OUTCOME_MISMATCH)
+	if (txn->reads_step > 0)
+		*result = (struct result){.outcome = OUTCOME_MISMATCH, .count = txn->reads_step - 1, .value = {result->value[0]},
+			.values = result->values};
+	txn->reads_step = 0;
+	if (result->outcome != OUTCOME_MISMATCH || value_type != TYPE_JSON)
 		return false;
 	for (uint64_t n = 0; map_step_next(&rest, &step); n++) {
-		if (n == result->count && step.kind == MAP_STEP_IS && result_respells(result, value_type, step.value)) {
+		bool has_failed = n == result->count && step.kind == MAP_STEP_IS;
+
+		if (has_failed && result->left_out)
+			txn->reads_step = n + 1;
+		if (has_failed && result_respells(result, value_type, step.value)) {
 			step.value = result->value[0];
 			has_changed = true;
 		}
@@ -118,7 +132,7 @@ bool map_txn_respell(struct map_txn *txn, enum type value_type, const struct res
 	}
 	buffer_fini(&txn->steps);
 	txn->steps = steps;
-	return has_changed;
+	return has_changed || txn->reads_step > 0;
 }
 
 void map_get(struct buffer *out, struct bytes key)

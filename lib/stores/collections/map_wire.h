@@ -65,11 +65,15 @@ struct map_txn {
 	struct buffer steps;             /* the owner frees it */
 	uint64_t ttl;                    /* msec, for the keys that it writes; 0: none */
 	bool wants_revision;             /* in the result: of the keys that it wrote, or of the key whose condition failed */
+	uint64_t reads_step;             /* not 0: the next request is a query for the key of this step, counted from 1 */
 };
-/* Appends the oldest command that can express it, and returns the capabilities that every member needs for that. */
+/* Appends its next request, and returns the capabilities that every member needs for that. */
 uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out);
-/* Applies result_respells to the condition that failed. Returns true if it changed the steps, which must then be sent again. */
-bool map_txn_respell(struct map_txn *txn, enum type value_type, const struct result *result);
+/*
+ * Applies result_respells to the condition that failed, after reading a value that the result left out. Returns true if another
+ * request follows. Otherwise *result is that of the transaction.
+ */
+bool map_txn_respell(struct map_txn *txn, enum type value_type, struct result *result);
 
 /* Queries. */
 void map_get(struct buffer *out, struct bytes key);              /* DONE with the value, or NOTHING */

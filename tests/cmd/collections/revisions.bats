@@ -3,6 +3,7 @@
 # tests/run: sanitized
 load ../helper
 load ../collections
+load ../gateway
 
 revision() { mosaik-map get m "$1" -o revision; }
 
@@ -95,6 +96,23 @@ revision() { mosaik-map get m "$1" -o revision; }
 	printf 'set 1.0\ncas --from 1 --to 2\ncas --from 2 --to 3\nget\n' >lines
 	background mosaik-cell serve c - -T json --lan -q --expect 1 <lines >out
 	eventually holds out 3
+}
+
+@test "the spelling also does not matter in a value that is too long for a result" {
+	long=\"$(printf %070000d 0)\"
+	replicas map m a -- -T str:json
+	gateway g
+	mosaik-map put m k "[1.0,$long]"
+	run -1 mosaik-map cas m k --from "[2,$long]" --to 0
+	mosaik-map cas m k --from "[1,$long]" --to "[2.0,$long]"
+	run -1 mosaik-map txn m <<<$'has k\nis k 0'
+	[ "$output" = $'is\tk\t0' ]
+	mosaik-map txn m <<<"is k [2,$long]"
+	post 409 map/m/txn '{"steps":[{"op":"is","key":"k","value":0}]}' '*steps?0?*'
+	post 200 map/m/txn '{"steps":[{"op":"is","key":"k","value":[2,'"$long"']}]}'
+	post 409 map/m/cas '{"key":"k","to":0,"from":1}' '*"omitted":true*'
+	post 200 map/m/cas '{"key":"k","to":0,"from":[2,'"$long"']}'
+	[ "$(mosaik-map get m k)" = 0 ]
 }
 
 @test "watch marks the last change of each write that its filter selects" {

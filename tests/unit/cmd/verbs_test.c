@@ -70,7 +70,7 @@ static int run(struct shop *shop, const char *line)
 	buffer_clear(&shop->output);
 	shop->requests = 0;
 	while (verb_next(&call, &request)) {
-		answer(shop, call.verb->writes, buffer_bytes(&request), &answered);
+		answer(shop, verb_proposes(&call), buffer_bytes(&request), &answered);
 		status = verb_answer(&call, buffer_bytes(&answered), &shop->output);
 		worst = status > worst ? status : worst;
 		buffer_clear(&request);

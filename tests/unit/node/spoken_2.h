@@ -387,6 +387,10 @@ static const struct spoken spoken_2[] = {
 	{"report", 2,
 		"8302008188181958204d167f04fb1ec2a23989900293fc1ba3bdf0a1bab236ad046115c5b54f5bf1210102582069c8e5c5b14edae3cbb22e087c1ca1"
 		"998a47902918bc934dda22a7be9cebbef1030405"},
+	{"request", 4,
+		"860401010040f5"},
+	{"reply", 2,
+		"8702010102044003"},
 };
 
 #endif

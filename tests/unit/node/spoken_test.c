@@ -434,6 +434,14 @@ static void say_losses(void)
 	buffer_fini(&items);
 }
 
+static void say_detailed_follow(void)
+{
+	say("request", REQUEST_FOLLOW, client_wire_request(&(struct client_request){.kind = REQUEST_FOLLOW, .ticket = 1,
+		.what = FOLLOW_CHANGES, .is_detailed = true}), read_request);
+	say("reply", REPLY_EVENT, client_wire_reply(&(struct client_reply){.kind = REPLY_EVENT, .ticket = 1, .event = EVENT_CHANGE,
+		.position = 2, .term = 4, .ends = ENDS_PREFIX | ENDS_KEY}), read_reply);
+}
+
 static void the_bytes_of_version_2_stay_as_they_are(void **state)
 {
 	struct keypair pair = {.seed = {1, 2, 3}};
@@ -457,6 +465,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_gate();
 	say_item(&(struct report_item){.kind = REPORT_STORING, .storing_group = named("group")});
 	say_losses();
+	say_detailed_follow();
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -193,16 +193,16 @@ static bool within_host(const struct quic_birth *birth)
 }
 
 /*
- * Returns whether the connection carries small messages only. The dialer knows. The acceptor can tell only within one
- * host, by the first packet of the dialer: the size of its first id, or with ngtcp2 0.12 of the packet, which that one fills
- * up. Otherwise the acceptor assumes large ones, and now and then probes in vain for the largest packet of the path.
+ * Returns whether the connection carries small messages only. The dialer knows. The acceptor can tell only where jumbo packets
+ * are possible, by the first packet of the dialer: the size of its first id, or with ngtcp2 0.12 of the packet, which that one
+ * fills up. Otherwise the acceptor assumes large ones, and now and then probes in vain for the largest packet of the path.
  */
-static bool is_small(const struct quic_birth *birth)
+static bool is_small(const struct quic *quic, const struct quic_birth *birth)
 {
 	if (birth->dial)
 		return !birth->dial->bulk;
 	const ngtcp2_cid *first = birth->retried ? birth->retried : &birth->initial->dcid;
-	return within_host(birth) && first->datalen != FIRST_DCID_JUMBO && birth->initial_size <= PAYLOAD_SMALL;
+	return quic->jumbo && within_host(birth) && first->datalen != FIRST_DCID_JUMBO && birth->initial_size <= PAYLOAD_SMALL;
 }
 
 static void fill_settings(const struct quic *quic, const struct quic_birth *birth, ngtcp2_settings *out)
@@ -213,7 +213,7 @@ static void fill_settings(const struct quic *quic, const struct quic_birth *birt
 	out->initial_rtt = INITIAL_RTT;
 	out->max_tx_udp_payload_size = PAYLOAD_MAX;
 	/* Small messages need no probes for the largest packet, and no buffers for it. Why discovery stays on: see quic_path.c. */
-	if (is_small(birth)) {
+	if (is_small(quic, birth)) {
 		out->max_tx_udp_payload_size = PAYLOAD_SMALL;
 	} else if (quic->jumbo && within_host(birth)) {
 		out->max_tx_udp_payload_size = PAYLOAD_JUMBO;

@@ -39,10 +39,33 @@ static void both_ends_of_one_host_send_large_packets(void **state)
 	pair_fini(&pair);
 }
 
+static size_t path_size(const struct side *side)
+{
+	const struct quic_connection *connection = LIST_OF(side->links->quic->connections.next, struct quic_connection, node);
+
+	return ngtcp2_conn_get_path_max_tx_udp_payload_size(connection->conn);
+}
+
+static void both_ends_fill_a_loopback_device_with_the_mtu_of_ethernet(void **state)
+{
+	struct pair pair;
+	struct side *a, *b;
+
+	(void)state;
+	pair_init_two(&pair, NULL, &a, &b);
+	a->links->quic->jumbo = b->links->quic->jumbo = false;
+	struct dial dial = dial_to(b);
+	connect_to(a, PROTOCOL_STREAMS, &dial);
+	UNTIL(&pair, b->note_count == 1 && b->note[0].linked);
+	UNTIL(&pair, path_size(a) > 1400 && path_size(b) > 1400);
+	pair_fini(&pair);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(both_ends_of_one_host_send_large_packets),
+		cmocka_unit_test(both_ends_fill_a_loopback_device_with_the_mtu_of_ethernet),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,6 +14,9 @@
 
 #include <string.h>
 
+/* Each entry costs every member a message and often a sync, so a batch that can still grow waits for this many bytes. */
+#define GROWING_SIZE_MIN (HANDLE_BATCH_SIZE / 2)
+
 struct command_batch {
 	struct list node;
 	uint64_t sequence;       /* 0: still being filled */
@@ -249,10 +252,11 @@ static void unseal(struct handle *handle, struct command_batch *batch)
 
 static bool may_go(const struct handle *handle, const struct command_batch *batch)
 {
+	size_t size_min = &batch->node == handle->batches.prev ? GROWING_SIZE_MIN : HANDLE_LARGE_SIZE;
+
 	if (handle->flight < HANDLE_FLIGHT_SMALL)
 		return true;
-	return handle->flight < HANDLE_FLIGHT_MAX
-		&& (batch->count >= HANDLE_LARGE_COMMANDS || batch->size >= HANDLE_LARGE_SIZE);
+	return handle->flight < HANDLE_FLIGHT_MAX && (batch->count >= HANDLE_LARGE_COMMANDS || batch->size >= size_min);
 }
 
 /* The batch to send next, sealed; NULL: none. Batches that were never sent come after all that were. */

@@ -150,6 +150,29 @@ static void large_batches_are_pipelined(void **unused)
 	handle_fini(&handle);
 }
 
+static void large_commands_share_an_entry_while_others_are_in_flight(void **unused)
+{
+	static uint8_t large[HANDLE_LARGE_SIZE];
+	struct handle handle;
+	struct sending sent[16];
+	size_t count = 0;
+
+	(void)unused;
+	open_handle(&handle);
+	for (uint64_t ticket = 2; ticket <= 12; ticket++) {
+		handle_propose(&handle, 0, ticket, bytes_of(large, sizeof large));
+		count += next_all(&handle, 0, sent + count, 2);
+	}
+	assert_int_equal(count, HANDLE_FLIGHT_SMALL + 1);
+	assert_int_equal(sent[HANDLE_FLIGHT_SMALL].commands, 8);
+	/* The last command stops waiting when its batch can no longer grow. */
+	assert_true(handle_begin_unit(&handle, 1, 2));
+	handle_propose(&handle, 0, 13, bytes_of(large, 1));
+	assert_int_equal(next_all(&handle, 0, sent + count, 2), 1);
+	drop(sent, count + 1);
+	handle_fini(&handle);
+}
+
 static void after_a_change_of_leader_everything_goes_again_alike(void **unused)
 {
 	struct handle handle;
@@ -407,6 +430,7 @@ int main(void)
 		cmocka_unit_test(what_arrives_meanwhile_becomes_one_entry),
 		cmocka_unit_test(a_unit_is_not_split_between_entries),
 		cmocka_unit_test(large_batches_are_pipelined),
+		cmocka_unit_test(large_commands_share_an_entry_while_others_are_in_flight),
 		cmocka_unit_test(after_a_change_of_leader_everything_goes_again_alike),
 		cmocka_unit_test(silence_and_gaps_are_tried_again),
 		cmocka_unit_test(an_expired_session_is_replaced_and_nothing_is_lost),

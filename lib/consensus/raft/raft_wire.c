@@ -13,7 +13,6 @@
 #define HEAD_FIELDS 5
 #define FIELDS_MAX (HEAD_FIELDS + 5)
 #define ENTRY_FIELDS 4
-#define USUAL_SIZE 128           /* bytes of a message without commands, or with a few short ones */
 
 /* The number of items of each kind after the head. */
 static const uint8_t fields[RAFT_KINDS] = {
@@ -37,17 +36,37 @@ static const uint8_t fields[RAFT_KINDS] = {
 
 _Static_assert(RAFT_KINDS <= RAFT_KIND_MAX, "kinds above are the group's");
 
-static void put_entries(struct buffer *out, const struct raft_message *message)
+static void append(struct blob *blob, struct bytes data)
 {
-	cbor_put_array(out, (size_t)message->count * ENTRY_FIELDS);
-	for (uint32_t i = 0; i < message->count; i++) {
+	ASSERT(data.size <= blob->capacity - blob->end);
+	memcpy(blob->data + blob->end, data.data, data.size);
+	blob->end += data.size;
+}
+
+/* Returns the content of `scratch`, followed by the entries of the message, if it has any. Each payload is copied once. */
+static struct blob *with_entries(const struct raft_message *message, struct buffer *scratch)
+{
+	uint32_t count = message->kind == RAFT_APPEND ? message->count : 0;
+	size_t capacity = scratch->size + (size_t)count * ENTRY_FIELDS * CBOR_HEAD_MAX;
+	uint8_t length[CBOR_HEAD_MAX];
+
+	for (uint32_t i = 0; i < count; i++)
+		capacity += blob_size(message->entry[i].payload);
+	struct blob *out = blob_new(0, capacity);
+
+	append(out, buffer_bytes(scratch));
+	for (uint32_t i = 0; i < count; i++) {
 		const struct log_entry *entry = &message->entry[i];
 
-		cbor_put_uint(out, entry->head.term);
-		cbor_put_uint(out, entry->head.kind);
-		cbor_put_uint(out, entry->head.commands);
-		cbor_put_bytes(out, blob_bytes(entry->payload));
+		buffer_clear(scratch);
+		cbor_put_uint(scratch, entry->head.term);
+		cbor_put_uint(scratch, entry->head.kind);
+		cbor_put_uint(scratch, entry->head.commands);
+		append(out, buffer_bytes(scratch));
+		append(out, bytes_of(length, cbor_bytes_head(length, blob_size(entry->payload))));
+		append(out, blob_bytes(entry->payload));
 	}
+	return out;
 }
 
 static void put_fields(struct buffer *out, const struct raft_message *message)
@@ -69,7 +88,7 @@ static void put_fields(struct buffer *out, const struct raft_message *message)
 		cbor_put_uint(out, message->prev_term);
 		cbor_put_bytes(out, bytes_of(message->prev_chain.byte, sizeof(message->prev_chain.byte)));
 		cbor_put_uint(out, message->commit);
-		put_entries(out, message);
+		cbor_put_array(out, (size_t)message->count * ENTRY_FIELDS);
 		break;
 	case RAFT_APPEND_OK:
 	case RAFT_APPEND_NO:
@@ -119,8 +138,6 @@ struct blob *raft_wire_encode(const struct raft_message *message)
 
 	ASSERT(message->kind > 0 && message->kind < RAFT_KINDS);
 	ASSERT(message->from != 0 && message->to != 0);
-	buffer_extend(&out, USUAL_SIZE);   /* one allocation; only longer messages grow it */
-	buffer_clear(&out);
 	cbor_put_array(&out, HEAD_FIELDS + (size_t)fields[message->kind]);
 	cbor_put_uint(&out, message->kind);
 	cbor_put_id(&out, &message->lineage);
@@ -128,8 +145,11 @@ struct blob *raft_wire_encode(const struct raft_message *message)
 	cbor_put_uint(&out, message->to);
 	cbor_put_uint(&out, message->term);
 	put_fields(&out, message);
-	ASSERT(out.size <= FRAME_GROUPS_MAX);
-	return blob_from_buffer(&out);
+	struct blob *encoded = with_entries(message, &out);
+
+	buffer_fini(&out);
+	ASSERT(blob_size(encoded) <= FRAME_GROUPS_MAX);
+	return encoded;
 }
 
 static uint64_t take_index(struct cbor *in)

@@ -40,6 +40,14 @@ static void sum_of(MDB_dbi table, const MDB_val *key, struct bytes value, uint8_
 	memcpy(out, sum.byte, STORE_SUM_SIZE);
 }
 
+/* Writes the checksum into the last bytes of a reserved value. */
+static void seal_value(MDB_dbi table, const MDB_val *key, const MDB_val *place)
+{
+	size_t size = place->mv_size - STORE_SUM_SIZE;
+
+	sum_of(table, key, bytes_of(place->mv_data, size), (uint8_t *)place->mv_data + size);
+}
+
 int store_put_checked(MDB_txn *txn, MDB_dbi table, MDB_val *key, struct bytes value, unsigned flags)
 {
 	MDB_val place = {.mv_size = value.size + STORE_SUM_SIZE};
@@ -48,7 +56,7 @@ int store_put_checked(MDB_txn *txn, MDB_dbi table, MDB_val *key, struct bytes va
 	if (error != 0)
 		return error;
 	memcpy(place.mv_data, value.data, value.size);
-	sum_of(table, key, value, (uint8_t *)place.mv_data + value.size);
+	seal_value(table, key, &place);
 	return 0;
 }
 
@@ -76,8 +84,11 @@ void store_chunk_key(uint64_t snapshot, uint32_t number, uint8_t out[STORE_CHUNK
 
 /* ---- writing ---- */
 
-void store_entry_put(const struct log_entry *entry, struct buffer *out)
+/* Encodes everything before the bytes of the payload. */
+static void put_entry_head(const struct log_entry *entry, struct buffer *out)
 {
+	uint8_t length[CBOR_HEAD_MAX];
+
 	buffer_clear(out);
 	cbor_put_array(out, 6);
 	cbor_put_uint(out, entry->head.term);
@@ -85,7 +96,13 @@ void store_entry_put(const struct log_entry *entry, struct buffer *out)
 	cbor_put_uint(out, entry->head.commands);
 	cbor_put_uint(out, entry->head.position);
 	chain_put(out, &entry->head.chain);
-	cbor_put_bytes(out, blob_bytes(entry->payload));
+	buffer_append(out, bytes_of(length, cbor_bytes_head(length, blob_size(entry->payload))));
+}
+
+void store_entry_put(const struct log_entry *entry, struct buffer *out)
+{
+	put_entry_head(entry, out);
+	buffer_append(out, blob_bytes(entry->payload));
 }
 
 static int write_entries(MDB_txn *txn, MDB_dbi table, const struct persist *request, struct buffer *scratch)
@@ -93,12 +110,18 @@ static int write_entries(MDB_txn *txn, MDB_dbi table, const struct persist *requ
 	for (size_t i = 0; i < request->count; i++) {
 		size_t index = request->entry[i].head.index;
 		MDB_val key = {.mv_size = sizeof index, .mv_data = &index};
-		int error;
+		struct bytes payload = blob_bytes(request->entry[i].payload);
 
-		store_entry_put(&request->entry[i], scratch);
-		error = store_put_checked(txn, table, &key, buffer_bytes(scratch), MDB_APPEND);   /* entries come in order, so pages get filled */
+		put_entry_head(&request->entry[i], scratch);
+		MDB_val place = {.mv_size = scratch->size + payload.size + STORE_SUM_SIZE};
+		/* Entries come in order, so pages get filled. */
+		int error = mdb_put(txn, table, &key, &place, MDB_APPEND | MDB_RESERVE);
+
 		if (error != 0)
 			return error;
+		memcpy(place.mv_data, scratch->data, scratch->size);
+		memcpy((uint8_t *)place.mv_data + scratch->size, payload.data, payload.size);
+		seal_value(table, &key, &place);
 	}
 	return 0;
 }

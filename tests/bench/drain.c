@@ -8,6 +8,7 @@
  * bytes fails: a contestant that loses data has no speed.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -60,6 +61,7 @@ int main(int argc, char **argv)
 		return 64;
 	}
 	total = strtoull(argv[2], NULL, 10);
+	(void)fcntl(STDIN_FILENO, F_SETPIPE_SZ, 1 << 20); /* mosaik enlarges its pipes, so every contestant gets this size */
 	for (;;) {
 		ssize_t got = read(STDIN_FILENO, block, sizeof(block));
 

@@ -9,6 +9,7 @@
  * program costs a write(2) a block and nothing else.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -79,6 +80,7 @@ int main(int argc, char **argv)
 		return 64;
 	}
 	total = strtoull(argv[2], NULL, 10);
+	(void)fcntl(STDOUT_FILENO, F_SETPIPE_SZ, 1 << 20); /* mosaik enlarges its pipes, so every contestant gets this size */
 	fill(pattern);
 	stamp(argv[1]);
 	while (done < total) {

@@ -459,7 +459,7 @@ static void kill_some(size_t times, double rest)
 /* A network of our own, with its loopback up. */
 static bool go_apart(void)
 {
-	struct ifreq loopback = {.ifr_name = "lo"};
+	struct ifreq loopback = {.ifr_name = "lo"}, ethernet = {.ifr_name = "lo", .ifr_mtu = 1500};
 	int fd;
 	bool is_up;
 
@@ -467,7 +467,7 @@ static bool go_apart(void)
 		return false;
 	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	loopback.ifr_flags = IFF_UP | IFF_RUNNING;
-	is_up = ioctl(fd, SIOCSIFFLAGS, &loopback) == 0;
+	is_up = ioctl(fd, SIOCSIFMTU, &ethernet) == 0 && ioctl(fd, SIOCSIFFLAGS, &loopback) == 0;
 	close(fd);
 	if (!is_up)
 		fail("the loopback of a new network namespace cannot be brought up");

@@ -6,8 +6,10 @@
  *                                           ends after TOTAL bytes, or never
  *   nats ping PORT RESULT COUNT             round trips of 100 bytes through the subjects ping and pong: see pingpong.c
  *   nats pong PORT READY [COMMAND...]       the other end of that; or each is answered with what a COMMAND prints that reads it
- *   nats stream PORT SUBJECT [REPLICAS]     makes a stream of JetStream for the subject, on the server's disk, empty
- *   nats store PORT SUBJECT [WINDOW]        as pub, and done when the server has acknowledged that it stored each message
+ *   nats ask PORT SUBJECT [JSON]            prints the response to a request of the JetStream API; fails on an error
+ *   nats store PORT SUBJECT WINDOW          as pub, and done when the server has acknowledged that it stored each message
+ *   nats batch PORT SUBJECT WINDOW          the same as one fast-ingest batch, with cumulative acknowledgements (server 2.14)
+ *   nats pull PORT STREAM.NAME COUNT POLICY prints COUNT messages of a pull consumer whose ack_policy is none or all
  *   nats confirm PORT RESULT COUNT SUBJECT  as ping, but each round trip ends with that acknowledgement
  *
  * The server says INFO in clear text, then TLS begins. Writes are batched: what one read(2) brought leaves at once, as
@@ -34,7 +36,7 @@ enum {
 	LINE_MAX_SIZE = 4096,
 	ROOM = 4 * BLOCK,
 	TRIP = 99,  /* and a line end, where there are lines */
-	UNANSWERED_MAX = 8192   /* messages on their way into a stream */
+	PULL_SIZE = 5000 /* messages of one pull request */
 };
 
 static const char hello[] = "CONNECT {\"verbose\":false,\"pedantic\":false,\"tls_required\":true,\"echo\":false}\r\n";
@@ -50,6 +52,7 @@ static struct {
 	size_t out_size;
 	char lines[BLOCK];   /* for stdout */
 	size_t lines_size;
+	const char *head; /* the MSG line of the last message */
 	bool ponged;
 } client;
 
@@ -137,6 +140,7 @@ static const char *message(size_t *size)
 				continue;
 			}
 			client.start += head + body + 2;
+			client.head = line;
 			*size = body;
 			return line + head;
 		} else {
@@ -227,66 +231,141 @@ static void publish(const char *to, const char *data, size_t size)
 
 /* ---- JetStream ---- */
 
-static void expect(const char *what)
+/* Returns the next message as text, which is valid until the next call. Ends the program if it reports a failure. */
+static const char *expect(const char *what)
 {
+	static char text[BLOCK];
 	size_t size;
 	const char *answer = message(&size);
 
-	if (memmem(answer, size, "\"error\"", 7)) {
-		fprintf(stderr, "nats: %s: %.*s\n", what, (int)size, answer);
+	snprintf(text, sizeof text, "%.*s", (int)size, answer);
+	if (strstr(text, "\"error\"") || strstr(text, "\"gap\"")) {
+		fprintf(stderr, "nats: %s: %s\n", what, text);
 		exit(1);
 	}
+	return text;
 }
 
-static int make_stream(const char *subject, const char *replicas)
+static void request(const char *prefix, const char *subject, const char *body)
 {
-	char to[LINE_MAX_SIZE], text[LINE_MAX_SIZE];
-	size_t size;
+	char to[LINE_MAX_SIZE / 2];
 
-	subscribe("made", NULL);
-	snprintf(to, sizeof to, "$JS.API.STREAM.DELETE.%s made", subject);
-	publish(to, NULL, 0);
+	snprintf(to, sizeof to, "%s%s inbox", prefix, subject);
+	publish(to, body, strlen(body));
 	flush();
-	(void)message(&size);   /* there may be none */
-	snprintf(to, sizeof to, "$JS.API.STREAM.CREATE.%s made", subject);
-	publish(to, text, (size_t)snprintf(text, sizeof text,
-		"{\"name\":\"%s\",\"subjects\":[\"%s\"],\"storage\":\"file\",\"num_replicas\":%s}", subject, subject, replicas));
-	flush();
-	expect("no stream");
-	return 0;
 }
 
 /* ---- lines ---- */
 
-static int pub(const char *to, size_t unanswered_max)
+/* Returns the next line of stdin, valid until the next call, or NULL at the end. Sends what is buffered before it reads. */
+static const char *next_line(size_t *size)
 {
 	static char block[2 * BLOCK];
-	size_t end = 0, unanswered = 0;
-	ssize_t got;
+	static size_t start, end;
+	const char *newline;
 
-	while ((got = read(STDIN_FILENO, block + end, sizeof block - end)) > 0) {
-		char *at = block, *line;
-
-		end += (size_t)got;
-		while ((line = memchr(at, '\n', end - (size_t)(at - block)))) {
-			publish(to, at, (size_t)(line - at));
-			at = line + 1;
-			if (unanswered_max > 0 && ++unanswered == unanswered_max) {
-				flush();
-				for (; unanswered > unanswered_max / 2; unanswered--)
-					expect("not stored");
-			}
-		}
+	while (!(newline = memchr(block + start, '\n', end - start))) {
 		flush();
-		end -= (size_t)(at - block);
-		memmove(block, at, end);
+		end -= start;
+		memmove(block, block + start, end);
+		start = 0;
 		errno = 0;
 		if (end == sizeof block)
 			fail("a line is too long");
+		ssize_t got = read(STDIN_FILENO, block + end, sizeof block - end);
+		if (got <= 0)
+			return NULL;
+		end += (size_t)got;
+	}
+	*size = (size_t)(newline - block) - start;
+	start += *size + 1;
+	return newline - *size;
+}
+
+static int pub(const char *to, size_t unanswered_max)
+{
+	size_t size, unanswered = 0;
+
+	for (const char *line; (line = next_line(&size));) {
+		publish(to, line, size);
+		if (unanswered_max > 0 && ++unanswered == unanswered_max) {
+			flush();
+			for (; unanswered > unanswered_max * 7 / 8; unanswered--)
+				expect("not stored");
+		}
 	}
 	for (; unanswered > 0; unanswered--)
 		expect("not stored");
 	synchronize();
+	return 0;
+}
+
+enum batch_operation { BATCH_START = 0, BATCH_APPEND = 1, BATCH_END = 3 };
+
+/* The reply subject is INBOX.BATCH.ACK_INTERVAL.GAP_MODE.SEQUENCE.OPERATION.$FI. The last message only ends the batch. */
+static int batch(const char *subject, size_t window)
+{
+	char to[LINE_MAX_SIZE / 2];
+	size_t prefix = (size_t)snprintf(to, sizeof to, "%.64s inbox.%d.%zu.fail.", subject, getpid(), window / 16);
+	size_t size, sent = 0, stored = 0;
+
+	subscribe("inbox.>", NULL);
+	for (const char *line; (line = next_line(&size));) {
+		sent++;
+		snprintf(to + prefix, sizeof to - prefix, "%zu.%d.$FI", sent, sent == 1 ? BATCH_START : BATCH_APPEND);
+		publish(to, line, size);
+		while (sent - stored >= window) {
+			flush();
+			const char *member = strstr(expect("not stored"), "\"seq\":");
+			if (member)
+				stored = strtoul(strchr(member, ':') + 1, NULL, 10);
+		}
+	}
+	snprintf(to + prefix, sizeof to - prefix, "%zu.%d.$FI", sent + 1, BATCH_END);
+	publish(to, "", 0);
+	flush();
+	while (!strstr(expect("not stored"), "\"stream\""))
+		continue;
+	return 0;
+}
+
+/* Returns the size of the line. */
+static size_t print_line(const char *data, size_t size)
+{
+	if (sizeof client.lines - client.lines_size < size + 1)
+		put_lines();
+	memcpy(client.lines + client.lines_size, data, size);
+	client.lines[client.lines_size + size] = '\n';
+	client.lines_size += size + 1;
+	return size + 1;
+}
+
+/* Keeps two pull requests open. With the policy "all", it acknowledges once for each, and awaits the last confirmation. */
+static int pull(const char *consumer, size_t count, const char *policy)
+{
+	size_t size, requested = 0;
+	char text[256];
+
+	subscribe("inbox", NULL);
+	for (size_t done = 1; done <= count; done++) {
+		for (; requested < count && requested < done + PULL_SIZE; requested += PULL_SIZE) {
+			snprintf(text, sizeof text, "%zu", count - requested < PULL_SIZE ? count - requested : PULL_SIZE);
+			request("$JS.API.CONSUMER.MSG.NEXT.", consumer, text);
+		}
+		const char *data = message(&size);
+		print_line(data, size);
+		if ((done % PULL_SIZE != 0 && done < count) || strcmp(policy, "all") != 0)
+			continue;
+		if (sscanf(client.head, "MSG %*s %*s %255s", text) != 1)
+			fail("no reply subject");
+		if (done < count) {
+			publish(text, "", 0);
+		} else {
+			request("", text, "");
+			expect("not acknowledged");
+		}
+	}
+	put_lines();
 	return 0;
 }
 
@@ -298,12 +377,7 @@ static int sub(uint64_t total)
 		size_t size;
 		const char *data = message(&size);
 
-		if (sizeof client.lines - client.lines_size < size + 1)
-			put_lines();
-		memcpy(client.lines + client.lines_size, data, size);
-		client.lines[client.lines_size + size] = '\n';
-		client.lines_size += size + 1;
-		done += size + 1;
+		done += print_line(data, size);
 	}
 	put_lines();
 	return 0;
@@ -387,18 +461,26 @@ int main(int argc, char **argv)
 
 	if (argc < 4) {
 		fputs("usage: nats pub PORT SUBJECT | sub PORT SUBJECT READY [TOTAL] | ping PORT RESULT COUNT | pong PORT READY [COMMAND...] |\n"
-		      "            stream PORT SUBJECT [REPLICAS] | store PORT SUBJECT [WINDOW] | confirm PORT RESULT COUNT SUBJECT\n", stderr);
+		      "            ask PORT SUBJECT [JSON] | store|batch PORT SUBJECT WINDOW | pull PORT STREAM.NAME COUNT POLICY |\n"
+		      "            confirm PORT RESULT COUNT SUBJECT\n", stderr);
 		return 64;
 	}
 	connect_to(argv[2]);
 	if (strcmp(argv[1], "pub") == 0)
 		return pub(argv[3], 0);
-	if (strcmp(argv[1], "stream") == 0)
-		return make_stream(argv[3], argc > 4 ? argv[4] : "1");
-	if (strcmp(argv[1], "store") == 0) {
+	if (strcmp(argv[1], "ask") == 0) {
+		subscribe("inbox", NULL);
+		request("$JS.API.", argv[3], argc > 4 ? argv[4] : "");
+		return puts(expect(argv[3])) == EOF;
+	}
+	if (strcmp(argv[1], "batch") == 0 && argc > 4)
+		return batch(argv[3], strtoul(argv[4], NULL, 10));
+	if (strcmp(argv[1], "pull") == 0 && argc > 5)
+		return pull(argv[3], strtoul(argv[4], NULL, 10), argv[5]);
+	if (strcmp(argv[1], "store") == 0 && argc > 4) {
 		subscribe("stored", NULL);
 		snprintf(to, sizeof to, "%s stored", argv[3]);
-		return pub(to, argc > 4 ? strtoul(argv[4], NULL, 10) : UNANSWERED_MAX);
+		return pub(to, strtoul(argv[4], NULL, 10));
 	}
 	if (strcmp(argv[1], "confirm") == 0 && argc > 5) {
 		subscribe("stored", NULL);

@@ -3,8 +3,8 @@
  *
  *      redis_load --to HOST:PORT [--clients 64] [--for 5] [--warm 1] [--keys 10000] [--size 100] [--get]
  *
- * Prints `RATE P50 P99`: operations per second, and latencies in microseconds. A put is SET and WAIT 2 in one write, and
- * completes when two replicas have it. WAIT blocks its connection, so each client has its own. --get sends GET, which is not a
+ * Prints `RATE P50 P99`: operations per second, and latencies in microseconds. A put is SET and WAIT 1 in one write, and
+ * completes when one replica has it. WAIT blocks its connection, so each client has its own. --get sends GET, which is not a
  * linearizable read. Keys are chosen as in map_load.
  */
 #include <poll.h>
@@ -47,10 +47,10 @@ static void begin(struct load *load, struct client *client, uint64_t now)
 	else
 		size = snprintf(load->request, sizeof load->request,
 			"*3\r\n$3\r\nSET\r\n$12\r\nkey-%08" PRIu64 "\r\n$%d\r\n%.*s\r\n"
-			"*3\r\n$4\r\nWAIT\r\n$1\r\n2\r\n$1\r\n0\r\n",
+			"*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n",
 			number, (int)rival->size, (int)rival->size, load->value);
 	client->began = now;
-	client->lines = 2;   /* +OK and :2, or the size of the value and the value */
+	client->lines = 2;   /* +OK and :1, or the size of the value and the value */
 	load->begun++;
 	load->open++;
 	rival_send(client->session, (const uint8_t *)load->request, (size_t)size);

@@ -30,7 +30,7 @@ struct work {
 	enum error refusal;             /* the last one that was logged */
 	const char *outage;             /* the same for remote_outage */
 	msec refused_since;             /* by the guardian's clock; valid while `refusal` is set */
-	msec answered_at;               /* by that clock: of the last successful request */
+	msec answered_at;               /* by that clock: of the last successful request, or time without one */
 	msec retry_at;                  /* by that clock: the end of the last backoff of a job that failed here */
 	int status;
 };
@@ -180,10 +180,10 @@ static void receive(struct work *work)
 
 /* ---- the loop ---- */
 
-/* When the claim that should confirm --idle counts as unanswered. A leader without a quorum neither commits nor refuses it. */
+/* When a request after --idle counts as unanswered. A leader without a quorum neither commits nor refuses it. */
 static msec unanswered_at(const struct work *work)
 {
-	msec idle_at = work->claim.pool.idle_at;
+	msec idle_at = work->claim.pool.unused_at;
 
 	return idle_at == MSEC_NEVER ? MSEC_NEVER : msec_max(idle_at, work->answered_at) + (msec)2 * COLLECTION_TIMEOUT;
 }
@@ -191,17 +191,17 @@ static msec unanswered_at(const struct work *work)
 /* An idle worker has no request that could fail. Refusals are an outage once they have outlasted an election. */
 static void check_outage(struct work *work)
 {
+	if (work->refusal == OK && job_pool_is_at_rest(&work->claim.pool))
+		work->answered_at = guardian_clock();
 	const char *outage = guardian_clock() >= unanswered_at(work) ? "no answer" : remote_outage(work->remote);
 	bool is_down = outage || (work->refusal != OK && guardian_clock() - work->refused_since >= COLLECTION_TIMEOUT);
 
 	if (outage && outage != work->outage)
 		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, outage);
 	work->outage = outage;
-	if (is_down && work->claim.pool.phase == JOB_POOL_WORKING && guardian_clock() >= work->claim.pool.idle_at) {
-		job_pool_drain(&work->claim.pool);
-		work->status = work->claim.pool.started > 0 ? EXIT_YES : EXIT_UNAVAILABLE;
-		if (work->status != EXIT_YES)
-			report("no-replica", NULL, "--idle has expired, but no replica can confirm that the queue is empty");
+	if (is_down && job_pool_on_outage(&work->claim.pool, guardian_clock())) {
+		work->status = EXIT_UNAVAILABLE;
+		report("no-replica", NULL, "--idle has expired, but no replica can confirm that the queue is empty");
 	}
 }
 
@@ -246,8 +246,8 @@ static bool await_event(struct work *work)
 
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
 		until = msec_min(until, job_runner_deadline(&work->runner[i]));
-	if (work->claim.pool.idle_at > guardian_clock())
-		until = msec_min(until, work->claim.pool.idle_at);   /* for check_outage */
+	if (work->claim.pool.unused_at > guardian_clock())
+		until = msec_min(until, work->claim.pool.unused_at); /* for check_outage */
 	else if (unanswered_at(work) > guardian_clock())
 		until = msec_min(until, unanswered_at(work));
 	until = lease_supervisor_loop_time(work->remote, until);
@@ -265,7 +265,8 @@ static int finish(struct work *work)
 		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
 			continue;
 		log_job(work, &work->claim.pool.slot[i], UNANSWERED);
-		work->status = EXIT_DEADLINE;
+		if (work->status != EXIT_UNAVAILABLE)
+			work->status = EXIT_DEADLINE;
 	}
 	if (remote_is_cancelled(work->remote))
 		return remote_outcome(work->remote, ERROR_CANCELLED);

@@ -4,13 +4,13 @@
 #include "cmd/mosaik-collections/job_command.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "cmd/shared/verbs/change_text.h"
 #include "cmd/shared/stdio/hook.h"
+#include "io/os/stdio.h"
 
 static void set_number(const char *name, uint64_t number)
 {
@@ -47,14 +47,6 @@ void job_command_start(struct lease_supervisor *command, const struct job_claim 
 	buffer_fini(&value);
 }
 
-/* Whether the reader of stdout or stderr has exited. Jobs inherit both, so a job that fails then may not be at fault. */
-static bool has_lost_reader(void)
-{
-	struct pollfd output[] = {{.fd = STDOUT_FILENO}, {.fd = STDERR_FILENO}};
-
-	return poll(output, 2, 0) > 0 && ((output[0].revents | output[1].revents) & (POLLERR | POLLHUP)) != 0;
-}
-
 struct lease_take job_command_take(const struct collection_settings *settings)
 {
 	uint32_t tries = settings->retries < UINT32_MAX ? (uint32_t)settings->retries + 1 : UINT32_MAX;
@@ -71,5 +63,5 @@ enum job_exit job_command_exit(const struct job_pool *pool, const struct job_slo
 		return JOB_EXIT_NOT_STARTED;
 	if (end->status == 0)
 		return JOB_EXIT_SUCCESS;
-	return has_lost_reader() ? JOB_EXIT_NO_READER : JOB_EXIT_FAILURE;
+	return stdio_has_lost_reader() ? JOB_EXIT_NO_READER : JOB_EXIT_FAILURE;
 }

@@ -441,7 +441,7 @@ static bool awaits_answers(struct consume *consume, msec now, enum time_limit li
 static void finish_on_time(struct consume *consume, enum time_limit limit)
 {
 	int status = consume->records > 0 ? EXIT_YES : EXIT_NO;
-	bool needs_answer = probe_need(consume, limit) == PROBE_REQUIRED;
+	enum probe_need need = probe_need(consume, limit);
 	char hint[AWAITED_HINT_SIZE];
 
 	if (!consume->done && ordered_report_stuck(consume))
@@ -451,12 +451,14 @@ static void finish_on_time(struct consume *consume, enum time_limit limit)
 	for (size_t i = 0; i < consume->source_count && !consume->done; i++) {
 		const struct consume_source *source = &consume->source[i];
 
-		if (has_answered(consume, source) || (!needs_answer && source->has_producer))
+		if (has_answered(consume, source) || (need == PROBE_NEEDLESS && source->has_producer))
 			continue;
 		awaited_hint(node_catalog(consume_node(consume)), source->name, hint);
 		if (source->has_producer)
 			hint[0] = '\0';
-		if (!needs_answer) {
+		if (need == PROBE_ADVISORY && source->has_producer) {
+			warn("stream '%s' may not be empty, because its producer does not answer", source->name);
+		} else if (need != PROBE_REQUIRED) {
 			warn("stream '%s' was not read, because no producer or replica served it%s", source->name, hint);
 		} else if (refusals_report_barred(&consume->refusals)) {
 			consume_finish(consume, EXIT_REFUSED);
@@ -530,6 +532,8 @@ static bool run_commands(struct consume *consume)
 	worker_report(&consume->worker, consume_node(consume), consume->runner);
 	if (ended.interrupted > 0)
 		readings_cut(&consume->readings);
+	if (ended.status == 128 + SIGPIPE && consume->session.died_of == 0)
+		consume->session.died_of = SIGPIPE;
 	if (ended.status != 0)
 		finish_with_error(consume, ended.status);
 	if (ended.failed > 0 && consume->settings.strict && consume->status <= EXIT_NO) {
@@ -578,7 +582,7 @@ static void turn(void *self, msec now)
 	bool more = intake_pull(consume), is_written;
 
 	stop_if_refused(consume, now);
-	if (holds_records(consume))
+	if (holds_records(consume) || ordered_is_pending(consume))
 		consume->last_record_at = now;   /* --idle counts from the last acknowledgement */
 	if (consume->runner)
 		more |= run_commands(consume);

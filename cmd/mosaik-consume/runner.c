@@ -6,6 +6,7 @@
  */
 #include "cmd/mosaik-consume/runner.h"
 
+#include <signal.h>
 #include <string.h>
 
 #include "core/base/check.h"
@@ -15,6 +16,7 @@
 #include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
+#include "io/os/stdio.h"
 
 struct runner {
 	struct runtime *runtime;
@@ -125,6 +127,12 @@ static msec lease_of(const struct runner *runner, const struct runner_outcome *r
 	return lease_clock_convert(&runner->clock, node_lease_until(runtime_node(runner->runtime), record->link, record->sequence));
 }
 
+/* Every later command would fail too, so the failure must not count against its record. */
+static bool has_lost_reader(const struct runner *runner, const struct guardian_end *end)
+{
+	return end->status != 0 && !runner->settings->persistent && !runner->settings->reply && stdio_has_lost_reader();
+}
+
 /* A command that lost its lease may have handled SIGTERM, so its status 0 proves nothing. */
 static enum task_outcome result_of(const struct runner *runner, const struct started *started, const struct guardian_end *end)
 {
@@ -138,6 +146,8 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 	}
 	if (end->status == 0)
 		return TASK_DONE;
+	if (has_lost_reader(runner, end))
+		return TASK_INTERRUPTED;
 	if (started->slot.persistent)
 		warn("record %llu has failed: %s", offset, persistent_command_failure(started->slot.persistent));
 	else
@@ -164,7 +174,10 @@ struct runner_ended runner_reap(struct runner *runner)
 		if (record->result != TASK_DONE && record->result != TASK_FAILED && !end.lease_was_over) {
 			runner->interrupted = u64_min(runner->interrupted, started->number);
 			ended.interrupted++;
-			ended.status = end.was_not_started ? end.status : ended.status;
+			if (end.was_not_started)
+				ended.status = end.status;
+			else if (has_lost_reader(runner, &end))
+				ended.status = 128 + SIGPIPE;
 		}
 		ended.failed += record->result == TASK_FAILED;
 		started->number = 0;

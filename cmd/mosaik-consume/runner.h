@@ -49,7 +49,7 @@ void runner_give(struct runner *runner, const struct runner_job *job);   /* only
 struct runner_ended {
 	size_t failed;
 	size_t interrupted;          /* after runner_interrupt */
-	int status;                  /* not 0: the command cannot be run; as from runner_start */
+	int status;                  /* not 0: no command can run; as from runner_start, or 141 for a closed pipe */
 };
 struct runner_ended runner_reap(struct runner *runner);
 /*

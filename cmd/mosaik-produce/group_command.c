@@ -138,15 +138,18 @@ static int check_rewind(struct group_request *request)
 
 static void warn_deleted_counts(const struct group_request *request)
 {
+	struct journal_survey stored;
 	struct ledger ledger;
 
-	ledger_init(&ledger, 0, INT64_MAX);
+	if (journal_survey(request->settings->data, request->journal, MSEC_NEVER, &stored) != 0)
+		return;
+	ledger_init(&ledger, 0, stored.next);
 	(void)ledger_decode(&ledger, buffer_bytes(&request->offsets));
 	const struct account *group = ledger_find_group(&ledger, &request->change.group);
 
-	if (group != NULL && group->lost + group->failed + group->blocked > 0)
-		warn("the deleted consumer group had %" PRIu64 " lost and %" PRIu64 " failed records", group->lost,
-			group->failed + group->blocked);
+	if (group != NULL && group->lost + group->failed + account_backlog(group, stored.next) > 0)
+		warn("the deleted consumer group had %" PRIu64 " lost, %" PRIu64 " failed and %" PRIu64 " unfinished records",
+			group->lost, group->failed + group->blocked, account_backlog(group, stored.next) - group->blocked);
 	ledger_fini(&ledger);
 }
 

@@ -286,7 +286,7 @@ int verbs_delete_group(const struct stream_invocation *invocation)
 
 	if (verbs_connect(&client, invocation, ACCESS_WORK))
 		edit_group(&client, &edit);
-	if (client.status == EXIT_YES && edit.lost + edit.failed > 0)
+	if (client.status == EXIT_YES && edit.lost + edit.failed + edit.skipped > 0)
 		warn("the deleted consumer group had %" PRIu64 " lost, %" PRIu64 " failed and %" PRIu64 " unfinished records",
 			edit.lost, edit.failed, edit.skipped);
 	return verbs_close(&client, NULL);

@@ -134,13 +134,45 @@ blocks_one_key() { # own|replicated
 	run -69 consume --ordered --idle "$(scaled 3)" --for 1h -- sh -c "kill -KILL $server"
 }
 
+@test "without an order, --idle warns of a dead producer" {
+	serve own
+	events a a | publish own
+	run -0 consume --idle "$(scaled 3)" -- sh -c "kill -KILL $server"
+	[[ $output == *"may not be empty"* ]]
+}
+
+@test "a command that fails because stdout has no reader stops the member, and costs no attempt" {
+	serve replicated
+	seq 3 | publish replicated
+	consume --attempts 1 -- yes | true
+	[ "${PIPESTATUS[0]}" = 141 ]
+	consume -c 3 -- cat >applied
+	prints "1 2 3" sort applied
+}
+
+@test "the time that a member stands by does not count for --idle" {
+	serve own
+	events a | publish own
+	mkfifo gate
+	background mosaik-consume --as db --ordered events -- sh -c 'touch started; read -r go <gate'
+	eventually test -e started
+	background mosaik-consume --as db --ordered --idle "$(scaled 4)" events -- true 2>standby.err
+	run -69 mosaik-consume -w "$(scaled 5)" other
+	began=$SECONDS
+	echo go >gate
+	status_of "$pid"
+	[ "$exit_status" = 1 ]
+	[ $((SECONDS - began)) -ge 3 ]
+}
+
 @test "a group that is deleted and created again waits for the commands of the deleted one" {
 	serve own
 	events a | publish own
 	background mosaik-consume --as db --ordered events -- sh -c 'echo $$ >first; exec tail -f /dev/null' 2>a.err
 	eventually test -s first
 	kill -STOP "$pid"
-	mosaik-produce --data d --delete-group db events
+	run -0 mosaik-produce --data d --delete-group db events
+	[[ $output == *"1 unfinished"* ]]
 	consume --ordered --from 0 -c 1 -- sh -c 'kill -0 "$(cat first)" 2>&- && echo overlap; echo $MOSAIK_SEQUENCE' >applied
 	prints 0 cat applied
 }

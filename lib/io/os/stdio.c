@@ -476,6 +476,13 @@ bool output_has_lost_reader(const struct output *output)
 	return output->is_pipe && poll(&state, 1, 0) == 1 && (state.revents & POLLERR) != 0;
 }
 
+bool stdio_has_lost_reader(void)
+{
+	struct pollfd output[] = {{.fd = STDOUT_FILENO}, {.fd = STDERR_FILENO}};
+
+	return poll(output, 2, 0) > 0 && ((output[0].revents | output[1].revents) & (POLLERR | POLLHUP)) != 0;
+}
+
 /* ---- whether a file has it ---- */
 
 /* Closing any descriptor of a file tells what a server did with what it was sent, as closing the last one does. */

@@ -63,6 +63,8 @@ void output_release_reserve(struct output *output);
 /* After STDIO_FAILED: truncates a regular file by the last `size` bytes written, if they are still at its end. */
 void output_retract(struct output *output, size_t size);
 bool output_has_lost_reader(const struct output *output);   /* it is a pipe that no process reads any more */
+/* Whether the reader of stdout or stderr has exited. Commands inherit both, so one that fails then may not be at fault. */
+bool stdio_has_lost_reader(void);
 
 /*
  * What write(2) took may still be lost: a disk or a server that has no room says so when the file is synced or closed. To be

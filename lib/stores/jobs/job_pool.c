@@ -20,7 +20,7 @@ void job_pool_init(struct job_pool *pool, const struct job_pool_options *options
 {
 	ASSERT(options->slots > 0);
 	*pool = (struct job_pool){.options = *options, .may_have_jobs = true};
-	pool->aborted_at = pool->give_up_at = pool->idle_at = MSEC_NEVER;
+	pool->aborted_at = pool->give_up_at = pool->idle_at = pool->unused_at = MSEC_NEVER;
 	pool->slot = memory_new(options->slots * sizeof *pool->slot);
 }
 
@@ -98,6 +98,8 @@ static void start_timers(struct job_pool *pool, msec now)
 		pool->idle_at = MSEC_NEVER;
 	else if (pool->idle_at == MSEC_NEVER)
 		pool->idle_at = msec_after(now, pool->options.idle);
+	if (pool->options.idle > 0 && pool->unused_at == MSEC_NEVER && count_slots(pool, JOB_RUNNING, JOB_RUNNING) == 0)
+		pool->unused_at = msec_after(now, pool->options.idle);
 }
 
 static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, struct buffer *out)
@@ -344,7 +346,7 @@ bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
 	if (slot->is_suspect && count_slots(pool, JOB_CLAIMING, JOB_RETURNING) > 1)
 		return false;
 	pool->breaker.failed_at = now;   /* the next pause starts now, so that a long job does not block the other slots */
-	pool->idle_at = MSEC_NEVER;
+	pool->idle_at = pool->unused_at = MSEC_NEVER;
 	slot->state = JOB_RUNNING;
 	slot->timeout_at = pool->options.timeout > 0 ? msec_after(now, pool->options.timeout) : MSEC_NEVER;
 	if (++pool->started == pool->options.jobs_max)
@@ -421,6 +423,19 @@ void job_pool_abort(struct job_pool *pool, msec now)
 	pool->phase = JOB_POOL_ABORTING;
 }
 
+bool job_pool_on_outage(struct job_pool *pool, msec now)
+{
+	if (pool->phase != JOB_POOL_WORKING || now < pool->unused_at)
+		return false;
+	job_pool_drain(pool);
+	return true;
+}
+
+bool job_pool_is_at_rest(const struct job_pool *pool)
+{
+	return count_slots(pool, JOB_FREE, JOB_FREE) == pool->options.slots;
+}
+
 bool job_pool_is_over(struct job_pool *pool, msec now)
 {
 	if (pool->phase == JOB_POOL_WORKING)
@@ -429,7 +444,7 @@ bool job_pool_is_over(struct job_pool *pool, msec now)
 		pool->give_up_at = MSEC_NEVER;
 	else if (pool->give_up_at == MSEC_NEVER)
 		pool->give_up_at = now + JOB_POOL_PATIENCE;
-	return count_slots(pool, JOB_FREE, JOB_FREE) == pool->options.slots || now >= pool->give_up_at;
+	return job_pool_is_at_rest(pool) || now >= pool->give_up_at;
 }
 
 msec job_pool_deadline(const struct job_pool *pool)

@@ -83,6 +83,7 @@ struct job_pool {      /* the driver may read every field */
 	bool was_empty;              /* the last claim found no job, and the pause after the next change has not begun */
 	msec claim_at;
 	msec idle_at;                /* when options.idle ends; MSEC_NEVER: it is not running */
+	msec unused_at; /* the same, but it also runs while requests are unanswered */
 	struct breaker breaker;
 	uint64_t claims, started;
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING, JOB_POOL_IDLED } phase;
@@ -141,6 +142,9 @@ uint32_t job_backoff(uint64_t attempt);
 
 void job_pool_drain(struct job_pool *pool); /* starts no more jobs */
 void job_pool_abort(struct job_pool *pool, msec now); /* also: the commands must stop now, and their failures do not count */
+/* The queue is unreachable. If no command has run for options.idle, stops the pool and returns true. */
+bool job_pool_on_outage(struct job_pool *pool, msec now);
+bool job_pool_is_at_rest(const struct job_pool *pool); /* it has no job and no request */
 /* Returns whether a stopping pool has finished, or has waited JOB_POOL_PATIENCE. Then no command runs. */
 bool job_pool_is_over(struct job_pool *pool, msec now);
 msec job_pool_deadline(const struct job_pool *pool);

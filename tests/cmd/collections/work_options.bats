@@ -58,7 +58,7 @@ evaluator() {
 	[[ $output == *"awaits its retry"* ]]
 }
 
-@test "--idle ends with a warning when the queue stops answering" {
+@test "--idle exits with 69 when the queue stops answering" {
 	replicas pqueue q a
 	local frozen=$pid
 	add a
@@ -66,7 +66,15 @@ evaluator() {
 	eventually sh -c '[ -z "$(mosaik-pqueue dump q)" ]'
 	kill -STOP "$frozen"
 	status_of "$pid" "$(scaled 45)"
+	[ "$exit_status" = 69 ]
 	grep "is unavailable" worker.err
+}
+
+@test "--idle also ends when the queue dies during a job" {
+	replicas pqueue q a
+	add a
+	run -69 work --idle 1 -- kill -KILL "$pid"
+	[[ $output == *"may run again"* ]]
 }
 
 @test "one persistent command answers many jobs, sees repeats, and exits at the end of its input" {

@@ -193,6 +193,10 @@ static bool has_its_data(struct known_stores *known, struct seen_store *store, s
 
 	if (store->lost_up_to != 0 || (!is_exact && store->origin != 0 && store->fate == FATE_REPLACED))
 		return false;
+	if (!is_exact && store->origin != 0 && store->failed_run == listing.card->version.start) {
+		store->rival_revision = known->revision; /* a daemon has opened the store again, and found it empty */
+		return false;
+	}
 	if (!is_exact && store->kind == KNOWN_STORE && is_missing(store) &&
 		!has_listed(&store->listers, &listing.card->peer, false)) {
 		set_fate(known, store, FATE_REPLACED, store->absent_since);

@@ -1,8 +1,8 @@
 /*
  * own_replicas.h - what a node posts about its replicas to other servers, which remember it (known_stores.h).
  *
- * A sole voter has no peer that could notice a rollback of its disk, so it posts its commit index. Any replica posts that it has
- * ended with an error, because the catalog shows only that it has left.
+ * A sole voter has no peer that could notice a rollback of its disk, so it posts its commit index. Any replica posts that it
+ * has ended with an error, because the catalog shows only that it has left.
  */
 #ifndef NODE_OWN_REPLICAS_H
 #define NODE_OWN_REPLICAS_H

@@ -1,5 +1,5 @@
 /*
- * report_share.c - copies a server's holders and own_replicas.h to the other servers, so that the loss of one server hides nothing.
+ * report_share.c - posts a server's holders and replicas to the other servers, so that its loss hides nothing.
  *
  * A server that appears gets all holders, and the goodbyes and dismissals that it may have missed. After that, it gets each
  * change at once, and the figures of running holders periodically. Without either, there is no traffic.

@@ -601,6 +601,25 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	has_row '.oldest_s >= 3'
 }
 
+@test "a daemon that opens a deleted store again reports the loss" {
+	daemon hub map
+	eventually is_healthy map
+	remove_in_use hub
+	background write map <<<value &>writer.log
+	eventually reports "^replaced: map 'map'"
+}
+
+@test "advice has no name that a shell would interpret" {
+	daemon hub
+	for name in plain 'a;b'; do
+		ready mosaik-map serve "$name" --lan --data "$name" </dev/null
+		eventually grep -qa "$name" hub/known-stores.2
+		stop "$pid"
+	done
+	eventually reports "map 'plain'.*dismiss plain'$"
+	eventually reports "map 'a;b'.*dismiss NAME'$"
+}
+
 @test "a daemon that cannot store what it has seen reports a fault" {
 	mkdir -p hub/known-stores.2/obstacle
 	daemon hub

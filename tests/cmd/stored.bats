@@ -235,3 +235,12 @@ groups_resume() {
 	eventually reports "^absent: no node serves map 'gone': its last replica on web2 has vanished"
 	eventually reports "^absent: the publisher of the spool web3:"
 }
+
+@test "a rollback, a failed replica and the age of a job" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/witness-1.tar.gz" --no-same-owner
+	ready mosaik-bootstrap --data daemon --serve 'pqueue jobs --lan' >/dev/null 2>daemon.err
+	reports() { mosaik-status | grep "$1"; }
+	eventually reports "^replaced: map 'older' has lost writes"
+	eventually reports "^absent: no node serves map 'broken'.* storage error"
+	eventually eval "mosaik-status -j | jq '.backlogs[0].oldest_s >= 10' | grep true"
+}

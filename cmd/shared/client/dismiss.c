@@ -192,7 +192,8 @@ static int dismiss(struct dismiss_run *run)
 	if (run->sent.count > 0)
 		return status;
 	if (run->replicated == 0 && run->request.group && !run->request.retries)
-		warn("no running producer reports a loss of group '%s'; for a stopped or absent producer, run 'mosaik node dismiss %s'",
+		warn("no running producer reports a loss of group '%s'; "
+		     "for a stopped or absent producer, run 'mosaik node dismiss %s'",
 			run->request.group, run->request.name);
 	else if (run->replicated == 0)
 		warn("no %s of '%s'; 'mosaik status' names the remedy for each problem",

@@ -7,13 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/shared/session/farewell.h"
 #include "core/base/memory.h"
 #include "node/holders.h"
 #include "node/known_stores.h"
 #include "io/os/async_job.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
-#include "io/runtime/farewell.h"
 
 #define NAME "known-stores"
 #define RETRY_AFTER 5000 /* msec */
@@ -112,7 +112,7 @@ void known_stores_file_open(struct known_stores_file *file, struct session *sess
 	for (size_t i = FILES; i-- > 0;)
 		read_file(session, directory, i);
 	if (node_holders(runtime_node(session->runtime))->table.count > 0)
-		farewell_collect(session->runtime);
+		farewell_collect(session);
 	*file = (struct known_stores_file){.session = session, .directory = directory};
 	node_known_stores(runtime_node(session->runtime))->first_unstored = directory[0] != '\0';
 }

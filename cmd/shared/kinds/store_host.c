@@ -1,12 +1,7 @@
 /* store_host.c - see store_host.h. */
 #include "cmd/shared/kinds/store_host.h"
 
-#include "consensus/member/group_role.h"
-#include "node/known_stores.h"
-#include "stores/collections/pqueue_waits.h"
-
-#define SAMPLE_SOON 1000 /* msec, while no job has waited */
-#define SAMPLE_EVERY 30000 /* msec */
+#include "cmd/shared/host/job_ages.h"
 
 static int attach_stream(void *self, struct group *group)
 {
@@ -38,29 +33,11 @@ bool store_host_fact(struct store_host *host, msec now, const struct node_fact *
 	return stream_member_fact(host->stream, now, fact) || participant_fact(&host->participant, now, fact, out);
 }
 
-static void keep_job_ages(struct store_host *host, msec now)
-{
-	const struct participant *participant = &host->participant;
-	struct node *node = runtime_node(participant->session->runtime);
-	struct seen_store *own = id_table_get(&node_known_stores(node)->stores, &participant->id);
-	msec wall_ahead = node_catalog(node)->wall_ahead;
-	struct buffer sample = {0};
-
-	if (!own || !participant->store || !participant->group || group_role_awaits_replay(participant->group))
-		return;
-	if (host->sample_at == 0)
-		pqueue_waits_restore(group_state(participant->group), wall_ahead, bytes_of(own->waits, own->waits_size));
-	pqueue_waits_sample(group_state(participant->group), wall_ahead, sizeof own->waits, &sample);
-	known_stores_set_waits(node_known_stores(node), own, buffer_bytes(&sample));
-	host->sample_at = now + (sample.size > 0 ? SAMPLE_EVERY : SAMPLE_SOON);
-	buffer_fini(&sample);
-}
-
 void store_host_turn(struct store_host *host, msec now)
 {
 	if (host->line.family == FAMILY_COLLECTION && host->line.shape.kind == COLLECTION_PQUEUE &&
 		host->participant.is_online && now >= host->sample_at)
-		keep_job_ages(host, now);
+		job_ages_keep(&host->participant, now, &host->sample_at);
 	stream_member_turn(host->stream, now);
 	participant_turn(&host->participant, now);
 	if (host->line.family == FAMILY_LOG && log_retention_turn(&host->line.keep, host->participant.group, now))

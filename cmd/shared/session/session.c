@@ -18,6 +18,7 @@
 #include "cmd/shared/options/host_service.h"
 #include "cmd/shared/options/notice.h"
 #include "cmd/shared/options/state_directory.h"
+#include "cmd/shared/session/farewell.h"
 #include "cmd/shared/session/refusal.h"
 #include "cmd/shared/session/sd_notify.h"
 #include "node/node_refusal.h"
@@ -313,6 +314,7 @@ int session_run(struct session *session)
 	runtime_run(session->runtime);
 	if (session->closing)
 		session->closing(session->self);
+	farewell_write(session);
 	runtime_close(session->runtime);
 	clone_watch_close(session->clone_watch);
 	host_access_close(&session->host);

@@ -23,7 +23,6 @@
 #include "io/links/links.h"
 #include "io/os/log_queue.h"
 #include "io/quic/relay.h"
-#include "io/runtime/farewell.h"
 #include "io/udp/udp.h"
 #include "io/local/arbiter.h"
 #include "io/runtime/bearer.h"
@@ -662,8 +661,6 @@ void runtime_close(struct runtime *runtime)
 	reader_watch_close(runtime->reader);
 	if (runtime->links && !runtime->shut)
 		links_shut(runtime->links);
-	if (runtime->node)
-		farewell_write(runtime);
 	uv_prepare_stop(&runtime->prepare);
 	allocator_trim_fini(&runtime->trim);
 	while (runtime->links && !links_closed(runtime->links))

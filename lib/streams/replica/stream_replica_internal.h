@@ -63,7 +63,7 @@ struct repair_job {
 };
 
 /* Before the member erases its Raft log, the journal gets all records of that log, and becomes their archive. */
-enum replica_phase { REPLICA_IS_LIVE, REPLICA_IS_FLUSHING, REPLICA_IS_READING_BACK };
+enum stream_replica_phase { REPLICA_IS_LIVE, REPLICA_IS_FLUSHING, REPLICA_IS_READING_BACK };
 
 struct journal_comparison {
 	uint64_t term; /* of the leader; 0: no comparison is open */
@@ -97,7 +97,7 @@ struct stream_replica {
 	struct stream_replica_options options;
 	msec now, wall, started_at;
 	bool needs_turn;
-	enum replica_phase phase;
+	enum stream_replica_phase phase;
 	uint64_t last_pass; /* of the scan that reads the archive back */
 	bool needs_archive; /* the journal belongs to an earlier incarnation */
 	struct range retained; /* both ends are committed, but may be ahead of the state */

@@ -1,33 +1,34 @@
 /* farewell.c - see farewell.h. */
-#include "io/runtime/farewell.h"
+#include "cmd/shared/session/farewell.h"
 
 #include <dirent.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/shared/session/session.h"
 #include "io/os/file.h"
-#include "io/runtime/runtime_internal.h"
 #include "node/holders.h"
 #include "node/known_stores.h"
 
 #define PREFIX "farewell."
 
-static int open_directory(const struct runtime *runtime)
+static int open_directory(const struct session *session)
 {
-	return runtime->options.local ? local_folder(&node_catalog(runtime->node)->network) : -1;
+	return session->common->no_local ? -1 : local_folder(&session->common->network);
 }
 
-void farewell_write(struct runtime *runtime)
+void farewell_write(const struct session *session)
 {
+	struct runtime *runtime = session->runtime;
 	char temporary[sizeof PREFIX + ID_SHORT_SIZE] = "." PREFIX;
 	struct buffer content = {0};
 
-	node_encode_farewell(runtime->node, runtime_now(runtime), runtime_wall(runtime), &content);
-	int directory = content.size > 0 ? open_directory(runtime) : -1;
+	node_encode_farewell(runtime_node(runtime), runtime_now(runtime), runtime_wall(runtime), &content);
+	int directory = content.size > 0 ? open_directory(session) : -1;
 
 	if (directory >= 0) {
-		id_format_short(&node_holders(runtime->node)->table.slot[0].key, temporary + strlen(temporary));
+		id_format_short(&node_holders(runtime_node(runtime))->table.slot[0].key, temporary + strlen(temporary));
 		(void)file_replace_at(directory,
 			&(struct file_replacement){temporary + 1, temporary, .mode = 0600, .content = buffer_bytes(&content)});
 		close(directory);
@@ -43,21 +44,22 @@ static void collect(struct runtime *runtime, int directory, const char *name)
 	if (fd < 0)
 		return;
 	if (file_read(fd, KNOWN_STORES_SIZE_MAX, &content) == 0 &&
-		node_accept_farewell(runtime->node, runtime_now(runtime), runtime_wall(runtime), buffer_bytes(&content)) == OK)
+		node_accept_farewell(runtime_node(runtime), runtime_now(runtime), runtime_wall(runtime),
+			buffer_bytes(&content)) == OK)
 		(void)unlinkat(directory, name, 0);
 	close(fd);
 	buffer_fini(&content);
 }
 
-void farewell_collect(struct runtime *runtime)
+void farewell_collect(const struct session *session)
 {
-	int directory = open_directory(runtime);
+	int directory = open_directory(session);
 	DIR *entries = directory >= 0 ? fdopendir(directory) : NULL;
 	const struct dirent *entry;
 
 	while (entries && (entry = readdir(entries)) != NULL)
 		if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0)
-			collect(runtime, directory, entry->d_name);
+			collect(session->runtime, directory, entry->d_name);
 	if (entries)
 		closedir(entries);
 	else if (directory >= 0)

@@ -32,24 +32,33 @@ static bool precedes(const struct followed *a, const struct followed *b)
 	return a->id < b->id;
 }
 
-/* The files of one log are read from the oldest to the newest. NULL: a scan may find an older one. */
-static struct followed *oldest_ready(const struct follower *follower, struct followed *file)
+/* Whether the last line of `old` still waits for its line feed. A writer that keeps using `old` does not delay `file`. */
+static bool awaits_last_line(const struct followed *old, msec now, const struct followed *file)
+{
+	return old->state == FOLLOWED_OPEN && follower_is_rotated(old) && !old->is_finished &&
+		now - old->changed_at < FOLLOWER_QUIET &&
+		(old->facts.modified <= file->facts.born || old->facts.born > file->facts.born);
+}
+
+/* The files of one log are read from the oldest to the newest. NULL: wait for a scan. */
+static struct followed *oldest_ready(const struct follower *follower, msec now, struct followed *file)
 {
 	for (size_t i = 0; i < follower->files; i++) {
 		struct followed *other = follower->file[i];
 
-		if (other->is_ready && strcmp(other->origin, file->origin) == 0 && precedes(other, file))
+		if ((other->is_ready || awaits_last_line(other, now, file)) && strcmp(other->origin, file->origin) == 0 &&
+			precedes(other, file))
 			file = other;
 	}
-	return file->position.offset == 0 && follower->scan_at == 0 ? NULL : file;
+	return !file->is_ready || (file->position.offset == 0 && follower->scan_at == 0) ? NULL : file;
 }
 
-static struct followed *next_ready(struct follower *follower)
+static struct followed *next_ready(struct follower *follower, msec now)
 {
 	for (size_t i = 0; follower->has_input && i < follower->files; i++) {
 		struct followed *file = follower->file[follower->cursor++ % follower->files];
 
-		file = file->is_ready ? oldest_ready(follower, file) : NULL;
+		file = file->is_ready ? oldest_ready(follower, now, file) : NULL;
 		if (file)
 			return file;
 	}
@@ -223,7 +232,7 @@ static void commit(struct follower *follower, const struct line_reading *reading
 
 enum follower_status follower_read(struct follower *follower, msec now, struct follower_limit limit, struct follower_batch *out)
 {
-	struct followed *file = next_ready(follower);
+	struct followed *file = next_ready(follower, now);
 
 	ASSERT(limit.lines > 0 && limit.bytes >= FOLLOWER_READ_MIN);
 	*out = (struct follower_batch){NULL, 0};

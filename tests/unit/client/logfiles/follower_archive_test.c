@@ -341,6 +341,20 @@ static void the_first_rotation_of_an_empty_log_is_read(void **state)
 	}
 }
 
+static void a_last_line_without_a_line_feed_keeps_its_place(void **state)
+{
+	(void)state;
+	put(LOG, "1\n2");
+	EXPECT("1|");
+	copy_file(LOG, LOG ".2");
+	resize(0);
+	put(LOG, "3\n4");
+	EXPECT_LATER("2|3|");
+	move(LOG, LOG ".1");
+	put(LOG, "5\n");
+	EXPECT_LATER("4|5|");
+}
+
 static void a_rewritten_log_is_reported(void **state)
 {
 	(void)state;
@@ -382,6 +396,7 @@ int main(void)
 		TEST(a_missing_number_is_reported_once),
 		TEST(a_missing_date_is_reported_once),
 		TEST(the_first_rotation_of_an_empty_log_is_read),
+		TEST(a_last_line_without_a_line_feed_keeps_its_place),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),
 	};

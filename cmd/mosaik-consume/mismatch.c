@@ -20,8 +20,9 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 					  "for an exact copy, give -F raw to the producer too",
 		[FORM_DROPS_NULS] = "was sent with -F null, so the output lacks its NUL bytes; "
 				    "for an exact copy, give -F raw to the producer too",
-		[FORM_MAY_ADD_LINE_FEEDS] = "has records that are not lines of text, and the output adds a line feed to each; "
-					    "use -F raw on both sides for an exact copy, or -F lines to confirm",
+		[FORM_MAY_ADD_LINE_FEEDS] =
+			"has records that are not lines of text, and the output adds a line feed to each; "
+			"-F lines confirms that, -j keeps them apart, and -F raw on both sides copies a file",
 		[FORM_MAY_DROP_LINE_FEEDS] = "looks like lines, and the output has no line feeds between them; "
 					     "for an exact copy, the producer needs -F raw too",
 	};

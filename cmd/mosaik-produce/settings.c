@@ -338,9 +338,9 @@ const struct produce_settings settings_defaults = {
 
 static const char *const examples[] = {
 	"mosaik-produce -n demo --data d --file log logs   follow a log file",
+	"mosaik-produce ... --join '^ ' --exclude 'a*' --from-end --with-filename logs",
 	"mosaik-produce -n demo -m 'hi there' hello        send one record",
 	"mosaik-produce -n demo -F raw backup < disk.img   send a byte stream",
-	"mosaik-produce -n demo --keep 64M logs            retain the last 64 MiB",
 	NULL
 };
 

@@ -27,6 +27,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises 'map put' set color blue
 	advises 'sh -c' group lock cron -c true
 	advises '--file' produce -n demo --follow app.log s
+	advises '--join' produce --multiline x s
 	advises '--by -1' map decr m k
 	advises '--last N' consume -10 s
 	advises 'mosaik key network' map get m k
@@ -75,6 +76,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises 'not a path' group lock /run/backup.lock -- touch ran
 	run -64 at_terminal mosaik-group lock -- nice touch ran
 	[ ! -e ran ]
+	run -64 at_terminal mosaik-group lock -w 1 backup -- true
 	run -0 mosaik-group lock -w 1 backup -- true
 	[[ $output == *'use -W'* ]]
 	MOSAIK_WAIT=1 run -0 mosaik-group lock -- -name true

@@ -59,6 +59,8 @@ static const struct habit option_habits[] = {
 	{"mosaik-consume", "--offset --since --from-beginning --all", "--from begin, --from OFFSET or --from -10m"},
 	{"mosaik-consume", "-g -G --group --queue", "--as NAME"},
 	{"mosaik-produce", "-f", "--data DIR --file FILE to follow a log, or -F raw <FILE to send a file"},
+	{"mosaik-produce", "--multiline --multi-line --pattern", "--join REGEX for the lines that continue a record"},
+	{"mosaik-produce", "--tail --from --end", "--from-end to skip the existing lines of --file"},
 	{"mosaik-consume mosaik-produce", "-C -P --topic --subject", "only the name of the stream, as an operand"},
 	{"mosaik-group", "-x -e --exclusive", "'lock NAME -- CMD', which is exclusive"},
 	{"mosaik-group", "--nonblock --nb --no-wait --nowait", "--try"},

@@ -188,7 +188,8 @@ static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 	if (!watcher->is_single) {
 		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0), false);
 		ASSERT(error == OK); /* a reset is always valid */
-		if (!watcher->invocation->settings->initial)
+		/* A new history has no revisions until `begin` requests them. */
+		if (!watcher->invocation->settings->initial && !watcher->invocation->settings->revision.is_shown)
 			return EXIT_YES;
 	}
 	remote_unfollow(watcher->remote);

@@ -68,6 +68,18 @@ revision() { mosaik-map get m "$1" -o revision; }
 	(($(revision k) > lost))
 }
 
+@test "a watch still shows revisions after the map was created again" {
+	replicas map m a
+	ready mosaik-map watch m -o op,revision -c 2 >seen
+	watcher=$pid
+	crash a
+	replicas map m b
+	eventually grep -q reset seen
+	mosaik-map put m k v
+	status_of "$watcher"
+	[ "$(xargs <seen)" = "reset put $(revision k)" ]
+}
+
 @test "a stored sample opens with its revisions" {
 	tar -xzf "$BATS_TEST_DIRNAME/../../stores/revisions-1.tar.gz" --no-same-owner
 	use_sample_network stored

@@ -12,6 +12,7 @@
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
+#include "stores/collections/pqueue_gated.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/sequence.h"
 #include "stores/collections/vec_wire.h"
@@ -168,7 +169,7 @@ static bool uses_revisions(const struct verb_call *call)
 
 uint64_t verb_capabilities(const struct verb_call *call)
 {
-	uint64_t skills = uses_revisions(call) ? SKILL_GATE : 0;
+	uint64_t skills = uses_revisions(call) || call->verb->bare == pqueue_dismiss ? SKILL_GATE : 0;
 
 	if (call->options->ttl > 0)
 		skills |= call->verb->other == verb_encode_swap ? SKILL_JOBS : SKILL_HOLDING;

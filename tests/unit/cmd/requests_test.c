@@ -9,6 +9,7 @@
 #include "cmd/shared/verbs/verbs.h"
 #include "cmd/shared/options/exit.h"
 #include "stores/collections/sequence.h"
+#include "core/wire/skill.h"
 
 #include "spoken_requests.h"
 
@@ -95,6 +96,16 @@ static const char *option(char **word, size_t *count, const char *name, bool is_
 	return NULL;
 }
 
+/* Version 0.4 commits a command that it does not know, so only the client can withhold a gated one. */
+static void check_capabilities(const struct verb_call *call, struct bytes command)
+{
+	struct state state = collection_new(call->shape);
+
+	if (call->verb->writes && (state.ops->needs(state.self, command) & SKILLS_GATED & ~verb_capabilities(call)))
+		fail_msg("verb_capabilities lacks a capability of %s", call->verb->row.name);
+	state.ops->free(state.self);
+}
+
 /* A listing requests two pages. */
 static void record_verb(enum collection_kind kind, const char *line)
 {
@@ -122,6 +133,7 @@ static void record_verb(enum collection_kind kind, const char *line)
 	call.operand = word + 1;
 	call.count = count - 1;
 	while (!(is_list(call.verb) && recorder.requests == 2) && verb_next(&call, &recorder.request)) {
+		check_capabilities(&call, buffer_bytes(&recorder.request));
 		record(&recorder);
 		if (!is_list(call.verb))
 			continue;

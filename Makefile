@@ -69,7 +69,7 @@ STYLE_TOOLS := clang-format-19=clang-format-19 clang-tidy-19=clang-tidy-19
 PAGE_TOOLS := chromium=chromium eslint=eslint tsc=node-typescript
 # For the test of the gateway's OpenAPI document.
 missing_openapi = $(if $(wildcard /usr/share/openapi-specification),,openapi-specification) \
-	$(if $(wildcard /usr/lib/python3/dist-packages/jsonschema),,python3-jsonschema)
+	$(foreach m,jsonschema yaml,$(if $(wildcard /usr/lib/python3/dist-packages/$m),,python3-$m))
 missing_torrent = $(if $(wildcard /usr/lib/python3/dist-packages/libtorrent*),,python3-libtorrent)
 ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck
 # Clang's sanitizers and libFuzzer. GCC's sanitizers are installed with the compiler.

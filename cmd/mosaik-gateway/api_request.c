@@ -84,13 +84,14 @@ static bool read_path(const char *path, struct api_request *request, struct api_
 
 /* ---- the body ---- */
 
-static bool check_combinations(const struct api_request *request, struct api_error *error)
+static bool check_combinations(const struct api_request *request, struct api_form form, struct api_error *error)
 {
 	static const enum api_member conflicts[][2] = {{API_KEY, API_PREFIX}, {API_DELETE, API_TTL}, {API_KEYS, API_TTL},
 		{API_KEYS, API_PREFIX}, {API_IF_REVISION, API_PREFIX}, {API_KEY, API_ALL}, {API_KEYS, API_ALL},
 		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}};
 	const struct api_value *member = request->member;
 	const struct verb *verb = request->verb;
+	enum api_member selector = verb ? API_PREFIX : API_ALL; /* of a batch */
 
 	for (size_t i = 0; i < sizeof conflicts / sizeof *conflicts; i++) {
 		const char *one = member[conflicts[i][0]].name, *other = member[conflicts[i][1]].name;
@@ -102,8 +103,10 @@ static bool check_combinations(const struct api_request *request, struct api_err
 		return api_fail(error, 400, "usage", "'publisher', 'number' and 'after' must be given together");
 	if (request->action == API_DO_APPEND)
 		return api_body_has_either(member, API_DATA, API_RECORDS, error);
-	if (request->action == API_DO_BATCH)
-		return member[API_PREFIX].name || member[API_ALL].name || api_body_has_either(member, API_KEY, API_KEYS, error);
+	if (request->writes && (form.optional & API_BIT(selector)))
+		return member[selector].name || !member[API_KEY].name != !member[API_KEYS].name ||
+			api_fail(error, 400, "usage", "exactly one of 'key', 'keys' and '%s' is required",
+				api_body_rule(selector)->name);
 	if (verb && verb->repeats)
 		return api_body_has_either(member, api_operand_member(verb, 0), api_operand_member(verb, 0) + 1, error);
 	if (verb && verb_is_swap(verb))
@@ -131,7 +134,7 @@ bool api_request_read(const char *path, struct bytes body, struct api_request *o
 		out->action = API_DO_LIST_JOBS;
 	else if (out->writes && out->member[API_PREFIX].name)
 		out->action = API_DO_BATCH;
-	return check_combinations(out, error);
+	return check_combinations(out, form, error);
 }
 
 void api_request_select_json(struct api_request *request)

@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import jsonschema
+import yaml
 
-SPECIFICATION = Path("/usr/share/openapi-specification/schemas/v3.0/schema.json")
+SPECIFICATION = Path("/usr/share/openapi-specification/schemas/v3.0/schema.yaml")
 BINARY = "/w=="
 
 
@@ -40,7 +41,7 @@ def strict(node: Any, document: dict) -> Any:
 class Gateway:
     def __init__(self) -> None:
         document = json.load(send("GET", "/v1/openapi.json"))
-        jsonschema.validate(document, json.loads(SPECIFICATION.read_text()))
+        jsonschema.validate(document, yaml.safe_load(SPECIFICATION.read_text()))
         self.paths = strict(document["paths"], document)
         self.unused = set(self.paths)
         self.watches: list[tuple[http.client.HTTPResponse, dict]] = []

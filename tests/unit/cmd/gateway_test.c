@@ -39,7 +39,8 @@ static void invalid_requests_name_their_cause(void **state)
 		{"/v1/lock/l/acquire", "{\"ttl\":0.5}", "1000 to 3600000 ms"},
 		{"/v1/map/m/del", "{\"keys\":[\"a\"],\"prefix\":\"a\"}", "cannot be combined"},
 		{"/v1/pqueue/q/ls", "{\"taken\":true,\"failed\":true}", "cannot be combined"},
-		{"/v1/pqueue/q/retry", "", "is required"},
+		{"/v1/pqueue/q/retry", "", "'keys' and 'all' is required"},
+		{"/v1/set/s/rm", "", "'keys' and 'prefix' is required"},
 		{"/v1/pqueue/r/ack", "{" LEASE "}", "does not belong to 'r'"},
 	};
 

@@ -253,3 +253,9 @@ positions_work() { # REWIND_COMMAND...
 	run -64 at_terminal mosaik-group lock -n /var/lock/x cron -- true
 	[[ $output == *'looks like a lock file'* ]]
 }
+
+@test "--arg warns once of a list from Windows" {
+	ready mosaik-produce s < <(printf 'a\r\nb\r\n')
+	run -0 mosaik-consume -e --arg s -- true
+	[ "$(grep -c 'carriage return' <<<"$output")" = 1 ]
+}

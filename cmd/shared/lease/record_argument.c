@@ -12,12 +12,18 @@
 
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure)
 {
+	static bool has_warned;
 	size_t count = 0;
 	char **all;
 
 	if (record.size >= ARGUMENT_SIZE || (record.size > 0 && memchr(record.data, 0, record.size))) {
 		*failure = record.size >= ARGUMENT_SIZE ? "--arg needs less than 128 KiB" : "--arg does not allow a NUL byte";
 		return NULL;
+	}
+	if (!has_warned && record.size > 0 &&
+		(record.data[record.size - 1] == '\r' || memmem(record.data, record.size, "\xef\xbb\xbf", 3))) {
+		warn("--arg passes on a carriage return or byte-order mark; convert a list from Windows with dos2unix");
+		has_warned = true;
 	}
 	while (argv[count])
 		count++;

@@ -178,7 +178,7 @@ void follower_note_problem(struct follower *follower, msec now, struct follower_
 		follower->options.notify(follower->options.listener, &notice);
 	}
 	follower_scan_by(follower, problem->report_at);
-	if (notice.kind != FOLLOWER_COMPRESSED)
+	if (notice.kind <= FOLLOWER_UNREADABLE)
 		follower_scan_by(follower, now + RETRY_EVERY);
 }
 
@@ -226,7 +226,7 @@ struct follower_backlog follower_backlog(struct follower *follower)
 		if (follower->file[i]->is_ready)
 			add_lag(follower, follower->file[i], &backlog);
 	for (size_t i = 0; i < follower->problems.count; i++)
-		if (problem[i].report_at == MSEC_NEVER && problem[i].kind != FOLLOWER_COMPRESSED &&
+		if (problem[i].report_at == MSEC_NEVER && problem[i].kind <= FOLLOWER_UNREADABLE &&
 			(!backlog.problem.path || problem[i].kind == FOLLOWER_UNREADABLE))
 			backlog.problem = (struct follower_notice){problem[i].kind, .path = problem[i].path};
 	if (follower->failed_path)

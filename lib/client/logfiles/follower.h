@@ -41,7 +41,8 @@ enum follower_notice_kind {
 	FOLLOWER_UNVERIFIED, /* a rotation during a stop or pause would have left no trace */
 	FOLLOWER_ASSUMED, /* a file in a sibling directory is read for its name and time; the real copy may be elsewhere */
 	FOLLOWER_UTF16, /* the file is still split at each byte 10 */
-	FOLLOWER_REWRITTEN /* a file with other content has replaced the log, and is read from its start */
+	FOLLOWER_REWRITTEN, /* a file with other content has replaced the log, and is read from its start */
+	FOLLOWER_UNTERMINATED /* the last line has long been waiting for its line feed */
 };
 
 struct follower_notice {

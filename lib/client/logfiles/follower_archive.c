@@ -198,7 +198,7 @@ static void take_over(const struct directory_scan *scan, struct followed *archiv
 	uint64_t id = old->id, time = archive->facts.modified;
 
 	/* Without content to compare, only an older archive shows that no generation has expired in between. */
-	bool is_first = strcmp(old->path, old->origin) == 0 && !follower_has_other_generation(follower, old);
+	bool is_first = strcmp(old->path, old->origin) == 0 && !follower_other_generation(follower, old, UINT64_MAX);
 	if (old->position.offset == 0 && !lists_archive(scan, old->origin, 0, old->position.modified))
 		follower_notify(follower, is_first ? FOLLOWER_UNANCHORED : FOLLOWER_UNVERIFIED, old->origin);
 	if (old->position.offset > archive->facts.size)
@@ -260,7 +260,7 @@ bool follower_is_beside_generation(const struct follower *follower, const struct
 {
 	for (size_t i = 0; i < follower->files; i++)
 		if (follower->file[i]->id != 0 && is_of_log(follower->file[i], file->origin) &&
-			rotated_name_shares_directory(follower->file[i]->path, file->path))
+			rotated_name_shares_olddir(follower->file[i]->path, file->path))
 			return true;
 	return false;
 }

@@ -8,8 +8,7 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
-/* Counts the listed rotated files of the log that were written at or after this time. */
-static size_t generations_since(const struct directory_scan *scan, const char *log, uint64_t time)
+size_t follower_count_since(const struct directory_scan *scan, const char *log, uint64_t time)
 {
 	size_t count = 0;
 
@@ -25,13 +24,13 @@ static bool needs_search(const struct directory_scan *scan, const struct followe
 		return false;
 	const struct scanned_name *name = follower_find_name(scan, &file->facts);
 	if (!name)
-		return generations_since(scan, file->origin, file->position.modified) == 0 &&
+		return follower_count_since(scan, file->origin, file->position.modified) == 0 &&
 			!follower_path_continues(scan->follower, file->path, &file->position);
 	if (!name->origin && file->position.offset == 0 && name->listed.facts.modified > file->position.modified)
-		return generations_since(scan, file->origin, file->position.modified + 1) == 0;
+		return follower_count_since(scan, file->origin, file->position.modified + 1) == 0;
 	const struct file_facts *live = name->origin ? follower_facts_at(scan, file->origin) : NULL;
 	return live && live->born > name->listed.facts.changed &&
-		generations_since(scan, file->origin, name->listed.facts.modified) == 1;
+		follower_count_since(scan, file->origin, name->listed.facts.modified) == 1;
 }
 
 static enum name_role role_for(const struct directory_scan *scan, const struct followed *file, const struct listed_file *found,

@@ -174,6 +174,7 @@ void follower_search(const struct directory_scan *scan, struct queue *out); /* a
 bool follower_lies_between(const struct directory_scan *scan, const struct followed *moved, const struct file_facts *facts);
 
 /* follower_distant.c */
+size_t follower_count_since(const struct directory_scan *scan, const char *log, uint64_t time); /* listed rotated files */
 void follower_search_distant(const struct directory_scan *scan, struct queue *out); /* appends struct scanned_name */
 
 /* follower_archive.c */
@@ -214,7 +215,8 @@ bool follower_skip_repeated(struct follower *follower, msec now, const struct fo
 
 /* follower_missed.c */
 void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path);
-bool follower_has_other_generation(const struct follower *follower, const struct followed *file); /* a stored one */
+/* Returns the other stored file of the log that has the highest id under `below`, or NULL. */
+const struct followed *follower_other_generation(const struct follower *follower, const struct followed *file, uint64_t below);
 void follower_check_gap(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */
 void follower_check_archive(const struct directory_scan *scan, const struct listed_file *archive, const char *origin);
 void follower_check_rewrite(const struct follower *follower, const struct followed *old); /* no file continues `old` */

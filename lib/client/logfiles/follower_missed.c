@@ -265,10 +265,8 @@ static bool lacks_predecessor(const struct directory_scan *scan, const struct fo
 		has_lost_link |= !is_listed && older->state != FOLLOWED_GONE;
 		known_until = u64_max(known_until, older->position.modified);
 	}
-	for (const struct scanned_name *name = scan->name; has_lost_link && name < scan->name + scan->names; name++)
-		if (name->origin && strcmp(name->origin, file->origin) == 0 && name->listed.facts.modified <= known_until)
-			return false;
-	return has_lost_link;
+	return has_lost_link &&
+		follower_count_since(scan, file->origin, 0) == follower_count_since(scan, file->origin, known_until + 1);
 }
 
 void follower_check_gap(const struct directory_scan *scan, const struct followed *file)
@@ -278,26 +276,18 @@ void follower_check_gap(const struct directory_scan *scan, const struct followed
 		follower_notify(scan->follower, FOLLOWER_UNVERIFIED, file->origin);
 }
 
-static bool was_truncated_without_copy(const struct follower *follower, const struct followed *file)
+const struct followed *follower_other_generation(const struct follower *follower, const struct followed *file, uint64_t below)
 {
 	const struct followed *last = NULL;
 
 	for (size_t i = 0; i < follower->files; i++) {
 		const struct followed *other = follower->file[i];
 
-		if (other->id < file->id && (!last || other->id > last->id) && strcmp(other->origin, file->origin) == 0)
+		if (other != file && other->id < below && other->id > (last ? last->id : 0) &&
+			strcmp(other->origin, file->origin) == 0)
 			last = other;
 	}
-	return last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0;
-}
-
-bool follower_has_other_generation(const struct follower *follower, const struct followed *file)
-{
-	for (size_t i = 0; i < follower->files; i++)
-		if (follower->file[i] != file && follower->file[i]->id != 0 &&
-			strcmp(follower->file[i]->origin, file->origin) == 0)
-			return true;
-	return false;
+	return last;
 }
 
 void follower_check_unread(const struct directory_scan *scan, struct followed *file)
@@ -311,10 +301,13 @@ void follower_check_unread(const struct directory_scan *scan, struct followed *f
 		follower_store_offset(follower, file);
 	} else if (follower->scans == 1 && file->facts.modified > file->position.modified) {
 		/* An empty log that was copied to an unknown place and truncated looks like one that has only grown. */
-		if (was_truncated_without_copy(follower, file))
+		const struct followed *last = follower_other_generation(follower, file, file->id);
+
+		if (last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0)
 			follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
 		else if (!follower_is_rotated(file) && file->id <= scan->last_id &&
-			!follower_has_other_generation(follower, file) && follower_newest_archive(scan, file->origin) == 0)
+			!follower_other_generation(follower, file, UINT64_MAX) &&
+			follower_newest_archive(scan, file->origin) == 0)
 			follower_notify(follower, FOLLOWER_UNANCHORED, file->path);
 	}
 }

@@ -142,7 +142,7 @@ static void adopt_beside(const struct directory_scan *scan, const struct followe
 	if (strcmp(moved->path, moved->origin) == 0 || !follower_wants(scan->follower, moved->origin))
 		return;
 	for (struct scanned_name *name = scan->name; name < scan->name + scan->names; name++) {
-		if (name->role != NAME_OTHER || !rotated_name_shares_directory(name->listed.path, moved->path))
+		if (name->role != NAME_OTHER || !rotated_name_shares_olddir(name->listed.path, moved->path))
 			continue;
 		char *origin = origin_by_example(scan, moved, &name->listed);
 		if (origin) {

@@ -5,6 +5,7 @@
 #include "client/logfiles/rotated_name.h"
 
 #define MOVED_QUIET ((msec)5 * 60 * 1000) /* without growth, until a file that was moved to another directory is closed */
+#define LINE_QUIET 20000 /* msec without growth, until an unterminated last line is reported */
 #define GONE_MAX 4096 /* files that are remembered in case they return, as when their file system is mounted late */
 #define DELETED_MAX 512 /* deleted files that are remembered in case they are unpacked */
 #define GONE_HEAD 64 /* bytes of their heads that are remembered */
@@ -329,6 +330,10 @@ void follower_retire_old(struct follower *follower, msec now)
 		if (file->state == FOLLOWED_OPEN && file->packing != PACKING_NONE && file->is_finished) {
 			follower_give_up(follower, now, file);
 		} else if (file->state == FOLLOWED_OPEN) {
+			if (!file->is_ready && !follower_is_rotated(file) && file->end == file->position.offset &&
+				file->end < file->facts.size && now - file->changed_at >= LINE_QUIET)
+				follower_note_problem(follower, now,
+					(struct follower_notice){FOLLOWER_UNTERMINATED, .path = file->path});
 			file->is_ready = needs_read(file);
 			if (file->facts.writers == WRITERS_SOME)
 				follower_scan_by(follower, now + FOLLOWER_QUIET);

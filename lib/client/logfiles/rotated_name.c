@@ -47,6 +47,14 @@ bool rotated_name_differs_in_digits(const char *a, const char *b)
 	}
 }
 
+bool rotated_name_shares_olddir(const char *a, const char *b)
+{
+	const char *year = strstr(a, "/20");
+
+	return rotated_name_shares_directory(a, b) ||
+		(year && strncmp(a, b, (size_t)(year - a) + strlen("/20")) == 0 && rotated_name_differs_in_digits(a, b));
+}
+
 bool rotated_name_is_backup(const char *path, const char *origin)
 {
 	static const char *const word[] = {"~", "backup", "bak", "copy", "Copy", "old", "orig", "save"};

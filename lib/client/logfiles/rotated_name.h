@@ -28,5 +28,6 @@ int rotated_name_compare(const char *a, const char *b);
 const char *rotated_name_base(const char *path);
 const char *rotated_name_extension(const char *path);
 bool rotated_name_shares_directory(const char *a, const char *b);
+bool rotated_name_shares_olddir(const char *a, const char *b); /* the same, or dated ones such as 2026-12 and 2027-01 */
 
 #endif

@@ -355,6 +355,39 @@ static void a_last_line_without_a_line_feed_keeps_its_place(void **state)
 	EXPECT_LATER("4|5|");
 }
 
+static void a_line_that_waits_for_its_line_feed_is_reported_once(void **state)
+{
+	(void)state;
+	put(LOG, "1\n2");
+	assert_string_equal(run_for(100000), "1|<unterminated " LOG " 0>");
+	put(LOG, "\n");
+	assert_string_equal(run_for(100000), "2|");
+}
+
+static void generations_in_dated_directories_are_read(void **state)
+{
+	static const char *const month[] = {"2026-11", "2026-12", "2027-01", "2027-02"};
+	char path[64];
+
+	for (int variant = 0; variant < 2; variant++) {
+		read_one_line_and_stop();
+		for (size_t i = 0; i < 4; i++) {
+			snprintf(path, sizeof path, "/log/%s/app-%s-01-1.log%s", month[i], month[i], variant ? ".gz" : "");
+			if (variant)
+				pack(LOG, path);
+			else
+				move(LOG, path);
+			put(LOG, month[i]);
+			put(LOG, "\n");
+			if (i % 2 == 1)
+				EXPECT_LATER(i == 1 ? "2026-11|2026-12|" : "2027-01|2027-02|");
+			stop();
+		}
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 static void a_rewritten_log_is_reported(void **state)
 {
 	(void)state;
@@ -397,6 +430,8 @@ int main(void)
 		TEST(a_missing_date_is_reported_once),
 		TEST(the_first_rotation_of_an_empty_log_is_read),
 		TEST(a_last_line_without_a_line_feed_keeps_its_place),
+		TEST(a_line_that_waits_for_its_line_feed_is_reported_once),
+		TEST(generations_in_dated_directories_are_read),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),
 	};

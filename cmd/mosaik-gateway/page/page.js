@@ -288,7 +288,7 @@ function worstPeer(host) {
 /** @param {Host} host */
 function hostRow(host) {
 	const main = host.peers.find(peer => peer.role.includes('daemon')) || host.peers[0];
-	const free = Math.min(...host.peers.map(peer => peer.free_bytes ?? Infinity));
+	const free = Math.min(...host.peers.map(peer => typeof peer.free_bytes === 'number' ? peer.free_bytes : Infinity));
 
 	return [nameCell(host.name), badge((worstPeer(host) || main).state), byteSize(free), main.address || null];
 }
@@ -507,7 +507,7 @@ async function get(route) {
 	}
 	if (!response.ok) {
 		const problem = await response.json().catch(() => ({}));
-		throw new Error(problem.detail?.replace(/^mosaik-\w+: /, '') || `HTTP status ${response.status}`);
+		throw new Error(problem.detail ? problem.detail.replace(/^mosaik-\w+: /, '') : `HTTP status ${response.status}`);
 	}
 	return (await response.text()).split('\n').filter(Boolean).map(line => JSON.parse(line));
 }

@@ -77,6 +77,7 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 	wait "$reader"
 	[ "$(jq -r .data record)" = 1 ]
 	eventually grep -q "POST /v1/stream/s/read status=200 bytes=$(wc -c <record) ms=" g.err
+	grep -q 'status=499 bytes=0 ' g.err
 	run -1 grep health g.err
 	post 200 stream/s/info
 	has_metric 'request_seconds_count 1'

@@ -371,6 +371,17 @@ static enum MHD_Result on_request(void *self, struct MHD_Connection *handle, con
 	return MHD_YES;
 }
 
+static void report_outcome(const struct http_server *server, const struct http_exchange *exchange)
+{
+	struct http_outcome outcome = {.elapsed = uv_now(server->options.loop) - exchange->began_at};
+
+	if (http_has_begun(exchange) && !exchange->is_unheard) {
+		outcome.status = exchange->status;
+		outcome.bytes = exchange->flushed + exchange->output.size;
+	}
+	server->options.on_done(server->options.self, &exchange->request, &outcome);
+}
+
 static void on_completed(void *self, struct MHD_Connection *handle, void **state, enum MHD_RequestTerminationCode code)
 {
 	struct http_server *server = self;
@@ -383,9 +394,7 @@ static void on_completed(void *self, struct MHD_Connection *handle, void **state
 		return;
 	*state = NULL;
 	if (server->options.on_done)
-		server->options.on_done(server->options.self, &exchange->request,
-			&(struct http_outcome){exchange->is_unheard ? 0 : exchange->status,
-				exchange->flushed + exchange->output.size, uv_now(server->options.loop) - exchange->began_at});
+		report_outcome(server, exchange);
 	if (exchange->is_accepted)
 		list_append(&server->idle, &exchange->connection->place);
 	exchange->connection->exchange = NULL;

@@ -111,28 +111,30 @@ bool map_txn_respell(struct map_txn *txn, enum type value_type, struct result *r
 	struct bytes rest = buffer_bytes(&txn->steps);
 	struct buffer steps = {0};
 	struct map_step step;
-	bool has_changed = false;
 
 	if (txn->reads_step > 0)
 		*result = (struct result){.outcome = OUTCOME_MISMATCH, .count = txn->reads_step - 1, .value = {result->value[0]},
 			.values = result->values};
+	else
+		txn->respelled = 0;
 	txn->reads_step = 0;
 	if (result->outcome != OUTCOME_MISMATCH || value_type != TYPE_JSON)
 		return false;
 	for (uint64_t n = 0; map_step_next(&rest, &step); n++) {
 		bool has_failed = n == result->count && step.kind == MAP_STEP_IS;
+		bool is_later = n > result->count && step.kind == MAP_STEP_IS;
 
-		if (has_failed && result->left_out)
+		if (has_failed ? result->left_out : txn->respelled > 0 && is_later && txn->reads_step == 0)
 			txn->reads_step = n + 1;
 		if (has_failed && result_respells(result, value_type, step.value)) {
 			step.value = result->value[0];
-			has_changed = true;
+			txn->respelled++;
 		}
 		map_step_put(&steps, &step);
 	}
 	buffer_fini(&txn->steps);
 	txn->steps = steps;
-	return has_changed || txn->reads_step > 0;
+	return txn->respelled > 0 || txn->reads_step > 0;
 }
 
 void map_get(struct buffer *out, struct bytes key)

@@ -66,12 +66,14 @@ struct map_txn {
 	uint64_t ttl;                    /* msec, for the keys that it writes; 0: none */
 	bool wants_revision;             /* in the result: of the keys that it wrote, or of the key whose condition failed */
 	uint64_t reads_step;             /* not 0: the next request is a query for the key of this step, counted from 1 */
+	uint64_t respelled;              /* steps, since the last command */
 };
 /* Appends its next request, and returns the capabilities that every member needs for that. */
 uint64_t map_txn_encode(const struct map_txn *txn, struct buffer *out);
 /*
- * Applies result_respells to the condition that failed, after reading a value that the result left out. Returns true if another
- * request follows. Otherwise *result is that of the transaction.
+ * Applies result_respells to the condition that failed, after reading a value that the result left out. If that helps, it
+ * reads and respells the later conditions too, so that they cost no command each.
+ * Returns true if another request follows. Otherwise *result is that of the transaction.
  */
 bool map_txn_respell(struct map_txn *txn, enum type value_type, struct result *result);
 

@@ -103,7 +103,10 @@ revision() { mosaik-map get m "$1" -o revision; }
 	run -1 mosaik-map cas m k --from '{"n":10}' --to 0
 	run -0 mosaik-map cas m k --from '{"n":1}' --to 2 --print-version
 	[ "$output" = 5 ]
-	printf 'is k 2.0\nis j 1000\nput k 3\n' | mosaik-map txn m
+	run -1 mosaik-map txn m <<<$'is k 2.0\nis missing 1\nis j 1000'
+	[ "$output" = $'is\tmissing\t1' ]
+	run -0 mosaik-map txn m --print-version <<<$'is k 2.0\nis k 2\nis j 1000\nis j 1000\nput k 3'
+	[ "$output" = 9 ] # two commands for each transaction
 	mosaik-map wait m k --value 3.0
 	printf 'set 1.0\ncas --from 1 --to 2\ncas --from 2 --to 3\nget\n' >lines
 	background mosaik-cell serve c - -T json --lan -q --expect 1 <lines >out

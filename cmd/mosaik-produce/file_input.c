@@ -79,7 +79,8 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 	if (notice->kind == FOLLOWER_LONG_LINE)
 		on_long_line(input, notice);
 	else if (notice->kind == FOLLOWER_NO_MATCH)
-		warn("no regular file matches '%s'; waiting for one", notice->path);
+		warn("no regular file matches '%s'; waiting for one%s", notice->path,
+			strchr(notice->path, '{') ? " (braces are not expanded; repeat --file)" : "");
 	else if (notice->kind == FOLLOWER_UNREADABLE)
 		warn("cannot read '%s': %s; trying again", notice->path, strerror(notice->error));
 	else if (notice->kind == FOLLOWER_VANISHED)

@@ -99,6 +99,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run -64 at_terminal 'mosaik-map load m <table'
 	[[ $output == *--header* ]]
 	[ "$(mosaik-map keys m)" = a ]
+	for header in $'Name\tValue' $'Host\tValue\r'; do
+		run -0 mosaik-map load m <<<"$header"
+		[[ $output == *warning*--header* ]]
+	done
 }
 
 @test "a raw file arrives unchanged without -F, and other mismatches are reported" {

@@ -238,7 +238,7 @@ static bool looks_like_header(const struct collection_input *input, struct bytes
 		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
 	if (is_word(key, "value"))
 		return is_first || is_word(value, "key");
-	return (is_first && is_word(value, "key")) || (is_word(key, "key") && is_word(value, "value"));
+	return (is_first && is_word(value, "key")) || ((is_first || is_word(key, "key")) && is_word(value, "value"));
 }
 
 static void doubt(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])

@@ -164,6 +164,7 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 
 	if (report->files->follower)
 		put_follower(report, fate);
+	row.offset = journal_synced(disk->journal);
 	row.records = figures.records;
 	row.stall = journal_lacks_files(disk->journal) ? STALL_DELETED : figures.stall;
 	if (figures.records == REPORT_UNKNOWN) {

@@ -53,6 +53,9 @@ groups:
   - alert: MosaikJobsWaiting
     expr: max by (store) (mosaik_store_jobs_ready) > 0 and max by (store) (mosaik_store_jobs_running) == 0
     for: 10m
+  - alert: MosaikJobsRetrying
+    expr: max by (store) (mosaik_store_jobs_retrying) > 0
+    for: 10m
   # A retained stream without a consumer group is an archive, so its unread records are normal.
   - alert: MosaikBacklogGrowing
     expr: >

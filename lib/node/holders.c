@@ -118,8 +118,25 @@ void holders_put(struct holder_table *holders, const struct report_backlog *figu
 	(void)replace(holders, HOLDER_OWN, &own);
 }
 
+static void note_rollback(struct holder_table *holders, msec then, const struct report_backlog *figures)
+{
+	const struct holder *old = id_table_get(&holders->table, &figures->group);
+	uint8_t version[sizeof figures->version];
+
+	if (!old || figures->age > 0 || figures->version <= old->figures.version || figures->offset >= old->figures.offset)
+		return;
+	bytes_put_be64(version, old->figures.version);
+	const struct report_backlog loss = {figures->stream, id_derive(&figures->group, bytes_of(version, sizeof version)),
+		figures->label, .records = old->figures.records, .bytes = REPORT_UNKNOWN, .stall = STALL_ROLLED_BACK,
+		.kind = BACKLOG_SPOOL, .fate = FATE_LEFT, .name = figures->name, .version = old->figures.version};
+
+	if (!id_table_get(&holders->table, &loss.group))
+		(void)replace(holders, then, &loss);
+}
+
 void holders_merge(struct holder_table *holders, msec then, const struct report_backlog *figures)
 {
+	note_rollback(holders, then, figures);
 	const struct holder *old = id_table_get(&holders->table, &figures->group);
 	struct report_backlog merged = *figures;
 	msec posted_at = then - figures->age;

@@ -6,6 +6,7 @@
  *
  * - The owner gives each update a higher `version`, and the highest one counts.
  * - The owner starts a new `epoch` whenever it lowers its counts. A dismissal is a total within one epoch, so it is idempotent.
+ * - A spool's `offset` is the end of its synced records. If it falls, the server adds a holder with STALL_ROLLED_BACK.
  *
  * The stored form is the time of writing in msec since 1970 (8 bytes, big-endian), followed by a POST message.
  */

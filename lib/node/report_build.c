@@ -206,7 +206,7 @@ static void add_group(struct builder *builder, const struct group *group)
 	const struct state *state = group_state(group);
 	const struct group_disk *disk = group_disk(group);
 	struct state_figures figures = {STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE,
-		STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE};
+		STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE};
 	/* Any node may ask for a report, so it has nothing that is computed from the content of a protected store. */
 	const struct admission *own = groups_own_admission(builder->node->groups, group_id(group));
 	bool is_protected = own != NULL;
@@ -228,6 +228,7 @@ static void add_group(struct builder *builder, const struct group *group)
 			.has_job_history = figures.jobs_ready != STATE_FIGURE_NONE,
 			.jobs_lost = figures.jobs_lost,
 			.jobs_age = figures.jobs_age,
+			.jobs_retrying = figures.jobs_retrying,
 			.locks_held = figures.locks_held}};
 	group_status(group, &item.group.status);
 	/* This tells a reader which of two histories does not serve clients. */
@@ -438,7 +439,9 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 					.failed = backlog.failed,
 					.lost = backlog.lost,
 					.blocked = backlog.blocked,
-					.stall = backlog.is_paused ? STALL_PAUSED : STALL_NONE,
+					.stall = backlog.is_paused    ? STALL_PAUSED
+						: backlog.damaged > 0 ? STALL_DAMAGED
+								      : STALL_NONE,
 					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});

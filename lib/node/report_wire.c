@@ -68,7 +68,7 @@ static const struct report_field {
 		FIELD_AS(AS_FIGURE, group.disk_free), FIELD_AS(AS_FIGURE, group.jobs_ready),
 		FIELD_AS(AS_FIGURE, group.jobs_running), FIELD_AS(AS_FIGURE, group.jobs_failed),
 		FIELD_AS(AS_FIGURE, group.locks_held), FIELD(group.has_job_history), FIELD_AS(AS_FIGURE, group.jobs_lost),
-		FIELD_AS(AS_FIGURE, group.jobs_age)},
+		FIELD_AS(AS_FIGURE, group.jobs_age), FIELD_AS(AS_FIGURE, group.jobs_retrying)},
 	[REPORT_PRODUCER] = {FIELD(producer.stream), FIELD(producer.records), FIELD(producer.subscribers),
 		FIELD(producer.waiting)},
 	[REPORT_SUBSCRIBER] = {FIELD(subscriber.stream), FIELD(subscriber.peer), FIELD(subscriber.records),
@@ -118,7 +118,7 @@ static const uint8_t optional_fields[REPORT_KINDS] = {
 	[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1, [REPORT_ABSENT] = 1};
 /* Version 0.4 omits this many, which follow the optional ones. They too are all present or all absent. */
 static const uint8_t newer_fields[REPORT_KINDS] = {
-	[REPORT_GROUP] = 3, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3};
+	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3};
 
 static size_t layout_size(enum report_kind kind)
 {

@@ -6,7 +6,7 @@
  *      NODE        [1, uptime, neighbours, peers, sent, received, messages, news, refused, version]
  *      GROUP       [2, group, status, members, members up, entries or null, health, disk used, disk free, jobs ready,
  *                  jobs running, jobs failed, locks held]                    see client_wire.h; a figure may be null
- *                  A queue appends: true, jobs lost, age of the oldest ready job
+ *                  A queue appends: true, jobs lost, age of the oldest ready job, jobs that wait for a retry
  *      PRODUCER    [3, stream, records, subscribers, waiting]
  *      SUBSCRIBER  [4, stream, peer, records, bytes, queued, dropped, age]   of the preceding PRODUCER
  *      CONSUMER    [5, stream]
@@ -79,6 +79,8 @@ enum backlog_stall {
 	STALL_LONG_LINE, /* a follower has stopped at a line above the record limit */
 	STALL_PAUSED, /* see group_backlog.is_paused */
 	STALL_DELETED, /* files of the spool are missing */
+	STALL_ROLLED_BACK, /* see holders.h */
+	STALL_DAMAGED, /* see group_backlog.damaged */
 	STALL_KINDS
 };
 
@@ -170,8 +172,8 @@ struct report_group {
 	uint64_t disk_used, disk_free; /* bytes; see struct group_disk */
 	uint64_t jobs_ready, jobs_running, jobs_failed;
 	uint64_t locks_held;
-	bool has_job_history; /* false: the next two are unknown */
-	uint64_t jobs_lost, jobs_age; /* see struct state_figures */
+	bool has_job_history; /* false: the next three are unknown */
+	uint64_t jobs_lost, jobs_age, jobs_retrying; /* see struct state_figures */
 };
 
 struct report_producer {

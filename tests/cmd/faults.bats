@@ -45,6 +45,9 @@ cells() {
 		attempts|failed: pqueue 'pqueue' has 1 failed job|store_jobs_failed.* 1|JobsFailed
 		attempts|blocked: consumer group 'o' of stream 'stream' has 1 key|backlog_blocked_keys.stream="stream".* 1|KeysBlocked
 		attempts|blocked: consumer group 'o' of stream 'spool' has 1 key|backlog_blocked_keys.stream="spool".* 1|KeysBlocked
+		attempts|retrying: pqueue 'small' has 1 job|store_jobs_retrying.* 1|JobsRetrying
+		rollback|replaced: the spool .* of stream 'spool' .* rolled back|backlog_stalled.stream="spool".* 1|Stalled
+		rollback|replaced: the spool .* of stream 'shipped' .* rolled back|backlog_stalled.stream="shipped".* 1|Stalled
 		gap|lost: the follower .* of stream 'spool' has 1 gap|backlog_lost_records.stream="spool".*"file". 1|RecordsLost
 		gap|lost: the follower .* of stream 'stream' has 1 gap|backlog_lost_records.stream="stream".*"file". 1|RecordsLost
 		unread|no-consumer: consumer group 'g' of stream 'stream'|backlog_records.stream="stream",group="g". 4|BacklogOld
@@ -210,7 +213,7 @@ check() {
 
 # bats test_tags=cells
 @test "records and jobs use up their attempts" {
-	daemon hub stream pqueue
+	daemon hub stream pqueue small
 	producer plain --follow --retry 1 --keep 1G spool
 	echo bad | publish
 	echo bad | enqueue plain spool
@@ -220,7 +223,11 @@ check() {
 		background mosaik-consume --as o --ordered --from begin $stream -- test -e repaired 2>>workers.err
 	done
 	mosaik-pqueue work pqueue --retry 0 -c 1 -- false 2>>workers.err
+	mosaik-pqueue push small 1 key bad -w "$(scaled 60)"
+	background mosaik-pqueue work small -- false 2>>workers.err
 	remedy() {
+		has_row '.stream == "small" and .lag == 1'
+		mosaik-pqueue del small key
 		touch repaired
 		run -1 mosaik-node retry spool g
 		run -1 mosaik-node retry stream o
@@ -364,7 +371,21 @@ check() {
 	for kind in "${stores[@]}"; do write "$kind" <<<value; done
 	mosaik-pqueue del pqueue key
 	restart swap
+	for how in spool '--replicated shipped'; do
+		read -ra words <<<"$how"
+		for count in 1 2; do
+			echo record | enqueue "${words[-1]}" "${words[-1]}"
+			producer "${words[-1]}" --follow "${words[@]}"
+			eventually has_row ".stream == \"${words[-1]}\" and .lag == $count"
+			stop "$pid"
+			[ -d older ] || cp -a "${words[-1]}" older
+		done
+		rm -r "${words[-1]}" && mv older "${words[-1]}"
+		producer "${words[-1]}" --follow "${words[@]}"
+	done
 	remedy() {
+		stop "$pid_spool" && stop "$pid_shipped"
+		for name in spool shipped; do mosaik-node dismiss "$name"; done
 		mosaik-node dismiss map
 		eventually eval '! reports "^replaced: map"'
 		restart swap
@@ -618,6 +639,20 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	done
 	eventually reports "map 'plain'.*dismiss plain'$"
 	eventually reports "map 'a;b'.*dismiss NAME'$"
+}
+
+@test "a deleted segment stays a problem after a restart, before its group returns" {
+	producer plain --follow spool
+	seq 5 | enqueue plain spool
+	mosaik-consume --as g -c 1 spool
+	stop "$pid_plain"
+	rm plain/*/0000*
+	producer plain --follow spool
+	eventually reports "^lost: consumer group 'g'"
+	background mosaik-consume --as g spool 2>consumer.err
+	eventually has_row '.lost == 4'
+	mosaik-node dismiss spool
+	eventually mosaik-status
 }
 
 @test "a daemon that cannot store what it has seen reports a fault" {

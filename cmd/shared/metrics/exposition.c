@@ -16,7 +16,7 @@ struct exposed {
 	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
 	uint64_t uptime;             /* seconds */
 	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.group.status */
-	uint64_t jobs_lost, jobs_age; /* the age is in seconds */
+	uint64_t jobs_lost, jobs_retrying, jobs_age; /* the age is in seconds */
 	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
 };
 
@@ -95,6 +95,7 @@ static const struct metric metrics[] = {
 	{REPORT_GROUP, "mosaik_store_jobs_ready", "Jobs that a worker can take now.", FIELD(item.group.jobs_ready)},
 	{REPORT_GROUP, "mosaik_store_jobs_running", "Jobs that workers hold.", FIELD(item.group.jobs_running)},
 	{REPORT_GROUP, "mosaik_store_jobs_failed", "Jobs that reached the retry limit.", FIELD(item.group.jobs_failed)},
+	{REPORT_GROUP, "mosaik_store_jobs_retrying", "Jobs that wait for their next attempt.", FIELD(jobs_retrying)},
 	{REPORT_GROUP, "mosaik_store_jobs_lost", "Jobs that the capacity evicted, and that were not dismissed.",
 		FIELD(jobs_lost)},
 	{REPORT_GROUP, "mosaik_store_jobs_oldest_age_seconds", "Time for which the oldest ready job has waited.",
@@ -142,6 +143,7 @@ static struct exposed exposed_group(const struct report_group *group)
 
 	return (struct exposed){.subject = group->id,
 		.jobs_lost = group->has_job_history ? group->jobs_lost : UINT64_MAX,
+		.jobs_retrying = group->has_job_history ? group->jobs_retrying : UINT64_MAX,
 		.jobs_age = group->has_job_history && group->jobs_age != UINT64_MAX ? group->jobs_age / 1000 : UINT64_MAX,
 		.online = status->online,
 		.leads = status->role == RAFT_IS_LEADER,

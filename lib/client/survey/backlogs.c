@@ -150,7 +150,8 @@ void backlogs_sort(struct backlogs *backlogs)
 bool backlogs_is_stalled(const struct backlog_row *row)
 {
 	return row->stall == STALL_ENDED || row->stall == STALL_SPOOL_FULL || row->stall == STALL_LONG_LINE ||
-		row->stall == STALL_DELETED || (row->fate == FATE_PRESENT && row->stall != STALL_NONE);
+		row->stall == STALL_DELETED || row->stall == STALL_ROLLED_BACK ||
+		(row->fate == FATE_PRESENT && row->stall != STALL_NONE);
 }
 
 bool backlogs_is_finished(const struct backlog_row *row)
@@ -179,7 +180,8 @@ static bool has_successor(const struct backlog_row *row, const struct backlog_ro
 static void mark_replaced(struct backlog_row *rows, size_t count)
 {
 	for (struct backlog_row *row = rows; row < rows + count; row++) {
-		if (row->fate == FATE_PRESENT || backlogs_is_finished(row) || !has_successor(row, rows, count))
+		if (row->fate == FATE_PRESENT || row->stall == STALL_ROLLED_BACK || backlogs_is_finished(row) ||
+			!has_successor(row, rows, count))
 			continue;
 		row->stall = STALL_NONE;
 		if (row->kind == BACKLOG_FILE)

@@ -36,6 +36,7 @@ static const struct problem_kind blocked_replicated = {"blocked", OVERVIEW_DEGRA
 static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
 static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
+static const struct problem_kind retrying = {"retrying", OVERVIEW_HEALTHY, "if that lasts, read the logs of its workers"};
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
 	"start it again, or if it is gone for good, " NODE_DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
@@ -68,6 +69,10 @@ static const struct {
 		"has stopped at an over-long line in "},
 	[STALL_DELETED] = {{"lost", OVERVIEW_DEGRADED, "put them back, or restart its producer and " NODE_DISMISS},
 		"has lost files: they were deleted or moved"},
+	[STALL_ROLLED_BACK] = {{"replaced", OVERVIEW_DEGRADED, "use its newest copy if there is one, and then " NODE_DISMISS},
+		"may have lost records: it was rolled back to an older copy"},
+	[STALL_DAMAGED] = {{"lost", OVERVIEW_DEGRADED, "let its consumers pass them, and then " NODE_DISMISS},
+		"has damaged or missing records ahead"},
 	[STALL_PAUSED] = {{"paused", OVERVIEW_DEGRADED, "it resumes when you dismiss the loss"},
 		"is paused, because it keeps order and has missed records"},
 };
@@ -110,8 +115,11 @@ static void add_queue(struct overview *overview, const struct overview_store *st
 	row->in_flight = store->source->report.jobs_running;
 	row->records = store->source->report.jobs_ready + row->in_flight;
 	row->failed = store->source->report.jobs_failed;
-	if (store->source->report.has_job_history)
+	if (store->source->report.has_job_history) {
 		row->lost = store->source->report.jobs_lost;
+		row->retrying = store->source->report.jobs_retrying;
+		row->records += row->retrying;
+	}
 	for (size_t i = 0; i < store->replicas.count; i++) { /* a new replica knows no earlier age */
 		const struct report_group *report = &((const struct overview_replica *)store->replicas.slot[i].value)->report;
 
@@ -217,13 +225,16 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 		overview_add_problem(overview, &replaced, "%s may have lost records: it was replaced%s", subject, waiting);
 	else if (backlogs_is_stalled(row))
 		overview_add_problem(overview,
-			row->fate == FATE_PRESENT || row->stall == STALL_LONG_LINE || row->stall == STALL_DELETED
+			row->fate == FATE_PRESENT || (row->stall != STALL_ENDED && row->stall != STALL_SPOOL_FULL)
 				? &stalls[row->stall].kind
 				: &ended,
 			"%s %s%s%s", subject, stalls[row->stall].text, row->detail, waiting);
 	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))
 		overview_add_problem(overview, &stopped, "%s%s was stopped%s",
 			row->kind == BACKLOG_FILE ? "" : "the publisher of ", subject, waiting);
+	else if (row->retrying > 0)
+		overview_add_problem(overview, &retrying, "%s has %" PRIu64 " job%s waiting after a failed attempt", subject,
+			row->retrying, plural(row->retrying));
 	else if (row->kind == BACKLOG_QUEUE && is_positive(count) && row->in_flight == 0)
 		overview_add_problem(overview, &no_worker, "%s has %" PRIu64 " job%s ready, and none is running", subject,
 			count, plural(count));

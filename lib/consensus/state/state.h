@@ -52,6 +52,7 @@ struct state_figures {
 	uint64_t next_offset;            /* of a stream */
 	uint64_t jobs_lost;              /* evicted, and not dismissed */
 	uint64_t jobs_age;               /* msec for which this replica has seen the oldest ready job wait */
+	uint64_t jobs_retrying;          /* in their backoff after a failed attempt */
 };
 
 struct state_ops {

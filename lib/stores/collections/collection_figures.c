@@ -17,7 +17,7 @@ void collection_figures(const void *self, struct state_figures *out)
 	out->jobs_age = (uint64_t)waits_longest(collection);
 	if (collection->shape.capacity == 0 || collection->evictions > 0 || (collection->group.skills & SKILL_GATE))
 		out->jobs_lost = collection->evictions;
-	out->jobs_running = out->jobs_failed = 0;
+	out->jobs_running = out->jobs_failed = out->jobs_retrying = 0;
 	for (uint64_t at = 0; at < tree_count(&collection->holds); at++) {
 		struct bytes key = tree_entry_key(tree_at(&collection->holds, at));
 		struct lease lease;
@@ -26,5 +26,6 @@ void collection_figures(const void *self, struct state_figures *out)
 			continue;
 		out->jobs_running += lease.state == LEASE_ACTIVE;
 		out->jobs_failed += lease.state == LEASE_FAILED;
+		out->jobs_retrying += lease.state == LEASE_BACKOFF;
 	}
 }

@@ -156,6 +156,17 @@ static void set_size(struct group_backlog *backlog, msec now, struct backlog_siz
 	backlog->oldest_age = msec_max(now - size.written_at, 0);
 }
 
+/* The replicas of a replicated stream repair their damage. */
+static uint64_t damaged_from(const struct producer *producer, uint64_t offset)
+{
+	const struct ranges *damaged = &producer->counts.damaged_offsets;
+	uint64_t count = 0;
+
+	for (size_t i = 0; !producer->options.is_leader && i < damaged->count; i++)
+		count += u64_max(damaged->range[i].end, offset) - u64_max(damaged->range[i].first, offset);
+	return count;
+}
+
 static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 {
 	const struct producer *producer = crew->producer;
@@ -170,6 +181,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.blocked = account->blocked,
 		.is_paused = crew_is_paused(crew),
 		.lost = account->lost,
+		.damaged = damaged_from(producer, account->cursor),
 		.members = crew->workers};
 
 	if (producer->past == NULL) {

@@ -178,6 +178,7 @@ struct group_backlog {
 	uint64_t failed;                   /* records that reached the retry limit, less those that were dismissed */
 	uint64_t lost;                     /* records dropped before the group finished them, likewise */
 	uint64_t blocked;                  /* keys of an ordered group that a failed record blocks */
+	uint64_t damaged; /* unreadable records that count as lost once the group reaches them */
 	bool is_paused;                    /* an ordered group has lost records, and delivers none until that is dismissed */
 	uint64_t members;                  /* connected now */
 };

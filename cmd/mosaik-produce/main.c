@@ -148,8 +148,7 @@ static bool pull_facts(struct produce *produce)
 
 static void report_spool(struct produce *produce, msec now, enum report_fate fate)
 {
-	spool_report_update(&produce->report, now, (struct spool_figures){REPORT_UNKNOWN,
-		.stall = spool_is_full(&produce->publisher.spool) ? STALL_SPOOL_FULL : STALL_NONE}, fate);
+	spool_report_update(&produce->report, now, spool_report_plain_figures(&produce->publisher.spool, now), fate);
 }
 
 /* ---- leaving ---- */

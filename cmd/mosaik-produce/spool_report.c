@@ -155,6 +155,19 @@ static bool dismiss_groups(struct spool_report *report, msec now)
 	return spool->ops->state(spool->journal).offsets_synced >= report->awaited_offsets;
 }
 
+struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now)
+{
+	struct spool_figures figures = {REPORT_UNKNOWN, {REPORT_UNKNOWN, now}, STALL_NONE};
+
+	if (spool->journal && spool->phase == SPOOL_DRAINING && spool->ops->state(spool->journal).is_importing) {
+		figures.records = spool->ops->enqueued(spool->journal);
+		figures.stall = STALL_NOT_IMPORTED;
+	}
+	if (spool_is_full(spool))
+		figures.stall = STALL_SPOOL_FULL;
+	return figures;
+}
+
 void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate)
 {
 	if (!report->place.directory)

@@ -34,6 +34,7 @@ struct spool_figures {
  * identity: an id that is stored with the spool.
  */
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity);
+struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now); /* without --replicated */
 bool spool_report_is_due(const struct spool_report *report, msec now);
 /* fate: FATE_LEFT in the last call, which must precede file_input_close. */
 void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate);

@@ -279,14 +279,16 @@ void holders_dismiss_groups(struct producer *producer, msec now, struct holder_c
 
 static void sum_groups(const struct producer *producer, msec now, struct report_backlog *figures)
 {
-	figures->records = 0;
+	uint64_t enqueued = figures->records != REPORT_UNKNOWN ? figures->records : 0;
+
+	figures->records = enqueued;
 	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
 		figures->failed += group.failed;
 		figures->lost += group.lost;
 		figures->blocked += group.blocked;
 		if (group.is_archive)
 			continue;
-		figures->records = u64_max(figures->records, group.records);
+		figures->records = u64_max(figures->records, enqueued + group.records);
 		figures->oldest_age = msec_max(figures->oldest_age, msec_min(group.oldest_age, REPORT_SPAN_MAX));
 	}
 }

@@ -81,6 +81,7 @@ enum backlog_stall {
 	STALL_DELETED, /* files of the spool are missing */
 	STALL_ROLLED_BACK, /* see holders.h */
 	STALL_DAMAGED, /* see group_backlog.damaged */
+	STALL_NOT_IMPORTED, /* the records are in the inbox of a producer whose input has ended */
 	STALL_KINDS
 };
 

@@ -655,6 +655,16 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually mosaik-status
 }
 
+@test "records that are enqueued after the input has ended are reported" {
+	daemon hub
+	eventually is_healthy
+	producer plain --keep 1d --linger inf spool
+	is_refused() { echo record | enqueue plain spool && reports '^stalled: .* imports no enqueued records'; }
+	eventually is_refused
+	stop "$pid_plain"
+	reports '^note: stopped: .* waiting'
+}
+
 @test "a daemon that cannot store what it has seen reports a fault" {
 	mkdir -p hub/known-stores.2/obstacle
 	daemon hub

@@ -99,7 +99,10 @@ function muted(text) {
 	return html('p', {class: 'muted'}, text);
 }
 
-/** A name that may wrap. @param {Content[]} parts */
+/**
+ * A name that may wrap.
+ * @param {Content[]} parts
+ */
 function nameCell(...parts) {
 	return html('span', {class: 'name'}, ...parts);
 }
@@ -398,7 +401,10 @@ function drawPlot(samples) {
 		svg('path', {d: path.join('')}));
 }
 
-/** The recent growth of a backlog. @param {Sample[]} samples oldest first */
+/**
+ * The recent growth of a backlog.
+ * @param {Sample[]} samples oldest first
+ */
 function describeRate(samples) {
 	const last = samples[samples.length - 1];
 	const first = samples.find(sample => last.time - sample.time <= RATE_SPAN_MS);

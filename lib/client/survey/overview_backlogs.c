@@ -73,7 +73,9 @@ static const struct {
 		"may have lost records: it was rolled back to an older copy"},
 	[STALL_DAMAGED] = {{"lost", OVERVIEW_DEGRADED, "let its consumers pass them, and then " NODE_DISMISS},
 		"has damaged or missing records ahead"},
-	[STALL_PAUSED] = {{"paused", OVERVIEW_DEGRADED, "it resumes when you dismiss the loss"},
+	[STALL_NOT_IMPORTED] = {{"stalled", OVERVIEW_DEGRADED, "restart its producer with --follow"},
+		"imports no enqueued records, because its input has ended"},
+	[STALL_PAUSED] = {{"paused", OVERVIEW_DEGRADED, "it resumes when you dismiss them"},
 		"is paused, because it keeps order and has missed records"},
 };
 

@@ -11,6 +11,7 @@
 #include "core/base/minmax.h"
 #include "node/known_stores.h"
 
+#define LOST_FILE "lost-records"
 #define NSEC_PER_MSEC 1000000
 #define UPDATE_EVERY 1000 /* msec */
 #define STORING_POLL 20 /* msec */
@@ -61,6 +62,8 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 		owner = add_origin(report, &owner);
 	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
 	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
+	if (report->place.directory)
+		report->lost = report->stored_lost = journal_label_read_number(&report->place, LOST_FILE);
 	report->spool = open_holder(&report->place, owner, "spool-epoch");
 	report->follower = open_holder(&report->place, id_derive(&report->spool.id, bytes_of_text("follower")), "gaps-epoch");
 }
@@ -141,18 +144,26 @@ static void put_follower(struct spool_report *report, enum report_fate fate)
 	put(report, &report->follower, row, files->gaps.count == files->gaps.stored);
 }
 
-/* Returns whether the ledger of a plain producer is stored with all dismissals. */
-static bool dismiss_groups(struct spool_report *report, msec now)
+/* Returns whether the spool's own count and the ledger of a plain producer are stored with all dismissals. */
+static bool update_counts(struct spool_report *report, msec now)
 {
 	struct spool *spool = report->files->gate->spool;
 	struct holder_counts dismissed;
+	bool is_dismissed = take_dismissal(report, &report->spool, &dismissed);
+	uint64_t own = u64_min(dismissed.lost, report->lost);
 
-	if (take_dismissal(report, &report->spool, &dismissed) && spool->producer) {
+	dismissed.lost -= own;
+	report->lost = report->lost - own + spool->lost;
+	spool->lost = 0;
+	if (report->lost != report->stored_lost && journal_label_write_number(&report->place, LOST_FILE, report->lost) == 0)
+		report->stored_lost = report->lost;
+	if (is_dismissed && spool->producer) {
 		holders_dismiss_groups(spool->producer, now, dismissed);
 		spool_maintain(spool, now);
 		report->awaited_offsets = spool->ops->state(spool->journal).offsets_put;
 	}
-	return spool->ops->state(spool->journal).offsets_synced >= report->awaited_offsets;
+	return report->lost == report->stored_lost &&
+		spool->ops->state(spool->journal).offsets_synced >= report->awaited_offsets;
 }
 
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now)
@@ -186,7 +197,10 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 		row.bytes = figures.size.bytes;
 		row.oldest_age = msec_max(now - figures.size.written_at, 0);
 	}
-	put(report, &report->spool, row, dismiss_groups(report, now));
+	bool is_stored = update_counts(report, now);
+
+	row.lost = report->lost;
+	put(report, &report->spool, row, is_stored);
 	report->due = now + (is_in_phase(report, HOLDER_STORING) && figures.stall == STALL_NONE ? STORING_POLL : UPDATE_EVERY);
 }
 

@@ -16,6 +16,7 @@ struct spool_report {
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
 	struct own_holder spool, follower;
+	uint64_t lost, stored_lost; /* spool.lost since the last dismissal, and its value in the file `lost-records` */
 	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */
 	const char *name; /* of the stream; "": it is hidden */
 	char label[ENTRY_NAME_MAX + 1];

@@ -140,11 +140,10 @@ void holders_merge(struct holder_table *holders, msec then, const struct report_
 	const struct holder *old = id_table_get(&holders->table, &figures->group);
 	struct report_backlog merged = *figures;
 	msec posted_at = then - figures->age;
+	const struct holder newcomer = {*figures, .posted_at = posted_at - HOLDER_POST_EVERY};
 
 	/* Otherwise full tables would pass evicted holders back and forth. */
-	if (!old && holders->table.count == HOLDERS_MAX &&
-		!is_less_important(least_important(holders),
-			&(struct holder){*figures, .posted_at = posted_at - HOLDER_POST_EVERY}))
+	if (!old && holders->table.count == HOLDERS_MAX && !is_less_important(least_important(holders), &newcomer))
 		return;
 	merged.oldest_age = msec_max(figures->oldest_age - figures->age, 0);
 	if (merged.fate == FATE_VANISHED)
@@ -345,7 +344,7 @@ static enum error decode(struct holder_table *holders, msec now, msec wall, stru
 	while (report_next_item(&post, &item))
 		if (item.kind == REPORT_HOLDER)
 			holders_merge(holders, now - since, &item.backlog);
-		else if (item.kind == REPORT_ABSENT && known)
+		else if (item.kind == REPORT_ABSENT)
 			known_stores_merge_ended(known, wall, &item.absent);
 	return OK;
 }
@@ -357,7 +356,7 @@ void holders_encode(const struct holder_table *holders, msec now, msec wall, str
 
 enum error holders_decode(struct holder_table *holders, msec now, msec wall, struct bytes stored)
 {
-	return decode(holders, now, wall, stored, NULL);
+	return decode(holders, now, wall, stored, &(struct known_stores){0});
 }
 
 void node_encode_farewell(const struct node *node, msec now, msec wall, struct buffer *out)

@@ -665,6 +665,31 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	reports '^note: stopped: .* waiting'
 }
 
+@test "damaged records that no group counts are losses of the spool, also after a restart" {
+	start() { producer plain --follow spool && producer edge --replicated --follow shipped; }
+	daemon hub
+	eventually is_healthy
+	seq 3 | enqueue plain spool
+	seq 3 | enqueue edge shipped
+	start
+	for name in spool shipped; do eventually has_row ".stream == \"$name\" and .lag == 3"; done
+	stop "$pid_plain" && stop "$pid_edge"
+	seq 30 | enqueue plain spool
+	seq 30 | enqueue edge shipped
+	rm {plain,edge}/*/0000*
+	truncate -s -20 {plain,edge}/*/inbox/*.records
+	daemon other shipped
+	start
+	for name in spool shipped; do eventually reports "^lost: the spool .* '$name' has lost 33 records"; done
+	stop "$pid_plain" && stop "$pid_edge"
+	start
+	for name in spool shipped; do
+		eventually has_row ".stream == \"$name\" and .members == 1 and .lost >= 33"
+		mosaik-node dismiss "$name"
+	done
+	eventually eval '! has_row ".lost > 0"'
+}
+
 @test "a daemon that cannot store what it has seen reports a fault" {
 	mkdir -p hub/known-stores.2/obstacle
 	daemon hub

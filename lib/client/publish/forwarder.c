@@ -196,6 +196,7 @@ static void queue_part(struct forwarder *forwarder, msec now, const struct suppl
 
 	if (part->blob == NULL) {
 		forwarder->damaged += end - u64_min(forwarder->queued, end);
+		forwarder->options.spool->lost += end - u64_min(forwarder->queued, end);
 		forwarder->queued = u64_max(forwarder->queued, end);
 		return;
 	}
@@ -295,8 +296,10 @@ void forwarder_turn(struct forwarder *forwarder, msec now)
 	}
 	if (state_of(spool).is_importing)
 		(void)spool->ops->import(spool->journal);
-	while (spool->ops->next_damage(spool->journal, &first, &count))
+	while (spool->ops->next_damage(spool->journal, &first, &count)) {
 		spool->has_damage |= count > 0 && first == UINT64_MAX; /* in the inbox */
+		spool->lost += first == UINT64_MAX ? count : 0;
+	}
 }
 
 msec forwarder_deadline(const struct forwarder *forwarder, msec now)

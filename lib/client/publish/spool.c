@@ -2,6 +2,7 @@
 #include "client/publish/spool.h"
 
 #include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "streams/protocol/rewind.h"
 
 #define MAINTAIN_EVERY 500          /* msec; a crash must lose at most a second of acknowledgements, including the sync */
@@ -128,12 +129,24 @@ void spool_on_fact(struct spool *spool, msec now, const struct streams_fact *fac
 		node_sought(spool->node, now, fact->link, accepted_end(spool));
 }
 
+static uint64_t lost_without_group(const struct spool *spool, uint64_t first, uint64_t count)
+{
+	struct group_backlog readers = {.crew = NULL};
+
+	if (first == UINT64_MAX)
+		return count; /* in the inbox */
+	if (!producer_next_backlog(spool->producer, 0, &readers) || !id_is_zero(&readers.name))
+		return 0;
+	return u64_max(first + count, readers.offset) - u64_max(first, readers.offset);
+}
+
 static void note_damage(struct spool *spool)
 {
 	uint64_t first, count;
 
 	while (spool->ops->next_damage(spool->journal, &first, &count)) {
 		spool->has_damage = true;
+		spool->lost += lost_without_group(spool, first, count);
 		producer_note_damage(spool->producer, first, count);
 	}
 }

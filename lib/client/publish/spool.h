@@ -70,6 +70,7 @@ struct spool {
 	bool was_full;
 	bool is_over; /* consumers need more than the retention allows, so the input waits */
 	bool lacks_space; /* only a small reserve is free, so the input waits */
+	uint64_t lost; /* damaged, unfinished records that no consumer group counts; the owner may reset it */
 	bool has_damage;
 };
 

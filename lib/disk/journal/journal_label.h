@@ -3,6 +3,7 @@
  * The spool of a replicated stream also has DIR/ID/first-run: the number of that stream's oldest run (8 bytes, big-endian).
  * DIR/ID/gaps has, in the same form, the number of gaps in followed files that were not dismissed.
  * `spool-epoch` and `gaps-epoch` count the dismissals (node/holders.h), and `created` has the spool's first start with -i.
+ * `lost-records` counts the damaged records that no consumer group counts, until they are dismissed.
  *
  * All functions block. Most ignore errors, because a missing label only disables a check.
  */

@@ -40,8 +40,9 @@ static void report_damage(const struct stream_faults *faults, const struct strea
 			return;
 		snprintf(text, sizeof text,
 			"has lost offsets %" PRIu64 " to %" PRIu64
-			" on every voter. Consumers stop there until 'mosaik-stream trim'",
-			status->lost.first, status->lost.end - 1);
+			" on every voter. Restart one, whose log may restore them. If consumers still stop there, "
+			"'mosaik-stream trim' to offset %" PRIu64,
+			status->lost.first, status->lost.end - 1, status->lost.end);
 		raise_fault(faults, "damage", text);
 	} else if (status->damaged > 0 && (before->damaged == 0 || before->lost.first < before->lost.end)) {
 		raise_fault(faults, "damage", "has damaged records, which it fetches from other replicas. Check the disk");

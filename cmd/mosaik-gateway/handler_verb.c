@@ -102,6 +102,16 @@ static void report_eviction(const struct verb_call *call, const struct result *r
 	}
 }
 
+static void replace_with_omitted(uint64_t revision, struct buffer *out)
+{
+	buffer_clear(out);
+	json_put_open(out, NULL, '{');
+	json_put_raw(out, "omitted", bytes_of_text("true"));
+	if (revision != 0)
+		json_put_number(out, "revision", revision);
+	json_put_close(out, "}\n");
+}
+
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
 	struct verb_task *state = task->state;
@@ -130,7 +140,7 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 	if (status == EXIT_NO) {
 		explain_no(task, result.outcome);
 		if (result.left_out)
-			buffer_append(&task->output, bytes_of_text("{\"omitted\":true}\n"));
+			replace_with_omitted(result.revision, &task->output);
 	} else if (result.outcome == OUTCOME_LARGE && call->verb->writes && call->verb->shown == SHOWN_VALUE) {
 		api_fail(&task->error, 400, "too-large", "a pop returns less than %u bytes; use get, and then rm",
 			STATE_RESULT_MAX);

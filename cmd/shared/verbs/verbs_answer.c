@@ -300,6 +300,8 @@ static int answer_no(struct verb_call *call, const struct result *result, struct
 		return result->outcome == OUTCOME_FULL ? EXIT_NO : refuse(call, result);
 	if (call->options->from && respell(call, result))
 		return EXIT_YES;
+	if (result->left_out && result->revision != 0)
+		verb_show_revision(call->options->form, result->revision, out);
 	if (result->values == 0)
 		return EXIT_NO;
 	if (!type_holds(call->shape->type[PART_VALUE], result->value[0]))

@@ -113,7 +113,7 @@ revision() { mosaik-map get m "$1" -o revision; }
 	eventually holds out 3
 }
 
-@test "the spelling also does not matter in a value that is too long for a result" {
+@test "respelling and revisions also work for a value that is too long for a result" {
 	long=\"$(printf %070000d 0)\"
 	replicas map m a -- -T str:json
 	gateway g
@@ -126,6 +126,9 @@ revision() { mosaik-map get m "$1" -o revision; }
 	post 409 map/m/txn '{"steps":[{"op":"is","key":"k","value":0}]}' '*steps?0?*'
 	post 200 map/m/txn '{"steps":[{"op":"is","key":"k","value":[2,'"$long"']}]}'
 	post 409 map/m/cas '{"key":"k","to":0,"from":1}' '*"omitted":true*'
+	run -1 mosaik-map del m k --if-revision 0
+	[ "$output" = "$(revision k)" ]
+	post 409 map/m/del '{"key":"k","if_revision":0}' '*{"omitted":true,"revision":'"$output}*"
 	post 200 map/m/cas '{"key":"k","to":0,"from":[2,'"$long"']}'
 	[ "$(mosaik-map get m k)" = 0 ]
 }

@@ -4,7 +4,7 @@
 #include "stores/locks/lock_carryover.h"
 
 #include "core/base/check.h"
-#include "stores/locks/lock_clock.h"
+#include "stores/locks/lock_state.h"
 #include "consensus/member/group_role.h"
 #include "consensus/state/session.h"
 #include "core/wire/cbor.h"
@@ -96,7 +96,7 @@ static void replay(struct state *state, const struct log_entry *entry, bool is_a
 		if (!is_applied)
 			state->ops->apply(state->self, &moment, encoded, &result, NULL);
 		if (past && lock_command_decode(encoded, &command) == OK && command.grace < LOCK_ENDLESS)
-			lock_carryover_add(past, command.name, lock_clock_overrun(command.grace, command.span));
+			lock_carryover_add(past, command.name, command.grace);
 	}
 	buffer_fini(&result);
 }

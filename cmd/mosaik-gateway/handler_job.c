@@ -55,7 +55,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		task_explain(task, ERROR_MALFORMED);
 	} else if (result.outcome != OUTCOME_DONE) {
 		api_fail(&task->error, 410, "lost",
-			"the lease has ended: it expired, or its job was finished, changed or removed");
+			"the lease has ended: it expired, or its job was finished, changed or removed%s",
+			task->request.action == API_DO_RENEW_JOB && task->handle.length > 0
+				? "; stop the work, and then call fail to free the key"
+				: "");
 	} else if (task->request.action == API_DO_RENEW_JOB) {
 		json_put_open(&task->output, NULL, '{');
 		task_put_lease(task, &task->handle, task->received_at + length);

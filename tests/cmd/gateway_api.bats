@@ -84,6 +84,23 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 	! command -v promtool || promtool check metrics <<<"$reply"
 }
 
+@test "fail frees the key of a replaced job, and the log marks an aborted response" {
+	daemon 'pqueue q'
+	gateway g --log-requests
+	post_later pqueue/q/watch '' >changes
+	mosaik-pqueue push q 1 a old
+	post 200 pqueue/q/claim '{"ttl":"1h"}'
+	job=$(lease_of "$reply")
+	mosaik-pqueue push q 1 a new
+	post 410 pqueue/q/renew "$job" '*call fail*'
+	post 404 pqueue/q/claim
+	post 410 pqueue/q/fail "$job"
+	post 200 pqueue/q/claim '' '*"new"*'
+	eventually test -s changes
+	kill "$pid_g"
+	eventually grep -q 'watch status=200 .* aborted$' g.err
+}
+
 @test "a long lease outlasts a later one of the default length, and a short one ends first" {
 	daemon 'pqueue q'
 	gateway g
@@ -115,6 +132,24 @@ has_metric() { get 200 ../metrics && grep -qxF "mosaik_gateway_$1" <<<"$reply"; 
 	post 200 pqueue/q/claim '{"wait":600}' '*"try":1,*'
 	post 500 lock/l/acquire '{"wait":600,"ttl":"1h"}' '*"older-member"*'
 	post 200 lock/l/acquire '{"wait":600}'
+}
+
+has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^lock' | grep -E 'ended|unchanged'; }
+
+@test "a recovery of the locks keeps the end of the upgrade, and ignores a released lease" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-1.tar.gz"
+	use_sample_network stored
+	mv closed data
+	daemon
+	gateway g
+	eventually has_open_lock_gate
+	post 200 lock/l/acquire '{"wait":600,"ttl":"1h"}'
+	post 200 lock/l/release "$(lease_of "$reply")"
+	crash daemon
+	run -0 mosaik-group recover --locks --data data --from-survivors
+	[[ $output == *'grants no lock for '??' s'* ]]
+	daemon
+	post 200 lock/l/acquire '{"wait":600,"ttl":60}'
 }
 
 @test "stored leases of a chosen length open, and a recovery waits for the lock's" {

@@ -62,6 +62,7 @@ struct http_exchange {
 	enum { HTTP_RECEIVING, HTTP_PENDING, HTTP_SENDING, HTTP_ENDED, HTTP_ABORTED } phase;
 	bool is_accepted, has_chunks;
 	bool is_unheard; /* the response is an error for a client that had left */
+	bool has_failed; /* see http_outcome.is_aborted */
 	struct http_request request;
 	struct buffer body;
 	size_t received; /* bytes of the body, including discarded ones */
@@ -219,6 +220,7 @@ void http_end(struct http_exchange *exchange)
 
 void http_abort(struct http_exchange *exchange)
 {
+	exchange->has_failed = !http_is_abandoned(exchange);
 	finish(exchange, false);
 }
 
@@ -376,6 +378,7 @@ static void report_outcome(const struct http_server *server, const struct http_e
 	struct http_outcome outcome = {.elapsed = uv_now(server->options.loop) - exchange->began_at};
 
 	if (http_has_begun(exchange) && !exchange->is_unheard) {
+		outcome.is_aborted = exchange->has_failed;
 		outcome.status = exchange->status;
 		outcome.bytes = exchange->flushed + exchange->output.size;
 	}

@@ -33,6 +33,7 @@ struct http_outcome {
 	unsigned status; /* 0: the client left before the response began */
 	uint64_t bytes; /* of the response's body */
 	uint64_t elapsed; /* msec since the head arrived */
+	bool is_aborted; /* by http_abort, while the client was still there */
 };
 
 struct http_server_options {

@@ -154,15 +154,15 @@ blocks_one_key() { # own|replicated
 	serve own
 	events a | publish own
 	mkfifo gate
-	background mosaik-consume --as db --ordered events -- sh -c 'touch started; read -r go <gate'
+	background mosaik-consume --as db --ordered -c 1 events -- sh -c 'touch started; read -r go <gate'
 	eventually test -e started
-	background mosaik-consume --as db --ordered --idle "$(scaled 4)" events -- true 2>standby.err
-	run -69 mosaik-consume -w "$(scaled 5)" other
-	began=$SECONDS
+	background mosaik-consume --as db --ordered -c 1 --idle "$(scaled 10)" events -- true 2>standby.err
+	run -69 mosaik-consume --idle "$(scaled 11)" other
 	echo go >gate
+	run -69 mosaik-consume --idle 2 other # the member learns within a second that the group is drained
+	events b | publish own
 	status_of "$pid"
-	[ "$exit_status" = 1 ]
-	[ $((SECONDS - began)) -ge 3 ]
+	[ "$exit_status" = 0 ]
 }
 
 @test "a group that is deleted and created again waits for the commands of the deleted one" {

@@ -83,21 +83,21 @@ producer() { # DIRECTORY ARGUMENT...
 follower() { touch app.log && producer follower --file "$PWD/app.log" "$@"; }
 stop() { kill "$1" && status_of "$1"; }
 enqueue() { mosaik-produce --data "${disk:-.}/$1" --enqueue "$2"; } # DIRECTORY STREAM
-publish() { mosaik-produce --replicated -w "$(scaled 60)" stream; }
+publish() { ${launch:-} mosaik-produce --replicated -w "$(scaled 60)" stream; }
 # shellcheck disable=SC2120  # `eventually` passes the arguments
 is_healthy() {
 	mosaik-status "$@" >status.err && [ "$(mosaik-status -j | jq '[.notes[] | select(.note != "no-lock-server")] == []')" = true ]
 }
 has_row() { mosaik-status -j | jq "any(.backlogs[]; $1)" | grep -x true; }
 
-write() { # KIND
+write() { # KIND: with launch=background, it does not wait
 	case $1 in
-	map) mosaik-map put map key - ;;
-	set) mosaik-set add set - ;;
-	vec) mosaik-vec push vec - ;;
-	cell | once) "mosaik-$1" set "$1" - ;;
-	pqueue) mosaik-pqueue push pqueue 1 key - ;;
-	group) mosaik-group propose group - ;;
+	map) ${launch:-} mosaik-map put map key - ;;
+	set) ${launch:-} mosaik-set add set - ;;
+	vec) ${launch:-} mosaik-vec push vec - ;;
+	cell | once) ${launch:-} "mosaik-$1" set "$1" - ;;
+	pqueue) ${launch:-} mosaik-pqueue push pqueue 1 key - ;;
+	group) ${launch:-} mosaik-group propose group - ;;
 	stream) publish ;;
 	esac
 }
@@ -350,7 +350,7 @@ check() {
 	producer publisher --replicated --follow shipped
 	for name in "${stores[@]}"; do eventually grep -qa "$name" hub/known-stores.2; done
 	for directory in alone plain publisher; do remove_in_use $directory; done
-	for kind in "${stores[@]}"; do background write "$kind" <<<value &>>writers.log; done
+	for kind in "${stores[@]}"; do launch=background write "$kind" <<<value &>>writers.log; done
 	eventually has_cells failure 2 mosaik-status
 	kill "$pid_plain" "$pid_publisher" || true # the error may have ended them
 	for pid in "$pid_plain" "$pid_publisher"; do status_of "$pid"; done
@@ -406,10 +406,10 @@ check() {
 	fill() { run ! dd if=/dev/zero of=disk/ballast bs=1M oflag=append conv=notrunc; }
 	head -c 700000 /dev/zero | tr '\0' x >large
 	fill
-	MOSAIK_TIMEOUT=1h background write stream <large &>>writers.log
+	MOSAIK_TIMEOUT=1h launch=background write stream <large &>>writers.log
 	eventually eval "mosaik-status | tee status.err | grep \"^disk-full: stream 'stream'\""
 	fill # the stream has released its reserve
-	for kind in "${stores[@]}"; do MOSAIK_TIMEOUT=1h background write "$kind" <large &>>writers.log; done
+	for kind in "${stores[@]}"; do MOSAIK_TIMEOUT=1h launch=background write "$kind" <large &>>writers.log; done
 	remedy() {
 		run ! mosaik-map put map other 1 -W 1
 		[[ $output == *"map 'map' cannot write: its disk is full"* ]]
@@ -626,7 +626,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	daemon hub map
 	eventually is_healthy map
 	remove_in_use hub
-	background write map <<<value &>writer.log
+	launch=background write map <<<value &>writer.log
 	eventually reports "^replaced: map 'map'"
 }
 

@@ -54,7 +54,7 @@ void mismatch_check_drain(struct consume *consume, struct consume_source *source
 		consume_finish(consume, EXIT_USAGE);
 		return;
 	}
-	if (has_limit || isatty(STDOUT_FILENO))
+	if (has_limit || isatty(is_piped ? STDERR_FILENO : STDOUT_FILENO))
 		warn(DRAIN_TEXT, source->name);
 	source->is_drained = true;
 }

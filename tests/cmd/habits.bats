@@ -230,8 +230,10 @@ positions_work() { # REWIND_COMMAND...
 	seq 9 | mosaik-produce --data d --enqueue s
 	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
 	for words in 's | head -2' '-e s | wc -l'; do
-		run at_terminal "mosaik-consume $words"
-		[[ $output == *error*'add --peek'* ]]
+		for shell in /bin/sh "$BASH"; do
+			SHELL=$shell run at_terminal "mosaik-consume $words"
+			[[ $output == *error*'add --peek'* ]]
+		done
 	done
 	run -69 mosaik-stream info s
 	[[ $output == *'it is a plain stream'* ]]
@@ -239,6 +241,14 @@ positions_work() { # REWIND_COMMAND...
 	[[ $output == *warning*'add --peek'* ]]
 	[ "$(mosaik-consume s 2>said | head -1)" = 2 ]
 	grep -q 'may have discarded records' said
+}
+
+@test "a script at a terminal reads a spool into a pipe, with a warning" {
+	ready mosaik-produce --data d -m one s
+	echo 'mosaik-consume -e s | grep one >found' >job
+	run -0 at_terminal sh job
+	[[ $output == *warning*'add --peek'* ]]
+	[ "$(cat found)" = one ]
 }
 
 @test "--idle 0 asks the producer before it exits" {

@@ -18,6 +18,7 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/notice.h"
+#include "io/os/ancestors.h"
 #include "io/os/log_queue.h"
 
 #define HINTS_MAX 4
@@ -269,7 +270,7 @@ void usage_error(const char *format, ...)
 
 bool refuses_ambiguity(void)
 {
-	return isatty(STDERR_FILENO);
+	return ancestors_are_interactive();
 }
 
 void refuse_or_warn(const char *format, ...)

@@ -1,0 +1,13 @@
+/* ancestors.h - the processes that started this one, according to /proc. */
+#ifndef OS_ANCESTORS_H
+#define OS_ANCESTORS_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+bool ancestors_include(pid_t pid);
+/* Whether this command is a job of an interactive shell, or has its own terminal session, as with `ssh -t`, and stderr is that
+ * terminal. Wrappers such as sudo or `sh -c` are skipped. In case of doubt, the result is false. */
+bool ancestors_are_interactive(void);
+
+#endif

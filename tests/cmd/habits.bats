@@ -99,7 +99,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run -64 at_terminal 'mosaik-map load m <table'
 	[[ $output == *--header* ]]
 	[ "$(mosaik-map keys m)" = a ]
-	for header in $'Name\tValue' $'Host\tValue\r'; do
+	for header in $'Name\tValue' $'Name\tValue\r' $'Part number\tShelf\r' $'name\tcity\r'; do
 		run -0 mosaik-map load m <<<"$header"
 		[[ $output == *warning*--header* ]]
 	done

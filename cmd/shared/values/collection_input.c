@@ -229,6 +229,13 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	field_warn(input->line, doubts, &input->warned);
 }
 
+/* Spreadsheets have capitalised column names, or common ones. */
+static bool is_column_name(struct bytes text)
+{
+	return (text.size > 0 && text.data[0] >= 'A' && text.data[0] <= 'Z') || is_word(text, "name") || is_word(text, "id") ||
+		is_word(text, "key") || is_word(text, "host") || is_word(text, "user");
+}
+
 /* A header may also follow a title, or come from a second file that was appended to the first. */
 static bool looks_like_header(const struct collection_input *input, struct bytes key, struct bytes value)
 {
@@ -236,6 +243,9 @@ static bool looks_like_header(const struct collection_input *input, struct bytes
 
 	if (is_alone(input))
 		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
+	if (is_first && input->form == FORM_COLUMNS && is_text(input, PART_KEY) && is_text(input, PART_VALUE) &&
+		text_in_is_foreign(text_feed_text(input->text)) && is_column_name(key))
+		return true;
 	if (is_word(key, "value"))
 		return is_first || is_word(value, "key");
 	return (is_first && is_word(value, "key")) || ((is_first || is_word(key, "key")) && is_word(value, "value"));

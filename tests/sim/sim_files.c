@@ -221,6 +221,15 @@ static void list_tree(void *self, const char *directory, const struct queue *ino
 	}
 }
 
+static void search(void *self, const char *path, enum search_scope scope, const struct queue *sought, struct queue *out)
+{
+	ASSERT(scope != SEARCH_DIRECTORY);
+	if (scope == SEARCH_TREE)
+		list_tree(self, path, sought, out);
+	else
+		list_below(self, path, out);
+}
+
 static int unpack(void *self, int handle)
 {
 	struct sim_file *file = file_of(self, handle);
@@ -231,4 +240,4 @@ static int unpack(void *self, int handle)
 }
 
 const struct file_system_ops sim_files_ops = {list, open_file, close_file, describe, read_file, hole_end, needs_polling,
-	list_around, list_below, list_tree, unpack};
+	list_around, search, unpack};

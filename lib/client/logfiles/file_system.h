@@ -6,6 +6,7 @@
 #include "core/base/queue.h"
 
 enum file_writers { WRITERS_NONE, WRITERS_SOME, WRITERS_UNKNOWN };
+enum search_scope { SEARCH_DIRECTORY, SEARCH_CHILDREN /* only its subdirectories */, SEARCH_TREE };
 
 struct file_facts {
 	uint64_t device, inode;
@@ -16,6 +17,12 @@ struct file_facts {
 	uint64_t changed; /* as `modified`, but a rename or deletion counts too */
 	uint32_t owner; /* user id */
 };
+
+static inline bool file_facts_match(const struct file_facts *known, const struct file_facts *found)
+{
+	return known->inode == found->inode && known->born == found->born &&
+		(known->device == 0 || known->device == found->device);
+}
 
 struct listed_file {
 	char *path; /* from memory_new; the receiver frees it */
@@ -37,9 +44,8 @@ struct file_system_ops {
 	bool (*needs_polling)(void *self); /* some changes are not reported to the follower */
 	/* These append the files that have a rotated name, and no log of that name beside them. They may skip directories. */
 	void (*list_around)(void *self, int handle, struct queue *out); /* where the file is now, or was deleted */
-	void (*list_below)(void *self, const char *directory, struct queue *out); /* in its subdirectories */
-	/* The same in the directory and at any depth below it. It also appends the files with these inodes (uint64_t). */
-	void (*list_tree)(void *self, const char *directory, const struct queue *inodes, struct queue *out);
+	/* This also appends the files with the `sought` inodes (uint64_t); NULL: none. */
+	void (*search)(void *self, const char *path, enum search_scope scope, const struct queue *sought, struct queue *out);
 	/* From now on, `read` and `describe` show the content of this gzip file. EILSEQ: it is damaged or incomplete. */
 	int (*unpack)(void *self, int handle);
 };

@@ -24,11 +24,20 @@ struct follower_problem {
 
 /* ---- the table ---- */
 
+struct followed *follower_next(const struct follower *follower, const char *log, const struct followed *after)
+{
+	for (size_t i = after ? after->index + 1 : 0; i < follower->files; i++)
+		if (!log || strcmp(follower->file[i]->origin, log) == 0)
+			return follower->file[i];
+	return NULL;
+}
+
 struct followed *follower_add(struct follower *follower)
 {
 	struct followed *file = memory_new(sizeof *file);
 
 	file->handle = -1;
+	file->index = follower->files;
 	follower->file = memory_grow(follower->file, &follower->capacity, follower->files + 1, sizeof(struct followed *));
 	follower->file[follower->files++] = file;
 	return file;
@@ -59,6 +68,7 @@ void follower_sweep(struct follower *follower)
 
 		ASSERT((file->handle >= 0) == (file->state <= FOLLOWED_OPEN));
 		if (file->state != FOLLOWED_DROPPED) {
+			file->index = kept;
 			follower->file[kept++] = file;
 			continue;
 		}

@@ -38,9 +38,7 @@ uint64_t follower_known_until(const struct directory_scan *scan, const char *log
 {
 	uint64_t of_log = 0, of_all = 0;
 
-	for (size_t i = 0; i < scan->follower->files; i++) {
-		const struct followed *file = scan->follower->file[i];
-
+	for (const struct followed *file = NULL; (file = follower_next(scan->follower, NULL, file));) {
 		if (file->id == 0 || file->id > scan->last_id)
 			continue;
 		uint64_t time = file->state == FOLLOWED_OPEN && file->scanned_time != 0 ? file->scanned_time
@@ -61,14 +59,11 @@ static bool is_claimed(const struct follower *follower, uint64_t time, const str
 
 	if (time == old->position.modified && strcmp(old->path, old->origin) != 0)
 		return false;
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *other = follower->file[i];
-
+	for (const struct followed *other = NULL; (other = follower_next(follower, NULL, other));)
 		if (other != old && other->position.modified == time && is_of_log(other, old->origin) &&
 			(strcmp(other->path, other->origin) != 0 || (other->is_finished && other->position.offset > 0)) &&
 			(precedes_old || other->state != FOLLOWED_GONE || other->position.offset > 0))
 			return true;
-	}
 	return false;
 }
 
@@ -114,9 +109,7 @@ static bool has_open_source(const struct directory_scan *scan, struct scanned_na
 	uint64_t time = name->listed.facts.modified;
 	struct file_facts facts;
 
-	for (size_t i = 0; name->origin && i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
+	for (const struct followed *file = NULL; name->origin && (file = follower_next(follower, NULL, file));) {
 		if (file->handle < 0 || file->role != NAME_NONE || !is_of_log(file, name->origin) ||
 			follower->options.ops->describe(follower->options.files, file->handle, &facts) != 0)
 			continue;
@@ -140,9 +133,7 @@ enum followed_packing follower_judge_archive(const struct directory_scan *scan, 
 		name->is_skipped = !lists_archive(scan, name->origin, time + 1, UINT64_MAX);
 		is_new = false;
 	}
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *old = follower->file[i];
-
+	for (struct followed *old = NULL; (old = follower_next(follower, NULL, old));) {
 		if (follower_is_sought(old) && old->is_finished && old->position.offset > 0 &&
 			lists_archive(scan, old->origin, old->position.modified, old->position.modified))
 			follower_give_up(follower, scan->now, old);
@@ -162,12 +153,9 @@ static bool is_short_copy(const struct directory_scan *scan, const struct follow
 	struct file_position position = old->position;
 	uint64_t time = archive->facts.modified, known = position.modified, previous = 0;
 
-	for (size_t i = 0; i < scan->follower->files; i++) {
-		const struct followed *other = scan->follower->file[i];
-
+	for (const struct followed *other = NULL; (other = follower_next(scan->follower, NULL, other));)
 		if (other->position.modified < known && is_of_log(other, old->origin))
 			previous = u64_max(previous, other->position.modified);
-	}
 	position.modified = UINT64_MAX;
 	return old->state == FOLLOWED_TRUNCATED && strcmp(old->path, old->origin) == 0 && time < known + PACK_WITHIN &&
 		(time >= known || archive->packing == PACKING_NEW || archive->role == NAME_OTHER) &&
@@ -181,14 +169,11 @@ static struct followed *find_predecessor(const struct directory_scan *scan, cons
 {
 	struct followed *best = NULL;
 
-	for (size_t i = 0; i < scan->follower->files; i++) {
-		struct followed *old = scan->follower->file[i];
-
+	for (struct followed *old = NULL; (old = follower_next(scan->follower, NULL, old));)
 		if ((!best || old->position.offset > best->position.offset) && may_hold(scan, name, old) &&
 			(follower_continues(scan->follower, archive->handle, &old->position) ||
 				(!best && is_short_copy(scan, archive, old))))
 			best = old;
-	}
 	return best;
 }
 
@@ -221,9 +206,7 @@ static bool repeats_generation(const struct directory_scan *scan, const struct f
 	bool was_skipped = old && archive->packing == PACKING_OLD && archive->facts.modified != old->position.modified;
 	bool tries_gone = (!old || old->position.offset == 0) && (size >= FOLLOWER_SAMPLE || (size > 0 && was_skipped));
 
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *known = follower->file[i];
-
+	for (const struct followed *known = NULL; (known = follower_next(follower, NULL, known));) {
 		if (known == archive || !is_of_log(known, archive->origin))
 			continue;
 		if (tries_gone && known->state == FOLLOWED_GONE && known->position.offset == size &&
@@ -243,16 +226,13 @@ static struct followed *find_packed_copy(const struct directory_scan *scan, cons
 {
 	uint64_t time = archive->facts.modified;
 
-	for (size_t i = 0; i < scan->follower->files; i++) {
-		struct followed *copy = scan->follower->file[i];
-
+	for (struct followed *copy = NULL; (copy = follower_next(scan->follower, NULL, copy));)
 		if (copy->handle >= 0 && copy->packing == PACKING_NONE && copy->facts.is_deleted &&
 			strcmp(copy->path, copy->origin) != 0 && is_of_log(copy, archive->origin) &&
 			copy->facts.size == archive->facts.size && time < copy->facts.modified &&
 			!lists_archive(scan, archive->origin, time + 1, copy->facts.changed) &&
 			follower_is_prefix(scan->follower, archive, copy))
 			return copy;
-	}
 	return NULL;
 }
 
@@ -267,13 +247,10 @@ bool follower_is_beside_generation(const struct follower *follower, const struct
 
 static void store_skipped(const struct directory_scan *scan, const struct scanned_name *name)
 {
-	for (size_t i = 0; i < scan->follower->files; i++) {
-		const struct followed *known = scan->follower->file[i];
-
+	for (const struct followed *known = NULL; (known = follower_next(scan->follower, NULL, known));)
 		if (known->state == FOLLOWED_GONE && known->position.modified == name->listed.facts.modified &&
 			is_of_log(known, name->origin))
 			return;
-	}
 	struct followed *file = follower_add(scan->follower);
 
 	file->id = ++scan->follower->last_id;
@@ -317,9 +294,7 @@ void follower_place_archives(const struct directory_scan *scan)
 	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
 		if (name->is_skipped)
 			store_skipped(scan, name);
-	for (size_t i = 0; i < scan->follower->files; i++) {
-		struct followed *file = scan->follower->file[i];
-
+	for (struct followed *file = NULL; (file = follower_next(scan->follower, NULL, file));) {
 		if (file->packing == PACKING_NONE || file->state > FOLLOWED_COPY)
 			continue;
 		struct scanned_name *name = follower_find_name(scan, &file->facts);

@@ -38,7 +38,7 @@ static enum name_role role_for(const struct directory_scan *scan, const struct f
 {
 	const struct file_facts *facts = &found->facts;
 
-	if (facts->inode == file->facts.inode && facts->born == file->facts.born)
+	if (file_facts_match(&file->facts, facts))
 		return NAME_OTHER;
 	if (!rotated_name_derives(found->path, file->origin) || facts->modified < file->position.modified)
 		return NAME_NONE;
@@ -72,7 +72,7 @@ void follower_search_distant(const struct directory_scan *scan, struct queue *ou
 		follower_add_unique(&trees, follower_parent_directory(follower->file[i]->origin));
 	}
 	while (queue_take(&trees, &tree, sizeof tree)) {
-		follower->options.ops->list_tree(follower->options.files, tree, &inodes, &found);
+		follower->options.ops->search(follower->options.files, tree, SEARCH_TREE, &inodes, &found);
 		memory_free(tree);
 	}
 	while (queue_take(&found, &listed, sizeof listed)) {

@@ -59,6 +59,7 @@ enum origin_evidence { EVIDENCE_NONE, EVIDENCE_WEAK, EVIDENCE_ASSUMED, EVIDENCE_
 
 struct followed {
 	uint64_t id; /* ascending with the age of the content; 0: not stored */
+	size_t index; /* in follower->file */
 	enum followed_state state;
 	enum name_role role; /* of `path`, in the last scan */
 	enum followed_packing packing;
@@ -132,6 +133,8 @@ bool follower_wants(const struct follower *follower, const char *path); /* a pat
 char *follower_origin_of(const struct follower *follower, const char *path);
 /* The file has turned up under an unexpected name. The next scan looks for later generations there. */
 void follower_note_move(struct follower *follower, struct followed *file);
+/* Iterates over the files of a log, or over all if `log` is NULL. Starts and ends with NULL. */
+struct followed *follower_next(const struct follower *follower, const char *log, const struct followed *after);
 struct followed *follower_add(struct follower *follower); /* new and closed, without names */
 void follower_close(struct follower *follower, msec now, struct followed *file, enum followed_state state); /* stores that */
 void follower_sweep(struct follower *follower); /* frees dropped files */
@@ -163,7 +166,7 @@ bool follower_is_prefix(struct follower *follower, const struct followed *part, 
 bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
 
 /* follower_moved.c */
-void follower_add_unique(struct queue *texts, char *text); /* takes `text` */
+bool follower_add_unique(struct queue *texts, char *text); /* takes `text`; false: it was there already */
 char *follower_parent_directory(const char *path); /* of the file's directory, with a slash; the caller frees it */
 const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log); /* NULL: it is missing */
 void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */

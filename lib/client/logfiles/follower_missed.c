@@ -15,10 +15,8 @@ void follower_notify(const struct follower *follower, enum follower_notice_kind 
 /* Whether the archive has the time of a known file, or the name of an open one. */
 static bool has_known_source(const struct follower *follower, const struct listed_file *archive, const char *origin)
 {
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
-		if (strcmp(file->origin, origin) != 0 || !follower_is_rotated(file))
+	for (const struct followed *file = NULL; (file = follower_next(follower, origin, file));) {
+		if (!follower_is_rotated(file))
 			continue;
 		if (archive->facts.modified == (file->handle >= 0 ? file->facts.modified : file->position.modified))
 			return true;
@@ -41,8 +39,7 @@ static bool is_of_unseen_log(const struct directory_scan *scan, const struct lis
 	const struct follower *follower = scan->follower;
 	bool is_new = follower->scans == 1;
 
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
+	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		bool is_of_log = strcmp(file->origin, origin) == 0;
 
 		if (file->id <= scan->last_id && (is_of_log || file->position.modified >= archive->facts.modified))
@@ -58,11 +55,8 @@ static bool is_passed_over(const struct directory_scan *scan, const struct liste
 	const struct follower *follower = scan->follower;
 	bool has_later = false;
 
-	for (size_t i = 0; follower->last_id > scan->last_id && i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
-		if (strcmp(file->origin, origin) != 0)
-			continue;
+	for (const struct followed *file = NULL;
+		follower->last_id > scan->last_id && (file = follower_next(follower, origin, file));) {
 		if (follower_is_sought(file) && !file->is_finished)
 			return false;
 		has_later |= file->id > scan->last_id && file->position.modified >= archive->facts.modified;
@@ -79,8 +73,7 @@ void follower_check_archive(const struct directory_scan *scan, const struct list
 
 	if (archive->facts.size == 0 || archive->facts.size == EMPTY_GZIP_SIZE)
 		return;
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *file = follower->file[i];
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		bool is_unread = file->state == FOLLOWED_OPEN && file->position.offset == 0 && !follower_is_rotated(file);
 		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
 
@@ -101,9 +94,7 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 {
 	const struct follower *follower = scan->follower;
 
-	for (size_t i = 0; listed->facts.size > 0 && i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
+	for (const struct followed *file = NULL; listed->facts.size > 0 && (file = follower_next(follower, NULL, file));) {
 		if (file->review_scan != follower->scans || listed->facts.modified < file->facts.modified ||
 			!rotated_name_shares_directory(listed->path, file->path))
 			continue;
@@ -123,14 +114,10 @@ void follower_check_unproven(const struct directory_scan *scan, const struct sca
 
 	if (scan->is_stale || listed->facts.size == 0)
 		return;
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
-		if (file->id != 0 && strcmp(file->origin, name->origin) == 0 &&
-			rotated_name_shares_directory(file->path, listed->path) &&
+	for (const struct followed *file = NULL; (file = follower_next(follower, name->origin, file));)
+		if (file->id != 0 && rotated_name_shares_directory(file->path, listed->path) &&
 			file->position.modified <= listed->facts.modified)
 			return; /* follower_adopt_names covers it */
-	}
 	for (size_t i = 0; i < follower->files; i++)
 		if (strcmp(follower->file[i]->path, name->origin) == 0) /* so that it is reported once */
 			follower->file[i]->archived = u64_max(follower->file[i]->archived, listed->facts.modified);
@@ -140,13 +127,11 @@ void follower_check_unproven(const struct directory_scan *scan, const struct sca
 /* sed -i and rsync write the new file before they delete the old one. */
 void follower_check_rewrite(const struct follower *follower, const struct followed *old)
 {
-	for (size_t i = 0; old->facts.is_deleted && old->position.offset > 0 && i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
+	for (const struct followed *file = NULL;
+		old->facts.is_deleted && old->position.offset > 0 && (file = follower_next(follower, NULL, file));)
 		if (file->state == FOLLOWED_NEW && file->facts.size > 0 && strcmp(file->path, old->path) == 0 &&
 			file->facts.born <= old->facts.changed && file->archived < old->position.modified)
 			follower_notify(follower, FOLLOWER_REWRITTEN, file->path);
-	}
 }
 
 /* Numbers rise with age, as with logrotate, unless the times show the opposite. */
@@ -201,13 +186,9 @@ static bool lacks_next_name(const struct directory_scan *scan, const struct foll
 	if (!is_due || file->state != FOLLOWED_OPEN || file->is_finished || !follower_is_rotated(file) ||
 		!follower_matches(follower->known.item, scan->known, file->origin))
 		return false;
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *next = follower->file[i];
-
-		if (next->id > file->id && next->id <= scan->last_id && !follower_is_separated(next) &&
-			strcmp(next->origin, file->origin) == 0)
+	for (const struct followed *next = NULL; (next = follower_next(follower, file->origin, next));)
+		if (next->id > file->id && next->id <= scan->last_id && !follower_is_separated(next))
 			return false;
-	}
 	return lacks_next_number(scan, file) || lacks_next_date(scan, file);
 }
 
@@ -219,12 +200,9 @@ static bool has_gap_after(const struct follower *follower, const struct followed
 		return false;
 	if (!follower->was_paused && !file->facts.is_deleted && file->facts.changed == file->facts.modified)
 		return false; /* it was not renamed: a link or a mount has changed, at an unknown time */
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *next = follower->file[i];
-
+	for (const struct followed *next = NULL; (next = follower_next(follower, NULL, next));)
 		if (strcmp(next->path, file->path) == 0 && next->facts.born > file->facts.changed + GAP_MIN)
 			return true;
-	}
 	return false;
 }
 
@@ -252,11 +230,10 @@ static bool lacks_predecessor(const struct directory_scan *scan, const struct fo
 	if (file->id <= scan->last_id || file->position.offset > 0 || file->facts.size == 0 ||
 		strcmp(file->path, file->origin) == 0)
 		return false;
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *older = follower->file[i];
+	for (const struct followed *older = NULL; (older = follower_next(follower, file->origin, older));) {
 		bool is_listed = older->handle >= 0 && older->role != NAME_NONE;
 
-		if (older->id == 0 || older->id >= file->id || strcmp(older->origin, file->origin) != 0)
+		if (older->id == 0 || older->id >= file->id)
 			continue;
 		if ((is_listed && follower_is_rotated(older)) || (follower_is_sought(older) && !older->is_finished))
 			return false;
@@ -280,13 +257,9 @@ const struct followed *follower_other_generation(const struct follower *follower
 {
 	const struct followed *last = NULL;
 
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *other = follower->file[i];
-
-		if (other != file && other->id < below && other->id > (last ? last->id : 0) &&
-			strcmp(other->origin, file->origin) == 0)
+	for (const struct followed *other = NULL; (other = follower_next(follower, file->origin, other));)
+		if (other != file && other->id < below && other->id > (last ? last->id : 0))
 			last = other;
-	}
 	return last;
 }
 

@@ -9,17 +9,18 @@
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
 
-void follower_add_unique(struct queue *texts, char *text)
+bool follower_add_unique(struct queue *texts, char *text)
 {
 	char **known = texts->item;
 
 	for (size_t i = 0; i < texts->count; i++) {
 		if (strcmp(known[i], text) == 0) {
 			memory_free(text);
-			return;
+			return false;
 		}
 	}
 	*(char **)queue_put(texts, sizeof text) = text;
+	return true;
 }
 
 /* Returns `name` in the directory of `path`. The caller frees it. */
@@ -85,12 +86,9 @@ void follower_list(const struct follower *follower, struct queue *out)
 
 	for (size_t i = 0; i < options->patterns; i++)
 		*(char **)queue_put(&patterns, sizeof pattern) = memory_copy_text(options->pattern[i]);
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
+	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));)
 		if (file->path[0] == '/' && is_in_olddir(file) && follower_wants(follower, file->origin))
 			follower_add_unique(&patterns, directory_pattern(file->path));
-	}
 	options->ops->list(options->files, patterns.item, patterns.count, out);
 	while (queue_take(&patterns, &pattern, sizeof pattern))
 		memory_free(pattern);
@@ -167,8 +165,7 @@ void follower_adopt_olddirs(const struct directory_scan *scan)
 	for (size_t i = 0; i < follower->files; i++)
 		if (follower->file[i]->review_scan > follower->scans && is_in_olddir(follower->file[i]))
 			adopt_beside(scan, follower->file[i]);
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *file = follower->file[i];
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		const struct scanned_name *name = file->role == NAME_OTHER ? follower_find_name(scan, &file->facts) : NULL;
 
 		if (name && name->role == NAME_ROTATED && file->state <= FOLLOWED_COPY) {
@@ -226,9 +223,7 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 	uint64_t of_log = 0, of_all = 0;
 	bool has_position = false, rotates_in_place = false;
 
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
+	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		of_all = u64_max(of_all, file->position.modified);
 		if (strcmp(file->origin, origin) != 0)
 			continue;
@@ -288,11 +283,7 @@ static enum origin_evidence weigh(const struct directory_scan *scan, const char 
 	struct follower *follower = scan->follower;
 	bool may_rotate_here = follower_newest_archive(scan, log) <= follower_known_until(scan, log), was_removed = false;
 
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
-
-		if (strcmp(file->origin, log) != 0)
-			continue;
+	for (const struct followed *file = NULL; (file = follower_next(follower, log, file));) {
 		const struct scanned_name *name = follower_find_name(scan, &file->facts);
 		bool is_renamed = name && name->origin && strcmp(name->origin, log) == 0;
 
@@ -331,8 +322,7 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 		return (struct scanned_name){listed, evidence == EVIDENCE_WEAK ? NAME_OTHER : NAME_ROTATED, origin,
 			.evidence = evidence};
 	memory_free(origin);
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
+	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		bool may_be_short_copy = listed.facts.size < file->position.offset &&
 			(file->state == FOLLOWED_TRUNCATED || follower_find_name(scan, &file->facts));
 
@@ -360,8 +350,7 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 		if (name->role == NAME_MATCHED && !is_positioned(follower, &name->listed.facts))
 			follower_add_unique(&directories, follower_parent_directory(name->listed.path));
 	}
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *file = follower->file[i];
+	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		bool is_missing = is_lost(scan, file);
 
 		if (is_missing && file->handle >= 0)
@@ -372,7 +361,7 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 		}
 	}
 	while (queue_take(&directories, &directory, sizeof directory)) {
-		options->ops->list_below(options->files, directory, &found);
+		options->ops->search(options->files, directory, SEARCH_CHILDREN, NULL, &found);
 		memory_free(directory);
 	}
 	while (queue_take(&found, &listed, sizeof listed)) {

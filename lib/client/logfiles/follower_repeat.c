@@ -48,9 +48,8 @@ static bool is_part_of(struct follower *follower, const struct followed *file, c
 
 bool follower_only_repeats(struct follower *follower, msec now, const struct followed *file)
 {
-	for (size_t i = 0; file->role == NAME_MATCHED && i < follower->files; i++) {
-		const struct followed *known = follower->file[i];
-
+	for (const struct followed *known = NULL;
+		file->role == NAME_MATCHED && (known = follower_next(follower, NULL, known));) {
 		if (known == file || (known->state == FOLLOWED_COPY && follower_is_rotated(known)))
 			continue;
 		if (rotated_name_is_backup(file->path, known->origin) && is_part_of(follower, file, known))
@@ -66,11 +65,7 @@ bool follower_skip_repeated(struct follower *follower, msec now, const struct fo
 {
 	if (file->has_archive && !follower_has_waited(follower, now, file, WRITE_QUIET))
 		return false;
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *known = follower->file[i];
-
-		if (strcmp(known->origin, file->origin) != 0)
-			continue;
+	for (const struct followed *known = NULL; (known = follower_next(follower, file->origin, known));) {
 		if (known->state == FOLLOWED_OPEN && known->facts.size > start->offset && extends_copy(follower, file, known))
 			*start = follower_end_of(follower, known);
 		if (known->state == FOLLOWED_GONE && known->position.offset > start->offset &&

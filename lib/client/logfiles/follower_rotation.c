@@ -48,8 +48,8 @@ static void note_truncation(struct follower *follower, msec now, struct followed
 static void detect_copy(struct follower *follower, msec now, struct followed *file)
 {
 	file->state = FOLLOWED_NEW;
-	for (size_t i = 0; i < follower->files && file->state == FOLLOWED_NEW; i++) {
-		struct followed *original = follower->file[i];
+	for (struct followed *original = NULL;
+		(original = follower_next(follower, NULL, original)) && file->state == FOLLOWED_NEW;) {
 		const char *name = follower_is_in_transit(original) ? original->origin : original->path;
 
 		if (original == file || original->handle < 0 ||
@@ -154,9 +154,7 @@ void follower_place(struct follower *follower, struct followed *file, uint64_t i
 static void skip_earlier_copies(struct follower *follower, msec now, const struct followed *old,
 	const struct followed *successor)
 {
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *file = follower->file[i];
-
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		if (!is_unplaced(file) || !derives_from(file, old->origin))
 			continue;
 		bool is_copy = follower_is_short_copy(follower, file, &old->position) &&
@@ -172,8 +170,7 @@ static void skip_earlier_copies(struct follower *follower, msec now, const struc
 /* Moves the position of `old` to the oldest new file with the same content, if there is one. */
 static bool hand_over(struct follower *follower, msec now, struct followed *old, bool is_short)
 {
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *file = follower->file[i];
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		uint64_t id = old->id;
 
 		if (!may_succeed(file, old))
@@ -205,13 +202,10 @@ static bool predates_pattern(const struct follower *follower, const struct follo
 	if ((file->role != NAME_ROTATED && !follower->options.starts_at_end) || follower->options.has_lost_positions ||
 		follower_matches(follower->known.item, follower->known.count, file->origin))
 		return false;
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *older = follower->file[i];
-
+	for (const struct followed *older = NULL; (older = follower_next(follower, file->origin, older));)
 		if (older->state == FOLLOWED_OPEN && !older->is_finished && older->role == NAME_ROTATED &&
-			older->facts.modified <= file->facts.modified && strcmp(older->origin, file->origin) == 0)
+			older->facts.modified <= file->facts.modified)
 			return false;
-	}
 	return true;
 }
 
@@ -220,12 +214,9 @@ static uint64_t time_before_copies(const struct follower *follower, const struct
 {
 	uint64_t time = follower_is_rotated(file) ? file->facts.modified : file->scanned_time;
 
-	for (size_t i = 0; i < follower->files; i++) {
-		const struct followed *copy = follower->file[i];
-
+	for (const struct followed *copy = NULL; (copy = follower_next(follower, NULL, copy));)
 		if (copy->state == FOLLOWED_COPY && copy->facts.modified - 1 < time && derives_from(copy, file->path))
 			time = copy->facts.modified - 1;
-	}
 	return time;
 }
 
@@ -274,10 +265,10 @@ void follower_place_new(const struct directory_scan *scan)
 			detect_truncation(follower, now, follower->file[i]);
 	if (follower->files > 0)
 		qsort(follower->file, follower->files, sizeof(struct followed *), compare_age);
+	for (size_t i = 0; i < follower->files; i++)
+		follower->file[i]->index = i;
 	follower_place_archives(scan);
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *old = follower->file[i];
-
+	for (struct followed *old = NULL; (old = follower_next(follower, NULL, old));) {
 		if (!needs_successor(old) || hand_over(follower, now, old, false))
 			continue;
 		if (old->handle >= 0)

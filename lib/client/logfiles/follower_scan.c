@@ -7,12 +7,6 @@
 
 #define LISTINGS_MAX 8 /* in one scan */
 
-static bool is_same_file(const struct file_facts *known, const struct file_facts *found)
-{
-	return known->inode == found->inode && known->born == found->born &&
-		(known->device == 0 || known->device == found->device);
-}
-
 /* ---- the listing ---- */
 
 static struct scanned_name classify(const struct follower *follower, struct listed_file listed)
@@ -34,17 +28,19 @@ static int compare_names(const void *a, const void *b)
 	return one->role != other->role ? (int)other->role - (int)one->role : strcmp(one->listed.path, other->listed.path);
 }
 
-static void add_names(struct directory_scan *scan, const struct queue *names)
+/* Empties `names`. */
+static void add_names(struct directory_scan *scan, struct queue *names)
 {
 	scan->name = memory_grow(scan->name, &scan->capacity, scan->names + names->count + 1, sizeof *scan->name);
 	for (size_t i = 0; i < names->count; i++)
 		scan->name[scan->names++] = ((const struct scanned_name *)names->item)[i];
 	qsort(scan->name, scan->names, sizeof *scan->name, compare_names);
+	queue_fini(names);
 }
 
 static void list_names(struct directory_scan *scan)
 {
-	struct queue listing = {0}, names = {0}, found = {0};
+	struct queue listing = {0}, names = {0};
 	struct listed_file listed;
 
 	follower_list(scan->follower, &listing);
@@ -52,11 +48,9 @@ static void list_names(struct directory_scan *scan)
 		*(struct scanned_name *)queue_put(&names, sizeof *scan->name) = classify(scan->follower, listed);
 	add_names(scan, &names);
 	follower_adopt_names(scan);
-	follower_search(scan, &found);
-	add_names(scan, &found);
+	follower_search(scan, &names);
+	add_names(scan, &names);
 	queue_fini(&listing);
-	queue_fini(&names);
-	queue_fini(&found);
 }
 
 static void free_names(struct directory_scan *scan)
@@ -100,7 +94,6 @@ static void list_until_stable(struct directory_scan *scan)
 	} while (digest != before && ++listings < LISTINGS_MAX);
 	follower_search_distant(scan, &distant);
 	add_names(scan, &distant);
-	queue_fini(&distant);
 }
 
 struct scanned_name *follower_find_name(const struct directory_scan *scan, const struct file_facts *facts)
@@ -116,7 +109,7 @@ struct scanned_name *follower_find_name(const struct directory_scan *scan, const
 			high = middle;
 	}
 	for (; low < scan->names && scan->name[low].listed.facts.inode == facts->inode; low++)
-		if (is_same_file(facts, &scan->name[low].listed.facts))
+		if (file_facts_match(facts, &scan->name[low].listed.facts))
 			return &scan->name[low];
 	return NULL;
 }
@@ -131,7 +124,7 @@ static bool open_name(struct directory_scan *scan, struct scanned_name *name, in
 	name->is_taken = true;
 	if (error == 0) {
 		error = options->ops->describe(options->files, *handle, &facts);
-		if (error == 0 && is_same_file(&name->listed.facts, &facts))
+		if (error == 0 && file_facts_match(&name->listed.facts, &facts))
 			return true;
 		options->ops->close(options->files, *handle);
 	}
@@ -268,12 +261,9 @@ uint64_t follower_newest_archive(const struct directory_scan *scan, const char *
 /* A pattern may match app.log.1 while app.log is absent. */
 static bool extends_known_log(const struct follower *follower, const struct scanned_name *name)
 {
-	if (name->role != NAME_MATCHED || !name->origin || strncmp(name->listed.path, name->origin, strlen(name->origin)) != 0)
-		return false;
-	for (size_t i = 0; i < follower->files; i++)
-		if (strcmp(follower->file[i]->origin, name->origin) == 0)
-			return true;
-	return false;
+	return name->role == NAME_MATCHED && name->origin &&
+		strncmp(name->listed.path, name->origin, strlen(name->origin)) == 0 &&
+		follower_next(follower, name->origin, NULL);
 }
 
 static void open_new(struct directory_scan *scan, struct scanned_name *name)
@@ -384,9 +374,7 @@ size_t follower_scan(struct follower *follower, msec now)
 		.known = follower->known.count};
 
 	list_until_stable(&scan);
-	for (size_t i = 0; i < follower->files; i++) {
-		struct followed *file = follower->file[i];
-
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
 		file->changed_at = msec_min(file->changed_at, now);
 		file->has_unread_copy = false;
 		if (file->handle >= 0)

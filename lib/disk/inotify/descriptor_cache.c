@@ -46,11 +46,6 @@ int file_facts_at(int fd, const char *path, struct file_facts *out)
 	return S_ISREG(about.stx_mode) ? 0 : EISDIR;
 }
 
-static bool is_same_file(const struct file_facts *a, const struct file_facts *b)
-{
-	return a->inode == b->inode && a->device == b->device && a->born == b->born;
-}
-
 static void set_path(struct cached_file *file, const char *path)
 {
 	memory_free(file->path);
@@ -127,7 +122,7 @@ int descriptor_cache_get(struct descriptor_cache *cache, int handle, int *fd)
 	if (file->fd < 0) {
 		int error = acquire(cache, file->path, &found);
 
-		if (error != 0 || !is_same_file(&file->facts, &found.facts)) {
+		if (error != 0 || !file_facts_match(&file->facts, &found.facts)) {
 			release(cache, &found);
 			return error == 0 || error == ENOENT ? ESTALE : error;
 		}
@@ -195,10 +190,10 @@ void descriptor_cache_find_renamed(struct descriptor_cache *cache, const struct 
 		struct file_facts found = {0};
 
 		if (!file->path || file->fd >= 0 ||
-			(file_facts_at(AT_FDCWD, file->path, &found) == 0 && is_same_file(&file->facts, &found)))
+			(file_facts_at(AT_FDCWD, file->path, &found) == 0 && file_facts_match(&file->facts, &found)))
 			continue;
 		for (size_t i = 0; i < count; i++)
-			if (is_same_file(&file->facts, &listed[i].facts))
+			if (file_facts_match(&file->facts, &listed[i].facts))
 				set_path(file, listed[i].real_path ? listed[i].real_path : listed[i].path);
 	}
 }

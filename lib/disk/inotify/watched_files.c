@@ -438,66 +438,24 @@ static bool is_stray(DIR *directory, const char *name)
 	return has_no_log;
 }
 
-static void list_strays(const struct watched_files *files, const char *path, size_t *entries, struct queue *out)
-{
-	DIR *directory = opendir(path);
-
-	if (!directory)
-		return;
-	for (const struct dirent *entry; ++*entries < SEARCH_MAX && (entry = readdir(directory));)
-		if (is_stray(directory, entry->d_name) && is_trusted(files, directory, entry->d_name))
-			list_file(files, (struct listed_file){.path = join(path, entry->d_name, "")}, out);
-	closedir(directory);
-}
-
-static void list_around(void *self, int handle, struct queue *out)
-{
-	struct watched_files *files = self;
-	char link[sizeof "/proc/self/fd/-2147483648"], path[PATH_MAX] = "";
-	size_t entries = 0;
-	int fd = -1;
-
-	if (descriptor_cache_get(&files->descriptors, handle, &fd) != 0)
-		return;
-	snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-	if (readlink(link, path, sizeof path - 1) <= 0)
-		return;
-	path[rotated_name_base(path) - path] = '\0';
-	list_strays(files, path, &entries, out);
-}
-
-/* Other file systems are skipped, because they may be slow or hang. */
-static void list_below(void *self, const char *path, struct queue *out)
-{
-	DIR *directory = opendir(path);
-	struct file_facts parent = {0}, child;
-	size_t entries = 0;
-
-	if (!directory)
-		return;
-	(void)file_facts_at(dirfd(directory), "", &parent);
-	for (const struct dirent *entry; ++entries < SEARCH_MAX && (entry = readdir(directory));) {
-		if ((entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN) || strcmp(entry->d_name, ".") == 0 ||
-			strcmp(entry->d_name, "..") == 0 || file_facts_at(dirfd(directory), entry->d_name, &child) != EISDIR ||
-			child.device != parent.device)
-			continue;
-		char *below = join(path, entry->d_name, "/");
-		list_strays(self, below, &entries, out);
-		memory_free(below);
-	}
-	closedir(directory);
-}
-
-static bool has_inode(const struct queue *inodes, uint64_t inode)
+static bool is_sought(const struct queue *inodes, const struct dirent *entry)
 {
 	for (size_t i = 0; i < inodes->count; i++)
-		if (((const uint64_t *)inodes->item)[i] == inode)
+		if (((const uint64_t *)inodes->item)[i] == entry->d_ino)
 			return true;
 	return false;
 }
 
-/* Breadth first, so that the limit cuts off the most distant directories. */
-static void list_tree(void *self, const char *path, const struct queue *inodes, struct queue *out)
+static bool enters(enum search_scope scope, bool is_top, const struct dirent *entry)
+{
+	if (scope == SEARCH_TREE)
+		return entry->d_type == DT_DIR && entry->d_name[0] != '.';
+	return scope == SEARCH_CHILDREN && is_top && (entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN) &&
+		strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+}
+
+/* Breadth first, so that the limit cuts off the most distant directories. Other file systems are skipped: they may hang. */
+static void search(void *self, const char *path, enum search_scope scope, const struct queue *sought, struct queue *out)
 {
 	struct pattern_step step = {memory_copy_text(path), ""};
 	struct file_facts top = {0}, facts;
@@ -506,16 +464,17 @@ static void list_tree(void *self, const char *path, const struct queue *inodes, 
 
 	(void)file_facts_at(AT_FDCWD, path, &top);
 	do {
-		bool is_near = entries < SEARCH_MAX && file_facts_at(AT_FDCWD, step.directory, &facts) == EISDIR &&
-			facts.device == top.device;
-		DIR *directory = is_near ? opendir(step.directory) : NULL;
+		bool is_top = entries == 0, lists = !is_top || scope != SEARCH_CHILDREN;
+		DIR *directory = entries < SEARCH_MAX ? opendir(step.directory) : NULL;
 
 		for (const struct dirent *entry; directory && ++entries < SEARCH_MAX && (entry = readdir(directory));) {
 			const char *name = entry->d_name;
 
-			if (entry->d_type == DT_DIR && name[0] != '.')
+			if (enters(scope, is_top, entry) && file_facts_at(dirfd(directory), name, &facts) == EISDIR &&
+				facts.device == top.device)
 				add_step(&steps, step.directory, name, "");
-			else if (entry->d_type == DT_REG && (has_inode(inodes, entry->d_ino) || is_stray(directory, name)) &&
+			else if (lists && (scope != SEARCH_TREE || entry->d_type == DT_REG) &&
+				((sought && is_sought(sought, entry)) || is_stray(directory, name)) &&
 				is_trusted(self, directory, name))
 				list_file(self, (struct listed_file){.path = join(step.directory, name, "")}, out);
 		}
@@ -526,10 +485,25 @@ static void list_tree(void *self, const char *path, const struct queue *inodes, 
 	queue_fini(&steps);
 }
 
+static void list_around(void *self, int handle, struct queue *out)
+{
+	struct watched_files *files = self;
+	char link[sizeof "/proc/self/fd/-2147483648"], path[PATH_MAX] = "";
+	int fd = -1;
+
+	if (descriptor_cache_get(&files->descriptors, handle, &fd) != 0)
+		return;
+	snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+	if (readlink(link, path, sizeof path - 1) <= 0)
+		return;
+	path[rotated_name_base(path) - path] = '\0';
+	search(files, path, SEARCH_DIRECTORY, NULL, out);
+}
+
 /* ---- the interface ---- */
 
 const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_end, needs_polling,
-	list_around, list_below, list_tree, unpack};
+	list_around, search, unpack};
 
 struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const *follower)
 {

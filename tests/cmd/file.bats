@@ -44,6 +44,25 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually has one two three four
 }
 
+@test "log directories that are renamed twice during a stop are read" {
+	mkdir a b
+	echo a0 >a/app.log
+	echo b0 >b/app.log
+	archive
+	start --file a/app.log --file b/app.log
+	has_lines() { [ "$(sort -u out | xargs)" = "$*" ]; }
+	eventually has_lines a0 b0
+	stop TERM
+	for name in a.1 b.1 a.2 b.2; do
+		mv "${name%.*}" "$name"
+		mkdir "${name%.*}"
+		echo "${name/./}" >"${name%.*}/app.log"
+	done
+	start --file a/app.log --file b/app.log
+	eventually has_lines a0 a1 a2 b0 b1 b2
+	run -1 grep 'not read' producer.err
+}
+
 @test "an unreadable file is named and tried again" {
 	local unprivileged=()
 	[ "$(id -u)" != 0 ] || unprivileged=(setpriv '--bounding-set=-dac_override,-dac_read_search')

@@ -205,16 +205,18 @@ static void list_below(void *self, const char *directory, struct queue *out)
 }
 
 /* "/mnt" is another file system. */
-static void list_tree(void *self, const char *directory, const struct queue *inodes, struct queue *out)
+static void list_tree(void *self, const char *directory, const struct queue *sought, struct queue *out)
 {
+	const struct sought_file *wanted = sought->item;
 	struct sim_files *files = begin_call(self);
 
 	for (const struct sim_file *file = files->file; file < files->file + SIM_FILES_MAX; file++) {
 		if (strncmp(file->path, directory, strlen(directory)) != 0 || strncmp(file->path, "/mnt/", 5) == 0)
 			continue;
 		list_if_stray(files, file, out);
-		for (size_t i = 0; i < inodes->count; i++)
-			if (((const uint64_t *)inodes->item)[i] == facts_of(files, file).inode)
+		for (size_t i = 0; i < sought->count; i++)
+			if (wanted[i].inode == facts_of(files, file).inode ||
+				strcmp(wanted[i].name, rotated_name_base(file->path)) == 0)
 				*(struct listed_file *)queue_put(out,
 					sizeof(struct listed_file)) = (struct listed_file){.path = memory_copy_text(file->path),
 					.facts = facts_of(files, file)};

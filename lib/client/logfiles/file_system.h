@@ -32,6 +32,11 @@ struct listed_file {
 	bool is_directory; /* only with an error: the directory cannot be listed */
 };
 
+struct sought_file {
+	uint64_t inode;
+	const char *name; /* without a directory; borrowed */
+};
+
 struct file_system_ops {
 	/* Appends a struct listed_file for every regular file in the directories that the patterns reach, whatever its name. */
 	void (*list)(void *self, const char *const *pattern, size_t count, struct queue *out);
@@ -44,7 +49,7 @@ struct file_system_ops {
 	bool (*needs_polling)(void *self); /* some changes are not reported to the follower */
 	/* These append the files that have a rotated name, and no log of that name beside them. They may skip directories. */
 	void (*list_around)(void *self, int handle, struct queue *out); /* where the file is now, or was deleted */
-	/* This also appends the files with the `sought` inodes (uint64_t); NULL: none. */
+	/* This also appends the files with the inode or name of a struct sought_file; NULL: none. */
 	void (*search)(void *self, const char *path, enum search_scope scope, const struct queue *sought, struct queue *out);
 	/* From now on, `read` and `describe` show the content of this gzip file. EILSEQ: it is damaged or incomplete. */
 	int (*unpack)(void *self, int handle);

@@ -57,41 +57,76 @@ static enum name_role role_for(const struct directory_scan *scan, const struct f
 	return lies_between ? NAME_ROTATED : NAME_NONE;
 }
 
+/* If the log has moved without a new name, as to DATE/app.log or with its directory, later generations may have done so too.
+ * Outside that directory and its renamed forms, they cannot be told from the logs of another program. */
+static enum name_role role_for_same_name(const struct directory_scan *scan, const struct followed *file,
+	const struct listed_file *moved, struct scanned_name *name)
+{
+	const struct listed_file *found = &name->listed;
+	const struct file_facts *live = follower_facts_at(scan, file->origin), *facts = &found->facts;
+	const char *base = rotated_name_base(file->origin);
+	size_t directory = (size_t)(base - file->origin) - 1;
+	uint64_t created = facts->born != 0 ? facts->born : facts->modified;
+
+	if (strcmp(rotated_name_base(moved->path), base) != 0 || strcmp(rotated_name_base(found->path), base) != 0 ||
+		created < file->position.modified || (live && !follower_lies_between(scan, file, facts)) ||
+		follower_excludes_path(&scan->follower->options, found->path))
+		return NAME_NONE;
+	bool is_near = strncmp(found->path, file->origin, directory) == 0 && strchr("/.-_", found->path[directory]);
+	if (is_near && facts->owner == moved->facts.owner && rotated_name_differs_in_digits(found->path, moved->path))
+		return NAME_ROTATED;
+	name->evidence = EVIDENCE_WEAK;
+	return NAME_OTHER;
+}
+
+/* Appends the files of one log to `out`. If several logs claim a file, follower_find_name prefers the best role. */
+static void claim(const struct directory_scan *scan, const struct followed *file, const struct queue *found, struct queue *out)
+{
+	const struct listed_file *listed = found->item, *moved = NULL;
+
+	for (size_t i = 0; i < found->count && !follower_find_name(scan, &file->facts); i++)
+		if (file_facts_match(&file->facts, &listed[i].facts))
+			moved = &listed[i];
+	for (size_t i = 0; i < found->count; i++) {
+		struct scanned_name name = {.listed = listed[i]};
+
+		if (listed[i].error != 0 || follower_find_name(scan, &listed[i].facts))
+			continue;
+		name.role = role_for(scan, file, &listed[i], &name.evidence);
+		if (name.role == NAME_NONE && moved && !follower_is_positioned(scan->follower, &listed[i].facts))
+			name.role = role_for_same_name(scan, file, moved, &name);
+		if (name.role == NAME_NONE)
+			continue;
+		name.listed.path = memory_copy_text(listed[i].path);
+		name.origin = memory_copy_text(file->origin);
+		*(struct scanned_name *)queue_put(out, sizeof name) = name;
+	}
+}
+
 void follower_search_distant(const struct directory_scan *scan, struct queue *out)
 {
 	const struct follower *follower = scan->follower;
-	struct queue sought = {0}, inodes = {0}, trees = {0}, found = {0};
+	struct queue sought = {0}, trees = {0}, found = {0};
 	struct listed_file listed;
 	char *tree;
 
-	for (size_t i = 0; follower->scans == 1 && i < follower->files; i++) {
-		if (!needs_search(scan, follower->file[i]))
+	for (const struct followed *file = NULL; follower->scans == 1 && (file = follower_next(follower, NULL, file));) {
+		if (!needs_search(scan, file))
 			continue;
-		*(size_t *)queue_put(&sought, sizeof i) = i;
-		*(uint64_t *)queue_put(&inodes, sizeof(uint64_t)) = follower->file[i]->facts.inode;
-		follower_add_unique(&trees, follower_parent_directory(follower->file[i]->origin));
+		struct sought_file wanted = {file->facts.inode, rotated_name_base(file->origin)};
+		*(struct sought_file *)queue_put(&sought, sizeof wanted) = wanted;
+		follower_add_unique(&trees, follower_parent_directory(file->origin));
 	}
 	while (queue_take(&trees, &tree, sizeof tree)) {
-		follower->options.ops->search(follower->options.files, tree, SEARCH_TREE, &inodes, &found);
+		follower->options.ops->search(follower->options.files, tree, SEARCH_TREE, &sought, &found);
 		memory_free(tree);
 	}
-	while (queue_take(&found, &listed, sizeof listed)) {
-		struct scanned_name name = {.listed = listed};
-		bool is_unknown = listed.error == 0 && !follower_find_name(scan, &listed.facts);
-
-		for (size_t i = 0; is_unknown && i < sought.count && !name.origin; i++) {
-			const struct followed *file = follower->file[((const size_t *)sought.item)[i]];
-
-			name.role = role_for(scan, file, &listed, &name.evidence);
-			name.origin = name.role != NAME_NONE ? memory_copy_text(file->origin) : NULL;
-		}
-		if (name.origin)
-			*(struct scanned_name *)queue_put(out, sizeof name) = name;
-		else
-			memory_free(listed.path);
-	}
+	for (const struct followed *file = NULL; found.count > 0 && (file = follower_next(follower, NULL, file));)
+		if (needs_search(scan, file))
+			claim(scan, file, &found, out);
+	while (queue_take(&found, &listed, sizeof listed))
+		memory_free(listed.path);
 	queue_fini(&sought);
-	queue_fini(&inodes);
 	queue_fini(&trees);
 	queue_fini(&found);
 }

@@ -169,6 +169,7 @@ bool follower_is_noise(struct follower *follower, int handle); /* compressed, en
 bool follower_add_unique(struct queue *texts, char *text); /* takes `text`; false: it was there already */
 char *follower_parent_directory(const char *path); /* of the file's directory, with a slash; the caller frees it */
 const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log); /* NULL: it is missing */
+bool follower_is_positioned(const struct follower *follower, const struct file_facts *facts); /* some of it was read */
 void follower_list(const struct follower *follower, struct queue *out); /* also the directories that logs were rotated into */
 void follower_adopt_names(struct directory_scan *scan); /* gives later generations of moved files the role NAME_ROTATED */
 void follower_adopt_olddirs(const struct directory_scan *scan); /* the same for moves that this scan has found */

@@ -237,7 +237,7 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 		follower_matches(follower->known.item, follower->known.count, origin);
 }
 
-static bool is_positioned(const struct follower *follower, const struct file_facts *facts)
+bool follower_is_positioned(const struct follower *follower, const struct file_facts *facts)
 {
 	for (size_t i = 0; i < follower->files; i++)
 		if (follower->file[i]->facts.inode == facts->inode && follower->file[i]->facts.born == facts->born &&
@@ -251,7 +251,8 @@ static const char *unread_log_of(const struct directory_scan *scan, const char *
 {
 	for (const struct scanned_name *log = scan->name; log < scan->name + scan->names; log++) {
 		if (log->role != NAME_MATCHED || !rotated_name_derives(file->path, log->listed.path) ||
-			log->listed.facts.modified < file->facts.modified || is_positioned(scan->follower, &log->listed.facts))
+			log->listed.facts.modified < file->facts.modified ||
+			follower_is_positioned(scan->follower, &log->listed.facts))
 			continue;
 		char *above = follower_parent_directory(log->listed.path);
 		bool is_sibling = strcmp(above, parent) == 0;
@@ -347,7 +348,7 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 	for (const struct scanned_name *name = scan->name; is_restart && name < scan->name + scan->names; name++) {
 		if (name->role == NAME_MATCHED)
 			follower_add_unique(&directories, beside(name->listed.path, ""));
-		if (name->role == NAME_MATCHED && !is_positioned(follower, &name->listed.facts))
+		if (name->role == NAME_MATCHED && !follower_is_positioned(follower, &name->listed.facts))
 			follower_add_unique(&directories, follower_parent_directory(name->listed.path));
 	}
 	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {

@@ -438,10 +438,12 @@ static bool is_stray(DIR *directory, const char *name)
 	return has_no_log;
 }
 
-static bool is_sought(const struct queue *inodes, const struct dirent *entry)
+static bool is_sought(const struct queue *sought, const struct dirent *entry)
 {
-	for (size_t i = 0; i < inodes->count; i++)
-		if (((const uint64_t *)inodes->item)[i] == entry->d_ino)
+	const struct sought_file *file = sought->item;
+
+	for (size_t i = 0; i < sought->count; i++)
+		if (file[i].inode == entry->d_ino || strcmp(file[i].name, entry->d_name) == 0)
 			return true;
 	return false;
 }

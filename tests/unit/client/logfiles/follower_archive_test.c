@@ -388,6 +388,33 @@ static void generations_in_dated_directories_are_read(void **state)
 	}
 }
 
+static void generations_that_keep_the_name_of_the_log_are_read_or_reported(void **state)
+{
+	static const char *const row[][3] = {
+		{"/log/2026-12-30/app.log", "/log/2026-12-31/app.log", "2|3|4|"},
+		{"/log.2/app.log", "/log.1/app.log", "2|3|4|"},
+		{"/log.older/app.log", "/log.old/app.log", "<unmatched /log.old/app.log 0>2|4|"},
+		{"/far/1/app.log", "/far/2/app.log", "<unmatched /far/2/app.log 0>2|4|"},
+	};
+
+	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
+		put("/log.3/app.log", "before the first start\n");
+		put("/other/app.log", "");
+		read_one_line_and_stop();
+		put(LOG, "2\n");
+		move(LOG, row[i][0]);
+		put(LOG, "3\n");
+		put("/other/app.log", "foreign\n");
+		move(LOG, row[i][1]);
+		put(LOG, "4\n");
+		EXPECT_LATER(row[i][2]);
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 static void a_rewritten_log_is_reported(void **state)
 {
 	(void)state;
@@ -432,6 +459,7 @@ int main(void)
 		TEST(a_last_line_without_a_line_feed_keeps_its_place),
 		TEST(a_line_that_waits_for_its_line_feed_is_reported_once),
 		TEST(generations_in_dated_directories_are_read),
+		TEST(generations_that_keep_the_name_of_the_log_are_read_or_reported),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),
 	};

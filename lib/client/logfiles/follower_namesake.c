@@ -32,6 +32,21 @@ static bool appeared_without_rotation(struct follower *follower, const struct fo
 	return !bytes_equal(head, bytes_of(live->position.head, head.size));
 }
 
+/* Whether the file was not renamed, and the last rotation gave another kind of name: app.8080.log after app.log.1. */
+static bool breaks_naming(const struct follower *follower, const struct followed *file)
+{
+	const char *log = file->origin, *base = rotated_name_base(log);
+	const struct followed *last = follower_other_generation(follower, file, file->id);
+
+	while (last && !rotated_name_derives(last->path, log))
+		last = follower_other_generation(follower, file, last->id);
+	if (!last || file->role != NAME_ROTATED || file->position.offset > 0 || file->facts.changed > file->facts.modified)
+		return false;
+	return strncmp(rotated_name_base(last->path), base, strlen(base)) == 0 ||
+		(rotated_name_number(last->path, log) > 0 &&
+			strlen(rotated_name_base(file->path)) > strlen(base) + strlen(".999"));
+}
+
 void follower_check_namesake(struct follower *follower, msec now, struct followed *file)
 {
 	if (!rotated_name_derives(file->path, file->origin) || !rotated_name_shares_directory(file->path, file->origin) ||
@@ -40,7 +55,7 @@ void follower_check_namesake(struct follower *follower, msec now, struct followe
 	if (!follower_matches(follower->known.item, follower->known.count, file->origin) ||
 		follower_is_younger_than_log(follower, file))
 		file->namesake_size = file->facts.size + 1;
-	bool is_namesake = appeared_without_rotation(follower, file);
+	bool is_namesake = breaks_naming(follower, file) || appeared_without_rotation(follower, file);
 	if (!follower_check_error(follower, now, file) && is_namesake)
 		follower_separate(follower, now, file);
 }

@@ -508,6 +508,28 @@ static void a_live_log_is_not_taken_for_a_rotation(void **state)
 	EXPECT_LATER("a|b|");
 }
 
+static void a_log_that_appears_around_a_rotation_is_not_taken_for_a_generation(void **state)
+{
+	for (int variant = 0; variant < 4; variant++) {
+		put(LOG, "1\n");
+		EXPECT("1|");
+		move(LOG, variant & 1 ? LOG ".1" : "/log/app.1.log");
+		put(LOG, "");
+		if (variant & 2)
+			stop();
+		else
+			EXPECT("");
+		put("/log/app.8080.log", "foreign\n");
+		put(LOG, "2\n");
+		EXPECT_LATER("<unmatched /log/app.8080.log 0>2|");
+		stop();
+		put("/log/app.8080.log", "foreign\n");
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 static void a_matching_log_with_a_rotated_name_keeps_its_lines_whole(void **state)
 {
 	(void)state;
@@ -683,6 +705,7 @@ int main(void)
 		TEST(a_save_through_a_backup_name_repeats_no_line),
 		TEST(a_matching_backup_is_read_only_if_it_differs),
 		TEST(a_live_log_is_not_taken_for_a_rotation),
+		TEST(a_log_that_appears_around_a_rotation_is_not_taken_for_a_generation),
 		TEST(a_matching_log_with_a_rotated_name_keeps_its_lines_whole),
 		TEST(a_copy_in_a_subdirectory_is_read_although_its_truncation_left_no_trace),
 		TEST(generations_that_may_have_passed_during_a_pause_are_read_or_reported),

@@ -39,7 +39,7 @@ static struct node *node_of(const struct collector *collector)
 static struct id first_journal_id(const struct produce_settings *settings, const char *stream)
 {
 	if (!settings->data)
-		return spool_journal_id(settings, stream);
+		return spool_label(settings, stream).journal;
 	const struct journal_label label = spool_label(settings, stream);
 
 	return journal_rekey_first_id(&label);

@@ -7,11 +7,11 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/signalfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/too_long.h"
+#include "cmd/shared/lease/guardian.h"
 #include "cmd/shared/options/exit.h"
 #include "io/os/host.h"
 #include "io/runtime/runtime.h"
@@ -31,14 +31,6 @@ struct enqueue {
 	uint64_t long_warned;
 	bool has_read, has_ended;
 };
-
-static msec monotonic(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (msec)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 /* The signals stay blocked until the exit, so that none can arrive between the commit and status 0. */
 static int watch_signals(void)
@@ -66,7 +58,7 @@ static int wait_for(struct enqueue *enqueue, bool wants_input)
 	struct signalfd_siginfo caught;
 
 	do {
-		msec left = msec_min(msec_max(0, enqueue->deadline - monotonic()), INT_MAX);
+		msec left = msec_min(msec_max(0, enqueue->deadline - guardian_clock()), INT_MAX);
 
 		(void)poll(watched, 2, wants_input ? (int)left : 0);
 		if (read(enqueue->signals, &caught, sizeof caught) == (ssize_t)sizeof caught) {
@@ -74,7 +66,7 @@ static int wait_for(struct enqueue *enqueue, bool wants_input)
 			report("stopped", NULL, "stopped by signal %d; " NOTHING, enqueue->died_of);
 			return 128 + enqueue->died_of;
 		}
-		if (monotonic() > enqueue->deadline) {
+		if (guardian_clock() > enqueue->deadline) {
 			report("deadline", NULL, "the timeout (-W) expired; " NOTHING);
 			return EXIT_DEADLINE;
 		}
@@ -195,11 +187,9 @@ int enqueue_run(const struct produce_settings *settings, const char *stream)
 	msec timeout = settings->common.timeout;
 	int status;
 
-	if (enqueue.signals < 0) {
-		report("system", NULL, "cannot watch for signals: %s; " NOTHING, strerror(errno));
-		return EXIT_SYSTEM;
-	}
-	enqueue.deadline = timeout > MSEC_NEVER / 2 ? MSEC_NEVER : monotonic() + timeout;
+	if (enqueue.signals < 0)
+		fail(EXIT_SYSTEM, "system", NULL, "cannot watch for signals: %s; " NOTHING, strerror(errno));
+	enqueue.deadline = timeout > MSEC_NEVER / 2 ? MSEC_NEVER : guardian_clock() + timeout;
 	enqueue.reader = record_reader_new(settings->message ? FRAMING_WHOLE : settings->common.framing, settings->max_record);
 	record_reader_on_long(enqueue.reader, settings->on_long);
 	status = store_all(&enqueue, stream);

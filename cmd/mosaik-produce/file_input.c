@@ -19,23 +19,19 @@ static const enum follower_long on_long[] = {
 
 static void on_long_line(struct file_input *input, const struct follower_notice *notice)
 {
-	enum long_action action = input->settings->on_long;
+	struct long_records *found = &input->long_lines;
+	char where[PATH_MAX + 128];
 
-	if (action == LONG_FAIL) {
-		report("framing", too_long_hints,
-			"'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64
-			" bytes; see --max-record and --on-long",
-			notice->path, notice->offset, input->settings->max_record);
+	snprintf(where, sizeof where, "'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64 " bytes", notice->path,
+		notice->offset, input->settings->max_record);
+	if (input->settings->on_long == LONG_FAIL) {
+		report("framing", too_long_hints, "%s; see --max-record and --on-long", where);
 		return;
 	}
-	uint64_t count = action == LONG_CUT ? ++input->long_lines.cut : ++input->long_lines.skipped, leading = count;
-	while (leading % 10 == 0)
-		leading /= 10;
-	if (leading == 1)
-		warn("'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64 " bytes: it is %s (%" PRIu64
-		     " such records so far)",
-			notice->path, notice->offset, input->settings->max_record, action == LONG_CUT ? "truncated" : "skipped",
-			count);
+	found->last_is_cut = input->settings->on_long == LONG_CUT;
+	found->cut += found->last_is_cut;
+	found->skipped += !found->last_is_cut;
+	too_long_warn(*found, where, &input->long_warned);
 }
 
 void file_input_dismiss(struct file_input *input, uint64_t count)
@@ -108,7 +104,7 @@ static bool joins(void *listener, struct bytes line)
 	buffer_clear(&input->line);
 	buffer_append(&input->line, line);
 	buffer_append(&input->line, bytes_of("", 1));
-	return regexec(&input->join, (const char *)input->line.data, 0, NULL, 0) == 0;
+	return regexec(&settings_join, (const char *)input->line.data, 0, NULL, 0) == 0;
 }
 
 /* Stored names must not depend on the working directory, or on "./" and "//". */
@@ -173,8 +169,6 @@ void file_input_open(struct file_input *input, struct journal_label label)
 
 		input->pattern[settings->files.count + i] = strchr(text, '/') ? absolute_pattern(text) : memory_copy_text(text);
 	}
-	if (settings->join)
-		settings_compile_join(settings, &input->join);
 	input->files = watched_files_open(runtime_loop(input->runtime), &input->follower);
 	input->label = label;
 	input->gaps.count = input->gaps.stored = journal_label_read_number(&label, "gaps");
@@ -218,8 +212,6 @@ void file_input_close(struct file_input *input)
 	follower_free(input->follower);
 	input->follower = NULL;
 	watched_files_close(input->files);
-	if (input->settings->join)
-		regfree(&input->join);
 	buffer_fini(&input->line);
 	for (size_t i = 0; i < input->settings->files.count + input->settings->exclusions.count; i++)
 		memory_free(input->pattern[i]);

@@ -19,9 +19,9 @@ struct file_input {
 	struct follower *follower;
 	struct watched_files *files;
 	char **pattern; /* those of --file, and then those of --exclude */
-	regex_t join;
-	struct buffer line; /* for `join` */
+	struct buffer line; /* for --join */
 	struct long_records long_lines;
+	uint64_t long_warned;
 	struct journal_label label;
 	struct {
 		uint64_t count, stored; /* that were not dismissed */

@@ -37,10 +37,9 @@ static struct inbox_command rewind_to(const char *data, const struct id *journal
 	return (struct inbox_command){.kind = INBOX_REWIND_END};
 }
 
-/* The functions below return an exit status, and print the reason if it is not 0. */
+/* The functions below print an error and exit if the request cannot succeed. */
 struct group_request {
 	const struct produce_settings *settings;
-	const struct id *journal;
 	struct journal_label label;
 	char *name;
 	struct inbox_command change;
@@ -49,29 +48,24 @@ struct group_request {
 };
 
 /* Verifies that the consumer group exists, so that a mistyped name is an error. */
-static int find_group(struct group_request *request, const char *stream)
+static void find_group(struct group_request *request, const char *stream)
 {
 	const struct produce_settings *settings = request->settings;
 	const char *name = request->name;
 
 	request->change.group = options_id("group", name);
 	/* A command leaves the inbox after its result is stored, so this order misses none. */
-	int error = inbox_list_commands(settings->data, request->journal, &request->pending);
+	int error = inbox_list_commands(settings->data, &request->label.journal, &request->pending);
 	if (error == 0)
-		error = journal_peek_offsets(settings->data, request->journal, &request->offsets);
-	if (error == ENOTSUP) {
-		report("newer", NULL, "the data in '%s' was written by a newer version", settings->data);
-		return EXIT_CONFIG;
-	}
-	if (error != 0 && error != ENOENT) {
-		report("storage", NULL, "cannot read the consumer groups in '%s': %s", settings->data, strerror(error));
-		return EXIT_IO;
-	}
-	if (error == 0 && persisted_log_find_group(buffer_bytes(&request->offsets), name, &request->change.group))
-		return EXIT_YES;
-	report("no-group", (const char *const[]){"'mosaik-catalog backlog' lists the groups of a running producer", NULL},
-		"'%s' has no consumer group '%s' for stream '%s' on this network", settings->data, name, stream);
-	return EXIT_DATA;
+		error = journal_peek_offsets(settings->data, &request->label.journal, &request->offsets);
+	if (error == ENOTSUP)
+		fail(EXIT_CONFIG, "newer", NULL, "the data in '%s' was written by a newer version", settings->data);
+	if (error != 0 && error != ENOENT)
+		fail(EXIT_IO, "storage", NULL, "cannot read the consumer groups in '%s': %s", settings->data, strerror(error));
+	if (error != 0 || !persisted_log_find_group(buffer_bytes(&request->offsets), name, &request->change.group))
+		fail(EXIT_DATA, "no-group",
+			(const char *const[]){"'mosaik-catalog backlog' lists the groups of a running producer", NULL},
+			"'%s' has no consumer group '%s' for stream '%s' on this network", settings->data, name, stream);
 }
 
 /* Replays the inbox and then the request on the stored offsets. Returns 0 or errno. */
@@ -85,8 +79,8 @@ static int predict(struct group_request *request, struct journal_survey *stored,
 	while (error == 0 && queue_take(&request->pending, &next, sizeof next)) {
 		bool is_time = next.kind == INBOX_REWIND_TIME;
 
-		error = journal_survey(request->settings->data, request->journal, is_time ? (msec)next.value : MSEC_NEVER,
-			stored);
+		error = journal_survey(request->settings->data, &request->label.journal,
+			is_time ? (msec)next.value : MSEC_NEVER, stored);
 		*offset = is_time || next.kind == INBOX_REWIND_END ? stored->since : next.value;
 		*(struct group_change *)queue_put(&changes,
 			sizeof(struct group_change)) = (struct group_change){.name = next.group,
@@ -100,7 +94,7 @@ static int predict(struct group_request *request, struct journal_survey *stored,
 	return error;
 }
 
-static int check_rewind(struct group_request *request)
+static void check_rewind(struct group_request *request)
 {
 	const struct inbox_command *change = &request->change;
 	const char *data = request->settings->data;
@@ -110,21 +104,17 @@ static int check_rewind(struct group_request *request)
 	uint64_t offset = 0;
 	int error = predict(request, &stored, &offset, &effect);
 
-	if (error != 0) {
-		report("storage", NULL, "cannot read the journal in '%s': %s; the group is unchanged", data, strerror(error));
-		return EXIT_IO;
-	}
-	if (effect.is_unknown) {
-		report("no-group", NULL, "an earlier command deletes consumer group '%s' from '%s'", request->name, data);
-		return EXIT_DATA;
-	}
-	if (effect.is_past_end) {
-		report("offset", NULL,
+	if (error != 0)
+		fail(EXIT_IO, "storage", NULL, "cannot read the journal in '%s': %s; the group is unchanged", data,
+			strerror(error));
+	if (effect.is_unknown)
+		fail(EXIT_DATA, "no-group", NULL, "an earlier command deletes consumer group '%s' from '%s'", request->name,
+			data);
+	if (effect.is_past_end)
+		fail(EXIT_DATA, "offset", NULL,
 			"offset %" PRIu64 " is past the end of the journal, which is %" PRIu64
 			"; consumer group '%s' is unchanged",
 			offset, stored.next, request->name);
-		return EXIT_DATA;
-	}
 	if (effect.skipped > 0)
 		warn("consumer group '%s' moves to offset %" PRIu64 ", and skips %" PRIu64 " unfinished records%s%s",
 			request->name, offset, effect.skipped, is_time ? " that are older than the given time" : "",
@@ -133,7 +123,6 @@ static int check_rewind(struct group_request *request)
 		warn("%" PRIu64
 		     " of the requested records are no longer retained; consumer group '%s' moves to offset %" PRIu64,
 			stored.first - offset, request->name, stored.first);
-	return EXIT_YES;
 }
 
 static void warn_deleted_counts(const struct group_request *request)
@@ -141,7 +130,7 @@ static void warn_deleted_counts(const struct group_request *request)
 	struct journal_survey stored;
 	struct ledger ledger;
 
-	if (journal_survey(request->settings->data, request->journal, MSEC_NEVER, &stored) != 0)
+	if (journal_survey(request->settings->data, &request->label.journal, MSEC_NEVER, &stored) != 0)
 		return;
 	ledger_init(&ledger, 0, stored.next);
 	(void)ledger_decode(&ledger, buffer_bytes(&request->offsets));
@@ -153,22 +142,10 @@ static void warn_deleted_counts(const struct group_request *request)
 	ledger_fini(&ledger);
 }
 
-static int submit(const struct group_request *request)
+int group_command_run(const struct produce_settings *settings, const char *stream)
 {
-	int error = inbox_put_command(request->settings->data, request->journal, &request->change);
+	struct group_request request = {settings, spool_label(settings, stream), .change.kind = INBOX_DELETE_GROUP};
 
-	if (error == 0)
-		return EXIT_YES;
-	report("storage", NULL, "cannot write to the inbox of '%s': %s; the group is unchanged", request->settings->data,
-		spool_inbox_reason(error));
-	return EXIT_IO;
-}
-
-int group_command_run(const struct produce_settings *settings, const char *stream, const struct id *journal)
-{
-	struct group_request request = {.settings = settings, .journal = journal, .change.kind = INBOX_DELETE_GROUP};
-
-	request.label = spool_label(settings, stream);
 	request.name = memory_copy_text(settings->rewind ? settings->rewind : settings->delete_group);
 	if (settings->rewind) {
 		char *equals = strrchr(request.name, '=');
@@ -176,17 +153,19 @@ int group_command_run(const struct produce_settings *settings, const char *strea
 		if (!equals || equals == request.name)
 			usage_error("--rewind: '%s' is not NAME=WHERE", request.name);
 		*equals = '\0';
-		request.change = rewind_to(settings->data, journal, stream_offset_parse("--rewind", equals + 1));
+		request.change = rewind_to(settings->data, &request.label.journal, stream_offset_parse("--rewind", equals + 1));
 	}
-	int status = find_group(&request, stream);
-	if (status == EXIT_YES && settings->rewind)
-		status = check_rewind(&request);
-	if (status == EXIT_YES)
-		status = submit(&request);
-	if (status == EXIT_YES && !settings->rewind)
+	find_group(&request, stream);
+	if (settings->rewind)
+		check_rewind(&request);
+	int error = inbox_put_command(settings->data, &request.label.journal, &request.change);
+	if (error != 0)
+		fail(EXIT_IO, "storage", NULL, "cannot write to the inbox of '%s': %s; the group is unchanged", settings->data,
+			spool_inbox_reason(error));
+	if (!settings->rewind)
 		warn_deleted_counts(&request);
 	buffer_fini(&request.offsets);
 	queue_fini(&request.pending);
 	memory_free(request.name);
-	return status;
+	return EXIT_YES;
 }

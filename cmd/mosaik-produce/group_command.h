@@ -6,7 +6,7 @@
 
 #include "cmd/mosaik-produce/settings.h"
 
-/* journal: see spool_journal_id. Returns the exit status, after printing any error. */
-int group_command_run(const struct produce_settings *settings, const char *stream, const struct id *journal);
+/* Returns status 0, or prints an error and exits. */
+int group_command_run(const struct produce_settings *settings, const char *stream);
 
 #endif

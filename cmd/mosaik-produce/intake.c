@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/base/one_line.h"
 #include "cmd/mosaik-produce/too_long.h"
 
 #define FINISH_BYTES_MAX ((size_t)256 * 1024)   /* of the rest of a record, in one call of intake_take_rest */
@@ -25,10 +24,15 @@ void intake_close(struct record_intake *intake)
 	intake->stop_by = MSEC_NEVER;
 }
 
-static void reach_end(struct record_intake *intake)
+static void stop_here(struct record_intake *intake)
 {
 	intake_close(intake);
 	intake->has_ended = true;
+}
+
+static void reach_end(struct record_intake *intake)
+{
+	stop_here(intake);
 	record_reader_end(intake->reader);
 }
 
@@ -145,21 +149,6 @@ bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batc
 	return too_long_next_batch(intake->reader, &intake->long_warned, "", batch, count);
 }
 
-/* Windows shells write UTF-16. It is sent unchanged, but few consumers expect it. */
-static void warn_of_utf16(struct record_intake *intake, struct bytes input)
-{
-	if (is_utf16(input) && !intake->has_read && intake->settings->common.framing == FRAMING_LINES)
-		warn("the input is UTF-16 and is sent unchanged, so --where and --prefix will "
-		     "not match; convert it with 'iconv -f UTF-16 -t UTF-8'");
-	intake->has_read = true;
-}
-
-static void stop_here(struct record_intake *intake)
-{
-	intake_close(intake);
-	intake->has_ended = true;
-}
-
 enum stdio_status intake_read(struct record_intake *intake, msec now, size_t most, size_t *work)
 {
 	bool is_stopping = intake->stop_by != MSEC_NEVER;
@@ -181,9 +170,9 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	if (status == STDIO_OK) {
 		if (!intake->has_read)
 			settings_check_input(intake->settings, bytes_of(space, size));
+		intake->has_read = true;
 		if (intake->tee && intake->tee->output)
 			output_put(intake->tee->output, bytes_of(space, size));
-		warn_of_utf16(intake, bytes_of(space, size));
 		record_reader_filled(intake->reader, size);
 		*work += is_stopping ? BYTE_READ_COST : size;
 	} else if (status == STDIO_AGAIN) {

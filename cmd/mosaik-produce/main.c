@@ -534,12 +534,12 @@ static void start(struct produce *produce)
 
 static int write_to_inbox(struct produce_settings *settings, const char *stream)
 {
-	struct id journal = spool_journal_id(settings, stream);
+	struct id journal = spool_label(settings, stream).journal;
 
 	if (settings->keep_text)
 		warn("--keep has no effect here; give it to the producer that serves '%s'", settings->data);
 	spool_become_owner(settings, &journal);
-	return settings->enqueue ? enqueue_run(settings, stream) : group_command_run(settings, stream, &journal);
+	return settings->enqueue ? enqueue_run(settings, stream) : group_command_run(settings, stream);
 }
 
 static void require_permissions(const struct produce_settings *settings, const char *stream)

@@ -131,7 +131,11 @@ static void read_keep(struct produce_settings *settings)
 
 void settings_check_input(const struct produce_settings *settings, struct bytes start)
 {
-	if (!is_utf16(start) && memchr(start.data, '\0', start.size < settings->text_sample ? start.size : settings->text_sample))
+	/* Windows shells write UTF-16. It is sent unchanged, but few consumers expect it. */
+	if (is_utf16(start) && settings->common.framing == FRAMING_LINES)
+		warn("the input is UTF-16 and is sent unchanged, so --where and --prefix will "
+		     "not match; convert it with 'iconv -f UTF-16 -t UTF-8'");
+	else if (memchr(start.data, '\0', start.size < settings->text_sample ? start.size : settings->text_sample))
 		refuse_or_warn("the input has NUL bytes, but is split into lines; use -F raw on both sides for an exact copy, "
 			"-0 for records that end with NUL, or -F lines to confirm");
 }
@@ -150,7 +154,7 @@ static void check_stdin(struct produce_settings *settings)
 	struct stat about;
 	bool is_file = offset >= 0 && fstat(STDIN_FILENO, &about) == 0 && about.st_size > 0;
 	ssize_t size = is_file ? pread(STDIN_FILENO, start, sizeof start, offset) : 0;
-	if (size > 0) {
+	if (size > 0 && !is_utf16(bytes_of(start, (size_t)size))) {
 		settings_check_input(settings, bytes_of(start, (size_t)size));
 		settings->text_sample = 0;
 	}
@@ -191,13 +195,15 @@ static void check_inbox(const struct produce_settings *settings)
 		usage_error("--rewind and --delete-group send no record, so -m does not apply");
 }
 
-void settings_compile_join(const struct produce_settings *settings, regex_t *out)
+regex_t settings_join;
+
+static void compile_join(const struct produce_settings *settings)
 {
-	int error = regcomp(out, settings->join, REG_EXTENDED | REG_NOSUB);
+	int error = regcomp(&settings_join, settings->join, REG_EXTENDED | REG_NOSUB);
 	char reason[128];
 
 	if (error != 0) {
-		regerror(error, out, reason, sizeof reason);
+		regerror(error, &settings_join, reason, sizeof reason);
 		usage_error("--join: '%s' is not an extended regular expression: %s", settings->join, reason);
 	}
 	for (const char *at = settings->join; (at = strchr(at, '\\')) != NULL && at[1]; at += 2)
@@ -230,12 +236,8 @@ static void check_files(const struct produce_settings *settings)
 		usage_error("--with-filename needs a --max-record of at least 8K, because the name is part of each record");
 	for (size_t i = 0; i < settings->exclusions.count; i++)
 		check_exclusion(settings->exclusions.text[i]);
-	if (settings->join) {
-		regex_t join;
-
-		settings_compile_join(settings, &join);
-		regfree(&join);
-	}
+	if (settings->join)
+		compile_join(settings);
 	if (!settings->data)
 		usage_error("--file needs --data DIR, where it stores its positions");
 	if (settings->message || settings->tee || settings->collect || settings->enqueue || settings->rewind || settings->delete_group)

@@ -56,6 +56,7 @@ struct produce_settings {
 
 extern const struct produce_settings settings_defaults;
 extern const struct command command;
+extern regex_t settings_join;   /* --join, compiled when the options are parsed */
 
 /* Whether records stay for consumers that come later. */
 static inline bool settings_keep(const struct produce_settings *settings)
@@ -65,9 +66,7 @@ static inline bool settings_keep(const struct produce_settings *settings)
 
 /* To be called after the options are parsed: interprets their texts. Exits with 64 if one is invalid. */
 void settings_read(struct produce_settings *settings);
-/* Calls refuse_or_warn if the first bytes of stdin are binary and no framing was chosen. */
+/* Calls refuse_or_warn if the first bytes of stdin are binary and no framing was chosen. Warns of UTF-16. */
 void settings_check_input(const struct produce_settings *settings, struct bytes start);
-/* Compiles --join, or exits with status 64. The caller calls regfree. */
-void settings_compile_join(const struct produce_settings *settings, regex_t *out);
 
 #endif

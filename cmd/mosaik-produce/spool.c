@@ -46,11 +46,6 @@ _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 	fail(EXIT_IO, "storage", NULL, "cannot open '%s': %s", directory, strerror(reason));
 }
 
-struct id spool_journal_id(const struct produce_settings *settings, const char *stream)
-{
-	return spool_label(settings, stream).journal;
-}
-
 struct journal_label spool_label(const struct produce_settings *settings, const char *stream)
 {
 	struct id id;
@@ -88,7 +83,7 @@ void spool_create_identity(const struct produce_settings *settings, const struct
 const struct keypair *spool_identity(const struct produce_settings *settings, const char *stream, struct keypair *own,
 	int *lock)
 {
-	struct id id = spool_journal_id(settings, stream);
+	struct id id = spool_label(settings, stream).journal;
 	char path[STORE_PATH_MAX];
 	int error;
 
@@ -146,7 +141,7 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 	struct journal_spool *files)
 {
 	struct journal_options options = {.directory = settings->data,
-		.stream = spool_journal_id(settings, stream),
+		.stream = spool_label(settings, stream).journal,
 		.loop = runtime_loop(runtime),
 		.replaces_retention = settings->keep_text != NULL,
 		.retention = {settings->keep, settings->keep_for},

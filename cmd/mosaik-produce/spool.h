@@ -11,7 +11,6 @@
 #include "client/publish/spool.h"
 
 /* Identifies a stream and its network in a data directory. The name must have passed options_id. */
-struct id spool_journal_id(const struct produce_settings *settings, const char *stream);
 struct journal_label spool_label(const struct produce_settings *settings, const char *stream);
 
 /* Creates the producer's key if it is missing, for --enqueue. The first start then needs no free space, and a backup from

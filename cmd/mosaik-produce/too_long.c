@@ -6,17 +6,15 @@
 const char *const too_long_hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
 	"--max-record raises the limit, with --replicated to at most 1023K", NULL};
 
-/* Warns about the 1st, 10th, 100th ... such record, because a log may be full of them. */
-static void warn_of_record(const struct record_reader *reader, uint64_t *warned)
+void too_long_warn(struct long_records found, const char *where, uint64_t *warned)
 {
-	struct long_records found = record_reader_long(reader);
 	uint64_t count = found.skipped + found.cut;
 
 	if (count == 0 || count / 10 < *warned)
 		return;
 	*warned = count;
-	warn("%s: %s (%llu such records so far)", record_reader_where(reader),
-		found.last_is_cut ? "it is truncated" : "it is skipped", (unsigned long long)count);
+	warn("%s: %s (%llu such records so far)", where, found.last_is_cut ? "it is truncated" : "it is skipped",
+		(unsigned long long)count);
 }
 
 bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const char *suffix, struct blob **batch,
@@ -24,7 +22,7 @@ bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const c
 {
 	enum error error = record_reader_batch(reader, batch, count);
 
-	warn_of_record(reader, warned);
+	too_long_warn(record_reader_long(reader), record_reader_where(reader), warned);
 	if (error != OK)
 		report("framing", error == ERROR_FRAME_TOO_LARGE ? too_long_hints : NULL, "%s%s", record_reader_where(reader),
 			suffix);

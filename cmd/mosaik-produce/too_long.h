@@ -8,6 +8,8 @@
 
 extern const char *const too_long_hints[]; /* for the error */
 
+/* Warns about the 1st, 10th, 100th ... such record, because a log may be full of them. */
+void too_long_warn(struct long_records found, const char *where, uint64_t *warned);
 /* Calls record_reader_batch and prints its warnings. Returns false if the input is invalid, after printing an error that ends
  * with `suffix`. *warned: initially 0; limits the number of warnings. */
 MUST_CHECK bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const char *suffix, struct blob **batch,

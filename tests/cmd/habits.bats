@@ -156,6 +156,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run -64 at_terminal 'cat photo | mosaik-produce --min-consumers 0 s'
 	run -0 mosaik-produce --data d --enqueue s < <(cat photo)
 	[[ $output == *'has NUL bytes'* ]]
+	printf '\xff\xfea\0' >wide
+	[ "$(mosaik-produce --data d --enqueue s <wide 2>&1 | grep -c 'warning.*UTF-16')" = 1 ]
 	at_terminal 'mosaik-produce --data d --enqueue -F lines s <photo'
 	for pattern in 'debug\.log$' d; do
 		run -64 at_terminal "mosaik-produce --data d --file app.log --exclude '$pattern' s"

@@ -1,5 +1,6 @@
 /* follower_lines.c - turns the text of a file into records. */
 #include "core/base/minmax.h"
+#include "core/base/one_line.h"
 #include "client/logfiles/follower_internal.h"
 #include "core/wire/cbor.h"
 
@@ -30,8 +31,7 @@ bool follower_is_utf16(struct bytes head)
 
 	for (size_t i = 1; alternates && i < 6; i++)
 		alternates = (head.data[i] == 0) != (head.data[i - 1] == 0);
-	return alternates ||
-		(head.size >= 2 && (memcmp(head.data, "\xff\xfe", 2) == 0 || memcmp(head.data, "\xfe\xff", 2) == 0));
+	return alternates || is_utf16(head);
 }
 
 static void add_record(struct follower_batch *batch, const char *name, size_t prefix, struct bytes line)

@@ -73,17 +73,15 @@ void follower_check_archive(const struct directory_scan *scan, const struct list
 
 	if (archive->facts.size == 0 || archive->facts.size == EMPTY_GZIP_SIZE)
 		return;
-	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
+	for (struct followed *file = NULL; (file = follower_next(follower, origin, file));) {
 		bool is_unread = file->state == FOLLOWED_OPEN && file->position.offset == 0 && !follower_is_rotated(file);
 		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
 
 		is_missed = is_missed || was_overtaken(file, scan->now, archive, origin);
-		if (is_unread && strcmp(file->origin, origin) == 0)
+		if (is_unread)
 			file->archived = u64_max(file->archived, archive->facts.modified);
-		if (!(is_unread || was_closed) || archive->facts.modified <= file->position.modified ||
-			strcmp(file->origin, origin) != 0)
-			continue;
-		is_missed = is_missed || !has_known_source(follower, archive, origin);
+		if ((is_unread || was_closed) && archive->facts.modified > file->position.modified)
+			is_missed = is_missed || !has_known_source(follower, archive, origin);
 	}
 	if (is_missed)
 		follower_notify(follower, FOLLOWER_COMPRESSED, follower_real_path(archive));

@@ -35,12 +35,10 @@ static char *beside(const char *path, const char *name)
 
 char *follower_parent_directory(const char *path)
 {
-	char *directory = beside(path, "");
+	char *parent = beside(path, ""), *slash = *parent ? memrchr(parent, '/', strlen(parent) - 1) : NULL;
 
-	if (strlen(directory) > 1)
-		directory[strlen(directory) - 1] = '\0';
-	char *parent = beside(directory, "");
-	memory_free(directory);
+	if (slash)
+		slash[1] = '\0';
 	return parent;
 }
 
@@ -240,8 +238,7 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 bool follower_is_positioned(const struct follower *follower, const struct file_facts *facts)
 {
 	for (size_t i = 0; i < follower->files; i++)
-		if (follower->file[i]->facts.inode == facts->inode && follower->file[i]->facts.born == facts->born &&
-			follower->file[i]->position.offset > 0)
+		if (file_facts_match(&follower->file[i]->facts, facts) && follower->file[i]->position.offset > 0)
 			return true;
 	return false;
 }

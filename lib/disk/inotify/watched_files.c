@@ -139,9 +139,7 @@ static bool needs_polling(void *self)
 
 static int describe(void *self, int handle, struct file_facts *out)
 {
-	struct watched_files *files = self;
-
-	return descriptor_cache_describe(&files->descriptors, handle, out);
+	return descriptor_cache_describe(&((struct watched_files *)self)->descriptors, handle, out);
 }
 
 static int open_file(void *self, const char *path, int *handle)

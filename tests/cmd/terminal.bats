@@ -83,14 +83,15 @@ stop_and_go_on() { # COMMAND...: that wraps another
 	printf '#!/bin/sh\ntimeout 600 %s\nexit\n' "$lock" >limited
 	printf '#!/bin/sh\nexec %s\n' "$lock" >replaced
 	printf 'all:\n\t%s && true\n' "$lock" >Makefile
-	chmod +x plain limited replaced
+	printf '#!/bin/sh\nexec timeout 600 %s\n' "$lock" >both
+	chmod +x plain limited replaced both
 	sit_down
 	for line in "$lock" "true | $lock" "timeout 600 $lock" "nice $lock" "sh -c '$lock; exit'" "$lock & wait \$!"; do
 		exits 64 "$line"
 	done
-	for line in ./plain 'bash -e plain' 'sh <plain' './limited & wait $!' ./replaced 'bash replaced' 'MAKEFLAGS= make' \
+	for line in ./plain 'bash -e plain' 'sh <plain' './limited & wait $!' ./replaced ./both 'bash replaced' 'MAKEFLAGS= make' \
 		"python3 -c 'import os; exit(os.system(\"$lock\") != 0)'"; do
 		exits 0 "$line"
 	done
-	[ "$(grep -c 'warning.*use -W' screen)" = 8 ]
+	[ "$(grep -c 'warning.*use -W' screen)" = 9 ]
 }

@@ -1,6 +1,7 @@
 /* ancestors.c - see ancestors.h. */
 #include "io/os/ancestors.h"
 
+#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,8 +43,10 @@ static pid_t parent_of(pid_t pid)
 static enum caller_kind kind_of(pid_t pid, char command[TEXT_SIZE])
 {
 	read_proc(pid, "cmdline", command);
+	if (matches(WRAPPERS, command) || strcmp(command, program_invocation_name) == 0) /* this process may be a fork */
+		return CALLER_WRAPPER;
 	if (!matches(SHELLS, command))
-		return matches(WRAPPERS, command) ? CALLER_WRAPPER : CALLER_SCRIPT;
+		return CALLER_SCRIPT;
 	for (const char *last = command, *word; *(word = last + strlen(last) + 1); last = word) {
 		if (matches("-*([a-z])c*", word))
 			return CALLER_WRAPPER;
@@ -76,8 +79,8 @@ bool ancestors_are_interactive(void)
 	if (getsid(job) == job)
 		return true;
 	/* A script that ends with exec is no ancestor, but these shells leave its name in $_. */
-	if (job == getpid() && typed && matches("*@(bash|zsh)", command) && !matches(WRAPPERS, typed) &&
-		!matches("?(*/)mosaik?(-+([a-z]))", typed))
+	if (typed && (job == getpid() || !matches(SHELLS, typed)) && matches("*@(bash|zsh)", command) &&
+		!matches(WRAPPERS, typed) && !matches("?(*/)mosaik?(-+([a-z]))", typed))
 		return false;
 	/* A shell that reads a script from stdin has no job control. */
 	return kind == CALLER_SHELL && getpgid(caller) != getpgid(job);

@@ -254,16 +254,33 @@ has_all_alone() { # N FILE
 	prints "billing 1 1 1" stream failed
 }
 
-@test "the scan finds a record that no replica can read, and a backup fails there" {
+@test "the scan finds a record that no journal can read; a backup fails there until a restart restores it" {
 	replica 1
 	publish -m record
 	eventually journal_has 1 record
 	overwrite d1/*/journal/*/00000000000000000000 80
-	eventually grep -q 'has lost offsets 0 to 0' 1.err
+	eventually grep -q 'cannot read offsets 0 to 0' 1.err
 	run -65 backup save all.mosaik
 	[[ $output == *"can read offset 0"* && ! -e all.mosaik ]]
 	run mosaik-status
-	[[ $status -ne 0 && $output == *"has lost offsets"* ]]
+	[[ $status -ne 0 && $output == *"Restart this replica"* ]]
+	end TERM 1
+	replica 1
+	prints record read_all
+}
+
+@test "segments that are deleted on every voter are not reported as lost while the Raft log has their records" {
+	three_replicas
+	publish -m record
+	for n in 1 2 3; do eventually journal_has $n record; done
+	rm d[123]/*/journal/*/0*
+	eventually grep -q 'cannot read offsets 0 to 0' 1.err
+	run ! mosaik-status
+	[[ $output == *"Restart this replica"* && $output != *"has lost"* && $output != *trim* ]]
+	end TERM 1
+	replica 1 --expect 3
+	for n in 1 2 3; do eventually journal_has $n record; done
+	prints record read_all
 }
 
 @test "a record that all voters have lost does not prevent the replacement of a dead one" {

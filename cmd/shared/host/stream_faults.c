@@ -26,24 +26,36 @@ static void end_fault(const struct stream_faults *faults, const char *topic, con
 	participant_faults_set(faults->participant, topic, NULL);
 }
 
+static void report_loss(const struct stream_faults *faults, const struct stream_replica_status *status)
+{
+	char text[ENTRY_NAME_MAX];
+
+	if (status->logged.first < status->logged.end)
+		snprintf(text, sizeof text,
+			"cannot read offsets %" PRIu64 " to %" PRIu64 " from any journal. Restart this replica now: "
+			"until its next snapshot, its Raft log can restore them from offset %" PRIu64,
+			status->lost.first, status->lost.end - 1, status->logged.first);
+	else
+		snprintf(text, sizeof text,
+			"has lost offsets %" PRIu64 " to %" PRIu64
+			" on every voter. Restart each, as its log may restore them. If consumers still stop there, "
+			"'mosaik-stream trim' to offset %" PRIu64,
+			status->lost.first, status->lost.end - 1, status->lost.end);
+	raise_fault(faults, "damage", text);
+}
+
 static void report_damage(const struct stream_faults *faults, const struct stream_replica_status *status)
 {
 	const struct stream_replica_status *before = &faults->status;
-	char text[ENTRY_NAME_MAX];
 
 	if (status->rewritten.first != before->rewritten.first || status->rewritten.end != before->rewritten.end)
 		warn("stream '%s' has a damaged record at offset %" PRIu64 ", and replaces its copy up to offset %" PRIu64
 		     " with the group's. Check the disk",
 			faults->participant->options.name, status->rewritten.first, status->rewritten.end - 1);
 	if (status->lost.first < status->lost.end) {
-		if (status->lost.first == before->lost.first && status->lost.end == before->lost.end)
-			return;
-		snprintf(text, sizeof text,
-			"has lost offsets %" PRIu64 " to %" PRIu64
-			" on every voter. Restart one, whose log may restore them. If consumers still stop there, "
-			"'mosaik-stream trim' to offset %" PRIu64,
-			status->lost.first, status->lost.end - 1, status->lost.end);
-		raise_fault(faults, "damage", text);
+		if (status->lost.first != before->lost.first || status->lost.end != before->lost.end ||
+			status->logged.end != before->logged.end)
+			report_loss(faults, status);
 	} else if (status->damaged > 0 && (before->damaged == 0 || before->lost.first < before->lost.end)) {
 		raise_fault(faults, "damage", "has damaged records, which it fetches from other replicas. Check the disk");
 	} else if (status->damaged == 0 && before->damaged > 0) {

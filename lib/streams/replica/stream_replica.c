@@ -240,6 +240,7 @@ static uint64_t on_snapshot(void *self)
 	if (!group_annex_view(replica->options.group).is_restoring)
 		replica->rewrite_from = u64_max(replica->rewrite_from, extents->next);
 	stream_replica_learn(replica, (struct range){extents->first, extents->next});
+	replica->snapshot_end = extents->next;
 	return extents->next;
 }
 
@@ -252,6 +253,7 @@ static void forget_records(struct stream_replica *replica)
 	stream_repair_restart(replica);
 	id_table_free_all(&replica->peers);
 	replica->retained = (struct range){0, 0};
+	replica->snapshot_end = 0;
 }
 
 static void on_reset(void *self)
@@ -575,14 +577,17 @@ struct backlog_size stream_replica_measure(const struct stream_replica *replica,
 
 struct stream_replica_status stream_replica_status(const struct stream_replica *replica)
 {
-	struct range gap = stream_replica_gap(replica);
+	struct range gap = stream_replica_gap(replica), lost = ranges_next(&replica->lost, 0);
+	struct range logged = {u64_max(lost.first, replica->snapshot_end),
+		u64_min(lost.end, stream_replica_summary(replica)->extents.next)};
 
 	return (struct stream_replica_status){
 		.intake = id_is_zero(&stream_replica_summary(replica)->backup) ? replica->gate.intake : STREAM_IS_RESTORING,
 		.to_copy = gap.end - gap.first,
 		.blocked_at = gap.first < gap.end && gap.first == replica->blocked_at ? gap.first : UINT64_MAX,
 		.damaged = ranges_size(&replica->damaged),
-		.lost = ranges_next(&replica->lost, 0),
+		.lost = lost,
+		.logged = logged.first < logged.end ? logged : (struct range){0, 0},
 		.archived = replica->archived,
 		.rewritten = replica->rewritten,
 		.backlog = replica->backlog_bytes,

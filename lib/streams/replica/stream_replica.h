@@ -70,7 +70,8 @@ struct stream_replica_status {
 	uint64_t to_copy; /* records that the journal must get from other replicas before it can continue */
 	uint64_t blocked_at; /* the copy waits here for a voter, because no other replica has the record; UINT64_MAX: no */
 	uint64_t damaged; /* retained records that the journal cannot read */
-	struct range lost; /* the first of these that no voter has; empty: none */
+	struct range lost; /* the first of these that no voter's journal has; empty: none */
+	struct range logged; /* the part of `lost` that our Raft log still has, and that a restart restores */
 	struct range archived; /* the last records that it has archived because the stream no longer has them; empty: none */
 	struct range rewritten; /* the last records that it has cut without a comparison, because the first is damaged */
 	size_t backlog; /* bytes */

@@ -101,6 +101,7 @@ struct stream_replica {
 	uint64_t last_pass; /* of the scan that reads the archive back */
 	bool needs_archive; /* the journal belongs to an earlier incarnation */
 	struct range retained; /* both ends are committed, but may be ahead of the state */
+	uint64_t snapshot_end; /* the Raft log has the applied records from this offset on */
 	struct queue backlog; /* struct unsynced_batch, ascending; a snapshot leaves a gap */
 	size_t backlog_bytes;
 	msec flush_at; /* when the backlog is appended to the journal; MSEC_NEVER: it was */

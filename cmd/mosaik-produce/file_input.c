@@ -194,6 +194,10 @@ void file_input_open(struct file_input *input, struct journal_label label)
 	else if (journal_written(input->journal) > 0 && journal_recovered_positions(input->journal).size == 0)
 		warn("'%s' has records but no file positions, so the files are read from their %s", settings->data,
 			settings->from_end ? "end" : "start");
+	/* After a deletion of the positions, files that were rotated during the stop are skipped. */
+	if (!options.has_lost_positions && journal_recovered_positions(input->journal).size == 0 &&
+		journal_label_read_number(&label, "follower") != 0)
+		count_gap(input, &(struct follower_notice){.kind = FOLLOWER_UNVERIFIED, .path = input->pattern[0]});
 	input->follower = follower_new(&options, journal_recovered_positions(input->journal));
 	if (!input->follower)
 		fail(EXIT_DATA, "damaged", NULL,

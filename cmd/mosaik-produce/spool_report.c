@@ -12,6 +12,7 @@
 #include "node/known_stores.h"
 
 #define LOST_FILE "lost-records"
+#define LOST_NUMBERS 4
 #define NSEC_PER_MSEC 1000000
 #define UPDATE_EVERY 1000 /* msec */
 #define STORING_POLL 20 /* msec */
@@ -45,6 +46,38 @@ static struct id add_origin(const struct spool_report *report, const struct id *
 	return id_derive(owner, bytes_of(number, sizeof number));
 }
 
+/* The id is stored, because that of the spool changes when --replicated adopts it, although the positions remain. */
+static struct id follower_id(const struct spool_report *report)
+{
+	uint64_t first_spool = report->files->follower ? journal_label_read_number(&report->place, "follower") : 0;
+	uint8_t number[sizeof first_spool];
+
+	if (report->files->follower && first_spool == 0) {
+		first_spool = bytes_get_be64(report->spool.id.byte);
+		(void)journal_label_write_number(&report->place, "follower", first_spool);
+	}
+	bytes_put_be64(number, first_spool);
+	return id_derive(&report->place.stream, bytes_of(number, sizeof number));
+}
+
+static void load_lost(struct spool_report *report)
+{
+	uint64_t number[LOST_NUMBERS];
+
+	journal_label_read_numbers(&report->place, LOST_FILE, number, LOST_NUMBERS);
+	report->lost = report->stored_lost = number[0];
+	report->files->gate->spool->counted = (struct counted_damage){{number[1], number[2]}, number[3], .awaited = number[3]};
+}
+
+static void store_lost(struct spool_report *report, const struct counted_damage *counted)
+{
+	const uint64_t number[LOST_NUMBERS] = {report->lost, counted->span.first, counted->span.end, counted->records};
+
+	if (report->lost != report->stored_lost &&
+		journal_label_write_numbers(&report->place, LOST_FILE, number, LOST_NUMBERS) == 0)
+		report->stored_lost = report->lost;
+}
+
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
 {
 	const struct produce_settings *settings = files->settings;
@@ -63,9 +96,9 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
 	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
 	if (report->place.directory)
-		report->lost = report->stored_lost = journal_label_read_number(&report->place, LOST_FILE);
+		load_lost(report);
 	report->spool = open_holder(&report->place, owner, "spool-epoch");
-	report->follower = open_holder(&report->place, id_derive(&report->spool.id, bytes_of_text("follower")), "gaps-epoch");
+	report->follower = open_holder(&report->place, follower_id(report), "gaps-epoch");
 }
 
 static bool is_in_phase(const struct spool_report *report, enum holder_phase phase)
@@ -155,8 +188,7 @@ static bool update_counts(struct spool_report *report, msec now)
 	dismissed.lost -= own;
 	report->lost = report->lost - own + spool->lost;
 	spool->lost = 0;
-	if (report->lost != report->stored_lost && journal_label_write_number(&report->place, LOST_FILE, report->lost) == 0)
-		report->stored_lost = report->lost;
+	store_lost(report, &spool->counted);
 	if (is_dismissed && spool->producer) {
 		holders_dismiss_groups(spool->producer, now, dismissed);
 		spool_maintain(spool, now);

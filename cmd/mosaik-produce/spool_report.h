@@ -31,7 +31,7 @@ struct spool_figures {
 };
 
 /*
- * The arguments are borrowed. files: its `settings` and `runtime` are set, whether or not it is open.
+ * The arguments are borrowed. files: its `settings`, `runtime` and `gate` are set, whether or not it is open.
  * identity: an id that is stored with the spool.
  */
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity);

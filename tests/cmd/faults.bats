@@ -567,6 +567,18 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually reports '^lost: the follower .* has 2 gaps'
 }
 
+@test "deleted positions count as a gap, but the first use of --file does not" {
+	echo record | enqueue follower spool
+	producer follower --follow spool
+	eventually has_row '.lag == 1'
+	for gaps in 0 1; do
+		stop "$pid_follower"
+		rm -f follower/*/positions
+		follower spool
+		eventually has_row ".kind == \"file\" and .lost == $gaps"
+	done
+}
+
 @test "a new spool does not hide a vanished one in its directory" {
 	daemon hub
 	seq 50 | enqueue edge shipped
@@ -577,6 +589,49 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	rm -r edge
 	producer edge --replicated --follow shipped
 	eventually reports '^replaced: the spool .* with 50 records waiting'
+}
+
+@test "a stopped follower that returns without its data was replaced, but not one that --replicated adopts" {
+	visit() { follower "$@" shipped && eventually has_row '.kind == "file" and .members == 1' && stop "$pid_follower"; }
+	daemon hub
+	eventually is_healthy
+	visit
+	visit --replicated
+	mosaik-status
+	for how in --from-end --replicated; do
+		rm -r follower
+		visit $how
+		reports '^replaced: the follower '
+	done
+	metrics | grep '^mosaik_backlog_stalled.*"file". 1$'
+	mosaik-node dismiss shipped
+	is_healthy
+}
+
+@test "the advice for a gap does not dismiss a vanished producer of the same stream" {
+	daemon hub
+	producer plain --follow spool
+	eventually grep -qa spool hub/known-stores.2
+	kill -KILL "$pid_plain"
+	printf '%2000s\n' long >app.log
+	follower --max-record 1K --on-long skip spool
+	eventually reports '^absent: the producer .* former data directory'
+	eventually reports '^lost: the follower'
+	read -ra advice < <(sed -n "s/^lost: .* run '\(.*\)'$/\1/p" status.err)
+	"${advice[@]}"
+	eventually eval '! reports "^lost: "'
+	reports '^absent: the producer'
+}
+
+@test "the lost jobs of a stopped queue are unknown, and return with it" {
+	daemon hub
+	daemon other small
+	for n in 1 2; do mosaik-pqueue push small $n key$n job -w "$(scaled 60)"; done
+	eventually grep -qa small hub/known-stores.2
+	stop "$pid_other"
+	eventually has_row '.stream == "small" and .lost == null'
+	daemon other small
+	eventually reports "^lost: pqueue 'small' has lost 1 job"
 }
 
 @test "a new spool has no blocked key, and a dismissal of a stopped group names the right command" {
@@ -609,6 +664,27 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	has_row '.failed == 3 and .lost == 0'
 }
 
+@test "an ordered group whose backlog was dead-lettered in its absence is paused until that is dismissed" {
+	mkfifo input
+	background mosaik-produce --undelivered letters --max-stall 1 memory <>input 2>producer.err
+	background mosaik-consume memory >/dev/null # a producer waits for its only consumer without a limit
+	eventually has_row '.members == 1'
+	background mosaik-consume --as o --ordered --attempts 1 memory -- false 2>worker.err
+	eventually has_row '.group == "o"'
+	seq 3 >input
+	eventually has_row '.blocked == 1 and .lag == 3'
+	stop "$pid"
+	eventually has_row '.failed == 3 and .lost == 0'
+	reports "^paused: consumer group 'o'"
+	background mosaik-consume --as o --ordered memory -- cat >received 2>worker.err
+	eventually has_row '.members == 1'
+	echo 4 >input
+	eventually has_row '.lag == 1 and .oldest_s > 0 and .lost == 0'
+	[ ! -s received ]
+	mosaik-node dismiss memory o
+	eventually grep -x 4 received
+}
+
 @test "the age of a queue survives a crash of its only replica" {
 	daemon hub pqueue
 	mosaik-pqueue push pqueue 1 key job -w "$(scaled 60)"
@@ -628,6 +704,22 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	remove_in_use hub
 	launch=background write map <<<value &>writer.log
 	eventually reports "^replaced: map 'map'"
+}
+
+# health.bats fills the disk of a lock server.
+@test "the only lock server dies, so the held locks are unknown" {
+	daemon hub
+	ready mosaik-map serve witness --lan --data witness </dev/null
+	mosaik-group lock name -W "$(scaled 60)" -- true
+	eventually grep -qa hub witness/known-stores.2
+	kill -KILL "$pid_hub"
+	eventually reports '^absent: the daemon hub'
+	run -1 mosaik-status
+	[[ $output == *"no-lock-server: "* && $output != *"locks held"* ]]
+	run -124 mosaik-group lock name -p "$at_hub" -W 1 -- touch ran
+	[ ! -e ran ]
+	daemon hub
+	eventually mosaik-status
 }
 
 @test "advice has no name that a shell would interpret" {
@@ -684,10 +776,12 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	stop "$pid_plain" && stop "$pid_edge"
 	start
 	for name in spool shipped; do
-		eventually has_row ".stream == \"$name\" and .members == 1 and .lost >= 33"
+		eventually has_row ".stream == \"$name\" and .members == 1 and .lost == 33"
 		mosaik-node dismiss "$name"
 	done
 	eventually eval '! has_row ".lost > 0"'
+	stop "$pid_plain" # its last figures include the damage that it has found again
+	run -1 has_row '.lost > 0'
 }
 
 @test "a daemon that cannot store what it has seen reports a fault" {

@@ -124,6 +124,11 @@ write_until_full() {
 	done
 	grep "error\[no-majority\]: .*the disk of only is full" try.err
 	run ! grep recover try.err
+	run ! mosaik-status
+	[[ $output == *"lock group"*"full disk"* ]]
+	rm "$small/filler"
+	eventually mosaik-group lock last --try -- true
+	eventually mosaik-status
 }
 
 @test "a leader whose disk has just filled does not become the only voter" {

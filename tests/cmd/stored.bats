@@ -244,3 +244,17 @@ groups_resume() {
 	eventually reports "^absent: no node serves map 'broken'.* storage error"
 	eventually eval "mosaik-status -j | jq '.backlogs[0].oldest_s >= 10' | grep true"
 }
+
+@test "the farewell of a follower, its id and its count of damaged records" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/farewell-1.tar.gz" --no-same-owner
+	ready mosaik-bootstrap --data daemon >/dev/null 2>daemon.err
+	reports() { mosaik-status | tee status.err | grep "$1"; }
+	eventually reports "^note: stopped: the publisher .* with 5 records waiting"
+	run -1 reports '^absent: '
+	run ! compgen -G 'run/*/farewell.*'
+	ready mosaik-produce --name moved --data spool --file app.log lines 2>producer.err
+	eventually reports "^lost: the spool moved:.* has lost 3 records"
+	eventually eval '! reports "^note: stopped: the follower"'
+	kill "$pid" && status_of "$pid"
+	reports '^lost: the spool .* has lost 3 records'
+}

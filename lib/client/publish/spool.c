@@ -129,7 +129,19 @@ void spool_on_fact(struct spool *spool, msec now, const struct streams_fact *fac
 		node_sought(spool->node, now, fact->link, accepted_end(spool));
 }
 
-static uint64_t lost_without_group(const struct spool *spool, uint64_t first, uint64_t count)
+/* Returns the number of these records that no earlier run has counted. */
+static uint64_t count_once(struct counted_damage *counted, struct range damage)
+{
+	uint64_t first = u64_max(damage.first, counted->span.first), end = u64_min(damage.end, counted->span.end);
+	uint64_t known = first < end ? u64_min(end - first, counted->awaited) : 0, added = damage.end - damage.first - known;
+
+	counted->awaited -= known;
+	counted->records += added;
+	counted->span = (struct range){u64_min(counted->span.first, damage.first), u64_max(counted->span.end, damage.end)};
+	return added;
+}
+
+static uint64_t lost_without_group(struct spool *spool, uint64_t first, uint64_t count)
 {
 	struct group_backlog readers = {.crew = NULL};
 
@@ -137,7 +149,13 @@ static uint64_t lost_without_group(const struct spool *spool, uint64_t first, ui
 		return count; /* in the inbox */
 	if (!producer_next_backlog(spool->producer, 0, &readers) || !id_is_zero(&readers.name))
 		return 0;
-	return u64_max(first + count, readers.offset) - u64_max(first, readers.offset);
+	struct range damage = {u64_max(first, readers.offset), first + count};
+
+	if (damage.first >= damage.end)
+		return 0;
+	if (readers.offset >= spool->counted.span.end)
+		spool->counted = (struct counted_damage){.span = damage};
+	return count_once(&spool->counted, damage);
 }
 
 static void note_damage(struct spool *spool)

@@ -71,6 +71,12 @@ struct spool {
 	bool is_over; /* consumers need more than the retention allows, so the input waits */
 	bool lacks_space; /* only a small reserve is free, so the input waits */
 	uint64_t lost; /* damaged, unfinished records that no consumer group counts; the owner may reset it */
+	/* Each run finds damage in the journal again. The owner stores and restores this, so that it counts once. */
+	struct counted_damage {
+		struct range span; /* includes all of those records */
+		uint64_t records;
+		uint64_t awaited; /* of these, the ones that only earlier runs have found */
+	} counted;
 	bool has_damage;
 };
 

@@ -184,9 +184,8 @@ static void mark_replaced(struct backlog_row *rows, size_t count)
 			!has_successor(row, rows, count))
 			continue;
 		row->stall = STALL_NONE;
-		if (row->kind == BACKLOG_FILE)
-			row->fate = FATE_VANISHED; /* only its gaps still count */
-		else if (row->fate == FATE_VANISHED || row->records > 0)
+		/* A stopped follower has lost its positions. A vanished one is reported with its spool. */
+		if (row->kind == BACKLOG_FILE ? row->fate == FATE_LEFT : row->fate == FATE_VANISHED || row->records > 0)
 			row->fate = FATE_REPLACED;
 		row->failed -= u64_min(row->blocked, row->failed); /* no record is left to retry */
 		row->blocked = 0;

@@ -16,7 +16,7 @@
 
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED, "start it again, or " DISMISS};
 static const struct problem_kind vanished_producer = {"absent", OVERVIEW_DEGRADED,
-	"start it again, or if it is gone for good, run 'mosaik node dismiss STREAM'"};
+	"start it with its former data directory, or if that is gone, run 'mosaik node dismiss STREAM'"};
 static const struct problem_kind vanished_from_memory = {"absent", OVERVIEW_HEALTHY, "its content is lost; " DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
 	"start one of its former replicas; or restore a backup if it needs one, and then run 'mosaik node dismiss NAME'"};

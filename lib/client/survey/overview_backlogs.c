@@ -14,15 +14,16 @@
 #define SUBJECT_SIZE (2 * ENTRY_NAME_MAX + 64)
 
 #define NODE_DISMISS "run 'mosaik node dismiss STREAM'"
+#define ROW_DISMISS "run 'mosaik node dismiss STREAM GROUP'" /* leaves the stream's other problems */
 #define STREAM_DISMISS "'mosaik stream dismiss STREAM GROUP'"
 
-static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " NODE_DISMISS};
+static const struct problem_kind lost = {"lost", OVERVIEW_DEGRADED, "when you have dealt with the loss, " ROW_DISMISS};
 static const struct problem_kind lost_replicated = {"lost", OVERVIEW_DEGRADED,
 	"start its consumers or raise the retention, and then run " STREAM_DISMISS};
 static const struct problem_kind lost_jobs = {"lost", OVERVIEW_DEGRADED,
 	"its capacity has evicted them; add workers, and then run 'mosaik pqueue dismiss STORE'"};
 static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
-	"read the producer's log and its --undelivered file, and then " NODE_DISMISS};
+	"read the producer's log and its --undelivered file, and then " ROW_DISMISS};
 static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
 	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISMISS};
 static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
@@ -247,7 +248,7 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 
 void overview_judge_backlogs(struct overview *overview)
 {
-	char subject[SUBJECT_SIZE];
+	char subject[SUBJECT_SIZE], id[ID_SHORT_SIZE];
 
 	backlogs_sum(&overview->backlogs);
 	complete(overview);
@@ -258,7 +259,8 @@ void overview_judge_backlogs(struct overview *overview)
 		if (stream && !row->name[0])
 			memcpy(row->name, stream->name, sizeof row->name);
 		overview->operand = row->name;
-		overview->group_operand = row->kind == BACKLOG_GROUP ? row->label : NULL;
+		id_format_short(&row->group, id);
+		overview->group_operand = row->kind == BACKLOG_GROUP ? row->label : id;
 		judge_losses(overview, row, subject_of(row, subject), stream && stream->is_replicated);
 		judge_progress(overview, row, subject);
 	}

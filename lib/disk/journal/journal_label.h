@@ -4,6 +4,8 @@
  * DIR/ID/gaps has, in the same form, the number of gaps in followed files that were not dismissed.
  * `spool-epoch` and `gaps-epoch` count the dismissals (node/holders.h), and `created` has the spool's first start with -i.
  * `lost-records` counts the damaged records that no consumer group counts, until they are dismissed.
+ * Its further three numbers are the `span` and `records` of spool.counted (client/publish/spool.h).
+ * `follower` identifies the follower of files in reports. It is written after the first positions.
  *
  * All functions block. Most ignore errors, because a missing label only disables a check.
  */

@@ -210,7 +210,8 @@ bool api_body_read(struct bytes object, struct api_form form, struct api_value m
 
 		if (at == API_MEMBERS)
 			return refuse_unknown(name, form.required | form.optional, error);
-		if ((is_base64 || rules[at].syntax != SYNTAX_DATA) && is_word(json, "null"))
+		/* null omits an option, but must not remove the condition of a write. */
+		if ((is_base64 || rules[at].syntax != SYNTAX_DATA) && at != API_IF_REVISION && is_word(json, "null"))
 			continue;
 		if (member[at].name)
 			return api_fail(error, 400, "usage", "'%s' and '%s_b64' cannot be combined", rules[at].name,

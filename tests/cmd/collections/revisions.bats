@@ -128,6 +128,7 @@ revision() { mosaik-map get m "$1" -o revision; }
 	post 409 map/m/cas '{"key":"k","to":0,"from":1}' '*"omitted":true*'
 	run -1 mosaik-map del m k --if-revision 0
 	[ "$output" = "$(revision k)" ]
+	post 400 map/m/del '{"key":"k","if_revision":null}' '*whole number*'
 	post 409 map/m/del '{"key":"k","if_revision":0}' '*{"omitted":true,"revision":'"$output}*"
 	post 200 map/m/cas '{"key":"k","to":0,"from":[2,'"$long"']}'
 	[ "$(mosaik-map get m k)" = 0 ]

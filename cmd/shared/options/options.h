@@ -226,7 +226,7 @@ void options_tell_clear(void);           /* wipes such a line */
 _Noreturn __attribute__((format(printf, 1, 2)))
 void usage_error(const char *format, ...);
 /*
- * For input that scripts may rely on, but that does harm if the user meant something else. If stderr is a terminal, this is
+ * For input that scripts may rely on, but that does harm if the user meant something else. If the command was typed, this is
  * usage_error. Otherwise it warns and returns. The text must give the unambiguous spellings.
  */
 __attribute__((format(printf, 1, 2)))

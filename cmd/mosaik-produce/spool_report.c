@@ -251,9 +251,9 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 
 	if (!holders_conclude(&ending, now, &row))
 		return;
-	put(report, &report->spool, row, false);
 	if (ending.has_disk && (row.lost > 0 || row.failed > 0 || report->files->gaps.count > 0) &&
 		!holders_choose_server(node_catalog(report->node), &row, &(struct id_table){0}))
 		warn("no daemon is running, so 'mosaik status' cannot report the lost or failed records of '%s'",
 			settings->data);
+	put(report, &report->spool, row, false); /* this frees the texts that `row` has borrowed */
 }

@@ -37,7 +37,7 @@ static void applied_and_restored_entries_are_hashed(void **unused)
 		buffer_clear(&encoded);
 	}
 	assert_mostly_hashed(map.self);
-	assert_true(collection_items(map.self, &cursor, SIZE_MAX, &encoded));
+	assert_true(collection_items(map.self, ITEMS_OF_SNAPSHOT, &cursor, SIZE_MAX, &encoded));
 	for (struct bytes rest = buffer_bytes(&encoded), item; rest.size > 0 && sequence_next(&rest, &item);)
 		assert_int_equal(copy.ops->restore(copy.self, item), OK);
 	assert_mostly_hashed(copy.self);

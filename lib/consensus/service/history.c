@@ -3,10 +3,15 @@
  */
 #include "consensus/service/history.h"
 
+#include <string.h>
+
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 
 #define CAPACITY_FIRST 64
+#define SHORT_MAX (16u << 10) /* bytes of an event that is copied into a chunk */
+#define CHUNK_MAX (128u << 10) /* bytes */
 
 static struct history_event *slot(const struct history *history, uint64_t number)
 {
@@ -15,7 +20,7 @@ static struct history_event *slot(const struct history *history, uint64_t number
 
 size_t history_event_size(const struct history_event *event)
 {
-	return sizeof *event + (event->bytes ? blob_size(event->bytes) : 0);
+	return HISTORY_EVENT_COST + event->bytes.size;
 }
 
 static void drop_first(struct history *history)
@@ -26,7 +31,7 @@ static void drop_first(struct history *history)
 	/* Other events of this position may still be here, but a reader could not know whether it has seen all of them. */
 	if (event->position > history->floor)
 		history->floor = event->position;
-	blob_drop(event->bytes);
+	blob_drop(event->owner);
 }
 
 static void grow(struct history *history)
@@ -40,9 +45,27 @@ static void grow(struct history *history)
 	memory_free(old.event);
 }
 
+/*
+ * Events outlive the entries that were allocated beside them. With one allocation each, they would split the heap of a cleared
+ * store into tens of thousands of free areas, which malloc sorts and releases in long pauses.
+ */
+static void move_to_chunk(struct history *history, struct history_event *event)
+{
+	struct blob *chunk = history->chunk;
+
+	if (!chunk || chunk->capacity - chunk->end < event->bytes.size) {
+		blob_drop(chunk);
+		chunk = history->chunk = blob_new(0, u64_min(history->bytes / 4 + event->bytes.size, CHUNK_MAX));
+	}
+	event->bytes.data = memcpy(chunk->data + chunk->end, event->bytes.data, event->bytes.size);
+	event->owner = chunk;
+	chunk->end += event->bytes.size;
+}
+
 void history_fini(struct history *history)
 {
 	history_clear(history, 0);
+	blob_drop(history->chunk);
 	memory_free(history->event);
 	*history = (struct history){0};
 }
@@ -55,7 +78,13 @@ void history_add(struct history *history, const struct history_event *event)
 	if (history->next - history->first == history->capacity)
 		grow(history);
 	ASSERT(event->position >= history->floor);
-	*slot(history, history->next++) = *event;
+	struct history_event *stored = slot(history, history->next++);
+
+	*stored = *event;
+	if (event->bytes.size > 0 && event->bytes.size <= SHORT_MAX)
+		move_to_chunk(history, stored);
+	if (stored->owner)
+		(void)blob_keep(stored->owner);
 	history->bytes += history_event_size(event);
 }
 

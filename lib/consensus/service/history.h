@@ -17,7 +17,8 @@ struct history_event {
 	unsigned kind;                   /* enum client_event */
 	uint64_t position;
 	uint64_t term;
-	struct blob *bytes;              /* NULL: empty */
+	struct bytes bytes;
+	struct blob *owner; /* holds the bytes; may be NULL if they are empty */
 };
 
 struct history {
@@ -26,11 +27,14 @@ struct history {
 	uint64_t first, next;
 	size_t bytes;
 	uint64_t floor;
+	struct blob *chunk; /* receives the bytes of the next short events; may be NULL */
 };
+
+#define HISTORY_EVENT_COST 32 /* bytes that an event counts besides its own */
 
 size_t history_event_size(const struct history_event *event);   /* as it counts towards HISTORY_BYTES_MAX */
 void history_fini(struct history *history);
-/* Positions never go back. bytes: taken. The oldest events are dropped when there is no room. */
+/* Positions never go back. The owner is borrowed. The oldest events are dropped when there is no room. */
 void history_add(struct history *history, const struct history_event *event);
 /* Drops everything. No event up to `floor` will ever be here. */
 void history_clear(struct history *history, uint64_t floor);

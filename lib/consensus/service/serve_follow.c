@@ -43,11 +43,11 @@ static struct follow *follow_of(struct list *node)
  * A change is an array whose second item is the key, as bytes or as text. Returns false for a change without a key, such as a
  * clear, which concerns every key.
  */
-static bool key_of(const struct blob *change, struct bytes *key)
+static bool key_of(struct bytes change, struct bytes *key)
 {
 	struct cbor in;
 
-	cbor_init(&in, blob_bytes(change));
+	cbor_init(&in, change);
 	cbor_array(&in, SIZE_MAX);
 	cbor_skip(&in);
 	if (cbor_peek(&in) == CBOR_BYTES)
@@ -83,7 +83,7 @@ static void wake(struct hosted *hosted, const struct blob *change)
 
 	if (hosted->parked.depth == 0)   /* no follow was ever parked */
 		return;
-	if (change && key_of(change, &key))
+	if (change && key_of(blob_bytes(change), &key))
 		prefix_index_take(&hosted->parked, key, &hosted->follows);
 	else
 		prefix_index_take_all(&hosted->parked, &hosted->follows);
@@ -152,7 +152,7 @@ void follow_flush_all(struct hosted *hosted, struct outbox *out)
 static void add(struct hosted *hosted, enum client_event kind, const struct group_fact *fact, struct outbox *out)
 {
 	struct history_event event = {.kind = kind, .position = fact->position, .term = fact->term,
-		.bytes = fact->bytes ? blob_keep(fact->bytes) : NULL};
+		.bytes = fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0), .owner = fact->bytes};
 
 	hosted->fanout.added += history_event_size(&event);
 	limit_deferred(hosted, FOLLOW_DEFERRED_MAX, out);
@@ -266,7 +266,7 @@ static bool passes(const struct follow *follow, const struct history_event *even
 {
 	struct bytes filter = blob_bytes(follow->filter), key;
 
-	if (filter.size == 0 || !event->bytes)
+	if (filter.size == 0 || !event->owner)
 		return filter.size == 0;
 	if (!key_of(event->bytes, &key))
 		return true;
@@ -305,9 +305,9 @@ static bool is_optional(const struct history_event *change)
 {
 	struct cbor in;
 
-	if (!change->bytes)
+	if (!change->owner)
 		return false;
-	cbor_init(&in, blob_bytes(change->bytes));
+	cbor_init(&in, change->bytes);
 	cbor_array(&in, SIZE_MAX);
 	return cbor_peek(&in) == CBOR_UINT && cbor_uint(&in) >= STATE_CHANGE_OPTIONAL;
 }
@@ -317,7 +317,7 @@ static void tell_with_origin(struct served *served, uint64_t ticket, const struc
 	struct log_origin origin = log_origins_find(log_state_origins(group_state(served->hosted->group)), event->position);
 	struct buffer bytes = {0};
 
-	log_origin_encode(&origin, event->bytes ? blob_bytes(event->bytes) : bytes_of(NULL, 0), &bytes);
+	log_origin_encode(&origin, event->bytes, &bytes);
 	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = ticket, .event = EVENT_CHANGE,
 		.position = event->position, .term = event->term, .bytes = buffer_bytes(&bytes)}, out);
 	buffer_fini(&bytes);
@@ -330,7 +330,7 @@ static unsigned matches(const struct follow *follow, const struct history_event 
 
 	if (event->kind != EVENT_CHANGE || !passes(follow, event) || (follow->what == FOLLOW_CHANGES && is_optional(event)))
 		return 0;
-	return event->bytes && key_of(event->bytes, &key) && key.size > blob_size(follow->filter) ? ENDS_PREFIX
+	return event->owner && key_of(event->bytes, &key) && key.size > blob_size(follow->filter) ? ENDS_PREFIX
 		: ENDS_PREFIX | ENDS_KEY;
 }
 
@@ -339,7 +339,7 @@ static void tell_change(struct served *served, const struct follow *follow, cons
 {
 	const struct state_ops *ops = group_state(served->hosted->group)->ops;
 	const struct history *history = &served->hosted->history;
-	struct bytes change = event->bytes ? blob_bytes(event->bytes) : bytes_of(NULL, 0);
+	struct bytes change = event->bytes;
 	unsigned ends = matches(follow, event);
 	struct buffer older = {0};
 
@@ -369,7 +369,7 @@ static void tell_event(struct served *served, const struct follow *follow, const
 	}
 	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = follow->ticket, .event = (enum client_event)event->kind,
 		.position = event->position, .term = event->term,
-		.bytes = event->bytes ? blob_bytes(event->bytes) : bytes_of(NULL, 0)}, out);
+		.bytes = event->bytes}, out);
 }
 
 /* The state of a plain log still has what the history has dropped. true: something was told from there. */
@@ -404,9 +404,8 @@ static bool tell_kept(struct served *served, struct follow *follow, struct outbo
 	while (log_record_next(&rest, &record) && record.position <= floor) {
 		event.position = record.position;
 		event.term = record.term;
-		event.bytes = blob_copy(record.command);
+		event.bytes = record.command;
 		tell_event(served, follow, &event, out);
-		blob_drop(event.bytes);
 		follow->position = record.position + 1;
 		kept = true;
 	}

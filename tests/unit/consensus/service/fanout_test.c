@@ -139,7 +139,7 @@ static void a_burst_that_fills_the_history_evicts_no_deferred_change(void **stat
 	(void)state;
 	open_with_deferred_change();
 	for (int i = 0; i < 16; i++) {
-		size_t size = HISTORY_BYTES_MAX / 16 - sizeof(struct history_event);
+		size_t size = HISTORY_BYTES_MAX / 16 - HISTORY_EVENT_COST;
 		struct blob *command = blob_new(0, size);
 
 		command->end = size;

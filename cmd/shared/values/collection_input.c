@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 #include <strings.h>
 
 #include "client/backup/backup_file.h"
@@ -37,6 +38,7 @@ enum input_doubt {
 	DOUBT_SEVERAL,
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
+	DOUBT_FIRST_ROW,
 	DOUBT_ARRAY,
 	DOUBT_ENTRY,
 	DOUBT_MEMBERS,
@@ -61,6 +63,7 @@ struct collection_input {
 	uint64_t skipped; /* the first blank line that was no entry; 0: none */
 	uint64_t bare;    /* the first entry's line, if that has a key and an empty value; 0: it has not */
 	bool has_quotes;  /* a number stood in quotes, so they are a spreadsheet's */
+	struct buffer last_key; /* see doubt_first_row */
 	bool is_told[DOUBTS];
 	unsigned warned;  /* see field_warn */
 	struct unused_members unused;
@@ -95,6 +98,7 @@ void collection_input_close(struct collection_input *input)
 	text_feed_close(input->text);
 	unused_members_fini(&input->unused);
 	buffer_fini(&input->object);
+	buffer_fini(&input->last_key);
 	memory_free(input);
 }
 
@@ -229,11 +233,22 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	field_warn(input->line, doubts, &input->warned);
 }
 
-/* Spreadsheets have capitalised column names, or common ones. */
-static bool is_column_name(struct bytes text)
+static bool is_capitalised(struct bytes text)
 {
-	return (text.size > 0 && text.data[0] >= 'A' && text.data[0] <= 'Z') || is_word(text, "name") || is_word(text, "id") ||
-		is_word(text, "key") || is_word(text, "host") || is_word(text, "user");
+	return text.size > 0 && text.data[0] >= 'A' && text.data[0] <= 'Z';
+}
+
+/* As in CSV, any first row of texts may be a header. Only the output of a program, or a sorted file as from `ls`, is exempt. */
+static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
+{
+	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
+	bool is_unlike_ls = input->count == 0 ? is_capitalised(key) && is_capitalised(value) : bytes_compare(key, buffer_bytes(&input->last_key)) < 0;
+
+	buffer_clear(&input->last_key);
+	buffer_append(&input->last_key, key);
+	input->is_told[DOUBT_FIRST_ROW] = is_foreign || is_unlike_ls;
+	if (is_foreign || (is_unlike_ls && lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0))
+		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm", is_foreign ? "--separator tab" : "--format ls");
 }
 
 /* A header may also follow a title, or come from a second file that was appended to the first. */
@@ -243,9 +258,6 @@ static bool looks_like_header(const struct collection_input *input, struct bytes
 
 	if (is_alone(input))
 		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
-	if (is_first && input->form == FORM_COLUMNS && is_text(input, PART_KEY) && is_text(input, PART_VALUE) &&
-		text_in_is_foreign(text_feed_text(input->text)) && is_column_name(key))
-		return true;
 	if (is_word(key, "value"))
 		return is_first || is_word(value, "key");
 	return (is_first && is_word(value, "key")) || ((is_first || is_word(key, "key")) && is_word(value, "value"));
@@ -504,6 +516,9 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
 	if (input->format.kind != INPUT_LS)
 		doubt(input, record, part);
+	if (input->form == FORM_COLUMNS && input->format.kind == INPUT_DETECT && !input->format.has_header && !is_alone(input) &&
+		has_only_texts(input) && !input->is_told[DOUBT_NAMES] && !input->is_told[DOUBT_FIRST_ROW])
+		doubt_first_row(input, buffer_bytes(&part[PART_KEY]), buffer_bytes(&part[PART_VALUE]));
 	return FEED_RECORD;
 }
 

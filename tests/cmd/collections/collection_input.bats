@@ -4,12 +4,13 @@ load ../helper
 load ../collections
 
 # same FILE...: each of them, loaded into the empty map m, makes it what `ls` and `wanted` say.
+# The load has the options in $options, and prints exactly $warning.
 same() {
 	local file
 	for file in "$@"; do
 		mosaik-map clear m
-		run -0 mosaik-map load m <"$file"
-		[ -z "$output" ] || { echo "$file: $output" && return 1; }
+		run -0 mosaik-map load m ${options:+"$options"} <"$file"
+		[ "$output" = "${warning:-}" ] || { echo "$file: $output" && return 1; }
 		mosaik-map ls m | diff wanted - || { echo "from $file" && return 1; }
 	done
 }
@@ -31,7 +32,10 @@ same() {
 	jq -s . lines.json >array.json
 	jq -cs . lines.json >array-in-a-line.json
 	sed 's/$/\r/' array.json | iconv -f UTF-8 -t UTF-16 >little.json
-	same clean mark crlf cr little big blank quotes columns ./*.json
+	same clean blank columns ./*.json
+	options=--separator=tab same mark crlf cr little big quotes
+	warning='mosaik-map: warning: the first row is loaded as an entry: use --header to skip it, or --separator tab to confirm' \
+		same mark crlf cr little big quotes
 	printf 'Key\tValue\na\tb\n' | mosaik-map load m 2>said
 	grep -q 'line 1 looks like a header' said
 	printf 'Report\t\n\t\na\tb\n' | mosaik-map load m 2>said
@@ -41,6 +45,18 @@ same() {
 	printf 'a\t"one\ntwo ""2"""\r\n' >wanted.txt
 	mosaik-map load m <wanted.txt
 	[ "$(mosaik-map get m a)" = $'one\ntwo "2"' ]
+}
+
+@test "load: a header of a tab-separated file is not loaded silently, whatever its names are" {
+	replicas map m a -- -T str:str
+	printf 'earth\t1\nmars\t2\n' >wanted
+	for header in 'body\tmoons\r' 'planet\tmoons' 'Planet\tMoons'; do
+		printf '%b\n' "$header" | cat - wanted >sheet
+		run -0 mosaik-map load m <sheet
+		[[ $output == *'the first row is loaded as an entry: use --header'* ]]
+		options=--header same sheet
+	done
+	same <(tac wanted)
 }
 
 @test "load: what is refused is named with line and cause, and shown without control characters" {

@@ -56,7 +56,7 @@ refuses() {
 	replicas map m a
 	{ printf 'bolt\tM8\r\npipe\t"12 inch\r\n' && seq -f $'part%g\tsome value\r' 200000; } >table
 	run -65 timeout "$(scaled 20)" mosaik-map load m <table
-	[[ ${lines[0]} = *"line 2: a quote opens a field and is never closed" ]]
+	[[ ${lines[0]} = *"the first row is loaded"* && ${lines[1]} = *"line 2: a quote opens a field and is never closed" ]]
 	refuses 'a,"12 inch\nb,"x"\n' 'the next quote, in a later line, does not end it'
 	run -0 mosaik-map load m < <(printf 'a\t"12 inch\r\nb\t6"\r\n')
 	[[ $output = *"line 1 has a quoted field with lines that look like rows"* ]]

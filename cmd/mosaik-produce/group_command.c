@@ -130,8 +130,10 @@ static void warn_deleted_counts(const struct group_request *request)
 	struct journal_survey stored;
 	struct ledger ledger;
 
-	if (journal_survey(request->settings->data, &request->label.journal, MSEC_NEVER, &stored) != 0)
+	if (journal_survey(request->settings->data, &request->label.journal, MSEC_NEVER, &stored) != 0) {
+		warn("cannot read the journal, so the unfinished records of the deleted consumer group are unknown");
 		return;
+	}
 	ledger_init(&ledger, 0, stored.next);
 	(void)ledger_decode(&ledger, buffer_bytes(&request->offsets));
 	const struct account *group = ledger_find_group(&ledger, &request->change.group);

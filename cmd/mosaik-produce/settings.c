@@ -178,6 +178,8 @@ void settings_read(struct produce_settings *settings)
 	/* What is kept is there for the first consumer, too. */
 	if (settings->min_consumers == MIN_CONSUMERS_UNSAID)
 		settings->min_consumers = settings_keep(settings) ? 0 : MIN_CONSUMERS_DEFAULT;
+	if (settings->min_consumers == 0 && !settings->replicated && !settings->collect && options_was_typed(&command, &settings->common, "wait"))
+		warn("-w has no effect, because this command waits for no first consumer; see --min-consumers and --linger");
 }
 
 static void check_inbox(const struct produce_settings *settings)

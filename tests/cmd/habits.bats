@@ -275,3 +275,10 @@ positions_work() { # REWIND_COMMAND...
 	run -0 mosaik-consume -e --arg s -- true
 	[ "$(grep -c 'carriage return' <<<"$output")" = 1 ]
 }
+
+@test "produce warns of a -w that has no effect" {
+	run mosaik-produce --data d -w 1m --linger 0 -m record s
+	[[ $output == *'-w has no effect'* ]]
+	run -69 mosaik-produce --data d -w 0.1 --min-consumers 1 -m record s
+	[[ $output != *'no effect'* ]]
+}

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/shared/session/awaited.h"
 #include "mesh/access/host_certificate.h"
 #include "core/base/memory.h"
 #include "client/survey/backlogs.h"
@@ -109,6 +110,7 @@ static void open_link(struct collector *collector, const struct streams_fact *fa
 	struct blob *claim = stamp_origin_new(&fact->peer, session_host_of(collector->session, &fact->peer));
 
 	collector->absent_at = MSEC_NEVER;
+	collector->missing_source = NULL;
 	if (collector->target && !fact->about.has_group && fact->about.end > 0) {
 		warn("this collector is new to stream '%s', and starts at its oldest record; "
 		     "records that an earlier collector has copied into '%s' are repeated",
@@ -189,7 +191,11 @@ void collector_turn(struct collector *collector, msec now, uint64_t synced)
 	if (!collector->consumer)
 		return;
 	if (now >= collector->absent_at) {
-		warn("--collect: no producer of stream '%s' has connected; waiting for one", collector->source);
+		char hint[AWAITED_HINT_SIZE];
+
+		awaited_hint(node_catalog(node_of(collector)), collector->source, hint);
+		warn("--collect: no producer of stream '%s' has connected; waiting for one%s", collector->source, hint);
+		collector->missing_source = collector->source;
 		collector->absent_at = MSEC_NEVER;
 	}
 	while (!collector->is_stopping && spool_has_room(collector->spool, false) &&

@@ -21,6 +21,7 @@ struct collector {
 	const char *source;        /* the collected stream */
 	const char *target;        /* the replicated stream, which outlives the spool; NULL: none, or the warning was printed */
 	msec absent_at;            /* when to warn that no producer has connected; MSEC_NEVER: not at all */
+	const char *missing_source; /* `source` from that warning until a producer connects; otherwise NULL */
 	bool has_warned_of_raw;
 	bool is_stopping;
 };

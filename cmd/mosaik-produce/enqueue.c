@@ -9,6 +9,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "cmd/mosaik-produce/inbox_report.h"
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "cmd/shared/lease/guardian.h"
@@ -198,6 +199,8 @@ int enqueue_run(const struct produce_settings *settings, const char *stream)
 	inbox_writer_close(enqueue.writer);
 	record_reader_free(enqueue.reader);
 	close(enqueue.signals);
+	if (status == 0)
+		inbox_report(settings, stream, enqueue.deadline - guardian_clock());
 	if (enqueue.died_of != 0)
 		runtime_die_of(enqueue.died_of);
 	return status;

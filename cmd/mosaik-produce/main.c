@@ -148,7 +148,12 @@ static bool pull_facts(struct produce *produce)
 
 static void report_spool(struct produce *produce, msec now, enum report_fate fate)
 {
-	spool_report_update(&produce->report, now, spool_report_plain_figures(&produce->publisher.spool, now), fate);
+	struct spool_figures figures = spool_report_plain_figures(&produce->publisher.spool, now);
+	struct long_records too_long = record_reader_long(produce->intake.reader);
+
+	figures.long_records = too_long.skipped + too_long.cut;
+	figures.missing_source = produce->hub.missing_source;
+	spool_report_update(&produce->report, now, figures, fate);
 }
 
 /* ---- leaving ---- */

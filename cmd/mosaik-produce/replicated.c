@@ -157,13 +157,15 @@ static void drop_rest(struct publication *self)
 static void report_spool(struct publication *self, msec now, enum report_fate fate)
 {
 	uint64_t first = forwarder_first_unconfirmed(&self->forwarder);
+	struct long_records too_long = record_reader_long(self->intake.reader);
 	char hint[REMOTE_HINT_SIZE];
 
 	spool_measure_space(&self->spool);
 	spool_report_update(&self->report, now,
 		(struct spool_figures){spool_written(&self->spool) - first,
 			self->spool.ops->measure(self->spool.journal, now, first),
-			forwarder_stall(&self->forwarder, now, !remote_unlisted(self->remote, hint))},
+			forwarder_stall(&self->forwarder, now, !remote_unlisted(self->remote, hint)),
+			too_long.skipped + too_long.cut + self->forwarder.skipped, self->collector.missing_source},
 		fate);
 }
 

@@ -9,6 +9,7 @@
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/session/session.h"
 #include "core/base/minmax.h"
+#include "disk/journal/inbox_census.h"
 #include "node/known_stores.h"
 
 #define LOST_FILE "lost-records"
@@ -66,6 +67,7 @@ static void load_lost(struct spool_report *report)
 
 	journal_label_read_numbers(&report->place, LOST_FILE, number, LOST_NUMBERS);
 	report->lost = report->stored_lost = number[0];
+	report->group_losses = journal_label_read_number(&report->place, SPOOL_GROUP_LOSSES);
 	report->files->gate->spool->counted = (struct counted_damage){{number[1], number[2]}, number[3], .awaited = number[3]};
 }
 
@@ -78,23 +80,39 @@ static void store_lost(struct spool_report *report, const struct counted_damage 
 		report->stored_lost = report->lost;
 }
 
-void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
+static void store_group_losses(struct spool_report *report, struct group_totals totals)
 {
-	const struct produce_settings *settings = files->settings;
+	uint64_t sum = totals.lost + totals.failed - u64_min(totals.blocked, totals.failed); /* blocked records stay */
+
+	if (sum != report->group_losses && journal_label_write_number(&report->place, SPOOL_GROUP_LOSSES, sum) == 0)
+		report->group_losses = sum;
+}
+
+static void init(struct spool_report *report, const struct produce_settings *settings, const char *stream)
+{
 	char host[ENTRY_HOST_MAX + 1], path[PATH_MAX], place[sizeof host + sizeof path];
 	const char *host_name = session_host_name(&settings->common, host);
 	const char *directory = !settings->data ? "(memory)" : realpath(settings->data, path) ? path : settings->data;
 
-	*report = (struct spool_report){.node = runtime_node(files->runtime),
-		.files = files,
-		.place = spool_label(settings, stream),
+	*report = (struct spool_report){.place = spool_label(settings, stream),
 		.name = settings->common.no_names ? "" : stream};
+	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
+	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
+	if (report->place.directory)
+		report->inbox.id = inbox_census_id(&report->place);
+}
+
+void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
+{
+	const struct produce_settings *settings = files->settings;
+
+	init(report, settings, stream);
+	report->node = runtime_node(files->runtime);
+	report->files = files;
 	struct id owner = id_derive(&report->place.stream, bytes_of(identity->byte, ID_SIZE));
 
 	if (settings->common.identity_path && !settings->replicated)
 		owner = add_origin(report, &owner);
-	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
-	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
 	if (report->place.directory)
 		load_lost(report);
 	report->spool = open_holder(&report->place, owner, "spool-epoch");
@@ -142,6 +160,17 @@ static struct report_backlog row_of(const struct spool_report *report, enum back
 		.members = 1,
 		.kind = kind,
 		.fate = fate};
+}
+
+struct report_backlog spool_report_inbox(struct spool_report *report, const struct produce_settings *settings,
+	const char *stream)
+{
+	init(report, settings, stream);
+	struct report_backlog row = row_of(report, BACKLOG_INBOX, FATE_LEFT);
+
+	row.group = report->inbox.id;
+	row.bytes = REPORT_UNKNOWN;
+	return row;
 }
 
 static void put(const struct spool_report *report, const struct own_holder *holder, struct report_backlog row, bool is_stored)
@@ -200,7 +229,7 @@ static bool update_counts(struct spool_report *report, msec now)
 
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now)
 {
-	struct spool_figures figures = {REPORT_UNKNOWN, {REPORT_UNKNOWN, now}, STALL_NONE};
+	struct spool_figures figures = {REPORT_UNKNOWN, {REPORT_UNKNOWN, now}, .stall = STALL_NONE};
 
 	if (spool->journal && spool->phase == SPOOL_DRAINING && spool->ops->state(spool->journal).is_importing) {
 		figures.records = spool->ops->enqueued(spool->journal);
@@ -216,21 +245,33 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 	if (!report->place.directory)
 		return;
 	struct report_backlog row = row_of(report, BACKLOG_SPOOL, fate);
-	const struct journal_spool *disk = report->files->gate->spool->journal;
+	struct spool *spool = report->files->gate->spool;
+	const struct journal_spool *disk = spool->journal;
 
+	if (!id_is_zero(&report->inbox.id))
+		put(report, &report->inbox, row_of(report, BACKLOG_INBOX, fate), true);
 	if (report->files->follower)
 		put_follower(report, fate);
 	row.offset = journal_synced(disk->journal);
 	row.records = figures.records;
 	row.stall = journal_lacks_files(disk->journal) ? STALL_DELETED : figures.stall;
+	if (row.stall == STALL_NONE && figures.missing_source && fate == FATE_PRESENT) {
+		row.stall = STALL_NO_SOURCE;
+		row.detail = name_or_empty(report, figures.missing_source);
+	}
 	if (figures.records == REPORT_UNKNOWN) {
 		row.bytes = REPORT_UNKNOWN;
 	} else if (figures.records > 0) {
 		row.bytes = figures.size.bytes;
 		row.oldest_age = msec_max(now - figures.size.written_at, 0);
 	}
+	spool->lost += figures.long_records - report->long_records;
+	report->long_records = figures.long_records;
 	bool is_stored = update_counts(report, now);
 
+	if (spool->producer)
+		row.groups = holders_group_totals(spool->producer, now);
+	store_group_losses(report, row.groups);
 	row.lost = report->lost;
 	put(report, &report->spool, row, is_stored);
 	report->due = now + (is_in_phase(report, HOLDER_STORING) && figures.stall == STALL_NONE ? STORING_POLL : UPDATE_EVERY);

@@ -5,6 +5,8 @@
 #include "cmd/mosaik-produce/file_input.h"
 #include "node/holders.h"
 
+#define SPOOL_GROUP_LOSSES "group-losses" /* see journal_label.h */
+
 struct own_holder {
 	struct id id;
 	const char *epoch_file;
@@ -15,7 +17,9 @@ struct spool_report {
 	struct node *node; /* NULL: it is not open */
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
-	struct own_holder spool, follower;
+	struct own_holder spool, follower, inbox;
+	uint64_t group_losses; /* as in SPOOL_GROUP_LOSSES */
+	uint64_t long_records; /* those of spool_figures that `lost` has counted */
 	uint64_t lost, stored_lost; /* spool.lost since the last dismissal, and its value in the file `lost-records` */
 	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */
 	const char *name; /* of the stream; "": it is hidden */
@@ -28,6 +32,8 @@ struct spool_figures {
 	uint64_t records; /* REPORT_UNKNOWN: its consumer groups count them, so the spool is listed only if it stalls */
 	struct backlog_size size;
 	enum backlog_stall stall;
+	uint64_t long_records; /* skipped or cut in this run, apart from the lines of followed files */
+	const char *missing_source; /* the collected stream, if it has had no producer; or NULL */
 };
 
 /*
@@ -35,6 +41,9 @@ struct spool_figures {
  * identity: an id that is stored with the spool.
  */
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity);
+/* For a process without a producer: returns the row of an empty inbox, whose texts are borrowed from *report and `stream`. */
+struct report_backlog spool_report_inbox(struct spool_report *report, const struct produce_settings *settings,
+	const char *stream);
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now); /* without --replicated */
 bool spool_report_is_due(const struct spool_report *report, msec now);
 /* fate: FATE_LEFT in the last call, which must precede file_input_close. */

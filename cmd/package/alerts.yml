@@ -50,6 +50,9 @@ groups:
   - alert: MosaikNoFile
     expr: mosaik_backlog_no_file == 1
     for: 10m
+  - alert: MosaikNoSource
+    expr: mosaik_backlog_no_source == 1
+    for: 10m
   - alert: MosaikJobsWaiting
     expr: max by (store) (mosaik_store_jobs_ready) > 0 and max by (store) (mosaik_store_jobs_running) == 0
     for: 10m

@@ -22,6 +22,11 @@ struct holder_table *node_holders(struct node *node)
 	return &node->holders;
 }
 
+bool node_has_reached_server(const struct node *node)
+{
+	return reports_have_reached_server(node->reports);
+}
+
 void holders_fini(struct holder_table *holders)
 {
 	id_table_free_all(&holders->table);
@@ -80,8 +85,9 @@ static const struct holder *least_important(const struct holder_table *holders)
 static bool is_change(const struct report_backlog *old, const struct report_backlog *new)
 {
 	return old->lost != new->lost || old->failed != new->failed || old->stall != new->stall || old->fate != new->fate ||
-		old->epoch != new->epoch || old->dismissed.lost != new->dismissed.lost ||
-		old->dismissed.failed != new->dismissed.failed || (new->fate == FATE_LEFT && old->version != new->version);
+		old->groups.lost != new->groups.lost || old->groups.failed != new->groups.failed || old->epoch != new->epoch ||
+		old->dismissed.lost != new->dismissed.lost || old->dismissed.failed != new->dismissed.failed ||
+		(new->fate == FATE_LEFT && old->version != new->version);
 }
 
 /* The figures may borrow their texts from the entry that they replace. */
@@ -219,6 +225,8 @@ void holders_dismiss(struct holder_table *holders, const struct report_dismissal
 	struct report_backlog figures = holder->figures;
 	bool is_own = holder->posted_at == HOLDER_OWN;
 
+	if (is_own && figures.kind == BACKLOG_INBOX && figures.records > 0)
+		return; /* a later count, or that of a producer, has arrived first */
 	if (dismissal->epoch == figures.epoch && (dismissal->lost > 0 || dismissal->failed > 0)) {
 		figures.dismissed = (struct holder_counts){dismissal->lost, dismissal->failed};
 		holder->phase = is_own ? HOLDER_DISMISSED : HOLDER_SETTLED;
@@ -276,15 +284,34 @@ void holders_dismiss_groups(struct producer *producer, msec now, struct holder_c
 	}
 }
 
+struct group_totals holders_group_totals(const struct producer *producer, msec now)
+{
+	struct group_totals totals = {0};
+
+	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
+		totals.lost += group.lost;
+		totals.failed += group.failed;
+		totals.blocked += group.blocked;
+	}
+	return totals;
+}
+
+void holders_adopt_totals(struct report_backlog *figures)
+{
+	figures->lost += figures->groups.lost;
+	figures->failed += figures->groups.failed;
+	figures->blocked += figures->groups.blocked;
+	figures->groups = (struct group_totals){0};
+}
+
 static void sum_groups(const struct producer *producer, msec now, struct report_backlog *figures)
 {
 	uint64_t enqueued = figures->records != REPORT_UNKNOWN ? figures->records : 0;
 
 	figures->records = enqueued;
+	figures->groups = holders_group_totals(producer, now);
+	holders_adopt_totals(figures);
 	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
-		figures->failed += group.failed;
-		figures->lost += group.lost;
-		figures->blocked += group.blocked;
 		if (group.is_archive)
 			continue;
 		figures->records = u64_max(figures->records, enqueued + group.records);

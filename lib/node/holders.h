@@ -1,5 +1,5 @@
 /*
- * holders.h - the backlogs that are no consumer groups: spools, and followers of files.
+ * holders.h - the backlogs that are no consumer groups: spools, their inboxes, and followers of files.
  *
  * A node posts its own holders to one server (report_post.c), which copies them to the others (report_share.c). Servers report
  * them also after the node has stopped. Copies may arrive in any order, and any number of times:
@@ -7,6 +7,7 @@
  * - The owner gives each update a higher `version`, and the highest one counts.
  * - The owner starts a new `epoch` whenever it lowers its counts. A dismissal is a total within one epoch, so it is idempotent.
  * - A spool's `offset` is the end of its synced records. If it falls, the server adds a holder with STALL_ROLLED_BACK.
+ * - While no producer runs, --enqueue posts the inbox. The next producer posts it as empty, and counts its records itself.
  *
  * The stored form is the time of writing in msec since 1970 (8 bytes, big-endian), followed by a POST message.
  */
@@ -66,6 +67,9 @@ struct holder_ending {
 	enum { HOLDER_STOPPED, HOLDER_ERROR, HOLDER_IO_ERROR } cause;
 };
 
+struct group_totals holders_group_totals(const struct producer *producer, msec now);
+/* Adds `groups` to the holder's own counts, for a producer whose groups no longer report. */
+void holders_adopt_totals(struct report_backlog *figures);
 /* Completes the last figures of a spool, with the lag of its slowest group. Returns whether they must be posted. */
 bool holders_conclude(const struct holder_ending *ending, msec now, struct report_backlog *figures);
 /* Subtracts counts that holders_conclude has summed. */
@@ -82,6 +86,7 @@ const struct card *holders_choose_server(const struct catalog *catalog, const st
 	const struct id_table *excluded);
 /* Returns false while the node's last change has not reached a server, and a server may still accept it. */
 bool node_has_posted(const struct node *node);
+bool node_has_reached_server(const struct node *node); /* a server has confirmed a post */
 /* Appends the stored form of the own holders and a goodbye, if a server has seen them run and none has seen them stop. */
 void node_encode_farewell(const struct node *node, msec now, msec wall, struct buffer *out);
 MUST_CHECK enum error node_accept_farewell(struct node *node, msec now, msec wall, struct bytes stored); /* ERROR_MALFORMED */

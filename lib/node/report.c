@@ -101,6 +101,11 @@ bool reports_have_posted(const struct reports *reports)
 	return poster_is_done(&reports->poster) && sharer_is_done(&reports->sharer);
 }
 
+bool reports_have_reached_server(const struct reports *reports)
+{
+	return reports->poster.confirmed > 0;
+}
+
 bool reports_have_lost_server(const struct reports *reports)
 {
 	return reports->poster.confirmed > 0 && reports->poster.confirmed != node_holders(reports->node)->changes;

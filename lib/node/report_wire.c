@@ -12,7 +12,7 @@
 #include "core/wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
-#define LAYOUT_MAX 24 /* fields that this version knows, without the kind */
+#define LAYOUT_MAX 27 /* fields that this version knows, without the kind */
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -102,7 +102,8 @@ static const struct report_field {
 	[REPORT_KNOWN_STORE] = {FIELD(known.group), FIELD(known.listed), FIELD(known.age)},
 	[REPORT_HOLDER] = {BACKLOG_FIELDS, FIELD(backlog.kind), FIELD(backlog.fate), FIELD(backlog.age),
 		FIELD_AS(AS_OPTIONAL_TEXT, backlog.name), FIELD_AS(AS_OPTIONAL_TEXT, backlog.detail), FIELD(backlog.version),
-		FIELD(backlog.epoch), FIELD(backlog.dismissed.lost), FIELD(backlog.dismissed.failed), FIELD(backlog.is_copy)},
+		FIELD(backlog.epoch), FIELD(backlog.dismissed.lost), FIELD(backlog.dismissed.failed), FIELD(backlog.is_copy),
+		FIELD(backlog.groups.lost), FIELD(backlog.groups.failed), FIELD(backlog.groups.blocked)},
 	[REPORT_RECEIPT] = {FIELD(receipt.refused_backlogs), FIELD(receipt.refused_absences), FIELD(receipt.retried),
 		FIELD(receipt.is_stored)},
 	[REPORT_ABSENT] = {FIELD(absent.id), FIELD(absent.kind), FIELD(absent.name), FIELD_AS(AS_OPTIONAL_TEXT, absent.host),
@@ -115,7 +116,7 @@ _Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
 
 /* Older versions omit this many fields at the end of a layout. */
 static const uint8_t optional_fields[REPORT_KINDS] = {
-	[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1, [REPORT_ABSENT] = 1};
+	[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1, [REPORT_HOLDER] = 3, [REPORT_ABSENT] = 1};
 /* Version 0.4 omits this many, which follow the optional ones. They too are all present or all absent. */
 static const uint8_t newer_fields[REPORT_KINDS] = {
 	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3};

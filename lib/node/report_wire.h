@@ -29,7 +29,7 @@
  *      GATE        [20, group, state]                                        of the preceding GROUP; see enum gate_state
  *      STORING     [21, group]                                               its disk lacks entries that it has applied
  *      HOLDER      [22, the fields of BACKLOG, kind, fate, age, name or null, detail or null, version, epoch, dismissed lost,
- *                  dismissed failed, is copy]                                a spool or a follower of files; see holders.h
+ *                  dismissed failed, is copy, lost, failed and blocked of its groups]                 see holders.h
  *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age, cause if any]   see known_stores.h
  *      RECEIPT     [24, refused backlogs, refused absences, retried, is stored]   of the DISMISS messages on this link
  *      REPLICA     [25, group, run, phase, history, sole since, first, reached]   only in a POST; see own_replicas.h
@@ -62,7 +62,7 @@ enum fault_code {
 	FAULT_DISK, /* a write waits for space, or does not finish */
 };
 
-enum backlog_kind { BACKLOG_GROUP, BACKLOG_SPOOL, BACKLOG_FILE, BACKLOG_QUEUE, BACKLOG_KINDS };
+enum backlog_kind { BACKLOG_GROUP, BACKLOG_SPOOL, BACKLOG_FILE, BACKLOG_QUEUE, BACKLOG_INBOX, BACKLOG_KINDS };
 
 /* Why the records of a backlog do not move. */
 enum backlog_stall {
@@ -82,6 +82,7 @@ enum backlog_stall {
 	STALL_ROLLED_BACK, /* see holders.h */
 	STALL_DAMAGED, /* see group_backlog.damaged */
 	STALL_NOT_IMPORTED, /* the records are in the inbox of a producer whose input has ended */
+	STALL_NO_SOURCE, /* no producer of the collected stream has connected */
 	STALL_KINDS
 };
 
@@ -208,6 +209,10 @@ struct holder_counts {
 	uint64_t lost, failed;
 };
 
+struct group_totals {
+	uint64_t lost, failed, blocked;
+};
+
 struct report_backlog {
 	struct id stream, group;
 	struct bytes label; /* may be empty */
@@ -225,6 +230,7 @@ struct report_backlog {
 	uint64_t version, epoch; /* see holders.h */
 	struct holder_counts dismissed; /* `lost` and `failed` still include these */
 	bool is_copy; /* another server exports its metrics */
+	struct group_totals groups; /* of a running plain producer, whose groups also report them */
 };
 
 struct report_member {

@@ -37,6 +37,7 @@ unread_series() {
 	fires '' "$online" 'up{job="mosaik"}=1+0x30' mosaik_store_voters{,_up}=3+0x30 mosaik_store_disk_free_bytes=2e9+0x30 \
 		mosaik_{troubles,store_disk_fault,store_jobs_failed,backlog_failed_records}=0+0x30
 	fires NoFile mosaik_backlog_no_file=1+0x30
+	fires NoSource mosaik_backlog_no_source=1+0x30
 	fires NodeDown 'up{job="mosaik"}=0+0x30'
 	fires VoterDown "$online" mosaik_store_voters=3+0x30 mosaik_store_voters_up=2+0x30
 	fires 'StoreOffline NoQuorum VoterDown' "${online/=1/=0}" mosaik_store_voters=3+0x30 mosaik_store_voters_up=1+0x30

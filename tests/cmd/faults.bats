@@ -55,6 +55,9 @@ cells() {
 		unread|no-consumer: pqueue 'pqueue' has 1 job|store_jobs_ready.* 1|JobsWaiting
 		name|stalled: the spool .* of stream 'straem' finds no replicated stream|backlog_stalled.stream="straem".* 1|Stalled
 		name|no-file: the follower .* of stream 'stream' .*/ap.log|backlog_no_file.stream="stream".*"file". 1|NoFile
+		name|no-producer: the inbox .* of stream 'jbos' .* 3 records|backlog_records.stream="jbos".*"inbox". 3|BacklogOld
+		name|no-source: the spool .*/collector .* collected stream sool|backlog_no_source.stream="copy".* 1|NoSource
+		name|no-source: the spool .*/mirror .* collected stream sool|backlog_no_source.stream="stream".* 1|NoSource
 		name|no-consumer: stream 'spol' has no consumer|backlog_records.stream="spol".* 1|BacklogOld
 	END
 }
@@ -89,6 +92,8 @@ is_healthy() {
 	mosaik-status "$@" >status.err && [ "$(mosaik-status -j | jq '[.notes[] | select(.note != "no-lock-server")] == []')" = true ]
 }
 has_row() { mosaik-status -j | jq "any(.backlogs[]; $1)" | grep -x true; }
+# A report that a busy machine has delayed is repeated by the next command.
+is_enqueued() { enqueue "$1" "$2" </dev/null && has_row ".kind == \"inbox\" and .stream == \"$2\" and .lag == $3"; }
 
 write() { # KIND: with launch=background, it does not wait
 	case $1 in
@@ -431,6 +436,10 @@ check() {
 	producer follower --replicated --file "$PWD/ap.log" stream
 	producer plain --follow spol
 	echo record | enqueue plain spol
+	producer collector --collect sool copy
+	producer mirror --replicated --collect sool stream
+	seq 3 | enqueue plain jbos
+	eventually is_enqueued plain jbos 3
 	for name in strem pqueue; do background mosaik-consume $name 2>"$name.err"; done
 	background mosaik-pqueue len pqeue -w 1h -W 1h 2>client.err
 	remedy() {
@@ -446,6 +455,9 @@ check() {
 		mosaik-node dismiss straem
 		cp app.log ap.log
 		mosaik-consume -c 1 spol
+		grep "no producer of stream 'sool'.*did you mean 'spol'" collector.err
+		producer source --follow sool
+		mosaik-node dismiss jbos
 	}
 	check name remedy
 }
@@ -745,6 +757,71 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually has_row '.lost == 4'
 	mosaik-node dismiss spool
 	eventually mosaik-status
+}
+
+@test "enqueued records are listed once: in the inbox until a producer of either kind starts, even in another directory" {
+	daemon hub
+	eventually is_healthy
+	for mode in --follow --replicated; do
+		for _ in 1 2; do seq 5 | enqueue before "s$mode"; done
+		eventually is_enqueued before "s$mode" 10
+		mv before "${mode#--}"
+		producer "${mode#--}" --follow "$mode" "s$mode"
+		seq 5 | enqueue "${mode#--}" "s$mode"
+		lags() { mosaik-status -j | jq -c "[.backlogs[] | select(.stream == \"s$mode\").lag]" | grep -Fx "$1"; }
+		eventually lags '[15]'
+	done
+}
+
+@test "an inbox that is deleted before its producer starts was replaced" {
+	export MOSAIK_NAME=hub
+	daemon hub
+	eventually is_healthy
+	seq 5 | enqueue plain spool
+	eventually is_enqueued plain spool 5
+	rm -r plain
+	producer plain --follow spool
+	eventually reports "^replaced: the inbox .* of stream 'spool' .* with 5 records waiting"
+	mosaik-node dismiss spool
+	eventually is_healthy
+}
+
+@test "records are enqueued with a warning if no daemon takes their report" {
+	run -0 mosaik-produce -p "$(free_address)" --data plain --enqueue -m record spool
+	[[ $output == *"'mosaik status' may omit its 1 enqueued"* ]]
+	producer plain --follow spool
+	[ "$(mosaik-consume -c 1 spool)" = record ]
+}
+
+@test "the counts of a producer's groups survive its crash, and the loss of their offsets" {
+	daemon hub
+	eventually is_healthy
+	producer plain --retry 1 --follow spool
+	echo bad | enqueue plain spool
+	run mosaik-consume --as g -c 1 spool -- false
+	eventually compgen -G 'plain/*/group-losses'
+	# The stored figures end with the lost, failed and blocked records of the groups.
+	eventually eval 'tail -c 3 hub/known-stores.spools | od -An -tu1 | grep -E "0 +1 +0"'
+	kill -KILL "$pid_plain"
+	status_of "$pid_plain"
+	eventually reports "^failed: the spool .* of stream 'spool' has 1 failed record"
+	rm plain/*/places
+	producer plain --follow spool
+	eventually reports "^lost: the spool .* of stream 'spool' has lost 1 record"
+	reports "^fault: .*stream 'spool' has lost its consumer groups"
+	mosaik-node dismiss spool
+	stop "$pid_plain"
+	producer plain --follow spool
+	eventually mosaik-status
+}
+
+@test "over-long records of standard input count as lost in both kinds of spool" {
+	printf '%2000s\n' one two >input
+	daemon hub
+	for mode in --follow --replicated; do
+		ready mosaik-produce --data d --max-record 1K --on-long skip --follow "$mode" "s$mode" <input 2>>producer.err
+		eventually reports "^lost: the spool .* 's$mode' has lost 2 records"
+	done
 }
 
 @test "records that are enqueued after the input has ended are reported" {

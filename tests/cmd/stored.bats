@@ -258,3 +258,15 @@ groups_resume() {
 	kill "$pid" && status_of "$pid"
 	reports '^lost: the spool .* has lost 3 records'
 }
+
+@test "the id of an inbox, and the counts of a killed producer's groups" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/enqueued-1.tar.gz" --no-same-owner
+	ready mosaik-bootstrap --data daemon >/dev/null 2>daemon.err
+	reports() { mosaik-status | tee status.err | grep "$1"; }
+	eventually reports '^note: no-producer: the inbox .* with 3 records waiting'
+	eventually reports '^failed: the spool .* has 1 failed record'
+	rm spool/*/places
+	ready mosaik-produce --data spool --follow lines </dev/null 2>producer.err
+	eventually reports '^lost: the spool .* has lost 1 record'
+	run -1 reports 'the inbox'
+}

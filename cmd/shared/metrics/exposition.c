@@ -122,15 +122,18 @@ static const struct backlog_metric {
 	{"mosaik_backlog_archive", "1 if the stream is retained and has no consumer group."},
 	{"mosaik_backlog_blocked_keys", "Keys of an ordered group that a failed record blocks."},
 	{"mosaik_backlog_no_file", "1 if a pattern of a follower matches no file."},
+	{"mosaik_backlog_no_source", "1 if a collector has found no producer."},
 };
 
 /* n: an index into backlog_metrics. */
 static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 {
 	bool lacks_file = row->fate == FATE_PRESENT && row->stall == STALL_NO_FILE;
-	bool is_stalled = row->fate == FATE_VANISHED || row->fate == FATE_REPLACED || (backlogs_is_stalled(row) && !lacks_file);
+	bool lacks_source = row->fate == FATE_PRESENT && row->stall == STALL_NO_SOURCE;
+	bool is_stalled = row->fate == FATE_VANISHED || row->fate == FATE_REPLACED ||
+		(backlogs_is_stalled(row) && !lacks_file && !lacks_source);
 	const uint64_t values[] = {row->records, row->bytes, backlogs_oldest_seconds(row), row->in_flight, row->failed,
-		row->lost, is_stalled, row->members, row->is_archive, row->blocked, lacks_file};
+		row->lost, is_stalled, row->members, row->is_archive, row->blocked, lacks_file, lacks_source};
 
 	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");

@@ -103,6 +103,10 @@ struct backlog_row *backlogs_append(struct backlogs *backlogs, const struct back
 
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item)
 {
+	struct report_backlog counts = *item;
+
+	if (item->fate == FATE_VANISHED)
+		holders_adopt_totals(&counts);
 	struct backlog_row row = {.stream = item->stream,
 		.group = item->group,
 		.producer = *producer,
@@ -111,11 +115,11 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.records = item->records,
 		.bytes = item->bytes,
 		.in_flight = item->in_flight,
-		.failed = holders_remaining(item).failed,
+		.failed = holders_remaining(&counts).failed,
 		.is_archive = item->is_archive,
 		.oldest_age = item->oldest_age,
-		.lost = holders_remaining(item).lost,
-		.blocked = item->blocked,
+		.lost = holders_remaining(&counts).lost,
+		.blocked = counts.blocked,
 		.kind = item->kind < BACKLOG_KINDS ? (enum backlog_kind)item->kind : BACKLOG_SPOOL,
 		.stall = item->stall < STALL_KINDS ? (enum backlog_stall)item->stall : STALL_OTHER,
 		.fate = item->fate <= FATE_DISMISSED ? (enum report_fate)item->fate : FATE_VANISHED,
@@ -162,17 +166,24 @@ bool backlogs_is_finished(const struct backlog_row *row)
 	if (row->fate == FATE_DISMISSED || !is_empty || backlogs_is_stalled(row))
 		return row->fate == FATE_DISMISSED;
 	/* A plain producer's consumer groups count its records, and its absence is reported as that of a node. */
-	if (row->kind == BACKLOG_SPOOL && row->records == REPORT_UNKNOWN)
+	if (row->kind == BACKLOG_INBOX || (row->kind == BACKLOG_SPOOL && row->records == REPORT_UNKNOWN))
 		return true;
 	return row->fate == (row->kind == BACKLOG_FILE ? FATE_VANISHED : FATE_LEFT); /* a vanished follower has a spool */
+}
+
+static bool is_later(const struct backlog_row *other, const struct backlog_row *row)
+{
+	/* A producer posts its last figures just after it has released the inbox. */
+	if (row->kind == BACKLOG_INBOX && other->kind == BACKLOG_SPOOL)
+		return other->version > row->version + HOLDER_POST_EVERY;
+	return other->kind == row->kind && other->version > row->version;
 }
 
 /* Whether another holder of the stream has used the same host and directory since. */
 static bool has_successor(const struct backlog_row *row, const struct backlog_row *rows, size_t count)
 {
 	for (const struct backlog_row *other = rows; row->label[0] && other < rows + count; other++)
-		if (other->kind == row->kind && other->version > row->version && id_equal(&other->stream, &row->stream) &&
-			strcmp(other->label, row->label) == 0)
+		if (is_later(other, row) && id_equal(&other->stream, &row->stream) && strcmp(other->label, row->label) == 0)
 			return true;
 	return false;
 }
@@ -239,8 +250,11 @@ uint64_t backlogs_oldest_seconds(const struct backlog_row *row)
 
 const char *backlogs_kind_word(enum backlog_kind kind)
 {
-	static const char *const words[BACKLOG_KINDS] =
-		{[BACKLOG_GROUP] = "group", [BACKLOG_SPOOL] = "spool", [BACKLOG_FILE] = "file", [BACKLOG_QUEUE] = "queue"};
+	static const char *const words[BACKLOG_KINDS] = {[BACKLOG_GROUP] = "group",
+		[BACKLOG_SPOOL] = "spool",
+		[BACKLOG_FILE] = "file",
+		[BACKLOG_QUEUE] = "queue",
+		[BACKLOG_INBOX] = "inbox"};
 
 	return words[kind];
 }

@@ -46,6 +46,8 @@ static const struct problem_kind ended = {"stalled", OVERVIEW_DEGRADED,
 	"remove the cause and start it again, or " NODE_DISMISS};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY,
 	"start it again, or if it is not needed, " NODE_DISMISS};
+static const struct problem_kind no_producer = {"no-producer", OVERVIEW_HEALTHY,
+	"start its producer with that directory, or if the records are not needed, " ROW_DISMISS};
 
 static const struct {
 	struct problem_kind kind;
@@ -63,6 +65,8 @@ static const struct {
 	[STALL_SPOOL_FULL] = {{"disk-full", OVERVIEW_DEGRADED, "free some space on that host"},
 		"has a full disk, so its input waits"},
 	[STALL_NO_FILE] = {{"no-file", OVERVIEW_HEALTHY, "check the pattern of --file"}, "finds no file that matches "},
+	[STALL_NO_SOURCE] = {{"no-source", OVERVIEW_HEALTHY, "start one, or check the name in --collect"},
+		"finds no producer of the collected stream "},
 	[STALL_UNREADABLE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "cannot read "},
 	[STALL_ENDED] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"},
 		"has no publisher, because that has ended with an error"},
@@ -171,8 +175,8 @@ static const char *subject_of(const struct backlog_row *row, char out[SUBJECT_SI
 	else if (row->kind == BACKLOG_GROUP)
 		snprintf(out, SUBJECT_SIZE, "consumer group '%s' of stream '%s'", label, stream);
 	else
-		snprintf(out, SUBJECT_SIZE, "the %s %s of stream '%s'", row->kind == BACKLOG_FILE ? "follower" : "spool", label,
-			stream);
+		snprintf(out, SUBJECT_SIZE, "the %s %s of stream '%s'",
+			row->kind == BACKLOG_FILE ? "follower" : backlogs_kind_word(row->kind), label, stream);
 	return out;
 }
 
@@ -232,6 +236,8 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 				? &stalls[row->stall].kind
 				: &ended,
 			"%s %s%s%s", subject, stalls[row->stall].text, row->detail, waiting);
+	else if (row->kind == BACKLOG_INBOX)
+		overview_add_problem(overview, &no_producer, "%s has no producer%s", subject, waiting);
 	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))
 		overview_add_problem(overview, &stopped, "%s%s was stopped%s",
 			row->kind == BACKLOG_FILE ? "" : "the publisher of ", subject, waiting);

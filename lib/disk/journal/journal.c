@@ -205,7 +205,7 @@ static int load_positions(struct journal *journal)
 }
 
 /* Reads the offsets file and the segments, and removes the clean-shutdown file. */
-static int load(struct journal *journal, bool *was_clean)
+static int load(struct journal *journal, struct journal_found *found)
 {
 	struct journal_offsets *state = &journal->state;
 	int offsets_error = journal_offsets_read(journal->directory, &journal->options.stream, state);
@@ -223,7 +223,8 @@ static int load(struct journal *journal, bool *was_clean)
 	is_new = offsets_error == ENOENT && state->next == 0;
 	if (offsets_error != 0)
 		state->retention = (struct journal_retention){is_new ? 0 : UINT64_MAX, MSEC_NEVER};
-	if (offsets_error != 0 && !is_new)
+	found->has_lost_offsets = offsets_error != 0 && !is_new;
+	if (found->has_lost_offsets)
 		journal_notify(journal, (struct journal_event){.kind = JOURNAL_OFFSETS_LOST});
 	if (journal->options.replaces_retention)
 		state->retention = journal->options.retention;
@@ -232,7 +233,7 @@ static int load(struct journal *journal, bool *was_clean)
 	if ((!had_file && errno != ENOENT) || fsync(journal->directory) != 0)
 		return errno;
 	/* Records after the recorded end mean that the offsets file and `clean` were restored from an older copy. */
-	*was_clean = is_new || (had_file && offsets_error == 0 && recorded == state->next);
+	found->was_clean = is_new || (had_file && offsets_error == 0 && recorded == state->next);
 	return 0;
 }
 
@@ -258,7 +259,7 @@ static int begin_run(struct journal *journal)
 enum store_trouble journal_open(const struct journal_options *options, struct journal **out, struct journal_found *found)
 {
 	struct journal *journal = memory_new(sizeof *journal);
-	bool was_clean = false;
+	struct journal_found loaded = {0};
 	int error;
 
 	journal->options = *options;
@@ -270,7 +271,7 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 	needs_threads();
 	error = open_directory(journal);
 	if (error == 0)
-		error = load(journal, &was_clean);
+		error = load(journal, &loaded);
 	if (error == 0)
 		error = begin_run(journal);
 	if (error != 0) {
@@ -288,7 +289,8 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 		.run = journal->state.run,
 		.runs = journal->state.runs,
 		.offsets = buffer_bytes(&journal->state.offsets),
-		.was_clean = was_clean,
+		.was_clean = loaded.was_clean,
+		.has_lost_offsets = loaded.has_lost_offsets,
 		.retention = journal->state.retention};
 	*out = journal;
 	return STORE_NO_TROUBLE;

@@ -57,6 +57,7 @@ struct journal_found {
 	struct bytes offsets;                 /* as given to journal_put_offsets; empty: none */
 	bool was_clean;                       /* the journal is new, or the last journal_close stored everything */
 	struct journal_retention retention;   /* the one that applies now */
+	bool has_lost_offsets; /* see JOURNAL_OFFSETS_LOST */
 };
 
 /* Blocks. Succeeds on a full disk if the directory exists. Sets errno on failure; EINVAL: a file belongs to another stream. */

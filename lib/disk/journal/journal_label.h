@@ -3,8 +3,10 @@
  * The spool of a replicated stream also has DIR/ID/first-run: the number of that stream's oldest run (8 bytes, big-endian).
  * DIR/ID/gaps has, in the same form, the number of gaps in followed files that were not dismissed.
  * `spool-epoch` and `gaps-epoch` count the dismissals (node/holders.h), and `created` has the spool's first start with -i.
- * `lost-records` counts the damaged records that no consumer group counts, until they are dismissed.
+ * `lost-records` counts the lost records that no consumer group counts, until they are dismissed.
  * Its further three numbers are the `span` and `records` of spool.counted (client/publish/spool.h).
+ * `group-losses` has the sum of the groups' lost and failed records, in case their offsets are lost.
+ * `enqueued` identifies the inbox in reports; see inbox_census.h.
  * `follower` identifies the follower of files in reports. It is written after the first positions.
  *
  * All functions block. Most ignore errors, because a missing label only disables a check.

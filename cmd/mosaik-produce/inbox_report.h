@@ -1,0 +1,10 @@
+/* inbox_report.h - posts the figures of an inbox to a daemon while no producer does, so that `status` lists its records. */
+#ifndef PRODUCE_INBOX_REPORT_H
+#define PRODUCE_INBOX_REPORT_H
+
+#include "cmd/mosaik-produce/settings.h"
+
+/* Blocks for about `limit` msec or one second, whichever is less. A failure causes at most a warning. */
+void inbox_report(const struct produce_settings *settings, const char *stream, msec limit);
+
+#endif

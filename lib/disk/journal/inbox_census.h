@@ -1,0 +1,24 @@
+/*
+ * inbox_census.h - counts the records of an inbox that no producer serves, for a report to a daemon (node/holders.h).
+ *
+ * The label `enqueued` has a random number, from which the holder's id derives. The label `enqueued-pause` has the start and the
+ * end of the period without reports, in msec since 1970. All functions block.
+ */
+#ifndef JOURNAL_INBOX_CENSUS_H
+#define JOURNAL_INBOX_CENSUS_H
+
+#include "core/base/time.h"
+#include "disk/journal/journal_label.h"
+
+struct inbox_census {
+	uint64_t records;
+	msec oldest_age;
+	msec taken_at; /* msec since 1970; earlier than the start of the next producer */
+};
+
+/* Returns false if a producer runs, reports are paused, or the inbox is empty or unreadable. Otherwise the inbox has an id. */
+bool inbox_census_take(const struct journal_label *label, struct inbox_census *out);
+struct id inbox_census_id(const struct journal_label *label); /* zero: no census was taken */
+void inbox_census_pause(const struct journal_label *label, msec duration);
+
+#endif

@@ -118,15 +118,34 @@ static void finish_all(struct account *account)
 		account_finish(account, open_record_of(node));
 }
 
-static void add_done_from(const struct account *account, uint64_t from, struct ranges *set)
+/* Open records are usually consecutive, so the walk ends as soon as the rest are. Periodic passes over millions of them would
+ * leave no time for their delivery. */
+static void add_open(const struct account *account, struct ranges *set)
 {
-	struct ranges done = {.range = NULL};
-	uint64_t first = account->first;
+	size_t left = account->open_count;
 
 	LIST_EACH (node, &account->open) {
-		ranges_add(&done, first, open_record_of(node)->offset);
-		first = open_record_of(node)->offset + 1;
+		uint64_t offset = open_record_of(node)->offset, end = open_record_of(account->open.prev)->offset + 1;
+
+		if (end - offset == left--) {
+			ranges_add(set, offset, end);
+			return;
+		}
+		ranges_add(set, offset, offset + 1);
 	}
+}
+
+static void add_done_from(const struct account *account, uint64_t from, struct ranges *set)
+{
+	struct ranges done = {.range = NULL}, open = {.range = NULL};
+	uint64_t first = account->first;
+
+	add_open(account, &open);
+	for (size_t i = 0; i < open.count; i++) {
+		ranges_add(&done, first, open.range[i].first);
+		first = open.range[i].end;
+	}
+	ranges_fini(&open);
 	ranges_add(&done, first, account->cursor);
 	ranges_remove(&done, 0, from);
 	ranges_unite(set, &done);
@@ -321,8 +340,7 @@ static void add_backlog(const struct account *group, uint64_t next, struct range
 {
 	struct ranges backlog = {.range = NULL};
 
-	LIST_EACH (node, &group->open)
-		ranges_add(&backlog, open_record_of(node)->offset, open_record_of(node)->offset + 1);
+	add_open(group, &backlog);
 	ranges_add(&backlog, group->cursor, next);
 	ranges_unite(set, &backlog);
 	ranges_fini(&backlog);

@@ -20,7 +20,7 @@
 
 /* In bytes. */
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
-#define BLOCK_MIN ((size_t)32 << 10)
+#define HEADER_SIZE 16 /* between two blocks */
 #define STEP_SIZE ((size_t)32 << 20)
 
 /* 64 KiB blobs come and go at a high rate. By default, glibc would return their pages and fault them in again. */
@@ -66,36 +66,45 @@ void allocator_trim_begin(struct allocator_trim *trim)
 	if (trim->is_running)
 		return;
 #ifdef __GLIBC__
-	*trim = (struct allocator_trim){.is_running = true, .block_size = resident_size() > STEP_SIZE ? BLOCK_MAX : 0};
+	*trim = (struct allocator_trim){.is_running = true};
+	if (resident_size() > STEP_SIZE) {
+		trim->block_size = BLOCK_MAX;
+		trim->heap_end = sbrk(0);
+	}
 #endif
 }
 
-/* Allocates a block and releases its pages. Returns false if the heap has no more free blocks of that size. */
-static bool release_block(struct allocator_trim *trim)
+/*
+ * Allocates a block and releases its pages, or lowers the block size if the heap has no such free area. The size falls by
+ * single pages, so that one block covers nearly all of an area. Returns the bytes that it has allocated.
+ */
+static size_t release_block(struct allocator_trim *trim)
 {
 	extern char end; /* of the program's data, which the heap follows; see end(3) */
 	const size_t page = (size_t)sysconf(_SC_PAGESIZE), size = trim->block_size;
-	const void *heap_end = sbrk(0);
-	char *block = size >= 4 * page ? malloc(size) : NULL, *pages;
+	char *block = malloc(size);
+	const uintptr_t at = (uintptr_t)block;
 
-	if (!block)
-		return false;
-	pages = block + page - (uintptr_t)block % page;
-	(void)madvise(pages, size - page, MADV_DONTNEED);
+	if (!block || at < (uintptr_t)&end || at + size > (uintptr_t)trim->heap_end) {
+		free(block);
+		trim->block_size -= page;
+		return 0;
+	}
+	if (size > page)
+		(void)madvise(block + page - at % page, size - page, MADV_DONTNEED);
+	if (at - (uintptr_t)trim->blocks <= size + HEADER_SIZE)
+		trim->block_size = BLOCK_MAX; /* it adjoins the previous block, so a larger area was freed meanwhile */
 	*(void **)block = (void *)trim->blocks;
 	trim->blocks = (void **)block;
-	return (uintptr_t)block > (uintptr_t)&end && (uintptr_t)block + size <= (uintptr_t)heap_end;
+	return size;
 }
 
 static void release_blocks(struct allocator_trim *trim)
 {
 	const msec until = allocator_cpu_time() + STEP_TIME;
 
-	for (size_t size = 0; trim->block_size >= BLOCK_MIN && size < STEP_SIZE && allocator_cpu_time() < until;) {
-		size += trim->block_size;
-		if (!release_block(trim))
-			trim->block_size /= 2;
-	}
+	for (size_t size = 0; trim->block_size > 0 && size < STEP_SIZE && allocator_cpu_time() < until;)
+		size += release_block(trim);
 }
 
 static void free_blocks(struct allocator_trim *trim, size_t most)
@@ -116,15 +125,32 @@ static void sort_free_blocks(void)
 	free(block);
 }
 
+/* Without a threshold, freeing a large block makes glibc return the free end of the heap, and visit no other area. */
+static void shrink_heap(const struct allocator_trim *trim)
+{
+#ifdef __GLIBC__
+	if (!trim->heap_end) {
+		malloc_trim(0);
+		return;
+	}
+	mallopt(M_TRIM_THRESHOLD, 0);
+	sort_free_blocks();
+	disable_automatic_trims();
+#else
+	(void)trim;
+#endif
+}
+
 /*
- * malloc_trim takes about 0.3 s for each resident GiB, and holds the allocator's lock, so another thread would not help. The
- * free areas are therefore released first, from large to small. They stay allocated until the end, so each is visited once.
+ * malloc_trim makes a system call for each free area, and holds the allocator's lock, so another thread would not help. In a
+ * large heap, the areas are therefore released here, from large to small. They stay allocated until the end, so each is visited
+ * once.
  */
 bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *load)
 {
 	if (!trim->is_running)
 		return false;
-	if (trim->block_size >= BLOCK_MIN) {
+	if (trim->block_size > 0) {
 		release_blocks(trim);
 		return true;
 	}
@@ -134,9 +160,7 @@ bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *loa
 		return true;
 	}
 	trim->is_running = false;
-#ifdef __GLIBC__
-	malloc_trim(0);
-#endif
+	shrink_heap(trim);
 	load->trimmed = allocator_cpu_time();
 	return false;
 }

@@ -27,6 +27,7 @@ bool allocator_should_trim(struct allocator_load *load, msec cpu_time);
 /* Returns free pages to the kernel in steps. Zero-initialise it. */
 struct allocator_trim {
 	bool is_running;
+	void *heap_end;    /* at the start of the trim; NULL: the heap is small enough for a single step */
 	size_t block_size; /* bytes of the next block to take from the allocator */
 	void **blocks;     /* those taken, each of which starts with a pointer to the next */
 };

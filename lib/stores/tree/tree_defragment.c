@@ -4,7 +4,10 @@
 #include "stores/tree/tree_internal.h"
 
 #include "core/base/check.h"
+#include "core/base/memory.h"
 #include "stores/tree/tree_pool.h"
+
+#define LARGE_BLOCK 100000 /* bytes; more than any node or slab */
 
 static void move_entries(struct tree_pool *pool, struct tree_leaf *leaf)
 {
@@ -43,12 +46,21 @@ static uint64_t move_below(struct tree_pool *pool, struct tree_node *node, uint6
 	return rank;
 }
 
+/* malloc sorts freed blocks at the next large allocation. Without one in each step, a later caller would pay for many steps. */
+static void sort_freed_blocks(void)
+{
+	void *volatile block = memory_resize(NULL, LARGE_BLOCK);
+
+	memory_free(block);
+}
+
 bool tree_defragment(struct tree *tree)
 {
 	struct tree_pool *pool = tree->pool;
 
 	if (pool != NULL && pool->retired_count > 0) {
 		tree_sweep(pool, TREE_SWEEP_STEP);
+		sort_freed_blocks();
 		return true;
 	}
 	if (pool == NULL || pool->trees > 1 || (!pool->is_in_pass && !tree_pool_begin_pass(pool)))

@@ -20,6 +20,8 @@
 
 #define BLOCKS 20000
 #define BLOCK_SIZE 200
+#define AREAS 4000
+#define AREA_SIZE ((size_t)28000)
 #define LARGE_BLOCKS 200
 #define LARGE_SIZE ((size_t)1000000)
 
@@ -70,12 +72,12 @@ static void a_trim_follows_work_once_the_process_is_idle(void **state)
 }
 
 /* Counts the blocks whose middle page is mapped and resident. */
-static size_t count_resident(uint8_t *const *block)
+static size_t count_resident(uint8_t *const *block, size_t blocks, size_t size)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < LARGE_BLOCKS; i++) {
-		uint8_t *middle = block[i] + LARGE_SIZE / 2, status = 0;
+	for (size_t i = 0; i < blocks; i++) {
+		uint8_t *middle = block[i] + size / 2, status = 0;
 
 		if (mincore(middle - (uintptr_t)middle % (size_t)sysconf(_SC_PAGESIZE), 1, &status) == 0)
 			count += status & 1;
@@ -104,7 +106,7 @@ static void check_trim(bool is_at_heap_end)
 		size_t before = resident;
 
 		has_more = allocator_trim_step(&trim, &load);
-		resident = count_resident(block);
+		resident = count_resident(block, LARGE_BLOCKS, LARGE_SIZE);
 		assert_true(resident + LARGE_BLOCKS / 4 > before);
 		assert_true(has_more || (resident <= 1 && load.trimmed > 0));
 	}
@@ -122,11 +124,41 @@ static void each_step_of_a_trim_releases_a_part_of_the_free_memory(void **state)
 	check_trim(true);
 }
 
+static void many_small_areas_are_released_in_steps_too(void **state)
+{
+	static uint8_t *area[AREAS], *separator[AREAS];
+	struct allocator_trim trim = {0};
+	struct allocator_load load = {0};
+	size_t resident = AREAS;
+	bool has_more;
+
+	(void)state;
+	for (size_t i = 0; i < AREAS; i++) {
+		area[i] = memset(memory_resize(NULL, AREA_SIZE), 1, AREA_SIZE);
+		separator[i] = memory_resize(NULL, AREA_SIZE);
+	}
+	has_more = mallinfo2().arena >= AREAS * AREA_SIZE && (size_t)sysconf(_SC_PAGESIZE) < AREA_SIZE / 4;
+	for (size_t i = 0; i < AREAS; i++)
+		memory_free(area[i]);
+	allocator_trim_begin(&trim);
+	while (has_more) {
+		size_t before = resident;
+
+		has_more = allocator_trim_step(&trim, &load);
+		resident = count_resident(area, AREAS, AREA_SIZE);
+		assert_true(resident + AREAS / 2 > before);
+		assert_true(has_more || resident < AREAS / 100);
+	}
+	for (size_t i = 0; i < AREAS; i++)
+		memory_free(separator[i]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_step_of_a_trim_releases_a_part_of_the_free_memory),
 		cmocka_unit_test(memory_from_another_thread_is_reused),
+		cmocka_unit_test(many_small_areas_are_released_in_steps_too),
 		cmocka_unit_test(a_trim_follows_work_once_the_process_is_idle),
 	};
 

@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/mosaik-produce/spool_report.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/os/directory.h"
@@ -173,17 +172,6 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 	return found;
 }
 
-/* Returns the counts that the groups had, which become those of the spool. */
-static uint64_t report_lost_offsets(struct node *node, struct journal_label label, const char *stream)
-{
-	char fault[ENTRY_NAME_MAX];
-
-	snprintf(fault, sizeof fault,
-		"stream '%.100s' has lost its consumer groups: start their members, and then restart its producer", stream);
-	node_set_trouble(node, fault, fault);
-	return journal_label_read_number(&label, SPOOL_GROUP_LOSSES);
-}
-
 struct spool spool_open(struct runtime *runtime, const char *stream, struct producer_options options, struct messages *messages,
 	struct journal_spool *files)
 {
@@ -217,8 +205,6 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 		options.past = &past;
 		options.stores_groups = true;
 		spool.journal = files;
-		if (found.has_lost_offsets)
-			spool.lost = report_lost_offsets(spool.node, spool_label(settings, stream), stream);
 	}
 	spool.producer = node_produce(spool.node, runtime_now(runtime), stream, &options);
 	return spool;

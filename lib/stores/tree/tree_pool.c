@@ -3,6 +3,9 @@
  *
  * A slab has slots of one size class. A full slab is on no list, and an empty one is freed at once. During a pass, the slabs
  * to be emptied are on the list `draining`, and new entries go to the others.
+ *
+ * A sweep empties slabs in random order. Freed at once, they would form thousands of areas of different sizes, which malloc
+ * sorts in quadratic time. They therefore stay spare until the sweep ends, and are then freed by ascending address.
  */
 #include "stores/tree/tree_pool.h"
 
@@ -24,6 +27,7 @@
 #define CLASSES 128
 #define UNUSED_SHARE 32 /* a pass begins when this further fraction of the pool is unused */
 #define FILL_STEPS 4
+#define SPARE_STEP 64 /* slabs that are freed in one call */
 
 _Static_assert(SLAB_SIZE <= UINT16_MAX, "an entry stores its offset in 16 bits");
 
@@ -33,7 +37,10 @@ struct tree_class {
 };
 
 struct tree_slab {
-	struct list link;
+	union {
+		struct list link;
+		struct heap_node spare;
+	};
 	struct tree_pool *pool;
 	uint32_t slot_size;
 	uint32_t slots;
@@ -56,12 +63,30 @@ struct tree_pool *tree_pool_new(void)
 	return pool;
 }
 
+static void *take_spare(struct tree_pool *pool)
+{
+	struct heap_node *slab = heap_first(&pool->spare);
+
+	heap_remove(&pool->spare, slab);
+	return slab;
+}
+
+bool tree_pool_free_spare(struct tree_pool *pool)
+{
+	size_t freed = 0;
+
+	for (; freed < SPARE_STEP && pool->spare.count > 0; freed++)
+		memory_free(take_spare(pool));
+	return freed > 0;
+}
+
 static void free_if_unused(struct tree_pool *pool)
 {
 	if (pool->trees > 0 || pool->size > 0)
 		return;
 	ASSERT(pool->retired_count == 0);
 	memory_free(pool->retired);
+	heap_fini(&pool->spare);
 	memory_free(pool->class);
 	memory_free(pool);
 }
@@ -72,6 +97,8 @@ void tree_pool_drop(struct tree_pool *pool)
 		return;
 	ASSERT(pool->trees > 0);
 	pool->trees--;
+	while (pool->trees == 0 && tree_pool_free_spare(pool))
+		continue;
 	free_if_unused(pool);
 }
 
@@ -108,7 +135,7 @@ static struct tree_slab *open_slab(struct tree_pool *pool, size_t size)
 	if (!list_is_empty(&class->open))
 		return LIST_OF(class->open.next, struct tree_slab, link);
 	size = (size + SLOT_STEP - 1) / SLOT_STEP * SLOT_STEP;
-	slab = memory_resize(NULL, SLAB_SIZE);
+	slab = pool->spare.count > 0 ? take_spare(pool) : memory_resize(NULL, SLAB_SIZE);
 	*slab = (struct tree_slab){
 		.pool = pool,
 		.slot_size = (uint32_t)size,
@@ -157,6 +184,11 @@ static void free_slot(struct tree_entry *entry)
 		return;
 	list_remove(&slab->link);
 	pool->size -= (uint64_t)slab->slots * slab->slot_size;
+	if (pool->retired_count > 0) {
+		slab->spare = (struct heap_node){0};
+		heap_set(&pool->spare, &slab->spare, (uintptr_t)slab);
+		return;
+	}
 	memory_free(slab);
 	free_if_unused(pool);
 }

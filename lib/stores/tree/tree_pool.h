@@ -7,6 +7,7 @@
 #ifndef TREE_TREE_POOL_H
 #define TREE_TREE_POOL_H
 
+#include "core/base/heap.h"
 #include "stores/tree/tree.h"
 
 #define TREE_POOL_COUNT_MIN 16384 /* entries; a smaller tree has no pool */
@@ -32,11 +33,13 @@ struct tree_pool {
 	/* A stack of references that no tree needs any more. Dropping all at once would block for O(n); see tree_sweep. */
 	struct tree_node **retired;
 	size_t retired_count, retired_capacity;
+	struct heap spare; /* the slabs that became empty while nodes were retired, by address */
 };
 
 struct tree_pool *tree_pool_new(void);
 /* Removes a reference. The pool is freed after its last tree and its last entry. NULL is fine. */
 void tree_pool_drop(struct tree_pool *pool);
+bool tree_pool_free_spare(struct tree_pool *pool); /* frees a few spare slabs; returns false if there was none */
 
 /* Returns an entry with one reference, for tree_entry_drop. Without a pool, or if it is long, it comes from malloc. */
 struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, struct bytes value, uint64_t tag);

@@ -253,6 +253,26 @@ static void a_cleared_tree_and_its_snapshot_are_freed_in_steps(void **state)
 	}
 }
 
+static void a_sweep_keeps_its_empty_slabs_for_reuse_until_it_ends(void **state)
+{
+	struct tree tree = filled(100);
+	uint64_t size = tree.pool->size;
+
+	(void)state;
+	tree_clear(&tree);
+	while (tree.pool->retired_count > 0)
+		assert_true(tree_defragment(&tree));
+	size_t spare = tree.pool->spare.count;
+
+	assert_true(spare > size / 65536 / 2);
+	put(&tree, 1, 5);
+	assert_int_equal(tree.pool->spare.count, spare - 1);
+	assert_true(defragment(&tree) > 0);
+	assert_int_equal(tree.pool->spare.count, 0);
+	tree_check(&tree);
+	tree_fini(&tree);
+}
+
 static void another_tree_frees_a_discarded_tree_and_spares_its_snapshot(void **state)
 {
 	struct tree tree = filled(5), snapshot = tree_snapshot(&tree), sweeper = {0};
@@ -276,6 +296,7 @@ static void another_tree_frees_a_discarded_tree_and_spares_its_snapshot(void **s
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_sweep_keeps_its_empty_slabs_for_reuse_until_it_ends),
 		cmocka_unit_test(another_tree_frees_a_discarded_tree_and_spares_its_snapshot),
 		cmocka_unit_test(a_cleared_tree_and_its_snapshot_are_freed_in_steps),
 		cmocka_unit_test(scattered_writes_during_a_snapshot_leave_no_gaps),

@@ -583,7 +583,7 @@ static void turn(void *self, msec now)
 
 	stop_if_refused(consume, now);
 	if (holds_records(consume) || ordered_is_pending(consume))
-		consume->last_record_at = now;   /* --idle counts from the last acknowledgement */
+		replicated_restart_idle(consume, now);   /* --idle counts from the last acknowledgement */
 	if (consume->runner)
 		more |= run_commands(consume);
 	if (session_stats_due(&consume->session, now))

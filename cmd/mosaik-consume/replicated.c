@@ -37,9 +37,7 @@ static void on_subscribed(struct consume *consume, struct consume_source *source
 		consume_finish(consume, EXIT_UNAVAILABLE);
 	}
 	source->replicated = fact->peer;
-	consume->last_record_at = runtime_now(consume->session.runtime);
-	if (consume->idle_checked > consume->records)
-		consume->last_record_at -= msec_max(settings->idle - IDLE_RECHECK, 0);
+	replicated_restart_idle(consume, runtime_now(consume->session.runtime));
 	source->leader = LEADER_CONNECTED;
 }
 
@@ -193,6 +191,13 @@ void replicated_warn_at_exit(const struct consume *consume, int status)
 			warn("stream '%s' has no reachable leader, so the last records of this member may be redelivered",
 				source->name);
 	}
+}
+
+void replicated_restart_idle(struct consume *consume, msec now)
+{
+	consume->last_record_at = now;
+	if (consume->idle_checked > consume->records)
+		consume->last_record_at -= msec_max(consume->settings.idle - IDLE_RECHECK, 0);
 }
 
 bool replicated_confirms_idle(struct consume *consume, msec now)

@@ -14,5 +14,6 @@ bool replicated_awaits_leader(const struct consume *consume);
 void replicated_warn_at_exit(const struct consume *consume, int status);
 /* For --idle: silence may be a lost leader. Returns false if it has started a check, after which --idle expires again. */
 bool replicated_confirms_idle(struct consume *consume, msec now);
+void replicated_restart_idle(struct consume *consume, msec now); /* after that check, it expires within a second */
 
 #endif

@@ -269,3 +269,8 @@ blocks_one_key() { # own|replicated
 		--arg -F raw -- cat|only framing
 	END
 }
+
+@test "the check of the leader does not start --idle again" {
+	serve replicated
+	run -1 mosaik-consume --as db --ordered --idle "$(scaled 10)" -W "$(scaled 20)" events -- true
+}

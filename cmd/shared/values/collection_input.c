@@ -238,7 +238,7 @@ static bool is_capitalised(struct bytes text)
 	return text.size > 0 && text.data[0] >= 'A' && text.data[0] <= 'Z';
 }
 
-/* As in CSV, any first row of texts may be a header. Only the output of a program, or a sorted file as from `ls`, is exempt. */
+/* As in CSV, any first row of texts may be a header. Input that is sorted as by `ls` is exempt; in a pipe, two rows decide. */
 static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
@@ -247,7 +247,7 @@ static void doubt_first_row(struct collection_input *input, struct bytes key, st
 	buffer_clear(&input->last_key);
 	buffer_append(&input->last_key, key);
 	input->is_told[DOUBT_FIRST_ROW] = is_foreign || is_unlike_ls;
-	if (is_foreign || (is_unlike_ls && lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0))
+	if (is_foreign || (is_unlike_ls && (input->count <= 1 || lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0)))
 		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm", is_foreign ? "--separator tab" : "--format ls");
 }
 

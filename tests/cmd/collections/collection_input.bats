@@ -52,11 +52,11 @@ same() {
 	printf 'earth\t1\nmars\t2\n' >wanted
 	for header in 'body\tmoons\r' 'planet\tmoons' 'Planet\tMoons'; do
 		printf '%b\n' "$header" | cat - wanted >sheet
-		run -0 mosaik-map load m <sheet
+		run -0 mosaik-map load m < <(cat sheet)
 		[[ $output == *'the first row is loaded as an entry: use --header'* ]]
 		options=--header same sheet
 	done
-	same <(tac wanted)
+	same <(cat wanted wanted)
 }
 
 @test "load: what is refused is named with line and cause, and shown without control characters" {

@@ -138,7 +138,8 @@ void messages_on_fact(struct messages *messages, msec now, const struct streams_
 	else if (fact->kind == PRODUCER_LOST)
 		warn_lost(messages, now, fact);
 	else if (fact->kind == PRODUCER_GAVE_UP)
-		warn("record %" PRIu64 " is dead-lettered: it failed %" PRIu64 " times%s", fact->sequence, fact->attempts,
+		warn("record %" PRIu64 " is %s: it failed %" PRIu64 " times%s", fact->sequence,
+			messages->settings->undelivered ? "dead-lettered" : "dropped", fact->attempts,
 			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
 	else if (fact->kind == PRODUCER_BLOCKED)
 		warn("record %" PRIu64 " failed %" PRIu64 " times, and blocks its key in consumer group '%s' "

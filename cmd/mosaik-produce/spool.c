@@ -168,6 +168,7 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 		.inbox = inbox_open(settings->data, &options.stream, journal),
 		.forms = journal_forms_open(label, &found),
 		.form = settings->form,
+		.has_lost_offsets = found.has_lost_offsets,
 		.on_notice = messages_on_journal};
 	return found;
 }

@@ -13,9 +13,11 @@
 #include "node/known_stores.h"
 
 #define LOST_FILE "lost-records"
+#define GROUP_LOSSES_FILE "group-losses"
 #define LOST_NUMBERS 4
 #define NSEC_PER_MSEC 1000000
 #define UPDATE_EVERY 1000 /* msec */
+#define IMPORT_WITHIN 2000 /* msec after which a running producer lists enqueued records */
 #define STORING_POLL 20 /* msec */
 
 static struct bytes name_or_empty(const struct spool_report *report, const char *text)
@@ -67,7 +69,7 @@ static void load_lost(struct spool_report *report)
 
 	journal_label_read_numbers(&report->place, LOST_FILE, number, LOST_NUMBERS);
 	report->lost = report->stored_lost = number[0];
-	report->group_losses = journal_label_read_number(&report->place, SPOOL_GROUP_LOSSES);
+	report->group_losses = journal_label_read_number(&report->place, GROUP_LOSSES_FILE);
 	report->files->gate->spool->counted = (struct counted_damage){{number[1], number[2]}, number[3], .awaited = number[3]};
 }
 
@@ -84,7 +86,7 @@ static void store_group_losses(struct spool_report *report, struct group_totals 
 {
 	uint64_t sum = totals.lost + totals.failed - u64_min(totals.blocked, totals.failed); /* blocked records stay */
 
-	if (sum != report->group_losses && journal_label_write_number(&report->place, SPOOL_GROUP_LOSSES, sum) == 0)
+	if (sum != report->group_losses && journal_label_write_number(&report->place, GROUP_LOSSES_FILE, sum) == 0)
 		report->group_losses = sum;
 }
 
@@ -98,25 +100,6 @@ static void init(struct spool_report *report, const struct produce_settings *set
 		.name = settings->common.no_names ? "" : stream};
 	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
 	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
-	if (report->place.directory)
-		report->inbox.id = inbox_census_id(&report->place);
-}
-
-void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
-{
-	const struct produce_settings *settings = files->settings;
-
-	init(report, settings, stream);
-	report->node = runtime_node(files->runtime);
-	report->files = files;
-	struct id owner = id_derive(&report->place.stream, bytes_of(identity->byte, ID_SIZE));
-
-	if (settings->common.identity_path && !settings->replicated)
-		owner = add_origin(report, &owner);
-	if (report->place.directory)
-		load_lost(report);
-	report->spool = open_holder(&report->place, owner, "spool-epoch");
-	report->follower = open_holder(&report->place, follower_id(report), "gaps-epoch");
 }
 
 static bool is_in_phase(const struct spool_report *report, enum holder_phase phase)
@@ -168,7 +151,7 @@ struct report_backlog spool_report_inbox(struct spool_report *report, const stru
 	init(report, settings, stream);
 	struct report_backlog row = row_of(report, BACKLOG_INBOX, FATE_LEFT);
 
-	row.group = report->inbox.id;
+	row.group = inbox_census_id(&report->place);
 	row.bytes = REPORT_UNKNOWN;
 	return row;
 }
@@ -181,6 +164,56 @@ static void put(const struct spool_report *report, const struct own_holder *hold
 	holders_put(node_holders(report->node), &row);
 	if (is_stored && holder->epoch == holder->stored_epoch)
 		holders_settle(node_holders(report->node), &holder->id);
+}
+
+/* The counts that the groups had become those of the spool. */
+static void put_lost_offsets(struct spool_report *report)
+{
+	const struct spool *spool = report->files->gate->spool;
+	const struct journal_spool *disk = spool->journal;
+	struct report_backlog row = row_of(report, BACKLOG_SPOOL, FATE_LEFT);
+
+	if (!spool->producer || !disk->has_lost_offsets)
+		return;
+	report->lost += report->group_losses;
+	row.records = row.bytes = REPORT_UNKNOWN;
+	row.stall = STALL_NO_OFFSETS;
+	put(report, &(struct own_holder){.id = id_derive(&report->spool.id, bytes_of_text("offsets"))}, row, true);
+}
+
+void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
+{
+	const struct produce_settings *settings = files->settings;
+
+	init(report, settings, stream);
+	report->node = runtime_node(files->runtime);
+	report->files = files;
+	struct id owner = id_derive(&report->place.stream, bytes_of(identity->byte, ID_SIZE));
+
+	if (settings->common.identity_path && !settings->replicated)
+		owner = add_origin(report, &owner);
+	if (report->place.directory)
+		load_lost(report);
+	report->spool = open_holder(&report->place, owner, "spool-epoch");
+	report->follower = open_holder(&report->place, follower_id(report), "gaps-epoch");
+	if (report->place.directory)
+		put_lost_offsets(report);
+}
+
+static void put_inbox(struct spool_report *report, enum report_fate fate)
+{
+	struct inbox_census census = inbox_census_take_own(&report->place, fate == FATE_PRESENT ? IMPORT_WITHIN : 0);
+	struct report_backlog row = row_of(report, BACKLOG_INBOX, fate);
+
+	if (id_is_zero(&report->inbox.id))
+		report->inbox.id = inbox_census_id(&report->place);
+	row.records = census.records;
+	row.bytes = REPORT_UNKNOWN;
+	row.oldest_age = msec_min(census.oldest_age, REPORT_SPAN_MAX);
+	if (fate == FATE_PRESENT && row.records > 0 && report->files->gate->spool->phase == SPOOL_DRAINING)
+		row.stall = STALL_NOT_IMPORTED;
+	if (!id_is_zero(&report->inbox.id))
+		put(report, &report->inbox, row, true);
 }
 
 static void put_follower(struct spool_report *report, enum report_fate fate)
@@ -231,10 +264,6 @@ struct spool_figures spool_report_plain_figures(const struct spool *spool, msec 
 {
 	struct spool_figures figures = {REPORT_UNKNOWN, {REPORT_UNKNOWN, now}, .stall = STALL_NONE};
 
-	if (spool->journal && spool->phase == SPOOL_DRAINING && spool->ops->state(spool->journal).is_importing) {
-		figures.records = spool->ops->enqueued(spool->journal);
-		figures.stall = STALL_NOT_IMPORTED;
-	}
 	if (spool_is_full(spool))
 		figures.stall = STALL_SPOOL_FULL;
 	return figures;
@@ -248,8 +277,7 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 	struct spool *spool = report->files->gate->spool;
 	const struct journal_spool *disk = spool->journal;
 
-	if (!id_is_zero(&report->inbox.id))
-		put(report, &report->inbox, row_of(report, BACKLOG_INBOX, fate), true);
+	put_inbox(report, fate);
 	if (report->files->follower)
 		put_follower(report, fate);
 	row.offset = journal_synced(disk->journal);
@@ -297,4 +325,6 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 		warn("no daemon is running, so 'mosaik status' cannot report the lost or failed records of '%s'",
 			settings->data);
 	put(report, &report->spool, row, false); /* this frees the texts that `row` has borrowed */
+	if (ending.has_disk)
+		put_inbox(report, FATE_LEFT); /* --enqueue has left its report to this process until the journal closed */
 }

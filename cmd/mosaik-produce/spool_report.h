@@ -5,8 +5,6 @@
 #include "cmd/mosaik-produce/file_input.h"
 #include "node/holders.h"
 
-#define SPOOL_GROUP_LOSSES "group-losses" /* see journal_label.h */
-
 struct own_holder {
 	struct id id;
 	const char *epoch_file;
@@ -18,7 +16,7 @@ struct spool_report {
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
 	struct own_holder spool, follower, inbox;
-	uint64_t group_losses; /* as in SPOOL_GROUP_LOSSES */
+	uint64_t group_losses; /* as in the file `group-losses` */
 	uint64_t long_records; /* those of spool_figures that `lost` has counted */
 	uint64_t lost, stored_lost; /* spool.lost since the last dismissal, and its value in the file `lost-records` */
 	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */

@@ -223,9 +223,9 @@ void holders_dismiss(struct holder_table *holders, const struct report_dismissal
 	if (!holder)
 		return;
 	struct report_backlog figures = holder->figures;
-	bool is_own = holder->posted_at == HOLDER_OWN;
+	bool is_own = holder->posted_at == HOLDER_OWN && figures.stall != STALL_NO_OFFSETS;
 
-	if (is_own && figures.kind == BACKLOG_INBOX && figures.records > 0)
+	if (is_own && figures.kind == BACKLOG_INBOX && figures.fate == FATE_LEFT && figures.records > 0)
 		return; /* a later count, or that of a producer, has arrived first */
 	if (dismissal->epoch == figures.epoch && (dismissal->lost > 0 || dismissal->failed > 0)) {
 		figures.dismissed = (struct holder_counts){dismissal->lost, dismissal->failed};
@@ -243,7 +243,8 @@ void holders_end_epoch(struct holder_table *holders, const struct id *stream)
 	for (size_t i = 0; holders_are_own(holders) && i < holders->table.count; i++) {
 		struct holder *holder = holders->table.slot[i].value;
 
-		if (holder->figures.kind == BACKLOG_SPOOL && id_equal(&holder->figures.stream, stream))
+		if (holder->figures.kind == BACKLOG_SPOOL && holder->figures.stall != STALL_NO_OFFSETS &&
+			id_equal(&holder->figures.stream, stream))
 			holder->phase = HOLDER_DISMISSED;
 	}
 }
@@ -306,15 +307,13 @@ void holders_adopt_totals(struct report_backlog *figures)
 
 static void sum_groups(const struct producer *producer, msec now, struct report_backlog *figures)
 {
-	uint64_t enqueued = figures->records != REPORT_UNKNOWN ? figures->records : 0;
-
-	figures->records = enqueued;
+	figures->records = 0;
 	figures->groups = holders_group_totals(producer, now);
 	holders_adopt_totals(figures);
 	for (struct group_backlog group = {.crew = NULL}; producer_next_backlog(producer, now, &group);) {
 		if (group.is_archive)
 			continue;
-		figures->records = u64_max(figures->records, enqueued + group.records);
+		figures->records = u64_max(figures->records, group.records);
 		figures->oldest_age = msec_max(figures->oldest_age, msec_min(group.oldest_age, REPORT_SPAN_MAX));
 	}
 }

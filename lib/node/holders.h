@@ -7,7 +7,8 @@
  * - The owner gives each update a higher `version`, and the highest one counts.
  * - The owner starts a new `epoch` whenever it lowers its counts. A dismissal is a total within one epoch, so it is idempotent.
  * - A spool's `offset` is the end of its synced records. If it falls, the server adds a holder with STALL_ROLLED_BACK.
- * - While no producer runs, --enqueue posts the inbox. The next producer posts it as empty, and counts its records itself.
+ * - A producer that has lost its groups adds a stopped holder with STALL_NO_OFFSETS, which lasts until it is dismissed.
+ * - Enqueued records count only in the holder of their inbox. While no producer runs, --enqueue posts that one.
  *
  * The stored form is the time of writing in msec since 1970 (8 bytes, big-endian), followed by a POST message.
  */

@@ -83,6 +83,7 @@ enum backlog_stall {
 	STALL_DAMAGED, /* see group_backlog.damaged */
 	STALL_NOT_IMPORTED, /* the records are in the inbox of a producer whose input has ended */
 	STALL_NO_SOURCE, /* no producer of the collected stream has connected */
+	STALL_NO_OFFSETS, /* see holders.h */
 	STALL_KINDS
 };
 

@@ -808,10 +808,12 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	rm plain/*/places
 	producer plain --follow spool
 	eventually reports "^lost: the spool .* of stream 'spool' has lost 1 record"
-	reports "^fault: .*stream 'spool' has lost its consumer groups"
-	mosaik-node dismiss spool
 	stop "$pid_plain"
 	producer plain --follow spool
+	eventually has_row '.members == 1 and .lost == 1'
+	reports "^lost: .*stream 'spool' has lost the offsets of its consumer groups"
+	[ -z "$(metrics | grep -o '^mosaik_backlog.*}' | sort | uniq -d)" ]
+	mosaik-node dismiss spool
 	eventually mosaik-status
 }
 
@@ -831,7 +833,21 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	is_refused() { echo record | enqueue plain spool && reports '^stalled: .* imports no enqueued records'; }
 	eventually is_refused
 	stop "$pid_plain"
-	reports '^note: stopped: .* waiting'
+	reports '^note: no-producer: .* waiting'
+}
+
+@test "a producer reports the records that it has not imported, while it runs and at its stop" {
+	daemon hub
+	eventually is_healthy
+	producer plain --follow --min-consumers 1 spool
+	producer edge --replicated --follow shipped
+	seq 7 | enqueue plain spool
+	eventually reports '^note: unimported: .* with 7 records waiting'
+	kill -STOP "$pid_edge"
+	seq 5 | enqueue edge shipped
+	kill "$pid_edge" && kill -CONT "$pid_edge" && status_of "$pid_edge"
+	stop "$pid_plain"
+	[ "$(mosaik-status -j | jq '[.backlogs[].lag] | add')" = 12 ]
 }
 
 @test "damaged records that no group counts are losses of the spool, also after a restart" {

@@ -268,5 +268,7 @@ groups_resume() {
 	rm spool/*/places
 	ready mosaik-produce --data spool --follow lines </dev/null 2>producer.err
 	eventually reports '^lost: the spool .* has lost 1 record'
-	run -1 reports 'the inbox'
+	eventually eval '! reports "the inbox"'
+	mosaik-node dismiss lines
+	eventually mosaik-status
 }

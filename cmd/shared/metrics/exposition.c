@@ -299,7 +299,8 @@ static void print_metric(const struct exposition *exposition, const struct metri
 	}
 }
 
-static void print_backlog_labels(const struct catalog *catalog, const struct backlog_row *row, FILE *out)
+static void print_backlog_labels(const struct backlogs *backlogs, const struct catalog *catalog, const struct backlog_row *row,
+	FILE *out)
 {
 	const char *name = backlogs_stream_name(catalog, row);
 	char stream[ID_SHORT_SIZE], group[ID_SHORT_SIZE] = "";
@@ -313,6 +314,8 @@ static void print_backlog_labels(const struct catalog *catalog, const struct bac
 		print_label(",kind", bytes_of_text(backlogs_kind_word(row->kind)), out);
 	else if (row->detail[0])
 		print_label(",host", bytes_of_text(row->detail), out);
+	if (backlogs_is_superseded(backlogs, row)) /* two series must not have the same labels */
+		print_label(",id", bytes_of_text(group), out);
 	putc('}', out);
 }
 
@@ -326,7 +329,7 @@ static void print_backlog_metric(const struct backlogs *backlogs, const struct c
 		if (backlog_value(&backlogs->row[i], n) == REPORT_UNKNOWN)
 			continue;
 		fputs(metric->name, out);
-		print_backlog_labels(catalog, &backlogs->row[i], out);
+		print_backlog_labels(backlogs, catalog, &backlogs->row[i], out);
 		fprintf(out, " %" PRIu64 "\n", backlog_value(&backlogs->row[i], n));
 	}
 }

@@ -151,11 +151,16 @@ void backlogs_sort(struct backlogs *backlogs)
 		share_label(&backlogs->row[i - 1], &backlogs->row[i]);
 }
 
+/* Such a row stands for an event, beside the row of the spool itself. */
+static bool is_event(const struct backlog_row *row)
+{
+	return row->stall == STALL_ROLLED_BACK || row->stall == STALL_NO_OFFSETS;
+}
+
 bool backlogs_is_stalled(const struct backlog_row *row)
 {
 	return row->stall == STALL_ENDED || row->stall == STALL_SPOOL_FULL || row->stall == STALL_LONG_LINE ||
-		row->stall == STALL_DELETED || row->stall == STALL_ROLLED_BACK ||
-		(row->fate == FATE_PRESENT && row->stall != STALL_NONE);
+		row->stall == STALL_DELETED || is_event(row) || (row->fate == FATE_PRESENT && row->stall != STALL_NONE);
 }
 
 bool backlogs_is_finished(const struct backlog_row *row)
@@ -191,8 +196,7 @@ static bool has_successor(const struct backlog_row *row, const struct backlog_ro
 static void mark_replaced(struct backlog_row *rows, size_t count)
 {
 	for (struct backlog_row *row = rows; row < rows + count; row++) {
-		if (row->fate == FATE_PRESENT || row->stall == STALL_ROLLED_BACK || backlogs_is_finished(row) ||
-			!has_successor(row, rows, count))
+		if (row->fate == FATE_PRESENT || is_event(row) || backlogs_is_finished(row) || !has_successor(row, rows, count))
 			continue;
 		row->stall = STALL_NONE;
 		/* A stopped follower has lost its positions. A vanished one is reported with its spool. */
@@ -219,6 +223,11 @@ void backlogs_sum(struct backlogs *backlogs)
 	for (size_t i = 0; i < kept; i++)
 		if (!backlogs_is_finished(&backlogs->row[i]))
 			backlogs->row[backlogs->count++] = backlogs->row[i];
+}
+
+bool backlogs_is_superseded(const struct backlogs *backlogs, const struct backlog_row *row)
+{
+	return row->fate != FATE_PRESENT && (is_event(row) || has_successor(row, backlogs->row, backlogs->count));
 }
 
 bool backlogs_has_stream(const struct backlogs *backlogs, const struct id *stream)

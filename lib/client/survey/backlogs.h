@@ -57,6 +57,8 @@ const char *backlogs_stream_name(const struct catalog *catalog, const struct bac
 /* Returns the row's label, which is empty if it is unknown, or "-" if the producer has no group. */
 const char *backlogs_group_name(const struct backlog_row *row);
 uint64_t backlogs_oldest_seconds(const struct backlog_row *row); /* or REPORT_UNKNOWN */
+/* Whether the label of a holder belongs to another row now. */
+bool backlogs_is_superseded(const struct backlogs *backlogs, const struct backlog_row *row);
 const char *backlogs_kind_word(enum backlog_kind kind);
 
 #endif

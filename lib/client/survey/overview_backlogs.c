@@ -41,11 +41,13 @@ static const struct problem_kind retrying = {"retrying", OVERVIEW_HEALTHY, "if t
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
 	"start it again, or if it is gone for good, " NODE_DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
-	"start its publisher with the former data directory, or " NODE_DISMISS};
+	"start its publisher with the former data directory, or " ROW_DISMISS};
 static const struct problem_kind ended = {"stalled", OVERVIEW_DEGRADED,
 	"remove the cause and start it again, or " NODE_DISMISS};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY,
 	"start it again, or if it is not needed, " NODE_DISMISS};
+static const struct problem_kind unimported = {"unimported", OVERVIEW_HEALTHY,
+	"if that lasts, check the consumers and the disk of its producer"};
 static const struct problem_kind no_producer = {"no-producer", OVERVIEW_HEALTHY,
 	"start its producer with that directory, or if the records are not needed, " ROW_DISMISS};
 
@@ -76,6 +78,8 @@ static const struct {
 		"has lost files: they were deleted or moved"},
 	[STALL_ROLLED_BACK] = {{"replaced", OVERVIEW_DEGRADED, "use its newest copy if there is one, and then " NODE_DISMISS},
 		"may have lost records: it was rolled back to an older copy"},
+	[STALL_NO_OFFSETS] = {{"lost", OVERVIEW_DEGRADED, "start their members with --from begin, and then " ROW_DISMISS},
+		"has lost the offsets of its consumer groups"},
 	[STALL_DAMAGED] = {{"lost", OVERVIEW_DEGRADED, "let its consumers pass them, and then " NODE_DISMISS},
 		"has damaged or missing records ahead"},
 	[STALL_NOT_IMPORTED] = {{"stalled", OVERVIEW_DEGRADED, "restart its producer with --follow"},
@@ -236,6 +240,8 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 				? &stalls[row->stall].kind
 				: &ended,
 			"%s %s%s%s", subject, stalls[row->stall].text, row->detail, waiting);
+	else if (row->kind == BACKLOG_INBOX && row->fate == FATE_PRESENT)
+		overview_add_problem(overview, &unimported, "%s is not imported yet%s", subject, waiting);
 	else if (row->kind == BACKLOG_INBOX)
 		overview_add_problem(overview, &no_producer, "%s has no producer%s", subject, waiting);
 	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))

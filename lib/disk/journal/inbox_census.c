@@ -60,38 +60,58 @@ void inbox_census_pause(const struct journal_label *label, msec duration)
 	(void)journal_label_write_numbers(label, PAUSE_FILE, period, 2);
 }
 
-/* A claimed file is left out, because the journal may have its records. */
-static bool count(int inbox, struct inbox_census *out)
+/* A file counts in full until all its records are in the journal. */
+static struct inbox_census count(int inbox)
 {
+	struct inbox_census census = {.taken_at = host_wall() - 1};
 	struct queue names = {0};
 	struct inbox_name name;
+	int error = inbox_name_list(inbox, &names);
 
-	*out = (struct inbox_census){.taken_at = host_wall() - 1};
-	if (!has_producer(inbox) && inbox_name_list(inbox, &names) == 0) {
-		while (queue_take(&names, &name, sizeof name)) {
-			if (name.kind != INBOX_FILE_RECORDS)
-				continue;
-			out->records += name.count;
-			out->oldest_age = msec_max(out->oldest_age, out->taken_at - (msec)(name.order / ORDERS_PER_MSEC));
-		}
+	while (error == 0 && queue_take(&names, &name, sizeof name)) {
+		if (name.kind != INBOX_FILE_RECORDS && name.kind != INBOX_FILE_CLAIMED)
+			continue;
+		census.records += name.count;
+		census.oldest_age = msec_max(census.oldest_age, census.taken_at - (msec)(name.order / ORDERS_PER_MSEC));
 	}
 	queue_fini(&names);
-	return out->records > 0;
+	return census;
+}
+
+static int open_inbox(const struct journal_label *label)
+{
+	char path[STORE_PATH_MAX];
+
+	if (inbox_name_directory(label->directory, &label->journal, path) != 0)
+		return -1;
+	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 bool inbox_census_take(const struct journal_label *label, struct inbox_census *out)
 {
-	char path[STORE_PATH_MAX];
-
-	if (is_paused(label) || inbox_name_directory(label->directory, &label->journal, path) != 0)
-		return false;
-	int inbox = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int inbox = is_paused(label) ? -1 : open_inbox(label);
 
 	if (inbox < 0)
 		return false;
-	/* The count checks for a producer again, because one that has started meanwhile does not know the id. */
-	bool is_taken = !has_producer(inbox) && create_id(label, inbox) && count(inbox, out);
+	*out = has_producer(inbox) ? (struct inbox_census){0} : count(inbox);
+	bool is_taken = out->records > 0 && create_id(label, inbox);
 
 	close(inbox);
 	return is_taken;
+}
+
+struct inbox_census inbox_census_take_own(const struct journal_label *label, msec age_min)
+{
+	int inbox = open_inbox(label);
+
+	if (inbox < 0)
+		return (struct inbox_census){0};
+	struct inbox_census census = count(inbox);
+
+	if (census.oldest_age < age_min)
+		census = (struct inbox_census){0};
+	if (census.records > 0)
+		(void)create_id(label, inbox);
+	close(inbox);
+	return census;
 }

@@ -12,6 +12,7 @@ struct journal_spool {
 	struct inbox *inbox;
 	struct journal_forms forms;
 	enum record_form form; /* of the records that `append` gets */
+	bool has_lost_offsets; /* see journal_found */
 	void (*on_notice)(const struct journal_notice *notice);
 	struct journal_part part; /* internal, initially zero: holds the stamps of the last read */
 };

@@ -44,6 +44,20 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually has one two three four
 }
 
+@test "an archive with a date and a time continues its log, although the pattern matches its name too" {
+	echo one >app.log
+	archive
+	start --file 'app.log*'
+	eventually has one
+	stop TERM
+	echo two >>app.log
+	mv app.log app.log-20260131-1769817600
+	echo three >app.log
+	gzip app.log-*
+	start --file 'app.log*'
+	eventually has one two three
+}
+
 @test "log directories that are renamed twice during a stop are read" {
 	mkdir a b
 	echo a0 >a/app.log

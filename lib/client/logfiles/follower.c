@@ -123,13 +123,19 @@ bool follower_wants(const struct follower *follower, const char *path)
 	return is_wanted;
 }
 
+/* The pattern app.log* matches two origins of app.log-DATE-TIME.gz. A log that is followed has precedence. */
 char *follower_origin_of(const struct follower *follower, const char *path)
 {
-	char *origin;
+	char *best = NULL, *origin;
 
-	for (size_t n = 0; (origin = rotated_name_origin(path, n)) && !follower_wants(follower, origin); n++)
-		memory_free(origin);
-	return origin;
+	for (size_t n = 0; (origin = rotated_name_origin(path, n)); n++) {
+		bool is_better = follower_wants(follower, origin) &&
+			(!best || (follower_next(follower, origin, NULL) && !follower_next(follower, best, NULL)));
+
+		memory_free(is_better ? best : origin);
+		best = is_better ? origin : best;
+	}
+	return best;
 }
 
 void follower_note_move(struct follower *follower, struct followed *file)

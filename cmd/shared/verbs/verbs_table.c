@@ -269,7 +269,7 @@ static const struct verb pqueue_verbs[] = {
 		"value on stdin, and return the job to the queue if CMD fails.\n"
 		"Exit with status 1 if no job is ready; -w waits for one."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_ENTRIES, .other = verb_encode_take},
-	{{"work", "STORE [-P N] -- CMD", "run CMD for every job, N at a time",
+	{{"work", "STORE [--arg] -- CMD", "pass each job to CMD, on stdin or as an argument",
 		"id retry attempts parallel count max job-timeout idle arg persistent", "STORE -- CMD...",
 		"Run CMD for every job, with the value on stdin, and wait for more. A job whose\n"
 		"CMD fails is retried. SIGTERM lets running jobs finish; a second stops them.\n"

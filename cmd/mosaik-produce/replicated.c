@@ -169,12 +169,13 @@ static void report_spool(struct publication *self, msec now, enum report_fate fa
 		fate);
 }
 
-/* Without the last figures, the server reports that the publisher has vanished. */
-static void post_farewell(struct publication *self, msec now)
+/* Without the last figures, the server reports that the publisher has vanished. A fault may precede the first catalog. */
+static void post_farewell(struct publication *self, msec now, bool has_fault)
 {
+	const struct node *node = runtime_node(remote_runtime(self->remote));
 	msec until = now + FAREWELL_WITHIN;
 
-	while (!node_has_posted(runtime_node(remote_runtime(self->remote))) && remote_now(self->remote) < until &&
+	while ((!node_has_posted(node) || (has_fault && !node_has_reached_server(node))) && remote_now(self->remote) < until &&
 		remote_wait(self->remote, false, remote_now(self->remote) + FAREWELL_POLL))
 		continue;
 }
@@ -487,8 +488,10 @@ static int finish(struct publication *self, msec now)
 	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
 		print_outcome(self, &outcome);
 	intake_close(&self->intake);
-	spool_report_end(&self->report, now, NULL, self->signal != 0 && status != EXIT_IO ? 128 + self->signal : status);
-	post_farewell(self, now);
+	int cause = status == EXIT_DEADLINE && now < self->stop_at ? EXIT_UNAVAILABLE
+								   : status; /* only -W is a requested stop */
+	spool_report_end(&self->report, now, NULL, self->signal != 0 && status != EXIT_IO ? 128 + self->signal : cause);
+	post_farewell(self, now, self->settings->data && (cause != status || status == EXIT_DATA));
 	intake_free(&self->intake);
 	spool_fini(&self->spool);
 	blob_drop(self->origin);

@@ -662,6 +662,37 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	run -1 reports '^blocked: '
 }
 
+@test "the advice for a stopped or vanished producer leaves the blocked record of a running one" {
+	daemon hub
+	eventually is_healthy
+	producer plain --retry 1 --follow -m bad spool
+	background mosaik-consume --as o --ordered spool -- false 2>worker.err
+	eventually has_row '.blocked == 1'
+	stop "$pid"
+	producer edge --follow -m waiting spool
+	producer follower --follow spool
+	eventually eval '[ "$(grep -ao spool hub/known-stores.2 | wc -l)" = 3 ]'
+	stop "$pid_edge"
+	kill -KILL "$pid_follower"
+	for problem in '^note: stopped: ' '^absent: the producer'; do
+		eventually reports "$problem"
+		grep "$problem" status.err | sed "s/.*'mosaik node \(.*\)'.*/\1/" | xargs mosaik-node
+		run -1 reports "$problem"
+	done
+	has_row '.blocked == 1'
+}
+
+@test "a publisher that ends because it has lost its offsets has stalled" {
+	daemon hub stream
+	seq 5 | mosaik-produce --data edge --replicated stream
+	rm edge/*/places
+	has_stalled() {
+		mosaik-produce --data edge --replicated --follow stream </dev/null
+		[ $? = 124 ] && reports '^stalled: .* has ended with an error'
+	}
+	eventually has_stalled # a busy machine may miss the second in which it reports
+}
+
 @test "the dead letters of a group that has left are failed, not lost" {
 	daemon hub
 	eventually is_healthy

@@ -117,7 +117,7 @@ void overview_add_dead_voter(struct overview *overview, const struct overview_vo
 	id_table_put(&overview->absent, &voter->peer, absent);
 }
 
-static void judge(struct overview *overview, const struct overview_absent *absent)
+static void judge(struct overview *overview, const struct id *id, const struct overview_absent *absent)
 {
 	const struct problem_kind *kind = absent->fate == FATE_LEFT ? &stopped
 		: absent->is_durable                                ? &vanished
@@ -127,6 +127,8 @@ static void judge(struct overview *overview, const struct overview_absent *absen
 	char who[OVERVIEW_LABEL_SIZE], operand[ENTRY_NAME_MAX + 1];
 
 	snprintf(operand, sizeof operand, "%.*s", (int)name.name.size, (const char *)name.name.data);
+	if (absent->kind == KNOWN_PRODUCER) /* the name would also dismiss the records of other producers */
+		id_format_short(id, operand);
 	overview->operand = operand;
 	overview_node_label(&absent->peer, absent->host, who);
 	if (absent->cause == ABSENCE_FAILURE) {
@@ -164,6 +166,6 @@ void overview_judge_absent(struct overview *overview, const struct id_table *exp
 		const struct id_table_slot *slot = &overview->absent.slot[i];
 
 		if (overview_is_absent(overview, &slot->key) && !id_table_get(explained, &slot->key))
-			judge(overview, slot->value);
+			judge(overview, &slot->key, slot->value);
 	}
 }

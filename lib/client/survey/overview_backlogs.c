@@ -13,7 +13,6 @@
 #define UNREAD_AFTER 5000 /* msec that the oldest record waits before a missing consumer is noted */
 #define SUBJECT_SIZE (2 * ENTRY_NAME_MAX + 64)
 
-#define NODE_DISMISS "run 'mosaik node dismiss STREAM'"
 #define ROW_DISMISS "run 'mosaik node dismiss STREAM GROUP'" /* leaves the stream's other problems */
 #define STREAM_DISMISS "'mosaik stream dismiss STREAM GROUP'"
 
@@ -31,7 +30,7 @@ static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,
 static const struct problem_kind blocked = {"blocked", OVERVIEW_DEGRADED,
 	"run 'mosaik node retry STREAM GROUP', or drop those records with 'mosaik node dismiss STREAM GROUP'"};
 static const struct problem_kind blocked_stopped = {"blocked", OVERVIEW_DEGRADED,
-	"start its producer and run 'mosaik node retry STREAM', or to drop those records, " NODE_DISMISS};
+	"start its producer and run 'mosaik node retry STREAM', or to drop those records, " ROW_DISMISS};
 static const struct problem_kind blocked_replicated = {"blocked", OVERVIEW_DEGRADED,
 	"run 'mosaik stream retry STREAM GROUP', or give up those records with " STREAM_DISMISS};
 static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY, "start one, or check the name that it uses"};
@@ -39,13 +38,12 @@ static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
 static const struct problem_kind retrying = {"retrying", OVERVIEW_HEALTHY, "if that lasts, read the logs of its workers"};
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
-	"start it again, or if it is gone for good, " NODE_DISMISS};
+	"start it again, or if it is gone for good, " ROW_DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
 	"start its publisher with the former data directory, or " ROW_DISMISS};
-static const struct problem_kind ended = {"stalled", OVERVIEW_DEGRADED,
-	"remove the cause and start it again, or " NODE_DISMISS};
+static const struct problem_kind ended = {"stalled", OVERVIEW_DEGRADED, "remove the cause and start it again, or " ROW_DISMISS};
 static const struct problem_kind stopped = {"stopped", OVERVIEW_HEALTHY,
-	"start it again, or if it is not needed, " NODE_DISMISS};
+	"start it again, or if it is not needed, " ROW_DISMISS};
 static const struct problem_kind unimported = {"unimported", OVERVIEW_HEALTHY,
 	"if that lasts, check the consumers and the disk of its producer"};
 static const struct problem_kind no_producer = {"no-producer", OVERVIEW_HEALTHY,
@@ -74,13 +72,13 @@ static const struct {
 		"has no publisher, because that has ended with an error"},
 	[STALL_LONG_LINE] = {{"stalled", OVERVIEW_DEGRADED, "start it with a larger --max-record, or with --on-long"},
 		"has stopped at an over-long line in "},
-	[STALL_DELETED] = {{"lost", OVERVIEW_DEGRADED, "put them back, or restart its producer and " NODE_DISMISS},
+	[STALL_DELETED] = {{"lost", OVERVIEW_DEGRADED, "put them back, or restart its producer and " ROW_DISMISS},
 		"has lost files: they were deleted or moved"},
-	[STALL_ROLLED_BACK] = {{"replaced", OVERVIEW_DEGRADED, "use its newest copy if there is one, and then " NODE_DISMISS},
+	[STALL_ROLLED_BACK] = {{"replaced", OVERVIEW_DEGRADED, "use its newest copy if there is one, and then " ROW_DISMISS},
 		"may have lost records: it was rolled back to an older copy"},
 	[STALL_NO_OFFSETS] = {{"lost", OVERVIEW_DEGRADED, "start their members with --from begin, and then " ROW_DISMISS},
 		"has lost the offsets of its consumer groups"},
-	[STALL_DAMAGED] = {{"lost", OVERVIEW_DEGRADED, "let its consumers pass them, and then " NODE_DISMISS},
+	[STALL_DAMAGED] = {{"lost", OVERVIEW_DEGRADED, "let its consumers pass them, and then " ROW_DISMISS},
 		"has damaged or missing records ahead"},
 	[STALL_NOT_IMPORTED] = {{"stalled", OVERVIEW_DEGRADED, "restart its producer with --follow"},
 		"imports no enqueued records, because its input has ended"},
@@ -272,7 +270,7 @@ void overview_judge_backlogs(struct overview *overview)
 			memcpy(row->name, stream->name, sizeof row->name);
 		overview->operand = row->name;
 		id_format_short(&row->group, id);
-		overview->group_operand = row->kind == BACKLOG_GROUP ? row->label : id;
+		overview->group_operand = row->kind == BACKLOG_GROUP && row->label[0] ? row->label : id;
 		judge_losses(overview, row, subject_of(row, subject), stream && stream->is_replicated);
 		judge_progress(overview, row, subject);
 	}

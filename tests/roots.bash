@@ -84,10 +84,13 @@ mount_root() {
 	for name in stdin:0 stdout:1 stderr:2; do ln -s "/proc/self/fd/${name#*:}" "$1/dev/${name%:*}"; done
 }
 
+# ROOT becomes the root of a mount namespace. In a plain chroot, nsenter would leave it, and user namespaces are refused.
 in_root() {
 	local root=$1
 	shift
-	chroot "$root" env -i HOME=/root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb \
+	# shellcheck disable=SC2016  # for the inner shell
+	unshare --mount sh -ec 'cd "$0"; mount -n --move . /; exec chroot . "$@"' "$root" \
+		env -i HOME=/root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb \
 		DEBIAN_FRONTEND=noninteractive ${proxy:+http_proxy="$proxy"} "$@"
 }
 

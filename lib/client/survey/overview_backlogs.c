@@ -270,7 +270,9 @@ void overview_judge_backlogs(struct overview *overview)
 			memcpy(row->name, stream->name, sizeof row->name);
 		overview->operand = row->name;
 		id_format_short(&row->group, id);
-		overview->group_operand = row->kind == BACKLOG_GROUP && row->label[0] ? row->label : id;
+		overview->group_operand = row->kind == BACKLOG_GROUP && (row->label[0] || (stream && stream->is_replicated))
+			? row->label
+			: id;
 		judge_losses(overview, row, subject_of(row, subject), stream && stream->is_replicated);
 		judge_progress(overview, row, subject);
 	}

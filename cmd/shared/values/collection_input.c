@@ -8,11 +8,12 @@
  */
 #include "cmd/shared/values/collection_input.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "client/backup/backup_file.h"
 #include "core/base/memory.h"
@@ -233,16 +234,12 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	field_warn(input->line, doubts, &input->warned);
 }
 
-static bool is_capitalised(struct bytes text)
-{
-	return text.size > 0 && text.data[0] >= 'A' && text.data[0] <= 'Z';
-}
-
 /* As in CSV, any first row of texts may be a header. Input that is sorted as by `ls` is exempt; in a pipe, two rows decide. */
 static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
-	bool is_unlike_ls = input->count == 0 ? is_capitalised(key) && is_capitalised(value) : bytes_compare(key, buffer_bytes(&input->last_key)) < 0;
+	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
+		: key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]);
 
 	buffer_clear(&input->last_key);
 	buffer_append(&input->last_key, key);

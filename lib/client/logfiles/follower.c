@@ -123,7 +123,6 @@ bool follower_wants(const struct follower *follower, const char *path)
 	return is_wanted;
 }
 
-/* The pattern app.log* matches two origins of app.log-DATE-TIME.gz. A log that is followed has precedence. */
 char *follower_origin_of(const struct follower *follower, const char *path)
 {
 	char *best = NULL, *origin;

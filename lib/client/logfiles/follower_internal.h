@@ -129,7 +129,7 @@ struct directory_scan {
 /* follower.c */
 bool follower_excludes_path(const struct follower_options *options, const char *path); /* by an exclusion with a slash */
 bool follower_wants(const struct follower *follower, const char *path); /* a pattern of this run matches it */
-/* The wanted path of which this is a rotated form, or NULL. The caller frees it. */
+/* The wanted path of which this is a rotated form, or NULL. Of several, a followed one is preferred. The caller frees it. */
 char *follower_origin_of(const struct follower *follower, const char *path);
 /* The file has turned up under an unexpected name. The next scan looks for later generations there. */
 void follower_note_move(struct follower *follower, struct followed *file);

@@ -26,11 +26,9 @@ const char *rotated_name_extension(const char *path)
 
 bool rotated_name_shares_directory(const char *a, const char *b)
 {
-	while (*a && *a == *b) {
-		a++;
-		b++;
-	}
-	return !strchr(a, '/') && !strchr(b, '/');
+	size_t size = (size_t)(rotated_name_base(a) - a);
+
+	return strncmp(a, b, size) == 0 && !strchr(b + size, '/');
 }
 
 bool rotated_name_differs_in_digits(const char *a, const char *b)
@@ -72,10 +70,9 @@ bool rotated_name_is_compressed(const char *path)
 {
 	static const char *const suffix[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z", ".lzma", ".lz", ".lzo", ".br",
 		".7z", ".zstd"};
-	const char *dot = strrchr(rotated_name_base(path), '.');
 
-	for (size_t i = 0; dot && i < sizeof suffix / sizeof suffix[0]; i++)
-		if (strcmp(dot, suffix[i]) == 0)
+	for (size_t i = 0; i < sizeof suffix / sizeof suffix[0]; i++)
+		if (strcmp(rotated_name_extension(path), suffix[i]) == 0)
 			return true;
 	return false;
 }

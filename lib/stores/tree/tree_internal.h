@@ -16,7 +16,7 @@
 #define TREE_DIGEST_CACHED_MAX (1u << 15)    /* entries; up to this size, a replacement gives a leaf a cache of hashes */
 #define TREE_DIGEST_LAZY_MAX (8u << 20)      /* a tree up to this weight is hashed only on demand */
 #define TREE_DIGEST_BACKLOG_MAX (1u << 20)   /* a heavier tree is hashed at this backlog */
-#define TREE_SWEEP_STEP 128                  /* retired nodes that are freed in one call */
+#define TREE_SWEEP_STEP 16                   /* retired nodes that are freed in one call */
 
 /* The bases of tree_digest.c, each of order 2^31 - 2 modulo 2^31 - 1. */
 #define TREE_DIGEST_BASES \

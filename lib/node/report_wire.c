@@ -226,6 +226,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
 		(item->kind == REPORT_ABSENT && item->absent.cause == ABSENCE_UNEXPLAINED) ||
+		(item->kind == REPORT_HOLDER &&
+			(item->backlog.groups.lost | item->backlog.groups.failed | item->backlog.groups.blocked) == 0) ||
 		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && !needs_newer_fields(item)) ||
 		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
 		count -= optional_fields[item->kind];

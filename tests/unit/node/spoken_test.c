@@ -466,6 +466,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_item(&(struct report_item){.kind = REPORT_STORING, .storing_group = named("group")});
 	say_losses();
 	say_detailed_follow();
+	say_item(&(struct report_item){REPORT_HOLDER, .backlog = {.kind = BACKLOG_SPOOL, .groups = {1, 2, 3}}});
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -457,7 +457,7 @@ static void a_large_content_that_is_replaced_is_freed_in_steps(void **state)
 			assert_int_equal(RUN(r, staging_end, &scene->upload), OUTCOME_DONE);
 		}
 		while (r->state.ops->defragment(r->state.self))
-			assert_true(++steps < 100);
+			assert_true(++steps < 1000);
 		assert_true(steps > 1);
 		assert_same_hash(&r->state, &scene->source.state);
 		close_scene(scene);

@@ -4,7 +4,7 @@
 
 #include "cmd/mosaik-produce/settings.h"
 
-/* Blocks for about `limit` msec or one second, whichever is less. A failure causes at most a warning. */
+/* Blocks for at most 300 msec and `limit` msec. If no daemon has answered by then, it warns, and a detached process retries. */
 void inbox_report(const struct produce_settings *settings, const char *stream, msec limit);
 
 #endif

@@ -24,6 +24,7 @@
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
 #define OUTAGE_MAX 30000 /* msec without progress, unless -w is given */
 #define FAREWELL_WITHIN 1000 /* msec for a server to accept the last figures of the spool */
+#define FAULT_WITHIN 5000 /* the same for a fault, if a server is expected */
 #define FAREWELL_POLL 5 /* msec */
 #define WARNING_EVERY 60000 /* msec */
 
@@ -173,7 +174,7 @@ static void report_spool(struct publication *self, msec now, enum report_fate fa
 static void post_farewell(struct publication *self, msec now, bool has_fault)
 {
 	const struct node *node = runtime_node(remote_runtime(self->remote));
-	msec until = now + FAREWELL_WITHIN;
+	msec until = now + (has_fault && spool_report_expects_server(&self->settings->common) ? FAULT_WITHIN : FAREWELL_WITHIN);
 
 	while ((!node_has_posted(node) || (has_fault && !node_has_reached_server(node))) && remote_now(self->remote) < until &&
 		remote_wait(self->remote, false, remote_now(self->remote) + FAREWELL_POLL))

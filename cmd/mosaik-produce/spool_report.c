@@ -7,9 +7,11 @@
 
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/shared/options/exit.h"
+#include "cmd/shared/options/host_config.h"
 #include "cmd/shared/session/session.h"
 #include "core/base/minmax.h"
 #include "disk/journal/inbox_census.h"
+#include "io/local/local.h"
 #include "node/known_stores.h"
 
 #define LOST_FILE "lost-records"
@@ -100,6 +102,12 @@ static void init(struct spool_report *report, const struct produce_settings *set
 		.name = settings->common.no_names ? "" : stream};
 	snprintf(place, sizeof place, "%s:%s", host_name ? host_name : "", directory);
 	snprintf(report->label, sizeof report->label, "%.*s", (int)ENTRY_NAME_MAX, place);
+}
+
+bool spool_report_expects_server(const struct common *common)
+{
+	return common->peers.count + options_contacts(common).count > 0 || common->ways != 0 ||
+		(!common->no_local && local_has_had_server(&common->network));
 }
 
 static bool is_in_phase(const struct spool_report *report, enum holder_phase phase)
@@ -212,7 +220,7 @@ static void put_inbox(struct spool_report *report, enum report_fate fate)
 	row.oldest_age = msec_min(census.oldest_age, REPORT_SPAN_MAX);
 	if (fate == FATE_PRESENT && row.records > 0 && report->files->gate->spool->phase == SPOOL_DRAINING)
 		row.stall = STALL_NOT_IMPORTED;
-	if (!id_is_zero(&report->inbox.id))
+	if (!id_is_zero(&report->inbox.id) && census.error == 0) /* after an error, the last count stays */
 		put(report, &report->inbox, row, true);
 }
 

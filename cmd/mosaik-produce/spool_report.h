@@ -49,5 +49,7 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 /* After the last update. producer: a plain one, whose groups have the figures, or NULL. status: of the program. */
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status);
 msec spool_report_deadline(const struct spool_report *report);
+/* Whether peers are configured, or a daemon or replica has run on this host. */
+bool spool_report_expects_server(const struct common *common);
 
 #endif

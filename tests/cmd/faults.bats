@@ -92,8 +92,7 @@ is_healthy() {
 	mosaik-status "$@" >status.err && [ "$(mosaik-status -j | jq '[.notes[] | select(.note != "no-lock-server")] == []')" = true ]
 }
 has_row() { mosaik-status -j | jq "any(.backlogs[]; $1)" | grep -x true; }
-# A report that a busy machine has delayed is repeated by the next command.
-is_enqueued() { enqueue "$1" "$2" </dev/null && has_row ".kind == \"inbox\" and .stream == \"$2\" and .lag == $3"; }
+is_enqueued() { has_row ".kind == \"inbox\" and .stream == \"$1\" and .lag == $2"; } # STREAM RECORDS
 
 write() { # KIND: with launch=background, it does not wait
 	case $1 in
@@ -438,8 +437,9 @@ check() {
 	echo record | enqueue plain spol
 	producer collector --collect sool copy
 	producer mirror --replicated --collect sool stream
+	eventually reports 'stalled: .*straem'
 	seq 3 | enqueue plain jbos
-	eventually is_enqueued plain jbos 3
+	eventually is_enqueued jbos 3
 	for name in strem pqueue; do background mosaik-consume $name 2>"$name.err"; done
 	background mosaik-pqueue len pqeue -w 1h -W 1h 2>client.err
 	remedy() {
@@ -686,11 +686,8 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	daemon hub stream
 	seq 5 | mosaik-produce --data edge --replicated stream
 	rm edge/*/places
-	has_stalled() {
-		mosaik-produce --data edge --replicated --follow stream </dev/null
-		[ $? = 124 ] && reports '^stalled: .* has ended with an error'
-	}
-	eventually has_stalled # a busy machine may miss the second in which it reports
+	run -124 mosaik-produce --data edge --replicated --follow stream </dev/null
+	eventually reports '^stalled: .* has ended with an error'
 }
 
 @test "the dead letters of a group that has left are failed, not lost" {
@@ -795,7 +792,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually is_healthy
 	for mode in --follow --replicated; do
 		for _ in 1 2; do seq 5 | enqueue before "s$mode"; done
-		eventually is_enqueued before "s$mode" 10
+		eventually is_enqueued "s$mode" 10
 		mv before "${mode#--}"
 		producer "${mode#--}" --follow "$mode" "s$mode"
 		seq 5 | enqueue "${mode#--}" "s$mode"
@@ -809,7 +806,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	daemon hub
 	eventually is_healthy
 	seq 5 | enqueue plain spool
-	eventually is_enqueued plain spool 5
+	eventually is_enqueued spool 5
 	rm -r plain
 	producer plain --follow spool
 	eventually reports "^replaced: the inbox .* of stream 'spool' .* with 5 records waiting"
@@ -822,6 +819,27 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	[[ $output == *"'mosaik status' may omit its 1 enqueued"* ]]
 	producer plain --follow spool
 	[ "$(mosaik-consume -c 1 spool)" = record ]
+}
+
+@test "records that are enqueued while the daemon is frozen or stopped are listed when it returns" {
+	enqueue_unreported() { # RECORDS TOTAL
+		run -0 flock -n caller.lock mosaik-produce -b "$address" --data plain --enqueue spool < <(seq "$1")
+		[[ $output == *"may omit its $2 enqueued"* ]]
+	}
+	address=$(free_address)
+	daemon hub
+	eventually is_healthy
+	kill -STOP "$pid_hub"
+	enqueue_unreported 1 1
+	enqueue_unreported 50 51
+	# The reporter holds neither the caller's lock, nor its output, nor its port.
+	producer other -b "$address" --follow other
+	kill -CONT "$pid_hub"
+	eventually is_enqueued spool 51
+	stop "$pid_hub"
+	enqueue_unreported 4 55
+	daemon hub
+	eventually is_enqueued spool 55
 }
 
 @test "the counts of a producer's groups survive its crash, and the loss of their offsets" {

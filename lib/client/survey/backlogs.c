@@ -151,7 +151,7 @@ void backlogs_sort(struct backlogs *backlogs)
 		share_label(&backlogs->row[i - 1], &backlogs->row[i]);
 }
 
-/* Such a row stands for an event, beside the row of the spool itself. */
+/* Such a row records one event. The spool has a separate row. */
 static bool is_event(const struct backlog_row *row)
 {
 	return row->stall == STALL_ROLLED_BACK || row->stall == STALL_NO_OFFSETS;

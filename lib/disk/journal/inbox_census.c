@@ -1,6 +1,7 @@
 /* inbox_census.c - see inbox_census.h. */
 #include "disk/journal/inbox_census.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -10,7 +11,6 @@
 #include "io/os/host.h"
 
 #define ID_FILE "enqueued"
-#define PAUSE_FILE "enqueued-pause"
 #define ORDERS_PER_MSEC 1000
 
 struct id inbox_census_id(const struct journal_label *label)
@@ -22,16 +22,17 @@ struct id inbox_census_id(const struct journal_label *label)
 	return random != 0 ? id_derive(&label->stream, bytes_of(number, sizeof number)) : (struct id){{0}};
 }
 
-/* The lock keeps concurrent writers from choosing different ids. */
-static bool create_id(const struct journal_label *label, int inbox)
+/* Returns 0 or errno. The lock keeps concurrent writers from choosing different ids. */
+static int create_id(const struct journal_label *label, int inbox)
 {
 	uint64_t random;
 
 	if (journal_label_read_number(label, ID_FILE) != 0)
-		return true;
+		return 0;
 	key_entropy(&random, sizeof random);
-	return flock(inbox, LOCK_EX) == 0 &&
-		(journal_label_read_number(label, ID_FILE) != 0 || journal_label_write_number(label, ID_FILE, random | 1) == 0);
+	if (flock(inbox, LOCK_EX) != 0)
+		return errno;
+	return journal_label_read_number(label, ID_FILE) != 0 ? 0 : journal_label_write_number(label, ID_FILE, random | 1);
 }
 
 /* A starting producer retries for a second, so this does not lock it out. */
@@ -45,30 +46,15 @@ static bool has_producer(int inbox)
 	return is_locked;
 }
 
-static bool is_paused(const struct journal_label *label)
-{
-	uint64_t period[2], wall = (uint64_t)host_wall();
-
-	journal_label_read_numbers(label, PAUSE_FILE, period, 2);
-	return wall >= period[0] && wall < period[1];
-}
-
-void inbox_census_pause(const struct journal_label *label, msec duration)
-{
-	const uint64_t wall = (uint64_t)host_wall(), period[2] = {wall, wall + (uint64_t)duration};
-
-	(void)journal_label_write_numbers(label, PAUSE_FILE, period, 2);
-}
-
 /* A file counts in full until all its records are in the journal. */
 static struct inbox_census count(int inbox)
 {
 	struct inbox_census census = {.taken_at = host_wall() - 1};
 	struct queue names = {0};
 	struct inbox_name name;
-	int error = inbox_name_list(inbox, &names);
 
-	while (error == 0 && queue_take(&names, &name, sizeof name)) {
+	census.error = inbox_name_list(inbox, &names);
+	while (census.error == 0 && queue_take(&names, &name, sizeof name)) {
 		if (name.kind != INBOX_FILE_RECORDS && name.kind != INBOX_FILE_CLAIMED)
 			continue;
 		census.records += name.count;
@@ -82,22 +68,34 @@ static int open_inbox(const struct journal_label *label)
 {
 	char path[STORE_PATH_MAX];
 
-	if (inbox_name_directory(label->directory, &label->journal, path) != 0)
-		return -1;
-	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	errno = inbox_name_directory(label->directory, &label->journal, path);
+	return errno != 0 ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+int inbox_census_open_id(const struct journal_label *label)
+{
+	int inbox = open_inbox(label), fd = inbox >= 0 ? openat(inbox, "../" ID_FILE, O_RDWR | O_CLOEXEC | O_NOFOLLOW) : -1;
+
+	if (inbox >= 0)
+		close(inbox);
+	return fd;
 }
 
 bool inbox_census_take(const struct journal_label *label, struct inbox_census *out)
 {
-	int inbox = is_paused(label) ? -1 : open_inbox(label);
+	int inbox = open_inbox(label);
 
+	*out = (struct inbox_census){.error = inbox < 0 ? errno : 0};
 	if (inbox < 0)
 		return false;
-	*out = has_producer(inbox) ? (struct inbox_census){0} : count(inbox);
-	bool is_taken = out->records > 0 && create_id(label, inbox);
+	bool is_unattended = !has_producer(inbox);
 
+	if (is_unattended)
+		*out = count(inbox);
+	if (out->records > 0)
+		out->error = create_id(label, inbox);
 	close(inbox);
-	return is_taken;
+	return is_unattended && out->error == 0;
 }
 
 struct inbox_census inbox_census_take_own(const struct journal_label *label, msec age_min)
@@ -105,11 +103,11 @@ struct inbox_census inbox_census_take_own(const struct journal_label *label, mse
 	int inbox = open_inbox(label);
 
 	if (inbox < 0)
-		return (struct inbox_census){0};
+		return (struct inbox_census){.error = errno == ENOENT ? 0 : errno};
 	struct inbox_census census = count(inbox);
 
 	if (census.oldest_age < age_min)
-		census = (struct inbox_census){0};
+		census = (struct inbox_census){.error = census.error};
 	if (census.records > 0)
 		(void)create_id(label, inbox);
 	close(inbox);

@@ -1,8 +1,7 @@
 /*
  * inbox_census.h - counts the records of an inbox for its reports (node/holders.h).
  *
- * The label `enqueued` has a random number, from which the holder's id derives. The label `enqueued-pause` has the start and
- * the end of the period without reports, in msec since 1970. All functions block.
+ * The label `enqueued` has a random number, from which the holder's id derives. All functions block.
  */
 #ifndef JOURNAL_INBOX_CENSUS_H
 #define JOURNAL_INBOX_CENSUS_H
@@ -14,13 +13,14 @@ struct inbox_census {
 	uint64_t records;
 	msec oldest_age;
 	msec taken_at; /* msec since 1970 */
+	int error; /* errno; if it is not 0, the figures are unknown */
 };
 
-/* Returns false if a producer runs, reports are paused, or the inbox is empty or unreadable. Otherwise the inbox has an id. */
+/* Returns false if a producer runs, or after an error. Otherwise an inbox with records has an id. */
 bool inbox_census_take(const struct journal_label *label, struct inbox_census *out);
-/* For the producer: the same without those checks. If all records are younger than `age_min` msec, they count as none. */
+/* For the producer: the same count. If all records are younger than `age_min` msec, they count as none. */
 struct inbox_census inbox_census_take_own(const struct journal_label *label, msec age_min);
 struct id inbox_census_id(const struct journal_label *label); /* zero: no census was taken */
-void inbox_census_pause(const struct journal_label *label, msec duration);
+int inbox_census_open_id(const struct journal_label *label); /* for locking; the caller closes it. -1: see errno */
 
 #endif

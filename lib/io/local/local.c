@@ -427,6 +427,20 @@ bool local_leader(const struct id *network, enum local_rank rank, struct dial *o
 	return is_there;
 }
 
+bool local_has_had_server(const struct id *network)
+{
+	int folder = open_existing(network);
+	bool is_found = false;
+	char name[1];
+
+	if (folder < 0)
+		return false;
+	for (size_t rank = 0; rank < sizeof leader_link / sizeof leader_link[0]; rank++)
+		is_found |= readlinkat(folder, leader_link[rank], name, sizeof name) > 0;
+	close(folder);
+	return is_found;
+}
+
 static bool is_other(const char *name, const char *own)
 {
 	/* The rest is ".", "..", files that are still being written, and our own. */

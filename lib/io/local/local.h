@@ -38,6 +38,7 @@ enum local_rank {
 };
 void local_lead(const struct local *local, enum local_rank rank);
 bool local_leader(const struct id *network, enum local_rank rank, struct dial *out);   /* false: there is none, or it has ended */
+bool local_has_had_server(const struct id *network);   /* whether a node of any rank has run here, even if it has ended */
 bool local_has_node(const struct id *network, const struct id *peer);   /* whether that node is running on this host */
 struct dial local_near(const struct dial *self);                 /* the addresses that are best on this host come first */
 void local_renew(struct local *local);      /* makes our file anew if somebody cleaned it away; NULL is fine */

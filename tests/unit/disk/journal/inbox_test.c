@@ -4,6 +4,7 @@
 #include "journal_bench.h"
 
 #include "disk/journal/inbox_name.h"
+#include "disk/journal/inbox_reporter.h"
 
 #define ENQUEUED_AT 77
 
@@ -213,6 +214,76 @@ static void a_command_stays_until_its_offsets_are_synced(void **state)
 	assert_true(count_files(scene, NULL) == 0 && stop(scene, inbox) == 0);
 }
 
+/* One letter for each post: y is confirmed, and n is not. During Y and N, another writer enqueues ten records. */
+struct post_script {
+	struct journal_scene *scene;
+	const char *next;
+	uint64_t confirmed;
+	enum inbox_duty duty_of_others;
+};
+
+static struct inbox_reporter reporter_of(const struct journal_scene *scene)
+{
+	return (struct inbox_reporter){.label = {scene->directory, scene->options.stream, {{1}}}, .attempts = 3};
+}
+
+static bool post_by_script(void *self, const struct inbox_census *census)
+{
+	struct post_script *script = self;
+	struct inbox_reporter other = reporter_of(script->scene);
+	char step = *script->next++;
+	bool is_confirmed = step == 'y' || step == 'Y';
+
+	assert_true(step != '\0');
+	if (step == 'Y' || step == 'N')
+		enqueue(script->scene, 0, 1);
+	assert_int_equal(inbox_reporter_elect(&other), script->duty_of_others);
+	script->duty_of_others = is_confirmed ? INBOX_DUTY_TAKEN : INBOX_DUTY_LATE;
+	script->confirmed = is_confirmed ? census->records : 0;
+	return is_confirmed;
+}
+
+static void one_reporter_posts_the_records_of_all_writers(void **state)
+{
+	static const struct {
+		const char *steps;
+		uint64_t confirmed;
+	} cases[] = {{"y", 10}, {"YYy", 30}, {"nnn", 0}, {"nnNnnYny", 50}};
+	struct journal_scene *scene = *state;
+	struct inbox_reporter reporter = reporter_of(scene);
+
+	enqueue(scene, 0, 1);
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct post_script script = {scene, cases[i].steps, 0, INBOX_DUTY_TAKEN};
+
+		reporter.post = post_by_script;
+		reporter.self = &script;
+		assert_int_equal(inbox_reporter_elect(&reporter), INBOX_DUTY_OURS);
+		inbox_reporter_run(&reporter);
+		close(reporter.lock);
+		assert_string_equal(script.next, "");
+		assert_int_equal(script.confirmed, cases[i].confirmed);
+	}
+	struct inbox *inbox = start(scene);
+
+	assert_int_equal(inbox_reporter_elect(&reporter), INBOX_DUTY_NONE);
+	stop(scene, inbox);
+}
+
+static void an_inbox_that_cannot_be_read_is_not_empty(void **state)
+{
+	struct journal_scene *scene = *state;
+	struct inbox_reporter reporter = reporter_of(scene);
+
+	enqueue(scene, 0, 0);
+	assert_int_equal(inbox_reporter_elect(&reporter), INBOX_DUTY_NONE);
+	assert_int_equal(rmdir(path_of(scene, "inbox")), 0);
+	assert_int_equal(symlink("inbox", path_of(scene, "inbox")), 0);
+	assert_int_equal(inbox_reporter_elect(&reporter), INBOX_DUTY_IMPOSSIBLE);
+	assert_int_equal(inbox_census_take_own(&reporter.label, 1000).error, ELOOP);
+	assert_int_equal(unlink(path_of(scene, "inbox")), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,6 +292,8 @@ int main(void)
 		SCENE_TEST(a_claim_after_lost_input_is_renewed),
 		SCENE_TEST(a_damaged_file_is_reported_and_quarantined),
 		SCENE_TEST(only_the_files_of_killed_writers_are_removed),
+		SCENE_TEST(one_reporter_posts_the_records_of_all_writers),
+		SCENE_TEST(an_inbox_that_cannot_be_read_is_not_empty),
 		SCENE_TEST(a_command_stays_until_its_offsets_are_synced),
 	};
 

@@ -282,3 +282,18 @@ positions_work() { # REWIND_COMMAND...
 	run -69 mosaik-produce --data d -w 0.1 --min-consumers 1 -m record s
 	[[ $output != *'no effect'* ]]
 }
+
+@test "load warns of columns in another order, and of a header that looks like a number" {
+	warns() { # TEXT INPUT COMMAND...
+		run -0 "${@:3}" -w "$(scaled 60)" < <(printf %b "$2")
+		[[ $output == *"$1"* ]]
+	}
+	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
+	ready mosaik-map serve m --types str:f64 --expect 1 --lan 2>map.err
+	warns 'another order' 'ID,Prio,Task\r\n7,1,x\r\n8,2,y\r\n' mosaik-pqueue load q --header
+	for separator in , '\t'; do
+		rows='ID,Rank,Task\r\n7,1,x\r\n8,1,y\r\n'
+		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header
+		warns --header "Name${separator}2024\r\n" mosaik-map load m
+	done
+}

@@ -16,7 +16,9 @@
 #include <unistd.h>
 
 #include "client/backup/backup_file.h"
+#include "core/base/checksum.h"
 #include "core/base/memory.h"
+#include "core/base/table.h"
 #include "cmd/shared/values/field.h"
 #include "cmd/shared/values/unused_members.h"
 #include "cmd/shared/values/values_csv.h"
@@ -29,6 +31,7 @@
 #include "stores/collections/result.h"
 
 #define LINE_MAX_BYTES (8u << 20)
+#define KEYS_COMPARED (1u << 20) /* the rows of a spreadsheet */
 #define WHOLE_INPUT "'set STORE -' stores the whole input"
 
 enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
@@ -45,6 +48,7 @@ enum input_doubt {
 	DOUBT_MEMBERS,
 	DOUBT_STATE,
 	DOUBT_OPEN_QUOTE,
+	DOUBT_REPEATED_KEY,
 	DOUBTS
 };
 
@@ -65,6 +69,7 @@ struct collection_input {
 	uint64_t bare;    /* the first entry's line, if that has a key and an empty value; 0: it has not */
 	bool has_quotes;  /* a number stood in quotes, so they are a spreadsheet's */
 	struct buffer last_key; /* see doubt_first_row */
+	struct number_table keys; /* checksums; see doubt_repeated_key */
 	bool is_told[DOUBTS];
 	unsigned warned;  /* see field_warn */
 	struct unused_members unused;
@@ -100,6 +105,7 @@ void collection_input_close(struct collection_input *input)
 	unused_members_fini(&input->unused);
 	buffer_fini(&input->object);
 	buffer_fini(&input->last_key);
+	number_table_fini(&input->keys);
 	memory_free(input);
 }
 
@@ -246,6 +252,17 @@ static void doubt_first_row(struct collection_input *input, struct bytes key, st
 	input->is_told[DOUBT_FIRST_ROW] = is_foreign || is_unlike_ls;
 	if (is_foreign || (is_unlike_ls && (input->count <= 1 || lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0)))
 		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm", is_foreign ? "--separator tab" : "--format ls");
+}
+
+/* A key that repeats in a table suggests that its columns have another order. */
+static void doubt_repeated_key(struct collection_input *input, struct bytes key)
+{
+	struct checksum sum = checksum_of(key);
+
+	if (number_table_get(&input->keys, bytes_get_be64(sum.byte)))
+		tell(input, DOUBT_REPEATED_KEY, "repeats a key, so it replaces an earlier row; check the order of the columns");
+	else if (input->count < KEYS_COMPARED)
+		number_table_put(&input->keys, bytes_get_be64(sum.byte), input);
 }
 
 /* A header may also follow a title, or come from a second file that was appended to the first. */
@@ -499,6 +516,8 @@ static bool has_only_texts(const struct collection_input *input)
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
 {
 	bool may_be_header = input->count == 0 && !input->has_rows && !input->has_keys;
+	bool is_table = input->form == FORM_CSV || input->format.has_header || text_in_is_foreign(text_feed_text(input->text));
+	bool fits_names = is_table ? is_text(input, first_part(input)) : has_only_texts(input); /* "2024" may name a column */
 	char problem[VALUES_PROBLEM_SIZE];
 	enum error error = input->form == FORM_CSV ? values_csv_read(&input->csv, record, part, problem)
 						   : read_columns(input, record, part, problem);
@@ -508,13 +527,15 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 		return refuse_with_advice(input, problem, "if the line is a header, use --header");
 	if (error != OK)
 		return refuse(input, problem);
-	if (input->form == FORM_CSV && input->format.kind == INPUT_DETECT && may_be_header && has_only_texts(input))
+	if (input->form == FORM_CSV && input->format.kind == INPUT_DETECT && may_be_header && fits_names)
 		tell(input, DOUBT_NAMES,
 			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
 	if (input->format.kind != INPUT_LS)
 		doubt(input, record, part);
+	if (input->format.kind != INPUT_LS && is_table && !is_alone(input))
+		doubt_repeated_key(input, buffer_bytes(&part[PART_KEY]));
 	if (input->form == FORM_COLUMNS && input->format.kind == INPUT_DETECT && !input->format.has_header && !is_alone(input) &&
-		has_only_texts(input) && !input->is_told[DOUBT_NAMES] && !input->is_told[DOUBT_FIRST_ROW])
+		fits_names && !input->is_told[DOUBT_NAMES] && !input->is_told[DOUBT_FIRST_ROW])
 		doubt_first_row(input, buffer_bytes(&part[PART_KEY]), buffer_bytes(&part[PART_VALUE]));
 	return FEED_RECORD;
 }

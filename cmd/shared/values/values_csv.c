@@ -97,7 +97,10 @@ bool values_csv_has_misplaced_name(const struct values_csv *csv, struct bytes ro
 
 	for (size_t column = 0; csv_next_field(&fields, &text); column++)
 		for (unsigned part = 0; part < PARTS; part++)
-			is_found |= has_part(csv, part) && csv->column[part] != column && names_part(buffer_bytes(&text), part);
+			is_found |= has_part(csv, part) && csv->column[part] != column && text.size >= 3 &&
+				(names_part(buffer_bytes(&text), part) ||
+					strncasecmp((const char *)text.data, values_part_name((enum part)part), text.size) ==
+						0);
 	buffer_fini(&text);
 	return is_found;
 }

@@ -28,7 +28,7 @@ char values_csv_detect(const struct collection_shape *shape, struct bytes row, c
 /* Returns whether the row names every part once, in any order and case. If so, later rows are read by these names. */
 bool values_csv_use_header(struct values_csv *csv, struct bytes row);
 
-/* Returns whether a field of the row is the name of a part, but is not in that part's column. */
+/* Returns whether a field of the row is the name of a part, or abbreviates it, but is not in that part's column. */
 bool values_csv_has_misplaced_name(const struct values_csv *csv, struct bytes row);
 
 /* Returns whether the row has text in columns that belong to no part, and lists that text in `shown`. */

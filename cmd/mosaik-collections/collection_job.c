@@ -71,6 +71,7 @@ static enum job_exit run_command(struct job_worker *worker)
 
 	job_command_start(&worker->command, &worker->claim, worker->claim.pool.slot, argv, NULL);
 	lease_supervisor_run(&worker->command, worker->remote, renew, worker);
+	record_argument_check_read(argv, &worker->command.end);
 	how = job_command_exit(&worker->claim.pool, worker->claim.pool.slot, end);
 	if (how == JOB_EXIT_TIMEOUT)
 		report("deadline", NULL, "'%s' exceeded --job-timeout and was stopped", argv[0]);

@@ -169,6 +169,7 @@ struct runner_ended runner_reap(struct runner *runner)
 			slot_idle_turn(&started->slot);
 		if (started->number == 0 || !slot_turn(&started->slot, lease_of(runner, record), &end))
 			continue;
+		record_argument_check_read(runner->argv, &end);
 		record->status = end.status;
 		record->result = result_of(runner, started, &end);
 		if (record->result != TASK_DONE && record->result != TASK_FAILED && !end.lease_was_over) {

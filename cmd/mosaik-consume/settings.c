@@ -231,7 +231,7 @@ static const char *const examples[] = {
 	"mosaik-consume -n demo logs                     print every record",
 	"mosaik-consume -n demo -e -F raw backup >copy   receive and verify a file",
 	"mosaik-consume --peek --to end logs | wc -l     count the waiting records",
-	"mosaik-consume -n demo -P 4 jobs -- ./work      run a command for each record",
+	"mosaik-consume -n demo --arg jobs -- ./work     run './work RECORD' for each",
 	NULL
 };
 

@@ -45,6 +45,7 @@ bool slot_turn(struct command_slot *slot, msec lease_until, struct guardian_end 
 		*end = (struct guardian_end){.status = 0};
 		if (!child_has_ended(slot->child, &end->status))
 			return false;
+		end->has_unread_input = child_has_unread_input(slot->child);
 		child_free(slot->child);
 		slot->child = NULL;
 		return true;

@@ -8,7 +8,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/timerfd.h>
@@ -307,20 +306,11 @@ static int watch_children(void)
 	return signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Makes the input our stdin. A file in memory blocks no writer if the command never reads it. */
-static bool replace_stdin(struct bytes input)
-{
-	int fd = memfd_create("input", MFD_CLOEXEC);
-
-	return fd >= 0 && write(fd, input.data, input.size) == (ssize_t)input.size && lseek(fd, 0, SEEK_SET) == 0 &&
-		dup2(fd, STDIN_FILENO) >= 0;
-}
-
 /* Returns false if the command was not started; *end then has the reason. */
 static bool start_command(struct guard *guard, bool is_foreground, struct guardian_end *end)
 {
 	const struct guardian_options *options = guard->options;
-	bool has_input = !options->input || replace_stdin(*options->input);
+	bool has_input = !options->input || dup2(child_input_open(options->input), STDIN_FILENO) >= 0;
 	pid_t guardian = getpid();
 	bool is_ready = false;
 
@@ -371,6 +361,7 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 		arm_kill_switch(&guard, 0);
 		report.end = (struct guardian_end){.status = guard.status,
 			.lease_was_over = guard.lease_was_over,
+			.has_unread_input = options->input && child_input_is_unread(STDIN_FILENO),
 			.left_others = guard.left_others};
 	}
 	if (options->host_lock)

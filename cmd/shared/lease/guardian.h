@@ -51,6 +51,7 @@ struct guardian_end {
 	bool was_not_started;
 	bool lease_was_over;         /* the command was ended, or not started, for that reason */
 	bool left_others;            /* other processes of its group outlived the command, and were ended */
+	bool has_unread_input; /* see child_input_is_unread */
 	bool unknown;                /* the guardian died, so the status is unknown; the group was sent SIGKILL */
 };
 

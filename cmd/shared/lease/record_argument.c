@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 
+#define UNREAD "'%s' did not read the record from its stdin; with --arg, work and consume pass it as an argument"
 #define ARGUMENT_SIZE (128u * 1024)   /* with the NUL; MAX_ARG_STRLEN in execve(2) */
 
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure)
@@ -44,4 +46,25 @@ void record_argument_check_placeholder(char *const *argv)
 			return;
 		}
 	}
+}
+
+void record_argument_check_read(char *const *argv, struct guardian_end *end)
+{
+	static enum { UNDECIDED, ACCEPTED, REFUSED } verdict;
+
+	if (verdict == ACCEPTED || end->status != 0 || end->lease_was_over)
+		return;
+	bool is_mistake = end->has_unread_input && !options_has_word("true sleep wc", basename(argv[0])); /* wc -c uses fstat */
+
+	for (char *const *word = argv; *word; word++)
+		is_mistake &= !strstr(*word, "MOSAIK_");
+	if (verdict == UNDECIDED) {
+		verdict = is_mistake && refuses_ambiguity() ? REFUSED : ACCEPTED;
+		if (verdict == REFUSED)
+			report("usage", NULL, UNREAD "; the record stays", argv[0]);
+		else if (is_mistake)
+			warn(UNREAD, argv[0]);
+	}
+	if (verdict == REFUSED && is_mistake)
+		*end = (struct guardian_end){.status = EXIT_USAGE, .was_not_started = true};
 }

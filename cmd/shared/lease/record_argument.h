@@ -4,7 +4,7 @@
 #ifndef CMD_RECORD_ARGUMENT_H
 #define CMD_RECORD_ARGUMENT_H
 
-#include "core/base/bytes.h"
+#include "cmd/shared/lease/guardian.h"
 
 /*
  * Returns argv followed by a copy of the record; release it with memory_free. NULL: the record cannot be an argument, and
@@ -13,5 +13,7 @@
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure);
 /* Calls refuse_or_warn if the command has a {} that nothing replaces, so that it would finish jobs without seeing them. */
 void record_argument_check_placeholder(char *const *argv);
+/* Warns if the first command to succeed has ignored its record. At a terminal, *end instead becomes "not started", status 64. */
+void record_argument_check_read(char *const *argv, struct guardian_end *end);
 
 #endif

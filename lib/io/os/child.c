@@ -18,6 +18,7 @@
 #include <stdint.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -34,6 +35,7 @@ struct child {
 	uv_signal_t watcher;
 	struct child *next;    /* in `running` */
 	pid_t pid;
+	int input;             /* from child_input_open; -1: none */
 	int status;
 	bool has_ended;
 	bool shares_terminal;  /* its stdin is our terminal: it is in the foreground whenever we would be */
@@ -100,7 +102,7 @@ bool child_collect(pid_t pid)
 }
 
 /* A file in memory rather than a pipe: if the command never reads its input, nobody blocks. */
-static int input_of(const struct bytes *input)
+int child_input_open(const struct bytes *input)
 {
 	int fd = memfd_create("input", MFD_CLOEXEC);
 
@@ -108,7 +110,17 @@ static int input_of(const struct bytes *input)
 		close(fd);
 		return -1;
 	}
+	if (input->size > 0 && !bytes_equal(*input, bytes_of_text("\n")))
+		(void)futimens(fd, (struct timespec[]){{0}, {.tv_nsec = UTIME_OMIT}});
 	return fd;
+}
+
+/* A reader of /dev/stdin has its own offset, but it changes the access time. */
+bool child_input_is_unread(int fd)
+{
+	struct stat info;
+
+	return fstat(fd, &info) == 0 && info.st_atime == 0 && lseek(fd, 0, SEEK_CUR) == 0;
 }
 
 /* CLOSE_RANGE_CLOEXEC needs Linux 5.11. On older kernels, the descriptors that shells and service managers pass are covered. */
@@ -203,7 +215,7 @@ static bool open_answer(const struct child_options *options, struct ends *ends)
 {
 	int own;
 
-	ends->input = input_of(options->input);
+	ends->input = child_input_open(options->input);
 	ends->output = memfd_create("output", MFD_CLOEXEC);
 	own = ends->output >= 0 ? fcntl(ends->output, F_DUPFD_CLOEXEC, 0) : -1;
 	if (ends->input < 0 || own < 0) {
@@ -224,10 +236,10 @@ static bool open_ends(const struct child_options *options, struct ends *ends)
 	if (options->input && options->output)
 		return open_answer(options, ends);
 	if (options->input && !options->pipes)
-		return (ends->input = input_of(options->input)) >= 0;
+		return (ends->input = child_input_open(options->input)) >= 0;
 	if (!options->pipes)
 		return true;
-	if (options->input ? (in[0] = input_of(options->input)) < 0 : pipe2(in, O_CLOEXEC) != 0)
+	if (options->input ? (in[0] = child_input_open(options->input)) < 0 : pipe2(in, O_CLOEXEC) != 0)
 		return false;
 	if (pipe2(out, O_CLOEXEC) != 0) {
 		close(in[0]);
@@ -256,7 +268,8 @@ enum error child_start(struct uv_loop_s *loop, const struct child_options *optio
 	uv_signal_init(loop, &child->watcher);
 	uv_signal_start(&child->watcher, on_sigchld, SIGCHLD);   /* before the fork, because the command may end at once */
 	child->pid = spawn(options, ends);
-	close_end(ends.input);
+	child->input = options->input && child->pid > 0 ? ends.input : -1;
+	close_end(child->input < 0 ? ends.input : -1);
 	close_end(ends.output);
 	if (child->pid < 0) {
 		int saved = errno;
@@ -286,6 +299,11 @@ bool child_has_ended(const struct child *child, int *status)
 	return child->has_ended;
 }
 
+bool child_has_unread_input(const struct child *child)
+{
+	return child->input >= 0 && child_input_is_unread(child->input);
+}
+
 void child_stop(struct child *child, int within)
 {
 	child_signal(child, SIGTERM);
@@ -303,5 +321,6 @@ void child_free(struct child *child)
 	if (!child)
 		return;
 	ASSERT(child->has_ended);
+	close_end(child->input);
 	uv_close((uv_handle_t *)&child->watcher, on_closed);
 }

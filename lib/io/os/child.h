@@ -34,6 +34,7 @@ struct child_options {
  */
 MUST_CHECK enum error child_start(struct uv_loop_s *loop, const struct child_options *options, struct child **out);
 bool child_has_ended(const struct child *child, int *status);   /* *status: 0 to 255, or 128 + the signal that killed it */
+bool child_has_unread_input(const struct child *child);         /* see child_input_is_unread */
 void child_signal(struct child *child, int signal_number);      /* to its whole group; does nothing once it has ended */
 /*
  * Sends SIGTERM to the command's group, then SIGKILL if the command is still there after `within` msec. Blocks until
@@ -43,6 +44,8 @@ void child_stop(struct child *child, int within);
 /* Only after the command has ended. The loop must run once more. NULL is fine. */
 void child_free(struct child *child);
 
+int child_input_open(const struct bytes *input);   /* a file for a command's stdin; the caller closes it. -1: see errno */
+bool child_input_is_unread(int fd);                /* it has more than an empty line, and nobody has read from it */
 /* Takes note of the end of the command with this id. False: no command of ours has it. */
 bool child_collect(pid_t pid);
 

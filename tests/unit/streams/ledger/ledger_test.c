@@ -437,10 +437,32 @@ static void an_ordered_group_is_admitted_only_if_its_mode_and_first_member_fit(v
 	buffer_fini(&stored);
 }
 
+/* A walk over millions of records would starve their delivery. The wrong offset shows whether one takes place. */
+static void periodic_passes_do_not_visit_consecutive_open_records(void **state)
+{
+	struct ledger ledger;
+	struct open_record *record[10];
+
+	(void)state;
+	ledger_init(&ledger, 0, 10);
+	struct account *group = group_at(&ledger, "g", 0, 10);
+	struct ranges done = {.range = NULL};
+
+	for (uint64_t offset = 0; offset < 10; offset++)
+		record[offset] = account_open(group, offset, none);
+	account_finish(group, record[1]);
+	record[5]->offset = 6;
+	account_add_done(group, &done);
+	assert_int_equal(ranges_size(&done), 1);
+	ranges_fini(&done);
+	ledger_fini(&ledger);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_open_record_is_unfinished_until_any_reader_finishes_it),
+		cmocka_unit_test(periodic_passes_do_not_visit_consecutive_open_records),
 		cmocka_unit_test(a_filtered_reader_does_not_cover_a_group_with_another_filter),
 		cmocka_unit_test(only_copies_are_those_of_each_group_in_random_ledgers),
 		cmocka_unit_test(more_groups_than_can_be_connected_and_absent_are_read),

@@ -126,7 +126,7 @@ static bool start_reporter(struct inbox_reporter *reporter, msec limit)
 	close(outcomes[1]);
 	if (child > 0 && poll(&(struct pollfd){.fd = outcomes[0]}, 1, (int)limit) > 0) /* the hangup */
 		(void)waitpid(child, NULL, 0);
-	if (read(outcomes[0], &is_confirmed, sizeof is_confirmed) <= 0)
+	if (read(outcomes[0], &is_confirmed, sizeof is_confirmed) <= 0 || !is_confirmed)
 		inbox_reporter_mark_late(reporter);
 	close(outcomes[0]);
 	return is_confirmed;
@@ -136,7 +136,7 @@ void inbox_report(const struct produce_settings *settings, const char *stream, m
 {
 	const struct common *common = &settings->common;
 	bool expects_server = spool_report_expects_server(common);
-	struct inbox_post post = {settings, stream, expects_server ? RETRY_AFTER : 0};
+	struct inbox_post post = {settings, stream, 0};
 	struct inbox_reporter reporter = {spool_label(settings, stream), expects_server ? ATTEMPTS : 1, post_census,
 		.self = &post};
 	enum inbox_duty duty = inbox_reporter_elect(&reporter);
@@ -145,6 +145,7 @@ void inbox_report(const struct produce_settings *settings, const char *stream, m
 	if (duty == INBOX_DUTY_OURS) {
 		bool has_contact = expects_server || (!common->no_local && local_find(&common->network, NULL, &local, 1) > 0);
 
+		post.retry_after = reporter.attempts > 1 ? RETRY_AFTER : 0;
 		if (!has_contact || !start_reporter(&reporter, msec_max(0, msec_min(limit, COMMAND_WAIT))))
 			duty = INBOX_DUTY_LATE;
 		close(reporter.lock);

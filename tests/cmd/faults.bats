@@ -837,9 +837,18 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	kill -CONT "$pid_hub"
 	eventually is_enqueued spool 51
 	stop "$pid_hub"
-	enqueue_unreported 4 55
+	enqueue_unreported 2 53
+	enqueue_unreported 2 55
 	daemon hub
 	eventually is_enqueued spool 55
+}
+
+@test "a report to a wrong peer does not hold up the next one" {
+	daemon hub
+	eventually is_healthy
+	mosaik-produce --no-local -p "$(free_address)" --data plain --enqueue -m record spool
+	seq 50 | enqueue plain spool
+	eventually is_enqueued spool 51
 }
 
 @test "the counts of a producer's groups survive its crash, and the loss of their offsets" {

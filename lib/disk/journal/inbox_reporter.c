@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-enum locked_byte { BYTE_REPORTER, BYTE_LATE };
+enum locked_byte { BYTE_REPORTER, BYTE_LATE, BYTE_SECOND };
 
 static bool lock_byte(int fd, enum locked_byte byte)
 {
@@ -32,6 +32,11 @@ enum inbox_duty inbox_reporter_elect(struct inbox_reporter *reporter)
 		duty = is_locked(reporter->lock, BYTE_LATE) ? INBOX_DUTY_LATE : INBOX_DUTY_TAKEN;
 	else
 		reporter->census.error = errno;
+	/* The late reporter may have wrong options, so one more process at a time tries its own. */
+	if (duty == INBOX_DUTY_LATE && lock_byte(reporter->lock, BYTE_SECOND)) {
+		reporter->attempts = 1;
+		return INBOX_DUTY_OURS;
+	}
 	if (reporter->lock >= 0)
 		close(reporter->lock);
 	return duty;

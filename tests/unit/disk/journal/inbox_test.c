@@ -230,14 +230,18 @@ static struct inbox_reporter reporter_of(const struct journal_scene *scene)
 static bool post_by_script(void *self, const struct inbox_census *census)
 {
 	struct post_script *script = self;
-	struct inbox_reporter other = reporter_of(script->scene);
+	struct inbox_reporter other = reporter_of(script->scene), second = other;
 	char step = *script->next++;
 	bool is_confirmed = step == 'y' || step == 'Y';
 
 	assert_true(step != '\0');
 	if (step == 'Y' || step == 'N')
 		enqueue(script->scene, 0, 1);
+	if (script->duty_of_others == INBOX_DUTY_LATE)
+		assert_true(inbox_reporter_elect(&second) == INBOX_DUTY_OURS && second.attempts == 1);
 	assert_int_equal(inbox_reporter_elect(&other), script->duty_of_others);
+	if (script->duty_of_others == INBOX_DUTY_LATE)
+		close(second.lock);
 	script->duty_of_others = is_confirmed ? INBOX_DUTY_TAKEN : INBOX_DUTY_LATE;
 	script->confirmed = is_confirmed ? census->records : 0;
 	return is_confirmed;

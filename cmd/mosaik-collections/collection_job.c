@@ -154,7 +154,7 @@ int collection_job_run(const struct collection_invocation *invocation)
 	notice_never_block();
 	if (invocation->count != 0)
 		usage_error("take takes STORE -- CMD");
-	record_argument_check_placeholder(invocation->command);
+	record_argument_check_placeholder(invocation->command, false);
 	if (common.has_wait && !common.has_timeout)
 		common.timeout = MSEC_NEVER;                                     /* -w is the limit */
 	worker.remote = collection_find(invocation,

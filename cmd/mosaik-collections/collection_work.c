@@ -322,7 +322,7 @@ int collection_work_run(const struct collection_invocation *invocation)
 	notice_never_block();
 	if (!invocation->command)
 		usage_error("work takes STORE -- CMD");
-	record_argument_check_placeholder(invocation->command);
+	record_argument_check_placeholder(invocation->command, settings->worker.as_argument);
 	if (settings->parallel > PARALLEL_MAX)
 		usage_error("-P: a worker can run at most %d jobs at once", PARALLEL_MAX);
 	if (settings->worker.is_persistent && settings->parallel > PERSISTENT_COMMANDS_MAX)

@@ -739,7 +739,7 @@ int main(int argc, char **argv)
 	for (int i = first; i < last; i++)
 		options_id("stream", argv[i]);
 	settings_read(&consume.settings);
-	record_argument_check_placeholder(argv + last);
+	record_argument_check_placeholder(argv + last, consume.settings.argument);
 	if (consume.settings.cursor.offset > 0 && last - first > 1)
 		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);
 	start(&consume, last - first, argv + first, last < argc ? argv + last : NULL);

@@ -286,15 +286,18 @@ positions_work() { # REWIND_COMMAND...
 @test "a command that ignores its record is refused at a terminal, and warns once in a script" {
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
 	seq 9 | sed 's/.*/1\t&\tv/' | mosaik-pqueue load q -w "$(scaled 60)"
-	ready mosaik-produce --data d --follow s < <(seq 9) 2>producer.err
-	run -64 at_terminal mosaik-pqueue take q -- echo
+	ready mosaik-produce --data d --follow s < <(echo && seq 8) 2>producer.err
+	in_shell() { at_terminal "set -m; $*; exit \$?"; }
+	run -64 in_shell mosaik-pqueue take q -- echo
 	for worker in 'mosaik-pqueue work q' 'mosaik-consume --as g s'; do
-		run -64 at_terminal "$worker -P 3 -- echo"
+		run -64 in_shell "$worker --arg -- sh -c 'echo \$1'"
+		run -64 in_shell "$worker -- rm"
+		run -64 in_shell "$worker -P 3 -- echo"
 		[[ $output == *'did not read the record'*--arg* ]]
 		for command in '-- cat' '-- cat /dev/stdin' '-- wc -c' '--arg -- echo' '-- true' '-- printenv MOSAIK_NETWORK'; do
-			at_terminal "$worker -c 1 $command"
+			in_shell "$worker -c 1 $command"
 		done
-		run -0 sh -c "$worker -c 3 -- echo"
+		run -0 at_terminal "exec $worker -c 3 -- echo"
 		[ "$(grep -c 'did not read the record' <<<"$output")" = 1 ]
 	done
 	[ "$(mosaik-pqueue len q)" = 0 ]

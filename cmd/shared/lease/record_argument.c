@@ -4,12 +4,14 @@
 #include "cmd/shared/lease/record_argument.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "core/base/memory.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 
-#define UNREAD "'%s' did not read the record from its stdin; with --arg, work and consume pass it as an argument"
+#define UNREAD "'%s' did not read the record from its stdin; use --arg of work or consume, or let it run 'cat >/dev/null'"
+#define NEED_NO_READ "true false sleep wc" /* wc -c uses fstat */
 #define ARGUMENT_SIZE (128u * 1024)   /* with the NUL; MAX_ARG_STRLEN in execve(2) */
 
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure)
@@ -37,8 +39,11 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 	return all;
 }
 
-void record_argument_check_placeholder(char *const *argv)
+void record_argument_check_placeholder(char *const *argv, bool is_appended)
 {
+	if (is_appended && argv[0] && options_has_word("sh bash dash", basename(argv[0])) && argv[1] && argv[2] && !argv[3] &&
+		strcmp(argv[1], "-c") == 0 && !strstr(argv[2], "$0") && !strstr(argv[2], "${0") && !strstr(argv[2], "MOSAIK_"))
+		refuse_or_warn("--arg makes the record $0 of this script; for $1, add the word sh after the script");
 	for (; *argv && !options_has_word("xargs parallel find jq", basename(*argv)); argv++) {
 		if (strcmp(*argv, "{}") == 0) {
 			refuse_or_warn(
@@ -52,17 +57,19 @@ void record_argument_check_read(char *const *argv, struct guardian_end *end)
 {
 	static enum { UNDECIDED, ACCEPTED, REFUSED } verdict;
 
-	if (verdict == ACCEPTED || end->status != 0 || end->lease_was_over)
+	if (verdict == ACCEPTED || end->status >= EXIT_WRAPPER || end->lease_was_over)
 		return;
-	bool is_mistake = end->has_unread_input && !options_has_word("true sleep wc", basename(argv[0])); /* wc -c uses fstat */
+	bool is_mistake = end->has_unread_input && !options_has_word(NEED_NO_READ, basename(argv[0]));
 
 	for (char *const *word = argv; *word; word++)
 		is_mistake &= !strstr(*word, "MOSAIK_");
-	if (verdict == UNDECIDED) {
-		verdict = is_mistake && refuses_ambiguity() ? REFUSED : ACCEPTED;
-		if (verdict == REFUSED)
-			report("usage", NULL, UNREAD "; the record stays", argv[0]);
-		else if (is_mistake)
+	/* Without job control, this may be a service with a terminal, as under "docker run -t". */
+	if (verdict == UNDECIDED && is_mistake && getpgrp() != getsid(0) && refuses_ambiguity()) {
+		verdict = REFUSED;
+		report("usage", NULL, UNREAD "; the record stays", argv[0]);
+	} else if (verdict == UNDECIDED && end->status == 0) {
+		verdict = ACCEPTED;
+		if (is_mistake)
 			warn(UNREAD, argv[0]);
 	}
 	if (verdict == REFUSED && is_mistake)

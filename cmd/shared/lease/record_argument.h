@@ -11,9 +11,9 @@
  * *failure is static text with the reason. That is a failed attempt with status 65.
  */
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure);
-/* Calls refuse_or_warn if the command has a {} that nothing replaces, so that it would finish jobs without seeing them. */
-void record_argument_check_placeholder(char *const *argv);
-/* Warns if the first command to succeed has ignored its record. At a terminal, *end instead becomes "not started", status 64. */
+/* Calls refuse_or_warn if the command would not see its record: it has a {}, or is a script that ignores $0. */
+void record_argument_check_placeholder(char *const *argv, bool is_appended);
+/* Warns if the first command to succeed has ignored its record. If it was typed, *end becomes "not started", status 64. */
 void record_argument_check_read(char *const *argv, struct guardian_end *end);
 
 #endif

@@ -29,7 +29,7 @@ static const struct habit verb_habits[] = {
 		"'mosaik catalog peers', 'streams' or 'groups'; 'mosaik map ls STORE' lists a map"},
 	{"mosaik", "lock flock mutex", "'mosaik group lock NAME -- CMD'"},
 	{"mosaik", "put get kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'" ONCE_SERVED("map")},
-	{"mosaik", "queue job jobs run work worker enqueue",
+	{"mosaik", "xargs queue job jobs run work worker enqueue",
 		"'mosaik pqueue add STORE PRIORITY VALUE' and 'mosaik pqueue work STORE -- CMD'" ONCE_SERVED("pqueue")},
 	{"mosaik", "start daemon server agent", "'mosaik bootstrap'"},
 	{"mosaik", "init", "'mosaik key network' for a new network, or 'mosaik access init' for its CA"},

@@ -110,7 +110,7 @@ int child_input_open(const struct bytes *input)
 		close(fd);
 		return -1;
 	}
-	if (input->size > 0 && !bytes_equal(*input, bytes_of_text("\n")))
+	if (input->size > 0)
 		(void)futimens(fd, (struct timespec[]){{0}, {.tv_nsec = UTIME_OMIT}});
 	return fd;
 }

@@ -311,7 +311,7 @@ positions_work() { # REWIND_COMMAND...
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
 	ready mosaik-map serve m --types str:f64 --expect 1 --lan 2>map.err
 	warns 'another order' 'ID,Prio,Task\r\n7,1,x\r\n8,2,y\r\n' mosaik-pqueue load q --header
-	for separator in , '\t'; do
+	for separator in ',' '\t'; do
 		rows='ID,Rank,Task\r\n7,1,x\r\n8,1,y\r\n'
 		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header
 		warns --header "Name${separator}2024\r\n" mosaik-map load m

@@ -168,7 +168,7 @@ no_overlap() {
 	keeper 1
 	touch d.go
 	locker d
-	ends_with "$pid_d" 0
+	ends_with "$pid_d" 0 || { cat log; on a mosaik-group status --locks -W 5; on a mosaik-group locks -W 5; false; }
 	no_overlap
 }
 

@@ -9,6 +9,7 @@
 #include "cmd/shared/values/collection_input.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -513,11 +514,23 @@ static bool has_only_texts(const struct collection_input *input)
 	return true;
 }
 
+/* A year may name a column of numbers. */
+static bool ends_with_year(struct bytes row)
+{
+	char tail[sizeof ",2024"] = "";
+
+	row.size -= row.size > 0 && row.data[row.size - 1] == '"';
+	if (row.size >= sizeof tail)
+		memcpy(tail, row.data + row.size - (sizeof tail - 1), sizeof tail - 1);
+	return fnmatch("[!0-9.]@(19|20)[0-9][0-9]", tail, FNM_EXTMATCH) == 0;
+}
+
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
 {
 	bool may_be_header = input->count == 0 && !input->has_rows && !input->has_keys;
 	bool is_table = input->form == FORM_CSV || input->format.has_header || text_in_is_foreign(text_feed_text(input->text));
-	bool fits_names = is_table ? is_text(input, first_part(input)) : has_only_texts(input); /* "2024" may name a column */
+	bool fits_names = has_only_texts(input) || (is_table && may_be_header && is_text(input, first_part(input)) &&
+		ends_with_year(record));
 	char problem[VALUES_PROBLEM_SIZE];
 	enum error error = input->form == FORM_CSV ? values_csv_read(&input->csv, record, part, problem)
 						   : read_columns(input, record, part, problem);

@@ -153,7 +153,8 @@ void inbox_report(const struct produce_settings *settings, const char *stream, m
 	if (duty == INBOX_DUTY_IMPOSSIBLE)
 		warn("the records are stored, but 'mosaik status' may omit them: cannot report the inbox of '%s': %s",
 			settings->data, strerror(reporter.census.error));
-	else if (duty == INBOX_DUTY_LATE && (expects_server || reporter.census.oldest_age >= OVERDUE))
+	else if (duty == INBOX_DUTY_LATE &&
+		(expects_server || local_has_had_server(&common->network) || reporter.census.oldest_age >= OVERDUE))
 		warn("no producer serves '%s' and no daemon has confirmed its report yet, "
 		     "so 'mosaik status' may omit its %" PRIu64 " enqueued records",
 			settings->data, reporter.census.records);

@@ -213,7 +213,7 @@ static void put_inbox(struct spool_report *report, enum report_fate fate)
 	struct inbox_census census = inbox_census_take_own(&report->place, fate == FATE_PRESENT ? IMPORT_WITHIN : 0);
 	struct report_backlog row = row_of(report, BACKLOG_INBOX, fate);
 
-	if (id_is_zero(&report->inbox.id))
+	if (id_is_zero(&report->inbox.id) && census.error == 0)
 		report->inbox.id = inbox_census_id(&report->place);
 	row.records = census.records;
 	row.bytes = REPORT_UNKNOWN;

@@ -843,6 +843,23 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually is_enqueued spool 55
 }
 
+@test "a copy of an inbox does not overwrite its figures, and neither does a new one" {
+	export MOSAIK_NAME=hub
+	daemon hub
+	eventually is_healthy
+	seq 3 | enqueue plain spool
+	cp -a plain copy
+	seq 100 | enqueue plain spool
+	echo record | enqueue copy spool
+	eventually is_enqueued spool 4
+	eventually is_enqueued spool 103
+	rm -r plain/*/inbox
+	producer plain --follow spool
+	eventually reports "^replaced: the inbox .*/plain of stream 'spool' .* with 103 records waiting"
+	run -0 mosaik-produce --no-local --data private --enqueue -m record spool
+	[[ $output == *'may omit its 1 enqueued'* ]]
+}
+
 @test "a report to a wrong peer does not hold up the next one" {
 	daemon hub
 	eventually is_healthy

@@ -272,3 +272,11 @@ groups_resume() {
 	mosaik-node dismiss lines
 	eventually mosaik-status
 }
+
+@test "the stamp of an inbox, which shows that the sample is a copy" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/enqueued-2.tar.gz" --no-same-owner
+	ready mosaik-bootstrap --data daemon >/dev/null 2>daemon.err
+	mosaik-produce --data spool --enqueue -m 4 lines
+	lists_both() { mosaik-status -j | jq -c '[.backlogs[] | select(.kind == "inbox").lag] | sort' | grep -Fx '[3,4]'; }
+	eventually lists_both
+}

@@ -8,10 +8,13 @@
 
 #include "disk/journal/inbox_name.h"
 #include "io/keys/key.h"
+#include "io/os/copy_stamp.h"
 #include "io/os/host.h"
 
 #define ID_FILE "enqueued"
 #define ORDERS_PER_MSEC 1000
+
+enum { ID_RANDOM, ID_STAMP, ID_NUMBERS }; /* the stamp may be missing */
 
 struct id inbox_census_id(const struct journal_label *label)
 {
@@ -23,16 +26,23 @@ struct id inbox_census_id(const struct journal_label *label)
 }
 
 /* Returns 0 or errno. The lock keeps concurrent writers from choosing different ids. */
-static int create_id(const struct journal_label *label, int inbox)
+static int update_id(const struct journal_label *label, int inbox, uint64_t records)
 {
-	uint64_t random;
+	uint64_t stamp = copy_stamp_of(inbox), number[ID_NUMBERS];
 
-	if (journal_label_read_number(label, ID_FILE) != 0)
+	journal_label_read_numbers(label, ID_FILE, number, ID_NUMBERS);
+	if (number[ID_STAMP] == stamp || (number[ID_STAMP] == 0 && records == 0))
 		return 0;
-	key_entropy(&random, sizeof random);
 	if (flock(inbox, LOCK_EX) != 0)
 		return errno;
-	return journal_label_read_number(label, ID_FILE) != 0 ? 0 : journal_label_write_number(label, ID_FILE, random | 1);
+	journal_label_read_numbers(label, ID_FILE, number, ID_NUMBERS);
+	if (number[ID_STAMP] == stamp)
+		return 0;
+	number[ID_RANDOM] = number[ID_STAMP] == 0 ? journal_label_read_number(label, ID_FILE) : 0;
+	if (number[ID_RANDOM] == 0)
+		key_entropy(&number[ID_RANDOM], sizeof number[ID_RANDOM]);
+	number[ID_STAMP] = stamp;
+	return journal_label_write_numbers(label, ID_FILE, number, ID_NUMBERS);
 }
 
 /* A starting producer retries for a second, so this does not lock it out. */
@@ -92,8 +102,8 @@ bool inbox_census_take(const struct journal_label *label, struct inbox_census *o
 
 	if (is_unattended)
 		*out = count(inbox);
-	if (out->records > 0)
-		out->error = create_id(label, inbox);
+	if (is_unattended && out->error == 0)
+		out->error = update_id(label, inbox, out->records);
 	close(inbox);
 	return is_unattended && out->error == 0;
 }
@@ -108,8 +118,8 @@ struct inbox_census inbox_census_take_own(const struct journal_label *label, mse
 
 	if (census.oldest_age < age_min)
 		census = (struct inbox_census){.error = census.error};
-	if (census.records > 0)
-		(void)create_id(label, inbox);
+	if (census.error == 0)
+		census.error = update_id(label, inbox, census.records);
 	close(inbox);
 	return census;
 }

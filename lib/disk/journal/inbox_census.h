@@ -1,7 +1,8 @@
 /*
  * inbox_census.h - counts the records of an inbox for its reports (node/holders.h).
  *
- * The label `enqueued` has a random number, from which the holder's id derives. All functions block.
+ * The label `enqueued` has a random number, from which the holder's id derives, and the copy_stamp_of the inbox.
+ * A copied or recreated inbox gets a new id, so that it cannot overwrite the figures of the original. All functions block.
  */
 #ifndef JOURNAL_INBOX_CENSUS_H
 #define JOURNAL_INBOX_CENSUS_H

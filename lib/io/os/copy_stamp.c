@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "core/base/checksum.h"
 #include "io/os/file.h"
 
 #define TEXT_SIZE 64
@@ -28,6 +29,16 @@ static bool describe(int fd, char out[TEXT_SIZE])
 	snprintf(out, TEXT_SIZE, "%llu %lld.%09u\n", (unsigned long long)status.stx_ino, (long long)status.stx_btime.tv_sec,
 		status.stx_btime.tv_nsec);
 	return true;
+}
+
+uint64_t copy_stamp_of(int fd)
+{
+	char text[TEXT_SIZE] = "";
+
+	(void)describe(fd, text);
+	struct checksum sum = checksum_of(bytes_of_text(text));
+
+	return bytes_get_be64(sum.byte) | 1;
 }
 
 static int write_stamp(int fd, const void *context)

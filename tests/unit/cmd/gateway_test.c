@@ -78,7 +78,7 @@ static void a_lease_keeps_its_format(void **state)
 	assert_true(api_request_read("/v1/pqueue/q/ack", bytes_of_text("{" LEASE "}"), &request, &error));
 	api_handle_put(&request, &(struct api_handle){{{1}}, 2, 3, bytes_of_text("k"), 0}, &text);
 	buffer_append(&text, bytes_of("", 1));
-	assert_string_equal(text.data, LEASE);
+	assert_string_equal((const char *)text.data, LEASE);
 	assert_true(api_handle_read(&request, &storage, &read, &error));
 	assert_true(read.id.byte[0] == 1 && read.number == 2 && read.count == 3 && bytes_equal(read.bytes, bytes_of_text("k")));
 	api_request_fini(&request);

@@ -325,9 +325,11 @@ strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n
 	consumer=$pid
 	seq 1000 >&8
 	eventually arrived 1000
-	kill -STOP "$(cat far.pid)"
+	frozen=$(cat far.pid)
+	kill -STOP "$frozen"
 	seq 1001 2000 >&8
 	eventually grep -q 'nothing has arrived through the command' consumer.err
+	eventually is_not_running "$frozen"
 	eventually arrived 2000
 	[ "$(grep -c 'no process listens' consumer.err)" = 0 ]
 	kill "$consumer"

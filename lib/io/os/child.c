@@ -306,6 +306,7 @@ bool child_has_unread_input(const struct child *child)
 
 void child_stop(struct child *child, int within)
 {
+	child_signal(child, SIGCONT);   /* a stopped member of the group would otherwise outlive the command */
 	child_signal(child, SIGTERM);
 	for (int waited = 0; !child->has_ended && waited < within; waited += STOP_STEP) {
 		(void)poll(NULL, 0, STOP_STEP);

@@ -32,7 +32,7 @@
 #include "stores/collections/result.h"
 
 #define LINE_MAX_BYTES (8u << 20)
-#define KEYS_COMPARED (1u << 20) /* the rows of a spreadsheet */
+#define KEYS_COMPARED 10000 /* the cost of an insertion grows with the table */
 #define WHOLE_INPUT "'set STORE -' stores the whole input"
 
 enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };

@@ -1,6 +1,7 @@
 /* spool_report.c - see spool_report.h. */
 #include "cmd/mosaik-produce/spool_report.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -208,13 +209,25 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 		put_lost_offsets(report);
 }
 
+/* A deleted or replaced inbox keeps its last count, which status then reports as a loss. */
+static void change_inbox(struct spool_report *report, struct id id)
+{
+	struct report_backlog last;
+
+	if (!id_equal(&id, &report->inbox.id) && holders_find(node_holders(report->node), 0, &report->inbox.id, &last)) {
+		last.fate = FATE_LEFT;
+		put(report, &report->inbox, last, true);
+	}
+	report->inbox.id = id;
+}
+
 static void put_inbox(struct spool_report *report, enum report_fate fate)
 {
 	struct inbox_census census = inbox_census_take_own(&report->place, fate == FATE_PRESENT ? IMPORT_WITHIN : 0);
 	struct report_backlog row = row_of(report, BACKLOG_INBOX, fate);
 
-	if (id_is_zero(&report->inbox.id) && census.error == 0)
-		report->inbox.id = inbox_census_id(&report->place);
+	if (census.error == 0 || census.error == ENOENT)
+		change_inbox(report, census.error == 0 ? inbox_census_id(&report->place) : (struct id){{0}});
 	row.records = census.records;
 	row.bytes = REPORT_UNKNOWN;
 	row.oldest_age = msec_min(census.oldest_age, REPORT_SPAN_MAX);

@@ -925,6 +925,24 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	[ "$(mosaik-status -j | jq '[.backlogs[].lag] | add')" = 12 ]
 }
 
+@test "an inbox that is deleted while its producer runs is a loss, until that is dismissed" {
+	daemon hub
+	eventually is_healthy
+	producer plain --follow --min-consumers 1 spool
+	seq 7 | enqueue plain spool
+	eventually reports '^note: unimported: .* with 7 records waiting'
+	mv plain/*/inbox deleted
+	eventually reports '^replaced: the inbox .* with 7 records waiting'
+	seq 2 | enqueue plain spool
+	eventually reports '^note: unimported: .* with 2 records waiting'
+	reports '^replaced: the inbox .* with 7 records waiting'
+	mosaik-node dismiss spool
+	eventually mosaik-status
+	[ "$(mosaik-consume -c 2 spool)" = "$(seq 2)" ]
+	stop "$pid_plain"
+	eventually mosaik-status
+}
+
 @test "damaged records that no group counts are losses of the spool, also after a restart" {
 	start() { producer plain --follow spool && producer edge --replicated --follow shipped; }
 	daemon hub

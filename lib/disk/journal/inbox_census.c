@@ -113,7 +113,7 @@ struct inbox_census inbox_census_take_own(const struct journal_label *label, mse
 	int inbox = open_inbox(label);
 
 	if (inbox < 0)
-		return (struct inbox_census){.error = errno == ENOENT ? 0 : errno};
+		return (struct inbox_census){.error = errno};
 	struct inbox_census census = count(inbox);
 
 	if (census.oldest_age < age_min)

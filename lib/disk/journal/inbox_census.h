@@ -19,7 +19,7 @@ struct inbox_census {
 
 /* Returns false if a producer runs, or after an error. Otherwise an inbox with records has an id. */
 bool inbox_census_take(const struct journal_label *label, struct inbox_census *out);
-/* For the producer: the same count. If all records are younger than `age_min` msec, they count as none. */
+/* For the producer: the same count. If all records are younger than `age_min` msec, they count as none. ENOENT: no inbox. */
 struct inbox_census inbox_census_take_own(const struct journal_label *label, msec age_min);
 struct id inbox_census_id(const struct journal_label *label); /* zero: no census was taken */
 int inbox_census_open_id(const struct journal_label *label); /* for locking; the caller closes it. -1: see errno */

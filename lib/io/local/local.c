@@ -429,15 +429,15 @@ bool local_leader(const struct id *network, enum local_rank rank, struct dial *o
 
 bool local_has_had_server(const struct id *network)
 {
-	int folder = open_existing(network);
+	int directory = open_existing(network);
 	bool is_found = false;
 	char name[1];
 
-	if (folder < 0)
+	if (directory < 0)
 		return false;
 	for (size_t rank = 0; rank < sizeof leader_link / sizeof leader_link[0]; rank++)
-		is_found |= readlinkat(folder, leader_link[rank], name, sizeof name) > 0;
-	close(folder);
+		is_found |= readlinkat(directory, leader_link[rank], name, sizeof name) > 0;
+	close(directory);
 	return is_found;
 }
 

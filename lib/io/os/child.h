@@ -45,7 +45,7 @@ void child_stop(struct child *child, int within);
 void child_free(struct child *child);
 
 int child_input_open(const struct bytes *input);   /* a file for a command's stdin; the caller closes it. -1: see errno */
-bool child_input_is_unread(int fd);                /* it is not empty, and nobody has read from it */
+bool child_input_is_unread(int fd);                /* it is not empty, and no process has read from it */
 /* Takes note of the end of the command with this id. False: no command of ours has it. */
 bool child_collect(pid_t pid);
 

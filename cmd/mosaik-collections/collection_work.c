@@ -85,7 +85,8 @@ static void log_failure(struct work *work, const struct job_slot *slot, enum job
 
 static void on_exit_of(struct work *work, struct job_slot *slot, struct guardian_end *end)
 {
-	record_argument_check_read(work->invocation->command, end);
+	if (slot->part[PART_VALUE].size > 0) /* an empty job does not show whether the command reads */
+		record_argument_check_read(work->invocation->command, end);
 	enum job_exit how = job_command_exit(&work->claim.pool, slot, end);
 	bool was_slowed = breaker_is_open(&work->claim.pool.breaker);
 

@@ -301,6 +301,11 @@ positions_work() { # REWIND_COMMAND...
 		[ "$(grep -c 'did not read the record' <<<"$output")" = 1 ]
 	done
 	[ "$(mosaik-pqueue len q)" = 0 ]
+	mosaik-pqueue add q 1 ''
+	mosaik-pqueue add q 2 v
+	run -64 in_shell 'mosaik-pqueue work q -c 2 -- echo'
+	run -64 in_shell "mosaik-pqueue work q -c 1 -- sh -c 'sleep 60 &'"
+	[ "$(mosaik-pqueue len q)" = 1 ]
 }
 
 @test "load warns of columns in another order, and of a header that looks like a number" {
@@ -315,5 +320,28 @@ positions_work() { # REWIND_COMMAND...
 		rows='ID,Rank,Task\r\n7,1,x\r\n8,1,y\r\n'
 		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header
 		warns --header "Name${separator}2024\r\n" mosaik-map load m
+	done
+	# Comparing all keys would take quadratic time.
+	warns 'line 10003 repeats a key' "$(seq -f %g,1 10001)\n10001,2\n10000,2\n" mosaik-map load m
+}
+
+@test "load warns if it reads a table as plain lines, or with another separator" {
+	warns() { # TEXT FILE CONTENT KIND OPTION...
+		printf %b "$3" >"$2"
+		run -0 "mosaik-$4" load s "${@:5}" -w "$(scaled 60)" <"$2"
+		[[ $output == *"$1"* && ${output:+x} == "${1:+x}" ]]
+	}
+	for kind in map vec set; do ready "mosaik-$kind" serve s --expect 1 --lan 2>"$kind.err"; done
+	warns --header sorted.tsv 'body\tmoons\nearth\t1\n' map
+	warns '' sorted.tsv 'body\tmoons\nearth\t1\n' map --header
+	warns '--separator tab' tabs.txt 'Doe, J\t1\n' map --format csv
+	for kind in vec set; do
+		warns --header excel.txt 'Email\r\na@b\r\n' "$kind"
+		warns --header calc.CSV 'email\na@b\n' "$kind"
+		warns '--format csv' two.csv 'name,n\na,1\n' "$kind" --header
+		warns 'not closed' cell.txt 'a\n"x\ny"\n' "$kind"
+		warns '' calc.csv 'email\na@b\n' "$kind" --header
+		warns '' calc.csv 'a,1\n' "$kind" --format ls
+		warns '' lines.txt 'Hello, world\n' "$kind"
 	done
 }

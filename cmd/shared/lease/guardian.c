@@ -254,7 +254,9 @@ static void handle_leftovers(struct guard *guard, msec now)
 {
 	if (guard->options->may_spare && guard->status == 0) {
 		guard->awaits_verdict = true;
-		send_report(guard, &(struct guardian_report){.event = GUARDIAN_ENDED});
+		send_report(guard,
+			&(struct guardian_report){.event = GUARDIAN_ENDED,
+				.end.has_unread_input = guard->options->input && child_input_is_unread(STDIN_FILENO)});
 		return;
 	}
 	guard->left_others = true;

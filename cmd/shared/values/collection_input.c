@@ -11,7 +11,9 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -60,6 +62,7 @@ struct collection_input {
 	struct text_feed *text;        /* NULL: has_nul */
 	struct feed *feed;
 	struct input_format format;
+	bool has_table_name;   /* stdin is a file named *.csv or *.tsv */
 	enum form form;
 	struct values_csv csv; /* FORM_CSV; its separator is 0 until the first row is complete */
 	struct csv_scan scan;  /* of the record that is being joined */
@@ -82,7 +85,9 @@ struct collection_input {
 struct collection_input *collection_input_open(const struct collection_input_options *options)
 {
 	struct collection_input *input = memory_new(sizeof *input);
+	char path[PATH_MAX];
 
+	input->has_table_name = realpath("/dev/stdin", path) && fnmatch("*.[ct]sv", path, FNM_CASEFOLD) == 0;
 	input->shape = *options->shape;
 	input->kind = options->shape->kind;
 	input->has_keys = options->has_keys;
@@ -187,6 +192,11 @@ static bool is_text(const struct collection_input *input, enum part part)
 	return collection_has(input->shape.kind, part) && type_size(type) == 0 && type != TYPE_JSON;
 }
 
+static bool may_be_sheet(const struct collection_input *input)
+{
+	return input->has_table_name || text_in_is_foreign(text_feed_text(input->text));
+}
+
 static bool is_word(struct bytes text, const char *word)
 {
 	return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
@@ -246,7 +256,7 @@ static void doubt_first_row(struct collection_input *input, struct bytes key, st
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
 	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
-		: key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]);
+		: input->has_table_name || (key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]));
 
 	buffer_clear(&input->last_key);
 	buffer_append(&input->last_key, key);
@@ -528,7 +538,7 @@ static bool ends_with_year(struct bytes row)
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
 {
 	bool may_be_header = input->count == 0 && !input->has_rows && !input->has_keys;
-	bool is_table = input->form == FORM_CSV || input->format.has_header || text_in_is_foreign(text_feed_text(input->text));
+	bool is_table = input->form == FORM_CSV || input->format.has_header || may_be_sheet(input);
 	bool fits_names = has_only_texts(input) || (is_table && may_be_header && is_text(input, first_part(input)) &&
 		ends_with_year(record));
 	char problem[VALUES_PROBLEM_SIZE];
@@ -547,8 +557,13 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 		doubt(input, record, part);
 	if (input->format.kind != INPUT_LS && is_table && !is_alone(input))
 		doubt_repeated_key(input, buffer_bytes(&part[PART_KEY]));
-	if (input->form == FORM_COLUMNS && input->format.kind == INPUT_DETECT && !input->format.has_header && !is_alone(input) &&
-		fits_names && !input->is_told[DOUBT_NAMES] && !input->is_told[DOUBT_FIRST_ROW])
+	if (input->form != FORM_COLUMNS || input->format.kind != INPUT_DETECT || !fits_names || input->is_told[DOUBT_NAMES])
+		return FEED_RECORD;
+	if ((input->kind == COLLECTION_VEC || input->kind == COLLECTION_SET) && is_table && !input->has_keys &&
+		(may_be_header || has_byte(record, ',') || has_byte(record, ';')))
+		tell(input, DOUBT_NAMES,
+			"is loaded as one entry: --header skips a header, --format csv reads cells, and --format ls confirms");
+	if (!input->format.has_header && !is_alone(input) && !input->is_told[DOUBT_FIRST_ROW])
 		doubt_first_row(input, buffer_bytes(&part[PART_KEY]), buffer_bytes(&part[PART_VALUE]));
 	return FEED_RECORD;
 }
@@ -607,7 +622,7 @@ static enum row_step join_lines(struct collection_input *input, struct bytes rec
 		text_in_join(text);
 		return ROW_SKIP;
 	}
-	if (is_open && !is_alone(input))
+	if (is_open && !input->has_keys)
 		tell(input, DOUBT_OPEN_QUOTE,
 			"has a quote that is not closed: it is read as text; --separator tab reads quoted fields");
 	if (is_joined && (added.data[0] == '\r' || (!is_alone(input) && looks_like_row(added, separators[0]))))
@@ -620,6 +635,8 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 {
 	char problem[VALUES_PROBLEM_SIZE], pair[] = ", ";
 
+	if (has_byte(row, '\t') && !has_byte(row, '"'))
+		tell(input, DOUBT_COLUMNS, "has a TAB, which is read as text; --separator tab reads a tab-separated file");
 	if (is_alone(input)) {
 		input->csv.separator = ',';
 		return true;

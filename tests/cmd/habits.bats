@@ -304,7 +304,7 @@ positions_work() { # REWIND_COMMAND...
 	mosaik-pqueue add q 1 ''
 	mosaik-pqueue add q 2 v
 	run -64 in_shell 'mosaik-pqueue work q -c 2 -- echo'
-	run -64 in_shell "mosaik-pqueue work q -c 1 -- sh -c 'sleep 60 &'"
+	run -64 in_shell "mosaik-pqueue work q -c 1 -- sh -c 'tail -f /dev/null &'"
 	[ "$(mosaik-pqueue len q)" = 1 ]
 }
 
@@ -343,5 +343,8 @@ positions_work() { # REWIND_COMMAND...
 		warns '' calc.csv 'email\na@b\n' "$kind" --header
 		warns '' calc.csv 'a,1\n' "$kind" --format ls
 		warns '' lines.txt 'Hello, world\n' "$kind"
+		"mosaik-$kind" clear s
+		warns '' named.csv 'sep=;\nemail\na@b\n' "$kind" --header
+		[ "$("mosaik-$kind" ls s)" = a@b ]
 	done
 }

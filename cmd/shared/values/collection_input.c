@@ -407,7 +407,7 @@ static enum form choose_table(struct collection_input *input, struct bytes line)
 	if (tab && !is_alone(input) && line.data[0] != '"' &&
 			csv_is_open(&(struct csv_scan){0}, bytes_of(line.data, (size_t)(tab - line.data)), ",;"))
 		tell(input, DOUBT_OPEN_QUOTE, "looks like CSV with a TAB in quotes: it is split at the TAB; --format csv reads CSV");
-	return is_csv ? FORM_CSV : FORM_COLUMNS;
+	return is_csv || (input->format.has_header && !tab && names_separator(line)) ? FORM_CSV : FORM_COLUMNS;
 }
 
 static enum form choose(struct collection_input *input, struct bytes line, struct buffer part[PARTS])

@@ -345,6 +345,10 @@ positions_work() { # REWIND_COMMAND...
 		warns '' lines.txt 'Hello, world\n' "$kind"
 		"mosaik-$kind" clear s
 		warns '' named.csv 'sep=;\nemail\na@b\n' "$kind" --header
-		[ "$("mosaik-$kind" ls s)" = a@b ]
+		warns '' mac.csv 'email\rc@d\re@f' "$kind" --header
+		[ "$("mosaik-$kind" ls s | xargs)" = 'a@b c@d e@f' ]
+		warns 'after its CR' mixed.csv 'email\ra@b\n' "$kind" --header
+		warns 'one entry' two.tsv 'name\tn\na\t1\n' "$kind" --header
+		warns --separator two.csv 'name;n\na;1\n' "$kind" --header --format csv
 	done
 }

@@ -603,6 +603,15 @@ void text_in_again(struct text_in *text, enum text_form form)
 	text->scan = (struct scan){0};
 }
 
+bool text_in_again_with_cr(struct text_in *text)
+{
+	if (text->has_lf || text->is_old_mac)
+		return false;
+	text->is_old_mac = text->is_foreign = true;
+	text_in_again(text, TEXT_LINES);
+	return true;
+}
+
 void text_in_join(struct text_in *text)
 {
 	text->joined = text->line - text->last.line;

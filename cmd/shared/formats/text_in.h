@@ -62,6 +62,8 @@ bool text_in_has_json_lines(const struct text_in *text);
 
 /* The last record is read again, and in this form. */
 void text_in_again(struct text_in *text, enum text_form form);
+/* If the input has no LF, the last line is read again, and CR ends lines. Otherwise returns false. */
+bool text_in_again_with_cr(struct text_in *text);
 /* The last line has an open quote: it and the next are read as one record, with what ends the first between them. */
 void text_in_join(struct text_in *text);
 /*

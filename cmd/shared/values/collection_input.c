@@ -560,7 +560,7 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 	if (input->form != FORM_COLUMNS || input->format.kind != INPUT_DETECT || !fits_names || input->is_told[DOUBT_NAMES])
 		return FEED_RECORD;
 	if ((input->kind == COLLECTION_VEC || input->kind == COLLECTION_SET) && is_table && !input->has_keys &&
-		(may_be_header || has_byte(record, ',') || has_byte(record, ';')))
+		(may_be_header || has_byte(record, ',') || has_byte(record, ';') || has_byte(record, '\t')))
 		tell(input, DOUBT_NAMES,
 			"is loaded as one entry: --header skips a header, --format csv reads cells, and --format ls confirms");
 	if (!input->format.has_header && !is_alone(input) && !input->is_told[DOUBT_FIRST_ROW])
@@ -622,7 +622,7 @@ static enum row_step join_lines(struct collection_input *input, struct bytes rec
 		text_in_join(text);
 		return ROW_SKIP;
 	}
-	if (is_open && !input->has_keys)
+	if (is_open && !input->has_keys && (!is_alone(input) || is_text(input, first_part(input))))
 		tell(input, DOUBT_OPEN_QUOTE,
 			"has a quote that is not closed: it is read as text; --separator tab reads quoted fields");
 	if (is_joined && (added.data[0] == '\r' || (!is_alone(input) && looks_like_row(added, separators[0]))))
@@ -635,8 +635,8 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 {
 	char problem[VALUES_PROBLEM_SIZE], pair[] = ", ";
 
-	if (has_byte(row, '\t') && !has_byte(row, '"'))
-		tell(input, DOUBT_COLUMNS, "has a TAB, which is read as text; --separator tab reads a tab-separated file");
+	if ((has_byte(row, '\t') || (is_alone(input) && has_byte(row, ';'))) && !has_byte(row, '"'))
+		tell(input, DOUBT_COLUMNS, "has a TAB or semicolon that is read as text; to split there, use --separator tab or ';'");
 	if (is_alone(input)) {
 		input->csv.separator = ',';
 		return true;
@@ -694,6 +694,8 @@ static void doubt_header(struct collection_input *input, struct bytes row)
 	struct values_csv plain = values_csv_new(&input->shape, fields.separator);
 	size_t names = 0;
 
+	if (has_byte(row, '\r'))
+		tell(input, DOUBT_NAMES, "is skipped as the header, with the rows after its CR; save the file with LF or CR LF");
 	if (values_csv_has_misplaced_name(&plain, row))
 		tell(input, DOUBT_NAMES, "is a header with names in another order, but the columns are read by position");
 	while (csv_next_field(&fields, &text))
@@ -773,6 +775,11 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		if (status != FEED_RECORD)
 			return status;
 		input->line = text_in_line(text_feed_text(input->text));
+		bool is_table = input->format.has_header || input->format.kind == INPUT_CSV || input->has_table_name;
+
+		if (is_table && input->form == FORM_OPEN && input->format.kind != INPUT_LS && has_byte(record, '\r') &&
+			text_in_again_with_cr(text_feed_text(input->text)))
+			continue;
 		if (input->line == 1 && input->format.kind != INPUT_LS && backup_is_first_line(record)) {
 			report("entry", NULL, "the input is a backup file, not a list of entries; use 'mosaik backup restore'");
 			return FEED_BAD;

@@ -464,7 +464,7 @@ static const struct seed_runner runner = {run_seed, SEEDS, counter_name, COUNTER
 
 static void the_first_rotations_into_an_olddir_lose_and_repeat_nothing(void **state)
 {
-	static const uint64_t seed[] = {910160, 910307, 920225, 920766, 930217};
+	static const uint64_t seed[] = {4116, 910160, 910307, 920225, 920766, 930217};
 	uint64_t count[COUNTERS] = {0};
 
 	(void)state;

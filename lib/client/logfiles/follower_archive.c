@@ -34,6 +34,11 @@ static bool lists_archive(const struct directory_scan *scan, const char *log, ui
 	return false;
 }
 
+uint64_t follower_covered_until(const struct followed *file, uint64_t time)
+{
+	return time - (time > 1 && file->position.offset == 0 && strcmp(file->path, file->origin) == 0); /* 0 means unknown */
+}
+
 uint64_t follower_known_until(const struct directory_scan *scan, const char *log)
 {
 	uint64_t of_log = 0, of_all = 0;
@@ -44,6 +49,7 @@ uint64_t follower_known_until(const struct directory_scan *scan, const char *log
 		uint64_t time = file->state == FOLLOWED_OPEN && file->scanned_time != 0 ? file->scanned_time
 											: file->position.modified;
 		of_all = u64_max(of_all, time);
+		time = follower_covered_until(file, time);
 		if (time > of_log && is_of_log(file, log))
 			of_log = time;
 	}

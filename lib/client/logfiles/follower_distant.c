@@ -46,7 +46,7 @@ static enum name_role role_for(const struct directory_scan *scan, const struct f
 	const struct file_facts *live = follower_facts_at(scan, file->origin);
 	if (!renamed)
 		return file->position.offset >= FOLLOWER_SAMPLE ? NAME_OTHER : NAME_NONE;
-	if (!renamed->origin && facts->modified > file->position.modified &&
+	if (!renamed->origin && facts->modified > follower_covered_until(file, file->position.modified) &&
 		facts->modified <= renamed->listed.facts.modified &&
 		!follower_excludes_path(&scan->follower->options, found->path)) {
 		*evidence = EVIDENCE_WEAK;

@@ -183,6 +183,8 @@ void follower_search_distant(const struct directory_scan *scan, struct queue *ou
 
 /* follower_archive.c */
 bool follower_is_beside_generation(const struct follower *follower, const struct followed *file); /* a placed one of its log */
+/* The last time that a position of this `time` accounts for. An unread log may reappear in an archive with exactly its time. */
+uint64_t follower_covered_until(const struct followed *file, uint64_t time);
 uint64_t follower_known_until(const struct directory_scan *scan, const char *log); /* as of the last scan */
 /* Returns PACKING_NONE if the gzip file need not be opened, and then sets is_taken unless its lines may be missed. */
 enum followed_packing follower_judge_archive(const struct directory_scan *scan, struct scanned_name *name);

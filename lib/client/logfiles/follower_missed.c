@@ -76,11 +76,13 @@ void follower_check_archive(const struct directory_scan *scan, const struct list
 	for (struct followed *file = NULL; (file = follower_next(follower, origin, file));) {
 		bool is_unread = file->state == FOLLOWED_OPEN && file->position.offset == 0 && !follower_is_rotated(file);
 		bool was_closed = follower->scans == 1 && follower_is_sought(file) && file->is_finished;
+		/* If the log has changed since, an archive with its former time has its lines. */
+		uint64_t time = archive->facts.modified + (is_unread && file->facts.modified > archive->facts.modified);
 
 		is_missed = is_missed || was_overtaken(file, scan->now, archive, origin);
 		if (is_unread)
-			file->archived = u64_max(file->archived, archive->facts.modified);
-		if ((is_unread || was_closed) && archive->facts.modified > file->position.modified)
+			file->archived = u64_max(file->archived, time);
+		if ((is_unread || was_closed) && time > file->position.modified)
 			is_missed = is_missed || !has_known_source(follower, archive, origin);
 	}
 	if (is_missed)
@@ -118,7 +120,7 @@ void follower_check_unproven(const struct directory_scan *scan, const struct sca
 			return; /* follower_adopt_names covers it */
 	for (size_t i = 0; i < follower->files; i++)
 		if (strcmp(follower->file[i]->path, name->origin) == 0) /* so that it is reported once */
-			follower->file[i]->archived = u64_max(follower->file[i]->archived, listed->facts.modified);
+			follower->file[i]->archived = u64_max(follower->file[i]->archived, listed->facts.modified + 1);
 	follower_notify(follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
 }
 

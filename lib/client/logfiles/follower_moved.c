@@ -229,7 +229,7 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 			has_position |= file->state != FOLLOWED_GONE && file->position.offset > 0;
 		else
 			rotates_in_place |= !is_in_olddir(file);
-		of_log = u64_max(of_log, file->position.modified);
+		of_log = u64_max(of_log, follower_covered_until(file, file->position.modified));
 	}
 	return !(has_position && rotates_in_place) && facts->modified > (of_log != 0 ? of_log : of_all) &&
 		follower_matches(follower->known.item, follower->known.count, origin);

@@ -282,6 +282,35 @@ static void copies_that_are_compressed_while_the_spool_is_full_are_read_once(voi
 	}
 }
 
+static void an_archive_with_the_time_of_its_unread_log_is_read_or_reported_once(void **state)
+{
+	static const char *const row[][3] = {
+		{LOG ".1.gz", "", "3|4|"},
+		{LOG ".1.xz", "<compressed " LOG ".1.xz 0>", "4|"},
+		{"/log/old/app.log.1.gz", "<unmatched /log/old/app.log.1.gz 0>", "4|"},
+		{"/far/away/app.log.1.gz", "<unmatched /far/away/app.log.1.gz 0>", "4|"},
+	};
+
+	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
+		follow_one_rename(LOG ".3");
+		scene.is_spool_full = true;
+		move(LOG, LOG ".2");
+		uint64_t written = put(LOG, "3\n")->modified;
+		EXPECT_LATER("");
+		stop();
+		copy_file(LOG, LOG ".1");
+		resize(0);
+		pack(LOG ".1", row[i][0])->modified = written;
+		put(LOG, "4\n");
+		EXPECT_LATER(row[i][1]);
+		stop();
+		scene.is_spool_full = false;
+		EXPECT_LATER(row[i][2]);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 static void a_missing_number_is_reported_once(void **state)
 {
 	for (int rises = 0; rises < 2; rises++) {
@@ -453,6 +482,7 @@ int main(void)
 		TEST(another_directory_is_not_read_if_the_unread_log_was_compressed_in_its_own),
 		TEST(a_similar_name_in_a_sibling_directory_is_only_reported_or_excluded),
 		TEST(copies_that_are_compressed_while_the_spool_is_full_are_read_once),
+		TEST(an_archive_with_the_time_of_its_unread_log_is_read_or_reported_once),
 		TEST(a_missing_number_is_reported_once),
 		TEST(a_missing_date_is_reported_once),
 		TEST(the_first_rotation_of_an_empty_log_is_read),

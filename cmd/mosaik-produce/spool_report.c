@@ -221,7 +221,8 @@ static void change_inbox(struct spool_report *report, struct id id)
 	report->inbox.id = id;
 }
 
-static void put_inbox(struct spool_report *report, enum report_fate fate)
+/* Returns whether the inbox was deleted or moved in this run, possibly with records that no census has counted. */
+static bool put_inbox(struct spool_report *report, enum report_fate fate)
 {
 	struct inbox_census census = inbox_census_take_own(&report->place, fate == FATE_PRESENT ? IMPORT_WITHIN : 0);
 	struct report_backlog row = row_of(report, BACKLOG_INBOX, fate);
@@ -235,6 +236,9 @@ static void put_inbox(struct spool_report *report, enum report_fate fate)
 		row.stall = STALL_NOT_IMPORTED;
 	if (!id_is_zero(&report->inbox.id) && census.error == 0) /* after an error, the last count stays */
 		put(report, &report->inbox, row, true);
+	if (report->first_inbox == 0)
+		report->first_inbox = census.stamp;
+	return census.stamp != report->first_inbox && (census.stamp != 0 || census.error == ENOENT);
 }
 
 static void put_follower(struct spool_report *report, enum report_fate fate)
@@ -297,13 +301,13 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 	struct report_backlog row = row_of(report, BACKLOG_SPOOL, fate);
 	struct spool *spool = report->files->gate->spool;
 	const struct journal_spool *disk = spool->journal;
+	bool has_lost_inbox = put_inbox(report, fate);
 
-	put_inbox(report, fate);
 	if (report->files->follower)
 		put_follower(report, fate);
 	row.offset = journal_synced(disk->journal);
 	row.records = figures.records;
-	row.stall = journal_lacks_files(disk->journal) ? STALL_DELETED : figures.stall;
+	row.stall = has_lost_inbox || journal_lacks_files(disk->journal) ? STALL_DELETED : figures.stall;
 	if (row.stall == STALL_NONE && figures.missing_source && fate == FATE_PRESENT) {
 		row.stall = STALL_NO_SOURCE;
 		row.detail = name_or_empty(report, figures.missing_source);

@@ -16,6 +16,7 @@ struct spool_report {
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
 	struct own_holder spool, follower, inbox;
+	uint64_t first_inbox; /* the first inbox_census.stamp of this run */
 	uint64_t group_losses; /* as in the file `group-losses` */
 	uint64_t long_records; /* those of spool_figures that `lost` has counted */
 	uint64_t lost, stored_lost; /* spool.lost since the last dismissal, and its value in the file `lost-records` */

@@ -936,10 +936,26 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	seq 2 | enqueue plain spool
 	eventually reports '^note: unimported: .* with 2 records waiting'
 	reports '^replaced: the inbox .* with 7 records waiting'
+	reports '^lost: the spool .* has lost files'
+	stop "$pid_plain"
+	producer plain --follow spool
+	[ "$(mosaik-consume -c 2 spool)" = "$(seq 2)" ]
 	mosaik-node dismiss spool
 	eventually mosaik-status
+}
+
+@test "a data directory that is moved while its producer runs is reported, until it is moved back" {
+	daemon hub
+	eventually is_healthy
+	seq 2 | enqueue plain spool
+	producer plain --follow --min-consumers 1 spool
+	eventually reports '^note: unimported: '
 	[ "$(mosaik-consume -c 2 spool)" = "$(seq 2)" ]
-	stop "$pid_plain"
+	mv plain moved
+	seq 3 | enqueue moved spool
+	eventually reports '^lost: the spool .* has lost files'
+	mv moved plain
+	[ "$(mosaik-consume -c 3 spool)" = "$(seq 3)" ]
 	eventually mosaik-status
 }
 

@@ -120,6 +120,7 @@ struct inbox_census inbox_census_take_own(const struct journal_label *label, mse
 		census = (struct inbox_census){.error = census.error};
 	if (census.error == 0)
 		census.error = update_id(label, inbox, census.records);
+	census.stamp = copy_stamp_of(inbox);
 	close(inbox);
 	return census;
 }

@@ -14,6 +14,7 @@ struct inbox_census {
 	uint64_t records;
 	msec oldest_age;
 	msec taken_at; /* msec since 1970 */
+	uint64_t stamp; /* identifies the directory, in the census of its producer; 0: it was not opened */
 	int error; /* errno; if it is not 0, the figures are unknown */
 };
 

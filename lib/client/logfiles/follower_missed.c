@@ -12,7 +12,7 @@ void follower_notify(const struct follower *follower, enum follower_notice_kind 
 	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, .path = path});
 }
 
-/* Whether the archive has the time of a known file, or the name of an open one. */
+/* Whether the archive has the time of a known file, or the name of an open one that was not deleted before it. */
 static bool has_known_source(const struct follower *follower, const struct listed_file *archive, const char *origin)
 {
 	for (const struct followed *file = NULL; (file = follower_next(follower, origin, file));) {
@@ -20,7 +20,9 @@ static bool has_known_source(const struct follower *follower, const struct liste
 			continue;
 		if (archive->facts.modified == (file->handle >= 0 ? file->facts.modified : file->position.modified))
 			return true;
-		if (file->handle >= 0 && rotated_name_derives(archive->path, file->path))
+		if (file->handle >= 0 && rotated_name_derives(archive->path, file->path) &&
+			(!file->facts.is_deleted ||
+				u64_max(archive->facts.born, archive->facts.modified) <= file->facts.changed))
 			return true;
 	}
 	return false;

@@ -311,6 +311,23 @@ static void an_archive_with_the_time_of_its_unread_log_is_read_or_reported_once(
 	}
 }
 
+static void a_deleted_copy_does_not_hide_a_later_archive_of_its_name(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	for (int rotation = 0; rotation < 2; rotation++) {
+		copy_file(LOG, LOG ".1");
+		resize(0);
+		if (rotation == 0)
+			EXPECT("");
+		pack(LOG ".1", LOG ".1.xz");
+		EXPECT(rotation == 0 ? "" : "<compressed " LOG ".1.xz 0>");
+		move(LOG ".1.xz", "");
+		put(LOG, "2\n");
+	}
+}
+
 static void a_missing_number_is_reported_once(void **state)
 {
 	for (int rises = 0; rises < 2; rises++) {
@@ -483,6 +500,7 @@ int main(void)
 		TEST(a_similar_name_in_a_sibling_directory_is_only_reported_or_excluded),
 		TEST(copies_that_are_compressed_while_the_spool_is_full_are_read_once),
 		TEST(an_archive_with_the_time_of_its_unread_log_is_read_or_reported_once),
+		TEST(a_deleted_copy_does_not_hide_a_later_archive_of_its_name),
 		TEST(a_missing_number_is_reported_once),
 		TEST(a_missing_date_is_reported_once),
 		TEST(the_first_rotation_of_an_empty_log_is_read),

@@ -129,7 +129,7 @@ void consumer_producer_renewed(struct streams *streams, msec now, struct consume
 
 /*
  * The peer is no longer listed, because others think that it crashed. A running subscription goes on until its link ends, and
- * is not tried again then. Any other is cancelled, as in consumer_producer_gone. But if we saw the producer's end, we remember
+ * is not tried again then. Any other is lost at once, with ERROR_IDLE. But if we saw the producer's end, we remember
  * it: when the peer is found again, it is the same producer, and nothing more is expected of it.
  */
 void consumer_producer_doubted(struct streams *streams, msec now, struct consumer *consumer, const struct id *peer,

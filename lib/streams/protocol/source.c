@@ -362,7 +362,7 @@ void source_forget_end(struct source *source)
 		source->listing = LISTING_GONE;
 }
 
-void source_leave(struct source *source, msec now, struct outbox *out)
+static void unlist(struct source *source, msec now, enum error reason, struct outbox *out)
 {
 	if (source->state == SOURCE_ABSENT) {
 		source_forget_end(source);
@@ -373,9 +373,14 @@ void source_leave(struct source *source, msec now, struct outbox *out)
 		return;
 	}
 	if (source->state == SOURCE_RUNNING || source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_QUEUED)
-		put_lost(source, now, ERROR_CANCELLED);
+		put_lost(source, now, reason);
 	close_link(source, ERROR_CANCELLED, out);
 	forget(source);
+}
+
+void source_leave(struct source *source, msec now, struct outbox *out)
+{
+	unlist(source, now, ERROR_CANCELLED, out);
 }
 
 void source_suspect(struct source *source, msec now, struct outbox *out)
@@ -388,7 +393,7 @@ void source_suspect(struct source *source, msec now, struct outbox *out)
 	else if (has_ended || source->state == SOURCE_RUNNING)
 		source->listing = LISTING_SUSPECTED;
 	else
-		source_leave(source, now, out);
+		unlist(source, now, ERROR_IDLE, out); /* it may only have stalled */
 }
 
 static void abandon_end(struct source *source, msec now, struct outbox *out)

@@ -151,6 +151,26 @@ static void a_doubted_producer_goes_on_while_its_link_lives(void **state)
 	alone_free(&a);
 }
 
+static void a_producer_that_is_doubted_during_the_handshake_may_return(void **state)
+{
+	struct alone a = alone_new();
+
+	(void)state;
+	found(&a, false);
+	link_id link = next_connect(&a);
+	accept_link(&a, link);
+	consumer_producer_doubted(a.streams, a.now, a.consumer, &a.peer, &a.out);
+	struct streams_fact fact = next_fact(&a, CONSUMER_LOST);
+	assert_int_equal(fact.reason, ERROR_IDLE);
+	assert_true(fact.was_there);
+	lose(&a, link, ERROR_CANCELLED);
+	discard_effects(&a);
+	found(&a, false);
+	run_at(&a, 0);
+	no_fact(&a);
+	alone_free(&a);
+}
+
 static void an_end_is_remembered_through_a_flicker(void **state)
 {
 	struct alone a = alone_new();
@@ -389,6 +409,7 @@ int main(void)
 		cmocka_unit_test(a_graceful_leave_is_not_followed),
 		cmocka_unit_test(an_acknowledgement_gets_through_after_goodbye),
 		cmocka_unit_test(a_doubted_producer_goes_on_while_its_link_lives),
+		cmocka_unit_test(a_producer_that_is_doubted_during_the_handshake_may_return),
 		cmocka_unit_test(an_end_is_remembered_through_a_flicker),
 		cmocka_unit_test(a_quiet_close_without_an_end_is_a_loss),
 		cmocka_unit_test(an_oversized_record_is_skipped_on_the_same_link),

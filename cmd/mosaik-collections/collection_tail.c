@@ -146,6 +146,8 @@ int collection_tail_run(const struct collection_invocation *invocation)
 
 	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &tail.shape);
 	runtime_mind_reader(remote_runtime(remote));
+	if (follows)
+		remote_expect_follow(remote);
 	status = read_length(&tail, remote, true);
 	if (status == EXIT_YES)
 		status = print_end(&tail, remote, &version);

@@ -286,6 +286,7 @@ int collection_watch_run(const struct collection_invocation *invocation)
 		.settle = settings->settle,
 		.most = settings->count});
 	watcher.is_single = invocation->count > 0 || invocation->kind == COLLECTION_CELL || invocation->kind == COLLECTION_ONCE;
+	remote_expect_follow(watcher.remote);
 	status = read_filter(&watcher);
 	if (status == EXIT_YES && settings->from && settings->revision.is_shown)
 		status = read_version(&watcher, &version);

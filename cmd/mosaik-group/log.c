@@ -107,6 +107,7 @@ static int print_log(struct log_reading *reading, struct remote *remote)
 	struct client_fact fact;
 	int status = EXIT_YES;
 
+	remote_expect_follow(remote);
 	if (!reading->settings->follow)
 		status = find_end(reading, remote);
 	if (status == EXIT_YES && !reading->done)

@@ -251,6 +251,11 @@ bool remote_retry(struct remote *remote, enum error reason)
 	return group_client_retry(&remote->client, remote_now(remote), reason);
 }
 
+void remote_expect_follow(struct remote *remote)
+{
+	group_client_expect_follow(&remote->client);
+}
+
 void remote_follow(struct remote *remote, enum follow_what what, uint64_t from, struct bytes filter)
 {
 	group_client_follow(&remote->client, what, from, filter);

@@ -110,7 +110,7 @@ void group_client_disconnect(struct group_client *client)
 	client->in_flight = client->session.pending;
 	client->standby_until = 0;
 	group_client_recall(client);
-	if (client->follow.state != FOLLOW_OFF)
+	if (client->follow.state != FOLLOW_OFF && client->follow.state != FOLLOW_EXPECTED)
 		client->follow.state = FOLLOW_PENDING;
 }
 
@@ -157,6 +157,14 @@ uint64_t group_client_ask(struct group_client *client, struct client *link, stru
 static void request_health(struct group_client *client, struct client *link)
 {
 	group_client_ask(client, link, (struct client_request){.kind = REQUEST_STATUS, .ticket = TICKET_HEALTH});
+}
+
+/* The answer precedes that of any later read on this link. */
+void group_client_expect_follow(struct group_client *client)
+{
+	client->follow.state = FOLLOW_EXPECTED;
+	if (client->state == MEMBER_CONNECTED)
+		request_health(client, client->link);
 }
 
 bool group_client_read_status(const struct client_fact *fact, struct group_status *out)
@@ -512,6 +520,9 @@ static void on_health(struct group_client *client, msec now, const struct client
 	postpone_check(client, now);
 	if (group_client_read_status(fact, &status)) {
 		write_session_note_history(&client->session, &status.lineage);
+		if (client->follow.state == FOLLOW_EXPECTED && id_is_zero(&client->follow.history) &&
+			(status.online || group_client_is_local(client)))
+			client->follow.history = status.lineage;
 		/* For example, the disks of a majority are full. Such a member answers health checks, but no write. */
 		client->stalled_at = status.online && status.health.level == HEALTH_DOWN ? now : 0;
 	}
@@ -609,6 +620,8 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	postpone_check(client, now);
 	if (client->follow.state == FOLLOW_PENDING)
 		group_client_start_follow(client);
+	else if (client->follow.state == FOLLOW_EXPECTED)
+		group_client_expect_follow(client);
 	if (client->options.waiting == WAITS_WHILE_RESPONSIVE && client->session.trail.position > 0) {
 		request_health(client, client->link); /* shows a replaced history before a resent write fails in it */
 		client->health = HEALTH_CHECKING;

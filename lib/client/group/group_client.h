@@ -120,6 +120,7 @@ struct group_call {
 struct group_follow {
 	enum {
 		FOLLOW_OFF,
+		FOLLOW_EXPECTED, /* the caller reads the position that it will follow from */
 		FOLLOW_PENDING,
 		FOLLOW_CHECKING_HISTORY,
 		FOLLOW_AWAITING_LEADER,
@@ -270,10 +271,11 @@ struct client_fact group_client_end_call(struct group_client *client, struct gro
 /* Whether a read is in flight at a member that reports no leader. */
 bool group_client_is_leaderless(const struct group_client *client);
 
-/* cmd/shared/client/remote.h documents these five. */
+/* cmd/shared/client/remote.h documents these six. */
 uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request);
 bool group_client_retry(struct group_client *client, msec now, enum error reason);
 bool group_client_move(struct group_client *client, msec now);
+void group_client_expect_follow(struct group_client *client);
 void group_client_follow(struct group_client *client, enum follow_what what, uint64_t from, struct bytes filter);
 void group_client_unfollow(struct group_client *client, msec now);
 /* Directly after group_client_follow: an earlier client has delivered so many events of the first position, in this history. */

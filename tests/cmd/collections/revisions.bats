@@ -80,6 +80,30 @@ revision() { mosaik-map get m "$1" -o revision; }
 	[ "$(xargs <seen)" = "reset put $(revision k)" ]
 }
 
+@test "a watch and a tail notice a store that is created again before they follow it" {
+	needs_strace
+	replicas map m a
+	replicas vec v b
+	mosaik-map put m k old
+	mosaik-vec push v old
+	for reader in 'map watch m -o op' 'vec tail v -f'; do
+		kind=${reader%% *}
+		# shellcheck disable=SC2086,SC2094  # strace stops the program when it reports that it is ready
+		background strace -D -o /dev/null -P "$PWD/$kind.ready" -e inject=write:signal=STOP \
+			mosaik-$reader --ready-fd 9 9>"$kind.ready" >"$kind.seen" 2>"$kind.err"
+		readers+=("$pid")
+		eventually test -s "$kind.ready"
+	done
+	crash a b
+	replicas map m c
+	replicas vec v d
+	mosaik-map put m k new
+	mosaik-vec push v new
+	kill -CONT "${readers[@]}"
+	eventually holds map.seen $'reset\nput'
+	eventually holds vec.seen $'old\nnew'
+}
+
 @test "a stored sample opens with its revisions" {
 	tar -xzf "$BATS_TEST_DIRNAME/../../stores/revisions-1.tar.gz" --no-same-owner
 	use_sample_network stored

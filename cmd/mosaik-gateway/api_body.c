@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/base64.h"
+#include "core/base/text.h"
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"
@@ -85,16 +86,6 @@ const struct api_rule *api_body_rule(enum api_member member)
 	return &rules[member];
 }
 
-static bool is_word(struct bytes json, const char *word)
-{
-	return bytes_equal(json, bytes_of_text(word));
-}
-
-static bool has_nul(const struct buffer *text)
-{
-	return text->size > 0 && memchr(text->data, '\0', text->size);
-}
-
 /* Appends a number of seconds without an exponent, or nothing for another value. Only 0 becomes 0. */
 static void put_decimal(struct bytes json, struct buffer *out)
 {
@@ -125,10 +116,10 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 			value->number++;
 		return value->json.data[0] == '[';
 	case SYNTAX_TEXT:
-		return document_text(value->json, scratch) && !has_nul(scratch);
+		return document_text(value->json, scratch) && !text_has(buffer_bytes(scratch), '\0');
 	case SYNTAX_FLAG:
 		value->number = 1;
-		return is_word(value->json, "true");
+		return text_is(value->json, "true");
 	case SYNTAX_NUMBER:
 		if (type_from_text(TYPE_U64, value->json, scratch) != OK)
 			return false;
@@ -137,7 +128,7 @@ static bool read_syntax(enum api_syntax syntax, struct api_value *value, struct 
 	case SYNTAX_DURATION:
 		if (!document_text(value->json, scratch))
 			put_decimal(value->json, scratch);
-		if (has_nul(scratch))
+		if (text_has(buffer_bytes(scratch), '\0'))
 			return false;
 		buffer_append(scratch, bytes_of("", 1));
 		if (options_duration((const char *)scratch->data, &duration) != OK)
@@ -153,7 +144,7 @@ static bool read_value(const struct api_rule *rule, struct api_value *value, str
 	struct buffer scratch = {0};
 	bool is_valid;
 
-	if (rule->syntax == SYNTAX_FLAG && is_word(value->json, "false"))
+	if (rule->syntax == SYNTAX_FLAG && text_is(value->json, "false"))
 		return true;
 	value->name = rule->name;
 	is_valid = read_syntax(rule->syntax, value, &scratch);
@@ -171,10 +162,10 @@ static size_t find_member(struct bytes name, uint64_t allowed, bool *is_base64)
 {
 	const size_t suffix = strlen(BASE64_SUFFIX);
 
-	*is_base64 = name.size > suffix && is_word(bytes_of(name.data + name.size - suffix, suffix), BASE64_SUFFIX);
+	*is_base64 = name.size > suffix && text_ends_with(name, BASE64_SUFFIX);
 	name.size -= *is_base64 ? suffix : 0;
 	for (size_t i = 0; i < API_MEMBERS; i++)
-		if ((allowed & API_BIT(i)) && is_word(name, rules[i].name) &&
+		if ((allowed & API_BIT(i)) && text_is(name, rules[i].name) &&
 			(!*is_base64 || rules[i].syntax <= SYNTAX_DATA_ARRAY))
 			return i;
 	return API_MEMBERS;
@@ -211,7 +202,7 @@ bool api_body_read(struct bytes object, struct api_form form, struct api_value m
 		if (at == API_MEMBERS)
 			return refuse_unknown(name, form.required | form.optional, error);
 		/* null omits an option, but must not remove the condition of a write. */
-		if ((is_base64 || rules[at].syntax != SYNTAX_DATA) && at != API_IF_REVISION && is_word(json, "null"))
+		if ((is_base64 || rules[at].syntax != SYNTAX_DATA) && at != API_IF_REVISION && text_is(json, "null"))
 			continue;
 		if (member[at].name)
 			return api_fail(error, 400, "usage", "'%s' and '%s_b64' cannot be combined", rules[at].name,

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "cmd/shared/options/options.h"
 #include "consensus/state/log_base.h"
 #include "io/os/child.h"
@@ -99,24 +100,6 @@ void coprocess_escape(struct bytes data, struct buffer *out)
 		buffer_append(out, bytes_of(data.data + from, data.size - from));
 }
 
-bool coprocess_unescape(struct bytes text, struct buffer *out)
-{
-	for (size_t i = 0; i < text.size; i++) {
-		static const char letter[] = "\\tnr0";
-		static const char meant[] = {'\\', '\t', '\n', '\r', '\0'};
-		const char *found;
-
-		if (text.data[i] != '\\') {
-			buffer_append(out, bytes_of(text.data + i, 1));
-			continue;
-		}
-		if (++i == text.size || !(found = memchr(letter, text.data[i], 5)))
-			return false;
-		buffer_append(out, bytes_of(meant + (found - letter), 1));
-	}
-	return true;
-}
-
 static void put_line(struct coprocess *coprocess, const char *head, struct bytes data)
 {
 	struct buffer escaped = {0};
@@ -170,30 +153,6 @@ size_t coprocess_pending(const struct coprocess *coprocess)
 	return output_pending(coprocess->output);
 }
 
-static bool number_of(struct bytes text, uint64_t *out)
-{
-	uint64_t value = 0;
-
-	if (text.size == 0 || text.size > 19)
-		return false;
-	for (size_t i = 0; i < text.size; i++) {
-		if (text.data[i] < '0' || text.data[i] > '9')
-			return false;
-		value = value * 10 + (uint64_t)(text.data[i] - '0');
-	}
-	*out = value;
-	return true;
-}
-
-static struct bytes field(struct bytes *line)
-{
-	const uint8_t *tab = line->size > 0 ? memchr(line->data, '\t', line->size) : NULL;
-	struct bytes first = tab ? bytes_of(line->data, (size_t)(tab - line->data)) : *line;
-
-	*line = tab ? bytes_of(tab + 1, line->size - first.size - 1) : bytes_of(line->data + line->size, 0);
-	return first;
-}
-
 /* Reads an ID; its first letter says what the reply answers. Returns false if it is not a valid ID. */
 static bool parse_id(struct bytes id, struct coprocess_reply *out)
 {
@@ -204,7 +163,7 @@ static bool parse_id(struct bytes id, struct coprocess_reply *out)
 		out->to = REPLY_SNAPSHOT;
 	if (out->to != REPLY_APPLY)
 		id = bytes_of(id.data + 1, id.size - 1);
-	return number_of(id, &out->id);
+	return text_number(id, UINT64_MAX, &out->id);
 }
 
 /* Reads the head of a snapshot, whose bytes follow the line. */
@@ -212,7 +171,7 @@ static bool begin_snapshot(struct coprocess *coprocess, struct bytes line, const
 {
 	uint64_t size;
 
-	if (reply->to != REPLY_SNAPSHOT || !number_of(line, &size))
+	if (reply->to != REPLY_SNAPSHOT || !text_number(line, UINT64_MAX, &size))
 		return false;
 	coprocess->broken = size > LOG_BASE_MAX;
 	coprocess->in_snapshot = !coprocess->broken;
@@ -225,7 +184,7 @@ enum reply_line { LINE_REPLY, LINE_HEAD, LINE_STRANGE };
 
 static enum reply_line parse(struct coprocess *coprocess, struct bytes line, struct coprocess_reply *out)
 {
-	struct bytes verb = field(&line), id = field(&line);
+	struct bytes verb = text_take(&line, "\t"), id = text_take(&line, "\t");
 
 	if (!parse_id(id, out))
 		return LINE_STRANGE;
@@ -235,7 +194,7 @@ static enum reply_line parse(struct coprocess *coprocess, struct bytes line, str
 	if (!out->ok && !bytes_equal(verb, bytes_of_text("err")))
 		return LINE_STRANGE;
 	buffer_clear(&coprocess->text);
-	if (!coprocess_unescape(line, &coprocess->text))
+	if (!text_unescape(line, &coprocess->text))
 		return LINE_STRANGE;
 	out->text = buffer_bytes(&coprocess->text);
 	return LINE_REPLY;

@@ -50,8 +50,7 @@ bool coprocess_is_broken(const struct coprocess *coprocess);
 bool coprocess_has_ended(const struct coprocess *coprocess, int *status);
 void coprocess_signal(struct coprocess *coprocess, int signal_number);
 
-/* Convert to and from \\ \t \n \r \0. unescape returns false for an invalid escape; *out may have grown. */
+/* The inverse of text_unescape. */
 void coprocess_escape(struct bytes data, struct buffer *out);
-bool coprocess_unescape(struct bytes text, struct buffer *out);
 
 #endif

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "cmd/shared/host/coprocess.h"
 #include "cmd/shared/lease/lease_supervisor.h"
 #include "cmd/shared/options/exit.h"
@@ -50,26 +51,12 @@ static bool may_warn = true;   /* until any process has replied, or the warning 
 
 /* ---- replies ---- */
 
-static bool skip_field(struct bytes *line, struct bytes field)
-{
-	size_t size = field.size;
-
-	if (line->size < size || !bytes_equal(bytes_of(line->data, size), field))
-		return false;
-	if (line->size > size && line->data[size] != '\t' && line->data[size] != ' ')
-		return false;
-	size += line->size > size;
-	*line = bytes_of(line->data + size, line->size - size);
-	return true;
-}
-
 enum persistent_reply persistent_command_parse(struct bytes line, struct bytes id)
 {
-	bool is_ok;
-
 	line.size -= line.size > 0 && line.data[line.size - 1] == '\r';
-	is_ok = skip_field(&line, bytes_of_text("ok"));
-	if ((!is_ok && !skip_field(&line, bytes_of_text("err"))) || !skip_field(&line, id))
+	struct bytes verdict = text_take(&line, " \t");
+	bool is_ok = text_is(verdict, "ok");
+	if ((!is_ok && !text_is(verdict, "err")) || !bytes_equal(text_take(&line, " \t"), id))
 		return PERSISTENT_WRONG;
 	return is_ok ? PERSISTENT_OK : PERSISTENT_ERR;
 }

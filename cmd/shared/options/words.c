@@ -6,9 +6,8 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "cmd/shared/formats/text_in.h"
-
-#define BLANKS " \t\r\n"
 
 void words_add(struct word_list *words, struct bytes word)
 {
@@ -48,14 +47,14 @@ bool words_split(struct word_list *words, const char *line)
 	bool in_word = false;            /* inside a word, which may be empty */
 
 	for (; *line; line++) {
-		if (quote == '\0' && strchr(BLANKS, *line)) {
+		if (quote == '\0' && strchr(TEXT_SPACE, *line)) {
 			if (in_word)
 				words_add(words, buffer_bytes(&word));
 			buffer_clear(&word);
 			in_word = false;
 			continue;
 		}
-		if (!in_word && *line == '#' && (line[1] == '\0' || strchr(BLANKS, line[1])))
+		if (!in_word && *line == '#' && (line[1] == '\0' || strchr(TEXT_SPACE, line[1])))
 			break;
 		in_word = true;
 		if (quote == '\0' && (*line == '\'' || *line == '"')) {
@@ -81,35 +80,21 @@ static bool is_name(struct bytes name)
 	return name.size > 1;
 }
 
-static struct bytes trimmed(struct bytes text)
-{
-	while (text.size > 0 && strchr(BLANKS, text.data[0]))
-		text = bytes_of(text.data + 1, text.size - 1);
-	while (text.size > 0 && strchr(BLANKS, text.data[text.size - 1]))
-		text.size--;
-	return text;
-}
-
 /* Converts the line "name value" to the word "--name=value". */
 static bool add_option(struct word_list *words, struct bytes line)
 {
 	struct buffer option = {0};
-	struct bytes name, value;
-	size_t size = 0;
 
-	if (line.size > 2 && memcmp(line.data, "--", 2) == 0)
-		line = bytes_of(line.data + 2, line.size - 2);
-	while (size < line.size && !strchr(BLANKS "=", line.data[size]))
-		size++;
-	name = bytes_of(line.data, size);
-	value = trimmed(bytes_of(line.data + size, line.size - size));
-	if (value.size > 0 && value.data[0] == '=')
-		value = trimmed(bytes_of(value.data + 1, value.size - 1));
+	text_skip(&line, "--");
+	struct bytes value = line, name = text_take(&value, TEXT_SPACE "=");
+	value = text_trim(bytes_of(line.data + name.size, line.size - name.size), TEXT_SPACE);
+	if (text_skip(&value, "="))
+		text_span(&value, TEXT_SPACE);
 	if (!is_name(name))
 		return false;
 	buffer_append(&option, bytes_of_text("--"));
 	buffer_append(&option, name);
-	if (size < line.size) {
+	if (name.size < line.size) {
 		buffer_append(&option, bytes_of_text("="));
 		buffer_append(&option, value);
 	}
@@ -120,16 +105,13 @@ static bool add_option(struct word_list *words, struct bytes line)
 
 static bool add_line(struct word_list *words, struct bytes line, unsigned number)
 {
-	static const char mark[] = "\xEF\xBB\xBF";
-
-	if (line.size > 0 && memchr(line.data, '\0', line.size)) {
+	if (text_has(line, '\0')) {
 		words->problem = "the line contains a NUL byte; save the file as UTF-8";
 		return false;
 	}
 	/* Files that were concatenated have a byte-order mark in the middle. */
-	if (line.size >= 3 && memcmp(line.data, mark, 3) == 0)
-		line = bytes_of(line.data + 3, line.size - 3);
-	line = trimmed(line);
+	text_skip(&line, TEXT_BOM);
+	line = text_trim(line, TEXT_SPACE);
 	words->has_text |= line.size > 0;
 	if (line.size == 0 || line.data[0] == '#')
 		return true;
@@ -146,18 +128,13 @@ static bool add_line(struct word_list *words, struct bytes line, unsigned number
 /* Any CR ends a line. Otherwise a comment or a value would swallow the lines after it. */
 static bool add_lines(struct word_list *words, struct bytes text, unsigned *number, unsigned *first_bad)
 {
-	for (;;) {
-		const uint8_t *end = text.size > 0 ? memchr(text.data, '\r', text.size) : NULL;
-		size_t size = end ? (size_t)(end - text.data) : text.size;
-
-		if (!add_line(words, bytes_of(text.data, size), ++*number) && *first_bad == 0)
+	do {
+		if (!add_line(words, text_take(&text, "\r"), ++*number) && *first_bad == 0)
 			*first_bad = *number;
 		if (*first_bad > 0 && !words->skips_invalid)
 			return false;
-		if (size + 1 >= text.size)
-			return true;
-		text = bytes_of(end + 1, text.size - size - 1);
-	}
+	} while (text.size > 0);
+	return true;
 }
 
 unsigned words_of_file(struct word_list *words, struct bytes text)

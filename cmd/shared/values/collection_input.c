@@ -21,6 +21,7 @@
 #include "client/backup/backup_file.h"
 #include "core/base/checksum.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "core/base/table.h"
 #include "cmd/shared/values/field.h"
 #include "cmd/shared/values/unused_members.h"
@@ -208,24 +209,6 @@ static bool looks_like_array(struct bytes line)
 	return line.size > 0 && line.data[0] == '[' && (line.size == 1 || line.data[line.size - 1] == ']');
 }
 
-static bool looks_like_entry(struct bytes line)
-{
-	static const char head[] = "{\"key\":";
-
-	return line.size > strlen(head) && memcmp(line.data, head, strlen(head)) == 0;
-}
-
-static bool is_blank(struct bytes line, bool *has_tab)
-{
-	*has_tab = false;
-	for (size_t i = 0; i < line.size; i++) {
-		if (line.data[i] != ' ' && line.data[i] != '\t')
-			return false;
-		*has_tab = *has_tab || line.data[i] == '\t';
-	}
-	return true;
-}
-
 /* A spreadsheet often has a title above its columns. */
 static void doubt_title(struct collection_input *input, struct bytes value)
 {
@@ -292,7 +275,6 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 {
 	struct bytes key = buffer_bytes(&part[PART_KEY]), value = buffer_bytes(&part[PART_VALUE]);
 	bool has_key = is_text(input, PART_KEY), has_value = is_text(input, PART_VALUE) && !is_alone(input);
-	bool has_tab;
 
 	if (looks_like_header(input, key, value))
 		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips a first line");
@@ -302,9 +284,9 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but is loaded as text; --format dump reads it as no entries");
 	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the whole input is not one: the line is read as text");
-	if (input->has_keys && has_key && looks_like_entry(line))
+	if (input->has_keys && has_key && text_starts_with(line, "{\"key\":"))
 		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
-	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && is_blank(line, &has_tab))
+	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && text_trim(line, " \t").size == 0)
 		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
 	doubt_fields(input, line, part);
 }
@@ -315,15 +297,14 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 static bool is_nothing(struct collection_input *input, struct bytes line)
 {
 	enum type type = input->shape.type[first_part(input)];
-	bool has_tab;
 
-	if (!is_blank(line, &has_tab))
+	if (text_trim(line, " \t").size > 0)
 		return false;
 	if (type_size(type) > 0 || type == TYPE_JSON)
 		return true;
 	if (is_alone(input))
 		return input->shape.kind != COLLECTION_VEC && line.size == 0 && input->count > 0;
-	return !has_tab || (input->count > 0 && (input->format.kind != INPUT_LS || line.data[0] != ' '));
+	return !text_has(line, '\t') || (input->count > 0 && (input->format.kind != INPUT_LS || line.data[0] != ' '));
 }
 
 /* Separators alone are a spreadsheet's empty row, but spaces could be a key or a value. */
@@ -386,11 +367,6 @@ static bool begins_json(struct bytes line, bool *is_whole)
 	return *is_whole || fault.at == line.size;
 }
 
-static bool has_byte(struct bytes line, char byte)
-{
-	return line.size > 0 && memchr(line.data, byte, line.size);
-}
-
 /* Excel reads a first line such as "sep=;" as the name of the separator. */
 static bool names_separator(struct bytes line)
 {
@@ -402,7 +378,7 @@ static enum form choose_table(struct collection_input *input, struct bytes line)
 {
 	const uint8_t *tab = line.size > 0 ? memchr(line.data, '\t', line.size) : NULL;
 	bool is_csv = !is_alone(input) && !tab &&
-		      (has_byte(line, ',') || has_byte(line, ';') || names_separator(line));
+		      (text_has(line, ',') || text_has(line, ';') || names_separator(line));
 
 	if (tab && !is_alone(input) && line.data[0] != '"' &&
 			csv_is_open(&(struct csv_scan){0}, bytes_of(line.data, (size_t)(tab - line.data)), ",;"))
@@ -560,7 +536,7 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 	if (input->form != FORM_COLUMNS || input->format.kind != INPUT_DETECT || !fits_names || input->is_told[DOUBT_NAMES])
 		return FEED_RECORD;
 	if ((input->kind == COLLECTION_VEC || input->kind == COLLECTION_SET) && is_table && !input->has_keys &&
-		(may_be_header || has_byte(record, ',') || has_byte(record, ';') || has_byte(record, '\t')))
+		(may_be_header || text_has(record, ',') || text_has(record, ';') || text_has(record, '\t')))
 		tell(input, DOUBT_NAMES,
 			"is loaded as one entry: --header skips a header, --format csv reads cells, and --format ls confirms");
 	if (!input->format.has_header && !is_alone(input) && !input->is_told[DOUBT_FIRST_ROW])
@@ -635,7 +611,7 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 {
 	char problem[VALUES_PROBLEM_SIZE], pair[] = ", ";
 
-	if ((has_byte(row, '\t') || (is_alone(input) && has_byte(row, ';'))) && !has_byte(row, '"'))
+	if ((text_has(row, '\t') || (is_alone(input) && text_has(row, ';'))) && !text_has(row, '"'))
 		tell(input, DOUBT_COLUMNS, "has a TAB or semicolon that is read as text; to split there, use --separator tab or ';'");
 	if (is_alone(input)) {
 		input->csv.separator = ',';
@@ -647,7 +623,7 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 		return false;
 	}
 	/* In "alice Hello, world" the comma is punctuation. Spreadsheets write no blank after a separator. */
-	if (input->format.kind == INPUT_CSV || has_byte(row, '"') || !memmem(row.data, row.size, pair, 2))
+	if (input->format.kind == INPUT_CSV || text_has(row, '"') || !memmem(row.data, row.size, pair, 2))
 		return true;
 	(void)refuse(input, "it has no TAB, and a space follows its comma or semicolon (if it is CSV, use --format csv)");
 	return false;
@@ -694,7 +670,7 @@ static void doubt_header(struct collection_input *input, struct bytes row)
 	struct values_csv plain = values_csv_new(&input->shape, fields.separator);
 	size_t names = 0;
 
-	if (has_byte(row, '\r'))
+	if (text_has(row, '\r'))
 		tell(input, DOUBT_NAMES, "is skipped as the header, with the rows after its CR; save the file with LF or CR LF");
 	if (values_csv_has_misplaced_name(&plain, row))
 		tell(input, DOUBT_NAMES, "is a header with names in another order, but the columns are read by position");
@@ -777,7 +753,7 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		input->line = text_in_line(text_feed_text(input->text));
 		bool is_table = input->format.has_header || input->format.kind == INPUT_CSV || input->has_table_name;
 
-		if (is_table && input->form == FORM_OPEN && input->format.kind != INPUT_LS && has_byte(record, '\r') &&
+		if (is_table && input->form == FORM_OPEN && input->format.kind != INPUT_LS && text_has(record, '\r') &&
 			text_in_again_with_cr(text_feed_text(input->text)))
 			continue;
 		if (input->line == 1 && input->format.kind != INPUT_LS && backup_is_first_line(record)) {
@@ -786,7 +762,7 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		}
 		if (input->form != FORM_JSON && is_nothing(input, record)) {
 			input->skipped = input->skipped > 0 ? input->skipped : input->line;
-			if (has_byte(record, '\t'))
+			if (text_has(record, '\t'))
 				doubt_skipped(input, record);
 			continue;
 		}

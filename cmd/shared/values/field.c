@@ -8,25 +8,7 @@
 #include <string.h>
 
 #include "cmd/shared/options/options.h"
-
-static bool unescape(struct bytes field, struct buffer *out)
-{
-	static const char letter[] = "\\tnr0", meant[] = "\\\t\n\r"; /* the final NUL of `meant` belongs to \0 */
-
-	for (size_t i = 0; i < field.size; i++) {
-		const char *found;
-
-		if (field.data[i] != '\\') {
-			buffer_append(out, bytes_of(field.data + i, 1));
-			continue;
-		}
-		i++;
-		if (i == field.size || field.data[i] == '\0' || !(found = strchr(letter, field.data[i])))
-			return false;
-		buffer_append(out, bytes_of(meant + (found - letter), 1));
-	}
-	return true;
-}
+#include "core/base/text.h"
 
 /* Returns the size of a field in quotes at the front, with them. 0: there is none. text.size + 1: it has no end. */
 static size_t quoted_size(struct bytes text)
@@ -86,7 +68,7 @@ enum error field_read(const struct input_field *field, struct buffer *text, char
 		buffer_append(text, raw);
 		return OK;
 	}
-	if (!has_quotes && unescape(raw, text))
+	if (!has_quotes && text_unescape(raw, text))
 		return OK;
 	values_quote(raw, shown);
 	snprintf(problem, VALUES_PROBLEM_SIZE, "'%s' has %s", shown,
@@ -98,32 +80,22 @@ enum error field_read(const struct input_field *field, struct buffer *text, char
 
 /* ---- doubts ---- */
 
-static bool begins_with(struct bytes text, const char *start)
-{
-	return text.size >= strlen(start) && memcmp(text.data, start, strlen(start)) == 0;
-}
-
-bool field_ends_with(struct bytes text, const char *end)
-{
-	return text.size >= strlen(end) && memcmp(text.data + text.size - strlen(end), end, strlen(end)) == 0;
-}
-
 const char *field_closing_quote(struct bytes text)
 {
-	if (begins_with(text, "\""))
+	if (text_starts_with(text, "\""))
 		return "\"";
-	if (begins_with(text, "'"))
+	if (text_starts_with(text, "'"))
 		return "'";
-	if (begins_with(text, "\u201c"))
+	if (text_starts_with(text, "\u201c"))
 		return "\u201d";
-	return begins_with(text, "\u2018") ? "\u2019" : NULL;
+	return text_starts_with(text, "\u2018") ? "\u2019" : NULL;
 }
 
 bool field_is_quoted(struct bytes text)
 {
 	const char *closing = field_closing_quote(text);
 
-	return closing && text.size > 1 && field_ends_with(text, closing);
+	return closing && text.size > 1 && text_ends_with(text, closing);
 }
 
 /* A doubled backslash is a deliberate escape, except at the start of a field, as in \\server. */
@@ -149,7 +121,7 @@ static bool has_control(struct bytes line)
 
 		if (byte == 0x7F ||
 			(byte < 0x20 && byte != '\t' && byte != '\n' &&
-				!begins_with(bytes_of(line.data + i, line.size - i), "\r\n")))
+				!text_starts_with(bytes_of(line.data + i, line.size - i), "\r\n")))
 			return true;
 	}
 	return false;
@@ -164,8 +136,8 @@ unsigned field_doubts_of_line(struct bytes line)
 /* Also finds a no-break space, and the byte-order mark of a second file that was appended to the first. */
 static bool has_blank_end(struct bytes text)
 {
-	return begins_with(text, " ") || field_ends_with(text, " ") || begins_with(text, "\u00a0") ||
-		field_ends_with(text, "\u00a0") || begins_with(text, "\ufeff");
+	return text_starts_with(text, " ") || text_ends_with(text, " ") || text_starts_with(text, "\u00a0") ||
+		text_ends_with(text, "\u00a0") || text_starts_with(text, "\ufeff");
 }
 
 unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text)

@@ -23,7 +23,6 @@ MUST_CHECK enum error field_read(const struct input_field *field, struct buffer 
 
 /* Returns the closing quote if the text begins with a single, double or typographic quote, and otherwise NULL. */
 const char *field_closing_quote(struct bytes text);
-bool field_ends_with(struct bytes text, const char *end);
 bool field_is_quoted(struct bytes text);
 
 enum field_doubt {

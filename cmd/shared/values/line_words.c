@@ -7,25 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/base/text.h"
+
 #define QUOTES_ADVICE \
 	"quotes would be part of the data. Remove them, and separate the words with TABs if one has spaces or quotes"
 
-static struct bytes skip_blanks(struct bytes line)
-{
-	while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
-		line = bytes_of(line.data + 1, line.size - 1);
-	return line;
-}
-
 static struct bytes take_word(struct bytes *line)
 {
-	size_t size = 0;
-	struct bytes word;
+	struct bytes word = text_take(line, " \t");
 
-	while (size < line->size && line->data[size] != ' ' && line->data[size] != '\t')
-		size++;
-	word = bytes_of(line->data, size);
-	*line = skip_blanks(bytes_of(line->data + size, line->size - size));
+	text_span(line, " \t");
 	return word;
 }
 
@@ -49,7 +40,7 @@ static bool check_grouping(struct line_words *words)
 		const char *closing = field_is_quoted(words->word[first]) ? NULL : field_closing_quote(words->word[first]);
 
 		for (size_t last = first + 1; closing && last < words->count; last++)
-			if (field_ends_with(words->word[last], closing))
+			if (text_ends_with(words->word[last], closing))
 				return line_words_refuse(words, first, "begins several words in quotes: the " QUOTES_ADVICE);
 	}
 	return true;
@@ -57,12 +48,12 @@ static bool check_grouping(struct line_words *words)
 
 bool line_words_is_blank(struct bytes line)
 {
-	return skip_blanks(line).size == 0;
+	return text_trim(line, " \t").size == 0;
 }
 
 bool line_words_split(struct line_words *words, struct bytes line)
 {
-	line = skip_blanks(line);
+	text_span(&line, " \t");
 	words->has_tabs = line.size > 0 && has_separating_tab(line);
 	words->doubts = field_doubts_of_line(line) & ~(unsigned)FIELD_ESCAPE;
 	for (words->count = 0; line.size > 0 && words->count < LINE_WORDS_MAX; words->count++) {
@@ -106,9 +97,7 @@ static unsigned doubts_of_word(const struct line_words *words, struct bytes raw)
 		return FIELD_OPEN_QUOTE;
 	if (raw.size > 2 && memcmp(raw.data, "--", 2) == 0 && isalpha(raw.data[2]))
 		return FIELD_SYNTAX;
-	return !words->has_tabs && (bytes_equal(raw, bytes_of_text("#")) || bytes_equal(raw, bytes_of_text("--")))
-		? FIELD_SYNTAX
-		: 0;
+	return !words->has_tabs && (text_is(raw, "#") || text_is(raw, "--")) ? FIELD_SYNTAX : 0;
 }
 
 bool line_words_read(struct line_words *words, size_t n, enum part part, struct buffer *text)

@@ -8,26 +8,22 @@
 #include <string.h>
 
 #include "cmd/shared/options/options.h"
-#include "cmd/shared/values/field.h"
+#include "cmd/shared/values/values.h"
 #include "stores/values/document.h"
-
-static bool is(struct bytes text, const char *word)
-{
-	return bytes_equal(text, bytes_of_text(word));
-}
+#include "core/base/text.h"
 
 static bool is_used(const struct json_entry *entry, struct bytes name, struct bytes value)
 {
 	char index[24];
 
-	if (is(name, "index")) {
+	if (text_is(name, "index")) {
 		snprintf(index, sizeof index, "%" PRIu64, entry->index);
-		return entry->kind == COLLECTION_VEC && is(value, index);
+		return entry->kind == COLLECTION_VEC && text_is(value, index);
 	}
-	if (field_ends_with(name, "_b64"))
+	if (text_ends_with(name, "_b64"))
 		name.size -= strlen("_b64");
 	for (unsigned part = 0; part < PARTS; part++)
-		if (collection_has(entry->kind, (enum part)part) && is(name, values_part_name((enum part)part)))
+		if (collection_has(entry->kind, (enum part)part) && text_is(name, values_part_name((enum part)part)))
 			return true;
 	return false;
 }
@@ -54,7 +50,8 @@ static void check_state(struct unused_members *warned, uint64_t line, struct byt
 	struct bytes name, value;
 
 	while (document_next_member(&state, &name, &value))
-		if (!is(name, "state") && !is(name, "attempts") && !is(name, "delay_ms") && !is(name, "ttl_ms"))
+		if (!text_is(name, "state") && !text_is(name, "attempts") && !text_is(name, "delay_ms") &&
+			!text_is(name, "ttl_ms"))
 			warn_once(warned, line, name);
 }
 
@@ -63,7 +60,7 @@ void unused_members_warn(struct unused_members *warned, const struct json_entry 
 	struct bytes rest = entry->object, name, value;
 
 	while (document_next_member(&rest, &name, &value))
-		if (is(name, "mosaik"))
+		if (text_is(name, "mosaik"))
 			check_state(warned, entry->line, value);
 		else if (!is_used(entry, name, value))
 			warn_once(warned, entry->line, name);

@@ -11,6 +11,7 @@
 
 #include "core/base/base64.h"
 #include "core/base/check.h"
+#include "core/base/text.h"
 #include "cmd/shared/formats/jsontext.h"
 #include "stores/values/document.h"
 #include "stores/collections/result.h"
@@ -40,20 +41,9 @@ enum error values_parse(enum type type, struct bytes text, struct buffer *out)
 	return values_parse_part(PART_VALUE, type, text, out);
 }
 
-static bool is_blank(uint8_t byte)
-{
-	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
 struct bytes values_trimmed(enum type type, struct bytes text)
 {
-	if (type == TYPE_BYTES || type == TYPE_STR)
-		return text;
-	while (text.size > 0 && is_blank(text.data[text.size - 1]))
-		text.size--;
-	while (text.size > 0 && is_blank(text.data[0]))
-		text = bytes_of(text.data + 1, text.size - 1);
-	return text;
+	return type == TYPE_BYTES || type == TYPE_STR ? text : text_trim(text, TEXT_SPACE);
 }
 
 struct bytes values_shown(enum part part, enum type type, struct bytes stored, struct buffer *room)

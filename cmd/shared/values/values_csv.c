@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "cmd/shared/formats/csv.h"
+#include "core/base/text.h"
 
 struct row_width {
 	size_t columns;
@@ -47,14 +48,12 @@ static struct row_width measure(const struct values_csv *csv, struct bytes row)
 
 bool values_csv_is_empty(const struct values_csv *csv, struct bytes row)
 {
-	struct row_width width;
-	size_t at = 0;
+	struct bytes rest = row;
 
-	while (at < row.size && (row.data[at] == (uint8_t)csv->separator || row.data[at] == ' '))
-		at++;
-	if (at == row.size || row.data[at] != '"')
-		return at == row.size;
-	width = measure(csv, row);
+	text_span(&rest, (const char[]){' ', csv->separator, '\0'});
+	if (!text_starts_with(rest, "\""))
+		return rest.size == 0;
+	struct row_width width = measure(csv, row);
 	return width.filled == 0 && !width.is_broken;
 }
 

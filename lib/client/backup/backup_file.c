@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "stores/collections/sequence.h"
 #include "core/wire/cbor.h"
 
@@ -117,33 +118,24 @@ static bool read_sections(struct bytes rest, struct backup *backup)
 
 bool backup_may_have_streams(struct bytes start)
 {
-	return skip_prefix(&start, bytes_of_text(STREAMS_LINE));
+	return text_skip(&start, STREAMS_LINE);
 }
 
 bool backup_is_first_line(struct bytes line)
 {
-	size_t digits = 0;
-
-	if (!skip_prefix(&line, bytes_of_text(BACKUP_MAGIC)))
-		return false;
-	while (digits < line.size && line.data[digits] >= '0' && line.data[digits] <= '9')
-		digits++;
-	return digits > 0 && digits == line.size;
+	return text_skip(&line, BACKUP_MAGIC) && text_span(&line, TEXT_DIGITS).size > 0 && line.size == 0;
 }
 
 /* For a file that does not begin with FIRST_LINE. */
 static enum error judge_first_line(struct bytes file)
 {
 	struct bytes line = bytes_of_text(FIRST_LINE);
-	size_t digits = 0;
 
 	if (file.size > 0 && skip_prefix(&line, file))
 		return ERROR_BAD_SIGNATURE;
-	if (!skip_prefix(&file, bytes_of_text(BACKUP_MAGIC)))
+	if (!text_skip(&file, BACKUP_MAGIC))
 		return ERROR_MALFORMED;
-	while (digits < file.size && file.data[digits] >= '0' && file.data[digits] <= '9')
-		digits++;
-	if (digits == 0 || digits == file.size || file.data[0] == '0' || file.data[digits] != '\n')
+	if (text_starts_with(file, "0") || text_span(&file, TEXT_DIGITS).size == 0 || !text_starts_with(file, "\n"))
 		return ERROR_BAD_SIGNATURE;
 	return ERROR_NEWER_RELEASE;
 }
@@ -154,7 +146,7 @@ enum error backup_open(struct bytes file, struct backup *out)
 	struct bytes rest = file;
 	struct id hash;
 
-	if (!skip_prefix(&rest, bytes_of_text(FIRST_LINE)) && !skip_prefix(&rest, bytes_of_text(STREAMS_LINE)))
+	if (!text_skip(&rest, FIRST_LINE) && !text_skip(&rest, STREAMS_LINE))
 		return judge_first_line(file);
 	if (rest.size < ID_SIZE)
 		return ERROR_BAD_SIGNATURE;

@@ -7,6 +7,7 @@
 #include "core/base/address.h"
 
 #include "core/base/check.h"
+#include "core/base/text.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -17,14 +18,9 @@ static const uint8_t ipv4_prefix[12] = {[10] = 0xFF, [11] = 0xFF};
 /* Accepts digits only, 0 to 65535. strtoul would also accept blanks and a sign. */
 static bool parse_port(const char *text, uint16_t *out)
 {
-	uint32_t value = 0;
-	size_t length = strlen(text);
+	uint64_t value;
 
-	if (length == 0 || length > 5 || strspn(text, "0123456789") != length)
-		return false;
-	for (size_t i = 0; i < length; i++)
-		value = value * 10 + (uint32_t)(text[i] - '0');
-	if (value > UINT16_MAX)
+	if (strlen(text) > 5 || !text_number(bytes_of_text(text), UINT16_MAX, &value))
 		return false;
 	*out = (uint16_t)value;
 	return true;

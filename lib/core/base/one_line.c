@@ -6,12 +6,9 @@
 #include <stdbool.h>
 #include <string.h>
 
-#define SPACE " \t\r\n"
+#include "core/base/text.h"
 
-static bool is_space(uint8_t byte)
-{
-	return byte != '\0' && strchr(SPACE, byte) != NULL;
-}
+#define SPACE " \t\r\n"
 
 bool is_utf16(struct bytes text)
 {
@@ -38,14 +35,9 @@ static size_t narrow(uint8_t *text, size_t size)
 struct bytes one_line(uint8_t *text, size_t size)
 {
 	size_t narrowed = narrow(text, size);
+	struct bytes line = bytes_of(text, narrowed > 0 ? narrowed : size);
 
-	if (narrowed > 0)
-		size = narrowed;
-	else if (size >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0)
-		text += 3, size -= 3;
-	for (; size > 0 && is_space(*text); size--)
-		text++;
-	while (size > 0 && is_space(text[size - 1]))
-		size--;
-	return bytes_of(text, size);
+	if (narrowed == 0)
+		text_skip(&line, TEXT_BOM);
+	return text_trim(line, SPACE);
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/text.h"
 #include "io/keys/key.h"
 #include "io/os/file.h"
 #include "disk/raftlog/store_directory.h"
@@ -69,13 +70,8 @@ static void decode_line(struct bytes line, struct store_label *out)
 bool store_label_decode(struct bytes text, struct store_label *out)
 {
 	*out = (struct store_label){0};
-	for (size_t at = 0; at < text.size;) {
-		const uint8_t *newline = memchr(text.data + at, '\n', text.size - at);
-		size_t end = newline ? (size_t)(newline - text.data) : text.size;
-
-		decode_line(bytes_of(text.data + at, end - at), out);
-		at = end + 1;
-	}
+	while (text.size > 0)
+		decode_line(text_take(&text, "\n"), out);
 	return out->value[STORE_LABEL_KIND][0] != '\0' && out->value[STORE_LABEL_NAME][0] != '\0';
 }
 

@@ -4,25 +4,21 @@
 #include "io/keys/key_list.h"
 
 #include "core/base/crypto.h"
+#include "core/base/text.h"
 #include "io/keys/jwks.h"
 
 #include <string.h>
 
 #define DIGITS (ID_TEXT_SIZE - 1)
 
-static bool starts_with(struct bytes text, const char *prefix)
-{
-	return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
 /* Only comments may have other characters than ASCII, so UTF-16 needs no full conversion. */
 static void decode(struct bytes text, struct buffer *out)
 {
-	size_t low = starts_with(text, "\xfe\xff");
+	size_t low = text_starts_with(text, "\xfe\xff");
 
-	if (!low && !starts_with(text, "\xff\xfe")) {
+	if (!low && !text_starts_with(text, "\xff\xfe")) {
 		buffer_append(out, text);
-		if (starts_with(text, "\xef\xbb\xbf"))
+		if (text_starts_with(text, "\xef\xbb\xbf"))
 			buffer_drop_front(out, 3);
 		return;
 	}
@@ -33,27 +29,12 @@ static void decode(struct bytes text, struct buffer *out)
 	}
 }
 
-static bool is_blank(uint8_t byte)
-{
-	return byte == ' ' || byte == '\t' || byte == '\r';
-}
-
 /* Takes the first line off *rest, and returns it without its comment and outer blanks. */
 static struct bytes next_line(struct bytes *rest)
 {
-	const uint8_t *newline = memchr(rest->data, '\n', rest->size), *comment;
-	struct bytes line = bytes_of(rest->data, newline ? (size_t)(newline - rest->data) : rest->size);
-	size_t taken = line.size + (newline != NULL);
+	struct bytes line = text_take(rest, "\n");
 
-	*rest = bytes_of(rest->data + taken, rest->size - taken);
-	comment = memchr(line.data, '#', line.size);
-	if (comment)
-		line.size = (size_t)(comment - line.data);
-	while (line.size > 0 && is_blank(line.data[line.size - 1]))
-		line.size--;
-	while (line.size > 0 && is_blank(line.data[0]))
-		line = bytes_of(line.data + 1, line.size - 1);
-	return line;
+	return text_trim(text_take(&line, "#"), TEXT_SPACE);
 }
 
 static bool read_number(const uint8_t *digits, uint8_t out[ID_SIZE])
@@ -75,7 +56,7 @@ static bool read_digits(struct bytes line, struct public_key *out)
 		return read_number(line.data, out->ed25519.byte) && crypto_key_is_usable(&out->ed25519);
 	}
 	out->kind = PUBLIC_KEY_P256;
-	return line.size == 2 + 2 * DIGITS && starts_with(line, "04") && read_number(line.data + 2, out->p256.byte) &&
+	return line.size == 2 + 2 * DIGITS && text_starts_with(line, "04") && read_number(line.data + 2, out->p256.byte) &&
 		read_number(line.data + 2 + DIGITS, out->p256.byte + ID_SIZE) && p256_is_point(&out->p256);
 }
 
@@ -103,7 +84,7 @@ static enum error read_keys(struct bytes rest, struct key_list *out, size_t *sta
 		*start = number;
 		if (out->count == KEY_LIST_MAX)
 			return ERROR_FULL;
-		if (starts_with(line, "-----BEGIN ") ? !read_pem(line, &rest, &number, key) : !read_digits(line, key))
+		if (text_starts_with(line, "-----BEGIN ") ? !read_pem(line, &rest, &number, key) : !read_digits(line, key))
 			return ERROR_BAD_TEXT;
 		out->count++;
 	}
@@ -116,7 +97,7 @@ static bool is_json(struct bytes rest)
 
 	while (rest.size > 0 && line.size == 0)
 		line = next_line(&rest);
-	return starts_with(line, "{");
+	return text_starts_with(line, "{");
 }
 
 enum error key_list_parse(struct bytes text, struct key_list *out, size_t *line)

@@ -20,6 +20,7 @@
 #include "node/holders.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "io/links/links.h"
 #include "io/os/log_queue.h"
 #include "io/quic/relay.h"
@@ -572,13 +573,8 @@ static void open_guest_links(struct runtime *runtime)
 /* Skips the time and the node, which nobody looks for in a warning. */
 static struct bytes words_of(struct bytes line)
 {
-	for (int word = 0; word < 2; word++) {
-		const uint8_t *space = memchr(line.data, ' ', line.size);
-
-		if (!space)
-			break;
-		line = bytes_of(space + 1, line.size - (size_t)(space + 1 - line.data));
-	}
+	for (int word = 0; word < 2 && text_has(line, ' '); word++)
+		text_take(&line, " ");
 	return line;
 }
 

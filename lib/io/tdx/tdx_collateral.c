@@ -5,6 +5,7 @@
 
 #include "core/base/memory.h"
 #include "core/base/one_line.h"
+#include "core/base/text.h"
 #include "io/tdx/tdx_json.h"
 #include "core/wire/json.h"
 
@@ -39,11 +40,6 @@ void tdx_collateral_free(struct tdx_collateral *collateral)
 	for (size_t i = 0; i < collateral->document_count; i++)
 		buffer_fini(&collateral->document[i].json);
 	memory_free(collateral);
-}
-
-static bool starts_with(struct bytes text, const char *prefix)
-{
-	return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
 }
 
 static bool has_certificate(const struct tdx_collateral *collateral, const struct tdx_certificate *certificate)
@@ -162,7 +158,7 @@ static bool add_body(struct tdx_collateral *collateral, struct bytes body)
 		return true;
 	copy = memory_copy(body.data, body.size);
 	text = one_line(copy, body.size);
-	if (starts_with(text, "{"))
+	if (text_starts_with(text, "{"))
 		is_valid = add_json(collateral, text);
 	else
 		is_valid = add_crl(collateral, text) || add_certificates(collateral, text);
@@ -176,9 +172,9 @@ static size_t headers_size(struct bytes response)
 	for (size_t i = 0; i < response.size; i++) {
 		struct bytes rest = bytes_of(response.data + i, response.size - i);
 
-		if (starts_with(rest, "\n\n"))
+		if (text_starts_with(rest, "\n\n"))
 			return i + 2;
-		if (starts_with(rest, "\n\r\n"))
+		if (text_starts_with(rest, "\n\r\n"))
 			return i + 3;
 	}
 	return response.size;
@@ -191,7 +187,7 @@ bool tdx_collateral_add(struct tdx_collateral *collateral, struct bytes file)
 	if (file.size > TDX_COLLATERAL_FILE_MAX)
 		return false;
 	/* A proxy or a redirect adds a block of headers. */
-	while (starts_with(file, "HTTP/")) {
+	while (text_starts_with(file, "HTTP/")) {
 		size_t size = headers_size(file);
 
 		has_certificates |= add_certificates(collateral, bytes_of(file.data, size));

@@ -4,8 +4,9 @@
 #include "io/tdx/tdx_json.h"
 
 #include "core/wire/json_scan.h"
+#include "core/base/text.h"
 
-#define DIGITS_MAX 9
+#define NUMBER_MAX 999999999
 
 static void skip_string(struct json_scan *scan)
 {
@@ -84,16 +85,11 @@ struct bytes tdx_json_text(struct bytes object, const char *name)
 
 bool tdx_json_number(struct bytes object, const char *name, uint32_t *out)
 {
-	struct bytes value = tdx_json_member(object, name);
+	uint64_t value;
 
-	if (value.size == 0 || value.size > DIGITS_MAX)
+	if (!text_number(tdx_json_member(object, name), NUMBER_MAX, &value))
 		return false;
-	*out = 0;
-	for (size_t i = 0; i < value.size; i++) {
-		if (value.data[i] < '0' || value.data[i] > '9')
-			return false;
-		*out = *out * 10 + (uint32_t)(value.data[i] - '0');
-	}
+	*out = (uint32_t)value;
 	return true;
 }
 

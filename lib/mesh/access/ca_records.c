@@ -6,6 +6,7 @@
 #include "core/base/base64.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -167,24 +168,15 @@ void ca_records_put(const struct ca_records *records, struct buffer *out)
 	buffer_append(out, bytes_of_text(line));
 }
 
-static bool is_blank(uint8_t c)
-{
-	return c == ' ' || c == '\t' || c == '\r';
-}
-
 static struct record_words split(struct bytes line)
 {
 	struct record_words words = {0};
 
-	for (size_t at = 0; at < line.size && line.data[at] != '#';) {
-		size_t start = at;
+	for (struct bytes rest = text_take(&line, "#"); rest.size > 0;) {
+		struct bytes word = text_take(&rest, TEXT_SPACE);
 
-		while (at < line.size && !is_blank(line.data[at]) && line.data[at] != '#')
-			at++;
-		if (at == start)
-			at++;
-		else if (words.count++ < WORDS_MAX)
-			words.word[words.count - 1] = bytes_of(line.data + start, at - start);
+		if (word.size > 0 && words.count++ < WORDS_MAX)
+			words.word[words.count - 1] = word;
 	}
 	return words;
 }
@@ -201,23 +193,12 @@ static bool read_certificate(struct bytes text, const struct id *ca, struct ca_r
 	return is_valid;
 }
 
-static bool read_number(struct bytes text, uint64_t most, uint64_t *out)
-{
-	*out = 0;
-	for (size_t i = 0; i < text.size && *out <= most; i++) {
-		if (text.data[i] < '0' || text.data[i] > '9')
-			return false;
-		*out = *out * 10 + (uint64_t)(text.data[i] - '0');
-	}
-	return *out <= most;
-}
-
 static bool read_reported(struct bytes number, struct bytes text, struct ca_records *records)
 {
 	char name[HOST_NAME_LENGTH_MAX + 1] = {0};
 	uint64_t serial;
 
-	if (!read_number(number, HOST_SERIAL_MAX, &serial) || serial == HOST_SERIAL_CA || !host_name_is_valid(text))
+	if (!text_number(number, HOST_SERIAL_MAX, &serial) || serial == HOST_SERIAL_CA || !host_name_is_valid(text))
 		return false;
 	memcpy(name, text.data, text.size);
 	return ca_records_add_reported(records, (uint32_t)serial, name);
@@ -229,7 +210,7 @@ static bool read_mark(struct bytes number, struct bytes name, bool is_replica, s
 	struct ca_record *last = records->count > 0 ? &records->record[records->count - 1] : NULL;
 	uint64_t serial;
 
-	if (!last || !read_number(number, HOST_SERIAL_MAX, &serial) || serial != last->serial ||
+	if (!last || !text_number(number, HOST_SERIAL_MAX, &serial) || serial != last->serial ||
 		!bytes_equal(name, bytes_of_text(last->name)))
 		return false;
 	last->is_awaited |= is_replica;
@@ -261,20 +242,15 @@ static bool read_line(const struct record_words *words, const struct id *ca, str
 
 enum error ca_records_parse(struct bytes text, const struct id *ca, struct ca_records *records, size_t *line)
 {
-	static const uint8_t mark[] = {0xEF, 0xBB, 0xBF};
-	size_t at = text.size >= sizeof mark && memcmp(text.data, mark, sizeof mark) == 0 ? sizeof mark : 0;
 	bool has_ended = false;
 
 	ASSERT(records->count == 0);
-	for (*line = 1; at < text.size; ++*line) {
-		size_t end = at;
+	text_skip(&text, TEXT_BOM);
+	for (*line = 1; text.size > 0; ++*line) {
+		struct record_words words = split(text_take(&text, "\n"));
 
-		while (end < text.size && text.data[end] != '\n')
-			end++;
-		struct record_words words = split(bytes_of(text.data + at, end - at));
 		if (words.count > 0 && (has_ended || !read_line(&words, ca, records, &has_ended)))
 			return ERROR_BAD_TEXT;
-		at = end + 1;
 	}
 	return has_ended ? OK : ERROR_BAD_TEXT;
 }

@@ -6,6 +6,7 @@
 #include "core/base/base64.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -82,33 +83,14 @@ static const char *read_policy(struct parser *parser)
 	return NULL;
 }
 
-static bool is_blank(uint8_t c)
-{
-	return c == ' ' || c == '\t' || c == '\r';
-}
-
-static struct bytes trim(struct bytes text)
-{
-	while (text.size > 0 && is_blank(text.data[0]))
-		text = bytes_of(text.data + 1, text.size - 1);
-	while (text.size > 0 && is_blank(text.data[text.size - 1]))
-		text.size--;
-	return text;
-}
-
 /* Removes the comment. A byte order mark precedes the comment that starts a file, so it may also end a line. */
 static struct bytes content_of(struct bytes line)
 {
-	static const uint8_t mark[] = {0xEF, 0xBB, 0xBF};
-	size_t size = 0;
-
-	if (line.size >= sizeof mark && memcmp(line.data, mark, sizeof mark) == 0)
-		line = bytes_of(line.data + sizeof mark, line.size - sizeof mark);
-	while (size < line.size && line.data[size] != '#')
-		size++;
-	if (size >= sizeof mark && memcmp(line.data + size - sizeof mark, mark, sizeof mark) == 0)
-		size -= sizeof mark;
-	return trim(bytes_of(line.data, size));
+	text_skip(&line, TEXT_BOM);
+	struct bytes content = text_take(&line, "#");
+	if (text_ends_with(content, TEXT_BOM))
+		content.size -= strlen(TEXT_BOM);
+	return text_trim(content, TEXT_SPACE);
 }
 
 static const char *missing(enum next_line expected)
@@ -137,25 +119,22 @@ static const char *read_line(struct parser *parser, struct bytes line)
 {
 	enum next_line expected = parser->expected;
 	const char *(*read)(struct parser *) = NULL;
-	struct bytes word = bytes_of(line.data, 0);
+	struct bytes rest = line, word = text_take(&rest, TEXT_SPACE);
 
-	while (word.size < line.size && !is_blank(line.data[word.size]))
-		word.size++;
-	if (expected == EXPECT_END && bytes_equal(line, bytes_of_text("end"))) {
+	if (expected == EXPECT_END && text_is(line, "end")) {
 		parser->expected = EXPECT_PART;
 		return NULL;
 	}
-	if (expected == EXPECT_PART && bytes_equal(word, bytes_of_text("key")))
+	if (expected == EXPECT_PART && text_is(word, "key"))
 		read = read_key;
-	else if (expected == EXPECT_CERTIFICATE && bytes_equal(word, bytes_of_text("certificate")))
+	else if (expected == EXPECT_CERTIFICATE && text_is(word, "certificate"))
 		read = read_certificate;
-	else if (expected != EXPECT_CERTIFICATE && bytes_equal(word, bytes_of_text("policy")))
+	else if (expected != EXPECT_CERTIFICATE && text_is(word, "policy"))
 		read = read_policy;
 	else
 		return missing(expected);
 	buffer_clear(&parser->value);
-	bool is_whole = base64_decode(trim(bytes_of(line.data + word.size, line.size - word.size)), &parser->value) &&
-		take_checksum(&parser->value);
+	bool is_whole = base64_decode(text_trim(rest, TEXT_SPACE), &parser->value) && take_checksum(&parser->value);
 	const char *problem = is_whole ? read(parser) : "the line is damaged or incomplete";
 	if (parser->value.size > 0)
 		memory_wipe(parser->value.data, parser->value.size);
@@ -169,16 +148,12 @@ enum error host_file_parse(const struct crypto *crypto, struct bytes text, struc
 
 	ASSERT(file->part_count == 0);
 	*problem = (struct host_file_problem){0};
-	for (size_t at = 0; at < text.size && !problem->text;) {
-		size_t end = at;
+	while (text.size > 0 && !problem->text) {
+		struct bytes line = content_of(text_take(&text, "\n"));
 
-		while (end < text.size && text.data[end] != '\n')
-			end++;
-		struct bytes line = content_of(bytes_of(text.data + at, end - at));
 		problem->line++;
 		if (line.size > 0)
 			problem->text = read_line(&parser, line);
-		at = end + 1;
 	}
 	if (!problem->text && parser.expected != EXPECT_PART)
 		problem->text = missing(parser.expected);

@@ -4,6 +4,7 @@
 #include "mesh/access/permission.h"
 
 #include "core/base/id.h"
+#include "core/base/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -21,15 +22,10 @@ static const char *const verbs[] = {[ACCESS_READ] = "read",
 	[ACCESS_PEEK] = "peek"};
 static const char *const kinds[] = {"*", "stream", "group", "locks", "map", "vec", "set", "cell", "once", "pqueue"};
 
-static bool is_word(struct bytes text, const char *word)
-{
-	return bytes_equal(text, bytes_of_text(word));
-}
-
 static bool find_word(struct bytes text, const char *const *words, size_t count, size_t *index)
 {
 	for (*index = 0; *index < count; (*index)++)
-		if (is_word(text, words[*index]))
+		if (text_is(text, words[*index]))
 			return true;
 	return false;
 }
@@ -83,7 +79,7 @@ static const char *parse_name(struct bytes name, struct permission *out)
 	for (size_t i = 0; i < out->name.size; i++)
 		if (name.data[i] == '*')
 			return "* may only end the name";
-	if (is_word(out->kind, "locks") && !is_word(name, "all") && !is_word(name, "*"))
+	if (text_is(out->kind, "locks") && !text_is(name, "all") && !text_is(name, "*"))
 		return "all locks share one name, locks/all";
 	return NULL;
 }
@@ -100,10 +96,10 @@ static const char *parse(struct bytes text, struct permission *out)
 	out->verb = (enum access_verb)index;
 	if (!find_word(out->kind, kinds, sizeof kinds / sizeof kinds[0], &index))
 		return "the kind is stream, map, vec, set, cell, once, pqueue, group, locks or *";
-	bool is_stream = is_word(out->kind, "stream");
-	if (out->verb == ACCESS_WORK && !is_stream && !is_word(out->kind, "*"))
+	bool is_stream = text_is(out->kind, "stream");
+	if (out->verb == ACCESS_WORK && !is_stream && !text_is(out->kind, "*"))
 		return "work applies only to streams; a queue's worker needs write";
-	if (out->verb == ACCESS_PEEK && !is_stream && !is_word(out->kind, "*"))
+	if (out->verb == ACCESS_PEEK && !is_stream && !text_is(out->kind, "*"))
 		return "peek applies only to streams; a query needs read";
 	return parse_name(text, out);
 }
@@ -116,7 +112,7 @@ const char *permission_problem(struct bytes text)
 		return "a permission has at most 255 bytes";
 	if (!is_printable(text))
 		return "a permission is UTF-8 text without control characters";
-	return is_word(text, "all") ? NULL : parse(text, &permission);
+	return text_is(text, "all") ? NULL : parse(text, &permission);
 }
 
 static bool verb_includes(enum access_verb held, enum access_verb wanted, bool is_stream)
@@ -156,9 +152,9 @@ bool permission_grants(struct bytes text, enum access_verb verb, const struct ac
 	bool is_stream = strcmp(target->kind, "stream") == 0;
 	struct permission permission;
 
-	if (is_word(text, "all"))
+	if (text_is(text, "all"))
 		return true;
-	return parse(text, &permission) == NULL && (is_word(permission.kind, "*") || is_word(permission.kind, target->kind)) &&
+	return parse(text, &permission) == NULL && (text_is(permission.kind, "*") || text_is(permission.kind, target->kind)) &&
 		verb_includes(permission.verb, verb, is_stream) && name_matches(&permission, target->name, is_stream);
 }
 

@@ -5,27 +5,19 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
+
+#include "core/base/text.h"
 
 #define NUMBER_SIZE 24 /* an int64_t with its delimiters */
 
 /* Parses digits up to and including `end`. Returns the bytes consumed, or 0 if the number is invalid or not canonical. */
 static size_t read_digits(struct bytes text, uint8_t end, uint64_t most, uint64_t *out)
 {
-	uint64_t value = 0;
-	size_t at = 0;
+	struct bytes digits = text_span(&text, TEXT_DIGITS);
 
-	for (; at < text.size && text.data[at] >= '0' && text.data[at] <= '9'; at++) {
-		unsigned digit = (unsigned)(text.data[at] - '0');
-
-		if (digit > most || value > (most - digit) / 10 || (at == 1 && value == 0))
-			return 0;
-		value = value * 10 + digit;
-	}
-	if (at == 0 || at == text.size || text.data[at] != end)
+	if (text.size == 0 || text.data[0] != end || (digits.size > 1 && digits.data[0] == '0'))
 		return 0;
-	*out = value;
-	return at + 1;
+	return text_number(digits, most, out) ? digits.size + 1 : 0;
 }
 
 static struct bytes skip_bytes(struct bytes text, size_t size)

@@ -6,6 +6,7 @@
 #include "core/base/base64.h"
 #include "core/base/check.h"
 #include "core/base/crypto.h"
+#include "core/base/text.h"
 #include "core/wire/json.h"
 
 #include <string.h>
@@ -53,20 +54,17 @@ const char *jwt_fault_text(enum jwt_fault fault)
 /* false: not three parts. */
 static bool split(struct bytes token, struct jwt_parts *out)
 {
-	const uint8_t *first, *second, *end;
+	struct bytes rest = token;
 
-	if (token.size == 0 || token.size > ENTRY_TICKET_MAX)
+	if (token.size > ENTRY_TICKET_MAX)
 		return false;
-	end = token.data + token.size;
-	first = memchr(token.data, '.', token.size);
-	second = first != NULL ? memchr(first + 1, '.', (size_t)(end - first - 1)) : NULL;
-	if (second == NULL || memchr(second + 1, '.', (size_t)(end - second - 1)) != NULL)
+	out->header = text_take(&rest, ".");
+	if (!text_has(rest, '.'))
 		return false;
-	out->header = bytes_of(token.data, (size_t)(first - token.data));
-	out->claims = bytes_of(first + 1, (size_t)(second - first - 1));
-	out->signature = bytes_of(second + 1, (size_t)(end - second - 1));
-	out->input = bytes_of(token.data, (size_t)(second - token.data));
-	return true;
+	out->claims = text_take(&rest, ".");
+	out->signature = rest;
+	out->input = bytes_of(token.data, token.size - rest.size - 1);
+	return !text_has(rest, '.');
 }
 
 /* Reads a part that is a JSON object. scratch: PART_MAX bytes that must stay as long as *out is used. */

@@ -5,6 +5,7 @@
 
 #include "core/base/backoff.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 
 #define SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999, so that a time in milliseconds is an error */
 
@@ -46,32 +47,15 @@ static struct validation_result *add_result(struct validation *validation, const
 	return result;
 }
 
-static bool is_space(uint8_t byte)
-{
-	return memchr(" \t\r\n", byte, 4) != NULL;
-}
-
-static bool is_digit(uint8_t byte)
-{
-	return byte >= '0' && byte <= '9';
-}
-
 static bool parse_expiry(struct bytes output, msec *out)
 {
-	size_t at = 0, digits = 0;
-	int64_t seconds = 0;
+	struct bytes rest = text_trim(output, TEXT_SPACE);
+	uint64_t seconds = 0;
+	bool is_number = text_number(text_take(&rest, "."), SECONDS_MAX, &seconds);
 
-	while (at < output.size && is_space(output.data[at]))
-		at++;
-	for (; at < output.size && is_digit(output.data[at]) && seconds <= SECONDS_MAX; at++, digits++)
-		seconds = seconds * 10 + (output.data[at] - '0');
-	if (at < output.size && output.data[at] == '.')
-		for (at++; at < output.size && is_digit(output.data[at]);)
-			at++;
-	while (at < output.size && is_space(output.data[at]))
-		at++;
-	*out = seconds * 1000;
-	return digits > 0 && at == output.size && seconds <= SECONDS_MAX;
+	text_span(&rest, TEXT_DIGITS);
+	*out = (msec)seconds * 1000;
+	return is_number && rest.size == 0;
 }
 
 void validation_fini(struct validation *validation)

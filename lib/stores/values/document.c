@@ -12,6 +12,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "stores/values/type.h"
 #include "core/wire/json_scan.h"
 
@@ -362,11 +363,7 @@ bool document_read(struct bytes text, enum document_numbers numbers, struct buff
 /* Returns the size of what a number may consist of at the front, or an e of something else. */
 static size_t number_size(struct bytes text)
 {
-	size_t size = 0;
-
-	while (size < text.size && ((text.data[size] >= '0' && text.data[size] <= '9') || memchr("-+.eE", text.data[size], 5)))
-		size++;
-	return size;
+	return text_span(&text, TEXT_DIGITS "-+.eE").size;
 }
 
 /* Returns false if two texts differ in more than their numbers: the quick answer for most. */

@@ -4,6 +4,7 @@
 #include "stores/values/type.h"
 
 #include "core/base/check.h"
+#include "core/base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -124,29 +125,11 @@ bool type_holds(enum type type, struct bytes stored)
 
 /* --- from text --- */
 
-/* Parses a number that consists of decimal digits only and is not greater than `most`. */
-static enum error parse_digits(struct bytes text, uint64_t most, uint64_t *out)
-{
-	uint64_t value = 0;
-
-	if (text.size == 0)
-		return ERROR_BAD_TEXT;
-	for (size_t i = 0; i < text.size; i++) {
-		uint64_t digit = (uint64_t)text.data[i] - '0';
-
-		if (text.data[i] < '0' || text.data[i] > '9' || value > (most - digit) / 10)
-			return ERROR_BAD_TEXT;
-		value = value * 10 + digit;
-	}
-	*out = value;
-	return OK;
-}
-
 static enum error parse_u64(struct bytes text, uint8_t out[TYPE_NUMBER_SIZE])
 {
 	uint64_t value;
 
-	if (parse_digits(text, UINT64_MAX, &value) != OK)
+	if (!text_number(text, UINT64_MAX, &value))
 		return ERROR_BAD_TEXT;
 	type_put_u64(value, out);
 	return OK;
@@ -160,7 +143,7 @@ static enum error parse_i64(struct bytes text, uint8_t out[TYPE_NUMBER_SIZE])
 
 	if (has_sign)
 		text = bytes_of(text.data + 1, text.size - 1);
-	if (parse_digits(text, negative ? SIGN_BIT : SIGN_BIT - 1, &value) != OK)
+	if (!text_number(text, negative ? SIGN_BIT : SIGN_BIT - 1, &value))
 		return ERROR_BAD_TEXT;
 	type_put_i64((int64_t)(negative ? 0 - value : value), out);
 	return OK;

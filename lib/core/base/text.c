@@ -1,0 +1,106 @@
+/* text.c - see text.h. */
+#include "core/base/text.h"
+
+#include <string.h>
+
+static bool is_in(const char *set, uint8_t byte)
+{
+	return byte != '\0' && strchr(set, byte);
+}
+
+static struct bytes take_front(struct bytes *rest, size_t size)
+{
+	struct bytes front = {rest->data, size};
+
+	if (size > 0)
+		*rest = bytes_of(rest->data + size, rest->size - size);
+	return front;
+}
+
+bool text_is(struct bytes text, const char *word)
+{
+	return bytes_equal(text, bytes_of_text(word));
+}
+
+bool text_has(struct bytes text, char byte)
+{
+	return text.size > 0 && memchr(text.data, byte, text.size);
+}
+
+bool text_starts_with(struct bytes text, const char *prefix)
+{
+	return text.size >= strlen(prefix) && text_is(bytes_of(text.data, strlen(prefix)), prefix);
+}
+
+bool text_ends_with(struct bytes text, const char *suffix)
+{
+	if (text.size > strlen(suffix))
+		take_front(&text, text.size - strlen(suffix));
+	return text_is(text, suffix);
+}
+
+struct bytes text_trim(struct bytes text, const char *set)
+{
+	text_span(&text, set);
+	while (text.size > 0 && is_in(set, text.data[text.size - 1]))
+		text.size--;
+	return text;
+}
+
+bool text_skip(struct bytes *rest, const char *prefix)
+{
+	if (!text_starts_with(*rest, prefix))
+		return false;
+	take_front(rest, strlen(prefix));
+	return true;
+}
+
+struct bytes text_span(struct bytes *rest, const char *set)
+{
+	size_t size = 0;
+
+	while (size < rest->size && is_in(set, rest->data[size]))
+		size++;
+	return take_front(rest, size);
+}
+
+struct bytes text_take(struct bytes *rest, const char *set)
+{
+	size_t size = 0;
+
+	while (size < rest->size && !is_in(set, rest->data[size]))
+		size++;
+	return bytes_of(take_front(rest, size + (size < rest->size)).data, size);
+}
+
+bool text_number(struct bytes text, uint64_t most, uint64_t *out)
+{
+	uint64_t value = 0;
+
+	if (text.size == 0)
+		return false;
+	for (size_t i = 0; i < text.size; i++) {
+		uint64_t digit = (uint64_t)text.data[i] - '0';
+
+		if (digit > 9 || digit > most || value > (most - digit) / 10)
+			return false;
+		value = value * 10 + digit;
+	}
+	*out = value;
+	return true;
+}
+
+bool text_unescape(struct bytes text, struct buffer *out)
+{
+	static const char letter[] = "\\tnr0", meant[] = "\\\t\n\r"; /* the final NUL of `meant` belongs to \0 */
+
+	for (size_t i = 0; i < text.size; i++) {
+		if (text.data[i] != '\\')
+			*buffer_extend(out, 1) = text.data[i];
+		else if (++i < text.size && is_in(letter, text.data[i]))
+			*buffer_extend(out, 1) = (uint8_t)meant[strchr(letter, text.data[i]) - letter];
+		else
+			return false;
+	}
+	return true;
+}

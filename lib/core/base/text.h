@@ -1,0 +1,31 @@
+/*
+ * text.h - scans text that has a size and no final NUL.
+ *
+ * Results point into the input. A `set` is a string of single bytes; NUL is in no set.
+ */
+#ifndef BASE_TEXT_H
+#define BASE_TEXT_H
+
+#include "core/base/bytes.h"
+
+#define TEXT_BOM "\xEF\xBB\xBF"
+#define TEXT_DIGITS "0123456789"
+#define TEXT_SPACE " \t\r\n"
+
+bool text_is(struct bytes text, const char *word);
+bool text_has(struct bytes text, char byte);
+bool text_starts_with(struct bytes text, const char *prefix);
+bool text_ends_with(struct bytes text, const char *suffix);
+struct bytes text_trim(struct bytes text, const char *set); /* at both ends */
+
+/* These remove from the front of *rest. */
+bool text_skip(struct bytes *rest, const char *prefix);      /* false: it is not there */
+struct bytes text_span(struct bytes *rest, const char *set); /* returns the leading bytes that are in the set */
+struct bytes text_take(struct bytes *rest, const char *set); /* returns a field, and also removes one separator after it */
+
+/* Returns false, and leaves *out unchanged, unless the text has only decimal digits, at least one, and is at most `most`. */
+bool text_number(struct bytes text, uint64_t most, uint64_t *out);
+/* Appends the text with \\ \t \n \r \0 decoded. Returns false for any other escape; *out may then have grown. */
+bool text_unescape(struct bytes text, struct buffer *out);
+
+#endif

@@ -49,7 +49,7 @@ void mismatch_check_drain(struct consume *consume, struct consume_source *source
 	if (!has_limit && (consume->runner || settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
 		return;
 	bool is_piped = settings->count == 0 && fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode);
-	if (refuses_ambiguity() && (has_limit || is_piped)) {
+	if (refuses_ambiguity() && (has_limit || is_piped || (settings->count > 0 && isatty(STDOUT_FILENO)))) {
 		report("usage", NULL, DRAIN_TEXT, source->name);
 		consume_finish(consume, EXIT_USAGE);
 		return;

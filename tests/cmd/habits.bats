@@ -239,10 +239,13 @@ positions_work() { # REWIND_COMMAND...
 	done
 	run -69 mosaik-stream info s
 	[[ $output == *'it is a plain stream'* ]]
-	run -0 at_terminal mosaik-consume -c 1 s
-	[[ $output == *warning*'add --peek'* ]]
+	run -64 at_terminal mosaik-consume -c 1 s
+	[[ $output == *error*'add --peek'* ]]
+	run -0 at_terminal mosaik-consume --ack -c 1 s
 	[ "$(mosaik-consume s 2>said | head -1)" = 2 ]
 	grep -q 'may have discarded records' said
+	run at_terminal mosaik-consume -w "$(scaled 30)" --idle 1 s
+	[[ $output == *warning*'add --peek'* ]]
 }
 
 @test "a script at a terminal reads a spool into a pipe, with a warning" {

@@ -43,6 +43,8 @@ enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
 /* What is taken as it stands, although it may be a mistake. Each is told once. */
 enum input_doubt {
 	DOUBT_COLUMNS,
+	DOUBT_SEPARATOR,
+	DOUBT_UNQUOTED,
 	DOUBT_SEVERAL,
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
@@ -231,7 +233,28 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 		doubts &= ~(unsigned)(FIELD_QUOTES | FIELD_ESCAPE);
 	if (is_alone(input) || input->has_quotes || text_in_is_foreign(text_feed_text(input->text)))
 		doubts &= ~(unsigned)FIELD_ESCAPE;
+	if (text_starts_with(line, "# ") && !input->has_keys)
+		doubts |= FIELD_SYNTAX;
 	field_warn(input->line, doubts, &input->warned);
+}
+
+/* Google Sheets and editors add no quotes between TABs. Other programs quote every field, or those that need it. */
+static void doubt_quotes(struct collection_input *input, struct bytes row)
+{
+	bool has_needless = false, has_plain = is_alone(input);
+
+	if (input->form == FORM_CSV ? input->csv.separator != '\t' : !text_in_is_foreign(text_feed_text(input->text)))
+		return;
+	do {
+		struct bytes field = field_take(VALUES_QUOTES_GO, &row);
+		bool is_quoted = text_skip(&field, "\"") && text_ends_with(field, "\"");
+
+		text_take(&field, "\"\t\n");
+		has_needless |= is_quoted && field.size == 0;
+		has_plain |= !is_quoted;
+	} while (text_skip(&row, "\t"));
+	if (has_needless && has_plain && input->shape.type[PART_KEY] != TYPE_JSON && input->shape.type[PART_VALUE] != TYPE_JSON)
+		tell(input, DOUBT_UNQUOTED, "has quotes that are removed: --separator tab confirms that, and --format ls keeps them");
 }
 
 /* As in CSV, any first row of texts may be a header. Input that is sorted as by `ls` is exempt; in a pipe, two rows decide. */
@@ -288,6 +311,8 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && text_trim(line, " \t").size == 0)
 		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
+	if (input->format.kind == INPUT_DETECT && !input->has_keys && text_has(line, '"'))
+		doubt_quotes(input, line);
 	doubt_fields(input, line, part);
 }
 
@@ -378,7 +403,7 @@ static enum form choose_table(struct collection_input *input, struct bytes line)
 {
 	const uint8_t *tab = line.size > 0 ? memchr(line.data, '\t', line.size) : NULL;
 	bool is_csv = !is_alone(input) && !tab &&
-		      (text_has(line, ',') || text_has(line, ';') || names_separator(line));
+		      (text_has(line, ',') || text_has(line, ';') || names_separator(line) || text_starts_with(line, "\""));
 
 	if (tab && !is_alone(input) && line.data[0] != '"' &&
 			csv_is_open(&(struct csv_scan){0}, bytes_of(line.data, (size_t)(tab - line.data)), ",;"))
@@ -583,7 +608,7 @@ static enum row_step join_lines(struct collection_input *input, struct bytes rec
 {
 	struct text_in *text = text_feed_text(input->text);
 	const char known[] = {input->form == FORM_CSV ? input->csv.separator : '\t', '\0'};
-	const char *separators = known[0] ? known : ",;";
+	const char *separators = known[0] ? known : input->format.kind == INPUT_DETECT ? ",;\t" : ",;";
 	bool is_joined = input->scan.scanned > 0, was_broken = input->scan.is_broken;
 	struct bytes added = bytes_of(record.data + input->scan.scanned, record.size - input->scan.scanned);
 	bool is_open = csv_is_open(&input->scan, record, separators);
@@ -612,7 +637,7 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 	char problem[VALUES_PROBLEM_SIZE], pair[] = ", ";
 
 	if ((text_has(row, '\t') || (is_alone(input) && text_has(row, ';'))) && !text_has(row, '"'))
-		tell(input, DOUBT_COLUMNS, "has a TAB or semicolon that is read as text; to split there, use --separator tab or ';'");
+		tell(input, DOUBT_SEPARATOR, "has a TAB or semicolon that is read as text; to split there, use --separator tab or ';'");
 	if (is_alone(input)) {
 		input->csv.separator = ',';
 		return true;
@@ -677,7 +702,7 @@ static void doubt_header(struct collection_input *input, struct bytes row)
 	while (csv_next_field(&fields, &text))
 		names += text.size > 0;
 	buffer_fini(&text);
-	if (names < input->csv.columns)
+	if (names < input->csv.columns || (is_alone(input) && text_starts_with(row, "#")))
 		tell(input, DOUBT_NAMES,
 			"is skipped as the header but lacks a column name: if it is a title, the header is loaded as an entry");
 }
@@ -687,6 +712,10 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 {
 	bool is_header = input->format.has_header && !input->has_rows;
 
+	/* A line break in the first cell has hidden the TAB from choose_table. */
+	if (input->format.kind == INPUT_DETECT && !input->csv.separator && !input->has_rows &&
+		memmem(row.data, row.size, "\"\t", 2))
+		input->form = FORM_COLUMNS;
 	if (input->form == FORM_COLUMNS && !input->has_rows && has_tab_header(input, row)) {
 		input->form = FORM_CSV;
 		input->csv.separator = '\t';
@@ -751,9 +780,9 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		if (status != FEED_RECORD)
 			return status;
 		input->line = text_in_line(text_feed_text(input->text));
-		bool is_table = input->format.has_header || input->format.kind == INPUT_CSV || input->has_table_name;
+		bool is_declared = input->format.has_header || input->format.kind == INPUT_CSV || input->has_table_name;
 
-		if (is_table && input->form == FORM_OPEN && input->format.kind != INPUT_LS && text_has(record, '\r') &&
+		if (is_declared && input->form == FORM_OPEN && input->format.kind != INPUT_LS && text_has(record, '\r') &&
 			text_in_again_with_cr(text_feed_text(input->text)))
 			continue;
 		if (input->line == 1 && input->format.kind != INPUT_LS && backup_is_first_line(record)) {

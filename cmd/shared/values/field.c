@@ -146,6 +146,8 @@ unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text)
 		return 0;
 	if (text.size == 0)
 		return part == PART_KEY ? FIELD_EMPTY_KEY : 0;
+	if (part == PART_VALUE && text_starts_with(text, TEXT_BOM))
+		return FIELD_CONTROL;
 	return (field_is_quoted(text) ? FIELD_QUOTES : 0) | (part != PART_VALUE && has_blank_end(text) ? FIELD_BLANKS : 0);
 }
 

@@ -157,3 +157,40 @@ warns() {
 	printf 'a\t1\n \t \n' | mosaik-map load m --format ls
 	[ "$(mosaik-map get m ' ')" = ' ' ]
 }
+
+@test "load warns if it removes quotes that may belong to a cell" {
+	replicas map m a
+	for header in 'key\tvalue' 'Name\tText'; do
+		printf '%b\r\na\t"Hi"\r\n' "$header" >sheet.tsv
+		run -0 mosaik-map load m --header <sheet.tsv
+		[[ $output == *'line 2 has quotes that are removed'* ]]
+		run -0 mosaik-map load m --header --format ls <sheet.tsv
+		[ "$output$(mosaik-map ls m)" = $'a\t"Hi"' ]
+		run -0 mosaik-map load m --header --separator tab <sheet.tsv
+		[ "$output$(mosaik-map ls m)" = $'a\tHi' ]
+	done
+	run -0 mosaik-map load m --header <<<$'Name\tText\r\n"a"\t"1"\r\nb\t"5"" nail"\r'
+	[ "$output$(mosaik-map ls m)" = $'a\t1\nb\t5" nail' ]
+}
+
+@test "load reads a table whose first cell has a line break" {
+	replicas map m a
+	for separator in ',' ';' $'\t'; do
+		for end in $'\n' $'\r\n'; do
+			printf '"Long\nname"%sText%sa%s1%s' "$separator" "$end" "$separator" "$end" >sheet
+			mosaik-map clear m
+			run -0 mosaik-map load m --header <sheet
+			[ "$output$(mosaik-map ls m)" = $'a\t1' ]
+		done
+	done
+}
+
+@test "load warns of a comment, and of the byte-order mark of an appended file" {
+	replicas vec v a
+	run -0 mosaik-vec load v <<<$'red\n# comment'
+	[[ $output == *'line 2'*comment* ]]
+	run -0 mosaik-vec load v --header <<<$'#TYPE Colour\nName\nred'
+	[[ $output == *'line 1 is skipped as the header but'* ]]
+	run -0 mosaik-vec load v <<<$'red\n\xef\xbb\xbfblue'
+	[[ $output == *'line 2 has control characters'* ]]
+}

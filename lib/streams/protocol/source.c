@@ -456,7 +456,9 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 			rest_after_end(source, now);
 		return;
 	}
-	if (reason == OK)
+	/* If we stall before we subscribe, the producer closes the unused connection in the same way as when it leaves. */
+	bool is_unanswered = source->state == SOURCE_CONNECTING || source->state == SOURCE_SUBSCRIBING;
+	if (reason == OK || (reason == ERROR_GRACEFUL && is_unanswered && source->leaders == NULL))
 		reason = ERROR_UNEXPECTED_CLOSE;
 	put_lost(source, now, reason);
 	let_go(source);

@@ -103,6 +103,26 @@ static void a_graceful_leave_is_not_followed(void **state)
 	alone_free(&a);
 }
 
+static void a_graceful_close_during_the_handshake_is_retried(void **state)
+{
+	(void)state;
+	for (int is_accepted = 0; is_accepted < 2; is_accepted++) {
+		struct alone a = alone_new();
+
+		found(&a, false);
+		link_id link = next_connect(&a);
+		if (is_accepted)
+			accept_link(&a, link);
+		lose(&a, link, ERROR_GRACEFUL);
+		assert_int_equal(next_fact(&a, CONSUMER_LOST).reason, ERROR_UNEXPECTED_CLOSE);
+		a.now = streams_ops.deadline(a.streams);
+		assert_true(a.now != MSEC_NEVER);
+		streams_ops.tick(a.streams, a.now, &a.out);
+		run_at(&a, 0);
+		alone_free(&a);
+	}
+}
+
 static void an_acknowledgement_gets_through_after_goodbye(void **state)
 {
 	struct alone a = alone_new();
@@ -407,6 +427,7 @@ int main(void)
 		cmocka_unit_test(absences_are_bounded),
 		cmocka_unit_test(an_ended_producer_is_asked_again_only_if_it_is_new),
 		cmocka_unit_test(a_graceful_leave_is_not_followed),
+		cmocka_unit_test(a_graceful_close_during_the_handshake_is_retried),
 		cmocka_unit_test(an_acknowledgement_gets_through_after_goodbye),
 		cmocka_unit_test(a_doubted_producer_goes_on_while_its_link_lives),
 		cmocka_unit_test(a_producer_that_is_doubted_during_the_handshake_may_return),

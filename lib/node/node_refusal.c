@@ -35,11 +35,6 @@ enum error node_cut_off_reason(const struct catalog *catalog, const struct id *p
 	return text ? ERROR_UNREACHABLE : OK;
 }
 
-bool node_is_cut_off(const struct node *node)
-{
-	return announce_is_cut_off(node->announce);
-}
-
 struct dial node_silent_addresses(const struct node *node)
 {
 	return announce_silent_addresses(node->announce);

@@ -31,9 +31,6 @@ struct node_refusal node_refusal(const struct node *node);
  */
 enum error node_cut_off_reason(const struct catalog *catalog, const struct id *peer);
 
-/* Returns whether the node has bootstrap peers other than itself, and misses all of them. */
-bool node_is_cut_off(const struct node *node);
-
 /* Returns whether the keys of `peers` include every producer that node_producers_listed counts. */
 bool node_producers_are_among(const struct node *node, const struct consumer *consumer, const struct id_table *peers);
 

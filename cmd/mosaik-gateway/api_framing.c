@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "core/base/check.h"
+#include "core/base/text.h"
 
 static const struct {
 	const char *start, *end, *empty;
@@ -43,13 +44,9 @@ void api_framing_convert(struct api_framer *framer, struct buffer *lines)
 
 	if (framer->framing == API_AS_LINES)
 		return;
-	for (size_t at = 0; at < lines->size;) {
-		const uint8_t *line = lines->data + at, *end = memchr(line, '\n', lines->size - at);
-
-		ASSERT(end);
+	for (struct bytes rest = buffer_bytes(lines); rest.size > 0;) {
 		buffer_append(&out, bytes_of_text(framer->lines++ == 0 ? frames[framer->framing].start : ",\n"));
-		buffer_append(&out, bytes_of(line, (size_t)(end - line)));
-		at += (size_t)(end - line) + 1;
+		buffer_append(&out, text_take(&rest, "\n"));
 	}
 	buffer_fini(lines);
 	*lines = out;

@@ -9,6 +9,7 @@
 #include "cmd/shared/options/options.h"
 #include "consensus/state/archive.h"
 #include "disk/raftlog/archive_file.h"
+#include "core/base/text.h"
 
 static _Noreturn void refuse_kind(const struct archive_request *request, struct bytes signature)
 {
@@ -16,7 +17,7 @@ static _Noreturn void refuse_kind(const struct archive_request *request, struct 
 
 	while (size < signature.size && size < 16 && signature.data[size] >= 'a' && signature.data[size] <= 'z')
 		size++;
-	if (size >= 3 && memcmp(signature.data, "log", 3) == 0)
+	if (text_starts_with(signature, "log"))
 		fail(EXIT_DATA, "archive", NULL, "'%s' is the archive of a group, not of a %s; read it with mosaik-group",
 			request->path, request->kind);
 	fail(EXIT_DATA, "archive", NULL, "'%s' is the archive of a %.*s, not of a %s", request->path, (int)size,

@@ -39,15 +39,9 @@ static void unquote(struct bytes field, struct buffer *out)
 struct bytes field_take(enum values_quotes quotes, struct bytes *line)
 {
 	size_t size = quotes == VALUES_QUOTES_GO ? quoted_size(*line) : 0;
-	struct bytes field;
+	struct bytes rest = *line, field = size == 0 || size > rest.size ? text_take(&rest, "\t") : bytes_of(rest.data, size);
 
-	if (size == 0 || size > line->size) {
-		const uint8_t *end = line->size > 0 ? memchr(line->data, '\t', line->size) : NULL;
-
-		size = end ? (size_t)(end - line->data) : line->size;
-	}
-	field = bytes_of(line->data, size);
-	*line = bytes_of(line->data + size, line->size - size);
+	*line = bytes_of(line->data + field.size, line->size - field.size);
 	return field;
 }
 

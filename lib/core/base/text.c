@@ -68,6 +68,11 @@ struct bytes text_take(struct bytes *rest, const char *set)
 {
 	size_t size = 0;
 
+	if (rest->size > 0 && strlen(set) == 1) { /* much faster for long fields */
+		const uint8_t *found = memchr(rest->data, set[0], rest->size);
+
+		size = found ? (size_t)(found - rest->data) : rest->size;
+	}
 	while (size < rest->size && !is_in(set, rest->data[size]))
 		size++;
 	return bytes_of(take_front(rest, size + (size < rest->size)).data, size);

@@ -56,15 +56,11 @@ void store_label_encode(const struct store_label *label, struct buffer *out)
 
 static void decode_line(struct bytes line, struct store_label *out)
 {
-	if (line.size > 0 && line.data[line.size - 1] == '\r')
-		line.size--;
-	for (enum store_label_field field = 0; field < STORE_LABEL_FIELDS; field++) {
-		const char *word = store_label_word(field);
-		size_t size = strlen(word);
-
-		if (line.size > size && memcmp(line.data, word, size) == 0 && line.data[size] == ' ')
-			store_label_set(out, field, bytes_of(line.data + size + 1, line.size - size - 1));
-	}
+	line.size -= text_ends_with(line, "\r");
+	struct bytes word = text_take(&line, " ");
+	for (enum store_label_field field = 0; field < STORE_LABEL_FIELDS; field++)
+		if (text_is(word, store_label_word(field)))
+			store_label_set(out, field, line);
 }
 
 bool store_label_decode(struct bytes text, struct store_label *out)

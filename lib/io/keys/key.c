@@ -10,6 +10,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/one_line.h"
+#include "core/base/text.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
 #include "io/os/rename.h"
@@ -138,8 +139,7 @@ static bool narrow(struct buffer *secret)
 /* Drops what people do not see of a line of text: its end, blank lines behind it, a byte-order mark. Other data stays as it is. */
 static void drop_unseen(struct buffer *secret)
 {
-	static const char mark[] = "\xEF\xBB\xBF";
-	size_t front = secret->size >= strlen(mark) && memcmp(secret->data, mark, strlen(mark)) == 0 ? strlen(mark) : 0;
+	size_t front = text_starts_with(buffer_bytes(secret), TEXT_BOM) ? strlen(TEXT_BOM) : 0;
 	size_t size = secret->size;
 
 	while (size > front && (secret->data[size - 1] == '\n' || secret->data[size - 1] == '\r'))

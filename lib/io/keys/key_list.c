@@ -17,9 +17,8 @@ static void decode(struct bytes text, struct buffer *out)
 	size_t low = text_starts_with(text, "\xfe\xff");
 
 	if (!low && !text_starts_with(text, "\xff\xfe")) {
+		text_skip(&text, TEXT_BOM);
 		buffer_append(out, text);
-		if (text_starts_with(text, "\xef\xbb\xbf"))
-			buffer_drop_front(out, 3);
 		return;
 	}
 	for (size_t i = 2; i + 1 < text.size; i += 2) {

@@ -13,15 +13,13 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "core/base/text.h"
+
 static enum error parse_port(const char *text, uint16_t *out)
 {
-	char *end;
-	unsigned long port;
+	uint64_t port;
 
-	if (*text < '0' || *text > '9')
-		return ERROR_BAD_TEXT;
-	port = strtoul(text, &end, 10);
-	if (*end != '\0' || port > 65535)
+	if (!text_number(bytes_of_text(text), UINT16_MAX, &port))
 		return ERROR_BAD_TEXT;
 	*out = (uint16_t)port;
 	return OK;

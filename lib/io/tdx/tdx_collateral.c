@@ -169,15 +169,11 @@ static bool add_body(struct tdx_collateral *collateral, struct bytes body)
 /* Returns the size of the headers, including the empty line after them. */
 static size_t headers_size(struct bytes response)
 {
-	for (size_t i = 0; i < response.size; i++) {
-		struct bytes rest = bytes_of(response.data + i, response.size - i);
+	struct bytes rest = response, line = text_take(&rest, "\n");
 
-		if (text_starts_with(rest, "\n\n"))
-			return i + 2;
-		if (text_starts_with(rest, "\n\r\n"))
-			return i + 3;
-	}
-	return response.size;
+	while (line.size > 0 && !text_is(line, "\r"))
+		line = text_take(&rest, "\n");
+	return response.size - rest.size;
 }
 
 bool tdx_collateral_add(struct tdx_collateral *collateral, struct bytes file)

@@ -9,6 +9,7 @@
 #include "streams/records/json_field.h"
 
 #include "core/base/check.h"
+#include "core/base/text.h"
 #include "core/wire/json_scan.h"
 
 #include <string.h>
@@ -134,15 +135,9 @@ static bool find_member(struct json_scan *scan, struct bytes name)
 /* Enters one object after the other: moves to the value at the end of the path. */
 static bool follow(struct json_scan *scan, struct bytes path)
 {
-	while (path.size > 0) {
-		const uint8_t *dot = memchr(path.data, '.', path.size);
-		struct bytes name = {path.data, dot != NULL ? (size_t)(dot - path.data) : path.size};
-		size_t taken = name.size + (dot != NULL);
-
-		if (!json_take(scan, '{') || !find_member(scan, name))
+	while (path.size > 0)
+		if (!json_take(scan, '{') || !find_member(scan, text_take(&path, ".")))
 			return false;
-		path = (struct bytes){path.data + taken, path.size - taken};
-	}
 	return true;
 }
 

@@ -23,6 +23,7 @@
 #define BUFFER_DEFAULT 1024
 #define MAX_STALL_DEFAULT (30 * 1000)
 #define LINGER_DEFAULT (5 * 1000)
+#define LINGER_TYPED (300 * 1000) /* time to correct the command of a consumer that has failed */
 #define LINGER_UNSET (-1)
 #define RETRY_DEFAULT 5
 #define RATE_MAX 1000000000        /* records per span: far more than can be sent, and small enough that no product overflows */
@@ -174,7 +175,8 @@ void settings_read(struct produce_settings *settings)
 	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)
-		settings->linger = LINGER_DEFAULT;
+		settings->linger = !settings_keep(settings) && settings->min_consumers != 0 && refuses_ambiguity() ? LINGER_TYPED
+			: LINGER_DEFAULT;
 	/* What is kept is there for the first consumer, too. */
 	if (settings->min_consumers == MIN_CONSUMERS_UNSAID)
 		settings->min_consumers = settings_keep(settings) ? 0 : MIN_CONSUMERS_DEFAULT;

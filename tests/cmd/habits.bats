@@ -311,6 +311,15 @@ positions_work() { # REWIND_COMMAND...
 	[ "$(mosaik-pqueue len q)" = 1 ]
 }
 
+@test "a typed producer keeps its records while the command of a failed consumer is corrected" {
+	background script -qefc 'seq 5 | mosaik-produce s' /dev/null </dev/null >producer.err
+	run ! mosaik-consume -e s -- false
+	eventually grep -q 'records wait for a consumer' producer.err
+	[ "$(mosaik-consume -e -w "$(scaled 30)" s)" = "$(seq 5)" ]
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+}
+
 @test "load warns of columns in another order, and of a header that looks like a number" {
 	warns() { # TEXT INPUT COMMAND...
 		run -0 "${@:3}" -w "$(scaled 60)" < <(printf %b "$2")

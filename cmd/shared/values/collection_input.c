@@ -421,6 +421,8 @@ static enum form choose(struct collection_input *input, struct bytes line, struc
 	if (line.size == 0 || (line.data[0] != '{' && line.data[0] != '[') || input->format.has_header)
 		return choose_table(input, line);
 	begins = begins_json(line, &is_whole);
+	if (!begins && input->has_table_name)
+		return choose_table(input, line);
 	if (line.data[0] == '{') {
 		if (input->has_keys)
 			return FORM_COLUMNS;
@@ -789,6 +791,8 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 			report("entry", NULL, "the input is a backup file, not a list of entries; use 'mosaik backup restore'");
 			return FEED_BAD;
 		}
+		if (input->line == 1 && input->format.kind != INPUT_LS && may_be_sheet(input) && text_starts_with(record, "#TYPE "))
+			continue; /* from Export-Csv of Windows PowerShell */
 		if (input->form != FORM_JSON && is_nothing(input, record)) {
 			input->skipped = input->skipped > 0 ? input->skipped : input->line;
 			if (text_has(record, '\t'))

@@ -34,7 +34,8 @@ enum field_doubt {
 	FIELD_OPEN_QUOTE = 32,
 	FIELD_SYNTAX = 64, /* it looks like an option or a comment */
 	FIELD_PADDING = 128,
-	FIELD_EMPTY_KEY = 256
+	FIELD_EMPTY_KEY = 256,
+	FIELD_MIXED = 512
 };
 
 /* These return a bit mask of enum field_doubt: for a raw line, and for the result of field_read. */

@@ -194,3 +194,17 @@ warns() {
 	run -0 mosaik-vec load v <<<$'red\n\xef\xbb\xbfblue'
 	[[ $output == *'line 2 has control characters'* ]]
 }
+
+@test "load reads an export of PowerShell, and warns of ASCII after UTF-16" {
+	replicas map m a
+	run -0 mosaik-map load m <<<$'#TYPE Host\r\n"Key","Value"\r\n"a","1"\r'
+	[ "$output$(mosaik-map ls m)" = $'a\t1' ]
+	printf '{6F96},2\r\n' >ids.csv
+	mosaik-map load m <ids.csv
+	[ "$(mosaik-map get m '{6F96}')" = 2 ]
+	replicas set s b
+	for appended in $'web2\r' web; do
+		run -0 mosaik-set load s --header < <(printf 'Name\r\nweb1\r\n' | iconv -t UTF-16 && echo "$appended")
+		[[ $output == *'line 3 looks like ASCII'* ]]
+	done
+}

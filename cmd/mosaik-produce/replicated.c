@@ -438,8 +438,9 @@ static void print_outcome(const struct publication *self, const struct forwarder
 
 	if (outcome->error == ENOENT) {
 		report("storage", NULL,
-			"files of '%s' are missing; %" PRIu64 " records were confirmed, and up to %" PRIu64 " are lost", data,
-			outcome->confirmed, outcome->spooled + outcome->lost);
+			"files of '%s' are missing; %" PRIu64 " records were confirmed, and up to %" PRIu64
+			" are lost, besides any in the inbox",
+			data, outcome->confirmed, outcome->spooled + outcome->lost);
 		return;
 	}
 	if (outcome->verdict == FORWARDED_UNSTORED)

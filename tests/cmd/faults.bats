@@ -353,12 +353,13 @@ check() {
 	producer plain --follow spool
 	producer publisher --replicated --follow shipped
 	for name in "${stores[@]}"; do eventually grep -qa "$name" hub/known-stores.2; done
+	eventually has_row '.kind == "spool" and .stream == "shipped" and .lag == 3'
 	for directory in alone plain publisher; do remove_in_use $directory; done
 	for kind in "${stores[@]}"; do launch=background write "$kind" <<<value &>>writers.log; done
 	eventually has_cells failure 2 mosaik-status
 	kill "$pid_plain" "$pid_publisher" || true # the error may have ended them
 	for pid in "$pid_plain" "$pid_publisher"; do status_of "$pid"; done
-	grep "up to 3 are lost" publisher.err
+	grep "up to 3 are lost, besides any in the inbox" publisher.err
 	remedy() { for name in "${stores[@]}" spool shipped; do mosaik-node dismiss "$name"; done; }
 	check failure remedy
 }
@@ -750,8 +751,8 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 @test "the only lock server dies, so the held locks are unknown" {
 	daemon hub
 	ready mosaik-map serve witness --lan --data witness </dev/null
-	mosaik-group lock name -W "$(scaled 60)" -- true
 	eventually grep -qa hub witness/known-stores.2
+	mosaik-group lock name -p "$at_hub" -W "$(scaled 60)" -- true
 	kill -KILL "$pid_hub"
 	eventually reports '^absent: the daemon hub'
 	run -1 mosaik-status

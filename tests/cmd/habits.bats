@@ -313,7 +313,7 @@ positions_work() { # REWIND_COMMAND...
 
 @test "a typed producer keeps its records while the command of a failed consumer is corrected" {
 	background script -qefc 'seq 5 | mosaik-produce s' /dev/null </dev/null >producer.err
-	run ! mosaik-consume -e s -- false
+	run ! mosaik-consume -e --strict s -- false
 	eventually grep -q 'records wait for a consumer' producer.err
 	[ "$(mosaik-consume -e -w "$(scaled 30)" s)" = "$(seq 5)" ]
 	status_of "$pid"

@@ -34,8 +34,10 @@ same() {
 	sed 's/$/\r/' array.json | iconv -f UTF-8 -t UTF-16 >little.json
 	same clean blank columns ./*.json
 	options=--separator=tab same mark crlf cr little big quotes
-	warning='mosaik-map: warning: the first row is loaded as an entry: use --header to skip it, or --separator tab to confirm' \
-		same mark crlf cr little big quotes
+	first='mosaik-map: warning: the first row is loaded as an entry: use --header to skip it, or --separator tab to confirm'
+	second='mosaik-map: warning: line 2 has quotes that are removed: --separator tab confirms that, and --format ls keeps them'
+	warning=$first same mark crlf cr little big
+	warning=$first$'\n'$second same quotes
 	printf 'Key\tValue\na\tb\n' | mosaik-map load m 2>said
 	grep -q 'line 1 looks like a header' said
 	printf 'Report\t\n\t\na\tb\n' | mosaik-map load m 2>said

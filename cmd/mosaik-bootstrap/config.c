@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/settings.h"
@@ -172,15 +173,11 @@ static bool at_option(struct config_checker *checker, const char *name, const ch
 
 /* ---- lines ---- */
 
-static bool starts_with(const char *text, const char *start)
-{
-	return strncmp(text, start, strlen(start)) == 0;
-}
-
 /* Returns what a shell would interpret, or an editor would hide, in a value; NULL if there is nothing. */
 static const char *surprise_in(const char *value)
 {
-	if (value[0] == '"' || value[0] == '\'' || starts_with(value, CURLY_QUOTE) || starts_with(value, CURLY_APOSTROPHE))
+	if (value[0] == '"' || value[0] == '\'' || text_starts_with(bytes_of_text(value), CURLY_QUOTE) ||
+		text_starts_with(bytes_of_text(value), CURLY_APOSTROPHE))
 		return "the quotes are part of the value";
 	if (value[0] == '~')
 		return "'~' is not expanded; write the full path";
@@ -196,8 +193,8 @@ static const char *surprise_in(const char *value)
 /* Editors and web pages turn "--" into U+2010 to U+2015, or into the minus sign U+2212. */
 static bool starts_with_other_dash(const char *word)
 {
-	return (starts_with(word, "\xe2\x80") && (uint8_t)word[2] >= 0x90 && (uint8_t)word[2] <= 0x95) ||
-		starts_with(word, "\xe2\x88\x92");
+	return (text_starts_with(bytes_of_text(word), "\xe2\x80") && (uint8_t)word[2] >= 0x90 && (uint8_t)word[2] <= 0x95) ||
+		text_starts_with(bytes_of_text(word), "\xe2\x88\x92");
 }
 
 static bool takes_any_text(const char *option)
@@ -219,7 +216,7 @@ static const char *surprise_in_serve(const char *value)
 					  : surprise_in(equals ? equals + 1 : word);
 		bool is_name = word[0] != '-' && !takes_any_text(words.word[i - 1]);
 
-		if (is_name && (strpbrk(word, ",;") || starts_with(word, "//")))
+		if (is_name && (strpbrk(word, ",;") || text_starts_with(bytes_of_text(word), "//")))
 			surprise = "',', ';' and '//' are part of a store's name; "
 				   "separate names with spaces, and start a comment with ' # '";
 		else if (starts_with_other_dash(word))

@@ -16,6 +16,7 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
+#include "core/base/text.h"
 
 #define TRIES_MAX 1000           /* attempts to read the content without a change between its pages */
 
@@ -235,13 +236,10 @@ static int read_filter(struct watcher *watcher)
 
 static uint64_t parse_version(const char *from)
 {
-	struct buffer stored = {0};
 	uint64_t version;
 
-	if (type_from_text(TYPE_U64, bytes_of_text(from), &stored) != OK)
+	if (!text_number(bytes_of_text(from + (*from == '+')), UINT64_MAX, &version))
 		usage_error("--from '%s': the version must be a number", from);
-	version = type_get_u64(stored.data);
-	buffer_fini(&stored);
 	return version;
 }
 

@@ -137,12 +137,9 @@ static enum error parse_u64(struct bytes text, uint8_t out[TYPE_NUMBER_SIZE])
 
 static enum error parse_i64(struct bytes text, uint8_t out[TYPE_NUMBER_SIZE])
 {
-	bool negative = text.size > 0 && text.data[0] == '-';
-	bool has_sign = negative || (text.size > 0 && text.data[0] == '+');
+	bool negative = !text_skip(&text, "+") && text_skip(&text, "-");
 	uint64_t value;
 
-	if (has_sign)
-		text = bytes_of(text.data + 1, text.size - 1);
 	if (!text_number(text, negative ? SIGN_BIT : SIGN_BIT - 1, &value))
 		return ERROR_BAD_TEXT;
 	type_put_i64((int64_t)(negative ? 0 - value : value), out);

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "streams/records/json_field.h"
 #include "core/wire/cbor.h"
 
@@ -86,23 +87,17 @@ static bool begins_with(struct bytes record, struct bytes text)
 }
 
 /* The first line of a file from Windows may begin with a byte-order mark, which nobody sees. */
-static struct bytes behind_mark(struct bytes record)
-{
-	size_t size = begins_with(record, bytes_of_text("\xEF\xBB\xBF")) ? 3 : 0;
-
-	return size > 0 ? bytes_of(record.data + size, record.size - size) : record;
-}
-
 struct bytes criteria_skip_bom(struct bytes record)
 {
-	return behind_mark(record);
+	text_skip(&record, TEXT_BOM);
+	return record;
 }
 
 static bool matches(const struct criterion *criterion, struct bytes record)
 {
 	if (criterion->kind == CRITERION_FIELD)
-		return json_field_equals(behind_mark(record), criterion->path, criterion->value);
-	return begins_with(record, criterion->value) || begins_with(behind_mark(record), criterion->value);
+		return json_field_equals(criteria_skip_bom(record), criterion->path, criterion->value);
+	return begins_with(record, criterion->value) || begins_with(criteria_skip_bom(record), criterion->value);
 }
 
 struct bytes criteria_bytes(const struct criteria *criteria)

@@ -72,6 +72,7 @@ struct consume {
 	int status;
 	msec last_record_at;
 	uint64_t idle_checked; /* `records` plus 1 when --idle last checked the leaders; 0: never */
+	msec idle_ends_at; /* see has_been_idle */
 	msec probed_at; /* when --idle or --for asked the sources to confirm that they have no record; 0: not yet */
 	msec confirm_by;  /* at the exit: deadline for producers to confirm that they have the last acknowledgement */
 	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */

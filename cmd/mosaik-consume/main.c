@@ -474,6 +474,16 @@ static void finish_on_time(struct consume *consume, enum time_limit limit)
 	consume_finish(consume, status);
 }
 
+/* After a pause of this process, timers fire before the socket is read. So a deadline that is seen late is extended once. */
+static bool has_been_idle(struct consume *consume, msec now)
+{
+	msec due = consume->last_record_at + consume->settings.idle;
+
+	if (now >= due && consume->idle_ends_at <= due)
+		consume->idle_ends_at = now + 1 + msec_min(now - due, consume->settings.idle);
+	return now >= msec_max(due, consume->idle_ends_at);
+}
+
 /* is_dry: everything that has arrived was taken. */
 static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 {
@@ -481,7 +491,7 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 
 	if (session_is_late(&consume->session, now)) {
 		interrupt(consume, SIGKILL, EXIT_DEADLINE);
-	} else if (is_given(settings->idle) && is_dry && !is_busy(consume) && now - consume->last_record_at >= settings->idle) {
+	} else if (is_given(settings->idle) && is_dry && !is_busy(consume) && has_been_idle(consume, now)) {
 		if (replicated_confirms_idle(consume, now) && !awaits_answers(consume, now, TIME_LIMIT_IDLE))
 			finish_on_time(consume, TIME_LIMIT_IDLE);
 	} else if (is_given(settings->run_for) && now - consume->session.started_at >= settings->run_for) {
@@ -637,7 +647,7 @@ static msec deadline(void *self)
 	due = msec_min(due, replicated_deadline(consume));
 	due = msec_min(due, solo_deadline(&consume->worker.solo));
 	if (is_given(settings->idle) && !is_busy(consume))
-		due = msec_min(due, msec_max(consume->last_record_at + settings->idle, answers_due));
+		due = msec_min(due, msec_max(consume->last_record_at + settings->idle, msec_max(answers_due, consume->idle_ends_at)));
 	if (consume->catalog_due > runtime_now(consume->session.runtime))
 		due = msec_min(due, consume->catalog_due);
 	if (awaits_lost_until(consume) > runtime_now(consume->session.runtime))

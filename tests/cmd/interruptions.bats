@@ -263,3 +263,20 @@ stopped_between_records() {
 	exits 0 "$pid"
 	is out $'first\nsecond'
 }
+
+@test "--idle does not expire while records wait for a paused consumer" {
+	has_passed() { (($(now_ms) > $1)); }
+	mkfifo in
+	exec 8<>in
+	ready mosaik-produce s <in
+	background mosaik-consume --idle 4 -w "$(scaled 30)" -c 2 s >out
+	echo one >&8
+	eventually test -s out
+	eventually is_asleep "$pid"
+	kill -STOP "$pid"
+	echo two >&8
+	eventually has_passed $(($(now_ms) + 5000))
+	kill -CONT "$pid"
+	status_of "$pid"
+	[ "$exit_status $(xargs <out)" = '0 one two' ]
+}

@@ -238,7 +238,7 @@ static uint64_t parse_version(const char *from)
 {
 	uint64_t version;
 
-	if (!text_number(bytes_of_text(from + (*from == '+')), UINT64_MAX, &version))
+	if (!text_number(bytes_of_text(from), UINT64_MAX, &version))
 		usage_error("--from '%s': the version must be a number", from);
 	return version;
 }

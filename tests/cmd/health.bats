@@ -70,6 +70,9 @@ write_until_full() {
 @test "a voter of an idle store does not count while its files are missing" {
 	replicas map conf a b c -- --data %NAME --name %NAME
 	eventually status_is '3 1'
+	is_idle() { [ "$(mosaik-map members conf -o match | sort -u | wc -l)" = 1 ]; }
+	eventually has_voter_set 3 mosaik-map status conf
+	eventually is_idle
 	name=$(voter_host)
 	mv "$name" elsewhere
 	eventually member_is "$name no disk-stalled"

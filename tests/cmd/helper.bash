@@ -188,6 +188,8 @@ free_address() {
 }
 
 now_ms() { date +%s%3N; }
+# Only for a test whose subject is a timer.
+has_passed() { (($(now_ms) > $1)); } # TIME_MS
 
 # request_stats PID...: sends SIGUSR1. It would end a program that has just been started, so this first waits for the handler.
 request_stats() {

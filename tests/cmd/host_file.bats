@@ -124,7 +124,7 @@ revoke_offline() { run -69 on offline mosaik-access revoke "${2:-ca}" "$1"; }
 @test "a revocation applies although it cannot be stored, and status shows that until it can" {
 	touch state
 	daemon
-	run -69 mosaik-access revoke ca laptop -p "$address" -W 1
+	run -69 mosaik-access revoke ca laptop -p "$address" -W "$(scaled 5)"
 	run -77 on laptop mosaik-catalog peers -p "$address"
 	eventually grep -q 'warning.*cannot store the access policy' daemon.err
 	cp -p net.host admin.host

@@ -87,7 +87,8 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	ready mosaik-map -q serve users --lan -k team.key --data d <>silence
 	users=$pid
 	mosaik-map put users alice 17 -k team.key
-	run -78 mosaik-map serve scratch --lan -k team.key --data e <>silence
+	# A replica that founds its store before it hears of the other name only warns.
+	run -78 mosaik-map serve scratch --lan -k team.key --data e --expect 2 <>silence
 	[[ $output = *"error[shared-key]: map 'scratch' would be the same store as 'users'"*"'team.key'"* ]]
 	ready mosaik-map -q serve scratch --lan -k other.key --data e <>silence
 	ready mosaik-map -q serve users --lan -k team.key <>silence

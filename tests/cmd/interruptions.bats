@@ -265,17 +265,16 @@ stopped_between_records() {
 }
 
 @test "--idle does not expire while records wait for a paused consumer" {
-	has_passed() { (($(now_ms) > $1)); }
 	mkfifo in
 	exec 8<>in
 	ready mosaik-produce s <in
-	background mosaik-consume --idle 4 -w "$(scaled 30)" -c 2 s >out
+	background mosaik-consume --idle "$(scaled 6)" -w "$(scaled 30)" -c 2 s >out
 	echo one >&8
 	eventually test -s out
 	eventually is_asleep "$pid"
 	kill -STOP "$pid"
 	echo two >&8
-	eventually has_passed $(($(now_ms) + 5000))
+	eventually has_passed $(($(now_ms) + $(scaled 6500)))
 	kill -CONT "$pid"
 	status_of "$pid"
 	[ "$exit_status $(xargs <out)" = '0 one two' ]

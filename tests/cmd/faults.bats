@@ -353,7 +353,7 @@ check() {
 	producer plain --follow spool
 	producer publisher --replicated --follow shipped
 	for name in "${stores[@]}"; do eventually grep -qa "$name" hub/known-stores.2; done
-	eventually has_row '.kind == "spool" and .stream == "shipped" and .lag == 3'
+	eventually eval '! find plain publisher | grep -E "/inbox/.*[.](records|claimed)"'
 	for directory in alone plain publisher; do remove_in_use $directory; done
 	for kind in "${stores[@]}"; do launch=background write "$kind" <<<value &>>writers.log; done
 	eventually has_cells failure 2 mosaik-status

@@ -44,7 +44,6 @@ enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
 enum input_doubt {
 	DOUBT_COLUMNS,
 	DOUBT_SEPARATOR,
-	DOUBT_UNQUOTED,
 	DOUBT_SEVERAL,
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
@@ -233,28 +232,12 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 		doubts &= ~(unsigned)(FIELD_QUOTES | FIELD_ESCAPE);
 	if (is_alone(input) || input->has_quotes || text_in_is_foreign(text_feed_text(input->text)))
 		doubts &= ~(unsigned)FIELD_ESCAPE;
+	if (input->format.kind == INPUT_DETECT &&
+		(input->form == FORM_CSV ? input->csv.separator == '\t' : text_in_is_foreign(text_feed_text(input->text))))
+		doubts |= field_doubts_of_quotes(&input->shape, line);
 	if (text_starts_with(line, "# ") && !input->has_keys)
 		doubts |= FIELD_SYNTAX;
 	field_warn(input->line, doubts, &input->warned);
-}
-
-/* Google Sheets and editors add no quotes between TABs. Other programs quote every field, or those that need it. */
-static void doubt_quotes(struct collection_input *input, struct bytes row)
-{
-	bool has_needless = false, has_plain = is_alone(input);
-
-	if (input->form == FORM_CSV ? input->csv.separator != '\t' : !text_in_is_foreign(text_feed_text(input->text)))
-		return;
-	do {
-		struct bytes field = field_take(VALUES_QUOTES_GO, &row);
-		bool is_quoted = text_skip(&field, "\"") && text_ends_with(field, "\"");
-
-		text_take(&field, "\"\t\n");
-		has_needless |= is_quoted && field.size == 0;
-		has_plain |= !is_quoted;
-	} while (text_skip(&row, "\t"));
-	if (has_needless && has_plain && input->shape.type[PART_KEY] != TYPE_JSON && input->shape.type[PART_VALUE] != TYPE_JSON)
-		tell(input, DOUBT_UNQUOTED, "has quotes that are removed: --separator tab confirms that, and --format ls keeps them");
 }
 
 /* As in CSV, any first row of texts may be a header. Input that is sorted as by `ls` is exempt; in a pipe, two rows decide. */
@@ -311,8 +294,6 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && text_trim(line, " \t").size == 0)
 		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
-	if (input->format.kind == INPUT_DETECT && !input->has_keys && text_has(line, '"'))
-		doubt_quotes(input, line);
 	doubt_fields(input, line, part);
 }
 

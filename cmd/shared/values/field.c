@@ -153,6 +153,24 @@ unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text)
 	return (field_is_quoted(text) ? FIELD_QUOTES : 0) | (part != PART_VALUE && has_blank_end(text) ? FIELD_BLANKS : 0);
 }
 
+/* Google Sheets and editors add no quotes between TABs. Other programs quote every field, or those that need it. */
+unsigned field_doubts_of_quotes(const struct collection_shape *shape, struct bytes line)
+{
+	bool has_needless = false, has_plain = !text_has(line, '\t');
+
+	if (!text_has(line, '"') || shape->type[PART_KEY] == TYPE_JSON || shape->type[PART_VALUE] == TYPE_JSON)
+		return 0;
+	do {
+		struct bytes field = field_take(VALUES_QUOTES_GO, &line);
+		bool is_quoted = text_skip(&field, "\"") && text_ends_with(field, "\"");
+
+		text_take(&field, "\"\t\n");
+		has_needless |= is_quoted && field.size == 0;
+		has_plain |= !is_quoted;
+	} while (text_skip(&line, "\t"));
+	return has_needless && has_plain ? FIELD_UNQUOTED : 0;
+}
+
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
 {
 	static const struct {
@@ -166,6 +184,7 @@ void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
 		{FIELD_BLANKS, "has a key that begins or ends with whitespace: the whitespace is part of the key"},
 		{FIELD_EMPTY_KEY, "has an empty key: it is used like any other key"},
 		{FIELD_QUOTES, "has a field in quotes: the quotes are part of the data"},
+		{FIELD_UNQUOTED, "has quotes that are removed; for load, --separator tab confirms, and --format ls keeps them"},
 		{FIELD_OPEN_QUOTE, "has a quote that is not closed: it is part of the data"},
 		{FIELD_SYNTAX, "has a word that looks like an option or a comment: it is used as a key or value"},
 		{FIELD_PADDING, "has an extra TAB: the empty word is used as a key or value"}};

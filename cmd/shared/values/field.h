@@ -35,12 +35,14 @@ enum field_doubt {
 	FIELD_SYNTAX = 64, /* it looks like an option or a comment */
 	FIELD_PADDING = 128,
 	FIELD_EMPTY_KEY = 256,
-	FIELD_MIXED = 512
+	FIELD_MIXED = 512,
+	FIELD_UNQUOTED = 1024
 };
 
 /* These return a bit mask of enum field_doubt: for a raw line, and for the result of field_read. */
 unsigned field_doubts_of_line(struct bytes line);
 unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text);
+unsigned field_doubts_of_quotes(const struct collection_shape *shape, struct bytes line); /* read with VALUES_QUOTES_GO */
 /* Prints a warning for each doubt that is not in the mask *warned, and adds it. */
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned);
 

@@ -56,6 +56,7 @@ bool line_words_split(struct line_words *words, struct bytes line)
 	text_span(&line, " \t");
 	words->has_tabs = line.size > 0 && has_separating_tab(line);
 	words->doubts = field_doubts_of_line(line) & ~(unsigned)FIELD_ESCAPE;
+	words->doubts |= is_from_spreadsheet(words) ? field_doubts_of_quotes(words->shape, line) : 0;
 	for (words->count = 0; line.size > 0 && words->count < LINE_WORDS_MAX; words->count++) {
 		if (words->has_tabs && words->count > 0)
 			line = bytes_of(line.data + 1, line.size - 1);

@@ -8,8 +8,6 @@
 
 #include "core/base/text.h"
 
-#define SPACE " \t\r\n"
-
 bool is_utf16(struct bytes text)
 {
 	return text.size >= 2 && (memcmp(text.data, "\xFF\xFE", 2) == 0 || memcmp(text.data, "\xFE\xFF", 2) == 0);
@@ -39,5 +37,5 @@ struct bytes one_line(uint8_t *text, size_t size)
 
 	if (narrowed == 0)
 		text_skip(&line, TEXT_BOM);
-	return text_trim(line, SPACE);
+	return text_trim(line, TEXT_SPACE);
 }

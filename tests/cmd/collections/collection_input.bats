@@ -35,7 +35,7 @@ same() {
 	same clean blank columns ./*.json
 	options=--separator=tab same mark crlf cr little big quotes
 	first='mosaik-map: warning: the first row is loaded as an entry: use --header to skip it, or --separator tab to confirm'
-	second='mosaik-map: warning: line 2 has quotes that are removed: --separator tab confirms that, and --format ls keeps them'
+	second='mosaik-map: warning: line 2 has quotes that are removed; for load, --separator tab confirms, and --format ls keeps them'
 	warning=$first same mark crlf cr little big
 	warning=$first$'\n'$second same quotes
 	printf 'Key\tValue\na\tb\n' | mosaik-map load m 2>said

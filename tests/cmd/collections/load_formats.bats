@@ -171,6 +171,10 @@ warns() {
 	done
 	run -0 mosaik-map load m --header <<<$'Name\tText\r\n"a"\t"1"\r\nb\t"5"" nail"\r'
 	[ "$output$(mosaik-map ls m)" = $'a\t1\nb\t5" nail' ]
+	run -0 mosaik-map txn m <<<$'put\tc\t"Hi"\r'
+	[[ $output == *'line 1 has quotes that are removed'* ]]
+	run -0 mosaik-map del m - <<<$'"c"\r'
+	[[ $output == *'line 1 has quotes that are removed'* ]]
 }
 
 @test "load reads a table whose first cell has a line break" {

@@ -1,6 +1,8 @@
 /* intake.c - see intake.h. */
 #include "cmd/mosaik-consume/intake.h"
 
+#include <unistd.h>
+
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "cmd/mosaik-consume/mismatch.h"
@@ -158,7 +160,8 @@ static void on_oversized(struct consume *consume, const struct streams_fact *fac
 static void on_ended(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	readings_end(&consume->readings, fact->link);
-	consume->ends++;
+	if (consume->ends++ == 0 && !consume->settings.end && !consume->runner && !isatty(STDOUT_FILENO) && refuses_ambiguity())
+		warn("producer %s has finished: waiting for the next one; -e exits instead", peer);
 	if (fact->verified)
 		return;
 	if (fact->missed > 0) {

@@ -230,7 +230,7 @@ const struct consume_settings settings_defaults = {
 static const char *const examples[] = {
 	"mosaik-consume -n demo logs                     print every record",
 	"mosaik-consume -n demo -e -F raw backup >copy   receive and verify a file",
-	"mosaik-consume --peek --to end logs | wc -l     count the waiting records",
+	"mosaik-consume --peek --from begin --to end logs | wc -l    count records",
 	"mosaik-consume -n demo --arg jobs -- ./work     run './work RECORD' for each",
 	NULL
 };

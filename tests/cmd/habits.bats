@@ -311,6 +311,15 @@ positions_work() { # REWIND_COMMAND...
 	[ "$(mosaik-pqueue len q)" = 1 ]
 }
 
+@test "a typed consumer says why it does not exit with its producer" {
+	background script -qefc 'mosaik-consume -c 2 s >out' /dev/null </dev/null >consumer.err
+	mosaik-produce -m one s
+	eventually grep -q 'waiting for the next one; -e exits' consumer.err
+	mosaik-produce -m two s
+	status_of "$pid"
+	[ "$(xargs <out)" = 'one two' ]
+}
+
 @test "a typed producer keeps its records while the command of a failed consumer is corrected" {
 	background script -qefc 'seq 5 | mosaik-produce s' /dev/null </dev/null >producer.err
 	run ! mosaik-consume -e --strict s -- false

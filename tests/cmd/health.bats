@@ -70,7 +70,11 @@ write_until_full() {
 @test "a voter of an idle store does not count while its files are missing" {
 	replicas map conf a b c -- --data %NAME --name %NAME
 	eventually status_is '3 1'
-	is_idle() { [ "$(mosaik-map members conf -o match | sort -u | wc -l)" = 1 ]; }
+	is_idle() { # only the leader knows what each voter has stored
+		mosaik-catalog peers | cut -f 2 | while read -r address; do
+			mosaik-map members conf -L --no-local -p "$address" -o match | xargs
+		done | grep -xE '([0-9]+) \1 \1'
+	}
 	eventually has_voter_set 3 mosaik-map status conf
 	eventually is_idle
 	name=$(voter_host)

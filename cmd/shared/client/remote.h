@@ -122,7 +122,7 @@ int remote_malformed(void);
 
 /* ---- following events ---- */
 
-/* Call this before a read whose position a follow starts from. A change of history between the two then gives an EVENT_RESET. */
+/* Call this before a read whose position a follow starts from. A change of history in between then gives an EVENT_RESET. */
 void remote_expect_follow(struct remote *remote);
 /* Delivers every event from position `from` on, once and in order, across failovers. If no member retains all of them, delivers
  * an EVENT_RESET with the position of the last missing event. With `from` 0, only new events are delivered, and events that

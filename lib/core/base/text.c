@@ -102,8 +102,8 @@ bool text_unescape(struct bytes text, struct buffer *out)
 	for (size_t i = 0; i < text.size; i++) {
 		if (text.data[i] != '\\')
 			*buffer_extend(out, 1) = text.data[i];
-		else if (++i < text.size && is_in(letter, text.data[i]))
-			*buffer_extend(out, 1) = (uint8_t)meant[strchr(letter, text.data[i]) - letter];
+		else if (i + 1 < text.size && is_in(letter, text.data[i + 1]))
+			*buffer_extend(out, 1) = (uint8_t)meant[strchr(letter, text.data[++i]) - letter];
 		else
 			return false;
 	}

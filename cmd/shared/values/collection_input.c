@@ -772,7 +772,8 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 			report("entry", NULL, "the input is a backup file, not a list of entries; use 'mosaik backup restore'");
 			return FEED_BAD;
 		}
-		if (input->line == 1 && input->format.kind != INPUT_LS && may_be_sheet(input) && text_starts_with(record, "#TYPE "))
+		if (input->line == 1 && input->format.kind != INPUT_LS && may_be_sheet(input) && text_starts_with(record, "#TYPE ") &&
+			!text_has(record, ',') && !text_has(record, ';') && !text_has(record, '\t'))
 			continue; /* from Export-Csv of Windows PowerShell */
 		if (input->form != FORM_JSON && is_nothing(input, record)) {
 			input->skipped = input->skipped > 0 ? input->skipped : input->line;

@@ -203,6 +203,8 @@ warns() {
 	replicas map m a
 	run -0 mosaik-map load m <<<$'#TYPE Host\r\n"Key","Value"\r\n"a","1"\r'
 	[ "$output$(mosaik-map ls m)" = $'a\t1' ]
+	mosaik-map load m <<<$'#TYPE x,3\r'
+	[ "$(mosaik-map get m '#TYPE x')" = 3 ]
 	printf '{6F96},2\r\n' >ids.csv
 	mosaik-map load m <ids.csv
 	[ "$(mosaik-map get m '{6F96}')" = 2 ]

@@ -13,6 +13,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "io/locate/resolve.h"
 #include "io/locate/tunnel.h"
 
@@ -22,17 +23,11 @@
 /* Reads decimal digits and moves *text behind them. Returns false if there are none, or if a uint64_t cannot hold them. */
 static bool read_digits(const char **text, uint64_t *out)
 {
-	uint64_t value = 0;
-	const char *at = *text;
+	size_t size = strspn(*text, TEXT_DIGITS);
 
-	for (; isdigit((unsigned char)*at); at++)
-		if (__builtin_mul_overflow(value, 10, &value) ||
-			__builtin_add_overflow(value, (uint64_t)(*at - '0'), &value))
-			return false;
-	if (at == *text)
+	if (!text_number(bytes_of(*text, size), UINT64_MAX, out))
 		return false;
-	*text = at;
-	*out = value;
+	*text += size;
 	return true;
 }
 

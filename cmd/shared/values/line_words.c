@@ -28,10 +28,7 @@ static bool is_from_spreadsheet(const struct line_words *words)
 /* Tabs at the end count only directly after the verb, where they give it an empty operand. */
 static bool has_separating_tab(struct bytes line)
 {
-	const uint8_t *tab = memchr(line.data, '\t', line.size);
-	size_t at = tab ? (size_t)(tab - line.data) : 0;
-
-	return tab && (!memchr(line.data, ' ', at) || !line_words_is_blank(bytes_of(tab, line.size - at)));
+	return text_has(line, '\t') && (!text_has(text_take(&line, "\t"), ' ') || !line_words_is_blank(line));
 }
 
 static bool check_grouping(struct line_words *words)

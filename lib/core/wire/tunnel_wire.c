@@ -5,6 +5,7 @@
 
 #include "core/base/address_wire.h"
 #include "core/base/check.h"
+#include "core/base/text.h"
 
 #include <string.h>
 
@@ -35,16 +36,11 @@ size_t tunnel_wire_decode(struct bytes in, struct tunnel_frame *out)
 
 size_t tunnel_wire_find_greeting(struct bytes in, size_t *size)
 {
-	const size_t length = sizeof TUNNEL_GREETING - 1;
-	const uint8_t *at = memmem(in.data, in.size, TUNNEL_GREETING, length);
-	const uint8_t *end;
+	const uint8_t *at = memmem(in.data, in.size, TUNNEL_GREETING, strlen(TUNNEL_GREETING));
+	struct bytes rest = bytes_of(at, at ? in.size - (size_t)(at - in.data) : 0);
 
-	if (!at)
+	if (!text_skip(&rest, TUNNEL_GREETING) || !text_has(rest, '\n'))
 		return 0;
-	at += length;
-	end = memchr(at, '\n', in.size - (size_t)(at - in.data));
-	if (!end)
-		return 0;
-	*size = (size_t)(end - at);
-	return (size_t)(at - in.data);
+	*size = text_take(&rest, "\n").size;
+	return (size_t)(at - in.data) + strlen(TUNNEL_GREETING);
 }

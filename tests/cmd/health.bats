@@ -58,7 +58,8 @@ write_until_full() {
 	eventually has_trouble "full: map 'conf' cannot write: its disk is full"
 	full=$(mosaik-map members conf -o id,host | awk '$2 == "full" { print $1 }')
 	mosaik-map put conf motd new -w "$(scaled 10)"
-	answered=$(mosaik-map status conf -o member --no-local -p "$address")
+	ask() { answered=$(mosaik-map status conf -o member --no-local -p "$address"); } # fails during an election
+	eventually ask
 	[ "$answered" != "$full" ]
 	[ "$(mosaik-map get conf motd --no-local -p "$address")" = new ]
 	mosaik-map put conf motd newer --no-local -p "$address"

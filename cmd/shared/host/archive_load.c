@@ -13,15 +13,13 @@
 
 static _Noreturn void refuse_kind(const struct archive_request *request, struct bytes signature)
 {
-	size_t size = 0;
+	struct bytes kind = text_span(&signature, "abcdefghijklmnopqrstuvwxyz");
 
-	while (size < signature.size && size < 16 && signature.data[size] >= 'a' && signature.data[size] <= 'z')
-		size++;
-	if (text_starts_with(signature, "log"))
+	if (text_starts_with(kind, "log"))
 		fail(EXIT_DATA, "archive", NULL, "'%s' is the archive of a group, not of a %s; read it with mosaik-group",
 			request->path, request->kind);
-	fail(EXIT_DATA, "archive", NULL, "'%s' is the archive of a %.*s, not of a %s", request->path, (int)size,
-		(const char *)signature.data, request->kind);
+	fail(EXIT_DATA, "archive", NULL, "'%s' is the archive of a %.*s, not of a %s", request->path, (int)kind.size,
+		(const char *)kind.data, request->kind);
 }
 
 static _Noreturn void refuse_damaged(const struct archive_request *request)

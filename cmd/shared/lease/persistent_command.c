@@ -120,12 +120,11 @@ static void exchange(struct persistent_command *self)
 	if (output_flush(self->output) == STDIO_END)
 		retire(self, self->grace);
 	do {
-		const uint8_t *end = received->size > 0 ? memchr(received->data, '\n', received->size) : NULL;
-		size_t size = end ? (size_t)(end - received->data) : received->size;
+		struct bytes rest = buffer_bytes(received), line = text_take(&rest, "\n");
 
-		if (end || size > REPLY_MAX) {
-			on_reply(self, bytes_of(received->data, size));
-			buffer_drop_front(received, size + (end != NULL));
+		if (line.size < received->size || line.size > REPLY_MAX) {
+			on_reply(self, line);
+			buffer_drop_front(received, received->size - rest.size);
 		}
 	} while (self->stage == STAGE_SENT && read_more(self));
 }

@@ -82,3 +82,20 @@ rotate_under_load() { # DIRECTIVE
 	[ -z "$(uniq -d journal)" ]
 	[ -z "$(comm -23 journal <(seq -f %07.0f "$written"))" ]
 }
+
+@test "a rotation to an unknown name is reported once, also if the log was empty at the stop" {
+	restart() { start_producer && eventually has_every_line && kill "$producer" && status_of "$producer"; }
+	for pack in true gzip; do
+		rm -rf logs data producer.err && mkdir logs
+		touch -d '1 hour ago' logs/app.log
+		: >expected
+		restart
+		echo unread | tee logs/app.log.errors >logs/app.log-web1-17
+		$pack logs/app.log-web1-17
+		echo later | tee expected >>logs/app.log
+		restart
+		restart
+		[ "$(grep -c 'may be a rotated file' producer.err)" = 1 ]
+		grep -q 'app.log-web1-17.*may be a rotated file' producer.err
+	done
+}

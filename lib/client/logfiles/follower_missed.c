@@ -109,6 +109,21 @@ void follower_check_unmatched(const struct directory_scan *scan, const struct li
 	}
 }
 
+/* A log that was empty at the stop has no position that would show a rotation to an unknown name, such as app.log-web1-17. */
+void follower_check_unanchored(const struct directory_scan *scan, const struct listed_file *listed)
+{
+	for (struct followed *file = NULL; listed->facts.size > 0 && (file = follower_next(scan->follower, NULL, file));)
+		if (file->id <= scan->last_id && file->position.offset == 0 && !file->is_finished &&
+			u64_min(listed->facts.born, listed->facts.modified) > file->position.modified &&
+			rotated_name_shares_directory(listed->path, file->origin) &&
+			rotated_name_derives(listed->path, file->origin) &&
+			strpbrk(listed->path + strlen(file->origin), "0123456789") &&
+			!has_known_source(scan->follower, listed, file->origin)) {
+			file->archived = u64_max(file->archived, listed->facts.modified); /* so that it is reported once */
+			follower_notify(scan->follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+		}
+}
+
 void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name)
 {
 	const struct follower *follower = scan->follower;

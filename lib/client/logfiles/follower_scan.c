@@ -307,6 +307,8 @@ static void open_new(struct directory_scan *scan, struct scanned_name *name)
 
 static void note_unread(const struct directory_scan *scan, const struct scanned_name *name)
 {
+	if (scan->follower->scans == 1 && name->role == NAME_OTHER)
+		follower_check_unanchored(scan, &name->listed);
 	if (name->evidence == EVIDENCE_WEAK) {
 		follower_check_unproven(scan, name);
 	} else if (!rotated_name_is_compressed(name->listed.path)) {

@@ -27,6 +27,8 @@ has_every_line() {
 	[ -z "$(comm -13 journal expected)" ]
 }
 
+restart() { start_producer && eventually has_every_line && kill "$producer" && status_of "$producer"; }
+
 rotate_under_load() { # DIRECTIVE
 	local seed=${ROTATE_SEED:-1} step choices=() choice writer signals=(TERM KILL) producer
 	echo "ROTATE_SEED=$seed"
@@ -84,7 +86,6 @@ rotate_under_load() { # DIRECTIVE
 }
 
 @test "a rotation to an unknown name is reported once, also if the log was empty at the stop" {
-	restart() { start_producer && eventually has_every_line && kill "$producer" && status_of "$producer"; }
 	for pack in true gzip; do
 		rm -rf logs data producer.err && mkdir logs
 		touch -d '1 hour ago' logs/app.log
@@ -98,4 +99,15 @@ rotate_under_load() { # DIRECTIVE
 		[ "$(grep -c 'may be a rotated file' producer.err)" = 1 ]
 		grep -q 'app.log-web1-17.*may be a rotated file' producer.err
 	done
+}
+
+@test "a truncated log that repeats the text of its archive is reported" {
+	mkdir logs
+	echo banner | tee expected >logs/app.log
+	restart
+	cp -p logs/app.log logs/app.log.1 && gzip logs/app.log.1
+	printf 'banner\nlater\n' | tee expected >logs/app.log
+	restart
+	restart
+	[ "$(grep -c 'app.log.*left no readable copy' producer.err)" = 1 ]
 }

@@ -265,8 +265,15 @@ static bool lacks_predecessor(const struct directory_scan *scan, const struct fo
 
 void follower_check_gap(const struct directory_scan *scan, const struct followed *file)
 {
-	if (has_gap_after(scan->follower, file) || has_late_successor(scan, file) || lacks_next_name(scan, file) ||
-		lacks_predecessor(scan, file))
+	/* The log was archived as we left it, and has changed since. Its start is the same, but that may be a repeated banner. */
+	bool may_repeat = scan->follower->scans == 1 && file->id <= scan->last_id && file->state == FOLLOWED_OPEN &&
+		file->position.offset > 0 && !follower_is_rotated(file) && file->facts.modified > file->position.modified &&
+		follower_newest_archive(scan, file->origin) == file->position.modified;
+
+	for (const struct followed *other = NULL; may_repeat && (other = follower_next(scan->follower, file->origin, other));)
+		may_repeat = other->id >= file->id || other->position.modified != file->position.modified;
+	if (may_repeat || has_gap_after(scan->follower, file) || has_late_successor(scan, file) ||
+		lacks_next_name(scan, file) || lacks_predecessor(scan, file))
 		follower_notify(scan->follower, FOLLOWER_UNVERIFIED, file->origin);
 }
 

@@ -8,6 +8,7 @@
 
 #include "cmd/mosaik-collections/job_report.h"
 #include "cmd/mosaik-collections/subcommands.h"
+#include "cmd/shared/values/field.h"
 #include "cmd/shared/stdio/text_feed.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_intake.h"
@@ -31,6 +32,7 @@ struct job_adder {
 	uint64_t added_until;      /* the last line that is known to be added */
 	uint64_t unknown_until;    /* the last line that may be added, after a failure; 0: none */
 	bool has_warned;           /* of a blank line */
+	unsigned doubts; /* see field_warn */
 };
 
 /* ---- batches ---- */
@@ -122,6 +124,9 @@ static enum feed_status read_value(struct job_adder *adder)
 			return status;
 		adder->line++;
 		record = values_trimmed(adder->shape.type[PART_VALUE], record);
+		unsigned doubts = field_doubts_of_text(PART_VALUE, adder->shape.type[PART_VALUE], record);
+		if (adder->lines)
+			field_warn(adder->line, doubts | (field_doubts_of_line(record) & FIELD_MIXED), &adder->doubts);
 		if (record.size > 0 || adder->records)
 			return parse_value(adder, record) ? FEED_RECORD : FEED_BAD;
 		if (!adder->has_warned)

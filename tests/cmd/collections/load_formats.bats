@@ -214,3 +214,9 @@ warns() {
 		[[ $output == *'line 3 looks like ASCII'* ]]
 	done
 }
+
+@test "pqueue add warns that it keeps the quotes of a line" {
+	replicas pqueue q a
+	run -0 mosaik-pqueue add q 1 - <<<$'a\r\n"b,c"\r'
+	[[ $output == *'line 2 has a field in quotes'* ]]
+}

@@ -15,20 +15,11 @@
 
 #include "core/base/text.h"
 
-static enum error parse_port(const char *text, uint16_t *out)
-{
-	uint64_t port;
-
-	if (!text_number(bytes_of_text(text), UINT16_MAX, &port))
-		return ERROR_BAD_TEXT;
-	*out = (uint16_t)port;
-	return OK;
-}
-
 enum error host_parse_bind(const char *text, struct address *out)
 {
 	struct address any = {0};
 	const char *port = text;
+	uint64_t number;
 
 	if (strncmp(text, "*:", 2) == 0)
 		port += 2;
@@ -36,8 +27,9 @@ enum error host_parse_bind(const char *text, struct address *out)
 		port++;
 	else if (strchr(text, ':'))
 		return address_parse(text, out);
-	if (parse_port(port, &any.port) != OK)
+	if (!text_number(bytes_of_text(port), UINT16_MAX, &number))
 		return ERROR_BAD_TEXT;
+	any.port = (uint16_t)number;
 	*out = any;
 	return OK;
 }

@@ -265,7 +265,7 @@ static bool lacks_predecessor(const struct directory_scan *scan, const struct fo
 
 void follower_check_gap(const struct directory_scan *scan, const struct followed *file)
 {
-	/* The log was archived as we left it, and has changed since. Its start is the same, but that may be a repeated banner. */
+	/* The log was archived as we left it, and has changed since. Its unchanged start may be a repeated banner. */
 	bool may_repeat = scan->follower->scans == 1 && file->id <= scan->last_id && file->state == FOLLOWED_OPEN &&
 		file->position.offset > 0 && !follower_is_rotated(file) && file->facts.modified > file->position.modified &&
 		follower_newest_archive(scan, file->origin) == file->position.modified;

@@ -117,7 +117,8 @@ void follower_check_unanchored(const struct directory_scan *scan, const struct l
 			u64_min(listed->facts.born, listed->facts.modified) > file->position.modified &&
 			rotated_name_shares_directory(listed->path, file->origin) &&
 			rotated_name_derives(listed->path, file->origin) &&
-			strpbrk(listed->path + strlen(file->origin), "0123456789") &&
+			strlen(file->origin) + strcspn(listed->path + strlen(file->origin), "0123456789") <
+				strlen(listed->path) &&
 			!has_known_source(scan->follower, listed, file->origin)) {
 			file->archived = u64_max(file->archived, listed->facts.modified); /* so that it is reported once */
 			follower_notify(scan->follower, FOLLOWER_UNMATCHED, follower_real_path(listed));

@@ -116,7 +116,8 @@ lists_web1() { [ "$("$@" -o host,certified_host)" = $'db1\tweb1' ]; }
 	on hub ready mosaik-bootstrap --no-local >hub.address 2>hub.err
 	hub=$pid
 	kill -STOP "$hub"
-	for host in db1 web1; do on $host ready mosaik-consume -c 1 logs >$host.out; done
+	for host in db1 web1; do on $host ready mosaik-consume -vv -c 1 logs >$host.out 2>$host.err; done
+	eventually grep -q 'new peer=' db1.err # the producer learns of web1 from db1
 	run -0 mosaik-produce -v -p "$(cat hub.address)" -m first logs
 	kill -CONT "$hub"
 	[[ $output == *'waiting for the policy host=web1'* ]]

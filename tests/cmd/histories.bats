@@ -65,10 +65,13 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	eventually status_lacks trouble
 }
 
+# A file that is being replaced while the disk fills frees a page afterwards, so the archive must need more than that.
+fill_large() { fill "$@" && mosaik-map put conf large "$(seq 20000)"; }
+
 @test "resolve on a full disk erases nothing, and finishes when there is room" {
 	unshare -rm true 2>/dev/null || skip "needs user namespaces"
 	alone map a '' fill old 2
-	alone map b '' fill new 3
+	alone map b '' fill_large new 3
 	mkdir small
 	background unshare -rm sh -c 'mount -t tmpfs -o size=32m none small && cp -a b small/b &&
 		exec mosaik-map serve conf -q --lan --data small/b' <>silence 2>b.err

@@ -114,7 +114,8 @@ void follower_check_unanchored(const struct directory_scan *scan, const struct l
 {
 	for (struct followed *file = NULL; listed->facts.size > 0 && (file = follower_next(scan->follower, NULL, file));)
 		if (file->id <= scan->last_id && file->position.offset == 0 && !file->is_finished &&
-			u64_min(listed->facts.born, listed->facts.modified) > file->position.modified &&
+			listed->facts.modified > file->position.modified &&
+			(listed->facts.born == 0 || listed->facts.born > file->position.modified) &&
 			rotated_name_shares_directory(listed->path, file->origin) &&
 			rotated_name_derives(listed->path, file->origin) &&
 			strlen(file->origin) + strcspn(listed->path + strlen(file->origin), "0123456789") <

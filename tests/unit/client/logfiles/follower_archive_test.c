@@ -481,6 +481,35 @@ static void warnings_of_unread_lines_are_gaps(void **state)
 	assert_true(follower_notice_is_gap(FOLLOWER_LONG_CUT, &(struct follower_notice){.kind = FOLLOWER_LONG_LINE}));
 }
 
+static void an_unusual_rotation_of_an_empty_log_is_reported_once(void **state)
+{
+	for (int variant = 0; variant < 2; variant++) {
+		scene.files.lacks_birth_times = variant;
+		put(LOG, "");
+		EXPECT("");
+		stop();
+		put(LOG, "1\n");
+		copy_file(LOG, LOG "-web1-17");
+		resize(0);
+		assert_non_null(strstr(run_for(500), "<unmatched " LOG "-web1-17 0>"));
+		stop();
+		assert_null(strstr(run_for(500), "<unmatched"));
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_truncated_log_that_repeats_its_archive_is_reported(void **state)
+{
+	(void)state;
+	read_one_line_and_stop();
+	copy_file(LOG, LOG ".1")->modified = sim_files_find(&scene.files, LOG)->modified;
+	pack(LOG ".1", LOG ".1.gz");
+	resize(0);
+	put(LOG, "1\n2\n");
+	EXPECT_LATER("<unverified " LOG " 0>2|");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -510,6 +539,8 @@ int main(void)
 		TEST(generations_that_keep_the_name_of_the_log_are_read_or_reported),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),
+		TEST(an_unusual_rotation_of_an_empty_log_is_reported_once),
+		TEST(a_truncated_log_that_repeats_its_archive_is_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

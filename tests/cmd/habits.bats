@@ -228,6 +228,15 @@ positions_work() { # REWIND_COMMAND...
 	run -0 at_terminal mosaik-consume --ack --to end s
 }
 
+@test "counting a stream without retention says why it finds no record" {
+	mkfifo input
+	ready mosaik-consume s >received
+	ready mosaik-produce s <>input 2>producer.err
+	seq 3 >input
+	eventually grep -qx 3 received
+	eventually sh -c 'mosaik-consume --peek --from begin --to end s 2>&1 | grep -q "retains none of its earlier records"'
+}
+
 @test "a pipe from a spool is refused at a terminal, and warns in a script if its reader exits" {
 	seq 9 | mosaik-produce --data d --enqueue s
 	ready mosaik-produce --data d --follow s </dev/null 2>producer.err

@@ -126,7 +126,8 @@ static enum feed_status read_value(struct job_adder *adder)
 		record = values_trimmed(adder->shape.type[PART_VALUE], record);
 		unsigned doubts = field_doubts_of_text(PART_VALUE, adder->shape.type[PART_VALUE], record);
 		if (adder->lines)
-			field_warn(adder->line, doubts | (field_doubts_of_line(record) & FIELD_MIXED), &adder->doubts);
+			field_warn(adder->line, doubts | (field_doubts_of_line(record) & ~(unsigned)FIELD_ESCAPE),
+				&adder->doubts);
 		if (record.size > 0 || adder->records)
 			return parse_value(adder, record) ? FEED_RECORD : FEED_BAD;
 		if (!adder->has_warned)

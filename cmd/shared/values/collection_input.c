@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "client/backup/backup_file.h"
 #include "core/base/checksum.h"
@@ -199,6 +198,16 @@ static bool may_be_sheet(const struct collection_input *input)
 	return input->has_table_name || text_in_is_foreign(text_feed_text(input->text));
 }
 
+/* Export-Csv of Windows PowerShell begins with such a line. */
+static bool names_type(const struct collection_input *input, struct bytes line)
+{
+	const char separators[] = {',', ';', '\t', input->format.separator, '\0'};
+	size_t size = line.size;
+
+	return input->line == 1 && input->format.kind != INPUT_LS && may_be_sheet(input) && text_starts_with(line, "#TYPE ") &&
+		text_take(&line, separators).size == size;
+}
+
 static bool is_word(struct bytes text, const char *word)
 {
 	return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
@@ -235,22 +244,25 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	if (input->format.kind == INPUT_DETECT &&
 		(input->form == FORM_CSV ? input->csv.separator == '\t' : text_in_is_foreign(text_feed_text(input->text))))
 		doubts |= field_doubts_of_quotes(&input->shape, line);
-	if (text_starts_with(line, "# ") && !input->has_keys)
+	if ((text_starts_with(line, "# ") && !input->has_keys) || names_type(input, line))
 		doubts |= FIELD_SYNTAX;
 	field_warn(input->line, doubts, &input->warned);
 }
 
-/* As in CSV, any first row of texts may be a header. Input that is sorted as by `ls` is exempt; in a pipe, two rows decide. */
+/* As in CSV, any first row of texts may be a header. Input that is sorted as by `ls` is exempt, as are numbered keys. */
 static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
 	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
 		: input->has_table_name || (key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]));
+	bool is_numbered = input->count == 1 &&
+		bytes_equal(text_trim(key, "0123456789"), text_trim(buffer_bytes(&input->last_key), "0123456789")) &&
+		key.size == input->last_key.size;
 
 	buffer_clear(&input->last_key);
 	buffer_append(&input->last_key, key);
-	input->is_told[DOUBT_FIRST_ROW] = is_foreign || is_unlike_ls;
-	if (is_foreign || (is_unlike_ls && (input->count <= 1 || lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0)))
+	input->is_told[DOUBT_FIRST_ROW] = is_foreign || is_unlike_ls || is_numbered;
+	if (is_foreign || is_unlike_ls)
 		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm", is_foreign ? "--separator tab" : "--format ls");
 }
 
@@ -289,7 +301,7 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->count == 0 && is_word(line, "[]"))
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but is loaded as text; --format dump reads it as no entries");
 	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
-		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the whole input is not one: the line is read as text");
+		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the input is not one array of strings or entries: it is read as text");
 	if (input->has_keys && has_key && text_starts_with(line, "{\"key\":"))
 		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && text_trim(line, " \t").size == 0)
@@ -772,9 +784,8 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 			report("entry", NULL, "the input is a backup file, not a list of entries; use 'mosaik backup restore'");
 			return FEED_BAD;
 		}
-		if (input->line == 1 && input->format.kind != INPUT_LS && may_be_sheet(input) && text_starts_with(record, "#TYPE ") &&
-			!text_has(record, ',') && !text_has(record, ';') && !text_has(record, '\t'))
-			continue; /* from Export-Csv of Windows PowerShell */
+		if (names_type(input, record) && !is_alone(input))
+			continue; /* it has no separator, so it cannot be an entry */
 		if (input->form != FORM_JSON && is_nothing(input, record)) {
 			input->skipped = input->skipped > 0 ? input->skipped : input->line;
 			if (text_has(record, '\t'))

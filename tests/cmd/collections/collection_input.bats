@@ -58,7 +58,11 @@ same() {
 		[[ $output == *'the first row is loaded as an entry: use --header'* ]]
 		options=--header same sheet
 	done
-	same <(cat wanted wanted)
+	same <(cat wanted)
+	run -0 mosaik-map load m < <(printf 'host\tstate\n' && seq -f $'host%g\tup' 10)
+	[[ $output == *'the first row is loaded as an entry: use --header'* ]]
+	run -0 mosaik-map load m < <(seq -f $'host%g\tup' 10)
+	[ -z "$output" ]
 }
 
 @test "load: what is refused is named with line and cause, and shown without control characters" {

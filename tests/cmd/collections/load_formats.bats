@@ -215,8 +215,25 @@ warns() {
 	done
 }
 
-@test "pqueue add warns that it keeps the quotes of a line" {
+@test "a first line like that of PowerShell is kept wherever it can be an entry" {
+	replicas set s a
+	replicas vec v b
+	replicas map m c
+	for command in 'set add s -' 'set load s' 'vec load v'; do
+		read -ra words <<<"$command"
+		run -0 mosaik "${words[@]}" <<<$'#TYPE up gauge\r\nb\r'
+		[[ $output == *'line 1 has a word that looks like an option or a comment'* ]]
+		[ "$(mosaik "${words[0]}" ls "${words[2]}")" = $'#TYPE up gauge\nb' ]
+		mosaik "${words[0]}" clear "${words[2]}"
+	done
+	mosaik-map load m --separator '|' <<<$'#TYPE x|3\r'
+	[ "$(mosaik-map get m '#TYPE x')" = 3 ]
+}
+
+@test "pqueue add warns that it keeps the quotes and the encoding of a line" {
 	replicas pqueue q a
 	run -0 mosaik-pqueue add q 1 - <<<$'a\r\n"b,c"\r'
 	[[ $output == *'line 2 has a field in quotes'* ]]
+	run -0 mosaik-pqueue add q 1 - <<<$'caf\xe9\r'
+	[[ $output == *'line 1 is not valid UTF-8'* ]]
 }

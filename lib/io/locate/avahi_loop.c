@@ -6,6 +6,7 @@
 #include <sys/time.h>
 
 #include "core/base/memory.h"
+#include "io/os/handle_owner.h"
 
 struct AvahiWatch {
 	uv_poll_t poll;
@@ -20,11 +21,6 @@ struct AvahiTimeout {
 	AvahiTimeoutCallback callback;
 	void *self;
 };
-
-static void on_closed(uv_handle_t *handle)
-{
-	memory_free(handle->data);
-}
 
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
@@ -67,7 +63,7 @@ static AvahiWatchEvent watch_get_events(AvahiWatch *watch)
 
 static void watch_free(AvahiWatch *watch)
 {
-	uv_close((uv_handle_t *)&watch->poll, on_closed);
+	uv_close((uv_handle_t *)&watch->poll, handle_owner_free);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -106,7 +102,7 @@ static AvahiTimeout *timeout_new(const AvahiPoll *api, const struct timeval *at,
 
 static void timeout_free(AvahiTimeout *timeout)
 {
-	uv_close((uv_handle_t *)&timeout->timer, on_closed);
+	uv_close((uv_handle_t *)&timeout->timer, handle_owner_free);
 }
 
 AvahiPoll avahi_loop(uv_loop_t *loop)

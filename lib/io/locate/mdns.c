@@ -35,6 +35,7 @@
 #include "io/keys/key.h"
 #include "io/os/needs.h"
 #include "core/wire/beacon.h"
+#include "io/os/handle_owner.h"
 
 #define LIBRARY "libavahi-core.so.7"
 #define SERVICE "_mosaik._udp"
@@ -461,11 +462,6 @@ void mdns_refresh(struct mdns *mdns)
 		publish_beacon(mdns, OURS | AVAHI_PUBLISH_UPDATE);
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-	memory_free(handle->data);
-}
-
 void mdns_close(struct mdns *mdns)
 {
 	if (!mdns)
@@ -475,7 +471,7 @@ void mdns_close(struct mdns *mdns)
 		avahi.avahi_server_free(mdns->server); /* also frees its group */
 	if (logs == mdns->options.log)
 		logs = NULL; /* another node of this process may still use libavahi */
-	uv_close((uv_handle_t *)&mdns->timer, on_closed);
+	uv_close((uv_handle_t *)&mdns->timer, handle_owner_free);
 }
 
 /* ---- one-shot search ---- */

@@ -10,6 +10,7 @@
 
 #include "core/base/memory.h"
 #include "io/os/stdio.h"
+#include "io/os/handle_owner.h"
 
 #define QUEUED_MAX (64 * 1024)           /* bytes in our queue; the pipe holds as many again */
 #define BUFFER_SIZE (4 * TUNNEL_FRAME_MAX)
@@ -121,18 +122,13 @@ struct packet_pipe *packet_pipe_open(const struct packet_pipe_options *options)
 	return pipe;
 }
 
-static void on_closed(uv_handle_t *again)
-{
-	memory_free(again->data);
-}
-
 void packet_pipe_close(struct packet_pipe *pipe)
 {
 	if (!pipe)
 		return;
 	input_close(pipe->input);
 	output_close(pipe->output);
-	uv_close((uv_handle_t *)&pipe->again, on_closed);
+	uv_close((uv_handle_t *)&pipe->again, handle_owner_free);
 }
 
 void packet_pipe_greet(struct packet_pipe *pipe, const char *greeting)

@@ -16,6 +16,7 @@
 #include "io/os/child.h"
 #include "io/locate/packet_pipe.h"
 #include "io/locate/tunnel_watch.h"
+#include "io/os/handle_owner.h"
 
 #define GREETING_TIMEOUT 10000   /* msec until a warning is printed */
 #define KILL_TIMEOUT 1000        /* msec from SIGTERM to SIGKILL */
@@ -275,17 +276,12 @@ struct tunnel *tunnel_open(const struct tunnel_options *options)
 	return tunnel;
 }
 
-static void on_closed(uv_handle_t *timer)
-{
-	memory_free(timer->data);
-}
-
 void tunnel_close(struct tunnel *tunnel)
 {
 	if (!tunnel)
 		return;
 	(void)stop(tunnel);
-	uv_close((uv_handle_t *)&tunnel->timer, on_closed);
+	uv_close((uv_handle_t *)&tunnel->timer, handle_owner_free);
 }
 
 void tunnel_add_paths(const struct tunnel *tunnel, struct dial *dial)

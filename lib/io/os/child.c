@@ -28,6 +28,7 @@
 #include "core/base/memory.h"
 #include "io/os/core_dump.h"
 #include "io/os/terminal.h"
+#include "io/os/handle_owner.h"
 
 #define STOP_STEP 5    /* msec between looks */
 
@@ -199,11 +200,6 @@ static pid_t spawn(const struct child_options *options, struct ends ends)
 	return pid;
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-	memory_free(handle->data);
-}
-
 static void close_end(int fd)
 {
 	if (fd >= 0)
@@ -282,7 +278,7 @@ enum error child_start(struct uv_loop_s *loop, const struct child_options *optio
 		}
 		if (was_in_front)
 			terminal_give(getpgrp());
-		uv_close((uv_handle_t *)&child->watcher, on_closed);
+		uv_close((uv_handle_t *)&child->watcher, handle_owner_free);
 		errno = saved;
 		return ERROR_SYSTEM;
 	}
@@ -323,5 +319,5 @@ void child_free(struct child *child)
 		return;
 	ASSERT(child->has_ended);
 	close_end(child->input);
-	uv_close((uv_handle_t *)&child->watcher, on_closed);
+	uv_close((uv_handle_t *)&child->watcher, handle_owner_free);
 }

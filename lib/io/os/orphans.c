@@ -15,6 +15,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/os/child.h"
+#include "io/os/handle_owner.h"
 
 #define OWN_MAX 64
 
@@ -121,13 +122,8 @@ struct orphans *orphans_open(uv_loop_t *loop)
 	return orphans;
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-	memory_free(handle->data);
-}
-
 void orphans_close(struct orphans *orphans)
 {
 	if (orphans)
-		uv_close((uv_handle_t *)&orphans->watcher, on_closed);
+		uv_close((uv_handle_t *)&orphans->watcher, handle_owner_free);
 }

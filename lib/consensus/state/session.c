@@ -307,13 +307,7 @@ void session_command_encode_head(const struct session_command *command, size_t s
 
 bool session_command_next(struct bytes *rest, struct bytes *command)
 {
-	size_t length, head = cbor_bytes_head_read(*rest, &length);
-
-	if (head == 0 || length > rest->size - head)
-		return false;
-	*command = bytes_of(rest->data + head, length);
-	*rest = bytes_of(rest->data + head + length, rest->size - head - length);
-	return true;
+	return cbor_bytes_next(rest, command);
 }
 
 static bool has_commands(struct bytes rest, uint32_t count)

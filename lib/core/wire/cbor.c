@@ -196,6 +196,17 @@ size_t cbor_bytes_head_read(struct bytes data, size_t *length)
 	return size;
 }
 
+bool cbor_bytes_next(struct bytes *rest, struct bytes *item)
+{
+	size_t length, head = cbor_bytes_head_read(*rest, &length);
+
+	if (head == 0 || length > rest->size - head)
+		return false;
+	*item = bytes_of(rest->data + head, length);
+	*rest = bytes_of(rest->data + head + length, rest->size - head - length);
+	return true;
+}
+
 /* --- one item, through libcbor --- */
 
 struct cbor_item {

@@ -33,6 +33,8 @@ void cbor_put_map(struct buffer *out, size_t pairs);
 size_t cbor_bytes_head(uint8_t out[CBOR_HEAD_MAX], size_t length);
 /* The inverse: returns the size of the head at data, 0 if it is cut off or not in shortest form. *length: the string's. */
 size_t cbor_bytes_head_read(struct bytes data, size_t *length);
+/* Removes the first byte string from *rest; *item points into it. Returns false at the end, and at malformed input. */
+bool cbor_bytes_next(struct bytes *rest, struct bytes *item);
 
 enum cbor_kind {
 	CBOR_UINT, CBOR_NEGATIVE, CBOR_BYTES, CBOR_TEXT, CBOR_ARRAY, CBOR_MAP, CBOR_BOOL, CBOR_NULL, CBOR_NOTHING

@@ -20,11 +20,5 @@ size_t sequence_size(struct bytes item)
 
 bool sequence_next(struct bytes *rest, struct bytes *item)
 {
-	size_t length, head = cbor_bytes_head_read(*rest, &length);
-
-	if (head == 0 || length > rest->size - head)
-		return false;
-	*item = bytes_of(rest->data + head, length);
-	*rest = bytes_of(rest->data + head + length, rest->size - head - length);
-	return true;
+	return cbor_bytes_next(rest, item);
 }

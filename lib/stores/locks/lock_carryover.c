@@ -17,14 +17,7 @@ void lock_carryover_fini(struct lock_carryover *carryover)
 
 bool lock_carryover_next(struct bytes *rest, struct bytes *out)
 {
-	size_t size, head;
-
-	if (rest->size == 0)
-		return false;
-	head = cbor_bytes_head_read(*rest, &size);
-	*out = bytes_of(rest->data + head, size);
-	*rest = bytes_of(rest->data + head + size, rest->size - head - size);
-	return true;
+	return cbor_bytes_next(rest, out);
 }
 
 static void add_endless(struct lock_carryover *carryover, struct bytes name)

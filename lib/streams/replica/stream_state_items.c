@@ -151,18 +151,6 @@ static enum error restore_group(struct stream_state *state, struct bytes item)
 	return OK;
 }
 
-/* Returns false at the end, and at malformed input. */
-static bool next_item(struct bytes *items, struct bytes *item)
-{
-	size_t size = 0, head = cbor_bytes_head_read(*items, &size);
-
-	if (head == 0 || size > items->size - head)
-		return false;
-	*item = bytes_of(items->data + head, size);
-	*items = bytes_of(item->data + size, items->size - head - size);
-	return true;
-}
-
 static bool is_group_with_mode(struct bytes item, struct stream_checkpoint *group)
 {
 	return item.size > 0 && item.data[0] == STREAM_ITEM_GROUP && stream_checkpoint_decode(body_of(item), group) == OK &&
@@ -174,7 +162,7 @@ bool stream_state_items_have_mode(struct bytes items)
 	struct stream_checkpoint group;
 	struct bytes item;
 
-	while (next_item(&items, &item))
+	while (cbor_bytes_next(&items, &item))
 		if (is_group_with_mode(item, &group))
 			return true;
 	return false;
@@ -186,7 +174,7 @@ void stream_state_items_drop_modes(struct bytes items, struct buffer *out)
 	struct stream_checkpoint group;
 	struct bytes item;
 
-	while (next_item(&items, &item)) {
+	while (cbor_bytes_next(&items, &item)) {
 		struct buffer encoded = {0}, changed = {0};
 
 		if (is_group_with_mode(item, &group) && checkpoint_decode(group.bytes, &checkpoint) == OK) {

@@ -25,6 +25,8 @@ stream() { mosaik-stream "$1" orders -w "$(scaled 60)" -W "$(scaled 60)" "${@:2}
 backup() { mosaik-backup "$@" -w "$(scaled 60)"; }
 megabytes() { seq -f %09999g $(($1 * 100)); }
 journal_has() { cat "d$1"/*/journal/*/0* | grep -aqF "$2"; } # N TEXT
+# The offsets file is written after the segment's sync. A replica exits if it loses the segment before that.
+journal_has_synced() { journal_has "$@" && [ -z "$(find "d$1"/*/journal/*/0* -newer "d$1"/*/journal/*/places)" ]; } # N TEXT
 journal_is_below() { [ "$(cat "d$1"/*/journal/*/0* | wc -c)" -lt "$2" ]; } # N BYTES
 is_healthy() { has_voter_set 3 stream status; }
 has_compacted() { [ "$(stream status -o log_first)" -gt 10 ]; }
@@ -272,7 +274,7 @@ has_all_alone() { # N FILE
 @test "segments that are deleted on every voter are not reported as lost while the Raft log has their records" {
 	three_replicas
 	publish -m record
-	for n in 1 2 3; do eventually journal_has $n record; done
+	for n in 1 2 3; do eventually journal_has_synced $n record; done
 	rm d[123]/*/journal/*/0*
 	eventually grep -q 'cannot read offsets 0 to 0' 1.err
 	run ! mosaik-status

@@ -84,6 +84,7 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 	else if (from.kind == ORIGIN_LAST && retained < u64_min(from.value, fact->about.end))
 		warn("stream '%s' retains only its last %" PRIu64 " records; its --keep sets the retention", source->name,
 			retained);
-	else if (from.kind == ORIGIN_OLDEST && settings->to.kind != LIMIT_NONE && retained == 0 && fact->about.end > 0)
-		warn("stream '%s' retains none of its earlier records; its --keep sets the retention", source->name);
+	else if ((from.kind == ORIGIN_OLDEST || from.kind == ORIGIN_LAST) && settings->to.kind != LIMIT_NONE && retained == 0 &&
+		!fact->about.is_spool && (fact->about.end > 0 || id_is_zero(&fact->replica)))
+		warn("stream '%s' has no retained record; its --keep sets the retention", source->name);
 }

@@ -230,11 +230,13 @@ positions_work() { # REWIND_COMMAND...
 
 @test "counting a stream without retention says why it finds no record" {
 	mkfifo input
-	ready mosaik-consume s >received
 	ready mosaik-produce s <>input 2>producer.err
 	seq 3 >input
+	run -0 mosaik-consume --last 10 s
+	[[ $output == *'has no retained record'* ]]
+	ready mosaik-consume s >received
 	eventually grep -qx 3 received
-	eventually sh -c 'mosaik-consume --peek --from begin --to end s 2>&1 | grep -q "retains none of its earlier records"'
+	eventually sh -c 'mosaik-consume --peek --from begin --to end s 2>&1 | grep -q "has no retained record"'
 }
 
 @test "a pipe from a spool is refused at a terminal, and warns in a script if its reader exits" {

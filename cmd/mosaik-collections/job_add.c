@@ -115,6 +115,8 @@ static bool parse_value(struct job_adder *adder, struct bytes record)
 
 static enum feed_status read_value(struct job_adder *adder)
 {
+	enum type type = adder->shape.type[PART_VALUE];
+
 	for (;;) {
 		struct bytes record;
 		enum feed_status status = adder->lines ? text_feed_next(adder->lines, &record)
@@ -123,10 +125,12 @@ static enum feed_status read_value(struct job_adder *adder)
 		if (status != FEED_RECORD)
 			return status;
 		adder->line++;
-		record = values_trimmed(adder->shape.type[PART_VALUE], record);
-		unsigned doubts = field_doubts_of_text(PART_VALUE, adder->shape.type[PART_VALUE], record);
+		record = values_trimmed(type, record);
 		if (adder->lines)
-			field_warn(adder->line, doubts | (field_doubts_of_line(record) & ~(unsigned)FIELD_ESCAPE),
+			field_warn(adder->line,
+				field_doubts_of_text(PART_VALUE, type, record) |
+					field_doubts_of_whole(adder->lines, type, record) |
+					(field_doubts_of_line(record) & ~(unsigned)FIELD_ESCAPE),
 				&adder->doubts);
 		if (record.size > 0 || adder->records)
 			return parse_value(adder, record) ? FEED_RECORD : FEED_BAD;

@@ -11,9 +11,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -63,7 +61,6 @@ struct collection_input {
 	struct text_feed *text;        /* NULL: has_nul */
 	struct feed *feed;
 	struct input_format format;
-	bool has_table_name;   /* stdin is a file named *.csv or *.tsv */
 	enum form form;
 	struct values_csv csv; /* FORM_CSV; its separator is 0 until the first row is complete */
 	struct csv_scan scan;  /* of the record that is being joined */
@@ -86,9 +83,7 @@ struct collection_input {
 struct collection_input *collection_input_open(const struct collection_input_options *options)
 {
 	struct collection_input *input = memory_new(sizeof *input);
-	char path[PATH_MAX];
 
-	input->has_table_name = realpath("/dev/stdin", path) && fnmatch("*.[ct]sv", path, FNM_CASEFOLD) == 0;
 	input->shape = *options->shape;
 	input->kind = options->shape->kind;
 	input->has_keys = options->has_keys;
@@ -195,7 +190,7 @@ static bool is_text(const struct collection_input *input, enum part part)
 
 static bool may_be_sheet(const struct collection_input *input)
 {
-	return input->has_table_name || text_in_is_foreign(text_feed_text(input->text));
+	return text_feed_is_table(input->text) || text_in_is_foreign(text_feed_text(input->text));
 }
 
 /* Export-Csv of Windows PowerShell begins with such a line. */
@@ -246,6 +241,8 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 		doubts |= field_doubts_of_quotes(&input->shape, line);
 	if ((text_starts_with(line, "# ") && !input->has_keys) || names_type(input, line))
 		doubts |= FIELD_SYNTAX;
+	if (input->has_keys)
+		doubts |= field_doubts_of_whole(input->text, input->shape.type[PART_KEY], line);
 	field_warn(input->line, doubts, &input->warned);
 }
 
@@ -254,7 +251,7 @@ static void doubt_first_row(struct collection_input *input, struct bytes key, st
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
 	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
-		: input->has_table_name || (key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]));
+		: text_feed_is_table(input->text) || (key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]));
 	bool is_numbered = input->count == 1 &&
 		bytes_equal(text_trim(key, "0123456789"), text_trim(buffer_bytes(&input->last_key), "0123456789")) &&
 		key.size == input->last_key.size;
@@ -414,7 +411,7 @@ static enum form choose(struct collection_input *input, struct bytes line, struc
 	if (line.size == 0 || (line.data[0] != '{' && line.data[0] != '[') || input->format.has_header)
 		return choose_table(input, line);
 	begins = begins_json(line, &is_whole);
-	if (!begins && input->has_table_name)
+	if (!begins && text_feed_is_table(input->text))
 		return choose_table(input, line);
 	if (line.data[0] == '{') {
 		if (input->has_keys)
@@ -642,6 +639,8 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 		(void)refuse(input, problem);
 		return false;
 	}
+	if (pair[0] == ',' && text_has(row, ';') && !text_has(row, '"'))
+		tell(input, DOUBT_SEPARATOR, "is split at its comma, and its semicolons are read as text; --separator chooses");
 	/* In "alice Hello, world" the comma is punctuation. Spreadsheets write no blank after a separator. */
 	if (input->format.kind == INPUT_CSV || text_has(row, '"') || !memmem(row.data, row.size, pair, 2))
 		return true;
@@ -775,7 +774,8 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		if (status != FEED_RECORD)
 			return status;
 		input->line = text_in_line(text_feed_text(input->text));
-		bool is_declared = input->format.has_header || input->format.kind == INPUT_CSV || input->has_table_name;
+		bool is_declared = input->format.has_header || input->format.kind == INPUT_CSV ||
+			text_feed_is_table(input->text);
 
 		if (is_declared && input->form == FORM_OPEN && input->format.kind != INPUT_LS && text_has(record, '\r') &&
 			text_in_again_with_cr(text_feed_text(input->text)))

@@ -7,6 +7,7 @@
 #ifndef CMD_VALUES_FIELD_H
 #define CMD_VALUES_FIELD_H
 
+#include "cmd/shared/stdio/text_feed.h"
 #include "cmd/shared/values/values.h"
 
 struct input_field {
@@ -36,13 +37,15 @@ enum field_doubt {
 	FIELD_PADDING = 128,
 	FIELD_EMPTY_KEY = 256,
 	FIELD_MIXED = 512,
-	FIELD_UNQUOTED = 1024
+	FIELD_UNQUOTED = 1024,
+	FIELD_ROW = 2048
 };
 
 /* These return a bit mask of enum field_doubt: for a raw line, and for the result of field_read. */
 unsigned field_doubts_of_line(struct bytes line);
 unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text);
 unsigned field_doubts_of_quotes(const struct collection_shape *shape, struct bytes line); /* read with VALUES_QUOTES_GO */
+unsigned field_doubts_of_whole(struct text_feed *feed, enum type type, struct bytes line); /* one key or job, never a row */
 /* Prints a warning for each doubt that is not in the mask *warned, and adds it. */
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned);
 

@@ -237,3 +237,26 @@ warns() {
 	run -0 mosaik-pqueue add q 1 - <<<$'caf\xe9\r'
 	[[ $output == *'line 1 is not valid UTF-8'* ]]
 }
+
+@test "verbs that take whole lines warn of a table, and of a cell with a line break" {
+	replicas pqueue q a
+	replicas set s b
+	printf 'Email\na@example.org\n' >users.csv
+	for command in 'pqueue add q 1 -' 'set add s -'; do
+		read -ra words <<<"$command"
+		run -0 mosaik "${words[@]}" <<<$'a\n"one\ntwo"'
+		[[ $output == *'line 2 has a quote that is not closed'* ]]
+		run -0 mosaik "${words[@]}" <users.csv
+		[[ $output == *'line 1 looks like a row of a table'* ]]
+		run -0 mosaik "${words[@]}" <<<$'a,\r'
+		[[ $output == *'line 1 looks like a row of a table'* ]]
+		run -0 mosaik "${words[@]}" <<<$'a\r\nb\r'
+		[[ $output != *warning* ]]
+	done
+}
+
+@test "load warns if it splits a row with semicolons at a comma" {
+	replicas map m a
+	run -0 mosaik-map load m --format csv <<<$'apple;1,5;kg\r'
+	[[ $output == *'line 1 is split at its comma'* ]]
+}

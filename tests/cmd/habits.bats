@@ -25,6 +25,9 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "${lines[1]}" = 'try: mosaik-map incr -h' ]
 	advises 'lower case' map SET m k v
 	advises 'map put' set color blue
+	advises 'map serve' set color blue
+	advises 'pqueue add' lpush jobs x
+	advises '--file' produce -l app.log s
 	advises 'sh -c' group lock cron -c true
 	advises '--file' produce -n demo --follow app.log s
 	advises '--join' produce --multiline x s

@@ -29,7 +29,7 @@ static const struct habit verb_habits[] = {
 		"'mosaik catalog peers', 'streams' or 'groups'; 'mosaik map ls STORE' lists a map"},
 	{"mosaik", "lock flock mutex", "'mosaik group lock NAME -- CMD'"},
 	{"mosaik", "put get kv config", "'mosaik map put STORE KEY VALUE' and 'mosaik map get STORE KEY'" ONCE_SERVED("map")},
-	{"mosaik", "xargs queue job jobs run work worker enqueue",
+	{"mosaik", "xargs queue job jobs run work worker enqueue lpush rpush",
 		"'mosaik pqueue add STORE PRIORITY VALUE' and 'mosaik pqueue work STORE -- CMD'" ONCE_SERVED("pqueue")},
 	{"mosaik", "start daemon server agent", "'mosaik bootstrap'"},
 	{"mosaik", "init", "'mosaik key network' for a new network, or 'mosaik access init' for its CA"},
@@ -58,7 +58,7 @@ static const struct habit option_habits[] = {
 	{"mosaik-consume", "-o --output", ">FILE for the output, --last N for the last records, or --from OFFSET"},
 	{"mosaik-consume", "--offset --since --from-beginning --all", "--from begin, --from OFFSET or --from -10m"},
 	{"mosaik-consume", "-g -G --group --queue", "--as NAME"},
-	{"mosaik-produce", "-f", "--data DIR --file FILE to follow a log, or -F raw <FILE to send a file"},
+	{"mosaik-produce", "-f -l", "--data DIR --file FILE to follow a log, or -F raw <FILE to send a file"},
 	{"mosaik-produce", "--multiline --multi-line --pattern", "--join REGEX for the lines that continue a record"},
 	{"mosaik-produce", "--tail --from --end", "--from-end to skip the existing lines of --file"},
 	{"mosaik-consume mosaik-produce", "-C -P --topic --subject", "only the name of the stream, as an operand"},
@@ -120,7 +120,8 @@ void suggest_verb(const struct command *command, const char *noun, const char *w
 	if (word[strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == '\0')
 		usage_error("unknown %s '%s'; write it in lower case", noun, word);
 	if (strcmp(command->name, "mosaik-set") == 0)
-		usage_error("unknown %s '%s'; to set a key, use 'mosaik map put STORE KEY VALUE'", noun, word);
+		usage_error("unknown %s '%s'; to set a key, use 'mosaik map put STORE KEY VALUE'" ONCE_SERVED("map"), noun,
+			word);
 }
 
 void suggest_option(const struct command *command, const char *option)

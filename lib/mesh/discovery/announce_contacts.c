@@ -16,11 +16,6 @@
 
 #define DRAWN_MAX 64   /* memories of peers that could not be dialled */
 
-static bool is_self(const struct announce *announce, const struct id *peer)
-{
-	return id_equal(peer, &announce->catalog->self);
-}
-
 /* Nothing to do: the contact is a neighbour, whoever dialled, or it turned out to be this node. */
 bool announce_contacts_is_satisfied(const struct announce *announce, const struct contact *contact)
 {

@@ -234,4 +234,9 @@ msec announce_strangers_deadline(const struct announce *announce);
 void announce_strangers_free(struct announce *announce);
 void announce_strangers_check(const struct announce *announce);
 
+static inline bool is_self(const struct announce *announce, const struct id *peer)
+{
+	return id_equal(peer, &announce->catalog->self);
+}
+
 #endif

@@ -29,11 +29,6 @@ static struct name_address *find(const struct contact *name, const struct addres
 					: bsearch(address, name->address, name->address_count, sizeof *name->address, compare);
 }
 
-static bool is_self(const struct announce *announce, const struct id *peer)
-{
-	return id_equal(peer, &announce->catalog->self);
-}
-
 static bool is_other_member(const struct announce *announce, const struct id *peer)
 {
 	return !is_self(announce, peer) && announce->neighbours.count > 0 &&

@@ -169,13 +169,11 @@ enum error log_record_decode(struct bytes item, struct log_record *out)
 
 bool log_record_next(struct bytes *answer, struct log_record *out)
 {
-	size_t length, head = cbor_bytes_head_read(*answer, &length);
+	struct bytes rest = *answer, record;
 
-	if (head == 0 || length > answer->size - head)
+	if (!cbor_bytes_next(&rest, &record) || log_record_decode(record, out) != OK)
 		return false;
-	if (log_record_decode(bytes_of(answer->data + head, length), out) != OK)
-		return false;
-	*answer = bytes_of(answer->data + head + length, answer->size - head - length);
+	*answer = rest;
 	return true;
 }
 

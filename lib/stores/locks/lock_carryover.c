@@ -15,17 +15,12 @@ void lock_carryover_fini(struct lock_carryover *carryover)
 	*carryover = (struct lock_carryover){0};
 }
 
-bool lock_carryover_next(struct bytes *rest, struct bytes *out)
-{
-	return cbor_bytes_next(rest, out);
-}
-
 static void add_endless(struct lock_carryover *carryover, struct bytes name)
 {
 	struct bytes rest = buffer_bytes(&carryover->endless), known;
 	size_t count = 0;
 
-	for (; lock_carryover_next(&rest, &known); count++)
+	for (; cbor_bytes_next(&rest, &known); count++)
 		if (bytes_equal(known, name))
 			return;
 	if (count < LOCK_QUEUE_MAX)
@@ -48,7 +43,7 @@ void lock_carryover_merge(struct lock_carryover *carryover, const struct lock_ca
 	carryover->has_holder |= other->has_holder;
 	carryover->token = other->token > carryover->token ? other->token : carryover->token;
 	carryover->grace = other->grace > carryover->grace ? other->grace : carryover->grace;
-	while (lock_carryover_next(&rest, &name))
+	while (cbor_bytes_next(&rest, &name))
 		add_endless(carryover, name);
 }
 
@@ -64,7 +59,7 @@ static struct state copy_of(const struct state *state)
 
 	(void)state->ops->items(frozen, &cursor, SIZE_MAX, &items);
 	state->ops->thaw(frozen);
-	for (rest = buffer_bytes(&items); lock_carryover_next(&rest, &item);) {
+	for (rest = buffer_bytes(&items); cbor_bytes_next(&rest, &item);) {
 		enum error error = copy.ops->restore(copy.self, item);
 
 		ASSERT(error == OK);

@@ -22,8 +22,6 @@ void lock_carryover_fini(struct lock_carryover *carryover);   /* leaves it empty
 /* Adds a holder, waiter or expired holder of the lock `name`. grace: msec. */
 void lock_carryover_add(struct lock_carryover *carryover, struct bytes name, uint64_t grace);
 void lock_carryover_merge(struct lock_carryover *carryover, const struct lock_carryover *other);
-/* Takes the next name from *rest, which starts as the bytes of `endless`. *name is borrowed. false: no name is left. */
-bool lock_carryover_next(struct bytes *rest, struct bytes *name);
 
 /* Adds the state of a member of the lock group, including log entries that it has not applied. with_past: also add the finite
  * grace of every command in the log, because its owner may have retried. Returns the position at the end of the log. */

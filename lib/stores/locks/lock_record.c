@@ -22,7 +22,7 @@ void lock_record_encode(const struct lock_record *record, struct buffer *out)
 	size_t names = 0;
 	struct id checksum;
 
-	while (lock_carryover_next(&rest, &name))
+	while (cbor_bytes_next(&rest, &name))
 		names++;
 	cbor_put_array(&body, FIELDS);
 	cbor_put_uint(&body, VERSION);

@@ -5,6 +5,7 @@
 
 #include "consensus/member/group_role.h"
 #include "core/wire/skill.h"
+#include "core/wire/cbor.h"
 
 #define RETRY_DELAY 250   /* msec after a pause was refused */
 
@@ -145,7 +146,7 @@ static void propose_pause(struct lock_server *server, msec now, struct group *gr
 		propose(server, now, group, &command);
 	else
 		propose_token(server, now, group, command.token_min);
-	while (lock_carryover_next(&rest, &command.name))
+	while (cbor_bytes_next(&rest, &command.name))
 		propose(server, now, group, &command);
 	server->pause_last = server->ticket;
 }

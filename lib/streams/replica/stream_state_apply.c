@@ -171,15 +171,10 @@ static enum stream_result_kind restore_item(struct stream_state *state, struct b
 static enum stream_result_kind restore_items(struct stream_state *state, struct bytes rest)
 {
 	enum stream_result_kind kind = STREAM_APPLIED;
+	struct bytes item;
 
-	while (kind == STREAM_APPLIED && rest.size > 0) {
-		size_t size = 0, head = cbor_bytes_head_read(rest, &size);
-
-		if (head == 0 || size > rest.size - head)
-			return STREAM_INVALID;
-		kind = restore_item(state, bytes_of(rest.data + head, size));
-		rest = bytes_of(rest.data + head + size, rest.size - head - size);
-	}
+	while (kind == STREAM_APPLIED && rest.size > 0)
+		kind = cbor_bytes_next(&rest, &item) ? restore_item(state, item) : STREAM_INVALID;
 	return kind;
 }
 

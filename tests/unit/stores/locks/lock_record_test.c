@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "stores/locks/lock_state.h"
+#include "core/wire/cbor.h"
 
 static void encode_example(struct buffer *out)
 {
@@ -37,8 +38,8 @@ static void a_record_is_read_as_it_was_written(void **unused)
 	assert_int_equal(read.owed.token, 77);
 	assert_int_equal(read.owed.grace, 3000);
 	rest = buffer_bytes(&read.owed.endless);
-	assert_true(lock_carryover_next(&rest, &name) && bytes_equal(name, bytes_of_text("endless")));
-	assert_false(lock_carryover_next(&rest, &name));
+	assert_true(cbor_bytes_next(&rest, &name) && bytes_equal(name, bytes_of_text("endless")));
+	assert_false(cbor_bytes_next(&rest, &name));
 	lock_record_fini(&read);
 	buffer_fini(&encoded);
 }

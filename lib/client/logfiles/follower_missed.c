@@ -305,8 +305,9 @@ void follower_check_unread(const struct directory_scan *scan, struct followed *f
 		if (last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0)
 			follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
 		else if (!follower_is_rotated(file) && file->id <= scan->last_id &&
-			!follower_other_generation(follower, file, UINT64_MAX) &&
-			follower_newest_archive(scan, file->origin) == 0)
+			!follower_other_generation(follower, file, scan->last_id + 1) &&
+			follower_count_since(scan, file->origin, 0) ==
+				follower_count_since(scan, file->origin, file->position.modified + 1))
 			follower_notify(follower, FOLLOWER_UNANCHORED, file->path);
 	}
 }

@@ -148,7 +148,7 @@ static void a_copy_that_is_older_than_its_unread_log_is_found_as_an_archive(void
 	stop();
 	resize(0);
 	pack(LOG ".1", LOG ".1.gz");
-	EXPECT_LATER("1|");
+	EXPECT_LATER("<unanchored " LOG " 0>1|");
 }
 
 static void an_unread_file_that_is_being_compressed_at_a_restart_is_read_once(void **state)
@@ -510,6 +510,26 @@ static void a_truncated_log_that_repeats_its_archive_is_reported(void **state)
 	EXPECT_LATER("<unverified " LOG " 0>2|");
 }
 
+static void copies_of_a_log_that_was_empty_may_have_had_predecessors(void **state)
+{
+	for (int variant = 0; variant < 4; variant++) {
+		if (variant & 2)
+			put(LOG ".2.gz", "before the first start\n")->is_gzip = true;
+		put(LOG, "");
+		EXPECT("");
+		stop();
+		put(LOG, "2\n");
+		copy_file(LOG, LOG ".1");
+		resize(0);
+		if (variant & 1)
+			pack(LOG ".1", LOG ".1.gz");
+		put(LOG, "3\n");
+		EXPECT_LATER(variant & 2 ? "2|3|" : "<unanchored " LOG " 0>2|3|");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -539,6 +559,7 @@ int main(void)
 		TEST(generations_that_keep_the_name_of_the_log_are_read_or_reported),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),
+		TEST(copies_of_a_log_that_was_empty_may_have_had_predecessors),
 		TEST(an_unusual_rotation_of_an_empty_log_is_reported_once),
 		TEST(a_truncated_log_that_repeats_its_archive_is_reported),
 	};

@@ -552,7 +552,7 @@ static void a_copy_in_a_subdirectory_is_read_although_its_truncation_left_no_tra
 			stop();
 		put("/log/old/app.log.1", "1\n");
 		put(LOG, "2\n");
-		EXPECT_LATER("1|2|");
+		EXPECT_LATER(stops ? "<unanchored " LOG " 0>1|2|" : "1|2|");
 		tear_down(state);
 		set_up(state);
 	}
@@ -666,7 +666,7 @@ static void a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_st
 	stop();
 	put("/old/app.log.1", "1\n");
 	put(LOG, "2\n");
-	EXPECT_LATER("1|2|");
+	EXPECT_LATER("<unanchored " LOG " 0>1|2|");
 }
 
 int main(void)

@@ -22,6 +22,11 @@ struct holder_table *node_holders(struct node *node)
 	return &node->holders;
 }
 
+void node_stop_confirming(struct node *node)
+{
+	reports_stop_confirming(node->reports);
+}
+
 bool node_has_reached_server(const struct node *node)
 {
 	return reports_have_reached_server(node->reports);

@@ -87,6 +87,8 @@ const struct card *holders_choose_server(const struct catalog *catalog, const st
 	const struct id_table *excluded);
 /* Returns false while the node's last change has not reached a server, and a server may still accept it. */
 bool node_has_posted(const struct node *node);
+/* For a server that stops, and so may not store what it gets: it still accepts posts, but their senders keep responsibility. */
+void node_stop_confirming(struct node *node);
 bool node_has_reached_server(const struct node *node); /* a server has confirmed a post */
 /* Appends the stored form of the own holders and a goodbye, if a server has seen them run and none has seen them stop. */
 void node_encode_farewell(const struct node *node, msec now, msec wall, struct buffer *out);

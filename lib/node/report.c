@@ -34,6 +34,7 @@ struct reports {
 	struct sharer sharer;
 	struct number_table links;       /* struct report_link, until unlinked */
 	size_t accepted, readers;
+	bool is_stopping;                /* see node_stop_confirming */
 	struct queue facts;              /* struct report_fact */
 };
 
@@ -99,6 +100,11 @@ void reports_dismiss(struct reports *reports, link_id link, const struct report_
 bool reports_have_posted(const struct reports *reports)
 {
 	return poster_is_done(&reports->poster) && sharer_is_done(&reports->sharer);
+}
+
+void reports_stop_confirming(struct reports *reports)
+{
+	reports->is_stopping = true;
 }
 
 bool reports_have_reached_server(const struct reports *reports)
@@ -261,6 +267,12 @@ static void answer(struct reports *reports, msec now, link_id id, struct report_
 		link->outstanding += report_accept_post(reports->node, now, &from, message, out);
 	else
 		link->outstanding += report_send(reports->node, now, message->parts, id, out);
+	if (message->kind == REPORT_POST && reports->is_stopping) {
+		close_incoming(link, id, ERROR_GRACEFUL, out);
+		return;
+	}
+	if (message->kind == REPORT_POST)
+		link->outstanding += report_confirm_post(id, out);
 	if (link->outstanding > (link->is_reader ? OUTSTANDING_MAX : OUTSTANDING_HELD_MAX))
 		close_incoming(link, id, ERROR_TOO_SLOW, out);
 }

@@ -55,6 +55,7 @@ void reports_ask_again(struct reports *reports, link_id link, uint64_t parts, st
 /* Sends a dismissal on such a link. A later request shows its effect. */
 void reports_dismiss(struct reports *reports, link_id link, const struct report_dismissal *dismissal, struct outbox *out);
 bool reports_have_posted(const struct reports *reports);   /* see node_has_posted */
+void reports_stop_confirming(struct reports *reports);
 bool reports_have_reached_server(const struct reports *reports);
 bool reports_have_lost_server(const struct reports *reports); /* one has earlier figures of our holders, but not the last */
 /* Closes an outgoing link, if it still exists. No fact follows. */

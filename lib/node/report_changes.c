@@ -73,7 +73,12 @@ size_t report_accept_post(struct node *node, msec now, const struct link *link, 
 			known_stores_merge_ended(&node->known_stores, catalog_wall(&node->catalog, now), &item.absent);
 		else if (item.kind == REPORT_REPLICA && is_of_server(link))
 			known_stores_merge_replica(&node->known_stores, catalog_wall(&node->catalog, now), &item.replica);
-	return size + send(link->id, report_encode_tell(REPORT_COMPLETE, 0, bytes_of(NULL, 0)), out);
+	return size;
+}
+
+size_t report_confirm_post(link_id link, struct outbox *out)
+{
+	return send(link, report_encode_tell(REPORT_COMPLETE, 0, bytes_of(NULL, 0)), out);
 }
 
 /* Returns the number of records that are retried. */

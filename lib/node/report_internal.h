@@ -15,8 +15,9 @@
 
 #define POST_ANSWER_WITHIN 3000 /* msec */
 
-/* These two return the total size in bytes of the messages that they have sent. */
+/* These return the total size in bytes of the messages that they have sent. */
 size_t report_send(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out);
+size_t report_confirm_post(link_id link, struct outbox *out);
 size_t report_accept_post(struct node *node, msec now, const struct link *link, struct report_message *post,
 	struct outbox *out);
 

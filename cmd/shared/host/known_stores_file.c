@@ -18,7 +18,7 @@
 #define NAME "known-stores"
 #define RETRY_AFTER 5000 /* msec */
 #define GOODBYES_WITHIN 250 /* msec */
-#define LAST_WRITE_WITHIN 1000 /* msec */
+#define LAST_WRITE_WITHIN 5000 /* msec; up to two writes of six syncs each */
 
 /* The files before HOLDERS_FILE are the formats of the known stores. */
 enum { HOLDERS_FILE = KNOWN_STORES_FORMATS, FILES };
@@ -145,6 +145,7 @@ static void begin_stop(struct known_stores_file *file, msec now)
 {
 	bool has_spools = file->directory[0] && node_holders(runtime_node(file->session->runtime))->table.count > 0;
 
+	node_stop_confirming(runtime_node(file->session->runtime));
 	file->phase = has_spools ? KNOWN_FILE_LISTENING : KNOWN_FILE_STOPPED;
 	file->phase_ends_at = now + GOODBYES_WITHIN;
 }

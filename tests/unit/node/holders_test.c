@@ -145,9 +145,32 @@ static void a_client_whose_clock_was_set_back_still_replaces_its_figures(void **
 	world_free(world);
 }
 
+static void a_stopping_server_accepts_a_post_but_does_not_confirm_it(void **state)
+{
+	(void)state;
+	for (size_t stopping = 1; stopping <= 2; stopping++) {
+		struct report_backlog figures;
+		struct buffer farewell = {0};
+		size_t server;
+		struct world *world = posting_world(&server);
+
+		for (size_t n = 0; n < stopping; n++)
+			node_stop_confirming(world->node[server ^ n].node);
+		put(world, 4, FATE_LEFT, 0);
+		world_run(world, 400);
+		for (size_t n = 0; n < CLIENT; n++)
+			assert_true(has(world, n, &figures) && figures.fate == FATE_LEFT);
+		node_encode_farewell(world->node[CLIENT].node, world->now, world->now, &farewell);
+		assert_int_equal(farewell.size > 0, stopping == 2);
+		buffer_fini(&farewell);
+		world_free(world);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_stopping_server_accepts_a_post_but_does_not_confirm_it),
 		cmocka_unit_test(a_client_whose_clock_was_set_back_still_replaces_its_figures),
 		cmocka_unit_test(a_client_moves_to_another_server_and_back),
 		cmocka_unit_test(a_dismissal_reaches_a_stopped_client_once_and_hides_no_later_loss),

@@ -13,11 +13,6 @@
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 
-static const struct group_peer *peer_at(const struct group *group, size_t n)
-{
-	return group->peers.slot[n].value;
-}
-
 static bool is_in(const struct group_peer *peer, const struct id *lineage)
 {
 	return peer->up && id_equal(&peer->hello.lineage, lineage);

@@ -580,4 +580,9 @@ void group_due(struct group *group);
 void group_set_time(const struct group *group);   /* see set_time in state.h */
 msec group_due_at(const struct group *group);
 
+static inline struct group_peer *peer_at(const struct group *group, size_t n)
+{
+	return group->peers.slot[n].value;
+}
+
 #endif

@@ -37,11 +37,6 @@ void group_peers_fini(struct group *group)
 	id_table_free_all(&group->peers);
 }
 
-static struct group_peer *peer_at(const struct group *group, size_t n)
-{
-	return group->peers.slot[n].value;
-}
-
 /* Genesis waits for peers that should be here and are not. */
 static void count_missing(struct group *group)
 {

@@ -261,12 +261,12 @@ static enum error decode_sessions(struct bytes rest, struct sessions *out)
 	uint64_t newest = 0;
 
 	while (rest.size > 0) {
-		size_t length, head = cbor_bytes_head_read(rest, &length);
+		struct bytes item;
 		struct client_session *session;
 
-		if (head == 0 || length > rest.size - head || out->by_id.count == SESSIONS_MAX)
+		if (!cbor_bytes_next(&rest, &item) || out->by_id.count == SESSIONS_MAX)
 			return ERROR_MALFORMED;
-		session = decode_session(bytes_of(rest.data + head, length));
+		session = decode_session(item);
 		if (session == NULL)
 			return ERROR_MALFORMED;
 		if (session->id <= newest) {
@@ -275,7 +275,6 @@ static enum error decode_sessions(struct bytes rest, struct sessions *out)
 		}
 		newest = session->id;
 		number_table_put(&out->by_id, newest, session);
-		rest = bytes_of(rest.data + head + length, rest.size - head - length);
 	}
 	return OK;
 }

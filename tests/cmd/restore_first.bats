@@ -88,7 +88,7 @@ spools_wait_for_the_restore() { # running | restarted
 		[ -z "$direct" ] || publish -m direct
 		run -0 publish --data spool </dev/null
 		[[ $output == *"was replaced"* ]]
-		run -69 publish --data spool -w 2 -m spooled
+		run -69 publish --data spool -w "$(scaled 3)" -m spooled
 		[[ $output == *"was replaced"*"1 stay in 'spool'"* ]]
 		stream release
 		stream release
@@ -118,7 +118,7 @@ spools_wait_for_the_restore() { # running | restarted
 	tar --no-same-owner -xf "$BATS_TEST_DIRNAME/../stores/first-run-1.tar.gz"
 	use_sample_network stored
 	replica new
-	run -69 publish --data spool -w 2 </dev/null
+	run -69 publish --data spool -w "$(scaled 3)" </dev/null
 	[[ $output == *"was replaced"*"1 stay in 'spool'"* ]]
 }
 

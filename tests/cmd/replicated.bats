@@ -388,3 +388,8 @@ open_publisher() { # [OPTION...]
 	eventually grep 'does not accept this consumer' plain.err
 	[ ! -s plain ]
 }
+
+@test "a peer that has not answered when the wait ends is reported as silent" {
+	run -69 mosaik-produce --replicated --data spool -w 0 -p "$(free_address)" -m one orders
+	[[ $output == *'the contacted node'* && $output != *'is fine'* ]]
+}

@@ -477,7 +477,7 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 			"the contacted node %s: it is not in network '%s', or its peer id differs from the one in -p",
 			error_text(client->fetch.failure), common->network_text);
 	fail(status, "no-answer", hints, "no node of network '%s' answered: the contacted node %s%s", common->network_text,
-		error_text(client->fetch.failure), detail);
+		error_text(client->fetch.failure == OK ? ERROR_NO_ANSWER : client->fetch.failure), detail);
 }
 
 int catalog_client_close_or_fail(struct catalog_client *client, int status)

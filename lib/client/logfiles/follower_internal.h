@@ -229,6 +229,7 @@ void follower_check_rewrite(const struct follower *follower, const struct follow
 void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name);
 void follower_check_unmatched(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_unanchored(const struct directory_scan *scan, const struct listed_file *listed);
+void follower_check_respelled(const struct directory_scan *scan, const struct listed_file *listed);
 void follower_check_unread(const struct directory_scan *scan, struct followed *file); /* after all archives of a scan */
 
 /* follower_scan.c */

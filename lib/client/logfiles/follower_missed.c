@@ -126,6 +126,15 @@ void follower_check_unanchored(const struct directory_scan *scan, const struct l
 		}
 }
 
+/* A new pattern skips the rotated files. But it may be another path to a log whose position no file has taken over. */
+void follower_check_respelled(const struct directory_scan *scan, const struct listed_file *listed)
+{
+	for (const struct followed *old = NULL; listed->facts.size > 0 && (old = follower_next(scan->follower, NULL, old));)
+		if (follower_is_sought(old) && !old->is_finished && !follower_wants(scan->follower, old->origin) &&
+			listed->facts.modified > old->position.modified && rotated_name_derives(listed->path, old->origin))
+			follower_notify(scan->follower, FOLLOWER_UNMATCHED, follower_real_path(listed));
+}
+
 void follower_check_unproven(const struct directory_scan *scan, const struct scanned_name *name)
 {
 	const struct follower *follower = scan->follower;

@@ -309,6 +309,9 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 {
 	if (scan->follower->scans == 1 && name->role == NAME_OTHER)
 		follower_check_unanchored(scan, &name->listed);
+	if (name->role == NAME_ROTATED && !scan->is_stale &&
+		!follower_matches(scan->follower->known.item, scan->known, name->origin))
+		follower_check_respelled(scan, &name->listed);
 	if (name->evidence == EVIDENCE_WEAK) {
 		follower_check_unproven(scan, name);
 	} else if (!rotated_name_is_compressed(name->listed.path)) {

@@ -530,6 +530,31 @@ static void copies_of_a_log_that_was_empty_may_have_had_predecessors(void **stat
 	}
 }
 
+static void a_rotation_before_a_change_of_the_path_is_read_or_reported_once(void **state)
+{
+	for (int variant = 0; variant < 4; variant++) {
+		bool is_packed = variant & 2;
+
+		read_one_line_and_stop();
+		put(LOG, "2\n");
+		if (variant & 1) {
+			copy_file(LOG, "/new/app.log.1");
+			resize(0);
+		}
+		move(LOG, variant & 1 ? "/new/app.log" : "/new/app.log.1");
+		if (is_packed)
+			pack("/new/app.log.1", "/new/app.log.1.gz");
+		scene.pattern = "/new/app.log";
+		put(scene.pattern, "3\n");
+		const char *reported = is_packed ? "<unmatched /new/app.log.1.gz 0>3|" : "<unmatched /new/app.log.1 0>3|";
+		EXPECT_LATER(variant == 0 ? "2|3|" : reported);
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -559,6 +584,7 @@ int main(void)
 		TEST(generations_that_keep_the_name_of_the_log_are_read_or_reported),
 		TEST(a_rewritten_log_is_reported),
 		TEST(warnings_of_unread_lines_are_gaps),
+		TEST(a_rotation_before_a_change_of_the_path_is_read_or_reported_once),
 		TEST(copies_of_a_log_that_was_empty_may_have_had_predecessors),
 		TEST(an_unusual_rotation_of_an_empty_log_is_reported_once),
 		TEST(a_truncated_log_that_repeats_its_archive_is_reported),

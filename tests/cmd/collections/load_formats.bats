@@ -236,6 +236,8 @@ warns() {
 	[[ $output == *'line 2 has a field in quotes'* ]]
 	run -0 mosaik-pqueue add q 1 - <<<$'caf\xe9\r'
 	[[ $output == *'line 1 is not valid UTF-8'* ]]
+	run -0 mosaik-pqueue add q 1 - <<<$'[\n  "x"\n]'
+	[[ $output == *'line 1 looks like'*'a part of JSON'* ]]
 }
 
 @test "verbs that take whole lines warn of a table, and of a cell with a line break" {

@@ -72,6 +72,8 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 	const struct consume_settings *settings = &consume->settings;
 	const struct origin from = settings->from;
 	uint64_t retained = fact->about.end - fact->sequence;
+	const struct catalog_peer *peer = catalog_find(node_catalog(consume_node(consume)), &fact->peer);
+	bool is_in_memory = id_is_zero(&fact->replica) && peer && !(peer->entry->card.skills & SKILL_DURABLE);
 
 	if (source->has_producer || from.kind == ORIGIN_USUAL)
 		return;
@@ -85,6 +87,6 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 		warn("stream '%s' retains only its last %" PRIu64 " records; its --keep sets the retention", source->name,
 			retained);
 	else if ((from.kind == ORIGIN_OLDEST || from.kind == ORIGIN_LAST) && settings->to.kind != LIMIT_NONE && retained == 0 &&
-		!fact->about.is_spool && (fact->about.end > 0 || id_is_zero(&fact->replica)))
+		!fact->about.is_spool && (fact->about.end > 0 || is_in_memory))
 		warn("stream '%s' has no retained record; its --keep sets the retention", source->name);
 }

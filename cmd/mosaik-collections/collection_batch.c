@@ -67,12 +67,6 @@ static int finish(struct bulk_change *batch, int status, const char *done)
 
 /* ---- del --prefix ---- */
 
-static void add_key(void *keys, uint64_t index, const struct bytes part[PARTS])
-{
-	(void)index;
-	sequence_put(keys, part[PART_KEY]);
-}
-
 int collection_delete_prefix_run(const struct collection_invocation *invocation)
 {
 	struct bulk_change batch = {.settings = invocation->settings};
@@ -81,7 +75,7 @@ int collection_delete_prefix_run(const struct collection_invocation *invocation)
 		.limit = DELETE_BATCH,
 		.only_keys = true,
 		.is_live = true,
-		.entry = add_key,
+		.entry = pages_add_key,
 		.self = &batch.keys};
 	int status = EXIT_YES;
 

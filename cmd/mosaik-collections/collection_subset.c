@@ -10,12 +10,6 @@
 
 #define BATCH_BYTES (256u * 1024)
 
-static void on_entry(void *keys, uint64_t index, const struct bytes part[PARTS])
-{
-	(void)index;
-	sequence_put(keys, part[PART_KEY]);
-}
-
 /* Removes the keys of one query from a sequence that is not empty, and returns them. */
 static struct bytes take_batch(struct bytes *keys)
 {
@@ -32,7 +26,7 @@ static int read_first(const struct collection_invocation *invocation, struct buf
 {
 	struct collection_shape shape;
 	struct remote *remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &shape);
-	struct collection_pages pages = {.shape = &shape, .entry = on_entry, .self = keys};
+	struct collection_pages pages = {.shape = &shape, .entry = pages_add_key, .self = keys};
 	int status;
 
 	while ((status = collection_read_page(remote, invocation->settings, &pages)) == EXIT_YES)

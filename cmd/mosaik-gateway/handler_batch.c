@@ -3,7 +3,6 @@
  */
 #include "cmd/mosaik-gateway/api_operands.h"
 #include "cmd/mosaik-gateway/handlers.h"
-#include "stores/collections/sequence.h"
 
 #define PAGE_KEYS 4096
 
@@ -17,12 +16,6 @@ struct batch_task {
 static bool names_keys(const struct task *task)
 {
 	return task->request.member[API_KEY].name || task->request.member[API_KEYS].name;
-}
-
-static void add_key(void *keys, uint64_t index, const struct bytes part[PARTS])
-{
-	(void)index;
-	sequence_put(keys, part[PART_KEY]);
 }
 
 static void start(struct task *task)
@@ -42,7 +35,7 @@ static void start(struct task *task)
 		.only_keys = list == PAGES_READY,
 		.list = list,
 		.last_list = list,
-		.entry = add_key,
+		.entry = pages_add_key,
 		.self = &batch->keys};
 	task->shows_version = true;
 	(void)task_require(task, list == PAGES_FAILED ? SKILL_RESTORE : 0);

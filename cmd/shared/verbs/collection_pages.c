@@ -180,3 +180,9 @@ void pages_fini(struct collection_pages *pages)
 	buffer_fini(&pages->after_key);
 	buffer_fini(&pages->after_priority);
 }
+
+void pages_add_key(void *keys, uint64_t index, const struct bytes part[PARTS])
+{
+	(void)index;
+	sequence_put(keys, part[PART_KEY]);
+}

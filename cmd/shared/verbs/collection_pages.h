@@ -50,5 +50,6 @@ void pages_ask_again(const struct collection_pages *pages, struct buffer *query)
 /* ERROR_MALFORMED: the answer makes no sense. */
 MUST_CHECK enum error pages_answer(struct collection_pages *pages, uint64_t position, struct bytes answer);
 void pages_fini(struct collection_pages *pages);
+void pages_add_key(void *keys, uint64_t index, const struct bytes part[PARTS]); /* for `entry`; keys: a sequence's buffer */
 
 #endif

@@ -159,12 +159,21 @@ static void request_health(struct group_client *client, struct client *link)
 	group_client_ask(client, link, (struct client_request){.kind = REQUEST_STATUS, .ticket = TICKET_HEALTH});
 }
 
+/* At most one check is in flight on the link, because all have the same ticket. */
+static void check_health(struct group_client *client)
+{
+	if (client->health != HEALTH_RESPONSIVE)
+		return;
+	request_health(client, client->link);
+	client->health = HEALTH_CHECKING;
+}
+
 /* The answer precedes that of any later read on this link. */
 void group_client_expect_follow(struct group_client *client)
 {
 	client->follow.state = FOLLOW_EXPECTED;
 	if (client->state == MEMBER_CONNECTED)
-		request_health(client, client->link);
+		check_health(client);
 }
 
 bool group_client_read_status(const struct client_fact *fact, struct group_status *out)
@@ -593,8 +602,8 @@ void group_client_tick(struct group_client *client, msec now)
 		give_up_writes(client);
 	else if (client->health == HEALTH_SUSPECT && (can_move(client) || group_client_session_may_move(client)))
 		send_scout(client, now);
-	else if (client->health == HEALTH_RESPONSIVE)
-		request_health(client, client->link);
+	else
+		check_health(client);
 	client->health = HEALTH_SUSPECT;
 	client->check_at = now + (is_idle_follower(client) ? FOLLOW_CHECK_INTERVAL : CHECK_INTERVAL);
 }
@@ -622,10 +631,8 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 		group_client_start_follow(client);
 	else if (client->follow.state == FOLLOW_EXPECTED)
 		group_client_expect_follow(client);
-	if (client->options.waiting == WAITS_WHILE_RESPONSIVE && client->session.trail.position > 0) {
-		request_health(client, client->link); /* shows a replaced history before a resent write fails in it */
-		client->health = HEALTH_CHECKING;
-	}
+	if (client->options.waiting == WAITS_WHILE_RESPONSIVE && client->session.trail.position > 0)
+		check_health(client); /* shows a replaced history before a resent write fails in it */
 	group_client_session_on_connected(client);
 	fact->kind = CLIENT_UP;
 	return true;
@@ -812,7 +819,7 @@ void group_client_on_catalog(struct group_client *client, msec now)
 {
 	if (client->state == MEMBER_SEARCHING)
 		search(client, now);
-	else if (can_move(client) && !client->scout && (client->health != HEALTH_RESPONSIVE || client->leaderless_since != 0))
+	else if (can_move(client) && !client->scout && (client->health == HEALTH_SUSPECT || client->leaderless_since != 0))
 		client->scout = group_client_dial(client, now, &client->scouted);
 	group_client_close(client, &client->early.link);
 }

@@ -104,6 +104,17 @@ revision() { mosaik-map get m "$1" -o revision; }
 	eventually holds vec.seen $'old\nnew'
 }
 
+@test "a watch starts at a member that answers more slowly than its health is checked" {
+	needs_strace
+	replicas map m a
+	mosaik-map put m k v
+	background strace -p "$pid" -o /dev/null -e 'inject=/^epoll_p?wait$:delay_exit=600ms' 2>strace.err
+	eventually test -s strace.err
+	! grep -q "not permitted" strace.err || skip "needs permission to attach to a process"
+	run -0 --separate-stderr mosaik-map watch m --initial -c 1 -o op -w inf -W "$(scaled 90)"
+	[ "$output" = put ]
+}
+
 @test "a stored sample opens with its revisions" {
 	tar -xzf "$BATS_TEST_DIRNAME/../../stores/revisions-1.tar.gz" --no-same-owner
 	use_sample_network stored

@@ -218,6 +218,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	spool_report_end(&produce->report, now, produce->producer,
 		produce->publisher.spool.phase == SPOOL_FAILED ? EXIT_IO :
 		produce->session->died_of != 0 ? status_of[PUBLISHER_STOPPED] : produce->status);
+	spool_report_linger(&produce->report, produce->session);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
 	if (aside_flush(&produce->out) == STDIO_OK && produce->settings.replies && produce->out.is_blocked)
@@ -435,6 +436,8 @@ static void on_signal(void *self, int number)
 	struct produce *produce = self;
 	msec now = runtime_now(produce->session->runtime);
 
+	if (produce->session->is_lingering)
+		return;
 	if (number == SIGUSR1) {
 		produce_print_stats(produce, now);
 		return;

@@ -24,7 +24,6 @@
 #define ANSWER_WITHIN 1000 /* msec for a replica that was found at the end of the wait */
 #define OUTAGE_MAX 30000 /* msec without progress, unless -w is given */
 #define FAREWELL_WITHIN 1000 /* msec for a server to accept the last figures of the spool */
-#define FAULT_WITHIN 5000 /* the same for a fault, if a server is expected */
 #define FAREWELL_POLL 5 /* msec */
 #define WARNING_EVERY 60000 /* msec */
 

@@ -349,7 +349,7 @@ static void on_signal(void *self, int number)
 {
 	struct router *router = self;
 
-	if (number != SIGUSR1) {
+	if (number != SIGUSR1 && !router->session.is_lingering) {
 		begin_stop(router, runtime_now(router->session.runtime));
 		router->session.died_of = number;
 	}

@@ -353,3 +353,28 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 	if (ending.has_disk)
 		put_inbox(report, FATE_LEFT); /* --enqueue has left its report to this process until the journal closed */
 }
+
+static msec linger_deadline(void *self)
+{
+	const struct session *session = self;
+
+	return msec_min(session->started_at + FAULT_WITHIN, session->deadline);
+}
+
+static bool awaits_server(void *self, msec now, bool takes_facts)
+{
+	const struct session *session = self;
+
+	(void)takes_facts;
+	return !node_has_reached_server(runtime_node(session->runtime)) && !session->was_signalled &&
+		now < linger_deadline(self);
+}
+
+void spool_report_linger(const struct spool_report *report, struct session *session)
+{
+	struct report_backlog row;
+
+	if (report->node && holders_find(node_holders(report->node), 0, &report->spool.id, &row) && row.stall == STALL_ENDED &&
+		spool_report_expects_server(session->common))
+		session->linger = (struct session_linger){awaits_server, linger_deadline, session};
+}

@@ -5,6 +5,10 @@
 #include "cmd/mosaik-produce/file_input.h"
 #include "node/holders.h"
 
+#define FAULT_WITHIN 5000 /* msec to find an expected server, and to report a fault to it */
+
+struct session;
+
 struct own_holder {
 	struct id id;
 	const char *epoch_file;
@@ -49,6 +53,8 @@ bool spool_report_is_due(const struct spool_report *report, msec now);
 void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate);
 /* After the last update. producer: a plain one, whose groups have the figures, or NULL. status: of the program. */
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status);
+/* After spool_report_end. If an error has ended the spool before it met a server, the session waits for one. */
+void spool_report_linger(const struct spool_report *report, struct session *session);
 msec spool_report_deadline(const struct spool_report *report);
 /* Whether peers are configured, or a daemon or replica has run on this host. */
 bool spool_report_expects_server(const struct common *common);

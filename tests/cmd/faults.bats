@@ -572,6 +572,17 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	is_healthy
 }
 
+@test "a follower that fails before it has met the daemon is reported" {
+	daemon hub shipped
+	eventually is_healthy shipped
+	printf '%2000s\n' long >app.log
+	for how in spool '--replicated shipped'; do
+		# shellcheck disable=SC2086  # the words are arguments
+		run -65 mosaik-produce --data "${how#* }.d" --max-record 1K --file app.log $how
+		eventually reports "^stalled: the follower .* '${how#* }' has stopped at an over-long line"
+	done
+}
+
 @test "a line that is skipped counts as a gap" {
 	printf '%2000s\n' one two >app.log
 	echo short >>app.log

@@ -56,7 +56,8 @@ static void read_line(const struct collection_shape *shape, struct bytes line)
 	if (values_read_entry(shape, line, part, problem) == OK) {
 		for (size_t i = 0; i < PARTS; i++)
 			parts[i] = buffer_bytes(&part[i]);
-		values_entry(shape, parts, &written);
+		values_entry_open(shape, parts, &written);
+		buffer_append(&written, bytes_of_text("}"));
 		ASSERT(values_read_entry(shape, buffer_bytes(&written), again, problem) == OK);
 		for (size_t i = 0; i < PARTS; i++)
 			ASSERT(bytes_equal(buffer_bytes(&again[i]), parts[i]));

@@ -139,12 +139,6 @@ void values_entry_open(const struct collection_shape *shape, const struct bytes 
 	buffer_fini(&room);
 }
 
-void values_entry(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out)
-{
-	values_entry_open(shape, part, out);
-	buffer_append(out, bytes_of_text("}"));
-}
-
 /* ---- listed names ---- */
 
 void values_listed(const struct collection_shape *shape, struct bytes name, struct buffer *out)

@@ -35,9 +35,7 @@ const char *values_part_name(enum part part);
 void values_field(enum type type, struct bytes stored, struct buffer *out);
 void values_member(const char *name, enum type type, struct bytes stored, struct buffer *out);
 
-/* Appends the parts that the shape has as one object, without a newline. */
-void values_entry(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out);
-/* The same without the closing brace, so that the caller can add members. */
+/* Appends the parts that the shape has as one object. The closing brace is left to the caller, who can add members. */
 void values_entry_open(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out);
 
 /* ---- reading entries: see values_read.c. A refusal says why: "the value '17x' is not of type u64" ---- */
@@ -45,7 +43,7 @@ void values_entry_open(const struct collection_shape *shape, const struct bytes 
 #define VALUES_PROBLEM_SIZE 400
 
 /*
- * The inverse of values_entry: fills part[] with the stored forms of the parts that the shape has. Other members are
+ * The inverse of values_entry_open: fills part[] with the stored forms of the parts that the shape has. Other members are
  * ignored. ERROR_MALFORMED: not a JSON object, or a part is missing or there twice. ERROR_BAD_TEXT: a part is not of its
  * type.
  */

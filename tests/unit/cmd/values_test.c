@@ -179,7 +179,8 @@ static void entries_read_back_as_they_were(void **state)
 			written[p] = buffer_bytes(&part[p]);
 		}
 		buffer_clear(&line);
-		values_entry(&shape, written, &line);
+		values_entry_open(&shape, written, &line);
+		buffer_append(&line, bytes_of_text("}"));
 		assert_true(bytes_are_utf8(buffer_bytes(&line)));
 		assert_null(memchr(line.data, '\n', line.size));
 		assert_int_equal(values_read_entry(&shape, buffer_bytes(&line), again, problem), OK);
@@ -346,7 +347,8 @@ static void entry_has_the_parts_of_its_kind(void **state)
 	struct buffer line = {0};
 
 	(void)state;
-	values_entry(&shape, (struct bytes[PARTS]){[PART_KEY] = T("a")}, &line);
+	values_entry_open(&shape, (struct bytes[PARTS]){[PART_KEY] = T("a")}, &line);
+	buffer_append(&line, bytes_of_text("}"));
 	assert_bytes(buffer_bytes(&line), "{\"key\":\"a\"}");
 	buffer_fini(&line);
 }

@@ -279,10 +279,9 @@ static bool update_counts(struct spool_report *report, msec now)
 	if (is_dismissed && spool->producer) {
 		holders_dismiss_groups(spool->producer, now, dismissed);
 		spool_maintain(spool, now);
-		report->awaited_offsets = spool->ops->state(spool->journal).offsets_put;
+		report->awaited_offsets = spool_state(spool).offsets_put;
 	}
-	return report->lost == report->stored_lost &&
-		spool->ops->state(spool->journal).offsets_synced >= report->awaited_offsets;
+	return report->lost == report->stored_lost && spool_state(spool).offsets_synced >= report->awaited_offsets;
 }
 
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now)

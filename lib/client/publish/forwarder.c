@@ -17,11 +17,6 @@
 #define MAINTAIN_EVERY 500 /* msec */
 #define MAINTAIN_SOON 50 /* msec, while the input waits for a deletion */
 
-static struct spool_journal_state state_of(const struct spool *spool)
-{
-	return spool->ops->state(spool->journal);
-}
-
 /* ---- the stored state ---- */
 
 bool forwarder_state_decode(struct bytes stored, struct forwarder_state *out)
@@ -283,18 +278,18 @@ void forwarder_turn(struct forwarder *forwarder, msec now)
 		return;
 	if (forwarder->sending_version == 0 && forwarder->appender.phase == APPENDER_SENDING) {
 		(void)store_state(forwarder, true);
-		forwarder->sending_version = state_of(spool).offsets_put;
+		forwarder->sending_version = spool_state(spool).offsets_put;
 	}
 	/* F2 */
 	forwarder->appender.is_held = forwarder->sending_version == 0 ||
-		state_of(spool).offsets_synced < forwarder->sending_version;
+		spool_state(spool).offsets_synced < forwarder->sending_version;
 	feed_appender(forwarder, now);
 	if (now >= spool->due) {
 		spool->ops->scan(spool->journal);
 		(void)store_and_trim(forwarder, now, forwarder->sending_version != 0);
-		spool->due = now + (spool->lacks_space || state_of(spool).is_full ? MAINTAIN_SOON : MAINTAIN_EVERY);
+		spool->due = now + (spool->lacks_space || spool_state(spool).is_full ? MAINTAIN_SOON : MAINTAIN_EVERY);
 	}
-	if (state_of(spool).is_importing)
+	if (spool_state(spool).is_importing)
 		(void)spool->ops->import(spool->journal);
 	while (spool->ops->next_damage(spool->journal, &first, &count)) {
 		spool->has_damage |= count > 0 && first == UINT64_MAX; /* in the inbox */
@@ -314,8 +309,8 @@ bool forwarder_has_empty_spool(const struct forwarder *forwarder)
 {
 	const struct spool *spool = forwarder->options.spool;
 
-	return spool != NULL && list_is_empty(&forwarder->appender.batches) && forwarder->queued == state_of(spool).written &&
-		!state_of(spool).is_importing;
+	return spool != NULL && list_is_empty(&forwarder->appender.batches) &&
+		forwarder->queued == spool_state(spool).written && !spool_state(spool).is_importing;
 }
 
 bool forwarder_is_done(const struct forwarder *forwarder)
@@ -326,7 +321,7 @@ bool forwarder_is_done(const struct forwarder *forwarder)
 
 enum forwarder_fault forwarder_fault(const struct forwarder *forwarder)
 {
-	if (forwarder->options.spool != NULL && state_of(forwarder->options.spool).error != 0)
+	if (forwarder->options.spool != NULL && spool_state(forwarder->options.spool).error != 0)
 		return FORWARDER_STORAGE;
 	if (forwarder->appender.phase == APPENDER_REJECTED)
 		return FORWARDER_REJECTED;
@@ -344,9 +339,9 @@ void forwarder_check(const struct forwarder *forwarder)
 	ASSERT(backlog.first == UINT64_MAX || backlog.first < forwarder->queued);
 	if (spool == NULL)
 		return;
-	bool may_send = forwarder->sending_version != 0 && state_of(spool).offsets_synced >= forwarder->sending_version;
+	bool may_send = forwarder->sending_version != 0 && spool_state(spool).offsets_synced >= forwarder->sending_version;
 
-	ASSERT(forwarder->queued <= state_of(spool).synced);
+	ASSERT(forwarder->queued <= spool_state(spool).synced);
 	ASSERT(may_send || (forwarder->appender.confirmed == 0 && backlog.unknown_end <= forwarder->inherited.sent_end));
 }
 
@@ -354,7 +349,7 @@ static void close_spool(struct forwarder *forwarder, msec now, struct forwarder_
 {
 	struct spool *spool = forwarder->options.spool;
 	uint64_t confirmed = store_and_trim(forwarder, now, false);
-	int error = state_of(spool).error;
+	int error = spool_state(spool).error;
 	struct spool_journal_end end = spool->ops->close(spool->journal);
 
 	spool->journal = NULL;

@@ -14,7 +14,7 @@
 #define LAG_MAX (8u << 20)          /* bytes that a consumer may lag before the input pauses */
 #define LAG_PAUSE_MAX 200           /* msec; the longest such pause */
 
-static struct spool_journal_state state_of(const struct spool *spool)
+struct spool_journal_state spool_state(const struct spool *spool)
 {
 	return spool->ops->state(spool->journal);
 }
@@ -35,7 +35,7 @@ bool spool_has_room(const struct spool *spool, bool is_urgent)
 {
 	if (!spool->journal)
 		return producer_has_room(spool->producer);
-	struct spool_journal_state state = state_of(spool);
+	struct spool_journal_state state = spool_state(spool);
 	return !state.is_importing && (is_urgent || (state.has_room && !waits_for_consumers(spool)));
 }
 
@@ -60,11 +60,11 @@ size_t spool_may_read(struct spool *spool, bool is_between_records)
 
 	if (!spool->journal)
 		return SIZE_MAX;
-	if (spool->space <= margin || state_of(spool).is_idle)
+	if (spool->space <= margin || spool_state(spool).is_idle)
 		spool_measure_space(spool);
 	if (spool->space > margin)
 		return SIZE_MAX;
-	if (!state_of(spool).is_idle)
+	if (!spool_state(spool).is_idle)
 		return 0;
 	if (spool->space <= reserve)
 		return is_between_records ? 1 : 0; /* only a read shows the end of some inputs */
@@ -103,12 +103,12 @@ void spool_write(struct spool *spool, msec now, struct spool_batch batch)
 
 uint64_t spool_written(const struct spool *spool)
 {
-	return spool->journal ? state_of(spool).written : producer_written(spool->producer);
+	return spool->journal ? spool_state(spool).written : producer_written(spool->producer);
 }
 
 bool spool_is_done(const struct spool *spool)
 {
-	return !spool->journal || (state_of(spool).is_idle && !(imports(spool) && state_of(spool).is_importing));
+	return !spool->journal || (spool_state(spool).is_idle && !(imports(spool) && spool_state(spool).is_importing));
 }
 
 /* The offset after all accepted records, including those in the inbox that this run will import. */
@@ -175,7 +175,7 @@ static void feed_producer(struct spool *spool, msec now)
 	struct spool_batch batch;
 	struct supply part;
 
-	node_set_forms(spool->node, now, spool->producer, state_of(spool).forms);
+	node_set_forms(spool->node, now, spool->producer, spool_state(spool).forms);
 	while (spool->ops->next_synced(spool->journal, &batch)) {
 		spool->unsynced -= spool->unsynced < blob_size(batch.records) ? spool->unsynced : blob_size(batch.records);
 		deliver(spool, now, &batch);
@@ -222,9 +222,9 @@ static void release_groups(struct spool *spool, msec now)
 	while (groups->released < groups->encoded) {
 		if (groups->awaited == groups->released) {
 			groups->awaited = groups->encoded;
-			groups->version = state_of(spool).offsets_put;
+			groups->version = spool_state(spool).offsets_put;
 		}
-		if (state_of(spool).offsets_synced < groups->version && !state_of(spool).are_offsets_blocked)
+		if (spool_state(spool).offsets_synced < groups->version && !spool_state(spool).are_offsets_blocked)
 			return;
 		groups->released = groups->awaited;
 		node_groups_stored(spool->node, now, spool->producer, groups->released);
@@ -235,7 +235,7 @@ static void release_groups(struct spool *spool, msec now)
  * limit, because a new group may be the only way to free the disk. */
 static void limit_groups(struct spool *spool)
 {
-	bool is_tight = spool->space <= SPACE_MARGIN || state_of(spool).is_full;
+	bool is_tight = spool->space <= SPACE_MARGIN || spool_state(spool).is_full;
 
 	producer_limit_offsets(spool->producer, is_tight ? spool->ops->offsets_reserved(spool->journal) : 0);
 }
@@ -287,13 +287,13 @@ static void read_inbox(struct spool *spool, msec now)
 		change_group(spool, now, &change);
 		store_ledger(spool, true);
 	}
-	if (!imports(spool) && state_of(spool).is_importing)
+	if (!imports(spool) && spool_state(spool).is_importing)
 		spool->notify(spool->listener, (struct spool_notice){.kind = SPOOL_NOTICE_NOT_IMPORTED});
 }
 
 uint64_t spool_import(struct spool *spool)
 {
-	if (!spool->journal || !imports(spool) || waits_for_consumers(spool) || !state_of(spool).is_importing)
+	if (!spool->journal || !imports(spool) || waits_for_consumers(spool) || !spool_state(spool).is_importing)
 		return 0;
 	uint64_t count = spool->ops->import(spool->journal);
 	note_damage(spool); /* the stream may end in this turn */
@@ -318,7 +318,7 @@ void spool_stop_importing(struct spool *spool)
 
 bool spool_is_full(const struct spool *spool)
 {
-	return spool->journal && (spool->lacks_space || state_of(spool).is_full);
+	return spool->journal && (spool->lacks_space || spool_state(spool).is_full);
 }
 
 static void warn_if_abandoned(struct spool *spool)
@@ -344,7 +344,7 @@ void spool_maintain(struct spool *spool, msec now)
 	limit_groups(spool);
 	delete_segments(spool, now, producer_deletion_limits(spool->producer, now, spool->rule));
 	spool_measure(spool, now);
-	ranges_remove(&spool->sole_copies, 0, state_of(spool).synced);
+	ranges_remove(&spool->sole_copies, 0, spool_state(spool).synced);
 	spool->due = now + (spool->is_over || spool_is_full(spool) ? MAINTAIN_SOON : MAINTAIN_EVERY);
 }
 
@@ -377,7 +377,7 @@ void spool_turn(struct spool *spool, msec now)
 		node_reach_end(spool->node, now, spool->producer);
 	throttle_input(spool, now);
 	warn_if_full(spool, now);
-	note_error(spool, state_of(spool).error);
+	note_error(spool, spool_state(spool).error);
 	if (spool->phase != SPOOL_FAILED && now >= spool->due)
 		spool_maintain(spool, now);
 	release_groups(spool, now);

@@ -106,6 +106,7 @@ msec spool_due(const struct spool *spool);
 struct deletion_limits spool_last_limits(const struct spool *spool);
 /* Call it after producer_shut_down. Stores the records and the ledger. With a journal, sets *synced to its final end. */
 struct unwritten spool_close(struct spool *spool, msec now, struct deletion_limits limits, uint64_t *synced);
+struct spool_journal_state spool_state(const struct spool *spool); /* only with a journal */
 void spool_fini(struct spool *spool);
 
 #endif

@@ -8,17 +8,9 @@ struct repair collection_repair(const struct collection_invocation *invocation)
 	const struct collection_settings *settings = invocation->settings;
 
 	(void)collection_wanted(invocation); /* refuses invalid types before the network is asked */
-	return (struct repair){.common = &settings->common,
+	return (struct repair){REPAIR_OPTIONS(settings),
 		.store = {collection_kind_name(invocation->kind), invocation->store, settings->key_path, settings->types,
-			.capacity = settings->capacity, .lan = settings->lan},
-		.id = settings->id,
-		.history = settings->history,
-		.discard = settings->discard,
-		.new_key = settings->new_key,
-		.data = settings->data,
-		.from_survivors = settings->from_survivors,
-		.is_local = settings->local,
-		.follows = settings->follow};
+			.capacity = settings->capacity, .lan = settings->lan}};
 }
 
 int collection_status_run(const struct collection_invocation *invocation)

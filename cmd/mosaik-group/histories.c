@@ -18,16 +18,8 @@ struct repair invocation_repair(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
 
-	return (struct repair){.common = &settings->common,
-		.store = {"group", invocation->group, settings->key_path, .machine = settings->machine, .lan = settings->lan},
-		.id = settings->id,
-		.history = settings->history,
-		.discard = settings->discard,
-		.new_key = settings->new_key,
-		.data = settings->data,
-		.from_survivors = settings->from_survivors,
-		.is_local = settings->local,
-		.follows = settings->follow};
+	return (struct repair){REPAIR_OPTIONS(settings),
+		.store = {"group", invocation->group, settings->key_path, .machine = settings->machine, .lan = settings->lan}};
 }
 
 int recover_run(const struct invocation *invocation)

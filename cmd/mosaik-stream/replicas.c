@@ -9,16 +9,7 @@ static struct repair repair_of(const struct stream_invocation *invocation)
 {
 	const struct stream_settings *settings = invocation->settings;
 
-	return (struct repair){.common = &settings->common,
-		.store = {STREAM_KIND, invocation->name, .lan = settings->lan},
-		.id = settings->id,
-		.history = settings->history,
-		.discard = settings->discard,
-		.new_key = settings->new_key,
-		.data = settings->data,
-		.from_survivors = settings->from_survivors,
-		.is_local = settings->local,
-		.follows = settings->follow};
+	return (struct repair){REPAIR_OPTIONS(settings), .store = {STREAM_KIND, invocation->name, .lan = settings->lan}};
 }
 
 int replicas_serve(const struct stream_invocation *invocation)

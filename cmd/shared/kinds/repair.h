@@ -14,6 +14,12 @@ struct repair { /* the pointers are borrowed */
 	bool is_local, follows; /* see status_options */
 };
 
+/* Initialises every member but `store`. The settings of all kinds have the same names for these options. */
+#define REPAIR_OPTIONS(settings) \
+	.common = &(settings)->common, .id = (settings)->id, .history = (settings)->history, .discard = (settings)->discard, \
+	.new_key = (settings)->new_key, .data = (settings)->data, .from_survivors = (settings)->from_survivors, \
+	.is_local = (settings)->local, .follows = (settings)->follow
+
 /* Through a member. */
 int repair_status(struct repair repair, enum status_shown shown);
 int repair_resolve(struct repair repair);

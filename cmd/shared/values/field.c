@@ -198,7 +198,7 @@ void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
 		{FIELD_UNQUOTED, "has quotes that are removed; for load, --separator tab confirms, and --format ls keeps them"},
 		{FIELD_OPEN_QUOTE, "has a quote that is not closed: it is part of the data"},
 		{FIELD_SYNTAX, "has a word that looks like an option or a comment: it is used as a key or value"},
-		{FIELD_ROW, "looks like a row of a table or a part of JSON, but each line is used whole; try load"},
+		{FIELD_ROW, "looks like a row of a table or a part of JSON, but each line is used whole"},
 		{FIELD_PADDING, "has an extra TAB: the empty word is used as a key or value"}};
 
 	doubts &= ~*warned;

@@ -36,6 +36,21 @@ is_running() {
 
 is_not_running() { ! is_running "$1"; }
 
+# has_exited PID: all of its threads have ended. One that is still in a sync keeps the ports and locks of the process.
+has_exited() {
+	local stat threads=("/proc/$1/task"/*)
+	read -r stat 2>/dev/null <"/proc/$1/stat" || return 0
+	[[ ${stat##*) } == Z* && ${#threads[@]} -le 1 ]]
+}
+
+# kill -KILL returns only when the processes have exited, so that a test can restart them at once.
+kill() {
+	local victim
+	builtin kill "$@" || return
+	[[ $1 == -KILL || $1 == -9 ]] || return 0
+	for victim in "${@:2}"; do eventually has_exited "$victim" || return; done
+}
+
 # is_asleep PID: its main thread is blocked, so it has handled all input that it is willing to read. A process that only lacks
 # CPU time is runnable, not asleep.
 is_asleep() {
@@ -99,7 +114,7 @@ teardown_network() {
 	for child in "${children[@]}"; do
 		is_running "$child" || continue
 		kill -CONT "$child" 2>/dev/null || true
-		kill -KILL "$child" 2>/dev/null || true
+		builtin kill -KILL "$child" 2>/dev/null || true
 		wait "$child" 2>/dev/null || true
 	done
 	[ -z "${sample_lock:-}" ] || flock -u "$sample_lock" # a grandchild may still have the descriptor

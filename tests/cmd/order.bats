@@ -36,6 +36,7 @@ apply() {
 blocks_one_key() { # own|replicated
 	serve "$1"
 	events a b a c b c | publish "$1"
+	mosaik-consume --peek --from begin -c 6 -W "$(scaled 60)" events # --enqueue returns before the import
 	touch bad.0 bad.3
 	run -65 apply
 	[[ $output == *"error[blocked]: failed records block 2 keys"* ]]

@@ -54,6 +54,7 @@ void collector_open(struct collector *collector, struct spool *spool, struct ses
 	struct consumer_options options = {.record_max = settings->max_record,
 		.crew = id_hash(bytes_of(both, sizeof both)),
 		.room = IN_FLIGHT_MAX,
+		.key = bytes_get_be64(both[0].byte), /* as a second member, a successor would get later records first */
 		.from = {.kind = ORIGIN_OLDEST},
 		.label = collector->label,
 		.wants_about = true,

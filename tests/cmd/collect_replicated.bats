@@ -69,6 +69,35 @@ copy_through_faults() {
 	copy_through_faults
 }
 
+# Behind a firewall, a crashed collector is as silent as a frozen one, so it is still a member when its successor joins.
+restart_on_another_host() {
+	local remote=(--no-local -p "$address")
+	replica out
+	collect "${remote[@]}"
+	seq 100 | send
+	eventually has_copied 100
+	kill -STOP "$collector"
+	seq 101 6000 | send
+	mosaik-consume --peek --from begin -c 6000 -W "$(scaled 60)" in >/dev/null
+	mv spool locked && cp -a locked spool
+	collect "${remote[@]}"
+	eventually has_copied 6000
+}
+
+@test "a collector on another host keeps the order of a replicated stream through a quick restart" {
+	address=$(free_address)
+	MOSAIK_BIND=$address replica in
+	send() { mosaik-produce --replicated -w "$(scaled 60)" in; }
+	restart_on_another_host
+}
+
+@test "a collector on another host keeps the order of a plain stream through a quick restart" {
+	address=$(free_address)
+	ready mosaik-produce -b "$address" --data in.d --keep all --follow in </dev/null 2>>in.err
+	send() { mosaik-produce --data in.d --enqueue in; }
+	restart_on_another_host
+}
+
 @test "a record that is too long for the target stops the copy until it is skipped" {
 	replica out
 	printf '1\n%1100000s\n2\n' long >input

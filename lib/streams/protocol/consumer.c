@@ -24,7 +24,7 @@ struct consumer *consumer_new(struct streams *streams, msec now, const struct co
 	ASSERT(options->room == 0 || options->to.kind == LIMIT_NONE);
 	consumer->streams = streams;
 	consumer->options = *options;
-	consumer->key = rng_next(&streams->keys);
+	consumer->key = options->key != 0 ? options->key : rng_next(&streams->keys);
 	consumer->since = now;
 	list_init(&consumer->absent);
 	list_init(&consumer->leased);

@@ -101,13 +101,18 @@ bool lock_notes_names_at(const struct card *card, const struct id *peer, const s
 	return published && address_parse(published, &named) == OK && address_equal(&named, address);
 }
 
-bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage)
+bool lock_notes_is_in(const struct card *card, const struct id *lineage)
 {
 	const char *published = read_note(card, &card->peer, HISTORY);
 	char text[ID_SHORT_SIZE];
 
 	id_format_short(lineage, text);
-	return published && strcmp(published, text) != 0;
+	return published && strcmp(published, text) == 0;
+}
+
+bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage)
+{
+	return read_note(card, &card->peer, HISTORY) && !lock_notes_is_in(card, lineage);
 }
 
 bool lock_notes_has_other_history(const struct catalog *catalog, const struct id *lineage)

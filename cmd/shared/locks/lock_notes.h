@@ -21,6 +21,7 @@ bool lock_notes_is_named(const struct catalog *catalog); /* this node, by anothe
 bool lock_notes_names_at(const struct card *card, const struct id *peer, const struct address *address);
 /* Returns whether the server has published a history, and it is not this one. */
 bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage);
+bool lock_notes_is_in(const struct card *card, const struct id *lineage); /* the server has published this history */
 bool lock_notes_has_other_history(const struct catalog *catalog, const struct id *lineage); /* of any server */
 
 #endif

@@ -218,7 +218,7 @@ static void follow_replacements(struct lock_quorum *quorum, const struct client_
 	}
 }
 
-/* A server whose key is not known could be any member. */
+/* A server whose key is not known could be any member. Within its own history, the status is more recent than the catalog. */
 bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct client_status *status)
 {
 	const struct catalog *catalog = quorum->catalog;
@@ -226,10 +226,10 @@ bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct clie
 	for (size_t i = 0; i < quorum->common->peers.count; i++) {
 		const struct id *key = &quorum->server[i].key;
 		const struct catalog_peer *peer = catalog_find(catalog, key);
+		bool serves_apart = peer && lock_notes_is_server(&peer->entry->card) &&
+			!lock_notes_is_in(&peer->entry->card, &status->status.lineage);
 
-		if (quorum->server[i].is_replaced)
-			return true;
-		if (!id_is_zero(key) && !is_listed(status, key) && !(peer && lock_notes_is_server(&peer->entry->card)))
+		if (quorum->server[i].is_replaced || (!id_is_zero(key) && !is_listed(status, key) && !serves_apart))
 			return true;
 	}
 	return false;

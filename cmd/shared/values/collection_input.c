@@ -557,7 +557,7 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 		tell(input, DOUBT_NAMES,
 			"is loaded as one entry: --header skips a header, --format csv reads cells, and --format ls confirms");
 	if (!input->format.has_header && !is_alone(input) && !input->is_told[DOUBT_FIRST_ROW])
-		doubt_first_row(input, buffer_bytes(&part[PART_KEY]), buffer_bytes(&part[PART_VALUE]));
+		doubt_first_row(input, buffer_bytes(&part[first_part(input)]), buffer_bytes(&part[PART_VALUE]));
 	return FEED_RECORD;
 }
 

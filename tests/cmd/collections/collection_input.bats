@@ -65,6 +65,16 @@ same() {
 	[ -z "$output" ]
 }
 
+@test "load: a queue with text priorities takes the order of its ls without a warning about a header" {
+	replicas pqueue q a -- -T str:str:str
+	printf 'a\tzip\tx\nhigh\tmail\ty\nlow\tbuild\tz\n' >rows
+	run -0 mosaik-pqueue load q < <(cat rows)
+	[ -z "$output" ]
+	mosaik-pqueue ls q | cmp - rows
+	run -0 mosaik-pqueue load q < <(printf 'urgency\tjob\ttext\n' | cat - rows)
+	[[ $output == *'the first row is loaded as an entry: use --header'* ]]
+}
+
 @test "load: what is refused is named with line and cause, and shown without control characters" {
 	replicas map m a -- -T str:u64
 	refused() { # TEXT PATTERN

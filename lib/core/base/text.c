@@ -27,6 +27,16 @@ bool text_has(struct bytes text, char byte)
 	return text.size > 0 && memchr(text.data, byte, text.size);
 }
 
+bool text_is_printable(struct bytes text)
+{
+	if (!bytes_are_utf8(text))
+		return false;
+	for (size_t i = 0; i < text.size; i++) /* C2 80 to C2 9F are the C1 controls */
+		if (text.data[i] < 0x20 || text.data[i] == 0x7F || (text.data[i] == 0xC2 && text.data[i + 1] < 0xA0))
+			return false;
+	return true;
+}
+
 bool text_starts_with(struct bytes text, const char *prefix)
 {
 	return text.size >= strlen(prefix) && text_is(bytes_of(text.data, strlen(prefix)), prefix);

@@ -14,6 +14,7 @@
 
 bool text_is(struct bytes text, const char *word);
 bool text_has(struct bytes text, char byte);
+bool text_is_printable(struct bytes text); /* UTF-8 without control characters, so it is safe to print on a terminal */
 bool text_starts_with(struct bytes text, const char *prefix);
 bool text_ends_with(struct bytes text, const char *suffix);
 struct bytes text_trim(struct bytes text, const char *set); /* at both ends */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/base/check.h"
+#include "core/base/text.h"
 
 struct stamp stamp_keep(const struct stamp *stamp)
 {
@@ -42,13 +43,7 @@ struct blob *stamp_origin_new(const struct id *peer, const char *host)
 
 static bool is_name(struct bytes host)
 {
-	if (host.size > ENTRY_HOST_MAX || !bytes_are_utf8(host))
-		return false;
-	/* C2 80 to C2 9F are the C1 control characters. */
-	for (size_t i = 0; i < host.size; i++)
-		if (host.data[i] < 0x20 || host.data[i] == 0x7F || (host.data[i] == 0xC2 && host.data[i + 1] < 0xA0))
-			return false;
-	return true;
+	return host.size <= ENTRY_HOST_MAX && text_is_printable(host);
 }
 
 bool stamp_origin_is_valid(struct bytes origin)

@@ -43,17 +43,6 @@ static bool split(struct bytes *rest, uint8_t separator, struct bytes *head)
 	return false;
 }
 
-/* Permissions are printed, so they have no C0 or C1 control characters. */
-static bool is_printable(struct bytes text)
-{
-	if (!bytes_are_utf8(text))
-		return false;
-	for (size_t i = 0; i < text.size; i++)
-		if (text.data[i] < 0x20 || text.data[i] == 0x7F || (text.data[i] == 0xC2 && text.data[i + 1] < 0xA0))
-			return false;
-	return true;
-}
-
 /* Whether a comma or a space in the name is followed by VERB: */
 static bool has_second_permission(struct bytes name)
 {
@@ -110,7 +99,7 @@ const char *permission_problem(struct bytes text)
 
 	if (text.size > PERMISSION_MAX)
 		return "a permission has at most 255 bytes";
-	if (!is_printable(text))
+	if (!text_is_printable(text))
 		return "a permission is UTF-8 text without control characters";
 	return text_is(text, "all") ? NULL : parse(text, &permission);
 }

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/text.h"
 #include "core/wire/limits.h"
 
 #include <string.h>
@@ -107,13 +108,7 @@ void card_set_addresses(struct card *card, const struct address *address, size_t
 
 bool card_is_name(struct bytes text)
 {
-	if (text.size == 0 || text.size > ENTRY_NAME_MAX || !bytes_are_utf8(text))
-		return false;
-	/* A name with an escape sequence could paint on somebody else's terminal. C2 80 to C2 9F are the C1 controls. */
-	for (size_t i = 0; i < text.size; i++)
-		if (text.data[i] < 0x20 || text.data[i] == 0x7F || (text.data[i] == 0xC2 && text.data[i + 1] < 0xA0))
-			return false;
-	return true;
+	return text.size > 0 && text.size <= ENTRY_NAME_MAX && text_is_printable(text);
 }
 
 void card_set_host(struct card *card, const char *host)

@@ -67,6 +67,14 @@ static void only_five_escapes_are_valid(void **state)
 	buffer_fini(&out);
 }
 
+static void printable_text_is_utf8_without_controls(void **state)
+{
+	(void)state;
+	assert_true(text_is_printable(TEXT("")) && text_is_printable(TEXT("a \xC2\xA0")));
+	assert_false(text_is_printable(TEXT("a\x1B")) || text_is_printable(TEXT("\x7F")));
+	assert_false(text_is_printable(TEXT("\xC2\x9B")) || text_is_printable(TEXT("a\xC2")));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -75,6 +83,7 @@ int main(void)
 		cmocka_unit_test(nul_is_in_no_set),
 		cmocka_unit_test(a_number_stays_within_its_limit),
 		cmocka_unit_test(only_five_escapes_are_valid),
+		cmocka_unit_test(printable_text_is_utf8_without_controls),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 
 #include "client/logfiles/follower_internal.h"
 #include "client/logfiles/rotated_name.h"
+#include "core/base/search.h"
 
 #define LISTINGS_MAX 8 /* in one scan */
 
@@ -100,14 +101,7 @@ struct scanned_name *follower_find_name(const struct directory_scan *scan, const
 {
 	size_t low = 0, high = scan->names;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (scan->name[middle].listed.facts.inode < facts->inode)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, scan->name[middle].listed.facts.inode < facts->inode);
 	for (; low < scan->names && scan->name[low].listed.facts.inode == facts->inode; low++)
 		if (file_facts_match(facts, &scan->name[low].listed.facts))
 			return &scan->name[low];

@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "core/base/search.h"
 
 #define CAPACITY_FIRST 64
 #define SHORT_MAX (16u << 10) /* bytes of an event that is copied into a chunk */
@@ -105,13 +106,6 @@ uint64_t history_find(const struct history *history, uint64_t position)
 {
 	uint64_t low = history->first, high = history->next;
 
-	while (low < high) {
-		uint64_t middle = low + (high - low) / 2;
-
-		if (slot(history, middle)->position < position)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, slot(history, middle)->position < position);
 	return low;
 }

@@ -4,6 +4,7 @@
 #include "consensus/state/log_origins.h"
 
 #include "core/base/memory.h"
+#include "core/base/search.h"
 #include "consensus/state/session.h"
 #include "core/wire/cbor.h"
 
@@ -23,14 +24,7 @@ static size_t count_up_to(const struct log_origin_list *list, uint64_t key)
 {
 	size_t low = 0, high = list->count;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (list->note[middle].key <= key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, list->note[middle].key <= key);
 	return low;
 }
 

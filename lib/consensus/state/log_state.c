@@ -14,6 +14,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/search.h"
 #include "consensus/state/log_base.h"
 #include "consensus/state/log_origins.h"
 #include "core/wire/cbor.h"
@@ -104,17 +105,10 @@ static void append(struct blocks *blocks, uint64_t position, struct bytes record
 /* The block that holds record `number`; number < records. */
 static const struct block *block_of(const struct blocks *blocks, uint64_t number)
 {
-	size_t low = 0, high = blocks->count;
+	size_t low = 1, high = blocks->count;
 
-	while (high - low > 1) {
-		size_t middle = low + (high - low) / 2;
-
-		if (blocks->block[middle]->before <= number)
-			low = middle;
-		else
-			high = middle;
-	}
-	return blocks->block[low];
+	SEARCH_FIRST(low, high, middle, blocks->block[middle]->before <= number);
+	return blocks->block[low - 1];
 }
 
 static struct bytes record_at(const struct block *block, size_t at)

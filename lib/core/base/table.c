@@ -11,6 +11,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/search.h"
 
 #include <string.h>
 
@@ -89,14 +90,7 @@ size_t id_table_lower(const struct id_table *table, const struct id *key)
 	size_t low = 0, high = table->count;
 
 	/* Everything before low is smaller than key, everything from high on is not. */
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (id_compare(&table->slot[middle].key, key) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, id_compare(&table->slot[middle].key, key) < 0);
 	return low;
 }
 
@@ -107,14 +101,7 @@ static size_t number_lower(const struct number_table *table, uint64_t key)
 	/* Most numbers are counters (link ids, indexes), so a new key usually goes to the end. Look there first. */
 	if (high > 0 && table->slot[high - 1].key < key)
 		return high;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (table->slot[middle].key < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, table->slot[middle].key < key);
 	return low;
 }
 

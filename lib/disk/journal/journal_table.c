@@ -1,5 +1,6 @@
 /* journal_table.c - the list of segments, and estimates of size and age from it. */
 #include "core/base/check.h"
+#include "core/base/search.h"
 #include "disk/journal/journal_internal.h"
 
 #define SEGMENT_MIN ((uint64_t)1024 * 1024)
@@ -31,17 +32,10 @@ uint64_t journal_table_end(const struct journal *journal, size_t n)
 
 size_t journal_table_find(const struct journal *journal, uint64_t sequence)
 {
-	size_t low = 0, high = journal_table_count(journal);
+	size_t low = 1, high = journal_table_count(journal);
 
-	while (high - low > 1) {
-		size_t middle = low + (high - low) / 2;
-
-		if (journal_table_at(journal, middle)->first <= sequence)
-			low = middle;
-		else
-			high = middle;
-	}
-	return low;
+	SEARCH_FIRST(low, high, middle, journal_table_at(journal, middle)->first <= sequence);
+	return low - 1;
 }
 
 uint64_t journal_table_bytes(const struct journal *journal, size_t n)
@@ -107,14 +101,7 @@ static const struct journal_mark *find_mark(const struct journal *journal, uint6
 	const struct journal_mark *mark = journal->marks.item;
 	size_t low = 0, high = journal->marks.count;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (mark[middle].sequence <= sequence)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, mark[middle].sequence <= sequence);
 	return low > 0 ? &mark[low - 1] : NULL;
 }
 

@@ -6,6 +6,7 @@
 #include "core/base/base64.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/search.h"
 #include "core/base/text.h"
 
 #include <inttypes.h>
@@ -31,14 +32,7 @@ static size_t lower_bound(const struct ca_records *records, uint32_t serial)
 {
 	size_t low = 0, high = records->count;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (records->record[middle].serial < serial)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, records->record[middle].serial < serial);
 	return low;
 }
 

@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/search.h"
 #include "core/wire/limits.h"
 
 #include <string.h>
@@ -15,14 +16,7 @@ static size_t lower(const struct id_set *set, const struct id *id)
 	size_t low = 0;
 	size_t high = set->count;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (id_compare(&set->id[middle], id) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, id_compare(&set->id[middle], id) < 0);
 	return low;
 }
 

@@ -6,6 +6,7 @@
 #include "core/base/bytes.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/search.h"
 #include "mesh/discovery/catalog.h"
 
 #include <string.h>
@@ -144,14 +145,7 @@ size_t peer_table_lower(const struct peer_table *table, const struct id *id)
 	size_t low, high;
 
 	bracket(table, prefix, &low, &high);
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (table->prefix[middle] < prefix)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, table->prefix[middle] < prefix);
 	while (low < table->count && table->prefix[low] == prefix && id_compare(peer_table_id(table, low), id) < 0)
 		low++;
 	return low;

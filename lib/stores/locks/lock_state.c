@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "core/base/search.h"
 #include "stores/locks/lock_clock.h"
 #include "stores/locks/lock_carryover.h"
 #include "stores/locks/lock_list.h"
@@ -66,14 +67,7 @@ static size_t place_of(const struct locks *locks, struct bytes name)
 {
 	size_t low = 0, high = locks->count;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (bytes_compare(buffer_bytes(&locks->lock[middle].name), name) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, bytes_compare(buffer_bytes(&locks->lock[middle].name), name) < 0);
 	return low;
 }
 

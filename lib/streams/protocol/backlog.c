@@ -7,6 +7,7 @@
 #include "streams/protocol/backlog.h"
 
 #include "core/base/check.h"
+#include "core/base/search.h"
 #include "streams/protocol/producer.h"
 #include "streams/records/records.h"
 #include "streams/protocol/stream_wire.h"
@@ -156,17 +157,10 @@ void backlog_add(struct backlog *backlog, const struct backlog_batch *batch, con
 /* The block that holds this record. */
 static struct backlog_block *find_block(const struct backlog *backlog, uint64_t sequence)
 {
-	size_t low = backlog->blocks.first, high = backlog->blocks.count;
+	size_t low = backlog->blocks.first + 1, high = backlog->blocks.count;
 
-	while (high - low > 1) {
-		size_t middle = low + (high - low) / 2;
-
-		if (block_at(backlog, middle)->batch.sequence <= sequence)
-			low = middle;
-		else
-			high = middle;
-	}
-	return block_at(backlog, low);
+	SEARCH_FIRST(low, high, middle, block_at(backlog, middle)->batch.sequence <= sequence);
+	return block_at(backlog, low - 1);
 }
 
 struct record_cursor backlog_cursor(const struct backlog *backlog, uint64_t sequence)

@@ -2,6 +2,7 @@
 #include "streams/records/record_cursor.h"
 
 #include "core/base/check.h"
+#include "core/base/search.h"
 #include "streams/records/records.h"
 
 static void drop_span(struct record_cursor *record_cursor)
@@ -24,17 +25,10 @@ void record_cursor_fini(struct record_cursor *record_cursor)
 void record_cursor_add_stamps(struct record_cursor *record_cursor, const struct queue *spans)
 {
 	const struct stamp_span *span = spans->item;
-	size_t low = spans->first, high = spans->count;
+	size_t low = spans->first + 1, high = spans->count;
 
-	while (high - low > 1) {
-		size_t middle = low + (high - low) / 2;
-
-		if (span[middle].first <= record_cursor->offset)
-			low = middle;
-		else
-			high = middle;
-	}
-	for (size_t i = low; i < spans->count && span[i].first < record_cursor->end; i++) {
+	SEARCH_FIRST(low, high, middle, span[middle].first <= record_cursor->offset);
+	for (size_t i = low - 1; i < spans->count && span[i].first < record_cursor->end; i++) {
 		struct stamp_span *copy = queue_put(&record_cursor->stamps, sizeof *copy);
 
 		*copy = (struct stamp_span){span[i].first, stamp_keep(&span[i].stamp)};

@@ -2,6 +2,7 @@
 #include "streams/replica/stream_replica.h"
 
 #include "core/base/minmax.h"
+#include "core/base/search.h"
 #include "consensus/member/group_role.h"
 #include "streams/replica/stream_replica_internal.h"
 #include "core/wire/cbor.h"
@@ -83,14 +84,7 @@ const struct unsynced_batch *stream_replica_backlog_at(const struct stream_repli
 	const struct unsynced_batch *batch = replica->backlog.item;
 	size_t low = replica->backlog.first, high = replica->backlog.count;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (batch[middle].range.end <= offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	SEARCH_FIRST(low, high, middle, batch[middle].range.end <= offset);
 	return low < replica->backlog.count ? &batch[low] : NULL;
 }
 

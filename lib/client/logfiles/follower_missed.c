@@ -234,18 +234,30 @@ static bool has_gap_after(const struct follower *follower, const struct followed
 	return false;
 }
 
-/* After a stop with rotations, the present log must directly follow one of them. Otherwise a file went to an unknown place. */
+/* Whether an older generation was rotated shortly before this one was created, or later. */
+static bool follows_rotation(const struct directory_scan *scan, const char *log, const struct listed_file *next)
+{
+	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
+		if (name->origin && strcmp(name->origin, log) == 0 &&
+			name->listed.facts.changed + INTERVAL_MIN >= next->facts.born &&
+			(name->listed.facts.modified < next->facts.modified || strcmp(next->path, log) == 0))
+			return true;
+	return false;
+}
+
+/* After a stop, each later generation must directly follow a rotation. Copies and archives are born after their last write. */
 static bool has_late_successor(const struct directory_scan *scan, const struct followed *file)
 {
 	if (scan->follower->scans != 1 || file->rotation_scan != 1)
 		return false;
-	const struct file_facts *live = follower_facts_at(scan, file->origin);
-	uint64_t rotated = file->facts.changed;
-
 	for (const struct scanned_name *name = scan->name; name < scan->name + scan->names; name++)
-		if (name->origin && strcmp(name->origin, file->origin) == 0)
-			rotated = u64_max(rotated, name->listed.facts.changed);
-	return live && live->born > rotated + INTERVAL_MIN;
+		if ((strcmp(name->listed.path, file->origin) == 0 ||
+			    (name->origin && strcmp(name->origin, file->origin) == 0 &&
+				    name->listed.facts.born <= name->listed.facts.modified)) &&
+			name->listed.facts.born > file->facts.changed + INTERVAL_MIN &&
+			!follows_rotation(scan, file->origin, &name->listed))
+			return true;
+	return false;
 }
 
 /* Rotation deletes the oldest files first. If no known generation is left before a new one, unknown ones may be gone too. */
@@ -267,7 +279,9 @@ static bool lacks_predecessor(const struct directory_scan *scan, const struct fo
 			return false;
 		if (has_gap_after(follower, older))
 			return false;
-		has_lost_link |= !is_listed && older->state != FOLLOWED_GONE;
+		/* An archive is closed at its end, so it may have existed until this stop. */
+		has_lost_link |= !is_listed &&
+			(older->state != FOLLOWED_GONE || (follower->scans == 1 && rotated_name_is_gzip(older->path)));
 		known_until = u64_max(known_until, older->position.modified);
 	}
 	return has_lost_link &&
@@ -298,6 +312,18 @@ const struct followed *follower_other_generation(const struct follower *follower
 	return last;
 }
 
+/* Whether no file of the log is left from before the stop, although it may have been rotated since. */
+static bool is_unanchored(const struct directory_scan *scan, const struct followed *file)
+{
+	size_t rotated = follower_count_since(scan, file->origin, 0);
+
+	if (follower_is_rotated(file) || follower_other_generation(scan->follower, file, scan->last_id + 1))
+		return false;
+	if (file->id > scan->last_id)
+		return rotated > 0 && follower_matches(scan->follower->known.item, scan->known, file->origin);
+	return rotated == follower_count_since(scan, file->origin, file->position.modified + 1);
+}
+
 void follower_check_unread(const struct directory_scan *scan, struct followed *file)
 {
 	struct follower *follower = scan->follower;
@@ -307,16 +333,14 @@ void follower_check_unread(const struct directory_scan *scan, struct followed *f
 	if (file->archived > file->position.modified) {
 		file->position.modified = file->archived;
 		follower_store_offset(follower, file);
-	} else if (follower->scans == 1 && file->facts.modified > file->position.modified) {
+	} else if (follower->scans == 1 && (file->facts.modified > file->position.modified || file->id > scan->last_id)) {
 		/* An empty log that was copied to an unknown place and truncated looks like one that has only grown. */
 		const struct followed *last = follower_other_generation(follower, file, file->id);
 
-		if (last && last->state == FOLLOWED_GONE && !last->is_finished && last->facts.inode == 0)
+		if (file->id <= scan->last_id && last && last->state == FOLLOWED_GONE && !last->is_finished &&
+			last->facts.inode == 0)
 			follower_notify(follower, FOLLOWER_UNVERIFIED, file->path);
-		else if (!follower_is_rotated(file) && file->id <= scan->last_id &&
-			!follower_other_generation(follower, file, scan->last_id + 1) &&
-			follower_count_since(scan, file->origin, 0) ==
-				follower_count_since(scan, file->origin, file->position.modified + 1))
+		else if (is_unanchored(scan, file))
 			follower_notify(follower, FOLLOWER_UNANCHORED, file->path);
 	}
 }

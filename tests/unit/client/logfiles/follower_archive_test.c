@@ -555,6 +555,69 @@ static void a_rotation_before_a_change_of_the_path_is_read_or_reported_once(void
 	}
 }
 
+static void a_deleted_generation_between_two_others_is_reported_once(void **state)
+{
+	static const char *const name[] = {LOG "-1700000000", LOG "-1700003600", LOG "-1700007200"};
+
+	for (int is_deleted = 0; is_deleted < 2; is_deleted++) {
+		read_one_line_and_stop();
+		for (size_t i = 0; i < 3; i++) {
+			scene.files.clock += HOUR;
+			move(LOG, name[i]);
+			put(LOG, i == 0 ? "2\n" : i == 1 ? "3\n" : "4\n");
+		}
+		if (is_deleted)
+			move(name[1], "");
+		EXPECT_LATER(is_deleted ? "<unverified " LOG " 0>3|4|" : "2|3|4|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void the_deletion_of_the_last_known_generation_is_reported_also_for_an_archive(void **state)
+{
+	for (int variant = 0; variant < 4; variant++) {
+		const char *known = variant & 1 ? LOG "-1700000000.gz" : LOG "-1700000000";
+
+		put(LOG, "1\n");
+		EXPECT("1|");
+		copy_file(LOG, LOG "-1700000000");
+		resize(0);
+		if (variant & 1)
+			pack(LOG "-1700000000", known);
+		EXPECT_LATER("");
+		stop();
+		put(LOG, "3\n");
+		copy_file(LOG, LOG "-1700007200");
+		resize(0);
+		if (variant & 1)
+			pack(LOG "-1700007200", LOG "-1700007200.gz");
+		if (variant & 2)
+			move(known, "");
+		put(LOG, "4\n");
+		EXPECT_LATER(variant & 2 ? "<unverified " LOG " 0>3|4|" : "3|4|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	read_one_line_and_stop();
+	put("/log/rotated.log.1", "2\n");
+	put("/log/rotated.log", "3\n");
+	put("/log/new.log", "");
+	EXPECT_LATER("<unanchored /log/rotated.log 0>2|3|");
+	stop();
+	EXPECT_LATER("");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -588,6 +651,9 @@ int main(void)
 		TEST(copies_of_a_log_that_was_empty_may_have_had_predecessors),
 		TEST(an_unusual_rotation_of_an_empty_log_is_reported_once),
 		TEST(a_truncated_log_that_repeats_its_archive_is_reported),
+		TEST(a_deleted_generation_between_two_others_is_reported_once),
+		TEST(the_deletion_of_the_last_known_generation_is_reported_also_for_an_archive),
+		TEST(a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -435,7 +435,7 @@ static void a_distant_directory_is_remembered_for_all_logs(void **state)
 	put("/far/away/foreign.log.1", "of another directory\n");
 	put("/far/away/new.log.1", "3\n");
 	put("/log/new.log", "4\n");
-	EXPECT_LATER("3|4|");
+	EXPECT_LATER("<unanchored /log/new.log 0>3|4|");
 }
 
 static void the_targets_of_a_link_between_two_runs_are_read_or_reported(void **state)

@@ -213,6 +213,14 @@ void text_in_put(struct text_in *text, struct bytes input)
 	begin(text);
 }
 
+/* Read as UTF-16LE, ASCII becomes CJK characters, and its last line feed one of U+0A00 to U+0A7F. */
+static bool has_appended_ascii(const struct text_in *text)
+{
+	const uint8_t *tail = text->encoding == ENCODING_LITTLE && text->data.size >= 6 ? text->data.data + text->data.size - 6 : NULL;
+
+	return tail && tail[0] >= 0xE2 && tail[0] <= 0xE7 && tail[3] == 0xE0 && (tail[4] | 1) == 0xA9;
+}
+
 void text_in_end(struct text_in *text)
 {
 	text->ended = true;
@@ -220,6 +228,8 @@ void text_in_end(struct text_in *text)
 		begin(text);
 	if (!text->fault && text->raw.size > 0)
 		text->fault = "the UTF-16 text ends inside a character";
+	if (!text->fault && has_appended_ascii(text))
+		text->fault = "the UTF-16 text ends with appended ASCII: save the whole file as UTF-8";
 }
 
 /* ---- what both forms need ---- */

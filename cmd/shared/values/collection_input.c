@@ -234,12 +234,15 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 			doubts |= field_doubts_of_text((enum part)i, input->shape.type[i], buffer_bytes(&part[i]));
 	if (input->form == FORM_CSV)
 		doubts &= ~(unsigned)(FIELD_QUOTES | FIELD_ESCAPE);
+	if (input->form == FORM_CSV && is_text(input, PART_VALUE) && text_starts_with(buffer_bytes(&part[PART_VALUE]), " ") &&
+		!memmem(line.data, line.size, (char[]){input->csv.separator, '"', ' '}, 3) && !is_alone(input))
+		tell(input, DOUBT_SEPARATOR, "has a space after its separator: the space is part of the value");
 	if (is_alone(input) || input->has_quotes || text_in_is_foreign(text_feed_text(input->text)))
 		doubts &= ~(unsigned)FIELD_ESCAPE;
 	if (input->format.kind == INPUT_DETECT &&
 		(input->form == FORM_CSV ? input->csv.separator == '\t' : text_in_is_foreign(text_feed_text(input->text))))
 		doubts |= field_doubts_of_quotes(&input->shape, line);
-	if ((text_starts_with(line, "# ") && !input->has_keys) || names_type(input, line))
+	if (text_starts_with(line, "# ") || names_type(input, line))
 		doubts |= FIELD_SYNTAX;
 	if (input->has_keys)
 		doubts |= field_doubts_of_whole(input->text, input->shape.type[PART_KEY], line);

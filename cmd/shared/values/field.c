@@ -121,18 +121,10 @@ static bool has_control(struct bytes line)
 	return false;
 }
 
-/* Read as UTF-16, ASCII becomes CJK characters, and its last line feed one of U+0A00 to U+0A7F. */
-static bool has_appended_ascii(struct bytes line)
-{
-	const uint8_t *tail = line.size >= 6 ? line.data + line.size - 6 : NULL;
-
-	return tail && tail[0] >= 0xE2 && tail[0] <= 0xE7 && tail[3] == 0xE0 && (tail[4] | 1) == 0xA9;
-}
-
 unsigned field_doubts_of_line(struct bytes line)
 {
 	return (may_have_path(line) ? FIELD_ESCAPE : 0) | (has_control(line) ? FIELD_CONTROL : 0) |
-		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING) | (has_appended_ascii(line) ? FIELD_MIXED : 0);
+		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING);
 }
 
 /* Also finds a no-break space, and the byte-order mark of a second file that was appended to the first. */
@@ -188,7 +180,6 @@ void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
 		enum field_doubt doubt;
 		const char *text;
 	} warnings[] = {{FIELD_ENCODING, "is not valid UTF-8: its bytes are used unchanged"},
-		{FIELD_MIXED, "looks like ASCII that was appended to a UTF-16 file: it is read as UTF-16"},
 		{FIELD_CONTROL, "has control characters: they are used unchanged"},
 		{FIELD_ESCAPE,
 			"has a backslash that is read as an escape, such as \\n or \\t: in a path, double each backslash"},

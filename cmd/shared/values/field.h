@@ -36,9 +36,8 @@ enum field_doubt {
 	FIELD_SYNTAX = 64, /* it looks like an option or a comment */
 	FIELD_PADDING = 128,
 	FIELD_EMPTY_KEY = 256,
-	FIELD_MIXED = 512,
-	FIELD_UNQUOTED = 1024,
-	FIELD_ROW = 2048
+	FIELD_UNQUOTED = 512,
+	FIELD_ROW = 1024
 };
 
 /* These return a bit mask of enum field_doubt: for a raw line, and for the result of field_read. */

@@ -199,7 +199,7 @@ warns() {
 	[[ $output == *'line 2 has control characters'* ]]
 }
 
-@test "load reads an export of PowerShell, and warns of ASCII after UTF-16" {
+@test "load reads an export of PowerShell, and refuses ASCII after UTF-16" {
 	replicas map m a
 	run -0 mosaik-map load m <<<$'#TYPE Host\r\n"Key","Value"\r\n"a","1"\r'
 	[ "$output$(mosaik-map ls m)" = $'a\t1' ]
@@ -210,8 +210,9 @@ warns() {
 	[ "$(mosaik-map get m '{6F96}')" = 2 ]
 	replicas set s b
 	for appended in $'web2\r' web; do
-		run -0 mosaik-set load s --header < <(printf 'Name\r\nweb1\r\n' | iconv -t UTF-16 && echo "$appended")
-		[[ $output == *'line 3 looks like ASCII'* ]]
+		run -65 mosaik-set load s --header < <(printf 'Name\r\nweb1\r\n' | iconv -t UTF-16 && echo "$appended")
+		[[ $output == *'line 3'*'ends with appended ASCII'* ]]
+		[ "$(mosaik-set ls s)" = web1 ]
 	done
 }
 
@@ -261,4 +262,15 @@ warns() {
 	replicas map m a
 	run -0 mosaik-map load m --format csv <<<$'apple;1,5;kg\r'
 	[[ $output == *'line 1 is split at its comma'* ]]
+}
+
+@test "a space after a comma, and a comment among keys, get a warning" {
+	replicas map m a
+	run -0 mosaik-map load m <<<$'key,value\na, "x"'
+	[[ $output == *'line 2 has a space after its separator'* ]]
+	run -0 mosaik-map load m <<<$'key,value\nb," x"'
+	[ "$output" = '' ]
+	replicas set s b
+	run -0 mosaik-set add s - <<<$'# list\na'
+	[[ $output == *'line 1 has a word that looks like an option or a comment'* ]]
 }

@@ -11,11 +11,29 @@
 #define DRAIN_TEXT \
 	"stream '%s' is a spool, which deletes the records that are read; add --peek to keep them, or --ack to confirm"
 
+/* Raw records are arbitrary parts of a file, so a copy needs all records of one producer, and no others. */
+static void check_raw_copy(const struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
+{
+	if (source->raw == RAW_UNSEEN) {
+		source->raw = RAW_ONE_PRODUCER;
+		source->raw_producer = batch->peer;
+		if (batch->sequence > batch->about.forms.first && consume->settings.from.kind == ORIGIN_USUAL)
+			warn("raw stream '%s' is read from offset %" PRIu64 ", so this output lacks its start", source->name,
+				batch->sequence);
+	} else if (source->raw == RAW_ONE_PRODUCER && id_is_zero(&batch->replica) &&
+		!id_equal(&source->raw_producer, &batch->peer)) {
+		source->raw = RAW_MIXED;
+		warn("raw stream '%s' has several producers, and the output mixes their data; --producer selects one",
+			source->name);
+	}
+}
+
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
 {
 	static const char *const warnings[] = {
-		[FORM_ADDS_LINE_FEEDS] = "was sent with -F raw or whole, but the output adds a line feed to each record; "
-					 "use -F raw for an exact copy",
+		[FORM_ADDS_SEPARATORS] =
+			"was sent with -F raw or whole, but the output adds a line feed or NUL to each record; "
+			"use -F raw for an exact copy",
 		[FORM_DROPS_LINE_FEEDS] = "was sent as lines, so the output lacks their line feeds; "
 					  "for an exact copy, give -F raw to the producer too",
 		[FORM_DROPS_NULS] = "was sent with -F null, so the output lacks its NUL bytes; "
@@ -32,6 +50,8 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 
 	consume->framing = verdict == FORM_NEEDS_RAW ? FRAMING_RAW : settings->common.framing;
 	/* A command gets each record separately. */
+	if (sent == RECORD_FORM_RAW && consume->framing == FRAMING_RAW && !consume->runner)
+		check_raw_copy(consume, source, batch);
 	if (!warnings[verdict] || consume->runner || source->warned_of == verdict)
 		return;
 	warn("stream '%s' %s", source->name, warnings[verdict]);

@@ -151,7 +151,8 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 	if (started->slot.persistent)
 		warn("record %llu has failed: %s", offset, persistent_command_failure(started->slot.persistent));
 	else
-		warn("'%s' exited with status %d for record %llu", runner->argv[0], end->status, offset);
+		warn("'%s' exited with status %d for record %llu%s", runner->argv[0], end->status, offset,
+			runner->settings->as || runner->is_stopping ? "" : "; only a consumer group (--as) retries it");
 	return runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
 }
 

@@ -231,7 +231,7 @@ static const char *const examples[] = {
 	"mosaik-consume -n demo logs                     print every record",
 	"mosaik-consume -n demo -e -F raw backup >copy   receive and verify a file",
 	"mosaik-consume --peek --from begin --to end logs | wc -l    count records",
-	"mosaik-consume -n demo --arg jobs -- ./work     run './work RECORD' for each",
+	"mosaik-consume --as pool --arg jobs -- ./work   run './work RECORD' as jobs",
 	NULL
 };
 

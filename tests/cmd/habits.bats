@@ -126,6 +126,23 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	grep -q 'lacks its NUL bytes' said
 	transfer lines
 	grep -q 'not lines of text' said
+	seq 100000 >photo
+	transfer raw -0
+	grep -q 'adds a line feed or NUL' said
+}
+
+@test "a raw copy that lacks its start or mixes two producers is reported" {
+	printf ab | mosaik-produce --data d --enqueue -F raw s
+	printf cd | mosaik-produce --data d --enqueue -F raw s
+	ready mosaik-produce --data d --follow s </dev/null
+	[ "$(mosaik-consume -c 1 s 2>&1)" = ab ]
+	ready mosaik-consume s >copy 2>said
+	eventually grep -qx cd copy
+	grep -q 'from offset 1, so this output lacks its start' said
+	run -1 grep 'several producers' said
+	printf ef | mosaik-produce -F raw s
+	eventually grep -qx cdef copy
+	[ "$(grep -c 'several producers' said)" = 1 ]
 }
 
 @test "a spool knows which records are raw, also after a crash" {

@@ -236,7 +236,7 @@ load helper
 	seq 2 | mosaik-produce s
 	status_of "$reader"
 	[ "$exit_status" = 0 ]
-	[ "$(grep -c "'false' exited with status 1" err)" = 2 ]
+	[ "$(grep -c "'false' exited with status 1 .*(--as) retries it" err)" = 2 ]
 	ready_before mosaik-consume -e --strict s -- false
 	reader=$pid
 	seq 2 | mosaik-produce s || true

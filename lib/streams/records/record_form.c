@@ -40,21 +40,19 @@ static size_t count_text_lines(struct bytes records)
 
 enum form_verdict record_form_judge(enum record_form sent, enum record_form output, struct bytes records)
 {
-	if (sent == RECORD_FORM_NULL)
-		return output == RECORD_FORM_RAW || output == RECORD_FORM_WHOLE ? FORM_DROPS_NULS : FORM_MATCHES;
-	if (sent == RECORD_FORM_DELIMITED || output == RECORD_FORM_NULL || output == RECORD_FORM_DELIMITED)
+	if (output == RECORD_FORM_DELIMITED)
 		return FORM_MATCHES;
-	if (output == RECORD_FORM_LINES)
-		return sent == RECORD_FORM_RAW ? FORM_ADDS_LINE_FEEDS : FORM_MATCHES;
+	if (output == RECORD_FORM_LINES || output == RECORD_FORM_NULL)
+		return sent == RECORD_FORM_RAW ? FORM_ADDS_SEPARATORS : FORM_MATCHES;
 	if (output != RECORD_FORM_UNKNOWN) {
-		if (sent == RECORD_FORM_LINES)
-			return FORM_DROPS_LINE_FEEDS;
+		if (sent == RECORD_FORM_LINES || sent == RECORD_FORM_NULL)
+			return sent == RECORD_FORM_LINES ? FORM_DROPS_LINE_FEEDS : FORM_DROPS_NULS;
 		return sent == RECORD_FORM_UNKNOWN && count_text_lines(records) > 1 ? FORM_MAY_DROP_LINE_FEEDS : FORM_MATCHES;
 	}
 	if (sent == RECORD_FORM_RAW)
 		return FORM_NEEDS_RAW;
 	if (sent == RECORD_FORM_WHOLE || sent == RECORD_FORM_MIXED)
-		return FORM_ADDS_LINE_FEEDS;
+		return FORM_ADDS_SEPARATORS;
 	return count_text_lines(records) == 0 ? FORM_MAY_ADD_LINE_FEEDS : FORM_MATCHES;
 }
 

@@ -31,7 +31,7 @@ struct form_span {
 enum form_verdict {
 	FORM_MATCHES,
 	FORM_NEEDS_RAW, /* write the records without separators */
-	FORM_ADDS_LINE_FEEDS,
+	FORM_ADDS_SEPARATORS,
 	FORM_DROPS_LINE_FEEDS,
 	FORM_DROPS_NULS,
 	FORM_MAY_ADD_LINE_FEEDS,

@@ -261,7 +261,7 @@ void join_files_write(const struct join_files *files, const struct join_content 
 	if (files->is_service) {
 		put_config(files, content, &peers);
 	} else if (content->peers.size > 0) {
-		buffer_append(&peers, bytes_of_text(PEERS_FILE_HEADER));
+		buffer_append(&peers, bytes_of_text(PEERS_FILE_HEADER "\n"));
 		buffer_append(&peers, content->peers);
 	}
 	if (peers.size > 0)

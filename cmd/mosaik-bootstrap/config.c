@@ -187,7 +187,7 @@ static const char *surprise_in(const char *value)
 		return "the comment is part of the value; put it on a line of its own, after '#'";
 	if (strstr(value, NO_BREAK_SPACE) || strstr(value, ZERO_WIDTH_SPACE))
 		return "the value contains a no-break or zero-width space";
-	return NULL;
+	return text_ends_with(bytes_of_text(value), "\\") ? "a backslash does not continue the line; join the lines" : NULL;
 }
 
 /* Editors and web pages turn "--" into U+2010 to U+2015, or into the minus sign U+2212. */
@@ -236,6 +236,8 @@ static void warn_of_line(const char *word, bool only_checks)
 	if (!equals || tunnel_is_command(equals + 1))
 		return;
 	surprise = words_value(word, "serve") ? surprise_in_serve(equals + 1) : surprise_in(equals + 1);
+	if (!surprise && words_value(word, "tag") && strchr(equals, ','))
+		surprise = "the comma is part of the tag; write one line for each tag";
 	if (surprise)
 		(only_checks ? refuse_or_warn : warn)("%.*s: %s", (int)(equals - word - 2), word + 2, surprise);
 }

@@ -86,8 +86,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$output" = '' ]
 }
 
-@test "at a terminal, --check refuses commas and trailing comments" {
-	for line in 'serve map conf, users' 'data d # ours'; do
+@test "at a terminal, --check refuses commas, trailing comments and continued lines" {
+	for line in 'serve map conf, users' 'data d # ours' 'tag eu, us' $'serve map a \\\n --expect 1'; do
 		echo "$line" >conf
 		run -78 at_terminal mosaik-bootstrap --config conf --check
 	done
@@ -402,5 +402,16 @@ positions_work() { # REWIND_COMMAND...
 		warns 'after its CR' mixed.csv 'email\ra@b\n' "$kind" --header
 		warns 'one entry' two.tsv 'name\tn\na\t1\n' "$kind" --header
 		warns --separator two.csv 'name;n\na;1\n' "$kind" --header --format csv
+	done
+}
+
+@test "a peers file applies in any format that an editor saves" {
+	local address format
+	address=$(free_address)
+	ready mosaik-map serve m --lan -b "$address"
+	(umask 077 && echo "$MOSAIK_NETWORK" >net && : >net.peers)
+	for format in 'cat' 'sed s/$/\\r/' 'sed 1s/^/\\xef\\xbb\\xbf/' 'sed 1s/$/\\x20/' 'tr \\n \\r' 'iconv -t UTF-16'; do
+		printf '# mosaik peers\n%s\n' "$address" | sh -c "$format" >net.peers
+		mosaik-map put m k "$format" --no-local --network-file net -w "$(scaled 60)"
 	done
 }

@@ -15,12 +15,14 @@
 
 #include "core/base/memory.h"
 #include "core/base/one_line.h"
+#include "core/base/text.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 #include "io/locate/tunnel.h"
 #include "io/os/file.h"
 
 #define PEERS_FILE_MAX 65536
+#define HEADER_MAX 40 /* bytes, enough for UTF-16 */
 #define FILE_SIZE_MAX 4096           /* a name is a word or 64 digits; a larger file was meant for something else */
 
 _Noreturn static void refuse(const char *path, const char *why)
@@ -158,12 +160,12 @@ static bool has_host_file(const char *path)
 
 static bool has_header(const char *name)
 {
-	const struct bytes header = bytes_of_text(PEERS_FILE_HEADER);
 	struct buffer start = {0};
 	struct stat about;
-	bool has = stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, header.size, &start) == 0 &&
-		bytes_equal(buffer_bytes(&start), header);
+	bool has = stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, HEADER_MAX, &start) == 0;
+	struct bytes text = one_line(start.data, start.size);
 
+	has = has && text_is(text_trim(text_take(&text, "\r\n"), TEXT_SPACE), PEERS_FILE_HEADER);
 	buffer_fini(&start);
 	return has;
 }
@@ -181,7 +183,7 @@ void network_file_peers(const char *path, struct buffer *out)
 	read_peers(name, &text);
 	struct bytes list = text.size > 0 ? one_line(text.data, text.size) : buffer_bytes(&text);
 	for (size_t i = 0; i < list.size; i++) {
-		is_comment = list.data[i] == '#' || (is_comment && list.data[i] != '\n');
+		is_comment = list.data[i] == '#' || (is_comment && list.data[i] != '\n' && list.data[i] != '\r');
 		if (!is_comment)
 			buffer_append(out, bytes_of(&list.data[i], 1));
 	}

@@ -18,7 +18,7 @@ struct id network_file_read(const char *path, bool *is_word);
 const char *network_file_try(const char *path, struct id *out, bool *is_word);
 
 #define PEERS_FILE_SUFFIX ".peers"
-#define PEERS_FILE_HEADER "# mosaik peers\n"
+#define PEERS_FILE_HEADER "# mosaik peers"
 /*
  * Appends the peers that `mosaik access join` stored beside a network file, as a NUL-terminated list in the form of MOSAIK_PEERS.
  * The file applies only with a host file or with its header. Ends the process with 78 if the peers file is unreadable,

@@ -134,7 +134,14 @@ char *follower_origin_of(const struct follower *follower, const char *path)
 		memory_free(is_better ? best : origin);
 		best = is_better ? origin : best;
 	}
-	return best;
+	if (best || !rotated_name_is_compressed(path) || follower_wants(follower, path))
+		return best;
+	origin = memory_copy_text(path); /* a log may be compressed under its own name */
+	*strrchr(origin, '.') = '\0';
+	if (follower_wants(follower, origin))
+		return origin;
+	memory_free(origin);
+	return NULL;
 }
 
 void follower_note_move(struct follower *follower, struct followed *file)

@@ -279,9 +279,8 @@ static bool lacks_predecessor(const struct directory_scan *scan, const struct fo
 			return false;
 		if (has_gap_after(follower, older))
 			return false;
-		/* An archive is closed at its end, so it may have existed until this stop. */
-		has_lost_link |= !is_listed &&
-			(older->state != FOLLOWED_GONE || (follower->scans == 1 && rotated_name_is_gzip(older->path)));
+		/* A compressed generation is no longer sought, but it may have existed until this stop. */
+		has_lost_link |= !is_listed && (older->state != FOLLOWED_GONE || follower->scans == 1);
 		known_until = u64_max(known_until, older->position.modified);
 	}
 	return has_lost_link &&

@@ -578,13 +578,15 @@ static void a_deleted_generation_between_two_others_is_reported_once(void **stat
 
 static void the_deletion_of_the_last_known_generation_is_reported_also_for_an_archive(void **state)
 {
-	for (int variant = 0; variant < 4; variant++) {
+	for (int variant = 0; variant < 8; variant++) {
 		const char *known = variant & 1 ? LOG "-1700000000.gz" : LOG "-1700000000";
 
 		put(LOG, "1\n");
 		EXPECT("1|");
 		copy_file(LOG, LOG "-1700000000");
 		resize(0);
+		if (variant & 4)
+			EXPECT("");
 		if (variant & 1)
 			pack(LOG "-1700000000", known);
 		EXPECT_LATER("");
@@ -616,6 +618,27 @@ static void a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning(void
 	EXPECT_LATER("<unanchored /log/rotated.log 0>2|3|");
 	stop();
 	EXPECT_LATER("");
+}
+
+static void a_log_that_is_compressed_under_its_own_name_is_read_once(void **state)
+{
+	for (int variant = 0; variant < 4; variant++) {
+		scene.pattern = "/log/*.log";
+		put("/log/old.log.gz", "before the first start\n")->is_gzip = true;
+		put(LOG, "1\n");
+		EXPECT("1|");
+		if (variant & 1)
+			stop();
+		put(variant & 2 ? LOG : "/log/job.log", "2\n");
+		pack(variant & 2 ? LOG : "/log/job.log", variant & 2 ? LOG ".gz" : "/log/job.log.gz");
+		put("/log/other.log", "");
+		put("/log/other.tar.gz", "no log\n")->is_gzip = true;
+		EXPECT_LATER("2|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
 }
 
 int main(void)
@@ -654,6 +677,7 @@ int main(void)
 		TEST(a_deleted_generation_between_two_others_is_reported_once),
 		TEST(the_deletion_of_the_last_known_generation_is_reported_also_for_an_archive),
 		TEST(a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning),
+		TEST(a_log_that_is_compressed_under_its_own_name_is_read_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

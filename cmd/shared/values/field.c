@@ -130,8 +130,8 @@ unsigned field_doubts_of_line(struct bytes line)
 /* Also finds a no-break space, and the byte-order mark of a second file that was appended to the first. */
 static bool has_blank_end(struct bytes text)
 {
-	return text_starts_with(text, " ") || text_ends_with(text, " ") || text_starts_with(text, "\u00a0") ||
-		text_ends_with(text, "\u00a0") || text_starts_with(text, "\ufeff");
+	return text_starts_with(text, " ") || text_ends_with(text, " ") || text_ends_with(text, "\t") ||
+		text_starts_with(text, "\u00a0") || text_ends_with(text, "\u00a0") || text_starts_with(text, "\ufeff");
 }
 
 unsigned field_doubts_of_text(enum part part, enum type type, struct bytes text)

@@ -89,11 +89,13 @@ void line_words_trim(struct line_words *words, size_t needed, bool repeats)
 		words->doubts |= words->word[n].size == 0 ? FIELD_PADDING : 0;
 }
 
-static unsigned doubts_of_word(const struct line_words *words, struct bytes raw)
+static unsigned doubts_of_word(const struct line_words *words, enum part part, struct bytes raw)
 {
 	if (raw.size > 0 && raw.data[0] == '"' && !memchr(raw.data + 1, '"', raw.size - 1))
 		return FIELD_OPEN_QUOTE;
 	if (raw.size > 2 && memcmp(raw.data, "--", 2) == 0 && isalpha(raw.data[2]))
+		return FIELD_SYNTAX;
+	if (!words->has_tabs && part == PART_KEY && (text_starts_with(raw, "#") || text_is(raw, "//") || text_is(raw, ";")))
 		return FIELD_SYNTAX;
 	return !words->has_tabs && (text_is(raw, "#") || text_is(raw, "--")) ? FIELD_SYNTAX : 0;
 }
@@ -115,7 +117,7 @@ bool line_words_read(struct line_words *words, size_t n, enum part part, struct 
 	read = bytes_of(text->data + start, text->size - start - 1);
 	if (memchr(read.data, '\0', read.size))
 		return line_words_refuse(words, n, "contains a NUL byte; store such data with load");
-	doubts = field_doubts_of_text(part, field.type, read) | doubts_of_word(words, field.raw);
+	doubts = field_doubts_of_text(part, field.type, read) | doubts_of_word(words, part, field.raw);
 	if (field.quotes == VALUES_QUOTES_STAY && read.size != field.raw.size)
 		doubts |= field_doubts_of_line(field.raw) & FIELD_ESCAPE;
 	if ((doubts & FIELD_QUOTES) && part != PART_VALUE && !words->has_tabs)

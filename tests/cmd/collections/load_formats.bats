@@ -274,3 +274,15 @@ warns() {
 	run -0 mosaik-set add s - <<<$'# list\na'
 	[[ $output == *'line 1 has a word that looks like an option or a comment'* ]]
 }
+
+@test "a comment after the keys of a transaction, and a TAB after a key, get a warning" {
+	replicas map m a
+	for comment in '#remove old' '// old' '; old'; do
+		run -0 mosaik-map txn m <<<"del a $comment"
+		[[ $output == *'looks like an option or a comment'* ]]
+	done
+	run -0 mosaik-map txn m <<<'put colour #fff'
+	[[ $output != *warning* ]]
+	run mosaik-map del m - <<<$'ann\t'
+	[[ $output == *'ends with whitespace'* ]]
+}

@@ -9,7 +9,8 @@
 #include "core/base/minmax.h"
 
 #define DRAIN_TEXT \
-	"stream '%s' is a spool, which deletes the records that are read; add --peek to keep them, or --ack to confirm"
+	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
+	"add --peek to keep them, or --ack to confirm"
 
 /* Raw records are arbitrary parts of a file, so a copy needs all records of one producer, and no others. */
 static void check_raw_copy(const struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
@@ -17,7 +18,9 @@ static void check_raw_copy(const struct consume *consume, struct consume_source 
 	if (source->raw == RAW_UNSEEN) {
 		source->raw = RAW_ONE_PRODUCER;
 		source->raw_producer = batch->peer;
-		if (batch->sequence > batch->about.forms.first && consume->settings.from.kind == ORIGIN_USUAL)
+		if (consume->criteria.size > 0)
+			warn("raw stream '%s' is filtered in parts of arbitrary size, not in lines", source->name);
+		else if (batch->sequence > batch->about.forms.first)
 			warn("raw stream '%s' is read from offset %" PRIu64 ", so this output lacks its start", source->name,
 				batch->sequence);
 	} else if (source->raw == RAW_ONE_PRODUCER && id_is_zero(&batch->replica) &&
@@ -61,20 +64,20 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
 	const struct consume_settings *settings = &consume->settings;
-	bool has_limit = settings->to.kind != LIMIT_NONE;
+	bool selects = settings->to.kind != LIMIT_NONE || consume->criteria.size > 0;
 	struct stat output;
 
 	if (!fact->about.is_spool || source->is_drained || settings->peek || settings->ack || consume->worker.is_on)
 		return;
-	if (!has_limit && (consume->runner || settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
+	if (!selects && (consume->runner || settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
 		return;
 	bool is_piped = settings->count == 0 && fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode);
-	if (refuses_ambiguity() && (has_limit || is_piped || (settings->count > 0 && isatty(STDOUT_FILENO)))) {
+	if (refuses_ambiguity() && (selects || is_piped || (settings->count > 0 && isatty(STDOUT_FILENO)))) {
 		report("usage", NULL, DRAIN_TEXT, source->name);
 		consume_finish(consume, EXIT_USAGE);
 		return;
 	}
-	if (has_limit || isatty(is_piped ? STDERR_FILENO : STDOUT_FILENO))
+	if (selects || isatty(is_piped ? STDERR_FILENO : STDOUT_FILENO))
 		warn(DRAIN_TEXT, source->name);
 	source->is_drained = true;
 }

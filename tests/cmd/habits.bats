@@ -129,6 +129,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	seq 100000 >photo
 	transfer raw -0
 	grep -q 'adds a line feed or NUL' said
+	transfer raw --prefix 1
+	grep -q 'filtered in parts of arbitrary size' said
 }
 
 @test "a raw copy that lacks its start or mixes two producers is reported" {
@@ -136,6 +138,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	printf cd | mosaik-produce --data d --enqueue -F raw s
 	ready mosaik-produce --data d --follow s </dev/null
 	[ "$(mosaik-consume -c 1 s 2>&1)" = ab ]
+	[[ $(mosaik-consume --last 1 s 2>&1) == *'lacks its start'* ]]
 	ready mosaik-consume s >copy 2>said
 	eventually grep -qx cd copy
 	grep -q 'from offset 1, so this output lacks its start' said
@@ -246,6 +249,16 @@ positions_work() { # REWIND_COMMAND...
 	# shellcheck disable=SC2154  # bats sets it
 	[[ $stderr == *'add --peek'* ]]
 	run -0 at_terminal mosaik-consume --ack --to end s
+}
+
+@test "filtering a spool is refused at a terminal, and warns in a script" {
+	seq 3 | mosaik-produce --data d --enqueue s
+	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
+	run -64 at_terminal 'mosaik-consume --prefix 2 s >found'
+	[[ $output == *'filtered out; add --peek'* ]]
+	[ "$(mosaik-consume --peek --prefix 2 -c 1 s 2>&1)" = 2 ]
+	[ "$(mosaik-consume --prefix 1 -c 1 s 2>said)" = 1 ]
+	grep -q 'filtered out; add --peek' said
 }
 
 @test "counting a stream without retention says why it finds no record" {

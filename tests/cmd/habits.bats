@@ -428,3 +428,11 @@ positions_work() { # REWIND_COMMAND...
 		mosaik-map put m k "$format" --no-local --network-file net -w "$(scaled 60)"
 	done
 }
+
+@test "quotes or a comment in a network file get a warning" {
+	for secret in "\"$MOSAIK_NETWORK\"" "$MOSAIK_NETWORK # ours" "$MOSAIK_NETWORK"$'\xc2\xa0'; do
+		(umask 077 && echo "$secret" >net)
+		run -0 env -u MOSAIK_NETWORK mosaik-bootstrap --network-file net --config <(echo 'tag a') --check
+		[[ $output == *'includes its quotes, comment or no-break space'* ]]
+	done
+}

@@ -97,6 +97,8 @@ struct id network_file_read(const char *path, bool *is_word)
 
 	if (why)
 		refuse(path, why);
+	if (name[0] == '"' || name[0] == '\'' || strstr(name, " #") || strstr(name, "\u00a0"))
+		warn("the secret in the network file '%s' includes its quotes, comment or no-break space", path);
 	memory_wipe(text, sizeof text);
 	memory_wipe(name, sizeof name);
 	return id;

@@ -244,14 +244,16 @@ bool intake_is_exhausted(struct record_intake *intake)
 void intake_stop(struct record_intake *intake, msec now)
 {
 	enum framing framing = intake->settings->common.framing;
+	bool is_byte_stream = framing == FRAMING_RAW || framing == FRAMING_WHOLE;
 
 	if (intake->is_routed)
 		return;
+	/* The same signal may have ended the writer of a pipe, so only the end of a file completes a byte stream. */
 	if (!intake->input) {
 		intake->has_ended = true;
-	} else if (input_is_at_end(intake->input)) {
+	} else if (input_is_at_end(intake->input) && (!is_byte_stream || lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0)) {
 		reach_end(intake);
-	} else if (framing == FRAMING_RAW || framing == FRAMING_WHOLE) {
+	} else if (is_byte_stream) {
 		intake->is_cut = true;
 		stop_here(intake);
 	} else {

@@ -148,6 +148,24 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$(grep -c 'several producers' said)" = 1 ]
 }
 
+@test "a signal that also ends the writer of a raw pipe leaves the copy incomplete" {
+	ready mosaik-consume -e s >copy 2>said
+	local consumer=$pid
+	mkfifo input
+	exec 8<>input
+	background mosaik-produce -F raw s <input
+	printf half >&8
+	eventually grep -qx half copy
+	eventually is_asleep "$pid"
+	kill -STOP "$pid"
+	eventually grep -q '^State:.T' "/proc/$pid/status"
+	kill -TERM "$pid"
+	exec 8>&-
+	kill -CONT "$pid"
+	status_of "$consumer"
+	[ "$exit_status" = 74 ]
+}
+
 @test "a spool knows which records are raw, also after a crash" {
 	echo first | mosaik-produce --data d --enqueue s
 	ready mosaik-produce --data d --keep all --follow -F raw s < <(printf ab)

@@ -67,6 +67,8 @@ bool health_is_fresher(const struct group_status *a, const struct group_status *
 {
 	if (a->online != b->online)
 		return a->online;
+	if (!a->online && (a->voters == 0) != (b->voters == 0))
+		return a->voters > 0; /* an emptied member can learn the term before it has a configuration */
 	if (a->term != b->term)
 		return a->term > b->term;
 	if (a->health.is_estimate != b->health.is_estimate)

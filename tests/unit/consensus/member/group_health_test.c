@@ -285,6 +285,14 @@ static void damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_cou
 	finish(c);
 }
 
+static void a_status_without_voters_is_not_fresher_for_its_term(void **state)
+{
+	const struct group_status intact = {.term = 2, .voters = 3}, emptied = {.term = 3};
+
+	(void)state;
+	assert_true(health_is_fresher(&intact, &emptied) && !health_is_fresher(&emptied, &intact));
+}
+
 static void the_counts_of_an_older_version_give_a_cautious_estimate(void **state)
 {
 	struct group_status old = {.online = true, .voters = 5, .voters_up = 5, .role = RAFT_IS_LEADER};
@@ -336,6 +344,7 @@ int main(void)
 		cmocka_unit_test(a_standby_notices_that_its_leader_has_stepped_down),
 		cmocka_unit_test(a_dead_voter_keeps_its_host_name),
 		cmocka_unit_test(damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count),
+		cmocka_unit_test(a_status_without_voters_is_not_fresher_for_its_term),
 		cmocka_unit_test(the_counts_of_an_older_version_give_a_cautious_estimate),
 	};
 

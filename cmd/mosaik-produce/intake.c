@@ -254,6 +254,8 @@ void intake_stop(struct record_intake *intake, msec now)
 	} else if (input_is_at_end(intake->input) && (!is_byte_stream || lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0)) {
 		reach_end(intake);
 	} else if (is_byte_stream) {
+		if (framing == FRAMING_RAW && intake->settings->data && intake->has_read)
+			warn("the raw input is incomplete: the next run sends its stored part before any new input");
 		intake->is_cut = true;
 		stop_here(intake);
 	} else {

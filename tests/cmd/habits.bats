@@ -166,6 +166,17 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$exit_status" = 74 ]
 }
 
+@test "a stopped producer warns that its spool has only a part of a raw input" {
+	mkfifo input
+	exec 8<>input
+	ready mosaik-produce --data d -F raw s <input 2>said
+	printf half >&8
+	[ "$(mosaik-consume --peek -c 1 -W "$(scaled 60)" s)" = half ]
+	kill "$pid"
+	status_of "$pid"
+	grep -q 'the raw input is incomplete' said
+}
+
 @test "a spool knows which records are raw, also after a crash" {
 	echo first | mosaik-produce --data d --enqueue s
 	ready mosaik-produce --data d --keep all --follow -F raw s < <(printf ab)

@@ -187,6 +187,8 @@ static const char *surprise_in(const char *value)
 		return "the comment is part of the value; put it on a line of its own, after '#'";
 	if (strstr(value, NO_BREAK_SPACE) || strstr(value, ZERO_WIDTH_SPACE))
 		return "the value contains a no-break or zero-width space";
+	if (!bytes_are_utf8(bytes_of_text(value)))
+		return "the value is not valid UTF-8, and its bytes are used unchanged; save the file as UTF-8";
 	return text_ends_with(bytes_of_text(value), "\\") ? "a backslash does not continue the line; join the lines" : NULL;
 }
 

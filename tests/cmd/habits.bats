@@ -86,8 +86,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$output" = '' ]
 }
 
-@test "at a terminal, --check refuses commas, trailing comments and continued lines" {
-	for line in 'serve map conf, users' 'data d # ours' 'tag eu, us' $'serve map a \\\n --expect 1'; do
+@test "at a terminal, --check refuses commas, trailing comments, continued lines and Latin-1" {
+	for line in 'serve map conf, users' 'data d # ours' 'tag eu, us' $'tag caf\xe9' $'serve map a \\\n --expect 1'; do
 		echo "$line" >conf
 		run -78 at_terminal mosaik-bootstrap --config conf --check
 	done

@@ -641,6 +641,28 @@ static void a_log_that_is_compressed_under_its_own_name_is_read_once(void **stat
 	}
 }
 
+static void a_later_archive_with_an_old_time_is_read_once_but_a_restored_one_is_not(void **state)
+{
+	const char *const name[][3] = {{LOG ".3.gz", LOG ".2.gz", LOG ".1.gz"},
+		{LOG "-20260101.gz", LOG "-20260102.gz", LOG "-20260103.gz"}};
+
+	for (size_t i = 0; i < 2; i++) {
+		scene.files.clock = HOUR;
+		read_one_line_and_stop();
+		pack(LOG, name[i][1]);
+		put(LOG, "2\n")->modified = 2;
+		pack(LOG, name[i][2]);
+		put(LOG, "restored\n")->modified = 1;
+		pack(LOG, name[i][0]);
+		put(LOG, "3\n");
+		EXPECT_LATER("2|3|");
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -678,6 +700,7 @@ int main(void)
 		TEST(the_deletion_of_the_last_known_generation_is_reported_also_for_an_archive),
 		TEST(a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning),
 		TEST(a_log_that_is_compressed_under_its_own_name_is_read_once),
+		TEST(a_later_archive_with_an_old_time_is_read_once_but_a_restored_one_is_not),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

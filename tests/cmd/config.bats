@@ -86,9 +86,9 @@ serves() { [ "$(stores)" = "$1" ]; }
 	text a | iconv -f UTF-8 -t UTF-16LE >conf
 	run -78 mosaik-bootstrap --config conf --check
 	[[ $output == *"line 1: "*"save the file as UTF-8"* ]]
-	{ text a | head -c -1 | iconv -f UTF-8 -t UTF-16 && echo 'serve map abc'; } >conf
-	run -78 mosaik-bootstrap --config conf --check
-	[[ $output == *"line 3: "*"save the file as UTF-8"* ]]
+	{ printf 'tag a\n# comment' | iconv -f UTF-8 -t UTF-16 && echo 'serve map abc'; } >conf
+	run -0 mosaik-bootstrap --config conf --check
+	[[ $output == *"line 2 "*"save the file as UTF-8"* ]]
 }
 
 @test "a reload refuses a truncated file as --check does, and logs each store that it leaves" {

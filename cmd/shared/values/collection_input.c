@@ -242,7 +242,7 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	if (input->format.kind == INPUT_DETECT &&
 		(input->form == FORM_CSV ? input->csv.separator == '\t' : text_in_is_foreign(text_feed_text(input->text))))
 		doubts |= field_doubts_of_quotes(&input->shape, line);
-	if (text_starts_with(line, "# ") || names_type(input, line))
+	if (names_type(input, line))
 		doubts |= FIELD_SYNTAX;
 	if (input->has_keys)
 		doubts |= field_doubts_of_whole(input->text, input->shape.type[PART_KEY], line);

@@ -124,7 +124,7 @@ static bool has_control(struct bytes line)
 unsigned field_doubts_of_line(struct bytes line)
 {
 	return (may_have_path(line) ? FIELD_ESCAPE : 0) | (has_control(line) ? FIELD_CONTROL : 0) |
-		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING);
+		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING) | (text_starts_with(line, "# ") ? FIELD_SYNTAX : 0);
 }
 
 /* Also finds a no-break space, and the byte-order mark of a second file that was appended to the first. */

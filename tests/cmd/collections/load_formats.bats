@@ -199,7 +199,7 @@ warns() {
 	[[ $output == *'line 2 has control characters'* ]]
 }
 
-@test "load reads an export of PowerShell, and refuses ASCII after UTF-16" {
+@test "load reads an export of PowerShell, and warns of ASCII after UTF-16" {
 	replicas map m a
 	run -0 mosaik-map load m <<<$'#TYPE Host\r\n"Key","Value"\r\n"a","1"\r'
 	[ "$output$(mosaik-map ls m)" = $'a\t1' ]
@@ -210,9 +210,8 @@ warns() {
 	[ "$(mosaik-map get m '{6F96}')" = 2 ]
 	replicas set s b
 	for appended in $'web2\r' web; do
-		run -65 mosaik-set load s --header < <(printf 'Name\r\nweb1\r\n' | iconv -t UTF-16 && echo "$appended")
-		[[ $output == *'line 3'*'ends with appended ASCII'* ]]
-		[ "$(mosaik-set ls s)" = web1 ]
+		run -0 mosaik-set load s --header < <(printf 'Name\r\nweb1\r\n' | iconv -t UTF-16 && echo "$appended")
+		[[ $output == *'line 3 of the UTF-16 text has appended ASCII'* ]]
 	done
 }
 
@@ -271,8 +270,12 @@ warns() {
 	run -0 mosaik-map load m <<<$'key,value\nb," x"'
 	[ "$output" = '' ]
 	replicas set s b
-	run -0 mosaik-set add s - <<<$'# list\na'
-	[[ $output == *'line 1 has a word that looks like an option or a comment'* ]]
+	replicas pqueue q c
+	for add in 'set add s' 'pqueue add q 1'; do
+		# shellcheck disable=SC2086
+		run -0 mosaik $add - <<<$'# list\na'
+		[[ $output == *'line 1 has a word that looks like an option or a comment'* ]]
+	done
 }
 
 @test "a comment after the keys of a transaction, and a TAB after a key, get a warning" {

@@ -22,7 +22,6 @@
 #include "io/os/file.h"
 
 #define PEERS_FILE_MAX 65536
-#define HEADER_MAX 40 /* bytes, enough for UTF-16 */
 #define FILE_SIZE_MAX 4096           /* a name is a word or 64 digits; a larger file was meant for something else */
 
 _Noreturn static void refuse(const char *path, const char *why)
@@ -71,7 +70,7 @@ static bool has_id_inside(const char *name)
 }
 
 /* Returns NULL, or why the text is no secret. name: zeroed room for FILE_SIZE_MAX + 1 bytes, which the caller wipes. */
-static const char *parse_secret(struct bytes line, char *name, struct id *out, bool *is_word)
+static const char *parse_secret(const char *path, struct bytes line, char *name, struct id *out, bool *is_word)
 {
 	if (line.size == 0)
 		return "it is empty";
@@ -85,6 +84,8 @@ static const char *parse_secret(struct bytes line, char *name, struct id *out, b
 		return "a hexadecimal network secret must have exactly 64 digits";
 	if (*is_word && has_id_inside(name))
 		return "it contains other text, such as quotes, around the 64 digits of the network secret";
+	if (name[0] == '"' || name[0] == '\'' || strstr(name, " #") || strstr(name, "\u00a0"))
+		warn("the secret in the network file '%s' includes its quotes, comment or no-break space", path);
 	return NULL;
 }
 
@@ -93,12 +94,10 @@ struct id network_file_read(const char *path, bool *is_word)
 	uint8_t text[FILE_SIZE_MAX];
 	char name[FILE_SIZE_MAX + 1] = "";
 	struct id id;
-	const char *why = parse_secret(one_line(text, read_whole(path, text)), name, &id, is_word);
+	const char *why = parse_secret(path, one_line(text, read_whole(path, text)), name, &id, is_word);
 
 	if (why)
 		refuse(path, why);
-	if (name[0] == '"' || name[0] == '\'' || strstr(name, " #") || strstr(name, "\u00a0"))
-		warn("the secret in the network file '%s' includes its quotes, comment or no-break space", path);
 	memory_wipe(text, sizeof text);
 	memory_wipe(name, sizeof name);
 	return id;
@@ -113,7 +112,7 @@ const char *network_file_try(const char *path, struct id *out, bool *is_word)
 	if (stat(path, &about) == 0 && (!S_ISREG(about.st_mode) || about.st_size >= FILE_SIZE_MAX))
 		return S_ISREG(about.st_mode) ? "it is too large for a network secret" : "it is not a regular file";
 	int error = file_read_path(path, FILE_SIZE_MAX, &text);
-	const char *why = error != 0 ? strerror(error) : parse_secret(one_line(text.data, text.size), name, out, is_word);
+	const char *why = error != 0 ? strerror(error) : parse_secret(path, one_line(text.data, text.size), name, out, is_word);
 	memory_wipe(text.data, text.size);
 	memory_wipe(name, sizeof name);
 	buffer_fini(&text);
@@ -160,15 +159,27 @@ static bool has_host_file(const char *path)
 		(snprintf(name, sizeof name, "%s.host", path) < (int)sizeof name && access(name, F_OK) == 0);
 }
 
+/* Addresses are ASCII, so UTF-16 and UTF-32 add only NUL bytes and a mark. Spreadsheets add quotes. Changes `file`. */
+static struct bytes peers_text(struct buffer *file)
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < file->size; i++)
+		if (file->data[i] != 0 && file->data[i] < 0xFE && file->data[i] != '"')
+			file->data[size++] = file->data[i];
+	return one_line(file->data, size);
+}
+
 static bool has_header(const char *name)
 {
-	struct buffer start = {0};
+	struct buffer file = {0};
 	struct stat about;
-	bool has = stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, HEADER_MAX, &start) == 0;
-	struct bytes text = one_line(start.data, start.size);
+	bool has = false;
 
-	has = has && text_is(text_trim(text_take(&text, "\r\n"), TEXT_SPACE), PEERS_FILE_HEADER);
-	buffer_fini(&start);
+	if (stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, PEERS_FILE_MAX, &file) == 0)
+		for (struct bytes text = peers_text(&file); text.size > 0 && !has;)
+			has = text_is(text_trim(text_take(&text, "\r\n"), TEXT_SPACE), PEERS_FILE_HEADER);
+	buffer_fini(&file);
 	return has;
 }
 
@@ -183,7 +194,7 @@ void network_file_peers(const char *path, struct buffer *out)
 		(!has_host_file(path) && !has_header(name)))
 		return;
 	read_peers(name, &text);
-	struct bytes list = text.size > 0 ? one_line(text.data, text.size) : buffer_bytes(&text);
+	struct bytes list = peers_text(&text);
 	for (size_t i = 0; i < list.size; i++) {
 		is_comment = list.data[i] == '#' || (is_comment && list.data[i] != '\n' && list.data[i] != '\r');
 		if (!is_comment)

@@ -13,6 +13,7 @@
 #include "cmd/shared/session/session.h"
 #include "cmd/shared/stdio/stats.h"
 #include "io/os/named_file.h"
+#include "streams/records/raw_copy.h"
 
 #define RECONNECT_WITHIN 10000 /* msec for which the exit waits for a producer whose path has failed */
 
@@ -26,8 +27,7 @@ struct consume_source {
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
 	enum form_verdict warned_of; /* the last warning about its framing */
-	enum { RAW_UNSEEN, RAW_ONE_PRODUCER, RAW_MIXED } raw; /* the raw records in the output */
-	struct id raw_producer; /* of the first one */
+	struct raw_copy raw;
 	msec leader_lost_at;
 	struct id replicated; /* the source that is being read; zero: none */
 	struct group_standing standing; /* see ordered.h */

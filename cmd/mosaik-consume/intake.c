@@ -160,6 +160,7 @@ static void on_oversized(struct consume *consume, const struct streams_fact *fac
 static void on_ended(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	readings_end(&consume->readings, fact->link);
+	raw_copy_end(&source_of(consume, fact->consumer)->raw, &fact->peer);
 	if (consume->ends++ == 0 && !consume->settings.end && !consume->runner && !isatty(STDOUT_FILENO) && refuses_ambiguity())
 		warn("producer %s has finished: waiting for the next one; -e exits instead", peer);
 	if (fact->verified)

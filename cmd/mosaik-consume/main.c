@@ -126,7 +126,7 @@ static void leave(struct consume *consume, int status)
 		print_stats(consume, now);
 	replicated_warn_at_exit(consume, status);
 	resume_warn_at_exit(consume, status);
-	mismatch_check_reader(consume);
+	mismatch_check_exit(consume, status);
 	runner_close(consume->runner);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);

@@ -12,23 +12,22 @@
 	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
 	"add --peek to keep them, or --ack to confirm"
 
-/* Raw records are arbitrary parts of a file, so a copy needs all records of one producer, and no others. */
 static void check_raw_copy(const struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
 {
-	if (source->raw == RAW_UNSEEN) {
-		source->raw = RAW_ONE_PRODUCER;
-		source->raw_producer = batch->peer;
-		if (consume->criteria.size > 0)
-			warn("raw stream '%s' is filtered in parts of arbitrary size, not in lines", source->name);
-		else if (batch->sequence > batch->about.forms.first)
-			warn("raw stream '%s' is read from offset %" PRIu64 ", so this output lacks its start", source->name,
-				batch->sequence);
-	} else if (source->raw == RAW_ONE_PRODUCER && id_is_zero(&batch->replica) &&
-		!id_equal(&source->raw_producer, &batch->peer)) {
-		source->raw = RAW_MIXED;
-		warn("raw stream '%s' has several producers, and the output mixes their data; --producer selects one",
-			source->name);
-	}
+	static const char *const flaws[] = {[COPY_FILTERED] = "is filtered in parts of arbitrary size, not in lines",
+		[COPY_SPLIT] = "runs the command for each part of arbitrary size; for a whole file, pipe the output to it",
+		[COPY_MIXED] = "has several producers, and the output mixes their data",
+		[COPY_LACKS_PART] = "is not read in sequence from its start, so the output is no exact copy"};
+	struct raw_part part = {batch->peer, batch->peer, batch->about.forms.first, batch->sequence,
+		batch->sequence + batch->span};
+	char host[ENTRY_HOST_MAX + 1];
+
+	if (batch->stamp.origin)
+		stamp_origin_read(batch->stamp.origin, &part.origin, host);
+	source->raw.is_filtered = consume->criteria.size > 0;
+	source->raw.is_split = consume->runner != NULL;
+	if (raw_copy_add(&source->raw, &part))
+		warn("raw stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[source->raw.state], part.first);
 }
 
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
@@ -52,8 +51,7 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 	enum form_verdict verdict = record_form_judge(sent, settings->form, batch->records);
 
 	consume->framing = verdict == FORM_NEEDS_RAW ? FRAMING_RAW : settings->common.framing;
-	/* A command gets each record separately. */
-	if (sent == RECORD_FORM_RAW && consume->framing == FRAMING_RAW && !consume->runner)
+	if (sent == RECORD_FORM_RAW && consume->framing == FRAMING_RAW)
 		check_raw_copy(consume, source, batch);
 	if (!warnings[verdict] || consume->runner || source->warned_of == verdict)
 		return;
@@ -82,12 +80,15 @@ void mismatch_check_drain(struct consume *consume, struct consume_source *source
 	source->is_drained = true;
 }
 
-void mismatch_check_reader(const struct consume *consume)
+void mismatch_check_exit(const struct consume *consume, int status)
 {
-	for (size_t i = 0; i < consume->source_count; i++)
-		if (consume->source[i].is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
-			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
-				consume->source[i].name);
+	for (const struct consume_source *source = consume->source; source < consume->source + consume->source_count;
+		source++) {
+		if (source->is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
+			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT, source->name);
+		if (source->raw.state == COPY_OPEN && status == EXIT_YES)
+			warn("raw stream '%s' was not read to an end marker, so the output may lack its end", source->name);
+	}
 }
 
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)

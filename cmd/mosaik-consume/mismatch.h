@@ -10,6 +10,6 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact);
 /* For CONSUMER_SUBSCRIBED. --to, a filter and "| head" look like mere reads, which is ambiguous on a spool. */
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
-void mismatch_check_reader(const struct consume *consume); /* at the exit; warns a script whose pipe was closed */
+void mismatch_check_exit(const struct consume *consume, int status); /* warns of a closed pipe, and of an unfinished raw copy */
 
 #endif

@@ -36,6 +36,13 @@ static void reach_end(struct record_intake *intake)
 	record_reader_end(intake->reader);
 }
 
+/* Only a signal can make the end of a pipe incomplete. */
+static bool is_final_end(struct record_intake *intake)
+{
+	return publisher_judge_stop(intake->settings->form, EXTENT_PIPE_END) == PUBLISHER_FED_ALL ||
+		input_confirm_end(intake->input);
+}
+
 static void take_message(struct record_intake *intake, const char *message)
 {
 	size_t left = strlen(message);
@@ -167,6 +174,8 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	space = record_reader_space(intake->reader, &room);
 	most = is_stopping ? 1 : most;
 	status = input_read(intake->input, space, room < most ? room : most, &size);
+	if (status == STDIO_END && !is_stopping && !is_final_end(intake))
+		status = STDIO_AGAIN;
 	if (status == STDIO_OK) {
 		if (!intake->has_read)
 			settings_check_input(intake->settings, bytes_of(space, size));
@@ -236,29 +245,29 @@ bool intake_is_exhausted(struct record_intake *intake)
 		return false;
 	if (intake->is_routed)
 		return intake_queued(intake) == 0 && intake->queue_end == STDIO_END;
-	if (intake->input && input_is_at_end(intake->input))
+	if (intake->input && input_is_at_end(intake->input) && is_final_end(intake))
 		reach_end(intake);
 	return intake->has_ended;
 }
 
 void intake_stop(struct record_intake *intake, msec now)
 {
-	enum framing framing = intake->settings->common.framing;
-	bool is_byte_stream = framing == FRAMING_RAW || framing == FRAMING_WHOLE;
+	const struct produce_settings *settings = intake->settings;
 
-	if (intake->is_routed)
-		return;
-	/* The same signal may have ended the writer of a pipe, so only the end of a file completes a byte stream. */
 	if (!intake->input) {
-		intake->has_ended = true;
-	} else if (input_is_at_end(intake->input) && (!is_byte_stream || lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0)) {
-		reach_end(intake);
-	} else if (is_byte_stream) {
-		if (framing == FRAMING_RAW && intake->settings->data && intake->has_read)
-			warn("the raw input is incomplete: the next run sends its stored part before any new input");
-		intake->is_cut = true;
-		stop_here(intake);
-	} else {
-		intake->stop_by = now + PUBLISHER_FINISH_WITHIN;
+		intake->has_ended |= !intake->is_routed;
+		return;
 	}
+	enum input_extent end = lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0 ? EXTENT_FILE_END : EXTENT_PIPE_END;
+	enum publisher_fed fed = publisher_judge_stop(settings->form, input_is_at_end(intake->input) ? end : EXTENT_OPEN);
+
+	intake->is_cut = fed == PUBLISHER_FED_CUT;
+	if (intake->is_cut && settings->form == RECORD_FORM_RAW && intake->has_read && (settings->data || settings->replicated))
+		warn("the raw input is incomplete, and its stored part precedes any new input");
+	if (fed == PUBLISHER_FED_SOME)
+		intake->stop_by = now + PUBLISHER_FINISH_WITHIN;
+	else if (intake->is_cut)
+		stop_here(intake);
+	else
+		reach_end(intake);
 }

@@ -131,21 +131,36 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	grep -q 'adds a line feed or NUL' said
 	transfer raw --prefix 1
 	grep -q 'filtered in parts of arbitrary size' said
+	background mosaik-consume -e -P 2 s -- cat >copy 2>said
+	mosaik-produce -F raw s <photo
+	status_of "$pid"
+	[ "$(grep -c 'runs the command for each part' said)" = 1 ]
 }
 
-@test "a raw copy that lacks its start or mixes two producers is reported" {
+@test "a raw copy that lacks its start or end, or mixes two producers is reported" {
 	printf ab | mosaik-produce --data d --enqueue -F raw s
 	printf cd | mosaik-produce --data d --enqueue -F raw s
 	ready mosaik-produce --data d --follow s </dev/null
-	[ "$(mosaik-consume -c 1 s 2>&1)" = ab ]
-	[[ $(mosaik-consume --last 1 s 2>&1) == *'lacks its start'* ]]
+	[ "$(mosaik-consume --peek --from begin --to end s 2>&1)" = abcd ]
+	[[ $(mosaik-consume -c 1 s 2>&1) == ab*'may lack its end' ]]
+	[[ $(mosaik-consume --last 1 s 2>&1) == *'no exact copy (offset 1)'* ]]
 	ready mosaik-consume s >copy 2>said
 	eventually grep -qx cd copy
-	grep -q 'from offset 1, so this output lacks its start' said
-	run -1 grep 'several producers' said
-	printf ef | mosaik-produce -F raw s
-	eventually grep -qx cdef copy
+	grep -q 'no exact copy (offset 1)' said
+	ready mosaik-consume t >copy 2>said
+	for part in ab cd ef; do printf $part | mosaik-produce -F raw t; done
+	eventually grep -qx abcdef copy
 	[ "$(grep -c 'several producers' said)" = 1 ]
+}
+
+@test "a raw copy that a time limit ends is reported" {
+	mkfifo input
+	exec 8<>input
+	background mosaik-produce --keep 1M --min-consumers 0 -F raw s <input
+	printf half >&8
+	mosaik-consume --peek --from begin -c 1 -W "$(scaled 60)" s
+	run -0 mosaik-consume -e --from begin --idle 1 s
+	[[ $output == half*'may lack its end' ]]
 }
 
 @test "a signal that also ends the writer of a raw pipe leaves the copy incomplete" {
@@ -237,7 +252,26 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	kill "$replica"
 	status_of "$replica"
 	replicated
-	[ "$(mosaik-consume --from 1 --to 3 s)" = abcd ]
+	[ "$(mosaik-consume --from 1 --to 2 s 2>&1)" = ab ]
+	[ "$(mosaik-consume --from 1 --to 3 s 2>said)" = abcd ]
+	grep -q 'several producers.*(offset 2)' said
+}
+
+@test "a stopped publisher warns of a part of a raw input, and sends no part of a whole one" {
+	replicated
+	for framing in raw whole; do
+		mkfifo "$framing"
+		exec 8<>"$framing"
+		printf half >&8
+		ready mosaik-produce --replicated -w "$(scaled 60)" -F "$framing" s <"$framing" 2>"$framing.said"
+		eventually eval '! read -r -t 0 -u 8'
+		kill "$pid"
+		exec 8>&-
+		status_of "$pid"
+	done
+	grep -q 'the raw input is incomplete' raw.said
+	grep -q 'stopped inside a record' whole.said
+	[ "$(mosaik-consume --from begin --to end s)" = half ]
 }
 
 positions_work() { # REWIND_COMMAND...
@@ -452,7 +486,8 @@ positions_work() { # REWIND_COMMAND...
 	address=$(free_address)
 	ready mosaik-map serve m --lan -b "$address"
 	(umask 077 && echo "$MOSAIK_NETWORK" >net && : >net.peers)
-	for format in 'cat' 'sed s/$/\\r/' 'sed 1s/^/\\xef\\xbb\\xbf/' 'sed 1s/$/\\x20/' 'tr \\n \\r' 'iconv -t UTF-16'; do
+	for format in 'cat' 'sed s/$/\\r/' 'sed 1s/^/\\xef\\xbb\\xbf/' 'sed 1s/$/\\x20/' 'tr \\n \\r' 'iconv -t UTF-16' \
+		'iconv -t UTF-16BE' 'iconv -t UTF-32' 'sed 1i#\ für\ uns | iconv -f UTF-8 -t UTF-16' tac 'sed s/.*/\"\&\"/'; do
 		printf '# mosaik peers\n%s\n' "$address" | sh -c "$format" >net.peers
 		mosaik-map put m k "$format" --no-local --network-file net -w "$(scaled 60)"
 	done

@@ -49,6 +49,17 @@ enum publisher_fed {
 	PUBLISHER_FED_CUT /* the same, but a stop interrupted a byte stream, which is incomplete without its end */
 };
 
+enum input_extent { EXTENT_OPEN, EXTENT_PIPE_END, EXTENT_FILE_END };
+
+/* What a signal makes of an input. PUBLISHER_FED_SOME: the current record may still be completed. The same signal may have
+ * ended the writer of a pipe, so only the end of a file completes a byte stream. */
+static inline enum publisher_fed publisher_judge_stop(enum record_form form, enum input_extent extent)
+{
+	if (form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE)
+		return extent == EXTENT_FILE_END ? PUBLISHER_FED_ALL : PUBLISHER_FED_CUT;
+	return extent == EXTENT_OPEN ? PUBLISHER_FED_SOME : PUBLISHER_FED_ALL;
+}
+
 enum publisher_event {
 	PUBLISHER_NEEDS_TURN,
 	PUBLISHER_AWAITS_CONSUMERS, /* in every turn that waits */

@@ -47,6 +47,7 @@ struct fd_watch {
 struct input {
 	struct fd_watch watch;
 	bool is_drained;          /* the last read took all that was there */
+	bool has_seen_end;        /* see input_confirm_end */
 };
 
 /* Either a copy that can still grow, or a slice of a blob. */
@@ -214,6 +215,15 @@ enum stdio_status input_read(struct input *input, uint8_t *at, size_t room, size
 		return STDIO_FAILED;
 	watch_wait(&input->watch, UV_READABLE);
 	return STDIO_AGAIN;
+}
+
+bool input_confirm_end(struct input *input)
+{
+	if (!input->has_seen_end && input->watch.poll && !isatty(input->watch.fd)) {
+		input->has_seen_end = true;
+		watch_wait(&input->watch, UV_READABLE);
+	}
+	return !input->has_seen_end || input->watch.told;
 }
 
 bool input_is_at_end(const struct input *input)

@@ -36,6 +36,8 @@ enum stdio_status input_read(struct input *input, uint8_t *at, size_t room, size
  * not noticed.
  */
 bool input_is_at_end(const struct input *input);
+/* Call it at the end. For a pipe it is false until ready() follows, by when a signal that has ended the writer is handled. */
+bool input_confirm_end(struct input *input);
 
 struct output;
 

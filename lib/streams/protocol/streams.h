@@ -66,7 +66,7 @@
  *
  * With SKILL_ABOUT:
  *
- *     C -> P  DESCRIBE  [33]                       after INTRO; requests ABOUT
+ *     C -> P  DESCRIBE  [33]                       after INTRO; requests ABOUT, and STAMP while the form is raw
  *     P -> C  ABOUT     [34, [form, first, end], next, group?, spool?]     before SESSION, and again when the form changes
  *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is

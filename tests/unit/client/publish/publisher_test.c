@@ -144,6 +144,18 @@ static void a_failed_journal_is_reported_once_and_loses_only_sole_copies(void **
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_signal_cuts_a_byte_stream_unless_its_file_was_read_to_the_end(void **state)
+{
+	(void)state;
+	for (enum record_form form = RECORD_FORM_LINES; form < RECORD_FORM_MIXED; form++) {
+		bool is_bytes = form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE;
+
+		assert_int_equal(publisher_judge_stop(form, EXTENT_OPEN), is_bytes ? PUBLISHER_FED_CUT : PUBLISHER_FED_SOME);
+		assert_int_equal(publisher_judge_stop(form, EXTENT_PIPE_END), is_bytes ? PUBLISHER_FED_CUT : PUBLISHER_FED_ALL);
+		assert_int_equal(publisher_judge_stop(form, EXTENT_FILE_END), PUBLISHER_FED_ALL);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -151,6 +163,7 @@ int main(void)
 		TEST(a_cut_byte_stream_gets_no_end_and_the_first_cause_counts),
 		TEST(a_shared_input_waits_for_all_streams_on_a_small_disk),
 		TEST(a_failed_journal_is_reported_once_and_loses_only_sole_copies),
+		cmocka_unit_test(a_signal_cuts_a_byte_stream_unless_its_file_was_read_to_the_end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

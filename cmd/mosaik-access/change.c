@@ -244,9 +244,7 @@ static bool report_shared_serial(const struct ca_inquiry *inquiry)
 
 static const char *listed_name(const struct catalog *catalog, const struct id *group)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (card_name(&peer->entry->card, group))
 			return card_name(&peer->entry->card, group);
 	return NULL;
@@ -255,10 +253,9 @@ static const char *listed_name(const struct catalog *catalog, const struct id *g
 /* Adds the groups that only revoked nodes list, in case those nodes have not reported their voters. */
 static void add_abandoned_groups(const struct ca_inquiry *inquiry, struct id_table *groups)
 {
-	const struct catalog_peer *peer;
 	struct id_table revoked = {0}, others = {0};
 
-	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&inquiry->client), &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog_client_catalog(&inquiry->client)) {
 		const struct card *card = &peer->entry->card;
 		const struct census_node *node = id_table_get(&inquiry->census.nodes, &card->peer);
 		bool is_revoked = node && census_node_is_lost(&inquiry->census, node);

@@ -111,10 +111,9 @@ static void collect_answers(struct ca_inquiry *inquiry, msec timeout)
 static void list_nodes(struct ca_inquiry *inquiry)
 {
 	const struct catalog *catalog = catalog_client_catalog(&inquiry->client);
-	const struct catalog_peer *peer;
 
 	inquiry->census.has_overflowed |= catalog->told_full;
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		struct census_node *node = census_list(&inquiry->census, &card->peer,
 			bytes_of_text(card->host ? card->host : ""));

@@ -57,11 +57,10 @@ static struct listed_stores read_catalog(const struct catalog_client *client)
 {
 	const struct catalog *catalog = catalog_client_catalog(client);
 	struct listed_stores stores = {0};
-	const struct catalog_peer *peer;
 	struct id_table seen = {0};
-	size_t at = 0, capacity = 0;
+	size_t capacity = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		for (size_t i = 0; i < card->groups.count; i++) {
@@ -103,10 +102,8 @@ struct holders {
 
 static void copy_holders(const struct catalog *catalog, msec now, struct holders *out)
 {
-	const struct catalog_peer *peer;
-
 	out->wall = catalog_wall(catalog, now);
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		if (peer->entry->card.ticket_count == 0)
 			continue;
 		out->card = memory_grow(out->card, &out->capacity, out->count + 1, sizeof *out->card);
@@ -279,9 +276,8 @@ int stores_report_unserved(const struct backup_settings *settings, struct listed
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
 		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES | REPORT_OF_ABSENT);
-		const struct catalog_peer *peer;
 
-		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&client), &at)) != NULL;)
+		CATALOG_EACH (peer, catalog_client_catalog(&client))
 			if (known_is_daemon(&peer->entry->card) || peer->entry->card.groups.count > 0)
 				(void)survey_want(view.survey, &peer->entry->card.peer);
 		view_ask(&view, SURVEY_TIMEOUT);

@@ -50,13 +50,12 @@ static bool is_assigned(const struct catalog *catalog, const struct id_set *daem
 /* Producers and replicas with data on disk know of losses, but have no metrics port. */
 static void want_assigned(struct survey *survey, const struct catalog *catalog, const struct card *own)
 {
-	const struct catalog_peer *peer;
 	struct id_set daemons = {0};
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (known_is_permanent(&peer->entry->card))
 			id_set_add(&daemons, &peer->entry->card.peer);
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		if ((card->skills & SKILL_DURABLE) != 0 && !known_is_daemon(card) &&

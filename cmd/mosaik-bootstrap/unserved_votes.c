@@ -100,9 +100,7 @@ void unserved_votes_free(struct unserved_votes *votes)
 
 static void ask_replicas(struct unserved_votes *votes, msec now)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(node_catalog(votes->node), &at)) != NULL;) {
+	CATALOG_EACH (peer, node_catalog(votes->node)) {
 		const struct card *card = &peer->entry->card;
 
 		for (size_t i = 0; i < card->groups.count; i++) {

@@ -39,10 +39,8 @@ static const struct column columns[] = {
 
 static void query_producers(struct backlog_query *query, struct catalog_client *guest)
 {
-	const struct catalog_peer *peer;
-
 	query->view = view_open(guest, REPORT_OF_BACKLOG);
-	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog_client_catalog(guest)) {
 		const struct card *card = &peer->entry->card;
 
 		if (query->name ? !id_set_has(&card->streams, &query->stream) : card->streams.count == 0)

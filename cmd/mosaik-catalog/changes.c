@@ -57,12 +57,9 @@ void changes_fini(struct changes *changes)
 
 void changes_compare(struct changes *changes, const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
 	ASSERT(!changes_waiting(changes));   /* so there is only ever one comparison to report */
 	put_departures(changes, catalog);
-	while ((peer = catalog_next(catalog, &at)) != NULL)
+	CATALOG_EACH (peer, catalog)
 		see(changes, peer->entry);
 }
 

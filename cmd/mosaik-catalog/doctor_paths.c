@@ -219,10 +219,9 @@ static void explain_silent(struct paths *paths, const struct card *card)
 static void judge_nodes(struct paths *paths)
 {
 	const struct catalog *catalog = catalog_client_catalog(&paths->client);
-	const struct catalog_peer *peer;
 	size_t relays = 0, silent_relays = 0;
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		bool is_silent = id_set_has(&paths->silent, &card->peer);
 

@@ -175,10 +175,8 @@ static void row(struct listing *listing, const char *what, const char *detail)
 static void print_owners(struct explanation *explanation, struct listing *listing, const struct catalog *catalog)
 {
 	bool json = explanation->settings->common.json;
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		char text[ID_TEXT_SIZE];
 

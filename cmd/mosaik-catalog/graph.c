@@ -79,10 +79,7 @@ static void add_links(struct graph *graph, struct graph_member *member, const st
 
 static void add_members(struct graph *graph, const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		struct dial dial = {.peer = card->peer};
 		struct graph_member *member;
@@ -118,15 +115,13 @@ static bool ask_for_round_trips(struct graph *graph, const struct graph_member *
 {
 	struct catalog_client guest = {.common = graph->settings->common};
 	char token[LOCAL_TOKEN_SIZE], *only = token;
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
 	memcpy(token, member->token, sizeof token);
 	catalog_client_pin(&guest, &only);
 	guest.common.timeout = PATIENCE;
 	catalog_client_open(&guest);
 	if (catalog_client_fetch(&guest))
-		while ((peer = catalog_next(catalog_client_catalog(&guest), &at)) != NULL)
+		CATALOG_EACH (peer, catalog_client_catalog(&guest))
 			if (peer->rtt_us > 0 && !id_equal(&peer->entry->card.peer, &member->peer))
 				add_edge(graph, &member->peer, &peer->entry->card.peer, &(struct edge){.rtt_us = peer->rtt_us});
 	return catalog_client_close(&guest, EXIT_YES) == EXIT_YES;

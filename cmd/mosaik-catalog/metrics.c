@@ -28,10 +28,8 @@ static const struct card *choose(const struct catalog *catalog, const char *pref
 {
 	const struct peer_name name = prefix ? peer_name_in(catalog, prefix) : (struct peer_name){host, .is_host = true};
 	const struct card *chosen = NULL;
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		if (peer_name_matches(&name, &card->peer, card->host) && (!chosen || is_better(card, chosen)))

@@ -83,15 +83,14 @@ static int print(const struct catalog_settings *settings, const struct id *peer,
 /* Looks up a host name or id prefix in the catalog. Opens the guest, which asks that peer from now on. */
 static void open_to_id(struct catalog_client *guest, const struct catalog_settings *settings, const char *prefix)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0, count = 0;
+	size_t count = 0;
 	struct id found = {{0}};
 	struct peer_name name;
 	int status;
 
 	subcommand_connect(guest);
 	name = peer_name_in(catalog_client_catalog(guest), prefix);
-	while ((peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL) {
+	CATALOG_EACH (peer, catalog_client_catalog(guest)) {
 		if (!peer_name_matches(&name, &peer->entry->card.peer, peer->entry->card.host))
 			continue;
 		found = peer->entry->card.peer;

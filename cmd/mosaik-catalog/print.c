@@ -183,14 +183,13 @@ static int print_peers(const struct catalog_settings *settings, const char *peer
 	struct survey *survey = survey_new(client->node, REPORT_OF_NODE);
 	struct column columns[sizeof peer_columns / sizeof *peer_columns];
 	msec until = catalog_client_now(client) + CERTIFICATE_WAIT;
-	const struct catalog_peer *one;
 
 	memcpy(columns, peer_columns, sizeof columns);
 	if (node_access(client->node))
 		columns[PEER_CERTIFIED].kind = COLUMN_EXTRA_TEXT;
 	struct listing *listing = listing_open(&settings->common, columns);
 	if (node_access(client->node) && listing_shows(listing, PEER_CERTIFIED)) {
-		for (size_t at = 0; (one = catalog_next(catalog, &at)) != NULL;)
+		CATALOG_EACH (one, catalog)
 			if (peer_matches(settings, &name, &one->entry->card))
 				(void)survey_want(survey, &one->entry->card.peer);
 		/* A silent peer must not make the listing fail at -W. */
@@ -198,7 +197,7 @@ static int print_peers(const struct catalog_settings *settings, const char *peer
 		while (view_poll(client, survey) || view_wait(client, survey, until))
 			continue;
 	}
-	for (size_t at = 0; (one = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (one, catalog)
 		if (peer_matches(settings, &name, &one->entry->card))
 			print_peer(listing, one, survey, catalog_client_now(client));
 	survey_free(survey);
@@ -235,10 +234,8 @@ static int print_things(const struct catalog_settings *settings, const char *wha
 {
 	struct listing *listing = listing_open(&settings->common, thing_columns);
 	struct id_table things = {0};
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL)
+	CATALOG_EACH (peer, catalog)
 		count_set(&things, &peer->entry->card, set_of(&peer->entry->card, what));
 	for (size_t i = 0; i < things.count; i++) {
 		struct thing *thing = things.slot[i].value;

@@ -38,11 +38,9 @@ static bool find_addresses(const struct card *card, const struct dial *ours, str
 
 static void choose(struct targets *targets, const struct catalog *catalog, const struct dial *ours, bool relays)
 {
-	const struct catalog_peer *peer;
 	struct dial dial;
-	size_t at = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		bool is_relay = (card->skills & SKILL_RELAYING) != 0;
 

@@ -102,15 +102,13 @@ static uint64_t count_readers(struct condition *condition, struct catalog_client
 static bool is_present(struct condition *condition, struct catalog_client *guest)
 {
 	const struct catalog *catalog = catalog_client_catalog(guest);
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
 	if (condition->kind[0] == 'c') {
 		condition->found = count_readers(condition, guest);
 		return condition->found >= condition->wanted;
 	}
 	condition->found = 0;
-	while ((peer = catalog_next(catalog, &at)) != NULL)
+	CATALOG_EACH (peer, catalog)
 		condition->found += counts(condition, &peer->entry->card);
 	return condition->found >= condition->wanted;
 }

@@ -11,13 +11,12 @@
 static size_t count_unwanted(const struct unserved *unserved, char lack[RULE_WORDS_SIZE])
 {
 	struct peer_rule rule = rule_of(unserved->rule);
-	const struct catalog_peer *peer;
-	size_t at = 0, count = 0;
+	size_t count = 0;
 	struct id stream;
 
 	if (id_from_text(unserved->stream, &stream) != OK)
 		return 0;
-	while ((peer = catalog_next(unserved->catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, unserved->catalog) {
 		const struct card *card = &peer->entry->card;
 		struct peer_verdict verdict = peer_rule_judge(&rule, unserved->now, unserved->catalog, &card->peer);
 

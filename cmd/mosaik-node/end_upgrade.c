@@ -21,11 +21,10 @@ static const struct column columns[] = {
 
 static int refuse_older_nodes(const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
 	int status = EXIT_YES;
 	char id[ID_SHORT_SIZE];
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		if (!upgrade_is_older(card))

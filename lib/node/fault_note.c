@@ -32,10 +32,9 @@ void fault_note_publish(struct node *node, const char *kind, const char *name)
 bool fault_note_find(const struct catalog *catalog, const char *kind, const char *name, char out[FAULT_NOTE_SIZE])
 {
 	const struct id note = note_of(kind, name);
-	const struct catalog_peer *peer;
 	char id[ID_SHORT_SIZE];
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		const char *text = card_name(card, &note);
 

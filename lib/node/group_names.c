@@ -8,10 +8,8 @@
 struct group_names group_names_in(const struct catalog *catalog, const struct id *group, const char *name)
 {
 	struct group_names names = {0};
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		const char *listed;
 

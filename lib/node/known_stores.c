@@ -282,9 +282,7 @@ static void observe_node(struct known_stores *known, const struct card *card)
 
 static bool has_successor(const struct catalog *catalog, const struct seen_store *daemon)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		if (known_is_permanent(card) && card->address_count > 0 && address_equal(&card->address[0], &daemon->address) &&
@@ -338,7 +336,6 @@ static void make_room(struct known_stores *known, msec wall, bool spares_missing
 
 void known_stores_observe(struct known_stores *known, msec now, const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
 	msec wall = catalog_wall(catalog, now);
 
 	if (now < known_stores_deadline(known, catalog) || wall == MSEC_NEVER)
@@ -348,7 +345,7 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	forget_absent(known, wall, KNOWN_STORES_SPAN, true);
 	make_room(known, wall, true);
 	make_room(known, wall, false);
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		observe_node(known, &peer->entry->card);
 	for (size_t i = 0; i < known->stores.count; i++) {
 		struct seen_store *store = known->stores.slot[i].value;

@@ -68,9 +68,7 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 
 static void introduce_new_group(struct node *node, msec now, const struct id *group)
 {
-	const struct catalog_peer *known;
-
-	for (size_t at = 0; (known = catalog_next(&node->catalog, &at)) != NULL;)
+	CATALOG_EACH (known, &node->catalog)
 		if (!id_equal(&known->entry->card.peer, &node->options.identity->public_key))
 			tell_group(node, now, group, &known->entry->card, false);
 }

@@ -61,13 +61,11 @@ static bool started_before_us(const struct node *node, const struct card *card)
 /* With a host file, another name counts only if its peer has shown `serve`. Returns whether a first probe is still open. */
 static bool find_other_name(struct node *node, msec now, const struct name_check *check, struct group_names *names)
 {
-	const struct catalog_peer *peer;
 	bool is_pending = false;
-	size_t at = 0;
 
 	names->other = NULL;
 	names->other_peer = NULL;
-	while ((peer = catalog_next(&node->catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, &node->catalog) {
 		const struct card *card = &peer->entry->card;
 		const char *listed = id_set_has(&card->groups, &check->group) ? card_name(card, &check->group) : NULL;
 		enum probe_verdict verdict;

@@ -34,9 +34,7 @@ static bool spend(struct relay_demand *demand, msec now, uint64_t requester)
 /* A connection is held with a report link, so the member must support reports. */
 static const struct card *find_member(const struct catalog *catalog, uint64_t prefix)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		if (bytes_get_be64(card->peer.byte) == prefix && !id_equal(&card->peer, &catalog->self) &&

@@ -187,10 +187,7 @@ void node_set_fault(struct node *node, const char *about, struct node_fault faul
 
 static void add_links(struct builder *builder)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(&builder->node->catalog, &at)) != NULL)
+	CATALOG_EACH (peer, &builder->node->catalog)
 		if (peer->way != WAY_NONE)
 			add_item(builder,
 				&(struct report_item){.kind = REPORT_LINK,

@@ -39,11 +39,10 @@ const struct card *holders_choose_server(const struct catalog *catalog, const st
 	const struct id_table *excluded)
 {
 	const struct card *best = NULL;
-	const struct catalog_peer *peer;
 	struct id best_score = {{0}};
 	int best_rank = 1;
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		int rank = rank_of(card, holder->label);
 

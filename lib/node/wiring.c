@@ -212,11 +212,8 @@ void node_judge_producer(struct node *node, msec now, const struct id *peer)
 
 void node_introduce(struct node *node, msec now, struct node_consumer *consumer)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
 	node->outbox.protocol = PROTOCOL_STREAMS;
-	while ((peer = catalog_next(&node->catalog, &at)) != NULL)
+	CATALOG_EACH (peer, &node->catalog)
 		tell_consumer(node, now, consumer, &peer->entry->card, false);
 }
 

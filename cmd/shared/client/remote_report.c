@@ -433,7 +433,6 @@ int remote_report_cancelled(struct remote *remote)
 const char *remote_unlisted(const struct remote *remote, char hint[REMOTE_HINT_SIZE])
 {
 	struct group_name near = group_name_read(remote->client.found.near);
-	const struct catalog_peer *peer;
 	struct id stream;
 
 	if (group_outcome_of_client(&remote->client).cause != CAUSE_UNLISTED)
@@ -444,7 +443,7 @@ const char *remote_unlisted(const struct remote *remote, char hint[REMOTE_HINT_S
 			(const char *)near.kind.data, (int)near.name.size, (const char *)near.name.data);
 	if (strcmp(remote->wanted.kind, "stream") != 0 || id_from_text(remote->wanted.name, &stream) != OK)
 		return hint;
-	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&remote->catalog), &at)) != NULL;)
+	CATALOG_EACH (peer, catalog_client_catalog(&remote->catalog))
 		if (id_set_has(&peer->entry->card.streams, &stream))
 			snprintf(hint, REMOTE_HINT_SIZE,
 				"; it is a plain stream: see 'mosaik catalog backlog' or 'mosaik consume --peek'");

@@ -34,9 +34,7 @@ static msec now_of(const struct remove_run *run)
 
 static void learn_peers(struct remove_run *run)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(run->tour.search.client), &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog_client_catalog(run->tour.search.client)) {
 		const struct card *card = &peer->entry->card;
 
 		if (card->groups.count > 0)

@@ -91,9 +91,7 @@ static bool is_named(const struct tour *tour, const char *listed)
 /* only: NULL for all groups. */
 static void add_listed(struct tour *tour, const struct id *only, const struct id *keys, size_t count)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(tour->search.client), &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog_client_catalog(tour->search.client)) {
 		const struct card *card = &peer->entry->card;
 
 		for (size_t i = 0; i < card->groups.count; i++) {

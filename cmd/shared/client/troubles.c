@@ -51,11 +51,10 @@ void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const
 {
 	const struct catalog *catalog = catalog_client_catalog(guest);
 	struct network_view view = view_open(guest, REPORT_OF_NODE);
-	const struct catalog_peer *peer;
 
 	for (size_t i = 0; about->peer && i < about->count; i++)
 		(void)survey_want(view.survey, &about->peer[i]);
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (is_queried(catalog, &peer->entry->card, about))
 			(void)survey_want(view.survey, &peer->entry->card.peer);
 	view_ask(&view, TIMEOUT);

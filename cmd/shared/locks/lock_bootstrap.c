@@ -26,9 +26,8 @@ static bool is_own(const struct session *session, const struct address *address)
 {
 	const struct catalog *catalog = node_catalog(runtime_node(session->runtime));
 	const struct dial own = runtime_token(session->runtime);
-	const struct catalog_peer *peer;
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (lock_notes_names_at(&peer->entry->card, &catalog->self, address))
 			return true;
 	return address_is_loopback(address) && !address_is_loopback(&own.address[0]) && address->port == own.address[0].port;
@@ -58,10 +57,9 @@ static void find_obstacle(const struct lock_bootstrap *bootstrap, const struct g
 	bool only_discovers = session->common->ways != 0 && session->common->peers.count == 0;
 	char address[ADDRESS_TEXT_SIZE], unreached[ID_SHORT_SIZE] = "";
 	const char *silent = find_silent_peer(session, address);
-	const struct catalog_peer *peer;
 	size_t members = 1, others = 0;
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		if (id_equal(&card->peer, &catalog->self))

@@ -85,9 +85,7 @@ bool lock_notes_is_visitor(const struct card *card)
 
 bool lock_notes_is_named(const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (lock_notes_is_server(&peer->entry->card) && read_note(&peer->entry->card, &catalog->self, PEER))
 			return true;
 	return false;
@@ -117,9 +115,7 @@ bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage)
 
 bool lock_notes_has_other_history(const struct catalog *catalog, const struct id *lineage)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (lock_notes_is_elsewhere(&peer->entry->card, lineage))
 			return true;
 	return false;

@@ -76,10 +76,9 @@ static bool lists(const struct card *card, const struct address *address)
 
 static void find_listed(struct named_server *server, const struct dial *dial, const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0, count = 0;
+	size_t count = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		bool is_there = false;
 
 		for (size_t i = 0; i < dial->count; i++)

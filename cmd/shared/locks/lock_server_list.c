@@ -149,12 +149,11 @@ static bool is_ours(const struct address *address, const struct address *own, si
 /* The loopback addresses of another host would lead to our own daemon. */
 static void add_listed(const struct catalog *catalog, bool are_visitors, struct texts *out)
 {
-	const struct catalog_peer *peer;
 	char token[LOCAL_TOKEN_SIZE];
 	struct address own[OWN_ADDRESSES_MAX];
-	size_t owned = own_addresses(own), at = 0;
+	size_t owned = own_addresses(own);
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		struct dial dial = {.peer = card->peer};
 
@@ -279,10 +278,7 @@ static enum error find_cut_off(const struct common *common, const struct catalog
 /* A lock server that is refused does not bootstrap, so it is useless unless it already has a history. */
 static bool has_useful_server(const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		bool has_history = lock_notes_is_elsewhere(card, &(struct id){{0}});
 

@@ -80,10 +80,9 @@ static bool is_awaited(const struct awaited *awaited, const struct card *card, s
 /* Returns how many peers are awaited, with those that are silent. */
 static size_t find_awaited(const struct catalog *catalog, const struct id *self, const struct awaited *awaited, struct silent *silent)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0, count = 0;
+	size_t count = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 		const struct address *address = best_address(card->address, card->address_count);
 
@@ -134,10 +133,9 @@ static bool tell_alone(const struct session *session, const char *what)
 void awaited_hint(const struct catalog *catalog, const char *stream, char out[AWAITED_HINT_SIZE])
 {
 	struct near near = near_to(stream);
-	const struct catalog_peer *peer;
 
 	out[0] = '\0';
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		for (const struct card_name *listed = card->name; card->name_count > 0 && listed < card->name + card->name_count; listed++) {

@@ -147,13 +147,12 @@ void clone_watch_on_duplicate(struct clone_watch *watch, struct runtime *runtime
 /* A node with another key that has since started at the address of the copy means that the copy has become a new node. */
 static bool is_replaced(const struct clone_watch *watch, struct runtime *runtime, const struct address *other)
 {
-	const struct catalog_peer *known;
 	char path[PATH_MAX];
 	struct stat file;
 
 	if (stat(path_of(watch, DUPLICATE_STAYED, path), &file) != 0)
 		return false;
-	for (size_t at = 0; (known = catalog_next(node_catalog(runtime_node(runtime)), &at)) != NULL;) {
+	CATALOG_EACH (known, node_catalog(runtime_node(runtime))) {
 		const struct card *card = &known->entry->card;
 
 		if (id_equal(&card->peer, &watch->self) || card->version.start / 1000 < (uint64_t)file.st_mtime)

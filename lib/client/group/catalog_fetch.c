@@ -93,11 +93,10 @@ void catalog_fetch_widen(struct catalog_fetch *fetch, msec now)
 bool catalog_fetch_awaits_others(const struct catalog_fetch *fetch, msec now)
 {
 	const struct catalog *catalog = node_catalog(fetch->node);
-	const struct catalog_peer *peer;
 
 	if (now - fetch->started_at >= JOIN_PATIENCE || !catalog_fetch_has_open_requests(fetch))
 		return false;
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (peer->entry->card.groups.count > 0 ||
 			peer->entry->card.version.start + JOIN_TIME_MAX <= (uint64_t)catalog_wall(catalog, now))
 			return false;

@@ -188,11 +188,10 @@ void find_member(const struct catalog *catalog, const struct find_query *query, 
 
 size_t find_older_members(const struct catalog *catalog, const struct id *group, char out[FIND_OLDER_SIZE])
 {
-	const struct catalog_peer *one;
-	size_t at = 0, count = 0, size = 0;
+	size_t count = 0, size = 0;
 
 	out[0] = '\0';
-	while ((one = catalog_next(catalog, &at)) != NULL) {
+	CATALOG_EACH (one, catalog) {
 		const struct card *card = &one->entry->card;
 		char id[ID_SHORT_SIZE];
 

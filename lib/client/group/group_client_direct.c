@@ -9,10 +9,9 @@
 static bool pick(struct group_client *client)
 {
 	const struct group_client_options *options = &client->options;
-	const struct catalog_peer *peer;
 	unsigned best = 0;
 
-	for (size_t at = 0; (peer = catalog_next(node_catalog(client->node), &at)) != NULL;) {
+	CATALOG_EACH (peer, node_catalog(client->node)) {
 		const struct card *card = &peer->entry->card;
 		bool leads = id_equal(&card->peer, &options->status->status.leader);
 		unsigned rank = options->silent && id_table_get(options->silent, &card->peer) ? 1 : leads ? 3 : 2;

@@ -142,9 +142,8 @@ enum diagnosis diagnosis_in_catalog(const struct catalog *catalog, const struct 
 {
 	const struct dial theirs = diagnosis_addresses(peer);
 	struct diagnosis_relays relays = {0};
-	const struct catalog_peer *listed;
 
-	for (size_t at = 0; (listed = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (listed, catalog) {
 		const struct card *card = &listed->entry->card;
 		const struct dial relay = diagnosis_addresses(card);
 
@@ -253,9 +252,7 @@ bool diagnosis_has_left_lan(const struct address *silent, const struct address *
 
 bool diagnosis_lists_other_host(const struct catalog *catalog, const struct dial *node)
 {
-	const struct catalog_peer *listed;
-
-	for (size_t at = 0; (listed = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (listed, catalog) {
 		const struct dial other = diagnosis_addresses(&listed->entry->card);
 
 		if (!diagnosis_shares_host(node, &other))
@@ -278,9 +275,7 @@ static bool answers_at(const struct dial *node, const struct address *address)
 
 static bool lists_named(const struct catalog *catalog, const struct dial *named)
 {
-	const struct catalog_peer *listed;
-
-	for (size_t at = 0; (listed = catalog_next(catalog, &at)) != NULL;) {
+	CATALOG_EACH (listed, catalog) {
 		const struct dial node = diagnosis_addresses(&listed->entry->card);
 
 		for (size_t i = 0; i < named->count; i++)

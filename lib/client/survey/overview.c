@@ -180,10 +180,8 @@ void overview_fini(struct overview *overview)
 
 void overview_reset(struct overview *overview, const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-
 	overview_fini(overview);
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		overview_add_node(overview, &peer->entry->card);
 }
 

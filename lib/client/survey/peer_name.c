@@ -29,9 +29,8 @@ bool peer_name_matches(const struct peer_name *name, const struct id *peer, cons
 struct peer_name peer_name_in(const struct catalog *catalog, const char *text)
 {
 	struct peer_name name = {.text = text};
-	const struct catalog_peer *peer;
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		peer_name_offer(&name, peer->entry->card.host);
 	return name;
 }

@@ -100,18 +100,14 @@ bool survey_want(struct survey *survey, const struct id *peer)
 
 void survey_want_replicas(struct survey *survey, const struct id *group)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(node_catalog(survey->node), &at)) != NULL;)
+	CATALOG_EACH (peer, node_catalog(survey->node))
 		if (id_set_has(&peer->entry->card.groups, group))
 			(void)survey_want(survey, &peer->entry->card.peer);
 }
 
 void survey_want_producers(struct survey *survey, const char *host)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(node_catalog(survey->node), &at)) != NULL;) {
+	CATALOG_EACH (peer, node_catalog(survey->node)) {
 		const struct card *card = &peer->entry->card;
 
 		if (card->streams.count > 0 && card->host && strcmp(card->host, host) == 0 &&

@@ -12,9 +12,7 @@ bool upgrade_is_older(const struct card *card)
 
 bool upgrade_is_pending(const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (upgrade_is_older(&peer->entry->card) || (peer->entry->card.skills & SKILL_GATE_CLOSED) != 0)
 			return true;
 	return false;

@@ -257,12 +257,10 @@ static void refresh_hello(struct runtime *runtime, msec now)
 static void refresh_ways(struct runtime *runtime)
 {
 	const struct catalog *catalog = node_catalog(runtime->node);
-	const struct catalog_peer *peer;
 	struct id_table index = {.count = 0};
-	size_t at = 0;
 
 	links_index_by_peer(runtime->links, &index);
-	while ((peer = catalog_next(catalog, &at)) != NULL)
+	CATALOG_EACH (peer, catalog)
 		note_way(runtime, &index, &peer->entry->card.peer);
 	id_table_fini(&index);
 }

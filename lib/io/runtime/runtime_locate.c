@@ -327,10 +327,7 @@ void runtime_open_local(struct runtime *runtime)
 
 bool runtime_is_listed(const struct runtime *runtime, const struct address *at)
 {
-	const struct catalog_peer *peer;
-	size_t cursor = 0;
-
-	while ((peer = catalog_next(node_catalog(runtime->node), &cursor)) != NULL)
+	CATALOG_EACH (peer, node_catalog(runtime->node))
 		for (size_t i = 0; i < peer->entry->card.address_count; i++)
 			if (address_equal(&peer->entry->card.address[i], at))
 				return true;

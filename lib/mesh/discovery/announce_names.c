@@ -53,10 +53,7 @@ static void replace_addresses(struct contact *name, const struct address *addres
 
 static void mark_listed(const struct announce *announce, const struct contact *name)
 {
-	const struct catalog_peer *peer;
-	size_t cursor = 0;
-
-	while ((peer = catalog_next(announce->catalog, &cursor)) != NULL)
+	CATALOG_EACH (peer, announce->catalog)
 		for (size_t i = 0; i < peer->entry->card.address_count; i++) {
 			struct name_address *one = find(name, &peer->entry->card.address[i]);
 
@@ -189,9 +186,7 @@ static bool has_address(const struct card *card, const struct address *address)
 
 static bool is_in_catalog(const struct announce *announce, const struct address *address)
 {
-	const struct catalog_peer *peer;
-
-	for (size_t at = 0; (peer = catalog_next(announce->catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, announce->catalog)
 		if (has_address(&peer->entry->card, address))
 			return true;
 	return has_address(&announce->card, address);

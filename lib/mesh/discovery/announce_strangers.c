@@ -176,10 +176,7 @@ void announce_strangers_dial_failed(struct announce *announce, const struct cont
 /* Is a peer listed whose announcements should have come? Then nobody around us brings them. */
 static bool somebody_is_overdue(const struct announce *announce)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(announce->catalog, &at)) != NULL)
+	CATALOG_EACH (peer, announce->catalog)
 		if (announce->now - peer->heard_at > OVERDUE && !id_equal(&peer->entry->card.peer, &announce->catalog->self))
 			return true;
 	return false;

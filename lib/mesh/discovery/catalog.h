@@ -117,6 +117,9 @@ bool catalog_suspect(struct catalog *catalog, msec now, const struct id *peer, c
 const struct catalog_peer *catalog_find(const struct catalog *catalog, const struct id *peer);
 /* Live peers in id order: start with *at = 0; NULL at the end. A change of the catalog ends the walk. */
 const struct catalog_peer *catalog_next(const struct catalog *catalog, size_t *at);
+#define CATALOG_EACH(peer, catalog) \
+	for (size_t peer##_at = 0, peer##_once = 1; peer##_once; peer##_once = 0) \
+		for (const struct catalog_peer *peer; (peer = catalog_next(catalog, &peer##_at)) != NULL;)
 
 /* The version known of a peer, goodbyes included, as anti-entropy compares it. false: the peer is not known. */
 bool catalog_version(const struct catalog *catalog, const struct id *peer, struct version *version, bool *is_goodbye);

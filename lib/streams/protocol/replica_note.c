@@ -35,10 +35,9 @@ bool replica_note_read(const struct card *card, const struct id *stream, struct 
 
 bool replica_note_is_listed(const struct catalog *catalog, const struct id *stream)
 {
-	const struct catalog_peer *peer;
 	struct replica_note note;
 
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (peer, catalog)
 		if (replica_note_read(&peer->entry->card, stream, &note))
 			return true;
 	return false;

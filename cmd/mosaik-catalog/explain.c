@@ -123,13 +123,9 @@ static void look_near(struct explanation *explanation, struct card *card)
 
 static void look(struct explanation *explanation, const struct catalog *catalog)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(catalog, &at)) != NULL)
+	CATALOG_EACH (peer, catalog)
 		explanation->owners += has_it(explanation, &peer->entry->card);
-	at = 0;
-	while ((peer = catalog_next(catalog, &at)) != NULL)
+	CATALOG_EACH (peer, catalog)
 		look_near(explanation, &peer->entry->card);
 }
 

@@ -93,13 +93,10 @@ static struct bytes name_of(const struct card *card, const struct id *id)
 
 struct bytes print_name_of(const struct catalog *catalog, const struct id *id)
 {
-	const struct catalog_peer *peer;
-	const char *name = NULL;
-	size_t at = 0;
-
-	while (!name && (peer = catalog_next(catalog, &at)) != NULL)
-		name = card_name(&peer->entry->card, id);
-	return bytes_of_text(name ? name : "");
+	CATALOG_EACH (peer, catalog)
+		if (card_name(&peer->entry->card, id))
+			return bytes_of_text(card_name(&peer->entry->card, id));
+	return bytes_of_text("");
 }
 
 static void print_names(struct listing *listing, size_t column, const struct card *card, const struct id_set *set)

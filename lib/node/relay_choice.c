@@ -24,18 +24,13 @@ struct best {
 	uint64_t ties;
 };
 
-static bool is_routable(const struct address *address)
-{
-	return !address_is_loopback(address) && !address_is_through(address);
-}
-
 /* Returns a bit for IPv4 and a bit for IPv6. */
 static unsigned families_of(const struct address *address, size_t count)
 {
 	unsigned families = 0;
 
 	for (size_t i = 0; i < count; i++)
-		if (is_routable(&address[i]))
+		if (address_is_routable(&address[i]))
 			families |= address_is_ipv4(&address[i]) ? 1 : 2;
 	return families;
 }
@@ -50,7 +45,7 @@ static bool is_near(const struct card *relay, const struct card *peer)
 	for (size_t i = 0; i < relay->address_count; i++) {
 		const struct address *at = &relay->address[i];
 
-		for (size_t j = 0; is_routable(at) && j < peer->address_count; j++)
+		for (size_t j = 0; address_is_routable(at) && j < peer->address_count; j++)
 			if (memcmp(at->ip, peer->address[j].ip, address_is_ipv4(at) ? SUBNET_IPV4 : SUBNET_IPV6) == 0)
 				return true;
 	}

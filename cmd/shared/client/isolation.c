@@ -72,11 +72,11 @@ static bool is_server(const struct card *card)
 static const struct card *choose_witness(const struct catalog_client *client)
 {
 	const struct catalog *catalog = catalog_client_catalog(client);
-	const struct catalog_peer *source = catalog_find(catalog, &client->fetch.member), *other;
+	const struct catalog_peer *source = catalog_find(catalog, &client->fetch.member);
 
 	if (!source || is_server(&source->entry->card))
 		return source ? &source->entry->card : NULL;
-	for (size_t at = 0; (other = catalog_next(catalog, &at)) != NULL;)
+	CATALOG_EACH (other, catalog)
 		if (is_server(&other->entry->card))
 			return &other->entry->card;
 	return &source->entry->card;

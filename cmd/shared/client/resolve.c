@@ -152,12 +152,11 @@ static int run(struct resolution *resolution)
 	return status;
 }
 
-/* The members refuse new jobs meanwhile, so the wait only spares the next command that refusal. */
-static void wait_for_workers(msec span)
+void resolve_await_workers(const char *of, msec span)
 {
 	struct timespec rest = {.tv_sec = span / 1000, .tv_nsec = span % 1000 * 1000000};
 
-	warn("waiting %.1f s until the workers of the discarded history have stopped their jobs", (double)span / 1000);
+	warn("waiting %.1f s until the workers of the %s have stopped their jobs", (double)span / 1000, of);
 	while (nanosleep(&rest, &rest) != 0 && errno == EINTR)
 		continue;
 }
@@ -187,6 +186,6 @@ int resolve_discard(struct remote_wanted wanted, const char *discard, msec linge
 		linger = msec_min(linger, common.timeout - (remote_now(resolution.remote) - remote_started(resolution.remote)));
 	status = remote_free(resolution.remote, status);
 	if (status == EXIT_YES && resolution.target.position > 0 && linger > 0)
-		wait_for_workers(linger);
+		resolve_await_workers("discarded history", linger); /* only spares the next command a refusal */
 	return status;
 }

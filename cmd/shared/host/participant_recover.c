@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "cmd/shared/client/resolve.h"
 #include "cmd/shared/host/data_label.h"
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/options/key_file.h"
@@ -63,16 +63,6 @@ static _Noreturn void refuse(const struct participant_options *options, enum sto
 		options->kind, options->name);
 }
 
-/* The survivor may not know the last leases. They cannot be renewed without a quorum, so they expire during this wait. */
-static void wait_for_leases(msec span)
-{
-	struct timespec rest = {.tv_sec = span / 1000, .tv_nsec = span % 1000 * 1000000};
-
-	warn("waiting %.1f s until the workers of the lost replicas have stopped their jobs", (double)span / 1000);
-	while (nanosleep(&rest, &rest) != 0 && errno == EINTR)
-		continue;
-}
-
 int participant_recover(const struct common *common, const struct participant_options *options, const char *new_key, bool sure)
 {
 	struct store_recovery recovery = {.directory = options->data, .seed = participant_random(), .is_trial = !sure};
@@ -96,7 +86,7 @@ int participant_recover(const struct common *common, const struct participant_op
 	recovery.peer = pair.public_key;
 	memory_wipe(&pair, sizeof pair);
 	if (sure && options->lease_span > 0)
-		wait_for_leases(options->lease_span);
+		resolve_await_workers("lost replicas", options->lease_span); /* the survivor may not know the last leases */
 	recovery.state = options->state(options->self);
 	done = store_recover(&recovery, &result);
 	recovery.state.ops->free(recovery.state.self);

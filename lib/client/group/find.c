@@ -172,13 +172,12 @@ static void choose(struct find_search *search)
 void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out)
 {
 	struct find_search search = {.query = query, .result = out, .near = near_to(query->name)};
-	const struct catalog_peer *one, *nearest = catalog_find(catalog, query->nearest);
-	size_t at = 0;
+	const struct catalog_peer *nearest = catalog_find(catalog, query->nearest);
 
 	*out = (struct find_result){.outcome = FIND_NONE};
 	if (nearest) /* usually the best, which spares the others the check for this host */
 		consider_peer(&search, &nearest->entry->card);
-	while ((one = catalog_next(catalog, &at)) != NULL)
+	CATALOG_EACH (one, catalog)
 		if (one != nearest)
 			consider_peer(&search, &one->entry->card);
 	choose(&search);

@@ -14,14 +14,9 @@
 #define SUBNET_IPV4 15   /* bytes of a mapped address: a /24 */
 #define SUBNET_IPV6 8    /* a /64 */
 
-static bool is_routable(const struct address *address)
-{
-	return !address_is_loopback(address) && !address_is_through(address);
-}
-
 static unsigned family_of(const struct address *address)
 {
-	if (!is_routable(address))
+	if (!address_is_routable(address))
 		return 0;
 	return address_is_ipv4(address) ? FAMILY_IPV4 : FAMILY_IPV6;
 }
@@ -200,7 +195,7 @@ static bool has_host(const struct dial *dial, const struct address *address)
 bool diagnosis_is_this_host(const struct dial *ours, const struct dial *peer)
 {
 	for (size_t i = 0; i < peer->count; i++)
-		if (is_routable(&peer->address[i]) && !has_host(ours, &peer->address[i]))
+		if (address_is_routable(&peer->address[i]) && !has_host(ours, &peer->address[i]))
 			return false;
 	return true;
 }
@@ -214,7 +209,8 @@ static bool may_be_bridge(const struct address *address)
 bool diagnosis_shares_host(const struct dial *ours, const struct dial *peer)
 {
 	for (size_t i = 0; i < ours->count; i++)
-		if (is_routable(&ours->address[i]) && !may_be_bridge(&ours->address[i]) && has_host(peer, &ours->address[i]))
+		if (address_is_routable(&ours->address[i]) && !may_be_bridge(&ours->address[i]) &&
+			has_host(peer, &ours->address[i]))
 			return true;
 	return diagnosis_is_this_host(ours, peer) || (families_of(ours) != 0 && diagnosis_is_this_host(peer, ours));
 }
@@ -227,7 +223,7 @@ struct dial diagnosis_small_probe_targets(const struct dial *ours, const struct 
 		const struct address *address = &peer->address[i];
 
 		/* A node behind a NAT lists relays. */
-		if (is_routable(address) && !has_host(ours, address) && !(is_private(address) && lists_relay(peer)))
+		if (address_is_routable(address) && !has_host(ours, address) && !(is_private(address) && lists_relay(peer)))
 			dial_add(&targets, address);
 	}
 	return targets;
@@ -367,7 +363,7 @@ bool diagnosis_lacks_advertise(const struct dial *named, const struct dial *rela
 	for (size_t i = 0; i < named->count; i++)
 		if (has_host(relay, &named->address[i]))
 			return false;
-	return !is_routable(&relay->address[0]) || is_private(&relay->address[0]);
+	return !address_is_routable(&relay->address[0]) || is_private(&relay->address[0]);
 }
 
 bool diagnosis_is_loopback_alias(const char *text, const struct dial *resolved)

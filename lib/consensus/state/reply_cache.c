@@ -3,6 +3,8 @@
  */
 #include "consensus/state/reply_cache.h"
 
+#include "core/base/search.h"
+
 #define OVERHEAD 96 /* bytes for a slot and the head of a blob */
 
 struct cached_reply {
@@ -49,17 +51,10 @@ enum error reply_cache_get(const struct reply_cache *cache, uint64_t position, s
 	const struct cached_reply *reply = cache->replies.item;
 	size_t low = cache->replies.first, high = cache->replies.count;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (reply[middle].position == position) {
-			*text = blob_bytes(reply[middle].text);
-			return reply[middle].outcome;
-		}
-		if (reply[middle].position < position)
-			low = middle + 1;
-		else
-			high = middle;
+	SEARCH_FIRST(low, high, middle, reply[middle].position < position);
+	if (low < cache->replies.count && reply[low].position == position) {
+		*text = blob_bytes(reply[low].text);
+		return reply[low].outcome;
 	}
 	*text = (struct bytes){0};
 	return position <= cache->floor ? ERROR_INDETERMINATE : OK;

@@ -32,6 +32,12 @@ bool address_is_wildcard(const struct address *address);   /* 0.0.0.0 or :: */
  */
 struct address address_through(const struct id *relay);
 bool address_is_through(const struct address *address);
+
+static inline bool address_is_routable(const struct address *address)
+{
+	return !address_is_loopback(address) && !address_is_through(address);
+}
+
 bool address_names_relay(const struct address *address, const struct id *relay);   /* is it the one that leads through this peer? */
 
 /* How packets come from a peer: by itself, through one that relays, or through a command. Members tell each other these numbers. */

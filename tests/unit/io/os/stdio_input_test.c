@@ -176,10 +176,28 @@ static void what_cannot_be_read_has_failed(void **state)
 	input_close(input);
 }
 
+static void the_end_of_a_pipe_is_confirmed_only_after_the_loop_has_run(void **state)
+{
+	struct ear *ear = *state;
+	int end[2];
+
+	make_pipe(end);
+	struct input *input = input_open(&ear->loop, end[0], on_ready, ear);
+	close(end[1]);
+	assert_int_equal(read_status(input), STDIO_END);
+	assert_false(input_confirm_end(input));
+	assert_false(input_confirm_end(input));
+	turn(ear);
+	assert_true(input_confirm_end(input));
+	input_close(input);
+	close(end[0]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		STDIO_TEST(an_empty_pipe_is_waited_for),
+		STDIO_TEST(the_end_of_a_pipe_is_confirmed_only_after_the_loop_has_run),
 		STDIO_TEST(what_nobody_reads_stops_waking_the_loop),
 		STDIO_TEST(no_more_is_read_than_there_is_room),
 		STDIO_TEST(input_may_be_closed_while_it_waits),

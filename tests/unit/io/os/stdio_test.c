@@ -241,23 +241,6 @@ static void files_and_dev_null_take_everything_at_once(void **state)
 	close(null);
 }
 
-static void the_end_of_a_pipe_is_confirmed_only_after_the_loop_has_run(void **state)
-{
-	struct ear *ear = *state;
-	int end[2];
-
-	make_pipe(end);
-	struct input *input = input_open(&ear->loop, end[0], on_ready, ear);
-	close(end[1]);
-	assert_int_equal(read_status(input), STDIO_END);
-	assert_false(input_confirm_end(input));
-	assert_false(input_confirm_end(input));
-	uv_run(&ear->loop, UV_RUN_ONCE);
-	assert_true(input_confirm_end(input));
-	input_close(input);
-	close(end[0]);
-}
-
 /* ---- what others share ---- */
 
 static void a_shared_pipe_stays_blocking_while_we_use_it(void **state)
@@ -416,7 +399,6 @@ int main(void)
 		STDIO_TEST(a_waiting_writer_hears_that_the_reader_is_gone),
 		STDIO_TEST(a_full_device_has_failed),
 		STDIO_TEST(files_and_dev_null_take_everything_at_once),
-		STDIO_TEST(the_end_of_a_pipe_is_confirmed_only_after_the_loop_has_run),
 		STDIO_TEST(a_shared_pipe_stays_blocking_while_we_use_it),
 		STDIO_TEST(a_socket_for_both_is_given_back_as_it_was),
 		STDIO_TEST(the_wrong_end_of_a_pipe_has_failed_and_stays_as_it_was),

@@ -88,7 +88,7 @@ serves() { [ "$(stores)" = "$1" ]; }
 	[[ $output == *"line 1: "*"save the file as UTF-8"* ]]
 	{ printf 'tag a\n# comment' | iconv -f UTF-8 -t UTF-16 && echo 'serve map abc'; } >conf
 	run -0 mosaik-bootstrap --config conf --check
-	[[ $output == *"line 2 "*"save the file as UTF-8"* ]]
+	[[ $output == *"warning: the last line"*"appended ASCII"* ]]
 }
 
 @test "a reload refuses a truncated file as --check does, and logs each store that it leaves" {

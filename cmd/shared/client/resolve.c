@@ -5,11 +5,10 @@
  */
 #include "cmd/shared/client/resolve.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "cmd/shared/options/history_text.h"
+#include "cmd/shared/session/awaited.h"
 
 #define TIMEOUT 30000      /* msec, unless -W is given: a history without a leader first waits for an election */
 #define POLL_EVERY 200     /* msec */
@@ -152,15 +151,6 @@ static int run(struct resolution *resolution)
 	return status;
 }
 
-void resolve_await_workers(const char *of, msec span)
-{
-	struct timespec rest = {.tv_sec = span / 1000, .tv_nsec = span % 1000 * 1000000};
-
-	warn("waiting %.1f s until the workers of the %s have stopped their jobs", (double)span / 1000, of);
-	while (nanosleep(&rest, &rest) != 0 && errno == EINTR)
-		continue;
-}
-
 int resolve_discard(struct remote_wanted wanted, const char *discard, msec linger)
 {
 	struct resolution resolution = {.wanted = &wanted, .discard = discard};
@@ -186,6 +176,6 @@ int resolve_discard(struct remote_wanted wanted, const char *discard, msec linge
 		linger = msec_min(linger, common.timeout - (remote_now(resolution.remote) - remote_started(resolution.remote)));
 	status = remote_free(resolution.remote, status);
 	if (status == EXIT_YES && resolution.target.position > 0 && linger > 0)
-		resolve_await_workers("discarded history", linger); /* only spares the next command a refusal */
+		awaited_workers("discarded history", linger); /* only spares the next command a refusal */
 	return status;
 }

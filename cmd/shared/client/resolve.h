@@ -12,6 +12,5 @@
  * history, at most until the deadline of -W. Returns the exit status, or ends the process.
  */
 int resolve_discard(struct remote_wanted wanted, const char *discard, msec linger);
-void resolve_await_workers(const char *of, msec span); /* warns, and sleeps until their leases have expired */
 
 #endif

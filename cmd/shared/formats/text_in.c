@@ -8,10 +8,8 @@
  */
 #include "cmd/shared/formats/text_in.h"
 
-#include <inttypes.h>
 #include <string.h>
 
-#include "cmd/shared/options/options.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 
@@ -223,18 +221,19 @@ static bool has_appended_ascii(const struct text_in *text)
 	return tail && tail[0] >= 0xE2 && tail[0] <= 0xE7 && tail[3] == 0xE0 && (tail[4] | 1) == 0xA9;
 }
 
-void text_in_end(struct text_in *text)
+bool text_in_end(struct text_in *text)
 {
 	text->ended = true;
 	if (text->encoding == ENCODING_OPEN)
 		begin(text);
 	if (!text->fault && text->raw.size > 0)
 		text->fault = "the UTF-16 text ends inside a character";
+	return text->fault || !has_appended_ascii(text);
 }
 
 /* ---- what both forms need ---- */
 
-static enum text_status refuse(struct text_in *text, const char *problem)
+static enum text_status fail(struct text_in *text, const char *problem)
 {
 	text->problem = problem;
 	return TEXT_BAD;
@@ -253,9 +252,9 @@ static size_t left(const struct text_in *text)
 static enum text_status wait_or_end(struct text_in *text)
 {
 	if (left(text) > text->record_max)
-		return refuse(text, text->joined > 0 ? open_quote : too_long);
+		return fail(text, text->joined > 0 ? open_quote : too_long);
 	if (text->fault)
-		return refuse(text, text->fault);
+		return fail(text, text->fault);
 	return text->ended ? TEXT_END : TEXT_WAIT;
 }
 
@@ -295,7 +294,7 @@ static enum text_status next_line(struct text_in *text, struct bytes *record)
 	if (!has_end && (!text->ended || text->fault || left(text) == 0))
 		return wait_or_end(text);
 	if (!has_end && text->joined > 0 && left(text) == text->joined_size)
-		return refuse(text, open_quote);
+		return fail(text, open_quote);
 	size = end - text->start;
 	text->has_lf = text->has_lf || (has_end && !text->is_old_mac);
 	if (size > 0 && text->data.data[end - 1] == '\r' && (has_end || text->is_foreign)) {
@@ -303,9 +302,7 @@ static enum text_status next_line(struct text_in *text, struct bytes *record)
 		size--;
 	}
 	if (size > text->record_max)
-		return refuse(text, text->joined > 0 ? open_quote : too_long);
-	if (!has_end && has_appended_ascii(text))
-		warn("line %" PRIu64 " of the UTF-16 text has appended ASCII, which is misread: save the file as UTF-8", text->line);
+		return fail(text, text->joined > 0 ? open_quote : too_long);
 	*record = bytes_of(text->data.data + text->start, size);
 	text->start = end + has_end;
 	text->searched = 0;
@@ -379,7 +376,7 @@ static enum text_status scan_value(struct text_in *text)
 		if (scan->is_word && (scan->at > 0 || text->is_passing) && is_one_of(byte, " \t\r\n,]"))
 			return TEXT_RECORD;
 		if (scan->in_string && byte == '\n') /* with shorter reads, the size would have failed first */
-			return refuse(text, scan->at > text->record_max && !text->is_passing ? too_long : open_string);
+			return fail(text, scan->at > text->record_max && !text->is_passing ? too_long : open_string);
 		scan->at++;
 		if (!scan->is_word && scan_byte(scan, byte))
 			return TEXT_RECORD;
@@ -387,7 +384,7 @@ static enum text_status scan_value(struct text_in *text)
 	if (scan->is_word && text->ended && !text->fault)
 		return TEXT_RECORD;
 	if (text->ended && !text->fault)
-		return refuse(text, "the JSON value that begins here is incomplete");
+		return fail(text, "the JSON value that begins here is incomplete");
 	return wait_or_end(text);
 }
 
@@ -399,7 +396,7 @@ static enum text_status take_value(struct text_in *text, struct bytes *record)
 	if (status != TEXT_RECORD)
 		return status;
 	if (size > text->record_max)
-		return refuse(text, too_long);
+		return fail(text, too_long);
 	*record = bytes_of(text->data.data + text->start, size);
 	pass(text, size);
 	return TEXT_RECORD;
@@ -442,13 +439,13 @@ static enum text_status step_in_array(struct text_in *text)
 	uint8_t byte = text->data.data[text->start];
 
 	if (text->layout == LAYOUT_OVER)
-		return refuse(text, "unexpected text follows the JSON array");
+		return fail(text, "unexpected text follows the JSON array");
 	if (byte == ']' && text->layout != LAYOUT_ELEMENT)
 		text->layout = LAYOUT_OVER;
 	else if (byte == ',' && text->layout == LAYOUT_BETWEEN)
 		text->layout = LAYOUT_ELEMENT;
 	else
-		return refuse(text, text->layout == LAYOUT_BETWEEN
+		return fail(text, text->layout == LAYOUT_BETWEEN
 					  ? "there is no comma between two elements of the JSON array"
 					  : "there is an extra comma in the JSON array");
 	pass(text, 1);
@@ -464,7 +461,7 @@ static enum text_status next_value(struct text_in *text, struct bytes *record)
 		if (left(text) == 0) {
 			bool is_open = text->layout >= LAYOUT_FIRST && text->layout != LAYOUT_OVER;
 
-			return is_open && text->ended && !text->fault ? refuse(text, "the JSON array is not closed")
+			return is_open && text->ended && !text->fault ? fail(text, "the JSON array is not closed")
 								      : wait_or_end(text);
 		}
 		if (text->layout == LAYOUT_OPEN) {

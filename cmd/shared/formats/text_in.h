@@ -35,7 +35,8 @@ void text_in_free(struct text_in *text); /* NULL is fine */
 
 /* Copies the input. Called only after TEXT_WAIT, it keeps memory within a few times record_max and what was put. */
 void text_in_put(struct text_in *text, struct bytes input);
-void text_in_end(struct text_in *text);
+bool text_in_end(struct text_in *text); /* false: the caller should warn with TEXT_MIXED */
+#define TEXT_MIXED "the last line of the UTF-16 text has appended ASCII, which is misread: save the whole file as UTF-8"
 
 /* *record: borrowed until the next call of text_in_put or text_in_free. */
 enum text_status text_in_next(struct text_in *text, struct bytes *record);

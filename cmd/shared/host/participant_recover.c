@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/client/resolve.h"
 #include "cmd/shared/host/data_label.h"
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/options/key_file.h"
+#include "cmd/shared/session/awaited.h"
 #include "cmd/shared/session/refusal.h"
 #include "disk/raftlog/store_recover.h"
 
@@ -86,7 +86,7 @@ int participant_recover(const struct common *common, const struct participant_op
 	recovery.peer = pair.public_key;
 	memory_wipe(&pair, sizeof pair);
 	if (sure && options->lease_span > 0)
-		resolve_await_workers("lost replicas", options->lease_span); /* the survivor may not know the last leases */
+		awaited_workers("lost replicas", options->lease_span); /* the survivor may not know the last leases */
 	recovery.state = options->state(options->self);
 	done = store_recover(&recovery, &result);
 	recovery.state.ops->free(recovery.state.self);

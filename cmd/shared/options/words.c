@@ -8,6 +8,7 @@
 #include "core/base/memory.h"
 #include "core/base/text.h"
 #include "cmd/shared/formats/text_in.h"
+#include "cmd/shared/options/options.h"
 
 void words_add(struct word_list *words, struct bytes word)
 {
@@ -145,7 +146,8 @@ unsigned words_of_file(struct word_list *words, struct bytes text)
 	unsigned number = 0, first_bad = 0;
 
 	text_in_put(input, text);
-	text_in_end(input);
+	if (!text_in_end(input))
+		warn(TEXT_MIXED);
 	while ((status = text_in_next(input, &line)) == TEXT_RECORD && add_lines(words, line, &number, &first_bad))
 		continue;
 	if (status == TEXT_BAD && first_bad == 0) {

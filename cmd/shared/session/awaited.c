@@ -7,8 +7,10 @@
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/options/discover.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "client/survey/diagnosis.h"
 #include "cmd/shared/session/session.h"
@@ -201,4 +203,13 @@ void awaited_turn(struct session *session, msec now, const struct awaited *await
 msec awaited_deadline(msec now)
 {
 	return user.is_told || user.due <= now ? MSEC_NEVER : user.due;
+}
+
+void awaited_workers(const char *of, msec span)
+{
+	struct timespec rest = {.tv_sec = span / 1000, .tv_nsec = span % 1000 * 1000000};
+
+	warn("waiting %.1f s until the workers of the %s have stopped their jobs", (double)span / 1000, of);
+	while (nanosleep(&rest, &rest) != 0 && errno == EINTR)
+		continue;
 }

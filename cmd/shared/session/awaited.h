@@ -37,5 +37,6 @@ void awaited_turn(struct session *session, msec now, const struct awaited *await
 msec awaited_deadline(msec now);
 /* For a stream that no node lists: writes "; " and a similar name or a store of that name. Otherwise writes "". */
 void awaited_hint(const struct catalog *catalog, const char *stream, char out[AWAITED_HINT_SIZE]);
+void awaited_workers(const char *of, msec span); /* warns, and sleeps until their leases have expired */
 
 #endif

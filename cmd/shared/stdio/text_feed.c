@@ -62,10 +62,10 @@ static enum feed_status next(struct text_feed *feed, text_next *look, struct byt
 		fed = feed_next(feed->feed, &chunk);
 		if (fed == FEED_RECORD)
 			text_in_put(feed->text, chunk);
-		else if (fed == FEED_END)
-			text_in_end(feed->text);
-		else
+		else if (fed != FEED_END)
 			return fed;
+		else if (!text_in_end(feed->text))
+			warn(TEXT_MIXED);
 	}
 }
 

@@ -211,7 +211,7 @@ warns() {
 	replicas set s b
 	for appended in $'web2\r' web; do
 		run -0 mosaik-set load s --header < <(printf 'Name\r\nweb1\r\n' | iconv -t UTF-16 && echo "$appended")
-		[[ $output == *'line 3 of the UTF-16 text has appended ASCII'* ]]
+		[[ $output == *'last line of the UTF-16 text has appended ASCII'* ]]
 	done
 }
 

@@ -177,7 +177,7 @@ static void list_if_stray(struct sim_files *files, const struct sim_file *file, 
 {
 	char *origin = rotated_name_origin(file->path, 0);
 
-	if (origin && !sim_files_find(files, origin))
+	if (origin ? !sim_files_find(files, origin) : rotated_name_is_gzip(file->path))
 		*(struct listed_file *)queue_put(out,
 			sizeof(struct listed_file)) = (struct listed_file){.path = memory_copy_text(file->path),
 			.facts = facts_of(files, file)};

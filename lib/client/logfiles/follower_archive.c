@@ -128,29 +128,34 @@ static bool has_open_source(const struct directory_scan *scan, struct scanned_na
 	return false;
 }
 
-/* Whether the name and the time of birth place an unknown archive after the last known generation, although its own time is
- * older. cp -p and a step of the clock cause that. */
-static bool is_backdated(const struct directory_scan *scan, const struct scanned_name *name, uint64_t known_until)
+/* Whether an unknown archive is a later generation, although a position is newer. Either it follows a file that is still sought
+ * or was found only by the last scan, or its name and time of birth show that cp -p or a step of the clock has backdated it. */
+static bool is_overlooked(const struct directory_scan *scan, const struct scanned_name *name, uint64_t known_until)
 {
 	const struct file_facts *facts = &name->listed.facts;
+	bool follows_sought = false;
 
-	for (const struct followed *file = NULL; (file = follower_next(scan->follower, name->origin, file));)
+	for (const struct followed *file = NULL; (file = follower_next(scan->follower, name->origin, file));) {
 		if (file->position.modified == facts->modified)
 			return false;
+		bool is_sought = follower_is_sought(file) && !file->is_finished && strcmp(file->path, file->origin) == 0;
+		follows_sought |= (is_sought || file->review_scan == scan->follower->scans) &&
+			file->position.modified < facts->modified;
+	}
 	for (const struct scanned_name *other = scan->name; facts->born > known_until && other < scan->name + scan->names;
 		other++)
 		if (other->origin && other->listed.facts.modified >= known_until && other->listed.facts.born <= facts->born &&
 			strcmp(other->origin, name->origin) == 0 &&
 			rotated_name_compare(other->listed.path, name->listed.path) < 0)
 			return true;
-	return false;
+	return follows_sought;
 }
 
 enum followed_packing follower_judge_archive(const struct directory_scan *scan, struct scanned_name *name)
 {
 	struct follower *follower = scan->follower;
 	uint64_t time = name->listed.facts.modified, known_until = name->origin ? follower_known_until(scan, name->origin) : 0;
-	bool is_new = name->origin && (time > known_until || is_backdated(scan, name, known_until)), is_sought = false;
+	bool is_new = name->origin && (time > known_until || is_overlooked(scan, name, known_until)), is_sought = false;
 
 	if (name->origin && !follower->options.has_lost_positions &&
 		!follower_matches(follower->known.item, scan->known, name->origin)) {

@@ -55,9 +55,10 @@ const struct file_facts *follower_facts_at(const struct directory_scan *scan, co
 	return NULL;
 }
 
+/* An archive is born after its content. */
 static uint64_t creation_time(const struct file_facts *facts)
 {
-	return facts->born != 0 ? facts->born : facts->modified;
+	return facts->born != 0 ? u64_min(facts->born, facts->modified) : facts->modified;
 }
 
 /* ---- known places ---- */
@@ -106,7 +107,8 @@ bool follower_lies_between(const struct directory_scan *scan, const struct follo
 {
 	const struct file_facts *live = follower_facts_at(scan, moved->origin);
 
-	return live && creation_time(facts) >= moved->facts.born && creation_time(facts) <= creation_time(live);
+	return live && creation_time(facts) >= u64_min(moved->facts.born, moved->facts.modified) &&
+		creation_time(facts) <= creation_time(live);
 }
 
 /* The log that the file belongs to, if it took the same way as `moved` after it. The caller frees the result. */
@@ -214,9 +216,15 @@ static bool was_written_unread(const struct directory_scan *scan, const struct f
 	return true;
 }
 
+/* As old/app.log.1 for app.log. */
+static bool is_in_own_archive(const char *log, const char *path)
+{
+	return rotated_name_is_in_archive(path) && strncmp(path, log, (size_t)(rotated_name_base(log) - log)) == 0;
+}
+
 /* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file nearby
  * may be a generation, unless the log has a position and is known to rotate in its own directory. */
-static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct file_facts *facts)
+static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct listed_file *found)
 {
 	uint64_t of_log = 0, of_all = 0;
 	bool has_position = false, rotates_in_place = false;
@@ -231,7 +239,8 @@ static bool is_unseen_generation(const struct follower *follower, const char *or
 			rotates_in_place |= !is_in_olddir(file);
 		of_log = u64_max(of_log, follower_covered_until(file, file->position.modified));
 	}
-	return !(has_position && rotates_in_place) && facts->modified > (of_log != 0 ? of_log : of_all) &&
+	return (!has_position || !rotates_in_place || is_in_own_archive(origin, found->path)) &&
+		found->facts.modified > (of_log != 0 ? of_log : of_all) &&
 		follower_matches(follower->known.item, follower->known.count, origin);
 }
 
@@ -281,6 +290,8 @@ static enum origin_evidence weigh(const struct directory_scan *scan, const char 
 	struct follower *follower = scan->follower;
 	bool may_rotate_here = follower_newest_archive(scan, log) <= follower_known_until(scan, log), was_removed = false;
 
+	if (is_in_own_archive(log, found->path))
+		return EVIDENCE_ENOUGH;
 	for (const struct followed *file = NULL; (file = follower_next(follower, log, file));) {
 		const struct scanned_name *name = follower_find_name(scan, &file->facts);
 		bool is_renamed = name && name->origin && strcmp(name->origin, log) == 0;
@@ -314,7 +325,7 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
 	enum origin_evidence evidence = EVIDENCE_NONE;
-	if (origin && is_unseen_generation(follower, origin, &listed.facts))
+	if (origin && is_unseen_generation(follower, origin, &listed))
 		evidence = weigh(scan, origin, &listed, !sibling || rotated_name_is_in_archive(listed.path));
 	if (evidence != EVIDENCE_NONE)
 		return (struct scanned_name){listed, evidence == EVIDENCE_WEAK ? NAME_OTHER : NAME_ROTATED, origin,

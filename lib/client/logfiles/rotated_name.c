@@ -38,6 +38,8 @@ bool rotated_name_differs_in_digits(const char *a, const char *b)
 
 		a += a_digits;
 		b += b_digits;
+		a += strcmp(a, ".gz") == 0 ? strlen(a) : 0;
+		b += strcmp(b, ".gz") == 0 ? strlen(b) : 0;
 		if ((a_digits == 0) != (b_digits == 0) || *a != *b)
 			return false;
 		if (*a == '\0')

@@ -15,7 +15,7 @@ char *rotated_name_origin(const char *path, size_t n);
 /* Whether the file name is a rotated form of the origin's, or extends it as app.log.old does. Directories are ignored. */
 bool rotated_name_derives(const char *path, const char *origin);
 bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log~ or app-backup.log beside app.log */
-bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all */
+bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all; a final .gz is ignored */
 bool rotated_name_is_compressed(const char *path);
 bool rotated_name_is_gzip(const char *path);
 unsigned rotated_name_number(const char *path, const char *origin); /* N of app.log.N or app.N.log, below 1000; 0: none */

@@ -430,7 +430,7 @@ static bool is_stray(DIR *directory, const char *name)
 {
 	char *origin = rotated_name_origin(name, 0);
 	struct file_facts facts;
-	bool has_no_log = origin && file_facts_at(dirfd(directory), origin, &facts) != 0;
+	bool has_no_log = origin ? file_facts_at(dirfd(directory), origin, &facts) != 0 : rotated_name_is_gzip(name);
 
 	memory_free(origin);
 	return has_no_log;

@@ -287,7 +287,8 @@ static void an_archive_with_the_time_of_its_unread_log_is_read_or_reported_once(
 	static const char *const row[][3] = {
 		{LOG ".1.gz", "", "3|4|"},
 		{LOG ".1.xz", "<compressed " LOG ".1.xz 0>", "4|"},
-		{"/log/old/app.log.1.gz", "<unmatched /log/old/app.log.1.gz 0>", "4|"},
+		{"/log/old/app.log.1.gz", "", "3|4|"},
+		{"/log/misc/app.log.1.gz", "<unmatched /log/misc/app.log.1.gz 0>", "4|"},
 		{"/far/away/app.log.1.gz", "<unmatched /far/away/app.log.1.gz 0>", "4|"},
 	};
 
@@ -663,6 +664,64 @@ static void a_later_archive_with_an_old_time_is_read_once_but_a_restored_one_is_
 	}
 }
 
+static void archives_that_were_unreadable_are_read_after_the_log(void **state)
+{
+	(void)state;
+	read_one_line_and_stop();
+	put(LOG, "2\n");
+	pack(LOG, LOG ".2.gz")->open_error = EACCES;
+	put(LOG, "3\n");
+	pack(LOG, LOG ".1.gz")->open_error = EACCES;
+	put(LOG, "4\n");
+	assert_non_null(strstr(run_for(FOLLOWER_SCAN_EVERY), "4|"));
+	sim_files_find(&scene.files, LOG ".2.gz")->open_error = sim_files_find(&scene.files, LOG ".1.gz")->open_error = 0;
+	EXPECT_LATER("2|3|");
+	stop();
+	EXPECT_LATER("");
+}
+
+static void copies_beside_the_log_and_in_its_olddir_are_read(void **state)
+{
+	(void)state;
+	read_one_line_and_stop();
+	put(LOG, "2\n");
+	copy_file(LOG, LOG ".1");
+	resize(0);
+	put(LOG, "3\n");
+	copy_file(LOG, "/log/old/app.log.1");
+	resize(0);
+	put(LOG, "4\n");
+	EXPECT_LATER("2|3|4|");
+	stop();
+	EXPECT_LATER("");
+}
+
+static void earlier_targets_of_a_link_are_read_from_their_archives(void **state)
+{
+	(void)state;
+	read_one_line_and_stop();
+	move(LOG, "/log/day-20270101.log");
+	put("/log/day-20270102.log", "2\n");
+	put(LOG, "3\n");
+	pack("/log/day-20270102.log", "/log/day-20270102.log.gz");
+	const char *output = run_for((msec)3 * FOLLOWER_QUIET);
+	assert_true(strcmp(output, "2|3|") == 0 || strcmp(output, "3|2|") == 0);
+	stop();
+	EXPECT_LATER("");
+}
+
+static void a_log_that_was_moved_and_compressed_under_its_name_is_read(void **state)
+{
+	(void)state;
+	read_one_line_and_stop();
+	put(LOG, "2\n");
+	pack(LOG, "/log/2027-01-01/app.log.gz");
+	put(LOG, "3\n");
+	EXPECT_LATER("2|3|");
+	stop();
+	EXPECT_LATER("");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -701,6 +760,10 @@ int main(void)
 		TEST(a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning),
 		TEST(a_log_that_is_compressed_under_its_own_name_is_read_once),
 		TEST(a_later_archive_with_an_old_time_is_read_once_but_a_restored_one_is_not),
+		TEST(archives_that_were_unreadable_are_read_after_the_log),
+		TEST(copies_beside_the_log_and_in_its_olddir_are_read),
+		TEST(earlier_targets_of_a_link_are_read_from_their_archives),
+		TEST(a_log_that_was_moved_and_compressed_under_its_name_is_read),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

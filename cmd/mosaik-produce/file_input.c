@@ -173,6 +173,7 @@ void file_input_open(struct file_input *input, struct journal_label label)
 	input->files = watched_files_open(runtime_loop(input->runtime), &input->follower);
 	input->label = label;
 	input->gaps.count = input->gaps.stored = journal_label_read_number(&label, "gaps");
+	(void)journal_label_write_number(&label, "gaps", input->gaps.count); /* reserves its space */
 	exclude_own_files(input, &label.journal);
 	struct follower_options options = {.ops = &watched_files_ops,
 		.files = input->files,

@@ -322,6 +322,19 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually cmp app.log out
 }
 
+@test "a gap that is found on a full disk is stored" {
+	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
+	echo 1 >app.log
+	mkdir small
+	background unshare -rm bash -c 'mount -t tmpfs -o size=4m none small
+		mosaik-produce --data small --file app.log -W 10m logs & echo $! >pid
+		mosaik-consume -c 1 logs; cat /dev/zero >small/filler; : >app.log; wait; cp -r small data' 2>producer.err
+	eventually grep -q truncated producer.err
+	kill "$(<pid)"
+	status_of "$pid"
+	[ "$(od -An -tu8 --endian=big data/*/gaps | xargs)" = 1 ]
+}
+
 @test "100 idle files cause no system call between routine scans" {
 	local n
 	needs_strace

@@ -47,7 +47,13 @@ int journal_label_write_numbers(const struct journal_label *label, const char *n
 		bytes_put_be64(number[i], value[i]);
 	int error = file_replace_at(directory,
 		&(struct file_replacement){name, temporary, 0600, true, .content = bytes_of(number, count * sizeof *number)});
+	/* A full disk must not erase a count of losses. The numbers fit into one sector, so this write is atomic too. */
+	int fd = error == ENOSPC || error == EDQUOT ? openat(directory, name, O_WRONLY | O_DSYNC | O_CLOEXEC) : -1;
 
+	if (fd >= 0) {
+		error = file_write(fd, bytes_of(number, count * sizeof *number));
+		close(fd);
+	}
 	close(directory);
 	return error;
 }

@@ -242,6 +242,9 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	if (input->format.kind == INPUT_DETECT &&
 		(input->form == FORM_CSV ? input->csv.separator == '\t' : text_in_is_foreign(text_feed_text(input->text))))
 		doubts |= field_doubts_of_quotes(&input->shape, line);
+	if (input->format.kind == INPUT_DETECT && input->form == FORM_COLUMNS && input->shape.type[PART_VALUE] == TYPE_JSON &&
+		text_ends_with(line, "]\"") && may_be_sheet(input))
+		tell(input, DOUBT_ARRAY, "has an array in quotes, which is loaded as a string; --format csv or --separator tab reads the array");
 	if (names_type(input, line))
 		doubts |= FIELD_SYNTAX;
 	if (input->has_keys)

@@ -289,3 +289,9 @@ warns() {
 	run mosaik-map del m - <<<$'ann\t'
 	[[ $output == *'ends with whitespace'* ]]
 }
+
+@test "a JSON array that a spreadsheet has quoted gets a warning" {
+	replicas vec v a -- -T json
+	run -0 mosaik-vec load v <<<$'"[1,2]"\r'
+	[[ $output == *'line 1 has an array in quotes'* ]]
+}

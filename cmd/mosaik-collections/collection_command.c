@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/group_name.h"
 #include "stores/collections/lease.h"
 
@@ -156,6 +157,9 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		invocation.command = words->operand + words->count - behind;
 		invocation.count -= behind;
 	}
+	if (invocation.command && options_has_word("work take", verb) && !settings->worker.as_argument &&
+		!settings->worker.is_persistent && !options_was_typed(command, &settings->common, "framing"))
+		record_argument_check_loop(invocation.command);
 	if (settings->archive && words->count > 1)
 		usage_error("dump --archive reads a file, and takes no STORE");
 	if (settings->archive) {

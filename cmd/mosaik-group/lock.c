@@ -131,8 +131,9 @@ void lock_check_usage(const struct common *common, int count, char **operand)
 		usage_error("lock needs a name, and a command after '--': %s%s", usage, note);
 	if (operand[0][0] == '/' && common->behind < count)
 		usage_error("a lock has a name such as 'backup', not a path: %s", usage);
-	if (has_secret && common->network_text[0] == '/')
-		refuse_or_warn("the network secret looks like a lock file%s", note);
+	if (has_secret && (strchr("/-", common->network_text[0]) ||
+		common->network_text[strspn(common->network_text, "xesow0123456789.")] == '\0'))
+		refuse_or_warn("the network secret looks like a lock file or an option%s", note);
 	if (common->behind != count ||
 		!(strchr(operand[0], '/') ? program_path_is_executable(operand[0]) : program_path_search(operand[0], path)))
 		return;

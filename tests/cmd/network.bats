@@ -169,7 +169,7 @@ $secret" ]
 		run "mosaik-${arguments[0]}" -v --network-file net "${arguments[@]:1}"
 		[[ "$output" == *"mosaik-"*" --network-file net "* && "$output" != *" -n "* ]] || { echo "$words: $output"; false; }
 		run "mosaik-${arguments[0]}" -v -n "$(cat net)" "${arguments[@]:1}"
-		[[ "$output" == *"mosaik-"*" -n NAME "* ]] || { echo "$words: $output"; false; }
+		[[ "$output" == *"mosaik-"*" -n SECRET "* ]] || { echo "$words: $output"; false; }
 	done
 }
 

@@ -3,13 +3,17 @@
  */
 #include "cmd/shared/lease/record_argument.h"
 
+#include <regex.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/base/memory.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
+#include "io/os/file.h"
 
+#define SCRIPT_MAX 16384 /* bytes that are examined */
 #define UNREAD "'%s' did not read the record from its stdin; use --arg of work or consume, or let it run 'cat >/dev/null'"
 #define NEED_NO_READ "true false sleep wc" /* wc -c uses fstat */
 #define ARGUMENT_SIZE (128u * 1024)   /* with the NUL; MAX_ARG_STRLEN in execve(2) */
@@ -37,6 +41,28 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 	if (record.size > 0)
 		memcpy(all[count], record.data, record.size);
 	return all;
+}
+
+void record_argument_check_loop(char *const *argv)
+{
+	static const char advice[] = "'while read' skips a job, which has no final line feed; use $(cat), or work -F lines";
+	struct stat about;
+	regex_t loop;
+
+	if (regcomp(&loop, "(^|[;&])\\s*while( IFS=\\S*)? read [^|<]*(do|$)", REG_EXTENDED | REG_NEWLINE | REG_NOSUB) != 0)
+		return;
+	for (; *argv; argv++) {
+		struct buffer script = {0};
+		bool is_file = stat(*argv, &about) == 0 && S_ISREG(about.st_mode) &&
+			file_read_path(*argv, SCRIPT_MAX, &script) == 0;
+
+		buffer_append(&script, bytes_of("", 1));
+		const char *text = is_file ? (const char *)script.data : *argv;
+		if (regexec(&loop, text, 0, NULL, 0) == 0 && !strstr(text, "done <"))
+			(is_file ? warn : refuse_or_warn)("%s", advice);
+		buffer_fini(&script);
+	}
+	regfree(&loop);
 }
 
 void record_argument_check_placeholder(char *const *argv, bool is_appended)

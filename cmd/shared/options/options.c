@@ -240,7 +240,7 @@ void options_network_words(const struct common *common, char out[OPTIONS_NETWORK
 	else if (is_file)
 		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file %s", is_whole ? text : "FILE");
 	else
-		snprintf(out, OPTIONS_NETWORK_SIZE, "-n %s", is_whole ? text : "NAME");
+		snprintf(out, OPTIONS_NETWORK_SIZE, "-n %s", is_whole ? text : "SECRET");
 }
 
 void options_drop_network(struct common *common)
@@ -383,6 +383,8 @@ static void take_option(struct parse *parse, int code)
 	if (strcmp(row->name, "bind") == 0 && parse->given[i] == BY_LINE && !parse->first_bind &&
 		strcmp(((struct common *)parse->settings)->bind_text, optarg) != 0)
 		parse->first_bind = ((struct common *)parse->settings)->bind_text;
+	if (strcmp(row->name, "message") == 0 && parse->given[i] == BY_LINE)
+		refuse_or_warn("only the last -m is sent; for several records, pipe them as lines");
 	parse->given[i] = BY_LINE;
 	((struct common *)parse->settings)->said[i / 64] |= UINT64_C(1) << i % 64;
 	if (optarg) {

@@ -27,7 +27,6 @@ struct consume_source {
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
 	enum form_verdict warned_of; /* the last warning about its framing */
-	struct raw_copy raw;
 	msec leader_lost_at;
 	struct id replicated; /* the source that is being read; zero: none */
 	struct group_standing standing; /* see ordered.h */
@@ -50,6 +49,7 @@ struct consume {
 	struct named_file output_file;
 	struct output *output;
 	enum framing framing; /* of the last batch; see mismatch.h */
+	struct raw_copy raw;
 	struct runner *runner;    /* NULL: records go to stdout */
 	struct rule rule;
 	struct buffer criteria;

@@ -160,7 +160,6 @@ static void on_oversized(struct consume *consume, const struct streams_fact *fac
 static void on_ended(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	readings_end(&consume->readings, fact->link);
-	raw_copy_end(&source_of(consume, fact->consumer)->raw, &fact->peer);
 	if (consume->ends++ == 0 && !consume->settings.end && !consume->runner && !isatty(STDOUT_FILENO) && refuses_ambiguity())
 		warn("producer %s has finished: waiting for the next one; -e exits instead", peer);
 	if (fact->verified)
@@ -307,6 +306,8 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 		replicated_on_fact(consume, source_of(consume, fact->consumer), fact))
 		return;
 	id_format_short(&fact->peer, peer);
+	if (fact->kind == CONSUMER_SUBSCRIBED || fact->kind == CONSUMER_ENDED)
+		raw_copy_update(&consume->raw, &fact->peer, fact->about.forms, fact->about.end);
 	if (fact->kind == CONSUMER_SUBSCRIBED)
 		on_subscribed(consume, fact, peer);
 	else if (fact->kind == CONSUMER_QUEUED)

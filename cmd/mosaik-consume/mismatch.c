@@ -12,22 +12,20 @@
 	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
 	"add --peek to keep them, or --ack to confirm"
 
-static void check_raw_copy(const struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
+static void check_raw_copy(struct consume *consume, const struct consume_source *source, const struct streams_fact *batch)
 {
 	static const char *const flaws[] = {[COPY_FILTERED] = "is filtered in parts of arbitrary size, not in lines",
 		[COPY_SPLIT] = "runs the command for each part of arbitrary size; for a whole file, pipe the output to it",
-		[COPY_MIXED] = "has several producers, and the output mixes their data",
-		[COPY_LACKS_PART] = "is not read in sequence from its start, so the output is no exact copy"};
-	struct raw_part part = {batch->peer, batch->peer, batch->about.forms.first, batch->sequence,
-		batch->sequence + batch->span};
-	char host[ENTRY_HOST_MAX + 1];
+		[COPY_MIXED] = "is joined with other data, such as an earlier attempt",
+		[COPY_LACKS_PART] = "is not read in sequence from the start of an input"};
+	uint64_t count = consume->settings.count,
+		 end = batch->sequence + u64_min(batch->span, count > 0 ? count - consume->records : UINT64_MAX);
 
-	if (batch->stamp.origin)
-		stamp_origin_read(batch->stamp.origin, &part.origin, host);
-	source->raw.is_filtered = consume->criteria.size > 0;
-	source->raw.is_split = consume->runner != NULL;
-	if (raw_copy_add(&source->raw, &part))
-		warn("raw stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[source->raw.state], part.first);
+	consume->raw.is_filtered = consume->criteria.size > 0;
+	consume->raw.is_split = consume->runner != NULL;
+	if (raw_copy_add(&consume->raw, &batch->peer, batch->about.forms, batch->sequence, end))
+		warn("the raw input in stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[consume->raw.state],
+			batch->sequence);
 }
 
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
@@ -51,7 +49,8 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 	enum form_verdict verdict = record_form_judge(sent, settings->form, batch->records);
 
 	consume->framing = verdict == FORM_NEEDS_RAW ? FRAMING_RAW : settings->common.framing;
-	if (sent == RECORD_FORM_RAW && consume->framing == FRAMING_RAW)
+	consume->output_file.may_reopen = consume->framing != FRAMING_RAW;
+	if (settings->form == RECORD_FORM_UNKNOWN || settings->form == RECORD_FORM_RAW)
 		check_raw_copy(consume, source, batch);
 	if (!warnings[verdict] || consume->runner || source->warned_of == verdict)
 		return;
@@ -82,13 +81,16 @@ void mismatch_check_drain(struct consume *consume, struct consume_source *source
 
 void mismatch_check_exit(const struct consume *consume, int status)
 {
-	for (const struct consume_source *source = consume->source; source < consume->source + consume->source_count;
-		source++) {
-		if (source->is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
-			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT, source->name);
-		if (source->raw.state == COPY_OPEN && status == EXIT_YES)
-			warn("raw stream '%s' was not read to an end marker, so the output may lack its end", source->name);
-	}
+	for (size_t i = 0; i < consume->source_count; i++)
+		if (consume->source[i].is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
+			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
+				consume->source[i].name);
+	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
+		warn("the reader of stdout has exited, and the group does not get the records that it discarded; -c N takes only N");
+	if (status == EXIT_YES && consume->settings.form <= RECORD_FORM_RAW && raw_copy_is_unfinished(&consume->raw))
+		warn(consume->records > 0
+				? "the raw output may lack its end: it stops early, or its sender has not finished"
+				: "the output is empty, but the stream has an earlier raw input; --from begin reads it if it is retained");
 }
 
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)

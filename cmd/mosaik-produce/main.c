@@ -487,7 +487,7 @@ static void open_producer(struct produce *produce)
 		&(struct publisher_options){.ops = &ops, .self = produce, .consumers_min = (size_t)settings->min_consumers,
 			.counted = rule_of(&produce->counted), .wait = settings->common.has_wait ? settings->common.wait : MSEC_NEVER,
 			.linger = settings->linger, .deadline = produce->session->deadline, .rate = settings->rate,
-			.follows = settings->follow, .is_read_ahead = produce->router != NULL},
+			.form = settings->form, .follows = settings->follow, .is_read_ahead = produce->router != NULL},
 		spool_open(produce->session->runtime, produce->stream, options, &produce->messages, &produce->files));
 	produce->producer = produce->publisher.spool.producer;
 }

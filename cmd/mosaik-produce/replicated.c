@@ -331,8 +331,11 @@ static bool is_over(struct publication *self, msec now)
 		(void)remote_malformed();
 	if (fault != FORWARDER_OK)
 		return true;
-	if (!expects_input(self) && forwarder_is_done(&self->forwarder))
+	if (!expects_input(self) && forwarder_is_done(&self->forwarder)) {
+		if (self->input_status == EXIT_YES)
+			appender_end_input(&self->forwarder.appender);
 		return self->signal != 0 || now >= self->stop_at || appender_finish(&self->forwarder.appender, now);
+	}
 	if (now < msec_min(self->stop_at, gives_up_at(self)))
 		return false;
 	if (remote_report_refusal(self->remote))

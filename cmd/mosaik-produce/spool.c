@@ -167,7 +167,7 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 		.journal = journal,
 		.inbox = inbox_open(settings->data, &options.stream, journal),
 		.forms = journal_forms_open(label, &found),
-		.form = settings->form,
+		.input.form = settings->form,
 		.has_lost_offsets = found.has_lost_offsets,
 		.on_notice = messages_on_journal};
 	return found;
@@ -189,7 +189,7 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 	if (settings->keep > 0)
 		spool.rule = settings->keep_for != MSEC_NEVER ? DELETE_BY_AGE : DELETE_BY_SIZE;
 	options.keep = settings->keep > SIZE_MAX ? SIZE_MAX : (size_t)settings->keep;
-	options.forms = (struct form_span){settings->form, 0, UINT64_MAX};
+	options.forms = (struct form_span){settings->form, .end = UINT64_MAX};
 	if (settings->data) {
 		struct journal_found found = spool_open_journal(settings, runtime, stream, files);
 

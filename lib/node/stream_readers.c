@@ -128,13 +128,14 @@ static void take_events(struct stream_readers *readers, msec now)
 	struct stream_event event;
 
 	readers->now = now;
+	if (readers->term != 0)
+		delivery_set_forms(readers->delivery, now, stream_state_forms(group_state(readers->group)));
 	while (stream_replica_next_event(readers->replica, &event)) {
 		switch (event.kind) {
 		case STREAM_EVENT_LEAD:
 			lead(readers, now, event.term);
 			break;
 		case STREAM_EVENT_BATCH:
-			delivery_set_forms(readers->delivery, now, stream_state_forms(group_state(readers->group)));
 			on_batches(readers, now, blob_bytes(event.bytes));
 			break;
 		case STREAM_EVENT_TRIM:

@@ -137,30 +137,72 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$(grep -c 'runs the command for each part' said)" = 1 ]
 }
 
-@test "a raw copy that lacks its start or end, or mixes two producers is reported" {
-	printf ab | mosaik-produce --data d --enqueue -F raw s
-	printf cd | mosaik-produce --data d --enqueue -F raw s
-	ready mosaik-produce --data d --follow s </dev/null
-	[ "$(mosaik-consume --peek --from begin --to end s 2>&1)" = abcd ]
-	[[ $(mosaik-consume -c 1 s 2>&1) == ab*'may lack its end' ]]
-	[[ $(mosaik-consume --last 1 s 2>&1) == *'no exact copy (offset 1)'* ]]
-	ready mosaik-consume s >copy 2>said
-	eventually grep -qx cd copy
-	grep -q 'no exact copy (offset 1)' said
-	ready mosaik-consume t >copy 2>said
-	for part in ab cd ef; do printf $part | mosaik-produce -F raw t; done
-	eventually grep -qx abcdef copy
-	[ "$(grep -c 'several producers' said)" = 1 ]
+@test "a raw copy that lacks its start or end, or joins two inputs, is reported" {
+	head -c 600000 /dev/urandom >photo
+	mosaik-produce --data d --enqueue -F raw s <photo
+	ready mosaik-produce --data d --keep all --follow s </dev/null
+	mosaik-consume --peek --from begin --to end s >copy 2>said
+	cmp photo copy
+	[ ! -s said ]
+	warns() { [[ $(mosaik-consume --peek "${@:2}" s 2>&1 >/dev/null) == *"$1"* ]]; }
+	warns 'may lack its end' --from begin -c 1
+	warns 'may lack its end' --from begin --to 1
+	warns 'not read in sequence' --last 1
+	warns 'the output is empty' --from end --to end
+	printf second | mosaik-produce --data d --enqueue -F raw s
+	warns 'joined with other data' --from begin --to end
+	[ "$(mosaik-consume --last 1 s 2>&1)" = second ]
+	ready mosaik-consume t u >copy 2>said
+	for stream in t u; do printf $stream | mosaik-produce -F raw $stream; done
+	eventually grep -qx tu copy
+	grep -q 'joined with other data' said
 }
 
-@test "a raw copy that a time limit ends is reported" {
+@test "a raw copy of an input that is still being sent is reported, for every kind of stream" {
+	replicated
+	for kind in 'memory --keep 1M --min-consumers 0 --linger inf' 'disk --data d --keep all --follow' 's --replicated'; do
+		read -r -a words <<<"$kind"
+		mkfifo "${words[0]}"
+		exec 8<>"${words[0]}"
+		printf half >&8
+		background mosaik-produce -F raw -w "$(scaled 60)" "${words[@]}" <"${words[0]}"
+		mosaik-consume --peek --from begin -c 1 -W "$(scaled 60)" "${words[0]}"
+		[[ $(mosaik-consume --peek --from begin --to end "${words[0]}" 2>&1) == half*'may lack its end'* ]]
+		exec 8>&-
+		is_complete() { [ "$(mosaik-consume --peek --from begin --to end "${words[0]}" 2>&1)" = half ]; }
+		eventually is_complete
+	done
+}
+
+@test "a spool that was killed during a raw input does not deliver it as complete" {
 	mkfifo input
 	exec 8<>input
-	background mosaik-produce --keep 1M --min-consumers 0 -F raw s <input
+	ready mosaik-produce --data d -F raw s <input
 	printf half >&8
-	mosaik-consume --peek --from begin -c 1 -W "$(scaled 60)" s
-	run -0 mosaik-consume -e --from begin --idle 1 s
-	[[ $output == half*'may lack its end' ]]
+	mosaik-consume --peek -c 1 -W "$(scaled 60)" s
+	kill -KILL "$pid"
+	status_of "$pid"
+	cp -r d again
+	background mosaik-produce --data d -F raw s </dev/null
+	[[ $(mosaik-consume -e s 2>&1) == half*'may lack its end'* ]]
+	status_of "$pid"
+	background mosaik-produce --data again -F raw s < <(printf whole)
+	[[ $(mosaik-consume -e s 2>&1 >/dev/null) == *'joined with other data'* ]]
+}
+
+@test "a renamed output keeps the whole of a raw copy" {
+	mkfifo input
+	exec 8<>input
+	ready mosaik-consume -e s >copy
+	local consumer=$pid
+	background mosaik-produce -F raw s <input
+	printf ab >&8
+	eventually grep -qx ab copy
+	mv copy copy.1
+	printf cd >&8
+	exec 8>&-
+	status_of "$consumer"
+	[ "$(<copy.1)" = abcd ]
 }
 
 @test "a signal that also ends the writer of a raw pipe leaves the copy incomplete" {
@@ -204,16 +246,25 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	printf cd | mosaik-produce --data d --enqueue -F raw s
 	echo last | mosaik-produce --data d --enqueue s
 	eventually grep -qx abcdlast live
-	[ "$(mosaik-consume --to end --from begin s 2>&1)" = $'first\nabcdlast' ]
+	[ "$(mosaik-consume --to end --from begin s 2>said)" = $'first\nabcdlast' ]
+	[ "$(grep -c . said)" = 1 ]
+	grep -q 'joined with other data' said
 }
 
 @test "the stored framing does not apply to records that version 0.4 has appended" {
 	use_sample_network framed
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/framing-1.tar.gz"
 	ready mosaik-produce --data spool --keep all --follow s </dev/null
-	[ "$(mosaik-consume --from 0 --to 4 s 2>&1)" = $'ab1\n2\n3' ]
+	[ "$(mosaik-consume --from 0 --to 4 s)" = $'ab1\n2\n3' ]
 	ready mosaik-produce --data spool --keep all --follow enqueued </dev/null
 	mosaik-consume --from begin -c 1 enqueued | cmp - <(printf cd)
+}
+
+@test "a stored raw input is still known to be complete" {
+	use_sample_network framed
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/framing-2.tar.gz"
+	ready mosaik-produce --data spool --keep all --follow s </dev/null
+	[ "$(mosaik-consume --from 0 --to 1 s 2>&1)" = ab ]
 }
 
 @test "binary input without -F, and an --exclude that is no shell pattern, are ambiguous" {
@@ -252,9 +303,9 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	kill "$replica"
 	status_of "$replica"
 	replicated
-	[ "$(mosaik-consume --from 1 --to 2 s 2>&1)" = ab ]
+	[ "$(mosaik-consume --from 2 --to 3 s 2>&1)" = cd ]
 	[ "$(mosaik-consume --from 1 --to 3 s 2>said)" = abcd ]
-	grep -q 'several producers.*(offset 2)' said
+	grep -q 'joined with other data' said
 }
 
 @test "a stopped publisher warns of a part of a raw input, and sends no part of a whole one" {
@@ -378,6 +429,29 @@ positions_work() { # REWIND_COMMAND...
 	done
 	run -64 at_terminal mosaik-group lock -n /var/lock/x cron -- true
 	[[ $output == *'looks like a lock file'* ]]
+	for options in -nx '-n -x' -nw5 '-n --try'; do
+		run -64 at_terminal "mosaik-group lock $options cron -- true"
+		[[ $output == *'or an option'*--try* ]]
+	done
+}
+
+@test "a second -m, and a loop that skips a job, are refused at a terminal" {
+	run -64 at_terminal mosaik-produce -m a -m b s
+	[[ $output == *'only the last -m'* ]]
+	ready mosaik-pqueue serve q --expect 1 --lan
+	seq 2 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
+	run -64 at_terminal "mosaik-pqueue work q -- sh -c 'while read -r job; do :; done'"
+	# shellcheck disable=SC2016
+	printf '#!/bin/sh\nwhile IFS= read -r job\ndo echo "$job"\ndone\n' >job
+	[ "$(mosaik-pqueue work q -c 1 -F lines -- sh job 2>&1)" = 1 ]
+	run -0 mosaik-pqueue take q -- sh job
+	[[ $output == *'skips a job'* ]]
+}
+
+@test "a group member warns if its reader exits" {
+	background mosaik-produce s < <(seq 100000)
+	mosaik-consume --as g s 2>said | head -1 || true
+	grep -q 'the group does not get' said
 }
 
 @test "--arg warns once of a list from Windows" {

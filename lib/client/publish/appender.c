@@ -113,6 +113,12 @@ static bool needs_info(const struct appender *appender)
 	return appender->phase == APPENDER_STARTING || appender->check != APPENDER_CHECKED || appender->check_until != 0;
 }
 
+static bool is_declaring(const struct appender *appender)
+{
+	return appender->undeclared == RECORD_FORM_END ||
+		(appender->undeclared != RECORD_FORM_UNKNOWN && appender->phase == APPENDER_SENDING && !needs_info(appender));
+}
+
 /* The stream keeps the order only among consecutive numbers of one publisher, so any other batch waits to be the first. */
 static bool may_send_batch(const struct appender *appender)
 {
@@ -146,20 +152,21 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 		(appender->in_flight > 0 && now - appender->heard_at > SILENCE_MAX))
 		return false;
 	buffer_clear(&appender->request);
-	if (needs_info(appender) && appender->in_flight == 0) {
+	if (is_declaring(appender) &&
+		(appender->undeclared == RECORD_FORM_END ? appender->in_flight == 0 : may_send_batch(appender))) {
+		struct id publisher = appender->undeclared == RECORD_FORM_END ? appender->last_publisher
+									      : pending_of(appender->unsent)->publisher;
+
+		stream_command_encode(&(struct stream_command){STREAM_DECLARE, publisher, .version = appender->undeclared},
+			&appender->request);
+		*out = (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true};
+	} else if (needs_info(appender) && appender->in_flight == 0) {
 		struct stream_query query = {STREAM_QUERY_INFO, .number = appender->check == APPENDER_REPLACED};
 
 		stream_query_encode(&query, &appender->request);
 		*out = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
 	} else if (appender->phase == APPENDER_SENDING && may_send_batch(appender)) {
-		struct pending_batch *pending = pending_of(appender->unsent);
-
-		if (appender->undeclared != RECORD_FORM_UNKNOWN)
-			stream_command_encode(
-				&(struct stream_command){STREAM_DECLARE, pending->publisher, .version = appender->undeclared},
-				&appender->request);
-		else
-			encode_batch(appender, pending);
+		encode_batch(appender, pending_of(appender->unsent));
 		*out = (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true};
 	} else {
 		return false;
@@ -172,16 +179,14 @@ void appender_sent(struct appender *appender, msec now, uint64_t ticket)
 {
 	if (appender->in_flight++ == 0)
 		appender->heard_at = now;
-	if (needs_info(appender)) {
-		appender->info_ticket = ticket;
-		return;
-	}
-	if (appender->undeclared != RECORD_FORM_UNKNOWN) {
+	if (is_declaring(appender)) {
 		appender->declare_ticket = ticket;
-		return;
+	} else if (needs_info(appender)) {
+		appender->info_ticket = ticket;
+	} else {
+		pending_of(appender->unsent)->ticket = ticket;
+		appender->unsent = appender->unsent->next;
 	}
-	pending_of(appender->unsent)->ticket = ticket;
-	appender->unsent = appender->unsent->next;
 }
 
 /* ---- results ---- */
@@ -337,6 +342,7 @@ static bool on_result(struct appender *appender, const struct client_fact *fact)
 		appender->declare_ticket = 0;
 		if (is_refusal(fact->reason))
 			return false;
+		appender->declared = appender->undeclared;
 		appender->undeclared = RECORD_FORM_UNKNOWN; /* the records do not depend on it, so a closed gate is no error */
 		return true;
 	}
@@ -381,10 +387,16 @@ bool appender_on_fact(struct appender *appender, msec now, const struct client_f
 	return is_refusal(fact->reason) && now - msec_max(appender->progress_at, appender->moved_at) >= MOVE_AFTER;
 }
 
+void appender_end_input(struct appender *appender)
+{
+	if (appender->declared == RECORD_FORM_RAW)
+		appender->declared = appender->undeclared = RECORD_FORM_END;
+}
+
 bool appender_finish(struct appender *appender, msec now)
 {
 	if (appender->check_until == 0 && appender->confirmed > 0 && appender->in_flight == 0 &&
-		now - appender->heard_at > CHECK_AFTER) {
+		(now - appender->heard_at > CHECK_AFTER || appender->undeclared == RECORD_FORM_END)) {
 		appender->check_until = now + CHECK_WITHIN;
 		appender->retry_at = now + 1; /* the request needs a turn */
 	}

@@ -39,6 +39,7 @@ struct appender {
 	enum appender_check check; /* batches are sent only with APPENDER_CHECKED */
 	bool awaits_restore;
 	enum record_form undeclared; /* the owner may set it; it is declared before the next batch, and then cleared */
+	enum record_form declared;
 	bool is_held; /* no batch is sent */
 	bool is_full; /* the last result was a refusal for lack of disk space */
 	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */
@@ -83,6 +84,7 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 void appender_sent(struct appender *appender, msec now, uint64_t ticket);
 /* For the facts of the group client. Returns true if the client should try another member. */
 bool appender_on_fact(struct appender *appender, msec now, const struct client_fact *fact);
+void appender_end_input(struct appender *appender); /* before appender_finish, which then declares a raw input complete */
 /*
  * Call it when the input has ended and is confirmed, until it returns true. After an idle time, it first checks for a new run,
  * which may count as a loss. An unreachable stream delays it by at most 5 seconds.

@@ -79,6 +79,8 @@ static bool try_end(struct publisher *publisher, msec now, enum publisher_fed fe
 {
 	struct spool *spool = &publisher->spool;
 
+	if (fed == PUBLISHER_FED_ALL && publisher->options.form == RECORD_FORM_RAW)
+		spool_complete_input(spool, now);
 	if (publisher->is_stopping)
 		spool_stop_importing(spool);
 	else if (publisher->options.follows)

@@ -93,6 +93,7 @@ struct publisher_options {
 	msec linger; /* as in producer_options */
 	msec deadline;
 	struct rate rate;
+	enum record_form form; /* of the input */
 	bool follows; /* the stream continues after the end of the input, with records from the inbox */
 	bool is_read_ahead; /* the owner reads input even before the publisher first runs */
 };

@@ -300,6 +300,15 @@ uint64_t spool_import(struct spool *spool)
 	return count;
 }
 
+void spool_complete_input(struct spool *spool, msec now)
+{
+	struct form_span forms = {RECORD_FORM_RAW, .end = UINT64_MAX, .done = spool_written(spool)};
+
+	if (spool->journal)
+		spool->ops->complete(spool->journal);
+	node_set_forms(spool->node, now, spool->producer, spool->journal ? spool_state(spool).forms : forms);
+}
+
 void spool_end_input(struct spool *spool)
 {
 	ASSERT(spool->phase == SPOOL_OPEN);

@@ -95,6 +95,7 @@ void spool_on_fact(struct spool *spool, msec now, const struct streams_fact *fac
 void spool_measure(struct spool *spool, msec now); /* updates the sizes of the backlogs, as spool_maintain does */
 
 uint64_t spool_import(struct spool *spool); /* imports a part of the inbox, and returns the number of records */
+void spool_complete_input(struct spool *spool, msec now); /* tells the consumers that a raw input is whole; may be repeated */
 void spool_end_input(struct spool *spool); /* only in SPOOL_OPEN */
 void spool_stop_importing(struct spool *spool);
 

@@ -54,6 +54,7 @@ struct spool_journal_ops {
 	uint64_t (*import)(void *self); /* appends a part of the inbox, and returns the number of records */
 	bool (*next_command)(void *self, struct group_change *out); /* the next put_offsets completes the command */
 	struct spool_journal_end (*close)(void *self); /* first syncs the batches and the offsets, as far as they fit */
+	void (*complete)(void *self); /* notes in `forms` that `append` has got a whole input; may be repeated */
 };
 
 #endif

@@ -277,9 +277,12 @@ static size_t import_batch(struct inbox *inbox, msec wall, struct journal_forms 
 		return 0;
 	}
 	if (records) {
+		uint64_t next = journal_written(inbox->journal), start = next - index;
+
 		cost += head.size;
-		journal_forms_note(forms, head.wall < RECORD_FORM_MIXED ? (enum record_form)head.wall : RECORD_FORM_UNKNOWN,
-			journal_written(inbox->journal));
+		journal_forms_note(forms,
+			(struct form_span){head.wall < RECORD_FORM_MIXED ? (enum record_form)head.wall : RECORD_FORM_UNKNOWN,
+				next, .start = start, .done = start + inbox->current.name.count});
 		journal_append(inbox->journal, records, head.count, wall, &(struct stamp){.produced = head.produced});
 		journal_scan_skip(&inbox->scan, &head);
 		inbox->current.done += head.count;

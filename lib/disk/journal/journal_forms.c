@@ -5,11 +5,12 @@
 
 #define NAME "framing"
 
-enum { FORM, FIRST, END, RUN, FIELDS };
+enum { FORM, FIRST, END, RUN, START, DONE, FIELDS };
 
 static void store(const struct journal_forms *forms)
 {
-	const uint64_t field[FIELDS] = {forms->span.form, forms->span.first, forms->span.end, forms->run};
+	const uint64_t field[FIELDS] = {forms->span.form, forms->span.first, forms->span.end, forms->run, forms->span.start,
+		forms->span.done};
 
 	if (journal_label_write_numbers(&forms->label, NAME, field, FIELDS) != 0)
 		journal_label_remove(&forms->label, NAME);
@@ -21,28 +22,33 @@ struct journal_forms journal_forms_open(struct journal_label label, const struct
 	uint64_t field[FIELDS];
 
 	journal_label_read_numbers(&label, NAME, field, FIELDS);
+	journal_label_read_numbers(&label, NAME, field, START); /* the first format ends there */
 	uint64_t end = field[RUN] == 0 ? found->next : 0;
 	for (size_t i = 1; i < found->runs; i++)
 		if (found->run[i - 1].number == field[RUN])
 			end = found->run[i].first;
 	if (field[FORM] < RECORD_FORM_MIXED && field[FIRST] < end)
-		forms.span = (struct form_span){(enum record_form)field[FORM], field[FIRST], u64_min(field[END], end)};
+		forms.span = (struct form_span){(enum record_form)field[FORM], field[FIRST], u64_min(field[END], end),
+			field[START], field[DONE]};
 	if (field[RUN] != 0 || field[END] != forms.span.end)
 		store(&forms);
 	forms.run = found->run[found->runs - 1].number;
 	return forms;
 }
 
-void journal_forms_note(struct journal_forms *forms, enum record_form form, uint64_t offset)
+void journal_forms_note(struct journal_forms *forms, struct form_span part)
 {
-	struct form_span *span = &forms->span;
-	bool is_stored = form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE || form == RECORD_FORM_NULL;
+	enum record_form form = part.form;
+	struct form_span *span = &forms->span, before = *span;
 
-	if (span->end == UINT64_MAX ? span->form == form : !is_stored)
-		return;
-	if (is_stored)
-		*span = (struct form_span){form, span->form == form && span->end == offset ? span->first : offset, UINT64_MAX};
+	if (form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE || form == RECORD_FORM_NULL)
+		record_form_extend(span, form, part.first);
 	else
-		span->end = offset;
-	store(forms);
+		span->end = u64_min(span->end, part.first);
+	if (form == RECORD_FORM_RAW) {
+		span->start = part.start;
+		span->done = part.done;
+	}
+	if (!record_form_equal(before, *span))
+		store(forms);
 }

@@ -1,7 +1,7 @@
 /*
  * journal_forms.h - the file DIR/ID/framing, which has the latest range of records that were sent with -F raw, whole or null.
  *
- *      form [8], first offset [8], end offset [8], run [8]
+ *      form [8], first offset [8], end offset [8], run [8], start [8], done [8]
  *
  * Version 0.4 appends without updating the file, and a crash can cut the journal. So the range ends with its run at the
  * latest. The next start stores that end, with run 0. The functions block; after an error, the form is unknown.
@@ -20,6 +20,6 @@ struct journal_forms {
 };
 
 struct journal_forms journal_forms_open(struct journal_label label, const struct journal_found *found);
-void journal_forms_note(struct journal_forms *forms, enum record_form form, uint64_t offset); /* before each append */
+void journal_forms_note(struct journal_forms *forms, struct form_span part); /* before each append; part.end is unused */
 
 #endif

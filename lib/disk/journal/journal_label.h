@@ -17,7 +17,7 @@
 #include "core/base/id.h"
 #include "client/publish/network_match.h"
 
-#define JOURNAL_LABEL_NUMBERS_MAX 4 /* in one file */
+#define JOURNAL_LABEL_NUMBERS_MAX 6 /* in one file */
 
 struct journal_label {
 	const char *directory; /* borrowed */

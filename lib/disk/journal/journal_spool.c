@@ -50,8 +50,21 @@ static void append(void *self, struct spool_batch batch)
 	struct journal_spool *files = self;
 	msec wall = batch.stamp.origin ? host_wall() : batch.stamp.produced;
 
-	journal_forms_note(&files->forms, files->form, journal_written(files->journal));
+	files->input.first = journal_written(files->journal);
+	if (files->input.end == 0)
+		files->input.start = files->input.first;
+	files->input.end = files->input.first + batch.count;
+	journal_forms_note(&files->forms, files->input);
 	journal_append(files->journal, batch.records, batch.count, wall, &batch.stamp);
+}
+
+static void complete(void *self)
+{
+	struct journal_spool *files = self;
+
+	files->input.done = files->input.end;
+	if (files->input.done > 0 && files->input.done == journal_written(files->journal))
+		journal_forms_note(&files->forms, files->input);
 }
 
 static bool next_synced(void *self, struct spool_batch *out)
@@ -170,4 +183,5 @@ static struct spool_journal_end close_files(void *self)
 }
 
 const struct spool_journal_ops journal_spool_ops = {state, free_bytes, append, next_synced, start_read, next_read, next_damage,
-	offset_at, measure, put_offsets, offsets_reserved, trim, scan, enqueued, import_part, next_command, close_files};
+	offset_at, measure, put_offsets, offsets_reserved, trim, scan, enqueued, import_part, next_command, close_files,
+	complete};

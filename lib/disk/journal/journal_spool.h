@@ -11,7 +11,7 @@ struct journal_spool {
 	struct journal *journal;
 	struct inbox *inbox;
 	struct journal_forms forms;
-	enum record_form form; /* of the records that `append` gets */
+	struct form_span input; /* of the records that `append` gets; the owner sets the form */
 	bool has_lost_offsets; /* see journal_found */
 	void (*on_notice)(const struct journal_notice *notice);
 	struct journal_part part; /* internal, initially zero: holds the stamps of the last read */

@@ -151,8 +151,7 @@ static bool fits(const struct subscription *worker, const struct assignment *ass
 	return record != NULL && record->offset == first->offset + assignment->count &&
 		record->offset < record_form_boundary(worker->producer->options.forms, first->offset) &&
 		assignment->records.size + record->encoded.size <= MESSAGE_BYTES && tries_of(record) == tries_of(first) &&
-		(!subscription_gets_stamps(worker) || stamp_equal(&record->stamp, &first->stamp)) &&
-		!is_oversized(worker, record);
+		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
 }
 
 static void hold(struct subscription *worker, struct assignment *assignment, struct open_record *record)

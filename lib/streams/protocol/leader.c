@@ -99,11 +99,9 @@ static void send_forms(const struct number_table *subscriptions, msec now, struc
 
 void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out)
 {
-	struct form_span *known = &producer->options.forms;
-
-	if (known->form == forms.form && known->first == forms.first && known->end == forms.end)
+	if (record_form_equal(producer->options.forms, forms))
 		return;
-	*known = forms;
+	producer->options.forms = forms;
 	send_forms(&producer->subscriptions, now, out);
 	send_forms(&producer->peekers, now, out);
 }

@@ -112,7 +112,7 @@ static bool send_next(struct subscription *subscription, struct outbox *out)
 	const struct stamp *stamp = record_cursor_stamp(record_cursor, &end);
 	struct bytes encoded;
 
-	if (!subscription_gets_stamps(subscription))
+	if (!subscription->wants_stamps)
 		end = record_cursor->end;
 	end = u64_min(end, record_form_boundary(subscription->producer->options.forms, record_cursor->offset));
 	if (end > subscription->limit)

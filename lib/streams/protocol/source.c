@@ -644,8 +644,7 @@ static enum error take_next(struct source *source, msec now, const struct stream
 
 static enum error take_stamp(struct source *source, const struct stream_message *message)
 {
-	if (source->state != SOURCE_RUNNING || !source->has_accounting ||
-		(!source->consumer->options.wants_stamps && !source->consumer->options.wants_about))
+	if (source->state != SOURCE_RUNNING || !source->has_accounting || !source->consumer->options.wants_stamps)
 		return ERROR_MALFORMED;
 	stamp_drop(&source->stamp);
 	source->stamp.produced = message->produced;

@@ -66,8 +66,8 @@
  *
  * With SKILL_ABOUT:
  *
- *     C -> P  DESCRIBE  [33]                       after INTRO; requests ABOUT, and STAMP while the form is raw
- *     P -> C  ABOUT     [34, [form, first, end], next, group?, spool?]     before SESSION, and again when the form changes
+ *     C -> P  DESCRIBE  [33]                       after INTRO; requests ABOUT
+ *     P -> C  ABOUT     [34, [form, first, end, start, done], next, group?, spool?]  before SESSION, and again when the form changes
  *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is
  * BLAKE3(C(records of batch 1) || C(records of batch 2) || ...): a batch is hashed once, however many read it. C is XXH3

@@ -439,12 +439,6 @@ static inline bool subscription_peeks(const struct subscription *subscription)
 	return subscription->account == NULL;
 }
 
-/* The origins of raw records show a consumer that it joins the inputs of several publishers. */
-static inline bool subscription_gets_stamps(const struct subscription *one)
-{
-	return one->wants_stamps || (one->link->wants_about && one->producer->options.forms.form == RECORD_FORM_RAW);
-}
-
 struct beginning peek_begin(struct subscription *peeker, msec now, const struct wish *wish);
 enum error peek_receive(struct subscription *peeker, msec now, const struct stream_message *message, struct outbox *out);
 /* Those that are up to date take a reference to the newest batch of the backlog, before the window can drop it. */

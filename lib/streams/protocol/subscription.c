@@ -219,7 +219,7 @@ bool subscription_offer(struct subscription *subscription, msec now, const struc
 	}
 	stream_tally_add(&subscription->tally, &offer->digest, offer->bytes, offer->records);
 	subscription->catches_up = subscription->catches_up || (waits && offer->is_late);
-	if (subscription_gets_stamps(subscription) && offer->stamp != NULL && !stamp_equal(offer->stamp, &subscription->stamp)) {
+	if (subscription->wants_stamps && offer->stamp != NULL && !stamp_equal(offer->stamp, &subscription->stamp)) {
 		stamp_drop(&subscription->stamp);
 		subscription->stamp = stamp_keep(offer->stamp);
 		if (waits)

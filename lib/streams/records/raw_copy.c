@@ -1,32 +1,44 @@
 /* raw_copy.c - see raw_copy.h. */
 #include "streams/records/raw_copy.h"
 
-static enum copy_state judge(const struct raw_copy *copy, const struct raw_part *part)
+static enum copy_state judge(const struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t first,
+	uint64_t end)
 {
-	bool is_first = copy->state == COPY_EMPTY;
+	bool is_open = copy->state == COPY_OPEN;
 
+	if (record_form_at(span, first, end) != RECORD_FORM_RAW)
+		return is_open && !copy->is_split ? COPY_MIXED : COPY_OTHER;
 	if (copy->is_filtered)
 		return COPY_FILTERED;
-	if (copy->is_split && (!is_first || part->end - part->first > 1))
-		return COPY_SPLIT;
-	if (!is_first && !id_equal(&copy->origin, &part->origin))
+	if (copy->is_split)
+		return end - first == 1 && (first == span.first || first == span.start) ? COPY_OPEN : COPY_SPLIT;
+	if (copy->state == COPY_OTHER || (is_open && !id_equal(&copy->sender, sender)) ||
+		(copy->first < span.start && end > span.start))
 		return COPY_MIXED;
-	return part->first == (is_first || part->start > copy->next ? part->start : copy->next) ? COPY_OPEN : COPY_LACKS_PART;
+	return (is_open ? first == copy->next : first == span.first || first == span.start) ? COPY_OPEN : COPY_LACKS_PART;
 }
 
-bool raw_copy_add(struct raw_copy *copy, const struct raw_part *part)
+bool raw_copy_add(struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t first, uint64_t end)
 {
 	if (copy->state >= COPY_FILTERED)
 		return false;
-	copy->state = judge(copy, part);
-	copy->sender = part->sender;
-	copy->origin = part->origin;
-	copy->next = part->end;
+	if (copy->state != COPY_OPEN)
+		copy->first = first;
+	copy->state = judge(copy, sender, span, first, end);
+	copy->sender = *sender;
+	copy->next = end;
+	copy->done = span.done;
 	return copy->state >= COPY_FILTERED;
 }
 
-void raw_copy_end(struct raw_copy *copy, const struct id *sender)
+/* An output that stays empty lacks the input with which the stream ends. */
+void raw_copy_update(struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t end)
 {
-	if (copy->state == COPY_OPEN && id_equal(&copy->sender, sender))
-		copy->state = COPY_ENDED;
+	if (copy->state == COPY_EMPTY ? span.done >= end : id_equal(&copy->sender, sender))
+		copy->done = span.done;
+}
+
+bool raw_copy_is_unfinished(const struct raw_copy *copy)
+{
+	return (copy->state == COPY_EMPTY || copy->state == COPY_OPEN) && copy->next != copy->done;
 }

@@ -3,27 +3,24 @@
 #define RECORDS_RAW_COPY_H
 
 #include "core/base/id.h"
+#include "streams/records/record_form.h"
 
-/* From COPY_FILTERED on, the state is the first flaw, and is final. */
-enum copy_state { COPY_EMPTY, COPY_OPEN, COPY_ENDED, COPY_FILTERED, COPY_SPLIT, COPY_MIXED, COPY_LACKS_PART };
+/* COPY_OTHER: no record so far is raw. From COPY_FILTERED on, the state is the first flaw, and is final. */
+enum copy_state { COPY_EMPTY, COPY_OTHER, COPY_OPEN, COPY_FILTERED, COPY_SPLIT, COPY_MIXED, COPY_LACKS_PART };
 
-/* Zero-initialised is valid. The owner sets `is_filtered` and `is_split` before the first part. */
+/* Zero-initialised is valid. The owner sets the two flags before the first record. */
 struct raw_copy {
 	enum copy_state state;
 	bool is_filtered;
 	bool is_split; /* each record goes to a separate command */
-	struct id sender, origin; /* of the last part */
-	uint64_t next; /* offset */
-};
-
-struct raw_part {
 	struct id sender; /* the producer, or the replicated stream */
-	struct id origin; /* the process that read the input */
-	uint64_t start; /* the offset of the input's first record */
-	uint64_t first, end; /* offsets */
+	uint64_t first, next, done; /* offsets: of the copy's start and end, and the sender's last form_span.done */
 };
 
-bool raw_copy_add(struct raw_copy *copy, const struct raw_part *part); /* true: this part causes the first flaw */
-void raw_copy_end(struct raw_copy *copy, const struct id *sender); /* its end marker has arrived */
+/* For the records from offset `first` up to `end`. Returns true if they cause the first flaw. */
+bool raw_copy_add(struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t first, uint64_t end);
+/* For any other news of a sender whose next offset is `end`. */
+void raw_copy_update(struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t end);
+bool raw_copy_is_unfinished(const struct raw_copy *copy); /* and has no other flaw */
 
 #endif

@@ -11,6 +11,13 @@
 #define SAMPLE_RECORDS 16
 #define SAMPLE_BYTES 4096 /* of each record */
 
+void record_form_extend(struct form_span *span, enum record_form form, uint64_t offset)
+{
+	if (span->form != form || span->end < offset)
+		*span = (struct form_span){form, offset, .start = offset};
+	span->end = UINT64_MAX;
+}
+
 enum record_form record_form_at(struct form_span span, uint64_t first, uint64_t end)
 {
 	if (span.form == RECORD_FORM_UNKNOWN || u64_max(first, span.first) >= u64_min(end, span.end))
@@ -56,21 +63,29 @@ enum form_verdict record_form_judge(enum record_form sent, enum record_form outp
 	return count_text_lines(records) == 0 ? FORM_MAY_ADD_LINE_FEEDS : FORM_MATCHES;
 }
 
+bool record_form_equal(struct form_span a, struct form_span b)
+{
+	return a.form == b.form && a.first == b.first && a.end == b.end && a.start == b.start && a.done == b.done;
+}
+
 void record_form_put_span(struct buffer *out, struct form_span span)
 {
-	cbor_put_array(out, 3);
+	cbor_put_array(out, 5);
 	cbor_put_uint(out, span.form);
 	cbor_put_uint(out, span.first);
 	cbor_put_uint(out, span.end);
+	cbor_put_uint(out, span.start);
+	cbor_put_uint(out, span.done);
 }
 
 struct form_span record_form_get_span(struct cbor *in)
 {
-	struct form_span span;
+	bool has_input = cbor_array(in, 5) == 5;
+	struct form_span span = {.form = (enum record_form)cbor_uint_up_to(in, RECORD_FORM_NULL)};
 
-	cbor_array_of(in, 3);
-	span.form = (enum record_form)cbor_uint_up_to(in, RECORD_FORM_NULL);
 	span.first = cbor_uint(in);
 	span.end = cbor_uint(in);
+	span.start = has_input ? cbor_uint(in) : span.first;
+	span.done = has_input ? cbor_uint(in) : 0;
 	return span;
 }

@@ -6,7 +6,7 @@
  *      0  [history, backup, checksum, evicted, retention, runs, extents]
  *      1  [publisher, next number, offset after its last record]             least recently used first
  *      2  [name, version, checkpoint]                                         consumer groups, by name
- *      3  [publisher, [form, first, end]]                                     only after DECLARE, and not in backups
+ *      3  [publisher, [form, first, end, start, done]]                        only after DECLARE, and not in backups
  */
 #ifndef REPLICATED_STREAM_STATE_H
 #define REPLICATED_STREAM_STATE_H

@@ -61,10 +61,18 @@ static enum stream_result_kind append(struct stream_state *state, const struct s
 
 static enum stream_result_kind declare(struct stream_state *state, const struct stream_command *command)
 {
+	uint64_t next = state->summary.extents.next;
+
+	if (command->version == RECORD_FORM_END) {
+		if (id_equal(&command->id, &state->declarer) && state->forms.end == UINT64_MAX)
+			state->forms.done = next;
+		return STREAM_APPLIED;
+	}
 	if (command->version == RECORD_FORM_UNKNOWN || command->version > RECORD_FORM_DELIMITED)
 		return STREAM_INVALID;
-	if (state->forms.form != command->version || state->forms.end != UINT64_MAX)
-		state->forms = (struct form_span){(enum record_form)command->version, state->summary.extents.next, UINT64_MAX};
+	record_form_extend(&state->forms, (enum record_form)command->version, next);
+	if (!id_equal(&command->id, &state->declarer))
+		state->forms.start = next;
 	state->declarer = command->id;
 	return STREAM_APPLIED;
 }

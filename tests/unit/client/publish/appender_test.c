@@ -207,6 +207,29 @@ static void an_idle_appender_finds_its_loss_at_the_end(void **state)
 	assert_int_equal(rig.appender.losses, 1);
 }
 
+static void a_raw_input_is_declared_complete_only_at_its_end(void **state)
+{
+	(void)state;
+	for (uint8_t publisher = 1; publisher <= 2; publisher++) {
+		rig.appender.undeclared = RECORD_FORM_RAW;
+		add(publisher, 0);
+		settle();
+		assert_int_equal(stream_state_forms(&rig.stream).start, publisher - 1);
+		assert_int_not_equal(stream_state_forms(&rig.stream).done, publisher);
+		appender_end_input(&rig.appender);
+		assert_false(appender_finish(&rig.appender, rig.now));
+		send_all();
+		answer_one(false, ERROR_NOT_LEADER);
+		for (int request = 0; request < 2; request++) {
+			send_all();
+			answer_one(true, OK);
+		}
+		assert_true(appender_finish(&rig.appender, rig.now));
+		assert_int_equal(stream_state_forms(&rig.stream).done, publisher);
+	}
+	assert_int_equal(record_form_at(stream_state_forms(&rig.stream), 0, 2), RECORD_FORM_RAW);
+}
+
 static void start_run(uint8_t history)
 {
 	commit((struct stream_command){.kind = STREAM_START_RUN, .id = {{history}}, .retention = STREAM_KEEP_ALL});
@@ -291,6 +314,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_record_is_stored_once_and_in_order_across_publishers),
 		cmocka_unit_test_setup_teardown(eviction_stops_only_a_batch_with_an_unknown_outcome, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_raw_input_is_declared_complete_only_at_its_end, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_idle_appender_finds_its_loss_at_the_end, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_new_run_is_no_loss_if_it_has_every_confirmed_record, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_spool_sends_nothing_to_a_replaced_stream_until_its_restore_has_ended, set_up,

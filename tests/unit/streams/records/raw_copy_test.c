@@ -9,52 +9,78 @@
 #include "streams/records/raw_copy.h"
 
 static const struct id one = {{1}}, other = {{2}};
+/* Lines come first. The raw inputs are at the offsets 2 to 4 and 5 to 7, and the second is complete. */
+static const struct form_span two_inputs = {RECORD_FORM_RAW, 2, UINT64_MAX, 5, 8};
 
-static bool add(struct raw_copy *copy, struct id origin, uint64_t first, uint64_t end)
+static bool add(struct raw_copy *copy, uint64_t first, uint64_t end)
 {
-	return raw_copy_add(copy, &(struct raw_part){one, origin, 5, first, end});
+	return raw_copy_add(copy, &one, two_inputs, first, end);
 }
 
-static void only_the_end_marker_of_its_sender_completes_a_copy(void **state)
+static void only_its_sender_can_complete_a_copy(void **state)
 {
+	struct form_span open = two_inputs;
 	struct raw_copy copy = {0};
 
 	(void)state;
-	assert_false(add(&copy, one, 5, 7));
-	assert_false(add(&copy, one, 7, 8));
-	raw_copy_end(&copy, &other);
-	assert_int_equal(copy.state, COPY_OPEN);
-	raw_copy_end(&copy, &one);
-	assert_int_equal(copy.state, COPY_ENDED);
-	assert_false(raw_copy_add(&copy, &(struct raw_part){one, one, 10, 10, 11})); /* a later input */
-	assert_int_equal(copy.state, COPY_OPEN);
+	open.done = 0;
+	assert_false(raw_copy_add(&copy, &one, open, 5, 8));
+	raw_copy_update(&copy, &other, two_inputs, 8);
+	assert_true(raw_copy_is_unfinished(&copy));
+	raw_copy_update(&copy, &one, two_inputs, 8);
+	assert_false(raw_copy_is_unfinished(&copy));
+}
+
+static void only_the_range_of_a_complete_input_passes(void **state)
+{
+	(void)state;
+	for (uint64_t first = 2; first < 8; first++) {
+		for (uint64_t end = first + 1; end <= 8; end++) {
+			struct raw_copy copy = {0};
+			int flaws = 0;
+
+			for (uint64_t offset = first; offset < end; offset++)
+				flaws += add(&copy, offset, offset + 1);
+			assert_int_equal(flaws + raw_copy_is_unfinished(&copy), first != 5 || end != 8);
+		}
+	}
 }
 
 static void a_missing_or_repeated_part_is_a_flaw(void **state)
 {
-	struct raw_copy late = {0};
-
 	(void)state;
-	assert_true(add(&late, one, 6, 7));
-	assert_int_equal(late.state, COPY_LACKS_PART);
 	for (uint64_t first = 5; first < 9; first++) {
 		struct raw_copy copy = {0};
 
-		assert_false(add(&copy, one, 5, 7));
-		assert_int_equal(add(&copy, one, first, first + 1), first != 7);
+		assert_false(add(&copy, 5, 7));
+		assert_int_equal(add(&copy, first, first + 1), first != 7);
+		assert_int_equal(copy.state, first == 7 ? COPY_OPEN : COPY_LACKS_PART);
 	}
 }
 
-static void the_first_flaw_is_reported_once_and_stays(void **state)
+static void lines_or_another_sender_mix_with_a_copy(void **state)
 {
-	struct raw_copy copy = {0};
+	struct raw_copy copy[3] = {0};
 
 	(void)state;
-	assert_false(add(&copy, one, 5, 6));
-	assert_true(add(&copy, other, 6, 7));
-	assert_false(add(&copy, one, 9, 10));
-	raw_copy_end(&copy, &one);
-	assert_int_equal(copy.state, COPY_MIXED);
+	assert_false(add(&copy[0], 0, 2) || add(&copy[1], 5, 6) || add(&copy[2], 5, 6));
+	assert_false(raw_copy_is_unfinished(&copy[0]));
+	assert_true(add(&copy[0], 2, 3));
+	assert_true(raw_copy_add(&copy[1], &one, (struct form_span){0}, 6, 7));
+	assert_true(raw_copy_add(&copy[2], &other, two_inputs, 6, 7));
+	for (size_t i = 0; i < 3; i++)
+		assert_int_equal(copy[i].state, COPY_MIXED);
+}
+
+static void an_empty_output_lacks_the_input_at_the_end_of_the_stream(void **state)
+{
+	(void)state;
+	for (uint64_t end = 8; end <= 9; end++) {
+		struct raw_copy copy = {0};
+
+		raw_copy_update(&copy, &one, two_inputs, end);
+		assert_int_equal(raw_copy_is_unfinished(&copy), end == 8);
+	}
 }
 
 static void a_filter_spoils_any_copy_and_a_command_one_of_several_records(void **state)
@@ -62,20 +88,22 @@ static void a_filter_spoils_any_copy_and_a_command_one_of_several_records(void *
 	struct raw_copy filtered = {.is_filtered = true}, split = {.is_split = true}, batch = split;
 
 	(void)state;
-	assert_true(add(&filtered, one, 5, 6));
+	assert_true(add(&filtered, 5, 6));
 	assert_int_equal(filtered.state, COPY_FILTERED);
-	assert_false(add(&split, one, 5, 6));
-	assert_true(add(&split, one, 6, 7));
+	assert_false(add(&split, 2, 3) || add(&split, 5, 6));
+	assert_true(add(&split, 6, 7));
 	assert_int_equal(split.state, COPY_SPLIT);
-	assert_true(add(&batch, one, 5, 7));
+	assert_true(add(&batch, 5, 7));
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(only_the_end_marker_of_its_sender_completes_a_copy),
+		cmocka_unit_test(only_its_sender_can_complete_a_copy),
+		cmocka_unit_test(only_the_range_of_a_complete_input_passes),
 		cmocka_unit_test(a_missing_or_repeated_part_is_a_flaw),
-		cmocka_unit_test(the_first_flaw_is_reported_once_and_stays),
+		cmocka_unit_test(lines_or_another_sender_mix_with_a_copy),
+		cmocka_unit_test(an_empty_output_lacks_the_input_at_the_end_of_the_stream),
 		cmocka_unit_test(a_filter_spoils_any_copy_and_a_command_one_of_several_records),
 	};
 

@@ -144,7 +144,8 @@ static void a_new_run_keeps_the_retention(void **unused)
 static void a_declared_form_lasts_until_another_publisher_appends(void **unused)
 {
 	static const uint8_t logged[] = {0x83, 11, 0x58, 32, 7, [36] = 2},
-			     item[] = {3, 0x82, 0x58, 32, 7, [36] = 0x83, 3, 1, 4};
+			     item[] = {3, 0x82, 0x58, 32, 7, [36] = 0x83, 3, 1, 4},
+			     with_input[] = {3, 0x82, 0x58, 32, 7, [36] = 0x85, 2, 1, 4, 2, 4};
 	struct state state = started(1, STREAM_KEEP_ALL);
 	struct stream_command declare, raw = append_of(1, 0, 3);
 
@@ -163,6 +164,8 @@ static void a_declared_form_lasts_until_another_publisher_appends(void **unused)
 	assert_int_equal(record_form_at(stream_state_forms(&copy), 2, 6), RECORD_FORM_MIXED);
 	assert_int_equal(copy.ops->restore(copy.self, bytes_of(item, sizeof item)), OK);
 	assert_int_equal(record_form_at(stream_state_forms(&copy), 1, 4), RECORD_FORM_WHOLE);
+	assert_int_equal(copy.ops->restore(copy.self, bytes_of(with_input, sizeof with_input)), OK);
+	assert_true(record_form_equal(stream_state_forms(&copy), (struct form_span){RECORD_FORM_RAW, 1, 4, 2, 4}));
 	copy.ops->free(copy.self);
 	state.ops->free(state.self);
 }

@@ -21,12 +21,9 @@ static const char *mode_of(const struct access_policy *policy)
 
 static bool has_second_ca(const struct census *census, bool must_enforce)
 {
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes)
 		if (node->certificate && (must_enforce ? node->has_other_enforcing_ca : node->has_other_ca))
 			return true;
-	}
 	return false;
 }
 
@@ -99,8 +96,7 @@ static void warn_of_unconfirmed(const struct ca_inquiry *inquiry)
 	struct ca_directory ca;
 
 	ca_directory_read(&ca, inquiry->path, inquiry->common);
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		const struct ca_record *record = census_record_of(census, node, &ca.records);
 
 		if (record && census_is_missing(census, census_state(census, node, &inquiry->policy), &inquiry->policy))
@@ -127,8 +123,7 @@ static int report_delivery(const struct ca_inquiry *inquiry)
 	if (inquiry->decision.has_taken_mode)
 		warn("'%s' was out of date: the network is in %s mode, which is kept", inquiry->path,
 			mode_of(&inquiry->policy));
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		enum census_state state = census_state(census, node, &inquiry->policy);
 		char label[INQUIRY_LABEL_SIZE];
 
@@ -349,9 +344,7 @@ static void warn_of_absent_servers(const struct ca_inquiry *inquiry)
 	size_t count = 0;
 
 	ca_directory_read(&ca, inquiry->path, inquiry->common);
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		if (node->certificate)
 			skipped.has[node->certificate->serial] = true;
 		if (node->certificate && !access_policy_revokes(&ca.policy, node->certificate->serial))
@@ -417,9 +410,7 @@ static size_t report_uncertified_nodes(const struct ca_inquiry *inquiry)
 	char label[INQUIRY_LABEL_SIZE];
 	size_t count = 0;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		if (!census_node_lacks_certificate(census, node))
 			continue;
 		count++;

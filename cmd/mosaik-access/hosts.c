@@ -87,8 +87,7 @@ static void put_record(struct listing *listing, const struct ca_directory *ca, c
 /* usage: one for each record. */
 static void find_usage(const struct census *census, const struct ca_directory *ca, struct usage *usage)
 {
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		const struct ca_record *record = census_record_of(census, node, &ca->records);
 		enum census_state state = census_state(census, node, &ca->policy);
 
@@ -116,9 +115,7 @@ static void put_uncertified(struct listing *listing, const struct census *census
 	struct census_sightings recent = {0};
 	char peer[ID_TEXT_SIZE];
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		if (!census_node_lacks_certificate(census, node))
 			continue;
 		id_format(&node->peer, peer);
@@ -156,11 +153,8 @@ static void warn_of_weaker_mode(const struct ca_inquiry *inquiry)
 	const struct census *census = &inquiry->census;
 	bool has_stricter_ca = false;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes)
 		has_stricter_ca |= node->has_other_enforcing_ca && census_trusts(census, node);
-	}
 	if (has_stricter_ca && !inquiry->policy.is_enforcing)
 		warn("'%s' is permissive, but the nodes' other CA is enforcing; "
 		     "run 'mosaik access enforce' before you remove that CA",

@@ -127,12 +127,9 @@ static void ask_listers(struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes)
 		if (node->has_sent_catalog)
 			ask(inquiry, node);
-	}
 	collect_answers(inquiry, msec_min(inquiry->patience, REVOKED_ROUND_MAX));
 }
 
@@ -140,9 +137,7 @@ static void ask_new_nodes(struct ca_inquiry *inquiry, bool includes_absent, msec
 {
 	const struct census *census = &inquiry->census;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (struct census_node, node, &census->nodes) {
 		if (!node->is_listed || node->has_answered || id_table_get(&inquiry->asked, &node->peer) ||
 			(!includes_absent && census_state(census, node, &census->known) == CENSUS_ABSENT))
 			continue;
@@ -275,8 +270,7 @@ static size_t ask_pending(struct ca_inquiry *inquiry)
 	const struct census *census = &inquiry->census;
 	size_t count = 0;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		enum census_state state = census_state(census, node, &inquiry->policy);
 
 		if (node->is_listed && state != CENSUS_UNCERTIFIED && census_is_missing(census, state, &inquiry->policy)) {
@@ -319,13 +313,10 @@ static size_t ask_revoked(struct ca_inquiry *inquiry)
 	const struct census *census = &inquiry->census;
 	size_t count = 0;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes)
 		if (node->policy && node->policy->version < inquiry->policy.version &&
 			census_state(census, node, &inquiry->policy) == CENSUS_REVOKED)
 			count += survey_want(inquiry->survey, &node->peer);
-	}
 	return count;
 }
 

@@ -157,12 +157,9 @@ static bool dial_nodes(struct paths *paths)
 	paths->dialled = paths->silent.count;
 	view_ask(&view, limited(paths->doctor, PATH_TIMEOUT));
 	/* A node that is connected has a path, even if it sent no report. */
-	for (size_t i = 0; i < view.overview.nodes.count; i++) {
-		const struct overview_node *node = view.overview.nodes.slot[i].value;
-
+	TABLE_EACH (const struct overview_node, node, &view.overview.nodes)
 		if (node->answer != SURVEY_SILENT || runtime_way(paths->client.runtime, &node->peer) != WAY_NONE)
 			id_set_remove(&paths->silent, &node->peer);
-	}
 	view_close(&view);
 	return has_other_host;
 }

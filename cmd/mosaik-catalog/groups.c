@@ -38,8 +38,7 @@ static void print_health(struct listing *listing, const struct report_group *rep
 
 static int print(struct listing *listing, const struct id_table *groups)
 {
-	for (size_t i = 0; i < groups->count; i++) {
-		const struct overview_store *store = groups->slot[i].value;
+	TABLE_EACH (const struct overview_store, store, groups) {
 		struct report_group group;
 
 		if (store->listed_replicas == 0)

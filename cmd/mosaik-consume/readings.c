@@ -115,20 +115,14 @@ void readings_cut(struct readings *readings)
 
 static void set_written(const struct number_table *table)
 {
-	for (size_t i = 0; i < table->count; i++) {
-		struct reading *reading = table->slot[i].value;
-
+	TABLE_EACH (struct reading, reading, table)
 		reading->written = reading->taken;
-	}
 }
 
 static void set_used(const struct number_table *table)
 {
-	for (size_t i = 0; i < table->count; i++) {
-		struct reading *reading = table->slot[i].value;
-
+	TABLE_EACH (struct reading, reading, table)
 		reading->used = reading->written;
-	}
 }
 
 static void note_written(struct readings *readings)

@@ -268,9 +268,7 @@ static void put_access(const struct screen *screen, struct listing *listing)
 {
 	const struct id_table *newest = &screen->overview->census.newest;
 
-	for (size_t i = 0; i < newest->count; i++) {
-		const struct access_policy *policy = newest->slot[i].value;
-
+	TABLE_EACH (const struct access_policy, policy, newest) {
 		listing_id(listing, CA, &policy->ca);
 		put_text(listing, MODE, policy->is_enforcing ? "enforcing" : "permissive");
 		listing_number(listing, POLICY, policy->version);

@@ -35,12 +35,9 @@ uint64_t node_known_changes(const struct node *node)
 
 bool node_knows_running_spool(const struct node *node, msec now)
 {
-	for (size_t i = 0; i < node->known_stores.stores.count; i++) {
-		const struct seen_store *store = node->known_stores.stores.slot[i].value;
-
+	TABLE_EACH (const struct seen_store, store, &node->known_stores.stores)
 		if (store->kind == KNOWN_PRODUCER && store->fate == FATE_PRESENT)
 			return true;
-	}
 	return holders_has_running(&node->holders, now);
 }
 
@@ -347,9 +344,7 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	make_room(known, wall, false);
 	CATALOG_EACH (peer, catalog)
 		observe_node(known, &peer->entry->card);
-	for (size_t i = 0; i < known->stores.count; i++) {
-		struct seen_store *store = known->stores.slot[i].value;
-
+	TABLE_EACH (struct seen_store, store, &known->stores) {
 		if (store->rival_revision == known->revision && store->origin_revision != known->revision) {
 			store->is_durable = true;
 			set_fate(known, store, FATE_REPLACED, wall);

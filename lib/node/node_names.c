@@ -132,12 +132,9 @@ void node_names_remove(struct node *node, const struct id *group)
 
 void node_names_review(struct node *node, msec now)
 {
-	for (size_t i = 0; i < node->name_checks.count; i++) {
-		struct name_check *check = node->name_checks.slot[i].value;
-
+	TABLE_EACH (struct name_check, check, &node->name_checks)
 		if (!check->has_reported && (check->revision != node->catalog.revision || now >= check->due))
 			review(node, now, check);
-	}
 }
 
 void node_names_recheck(struct node *node)

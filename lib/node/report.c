@@ -334,11 +334,8 @@ static msec deadline(const void *self)
 	const struct reports *reports = self;
 	msec due = msec_min(poster_deadline(&reports->poster), sharer_deadline(&reports->sharer));
 
-	for (size_t i = 0; i < reports->links.count; i++) {
-		const struct report_link *link = reports->links.slot[i].value;
-
+	TABLE_EACH (const struct report_link, link, &reports->links)
 		due = msec_min(due, msec_min(link->idle_at, link->keepalive_at));
-	}
 	return due;
 }
 

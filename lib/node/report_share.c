@@ -86,12 +86,9 @@ static void send_updates(const struct node *node, msec now, struct share_server 
 		if (holders_serial_at(&node->holders, n) > server->confirmed.holders)
 			post_batch_add(&batch, &holder);
 	}
-	for (size_t i = 0; i < node->replicas.table.count; i++) {
-		const struct own_replica *own = node->replicas.table.slot[i].value;
-
+	TABLE_EACH (const struct own_replica, own, &node->replicas.table)
 		if (own->serial > server->confirmed.replicas)
 			post_batch_add(&batch, &(struct report_item){REPORT_REPLICA, .replica = own->item});
-	}
 	for (size_t at = 0; server->lacks_absences && known_stores_next_ended(&node->known_stores, &at, &ended.absent);)
 		post_batch_add(&batch, &ended);
 	post_batch_send(&batch);
@@ -194,9 +191,7 @@ bool sharer_is_done(const struct sharer *sharer)
 {
 	size_t failed = 0;
 
-	for (size_t i = 0; i < sharer->servers.count; i++) {
-		const struct share_server *server = sharer->servers.slot[i].value;
-
+	TABLE_EACH (const struct share_server, server, &sharer->servers) {
 		if (server->confirmed.changes == mark_of(sharer->node).changes)
 			return true;
 		failed += server->phase == SHARE_FAILED;

@@ -31,12 +31,9 @@ struct dismissed {
 static void ask_holders(struct network_view *view)
 {
 	overview_reset(&view->overview, catalog_client_catalog(view->client));
-	for (size_t i = 0; i < view->overview.nodes.count; i++) {
-		const struct overview_node *node = view->overview.nodes.slot[i].value;
-
+	TABLE_EACH (const struct overview_node, node, &view->overview.nodes)
 		if (overview_is_server(node) || node->is_producer)
 			(void)survey_want(view->survey, &node->peer);
-	}
 	view_ask(view, TIMEOUT);
 }
 
@@ -115,13 +112,10 @@ static size_t want_receipts(const struct dismiss_run *run, bool only_unstored)
 {
 	size_t wanted = 0;
 
-	for (size_t i = 0; i < run->sent.count; i++) {
-		const struct dismissed *sent = run->sent.slot[i].value;
-
+	TABLE_EACH (const struct dismissed, sent, &run->sent)
 		for (size_t n = 0; n < sent->nodes.count; n++)
 			if (!only_unstored || outcome_at(run, sent, n) == DISMISSAL_UNSTORED)
 				wanted += survey_want(run->view.survey, &sent->nodes.id[n]);
-	}
 	return wanted;
 }
 
@@ -180,8 +174,7 @@ static int dismiss(struct dismiss_run *run)
 	send_all(run);
 	await_receipts(run);
 	print_retried(run->view.survey);
-	for (size_t i = 0; i < run->sent.count; i++) {
-		struct dismissed *sent = run->sent.slot[i].value;
+	TABLE_EACH (struct dismissed, sent, &run->sent) {
 		int own = confirm(run, sent);
 
 		status = status == EXIT_YES ? own : status;

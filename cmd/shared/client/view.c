@@ -52,13 +52,10 @@ void view_ask_stores(struct network_view *view)
 {
 	const struct id_table *stores = &view->overview.stores;
 
-	for (size_t i = 0; i < stores->count; i++) {
-		const struct overview_store *store = stores->slot[i].value;
-
+	TABLE_EACH (const struct overview_store, store, stores)
 		for (size_t n = 0; n < store->replicas.count; n++)
 			if (survey_want(view->survey, &store->replicas.slot[n].key))
 				break;
-	}
 	view_ask(view, STORES_TIMEOUT);
 	for (size_t i = 0; i < stores->count; i++)
 		if (is_in_doubt(stores->slot[i].value))

@@ -89,9 +89,7 @@ static void poll_voter(struct participant_log *log, msec now, const struct group
 /* Returns a voter that this poll found first and that is not logged yet, or NULL. */
 static const struct logged_voter *next_new_voter(const struct participant_log *log)
 {
-	for (size_t i = 0; i < log->voters.count; i++) {
-		struct logged_voter *voter = log->voters.slot[i].value;
-
+	TABLE_EACH (struct logged_voter, voter, &log->voters) {
 		if (voter->is_new) {
 			voter->is_new = false;
 			return voter;

@@ -131,9 +131,7 @@ static void add_seed(struct overview_node *node, const struct report_seed *repor
 
 static void store_free(struct overview_store *store)
 {
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		struct overview_replica *replica = store->replicas.slot[i].value;
-
+	TABLE_EACH (struct overview_replica, replica, &store->replicas) {
 		memory_free(replica->voter);
 		memory_free(replica);
 	}
@@ -281,8 +279,7 @@ struct group_member *overview_members(const struct overview_store *store, size_t
 			.voter = true,
 			.up = condition_is_alive(source->voter[i].condition)};
 	*count = source->voters;
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
 		const struct group_status *status = &replica->report.status;
 		bool is_added = replica->has_report ? status->online && id_equal(&status->lineage, &store->status.lineage)
 						    : source->voters == 0;
@@ -299,9 +296,7 @@ bool overview_freshest(const struct overview_store *store, struct report_group *
 {
 	bool is_found = false;
 
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
-
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
 		if (!replica->has_report || (is_found && !health_is_fresher(&replica->report.status, &out->status)))
 			continue;
 		is_found = true;
@@ -350,8 +345,7 @@ uint64_t overview_free_disk(const struct overview *overview, const struct overvi
 {
 	uint64_t least = OVERVIEW_UNKNOWN;
 
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *store = overview->stores.slot[i].value;
+	TABLE_EACH (const struct overview_store, store, &overview->stores) {
 		const struct overview_replica *replica = id_table_get(&store->replicas, &node->peer);
 
 		if (replica && replica->has_report && replica->report.disk_free < least)

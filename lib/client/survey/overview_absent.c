@@ -64,9 +64,7 @@ const struct overview_node *overview_witness(const struct overview *overview)
 	const struct overview_node *witness = NULL;
 	size_t silent = 0;
 
-	for (size_t i = 0; i < overview->nodes.count; i++) {
-		const struct overview_node *node = overview->nodes.slot[i].value;
-
+	TABLE_EACH (const struct overview_node, node, &overview->nodes) {
 		silent += is_silent_producer(node);
 		if (node->answer == SURVEY_COMPLETE && overview_is_server(node) && (!witness || node->is_daemon))
 			witness = node;
@@ -76,19 +74,15 @@ const struct overview_node *overview_witness(const struct overview *overview)
 
 static bool has_left(const struct overview *overview, const struct id *peer)
 {
-	for (size_t i = 0; i < overview->absent.count; i++) {
-		const struct overview_absent *absent = overview->absent.slot[i].value;
-
+	TABLE_EACH (const struct overview_absent, absent, &overview->absent)
 		if (absent->kind == KNOWN_PRODUCER && absent->fate == FATE_LEFT && id_equal(&absent->peer, peer))
 			return true;
-	}
 	return false;
 }
 
 void overview_note_departures(struct overview *overview, const struct overview *later, const struct catalog *catalog)
 {
-	for (size_t i = 0; i < overview->nodes.count; i++) {
-		struct overview_node *node = overview->nodes.slot[i].value;
+	TABLE_EACH (struct overview_node, node, &overview->nodes) {
 		const struct catalog_peer *listed = catalog_find(catalog, &node->peer);
 
 		if (is_silent_producer(node) &&

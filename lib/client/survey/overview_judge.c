@@ -295,8 +295,7 @@ static void summarise(struct overview_store *store)
 	size_t answers = 0;
 
 	store->lag = store->disk_bytes = OVERVIEW_UNKNOWN;
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
 		struct group_status status = corrected_status(store, replica);
 
 		if (replica->has_report && (!store->source || is_better_source(store, replica, &status))) {
@@ -304,8 +303,7 @@ static void summarise(struct overview_store *store)
 			store->status = status;
 		}
 	}
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
 		const struct report_group *report = &replica->report;
 
 		if (!replica->has_report)
@@ -421,11 +419,8 @@ static bool has_emptied_quorum(const struct overview_store *store)
 {
 	size_t standbys = 0;
 
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
-
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
 		standbys += replica->has_report && !is_own_voter(replica);
-	}
 	return !store->status.health.is_estimate && store->source->node->answer != SURVEY_TRUNCATED &&
 		store->source->voters <= store->status.voters / 2u && store->source->voters + standbys >= store->status.voters;
 }
@@ -433,13 +428,10 @@ static bool has_emptied_quorum(const struct overview_store *store)
 /* A rekey moves all stores of a host, also the lock group and empty stores, which have no fault of their own. */
 static bool awaits_rekey(const struct overview_store *store)
 {
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
-
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
 		for (size_t n = 0; n < replica->node->faults; n++)
 			if (replica->node->fault[n]->code == FAULT_OTHER_SECRET)
 				return true;
-	}
 	return false;
 }
 
@@ -489,9 +481,7 @@ static void judge_unborn(struct overview *overview, const struct overview_store 
 {
 	char who[LABEL_SIZE];
 
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *other = overview->stores.slot[i].value;
-
+	TABLE_EACH (const struct overview_store, other, &overview->stores) {
 		if (!are_namesakes(store, other) ||
 			(other->status.voters == 0 && other->replicas.count < store->replicas.count))
 			continue;
@@ -578,9 +568,7 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 
 	if (!store->listed || !store->source || overview_is_protected(&store->source->report))
 		return;
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *other = overview->stores.slot[i].value;
-
+	TABLE_EACH (const struct overview_store, other, &overview->stores) {
 		if (other->source && overview_is_protected(&other->source->report) && are_namesakes(store, other)) {
 			overview_add_problem(overview, &unprotected,
 				"%s requires tickets, but %s serves an unprotected store of that name",
@@ -643,11 +631,8 @@ static size_t replicas_with(const struct overview_store *store, const struct id 
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
-
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
 		count += id_equal(&replica->key_digest, key_digest);
-	}
 	return count;
 }
 
@@ -660,8 +645,7 @@ static const struct overview_replica *usual_keys(const struct overview_store *st
 	const struct overview_replica *usual = NULL;
 	size_t most = 0;
 
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct overview_replica *replica = store->replicas.slot[i].value;
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
 		size_t count;
 
 		if (replica->key_count == 0)
@@ -686,8 +670,7 @@ static size_t count_unusual_stores(const struct overview *overview, const struct
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *store = overview->stores.slot[i].value;
+	TABLE_EACH (const struct overview_store, store, &overview->stores) {
 		const struct overview_replica *replica = id_table_get(&store->replicas, peer);
 		const struct overview_replica *usual = usual_keys(store);
 
@@ -715,8 +698,7 @@ static void judge_keys(struct overview *overview)
 {
 	struct id_table noted = {0};
 
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *store = overview->stores.slot[i].value;
+	TABLE_EACH (const struct overview_store, store, &overview->stores) {
 		const struct overview_replica *usual = usual_keys(store);
 
 		for (size_t n = 0; usual && n < store->replicas.count; n++) {
@@ -745,12 +727,9 @@ static bool is_named(const struct id *store, const char *listed, const char *tex
 
 static void require_store(struct overview *overview, const char *name, struct id_table *explained)
 {
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *store = overview->stores.slot[i].value;
-
+	TABLE_EACH (const struct overview_store, store, &overview->stores)
 		if (is_named(&store->id, store->listed, name))
 			return;
-	}
 	overview_add_problem(overview, &missing, "no node serves '%s'",
 		card_is_name(bytes_of_text(name)) ? name : "(an invalid name)");
 	for (size_t i = 0; i < overview->absent.count; i++) {
@@ -860,9 +839,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 		require_store(overview, required[i], &explained);
 	for (size_t i = 0; i < overview->stores.count; i++)
 		summarise(overview->stores.slot[i].value);
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *store = overview->stores.slot[i].value;
-
+	TABLE_EACH (const struct overview_store, store, &overview->stores) {
 		judge_store(&judgement, store);
 		judge_size(overview, store);
 		if (overview_is_lock_group(store) && store->status.online)
@@ -870,9 +847,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	}
 	for (size_t i = 0; i < overview->stores.count; i++)
 		judge_namesakes(overview, overview->stores.slot[i].value);
-	for (size_t i = 0; i < judgement.impaired.count; i++) {
-		const struct impaired *impaired = judgement.impaired.slot[i].value;
-
+	TABLE_EACH (const struct impaired, impaired, &judgement.impaired) {
 		judge_impaired(overview, impaired);
 		overview_add_dead_voter(overview, &impaired->node);
 		if (!id_table_get(&explained, &impaired->node.peer))

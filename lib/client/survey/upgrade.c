@@ -30,9 +30,7 @@ size_t upgrade_count_waiting(const struct overview *overview)
 {
 	size_t closed = 0;
 
-	for (size_t i = 0; i < overview->stores.count; i++) {
-		const struct overview_store *store = overview->stores.slot[i].value;
-
+	TABLE_EACH (const struct overview_store, store, &overview->stores) {
 		if (!store->source || store->status.voters_up < store->status.voters)
 			return 0;
 		for (size_t n = 0; n < store->replicas.count; n++) {

@@ -58,12 +58,9 @@ void group_drain_probe(struct group *group, msec now, msec began_at)
 		drain->voters = committed(group)->incoming;
 		drain->moved_at = now;
 	}
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
-
+	TABLE_EACH (const struct group_peer, peer, &group->peers)
 		if (peer->in_raft)
 			group_say(group, &peer->id, LANE_CONTROL, &probe);
-	}
 	if (group->annex.ops)
 		group->annex.ops->verify(group->annex.self, (uint64_t)began_at);
 }

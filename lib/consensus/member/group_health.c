@@ -367,8 +367,7 @@ static void judge_members(const struct group *group, const struct electorate *al
 		counts[worst] = false;
 		add_verdict(out, &all->member[worst], CONDITION_PARTITIONED);
 	}
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
+	TABLE_EACH (const struct group_peer, peer, &group->peers) {
 		struct member member = member_of(peer);
 
 		if (peer->in_raft && !is_voter(all, &member))
@@ -436,8 +435,7 @@ static void watch_peers(struct group *group, const struct electorate *all)
 {
 	bool votes = is_voter(all, &group->self);
 
-	for (size_t i = 0; i < group->peers.count; i++) {
-		struct group_peer *peer = group->peers.slot[i].value;
+	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		struct member member = member_of(peer);
 		bool owes = peer->in_raft &&
 			(group->leads || id_equal(&peer->id, &group->leader) ||
@@ -469,8 +467,7 @@ static void send_health(struct group *group, const struct verdicts *verdicts, bo
 	is_due = is_due || group->health.told == NULL || !bytes_equal(blob_bytes(encoded), blob_bytes(group->health.told));
 	blob_drop(group->health.told);
 	group->health.told = encoded;
-	for (size_t i = 0; i < group->peers.count; i++) {
-		struct group_peer *peer = group->peers.slot[i].value;
+	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		struct member member = member_of(peer);
 
 		peer->health.is_suspect = group->leads ? verdict_on(verdicts, &member) != CONDITION_OK

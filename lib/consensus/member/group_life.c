@@ -112,8 +112,7 @@ void group_join_or_begin(struct group *group)
 	take_genesis(group);   /* genesis may have ended at this very moment */
 	if (group_has_lineage(group))
 		return;
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
+	TABLE_EACH (const struct group_peer, peer, &group->peers) {
 		struct surrender its = {peer->hello.lineage, peer->hello.position};
 
 		if (peer->up && !id_is_zero(&its.lineage) && genesis_is_free(&group->genesis, &its.lineage)
@@ -206,12 +205,9 @@ static void tell_members(struct group *group, const struct id *ours, const struc
 	struct group_message message = {.kind = MESSAGE_DISSOLVED, .lineage = *ours, .index = to->position,
 		.root = to->lineage};
 
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
-
+	TABLE_EACH (const struct group_peer, peer, &group->peers)
 		if (peer->up && id_equal(&peer->hello.lineage, ours))
 			group_say(group, &peer->id, LANE_CONTROL, &message);
-	}
 }
 
 void group_dissolved(struct group *group, const struct surrender *to, bool is_complete)
@@ -316,12 +312,9 @@ void group_removed(struct group *group)
 
 static bool is_alone(const struct group *group)
 {
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
-
+	TABLE_EACH (const struct group_peer, peer, &group->peers)
 		if (peer->in_raft)
 			return false;
-	}
 	return true;
 }
 

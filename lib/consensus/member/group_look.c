@@ -164,9 +164,7 @@ void group_check(const struct group *group)
 	ASSERT(!replica->dissolved || group->ending.is_archiving);   /* dissolving ended the life that it belonged to */
 	ASSERT(group->options.durable || queue_is_empty(&group->storing));
 	ASSERT(!group->restoring || group->needs_snapshot);
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
-
+	TABLE_EACH (const struct group_peer, peer, &group->peers) {
 		ASSERT(peer->up || peer->expected);
 		ASSERT(!peer->in_raft || (peer->up && id_equal(&peer->hello.lineage, raft_lineage(group->raft))));
 	}

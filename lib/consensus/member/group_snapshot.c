@@ -346,9 +346,7 @@ static void offer_to_all(struct group *group, struct frozen_image *image)
 {
 	if (!group->leads)
 		return;
-	for (size_t i = 0; i < group->peers.count; i++) {
-		struct group_peer *peer = group->peers.slot[i].value;
-
+	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		if (peer->in_raft && group->now < peer->asks_until)
 			offer(group, &peer->id, image);
 		peer->asks_until = group->now;

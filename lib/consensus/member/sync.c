@@ -78,9 +78,7 @@ static struct sync_source *best_source(const struct sync *sync, msec now, const 
 {
 	struct sync_source *best = NULL;
 
-	for (size_t i = 0; i < sync->sources.count; i++) {
-		struct sync_source *source = sync->sources.slot[i].value;
-
+	TABLE_EACH (struct sync_source, source, &sync->sources) {
 		if (source->asked >= SYNC_PER_SOURCE || now < source->rests_until || id_equal(&source->peer, except))
 			continue;
 		if (best == NULL || source->asked < best->asked)

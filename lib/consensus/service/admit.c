@@ -274,9 +274,7 @@ void admit_review(struct groups *groups, msec now, struct outbox *out)
 	if (now < admit_deadline(groups))
 		return;
 	groups->review_wall = MSEC_NEVER;
-	for (size_t i = 0; i < groups->hosted.count; i++) {
-		struct hosted *hosted = groups->hosted.slot[i].value;
-
+	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
 		if (!hosted->policy)
 			continue;
 		review_own(hosted, now);
@@ -333,9 +331,7 @@ void groups_set_wall(struct groups *groups, msec now, msec wall)
 
 void groups_rules_changed(struct groups *groups)
 {
-	for (size_t i = 0; i < groups->hosted.count; i++) {
-		const struct hosted *hosted = groups->hosted.slot[i].value;
-
+	TABLE_EACH (const struct hosted, hosted, &groups->hosted) {
 		groups->must_review |= hosted->policy != NULL;
 		groups->admissions_changed |= hosted->policy != NULL;
 	}

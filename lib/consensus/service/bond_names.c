@@ -22,12 +22,9 @@ static bool is_same_history(const struct id *a, const struct id *b)
 /* Returns whether a bonded member of this history has this name. */
 static bool has_member(const struct hosted *hosted, const struct id *lineage, const struct id *name)
 {
-	for (size_t i = 0; i < hosted->bonds.count; i++) {
-		const struct bond *bond = hosted->bonds.slot[i].value;
-
+	TABLE_EACH (const struct bond, bond, &hosted->bonds)
 		if (bond->state == BOND_UP && id_equal(&bond->name, name) && is_same_history(&bond->lineage, lineage))
 			return true;
-	}
 	return false;
 }
 

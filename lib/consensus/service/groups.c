@@ -222,12 +222,9 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 
 static void settle_touched(struct groups *groups, msec now, struct outbox *out)
 {
-	for (size_t i = 0; i < groups->hosted.count; i++) {
-		struct hosted *hosted = groups->hosted.slot[i].value;
-
+	TABLE_EACH (struct hosted, hosted, &groups->hosted)
 		if (hosted->touched)
 			settle(hosted, now, out);
-	}
 }
 
 /* ---- entry points of the machine ---- */
@@ -555,13 +552,10 @@ bool groups_is_idle(const struct groups *groups)
 {
 	if (groups->requests.count > 0)
 		return false;
-	for (size_t i = 0; i < groups->hosted.count; i++) {
-		const struct hosted *hosted = groups->hosted.slot[i].value;
-
+	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
 		LIST_EACH(place, &hosted->clients)
 			if (LIST_OF(place, struct served, place)->follow_count == 0)
 				return false;
-	}
 	return true;
 }
 
@@ -599,9 +593,7 @@ bool groups_listed(const struct groups *groups, const struct id *group, size_t n
 {
 	const struct hosted *hosted = id_table_get(&groups->hosted, group);
 
-	for (size_t i = 0; i < hosted->bonds.count; i++) {
-		const struct bond *bond = hosted->bonds.slot[i].value;
-
+	TABLE_EACH (const struct bond, bond, &hosted->bonds) {
 		if (bond->listed && n-- == 0) {
 			*peer = bond->peer;
 			return true;

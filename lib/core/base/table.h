@@ -41,4 +41,9 @@ void *number_table_get(const struct number_table *table, uint64_t key);
 void number_table_put(struct number_table *table, uint64_t key, void *value);
 void *number_table_remove(struct number_table *table, uint64_t key);
 
+/* Declares `type *name` for each value of either kind of table, in key order. */
+#define TABLE_EACH(type, name, table) \
+	for (size_t name##_at = 0, name##_once = 1; name##_once; name##_once = 0) \
+		for (type *name; name##_at < (table)->count && (name = (table)->slot[name##_at].value, true); name##_at++)
+
 #endif

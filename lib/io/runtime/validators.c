@@ -77,8 +77,7 @@ static void remember_failure(const struct validators_turn *turn, struct validato
 /* The peer may have left, and without another run the fault would outlast the repair. The backoff applies. */
 static void retry_failed(const struct validators_turn *turn)
 {
-	for (size_t i = 0; i < programs.count; i++) {
-		struct validator_program *program = programs.slot[i].value;
+	TABLE_EACH (struct validator_program, program, &programs) {
 		struct ticket_verdict verdict;
 
 		if (program->failures == 0 || turn->now < program->retry_at)
@@ -94,14 +93,11 @@ static void report_failures(struct node *node)
 {
 	char text[2 * ENTRY_NAME_MAX] = "";
 
-	for (size_t i = 0; i < programs.count; i++) {
-		const struct validator_program *program = programs.slot[i].value;
-
+	TABLE_EACH (const struct validator_program, program, &programs)
 		if (program->failures >= FAILURES_REPORTED)
 			(void)snprintf(text, sizeof text,
 				"the validator of rule '%.100s' keeps failing (%s), so new tickets are refused", program->name,
 				program->failure);
-	}
 	node_set_trouble(node, "validators", text[0] ? text : NULL);
 	has_fault_changed = false;
 }
@@ -274,12 +270,9 @@ msec validators_deadline(msec now)
 {
 	msec due = MSEC_NEVER;
 
-	for (size_t i = 0; i < programs.count; i++) {
-		const struct validator_program *program = programs.slot[i].value;
-
+	TABLE_EACH (const struct validator_program, program, &programs)
 		if (program->failures > 0)
 			due = msec_min(due, program->retry_at);
-	}
 	for (const struct validator_run *run = runs; run < runs + VALIDATORS_RUNNING_MAX; run++) {
 		if (run->child)
 			due = msec_min(due, run->deadline);

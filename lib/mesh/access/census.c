@@ -18,9 +18,7 @@ void census_init(struct census *census, const struct crypto *crypto, const struc
 
 void census_fini(struct census *census)
 {
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (struct census_node, node, &census->nodes) {
 		memory_free(node->host);
 		memory_free(node->policy);
 		memory_free(node->seen.item);
@@ -241,8 +239,7 @@ bool census_is_complete(const struct census *census, const struct access_policy 
 {
 	bool has_witness = false;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
+	TABLE_EACH (const struct census_node, node, &census->nodes) {
 		enum census_state state = census_state(census, node, policy);
 
 		if (census_is_missing(census, state, policy))
@@ -256,13 +253,10 @@ bool census_is_permissive(const struct census *census)
 {
 	const struct access_policy *newest = NULL;
 
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
+	TABLE_EACH (const struct census_node, node, &census->nodes)
 		if (node->policy && census_trusts(census, node) &&
 			(!newest || access_policy_has_later_mode(node->policy, newest)))
 			newest = node->policy;
-	}
 	return !newest || !newest->is_enforcing;
 }
 
@@ -286,12 +280,9 @@ void census_uncertified_peers(const struct census *census, struct census_sightin
 		if (!other || seen->age < other->age)
 			id_table_put(&latest, &key, seen);
 	}
-	for (size_t i = 0; i < latest.count; i++) {
-		const struct census_sighting *seen = latest.slot[i].value;
-
+	TABLE_EACH (const struct census_sighting, seen, &latest)
 		if (seen->serial == 0)
 			append(out, seen->reporter, seen);
-	}
 	id_table_fini(&latest);
 }
 

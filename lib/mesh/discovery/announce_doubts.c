@@ -294,9 +294,7 @@ void announce_doubts_tick(struct announce *announce, struct outbox *out)
 	}
 	announce->has_slept = false;
 	decide(announce, out);
-	for (size_t i = 0; i < announce->neighbours.count; i++) {
-		struct announce_link *link = announce->neighbours.slot[i].value;
-
+	TABLE_EACH (struct announce_link, link, &announce->neighbours) {
 		if (link->ping_due == 0 && ping_at(link) <= announce->now) {
 			ping(announce, link, out);
 		} else if (link->ping_due != 0 && link->ping_due <= announce->now) {
@@ -310,10 +308,7 @@ msec announce_doubts_deadline(const struct announce *announce)
 {
 	msec due = suspicion_deadline(&announce->suspicion);
 
-	for (size_t i = 0; i < announce->neighbours.count; i++) {
-		const struct announce_link *link = announce->neighbours.slot[i].value;
-
+	TABLE_EACH (const struct announce_link, link, &announce->neighbours)
 		due = msec_min(due, link->ping_due != 0 ? link->ping_due : ping_at(link));
-	}
 	return due;
 }

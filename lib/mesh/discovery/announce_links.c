@@ -268,12 +268,9 @@ void announce_links_evict(struct announce *announce, struct outbox *out)
 {
 	struct announce_link *oldest = NULL;
 
-	for (size_t i = 0; i < announce->neighbours.count; i++) {
-		struct announce_link *link = announce->neighbours.slot[i].value;
-
+	TABLE_EACH (struct announce_link, link, &announce->neighbours)
 		if (oldest == NULL || link->up_at < oldest->up_at)
 			oldest = link;
-	}
 	ASSERT(oldest != NULL);
 	neighbour_down(announce, oldest, ERROR_CANCELLED);
 	close_link(oldest, ERROR_CANCELLED, out);
@@ -308,24 +305,18 @@ void announce_links_bury(struct announce *announce, const struct id *peer, struc
 /* A link that waits for a place and says nothing gets none. */
 void announce_links_tick(struct announce *announce, struct outbox *out)
 {
-	for (size_t i = 0; i < announce->links.count; i++) {
-		struct announce_link *link = announce->links.slot[i].value;
-
+	TABLE_EACH (struct announce_link, link, &announce->links)
 		if (link->state == LINK_WAITING && link->up_at + ANNOUNCE_STEADY <= announce->now)
 			announce_links_refuse(link, ERROR_NO_CAPACITY, out);
-	}
 }
 
 msec announce_links_deadline(const struct announce *announce)
 {
 	msec due = MSEC_NEVER;
 
-	for (size_t i = 0; i < announce->links.count; i++) {
-		const struct announce_link *link = announce->links.slot[i].value;
-
+	TABLE_EACH (const struct announce_link, link, &announce->links)
 		if (link->state == LINK_WAITING)
 			due = msec_min(due, link->up_at + ANNOUNCE_STEADY);
-	}
 	return due;
 }
 

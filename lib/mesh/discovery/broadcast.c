@@ -333,13 +333,10 @@ void broadcast_peer_down(struct broadcast *broadcast, const struct id *peer)
 
 	ASSERT(branch != NULL);
 	branch_free(branch);
-	for (size_t i = 0; i < broadcast->missing.count; i++) {
-		struct missing *missing = broadcast->missing.slot[i].value;
-
+	TABLE_EACH (struct missing, missing, &broadcast->missing)
 		for (size_t j = missing->source_count; j-- > 0;)
 			if (id_equal(&missing->source[j].peer, peer))
 				source_remove(missing, j);
-	}
 }
 
 /* --- time --- */
@@ -373,9 +370,7 @@ msec broadcast_deadline(const struct broadcast *broadcast)
 {
 	msec due = MSEC_NEVER;
 
-	for (size_t i = 0; i < broadcast->branches.count; i++) {
-		const struct branch *branch = broadcast->branches.slot[i].value;
-
+	TABLE_EACH (const struct branch, branch, &broadcast->branches) {
 		if (branch->named.count > 0)
 			due = msec_min(due, branch->named.due);
 		if (branch->whole.count > 0)
@@ -413,11 +408,8 @@ void broadcast_fini(struct broadcast *broadcast)
 void broadcast_check(const struct broadcast *broadcast)
 {
 	ASSERT(broadcast->missing.count <= BROADCAST_MISSING_MAX);
-	for (size_t i = 0; i < broadcast->branches.count; i++) {
-		const struct branch *branch = broadcast->branches.slot[i].value;
-
+	TABLE_EACH (const struct branch, branch, &broadcast->branches)
 		ASSERT(branch->named.count <= ANNOUNCE_HAVE_MAX && branch->whole.count < ANNOUNCE_GOSSIP_MAX);
-	}
 	for (size_t i = 0; i < broadcast->missing.count; i++) {
 		const struct missing *missing = broadcast->missing.slot[i].value;
 

@@ -74,12 +74,9 @@ static struct exchange_session *session_open(struct exchange *exchange, const st
 /* Answers the questions that waited for our own round with this peer. */
 static void resume_postponed(struct exchange *exchange, const struct id *peer, bool is_equal, struct outbox *out)
 {
-	for (size_t i = 0; i < exchange->sessions.count; i++) {
-		struct exchange_session *session = exchange->sessions.slot[i].value;
-
+	TABLE_EACH (struct exchange_session, session, &exchange->sessions)
 		if (session->state == SESSION_POSTPONED && id_equal(&session->link.peer, peer))
 			exchange_round_resume(exchange, session, is_equal, out);
-	}
 }
 
 static void forget_neighbour_session(struct exchange *exchange, struct exchange_session *session)
@@ -142,9 +139,7 @@ static bool has_room_for(const struct exchange *exchange, const struct id *peer)
 	size_t accepted = 0;
 	size_t of_peer = 0;
 
-	for (size_t i = 0; i < exchange->sessions.count; i++) {
-		const struct exchange_session *session = exchange->sessions.slot[i].value;
-
+	TABLE_EACH (const struct exchange_session, session, &exchange->sessions) {
 		if (session_is_ours(session))
 			continue;
 		accepted++;
@@ -171,13 +166,10 @@ static void accept(struct exchange *exchange, const struct link *link, struct ou
 /* Has this peer begun a round with us? It serves both sides. */
 static bool is_asked_by(const struct exchange *exchange, const struct id *peer)
 {
-	for (size_t i = 0; i < exchange->sessions.count; i++) {
-		const struct exchange_session *session = exchange->sessions.slot[i].value;
-
+	TABLE_EACH (const struct exchange_session, session, &exchange->sessions)
 		if (!session_is_ours(session) && exchange_round_is_compared(session) &&
 			id_equal(&session->link.peer, peer))
 			return true;
-	}
 	return false;
 }
 
@@ -233,8 +225,7 @@ static bool is_stalled(const struct exchange *exchange, const struct exchange_se
 
 static void give_up_stalled(struct exchange *exchange, struct outbox *out)
 {
-	for (size_t i = 0; i < exchange->sessions.count; i++) {
-		struct exchange_session *session = exchange->sessions.slot[i].value;
+	TABLE_EACH (struct exchange_session, session, &exchange->sessions) {
 		char text[ID_SHORT_SIZE];
 
 		if (!is_stalled(exchange, session))
@@ -328,12 +319,9 @@ static msec on_deadline(const void *self)
 	const struct exchange *exchange = self;
 	msec due = exchange->neighbours.count > 0 ? msec_min(exchange->round_at, exchange->due_at) : MSEC_NEVER;
 
-	for (size_t i = 0; i < exchange->sessions.count; i++) {
-		const struct exchange_session *session = exchange->sessions.slot[i].value;
-
+	TABLE_EACH (const struct exchange_session, session, &exchange->sessions)
 		if (exchange_round_is_under_way(session))
 			due = msec_min(due, session->progress_at + EXCHANGE_STALL);
-	}
 	return due;
 }
 
@@ -355,13 +343,10 @@ static void on_check(const void *self)
 			ASSERT(neighbour != NULL && neighbour->session == session && session->state != SESSION_CLOSING);
 		exchange_round_check(session);
 	}
-	for (size_t i = 0; i < exchange->neighbours.count; i++) {
-		const struct exchange_neighbour *neighbour = exchange->neighbours.slot[i].value;
-
+	TABLE_EACH (const struct exchange_neighbour, neighbour, &exchange->neighbours)
 		if (neighbour->session != NULL)
 			ASSERT(number_table_get(&exchange->sessions, neighbour->session->link.id) ==
 				neighbour->session);
-	}
 }
 
 const struct machine_ops exchange_ops = {

@@ -308,9 +308,7 @@ static bool must_wait(const struct exchange *exchange, const struct exchange_ses
 {
 	bool we_are_smaller = id_compare(&exchange->catalog->self, &session->link.peer) < 0;
 
-	for (size_t i = 0; i < exchange->sessions.count; i++) {
-		const struct exchange_session *other = exchange->sessions.slot[i].value;
-
+	TABLE_EACH (const struct exchange_session, other, &exchange->sessions) {
 		if (!session_is_ours(other) || !id_equal(&other->link.peer, &session->link.peer))
 			continue;
 		if (exchange_round_is_compared(other) || (other->state == SESSION_ASKED && we_are_smaller))

@@ -202,11 +202,8 @@ msec suspicion_deadline(const struct suspicion *suspicion)
 {
 	msec due = MSEC_NEVER;
 
-	for (size_t i = 0; i < suspicion->doubts.count; i++) {
-		const struct doubt *doubt = suspicion->doubts.slot[i].value;
-
+	TABLE_EACH (const struct doubt, doubt, &suspicion->doubts)
 		due = msec_min(due, doubt->due);
-	}
 	return due;
 }
 

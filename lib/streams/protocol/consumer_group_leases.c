@@ -243,8 +243,7 @@ msec crew_leases_grant(struct crew *crew, msec now, struct outbox *out)
 	msec due = crew->lessees.count > 0 ? now + MEMBER_LEASE_RENEW_EVERY : MSEC_NEVER;
 
 	excuse_stall(crew, now);
-	for (size_t i = 0; i < crew->lessees.count; i++) {
-		struct lessee *lessee = crew->lessees.slot[i].value;
+	TABLE_EACH (struct lessee, lessee, &crew->lessees) {
 		struct subscription *member = lessee->member;
 		msec duration = now >= lessee->answer_at ? grantable(crew, now, lessee) : 0;
 

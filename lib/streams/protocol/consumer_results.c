@@ -188,8 +188,7 @@ void consumer_part(struct streams *streams, link_id id, const struct parting *pa
 void consumer_leave(struct streams *streams, struct consumer *consumer, const struct parting *why, struct outbox *out)
 {
 	ASSERT(consumer->streams == streams);
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		struct source *source = consumer->sources.slot[i].value;
+	TABLE_EACH (struct source, source, &consumer->sources) {
 		struct parting parting = parting_of(source, *why);
 
 		/* The producer may have sent records already, and would count a lost link as an attempt at them. */

@@ -88,8 +88,7 @@ struct beginning leader_start_offset(const struct producer *producer, const stru
 
 static void send_forms(const struct number_table *subscriptions, msec now, struct outbox *out)
 {
-	for (size_t i = 0; i < subscriptions->count; i++) {
-		struct subscription *one = subscriptions->slot[i].value;
+	TABLE_EACH (struct subscription, one, subscriptions) {
 		const struct stream_about about = {.forms = one->producer->options.forms, .end = one->producer->next};
 
 		if (one->link->wants_about && !one->ended)

@@ -151,8 +151,7 @@ struct group_standing member_lease_standing(const struct consumer *consumer)
 {
 	struct group_standing all = {PROGRESS_DRAINED, 0};
 
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		const struct source *source = consumer->sources.slot[i].value;
+	TABLE_EACH (const struct source, source, &consumer->sources) {
 		enum group_progress progress = source->lease.standing.progress;
 
 		if (source->state == SOURCE_RUNNING || source->leaders != NULL)
@@ -177,12 +176,9 @@ enum probe_need member_lease_probe_need(const struct consumer *consumer, enum ti
 
 void member_lease_probe(struct consumer *consumer, msec now, struct outbox *out)
 {
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		struct source *source = consumer->sources.slot[i].value;
-
+	TABLE_EACH (struct source, source, &consumer->sources)
 		if (source->state == SOURCE_RUNNING && (source->skills & SKILL_ORDER))
 			source_lease_renew(source, now, out);
-	}
 }
 
 /* The catalog hides a node that has stopped answering, so no source represents it. */
@@ -205,9 +201,7 @@ static bool has_suspected_producer(const struct consumer *consumer, msec now)
 
 bool member_lease_is_answered(const struct consumer *consumer, msec probed_at)
 {
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		const struct source *source = consumer->sources.slot[i].value;
-
+	TABLE_EACH (const struct source, source, &consumer->sources) {
 		if (source->state == SOURCE_RUNNING) {
 			if ((source->skills & SKILL_ORDER) && source->lease.answered_at < probed_at)
 				return false;

@@ -62,9 +62,7 @@ enum error peek_receive(struct subscription *peeker, msec now, const struct stre
 
 void peekers_take_batch(struct producer *producer, uint64_t sequence)
 {
-	for (size_t i = 0; i < producer->peekers.count; i++) {
-		struct subscription *peeker = producer->peekers.slot[i].value;
-
+	TABLE_EACH (struct subscription, peeker, &producer->peekers) {
 		if (peeker->ended || (peeker->lags && peeker->unsent != sequence))
 			continue;
 		subscription_set_lags(peeker, true);
@@ -76,21 +74,15 @@ void peekers_take_batch(struct producer *producer, uint64_t sequence)
 
 bool producer_owes_peekers(const struct producer *producer)
 {
-	for (size_t i = 0; i < producer->peekers.count; i++) {
-		const struct subscription *peeker = producer->peekers.slot[i].value;
-
+	TABLE_EACH (const struct subscription, peeker, &producer->peekers)
 		if (peeker->stops_at_end && peeker->limit > producer->next)
 			return true;
-	}
 	return false;
 }
 
 void peekers_feed(struct producer *producer, msec now, struct outbox *out)
 {
-	for (size_t i = 0; i < producer->peekers.count; i++) {
-		struct subscription *peeker = producer->peekers.slot[i].value;
-
+	TABLE_EACH (struct subscription, peeker, &producer->peekers)
 		if (!peeker->ended)
 			producer_catch_up(peeker, now, subscription_reach(peeker), out);
-	}
 }

@@ -285,12 +285,9 @@ void producer_drop(struct producer *producer)
 	ledger_fini(&producer->ledger);
 	backlog_fini(&producer->backlog);
 	stamp_drop(&producer->stamp);
-	for (size_t i = 0; i < producer->streams->links.count; i++) {
-		struct stream_link *link = producer->streams->links.slot[i].value;
-
+	TABLE_EACH (struct stream_link, link, &producer->streams->links)
 		if (link->seeks == producer)
 			producer_stop_seeking(link);
-	}
 	memory_free(producer->past);
 	memory_free(producer);
 }

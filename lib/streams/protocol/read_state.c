@@ -121,9 +121,7 @@ void read_states_check(const struct read_states *states)
 {
 	size_t idle = 0, links = 0;
 
-	for (size_t i = 0; i < states->peers.count; i++) {
-		const struct read_state *state = states->peers.slot[i].value;
-
+	TABLE_EACH (const struct read_state, state, &states->peers) {
 		ASSERT(list_is_linked(&state->idle) == (state->source == NULL));
 		ASSERT(state->first <= state->acknowledged && state->acknowledged <= state->next);
 		idle += state->source == NULL;

@@ -91,12 +91,9 @@ static struct source *source_of_group(struct consumer *consumer, const struct id
 
 	if (source != NULL)
 		return source;
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		const struct source *other = consumer->sources.slot[i].value;
-
+	TABLE_EACH (const struct source, other, &consumer->sources)
 		if (other->leaders != NULL && other->before != 0)
 			return NULL;
-	}
 	source = source_new(consumer, &key);
 	source->leaders = memory_new(sizeof *source->leaders);
 	if (consumer->options.from_run != 0 && source->read->run == 0) {
@@ -157,9 +154,7 @@ void consumer_replica_gone(struct consumer *consumer, msec now, const struct id 
 
 bool consumer_resubscribe(struct consumer *consumer, msec now, struct outbox *out)
 {
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		struct source *source = consumer->sources.slot[i].value;
-
+	TABLE_EACH (struct source, source, &consumer->sources) {
 		if (source->leaders != NULL && source->state == SOURCE_RUNNING) {
 			source_give_up(source, now, ERROR_CANCELLED, out);
 			return true;

@@ -21,12 +21,9 @@ bool start_offset_is_sole(const struct subscription *subscription)
 {
 	const struct number_table *table = &subscription->producer->subscriptions;
 
-	for (size_t i = 0; i < table->count; i++) {
-		const struct subscription *other = table->slot[i].value;
-
+	TABLE_EACH (const struct subscription, other, table)
 		if (other != subscription && other->crew == NULL)
 			return false;
-	}
 	return true;
 }
 

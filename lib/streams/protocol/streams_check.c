@@ -96,9 +96,7 @@ static void check_producer(const struct producer *producer, const struct id *key
 		full += subscription_holds_up(subscription);
 		filtering += subscription->criteria != NULL || subscription->crew != NULL;
 	}
-	for (size_t i = 0; i < producer->peekers.count; i++) {
-		const struct subscription *peeker = producer->peekers.slot[i].value;
-
+	TABLE_EACH (const struct subscription, peeker, &producer->peekers) {
 		ASSERT(subscription_peeks(peeker) && peeker->link->subscription == peeker && !stream_timer_is_set(&peeker->timer));
 		check_queue(peeker);
 	}

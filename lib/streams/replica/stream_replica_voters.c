@@ -95,13 +95,10 @@ void stream_voters_on_status(struct stream_replica *replica, msec now, const str
 
 bool stream_voters_have_source(const struct stream_replica *replica)
 {
-	for (size_t i = 0; i < replica->peers.count; i++) {
-		const struct replica_peer *peer = replica->peers.slot[i].value;
-
+	TABLE_EACH (const struct replica_peer, peer, &replica->peers)
 		if (peer->status.end > peer->status.first && !peer->status.is_copying &&
 			replica->now - peer->heard_at < HEALTH_PATIENCE)
 			return true;
-	}
 	return false;
 }
 
@@ -189,11 +186,8 @@ static void pace(struct stream_replica *replica)
 	msec time = msec_max(0, replica->now + replica->gate.clock_ahead); /* about the same on every replica */
 	bool is_needed = false;
 
-	for (size_t i = 0; i < replica->peers.count; i++) {
-		const struct replica_peer *peer = replica->peers.slot[i].value;
-
+	TABLE_EACH (const struct replica_peer, peer, &replica->peers)
 		is_needed |= peer->is_outpaced && peer->status.is_copying && replica->now - peer->heard_at < HEALTH_PATIENCE;
-	}
 	replica->is_paced = is_needed && time / PACE_SLICE % 2 == 0;
 	replica->pace_at = is_needed ? replica->now + PACE_SLICE - time % PACE_SLICE : MSEC_NEVER;
 }

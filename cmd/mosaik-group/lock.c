@@ -157,6 +157,8 @@ int lock_run(const struct invocation *invocation)
 
 	if (!settings->try && !common->has_timeout && common_waits_bounded(common) && options_was_typed(&command, common, "wait"))
 		refuse_or_warn("-w does not limit the wait for a lock; use -W DUR, or --try to give up at once");
+	if (!settings->try && common->timeout == 0 && options_was_typed(&command, common, "timeout"))
+		warn("-W 0 waits without limit, as does -W inf; --try gives up at once");
 	read_name(invocation, name, &lock);
 	refusal_require(common, lock_server_child_is_wanted(&lock) ? ACCESS_SERVE : ACCESS_WRITE, &LOCK_TARGET);
 	lock_server_list_source(&lock.common, remembered);

@@ -82,6 +82,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run -64 at_terminal mosaik-group lock -w 1 backup -- true
 	run -0 mosaik-group lock -w 1 backup -- true
 	[[ $output == *'use -W'* ]]
+	run -0 mosaik-group lock -W 0 backup -- true
+	[[ $output == *'waits without limit'* ]]
 	MOSAIK_WAIT=1 run -0 mosaik-group lock -- -name true
 	[ "$output" = '' ]
 }

@@ -171,6 +171,7 @@ unsigned field_doubts_of_whole(struct text_feed *feed, enum type type, struct by
 	if (type != TYPE_BYTES && type != TYPE_STR)
 		return 0;
 	return (quoted_size(line) > line.size ? FIELD_OPEN_QUOTE : 0) |
+		(text_in_is_foreign(text_feed_text(feed)) && text_in_line(text_feed_text(feed)) == 1 ? FIELD_HEADER : 0) |
 		(has_cells || text_is(line, "[") || text_is(line, "{") || text_feed_is_table(feed) ? FIELD_ROW : 0);
 }
 
@@ -190,6 +191,8 @@ void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
 		{FIELD_OPEN_QUOTE, "has a quote that is not closed: it is part of the data"},
 		{FIELD_SYNTAX, "has a word that looks like an option or a comment: it is used as a key or value"},
 		{FIELD_ROW, "looks like a row of a table or a part of JSON, but each line is used whole"},
+		{FIELD_HEADER,
+			"is used like the others: if it is the header of a spreadsheet, pipe the file through 'tail -n +2'"},
 		{FIELD_PADDING, "has an extra TAB: the empty word is used as a key or value"}};
 
 	doubts &= ~*warned;

@@ -37,7 +37,8 @@ enum field_doubt {
 	FIELD_PADDING = 128,
 	FIELD_EMPTY_KEY = 256,
 	FIELD_UNQUOTED = 512,
-	FIELD_ROW = 1024
+	FIELD_ROW = 1024,
+	FIELD_HEADER = 2048
 };
 
 /* These return a bit mask of enum field_doubt: for a raw line, and for the result of field_read. */

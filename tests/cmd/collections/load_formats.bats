@@ -253,6 +253,8 @@ warns() {
 		run -0 mosaik "${words[@]}" <<<$'a,\r'
 		[[ $output == *'line 1 looks like a row of a table'* ]]
 		run -0 mosaik "${words[@]}" <<<$'a\r\nb\r'
+		[[ $output == *'line 1 is used like the others'* && $output != *warning*warning* ]]
+		run -0 mosaik "${words[@]}" <<<$'a\nb'
 		[[ $output != *warning* ]]
 	done
 }

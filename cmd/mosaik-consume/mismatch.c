@@ -86,11 +86,10 @@ void mismatch_check_exit(const struct consume *consume, int status)
 			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
 				consume->source[i].name);
 	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
-		warn("the reader of stdout has exited, and the group does not get the records that it discarded; -c N takes only N");
-	if (status == EXIT_YES && consume->settings.form <= RECORD_FORM_RAW && raw_copy_is_unfinished(&consume->raw))
-		warn(consume->records > 0
-				? "the raw output may lack its end: it stops early, or its sender has not finished"
-				: "the output is empty, but the stream has an earlier raw input; --from begin reads it if it is retained");
+		warn("the reader of stdout has exited, and the group does not get what it discarded; -c N takes only N");
+	if (status <= EXIT_NO && consume->settings.form <= RECORD_FORM_RAW && raw_copy_is_unfinished(&consume->raw))
+		warn(consume->records > 0 ? "the raw output may lack its end: it stops early, or its sender has not finished"
+					  : "the output is empty, but the stream had a raw input earlier; try --from begin");
 }
 
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)

@@ -414,7 +414,7 @@ static void open_forwarder(struct publication *self, msec now)
 	if (!settings->data && (settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
 		self->forwarder.appender.undeclared = settings->form;
 	else if (settings->form == RECORD_FORM_RAW)
-		warn("a spool does not pass -F raw on to a replicated stream; its consumers need -F raw");
+		warn("a spool does not pass -F raw on to the stream; its consumers need -F raw, and cannot verify a copy");
 	if (settings->data)
 		journal_sync(self->files.journal);
 }

@@ -123,13 +123,22 @@ bool follower_wants(const struct follower *follower, const char *path)
 	return is_wanted;
 }
 
+/* A skipped archive does not show that its supposed log exists. */
+static bool was_followed(const struct follower *follower, const char *log)
+{
+	for (const struct followed *file = NULL; (file = follower_next(follower, log, file));)
+		if (!follower_is_separated(file) || !file->is_finished)
+			return true;
+	return false;
+}
+
 char *follower_origin_of(const struct follower *follower, const char *path)
 {
 	char *best = NULL, *origin;
 
 	for (size_t n = 0; (origin = rotated_name_origin(path, n)); n++) {
 		bool is_better = follower_wants(follower, origin) &&
-			(!best || (follower_next(follower, origin, NULL) && !follower_next(follower, best, NULL)));
+			(!best || (was_followed(follower, origin) && !was_followed(follower, best)));
 
 		memory_free(is_better ? best : origin);
 		best = is_better ? origin : best;

@@ -47,6 +47,12 @@ static bool is_in_olddir(const struct followed *file)
 	return !rotated_name_shares_directory(file->path, file->origin) && rotated_name_derives(file->path, file->origin);
 }
 
+/* As old/app.log.1 for app.log. */
+static bool is_in_own_archive(const char *log, const char *path)
+{
+	return rotated_name_is_in_archive(path) && strncmp(path, log, (size_t)(rotated_name_base(log) - log)) == 0;
+}
+
 const struct file_facts *follower_facts_at(const struct directory_scan *scan, const char *log)
 {
 	for (size_t i = 0; i < scan->names; i++)
@@ -117,7 +123,9 @@ static char *origin_by_example(const struct directory_scan *scan, const struct f
 	const struct file_facts *facts = &file->facts;
 
 	if (!is_in_olddir(moved)) {
+		/* web2.log.1 does not follow web1.log.1. */
 		bool is_next = creation_time(facts) >= moved->position.modified &&
+			rotated_name_derives(file->path, moved->origin) == rotated_name_derives(moved->path, moved->origin) &&
 			rotated_name_differs_in_digits(file->path, moved->path) && follower_lies_between(scan, moved, facts);
 
 		return is_next ? memory_copy_text(moved->origin) : NULL;
@@ -129,7 +137,7 @@ static char *origin_by_example(const struct directory_scan *scan, const struct f
 			: NULL;
 	/* An olddir may also hold the logs of other directories. */
 	char *origin = is_newer ? origin_beside(scan->follower, moved->origin, file->path) : NULL;
-	if (origin && follower_facts_at(scan, origin))
+	if (origin && (follower_facts_at(scan, origin) || is_in_own_archive(origin, file->path)))
 		return origin;
 	memory_free(origin);
 	return NULL;
@@ -216,12 +224,6 @@ static bool was_written_unread(const struct directory_scan *scan, const struct f
 	return true;
 }
 
-/* As old/app.log.1 for app.log. */
-static bool is_in_own_archive(const char *log, const char *path)
-{
-	return rotated_name_is_in_archive(path) && strncmp(path, log, (size_t)(rotated_name_base(log) - log)) == 0;
-}
-
 /* A log that was empty, or had only a header, can be copied and truncated without a trace. So a newer file nearby
  * may be a generation, unless the log has a position and is known to rotate in its own directory. */
 static bool is_unseen_generation(const struct follower *follower, const char *origin, const struct listed_file *found)
@@ -252,18 +254,36 @@ bool follower_is_positioned(const struct follower *follower, const struct file_f
 	return false;
 }
 
-/* A sibling directory may be that of another program. So the log must exist, be the newer file, and be unread. */
+static bool is_unseen_log(const struct directory_scan *scan, const char *pattern)
+{
+	return !strpbrk(pattern, "*?[\\") && !follower_next(scan->follower, pattern, NULL) && !follower_facts_at(scan, pattern);
+}
+
+static bool is_sibling(const char *log, const char *parent)
+{
+	char *above = follower_parent_directory(log);
+	bool is_same = strcmp(above, parent) == 0;
+
+	memory_free(above);
+	return is_same;
+}
+
+/* A sibling directory may be that of another program. So the log must be unread, and be the newer file. It may be absent only
+ * if a pattern names it, and the directory has the name of an archive. */
 static const char *unread_log_of(const struct directory_scan *scan, const char *parent, const struct listed_file *file)
 {
+	const struct follower_options *options = &scan->follower->options;
+
+	for (const char *const *log = options->pattern; log < options->pattern + options->patterns; log++)
+		if (rotated_name_derives(file->path, *log) && rotated_name_is_in_archive(file->path) &&
+			is_unseen_log(scan, *log) && is_sibling(*log, parent))
+			return *log;
 	for (const struct scanned_name *log = scan->name; log < scan->name + scan->names; log++) {
 		if (log->role != NAME_MATCHED || !rotated_name_derives(file->path, log->listed.path) ||
 			log->listed.facts.modified < file->facts.modified ||
 			follower_is_positioned(scan->follower, &log->listed.facts))
 			continue;
-		char *above = follower_parent_directory(log->listed.path);
-		bool is_sibling = strcmp(above, parent) == 0;
-		memory_free(above);
-		if (is_sibling)
+		if (is_sibling(log->listed.path, parent))
 			return log->listed.path;
 	}
 	return NULL;
@@ -313,6 +333,18 @@ static enum origin_evidence weigh(const struct directory_scan *scan, const char 
 	return may_rotate_here && was_removed ? EVIDENCE_ASSUMED : EVIDENCE_WEAK;
 }
 
+/* A wildcard alone does not make tomcat/catalina.2027-01-01.log a generation of catalina.log in the directory above. */
+static bool may_have_existed(const struct directory_scan *scan, const char *log, const char *path)
+{
+	const struct follower_options *options = &scan->follower->options;
+	bool is_named = false;
+
+	for (size_t i = 0; i < options->patterns; i++)
+		is_named |= strcmp(rotated_name_base(options->pattern[i]), rotated_name_base(log)) == 0;
+	return is_named || rotated_name_is_in_archive(path) || follower_next(scan->follower, log, NULL) ||
+		follower_facts_at(scan, log);
+}
+
 /* NAME_NONE: the file is of no interest. NAME_OTHER: it counts only if its inode or content is that of a lost file. */
 static struct scanned_name classify_found(const struct directory_scan *scan, struct listed_file listed)
 {
@@ -325,7 +357,7 @@ static struct scanned_name classify_found(const struct directory_scan *scan, str
 	origin = sibling ? memory_copy_text(sibling) : origin;
 	memory_free(parent);
 	enum origin_evidence evidence = EVIDENCE_NONE;
-	if (origin && is_unseen_generation(follower, origin, &listed))
+	if (origin && may_have_existed(scan, origin, listed.path) && is_unseen_generation(follower, origin, &listed))
 		evidence = weigh(scan, origin, &listed, !sibling || rotated_name_is_in_archive(listed.path));
 	if (evidence != EVIDENCE_NONE)
 		return (struct scanned_name){listed, evidence == EVIDENCE_WEAK ? NAME_OTHER : NAME_ROTATED, origin,
@@ -346,17 +378,25 @@ void follower_search(const struct directory_scan *scan, struct queue *out)
 {
 	const struct follower *follower = scan->follower;
 	const struct follower_options *options = &follower->options;
-	bool is_restart = follower->scans == 1 && follower->known.count > 0;
+	bool is_restart = (follower->scans == 1 || follower->was_paused) && follower->known.count > 0;
 	struct queue directories = {0}, found = {0};
 	struct listed_file listed;
 	char *directory;
 
-	for (size_t i = 0; is_restart && i < options->patterns; i++)
+	for (size_t i = 0; is_restart && i < options->patterns; i++) {
 		follower_add_unique(&directories, beside(options->pattern[i], ""));
-	for (const struct scanned_name *name = scan->name; is_restart && name < scan->name + scan->names; name++) {
-		if (name->role == NAME_MATCHED)
-			follower_add_unique(&directories, beside(name->listed.path, ""));
-		if (name->role == NAME_MATCHED && !follower_is_positioned(follower, &name->listed.facts))
+		if (is_unseen_log(scan, options->pattern[i]))
+			follower_add_unique(&directories, follower_parent_directory(options->pattern[i]));
+	}
+	for (const struct scanned_name *name = scan->name; follower->known.count > 0 && name < scan->name + scan->names;
+		name++) {
+		if (name->role != NAME_MATCHED ||
+			(!is_restart &&
+				(name->origin || rotated_name_is_compressed(name->listed.path) ||
+					follower_next(follower, name->listed.path, NULL))))
+			continue;
+		follower_add_unique(&directories, beside(name->listed.path, "")); /* a new log may have been rotated already */
+		if (!follower_is_positioned(follower, &name->listed.facts))
 			follower_add_unique(&directories, follower_parent_directory(name->listed.path));
 	}
 	for (const struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {

@@ -14,6 +14,13 @@ static struct scanned_name classify(const struct follower *follower, struct list
 {
 	struct scanned_name name = {.listed = listed, .origin = follower_origin_of(follower, listed.path)};
 
+	/* A wildcard may also match the olddir. The file then belongs to a known log, not to one that never was there. */
+	bool is_homeless = name.origin && rotated_name_is_in_archive(listed.path) &&
+		!follower_next(follower, name.origin, NULL);
+	for (const struct followed *file = NULL; is_homeless && (file = follower_next(follower, NULL, file));)
+		if (strcmp(rotated_name_base(file->origin), rotated_name_base(name.origin)) == 0 &&
+			follower_wants(follower, file->origin))
+			follower_set_name(&name.origin, file->origin);
 	name.role = follower_wants(follower, listed.path) ? NAME_MATCHED : name.origin ? NAME_ROTATED : NAME_OTHER;
 	if (name.origin && rotated_name_is_gzip(listed.path))
 		name.role = NAME_ROTATED;

@@ -722,6 +722,95 @@ static void a_log_that_was_moved_and_compressed_under_its_name_is_read(void **st
 	EXPECT_LATER("");
 }
 
+static void the_rotated_file_of_a_log_with_another_number_is_not_read(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/web1.log";
+	put("/log/web1.log", "1\n");
+	put("/log/web2.log", "foreign\n");
+	EXPECT("1|");
+	move("/log/web1.log", "/log/web1.log.1");
+	move("/log/web2.log", "/log/web2.log.1");
+	put("/log/web1.log", "2\n");
+	EXPECT_LATER("2|");
+}
+
+static void a_wildcard_does_not_claim_the_dated_logs_of_a_subdirectory(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	read_one_line_and_stop();
+	put("/log/tomcat/catalina.2027-01-01.log", "foreign\n");
+	EXPECT_LATER("");
+}
+
+static void an_olddir_that_the_pattern_matches_repeats_no_line(void **state)
+{
+	static const char *const patterns[] = {"/log/*.log", "/archive/*.log"};
+
+	(void)state;
+	scene.options.pattern = patterns;
+	scene.options.patterns = 2;
+	put("/archive/other.log", "");
+	read_one_line_and_stop();
+	put(LOG, "2\n");
+	pack(LOG, "/archive/app.log.1.gz");
+	put(LOG, "3\n");
+	EXPECT_LATER("2|3|");
+}
+
+static void a_new_log_is_read_from_an_olddir_that_is_in_use(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	follow_one_rename("/log/old/app.log.1");
+	stop();
+	put("/log/new.log", "3\n");
+	pack("/log/new.log", "/log/old/new.log.1.gz");
+	EXPECT_LATER("3|");
+}
+
+static void a_log_that_came_and_went_unseen_is_read_from_its_olddir(void **state)
+{
+	for (int is_stopped = 0; is_stopped < 2; is_stopped++) {
+		EXPECT("<no match " LOG " 0>");
+		if (is_stopped)
+			stop();
+		scene.now += (msec)2 * FOLLOWER_SCAN_EVERY;
+		put(LOG, "1\n");
+		pack(LOG, "/archive/app.log.1.gz");
+		assert_non_null(strstr(run_for(FOLLOWER_SCAN_EVERY), "1|"));
+		stop();
+		EXPECT_LATER("<no match " LOG " 0>");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_log_that_is_rotated_before_its_first_scan_is_read_from_its_olddir(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	put(LOG, "1\n");
+	EXPECT("1|");
+	put("/log/new.log", "2\n");
+	pack("/log/new.log", "/archive/new.log.1.gz");
+	put("/log/new.log", "3\n");
+	EXPECT_LATER("2|3|");
+}
+
+static void a_skipped_archive_does_not_claim_the_next_one_of_its_day(void **state)
+{
+	(void)state;
+	scene.pattern = LOG "*";
+	put(LOG "-20270101-1798761600.gz", "before the first start\n")->is_gzip = true;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	pack(LOG, LOG "-20270101-1798765200.gz")->modified++;
+	put(LOG, "2\n");
+	EXPECT_LATER("2|");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -760,6 +849,13 @@ int main(void)
 		TEST(a_log_that_was_created_and_rotated_during_a_stop_gets_a_warning),
 		TEST(a_log_that_is_compressed_under_its_own_name_is_read_once),
 		TEST(a_later_archive_with_an_old_time_is_read_once_but_a_restored_one_is_not),
+		TEST(a_log_that_is_rotated_before_its_first_scan_is_read_from_its_olddir),
+		TEST(the_rotated_file_of_a_log_with_another_number_is_not_read),
+		TEST(a_wildcard_does_not_claim_the_dated_logs_of_a_subdirectory),
+		TEST(an_olddir_that_the_pattern_matches_repeats_no_line),
+		TEST(a_new_log_is_read_from_an_olddir_that_is_in_use),
+		TEST(a_log_that_came_and_went_unseen_is_read_from_its_olddir),
+		TEST(a_skipped_archive_does_not_claim_the_next_one_of_its_day),
 		TEST(archives_that_were_unreadable_are_read_after_the_log),
 		TEST(copies_beside_the_log_and_in_its_olddir_are_read),
 		TEST(earlier_targets_of_a_link_are_read_from_their_archives),

@@ -12,6 +12,11 @@
 	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
 	"add --peek to keep them, or --ack to confirm"
 
+static bool may_copy(const struct consume *consume)
+{
+	return consume->settings.form == RECORD_FORM_UNKNOWN || consume->settings.form == RECORD_FORM_RAW;
+}
+
 static void check_raw_copy(struct consume *consume, const struct consume_source *source, const struct streams_fact *batch)
 {
 	static const char *const flaws[] = {[COPY_FILTERED] = "is filtered in parts of arbitrary size, not in lines",
@@ -50,7 +55,7 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 
 	consume->framing = verdict == FORM_NEEDS_RAW ? FRAMING_RAW : settings->common.framing;
 	consume->output_file.may_reopen = consume->framing != FRAMING_RAW;
-	if (settings->form == RECORD_FORM_UNKNOWN || settings->form == RECORD_FORM_RAW)
+	if (may_copy(consume))
 		check_raw_copy(consume, source, batch);
 	if (!warnings[verdict] || consume->runner || source->warned_of == verdict)
 		return;
@@ -87,7 +92,7 @@ void mismatch_check_exit(const struct consume *consume, int status)
 				consume->source[i].name);
 	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
 		warn("the reader of stdout has exited, and the group does not get what it discarded; -c N takes only N");
-	if (status <= EXIT_NO && consume->settings.form <= RECORD_FORM_RAW && raw_copy_is_unfinished(&consume->raw))
+	if (status <= EXIT_NO && may_copy(consume) && raw_copy_is_unfinished(&consume->raw))
 		warn(consume->records > 0 ? "the raw output may lack its end: it stops early, or its sender has not finished"
 					  : "the output is empty, but the stream had a raw input earlier; try --from begin");
 }

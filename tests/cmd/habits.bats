@@ -151,6 +151,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	warns 'may lack its end' --from begin --to 1
 	warns 'not read in sequence' --last 1
 	warns 'the output is empty' --from end --to end
+	run ! warns 'raw output' --from begin --to end -F lines
 	printf second | mosaik-produce --data d --enqueue -F raw s
 	warns 'joined with other data' --from begin --to end
 	[ "$(mosaik-consume --last 1 s 2>&1)" = second ]

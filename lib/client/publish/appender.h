@@ -39,7 +39,7 @@ struct appender {
 	enum appender_check check; /* batches are sent only with APPENDER_CHECKED */
 	bool awaits_restore;
 	enum record_form undeclared; /* the owner may set it; it is declared before the next batch, and then cleared */
-	enum record_form declared;
+	enum record_form declared; /* the last form that was declared */
 	bool is_held; /* no batch is sent */
 	bool is_full; /* the last result was a refusal for lack of disk space */
 	bool is_closed; /* the last result was a refusal by a stream that is starting or being restored */

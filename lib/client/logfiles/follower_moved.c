@@ -256,7 +256,8 @@ bool follower_is_positioned(const struct follower *follower, const struct file_f
 
 static bool is_unseen_log(const struct directory_scan *scan, const char *pattern)
 {
-	return !strpbrk(pattern, "*?[\\") && !follower_next(scan->follower, pattern, NULL) && !follower_facts_at(scan, pattern);
+	return pattern[strcspn(pattern, "*?[\\")] == '\0' && !follower_next(scan->follower, pattern, NULL) &&
+		!follower_facts_at(scan, pattern);
 }
 
 static bool is_sibling(const char *log, const char *parent)

@@ -749,6 +749,7 @@ int main(int argc, char **argv)
 	for (int i = first; i < last; i++)
 		options_id("stream", argv[i]);
 	settings_read(&consume.settings);
+	consume.raw.output = consume.settings.form;
 	record_argument_check_placeholder(argv + last, consume.settings.argument);
 	if (consume.settings.cursor.offset > 0 && last - first > 1)
 		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);

@@ -12,17 +12,13 @@
 	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
 	"add --peek to keep them, or --ack to confirm"
 
-static bool may_copy(const struct consume *consume)
-{
-	return consume->settings.form == RECORD_FORM_UNKNOWN || consume->settings.form == RECORD_FORM_RAW;
-}
-
 static void check_raw_copy(struct consume *consume, const struct consume_source *source, const struct streams_fact *batch)
 {
 	static const char *const flaws[] = {[COPY_FILTERED] = "is filtered in parts of arbitrary size, not in lines",
 		[COPY_SPLIT] = "runs the command for each part of arbitrary size; for a whole file, pipe the output to it",
 		[COPY_MIXED] = "is joined with other data, such as an earlier attempt",
-		[COPY_LACKS_PART] = "is not read in sequence from the start of an input"};
+		[COPY_LACKS_PART] = "is not read in sequence from the start of an input",
+		[COPY_UNVERIFIED] = "cannot be checked for completeness, because a later input has followed it"};
 	uint64_t count = consume->settings.count,
 		 end = batch->sequence + u64_min(batch->span, count > 0 ? count - consume->records : UINT64_MAX);
 
@@ -55,8 +51,7 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 
 	consume->framing = verdict == FORM_NEEDS_RAW ? FRAMING_RAW : settings->common.framing;
 	consume->output_file.may_reopen = consume->framing != FRAMING_RAW;
-	if (may_copy(consume))
-		check_raw_copy(consume, source, batch);
+	check_raw_copy(consume, source, batch);
 	if (!warnings[verdict] || consume->runner || source->warned_of == verdict)
 		return;
 	warn("stream '%s' %s", source->name, warnings[verdict]);
@@ -92,7 +87,7 @@ void mismatch_check_exit(const struct consume *consume, int status)
 				consume->source[i].name);
 	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
 		warn("the reader of stdout has exited, and the group does not get what it discarded; -c N takes only N");
-	if (status <= EXIT_NO && may_copy(consume) && raw_copy_is_unfinished(&consume->raw))
+	if (status <= EXIT_NO && raw_copy_is_unfinished(&consume->raw))
 		warn(consume->records > 0 ? "the raw output may lack its end: it stops early, or its sender has not finished"
 					  : "the output is empty, but the stream had a raw input earlier; try --from begin");
 }

@@ -1,11 +1,19 @@
 /* raw_copy.c - see raw_copy.h. */
 #include "streams/records/raw_copy.h"
 
+static bool has_separators(const struct raw_copy *copy)
+{
+	return copy->output != RECORD_FORM_UNKNOWN && copy->output != RECORD_FORM_RAW && copy->output != RECORD_FORM_WHOLE;
+}
+
 static enum copy_state judge(const struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t first,
 	uint64_t end)
 {
 	bool is_open = copy->state == COPY_OPEN;
 
+	/* A later input has replaced the stream's information about these records, which may be a fragment. */
+	if (first < span.first && copy->output != RECORD_FORM_UNKNOWN && !copy->is_split)
+		return COPY_UNVERIFIED;
 	if (record_form_at(span, first, end) != RECORD_FORM_RAW)
 		return is_open && !copy->is_split ? COPY_MIXED : COPY_OTHER;
 	if (copy->is_filtered)
@@ -20,7 +28,7 @@ static enum copy_state judge(const struct raw_copy *copy, const struct id *sende
 
 bool raw_copy_add(struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t first, uint64_t end)
 {
-	if (copy->state >= COPY_FILTERED)
+	if (copy->state >= COPY_FILTERED || has_separators(copy))
 		return false;
 	if (copy->state != COPY_OPEN)
 		copy->first = first;
@@ -40,5 +48,5 @@ void raw_copy_update(struct raw_copy *copy, const struct id *sender, struct form
 
 bool raw_copy_is_unfinished(const struct raw_copy *copy)
 {
-	return (copy->state == COPY_EMPTY || copy->state == COPY_OPEN) && copy->next != copy->done;
+	return !has_separators(copy) && (copy->state == COPY_EMPTY || copy->state == COPY_OPEN) && copy->next != copy->done;
 }

@@ -6,11 +6,12 @@
 #include "streams/records/record_form.h"
 
 /* COPY_OTHER: no record so far is raw. From COPY_FILTERED on, the state is the first flaw, and is final. */
-enum copy_state { COPY_EMPTY, COPY_OTHER, COPY_OPEN, COPY_FILTERED, COPY_SPLIT, COPY_MIXED, COPY_LACKS_PART };
+enum copy_state { COPY_EMPTY, COPY_OTHER, COPY_OPEN, COPY_FILTERED, COPY_SPLIT, COPY_MIXED, COPY_LACKS_PART, COPY_UNVERIFIED };
 
-/* Zero-initialised is valid. The owner sets the two flags before the first record. */
+/* Zero-initialised is valid. The owner sets the output and the two flags before any call. */
 struct raw_copy {
 	enum copy_state state;
+	enum record_form output; /* as for record_form_judge; an output with separators is no copy, and has no flaws */
 	bool is_filtered;
 	bool is_split; /* each record goes to a separate command */
 	struct id sender; /* the producer, or the replicated stream */

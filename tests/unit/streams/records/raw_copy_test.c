@@ -96,6 +96,32 @@ static void a_filter_spoils_any_copy_and_a_command_one_of_several_records(void *
 	assert_true(add(&batch, 5, 7));
 }
 
+static void an_explicit_copy_of_records_before_the_known_range_is_unverified(void **state)
+{
+	(void)state;
+	for (enum record_form form = RECORD_FORM_UNKNOWN; form < RECORD_FORM_MIXED; form++) {
+		struct raw_copy copy = {.output = form}, split = {.output = form, .is_split = true};
+		bool is_explicit = form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE;
+
+		assert_int_equal(add(&copy, 0, 1), is_explicit);
+		assert_int_equal(copy.state == COPY_UNVERIFIED, is_explicit);
+		assert_false(add(&split, 0, 1));
+	}
+}
+
+static void every_output_without_separators_is_judged(void **state)
+{
+	(void)state;
+	for (enum record_form form = RECORD_FORM_UNKNOWN; form < RECORD_FORM_MIXED; form++) {
+		struct raw_copy joined = {.output = form}, empty = joined;
+		bool is_copy = form == RECORD_FORM_UNKNOWN || form == RECORD_FORM_RAW || form == RECORD_FORM_WHOLE;
+
+		assert_int_equal(add(&joined, 2, 8), is_copy);
+		raw_copy_update(&empty, &one, two_inputs, 8);
+		assert_int_equal(raw_copy_is_unfinished(&empty), is_copy);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -105,6 +131,8 @@ int main(void)
 		cmocka_unit_test(lines_or_another_sender_mix_with_a_copy),
 		cmocka_unit_test(an_empty_output_lacks_the_input_at_the_end_of_the_stream),
 		cmocka_unit_test(a_filter_spoils_any_copy_and_a_command_one_of_several_records),
+		cmocka_unit_test(an_explicit_copy_of_records_before_the_known_range_is_unverified),
+		cmocka_unit_test(every_output_without_separators_is_judged),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

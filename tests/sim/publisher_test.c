@@ -27,11 +27,21 @@
 enum place { SOURCE, BOOTSTRAP, READER, SECOND_READER, ONLOOKER, PLACES };
 
 /* The first counters are indexed by enum publisher_cause. */
-enum counter { CRASHES = PUBLISHER_REFUSED + 1, FULL_DISKS, LOSSES, RESTS, DEAD_LETTERS, REDELIVERIES, IMPORTS, COUNTERS };
+enum counter {
+	CRASHES = PUBLISHER_REFUSED + 1,
+	FULL_DISKS,
+	LOSSES,
+	RESTS,
+	DEAD_LETTERS,
+	REDELIVERIES,
+	IMPORTS,
+	RAW_INPUTS,
+	COUNTERS
+};
 
 static const char *const counter_name[COUNTERS] = {"ended runs", "stops", "timeouts", "waits without a consumer",
 	"invalid inputs", "I/O errors", "refusals", "crashes", "full disks", "reported losses", "batches left at a close",
-	"dead letters", "redeliveries", "imported records"};
+	"dead letters", "redeliveries", "imported records", "complete raw inputs"};
 
 struct fate {
 	bool is_synced;
@@ -59,7 +69,7 @@ struct world {
 	struct rng rng;
 	uint64_t *count;
 	const char *failure;
-	bool is_verbose, is_durable, is_group, keeps_letters;
+	bool is_verbose, is_durable, is_group, keeps_letters, is_raw;
 	bool is_calm, is_complete;
 	uint64_t capacity; /* bytes of the disk while no other program fills it */
 	uint64_t taken, read, available; /* positions in the pipe, ascending */
@@ -345,6 +355,7 @@ static void start_run(struct world *world)
 		.tell_undelivered = world->keeps_letters};
 	struct publisher_options options = {.ops = &ops,
 		.self = world,
+		.form = world->is_raw ? RECORD_FORM_RAW : RECORD_FORM_LINES,
 		.wait = MSEC_NEVER,
 		.linger = producer.linger,
 		.deadline = MSEC_NEVER};
@@ -416,6 +427,8 @@ static bool turn_publisher(struct world *world, msec now)
 		return true;
 	}
 	pull_facts(world);
+	expect(world, world->journal.forms.form != RECORD_FORM_RAW || (world->is_raw && run->enqueued > 0),
+		"an open input counts as complete", world->taken);
 	if (!world->is_disk_busy && (sim_journal_has_work(&world->journal) || run->ticket_synced < run->ticket_put)) {
 		world->is_disk_busy = true;
 		sim_at(world->sim, &world->disk, now + 1 + (msec)below(world, below(world, 4) == 0 ? 600 : 30));
@@ -475,6 +488,12 @@ static void look(struct node *node, const struct streams_fact *fact)
 	node_taken(node, fact->link, fact->sequence + fact->span);
 }
 
+static void check_raw_end(struct world *world, const struct stream_about *about)
+{
+	world->count[RAW_INPUTS]++;
+	expect(world, about->forms.form == RECORD_FORM_RAW, "a stream ends, but its raw input is not complete", about->end);
+}
+
 static bool turn(struct sim *sim, struct sim_node *node)
 {
 	struct world *world = sim->observer;
@@ -491,6 +510,8 @@ static bool turn(struct sim *sim, struct sim_node *node)
 			look(node->node, &fact.stream);
 		else if (fact.stream.kind == CONSUMER_BATCH)
 			consume(world, node->node, &fact.stream);
+		if (fact.stream.kind == CONSUMER_ENDED && world->is_raw && node->place != ONLOOKER)
+			check_raw_end(world, &fact.stream.about);
 		if (fact.stream.kind == CONSUMER_ENDED)
 			node_acknowledge(node->node, fact.stream.link);
 		blob_drop(fact.stream.message);
@@ -516,7 +537,7 @@ static void start(struct world *world, enum place place)
 	if (place == SOURCE) {
 		start_run(world);
 	} else {
-		struct consumer_options options = {.record_max = RECORD_MAX};
+		struct consumer_options options = {.record_max = RECORD_MAX, .wants_about = world->is_raw};
 
 		if (world->is_group) {
 			options.crew = group;
@@ -648,7 +669,7 @@ static const char *close_world(struct world *world)
 
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
-	struct world world = {.is_verbose = is_verbose};
+	struct world world = {.is_verbose = is_verbose, .is_raw = seed % 3 == 0};
 
 	open_world(&world, seed);
 	world.count = count;

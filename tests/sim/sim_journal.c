@@ -41,7 +41,8 @@ static struct spool_journal_state state(void *self)
 		.is_idle = queue_is_empty(&journal->waiting) && queue_is_empty(&journal->stored),
 		.is_full = journal->is_full,
 		.is_importing = journal->inbox_imported < journal->inbox_scanned,
-		.error = journal->error};
+		.error = journal->error,
+		.forms = journal->forms};
 }
 
 static uint64_t free_bytes(void *self)
@@ -190,9 +191,17 @@ static struct spool_journal_end close_journal(void *self)
 		journal->offsets_synced == journal->offsets_put};
 }
 
+static void complete(void *self)
+{
+	struct sim_journal *journal = self;
+
+	if (journal->forms.form != RECORD_FORM_RAW)
+		journal->forms = (struct form_span){RECORD_FORM_RAW, .end = UINT64_MAX, .done = journal->written};
+}
+
 const struct spool_journal_ops sim_journal_ops = {state, free_bytes, append, next_synced, start_read, next_read, next_damage,
 	offset_at, measure, put_offsets, offsets_reserved, trim, scan, enqueued, import_part, next_command, close_journal,
-	NULL};
+	complete};
 
 static void discard_unsynced(struct sim_journal *journal)
 {
@@ -212,6 +221,7 @@ static void discard_unsynced(struct sim_journal *journal)
 	journal->inbox_imported = journal->inbox_first;
 	journal->offsets_put = journal->offsets_synced = 0;
 	journal->is_full = false;
+	journal->forms = (struct form_span){0};
 }
 
 struct past sim_journal_open(struct sim_journal *journal)

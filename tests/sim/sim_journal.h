@@ -34,6 +34,7 @@ struct sim_journal {
 	struct buffer new_offsets;
 	uint64_t offsets_put, offsets_synced;
 	bool is_full;
+	struct form_span forms; /* zero until the raw input of this run is complete */
 };
 
 extern const struct spool_journal_ops sim_journal_ops;

@@ -4,6 +4,7 @@
  * The kernel decides on one host (lock_local.h), keepers decide between hosts (lock_remote.h). A silent keeper never hands the decision
  * back to the kernel.
  */
+#include <fnmatch.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -22,6 +23,7 @@
 
 #define NAME_SIZE 300
 #define REASON_SIZE 1024
+#define FLOCK_ARGUMENT "@([-/]*|?([xes])?(o)?(w*([0-9.]))|[0-9]?([0-9])?([0-9]))" /* a path, options or a descriptor */
 #define LOOK_AGAIN 1000          /* msec between looks for keepers */
 
 static const char
@@ -131,9 +133,8 @@ void lock_check_usage(const struct common *common, int count, char **operand)
 		usage_error("lock needs a name, and a command after '--': %s%s", usage, note);
 	if (operand[0][0] == '/' && common->behind < count)
 		usage_error("a lock has a name such as 'backup', not a path: %s", usage);
-	if (has_secret && (strchr("/-", common->network_text[0]) ||
-		common->network_text[strspn(common->network_text, "xesow0123456789.")] == '\0'))
-		refuse_or_warn("the network secret looks like a lock file or an option%s", note);
+	if (has_secret && fnmatch(FLOCK_ARGUMENT, common->network_text, FNM_EXTMATCH) == 0)
+		refuse_or_warn("the network secret looks like a lock file or an option%s; to confirm, set MOSAIK_NETWORK", note);
 	if (common->behind != count ||
 		!(strchr(operand[0], '/') ? program_path_is_executable(operand[0]) : program_path_search(operand[0], path)))
 		return;

@@ -357,4 +357,5 @@ const struct command command = {
 	.options = rows,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
 	.check = check,
+	.data_option = 'm',
 };

@@ -139,6 +139,9 @@ load gateway
 	printf '\xef\xbb\xbf%s\r\n' "$TOKEN" >token
 	gateway g --token-file token
 	get 400 map/m/put -d '' -H "Authorization: Bearer $TOKEN"
+	echo "\"$TOKEN\"" >token
+	gateway quoted --token-file token
+	grep -q 'includes its quotes' quoted.err
 }
 
 @test "pipelined requests on many connections are answered in order" {

@@ -104,6 +104,10 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run -64 at_terminal 'mosaik-map load m <table'
 	[[ $output == *--header* ]]
 	[ "$(mosaik-map keys m)" = a ]
+	printf 'host\tip\nweb1\t10.0.0.1\n' >sorted
+	run -0 at_terminal 'cat sorted | mosaik-map load m'
+	[[ $output == *warning*--header* ]]
+	[ "$(at_terminal 'mosaik-map ls m | mosaik-map load m --format ls')" = '' ]
 	for header in $'Name\tValue' $'Name\tValue\r' $'Part number\tShelf\r' $'name\tcity\r'; do
 		run -0 mosaik-map load m <<<"$header"
 		[[ $output == *warning*--header* ]]
@@ -154,7 +158,12 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run ! warns 'raw output' --from begin --to end -F lines
 	printf second | mosaik-produce --data d --enqueue -F raw s
 	warns 'joined with other data' --from begin --to end
+	warns 'joined with other data' --from begin --to end -F whole
 	[ "$(mosaik-consume --last 1 s 2>&1)" = second ]
+	printf third | mosaik-produce --data d --enqueue -F whole s
+	is_last() { [ "$(mosaik-consume -F raw --last 1 s 2>&1)" = third ]; }
+	eventually is_last
+	warns 'cannot be checked' --from 0 --to 1 -F raw
 	ready mosaik-consume t u >copy 2>said
 	for stream in t u; do printf $stream | mosaik-produce -F raw $stream; done
 	eventually grep -qx tu copy
@@ -436,19 +445,23 @@ positions_work() { # REWIND_COMMAND...
 		run -64 at_terminal "mosaik-group lock $options cron -- true"
 		[[ $output == *'or an option'*--try* ]]
 	done
+	for secret in sox 2024; do at_terminal "mosaik-group lock -n $secret cron -- true"; done
+	MOSAIK_NETWORK=x at_terminal mosaik-group lock cron -- true
 }
 
 @test "a second -m, and a loop that skips a job, are refused at a terminal" {
 	run -64 at_terminal mosaik-produce -m a -m b s
 	[[ $output == *'only the last -m'* ]]
 	ready mosaik-pqueue serve q --expect 1 --lan
-	seq 2 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
+	seq 3 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
 	run -64 at_terminal "mosaik-pqueue work q -- sh -c 'while read -r job; do :; done'"
 	# shellcheck disable=SC2016
 	printf '#!/bin/sh\nwhile IFS= read -r job\ndo echo "$job"\ndone\n' >job
 	[ "$(mosaik-pqueue work q -c 1 -F lines -- sh job 2>&1)" = 1 ]
 	run -0 mosaik-pqueue take q -- sh job
 	[[ $output == *'skips a job'* ]]
+	at_terminal "mosaik-pqueue take q -- sh -c 'grep . | { :; while read -r job; do touch ran; done; }'"
+	[ -e ran ]
 }
 
 @test "a group member warns if its reader exits" {

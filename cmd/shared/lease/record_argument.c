@@ -45,11 +45,12 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 
 void record_argument_check_loop(char *const *argv)
 {
-	static const char advice[] = "'while read' skips a job, which has no final line feed; use $(cat), or work -F lines";
+	static const char advice[] = "'while read' on stdin skips a job, which has no line feed; use $(cat), or work -F lines";
 	struct stat about;
 	regex_t loop;
+	regmatch_t found;
 
-	if (regcomp(&loop, "(^|[;&])\\s*while( IFS=\\S*)? read [^|<]*(do|$)", REG_EXTENDED | REG_NEWLINE | REG_NOSUB) != 0)
+	if (regcomp(&loop, "(^|[;&])\\s*while( IFS=\\S*)? read [^|<]*(do|$)", REG_EXTENDED | REG_NEWLINE) != 0)
 		return;
 	for (; *argv; argv++) {
 		struct buffer script = {0};
@@ -58,8 +59,10 @@ void record_argument_check_loop(char *const *argv)
 
 		buffer_append(&script, bytes_of("", 1));
 		const char *text = is_file ? (const char *)script.data : *argv;
-		if (regexec(&loop, text, 0, NULL, 0) == 0 && !strstr(text, "done <"))
-			(is_file ? warn : refuse_or_warn)("%s", advice);
+		/* After a pipe or a redirection, the loop may read something other than the job. */
+		if (regexec(&loop, text, 1, &found, 0) == 0 && !strstr(text, "done <"))
+			(is_file || strchr(text, '<') || strcspn(text, "|") < (size_t)found.rm_so ? warn : refuse_or_warn)("%s",
+				advice);
 		buffer_fini(&script);
 	}
 	regfree(&loop);

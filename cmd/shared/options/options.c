@@ -383,8 +383,8 @@ static void take_option(struct parse *parse, int code)
 	if (strcmp(row->name, "bind") == 0 && parse->given[i] == BY_LINE && !parse->first_bind &&
 		strcmp(((struct common *)parse->settings)->bind_text, optarg) != 0)
 		parse->first_bind = ((struct common *)parse->settings)->bind_text;
-	if (strcmp(row->name, "message") == 0 && parse->given[i] == BY_LINE)
-		refuse_or_warn("only the last -m is sent; for several records, pipe them as lines");
+	if (parse->given[i] == BY_LINE && row->letter && row->letter == parse->command->data_option)
+		refuse_or_warn("only the last -%c is used; for several, pipe them as lines", row->letter);
 	parse->given[i] = BY_LINE;
 	((struct common *)parse->settings)->said[i / 64] |= UINT64_C(1) << i % 64;
 	if (optarg) {

@@ -127,6 +127,7 @@ struct command {
 	bool framing_of_input;                 /* -F says how stdin is framed; -j beside it is about stdout alone */
 	const char *environment_prefix;        /* e.g. "MOSAIK_BOOTSTRAP_"; NULL: none */
 	void (*check)(const void *settings);   /* called last: calls usage_error for contradictions; NULL: nothing to check */
+	char data_option;                      /* letter of an option that replaces stdin, so a repetition drops data; 0: none */
 	bool network_optional;                 /* takes -n, but can do without: see options_require_network */
 	bool stop_at_operand;                  /* the rest of the line belongs to another program */
 };

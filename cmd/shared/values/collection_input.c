@@ -252,12 +252,13 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	field_warn(input->line, doubts, &input->warned);
 }
 
-/* As in CSV, any first row of texts may be a header. Input that is sorted as by `ls` is exempt, as are numbered keys. */
+/* As in CSV, any first row of texts may be a header. In a script, input sorted as by `ls` is exempt, as are numbered keys. */
 static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
 	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
-		: text_feed_is_table(input->text) || (key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]));
+		: text_feed_is_table(input->text) || refuses_ambiguity() ||
+		(key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]));
 	bool is_numbered = input->count == 1 &&
 		bytes_equal(text_trim(key, "0123456789"), text_trim(buffer_bytes(&input->last_key), "0123456789")) &&
 		key.size == input->last_key.size;

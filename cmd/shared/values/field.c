@@ -124,7 +124,8 @@ static bool has_control(struct bytes line)
 unsigned field_doubts_of_line(struct bytes line)
 {
 	return (may_have_path(line) ? FIELD_ESCAPE : 0) | (has_control(line) ? FIELD_CONTROL : 0) |
-		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING) | (text_starts_with(line, "# ") ? FIELD_SYNTAX : 0);
+		(bytes_are_utf8(line) ? 0 : FIELD_ENCODING) | (text_starts_with(line, "# ") ? FIELD_SYNTAX : 0) |
+		(text_starts_with(line, "{\\rtf") ? FIELD_RTF : 0);
 }
 
 /* Also finds a no-break space, and the byte-order mark of a second file that was appended to the first. */
@@ -193,6 +194,7 @@ void field_warn(uint64_t line, unsigned doubts, unsigned *warned)
 		{FIELD_ROW, "looks like a row of a table or a part of JSON, but each line is used whole"},
 		{FIELD_HEADER,
 			"is used like the others: if it is the header of a spreadsheet, pipe the file through 'tail -n +2'"},
+		{FIELD_RTF, "begins an RTF document, whose markup is used as data; save the file as plain text"},
 		{FIELD_PADDING, "has an extra TAB: the empty word is used as a key or value"}};
 
 	doubts &= ~*warned;

@@ -38,7 +38,8 @@ enum field_doubt {
 	FIELD_EMPTY_KEY = 256,
 	FIELD_UNQUOTED = 512,
 	FIELD_ROW = 1024,
-	FIELD_HEADER = 2048
+	FIELD_HEADER = 2048,
+	FIELD_RTF = 4096
 };
 
 /* These return a bit mask of enum field_doubt: for a raw line, and for the result of field_read. */

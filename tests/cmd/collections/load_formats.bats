@@ -254,6 +254,8 @@ warns() {
 		[[ $output == *'line 1 looks like a row of a table'* ]]
 		run -0 mosaik "${words[@]}" <<<$'a\r\nb\r'
 		[[ $output == *'line 1 is used like the others'* && $output != *warning*warning* ]]
+		run -0 mosaik "${words[@]}" <<<'{\rtf1\ansi a}'
+		[[ $output == *'line 1 begins an RTF document'* ]]
 		run -0 mosaik "${words[@]}" <<<$'a\nb'
 		[[ $output != *warning* ]]
 	done
@@ -286,6 +288,8 @@ warns() {
 		run -0 mosaik-map txn m <<<"del a $comment"
 		[[ $output == *'looks like an option or a comment'* ]]
 	done
+	run -65 mosaik-map txn m <<<$'# note\nput a 1'
+	[[ $output == *"'#' is not a step"* ]]
 	run -0 mosaik-map txn m <<<'put colour #fff'
 	[[ $output != *warning* ]]
 	run mosaik-map del m - <<<$'ann\t'

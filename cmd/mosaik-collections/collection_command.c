@@ -157,8 +157,8 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		invocation.command = words->operand + words->count - behind;
 		invocation.count -= behind;
 	}
-	if (invocation.command && options_has_word("work take", verb) && !settings->worker.as_argument &&
-		!settings->worker.is_persistent && !options_was_typed(command, &settings->common, "framing"))
+	if (invocation.command && !settings->worker.as_argument && !settings->worker.is_persistent &&
+		options_has_word(options_was_typed(command, &settings->common, "framing") ? "take" : "work take", verb))
 		record_argument_check_loop(invocation.command);
 	if (settings->archive && words->count > 1)
 		usage_error("dump --archive reads a file, and takes no STORE");

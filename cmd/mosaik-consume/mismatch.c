@@ -18,7 +18,7 @@ static void check_raw_copy(struct consume *consume, const struct consume_source 
 		[COPY_SPLIT] = "runs the command for each part of arbitrary size; for a whole file, pipe the output to it",
 		[COPY_MIXED] = "is joined with other data, such as an earlier attempt",
 		[COPY_LACKS_PART] = "is not read in sequence from the start of an input",
-		[COPY_UNVERIFIED] = "cannot be checked for completeness, because a later input has followed it"};
+		[COPY_UNVERIFIED] = "cannot be checked for completeness, because another input has followed or overlapped it"};
 	uint64_t count = consume->settings.count,
 		 end = batch->sequence + u64_min(batch->span, count > 0 ? count - consume->records : UINT64_MAX);
 

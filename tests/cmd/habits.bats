@@ -164,6 +164,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	is_last() { [ "$(mosaik-consume -F raw --last 1 s 2>&1)" = third ]; }
 	eventually is_last
 	warns 'cannot be checked' --from 0 --to 1 -F raw
+	printf third | mosaik-produce --data d --enqueue -F whole s
+	eventually warns 'joined with other data' --last 2 -F whole
 	ready mosaik-consume t u >copy 2>said
 	for stream in t u; do printf $stream | mosaik-produce -F raw $stream; done
 	eventually grep -qx tu copy
@@ -453,8 +455,12 @@ positions_work() { # REWIND_COMMAND...
 	run -64 at_terminal mosaik-produce -m a -m b s
 	[[ $output == *'only the last -m'* ]]
 	ready mosaik-pqueue serve q --expect 1 --lan
-	seq 3 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
+	seq 5 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
 	run -64 at_terminal "mosaik-pqueue work q -- sh -c 'while read -r job; do :; done'"
+	for loop in 'while read -r j; do :; done' 'cat | while read -r j; do :; done' 'if read -r j; then :; fi'; do
+		run -64 at_terminal "mosaik-pqueue take q -F lines -- sh -c '$loop'"
+		[[ $output == *'skips a job'* ]]
+	done
 	# shellcheck disable=SC2016
 	printf '#!/bin/sh\nwhile IFS= read -r job\ndo echo "$job"\ndone\n' >job
 	[ "$(mosaik-pqueue work q -c 1 -F lines -- sh job 2>&1)" = 1 ]
@@ -462,6 +468,9 @@ positions_work() { # REWIND_COMMAND...
 	[[ $output == *'skips a job'* ]]
 	at_terminal "mosaik-pqueue take q -- sh -c 'grep . | { :; while read -r job; do touch ran; done; }'"
 	[ -e ran ]
+	[ "$(at_terminal "mosaik-pqueue take q -- sh -c 'while read j || [ \"\$j\" ]; do printf \$j; done'")" = 4 ]
+	run -0 mosaik-pqueue take q -- sh -c 'while read -r j; do :; done </dev/stdin'
+	[[ $output == *'skips a job'* ]]
 }
 
 @test "a group member warns if its reader exits" {

@@ -13,6 +13,7 @@
 #include "cmd/shared/options/options.h"
 #include "io/os/file.h"
 
+#define READ_LOOP "(^|[;&])\\s*((cat|tr [^|]*) *\\| *)?(while|if)( IFS=\\S*)? read [^|<]*(do|then|$)"
 #define SCRIPT_MAX 16384 /* bytes that are examined */
 #define UNREAD "'%s' did not read the record from its stdin; use --arg of work or consume, or let it run 'cat >/dev/null'"
 #define NEED_NO_READ "true false sleep wc" /* wc -c uses fstat */
@@ -45,12 +46,13 @@ char **record_argument_append(char *const *argv, struct bytes record, const char
 
 void record_argument_check_loop(char *const *argv)
 {
-	static const char advice[] = "'while read' on stdin skips a job, which has no line feed; use $(cat), or work -F lines";
+	static const char advice[] = "'read' fails on stdin and skips a job, which has no line feed; "
+				     "use $(cat), 'read j || [ \"$j\" ]', or work -F lines";
 	struct stat about;
 	regex_t loop;
 	regmatch_t found;
 
-	if (regcomp(&loop, "(^|[;&])\\s*while( IFS=\\S*)? read [^|<]*(do|$)", REG_EXTENDED | REG_NEWLINE) != 0)
+	if (regcomp(&loop, READ_LOOP, REG_EXTENDED | REG_NEWLINE) != 0)
 		return;
 	for (; *argv; argv++) {
 		struct buffer script = {0};
@@ -60,7 +62,7 @@ void record_argument_check_loop(char *const *argv)
 		buffer_append(&script, bytes_of("", 1));
 		const char *text = is_file ? (const char *)script.data : *argv;
 		/* After a pipe or a redirection, the loop may read something other than the job. */
-		if (regexec(&loop, text, 1, &found, 0) == 0 && !strstr(text, "done <"))
+		if (regexec(&loop, text, 1, &found, 0) == 0 && (!strstr(text, "done <") || strstr(text, "/dev/stdin")))
 			(is_file || strchr(text, '<') || strcspn(text, "|") < (size_t)found.rm_so ? warn : refuse_or_warn)("%s",
 				advice);
 		buffer_fini(&script);

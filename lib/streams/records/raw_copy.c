@@ -9,13 +9,18 @@ static bool has_separators(const struct raw_copy *copy)
 static enum copy_state judge(const struct raw_copy *copy, const struct id *sender, struct form_span span, uint64_t first,
 	uint64_t end)
 {
-	bool is_open = copy->state == COPY_OPEN;
+	enum record_form form = record_form_at(span, first, end);
+	bool is_open = copy->state == COPY_OPEN, is_joined = copy->output != RECORD_FORM_UNKNOWN && !copy->is_split;
 
-	/* A later input has replaced the stream's information about these records, which may be a fragment. */
-	if (first < span.first && copy->output != RECORD_FORM_UNKNOWN && !copy->is_split)
-		return COPY_UNVERIFIED;
-	if (record_form_at(span, first, end) != RECORD_FORM_RAW)
-		return is_open && !copy->is_split ? COPY_MIXED : COPY_OTHER;
+	if (form != RECORD_FORM_RAW && is_open && !copy->is_split)
+		return COPY_MIXED;
+	if (form == RECORD_FORM_WHOLE && is_joined && !copy->is_filtered && (copy->state != COPY_EMPTY || end - first > 1))
+		return COPY_MIXED;
+	/* Another input has replaced or closed the stream's range, so these records may be a fragment. */
+	if (form == RECORD_FORM_UNKNOWN || form == RECORD_FORM_MIXED)
+		return is_joined && span.form != RECORD_FORM_UNKNOWN ? COPY_UNVERIFIED : COPY_OTHER;
+	if (form != RECORD_FORM_RAW)
+		return COPY_OTHER;
 	if (copy->is_filtered)
 		return COPY_FILTERED;
 	if (copy->is_split)

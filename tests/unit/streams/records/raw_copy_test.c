@@ -122,6 +122,31 @@ static void every_output_without_separators_is_judged(void **state)
 	}
 }
 
+static void overlapping_inputs_leave_an_empty_range_and_an_unverified_copy(void **state)
+{
+	struct raw_copy overlapped = {.output = RECORD_FORM_RAW}, undeclared = overlapped;
+
+	(void)state;
+	assert_true(raw_copy_add(&overlapped, &one, (struct form_span){.form = RECORD_FORM_RAW}, 0, 4));
+	assert_int_equal(overlapped.state, COPY_UNVERIFIED);
+	assert_false(raw_copy_add(&undeclared, &one, (struct form_span){0}, 0, 4));
+}
+
+static void a_second_whole_input_mixes_with_the_first(void **state)
+{
+	const struct form_span whole = {RECORD_FORM_WHOLE, .end = UINT64_MAX};
+	struct raw_copy single = {.output = RECORD_FORM_WHOLE}, batch = single, split = single;
+
+	(void)state;
+	split.is_split = true;
+	assert_false(raw_copy_add(&single, &one, whole, 0, 1));
+	assert_false(raw_copy_is_unfinished(&single));
+	assert_true(raw_copy_add(&single, &other, whole, 0, 1));
+	assert_true(raw_copy_add(&batch, &one, whole, 0, 2));
+	assert_int_equal(batch.state, COPY_MIXED);
+	assert_false(raw_copy_add(&split, &one, whole, 0, 2));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -133,6 +158,8 @@ int main(void)
 		cmocka_unit_test(a_filter_spoils_any_copy_and_a_command_one_of_several_records),
 		cmocka_unit_test(an_explicit_copy_of_records_before_the_known_range_is_unverified),
 		cmocka_unit_test(every_output_without_separators_is_judged),
+		cmocka_unit_test(overlapping_inputs_leave_an_empty_range_and_an_unverified_copy),
+		cmocka_unit_test(a_second_whole_input_mixes_with_the_first),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

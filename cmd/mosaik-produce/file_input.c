@@ -64,6 +64,8 @@ static const char *const text_after_path[] = {
 	[FOLLOWER_UTF16] = "is UTF-16, and is sent without conversion, so its records are not lines of text; "
 			   "write the log in UTF-8, or pipe it through 'iconv -f UTF-16'",
 	[FOLLOWER_REWRITTEN] = "was replaced and is read from its start: any lines that it kept are sent again",
+	[FOLLOWER_ORPHANED] =
+		"is deleted but still open for writing, so a restart loses its lines; make the writer reopen its log",
 	[FOLLOWER_UNTERMINATED] = "does not end with a line feed, so its last line waits for one, or for a rotation",
 };
 

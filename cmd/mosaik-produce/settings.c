@@ -223,6 +223,8 @@ static void check_exclusion(const char *pattern)
 	if (pattern[0] == '^' || strpbrk(pattern, "$|") || strstr(pattern, "\\.") || strstr(pattern, ".+") || strstr(pattern, "**/") ||
 		(any == pattern && isalnum((unsigned char)any[2])))
 		refuse_or_warn("--exclude: '%s' is read as a shell pattern such as '*debug.log', without regular expressions or **", pattern);
+	else if (strncmp(pattern, "*/", 2) == 0)
+		refuse_or_warn("--exclude: '%s' applies to the working directory; give a file name or a full path, or confirm with ./", pattern);
 	else if (!strchr(pattern, '/') && stat(pattern, &about) == 0 && S_ISDIR(about.st_mode))
 		refuse_or_warn("--exclude: '%s' matches only file names; write '%s/' for the directory", pattern, pattern);
 }

@@ -101,6 +101,22 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	[ "$output" = 4 ]
 }
 
+@test "a deleted log that is still written gets a warning, and a gap at a stop" {
+	exec 8>>app.log
+	echo one >&8
+	archive 8>&-
+	start --file app.log 8>&-
+	eventually has one
+	rm app.log
+	echo two >&8
+	eventually has one two
+	eventually grep 'deleted but still open for writing' producer.err
+	stop TERM
+	grep 'after byte 8 were not read' producer.err
+	start --file app.log 8>&-
+	eventually sh -c 'mosaik-status | grep "has 1 gap"'
+}
+
 @test "an archive that is damaged is reported" {
 	echo one >app.log
 	archive

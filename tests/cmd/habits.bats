@@ -291,7 +291,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	printf '\xff\xfea\0' >wide
 	[ "$(mosaik-produce --data d --enqueue s <wide 2>&1 | grep -c 'warning.*UTF-16')" = 1 ]
 	at_terminal 'mosaik-produce --data d --enqueue -F lines s <photo'
-	for pattern in 'debug\.log$' d; do
+	for pattern in 'debug\.log$' d '*/audit.log'; do
 		run -64 at_terminal "mosaik-produce --data d --file app.log --exclude '$pattern' s"
 		[[ $output == *"--exclude: '$pattern'"* ]]
 	done

@@ -117,7 +117,7 @@ bool follower_wants(const struct follower *follower, const char *path)
 	char *origin;
 
 	for (size_t n = 0; is_wanted && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
-		is_wanted = !is_excluded(options, origin);
+		is_wanted = !is_excluded(options, origin) || rotated_name_has_port(path, origin);
 		memory_free(origin);
 	}
 	return is_wanted;
@@ -209,7 +209,7 @@ void follower_note_problem(struct follower *follower, msec now, struct follower_
 		follower->options.notify(follower->options.listener, &notice);
 	}
 	follower_scan_by(follower, problem->report_at);
-	if (notice.kind <= FOLLOWER_UNREADABLE)
+	if (notice.kind <= FOLLOWER_UNREADABLE || notice.kind == FOLLOWER_ORPHANED)
 		follower_scan_by(follower, now + RETRY_EVERY);
 }
 
@@ -309,8 +309,12 @@ void follower_free(struct follower *follower)
 
 	if (!follower)
 		return;
-	for (size_t i = 0; i < follower->files; i++)
-		follower_close(follower, 0, follower->file[i], FOLLOWED_DROPPED);
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
+		if (file->state == FOLLOWED_OPEN && file->facts.writers == WRITERS_SOME)
+			follower->options.notify(follower->options.listener,
+				&(struct follower_notice){FOLLOWER_VANISHED, file->path, .offset = file->position.offset});
+		follower_close(follower, 0, file, FOLLOWED_DROPPED);
+	}
 	follower_sweep(follower);
 	forget_problems_before(follower, UINT64_MAX);
 	while (queue_take(&follower->known, &pattern, sizeof pattern))

@@ -42,6 +42,7 @@ enum follower_notice_kind {
 	FOLLOWER_ASSUMED, /* a file in a sibling directory is read for its name and time; the real copy may be elsewhere */
 	FOLLOWER_UTF16, /* the file is still split at each byte 10 */
 	FOLLOWER_REWRITTEN, /* a file with other content has replaced the log, and is read from its start */
+	FOLLOWER_ORPHANED, /* a deleted file still has a writer; only this run can read it */
 	FOLLOWER_UNTERMINATED /* the last line has long been waiting for its line feed */
 };
 
@@ -81,7 +82,7 @@ struct follower;
 
 /* stored: the results of follower_take_changes, concatenated from the last snapshot on. NULL: they are malformed. */
 struct follower *follower_new(const struct follower_options *options, struct bytes stored);
-void follower_free(struct follower *follower); /* closes the files */
+void follower_free(struct follower *follower); /* closes the files; reports orphaned ones as vanished */
 
 void follower_on_write(struct follower *follower, int handle);
 void follower_on_rename(struct follower *follower); /* a file was created, renamed or deleted, or events were lost */

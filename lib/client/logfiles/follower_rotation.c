@@ -55,7 +55,8 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 		if (original == file || original->handle < 0 ||
 			(file->packing != PACKING_NONE && follower_is_rotated(original)) || !derives_from(file, name))
 			continue;
-		if (file->role == NAME_MATCHED && rotated_name_shares_directory(file->path, name))
+		if (file->role == NAME_MATCHED && rotated_name_shares_directory(file->path, name) &&
+			!rotated_name_has_port(file->path, name))
 			follower_set_name(&file->origin, name);
 		if ((file->packing != PACKING_NONE ? file->facts.modified : file->facts.born) < original->facts.born ||
 			!follower_is_prefix(follower, file, original))
@@ -327,7 +328,8 @@ void follower_retire_old(struct follower *follower, msec now)
 					(struct follower_notice){FOLLOWER_UNTERMINATED, .path = file->path});
 			file->is_ready = needs_read(file);
 			if (file->facts.writers == WRITERS_SOME)
-				follower_scan_by(follower, now + FOLLOWER_QUIET);
+				follower_note_problem(follower, now,
+					(struct follower_notice){FOLLOWER_ORPHANED, .path = file->path});
 			else if (!file->is_ready && file->role == NAME_NONE &&
 				follower_has_waited(follower, now, file, file->facts.is_deleted ? FOLLOWER_QUIET : MOVED_QUIET))
 				follower_give_up(follower, now, file);

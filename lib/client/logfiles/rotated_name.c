@@ -145,6 +145,14 @@ bool rotated_name_derives(const char *path, const char *origin)
 		strncmp(name + stem + size - base_size, base + stem, base_size - stem) == 0;
 }
 
+bool rotated_name_has_port(const char *path, const char *origin)
+{
+	size_t digits = strlen(path) - strlen(origin) - 1;
+
+	return digits >= 4 && digits < DATE_DIGITS_MIN &&
+		strcmp(rotated_name_extension(path), rotated_name_extension(origin)) == 0;
+}
+
 unsigned rotated_name_number(const char *path, const char *origin)
 {
 	const char *name = rotated_name_base(path), *base = rotated_name_base(origin);

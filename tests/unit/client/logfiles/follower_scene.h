@@ -31,7 +31,7 @@ static struct {
 static inline void on_notice(void *listener, const struct follower_notice *notice)
 {
 	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long", "unmatched",
-		"unanchored", "unverified", "assumed", "utf-16", "rewritten", "unterminated"};
+		"unanchored", "unverified", "assumed", "utf-16", "rewritten", "orphaned", "unterminated"};
 	char text[128];
 
 	(void)listener;

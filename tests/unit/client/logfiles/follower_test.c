@@ -367,10 +367,41 @@ static void a_deleted_file_is_followed_while_it_has_a_writer(void **state)
 	move(LOG, "");
 	put(LOG, "");
 	file->writers = WRITERS_SOME;
-	EXPECT_LATER("");
+	EXPECT_LATER("<orphaned " LOG " 0>");
 	sim_files_append(&scene.files, file, bytes_of_text("1\n"));
 	file->writers = WRITERS_UNKNOWN;
 	EXPECT_LATER("1|<vanished " LOG " 2>");
+}
+
+static void a_stop_reports_a_deleted_file_that_has_a_writer(void **state)
+{
+	(void)state;
+	struct sim_file *file = put(LOG, "1\n");
+	EXPECT("1|");
+	move(LOG, "");
+	put(LOG, "");
+	file->writers = WRITERS_SOME;
+	EXPECT_LATER("<orphaned " LOG " 0>");
+	buffer_clear(&scene.output);
+	stop();
+	assert_true(bytes_equal(buffer_bytes(&scene.output), bytes_of_text("<vanished " LOG " 2>")));
+}
+
+static void a_matched_name_with_a_port_is_a_log_of_its_own(void **state)
+{
+	static const char *const exclusion = "app.log";
+
+	for (size_t exclusions = 0; exclusions < 2; exclusions++) {
+		scene.pattern = "/log/*.log";
+		scene.options.adds_names = true;
+		scene.options.exclusion = &exclusion;
+		scene.options.exclusions = exclusions;
+		put(LOG, "");
+		put("/log/app.8080.log", "1\n");
+		EXPECT("/log/app.8080.log\t1|");
+		tear_down(state);
+		set_up(state);
+	}
 }
 
 static void generations_with_unknown_names_are_reported(void **state)
@@ -697,6 +728,8 @@ int main(void)
 		TEST(a_generation_that_was_compressed_between_two_scans_is_reported),
 		TEST(a_shredded_file_is_not_read),
 		TEST(a_deleted_file_is_followed_while_it_has_a_writer),
+		TEST(a_stop_reports_a_deleted_file_that_has_a_writer),
+		TEST(a_matched_name_with_a_port_is_a_log_of_its_own),
 		TEST(generations_with_unknown_names_are_reported),
 		TEST(a_new_pattern_for_a_moved_log_skips_no_generation),
 		TEST(generations_in_another_directory_are_found_and_read_in_order),

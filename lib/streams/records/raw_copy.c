@@ -16,11 +16,9 @@ static enum copy_state judge(const struct raw_copy *copy, const struct id *sende
 		return COPY_MIXED;
 	if (form == RECORD_FORM_WHOLE && is_joined && !copy->is_filtered && (copy->state != COPY_EMPTY || end - first > 1))
 		return COPY_MIXED;
-	/* Another input has replaced or closed the stream's range, so these records may be a fragment. */
-	if (form == RECORD_FORM_UNKNOWN || form == RECORD_FORM_MIXED)
-		return is_joined && span.form != RECORD_FORM_UNKNOWN ? COPY_UNVERIFIED : COPY_OTHER;
+	/* If another input has replaced or closed the stream's range, these records may be a fragment. */
 	if (form != RECORD_FORM_RAW)
-		return COPY_OTHER;
+		return is_joined && form != span.form ? COPY_UNVERIFIED : COPY_OTHER;
 	if (copy->is_filtered)
 		return COPY_FILTERED;
 	if (copy->is_split)

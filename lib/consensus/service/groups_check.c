@@ -54,15 +54,11 @@ static void check_served(const struct served *served, const struct hosted *hoste
 
 	ASSERT(served->hosted == hosted && served->link->served == served);
 	ASSERT(!hosted->policy || served->link->presented->admission.state == ADMISSION_GRANTED);
-	LIST_EACH(place, &served->requests) {
-		const struct request *request = LIST_OF(place, struct request, place);
-
+	LIST_EACH_OF(const struct request, request, place, &served->requests) {
 		ASSERT(request->served == served && request->hosted == hosted);
 		count++;
 	}
-	LIST_EACH(place, &served->waiting) {
-		const struct request *request = LIST_OF(place, struct request, waiting_place);
-
+	LIST_EACH_OF(const struct request, request, waiting_place, &served->waiting) {
 		ASSERT(request->node.ticket == 0 && request->message);
 		bytes += request->command.size;
 	}
@@ -83,9 +79,7 @@ static void check_fanout(const struct hosted *hosted)
 	uint64_t least = 0;
 
 	ASSERT(fanout->settled == fanout->added && fanout->settled_next == hosted->history.next);
-	LIST_EACH(place, &hosted->follows) {
-		const struct follow *follow = LIST_OF(place, struct follow, entry.place);
-
+	LIST_EACH_OF(const struct follow, follow, entry.place, &hosted->follows) {
 		ASSERT(follow->pumped >= least && fanout->settled - follow->pumped <= FOLLOW_DEFERRED_MAX);
 		ASSERT(follow->pumped == fanout->settled || is_set(&hosted->timer));
 		least = follow->pumped;

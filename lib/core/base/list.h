@@ -16,7 +16,11 @@ struct list {
 
 #define LIST_OF(node, type, member) ((type *)(void *)((char *)(node) - offsetof(type, member)))
 #define LIST_EACH(node, head) for (struct list *node = (head)->next; node != (head); node = node->next)
-/* The same, when the body may remove `node`. */
+/* Declares `name` as each element in turn, which is linked through `member`. */
+#define LIST_EACH_OF(type, name, member, head) \
+	for (struct list *name##_at = (head)->next; name##_at; name##_at = NULL) \
+		for (type *name; name##_at != (head) && (name = LIST_OF(name##_at, type, member), true); name##_at = name##_at->next)
+/* Like LIST_EACH, when the body may remove `node`. */
 #define LIST_EACH_SAFE(node, after, head) \
 	for (struct list *node = (head)->next, *after = node->next; node != (head); node = after, after = node->next)
 

@@ -101,8 +101,7 @@ struct quic *links_endpoint(struct links *links)
 
 enum links_view links_seen_by(const struct links *links, const struct id *peer, struct address *out)
 {
-	LIST_EACH(node, &links->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF(const struct connection, connection, node, &links->connections) {
 		if (!connection->proven || connection->seen.port == 0 || !id_equal(&connection->peer, peer))
 			continue;
 		const struct address ours = quic_local(connection->quic), theirs = quic_remote(connection->quic);
@@ -234,8 +233,7 @@ static const struct connection *last_heard(const struct links *links, const stru
 {
 	const struct connection *last = NULL;
 
-	LIST_EACH(node, &links->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF(const struct connection, connection, node, &links->connections) {
 		if (id_equal(&connection->peer, peer) && is_heard_later(connection, last))
 			last = connection;
 	}
@@ -244,8 +242,7 @@ static const struct connection *last_heard(const struct links *links, const stru
 
 void links_index_by_peer(const struct links *links, struct id_table *out)
 {
-	LIST_EACH(node, &links->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF(struct connection, connection, node, &links->connections) {
 		if (is_heard_later(connection, id_table_get(out, &connection->peer)))
 			id_table_put(out, &connection->peer, connection);
 	}
@@ -286,12 +283,10 @@ static bool is_introducing(const struct connection *connection)
 
 bool links_busy(const struct links *links)
 {
-	LIST_EACH(node, &links->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF(const struct connection, connection, node, &links->connections) {
 		if (is_introducing(connection))
 			return true;
-		LIST_EACH(place, &connection->open) {
-			const struct net_link *link = LIST_OF(place, struct net_link, node);
+		LIST_EACH_OF(const struct net_link, link, node, &connection->open) {
 			if (link->stream && quic_stream_is_busy(link->stream))
 				return true;
 		}
@@ -303,8 +298,7 @@ msec links_stream_probe_timeout(const struct links *links)
 {
 	msec longest = 0;
 
-	LIST_EACH(node, &links->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF(const struct connection, connection, node, &links->connections) {
 		if (connection->proven && connection->quic && connection->protocol == PROTOCOL_STREAMS)
 			longest = msec_max(longest, (msec)(quic_probe_timeout(connection->quic) / NSEC_PER_MSEC));
 	}

@@ -71,8 +71,7 @@ struct connection *links_connection_preferred(const struct links *links, enum pr
 {
 	struct connection *found = NULL;
 
-	LIST_EACH(node, &links->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF(struct connection, connection, node, &links->connections) {
 		if (!connection->proven || connection->faulted || !carries(connection, protocol) ||
 			!id_equal(&connection->peer, peer) || links_redial_is_silent(connection))
 			continue;
@@ -87,8 +86,7 @@ struct connection *links_connection_share(const struct links *links, const struc
 {
 	struct connection *newest = NULL;
 
-	LIST_EACH(node, &links->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF(struct connection, connection, node, &links->connections) {
 		if (connection->proven && !connection->faulted && connection->version >= HELLO_NAMES_STREAMS &&
 			id_equal(&connection->peer, peer) && !links_redial_is_silent(connection))
 			newest = connection;

@@ -228,8 +228,7 @@ static void cancel(struct connection *connection)
 /* Retries alone do not keep an attempt alive. */
 static void drop_unanswered_retries(struct attempt *attempt)
 {
-	LIST_EACH(node, &attempt->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, attempt_node);
+	LIST_EACH_OF(const struct connection, connection, attempt_node, &attempt->connections) {
 		if (!connection->is_retry || quic_heard_at(connection->quic) != 0)
 			return;
 	}
@@ -243,8 +242,7 @@ static void retry_path(struct attempt *attempt, const struct address *path, msec
 	struct connection *newest = NULL;
 	size_t count = 0;
 
-	LIST_EACH(node, &attempt->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, attempt_node);
+	LIST_EACH_OF(struct connection, connection, attempt_node, &attempt->connections) {
 		const struct address remote = quic_remote(connection->quic);
 		if (!address_equal(&remote, path))
 			continue;
@@ -283,8 +281,7 @@ static void on_relays_due(struct alarm *alarm, nsec now)
 	struct attempt *attempt = ALARM_OF(alarm, struct attempt, relay_alarm);
 
 	schedule_relays(attempt, attempt->links->tuning.relays_after);
-	LIST_EACH(node, &attempt->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, attempt_node);
+	LIST_EACH_OF(const struct connection, connection, attempt_node, &attempt->connections) {
 		if (connection->ready && now < silent_at(attempt->links, quic_heard_at(connection->quic)))
 			return;
 	}
@@ -335,8 +332,7 @@ static void on_next_address(struct alarm *alarm, nsec now)
 
 static struct attempt *find(const struct links *links, enum protocol protocol, const struct id *peer)
 {
-	LIST_EACH(node, &links->attempts) {
-		struct attempt *attempt = LIST_OF(node, struct attempt, node);
+	LIST_EACH_OF(struct attempt, attempt, node, &links->attempts) {
 		if (attempt->protocol == protocol && id_equal(&attempt->dial.peer, peer))
 			return attempt;
 	}
@@ -493,8 +489,7 @@ static void tell_others(const struct connection *connection)
 {
 	const struct address at = quic_remote(connection->quic);
 
-	LIST_EACH(node, &connection->links->attempts) {
-		struct attempt *attempt = LIST_OF(node, struct attempt, node);
+	LIST_EACH_OF(struct attempt, attempt, node, &connection->links->attempts) {
 		if (attempt->protocol != connection->protocol && id_equal(&attempt->dial.peer, &connection->peer) &&
 			!list_is_empty(&attempt->waiting))
 			dial_also(attempt, &at);

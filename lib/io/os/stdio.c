@@ -407,9 +407,7 @@ enum stdio_status output_flush(struct output *output)
 		int count = 0;
 		ssize_t put;
 
-		LIST_EACH(place, &output->pieces) {
-			struct piece *piece = LIST_OF(place, struct piece, place);
-
+		LIST_EACH_OF(struct piece, piece, place, &output->pieces) {
 			if (count == PIECES_AT_ONCE)
 				break;
 			vector[count++] = (struct iovec){piece->blob->data + piece->at, piece->end - piece->at};

@@ -115,8 +115,7 @@ static bool leads_to(const struct quic_connection *connection, const struct addr
 
 static bool is_genuine(const struct quic *quic, const struct address *to, struct bytes quoted)
 {
-	LIST_EACH(node, &quic->connections) {
-		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+	LIST_EACH_OF(const struct quic_connection, connection, node, &quic->connections) {
 		if (connection->trust != QUIC_ANONYMOUS && leads_to(connection, to) && quic_is_quoted(connection, quoted))
 			return true;
 	}

@@ -46,8 +46,7 @@ static struct quic_stream *next_stream(struct quic_connection *connection)
 
 	if (connection->urgent && left > 0 && list_is_linked(&connection->urgent->sending_node))
 		return connection->urgent;
-	LIST_EACH(node, &connection->sending) {
-		struct quic_stream *stream = LIST_OF(node, struct quic_stream, sending_node);
+	LIST_EACH_OF(struct quic_stream, stream, sending_node, &connection->sending) {
 		if (open || stream->queue.waiting == 0)
 			return stream;
 	}

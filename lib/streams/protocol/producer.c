@@ -336,9 +336,7 @@ size_t producer_behind(const struct producer *producer)
 {
 	uint64_t unsent = producer->next;
 
-	LIST_EACH(node, &producer->lagging) {
-		const struct subscription *subscription = LIST_OF(node, struct subscription, lagging_place);
-
+	LIST_EACH_OF(const struct subscription, subscription, lagging_place, &producer->lagging) {
 		if (!subscription->ended && subscription->unsent < unsent && !subscription_peeks(subscription))
 			unsent = subscription->unsent;
 	}

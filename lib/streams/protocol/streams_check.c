@@ -50,9 +50,7 @@ static void check_line(const struct producer *producer)
 {
 	size_t waiting = 0;
 
-	LIST_EACH(node, &producer->waiting) {
-		const struct stream_link *link = LIST_OF(node, struct stream_link, place);
-
+	LIST_EACH_OF(const struct stream_link, link, place, &producer->waiting) {
 		ASSERT(link->role == LINK_WAITING && link->waits_for == producer);
 		waiting++;
 	}

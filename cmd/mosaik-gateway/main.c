@@ -53,7 +53,7 @@ static struct id read_token(const char *path)
 			path, API_TOKEN_MIN, API_TOKEN_MAX);
 	if (stat(path, &status) == 0 && (status.st_mode & S_IROTH))
 		warn("every user can read the token file '%s'; use chmod o-r", path);
-	if (token.data[0] == '"' || token.data[0] == '\'')
+	if (token.size > 0 && (token.data[0] == '"' || token.data[0] == '\''))
 		warn("the token in '%s' includes its quotes", path);
 	hash = id_hash(token);
 	text_in_free(text);

@@ -309,7 +309,8 @@ void follower_free(struct follower *follower)
 
 	if (!follower)
 		return;
-	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));) {
+	for (size_t i = 0; i < follower->files; i++) {
+		struct followed *file = follower->file[i];
 		if (file->state == FOLLOWED_OPEN && file->facts.writers == WRITERS_SOME)
 			follower->options.notify(follower->options.listener,
 				&(struct follower_notice){FOLLOWER_VANISHED, file->path, .offset = file->position.offset});

@@ -117,7 +117,7 @@ bool follower_wants(const struct follower *follower, const char *path)
 	char *origin;
 
 	for (size_t n = 0; is_wanted && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
-		is_wanted = !is_excluded(options, origin) || rotated_name_has_port(path, origin);
+		is_wanted = !is_excluded(options, origin);
 		memory_free(origin);
 	}
 	return is_wanted;

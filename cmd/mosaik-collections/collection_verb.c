@@ -234,7 +234,9 @@ int collection_verb_run(const struct collection_invocation *invocation)
 
 	ASSERT(verb);
 	if (!verb_takes(verb, call.count))
-		usage_error("%s takes STORE%s%s", verb->row.name, *verb->usage ? " " : "", verb->usage);
+		usage_error("%s takes STORE%s%s; 'serve STORE --data DIR' must be running%s", verb->row.name,
+			*verb->usage ? " " : "", verb->usage,
+			invocation->kind == COLLECTION_PQUEUE ? ", and 'work STORE -- CMD' runs the jobs" : "");
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {

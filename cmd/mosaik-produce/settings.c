@@ -163,6 +163,8 @@ static void check_stdin(struct produce_settings *settings)
 
 void settings_read(struct produce_settings *settings)
 {
+	struct stat input;
+
 	/* A collector spools a longer record and stops there. If it refused the record, the source would drop it. */
 	if (settings->replicated && settings->collect)
 		settings->max_record = RECORD_SIZE_LIMIT;
@@ -172,6 +174,9 @@ void settings_read(struct produce_settings *settings)
 	read_choices(settings);
 	read_rate(settings);
 	check_stdin(settings);
+	if (settings->data && settings->common.framing == FRAMING_WHOLE && !settings->message && !settings->collect &&
+		fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && !isatty(STDIN_FILENO))
+		refuse_or_warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
 	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)

@@ -27,6 +27,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises 'map put' set color blue
 	advises 'map serve' set color blue
 	advises 'pqueue add' lpush jobs x
+	advises "must be running, and 'work STORE -- CMD'" pqueue push -n demo jobs x
 	advises '--file' produce -l app.log s
 	advises 'sh -c' group lock cron -c true
 	advises '--file' produce -n demo --follow app.log s
@@ -295,6 +296,14 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 		run -64 at_terminal "mosaik-produce --data d --file app.log --exclude '$pattern' s"
 		[[ $output == *"--exclude: '$pattern'"* ]]
 	done
+}
+
+@test "-F whole without an input is ambiguous on a spool" {
+	run -64 at_terminal 'mosaik-produce --data d -F whole s </dev/null'
+	[[ $output == *'omit -F'* ]]
+	run -0 mosaik-produce --data d --enqueue -F whole s </dev/null
+	[[ $output == *warning*'empty input as a record'* ]]
+	[ "$(mosaik-produce --data d --enqueue -F whole -m '' s 2>&1)" = '' ]
 }
 
 @test "a collector reports an absent source, and a raw one" {

@@ -502,7 +502,8 @@ static void look_at_clock(struct consume *consume, msec now, bool is_dry)
 	} else if (!was_served(consume) && now >= wait_ends_at(consume)) {
 		no_producer(consume);
 	} else if (!was_served(consume) && !consume->done && !replicated_awaits_leader(consume)) {
-		awaited_turn(&consume->session, now, &(struct awaited){AWAITED_PRODUCER, .thing = "stream", .name = consume->source[0].name});
+		awaited_turn(&consume->session, now, &(struct awaited){AWAITED_PRODUCER, .thing = "stream", .name = consume->source[0].name,
+			.note = settings->last > 0 ? " ('mosaik produce --data DIR --keep 1G --follow STREAM' retains records)" : NULL});
 	}
 }
 

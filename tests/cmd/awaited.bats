@@ -12,6 +12,7 @@ tells() {
 	local net=$MOSAIK_NETWORK alone="no other node of network '$MOSAIK_NETWORK"
 	mkfifo silence
 	background mosaik-consume -n "$net-1" logs 2>consumer.err
+	background mosaik-consume -n "$net-7" --last 10 logs 2>last.err
 	background mosaik-produce -n "$net-2" logs <>silence 2>producer.err
 	background mosaik-map -n "$net-3" serve conf --expect 3 <>silence 2>map.err
 	background mosaik-group -n "$net-4" join book --expect 3 <>silence 2>group.err
@@ -24,6 +25,7 @@ tells() {
 	address=$(cut -d @ -f 2 token)
 	background mosaik-consume --no-local -p "$address" logs 2>dialler.err
 	tells consumer "still waiting for a producer of stream 'logs': $alone-1' is known; this node is reachable only from this host (-b)"
+	tells last "--keep 1G --follow STREAM' retains records"
 	tells producer "still waiting for a consumer of stream 'logs': $alone-2' is known"
 	tells map "still waiting for members of map 'conf': $alone-3' is known"
 	tells group "still waiting for members of group 'book': $alone-4' is known"

@@ -27,6 +27,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	advises 'map put' set color blue
 	advises 'map serve' set color blue
 	advises 'pqueue add' lpush jobs x
+	advises 'producers need --replicated' stream serve -n demo --data d s
 	advises "must be running, and 'work STORE -- CMD'" pqueue push -n demo jobs x
 	advises '--file' produce -l app.log s
 	advises 'sh -c' group lock cron -c true

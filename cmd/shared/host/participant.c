@@ -486,7 +486,7 @@ void participant_turn(struct participant *participant, msec now)
 	if (participant->group && !participant->is_online && !participant->is_leaving &&
 		!participant_faults_lacks_ticket(participant) && participant->quarantine.phase != QUARANTINE_WAITING)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
-			&participant->id, participant->options.expect, group_role(participant->group).has_entries});
+			&participant->id, participant->options.expect, .has_formed = group_role(participant->group).has_entries});
 	if (participant->group)
 		node_group_turn(node_of(participant), now, &participant->id);
 	note_commit(participant);

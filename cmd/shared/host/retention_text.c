@@ -62,7 +62,7 @@ struct stream_retention retention_text_parse(const struct texts *values)
 	struct stream_retention retention = STREAM_KEEP_ALL;
 
 	if (values->count == 0)
-		usage_error("a replicated stream needs --keep with a size (100G), a time (7d) or 'all'");
+		usage_error("a replicated stream needs --keep, such as 100G, 7d or 'all'; its producers need --replicated");
 	for (size_t i = 0; i < values->count; i++) {
 		if (strcmp(values->text[i], "all") != 0)
 			add_limit(&retention, values->text[i]);

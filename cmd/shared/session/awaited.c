@@ -18,7 +18,7 @@
 #include "mesh/discovery/group_name.h"
 
 #define STALE_AFTER 1000             /* msec: nothing was waited for when it was due, so this is another wait */
-#define WHAT_SIZE 320
+#define WHAT_SIZE 448
 #define NAMED_MAX 4                  /* addresses that are named; the others are counted */
 #define NAMES_SIZE ((NAMED_MAX + 1) * ADDRESS_TEXT_SIZE)
 #define OUR_WORDS_SIZE (LOCAL_TOKEN_SIZE + 192)
@@ -166,8 +166,8 @@ static bool look(const struct session *session, const struct awaited *awaited)
 	size_t count = find_awaited(node_catalog(node), &session->identity.public_key, awaited, &silent);
 	char what[WHAT_SIZE], hint[AWAITED_HINT_SIZE];
 
-	snprintf(what, sizeof what, "%s of %s '%s'", awaited->has_formed ? "a quorum" : whom[awaited->kind],
-		awaited->thing, awaited->name);
+	snprintf(what, sizeof what, "%s of %s '%s'%s", awaited->has_formed ? "a quorum" : whom[awaited->kind],
+		awaited->thing, awaited->name, awaited->note ? awaited->note : "");
 	if (node_catalog(node)->live <= 1 && node_neighbours(node) == 0 && !(awaited->has_formed && session->told_count > 0))
 		return tell_alone(session, what);
 	awaited_hint(node_catalog(node), awaited->name, hint);

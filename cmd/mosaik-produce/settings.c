@@ -175,7 +175,7 @@ void settings_read(struct produce_settings *settings)
 	read_rate(settings);
 	check_stdin(settings);
 	if (settings->data && settings->common.framing == FRAMING_WHOLE && !settings->message && !settings->collect &&
-		fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && !isatty(STDIN_FILENO))
+		!settings->rewind && !settings->delete_group && fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && !isatty(STDIN_FILENO))
 		refuse_or_warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
 	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;

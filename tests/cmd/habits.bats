@@ -305,6 +305,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	run -0 mosaik-produce --data d --enqueue -F whole s </dev/null
 	[[ $output == *warning*'empty input as a record'* ]]
 	[ "$(mosaik-produce --data d --enqueue -F whole -m '' s 2>&1)" = '' ]
+	run mosaik-produce --data d --delete-group g -F whole s </dev/null
+	[[ $output == *no-group* && $output != *'empty input'* ]]
 }
 
 @test "a collector reports an absent source, and a raw one" {

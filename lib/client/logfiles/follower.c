@@ -117,7 +117,7 @@ bool follower_wants(const struct follower *follower, const char *path)
 	char *origin;
 
 	for (size_t n = 0; is_wanted && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
-		is_wanted = !is_excluded(options, origin);
+		is_wanted = !is_excluded(options, origin) || rotated_name_has_port(path, origin);
 		memory_free(origin);
 	}
 	return is_wanted;
@@ -138,6 +138,7 @@ char *follower_origin_of(const struct follower *follower, const char *path)
 
 	for (size_t n = 0; (origin = rotated_name_origin(path, n)); n++) {
 		bool is_better = follower_wants(follower, origin) &&
+			!(rotated_name_has_port(path, origin) && is_excluded(&follower->options, path)) &&
 			(!best || (was_followed(follower, origin) && !was_followed(follower, best)));
 
 		memory_free(is_better ? best : origin);

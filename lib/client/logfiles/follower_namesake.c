@@ -32,7 +32,7 @@ static bool appeared_without_rotation(struct follower *follower, const struct fo
 	return !bytes_equal(head, bytes_of(live->position.head, head.size));
 }
 
-/* Whether the file was not renamed, and the last rotation gave another kind of name: app.2.log after app.log.1. */
+/* Whether the file was not renamed, and the last rotation gave another kind of name: app.8080.log after app.log.1. */
 static bool breaks_naming(const struct follower *follower, const struct followed *file)
 {
 	const char *log = file->origin, *base = rotated_name_base(log);

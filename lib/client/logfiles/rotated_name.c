@@ -106,7 +106,7 @@ static bool is_number_or_date(const char *text, size_t size)
 			return false;
 		digits += strchr(DIGITS, text[i]) != NULL;
 	}
-	return digits >= DATE_DIGITS_MIN || (text[0] == '.' && digits == size - 1 && (digits <= 3 || text[size] != '.'));
+	return digits >= DATE_DIGITS_MIN || (text[0] == '.' && digits == size - 1);
 }
 
 char *rotated_name_origin(const char *path, size_t n)
@@ -143,6 +143,14 @@ bool rotated_name_derives(const char *path, const char *origin)
 		size -= strlen(".gz");
 	return size > base_size && is_number_or_date(name + stem, size - base_size) &&
 		strncmp(name + stem + size - base_size, base + stem, base_size - stem) == 0;
+}
+
+bool rotated_name_has_port(const char *path, const char *origin)
+{
+	size_t digits = strlen(path) - strlen(origin) - 1;
+
+	return digits >= 4 && digits < DATE_DIGITS_MIN &&
+		strcmp(rotated_name_extension(path), rotated_name_extension(origin)) == 0;
 }
 
 unsigned rotated_name_number(const char *path, const char *origin)

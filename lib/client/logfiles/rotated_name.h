@@ -8,7 +8,7 @@
 /*
  * Returns the path before the rotation, which the caller frees, or NULL if the name is not that of a rotated file. Rotation
  * adds ".N" or a date, at the end or before the extension: app.log.1, app.log-20260131, app.1.log, app-2026-01-31.log. A
- * compression suffix, ".old" and ".bak" are ignored. Before the extension, N is below 1000: app.8080.log is another log.
+ * compression suffix, ".old" and ".bak" are ignored.
  * Removes the n-th shortest such part, from 0, because the original name may end in one too.
  */
 char *rotated_name_origin(const char *path, size_t n);
@@ -18,6 +18,7 @@ bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log
 bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all; a final .gz is ignored */
 bool rotated_name_is_compressed(const char *path);
 bool rotated_name_is_gzip(const char *path);
+bool rotated_name_has_port(const char *path, const char *origin); /* a derived name such as app.8080.log: likely another log */
 unsigned rotated_name_number(const char *path, const char *origin); /* N of app.log.N or app.N.log, below 1000; 0: none */
 unsigned rotated_name_day(const char *path, const char *origin); /* of YYYYMMDD or YYYY-MM-DD, as a count of days; 0: none */
 bool rotated_name_is_in_archive(const char *path); /* its directory has a name such as old, log.archive or backups */

@@ -404,15 +404,32 @@ static void a_matched_name_with_a_port_is_a_log_of_its_own(void **state)
 	}
 }
 
-static void a_name_with_a_port_is_no_generation_even_if_it_grows_during_a_stop(void **state)
+static void an_excluded_name_with_a_port_is_not_read_as_a_generation(void **state)
 {
+	static const char *const exclusion = "app.8080.log";
+
 	(void)state;
+	scene.options.exclusion = &exclusion;
+	scene.options.exclusions = 1;
 	put(LOG, "1\n");
 	put("/log/app.8080.log", "foreign\n");
 	EXPECT_LATER("1|");
 	stop();
 	put("/log/app.8080.log", "foreign\n");
 	EXPECT_LATER("");
+}
+
+static void a_copy_with_a_number_of_four_digits_is_a_generation(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+	put(LOG, "2\n");
+	copy_file(LOG, "/log/app.1000.log");
+	resize(0);
+	put(LOG, "3\n");
+	EXPECT_LATER("2|3|");
 }
 
 static void generations_with_unknown_names_are_reported(void **state)
@@ -561,13 +578,11 @@ static void a_log_that_appears_around_a_rotation_is_not_taken_for_a_generation(v
 			stop();
 		else
 			EXPECT("");
-		const char *name = variant & 1 ? "/log/app.2.log" : "/log/app.808080.log";
-		put(name, "foreign\n");
 		put("/log/app.8080.log", "foreign\n");
 		put(LOG, "2\n");
-		EXPECT_LATER(variant & 1 ? "<unmatched /log/app.2.log 0>2|" : "<unmatched /log/app.808080.log 0>2|");
+		EXPECT_LATER("<unmatched /log/app.8080.log 0>2|");
 		stop();
-		put(name, "foreign\n");
+		put("/log/app.8080.log", "foreign\n");
 		EXPECT_LATER("");
 		tear_down(state);
 		set_up(state);
@@ -743,7 +758,8 @@ int main(void)
 		TEST(a_deleted_file_is_followed_while_it_has_a_writer),
 		TEST(a_stop_reports_a_deleted_file_that_has_a_writer),
 		TEST(a_matched_name_with_a_port_is_a_log_of_its_own),
-		TEST(a_name_with_a_port_is_no_generation_even_if_it_grows_during_a_stop),
+		TEST(an_excluded_name_with_a_port_is_not_read_as_a_generation),
+		TEST(a_copy_with_a_number_of_four_digits_is_a_generation),
 		TEST(generations_with_unknown_names_are_reported),
 		TEST(a_new_pattern_for_a_moved_log_skips_no_generation),
 		TEST(generations_in_another_directory_are_found_and_read_in_order),

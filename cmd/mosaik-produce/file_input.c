@@ -56,7 +56,7 @@ static void count_gap(struct file_input *input, const struct follower_notice *no
 static const char *const text_after_path[] = {
 	[FOLLOWER_COMPRESSED] = "is compressed and is not read, as only intact rotated .gz files are; "
 				"if its lines are missing, unpack it into --enqueue",
-	[FOLLOWER_UNMATCHED] = "may be a rotated file or another log, and is not read; to read it, match it with --file, "
+	[FOLLOWER_UNMATCHED] = "may be a rotated file or another log, and is not read; to read it, name it in --file, "
 			       "or use --enqueue if the path of the log has changed",
 	[FOLLOWER_UNANCHORED] = "was missing, empty or unread at the last stop, so a deleted rotated copy would not be noticed",
 	[FOLLOWER_ASSUMED] = "is read as a rotated file because of its name and time alone, as are later ones beside it; "

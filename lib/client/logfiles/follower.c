@@ -110,17 +110,34 @@ static bool is_excluded(const struct follower_options *options, const char *path
 		follower_matches(options->exclusion, options->exclusions, rotated_name_base(path));
 }
 
-bool follower_wants(const struct follower *follower, const char *path)
+/* Whether app.N.log is no generation of app.log, because N is a port, or one of the patterns spells out its name. */
+static bool is_own_log(const char *const *pattern, size_t count, const char *path, const char *origin)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(rotated_name_base(pattern[i]), rotated_name_base(path)) == 0)
+			return rotated_name_is_ambiguous(path, origin);
+	return rotated_name_has_port(path, origin);
+}
+
+enum path_match follower_match(const struct follower *follower, const char *path)
 {
 	const struct follower_options *options = &follower->options;
-	bool is_wanted = follower_matches(options->pattern, options->patterns, path) && !is_excluded(options, path);
+	enum path_match match = follower_matches(options->pattern, options->patterns, path) && !is_excluded(options, path)
+		? MATCH_YES
+		: MATCH_NO;
 	char *origin;
 
-	for (size_t n = 0; is_wanted && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
-		is_wanted = !is_excluded(options, origin) || rotated_name_has_port(path, origin);
+	for (size_t n = 0; match == MATCH_YES && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
+		if (is_excluded(options, origin) && !is_own_log(options->pattern, options->patterns, path, origin))
+			match = rotated_name_is_ambiguous(path, origin) ? MATCH_AMBIGUOUS : MATCH_NO;
 		memory_free(origin);
 	}
-	return is_wanted;
+	return match;
+}
+
+bool follower_wants(const struct follower *follower, const char *path)
+{
+	return follower_match(follower, path) == MATCH_YES;
 }
 
 /* A skipped archive does not show that its supposed log exists. */
@@ -134,11 +151,12 @@ static bool was_followed(const struct follower *follower, const char *log)
 
 char *follower_origin_of(const struct follower *follower, const char *path)
 {
+	const struct follower_options *options = &follower->options;
 	char *best = NULL, *origin;
 
 	for (size_t n = 0; (origin = rotated_name_origin(path, n)); n++) {
 		bool is_better = follower_wants(follower, origin) &&
-			!(rotated_name_has_port(path, origin) && is_excluded(&follower->options, path)) &&
+			!(is_excluded(options, path) && is_own_log(options->exclusion, options->exclusions, path, origin)) &&
 			(!best || (was_followed(follower, origin) && !was_followed(follower, best)));
 
 		memory_free(is_better ? best : origin);

@@ -48,6 +48,9 @@ enum followed_state {
 /* Ascending by the claim that a name gives a file. */
 enum name_role { NAME_NONE, NAME_OTHER, NAME_ROTATED, NAME_MATCHED };
 
+/* AMBIGUOUS: a pattern matches app.N.log, and app.log is excluded. */
+enum path_match { MATCH_NO, MATCH_AMBIGUOUS, MATCH_YES };
+
 enum followed_packing {
 	PACKING_NONE,
 	PACKING_OLD, /* a gzip file that is read only if it takes over a position */
@@ -128,6 +131,7 @@ struct directory_scan {
 
 /* follower.c */
 bool follower_excludes_path(const struct follower_options *options, const char *path); /* by an exclusion with a slash */
+enum path_match follower_match(const struct follower *follower, const char *path);
 bool follower_wants(const struct follower *follower, const char *path); /* a pattern of this run matches it */
 /* The wanted path of which this is a rotated form, or NULL. Of several, a followed one is preferred. The caller frees it. */
 char *follower_origin_of(const struct follower *follower, const char *path);

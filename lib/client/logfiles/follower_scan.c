@@ -310,6 +310,9 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 {
 	if (scan->follower->scans == 1 && name->role == NAME_OTHER)
 		follower_check_unanchored(scan, &name->listed);
+	if (name->role == NAME_OTHER && follower_match(scan->follower, name->listed.path) == MATCH_AMBIGUOUS)
+		follower_note_problem(scan->follower, scan->now,
+			(struct follower_notice){FOLLOWER_UNMATCHED, .path = name->listed.path});
 	if (name->role == NAME_ROTATED && !scan->is_stale &&
 		!follower_matches(scan->follower->known.item, scan->known, name->origin))
 		follower_check_respelled(scan, &name->listed);

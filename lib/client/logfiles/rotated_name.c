@@ -145,12 +145,18 @@ bool rotated_name_derives(const char *path, const char *origin)
 		strncmp(name + stem + size - base_size, base + stem, base_size - stem) == 0;
 }
 
+bool rotated_name_is_ambiguous(const char *path, const char *origin)
+{
+	return strlen(path) - strlen(origin) - 1 < DATE_DIGITS_MIN &&
+		strcmp(rotated_name_extension(path), rotated_name_extension(origin)) == 0;
+}
+
 bool rotated_name_has_port(const char *path, const char *origin)
 {
-	size_t digits = strlen(path) - strlen(origin) - 1;
+	unsigned number = rotated_name_number(path, origin);
 
-	return digits >= 4 && digits < DATE_DIGITS_MIN &&
-		strcmp(rotated_name_extension(path), rotated_name_extension(origin)) == 0;
+	return rotated_name_is_ambiguous(path, origin) &&
+		(number == 80 || number == 443 || strlen(path) - strlen(origin) > strlen(".999"));
 }
 
 unsigned rotated_name_number(const char *path, const char *origin)

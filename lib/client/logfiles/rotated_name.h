@@ -18,7 +18,9 @@ bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log
 bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all; a final .gz is ignored */
 bool rotated_name_is_compressed(const char *path);
 bool rotated_name_is_gzip(const char *path);
-bool rotated_name_has_port(const char *path, const char *origin); /* a derived name such as app.8080.log: likely another log */
+/* Whether a derived name has the form app.N.log, which another log may have too. */
+bool rotated_name_is_ambiguous(const char *path, const char *origin);
+bool rotated_name_has_port(const char *path, const char *origin); /* N is 80, 443 or above 999: likely another log */
 unsigned rotated_name_number(const char *path, const char *origin); /* N of app.log.N or app.N.log, below 1000; 0: none */
 unsigned rotated_name_day(const char *path, const char *origin); /* of YYYYMMDD or YYYY-MM-DD, as a count of days; 0: none */
 bool rotated_name_is_in_archive(const char *path); /* its directory has a name such as old, log.archive or backups */

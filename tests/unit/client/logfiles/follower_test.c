@@ -419,6 +419,45 @@ static void an_excluded_name_with_a_port_is_not_read_as_a_generation(void **stat
 	EXPECT_LATER("");
 }
 
+static void a_numbered_log_that_is_excluded_by_name_is_never_read(void **state)
+{
+	static const char *const exclusion[] = {"app.2.log", "*.443.log"},
+				 *const path[] = {"/log/app.2.log", "/log/app.443.log"};
+
+	for (size_t i = 0; i < 2; i++) {
+		scene.options.exclusion = &exclusion[i];
+		scene.options.exclusions = 1;
+		put(LOG, "1\n");
+		put(path[i], "foreign\n");
+		EXPECT_LATER("1|");
+		stop();
+		put(path[i], "foreign\n");
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_numbered_log_beside_an_excluded_one_is_read_or_reported(void **state)
+{
+	static const char *const exclusion = "app.log";
+	static const struct {
+		const char *pattern, *path, *expected;
+	} cases[] = {{"/log/*.log", "/log/app.443.log", "1|"}, {"/log/app.2.log", "/log/app.2.log", "1|"},
+		{"/log/*.log", "/log/app.2.log", "<no match /log/*.log 0><unmatched /log/app.2.log 0>"}};
+
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		scene.pattern = cases[i].pattern;
+		scene.options.exclusion = &exclusion;
+		scene.options.exclusions = 1;
+		put(LOG, "excluded\n");
+		put(cases[i].path, "1\n");
+		EXPECT_LATER(cases[i].expected);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 static void a_copy_with_a_number_of_four_digits_is_a_generation(void **state)
 {
 	(void)state;
@@ -759,6 +798,8 @@ int main(void)
 		TEST(a_stop_reports_a_deleted_file_that_has_a_writer),
 		TEST(a_matched_name_with_a_port_is_a_log_of_its_own),
 		TEST(an_excluded_name_with_a_port_is_not_read_as_a_generation),
+		TEST(a_numbered_log_that_is_excluded_by_name_is_never_read),
+		TEST(a_numbered_log_beside_an_excluded_one_is_read_or_reported),
 		TEST(a_copy_with_a_number_of_four_digits_is_a_generation),
 		TEST(generations_with_unknown_names_are_reported),
 		TEST(a_new_pattern_for_a_moved_log_skips_no_generation),

@@ -7,10 +7,12 @@
 #include <unistd.h>
 
 #include "core/base/minmax.h"
+#include "io/os/ancestors.h"
 
-#define DRAIN_TEXT \
-	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
-	"add --peek to keep them, or --ack to confirm"
+#define DRAIN_ADVICE "add --peek to keep them, or --ack to confirm"
+#define DRAIN_TEXT "stream '%s' is a spool, which deletes the records that are read or filtered out; " DRAIN_ADVICE
+#define LOOK_HINT "to count the retained records: --peek --from begin --to end; to see the last ten: --last 10"
+#define KEEP_HINT "to retain records: mosaik-produce --data DIR --keep 1G --follow STREAM"
 
 static void check_raw_copy(struct consume *consume, const struct consume_source *source, const struct streams_fact *batch)
 {
@@ -58,25 +60,53 @@ void mismatch_check_framing(struct consume *consume, struct consume_source *sour
 	source->warned_of = verdict;
 }
 
+static bool is_in_memory(const struct consume *consume, const struct streams_fact *fact)
+{
+	const struct catalog_peer *peer = catalog_find(node_catalog(consume_node(consume)), &fact->peer);
+
+	return id_is_zero(&fact->replica) && peer && !(peer->entry->card.skills & SKILL_DURABLE);
+}
+
+/* Returns the program that discards most of a typed consumer's output, or NULL. */
+static const char *find_sink(const struct consume *consume)
+{
+	return consume->runner || consume->settings.count > 0 || !refuses_ambiguity()
+		? NULL
+		: ancestors_find_reader((const char *const[]){"wc", "head", "tail", NULL});
+}
+
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
 	const struct consume_settings *settings = &consume->settings;
 	bool selects = settings->to.kind != LIMIT_NONE || consume->criteria.size > 0;
+	bool may_delete = !settings->peek && !settings->ack && !consume->worker.is_on;
+	const char *sink = source->has_producer && !may_delete ? NULL : find_sink(consume);
 	struct stat output;
 
-	if (!fact->about.is_spool || source->is_drained || settings->peek || settings->ack || consume->worker.is_on)
-		return;
-	if (!selects && (consume->runner || settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE))
-		return;
-	bool is_piped = settings->count == 0 && fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode);
-	if (refuses_ambiguity() && (selects || is_piped || (settings->count > 0 && isatty(STDOUT_FILENO)))) {
-		report("usage", NULL, DRAIN_TEXT, source->name);
+	if (sink && may_delete && is_in_memory(consume, fact)) {
+		report("usage",
+			(const char *const[]){LOOK_HINT, "to count records as they are delivered: --ack -e", KEEP_HINT, NULL},
+			"stream '%s' is only in memory, so the records that '%s' discards may be lost; " DRAIN_ADVICE,
+			source->name, sink);
 		consume_finish(consume, EXIT_USAGE);
 		return;
 	}
-	if (selects || isatty(is_piped ? STDERR_FILENO : STDOUT_FILENO))
+	bool drains = fact->about.is_spool && may_delete && !source->is_drained &&
+		(selects || sink ||
+			!(consume->runner || settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE));
+	bool is_piped = settings->count == 0 && fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode);
+
+	if (drains && refuses_ambiguity() && (selects || is_piped || (settings->count > 0 && isatty(STDOUT_FILENO)))) {
+		report("usage", (const char *const[]){LOOK_HINT, NULL}, DRAIN_TEXT, source->name);
+		consume_finish(consume, EXIT_USAGE);
+		return;
+	}
+	if (drains && (selects || isatty(is_piped ? STDERR_FILENO : STDOUT_FILENO)))
 		warn(DRAIN_TEXT, source->name);
-	source->is_drained = true;
+	source->is_drained |= drains;
+	if (sink && strcmp(sink, "head") != 0 && !source->has_producer && !settings->end && settings->idle == MSEC_NEVER &&
+		settings->run_for == MSEC_NEVER)
+		warn("'%s' prints nothing until this consumer exits; " LOOK_HINT, sink);
 }
 
 void mismatch_check_exit(const struct consume *consume, int status)
@@ -97,10 +127,8 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 	const struct consume_settings *settings = &consume->settings;
 	const struct origin from = settings->from;
 	uint64_t retained = fact->about.end - fact->sequence;
-	const struct catalog_peer *peer = catalog_find(node_catalog(consume_node(consume)), &fact->peer);
-	bool is_in_memory = id_is_zero(&fact->replica) && peer && !(peer->entry->card.skills & SKILL_DURABLE);
 
-	if (source->has_producer || from.kind == ORIGIN_USUAL)
+	if (consume->done || source->has_producer || from.kind == ORIGIN_USUAL)
 		return;
 	if (fact->about.has_group)
 		warn("--from is ignored, because the consumer group already exists in stream '%s'; '%s' moves it", source->name,
@@ -112,6 +140,7 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 		warn("stream '%s' retains only its last %" PRIu64 " records; its --keep sets the retention", source->name,
 			retained);
 	else if ((from.kind == ORIGIN_OLDEST || from.kind == ORIGIN_LAST) && settings->to.kind != LIMIT_NONE && retained == 0 &&
-		!fact->about.is_spool && (fact->about.end > 0 || is_in_memory))
-		warn("stream '%s' has no retained record; its --keep sets the retention", source->name);
+		!fact->about.is_spool && (fact->about.end > 0 || is_in_memory(consume, fact)))
+		warn("stream '%s' has no retained record, but new ones may be waiting for a consumer; " KEEP_HINT,
+			source->name);
 }

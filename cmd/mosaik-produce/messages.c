@@ -307,7 +307,10 @@ int messages_print_outcome(const struct messages *messages, msec now, const stru
 	if (outcome->missed_consumers > 0)
 		report("missed", NULL, "%" PRIu64 " consumers missed records", outcome->missed_consumers);
 	if (outcome->lost > 0)
-		report(word, NULL, "%" PRIu64 " records were lost; %s", outcome->lost,
+		report(word,
+			(const char *const[]){
+				messages->settings->data ? NULL : "--data DIR --keep 1G --follow stores and serves them", NULL},
+			"%" PRIu64 " records were lost; %s", outcome->lost,
 			outcome->damaged == outcome->lost ? "their file is damaged"
 							  : "they were not acknowledged, and are not stored");
 	if (outcome->unprocessed > 0 && messages->has_lost_files)

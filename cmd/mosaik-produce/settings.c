@@ -180,7 +180,7 @@ void settings_read(struct produce_settings *settings)
 	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)
-		settings->linger = !settings_keep(settings) && settings->min_consumers != 0 && refuses_ambiguity() ? LINGER_TYPED
+		settings->linger = !settings->data && settings->min_consumers != 0 && refuses_ambiguity() ? LINGER_TYPED
 			: LINGER_DEFAULT;
 	/* What is kept is there for the first consumer, too. */
 	if (settings->min_consumers == MIN_CONSUMERS_UNSAID)

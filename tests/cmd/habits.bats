@@ -4,6 +4,11 @@ load helper
 
 at_terminal() { script -qec "$*" /dev/null </dev/null; }
 
+typed_pipe() { # PIPELINE ITS_LAST_COMMAND: starts it at a terminal, which writes to consumer.err
+	background script -qefc "$1" /dev/null </dev/null >consumer.err
+	eventually sh -c "pgrep -P \"\$(pgrep -P $pid)\" -fx '$2'"
+}
+
 advises() { # TEXT ARGUMENT...
 	run -64 mosaik "${@:2}"
 	[[ ${lines[0]} == *"$1"* ]]
@@ -432,6 +437,54 @@ positions_work() { # REWIND_COMMAND...
 	[[ $output == *warning*'add --peek'* ]]
 }
 
+@test "a typed pipe that discards the records of a producer in memory is refused, and loses none" {
+	seq 5 >input
+	for reader in 'wc -l' 'cat | tail' 'head -2'; do
+		typed_pipe "mosaik-consume s | $reader" "${reader#cat | }"
+		consumer=$pid
+		ready mosaik-produce s --linger inf <input 2>producer.err
+		producer=$pid
+		status_of "$consumer"
+		grep -q 'error.*only in memory' consumer.err
+		grep -q -- '--ack -e' consumer.err
+		[ "$(at_terminal 'mosaik-consume --ack -e s | wc -l')" = $'5\r' ]
+		status_of "$producer"
+	done
+	ready mosaik-produce s <input 2>producer.err
+	[ "$(at_terminal 'mosaik-consume -e s | tee copy | wc -l')" = $'5\r' ]
+}
+
+@test "a typed count that would never end says how to count, for every kind of stream" {
+	for kind in '--keep 1M' '--data d --follow' '--data k --keep 1M --follow' replicated; do
+		name=s${kind//[ -]/}
+		typed_pipe "mosaik-consume --peek $name | wc -l" 'wc -l'
+		if [ "$kind" = replicated ]; then
+			ready mosaik-stream serve "$name" --keep all --expect 1 --lan --data replica 2>replica.err
+		else
+			# shellcheck disable=SC2086  # options
+			ready mosaik-produce $kind --linger inf -m one "$name" 2>producer.err
+		fi
+		eventually grep -q "'wc' prints nothing.*--from begin --to end" consumer.err
+		rm consumer.err
+	done
+}
+
+@test "a push over another job is refused at a terminal, and warns in a script" {
+	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
+	run -0 at_terminal mosaik-pqueue push q 1 resize a.jpg -w "$(scaled 60)"
+	for options in '' '--delay 1h' --no-evict; do
+		run -64 at_terminal "mosaik-pqueue push q 1 resize b.jpg $options"
+		[[ $output == *'generates a unique key'* ]]
+	done
+	run -0 at_terminal mosaik-pqueue push q 1 resize b.jpg --if-absent
+	[[ $(mosaik-pqueue ls q) == *a.jpg ]]
+	run -0 at_terminal mosaik-pqueue push q 1 resize b.jpg --replace
+	[ -z "$output" ]
+	[ -z "$(mosaik-pqueue push q 2 resize b.jpg 2>&1)" ]
+	run -0 mosaik-pqueue push q 1 resize c.jpg
+	[[ $output == *warning*'was replaced'* && $(mosaik-pqueue ls q) == *c.jpg ]]
+}
+
 @test "a script at a terminal reads a spool into a pipe, with a warning" {
 	ready mosaik-produce --data d -m one s
 	echo 'mosaik-consume -e s | grep one >found' >job
@@ -573,9 +626,13 @@ positions_work() { # REWIND_COMMAND...
 	for kind in map vec set; do ready "mosaik-$kind" serve s --expect 1 --lan 2>"$kind.err"; done
 	warns --header sorted.tsv 'body\tmoons\nearth\t1\n' map
 	warns '' sorted.tsv 'body\tmoons\nearth\t1\n' map --header
+	warns --header sorted.txt 'body\tmoons\nearth\t1\n' map
+	warns --header year.txt 'body\t2024\nearth\t1\n' map
+	warns '' ls.txt 'earth\t1\nmars\t2\n' map
 	warns '--separator tab' tabs.txt 'Doe, J\t1\n' map --format csv
 	for kind in vec set; do
 		warns --header excel.txt 'Email\r\na@b\r\n' "$kind"
+		warns --header calc.txt 'User ID\na\n' "$kind"
 		warns --header calc.CSV 'email\na@b\n' "$kind"
 		warns '--format csv' two.csv 'name,n\na,1\n' "$kind" --header
 		warns 'not closed' cell.txt 'a\n"x\ny"\n' "$kind"

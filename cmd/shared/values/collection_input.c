@@ -8,7 +8,6 @@
  */
 #include "cmd/shared/values/collection_input.h"
 
-#include <ctype.h>
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,6 +32,8 @@
 
 #define LINE_MAX_BYTES (8u << 20)
 #define KEYS_COMPARED 10000 /* the cost of an insertion grows with the table */
+#define COLUMN_NAME "@([[:upper:]]*|[![:digit:][:punct:]][![:digit:]]*|@(19|20)[0-9][0-9])"
+#define USUAL_NAME "?(*[ _-])@(key|value|name|id|email|mail|address|user|username|host|hostname|url|path|item|title)?(s)"
 #define WHOLE_INPUT "'set STORE -' stores the whole input"
 
 enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
@@ -252,13 +253,20 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	field_warn(input->line, doubts, &input->warned);
 }
 
-/* As in CSV, any first row of texts may be a header. In a script, input sorted as by `ls` is exempt, as are numbered keys. */
+static bool is_like(struct bytes text, const char *pattern)
+{
+	char copy[64];
+
+	snprintf(copy, sizeof copy, "%.*s", (int)text.size, text.size > 0 ? (const char *)text.data : "");
+	return fnmatch(pattern, copy, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+}
+
+/* As in CSV, any first row of texts may be a header. In a script, one that cannot be two names is exempt in sorted input. */
 static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
 	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
-		: text_feed_is_table(input->text) || refuses_ambiguity() ||
-		(key.size > 0 && value.size > 0 && isupper(key.data[0]) && isupper(value.data[0]));
+		: text_feed_is_table(input->text) || refuses_ambiguity() || (is_like(key, COLUMN_NAME) && is_like(value, COLUMN_NAME));
 	bool is_numbered = input->count == 1 &&
 		bytes_equal(text_trim(key, "0123456789"), text_trim(buffer_bytes(&input->last_key), "0123456789")) &&
 		key.size == input->last_key.size;
@@ -287,7 +295,7 @@ static bool looks_like_header(const struct collection_input *input, struct bytes
 	bool is_first = input->count == 0 && !input->format.has_header && !input->csv.has_names;
 
 	if (is_alone(input))
-		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
+		return is_first && !input->has_keys && is_like(input->kind == COLLECTION_SET ? key : value, USUAL_NAME);
 	if (is_word(key, "value"))
 		return is_first || is_word(value, "key");
 	return (is_first && is_word(value, "key")) || ((is_first || is_word(key, "key")) && is_word(value, "value"));
@@ -527,12 +535,9 @@ static bool has_only_texts(const struct collection_input *input)
 /* A year may name a column of numbers. */
 static bool ends_with_year(struct bytes row)
 {
-	char tail[sizeof ",2024"] = "";
+	size_t tail = strlen(",2024\"");
 
-	row.size -= row.size > 0 && row.data[row.size - 1] == '"';
-	if (row.size >= sizeof tail)
-		memcpy(tail, row.data + row.size - (sizeof tail - 1), sizeof tail - 1);
-	return fnmatch("[!0-9.]@(19|20)[0-9][0-9]", tail, FNM_EXTMATCH) == 0;
+	return row.size >= tail && is_like(bytes_of(row.data + row.size - tail, tail), "*[!0-9.]@(19|20)[0-9][0-9]?(\")");
 }
 
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])

@@ -253,8 +253,8 @@ static const struct verb once_verbs[] = {
 
 static const struct verb pqueue_verbs[] = {
 	SERVE_AND_REPAIR("P:K:V", " capacity"),
-	{{"push", "STORE PRIO KEY VALUE|-", NULL, WRITES " delay if-absent no-evict", NULL,
-		"Add a job, or replace the one with this KEY. A VALUE of - is read from stdin.\n"
+	{{"push", "STORE PRIO KEY VALUE|-", NULL, WRITES " delay if-absent replace no-evict", NULL,
+		"Add a job under a unique KEY; add generates one. A VALUE of - reads stdin.\n"
 		"Example: mosaik-pqueue push jobs 5 build v17"},
 		VERB_IS_REQUEST, "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = verb_encode_push},
 	{{"add", "STORE PRIO [KEY] VALUE|-", "enqueue a job; add generates its KEY", WRITES " delay no-evict",

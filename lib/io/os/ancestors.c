@@ -3,12 +3,14 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define TEXT_SIZE 512
+#define PIPELINE_MAX 16 /* processes that are examined */
 #define SHELLS "?(*/|-)@(sh|ash|bash|dash|ksh|mksh|zsh|fish|csh|tcsh)"
 #define WRAPPERS "?(*/)@(sudo|doas|runuser|timeout|time|env|nice|ionice|stdbuf|strace)"
 
@@ -84,4 +86,36 @@ bool ancestors_are_interactive(void)
 		return false;
 	/* A shell that reads a script from stdin has no job control. */
 	return kind == CALLER_SHELL && getpgid(caller) != getpgid(job);
+}
+
+/* Returns a process whose stdin is the pipe on the stdout of `writer`, or 0. */
+static pid_t reader_of(pid_t writer)
+{
+	char path[TEXT_SIZE], output[TEXT_SIZE], input[TEXT_SIZE];
+	pid_t reader = 0;
+	glob_t all;
+
+	snprintf(path, sizeof path, "/proc/%d/fd/1", (int)writer);
+	ssize_t size = readlink(path, output, sizeof output);
+	if (size <= 0 || output[0] == '/' || glob("/proc/[0-9]*/fd/0", GLOB_NOSORT, NULL, &all) != 0)
+		return 0;
+	for (char **link = all.gl_pathv; *link; link++)
+		if (readlink(*link, input, sizeof input) == size && memcmp(input, output, (size_t)size) == 0)
+			reader = (pid_t)strtol(*link + strlen("/proc/"), NULL, 10);
+	globfree(&all);
+	return reader;
+}
+
+const char *ancestors_find_reader(const char *const *programs)
+{
+	char command[TEXT_SIZE] = "";
+	pid_t pid = getpid();
+
+	for (int i = 0; i < PIPELINE_MAX && strcmp(basename(command), "tee") != 0 && (pid = reader_of(pid)) > 0; i++) {
+		read_proc(pid, "cmdline", command);
+		for (const char *const *program = programs; *program; program++)
+			if (strcmp(basename(command), *program) == 0)
+				return *program;
+	}
+	return NULL;
 }

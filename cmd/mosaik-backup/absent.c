@@ -3,14 +3,12 @@
  */
 #include "cmd/mosaik-backup/absent.h"
 
-#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 
 #include "core/base/table.h"
 #include "cmd/shared/options/state_directory.h"
-#include "cmd/shared/values/values.h"
 #include "io/os/file.h"
 
 #define MARKER "backup-forced" /* an empty file; only its modification time counts */

@@ -4,7 +4,6 @@
 #include "cmd/mosaik-bootstrap/key_watch.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 

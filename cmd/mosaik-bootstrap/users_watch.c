@@ -5,7 +5,6 @@
 
 #include "mesh/access/access.h"
 #include "cmd/shared/options/options.h"
-#include "node/node_access.h"
 
 #define FAULT "the users' host file is revoked, so the commands of this host are refused; replace it and restart the daemon"
 

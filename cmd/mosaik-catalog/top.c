@@ -1,8 +1,6 @@
 /*
  * top.c - a live view of all nodes, stores and streams. Polls every node once a second and shows counters as rates. `q` quits.
  */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

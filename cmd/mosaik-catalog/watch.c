@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "core/base/memory.h"
 #include "cmd/shared/client/catalog_client.h"
 #include "cmd/mosaik-catalog/changes.h"
 #include "cmd/mosaik-catalog/print.h"

@@ -9,7 +9,6 @@
 #include "core/base/table.h"
 #include "cmd/shared/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
-#include "stores/collections/lease.h"
 #include "stores/collections/sequence.h"
 
 #define DELETE_BATCH 4096   /* keys in one command */

@@ -13,7 +13,6 @@
 #include "cmd/shared/values/values_state.h"
 #include "cmd/shared/host/archive_load.h"
 #include "cmd/shared/options/printed.h"
-#include "stores/collections/lease.h"
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */
 

@@ -8,7 +8,6 @@
 #include "core/base/list.h"
 #include "core/base/memory.h"
 #include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/options.h"
 #include "cmd/shared/options/printed.h"
 #include "io/os/stdio.h"
 

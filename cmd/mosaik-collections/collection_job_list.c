@@ -7,7 +7,6 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/verbs/job_text.h"
 #include "cmd/shared/values/values.h"
-#include "stores/collections/lease.h"
 
 struct job_list {
 	struct collection_shape shape;

@@ -3,7 +3,6 @@
  */
 #include "cmd/mosaik-collections/collection_settings.h"
 
-#include "core/base/check.h"
 #include "cmd/shared/stdio/hook.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct collection_settings, member, type)

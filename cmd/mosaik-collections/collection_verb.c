@@ -13,7 +13,6 @@
 #include "cmd/shared/lease/job_claim.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/formats/text_in.h"
-#include "stores/collections/lease.h"
 
 #define PRINT_AT (64u * 1024)     /* bytes of output that are collected before they are written */
 #define REPLACE_ADVICE "'add STORE PRIO VALUE' generates a unique key, and --replace confirms"

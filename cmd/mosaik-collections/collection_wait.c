@@ -9,7 +9,6 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/values.h"
 #include "stores/values/document.h"
-#include "stores/collections/lease.h"
 
 #define POLL_EVERY 500           /* msec */
 

@@ -13,7 +13,6 @@
 #include "cmd/shared/verbs/collection_pages.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/values.h"
-#include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
 #include "core/base/text.h"

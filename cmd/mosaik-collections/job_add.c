@@ -10,7 +10,6 @@
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/field.h"
 #include "cmd/shared/stdio/text_feed.h"
-#include "stores/collections/lease.h"
 #include "stores/collections/pqueue_intake.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/sequence.h"

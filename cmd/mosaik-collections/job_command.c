@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "cmd/shared/verbs/change_text.h"
 #include "cmd/shared/stdio/hook.h"

@@ -6,7 +6,6 @@
 #include <time.h>
 
 #include "cmd/shared/stdio/command.h"
-#include "node/node.h"
 
 int slot_start(struct command_slot *slot, struct runtime *runtime, const struct slot_job *job)
 {

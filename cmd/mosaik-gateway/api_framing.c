@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "core/base/check.h"
 #include "core/base/text.h"
 
 static const struct {

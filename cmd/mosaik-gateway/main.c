@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "mesh/access/access.h"
-#include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "cmd/shared/formats/text_in.h"
 #include "cmd/mosaik-gateway/api_guard.h"

@@ -4,7 +4,6 @@
 #include "cmd/shared/locks/lock_recover.h"
 #include "cmd/mosaik-group/settings.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/group_name.h"
 #include "stores/locks/lock_carryover.h"
 

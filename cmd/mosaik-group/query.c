@@ -3,7 +3,6 @@
  */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cmd/shared/client/remote.h"
 #include "cmd/shared/formats/json_put.h"

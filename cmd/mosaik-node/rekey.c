@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "core/base/memory.h"
 #include "cmd/shared/stdio/listing.h"
 #include "cmd/shared/host/data_key.h"
 #include "cmd/shared/host/drain_marker.h"

@@ -8,7 +8,6 @@
 
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/shared/options/exit.h"
-#include "cmd/shared/options/host_config.h"
 #include "cmd/shared/session/session.h"
 #include "core/base/minmax.h"
 #include "disk/journal/inbox_census.h"

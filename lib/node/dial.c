@@ -12,7 +12,6 @@
  */
 #include "core/base/check.h"
 #include "node/node_internal.h"
-#include "core/wire/limits.h"
 
 static bool lists(const struct card *card, const struct address *address)
 {

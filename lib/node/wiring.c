@@ -19,7 +19,6 @@
  * A verb may cause new facts, so we go on until none is left. The loop ends, because each pass needs news that the catalog
  * took, and it takes each version of a peer once.
  */
-#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "node/node_internal.h"
 #include "node/node_refusal.h"

@@ -8,7 +8,6 @@
 
 #include "client/survey/upgrade.h"
 #include "cmd/shared/client/isolation.h"
-#include "cmd/shared/options/group_name.h"
 #include "cmd/shared/session/refusal.h"
 
 #define UNLISTED_WARNING 6000 /* msec until a wait for a group gets a warning */

@@ -5,8 +5,6 @@
 
 #include <string.h>
 
-#include "core/base/check.h"
-
 #define REPLACEMENT "\xEF\xBF\xBD"   /* U+FFFD in UTF-8 */
 
 static uint8_t *escape_byte(uint8_t *out, uint8_t byte)

@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "core/base/memory.h"
 #include "cmd/shared/options/words.h"
 #include "io/os/file.h"
 

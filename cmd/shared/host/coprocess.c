@@ -3,7 +3,6 @@
  */
 #include "cmd/shared/host/coprocess.h"
 
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -9,7 +9,6 @@
 
 #include "core/base/memory.h"
 #include "cmd/shared/options/key_file.h"
-#include "io/keys/key.h"
 
 static bool holds_key(const char *data, const char *name, const struct id *owner, char path[STORE_PATH_MAX])
 {

@@ -7,7 +7,6 @@
 #include "cmd/shared/client/resolve.h"
 #include "cmd/shared/host/data_drop.h"
 #include "cmd/shared/options/rules.h"
-#include "cmd/shared/values/values.h"
 
 static struct remote_wanted wanted_of(const struct repair *repair)
 {

@@ -4,7 +4,6 @@
 #include "cmd/shared/lease/fallback.h"
 
 #include "cmd/shared/options/options.h"
-#include "stores/collections/lease.h"
 
 void fallback_activate(struct fallback *fallback)
 {

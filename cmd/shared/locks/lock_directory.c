@@ -5,11 +5,8 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "core/base/memory.h"
 #include "io/os/file.h"
-#include "disk/raftlog/store_directory.h"
 
 bool lock_directory_path(const char *above, const struct id *peer, char out[STATE_PATH_SIZE])
 {

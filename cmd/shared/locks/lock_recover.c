@@ -15,7 +15,6 @@
 #include "cmd/shared/locks/lock_directory.h"
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/options/key_file.h"
-#include "io/keys/key.h"
 #include "stores/locks/lock_clock.h"
 #include "stores/locks/lock_recovery.h"
 #include "io/os/bare_loop.h"

@@ -4,7 +4,6 @@
 #include "cmd/shared/locks/lock_server_list.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>

@@ -8,7 +8,6 @@
 
 #include "mesh/access/access_policy.h"
 #include "core/base/memory.h"
-#include "cmd/shared/options/group_name.h"
 
 struct exposed {
 	struct report_item item;

@@ -3,11 +3,9 @@
  */
 #include "cmd/shared/options/group_key.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/key_file.h"
 
 static struct id key_from_file(const char *path)

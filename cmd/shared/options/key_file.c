@@ -15,7 +15,6 @@
 #include "core/base/memory.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
-#include "cmd/shared/options/state_directory.h"
 #include "io/keys/key.h"
 
 /* Kubernetes' fsGroup adds g+rw to every file of a volume, and g+rwxs to every directory, whenever it mounts the volume. */

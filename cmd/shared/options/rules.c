@@ -3,7 +3,6 @@
  */
 #include "cmd/shared/options/rules.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -3,8 +3,6 @@
  */
 #include "cmd/shared/options/timing.h"
 
-#include <stdlib.h>
-
 #include "cmd/shared/options/options.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/base/text.h"

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/base/check.h"
 #include "cmd/shared/verbs/collection_value.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/lease.h"

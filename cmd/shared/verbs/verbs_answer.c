@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "core/base/check.h"
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/shared/values/values.h"
 #include "cmd/shared/options/exit.h"

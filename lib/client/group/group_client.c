@@ -4,7 +4,6 @@
 #include "client/group/group_client.h"
 
 #include "core/base/check.h"
-#include "core/base/memory.h"
 #include "client/group/group_client_internal.h"
 #include "node/node_refusal.h"
 

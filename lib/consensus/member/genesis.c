@@ -8,8 +8,6 @@
  */
 #include "consensus/member/genesis.h"
 
-#include "core/base/check.h"
-#include "core/base/list.h"
 #include "core/base/memory.h"
 #include "consensus/member/lineage_id.h"
 #include "core/wire/cbor.h"

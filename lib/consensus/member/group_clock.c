@@ -6,7 +6,6 @@
  */
 #include "consensus/member/group_internal.h"
 
-#include "consensus/raft/raft_tuning.h"
 #include "core/wire/skill.h"
 
 #define WALL_MAX (UINT64_C(1) << 53)

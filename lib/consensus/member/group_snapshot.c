@@ -9,9 +9,7 @@
 #include "consensus/member/group_internal.h"
 
 #include "core/base/check.h"
-#include "core/base/memory.h"
 #include "core/base/minmax.h"
-#include "core/wire/cbor.h"
 
 #define LOG_SHARE 16                 /* the log may reach this fraction of the stored snapshot's size */
 #define LOG_MEMORY_MAX (64u << 20)   /* bytes; older entries of a stored log are only on disk */

@@ -7,7 +7,6 @@
  */
 #include "consensus/member/group_internal.h"
 
-#include "core/base/check.h"
 #include "consensus/member/group_fork.h"
 #include "consensus/raft/raft_wire.h"
 

@@ -3,7 +3,6 @@
  */
 #include "consensus/member/sync.h"
 
-#include "core/base/check.h"
 #include "core/base/memory.h"
 
 static void clear_slots(struct sync *sync)

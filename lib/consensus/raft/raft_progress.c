@@ -15,8 +15,6 @@
  */
 #include "consensus/raft/raft_internal.h"
 
-#include "core/base/check.h"
-
 static void clear_flight(struct peer *peer)
 {
 	peer->flight_first = peer->flight_count = 0;

@@ -11,8 +11,6 @@
  */
 #include "consensus/service/groups_internal.h"
 
-#include "core/base/check.h"
-
 enum bond_verdict { REFUSE, BEGIN, TAKE_LANE };
 
 static bool any_is_linked(const struct bond *bond)

@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "consensus/member/group_role.h"
 #include "consensus/service/unit.h"

@@ -23,7 +23,6 @@
  */
 #include "consensus/service/groups_internal.h"
 
-#include "core/base/check.h"
 #include "consensus/state/log_origins.h"
 #include "consensus/state/log_state.h"
 #include "consensus/service/client_limits.h"

@@ -4,7 +4,6 @@
 #include "consensus/state/archive.h"
 
 #include "consensus/state/snapshot.h"
-#include "core/wire/cbor.h"
 
 #define MAGIC "mosaik archive 1\n"
 #define MAGIC_SIZE (sizeof MAGIC - 1)

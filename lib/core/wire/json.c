@@ -5,7 +5,6 @@
  */
 #include "core/wire/json.h"
 
-#include "core/base/check.h"
 #include "core/wire/json_scan.h"
 
 #include <stdlib.h>

@@ -14,7 +14,6 @@
 #include "io/os/host.h"
 #include "io/keys/key.h"
 #include "disk/journal/inbox_name.h"
-#include "disk/raftlog/store_directory.h"
 
 #define CREATE_TRIES 10
 #define IMPORT_ROOM 65536 /* bytes that a journal needs on the disk besides one batch */

@@ -9,14 +9,11 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
-#include "disk/raftlog/store_directory.h"
 #include "disk/raftlog/store_mapping.h"
 #include "core/wire/cbor.h"
 

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "core/base/memory.h"
 #include "io/keys/key.h"
 #include "io/os/directory.h"
 

@@ -3,7 +3,6 @@
  */
 #include "disk/raftlog/store_judge_pool.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

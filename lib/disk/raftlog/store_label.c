@@ -3,18 +3,14 @@
  */
 #include "disk/raftlog/store_label.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/text.h"
 #include "io/keys/key.h"
 #include "io/os/file.h"
-#include "disk/raftlog/store_directory.h"
 
 #define FILE_MAX 4096   /* bytes */
 

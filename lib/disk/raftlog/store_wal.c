@@ -14,7 +14,6 @@
 #include "core/base/minmax.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
-#include "disk/raftlog/store_directory.h"
 
 #define SECTORS (STORE_WAL_SIZE / STORE_WAL_SECTOR)
 #define PAYLOAD (STORE_WAL_SECTOR - STORE_WAL_HEADER)   /* bytes of a record in one sector */

@@ -4,11 +4,9 @@
 #include "disk/raftlog/store_wal_legacy.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "core/base/crypto.h"
 #include "io/os/file.h"

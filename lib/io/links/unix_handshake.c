@@ -7,11 +7,9 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
-#include "core/base/memory.h"
 #include "io/keys/key.h"
 #include "core/wire/frame.h"
 #include "core/wire/limits.h"

@@ -3,7 +3,6 @@
  */
 #include "io/os/host.h"
 
-#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/in.h>

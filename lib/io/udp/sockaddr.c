@@ -8,7 +8,6 @@
 
 #include "core/base/check.h"
 
-#include <arpa/inet.h>
 #include <string.h>
 
 struct sockaddr_in6 sockaddr_plain(const struct address *address)

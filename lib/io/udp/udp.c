@@ -6,7 +6,6 @@
  */
 #include "io/udp/udp.h"
 
-#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/udp/sockaddr.h"
 #include "io/udp/udp_internal.h"

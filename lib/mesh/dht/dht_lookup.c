@@ -5,8 +5,6 @@
 
 #include <string.h>
 
-#include "core/base/check.h"
-
 static bool is_awaited(const struct dht_node *node, msec now)
 {
 	return node->is_awaited && now - node->asked_at <= DHT_RESPONSE_WAIT;

@@ -8,8 +8,6 @@
 #include <string.h>
 
 #include "core/base/address_wire.h"
-#include "core/base/check.h"
-#include "core/base/memory.h"
 
 #define HEAD_SIZE (8 + ID_SIZE + 1)
 #define PLAIN_SIZE (HEAD_SIZE + ADDRESS_WIRE_SIZE * DHT_RECORD_ADDRESSES_MAX)

@@ -16,7 +16,6 @@
 #include <string.h>
 
 #include "core/base/backoff.h"
-#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/rng.h"
 #include "mesh/dht/bencode.h"

@@ -14,7 +14,6 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "mesh/discovery/announce_internal.h"
-#include "core/wire/limits.h"
 #include "core/wire/protocol.h"
 
 #define YOUNG (ANNOUNCE_DRIFT_MAX / 2)   /* msec; the way to the neighbour may take as long again */

@@ -11,7 +11,6 @@
 #include "mesh/discovery/catalog.h"
 
 #include "core/base/check.h"
-#include "core/base/memory.h"
 
 #include <string.h>
 

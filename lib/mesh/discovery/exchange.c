@@ -14,7 +14,6 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "mesh/discovery/exchange_internal.h"
-#include "core/wire/limits.h"
 #include "core/wire/protocol.h"
 
 #define FACTS_MAX 16384   /* one message brings at most 8192 entries; the owner pulls after each */

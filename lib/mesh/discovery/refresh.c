@@ -3,7 +3,6 @@
  */
 #include "mesh/discovery/refresh.h"
 
-#include "core/base/check.h"
 #include "mesh/discovery/entry_wire.h"
 
 #include <string.h>

@@ -3,7 +3,6 @@
  */
 #include "stores/collections/keyed_internal.h"
 
-#include "core/base/check.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"

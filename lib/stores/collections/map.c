@@ -1,7 +1,6 @@
 /*
  * map.c - keys to values; see map_wire.h.
  */
-#include "core/base/check.h"
 #include "stores/collections/keyed_internal.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/map_wire.h"

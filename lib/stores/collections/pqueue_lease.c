@@ -16,7 +16,6 @@
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_internal.h"
 
-#include "core/base/check.h"
 #include "stores/collections/sequence.h"
 
 #define LISTED_MAX (COLLECTION_ANSWER_MAX - 24u)     /* bytes of listed jobs that fit an answer */

@@ -3,7 +3,6 @@
  */
 #include "stores/collections/sequence.h"
 
-#include "core/base/check.h"
 #include "core/wire/cbor.h"
 
 void sequence_put(struct buffer *sequence, struct bytes item)

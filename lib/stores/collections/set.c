@@ -1,7 +1,6 @@
 /*
  * set.c - a set of keys; see set_wire.h.
  */
-#include "core/base/check.h"
 #include "stores/collections/keyed_internal.h"
 
 static void add(struct call *call)

@@ -1,7 +1,6 @@
 /*
  * single.c - cell and once: one value or none, stored as an entry with an empty key. See cell_wire.h and once_wire.h.
  */
-#include "core/base/check.h"
 #include "stores/collections/collection_internal.h"
 
 static const struct tree_entry *present(const struct collection *self)

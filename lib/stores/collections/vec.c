@@ -3,7 +3,6 @@
  *
  * An index out of range is answered with OUTCOME_RANGE for an insertion, with OUTCOME_NOTHING for everything else.
  */
-#include "core/base/check.h"
 #include "stores/collections/collection_internal.h"
 
 /* An index in the form used in changes. */

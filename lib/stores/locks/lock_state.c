@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "core/base/search.h"

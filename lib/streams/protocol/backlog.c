@@ -9,7 +9,6 @@
 #include "core/base/check.h"
 #include "core/base/search.h"
 #include "streams/protocol/producer.h"
-#include "streams/records/records.h"
 #include "streams/protocol/stream_wire.h"
 
 #include <string.h>

@@ -6,7 +6,6 @@
  */
 #include "streams/protocol/streams_internal.h"
 
-#include "core/base/check.h"
 #include "core/wire/limits.h"
 
 #define OPEN_BYTES_MAX (256u * MIB) /* per group; at this limit, its cursor stops advancing */

@@ -6,7 +6,6 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
-#include "core/wire/limits.h"
 
 #include <string.h>
 

@@ -259,8 +259,7 @@ void inquiry_decide(struct ca_inquiry *inquiry)
 	decision.has_taken_mode |= inquiry->decision.has_taken_mode;
 	inquiry->decision = decision;
 	inquiry->policy = ca.policy;
-	buffer_clear(&inquiry->encoded_policy);
-	buffer_append(&inquiry->encoded_policy, buffer_bytes(&ca.encoded_policy));
+	buffer_assign(&inquiry->encoded_policy, buffer_bytes(&ca.encoded_policy));
 	ca_directory_close(&ca);
 }
 

@@ -105,8 +105,7 @@ static void publish(struct drain *drain, const struct buffer *reasons)
 {
 	if (bytes_equal(buffer_bytes(reasons), buffer_bytes(&drain->reasons)) && drain->decide_by == 0)
 		return;
-	buffer_clear(&drain->reasons);
-	buffer_append(&drain->reasons, buffer_bytes(reasons));
+	buffer_assign(&drain->reasons, buffer_bytes(reasons));
 	drain_marker_write_reasons(drain->directory, buffer_bytes(reasons));
 }
 

@@ -206,8 +206,7 @@ static int compute(const struct updater *updater, struct buffer *after)
 
 static void remember(struct updater *updater, bool is_there, struct bytes value)
 {
-	buffer_clear(&updater->before);
-	buffer_append(&updater->before, value);
+	buffer_assign(&updater->before, value);
 	updater->was_there = is_there;
 }
 

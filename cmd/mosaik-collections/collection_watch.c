@@ -113,8 +113,7 @@ static struct bytes single_change(struct watcher *watcher, bool is_first, struct
 	(void)sequence_next(&entries, &now);
 	is_same = watcher->has_last && bytes_equal(now, buffer_bytes(&watcher->last));
 	watcher->has_last = true;
-	buffer_clear(&watcher->last);
-	buffer_append(&watcher->last, now);
+	buffer_assign(&watcher->last, now);
 	if (is_same || (is_first && !watcher->invocation->settings->initial))
 		return bytes_of(NULL, 0);
 	if (now.size > 0 || !was_there)

@@ -122,9 +122,7 @@ static void settle(struct channel *channel)
 	if (channel->failure.status == 0)
 		return;
 	channel_retire(channel);
-	LIST_EACH (place, &channel->users) {
-		struct channel_user *user = LIST_OF(place, struct channel_user, place);
-
+	LIST_EACH_OF (struct channel_user, user, place, &channel->users) {
 		if (user->state == CHANNEL_USER_CALLING)
 			end_call(user);
 		user->wake(user);
@@ -170,9 +168,7 @@ static void on_catalog(struct channel_pool *pool, bool is_answered)
 	pool->connected_until = is_answered ? pool->fetched_at + CATALOG_REFRESH + CHECK_TIMEOUT : 0;
 	source->is_partial = false;
 	source->ask_at = pool->fetched_at + CATALOG_REFRESH;
-	LIST_EACH (place, &pool->channels) {
-		struct channel *channel = LIST_OF(place, struct channel, place);
-
+	LIST_EACH_OF (struct channel, channel, place, &pool->channels) {
 		if (channel->catalog_due != MSEC_NEVER)
 			give_catalog(channel);
 	}

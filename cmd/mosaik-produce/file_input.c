@@ -104,8 +104,7 @@ static bool joins(void *listener, struct bytes line)
 {
 	struct file_input *input = listener;
 
-	buffer_clear(&input->line);
-	buffer_append(&input->line, line);
+	buffer_assign(&input->line, line);
 	buffer_append(&input->line, bytes_of("", 1));
 	return regexec(&settings_join, (const char *)input->line.data, 0, NULL, 0) == 0;
 }

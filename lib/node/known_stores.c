@@ -573,8 +573,7 @@ enum error known_stores_decode(struct bytes stored, const struct id *network, st
 	struct known_stores read = {0};
 	struct cbor in;
 
-	cbor_init(&in, stored);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, stored, 3);
 	uint64_t format = cbor_uint_up_to(&in, KNOWN_STORES_FORMATS);
 	struct id theirs = cbor_id(&in);
 	bool is_valid = format > 0;

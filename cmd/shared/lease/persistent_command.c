@@ -261,8 +261,7 @@ void persistent_command_start(struct persistent_command *self, const struct pers
 	self->stage = STAGE_UNSENT;
 	self->id_size = strlen(job->id);
 	snprintf(self->failure, sizeof self->failure, "the command could not be started");
-	buffer_clear(&self->request);
-	buffer_append(&self->request, bytes_of_text(REQUEST_VERB));
+	buffer_assign(&self->request, bytes_of_text(REQUEST_VERB));
 	buffer_append(&self->request, bytes_of_text(job->id));
 	buffer_append(&self->request, bytes_of_text(job->again ? "\t1\t" : "\t0\t"));
 	coprocess_escape(job->data, &self->request);

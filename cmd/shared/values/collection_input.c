@@ -271,8 +271,7 @@ static void doubt_first_row(struct collection_input *input, struct bytes key, st
 		bytes_equal(text_trim(key, "0123456789"), text_trim(buffer_bytes(&input->last_key), "0123456789")) &&
 		key.size == input->last_key.size;
 
-	buffer_clear(&input->last_key);
-	buffer_append(&input->last_key, key);
+	buffer_assign(&input->last_key, key);
 	input->is_told[DOUBT_FIRST_ROW] = is_foreign || is_unlike_ls || is_numbered;
 	if (is_foreign || is_unlike_ls)
 		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm", is_foreign ? "--separator tab" : "--format ls");

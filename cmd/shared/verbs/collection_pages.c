@@ -76,12 +76,6 @@ bool pages_ask(struct collection_pages *pages, struct buffer *query)
 	return true;
 }
 
-static void remember(struct buffer *after, struct bytes part)
-{
-	buffer_clear(after);
-	buffer_append(after, part);
-}
-
 static bool next_entry(const struct collection_pages *pages, struct bytes *rest, struct bytes part[PARTS])
 {
 	const struct collection_shape *shape = pages->shape;
@@ -139,8 +133,8 @@ static enum error read_page(struct collection_pages *pages, struct bytes rest, s
 		any = true;
 	}
 	if (any) {
-		remember(&pages->after_key, part[PART_KEY]);
-		remember(&pages->after_priority, part[PART_PRIORITY]);
+		buffer_assign(&pages->after_key, part[PART_KEY]);
+		buffer_assign(&pages->after_priority, part[PART_PRIORITY]);
 	}
 	pages->resumes = more;
 	return any || !more ? OK : ERROR_MALFORMED;      /* otherwise an empty page that promises more would go on for ever */

@@ -271,8 +271,7 @@ static bool respell(struct verb_call *call, const struct result *result)
 	if (type == TYPE_JSON && result->left_out) {
 		call->respelling = RESPELLING_READS;
 	} else if (result_respells(result, type, buffer_bytes(&call->from))) {
-		buffer_clear(&call->from);
-		buffer_append(&call->from, result->value[0]);
+		buffer_assign(&call->from, result->value[0]);
 		call->respelling = RESPELLING_REPEATS;
 	}
 	return call->respelling != RESPELLING_NONE;

@@ -91,9 +91,7 @@ void group_client_call(struct group_client *client, msec now, struct group_call 
 static struct group_call *find_call(const struct group_client *client, uint64_t ticket)
 {
 	for (size_t state = CALL_SENT; state <= CALL_PINNED; state++) {
-		LIST_EACH (place, &client->calls[state]) {
-			struct group_call *call = LIST_OF(place, struct group_call, place);
-
+		LIST_EACH_OF (struct group_call, call, place, &client->calls[state]) {
 			if (call->ticket == ticket)
 				return call;
 			if (call->ticket > ticket)

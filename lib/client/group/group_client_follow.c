@@ -112,8 +112,7 @@ void group_client_follow(struct group_client *client, enum follow_what what, uin
 	client->follow.is_exact = from > 0;
 	client->follow.reset_by = (struct id){{0}};
 	resume_init(&client->follow.resume, from);
-	buffer_clear(&client->follow.filter);
-	buffer_append(&client->follow.filter, filter);
+	buffer_assign(&client->follow.filter, filter);
 	if (client->state == MEMBER_CONNECTED)
 		group_client_start_follow(client);
 }

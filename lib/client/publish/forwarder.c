@@ -24,8 +24,7 @@ bool forwarder_state_decode(struct bytes stored, struct forwarder_state *out)
 	struct forwarder_state state;
 	struct cbor in;
 
-	cbor_init(&in, stored);
-	cbor_array_of(&in, FIELDS);
+	cbor_init_array(&in, stored, FIELDS);
 	if (!bytes_equal(cbor_text(&in), bytes_of_text(MAGIC)) || cbor_uint(&in) != FORMAT)
 		return false;
 	state.spool = cbor_id(&in);

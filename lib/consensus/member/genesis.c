@@ -106,8 +106,7 @@ static enum error decode_birth(struct bytes encoded, struct birth *out)
 	struct cbor in;
 	size_t count;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, encoded, 3);
 	first = cbor_bytes(&in);
 	count = cbor_array(&in, 2 * GENESIS_PARTICIPANTS_MAX);
 	if (count % 2 != 0)
@@ -173,8 +172,7 @@ enum error genesis_restore(struct genesis *genesis, msec now, struct bytes promi
 	struct id proposer;
 	struct cbor in;
 
-	cbor_init(&in, promise);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, promise, 3);
 	birth.lineage = cbor_id(&in);
 	proposer = cbor_id(&in);
 	proposal = cbor_bytes(&in);

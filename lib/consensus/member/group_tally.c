@@ -97,8 +97,7 @@ void group_tally_agreed(struct group *group, const struct log_entry *entry)
 	struct id hash, ours;
 	struct cbor in;
 
-	cbor_init(&in, blob_bytes(entry->payload));
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, blob_bytes(entry->payload), 3);
 	what = cbor_uint(&in);
 	index = cbor_uint(&in);
 	hash = cbor_id(&in);

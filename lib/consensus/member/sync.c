@@ -113,8 +113,7 @@ enum error sync_begin(struct sync *sync, const struct snapshot_meta *meta, struc
 	sync->active = true;
 	sync->meta = *meta;
 	sync->given = 0;
-	buffer_clear(&sync->hashes);
-	buffer_append(&sync->hashes, hashes);
+	buffer_assign(&sync->hashes, hashes);
 	return OK;
 }
 

@@ -115,8 +115,7 @@ enum error configuration_decode(struct bytes encoded, struct configuration *out)
 	struct configuration read = {0};
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 2);
+	cbor_init_array(&in, encoded, 2);
 	decode_voters(&in, &read.outgoing);
 	decode_voters(&in, &read.incoming);
 	if (read.incoming.count == 0)

@@ -98,8 +98,7 @@ enum error bond_wire_decode_handshake(struct bytes message, struct handshake *ou
 	struct handshake read = {0};
 	struct cbor in;
 
-	cbor_init(&in, message);
-	cbor_array_of(&in, HANDSHAKE_ITEMS);
+	cbor_init_array(&in, message, HANDSHAKE_ITEMS);
 	if (cbor_uint(&in) != BOND_VERSION)
 		cbor_fail(&in);
 	read.group = cbor_id(&in);
@@ -152,8 +151,7 @@ enum error bond_wire_decode(struct bytes message, struct group_hello *hello)
 	struct group_hello read = {0};
 	struct cbor in;
 
-	cbor_init(&in, message);
-	cbor_array_of(&in, is_hello ? 2 : 1);
+	cbor_init_array(&in, message, is_hello ? 2 : 1);
 	(void)cbor_uint(&in);
 	if (is_hello)
 		read = get_hello(&in);

@@ -50,9 +50,7 @@ static uint32_t count_until(const struct served *served, uint64_t ticket)
 	uint32_t count = 0;
 	size_t size = 0;
 
-	LIST_EACH (place, &served->session.staged) {
-		const struct request *request = LIST_OF(place, struct request, waiting_place);
-
+	LIST_EACH_OF (const struct request, request, waiting_place, &served->session.staged) {
 		size += request->command.size;
 		if (++count > HANDLE_BATCH_COMMANDS || size > GROUP_COMMAND_MAX)
 			break;

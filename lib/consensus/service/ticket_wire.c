@@ -27,8 +27,7 @@ static void put_head(struct buffer *out, enum ticket_message kind)
 
 static void get_head(struct cbor *in, struct bytes message, enum ticket_message kind)
 {
-	cbor_init(in, message);
-	cbor_array_of(in, 2);
+	cbor_init_array(in, message, 2);
 	if (cbor_uint(in) != kind)
 		cbor_fail(in);
 }

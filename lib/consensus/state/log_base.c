@@ -23,8 +23,7 @@ enum error log_part_decode(struct bytes item, struct log_part *out)
 	struct log_part read;
 	struct cbor in;
 
-	cbor_init(&in, item);
-	cbor_array_of(&in, 5);
+	cbor_init_array(&in, item, 5);
 	read.position = cbor_uint(&in);
 	read.term = cbor_uint(&in);
 	number = cbor_uint(&in);

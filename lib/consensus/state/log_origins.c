@@ -129,8 +129,7 @@ enum error log_origin_decode(struct bytes encoded, struct log_origin *origin, st
 	uint64_t session;
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, encoded, 3);
 	session = cbor_uint(&in);
 	proposer = cbor_bytes(&in);
 	data = cbor_bytes(&in);

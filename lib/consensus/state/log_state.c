@@ -150,8 +150,7 @@ enum error log_record_decode(struct bytes item, struct log_record *out)
 	struct log_record read;
 	struct cbor in;
 
-	cbor_init(&in, item);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, item, 3);
 	read.position = cbor_uint(&in);
 	read.term = cbor_uint(&in);
 	read.command = cbor_bytes(&in);
@@ -280,8 +279,7 @@ static enum error query(const void *self, struct bytes query_bytes, struct buffe
 	uint64_t position, most, given = 0;
 	struct cbor in;
 
-	cbor_init(&in, query_bytes);
-	cbor_array_of(&in, 2);
+	cbor_init_array(&in, query_bytes, 2);
 	position = cbor_uint(&in);
 	most = cbor_uint(&in);
 	if (cbor_end(&in) != OK)

@@ -49,8 +49,7 @@ enum error surrender_decode(struct bytes payload, struct surrender *out)
 	struct surrender read;
 	struct cbor in;
 
-	cbor_init(&in, payload);
-	cbor_array_of(&in, 2);
+	cbor_init_array(&in, payload, 2);
 	read.lineage = cbor_id(&in);
 	read.position = cbor_uint(&in);
 	if (cbor_end(&in) != OK || id_is_zero(&read.lineage))
@@ -78,8 +77,7 @@ enum error expiry_decode(struct bytes payload, struct expiry *out)
 	struct expiry read;
 	struct cbor in;
 
-	cbor_init(&in, payload);
-	cbor_array_of(&in, 2);
+	cbor_init_array(&in, payload, 2);
 	read.session = cbor_uint(&in);
 	read.if_idle_since = cbor_uint(&in);
 	if (cbor_end(&in) != OK)

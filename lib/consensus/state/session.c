@@ -326,8 +326,7 @@ enum error session_command_decode(struct bytes payload, struct session_command *
 	struct cbor in;
 	uint64_t count;
 
-	cbor_init(&in, payload);
-	cbor_array_of(&in, 5);
+	cbor_init_array(&in, payload, 5);
 	read.session = cbor_uint(&in);
 	read.sequence = cbor_uint(&in);
 	read.floor = cbor_uint(&in);

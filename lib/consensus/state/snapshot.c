@@ -222,8 +222,7 @@ enum error snapshot_signature(struct bytes snapshot, struct bytes *out)
 
 	if (head == 0 || length > snapshot.size - head)
 		return ERROR_MALFORMED;
-	cbor_init(&in, bytes_of(snapshot.data + head, length));
-	cbor_array_of(&in, 5);
+	cbor_init_array(&in, bytes_of(snapshot.data + head, length), 5);
 	if (cbor_uint_up_to(&in, SNAPSHOT_VERSION_OPEN) < SNAPSHOT_VERSION)
 		return ERROR_MALFORMED;
 	signature = cbor_bytes(&in);
@@ -241,8 +240,7 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	uint64_t version;
 	bool is_ours, frozen;
 
-	cbor_init(&in, item);
-	cbor_array_of(&in, 5);
+	cbor_init_array(&in, item, 5);
 	version = cbor_uint_up_to(&in, SNAPSHOT_VERSION_OPEN);
 	into->state.ops->signature(into->state.self, &signature);
 	is_ours = bytes_equal(cbor_bytes(&in), buffer_bytes(&signature)) && version >= SNAPSHOT_VERSION;

@@ -75,6 +75,12 @@ void buffer_append(struct buffer *buffer, struct bytes tail)
 		memcpy(at, tail.data, tail.size);
 }
 
+void buffer_assign(struct buffer *buffer, struct bytes content)
+{
+	buffer_clear(buffer);
+	buffer_append(buffer, content);
+}
+
 uint8_t *buffer_extend(struct buffer *buffer, size_t size)
 {
 	return extend(buffer, size);

@@ -36,6 +36,7 @@ struct buffer {
 void buffer_fini(struct buffer *buffer);              /* leaves it empty and valid */
 void buffer_clear(struct buffer *buffer);             /* size 0, memory kept */
 void buffer_append(struct buffer *buffer, struct bytes tail);
+void buffer_assign(struct buffer *buffer, struct bytes content);   /* content must not point into the buffer */
 uint8_t *buffer_extend(struct buffer *buffer, size_t size);   /* adds size bytes, not zeroed; valid until the buffer grows */
 void buffer_drop_front(struct buffer *buffer, size_t size);
 

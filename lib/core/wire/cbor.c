@@ -621,6 +621,12 @@ void cbor_array_of(struct cbor *in, size_t exactly)
 		in->failed = true;
 }
 
+void cbor_init_array(struct cbor *in, struct bytes data, size_t count)
+{
+	cbor_init(in, data);
+	cbor_array_of(in, count);
+}
+
 size_t cbor_map(struct cbor *in, size_t most)
 {
 	return at_most(in, next_of(in, CBOR_MAP).argument, most);

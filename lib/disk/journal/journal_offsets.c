@@ -161,8 +161,7 @@ int journal_offsets_decode(struct bytes file, const struct id *stream, struct jo
 	is_format_1 = memcmp(file.data + FORMAT_FAMILY, "1\n", 2) == 0;
 	if (!is_format_1 && memcmp(file.data, FORMAT, FORMAT_SIZE) != 0)
 		return ENOTSUP;
-	cbor_init(&in, bytes_of(file.data + FORMAT_SIZE, file.size - FORMAT_SIZE - CHECKSUM_SIZE));
-	cbor_array_of(&in, is_format_1 ? 3 : 7);
+	cbor_init_array(&in, bytes_of(file.data + FORMAT_SIZE, file.size - FORMAT_SIZE - CHECKSUM_SIZE), is_format_1 ? 3 : 7);
 	owner = cbor_id(&in);
 	out->runs = cbor_array(&in, 2 * JOURNAL_RUNS_MAX) / 2;
 	for (size_t i = 0; i < out->runs; i++) {

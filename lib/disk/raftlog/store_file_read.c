@@ -154,8 +154,7 @@ static enum store_finding read_entry(uint64_t index, struct bytes value, struct 
 	uint64_t kind, commands;
 	struct cbor in;
 
-	cbor_init(&in, value);
-	cbor_array_of(&in, 6);
+	cbor_init_array(&in, value, 6);
 	head->index = index;
 	head->term = cbor_uint(&in);
 	kind = cbor_uint(&in);

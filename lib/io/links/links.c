@@ -80,8 +80,7 @@ enum error links_open(const struct links_options *options, struct links **out)
 void links_set_hello(struct links *links, struct bytes entry)
 {
 	ASSERT(entry.size <= ENTRY_SIZE_MAX);
-	buffer_clear(&links->hello);
-	buffer_append(&links->hello, entry);
+	buffer_assign(&links->hello, entry);
 }
 
 struct address links_address(const struct links *links)

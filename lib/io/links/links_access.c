@@ -107,9 +107,7 @@ bool links_access_confirm(struct connection *connection)
 
 static struct connection *find_refused(const struct links *links)
 {
-	LIST_EACH (node, &links->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF (struct connection, connection, node, &links->connections) {
 		if (connection->proven && peer_access_review(&connection->admission) != OK)
 			return connection;
 	}
@@ -123,9 +121,7 @@ void links_review_access(struct links *links)
 	/* Closing one connection may close others, so each search starts again. */
 	while ((refused = find_refused(links)) != NULL)
 		(void)links_access_confirm(refused);
-	LIST_EACH (node, &links->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF (struct connection, connection, node, &links->connections) {
 		if (connection->proven)
 			links_access_send_policies(connection);
 	}
@@ -133,9 +129,7 @@ void links_review_access(struct links *links)
 
 void links_report_peers(const struct links *links)
 {
-	LIST_EACH (node, &links->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF (const struct connection, connection, node, &links->connections) {
 		if (connection->proven)
 			report(connection, OK);
 	}

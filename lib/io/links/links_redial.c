@@ -51,9 +51,7 @@ static void add_live_addresses(const struct connection *connection, struct dial 
 {
 	nsec since = quic_heard_at(connection->quic) + (nsec)connection->links->tuning.silent_max * NSEC_PER_MSEC / 2;
 
-	LIST_EACH (node, &connection->links->connections) {
-		const struct connection *other = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF (const struct connection, other, node, &connection->links->connections) {
 		if (is_sibling(connection, other) && quic_heard_at(other->quic) > since) {
 			const struct address remote = quic_remote(other->quic);
 
@@ -183,9 +181,7 @@ static void replace_silent(struct connection *newcomer)
 
 bool links_redial_has_successor(const struct connection *connection)
 {
-	LIST_EACH (node, &connection->links->connections) {
-		const struct connection *other = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF (const struct connection, other, node, &connection->links->connections) {
 		if (is_sibling(connection, other) && other->process != 0 && other->process == connection->process &&
 			other->proven_at > connection->proven_at &&
 			links_now(other->links) < other->proven_at + other->links->tuning.silent_max)
@@ -237,9 +233,7 @@ bool links_are_silent(const struct links *links)
 {
 	msec since = links_now(links) - links->tuning.silent_max / 2;
 
-	LIST_EACH (node, &links->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF (const struct connection, connection, node, &links->connections) {
 		if (connection->proven && connection->quic && !quic_is_local(connection->quic) &&
 			path_of(connection).heard_at > since)
 			return false;
@@ -249,9 +243,7 @@ bool links_are_silent(const struct links *links)
 
 bool links_stream_is_silent(const struct links *links, const struct id *peer)
 {
-	LIST_EACH (node, &links->connections) {
-		const struct connection *connection = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF (const struct connection, connection, node, &links->connections) {
 		if (connection->proven && connection->quic && connection->protocol == PROTOCOL_STREAMS &&
 			id_equal(&connection->peer, peer) && links_redial_is_silent(connection))
 			return true;

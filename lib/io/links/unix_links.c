@@ -215,9 +215,7 @@ void unix_links_report_peers(const struct unix_links *links)
 {
 	if (!links)
 		return;
-	LIST_EACH (node, &links->open) {
-		const struct unix_link *link = LIST_OF(node, struct unix_link, node);
-
+	LIST_EACH_OF (const struct unix_link, link, node, &links->open) {
 		if (link->session.decision == OK)
 			report_check(links, &link->peer, &link->session, link->rtt_us == 0);
 	}
@@ -648,9 +646,7 @@ uint64_t unix_links_rtt(const struct unix_links *links, const struct id *peer)
 {
 	if (!links)
 		return 0;
-	LIST_EACH (node, &links->open) {
-		const struct unix_link *link = LIST_OF(node, struct unix_link, node);
-
+	LIST_EACH_OF (const struct unix_link, link, node, &links->open) {
 		if (id_equal(&link->peer, peer))
 			return link->rtt_us;
 	}

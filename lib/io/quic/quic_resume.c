@@ -32,9 +32,7 @@ nsec quic_stalled_since(const struct quic_connection *connection)
 {
 	nsec since = UINT64_MAX;
 
-	LIST_EACH (node, &connection->streams) {
-		const struct quic_stream *stream = LIST_OF(node, struct quic_stream, node);
-
+	LIST_EACH_OF (const struct quic_stream, stream, node, &connection->streams) {
 		if (stream->queue.flying > 0 && !stream->reset && stream->progress_at < since)
 			since = stream->progress_at;
 	}

@@ -213,8 +213,7 @@ void bearer_refresh(struct bearer *bearer, struct node *node, msec now, const st
 		struct file *file = &bearer->file[i];
 
 		if (is_due(file, wall)) {
-			buffer_clear(&file->presented);
-			buffer_append(&file->presented, buffer_bytes(&file->token));
+			buffer_assign(&file->presented, buffer_bytes(&file->token));
 		}
 		if (file->presented.size > 0) {
 			bool added = (file->is_raw ? node_add_raw_ticket : node_add_ticket)(node, now, buffer_bytes(&file->presented));

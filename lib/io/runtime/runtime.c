@@ -249,8 +249,7 @@ static void refresh_hello(struct runtime *runtime, msec now)
 
 	if (bytes_equal(hello, buffer_bytes(&runtime->hello)))
 		return;
-	buffer_clear(&runtime->hello);
-	buffer_append(&runtime->hello, hello);
+	buffer_assign(&runtime->hello, hello);
 	links_set_hello(runtime->links, hello);
 }
 

@@ -21,8 +21,7 @@ bool tdx_ticket_decode(struct bytes input, struct tdx_ticket *out)
 	struct bytes quote;
 	uint64_t issued, expires;
 
-	cbor_init(&in, input);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, input, 3);
 	quote = cbor_bytes(&in);
 	issued = cbor_uint(&in);
 	expires = cbor_uint_up_to(&in, TDX_TIME_MAX);

@@ -80,8 +80,7 @@ static enum access_adoption adopt(struct access *access, struct bytes encoded, b
 	if (order == ACCESS_CONFLICTING)
 		return ADOPTION_CONFLICT;
 	ca->policy = policy;
-	buffer_clear(&ca->encoded_policy);
-	buffer_append(&ca->encoded_policy, encoded);
+	buffer_assign(&ca->encoded_policy, encoded);
 	access->generation++;
 	return ADOPTION_DONE;
 }

@@ -35,8 +35,7 @@ enum error access_policy_decode(struct bytes encoded, struct access_policy *out)
 
 	if (signed_object_decode(encoded, &object) != OK)
 		return ERROR_MALFORMED;
-	cbor_init(&in, object.body);
-	cbor_array_of(&in, ITEMS);
+	cbor_init_array(&in, object.body, ITEMS);
 	out->network = cbor_id(&in);
 	out->ca = cbor_id(&in);
 	out->version = cbor_uint_up_to(&in, ACCESS_VERSION_MAX);

@@ -67,8 +67,7 @@ enum error host_certificate_decode(struct bytes encoded, struct host_certificate
 
 	if (encoded.size > HOST_CERTIFICATE_MAX || signed_object_decode(encoded, &object) != OK)
 		return ERROR_MALFORMED;
-	cbor_init(&in, object.body);
-	cbor_array_of(&in, ITEMS);
+	cbor_init_array(&in, object.body, ITEMS);
 	out->network = cbor_id(&in);
 	out->ca = cbor_id(&in);
 	out->serial = (uint32_t)cbor_uint_up_to(&in, HOST_SERIAL_MAX);

@@ -30,8 +30,7 @@ enum error signed_object_decode(struct bytes encoded, struct signed_object *out)
 {
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 2);
+	cbor_init_array(&in, encoded, 2);
 	out->body = cbor_bytes(&in);
 	struct bytes signature = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || signature.size != sizeof out->signature.byte)

@@ -51,8 +51,7 @@ enum error entry_wire_open(struct bytes signed_bytes, struct entry_wire *out)
 
 	if (signed_bytes.size > ENTRY_SIZE_MAX)
 		return ERROR_MALFORMED;
-	cbor_init(&in, signed_bytes);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, signed_bytes, 3);
 	kind = cbor_uint(&in);
 	out->is_goodbye = kind == KIND_GOODBYE;
 	out->body = cbor_bytes(&in);

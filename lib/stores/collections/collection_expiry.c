@@ -383,8 +383,7 @@ static bool next_shared_expired(struct hold_clock *clock, msec now, const struct
 
 	while (!is_expired && clock->shared_at < shared_count(tree_entry_value(entry))) {
 		*lease = shared_at(tree_entry_value(entry), clock->shared_at++);
-		buffer_clear(&name);
-		buffer_append(&name, tree_entry_key(entry));
+		buffer_assign(&name, tree_entry_key(entry));
 		buffer_append(&name, bytes_of(lease->holder.byte, ID_SIZE));
 		is_expired = lease_expiry_check(&clock->silence, now,
 			&(struct lease_expiry_holder){buffer_bytes(&name), lease->holder, lease->renewals, lease->span});

@@ -110,8 +110,7 @@ enum error revision_add_item(void *self, struct bytes item)
 
 	if (staging_add_item(self, item) == OK)
 		return OK;
-	cbor_init(&in, item);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, item, 3);
 	cbor_null(&in);
 	serial = cbor_uint_up_to(&in, INT64_MAX);
 	base = cbor_uint_up_to(&in, serial);

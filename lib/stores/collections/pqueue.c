@@ -290,8 +290,7 @@ bool pqueue_walk_job(struct walk *walk, struct parts *parts, struct pqueue_job_s
 	if (!walk_next(walk, parts))
 		return false;
 	walk->broken = !sequence_next(&walk->rest, &encoded);
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, encoded, 3);
 	state->attempts = (uint32_t)cbor_uint_up_to(&in, UINT32_MAX);
 	state->delay = cbor_uint_up_to(&in, LEASE_TTL_MAX);
 	state->is_failed = cbor_bool(&in);

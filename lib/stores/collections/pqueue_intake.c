@@ -43,8 +43,7 @@ bool pqueue_report_read(const struct result *result, struct pqueue_report *out)
 
 	if (result->values != 2)
 		return false;
-	cbor_init(&in, result->value[1]);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, result->value[1], 3);
 	report.skipped = cbor_uint(&in);
 	report.evicted = cbor_uint(&in);
 	report.first_serial = cbor_uint(&in);

@@ -221,8 +221,7 @@ static bool store_job(const struct job_pool *pool, struct job_slot *slot, const 
 	for (unsigned part = 0; part < PARTS; part++) {
 		if (!type_holds(pool->options.shape.type[part], result->value[part]))
 			return false;
-		buffer_clear(&slot->part[part]);
-		buffer_append(&slot->part[part], result->value[part]);
+		buffer_assign(&slot->part[part], result->value[part]);
 	}
 	slot->attempt = result->count & ~WORKER_SUSPECT;
 	slot->is_suspect = (result->count & WORKER_SUSPECT) != 0;

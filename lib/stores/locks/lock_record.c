@@ -73,8 +73,7 @@ enum error lock_record_decode(struct bytes encoded, struct lock_record *out)
 	checksum = id_hash(body);
 	if (!bytes_equal(bytes_of(checksum.byte, ID_SIZE), bytes_of(body.data + body.size, ID_SIZE)))
 		return ERROR_MALFORMED;
-	cbor_init(&in, body);
-	cbor_array_of(&in, FIELDS);
+	cbor_init_array(&in, body, FIELDS);
 	if (cbor_uint(&in) != VERSION)
 		cbor_fail(&in);
 	read.peer = cbor_id(&in);

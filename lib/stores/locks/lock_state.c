@@ -235,8 +235,7 @@ static void set_label(struct locks *locks, struct bytes name)
 
 	if (!lock)
 		return;
-	buffer_clear(&lock->label);
-	buffer_append(&lock->label, bytes_of(name.data + ID_SIZE, name.size - ID_SIZE));
+	buffer_assign(&lock->label, bytes_of(name.data + ID_SIZE, name.size - ID_SIZE));
 }
 
 static void set_note(struct locks *locks, const struct lock_command *command)
@@ -323,8 +322,7 @@ enum error lock_standing_decode(struct bytes encoded, struct lock_standing *out)
 	struct lock_standing read;
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 8);
+	cbor_init_array(&in, encoded, 8);
 	read.is_open = cbor_bool(&in);
 	read.held = cbor_bool(&in);
 	read.holder = cbor_id(&in);
@@ -506,8 +504,7 @@ static enum error query(const void *self, struct bytes query, struct buffer *ans
 		encode_list(self, has_notes, has_ages, answer);
 		return OK;
 	}
-	cbor_init(&in, query);
-	cbor_array_of(&in, 2);
+	cbor_init_array(&in, query, 2);
 	name = cbor_bytes(&in);
 	owner = cbor_id(&in);
 	if (cbor_end(&in) != OK)

@@ -240,9 +240,7 @@ static void select_slabs(struct tree_class *class)
 {
 	uint64_t spare = 0;
 
-	LIST_EACH (link, &class->open) {
-		const struct tree_slab *slab = LIST_OF(link, struct tree_slab, link);
-
+	LIST_EACH_OF (const struct tree_slab, slab, link, &class->open) {
 		spare += slab->slots - slab->used;
 	}
 	for (uint32_t step = 1; step <= FILL_STEPS; step++) {

@@ -200,8 +200,7 @@ enum error checkpoint_decode(struct bytes stored, struct group_checkpoint *out)
 	bool has_mode = checkpoint_has_mode(stored);
 	struct cbor in;
 
-	cbor_init(&in, stored);
-	cbor_array_of(&in, FIELDS + (size_t)has_mode);
+	cbor_init_array(&in, stored, FIELDS + (size_t)has_mode);
 	if (cbor_uint(&in) != FORMAT && !has_mode)
 		return ERROR_MALFORMED;
 	checkpoint.label = cbor_text(&in);

@@ -55,9 +55,7 @@ static struct dedup_range *range_isolate(struct dedup_range *range, struct range
 
 static struct dedup_range *range_of(const struct dedup_link *link, uint64_t offset)
 {
-	LIST_EACH (node, &link->open) {
-		struct dedup_range *range = LIST_OF(node, struct dedup_range, in_link);
-
+	LIST_EACH_OF (struct dedup_range, range, in_link, &link->open) {
 		if (offset >= range->first && offset - range->first < range->count)
 			return range;
 	}
@@ -108,9 +106,7 @@ static bool clip(struct range *records, struct range known)
 
 static bool rebind(struct dedup_log *log, struct range *records)
 {
-	LIST_EACH (node, &log->unbound) {
-		struct dedup_range *range = LIST_OF(node, struct dedup_range, in_log);
-
+	LIST_EACH_OF (struct dedup_range, range, in_log, &log->unbound) {
 		if (!clip(records, (struct range){range->first, range->first + range->count}))
 			continue;
 		range = range_isolate(range, *records);
@@ -281,9 +277,7 @@ void dedup_log_check(const struct dedup_log *log)
 	uint64_t position = log->acknowledged;
 
 	ASSERT(log->link != 0 || list_is_empty(&log->bound));
-	LIST_EACH (node, &log->bound) {
-		const struct dedup_range *range = LIST_OF(node, struct dedup_range, in_log);
-
+	LIST_EACH_OF (const struct dedup_range, range, in_log, &log->bound) {
 		ASSERT(range->is_bound && range->count > 0 && range->sent_at >= position);
 		position = range->sent_at + range->count;
 	}

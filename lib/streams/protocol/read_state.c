@@ -125,9 +125,7 @@ void read_states_check(const struct read_states *states)
 		ASSERT(list_is_linked(&state->idle) == (state->source == NULL));
 		ASSERT(state->first <= state->acknowledged && state->acknowledged <= state->next);
 		idle += state->source == NULL;
-		LIST_EACH (node, &state->links) {
-			const struct read_link *link = LIST_OF(node, struct read_link, place);
-
+		LIST_EACH_OF (const struct read_link, link, place, &state->links) {
 			ASSERT(link->state == state && number_table_get(&states->links, link->id) == link);
 			links++;
 		}

@@ -159,8 +159,7 @@ enum error stream_result_decode(struct bytes encoded, struct stream_result *out)
 		&read.number, &read.evicted};
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 1 + sizeof number / sizeof number[0]);
+	cbor_init_array(&in, encoded, 1 + sizeof number / sizeof number[0]);
 	read.kind = (enum stream_result_kind)cbor_uint_up_to(&in, STREAM_OVER_LIMIT);
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
 		*number[i] = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);

@@ -16,8 +16,7 @@ enum error stream_query_decode(struct bytes encoded, struct stream_query *out)
 	struct stream_query read;
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, encoded, 3);
 	read.kind = (enum stream_query_kind)cbor_uint_up_to(&in, STREAM_QUERY_RECORDS);
 	read.id = cbor_id(&in);
 	read.number = cbor_uint_up_to(&in, MSEC_NEVER);
@@ -51,8 +50,7 @@ enum error stream_info_decode(struct bytes encoded, struct stream_info *out)
 {
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 8);
+	cbor_init_array(&in, encoded, 8);
 	out->first = cbor_uint(&in);
 	out->next = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
 	out->bytes = cbor_uint(&in);
@@ -77,8 +75,7 @@ enum error stream_checkpoint_decode(struct bytes encoded, struct stream_checkpoi
 	struct stream_checkpoint read;
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, encoded, 3);
 	read.name = cbor_id(&in);
 	read.version = cbor_uint(&in);
 	read.bytes = cbor_bytes(&in);

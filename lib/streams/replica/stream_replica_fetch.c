@@ -220,9 +220,7 @@ void stream_fetch_on_message(struct stream_replica *replica, const struct id *fr
 		message = &declined;
 	if (message->kind == STREAM_PEER_DECLINED)
 		stream_replica_learn(replica, (struct range){message->number, message->number});
-	LIST_EACH (link, &replica->fetches) {
-		struct record_fetch *fetch = LIST_OF(link, struct record_fetch, link);
-
+	LIST_EACH_OF (struct record_fetch, fetch, link, &replica->fetches) {
 		if (fetch->phase == FETCH_IS_ASKING && fetch->offset == offset)
 			on_answer(replica, fetch, from, message);
 	}
@@ -253,9 +251,7 @@ static void advance(struct stream_replica *replica, struct record_fetch *fetch)
 
 void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request)
 {
-	LIST_EACH (link, &replica->fetches) {
-		const struct record_fetch *open = LIST_OF(link, struct record_fetch, link);
-
+	LIST_EACH_OF (const struct record_fetch, open, link, &replica->fetches) {
 		if (open->done == request->done && open->offset == request->offset && open->ticket == request->ticket &&
 			id_equal(&open->requester, &request->requester))
 			return;
@@ -294,9 +290,7 @@ msec stream_fetch_deadline(const struct stream_replica *replica)
 {
 	msec due = MSEC_NEVER;
 
-	LIST_EACH (link, &replica->fetches) {
-		const struct record_fetch *fetch = LIST_OF(link, struct record_fetch, link);
-
+	LIST_EACH_OF (const struct record_fetch, fetch, link, &replica->fetches) {
 		if (fetch->phase == FETCH_IS_ASKING)
 			due = msec_min(due, fetch->timeout_at);
 	}

@@ -82,8 +82,7 @@ static enum error restore_publisher(struct stream_state *state, struct bytes bod
 	struct known_publisher publisher = {0};
 	struct cbor in;
 
-	cbor_init(&in, body);
-	cbor_array_of(&in, 3);
+	cbor_init_array(&in, body, 3);
 	publisher.id = cbor_id(&in);
 	publisher.number = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
 	publisher.end = cbor_uint_up_to(&in, state->summary.extents.next);
@@ -217,8 +216,7 @@ struct stream_summary *stream_state_decode_summary(struct bytes item)
 		return NULL;
 	struct stream_summary *summary = memory_new(sizeof *summary);
 
-	cbor_init(&in, body_of(item));
-	cbor_array_of(&in, 7);
+	cbor_init_array(&in, body_of(item), 7);
 	summary->history = cbor_id(&in);
 	summary->backup = cbor_id(&in);
 	summary->checksum = cbor_id(&in);
@@ -248,8 +246,7 @@ static enum error restore_forms(struct stream_state *state, struct bytes body)
 {
 	struct cbor in;
 
-	cbor_init(&in, body);
-	cbor_array_of(&in, 2);
+	cbor_init_array(&in, body, 2);
 	struct id declarer = cbor_id(&in);
 	struct form_span forms = record_form_get_span(&in);
 

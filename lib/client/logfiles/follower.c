@@ -119,6 +119,37 @@ static bool is_own_log(const char *const *pattern, size_t count, const char *pat
 	return rotated_name_has_port(path, origin);
 }
 
+/* Whether an earlier file of this ambiguous name has proved to be a log of its own. */
+static bool was_own_log(const struct follower *follower, const char *path, const char *origin)
+{
+	const struct followed *file = NULL;
+
+	while (rotated_name_is_ambiguous(path, origin) && (file = follower_next(follower, path, file)) && file->id == 0)
+		continue;
+	return file != NULL;
+}
+
+bool follower_is_own_log(const struct follower *follower, const char *path, const char *origin)
+{
+	return is_own_log(follower->options.pattern, follower->options.patterns, path, origin) ||
+		was_own_log(follower, path, origin);
+}
+
+bool follower_is_foreign(const struct follower *follower, const char *path)
+{
+	const struct follower_options *options = &follower->options;
+	bool is_foreign = false;
+	char *origin;
+
+	for (size_t n = 0; !is_foreign && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
+		is_foreign = (is_excluded(options, path) &&
+				     is_own_log(options->exclusion, options->exclusions, path, origin)) ||
+			(is_excluded(options, origin) && follower_is_foreign(follower, origin));
+		memory_free(origin);
+	}
+	return is_foreign;
+}
+
 enum path_match follower_match(const struct follower *follower, const char *path)
 {
 	const struct follower_options *options = &follower->options;
@@ -128,7 +159,7 @@ enum path_match follower_match(const struct follower *follower, const char *path
 	char *origin;
 
 	for (size_t n = 0; match == MATCH_YES && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
-		if (is_excluded(options, origin) && !is_own_log(options->pattern, options->patterns, path, origin))
+		if (is_excluded(options, origin) && !follower_is_own_log(follower, path, origin))
 			match = rotated_name_is_ambiguous(path, origin) ? MATCH_AMBIGUOUS : MATCH_NO;
 		memory_free(origin);
 	}
@@ -151,12 +182,10 @@ static bool was_followed(const struct follower *follower, const char *log)
 
 char *follower_origin_of(const struct follower *follower, const char *path)
 {
-	const struct follower_options *options = &follower->options;
 	char *best = NULL, *origin;
 
 	for (size_t n = 0; (origin = rotated_name_origin(path, n)); n++) {
-		bool is_better = follower_wants(follower, origin) &&
-			!(is_excluded(options, path) && is_own_log(options->exclusion, options->exclusions, path, origin)) &&
+		bool is_better = follower_wants(follower, origin) && !was_own_log(follower, path, origin) &&
 			(!best || (was_followed(follower, origin) && !was_followed(follower, best)));
 
 		memory_free(is_better ? best : origin);

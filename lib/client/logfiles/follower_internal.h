@@ -131,6 +131,8 @@ struct directory_scan {
 
 /* follower.c */
 bool follower_excludes_path(const struct follower_options *options, const char *path); /* by an exclusion with a slash */
+bool follower_is_own_log(const struct follower *follower, const char *path, const char *origin); /* although it looks rotated */
+bool follower_is_foreign(const struct follower *follower, const char *path); /* such a log is excluded; or its rotated file */
 enum path_match follower_match(const struct follower *follower, const char *path);
 bool follower_wants(const struct follower *follower, const char *path); /* a pattern of this run matches it */
 /* The wanted path of which this is a rotated form, or NULL. Of several, a followed one is preferred. The caller frees it. */
@@ -212,6 +214,7 @@ size_t follower_split(const struct follower *follower, struct line_split split, 
 /* follower_namesake.c */
 bool follower_is_younger_than_log(const struct follower *follower, const struct followed *file); /* so it was not renamed */
 void follower_check_namesake(struct follower *follower, msec now, struct followed *file); /* just placed by its name */
+void follower_check_reopened(struct follower *follower, msec now, struct followed *file); /* under its stored name */
 /* Makes the file a log of its own. Unless a pattern matches it, it is closed and reported. */
 void follower_separate(struct follower *follower, msec now, struct followed *file);
 bool follower_is_separated(const struct followed *file); /* and closed */

@@ -60,6 +60,15 @@ void follower_check_namesake(struct follower *follower, msec now, struct followe
 		follower_separate(follower, now, file);
 }
 
+void follower_check_reopened(struct follower *follower, msec now, struct followed *file)
+{
+	if (file->role == NAME_ROTATED && file->facts.modified > file->position.modified &&
+		rotated_name_is_ambiguous(file->path, file->origin) &&
+		rotated_name_shares_directory(file->path, file->origin) &&
+		(rotated_name_has_port(file->path, file->origin) || follower_is_younger_than_log(follower, file)))
+		follower_separate(follower, now, file);
+}
+
 void follower_separate(struct follower *follower, msec now, struct followed *file)
 {
 	file->namesake_size = 0;

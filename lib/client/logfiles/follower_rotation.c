@@ -56,7 +56,7 @@ static void detect_copy(struct follower *follower, msec now, struct followed *fi
 			(file->packing != PACKING_NONE && follower_is_rotated(original)) || !derives_from(file, name))
 			continue;
 		if (file->role == NAME_MATCHED && rotated_name_shares_directory(file->path, name) &&
-			!rotated_name_has_port(file->path, name))
+			!follower_is_own_log(follower, file->path, name))
 			follower_set_name(&file->origin, name);
 		if ((file->packing != PACKING_NONE ? file->facts.modified : file->facts.born) < original->facts.born ||
 			!follower_is_prefix(follower, file, original))

@@ -36,12 +36,20 @@ static int compare_names(const void *a, const void *b)
 	return one->role != other->role ? (int)other->role - (int)one->role : strcmp(one->listed.path, other->listed.path);
 }
 
-/* Empties `names`. */
+static void free_name(struct scanned_name *name)
+{
+	memory_free(name->listed.real_path);
+	memory_free(name->listed.path);
+	memory_free(name->origin);
+}
+
+/* Empties `names`. Foreign files are left out here, so that no search for a generation can find them. */
 static void add_names(struct directory_scan *scan, struct queue *names)
 {
 	scan->name = memory_grow(scan->name, &scan->capacity, scan->names + names->count + 1, sizeof *scan->name);
-	for (size_t i = 0; i < names->count; i++)
-		scan->name[scan->names++] = ((const struct scanned_name *)names->item)[i];
+	while (queue_take(names, &scan->name[scan->names], sizeof *scan->name))
+		if (follower_is_foreign(scan->follower, scan->name[scan->names++].listed.path))
+			free_name(&scan->name[--scan->names]);
 	qsort(scan->name, scan->names, sizeof *scan->name, compare_names);
 	queue_fini(names);
 }
@@ -63,12 +71,8 @@ static void list_names(struct directory_scan *scan)
 
 static void free_names(struct directory_scan *scan)
 {
-	for (size_t i = 0; i < scan->names; i++) {
-		memory_free(scan->name[i].listed.real_path);
-		memory_free(scan->name[i].listed.path);
-		memory_free(scan->name[i].origin);
-	}
-	scan->names = 0;
+	while (scan->names > 0)
+		free_name(&scan->name[--scan->names]);
 }
 
 /* Of the rotated files; 0: none is gzipped, or has vanished during the listing. */
@@ -215,9 +219,12 @@ static void reopen(struct directory_scan *scan, struct followed *file)
 	file->state = FOLLOWED_OPEN;
 	file->begun = file->position.modified;
 	file->facts = name->listed.facts;
+	bool has_kept_name = strcmp(file->path, name->listed.path) == 0;
 	take_name(scan, file, name);
 	if (was_gone)
 		follower_store_file(follower, file);
+	if (has_kept_name)
+		follower_check_reopened(follower, scan->now, file);
 }
 
 /* ---- other names ---- */

@@ -433,9 +433,28 @@ static void a_numbered_log_that_is_excluded_by_name_is_never_read(void **state)
 		stop();
 		put(path[i], "foreign\n");
 		EXPECT_LATER("");
+		move(path[i], i ? "/log/app.443-20270101.log" : "/log/app.2.log.1");
+		move(LOG, LOG ".1");
+		put(path[i], "");
+		put(LOG, "2\n");
+		EXPECT_LATER("2|");
+		put(path[i], "foreign\n");
+		EXPECT_LATER("");
 		tear_down(state);
 		set_up(state);
 	}
+}
+
+static void a_quiet_numbered_log_that_grows_during_a_stop_is_not_read(void **state)
+{
+	(void)state;
+	put("/log/app.443.log", "foreign\n");
+	put(LOG, "1\n");
+	EXPECT_LATER("1|");
+	stop();
+	put("/log/app.443.log", "foreign\n");
+	put(LOG, "2\n");
+	EXPECT_LATER("<unmatched /log/app.443.log 0>2|");
 }
 
 static void a_numbered_log_beside_an_excluded_one_is_read_or_reported(void **state)
@@ -799,6 +818,7 @@ int main(void)
 		TEST(a_matched_name_with_a_port_is_a_log_of_its_own),
 		TEST(an_excluded_name_with_a_port_is_not_read_as_a_generation),
 		TEST(a_numbered_log_that_is_excluded_by_name_is_never_read),
+		TEST(a_quiet_numbered_log_that_grows_during_a_stop_is_not_read),
 		TEST(a_numbered_log_beside_an_excluded_one_is_read_or_reported),
 		TEST(a_copy_with_a_number_of_four_digits_is_a_generation),
 		TEST(generations_with_unknown_names_are_reported),

@@ -8,7 +8,6 @@
  */
 #include "cmd/shared/values/collection_input.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -32,8 +31,6 @@
 
 #define LINE_MAX_BYTES (8u << 20)
 #define KEYS_COMPARED 10000 /* the cost of an insertion grows with the table */
-#define COLUMN_NAME "@([[:upper:]]*|[![:digit:][:punct:]][![:digit:]]*|@(19|20)[0-9][0-9])"
-#define USUAL_NAME "?(*[ _-])@(key|value|name|id|email|mail|address|user|username|host|hostname|url|path|item|title)?(s)"
 #define WHOLE_INPUT "'set STORE -' stores the whole input"
 
 enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
@@ -253,20 +250,12 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	field_warn(input->line, doubts, &input->warned);
 }
 
-static bool is_like(struct bytes text, const char *pattern)
-{
-	char copy[64];
-
-	snprintf(copy, sizeof copy, "%.*s", (int)text.size, text.size > 0 ? (const char *)text.data : "");
-	return fnmatch(pattern, copy, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
-}
-
 /* As in CSV, any first row of texts may be a header. In a script, one that cannot be two names is exempt in sorted input. */
 static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
 {
 	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
 	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
-		: text_feed_is_table(input->text) || refuses_ambiguity() || (is_like(key, COLUMN_NAME) && is_like(value, COLUMN_NAME));
+		: text_feed_is_table(input->text) || refuses_ambiguity() || field_are_names(key, value);
 	bool is_numbered = input->count == 1 &&
 		bytes_equal(text_trim(key, "0123456789"), text_trim(buffer_bytes(&input->last_key), "0123456789")) &&
 		key.size == input->last_key.size;
@@ -294,7 +283,7 @@ static bool looks_like_header(const struct collection_input *input, struct bytes
 	bool is_first = input->count == 0 && !input->format.has_header && !input->csv.has_names;
 
 	if (is_alone(input))
-		return is_first && !input->has_keys && is_like(input->kind == COLLECTION_SET ? key : value, USUAL_NAME);
+		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
 	if (is_word(key, "value"))
 		return is_first || is_word(value, "key");
 	return (is_first && is_word(value, "key")) || ((is_first || is_word(key, "key")) && is_word(value, "value"));
@@ -307,6 +296,10 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 
 	if (looks_like_header(input, key, value))
 		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips a first line");
+	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->format.kind == INPUT_DETECT &&
+		!input->format.has_header && !may_be_sheet(input) && !input->is_told[DOUBT_NAMES] &&
+		field_follows_header(&input->last_key, input->count, line))
+		warn("the first line looks like a header but is loaded as an entry: --header skips it, and --format ls confirms");
 	if (has_key && has_value)
 		doubt_title(input, value);
 	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->count == 0 && is_word(line, "[]"))
@@ -536,7 +529,7 @@ static bool ends_with_year(struct bytes row)
 {
 	size_t tail = strlen(",2024\"");
 
-	return row.size >= tail && is_like(bytes_of(row.data + row.size - tail, tail), "*[!0-9.]@(19|20)[0-9][0-9]?(\")");
+	return row.size >= tail && field_is_like(bytes_of(row.data + row.size - tail, tail), "*[!0-9.]@(19|20)[0-9][0-9]?(\")");
 }
 
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
@@ -559,7 +552,7 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
 	if (input->format.kind != INPUT_LS)
 		doubt(input, record, part);
-	if (input->format.kind != INPUT_LS && is_table && !is_alone(input))
+	if (input->format.kind != INPUT_LS && (is_table || input->kind == COLLECTION_PQUEUE) && !is_alone(input))
 		doubt_repeated_key(input, buffer_bytes(&part[PART_KEY]));
 	if (input->form != FORM_COLUMNS || input->format.kind != INPUT_DETECT || !fits_names || input->is_told[DOUBT_NAMES])
 		return FEED_RECORD;

@@ -69,6 +69,7 @@ struct consume {
 	struct refusals refusals;
 	struct worker worker;
 	const char *data_error;   /* why the output is incomplete or wrong; NULL: it is not */
+	bool refuses_spool;       /* see mismatch.h */
 	bool is_refused;          /* the network refuses this host, and the program is stopping */
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;

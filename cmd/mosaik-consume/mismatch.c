@@ -10,8 +10,9 @@
 #include "io/os/ancestors.h"
 
 #define DRAIN_ADVICE "add --peek to keep them, or --ack to confirm"
-#define DRAIN_TEXT "stream '%s' is a spool, which deletes the records that are read or filtered out; " DRAIN_ADVICE
+#define DRAIN_TEXT "stream '%s' is a spool, which deletes the records that are read or filtered out; "
 #define LOOK_HINT "to count the retained records: --peek --from begin --to end; to see the last ten: --last 10"
+#define JOBS_HINT "to run jobs: --as NAME STREAM -- COMMAND"
 #define KEEP_HINT "to retain records: mosaik-produce --data DIR --keep 1G --follow STREAM"
 
 static void check_raw_copy(struct consume *consume, const struct consume_source *source, const struct streams_fact *batch)
@@ -26,9 +27,13 @@ static void check_raw_copy(struct consume *consume, const struct consume_source 
 
 	consume->raw.is_filtered = consume->criteria.size > 0;
 	consume->raw.is_split = consume->runner != NULL;
-	if (raw_copy_add(&consume->raw, &batch->peer, batch->about.forms, batch->sequence, end))
-		warn("the raw input in stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[consume->raw.state],
-			batch->sequence);
+	if (!raw_copy_add(&consume->raw, &batch->peer, batch->about.forms, batch->sequence, end))
+		return;
+	warn("the raw input in stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[consume->raw.state], batch->sequence);
+	bool lacks_part = consume->raw.state == COPY_LACKS_PART && !consume->settings.from_text;
+	if ((lacks_part && consume->settings.strict) ||
+		((lacks_part || consume->raw.state == COPY_MIXED) && refuses_ambiguity()))
+		consume->data_error = "it is not exactly one raw input";
 }
 
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
@@ -67,53 +72,88 @@ static bool is_in_memory(const struct consume *consume, const struct streams_fac
 	return id_is_zero(&fact->replica) && peer && !(peer->entry->card.skills & SKILL_DURABLE);
 }
 
-/* Returns the program that discards most of a typed consumer's output, or NULL. */
-static const char *find_sink(const struct consume *consume)
+static bool may_delete(const struct consume *consume)
 {
-	return consume->runner || consume->settings.count > 0 || !refuses_ambiguity()
-		? NULL
-		: ancestors_find_reader((const char *const[]){"wc", "head", "tail", NULL});
+	return !consume->settings.peek && !consume->settings.ack;
+}
+
+static bool selects(const struct consume *consume)
+{
+	return !consume->worker.is_on && (consume->settings.to.kind != LIMIT_NONE || consume->criteria.size > 0);
+}
+
+/* A command or a byte-exact framing shows that the records are meant to be processed. */
+static bool is_processing(const struct consume *consume)
+{
+	return consume->runner || consume->settings.form == RECORD_FORM_RAW || consume->settings.form == RECORD_FORM_WHOLE;
+}
+
+/* Whether stdout is a pipe, or a device such as /dev/null. */
+static bool is_volatile(void)
+{
+	struct stat output;
+
+	return fstat(STDOUT_FILENO, &output) == 0 && (S_ISFIFO(output.st_mode) || S_ISCHR(output.st_mode)) &&
+		!isatty(STDOUT_FILENO);
+}
+
+bool mismatch_refuses_spool(const struct consume *consume)
+{
+	return may_delete(consume) && refuses_ambiguity() &&
+		(selects(consume) ||
+			(!is_processing(consume) && (consume->settings.count > 0 ? isatty(STDOUT_FILENO) : is_volatile())));
+}
+
+/* Returns which of the programs reads the records that a typed consumer prints, or NULL. */
+static const char *find_reader(const struct consume *consume, const char *const *programs)
+{
+	return consume->runner || consume->settings.count > 0 || !refuses_ambiguity() ? NULL : ancestors_find_reader(programs);
+}
+
+static void check_pipeline(const struct consume *consume, const struct streams_fact *fact)
+{
+	const struct consume_settings *settings = &consume->settings;
+	const char *counter = find_reader(consume, (const char *const[]){"wc", "tail", NULL});
+	bool ends = settings->to.kind != LIMIT_NONE || settings->idle != MSEC_NEVER || settings->run_for != MSEC_NEVER ||
+		(settings->end && (settings->ack || is_in_memory(consume, fact)));
+
+	if (counter && !ends)
+		warn("'%s' prints nothing until this consumer exits; " LOOK_HINT, counter);
+	if (may_delete(consume) && find_reader(consume, (const char *const[]){"xargs", "bash", "-bash", "zsh", "-zsh", NULL}))
+		warn("a record is acknowledged when it enters the pipe, so an interrupted loop skips records; " JOBS_HINT);
 }
 
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
-	const struct consume_settings *settings = &consume->settings;
-	bool selects = settings->to.kind != LIMIT_NONE || consume->criteria.size > 0;
-	bool may_delete = !settings->peek && !settings->ack && !consume->worker.is_on;
-	const char *sink = source->has_producer && !may_delete ? NULL : find_sink(consume);
-	struct stat output;
+	const char *advice = consume->worker.is_on ? "add --ack to confirm" : DRAIN_ADVICE, *sink = NULL;
 
-	if (sink && may_delete && is_in_memory(consume, fact)) {
+	if (may_delete(consume) && (fact->about.is_spool || is_in_memory(consume, fact)))
+		sink = find_reader(consume, (const char *const[]){"wc", "head", "tail", NULL});
+	if (fact->about.is_spool && (sink || consume->refuses_spool)) {
+		report("usage", (const char *const[]){LOOK_HINT, JOBS_HINT, NULL}, DRAIN_TEXT "%s", source->name, advice);
+		consume_finish(consume, EXIT_USAGE);
+	} else if (sink) {
 		report("usage",
 			(const char *const[]){LOOK_HINT, "to count records as they are delivered: --ack -e", KEEP_HINT, NULL},
-			"stream '%s' is only in memory, so the records that '%s' discards may be lost; " DRAIN_ADVICE,
-			source->name, sink);
+			"stream '%s' is only in memory, so the records that '%s' discards may be lost; %s", source->name, sink,
+			advice);
 		consume_finish(consume, EXIT_USAGE);
-		return;
+	} else if (!source->has_producer) {
+		check_pipeline(consume, fact);
 	}
-	bool drains = fact->about.is_spool && may_delete && !source->is_drained &&
-		(selects || sink ||
-			!(consume->runner || settings->form == RECORD_FORM_RAW || settings->form == RECORD_FORM_WHOLE));
-	bool is_piped = settings->count == 0 && fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode);
-
-	if (drains && refuses_ambiguity() && (selects || is_piped || (settings->count > 0 && isatty(STDOUT_FILENO)))) {
-		report("usage", (const char *const[]){LOOK_HINT, NULL}, DRAIN_TEXT, source->name);
-		consume_finish(consume, EXIT_USAGE);
+	if (consume->done || !fact->about.is_spool || source->is_drained || !may_delete(consume) || consume->worker.is_on ||
+		(is_processing(consume) && !selects(consume)))
 		return;
-	}
-	if (drains && (selects || isatty(is_piped ? STDERR_FILENO : STDOUT_FILENO)))
-		warn(DRAIN_TEXT, source->name);
-	source->is_drained |= drains;
-	if (sink && strcmp(sink, "head") != 0 && !source->has_producer && !settings->end && settings->idle == MSEC_NEVER &&
-		settings->run_for == MSEC_NEVER)
-		warn("'%s' prints nothing until this consumer exits; " LOOK_HINT, sink);
+	if (selects(consume) || isatty(consume->settings.count == 0 && is_volatile() ? STDERR_FILENO : STDOUT_FILENO))
+		warn(DRAIN_TEXT DRAIN_ADVICE, source->name);
+	source->is_drained = true;
 }
 
 void mismatch_check_exit(const struct consume *consume, int status)
 {
 	for (size_t i = 0; i < consume->source_count; i++)
 		if (consume->source[i].is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
-			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
+			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT DRAIN_ADVICE,
 				consume->source[i].name);
 	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
 		warn("the reader of stdout has exited, and the group does not get what it discarded; -c N takes only N");

@@ -8,7 +8,9 @@
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch);
 /* For CONSUMER_SUBSCRIBED. Warns if the subscription does not start where the user asked. */
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact);
-/* For CONSUMER_SUBSCRIBED. --to, a filter and "| head" look like mere reads, which is ambiguous if reading deletes. */
+/* --to, a filter and "| head" look like mere reads. A subscription already skips records, so this must be known before. */
+bool mismatch_refuses_spool(const struct consume *consume);
+/* For CONSUMER_SUBSCRIBED. Refuses or warns if such a read would delete records. */
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
 void mismatch_check_exit(const struct consume *consume, int status); /* warns of a closed pipe, and of an unfinished raw copy */
 

@@ -177,6 +177,8 @@ void settings_read(struct produce_settings *settings)
 	if (settings->data && settings->common.framing == FRAMING_WHOLE && !settings->message && !settings->collect &&
 		!settings->rewind && !settings->delete_group && fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && !isatty(STDIN_FILENO))
 		refuse_or_warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
+	if (settings->follow && fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && refuses_ambiguity())
+		warn("--follow keeps the producer running, but stdin is read only once; --file follows a log");
 	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)

@@ -406,6 +406,58 @@ positions_work() { # REWIND_COMMAND...
 	grep -q 'filtered out; add --peek' said
 }
 
+@test "a refused read of a spool skips no record" {
+	seq 100 | mosaik-produce --data d --enqueue s
+	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
+	eventually sh -c 'mosaik-consume --last 1 s | grep -x 100'
+	for words in '--prefix x s' '--where a=b s' '--from 50 --to 50 s' '--from end s | cat' 's >/dev/null'; do
+		run at_terminal "mosaik-consume $words"
+		[[ $output == *error*'add --peek'* ]]
+	done
+	[ "$(mosaik-consume --strict --to end --ack s)" = "$(seq 100)" ]
+}
+
+@test "a typed loop over a consumer is refused on a spool, also for a group, and warns otherwise" {
+	ready mosaik-produce --data d -m one s 2>producer.err
+	run at_terminal 'mosaik-consume --as pool s | while read -r job; do :; done'
+	[[ $output == *error*'-- COMMAND'* ]]
+	[ "$(mosaik-consume --as pool -c 1 s)" = one ]
+	typed_pipe 'mosaik-consume other | xargs -n1' 'xargs -n1'
+	mosaik-produce -m two other
+	eventually grep -q 'acknowledged when it enters the pipe' consumer.err
+}
+
+@test "a typed worker whose shell finds no program leaves its job" {
+	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
+	mosaik-pqueue add q 1 one -w "$(scaled 60)"
+	ready mosaik-produce --data d --follow s < <(seq 2) 2>producer.err
+	for worker in 'mosaik-pqueue work q' 'mosaik-consume s' 'mosaik-consume --as g s'; do
+		run -127 at_terminal "set -m; $worker -- sh -c ./nosuch; exit \$?"
+		[[ $output == *'the record stays'* ]]
+	done
+	[ "$(mosaik-pqueue len q)" = 1 ]
+	[ "$(mosaik-consume --as g -c 2 s | sort)" = "$(seq 2)" ]
+}
+
+@test "a raw copy that lacks its start fails at a terminal, and with --strict" {
+	seq 50000 >file
+	for how in 'at_terminal mosaik-consume' 'mosaik-consume --strict'; do
+		ready mosaik-produce -F raw --max-record 64K --keep 1M --linger inf s <file 2>producer.err
+		producer=$pid
+		mosaik-consume -F raw -c 1 s >first
+		# shellcheck disable=SC2086  # a command
+		run -65 $how -e -F raw s
+		kill "$producer"
+		status_of "$producer"
+	done
+}
+
+@test "a typed --follow says that it does not follow the file on its stdin" {
+	echo one >log
+	background script -qefc 'mosaik-produce --data d --follow s <log' /dev/null </dev/null >producer.err
+	eventually grep -q -- '--file follows a log' producer.err
+}
+
 @test "counting a stream without retention says why it finds no record" {
 	mkfifo input
 	ready mosaik-produce s <>input 2>producer.err
@@ -457,7 +509,7 @@ positions_work() { # REWIND_COMMAND...
 @test "a typed count that would never end says how to count, for every kind of stream" {
 	for kind in '--keep 1M' '--data d --follow' '--data k --keep 1M --follow' replicated; do
 		name=s${kind//[ -]/}
-		typed_pipe "mosaik-consume --peek $name | wc -l" 'wc -l'
+		typed_pipe "mosaik-consume --peek $([[ $kind != *--data* ]] || echo -e) $name | wc -l" 'wc -l'
 		if [ "$kind" = replicated ]; then
 			ready mosaik-stream serve "$name" --keep all --expect 1 --lan --data replica 2>replica.err
 		else
@@ -613,6 +665,8 @@ positions_work() { # REWIND_COMMAND...
 		warns 'line 3 repeats a key' "${rows//,/"$separator"}" mosaik-pqueue load q --header
 		warns --header "Name${separator}2024\r\n" mosaik-map load m
 	done
+	warns 'line 2 repeats a key' '1\tj1\tx\n1\tj1\ty\n' mosaik-pqueue load q
+	warns 'line 1 is used like the others' 'Server\nweb1\n' mosaik-pqueue add q 1 -
 	# Comparing all keys would take quadratic time.
 	warns 'line 10003 repeats a key' "$(seq -f %g,1 10001)\n10001,2\n10000,2\n" mosaik-map load m
 }
@@ -633,6 +687,9 @@ positions_work() { # REWIND_COMMAND...
 	for kind in vec set; do
 		warns --header excel.txt 'Email\r\na@b\r\n' "$kind"
 		warns --header calc.txt 'User ID\na\n' "$kind"
+		warns --header calc.txt 'Order No.\n17\n' "$kind"
+		warns --header calc.txt 'Name,City\nAl,Rome\n' "$kind"
+		warns '' names.txt 'Alice\nBob\n' "$kind"
 		warns --header calc.CSV 'email\na@b\n' "$kind"
 		warns '--format csv' two.csv 'name,n\na,1\n' "$kind" --header
 		warns 'not closed' cell.txt 'a\n"x\ny"\n' "$kind"

@@ -170,6 +170,8 @@ $secret" ]
 		[[ "$output" == *"mosaik-"*" --network-file net "* && "$output" != *" -n "* ]] || { echo "$words: $output"; false; }
 		run "mosaik-${arguments[0]}" -v -n "$(cat net)" "${arguments[@]:1}"
 		[[ "$output" == *"mosaik-"*" -n SECRET "* ]] || { echo "$words: $output"; false; }
+		MOSAIK_NETWORK=$(cat net) run "mosaik-${arguments[0]}" -v "${arguments[@]:1}"
+		[[ "$output" == *"mosaik-"*" -n \"\$MOSAIK_NETWORK\" "* ]] || { echo "$words: $output"; false; }
 	done
 }
 

@@ -84,18 +84,29 @@ void record_argument_check_placeholder(char *const *argv, bool is_appended)
 	}
 }
 
+/* Without job control, this may be a service with a terminal, as under "docker run -t". */
+static bool is_typed(void)
+{
+	return getpgrp() != getsid(0) && refuses_ambiguity();
+}
+
 void record_argument_check_read(char *const *argv, struct guardian_end *end)
 {
 	static enum { UNDECIDED, ACCEPTED, REFUSED } verdict;
 
+	/* A shell exits with these statuses if it cannot run a program, and would do so for every record. */
+	if (verdict == UNDECIDED && (end->status == EXIT_NOT_RUNNABLE || end->status == EXIT_NOT_FOUND) &&
+		!end->was_not_started && is_typed()) {
+		report("usage", NULL, "'%s' could not run a program (status %d); the record stays", argv[0], end->status);
+		end->was_not_started = true;
+	}
 	if (verdict == ACCEPTED || end->status >= EXIT_WRAPPER || end->lease_was_over)
 		return;
 	bool is_mistake = end->has_unread_input && !options_has_word(NEED_NO_READ, basename(argv[0]));
 
 	for (char *const *word = argv; *word; word++)
 		is_mistake &= !strstr(*word, "MOSAIK_");
-	/* Without job control, this may be a service with a terminal, as under "docker run -t". */
-	if (verdict == UNDECIDED && is_mistake && getpgrp() != getsid(0) && refuses_ambiguity()) {
+	if (verdict == UNDECIDED && is_mistake && is_typed()) {
 		verdict = REFUSED;
 		report("usage", NULL, UNREAD "; the record stays", argv[0]);
 	} else if (verdict == UNDECIDED && end->status == 0) {

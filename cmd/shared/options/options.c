@@ -240,7 +240,7 @@ void options_network_words(const struct common *common, char out[OPTIONS_NETWORK
 	else if (is_file)
 		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file %s", is_whole ? text : "FILE");
 	else
-		snprintf(out, OPTIONS_NETWORK_SIZE, "-n %s", is_whole ? text : "SECRET");
+		snprintf(out, OPTIONS_NETWORK_SIZE, "-n %s", is_whole ? text : getenv("MOSAIK_NETWORK") ? "\"$MOSAIK_NETWORK\"" : "SECRET");
 }
 
 void options_drop_network(struct common *common)

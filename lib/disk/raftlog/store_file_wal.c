@@ -16,7 +16,7 @@
 
 #define ENTRY_HEAD 12
 #define WAL_WRITE_MAX ((size_t)64 << 10)   /* bytes; larger writes go straight to LMDB, as writing them twice gains little */
-#define WAL_PAUSE 256		      /* writes between two attempts to create the write-ahead log */
+#define WAL_PAUSE 256        /* writes between two attempts to create the write-ahead log */
 
 /* ---- the owner record ---- */
 

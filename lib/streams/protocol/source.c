@@ -763,6 +763,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_MODE:
 	case STREAM_RENEW:
 	case STREAM_DESCRIBE:
+	case STREAM_SPARE:
 	case STREAM_ABOUT:
 		break;
 	}

@@ -76,6 +76,8 @@ void source_send_request(const struct source *source, msec now, struct outbox *o
 		outbox_send(out, source->link->id, make_since(source->consumer, now));
 	if (source->consumer->options.wants_about && (source->skills & SKILL_ABOUT))
 		outbox_send(out, source->link->id, stream_wire_describe());
+	if (source->consumer->options.spares_spool && (source->skills & SKILL_ABOUT))
+		outbox_send(out, source->link->id, stream_wire_spare());
 	if (!group_mode_is_default(&source->consumer->options.mode))
 		outbox_send(out, source->link->id, stream_wire_mode(&source->consumer->options.mode));
 	if (source->consumer->options.peeks)

@@ -56,6 +56,7 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_LEASE] = 5,
 		[STREAM_DESCRIBE] = 1,
 		[STREAM_ABOUT] = 5,
+		[STREAM_SPARE] = 1,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -253,6 +254,11 @@ struct blob *stream_wire_peek(void)
 struct blob *stream_wire_describe(void)
 {
 	return of_numbers(STREAM_DESCRIBE, (uint64_t[]){0});
+}
+
+struct blob *stream_wire_spare(void)
+{
+	return of_numbers(STREAM_SPARE, (uint64_t[]){0});
 }
 
 struct blob *stream_wire_about(const struct stream_about *about)
@@ -690,6 +696,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		break;
 	case STREAM_PEEK:
 	case STREAM_DESCRIBE:
+	case STREAM_SPARE:
 	case STREAM_ASK:
 	case STREAM_QUEUED:
 		break;

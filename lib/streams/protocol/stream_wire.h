@@ -44,7 +44,8 @@ enum stream_message_kind {
 	STREAM_RENEW = 31,
 	STREAM_LEASE = 32,
 	STREAM_DESCRIBE = 33,
-	STREAM_ABOUT = 34
+	STREAM_ABOUT = 34,
+	STREAM_SPARE = 35
 };
 
 #define STREAM_TRIES_ALONE (UINT64_C(1) << 32)   /* a flag in `tries` of GIVEN: run nothing beside this record */
@@ -155,6 +156,7 @@ struct blob *stream_wire_exposed(uint64_t position);
 struct blob *stream_wire_damaged(uint64_t sequence, uint64_t count);
 struct blob *stream_wire_peek(void);
 struct blob *stream_wire_describe(void);
+struct blob *stream_wire_spare(void);
 struct blob *stream_wire_about(const struct stream_about *about);
 struct blob *stream_wire_mode(const struct group_mode *mode);
 struct blob *stream_wire_renew(msec time, struct bytes carried);

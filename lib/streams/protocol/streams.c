@@ -184,6 +184,10 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 		link->wants_about = true;
 		return OK;
 	}
+	if (message->kind == STREAM_SPARE && wish.has_intro && !wish.spares_spool) {
+		link->wish.spares_spool = true;
+		return OK;
+	}
 	if (message->kind == STREAM_MODE && wish.has_intro) {
 		link->wish.mode = message->mode;
 		return OK;
@@ -208,7 +212,8 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 		refusal.reason = ERROR_NO_PERMISSION;
 	else
 		refusal.reason = check_capability(producer, link, &wish);
-	wish.peeks |= producer != NULL && producer->options.is_leader && wish.room == 0;
+	wish.peeks |= producer != NULL && wish.room == 0 &&
+		(producer->options.is_leader || (wish.spares_spool && producer->past != NULL && producer->past->is_spool));
 	if (refusal.reason == OK && message->criteria.size > 0 && criteria_new(message->criteria, &wish.criteria) != OK)
 		refusal.reason = ERROR_NOT_ALLOWED;
 	if (refusal.reason != OK && producer != NULL)

@@ -68,6 +68,7 @@ struct wish {
 	char label[ENTRY_NAME_MAX + 1];        /* which is here */
 	msec started_at;                       /* with intro: when the consumer started, on our clock */
 	bool peeks;                            /* PEEK */
+	bool spares_spool;                     /* SPARE */
 	uint64_t probe;                        /* its number in producer.probes; 0: none was sent for it */
 	msec probe_until;
 	bool has_end;                          /* LIMIT_END: the owner was asked for `end` */

@@ -125,8 +125,7 @@ static int print_invitation(const struct invitation *invitation)
 
 	invitation_format(invitation, &text);
 	int status = secret_output_print(buffer_bytes(&text), SECRET_AMONG_TEXT);
-	memory_wipe(text.data, text.size);
-	buffer_fini(&text);
+	buffer_fini_secret(&text);
 	int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	if (null >= 0) {
 		(void)dup2(null, STDOUT_FILENO);

@@ -208,8 +208,7 @@ static void store(const struct join_state *join, const struct invitation_message
 		memory_wipe(users.data, users.size);
 	buffer_fini(&users);
 	memory_wipe(secret, sizeof secret);
-	memory_wipe(host.data, host.size);
-	buffer_fini(&host);
+	buffer_fini_secret(&host);
 	buffer_fini(&peers);
 }
 

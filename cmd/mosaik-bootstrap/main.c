@@ -506,8 +506,7 @@ static void leave_for_users(struct bootstrap *bootstrap)
 
 	users_watch_init(&bootstrap->users_watch, (const char *)bootstrap->users_host_file.data);
 	host_service_publish_host_file((const char *)bootstrap->users_host_file.data);
-	memory_wipe(bootstrap->users_host_file.data, bootstrap->users_host_file.size);
-	buffer_fini(&bootstrap->users_host_file);
+	buffer_fini_secret(&bootstrap->users_host_file);
 	host_service_publish(&bootstrap->settings.common.network, &token);
 	if (bootstrap->drain)
 		host_service_publish_data(&bootstrap->settings.common.network, bootstrap->home);

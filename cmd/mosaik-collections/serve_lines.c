@@ -224,10 +224,9 @@ int serve_lines_begin(struct serve_lines *lines, struct group *group, msec now)
 
 static struct line *line_of(struct serve_lines *lines, uint64_t ticket)
 {
-	LIST_EACH_OF(struct line, line, place, &lines->lines) {
+	LIST_EACH_OF(struct line, line, place, &lines->lines)
 		if (line->ticket == ticket && !line->is_done)
 			return line;
-	}
 	return NULL;
 }
 

@@ -53,8 +53,7 @@ static bool decode(const struct api_request *request, struct bytes encoded, stru
 	struct cbor in;
 	bool is_intact;
 
-	cbor_init(&in, encoded);
-	size_t items = cbor_array(&in, ITEMS + 1);
+	size_t items = cbor_init_list(&in, encoded, ITEMS + 1);
 
 	(void)cbor_uint(&in);
 	out->id = cbor_id(&in);

@@ -168,10 +168,9 @@ static void on_catalog(struct channel_pool *pool, bool is_answered)
 	pool->connected_until = is_answered ? pool->fetched_at + CATALOG_REFRESH + CHECK_TIMEOUT : 0;
 	source->is_partial = false;
 	source->ask_at = pool->fetched_at + CATALOG_REFRESH;
-	LIST_EACH_OF (struct channel, channel, place, &pool->channels) {
+	LIST_EACH_OF (struct channel, channel, place, &pool->channels)
 		if (channel->catalog_due != MSEC_NEVER)
 			give_catalog(channel);
-	}
 }
 
 /* The source may have died without closing its link, so the other nodes are asked too. */
@@ -238,9 +237,7 @@ static void deliver(struct channel *channel, const struct client_fact *fact)
 			!collection_listed_shape(channel->kind, channel->name, types, &channel->shape))
 			api_fail(&channel->failure, 500, "types", "this version does not support the types '%s'", types);
 	}
-	LIST_EACH_SAFE (place, after, &channel->users) {
-		struct channel_user *user = LIST_OF(place, struct channel_user, place);
-
+	LIST_EACH_OF_SAFE (struct channel_user, user, place, &channel->users) {
 		if (fact->kind == CLIENT_UP)
 			user->wake(user);
 		user->on_fact(user, fact);

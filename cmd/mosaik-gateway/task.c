@@ -464,9 +464,7 @@ void task_runner_stop(struct task_runner *runner)
 
 void task_runner_fini(struct task_runner *runner)
 {
-	LIST_EACH_SAFE (place, after, &runner->tasks) {
-		struct task *task = LIST_OF(place, struct task, place);
-
+	LIST_EACH_OF_SAFE (struct task, task, place, &runner->tasks) {
 		if (task->effect == API_MAYBE_APPLIED || (task->request.writes && task->phase == TASK_RUNNING))
 			task_explain(task, ERROR_INDETERMINATE);
 		else

@@ -469,8 +469,7 @@ enum error report_decode(struct bytes message, struct report_message *out)
 	size_t fields;
 	uint64_t kind;
 
-	cbor_init(&in, message);
-	fields = cbor_array(&in, FIELDS_MAX);
+	fields = cbor_init_list(&in, message, FIELDS_MAX);
 	kind = cbor_uint(&in);
 	if (kind < REPORT_ASK || kind > REPORT_DISMISS || fields < known_fields[kind])
 		return ERROR_MALFORMED;

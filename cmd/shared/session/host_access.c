@@ -278,8 +278,7 @@ static void load_source(const struct common *common, struct host_source *out)
 		return;
 	read_text(out->path, is_provided(common, out->path) || is_lent_to_root(common, out->path), &text);
 	parse_text(common, out->path, buffer_bytes(&text), &out->file);
-	memory_wipe(text.data, text.size);
-	buffer_fini(&text);
+	buffer_fini_secret(&text);
 }
 
 static void open_source(struct host_source *source, const struct common *common, const char *data, struct host_access *out)

@@ -208,8 +208,7 @@ bool field_follows_header(struct buffer *first, uint64_t index, struct bytes lin
 
 	return index == 1 &&
 		(field_is_like(head, USUAL_NAME) || field_is_like(head, "[[:alpha:]]+([[:alpha:] _])[,;\t][[:alpha:]]*") ||
-			(field_is_like(head, "[[:upper:]]+([!./,])?(.)") &&
-				field_is_like(line, "[[:lower:][:digit:]-]*")));
+			(field_is_like(head, "[[:upper:]]+([!./,])?(.)") && field_is_like(line, "[[:lower:][:digit:]-]*")));
 }
 
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned)

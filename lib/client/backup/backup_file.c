@@ -49,8 +49,7 @@ static bool read_header(struct bytes header, struct backup_store *store)
 	struct cbor in;
 	size_t fields;
 
-	cbor_init(&in, header);
-	fields = cbor_array(&in, HEADER_FIELDS + 1);
+	fields = cbor_init_list(&in, header, HEADER_FIELDS + 1);
 	if (fields < HEADER_FIELDS)
 		return false;
 	kind = cbor_text(&in);
@@ -75,8 +74,7 @@ static bool is_entry(struct bytes item)
 {
 	struct cbor in;
 
-	cbor_init(&in, item);
-	cbor_array(&in, SIZE_MAX);
+	cbor_init_list(&in, item, SIZE_MAX);
 	return cbor_peek(&in) == CBOR_BYTES;
 }
 

@@ -12,8 +12,7 @@ static struct group_call *first_in(const struct group_client *client, enum group
 
 static void enter(struct group_client *client, struct group_call *call, enum group_call_state state)
 {
-	list_remove(&call->place);
-	list_append(&client->calls[state], &call->place);
+	list_move(&client->calls[state], &call->place);
 	call->state = state;
 	if (state == CALL_DONE && call == client->check)
 		client->check = NULL;
@@ -136,9 +135,7 @@ void group_client_expire_calls(struct group_client *client, msec now)
 		return;
 	client->calls_due = MSEC_NEVER;
 	for (size_t state = 0; state < CALL_DONE; state++) {
-		LIST_EACH_SAFE (place, after, &client->calls[state]) {
-			struct group_call *call = LIST_OF(place, struct group_call, place);
-
+		LIST_EACH_OF_SAFE (struct group_call, call, place, &client->calls[state]) {
 			if (now >= call->deadline)
 				abandon(client, call);
 			else

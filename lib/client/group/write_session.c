@@ -70,9 +70,7 @@ void write_session_attach(struct write_session *session, struct client *link)
 	if (session->pending == 0)
 		write_session_fini(session);
 	session->link = link;
-	LIST_EACH (place, &session->entries) {
-		struct session_entry *entry = entry_at(place);
-
+	LIST_EACH_OF (struct session_entry, entry, place, &session->entries) {
 		if (entry->sequence != 0 && entry->attempt == ATTEMPT_FIRST)
 			entry->attempt = ATTEMPT_REPEAT;
 		entry->staged = entry->returned = 0;
@@ -219,9 +217,7 @@ void write_session_abandon(struct write_session *session)
 
 static struct session_write *find(const struct write_session *session, uint64_t ticket, struct session_entry **out)
 {
-	LIST_EACH (place, &session->entries) {
-		struct session_entry *entry = entry_at(place);
-
+	LIST_EACH_OF (struct session_entry, entry, place, &session->entries) {
 		if (ticket < entry->write[0].ticket || ticket > entry->write[entry->count - 1].ticket)
 			continue;
 		*out = entry;

@@ -181,8 +181,7 @@ static bool apply_change(struct follower *follower, struct bytes change)
 {
 	struct cbor in;
 
-	cbor_init(&in, change);
-	size_t fields = cbor_array(&in, fields_of[STORED_FILE]);
+	size_t fields = cbor_init_list(&in, change, fields_of[STORED_FILE]);
 	enum stored_change kind = (enum stored_change)cbor_uint_up_to(&in, STORED_DROP);
 	if (fields != fields_of[kind])
 		return false;

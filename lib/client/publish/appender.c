@@ -415,9 +415,7 @@ struct appender_backlog appender_backlog(const struct appender *appender)
 	struct appender_backlog backlog = {.first = UINT64_MAX, .sent_after = appender->position};
 	uint64_t count = 0;
 
-	LIST_EACH (node, &appender->batches) {
-		const struct pending_batch *pending = pending_of(node);
-
+	LIST_EACH_OF (const struct pending_batch, pending, place, &appender->batches) {
 		backlog.first = u64_min(backlog.first, pending->batch.first);
 		count += pending->batch.count;
 		if (!pending->is_unknown && pending->ticket == 0)

@@ -211,8 +211,7 @@ static void send_one(struct group *group, struct forwarded *one)
 	if (one->copies == COPIES_NONE)
 		one->copies = COPIES_WATCHED;
 	one->is_in_flight = true;
-	list_remove(&one->place);
-	list_append(&group->forwarding.sent, &one->place);
+	list_move(&group->forwarding.sent, &one->place);
 	group->forwarding.sent_size += blob_size(one->payload);
 	(void)group_submit(group, &(struct sending){ENTRY_COMMANDS, one->entry.count, blob_keep(one->payload)});
 }

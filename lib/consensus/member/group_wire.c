@@ -97,8 +97,7 @@ enum error group_wire_decode(struct bytes encoded, struct group_message *out)
 	uint64_t kind;
 	unsigned set;
 
-	cbor_init(&in, encoded);
-	count = cbor_array(&in, 1 + FIELDS);
+	count = cbor_init_list(&in, encoded, 1 + FIELDS);
 	kind = cbor_uint(&in);
 	if (kind < MESSAGE_PROPOSE || kind >= MESSAGE_END)
 		return ERROR_MALFORMED;

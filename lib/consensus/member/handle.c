@@ -262,9 +262,7 @@ static bool may_go(const struct handle *handle, const struct command_batch *batc
 /* The batch to send next, sealed; NULL: none. Batches that were never sent come after all that were. */
 static struct command_batch *next_batch(struct handle *handle)
 {
-	LIST_EACH(node, &handle->batches) {
-		struct command_batch *batch = batch_of(node);
-
+	LIST_EACH_OF (struct command_batch, batch, node, &handle->batches) {
 		if (batch->is_sent)
 			continue;
 		if (batch->sequence == 0 && !may_go(handle, batch))
@@ -310,9 +308,7 @@ void handle_again(struct handle *handle)
 {
 	handle->again_at = MSEC_NEVER;
 	handle->opening = false;
-	LIST_EACH(node, &handle->batches) {
-		struct command_batch *batch = batch_of(node);
-
+	LIST_EACH_OF (struct command_batch, batch, node, &handle->batches) {
 		if (batch->sequence == 0)
 			break;
 		batch->is_sent = false;
@@ -562,9 +558,7 @@ void handle_check(const struct handle *handle)
 	size_t flight = 0, commands = 0, size = 0;
 	bool is_filling = false;
 
-	LIST_EACH(node, &handle->batches) {
-		const struct command_batch *batch = batch_of(node);
-
+	LIST_EACH_OF (const struct command_batch, batch, node, &handle->batches) {
 		ASSERT(batch->count > 0 && batch->payload != NULL);
 		ASSERT(!(is_filling && batch->sequence != 0));   /* those in flight come first */
 		is_filling = batch->sequence == 0;

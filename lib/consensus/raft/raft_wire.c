@@ -294,8 +294,7 @@ enum error raft_wire_decode(struct bytes bytes, struct raft_message *out)
 	uint64_t kind;
 
 	*out = (struct raft_message){0};
-	cbor_init(&in, bytes);
-	count = cbor_array(&in, FIELDS_MAX);
+	count = cbor_init_list(&in, bytes, FIELDS_MAX);
 	kind = cbor_uint(&in);
 	if (kind == 0 || kind >= RAFT_KINDS || count != HEAD_FIELDS + (size_t)fields[kind])
 		return ERROR_MALFORMED;

@@ -178,8 +178,7 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 	struct client_request read = {0};
 	struct cbor in;
 
-	cbor_init(&in, message);
-	size_t fields = cbor_array(&in, FIELDS_MAX);
+	size_t fields = cbor_init_list(&in, message, FIELDS_MAX);
 	uint64_t kind = cbor_uint(&in);
 	bool has_snapshot = kind == REQUEST_QUERY && fields == request_fields(kind) + 1;
 	bool has_unit = kind == REQUEST_PROPOSE && fields == request_fields(kind) + 2;
@@ -232,8 +231,7 @@ enum error client_wire_decode_reply(struct bytes message, struct client_reply *o
 	struct client_reply read = {0};
 	struct cbor in;
 
-	cbor_init(&in, message);
-	size_t fields = cbor_array(&in, FIELDS_MAX);
+	size_t fields = cbor_init_list(&in, message, FIELDS_MAX);
 	uint64_t kind = cbor_uint(&in);
 	if ((kind != REPLY_RESULT || fields != 5) && (kind != REPLY_EVENT || fields < 6))
 		return ERROR_MALFORMED;
@@ -390,8 +388,7 @@ enum error client_status_decode(struct bytes bytes, struct client_status *out)
 	size_t fields;
 	bool with_health;
 
-	cbor_init(&in, bytes);
-	fields = cbor_array(&in, 4);
+	fields = cbor_init_list(&in, bytes, 4);
 	with_health = fields == 4;
 	if (fields < 3)
 		return ERROR_MALFORMED;

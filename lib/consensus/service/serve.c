@@ -429,9 +429,7 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 
 void served_drop(struct served *served)
 {
-	LIST_EACH_SAFE(place, after, &served->requests) {
-		struct request *request = LIST_OF(place, struct request, place);
-
+	LIST_EACH_OF_SAFE (struct request, request, place, &served->requests) {
 		if (request->node.ticket == 0)
 			served_request_free(request);
 		else

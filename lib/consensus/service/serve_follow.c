@@ -46,8 +46,7 @@ static bool key_of(struct bytes change, struct bytes *key)
 {
 	struct cbor in;
 
-	cbor_init(&in, change);
-	cbor_array(&in, SIZE_MAX);
+	cbor_init_list(&in, change, SIZE_MAX);
 	cbor_skip(&in);
 	if (cbor_peek(&in) == CBOR_BYTES)
 		*key = cbor_bytes(&in);
@@ -306,8 +305,7 @@ static bool is_optional(const struct history_event *change)
 
 	if (!change->owner)
 		return false;
-	cbor_init(&in, change->bytes);
-	cbor_array(&in, SIZE_MAX);
+	cbor_init_list(&in, change->bytes, SIZE_MAX);
 	return cbor_peek(&in) == CBOR_UINT && cbor_uint(&in) >= STATE_CHANGE_OPTIONAL;
 }
 
@@ -475,8 +473,7 @@ static void follow_pump(struct served *served, struct outbox *out)
 		if (follow->is_parked)
 			continue;
 		follow->pumped = served->hosted->fanout.settled;
-		list_remove(&follow->entry.place);
-		list_append(&served->hosted->follows, &follow->entry.place);
+		list_move(&served->hosted->follows, &follow->entry.place);
 		if (follow->what == FOLLOW_STATUS)
 			pump_status(served, follow, out);
 		else

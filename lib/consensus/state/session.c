@@ -237,8 +237,7 @@ static struct client_session *decode_session(struct bytes encoded)
 	struct cbor in;
 	size_t count;
 
-	cbor_init(&in, encoded);
-	count = cbor_array(&in, 4 + 2 * SESSION_RESULTS_MAX);
+	count = cbor_init_list(&in, encoded, 4 + 2 * SESSION_RESULTS_MAX);
 	session->id = cbor_uint(&in);
 	session->last = cbor_uint(&in);
 	session->floor = cbor_uint(&in);

@@ -41,6 +41,12 @@ void buffer_fini(struct buffer *buffer)
 	*buffer = (struct buffer){0};
 }
 
+void buffer_fini_secret(struct buffer *buffer)
+{
+	memory_wipe(buffer->data, buffer->size);
+	buffer_fini(buffer);
+}
+
 void buffer_clear(struct buffer *buffer)
 {
 	buffer->size = 0;

@@ -34,6 +34,7 @@ struct buffer {
 };
 
 void buffer_fini(struct buffer *buffer);              /* leaves it empty and valid */
+void buffer_fini_secret(struct buffer *buffer);       /* wipes the content first */
 void buffer_clear(struct buffer *buffer);             /* size 0, memory kept */
 void buffer_append(struct buffer *buffer, struct bytes tail);
 void buffer_assign(struct buffer *buffer, struct bytes content);   /* content must not point into the buffer */

@@ -23,6 +23,11 @@ struct list {
 /* Like LIST_EACH, when the body may remove `node`. */
 #define LIST_EACH_SAFE(node, after, head) \
 	for (struct list *node = (head)->next, *after = node->next; node != (head); node = after, after = node->next)
+/* Like LIST_EACH_OF, when the body may remove or free the element. */
+#define LIST_EACH_OF_SAFE(type, name, member, head) \
+	for (struct list *name##_at = (head)->next, *name##_next; name##_at; name##_at = NULL) \
+		for (type *name; name##_at != (head) && (name##_next = name##_at->next, name = LIST_OF(name##_at, type, member), true); \
+			name##_at = name##_next)
 
 static inline void list_init(struct list *head)
 {
@@ -55,6 +60,13 @@ static inline void list_remove(struct list *node)   /* node may be removed again
 static inline bool list_is_linked(const struct list *node)
 {
 	return node->next != node;
+}
+
+/* Moves a node from its list to the end of this one. */
+static inline void list_move(struct list *head, struct list *node)
+{
+	list_remove(node);
+	list_append(head, node);
 }
 
 #endif

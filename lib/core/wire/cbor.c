@@ -621,6 +621,12 @@ void cbor_array_of(struct cbor *in, size_t exactly)
 		in->failed = true;
 }
 
+size_t cbor_init_list(struct cbor *in, struct bytes data, size_t most)
+{
+	cbor_init(in, data);
+	return cbor_array(in, most);
+}
+
 void cbor_init_array(struct cbor *in, struct bytes data, size_t count)
 {
 	cbor_init(in, data);

@@ -56,6 +56,7 @@ struct cbor {
 
 void cbor_init(struct cbor *in, struct bytes data);
 void cbor_init_array(struct cbor *in, struct bytes data, size_t count);   /* cbor_init, then cbor_array_of */
+size_t cbor_init_list(struct cbor *in, struct bytes data, size_t most);   /* cbor_init, then cbor_array */
 enum cbor_kind cbor_peek(const struct cbor *in);       /* CBOR_NOTHING at the end or after an error */
 uint64_t cbor_uint(struct cbor *in);
 uint64_t cbor_uint_up_to(struct cbor *in, uint64_t most);   /* a larger value is an error and returns 0 */

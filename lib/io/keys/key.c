@@ -108,8 +108,7 @@ enum error key_load(const char *path, struct keypair *out)
 			from_id(&seed, out);
 		memory_wipe(digits, sizeof digits);
 	}
-	memory_wipe(text.data, text.size);
-	buffer_fini(&text);
+	buffer_fini_secret(&text);
 	return error == ERROR_FULL ? ERROR_BAD_TEXT : error;
 }
 

@@ -172,8 +172,7 @@ enum error hello_decode(struct bytes message, struct hello_range ours, struct he
 	struct hello hello = {.seen = {.port = 0}};
 	struct cbor in;
 
-	cbor_init(&in, message);
-	size_t items = cbor_array(&in, HELLO_ITEMS_MAX);
+	size_t items = cbor_init_list(&in, message, HELLO_ITEMS_MAX);
 	hello.speaks = read_range(&in);
 	if (in.failed)
 		return ERROR_MALFORMED;

@@ -232,19 +232,17 @@ static const struct connection *last_heard(const struct links *links, const stru
 {
 	const struct connection *last = NULL;
 
-	LIST_EACH_OF(const struct connection, connection, node, &links->connections) {
+	LIST_EACH_OF(const struct connection, connection, node, &links->connections)
 		if (id_equal(&connection->peer, peer) && is_heard_later(connection, last))
 			last = connection;
-	}
 	return last;
 }
 
 void links_index_by_peer(const struct links *links, struct id_table *out)
 {
-	LIST_EACH_OF(struct connection, connection, node, &links->connections) {
+	LIST_EACH_OF(struct connection, connection, node, &links->connections)
 		if (is_heard_later(connection, id_table_get(out, &connection->peer)))
 			id_table_put(out, &connection->peer, connection);
-	}
 }
 
 struct links_path links_path_to(const struct links *links, const struct id_table *index, const struct id *peer)
@@ -285,10 +283,9 @@ bool links_busy(const struct links *links)
 	LIST_EACH_OF(const struct connection, connection, node, &links->connections) {
 		if (is_introducing(connection))
 			return true;
-		LIST_EACH_OF(const struct net_link, link, node, &connection->open) {
+		LIST_EACH_OF(const struct net_link, link, node, &connection->open)
 			if (link->stream && quic_stream_is_busy(link->stream))
 				return true;
-		}
 	}
 	return false;
 }
@@ -297,10 +294,9 @@ msec links_stream_probe_timeout(const struct links *links)
 {
 	msec longest = 0;
 
-	LIST_EACH_OF(const struct connection, connection, node, &links->connections) {
+	LIST_EACH_OF(const struct connection, connection, node, &links->connections)
 		if (connection->proven && connection->quic && connection->protocol == PROTOCOL_STREAMS)
 			longest = msec_max(longest, (msec)(quic_probe_timeout(connection->quic) / NSEC_PER_MSEC));
-	}
 	return longest;
 }
 

@@ -107,10 +107,9 @@ bool links_access_confirm(struct connection *connection)
 
 static struct connection *find_refused(const struct links *links)
 {
-	LIST_EACH_OF (struct connection, connection, node, &links->connections) {
+	LIST_EACH_OF (struct connection, connection, node, &links->connections)
 		if (connection->proven && peer_access_review(&connection->admission) != OK)
 			return connection;
-	}
 	return NULL;
 }
 
@@ -121,16 +120,14 @@ void links_review_access(struct links *links)
 	/* Closing one connection may close others, so each search starts again. */
 	while ((refused = find_refused(links)) != NULL)
 		(void)links_access_confirm(refused);
-	LIST_EACH_OF (struct connection, connection, node, &links->connections) {
+	LIST_EACH_OF (struct connection, connection, node, &links->connections)
 		if (connection->proven)
 			links_access_send_policies(connection);
-	}
 }
 
 void links_report_peers(const struct links *links)
 {
-	LIST_EACH_OF (const struct connection, connection, node, &links->connections) {
+	LIST_EACH_OF (const struct connection, connection, node, &links->connections)
 		if (connection->proven)
 			report(connection, OK);
-	}
 }

@@ -228,10 +228,9 @@ static void cancel(struct connection *connection)
 /* Retries alone do not keep an attempt alive. */
 static void drop_unanswered_retries(struct attempt *attempt)
 {
-	LIST_EACH_OF(const struct connection, connection, attempt_node, &attempt->connections) {
+	LIST_EACH_OF(const struct connection, connection, attempt_node, &attempt->connections)
 		if (!connection->is_retry || quic_heard_at(connection->quic) != 0)
 			return;
-	}
 	while (!list_is_empty(&attempt->connections))
 		cancel(LIST_OF(attempt->connections.next, struct connection, attempt_node));
 }
@@ -281,10 +280,9 @@ static void on_relays_due(struct alarm *alarm, nsec now)
 	struct attempt *attempt = ALARM_OF(alarm, struct attempt, relay_alarm);
 
 	schedule_relays(attempt, attempt->links->tuning.relays_after);
-	LIST_EACH_OF(const struct connection, connection, attempt_node, &attempt->connections) {
+	LIST_EACH_OF(const struct connection, connection, attempt_node, &attempt->connections)
 		if (connection->ready && now < silent_at(attempt->links, quic_heard_at(connection->quic)))
 			return;
-	}
 	retry_relayed(attempt, NULL, links_now(attempt->links) - attempt->links->tuning.relays_after / 2);
 	dial_relays(attempt);
 }
@@ -332,10 +330,9 @@ static void on_next_address(struct alarm *alarm, nsec now)
 
 static struct attempt *find(const struct links *links, enum protocol protocol, const struct id *peer)
 {
-	LIST_EACH_OF(struct attempt, attempt, node, &links->attempts) {
+	LIST_EACH_OF(struct attempt, attempt, node, &links->attempts)
 		if (attempt->protocol == protocol && id_equal(&attempt->dial.peer, peer))
 			return attempt;
-	}
 	return NULL;
 }
 

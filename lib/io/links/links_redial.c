@@ -161,9 +161,7 @@ static void replace_silent(struct connection *newcomer)
 	msec now = links_now(newcomer->links), confirm_at = 0;
 	bool has_replaced = false;
 
-	LIST_EACH_SAFE (node, after, &newcomer->links->connections) {
-		struct connection *old = LIST_OF(node, struct connection, node);
-
+	LIST_EACH_OF_SAFE (struct connection, old, node, &newcomer->links->connections) {
 		if (!is_sibling(newcomer, old) || !is_replaced(old, newcomer, now))
 			continue;
 		const struct redial_path path = path_of(old);

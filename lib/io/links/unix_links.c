@@ -215,10 +215,9 @@ void unix_links_report_peers(const struct unix_links *links)
 {
 	if (!links)
 		return;
-	LIST_EACH_OF (const struct unix_link, link, node, &links->open) {
+	LIST_EACH_OF (const struct unix_link, link, node, &links->open)
 		if (link->session.decision == OK)
 			report_check(links, &link->peer, &link->session, link->rtt_us == 0);
-	}
 }
 
 /* ---- receiving ---- */
@@ -622,9 +621,7 @@ void unix_links_flush(struct unix_links *links)
 	if (!links || !links->has_events)
 		return;
 	links->has_events = false;
-	LIST_EACH_SAFE (node, after, &links->open) {
-		struct unix_link *link = LIST_OF(node, struct unix_link, node);
-
+	LIST_EACH_OF_SAFE (struct unix_link, link, node, &links->open) {
 		if (!confirm_access(link))
 			close_link(link, link->reason);
 		else if (link->is_new)
@@ -646,9 +643,8 @@ uint64_t unix_links_rtt(const struct unix_links *links, const struct id *peer)
 {
 	if (!links)
 		return 0;
-	LIST_EACH_OF (const struct unix_link, link, node, &links->open) {
+	LIST_EACH_OF (const struct unix_link, link, node, &links->open)
 		if (id_equal(&link->peer, peer))
 			return link->rtt_us;
-	}
 	return 0;
 }

@@ -126,8 +126,7 @@ struct fair_queue_packet *fair_queue_pop(struct fair_queue *queue, nsec now)
 			return dequeue(queue);
 		}
 		flow->deficit += QUANTUM;
-		list_remove(&flow->node);
-		list_append(&queue->active, &flow->node);
+		list_move(&queue->active, &flow->node);
 	}
 }
 

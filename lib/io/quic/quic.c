@@ -115,10 +115,9 @@ static bool leads_to(const struct quic_connection *connection, const struct addr
 
 static bool is_genuine(const struct quic *quic, const struct address *to, struct bytes quoted)
 {
-	LIST_EACH_OF(const struct quic_connection, connection, node, &quic->connections) {
+	LIST_EACH_OF(const struct quic_connection, connection, node, &quic->connections)
 		if (connection->trust != QUIC_ANONYMOUS && leads_to(connection, to) && quic_is_quoted(connection, quoted))
 			return true;
-	}
 	return false;
 }
 

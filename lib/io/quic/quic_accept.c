@@ -105,10 +105,9 @@ static void refuse(struct quic *quic, const struct udp_packet *packet, const ngt
 
 static struct quic_connection *oldest_of(const struct quic *quic, uint64_t source)
 {
-	LIST_EACH_OF(struct quic_connection, connection, half_open_node, &quic->half_open) {
+	LIST_EACH_OF(struct quic_connection, connection, half_open_node, &quic->half_open)
 		if (connection->source == source)
 			return connection;
-	}
 	return NULL;
 }
 

@@ -32,10 +32,9 @@ nsec quic_stalled_since(const struct quic_connection *connection)
 {
 	nsec since = UINT64_MAX;
 
-	LIST_EACH_OF (const struct quic_stream, stream, node, &connection->streams) {
+	LIST_EACH_OF (const struct quic_stream, stream, node, &connection->streams)
 		if (stream->queue.flying > 0 && !stream->reset && stream->progress_at < since)
 			since = stream->progress_at;
-	}
 	return since;
 }
 

@@ -46,10 +46,9 @@ static struct quic_stream *next_stream(struct quic_connection *connection)
 
 	if (connection->urgent && left > 0 && list_is_linked(&connection->urgent->sending_node))
 		return connection->urgent;
-	LIST_EACH_OF(struct quic_stream, stream, sending_node, &connection->sending) {
+	LIST_EACH_OF(struct quic_stream, stream, sending_node, &connection->sending)
 		if (open || stream->queue.waiting == 0)
 			return stream;
-	}
 	return NULL;
 }
 

@@ -314,8 +314,7 @@ static enum error decode_credentials(struct bytes credentials, struct credential
 	*count = 0;
 	if (credentials.size == 0)
 		return OK;
-	cbor_init(&in, credentials);
-	*count = cbor_array(&in, ACCESS_CAS_MAX);
+	*count = cbor_init_list(&in, credentials, ACCESS_CAS_MAX);
 	for (size_t i = 0; i < *count; i++) {
 		cbor_array_of(&in, 3);
 		item[i].certificate = cbor_bytes(&in);

@@ -181,8 +181,7 @@ static void put_line(struct buffer *out, const char *start, struct bytes value)
 	buffer_append(out, bytes_of_text(start));
 	(void)base64_encode(buffer_extend(out, base64_size(checked.size)), buffer_bytes(&checked));
 	buffer_append(out, bytes_of_text("\n"));
-	memory_wipe(checked.data, checked.size);
-	buffer_fini(&checked);
+	buffer_fini_secret(&checked);
 }
 
 static void put_key(struct buffer *out, const struct keypair *key)

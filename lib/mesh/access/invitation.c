@@ -156,8 +156,7 @@ enum error invitation_decode(struct bytes encoded, struct invitation_message *ou
 {
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	size_t items = cbor_array(&in, GRANT_ITEMS + 1);
+	size_t items = cbor_init_list(&in, encoded, GRANT_ITEMS + 1);
 	*out = (struct invitation_message){.kind = (enum invitation_kind)cbor_uint_up_to(&in, INVITATION_STORED)};
 	switch (out->kind) {
 	case INVITATION_REQUEST:

@@ -246,8 +246,7 @@ enum error announce_wire_get(struct bytes data, struct announce_message *out)
 	size_t items;
 	uint64_t kind;
 
-	cbor_init(&in, data);
-	items = cbor_array(&in, 1 + 2 * ANNOUNCE_GOSSIP_MAX);
+	items = cbor_init_list(&in, data, 1 + 2 * ANNOUNCE_GOSSIP_MAX);
 	kind = cbor_uint(&in);
 	if (kind < ANNOUNCE_GOSSIP || kind > ANNOUNCE_RELAX)
 		return ERROR_MALFORMED;

@@ -49,8 +49,7 @@ enum error change_decode(struct bytes encoded, struct change *out)
 	size_t parts;
 	uint64_t op;
 
-	cbor_init(&in, encoded);
-	parts = cbor_array(&in, 4);
+	parts = cbor_init_list(&in, encoded, 4);
 	op = cbor_uint(&in);
 	change.key = call_optional(&in, &change.has_key);
 	change.value = call_optional(&in, &change.has_value);

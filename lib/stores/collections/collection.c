@@ -294,8 +294,7 @@ uint64_t command_open(struct cbor *in, struct bytes command)
 {
 	uint64_t op;
 
-	cbor_init(in, command);
-	cbor_array(in, SIZE_MAX);
+	cbor_init_list(in, command, SIZE_MAX);
 	op = cbor_uint(in);
 	return in->failed ? UINT64_MAX : op;
 }
@@ -423,8 +422,7 @@ static enum error query(const void *self, struct bytes encoded, struct buffer *a
 	struct cbor in;
 	uint64_t op;
 
-	cbor_init(&in, encoded);
-	cbor_array(&in, SIZE_MAX);
+	cbor_init_list(&in, encoded, SIZE_MAX);
 	op = cbor_uint(&in);
 	if (in.failed || op >= collection->kind->query_count)
 		return ERROR_MALFORMED;
@@ -642,8 +640,7 @@ enum error collection_add_item(void *self, enum item_form form, struct bytes ite
 	size_t count;
 
 	keep_hash_up(collection);
-	cbor_init(&in, item);
-	count = cbor_array(&in, PARTS);
+	count = cbor_init_list(&in, item, PARTS);
 	if (count == PARTS && cbor_peek(&in) == CBOR_NULL)
 		return restore_beside(collection, &in);
 	for (unsigned part = 0; part < PARTS; part++) {

@@ -92,8 +92,7 @@ static bool is_list(const struct collection *self, struct bytes query, size_t *e
 	struct cbor in;
 	uint64_t op;
 
-	cbor_init(&in, query);
-	cbor_array(&in, SIZE_MAX);
+	cbor_init_list(&in, query, SIZE_MAX);
 	op = cbor_uint(&in);
 	if (self->shape.kind == COLLECTION_PQUEUE) {
 		*extras = op == PQUEUE_HELD ? HELD_EXTRAS : 0;
@@ -205,8 +204,7 @@ enum error export_read(const struct state *state, void **view, struct bytes quer
 		self = memory_new(sizeof *self);
 		*self = (struct view){.ops = state->ops, .frozen = state->ops->freeze(state->self)};
 	}
-	cbor_init(&in, query);
-	cbor_array(&in, SIZE_MAX);
+	cbor_init_list(&in, query, SIZE_MAX);
 	op = cbor_uint(&in);
 	if (op == EXPORT_STATES)
 		error = read_states(self, &in, answer);

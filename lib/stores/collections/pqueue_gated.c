@@ -131,8 +131,7 @@ enum error gated_add_item(void *self, struct bytes item)
 	struct cbor in;
 	bool has_key;
 
-	cbor_init(&in, item);
-	if (cbor_array(&in, SIZE_MAX) != ITEM_ELEMENTS)
+	if (cbor_init_list(&in, item, SIZE_MAX) != ITEM_ELEMENTS)
 		return count_items(queue) == 0 ? serial_add_item(self, item) : ERROR_MALFORMED;
 	cbor_null(&in);
 	cbor_null(&in);

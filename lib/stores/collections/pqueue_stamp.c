@@ -141,8 +141,7 @@ enum error serial_add_item(void *self, struct bytes item)
 	struct cbor in;
 	uint64_t serial;
 
-	cbor_init(&in, item);
-	if (cbor_array(&in, SIZE_MAX) != 2)
+	if (cbor_init_list(&in, item, SIZE_MAX) != 2)
 		return staging_add_item(self, item);
 	cbor_null(&in);
 	serial = cbor_uint(&in);

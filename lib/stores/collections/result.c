@@ -65,8 +65,7 @@ enum error result_decode(struct bytes encoded, struct result *out)
 	uint64_t outcome;
 	size_t fields;
 
-	cbor_init(&in, encoded);
-	fields = cbor_array(&in, 4);
+	fields = cbor_init_list(&in, encoded, 4);
 	outcome = cbor_uint(&in);
 	result.count = cbor_uint(&in);
 	result.values = cbor_array(&in, RESULT_VALUES_MAX);

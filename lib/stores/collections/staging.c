@@ -430,8 +430,7 @@ enum error staging_add_item(void *self, struct bytes item)
 	error = collection_add_item(self, ITEMS_OF_SNAPSHOT, item);   /* it refuses a head, which has more elements */
 	if (error == OK)
 		return OK;
-	cbor_init(&in, item);
-	if (cbor_array(&in, SIZE_MAX) != HEAD_ELEMENTS)
+	if (cbor_init_list(&in, item, SIZE_MAX) != HEAD_ELEMENTS)
 		return error;
 	received.id = cbor_id(&in);
 	received.parts = cbor_uint(&in);

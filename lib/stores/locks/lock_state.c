@@ -497,8 +497,7 @@ static enum error query(const void *self, struct bytes query, struct buffer *ans
 	struct id owner;
 	struct cbor in;
 
-	cbor_init(&in, query);
-	size_t flags = cbor_array(&in, 2);
+	size_t flags = cbor_init_list(&in, query, 2);
 	bool has_notes = flags >= 1 && cbor_bool(&in), has_ages = flags == 2 && cbor_bool(&in);
 	if (cbor_end(&in) == OK) {
 		encode_list(self, has_notes, has_ages, answer);
@@ -581,8 +580,7 @@ static bool restore_common(struct locks *locks, struct bytes item)
 	struct cbor in;
 	size_t count;
 
-	cbor_init(&in, item);
-	count = cbor_array(&in, 4);
+	count = cbor_init_list(&in, item, 4);
 	read.last = cbor_uint(&in);
 	read.is_open = cbor_bool(&in);
 	if (count == 4) {
@@ -606,8 +604,7 @@ static enum error restore(void *self, struct bytes item)
 
 	if (restore_common(locks, item))
 		return OK;
-	cbor_init(&in, item);
-	size_t fields = cbor_array(&in, 6);
+	size_t fields = cbor_init_list(&in, item, 6);
 
 	name = cbor_bytes(&in);
 	read.token = cbor_uint(&in);

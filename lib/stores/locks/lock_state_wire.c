@@ -24,8 +24,7 @@ enum error lock_command_decode(struct bytes encoded, struct lock_command *out)
 	struct cbor in;
 	uint64_t verb;
 
-	cbor_init(&in, encoded);
-	size_t count = cbor_array(&in, 7);
+	size_t count = cbor_init_list(&in, encoded, 7);
 
 	verb = cbor_uint(&in);
 	read.name = cbor_bytes(&in);

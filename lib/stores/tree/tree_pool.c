@@ -120,8 +120,7 @@ static void set_draining(struct tree_slab *slab, bool is_draining)
 	struct tree_class *class = class_of(slab->pool, slab->slot_size);
 
 	slab->is_draining = is_draining;
-	list_remove(&slab->link);
-	list_append(is_draining ? &class->draining : &class->open, &slab->link);
+	list_move(is_draining ? &class->draining : &class->open, &slab->link);
 }
 
 /* Returns a slab with a free slot for that many bytes. */
@@ -240,13 +239,10 @@ static void select_slabs(struct tree_class *class)
 {
 	uint64_t spare = 0;
 
-	LIST_EACH_OF (const struct tree_slab, slab, link, &class->open) {
+	LIST_EACH_OF (const struct tree_slab, slab, link, &class->open)
 		spare += slab->slots - slab->used;
-	}
 	for (uint32_t step = 1; step <= FILL_STEPS; step++) {
-		LIST_EACH_SAFE (link, after, &class->open) {
-			struct tree_slab *slab = LIST_OF(link, struct tree_slab, link);
-
+		LIST_EACH_OF_SAFE (struct tree_slab, slab, link, &class->open) {
 			if (spare < slab->slots)
 				return;
 			if (slab->used * FILL_STEPS > slab->slots * step)
@@ -298,9 +294,7 @@ void tree_pool_end_pass(struct tree_pool *pool)
 	uint64_t left = pool->used < pool->used_at_begin ? pool->used_at_begin - pool->used : 0;
 
 	for (size_t i = 0; i < CLASSES; i++) {
-		LIST_EACH_SAFE (link, after, &pool->class[i].draining) {
-			struct tree_slab *slab = LIST_OF(link, struct tree_slab, link);
-
+		LIST_EACH_OF_SAFE (struct tree_slab, slab, link, &pool->class[i].draining) {
 			if (pool->used != pool->used_at_begin)
 				left += (uint64_t)(slab->slots - slab->used) * slab->slot_size;
 			set_draining(slab, false);

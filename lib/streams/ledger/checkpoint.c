@@ -99,8 +99,7 @@ bool checkpoint_has_mode(struct bytes stored)
 {
 	struct cbor in;
 
-	cbor_init(&in, stored);
-	return cbor_array(&in, FIELDS + 1) > FIELDS && cbor_uint(&in) == FORMAT_WITH_MODE;
+	return cbor_init_list(&in, stored, FIELDS + 1) > FIELDS && cbor_uint(&in) == FORMAT_WITH_MODE;
 }
 
 void checkpoint_encode(const struct group_checkpoint *checkpoint, struct buffer *out)

@@ -31,8 +31,7 @@ static void advance(struct key_queues *keys, struct key_queue *queue)
 	if (!first->is_parked)
 		return;
 	first->is_parked = false;
-	list_remove(&first->queue);
-	list_append(&keys->released, &first->queue);
+	list_move(&keys->released, &first->queue);
 }
 
 void key_queues_init(struct key_queues *keys)
@@ -73,8 +72,7 @@ bool key_queues_park(struct key_queues *keys, struct open_record *record)
 
 	record->is_parked = queue != NULL && (queue->locks > 0 || queue->records.next != &record->key_place);
 	if (record->is_parked) {
-		list_remove(&record->queue);
-		list_append(&keys->parked, &record->queue);
+		list_move(&keys->parked, &record->queue);
 	}
 	return record->is_parked;
 }

@@ -407,9 +407,7 @@ void ledger_only_copies(const struct ledger *ledger, enum presence presence, str
  * get. Frees the set. */
 static uint64_t first_uncovered(const struct ledger *ledger, const struct criteria *criteria, struct ranges *set)
 {
-	LIST_EACH (node, &ledger->accounts) {
-		const struct account *account = account_of(node);
-
+	LIST_EACH_OF (const struct account, account, place, &ledger->accounts) {
 		if (account->criteria == NULL ? !account->has_gaps : criteria_equal(account->criteria, criteria))
 			ranges_remove(set, first_covered(account),
 				account->presence == PRESENCE_CONNECTED ? UINT64_MAX : account_offset(account));

@@ -100,9 +100,7 @@ static void put_open(struct buffer *out, const struct account *group)
 		bytes_put_be64(put_empty_run(&encoded, group) + 8, group->lost);
 	if (!group_mode_is_default(&group->mode))
 		put_mode(&encoded, group);
-	LIST_EACH (node, &group->open) {
-		const struct open_record *record = open_record_of(node);
-
+	LIST_EACH_OF (const struct open_record, record, place, &group->open) {
 		if (continues(last, record)) {
 			bytes_put_be32(run + 16, bytes_get_be32(run + 16) + 1);
 		} else {
@@ -486,8 +484,7 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 
 	if (stored.size == 0)
 		return true;
-	cbor_init(&in, stored);
-	fields = cbor_array(&in, FORMAT_3_FIELDS + 1);
+	fields = cbor_init_list(&in, stored, FORMAT_3_FIELDS + 1);
 	if (fields >= FIELDS && fields != FORMAT_3_FIELDS - 1)
 		get_required_fields(&in, ledger, fields >= FORMAT_3_FIELDS ? 3 : 2);
 	else if (fields == FORMAT_1_FIELDS)

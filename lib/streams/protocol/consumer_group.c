@@ -174,8 +174,7 @@ static void stop_waiting(struct crew *crew)
 	}
 	crew->account->presence = PRESENCE_ABSENT;
 	crew_note_cursor(crew);
-	list_remove(&crew->place);
-	list_append(&producer->absent, &crew->place);
+	list_move(&producer->absent, &crew->place);
 	if (++producer->absent_count > STREAM_NAMES_MAX && !producer->options.is_leader)
 		evict_longest_absent(producer);
 	window_update(producer);
@@ -311,8 +310,7 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	if (is_new)
 		crew = create_group(worker, now, wish);
 	if (crew->account->presence == PRESENCE_ABSENT) {
-		list_remove(&crew->place);
-		list_append(&producer->crews, &crew->place);
+		list_move(&producer->crews, &crew->place);
 		producer->absent_count--;
 	}
 	if (!criteria_equal(crew->account->criteria, worker->criteria))

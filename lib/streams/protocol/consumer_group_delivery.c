@@ -158,8 +158,7 @@ static void hold(struct subscription *worker, struct assignment *assignment, str
 {
 	assignment->first = assignment->count++ == 0 ? record : assignment->first;
 	buffer_append(&assignment->records, record->encoded);
-	list_remove(&record->queue);
-	list_append(&worker->held, &record->queue);
+	list_move(&worker->held, &record->queue);
 	record->is_held = true;
 	record->member = worker->key;
 	record->holder = 0;
@@ -270,9 +269,7 @@ static struct subscription *next_worker(const struct crew *crew, msec now, const
 {
 	struct subscription *best = NULL;
 
-	LIST_EACH (node, &crew->members) {
-		struct subscription *worker = crew_member_of(node);
-
+	LIST_EACH_OF (struct subscription, worker, member_place, &crew->members) {
 		if (worker == except || !is_available(worker, now) || breaker_is_open(&worker->breaker))
 			continue;
 		if (crew->account->mode.order == ORDER_TOTAL && worker->retry_due == 0)
@@ -319,9 +316,7 @@ static msec deliver_to_failing(struct crew *crew, msec now, struct outbox *out)
 
 	LIST_EACH (node, &crew->members)
 		has_healthy |= !breaker_is_open(&crew_member_of(node)->breaker);
-	LIST_EACH (node, &crew->members) {
-		struct subscription *worker = crew_member_of(node);
-
+	LIST_EACH_OF (struct subscription, worker, member_place, &crew->members) {
 		while (breaker_is_open(&worker->breaker) && is_available(worker, now)) {
 			if (pace_allows(&crew->pace, now) == 0)
 				return pace_due(&crew->pace);
@@ -380,9 +375,7 @@ static void send_gap_and_end(struct crew *crew, msec now, struct outbox *out)
 
 	if (crew->account->missed == 0 && !has_ended)
 		return;
-	LIST_EACH (node, &crew->members) {
-		struct subscription *worker = crew_member_of(node);
-
+	LIST_EACH_OF (struct subscription, worker, member_place, &crew->members) {
 		if (worker->ended)
 			continue;
 		if (crew->account->missed > 0) {

@@ -221,12 +221,9 @@ static void excuse_stall(struct crew *crew, msec now)
 void crew_leases_close_silent(struct crew *crew, msec now, struct outbox *out)
 {
 	excuse_stall(crew, now);
-	LIST_EACH_SAFE (node, after, &crew->members) {
-		struct subscription *worker = crew_member_of(node);
-
+	LIST_EACH_OF_SAFE (struct subscription, worker, member_place, &crew->members)
 		if (worker->lessee != NULL && !worker->ended && now >= worker->lessee->expires_at)
 			subscription_close(worker, now, (struct departure){.reason = ERROR_IDLE}, out);
-	}
 }
 
 static msec grantable(const struct crew *crew, msec now, const struct lessee *lessee)

@@ -55,10 +55,9 @@ static struct dedup_range *range_isolate(struct dedup_range *range, struct range
 
 static struct dedup_range *range_of(const struct dedup_link *link, uint64_t offset)
 {
-	LIST_EACH_OF (struct dedup_range, range, in_link, &link->open) {
+	LIST_EACH_OF (struct dedup_range, range, in_link, &link->open)
 		if (offset >= range->first && offset - range->first < range->count)
 			return range;
-	}
 	return NULL;
 }
 

@@ -89,12 +89,9 @@ enum error source_lease_receive(struct source *source, msec now, const struct le
 	source->lease.answered_at = msec_max(source->lease.answered_at, grant->from);
 	source->lease.until = msec_max(source->lease.until, grant->from + grant->duration);
 	source->lease.standing = grant->standing;
-	LIST_EACH (node, &source->consumer->leased) {
-		struct leased_record *leased = leased_of(node);
-
+	LIST_EACH_OF (struct leased_record, leased, place, &source->consumer->leased)
 		if (now < leased->until && id_equal(&leased->producer, &source->peer))
 			leased->until = msec_max(leased->until, source->lease.until);
-	}
 	return OK;
 }
 

@@ -200,9 +200,7 @@ static void serve(struct producer *producer, msec now, const struct record_curso
 		supply_subscription(subscription, part, range);
 		producer_catch_up(subscription, now, subscription->unsent, out);
 	}
-	LIST_EACH (node, &producer->crews) {
-		struct crew *crew = crew_of(node);
-
+	LIST_EACH_OF (struct crew, crew, place, &producer->crews) {
 		if (!crew->asks || crew->wanted < range.first || crew->wanted >= range.end)
 			continue;
 		crew_supply(crew, part, range);

@@ -97,9 +97,7 @@ static void arm(struct known_reader *reader, msec now)
 
 void readers_arm(struct producer *producer, msec now)
 {
-	LIST_EACH_SAFE (node, after, &producer->readers) {
-		struct known_reader *reader = reader_of(node);
-
+	LIST_EACH_OF_SAFE (struct known_reader, reader, place, &producer->readers) {
 		if (reader->subscription != NULL)
 			continue;
 		if (producer->ended && !reader->may_return && reader->account->cursor == producer->next)
@@ -142,12 +140,9 @@ void reader_forget(struct known_reader *reader)
 
 void readers_relieve(struct producer *producer, const struct criteria *criteria)
 {
-	LIST_EACH_SAFE (node, after, &producer->readers) {
-		struct known_reader *reader = reader_of(node);
-
+	LIST_EACH_OF_SAFE (struct known_reader, reader, place, &producer->readers)
 		if (reader->subscription == NULL && !reader->may_return && criteria_equal(reader->account->criteria, criteria))
 			reader_forget(reader);
-	}
 }
 
 bool readers_delay_exit(const struct producer *producer)
@@ -385,9 +380,7 @@ void readers_check(const struct producer *producer)
 {
 	size_t away = 0;
 
-	LIST_EACH (node, &producer->readers) {
-		const struct known_reader *reader = reader_of(node);
-
+	LIST_EACH_OF (const struct known_reader, reader, place, &producer->readers) {
 		ASSERT(reader->producer == producer && !reader->account->is_group);
 		ASSERT((reader->subscription != NULL) == (reader->account->presence == PRESENCE_CONNECTED));
 		ASSERT(reader->subscription == NULL ||

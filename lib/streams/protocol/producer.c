@@ -336,10 +336,9 @@ size_t producer_behind(const struct producer *producer)
 {
 	uint64_t unsent = producer->next;
 
-	LIST_EACH_OF(const struct subscription, subscription, lagging_place, &producer->lagging) {
+	LIST_EACH_OF(const struct subscription, subscription, lagging_place, &producer->lagging)
 		if (!subscription->ended && subscription->unsent < unsent && !subscription_peeks(subscription))
 			unsent = subscription->unsent;
-	}
 	return backlog_bytes_from(&producer->backlog, unsent);
 }
 
@@ -513,12 +512,9 @@ void producer_judge(struct streams *streams, msec now, struct producer *producer
 	if (!has_links_of(producer, peer))
 		return;
 	verdict = peer_rule_judge(&producer->options.accept, now, streams->catalog, peer);
-	LIST_EACH_SAFE(node, after, &producer->waiting) {
-		struct stream_link *link = LIST_OF(node, struct stream_link, place);
-
+	LIST_EACH_OF_SAFE (struct stream_link, link, place, &producer->waiting)
 		if (id_equal(&link->peer, peer))
 			judge_link(producer, now, link, &verdict, out);
-	}
 	/* From the back, where a removal moves no subscription that is still to be judged. */
 	for (size_t i = receiver_count(producer); i-- > 0;) {
 		struct stream_link *link = receiver_at(producer, i)->link;

@@ -747,8 +747,7 @@ enum error stream_wire_decode(struct bytes body, struct stream_message *out)
 	uint64_t kind;
 	enum error error;
 
-	cbor_init(&in, body);
-	fields = cbor_array(&in, FIELDS_MAX);
+	fields = cbor_init_list(&in, body, FIELDS_MAX);
 	kind = cbor_uint(&in);
 	if (fields == 0 || fields != fields_of(kind))
 		return ERROR_MALFORMED;

@@ -84,8 +84,7 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 	struct stream_command read = {0};
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	size_t count = cbor_array(&in, 1 + FIELDS);
+	size_t count = cbor_init_list(&in, encoded, 1 + FIELDS);
 	read.kind = (enum stream_command_kind)cbor_uint_up_to(&in, sizeof fields / sizeof fields[0] - 1);
 	unsigned set = fields[read.kind];
 

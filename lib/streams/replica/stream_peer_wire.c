@@ -35,8 +35,7 @@ enum error stream_peer_decode(struct bytes encoded, struct stream_peer_message *
 	struct stream_peer_message read = {0};
 	struct cbor in;
 
-	cbor_init(&in, encoded);
-	size_t count = cbor_array(&in, STATUS_ITEMS);
+	size_t count = cbor_init_list(&in, encoded, STATUS_ITEMS);
 	read.kind = (enum stream_peer_kind)cbor_uint_up_to(&in, STREAM_PEER_VERIFIED);
 	if (read.kind < STREAM_PEER_STATUS || count != item_count(read.kind))
 		return ERROR_MALFORMED;

@@ -220,10 +220,9 @@ void stream_fetch_on_message(struct stream_replica *replica, const struct id *fr
 		message = &declined;
 	if (message->kind == STREAM_PEER_DECLINED)
 		stream_replica_learn(replica, (struct range){message->number, message->number});
-	LIST_EACH_OF (struct record_fetch, fetch, link, &replica->fetches) {
+	LIST_EACH_OF (struct record_fetch, fetch, link, &replica->fetches)
 		if (fetch->phase == FETCH_IS_ASKING && fetch->offset == offset)
 			on_answer(replica, fetch, from, message);
-	}
 }
 
 /* ---- all fetches ---- */
@@ -290,10 +289,9 @@ msec stream_fetch_deadline(const struct stream_replica *replica)
 {
 	msec due = MSEC_NEVER;
 
-	LIST_EACH_OF (const struct record_fetch, fetch, link, &replica->fetches) {
+	LIST_EACH_OF (const struct record_fetch, fetch, link, &replica->fetches)
 		if (fetch->phase == FETCH_IS_ASKING)
 			due = msec_min(due, fetch->timeout_at);
-	}
 	return due;
 }
 

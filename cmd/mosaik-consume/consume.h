@@ -70,6 +70,7 @@ struct consume {
 	struct worker worker;
 	const char *data_error;   /* why the output is incomplete or wrong; NULL: it is not */
 	bool refuses_spool;       /* see mismatch.h */
+	const char *sink;         /* the program in a typed pipeline that discards records; NULL: none */
 	bool is_refused;          /* the network refuses this host, and the program is stopping */
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;

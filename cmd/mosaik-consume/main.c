@@ -730,7 +730,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->progress = argv ? progress_none() : progress_begin(&settings->common, STDOUT_FILENO, consume->session.started_at);
 	consume->source_count = (size_t)count;
 	consume->source = memory_new((size_t)count * sizeof *consume->source);
-	options.spares_spool = consume->refuses_spool = mismatch_refuses_spool(consume);
+	mismatch_spare_sources(consume, &options);
 	options = resume_begin(consume, &options);
 	for (int i = 0; i < count; i++) {
 		consume->source[i].name = stream[i];

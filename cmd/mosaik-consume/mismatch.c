@@ -31,8 +31,7 @@ static void check_raw_copy(struct consume *consume, const struct consume_source 
 		return;
 	warn("the raw input in stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[consume->raw.state], batch->sequence);
 	bool lacks_part = consume->raw.state == COPY_LACKS_PART && !consume->settings.from_text;
-	if ((lacks_part && consume->settings.strict) ||
-		((lacks_part || consume->raw.state == COPY_MIXED) && refuses_ambiguity()))
+	if ((lacks_part || consume->raw.state == COPY_MIXED) && refuses_ambiguity())
 		consume->data_error = "it is not exactly one raw input";
 }
 
@@ -97,17 +96,26 @@ static bool is_volatile(void)
 		!isatty(STDOUT_FILENO);
 }
 
-bool mismatch_refuses_spool(const struct consume *consume)
-{
-	return may_delete(consume) && refuses_ambiguity() &&
-		(selects(consume) ||
-			(!is_processing(consume) && (consume->settings.count > 0 ? isatty(STDOUT_FILENO) : is_volatile())));
-}
-
 /* Returns which of the programs reads the records that a typed consumer prints, or NULL. */
 static const char *find_reader(const struct consume *consume, const char *const *programs)
 {
 	return consume->runner || consume->settings.count > 0 || !refuses_ambiguity() ? NULL : ancestors_find_reader(programs);
+}
+
+static const char *find_sink(const struct consume *consume)
+{
+	return may_delete(consume) ? find_reader(consume, (const char *const[]){"wc", "head", "tail", NULL}) : NULL;
+}
+
+void mismatch_spare_sources(struct consume *consume, struct consumer_options *options)
+{
+	bool is_glance = !is_processing(consume) && (consume->settings.count > 0 ? isatty(STDOUT_FILENO) : is_volatile());
+
+	consume->sink = find_sink(consume);
+	consume->refuses_spool = consume->sink ||
+		(may_delete(consume) && (selects(consume) || is_glance) && refuses_ambiguity());
+	options->spares_spool = consume->refuses_spool;
+	options->spares_memory = consume->sink != NULL;
 }
 
 static void check_pipeline(const struct consume *consume, const struct streams_fact *fact)
@@ -127,8 +135,8 @@ void mismatch_check_drain(struct consume *consume, struct consume_source *source
 {
 	const char *advice = consume->worker.is_on ? "add --ack to confirm" : DRAIN_ADVICE, *sink = NULL;
 
-	if (may_delete(consume) && (fact->about.is_spool || is_in_memory(consume, fact)))
-		sink = find_reader(consume, (const char *const[]){"wc", "head", "tail", NULL});
+	if (fact->about.is_spool || is_in_memory(consume, fact))
+		sink = consume->sink ? consume->sink : find_sink(consume); /* the shell may have started it late */
 	if (fact->about.is_spool && (sink || consume->refuses_spool)) {
 		report("usage", (const char *const[]){LOOK_HINT, JOBS_HINT, NULL}, DRAIN_TEXT "%s", source->name, advice);
 		consume_finish(consume, EXIT_USAGE);

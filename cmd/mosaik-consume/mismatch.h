@@ -8,8 +8,8 @@
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch);
 /* For CONSUMER_SUBSCRIBED. Warns if the subscription does not start where the user asked. */
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact);
-/* --to, a filter and "| head" look like mere reads. A subscription already skips records, so this must be known before. */
-bool mismatch_refuses_spool(const struct consume *consume);
+/* --to, a filter and "| head" look like mere reads. A subscription has effects, so one that will be refused only peeks. */
+void mismatch_spare_sources(struct consume *consume, struct consumer_options *options);
 /* For CONSUMER_SUBSCRIBED. Refuses or warns if such a read would delete records. */
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
 void mismatch_check_exit(const struct consume *consume, int status); /* warns of a closed pipe, and of an unfinished raw copy */

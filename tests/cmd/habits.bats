@@ -439,17 +439,20 @@ positions_work() { # REWIND_COMMAND...
 	[ "$(mosaik-consume --as g -c 2 s | sort)" = "$(seq 2)" ]
 }
 
-@test "a raw copy that lacks its start fails at a terminal, and with --strict" {
+@test "a raw copy that lacks its start fails at a terminal" {
 	seq 50000 >file
-	for how in 'at_terminal mosaik-consume' 'mosaik-consume --strict'; do
-		ready mosaik-produce -F raw --max-record 64K --keep 1M --linger inf s <file 2>producer.err
-		producer=$pid
-		mosaik-consume -F raw -c 1 s >first
-		# shellcheck disable=SC2086  # a command
-		run -65 $how -e -F raw s
-		kill "$producer"
-		status_of "$producer"
-	done
+	ready mosaik-produce -F raw --max-record 64K --keep 1M --linger inf s <file 2>producer.err
+	mosaik-consume -F raw -c 1 s >first
+	run -65 at_terminal 'mosaik-consume -e -F raw s >rest'
+}
+
+@test "a refused count does not start a producer in memory" {
+	seq 100 >input
+	ready mosaik-produce --linger 0 s <input 2>producer.err
+	# shellcheck disable=SC2016  # for the inner shell
+	run at_terminal '{ until pgrep -P $$ -x wc >&2; do sleep 0.1; done; exec mosaik-consume --prefix x s; } | wc -l'
+	[[ $output == *error*'only in memory'* ]]
+	mosaik-consume -e -w "$(scaled 30)" s | cmp - input
 }
 
 @test "a typed --follow says that it does not follow the file on its stdin" {

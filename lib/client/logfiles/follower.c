@@ -110,13 +110,12 @@ static bool is_excluded(const struct follower_options *options, const char *path
 		follower_matches(options->exclusion, options->exclusions, rotated_name_base(path));
 }
 
-/* Whether app.N.log is no generation of app.log, because N is a port, or one of the patterns spells out its name. */
-static bool is_own_log(const char *const *pattern, size_t count, const char *path, const char *origin)
+/* Whether app.N.log is no generation of app.log, because one of the patterns spells out its name. */
+static bool is_spelled(const char *const *pattern, size_t count, const char *path, const char *origin)
 {
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(rotated_name_base(pattern[i]), rotated_name_base(path)) == 0)
-			return rotated_name_is_ambiguous(path, origin);
-	return rotated_name_has_port(path, origin);
+	while (count > 0 && strcmp(rotated_name_base(pattern[count - 1]), rotated_name_base(path)) != 0)
+		count--;
+	return count > 0 && rotated_name_is_ambiguous(path, origin);
 }
 
 /* Whether an earlier file of this ambiguous name has proved to be a log of its own. */
@@ -131,8 +130,8 @@ static bool was_own_log(const struct follower *follower, const char *path, const
 
 bool follower_is_own_log(const struct follower *follower, const char *path, const char *origin)
 {
-	return is_own_log(follower->options.pattern, follower->options.patterns, path, origin) ||
-		was_own_log(follower, path, origin);
+	return is_spelled(follower->options.pattern, follower->options.patterns, path, origin) ||
+		rotated_name_has_port(path, origin) || was_own_log(follower, path, origin);
 }
 
 bool follower_is_foreign(const struct follower *follower, const char *path)
@@ -143,7 +142,8 @@ bool follower_is_foreign(const struct follower *follower, const char *path)
 
 	for (size_t n = 0; !is_foreign && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
 		is_foreign = (is_excluded(options, path) &&
-				     is_own_log(options->exclusion, options->exclusions, path, origin)) ||
+				     (is_spelled(options->exclusion, options->exclusions, path, origin) ||
+					     rotated_name_has_port(path, origin))) ||
 			(is_excluded(options, origin) && follower_is_foreign(follower, origin));
 		memory_free(origin);
 	}
@@ -159,7 +159,9 @@ enum path_match follower_match(const struct follower *follower, const char *path
 	char *origin;
 
 	for (size_t n = 0; match == MATCH_YES && options->exclusions > 0 && (origin = rotated_name_origin(path, n)); n++) {
-		if (is_excluded(options, origin) && !follower_is_own_log(follower, path, origin))
+		/* A counter also reaches 80 and 443, and an excluded log must not be sent on a guess. */
+		if (is_excluded(options, origin) && !is_spelled(options->pattern, options->patterns, path, origin) &&
+			(!rotated_name_has_port(path, origin) || rotated_name_number(path, origin) > 0))
 			match = rotated_name_is_ambiguous(path, origin) ? MATCH_AMBIGUOUS : MATCH_NO;
 		memory_free(origin);
 	}

@@ -462,7 +462,8 @@ static void a_numbered_log_beside_an_excluded_one_is_read_or_reported(void **sta
 	static const char *const exclusion = "app.log";
 	static const struct {
 		const char *pattern, *path, *expected;
-	} cases[] = {{"/log/*.log", "/log/app.443.log", "1|"}, {"/log/app.2.log", "/log/app.2.log", "1|"},
+	} cases[] = {{"/log/*.log", "/log/app.80.log", "<no match /log/*.log 0><unmatched /log/app.80.log 0>"},
+		{"/log/app.2.log", "/log/app.2.log", "1|"},
 		{"/log/*.log", "/log/app.2.log", "<no match /log/*.log 0><unmatched /log/app.2.log 0>"}};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -9,8 +9,9 @@
 #include "core/base/minmax.h"
 #include "io/os/ancestors.h"
 
-#define DRAIN_ADVICE "add --peek to keep them, or --ack to confirm"
-#define DRAIN_TEXT "stream '%s' is a spool, which deletes the records that are read or filtered out; "
+#define DRAIN_TEXT \
+	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
+	"add --peek to keep them, or --ack to confirm"
 #define LOOK_HINT "to count the retained records: --peek --from begin --to end; to see the last ten: --last 10"
 #define JOBS_HINT "to run jobs: --as NAME STREAM -- COMMAND"
 #define KEEP_HINT "to retain records: mosaik-produce --data DIR --keep 1G --follow STREAM"
@@ -78,7 +79,7 @@ static bool may_delete(const struct consume *consume)
 
 static bool selects(const struct consume *consume)
 {
-	return !consume->worker.is_on && (consume->settings.to.kind != LIMIT_NONE || consume->criteria.size > 0);
+	return consume->settings.to.kind != LIMIT_NONE || consume->criteria.size > 0;
 }
 
 /* A command or a byte-exact framing shows that the records are meant to be processed. */
@@ -112,48 +113,52 @@ void mismatch_spare_sources(struct consume *consume, struct consumer_options *op
 	bool is_glance = !is_processing(consume) && (consume->settings.count > 0 ? isatty(STDOUT_FILENO) : is_volatile());
 
 	consume->sink = find_sink(consume);
-	consume->refuses_spool = consume->sink ||
-		(may_delete(consume) && (selects(consume) || is_glance) && refuses_ambiguity());
-	options->spares_spool = consume->refuses_spool;
+	if (consume->sink && consume->worker.is_on) /* joining creates the group, so it cannot wait for the kind of stream */
+		usage_error("the consumer group would lose the records that '%s' discards; omit --as to look, or add --ack",
+			consume->sink);
 	options->spares_memory = consume->sink != NULL;
+	options->spares_spool = consume->refuses_spool = consume->sink ||
+		(may_delete(consume) && !consume->worker.is_on && (selects(consume) || is_glance) && refuses_ambiguity());
 }
 
-static void check_pipeline(const struct consume *consume, const struct streams_fact *fact)
+static void check_typed(const struct consume *consume, const struct streams_fact *fact)
 {
 	const struct consume_settings *settings = &consume->settings;
 	const char *counter = find_reader(consume, (const char *const[]){"wc", "tail", NULL});
 	bool ends = settings->to.kind != LIMIT_NONE || settings->idle != MSEC_NEVER || settings->run_for != MSEC_NEVER ||
-		(settings->end && (settings->ack || is_in_memory(consume, fact)));
+		(settings->end && settings->ack);
 
 	if (counter && !ends)
 		warn("'%s' prints nothing until this consumer exits; " LOOK_HINT, counter);
+	if (settings->peek && settings->to.kind == LIMIT_NONE && fact->about.end == 0 && is_in_memory(consume, fact))
+		warn("the producer has sent nothing yet, and may be waiting for a consumer without --peek; " KEEP_HINT);
+	if (may_delete(consume) && consume->worker.is_on && consume->criteria.size > 0 &&
+		(fact->about.is_spool || is_in_memory(consume, fact)))
+		warn("the producer may delete the records that no consumer's filter matches; start all groups first");
 	if (may_delete(consume) && find_reader(consume, (const char *const[]){"xargs", "bash", "-bash", "zsh", "-zsh", NULL}))
 		warn("a record is acknowledged when it enters the pipe, so an interrupted loop skips records; " JOBS_HINT);
 }
 
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
-	const char *advice = consume->worker.is_on ? "add --ack to confirm" : DRAIN_ADVICE, *sink = NULL;
+	const char *sink = consume->sink || consume->worker.is_on ? consume->sink
+								  : find_sink(consume); /* it may have started late */
 
-	if (fact->about.is_spool || is_in_memory(consume, fact))
-		sink = consume->sink ? consume->sink : find_sink(consume); /* the shell may have started it late */
 	if (fact->about.is_spool && (sink || consume->refuses_spool)) {
-		report("usage", (const char *const[]){LOOK_HINT, JOBS_HINT, NULL}, DRAIN_TEXT "%s", source->name, advice);
+		report("usage", (const char *const[]){LOOK_HINT, JOBS_HINT, NULL}, DRAIN_TEXT, source->name);
 		consume_finish(consume, EXIT_USAGE);
-	} else if (sink) {
-		report("usage",
-			(const char *const[]){LOOK_HINT, "to count records as they are delivered: --ack -e", KEEP_HINT, NULL},
-			"stream '%s' is only in memory, so the records that '%s' discards may be lost; %s", source->name, sink,
-			advice);
+	} else if (sink && is_in_memory(consume, fact)) {
+		report("usage", (const char *const[]){"to consume and count them: --ack --idle 2s", LOOK_HINT, KEEP_HINT, NULL},
+			"stream '%s' is only in memory, so the records that '%s' discards may be lost", source->name, sink);
 		consume_finish(consume, EXIT_USAGE);
-	} else if (!source->has_producer) {
-		check_pipeline(consume, fact);
+	} else if (!source->has_producer && refuses_ambiguity()) {
+		check_typed(consume, fact);
 	}
 	if (consume->done || !fact->about.is_spool || source->is_drained || !may_delete(consume) || consume->worker.is_on ||
 		(is_processing(consume) && !selects(consume)))
 		return;
 	if (selects(consume) || isatty(consume->settings.count == 0 && is_volatile() ? STDERR_FILENO : STDOUT_FILENO))
-		warn(DRAIN_TEXT DRAIN_ADVICE, source->name);
+		warn(DRAIN_TEXT, source->name);
 	source->is_drained = true;
 }
 
@@ -161,7 +166,7 @@ void mismatch_check_exit(const struct consume *consume, int status)
 {
 	for (size_t i = 0; i < consume->source_count; i++)
 		if (consume->source[i].is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
-			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT DRAIN_ADVICE,
+			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
 				consume->source[i].name);
 	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
 		warn("the reader of stdout has exited, and the group does not get what it discarded; -c N takes only N");

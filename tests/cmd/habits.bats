@@ -4,6 +4,9 @@ load helper
 
 at_terminal() { script -qec "$*" /dev/null </dev/null; }
 
+# shellcheck disable=SC2016  # for the shell at the terminal
+AFTER_WC='until pgrep -P $$ -x wc >&2; do sleep 0.1; done'
+
 typed_pipe() { # PIPELINE ITS_LAST_COMMAND: starts it at a terminal, which writes to consumer.err
 	background script -qefc "$1" /dev/null </dev/null >consumer.err
 	eventually sh -c "pgrep -P \"\$(pgrep -P $pid)\" -fx '$2'"
@@ -410,21 +413,28 @@ positions_work() { # REWIND_COMMAND...
 	seq 100 | mosaik-produce --data d --enqueue s
 	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
 	eventually sh -c 'mosaik-consume --last 1 s | grep -x 100'
-	for words in '--prefix x s' '--where a=b s' '--from 50 --to 50 s' '--from end s | cat' 's >/dev/null'; do
+	for words in '--prefix x s' '--where a=b s' '--from 50 --to 50 s' '--from end s | cat' 's >/dev/null' 's 2>&1 | cat'; do
 		run at_terminal "mosaik-consume $words"
 		[[ $output == *error*'add --peek'* ]]
 	done
 	[ "$(mosaik-consume --strict --to end --ack s)" = "$(seq 100)" ]
 }
 
-@test "a typed loop over a consumer is refused on a spool, also for a group, and warns otherwise" {
-	ready mosaik-produce --data d -m one s 2>producer.err
-	run at_terminal 'mosaik-consume --as pool s | while read -r job; do :; done'
-	[[ $output == *error*'-- COMMAND'* ]]
-	[ "$(mosaik-consume --as pool -c 1 s)" = one ]
-	typed_pipe 'mosaik-consume other | xargs -n1' 'xargs -n1'
-	mosaik-produce -m two other
+@test "a typed loop, a filtered group and a peek that starts no producer get warnings" {
+	typed_pipe 'mosaik-consume --as pool --prefix t s | xargs -n1' 'xargs -n1'
+	mosaik-produce --data d -m two s
 	eventually grep -q 'acknowledged when it enters the pipe' consumer.err
+	grep -q "no consumer's filter matches" consumer.err
+	ready mosaik-produce -m one other 2>producer.err
+	background script -qefc 'mosaik-consume --peek other' /dev/null </dev/null >peek.err
+	eventually grep -q 'waiting for a consumer without --peek' peek.err
+}
+
+@test "a refused count creates no consumer group" {
+	ready mosaik-produce -m one s 2>producer.err
+	run at_terminal "{ $AFTER_WC; exec mosaik-consume --as look -e s; } | wc -l"
+	[[ $output == *error*'omit --as'* ]]
+	[ "$(mosaik-consume -e s)" = one ]
 }
 
 @test "a typed worker whose shell finds no program leaves its job" {
@@ -449,8 +459,7 @@ positions_work() { # REWIND_COMMAND...
 @test "a refused count does not start a producer in memory" {
 	seq 100 >input
 	ready mosaik-produce --linger 0 s <input 2>producer.err
-	# shellcheck disable=SC2016  # for the inner shell
-	run at_terminal '{ until pgrep -P $$ -x wc >&2; do sleep 0.1; done; exec mosaik-consume --prefix x s; } | wc -l'
+	run at_terminal "{ $AFTER_WC; exec mosaik-consume --prefix x s; } | wc -l"
 	[[ $output == *error*'only in memory'* ]]
 	mosaik-consume -e -w "$(scaled 30)" s | cmp - input
 }
@@ -501,7 +510,7 @@ positions_work() { # REWIND_COMMAND...
 		producer=$pid
 		status_of "$consumer"
 		grep -q 'error.*only in memory' consumer.err
-		grep -q -- '--ack -e' consumer.err
+		grep -q -- '--ack --idle' consumer.err
 		[ "$(at_terminal 'mosaik-consume --ack -e s | wc -l')" = $'5\r' ]
 		status_of "$producer"
 	done

@@ -74,7 +74,7 @@ bool ancestors_are_interactive(void)
 	char command[TEXT_SIZE];
 	enum caller_kind kind;
 
-	if (tcgetpgrp(STDERR_FILENO) < 0)
+	if (tcgetpgrp(STDERR_FILENO) < 0 && tcgetpgrp(STDIN_FILENO) < 0)
 		return false;
 	for (; (kind = kind_of(caller, command)) == CALLER_WRAPPER; caller = parent_of(caller))
 		job = caller;

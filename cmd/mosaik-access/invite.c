@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "mesh/access/invitation.h"
-#include "core/base/memory.h"
 #include "cmd/mosaik-access/ca_directory.h"
 #include "cmd/mosaik-access/ca_log.h"
 #include "cmd/mosaik-access/subcommands.h"

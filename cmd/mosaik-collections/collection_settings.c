@@ -58,7 +58,7 @@ static const struct option_row rows[] = {
 	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "retry every failed job"},
 	{0, "delay", OPTION_DURATION, FIELD(delay, msec), "DUR", NULL, "make the job ready only after DUR"},
 	{0, "if-absent", OPTION_FLAG, FIELD(push.if_absent, bool), NULL, NULL, "leave an existing job with this key alone"},
-	{0, "replace", OPTION_FLAG, FIELD(replace, bool), NULL, NULL, "confirm that a job with this key is replaced"},
+	{0, "replace", OPTION_FLAG, FIELD(push.replace, bool), NULL, NULL, "confirm that a job with this key is replaced"},
 	{0, "no-evict", OPTION_FLAG, FIELD(push.no_evict, bool), NULL, NULL, "refuse a new job if the queue is full"},
 	{0, "job-timeout", OPTION_DURATION, FIELD(job_timeout, msec), "DUR", NULL, "stop CMD after DUR, as a failed attempt"},
 	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", NULL, "run up to N jobs at once (default 1)"},

@@ -69,7 +69,6 @@ struct collection_settings {
 	uint64_t parallel;             /* work: -P; 0: not given */
 	msec delay;                    /* push; 0: not given */
 	struct push_conditions push;
-	bool replace;                  /* push: the key is known to be in use */
 	struct worker_settings worker;
 	msec job_timeout;              /* work, take; 0: not given */
 	bool outcomes;                 /* watch: also report how jobs end */

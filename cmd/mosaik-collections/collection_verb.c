@@ -119,7 +119,7 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 		report("usage", NULL, "a job with this key is in the queue; " REPLACE_ADVICE);
 		return EXIT_USAGE;
 	}
-	if (verb_has_option(call->verb, "replace") && !settings->replace && result.count == 0 && result.values == PARTS &&
+	if (verb_has_option(call->verb, "replace") && !settings->push.replace && result.count == 0 && result.values == PARTS &&
 		!bytes_equal(result.value[PART_VALUE], buffer_bytes(&call->part[PART_VALUE])))
 		warn("another job with this key was replaced; " REPLACE_ADVICE);
 	status = show_answer(settings, call, answer->bytes, answer->position, output);
@@ -244,9 +244,9 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		usage_error("%s takes STORE%s%s; 'serve STORE --data DIR' must be running%s", verb->row.name,
 			*verb->usage ? " " : "", verb->usage,
 			invocation->kind == COLLECTION_PQUEUE ? ", and 'work STORE -- CMD' runs the jobs" : "");
-	if (settings->replace && settings->push.if_absent)
+	if (settings->push.replace && settings->push.if_absent)
 		usage_error("--replace and --if-absent cannot be combined");
-	options.push.if_absent |= verb_has_option(verb, "replace") && !settings->replace && refuses_ambiguity();
+	options.push.if_absent |= verb_has_option(verb, "replace") && !settings->push.replace && refuses_ambiguity();
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {

@@ -6,7 +6,6 @@
 
 #include "cmd/shared/options/options.h"
 #include "cmd/shared/options/rules.h"
-#include "node/node.h"
 
 struct unserved {
 	const struct common *common;

@@ -231,8 +231,7 @@ static bool add_record(const struct api_value *value, struct buffer *out, struct
 	struct buffer record = {0};
 	bool is_valid = api_value_text(value, TYPE_BYTES, &record, error);
 
-	cbor_put_bytes(out, buffer_bytes(&record));
-	buffer_fini(&record);
+	cbor_put_buffer(out, &record);
 	if (is_valid && out->size > STREAM_BATCH_MAX)
 		return api_fail(error, 400, "too-large",
 			"the records, with up to 5 bytes between each two, exceed the limit of %u bytes", STREAM_RECORD_MAX);

@@ -4,7 +4,6 @@
 #ifndef PRODUCE_ASIDE_H
 #define PRODUCE_ASIDE_H
 
-#include "core/base/bytes.h"
 #include "io/os/stdio.h"
 
 struct aside {

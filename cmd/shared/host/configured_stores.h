@@ -9,7 +9,6 @@
 
 #include <limits.h>
 
-#include "core/base/bytes.h"
 #include "mesh/discovery/id_set.h"
 
 /* Locks the file of an earlier run. Returns its descriptor, which the caller closes, or -1 if there is none. */

@@ -4,8 +4,6 @@
 #ifndef CMD_SHARED_SHARED_KEY_H
 #define CMD_SHARED_SHARED_KEY_H
 
-#include "node/node.h"
-
 struct shared_key {
 	const struct catalog *catalog;
 	const struct id *group;

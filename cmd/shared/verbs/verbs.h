@@ -45,7 +45,7 @@ void verb_put_row(enum verb_form form, const struct columns *columns, const stru
 
 /* For push, add and load of a pqueue. */
 struct push_conditions {
-	bool if_absent, no_evict;
+	bool if_absent, no_evict, replace;
 };
 
 /* For the keys of a map; see collections/map_wire.h. */

@@ -329,8 +329,7 @@ static void put_part(const struct log_base *base, uint64_t number, struct buffer
 	struct buffer item = {0};
 
 	log_part_encode(&part, &item);
-	cbor_put_bytes(out, buffer_bytes(&item));
-	buffer_fini(&item);
+	cbor_put_buffer(out, &item);
 }
 
 static void put_item(const struct content *content, uint64_t number, struct buffer *out)

@@ -69,8 +69,7 @@ struct snapshot *snapshot_freeze(const struct replica *replica, const struct sna
 	snapshot->meta.chunks = 0;
 	put_head(replica, &snapshot->prefix);
 	sessions_encode(&replica->sessions, &sessions);
-	cbor_put_bytes(&snapshot->prefix, buffer_bytes(&sessions));
-	buffer_fini(&sessions);
+	cbor_put_buffer(&snapshot->prefix, &sessions);
 	snapshot->frozen = snapshot->ops->freeze(replica->state.self);
 	return snapshot;
 }

@@ -129,6 +129,12 @@ void cbor_put_id(struct buffer *out, const struct id *id)
 	cbor_put_bytes(out, bytes_of(id->byte, ID_SIZE));
 }
 
+void cbor_put_buffer(struct buffer *out, struct buffer *content)
+{
+	cbor_put_bytes(out, buffer_bytes(content));
+	buffer_fini(content);
+}
+
 void cbor_put_text(struct buffer *out, struct bytes utf8)
 {
 	uint8_t head[CBOR_HEAD_MAX];

@@ -24,6 +24,7 @@ void cbor_put_bool(struct buffer *out, bool value);
 void cbor_put_null(struct buffer *out);
 void cbor_put_bytes(struct buffer *out, struct bytes value);
 void cbor_put_id(struct buffer *out, const struct id *id);    /* a byte string of 32 */
+void cbor_put_buffer(struct buffer *out, struct buffer *content);   /* as a byte string; frees the content */
 void cbor_put_text(struct buffer *out, struct bytes utf8);
 void cbor_put_array(struct buffer *out, size_t count);
 void cbor_put_map(struct buffer *out, size_t pairs);

@@ -67,8 +67,7 @@ void links_access_receive_policy(struct connection *connection, struct bytes pol
 
 static struct connection *find_relayed(const struct links *links, const struct id *relay)
 {
-	LIST_EACH (node, &links->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, node);
+	LIST_EACH_OF (struct connection, connection, node, &links->connections) {
 		const struct address remote = quic_remote(connection->quic), through = relay_advertised(&remote);
 
 		if (connection->proven && address_is_through(&through) && address_names_relay(&through, relay))

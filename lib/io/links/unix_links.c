@@ -200,8 +200,7 @@ void unix_links_review_access(struct unix_links *links)
 {
 	if (!links)
 		return;
-	LIST_EACH (node, &links->open) {
-		struct unix_link *link = LIST_OF(node, struct unix_link, node);
+	LIST_EACH_OF (struct unix_link, link, node, &links->open) {
 		struct blob *policy;
 
 		if (!confirm_access(link) || link->end_sent)

@@ -97,8 +97,7 @@ static void rebuild_peers(struct quic *quic)
 	relay->source = memory_new((quic->connection_count + 1) * sizeof *relay->source);
 	relay->count = relay->source_count = 0;
 	relay->built_at = quic->now;
-	LIST_EACH (node, &quic->connections) {
-		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+	LIST_EACH_OF (const struct quic_connection, connection, node, &quic->connections) {
 		if (connection->state == QUIC_LIVE)
 			add_connection(relay, &before, connection);
 	}
@@ -354,8 +353,7 @@ bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes 
 	if (!relay || quoted.size <= RELAY_HEAD_SIZE || !relay_is_packet(quoted))
 		return false;
 	quoted = bytes_of(quoted.data + RELAY_HEAD_SIZE, quoted.size - RELAY_HEAD_SIZE);
-	LIST_EACH (node, &quic->connections) {
-		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+	LIST_EACH_OF (const struct quic_connection, connection, node, &quic->connections) {
 		if (connection->trust != QUIC_ANONYMOUS && goes_through(connection, relay->prefix) &&
 			quic_is_quoted(connection, quoted))
 			return true;
@@ -548,16 +546,14 @@ void relay_review(struct quic *quic, const struct id *held, size_t count)
 	for (size_t i = 0; i < count; i++)
 		if (known_peer(quic, held[i].byte))
 			known_peer(quic, held[i].byte)->keep_alive = KEEP_ALIVE_HELD;
-	LIST_EACH (node, &quic->connections) {
-		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+	LIST_EACH_OF (const struct quic_connection, connection, node, &quic->connections) {
 		if (connection->state != QUIC_LIVE)
 			continue;
 		const struct address remote = quic_remote(connection);
 		if (remote.detour == RELAY_DETOUR && known_peer(quic, remote.ip))
 			known_peer(quic, remote.ip)->keep_alive = KEEP_ALIVE_IN_USE;
 	}
-	LIST_EACH (node, &quic->connections) {
-		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+	LIST_EACH_OF (struct quic_connection, connection, node, &quic->connections) {
 		if (connection->state != QUIC_LIVE || connection->trust != QUIC_PROVEN)
 			continue;
 		const struct relay_peer *peer = known_peer(quic, connection->peer.byte);

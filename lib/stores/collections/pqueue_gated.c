@@ -99,8 +99,7 @@ static void put_item(const struct collection *queue, uint64_t rank, struct buffe
 	cbor_put_null(&item);
 	command_optional(&item, suspect != NULL, suspect != NULL ? tree_entry_key(suspect) : bytes_of(NULL, 0));
 	cbor_put_uint(&item, suspect != NULL ? tree_entry_value(suspect).size : queue->evictions);
-	cbor_put_bytes(out, buffer_bytes(&item));
-	buffer_fini(&item);
+	cbor_put_buffer(out, &item);
 }
 
 static uint64_t count_items(const struct collection *queue)

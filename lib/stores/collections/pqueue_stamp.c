@@ -129,8 +129,7 @@ bool serial_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *
 	cbor_put_uint(&item, serial);
 	if (base != 0)
 		cbor_put_uint(&item, base);
-	cbor_put_bytes(out, buffer_bytes(&item));
-	buffer_fini(&item);
+	cbor_put_buffer(out, &item);
 	*cursor = END_CURSOR;
 	return true;
 }

@@ -391,8 +391,7 @@ bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer 
 		if (staging == NULL || out->size - before >= enough)
 			return out->size > before;
 		put_head(staging, &head);
-		cbor_put_bytes(out, buffer_bytes(&head));
-		buffer_fini(&head);
+		cbor_put_buffer(out, &head);
 		*cursor = HEAD_CURSOR;
 	}
 	if (staging != NULL && out->size - before < enough) {

@@ -91,8 +91,7 @@ static void put_records(struct buffer *out, const struct checkpoint_records *rec
 		else
 			put_run(&runs, record, end - first);
 	}
-	cbor_put_bytes(out, buffer_bytes(&runs));
-	buffer_fini(&runs);
+	cbor_put_buffer(out, &runs);
 }
 
 bool checkpoint_has_mode(struct bytes stored)

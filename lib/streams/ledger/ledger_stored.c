@@ -57,8 +57,7 @@ static void put_ranges(struct buffer *out, const struct ranges *set)
 		bytes_put_be64(at, set->range[i].first);
 		bytes_put_be64(at + 8, set->range[i].end);
 	}
-	cbor_put_bytes(out, buffer_bytes(&encoded));
-	buffer_fini(&encoded);
+	cbor_put_buffer(out, &encoded);
 }
 
 static bool continues(const struct open_record *last, const struct open_record *record)
@@ -115,8 +114,7 @@ static void put_open(struct buffer *out, const struct account *group)
 		}
 		last = record;
 	}
-	cbor_put_bytes(out, buffer_bytes(&encoded));
-	buffer_fini(&encoded);
+	cbor_put_buffer(out, &encoded);
 }
 
 static void put_group(struct buffer *out, const struct account *group, bool is_format_3)

@@ -27,8 +27,7 @@ static bool is_open(const struct source *source)
 
 static struct target target_of(const struct streams *streams, link_id id)
 {
-	LIST_EACH (node, &streams->consumers) {
-		const struct consumer *consumer = LIST_OF(node, struct consumer, place);
+	LIST_EACH_OF (const struct consumer, consumer, place, &streams->consumers) {
 		struct read_link *link = number_table_get(&consumer->reads.links, id);
 		struct source *source;
 

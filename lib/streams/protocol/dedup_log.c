@@ -236,8 +236,7 @@ void dedup_log_report(struct dedup_log *log, struct outbox *out)
 
 void dedup_log_expose(struct dedup_log *log, const struct dedup_link *link, uint64_t count)
 {
-	LIST_EACH (node, &link->open) {
-		const struct dedup_range *range = LIST_OF(node, struct dedup_range, in_link);
+	LIST_EACH_OF (const struct dedup_range, range, in_link, &link->open) {
 		uint64_t end;
 
 		if (range->delivered_at >= count)

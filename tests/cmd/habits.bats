@@ -4,12 +4,16 @@ load helper
 
 at_terminal() { script -qec "$*" /dev/null </dev/null; }
 
-# shellcheck disable=SC2016  # for the shell at the terminal
-AFTER_WC='until pgrep -P $$ -x wc >&2; do sleep 0.1; done'
-
 typed_pipe() { # PIPELINE ITS_LAST_COMMAND: starts it at a terminal, which writes to consumer.err
 	background script -qefc "$1" /dev/null </dev/null >consumer.err
 	eventually sh -c "pgrep -P \"\$(pgrep -P $pid)\" -fx '$2'"
+}
+
+typed_count() { # ARGUMENTS: types "mosaik-consume ARGUMENTS | wc -l", with wc started first, and waits for its end
+	mkfifo go
+	typed_pipe "{ cat go; exec mosaik-consume $1; } | wc -l" 'wc -l'
+	: >go
+	status_of "$pid"
 }
 
 advises() { # TEXT ARGUMENT...
@@ -432,8 +436,8 @@ positions_work() { # REWIND_COMMAND...
 
 @test "a refused count creates no consumer group" {
 	ready mosaik-produce -m one s 2>producer.err
-	run at_terminal "{ $AFTER_WC; exec mosaik-consume --as look -e s; } | wc -l"
-	[[ $output == *error*'omit --as'* ]]
+	typed_count '--as look -e s'
+	grep -q 'error.*omit --as' consumer.err
 	[ "$(mosaik-consume -e s)" = one ]
 }
 
@@ -459,8 +463,8 @@ positions_work() { # REWIND_COMMAND...
 @test "a refused count does not start a producer in memory" {
 	seq 100 >input
 	ready mosaik-produce --linger 0 s <input 2>producer.err
-	run at_terminal "{ $AFTER_WC; exec mosaik-consume --prefix x s; } | wc -l"
-	[[ $output == *error*'only in memory'* ]]
+	typed_count '--prefix x s'
+	grep -q 'error.*only in memory' consumer.err
 	mosaik-consume -e -w "$(scaled 30)" s | cmp - input
 }
 

@@ -162,6 +162,15 @@ void mismatch_check_drain(struct consume *consume, struct consume_source *source
 	source->is_drained = true;
 }
 
+void mismatch_check_stream(const char *name)
+{
+	struct stat file;
+
+	if (options_has_word("sh bash python python3 perl echo cat xargs", name) ||
+		(strchr(name, '/') && stat(name, &file) == 0 && S_ISREG(file.st_mode) && access(name, X_OK) == 0))
+		refuse_or_warn("'%s' counts as a stream; put -- before a command, or name such a stream first", name);
+}
+
 void mismatch_check_exit(const struct consume *consume, int status)
 {
 	for (size_t i = 0; i < consume->source_count; i++)
@@ -194,6 +203,6 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 			retained);
 	else if ((from.kind == ORIGIN_OLDEST || from.kind == ORIGIN_LAST) && settings->to.kind != LIMIT_NONE && retained == 0 &&
 		!fact->about.is_spool && (fact->about.end > 0 || is_in_memory(consume, fact)))
-		warn("stream '%s' has no retained record, but new ones may be waiting for a consumer; " KEEP_HINT,
+		warn("stream '%s' has no retained record, but --ack --idle 2s consumes any that wait; " KEEP_HINT,
 			source->name);
 }

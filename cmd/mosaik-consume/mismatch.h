@@ -12,6 +12,7 @@ void mismatch_check_start(const struct consume *consume, const struct consume_so
 void mismatch_spare_sources(struct consume *consume, struct consumer_options *options);
 /* For CONSUMER_SUBSCRIBED. Refuses or warns if such a read would delete records. */
 void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact);
+void mismatch_check_stream(const char *name); /* a further STREAM that names a program is ambiguous */
 void mismatch_check_exit(const struct consume *consume, int status); /* warns of a closed pipe, and of an unfinished raw copy */
 
 #endif

@@ -137,7 +137,7 @@ void settings_check_input(const struct produce_settings *settings, struct bytes 
 		warn("the input is UTF-16 and is sent unchanged, so --where and --prefix will "
 		     "not match; convert it with 'iconv -f UTF-16 -t UTF-8'");
 	else if (memchr(start.data, '\0', start.size < settings->text_sample ? start.size : settings->text_sample))
-		refuse_or_warn("the input has NUL bytes, but is split into lines; use -F raw on both sides for an exact copy, "
+		refuse_or_warn("the input has NUL bytes, but is split into lines; use -F raw on both sides and consume -e for a copy, "
 			"-0 for records that end with NUL, or -F lines to confirm");
 }
 

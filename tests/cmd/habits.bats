@@ -441,6 +441,17 @@ positions_work() { # REWIND_COMMAND...
 	[ "$(mosaik-consume -e s)" = one ]
 }
 
+@test "a command without -- is refused at a terminal, and warns in a script" {
+	install -m 755 /dev/null work
+	for command in ./work 'python3 work.py'; do
+		run -64 at_terminal "mosaik-consume --as pool s $command"
+		[[ $output == *'put -- before a command'* ]]
+	done
+	run -69 mosaik-consume -w 100ms s ./work
+	[[ $output == *warning*'put -- before a command'* ]]
+	run -69 at_terminal mosaik-consume -w 100ms cat s a/b
+}
+
 @test "a typed worker whose shell finds no program leaves its job" {
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
 	mosaik-pqueue add q 1 one -w "$(scaled 60)"

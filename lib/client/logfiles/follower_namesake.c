@@ -64,8 +64,7 @@ void follower_check_reopened(struct follower *follower, msec now, struct followe
 {
 	if (file->role == NAME_ROTATED && file->facts.modified > file->position.modified &&
 		rotated_name_is_ambiguous(file->path, file->origin) &&
-		rotated_name_shares_directory(file->path, file->origin) &&
-		(rotated_name_has_port(file->path, file->origin) || follower_is_younger_than_log(follower, file)))
+		rotated_name_shares_directory(file->path, file->origin) && follower_is_younger_than_log(follower, file))
 		follower_separate(follower, now, file);
 }
 

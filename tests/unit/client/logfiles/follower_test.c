@@ -445,11 +445,24 @@ static void a_numbered_log_that_is_excluded_by_name_is_never_read(void **state)
 	}
 }
 
-static void a_quiet_numbered_log_that_grows_during_a_stop_is_not_read(void **state)
+static void a_generation_with_a_port_number_is_read_if_it_grows_during_a_stop(void **state)
 {
 	(void)state;
-	put("/log/app.443.log", "foreign\n");
 	put(LOG, "1\n");
+	EXPECT("1|");
+	move(LOG, "/log/app.443.log");
+	put(LOG, "2\n");
+	EXPECT("2|");
+	stop();
+	put("/log/app.443.log", "3\n");
+	EXPECT_LATER("3|");
+}
+
+static void a_younger_numbered_log_that_grows_during_a_stop_is_not_read(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	put("/log/app.443.log", "foreign\n");
 	EXPECT_LATER("1|");
 	stop();
 	put("/log/app.443.log", "foreign\n");
@@ -819,7 +832,8 @@ int main(void)
 		TEST(a_matched_name_with_a_port_is_a_log_of_its_own),
 		TEST(an_excluded_name_with_a_port_is_not_read_as_a_generation),
 		TEST(a_numbered_log_that_is_excluded_by_name_is_never_read),
-		TEST(a_quiet_numbered_log_that_grows_during_a_stop_is_not_read),
+		TEST(a_generation_with_a_port_number_is_read_if_it_grows_during_a_stop),
+		TEST(a_younger_numbered_log_that_grows_during_a_stop_is_not_read),
 		TEST(a_numbered_log_beside_an_excluded_one_is_read_or_reported),
 		TEST(a_copy_with_a_number_of_four_digits_is_a_generation),
 		TEST(generations_with_unknown_names_are_reported),

@@ -81,7 +81,7 @@ struct session *remote_session(struct remote *remote);
 struct catalog_client *remote_detach(struct remote *remote, struct id *group);
 const struct catalog *remote_catalog(const struct remote *remote); /* as of the last search for a member */
 /*
- * Whether every listed member has these capabilities (enum skill). Prints nothing. After it has returned true, no member
+ * Whether every listed member has these capabilities (skill.h). Prints nothing. After it has returned true, no member
  * without them is dialled.
  */
 bool remote_has_capabilities(struct remote *remote, uint64_t skills);

@@ -161,7 +161,7 @@ bool verb_is_swap(const struct verb *verb);   /* cas */
 bool verb_is_push(const struct verb *verb);
 /* Returns the conditions for that: enum pqueue_condition (collections/pqueue_intake.h). */
 unsigned verb_conditions(const struct verb_options *options);
-/* Returns the capabilities (enum skill) that every member needs for this call. */
+/* Returns the capabilities (skill.h) that every member needs for this call. */
 uint64_t verb_capabilities(const struct verb_call *call);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);

@@ -23,8 +23,8 @@ struct find_query {
 	const struct id_table *ignored; /* by find_listing: treated as if they were not in the catalog; NULL: none */
 	const struct id_table *barred;  /* by peer: the same, for all its groups; NULL: none */
 	const struct id *nearest;       /* preferred, because it is already connected */
-	uint64_t skills;                /* enum skill: members that lack one of these are not picked */
-	uint64_t assumed;               /* enum skill: an entry that lacks these does not lower found_group.skills */
+	uint64_t skills;                /* skill.h: members that lack one of these are not picked */
+	uint64_t assumed;               /* skill.h: an entry that lacks these does not lower found_group.skills */
 	bool needs_machine;             /* if any member runs the state machine, select only such a member */
 	bool is_nearest_chosen;         /* the user has named `nearest`, so it is preferred even if its version is older */
 	/* A member on this host is preferred next, because no network failure can strand a write there. NULL: no preference. */
@@ -37,7 +37,7 @@ struct found_group {
 	char types[FIND_TYPES_MAX]; /* "": a plain group */
 	size_t members;             /* including those already tried */
 	size_t machines;            /* members that run the state machine */
-	uint64_t skills;            /* enum skill: capabilities that all members have */
+	uint64_t skills;            /* skill.h: capabilities that all members have */
 	struct id peer;             /* the best member */
 	unsigned rank;              /* 0: all members were tried, and `peer` is not valid */
 };

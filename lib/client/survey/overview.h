@@ -27,7 +27,7 @@ struct overview_node {
 	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
 	struct address address; /* the first one of its card; zero: none */
 	bool is_daemon, is_replica, is_lock_server, is_producer;
-	uint64_t skills; /* enum skill */
+	uint64_t skills; /* skill.h */
 	uint64_t start; /* of the version of its card */
 	enum report_fate fate; /* FATE_LEFT: it has stopped since the catalog was fetched */
 	enum survey_answer answer;

@@ -59,7 +59,7 @@ struct group_options {
 	bool observers_read;
 	bool always_merges;              /* of two histories the weaker one gives way, whatever it holds, and is not archived */
 	msec wall_ahead;                 /* wall clock minus `now`, for new histories and state_proposer; 0: not known */
-	uint64_t lacks;                  /* enum skill: behave like a version without these; for tests of mixed versions */
+	uint64_t lacks;                  /* skill.h: behave like a version without these; for tests of mixed versions */
 	uint32_t compact_entries;        /* of the log, from one compaction to the next; 0: GROUP_COMPACT_ENTRIES */
 	const struct arbiter *arbiter;   /* borrowed; only for members without storage; NULL: none */
 	const struct log *log;           /* borrowed; NULL: silent */

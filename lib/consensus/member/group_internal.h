@@ -262,8 +262,8 @@ struct group {
 	struct group_annex annex;
 	struct id_table peers;           /* struct group_peer * */
 	msec now;                        /* of the latest input */
-	struct id_table capabilities;    /* uint64_t *: enum skill, of peers and of voters that are down */
-	uint64_t required;               /* enum skill: needed to apply our log and to restore our state */
+	struct id_table capabilities;    /* uint64_t *: skill.h, of peers and of voters that are down */
+	uint64_t required;               /* skill.h: needed to apply our log and to restore our state */
 	enum { NETWORK_UPGRADING, NETWORK_SETTLED } network;   /* see group_gate_set_upgrading */
 	bool dirty;                      /* requests were made since the last turn */
 	bool more;                       /* the last turn left work */

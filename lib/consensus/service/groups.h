@@ -64,7 +64,7 @@ const struct id *groups_at(const struct groups *groups, size_t n);   /* the n-th
 
 /*
  * The catalog lists this peer in that group, or no longer does. Members bond with every member that they hear of. skills: what
- * it understands, enum skill.
+ * it understands, skill.h.
  */
 void groups_peer_found(struct groups *groups, msec now, const struct id *group, const struct id *peer, uint64_t skills);
 bool groups_listed(const struct groups *groups, const struct id *group, size_t n, struct id *peer);   /* the n-th found */

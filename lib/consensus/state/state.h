@@ -59,7 +59,7 @@ struct state_ops {
 	/* Kind and parameters ("map str u64"): part of the group's identity, so that unlike states never meet. */
 	void (*signature)(const void *self, struct buffer *out);
 
-	/* What every member must understand to carry out this command: enum skill (wire/skill.h), added up. NULL: nothing new. */
+	/* What every member must understand to carry out this command: wire/skill.h, added up. NULL: nothing new. */
 	uint64_t (*needs)(const void *self, struct bytes command);
 	/* The capabilities that a member needs to restore a snapshot of the present content. NULL: none. */
 	uint64_t (*content_needs)(const void *self);

@@ -32,7 +32,7 @@ struct link {
 	struct id peer;
 	/* Derived from the encrypted session that carries the link: equal at both ends, unique to the session, and secret. */
 	struct id binding;
-	uint64_t skills;   /* what the peer understands: enum skill of wire/skill.h; 0 where nobody asks */
+	uint64_t skills;   /* what the peer understands: wire/skill.h; 0 where nobody asks */
 	/* The peer's verified certificate, for host_may; it outlives the machine. NULL: the peer was admitted without one. */
 	const struct host_certificate *certificate;
 };

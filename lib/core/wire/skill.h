@@ -7,45 +7,49 @@
 #ifndef WIRE_SKILL_H
 #define WIRE_SKILL_H
 
-enum skill {
-	SKILL_RESUMING = 1 << 0,          /* protocol/streams.h: the messages from ATTACH on */
-	SKILL_SHARING = 1 << 1,           /* the messages from JOIN on */
-	SKILL_KEEPING = 1 << 2,           /* SINCE and STATUS */
-	SKILL_ACCOUNTING = 1 << 3,        /* the messages from INTRO on */
-	SKILL_PEEKING = 1 << 4,           /* PEEK */
-	SKILL_ROLL_CALL = 1 << 5,         /* OTHERS */
-	SKILL_DAMAGE_COUNT = 1 << 6,      /* the count in END may include damaged records */
-	SKILL_CERTIFIED_NAMES = 1 << 7,   /* wire/stamp.h and locks/lock_list.h: names from host certificates */
-	SKILL_REPORTING = 1 << 8,         /* node/report.h: the whole protocol */
-	SKILL_TRANSACTIONS = 1 << 9,      /* collections/map_wire.h: map_transaction */
-	SKILL_HOLDING = 1 << 10,          /* collections/lease.h */
-	SKILL_RELAYING = 1 << 11,         /* quic/relay.h: the node relays packets for other nodes */
-	SKILL_ONE_CONNECTION = 1 << 12,   /* links/links.h: one connection carries all protocols */
-	SKILL_HISTORIES = 1 << 13,        /* member/lineage.h: conflicts between histories, and their resolution */
-	SKILL_JOBS = 1 << 14, /* collections: commands that keep lifetimes, share leases and change running jobs */
-	SKILL_LOCK_SERVERS = 1 << 15, /* locks/lock_state.h: lock servers that leave, and histories that pause */
-	SKILL_RESTORE = 1 << 16, /* collections: commands that restore a backup, delay a job and load a job's state */
-	SKILL_SNAPSHOT_READS = 1 << 17, /* service/client.h: queries that read a snapshot; collections/export.h */
-	SKILL_LOCK_LIST = 1 << 18, /* locks/lock_list.h: the query that lists the held locks */
-	SKILL_HEALTH = 1 << 19, /* member/group_health.c: the HEALTH message and request */
-	SKILL_TICKETS = 1 << 20, /* service/client.h: the TICKETS message */
-	SKILL_CALM = 1 << 21, /* discovery/announce_wire.h: the messages REFRESH and RELAX */
-	SKILL_CHAINS = 1 << 22, /* service/client.h: chained commands */
-	SKILL_SESSIONS = 1 << 23, /* service/client.h: sessions that clients own */
-	SKILL_JOB_STAMPS = 1 << 24, /* collections/pqueue_stamp.h, pqueue_intake.h, and the failures of lease.h */
-	SKILL_GATE = 1 << 25, /* member/group_gate.h, and all log commands that are newer than 0.4 */
-	SKILL_POSTS = 1 << 26, /* node/report.h: the messages POST and DISMISS */
-	SKILL_ORDER = 1 << 27, /* protocol/streams.h: the messages MODE, RENEW and LEASE */
-	SKILL_REPLICATED = 1 << 28, /* protocol/leader.h: replicated streams */
-	SKILL_ABOUT = 1 << 29, /* protocol/streams.h: the messages DESCRIBE and ABOUT, and ORIGIN_LAST */
-};
+#include <stdint.h>
+
+/* A set of capabilities is a uint64_t. They are macros because the constants of an enum must fit an int. */
+#define SKILL_BIT(n) (UINT64_C(1) << (n))
+
+#define SKILL_RESUMING SKILL_BIT(0) /* protocol/streams.h: the messages from ATTACH on */
+#define SKILL_SHARING SKILL_BIT(1) /* the messages from JOIN on */
+#define SKILL_KEEPING SKILL_BIT(2) /* SINCE and STATUS */
+#define SKILL_ACCOUNTING SKILL_BIT(3) /* the messages from INTRO on */
+#define SKILL_PEEKING SKILL_BIT(4) /* PEEK */
+#define SKILL_ROLL_CALL SKILL_BIT(5) /* OTHERS */
+#define SKILL_DAMAGE_COUNT SKILL_BIT(6) /* the count in END may include damaged records */
+#define SKILL_CERTIFIED_NAMES SKILL_BIT(7) /* wire/stamp.h and locks/lock_list.h: names from host certificates */
+#define SKILL_REPORTING SKILL_BIT(8) /* node/report.h: the whole protocol */
+#define SKILL_TRANSACTIONS SKILL_BIT(9) /* collections/map_wire.h: map_transaction */
+#define SKILL_HOLDING SKILL_BIT(10) /* collections/lease.h */
+#define SKILL_RELAYING SKILL_BIT(11) /* quic/relay.h: the node relays packets for other nodes */
+#define SKILL_ONE_CONNECTION SKILL_BIT(12) /* links/links.h: one connection carries all protocols */
+#define SKILL_HISTORIES SKILL_BIT(13) /* member/lineage.h: conflicts between histories, and their resolution */
+#define SKILL_JOBS SKILL_BIT(14) /* collections: commands that keep lifetimes, share leases and change running jobs */
+#define SKILL_LOCK_SERVERS SKILL_BIT(15) /* locks/lock_state.h: lock servers that leave, and histories that pause */
+#define SKILL_RESTORE SKILL_BIT(16) /* collections: commands that restore a backup, delay a job and load a job's state */
+#define SKILL_SNAPSHOT_READS SKILL_BIT(17) /* service/client.h: queries that read a snapshot; collections/export.h */
+#define SKILL_LOCK_LIST SKILL_BIT(18) /* locks/lock_list.h: the query that lists the held locks */
+#define SKILL_HEALTH SKILL_BIT(19) /* member/group_health.c: the HEALTH message and request */
+#define SKILL_TICKETS SKILL_BIT(20) /* service/client.h: the TICKETS message */
+#define SKILL_CALM SKILL_BIT(21) /* discovery/announce_wire.h: the messages REFRESH and RELAX */
+#define SKILL_CHAINS SKILL_BIT(22) /* service/client.h: chained commands */
+#define SKILL_SESSIONS SKILL_BIT(23) /* service/client.h: sessions that clients own */
+#define SKILL_JOB_STAMPS SKILL_BIT(24) /* collections/pqueue_stamp.h, pqueue_intake.h, and the failures of lease.h */
+#define SKILL_GATE SKILL_BIT(25) /* member/group_gate.h, and the log commands that 0.5 added */
+#define SKILL_POSTS SKILL_BIT(26) /* node/report.h: the messages POST and DISMISS */
+#define SKILL_ORDER SKILL_BIT(27) /* protocol/streams.h: the messages MODE, RENEW and LEASE */
+#define SKILL_REPLICATED SKILL_BIT(28) /* protocol/leader.h: replicated streams */
+#define SKILL_ABOUT SKILL_BIT(29) /* protocol/streams.h: the messages DESCRIBE and ABOUT, and ORIGIN_LAST */
+#define SKILL_V0_6 SKILL_BIT(30) /* the node runs 0.6 or later: the messages and log commands that 0.6 added */
 
 /* The capabilities that are newer than 0.4. A log command that needs one waits for the gate. */
 #define SKILLS_GATED (~((SKILL_GATE - 1ULL) | SKILL_REPLICATED))
 /* Not a capability: the node is a voter of a group whose gate is closed. */
-#define SKILL_GATE_CLOSED (1ULL << 62)
+#define SKILL_GATE_CLOSED SKILL_BIT(62)
 /* Not a capability: the node has a data directory. */
-#define SKILL_DURABLE (1ULL << 61)
+#define SKILL_DURABLE SKILL_BIT(61)
 
 /* Capabilities for groups that every version with host certificates has. Never add to this list. */
 #define SKILLS_OF_CERTIFIED \

@@ -55,7 +55,7 @@ struct card {
 	size_t ticket_count;
 	struct card_name *name;
 	size_t name_count;
-	uint64_t skills;               /* enum skill (wire/skill.h), added up; and others, of newer releases */
+	uint64_t skills;               /* wire/skill.h, added up; and others, of newer releases */
 	char *host;                    /* what people call the host, of which several may have one name; NULL: not said */
 };
 

@@ -123,7 +123,7 @@ const struct catalog_peer *catalog_next(const struct catalog *catalog, size_t *a
 
 /* The version known of a peer, goodbyes included, as anti-entropy compares it. false: the peer is not known. */
 bool catalog_version(const struct catalog *catalog, const struct id *peer, struct version *version, bool *is_goodbye);
-/* What the newest entry of a peer says that it understands (enum skill), also if it is thought dead. 0: not known. */
+/* What the newest entry of a peer says that it understands (skill.h), also if it is thought dead. 0: not known. */
 uint64_t catalog_skills(const struct catalog *catalog, const struct id *peer);
 /* The peer is known, and thought dead: catalog_suspect. */
 bool catalog_is_suspected(const struct catalog *catalog, const struct id *peer);

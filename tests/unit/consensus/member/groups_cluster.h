@@ -75,7 +75,7 @@ struct node {
 	bool join_only;
 	bool observers_read;
 	uint32_t compact_entries;
-	uint64_t lacks;              /* capabilities that it does not have: enum skill */
+	uint64_t lacks;              /* capabilities that it does not have: skill.h */
 	struct disk disk;
 	struct persist *storing[1024];
 	size_t storing_count;

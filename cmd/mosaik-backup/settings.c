@@ -21,13 +21,14 @@ static const struct option_row rows[] = {
 const struct backup_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER)};
 
 static const struct backup_row subcommands[] = {
-	{{"save", "FILE [STORE...]", "save all collections, or those named; - is stdout",
+	{{"save", "FILE [STORE...]", "save all stores, or those named; - is stdout",
 		 .options = "key ticket raw-ticket require-ticket force",
-		 .page = "Save all collections, or each STORE (NAME or KIND:NAME). FILE - is stdout.\n"
+		 .page = "Save all collections and replicated streams, or each STORE (NAME or\n"
+			 "KIND:NAME). FILE - is stdout.\n"
 			 "Example: mosaik-backup -n demo save all.mosaik map:conf jobs"},
 		save_run},
 	{{"list", "FILE", "verify a backup and list its stores; - is stdin", .options = "json columns"}, list_run},
-	{{"restore", "FILE [STORE...]", "replace the content of these stores, or of --all",
+	{{"restore", "FILE STORE...|--all", "replace the content of these stores",
 		 .options = "key ticket raw-ticket require-ticket all into id saved-id",
 		 .page = "Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
 			 "Example: mosaik-backup -n demo restore all.mosaik conf"},

@@ -54,11 +54,11 @@ static const struct option_row rows[] = {
 };
 
 static const struct subcommand kinds[] = {
-	{"map", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
-	{"vec", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
-	{"set", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
-	{"cell", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
-	{"once", "STORE...", NULL, .options = "types reader key", .page = COLLECTION_HELP},
+	{"map", "STORE...", COLLECTION_HELP, .options = "types reader key"},
+	{"vec", "STORE...", COLLECTION_HELP, .options = "types reader key"},
+	{"set", "STORE...", COLLECTION_HELP, .options = "types reader key"},
+	{"cell", "STORE...", COLLECTION_HELP, .options = "types reader key"},
+	{"once", "STORE...", COLLECTION_HELP, .options = "types reader key"},
 	{"pqueue", "STORE...", COLLECTION_HELP, .options = "types reader key capacity"},
 	{"stream", "STREAM...", "run a replica of each stream", .options = "reader keep retry"},
 	{"group", "GROUP...", "run a member of each replicated log",

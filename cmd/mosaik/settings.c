@@ -19,7 +19,7 @@ static const struct launcher_row subcommands[] = {
 	{.row = {"pqueue", "VERB STORE", "use a replicated priority queue", .options = ""}},
 	{.row = {"status", "[STORE...]", "show the health of the whole network", .options = ""}},
 	{.row = {"catalog", "SUBCOMMAND", "list nodes, streams and stores", .options = ""}},
-	{.row = {"backup", "VERB FILE", "save and restore collections", .options = ""}},
+	{.row = {"backup", "VERB FILE", "save and restore collections and replicated streams", .options = ""}},
 	{.row = {"gateway", "", "serve stores, locks and a status page over HTTP", .options = ""}},
 	{.row = {"node", "SUBCOMMAND", "drain this host, or remove a dead one", .options = ""}},
 	{.row = {"access", "SUBCOMMAND", "issue and revoke host certificates", .options = ""}},

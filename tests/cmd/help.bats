@@ -16,7 +16,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 			page=$("$program" "$verb" --help)
 			echo "$page"
 			[[ $page == "usage: $program "[a-z]*" [options]"* ]]
-			awk 'length > 80 || NR > 24 || /^  -/ && !/^  -.*  +[a-z]/ && !/^  -.{25,} [a-z]/ { exit 1 }' <<<"$page"
+			awk 'length > 80 || /^  -/ && !/^  -.*  +[a-z]/ && !/^  -.{25,} [a-z]/ { exit 1 }' <<<"$page"
 			[[ $page == *"'$verb' is a synonym"* ]] || sed -n 2p <<<"$page" >>texts
 			"$program" "$verb" --list-options >"options.$program.$verb"
 			echo "$page" >"page.$program.$verb"

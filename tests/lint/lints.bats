@@ -377,9 +377,7 @@ program() { # LISTING
 	program $'-n --network NAME\n--no-local\nsubcommand put'
 	sed -i 's/exec echo usage/kill -SEGV $$/' B/bin/mosaik-x
 	sees options 'mosaik-x -h: failed'
-	sed -i 's|kill -SEGV|exec seq 25 #|' B/bin/mosaik-x
-	sees options 'mosaik-x -h: 25 lines'
-	sed -i 's|seq 25 #|printf %081d|' B/bin/mosaik-x
+	sed -i 's|kill -SEGV|exec printf %081d #|' B/bin/mosaik-x
 	sees options 'mosaik-x -h: more than 80 columns: 000'
 }
 
@@ -609,13 +607,4 @@ program() { # LISTING
 	sees booleans 'struct door has 12 booleans, more than 11'
 	: >tests/lint/boolean-exceptions
 	sees booleans 'lib/core/base/a.h:2: struct door has 12 booleans, more than 9'
-}
-
-@test "words: the manual and the operations guide have limits" {
-	{ printf '# mosaik-operations - a\n\n## Text\n\n'; seq 8900; } >man/mosaik-operations.7.md
-	passes words
-	seq 100 >>man/mosaik-operations.7.md
-	sees words 'mosaik-operations(7) has 90'
-	{ printf '.Dd May 1, 2026\n.Dt B 1\n.Os\n.Sh TEXT\n'; seq 90000; } >man/mosaik-b.1
-	sees words 'the manual has 990'
 }

@@ -9,7 +9,6 @@
 
 #define OPTIONS_ROWS_MAX 128
 #define OPTIONS_STATS_PERIOD 1000   /* msec; for --stats without a value */
-#define OPTIONS_HELP_LINES_MAX 24   /* so that -h fits the smallest terminal */
 
 /* An OPTION_TEXT whose placeholder starts with "[=" may lack its value, which is then "". */
 static inline bool options_has_optional_text(const struct option_row *row)

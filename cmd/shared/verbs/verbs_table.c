@@ -19,108 +19,106 @@
 #define WRITES "print-version id"
 
 /*
- * {{name, operands, help, options, operands on its page, page}, action} and, for VERB_IS_REQUEST, the usage of the operands
+ * {{name, operands, help, options, page}, action} and, for VERB_IS_REQUEST, the usage of the operands
  * after the store, spec, repeats, writes, minds, shown and the request.
  */
 /* clang-format off */
-#define SERVE_AND_REPAIR(types, more) \
-	{{"serve", "STORE... [-T " types "] [-]", "run a replica; --data DIR stores it on disk", \
-		"data lan expect keep-vote reader wan" more, "STORE... [-]", \
+#define SERVE_AND_REPAIR(more) \
+	{{"serve", "STORE... | STORE -", "run a replica", \
+		"data lan expect keep-vote reader wan" more, \
 		"Run a replica of each STORE until a signal arrives. Without --data, the\n" \
 		"replica is in memory. With -, also execute the verbs on stdin, one per line."}, .action = VERB_DO_SERVE}, \
-	{{"resolve", "STORE", NULL, "discard id", NULL, \
+	{{"resolve", "STORE --discard HISTORY", "end a split brain", "discard id", \
 		"End a split brain by discarding the history that --discard names."}, .action = VERB_DO_RESOLVE}, \
-	{{"recover", "STORE", NULL, "data lan from-survivors new-key" more, NULL, \
+	{{"recover", "STORE", "continue from one replica after quorum loss", "data lan from-survivors new-key" more, \
 		"Recover from a permanent loss of quorum: start a new history from the data of\n" \
 		"one stopped replica. Writes that this replica lacks are lost."}, .action = VERB_DO_RECOVER}, \
-	{{"declare-dead", "STORE PEER", NULL, "id", NULL, \
+	{{"declare-dead", "STORE PEER", "remove a dead voter", "id", \
 		"Remove a voter that is permanently lost. PEER is a host name or an id prefix."}, \
 		.action = VERB_DO_DECLARE_DEAD}, \
-	{{"drop", "STORE", "repair or delete a store", "data lan id" more, NULL, \
+	{{"drop", "STORE", "delete this host's copy", "data lan id" more, \
 		"Delete this host's copy of a store that it no longer serves."}, .action = VERB_DO_DROP}
 
 #define UPDATE(operands) \
-	{{"update", operands, "replace the value with the output of CMD", READS " print-version", NULL, \
+	{{"update", operands, "replace the value with the output of CMD", READS " print-version", \
 		"Replace the value with the output of CMD, which reads the old value on stdin.\n" \
 		"If another client writes the value meanwhile, CMD runs again."}, .action = VERB_DO_UPDATE}
 
 #define DUMP_AND_LOAD(for_dump, for_load) \
-	{{"dump", "STORE", NULL, READS " history archive" for_dump, NULL, \
+	{{"dump", "STORE", "export the entries as JSON lines", READS " history archive" for_dump, \
 		"Print every entry as one JSON object per line, which load reads."}, .action = VERB_DO_DUMP}, \
-	{{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV", "id format separator header" for_load, NULL, \
+	{{"load", "STORE", "merge JSON lines, TSV or CSV from stdin", "id format separator header" for_load, \
 		"Merge the JSON lines, TSV or CSV on stdin into the store. Other entries\n" \
 		"remain. Entries are committed in batches, so a load is not atomic."}, .action = VERB_DO_LOAD}
 
 #define WATCH \
-	{{"watch", "STORE [-- CMD]", "print each change, or run CMD for it", \
-		READS " from initial settle retry count columns", "STORE [-- CMD...]", \
+	{{"watch", "STORE [-- CMD...]", "print each change, or run CMD for it", \
+		READS " from initial settle retry count columns", \
 		"Print each change, or run CMD for it."}, .action = VERB_DO_WATCH}
 
 #define WATCH_AND_WAIT_FOR_KEY(for_watch) \
-	{{"watch", "STORE [KEY|--prefix P] [-- CMD]", "print changes, or run CMD for each", \
-		READS " prefix from initial settle retry count columns" for_watch, "STORE [KEY] [-- CMD...]", \
+	{{"watch", "STORE [KEY] [-- CMD...]", "print changes, or run CMD for each", \
+		READS " prefix from initial settle retry count columns" for_watch, \
 		"Print each change of the store or of KEY, or run CMD for it."}, .action = VERB_DO_WATCH}, \
-	{{"wait", "STORE KEY", "wait until KEY exists (--absent: until it is gone)", READS " absent value members", \
-		"STORE [KEY]", \
+	{{"wait", "STORE KEY|--members N", "wait until KEY exists", READS " absent value members", \
 		"Wait until KEY exists, or until the condition of an option holds."}, .action = VERB_DO_WAIT}
 
 #define STATUS \
-	{{"status", "STORE", NULL, "history local id follow columns", NULL, \
+	{{"status", "STORE", "print the leader, the voters and the health", "history local id follow columns", \
 		"Print the health of the store, as one replica sees it. Exit with status 1 if\n" \
 		"the store has no leader or no quorum."}, .action = VERB_DO_STATUS}, \
-	{{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)", "history local id follow columns", \
-		"STORE", \
+	{{"members", "STORE", "list the replicas", "history local id follow columns", \
 		"List the replicas, with their roles and whether they are up."}, .action = VERB_DO_MEMBERS}
 
 static const struct verb map_verbs[] = {
-	SERVE_AND_REPAIR("K:V", ""),
-	{{"get", "STORE KEY...", NULL, READS " columns revisions", NULL,
+	SERVE_AND_REPAIR(""),
+	{{"get", "STORE KEY...", "print the values of these keys", READS " columns revisions",
 		"Print the value of each KEY. Exit with status 1 if any is missing.\n"
 		"Example: mosaik-map get conf color"},
 		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_VALUE, .part = map_get},
-	{{"ttl", "STORE KEY", NULL, READS, NULL,
+	{{"ttl", "STORE KEY", "print the seconds until KEY expires", READS,
 		"Print the seconds until KEY expires, or 'none' if it has no TTL. Exit with\n"
 		"status 1 if KEY is missing."},
 		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
-	{{"has", "STORE KEY", "print values or a TTL; test whether KEY exists", READS, NULL,
+	{{"has", "STORE KEY", "test whether KEY exists", READS,
 		"Exit with status 0 if KEY exists, and with status 1 otherwise."},
 		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_NOTHING, .part = map_get},
-	{{"put", "STORE KEY VALUE|-", "set a value (- is stdin); --ttl DUR expires it",
-		WRITES " while ttl if-revision revisions", NULL,
+	{{"put", "STORE KEY VALUE|-", "set a value (- is stdin)",
+		WRITES " while ttl if-revision revisions",
 		"Set the value of KEY. A VALUE of - is read from stdin.\n"
 		"Example: mosaik-map put conf color red --ttl 1h"},
 		VERB_IS_REQUEST, "KEY VALUE|-", "kv", false, true, false, SHOWN_NOTHING, .parts = map_put},
-	{{"del", "STORE KEY...|-", "delete keys (- is stdin)", WRITES " prefix if-revision", NULL,
+	{{"del", "STORE KEY...|-", "delete keys (- is stdin)", WRITES " prefix if-revision",
 		"Delete keys. A missing key is not an error. With -, read the keys from stdin."},
 		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = map_remove_many},
-	{{"clear", "STORE", "delete all keys", WRITES, "STORE",
+	{{"clear", "STORE", "delete all keys", WRITES,
 		"Remove all entries."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = map_clear},
-	{{"cas", "STORE KEY", "compare and swap: replace --from OLD with --to NEW", WRITES " from to delete absent ttl", NULL,
+	{{"cas", "STORE KEY", "replace the value --from OLD with --to NEW", WRITES " from to delete absent ttl",
 		"Compare and swap. If the condition (--from or --absent) holds, make the change\n"
 		"(--to or --delete). Otherwise print the value, and exit with status 1."},
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
-	{{"incr", "STORE KEY", "add 1 (or --by N) and print the sum", WRITES " by columns", NULL,
+	{{"incr", "STORE KEY", "add 1 (or --by N) and print the sum", WRITES " by columns",
 		"Add to a number atomically, and print the sum. A missing key counts as 0."},
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_VALUE, .next = verb_next_sum},
-	{{"txn", "STORE", "apply the steps on stdin atomically", WRITES " ttl revisions", NULL,
+	{{"txn", "STORE", "apply the steps on stdin atomically", WRITES " ttl revisions",
 		"Apply the steps on stdin atomically, one per line. Conditions come first:\n"
 		"'is KEY VALUE', 'has KEY', 'absent KEY', 'revision KEY N'. Changes follow:\n"
 		"'put KEY VALUE', 'del KEY'. If a condition fails, change nothing and exit\n"
 		"with status 1."}, .action = VERB_DO_TXN},
-	{{"len", "STORE", NULL, READS " prefix", "STORE",
+	{{"len", "STORE", "count the entries", READS " prefix",
 		"Print the number of entries."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .part = map_len},
-	{{"keys", "STORE", NULL, READS " prefix columns", NULL,
+	{{"keys", "STORE", "list the keys", READS " prefix columns",
 		"Print the keys, in order."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	{{"values", "STORE", NULL, READS " prefix columns revisions", NULL,
+	{{"values", "STORE", "list the values", READS " prefix columns revisions",
 		"Print the values, in the order of their keys."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	{{"ls", "STORE [--prefix P]", "count or list entries; P selects keys", READS " prefix columns revisions", "STORE",
+	{{"ls", "STORE", "list the entries", READS " prefix columns revisions",
 		"Print the entries, in order."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	UPDATE("STORE KEY -- CMD"),
+	UPDATE("STORE KEY -- CMD..."),
 	DUMP_AND_LOAD(" prefix", ""),
 	WATCH_AND_WAIT_FOR_KEY(" revisions"),
 	STATUS,
@@ -128,30 +126,30 @@ static const struct verb map_verbs[] = {
 };
 
 static const struct verb set_verbs[] = {
-	SERVE_AND_REPAIR("K", ""),
-	{{"add", "STORE KEY...|-", "add keys (- is stdin); --ttl DUR expires one", WRITES " while ttl", NULL,
+	SERVE_AND_REPAIR(""),
+	{{"add", "STORE KEY...|-", "add keys (- is stdin)", WRITES " while ttl",
 		"Add keys atomically. With -, read them from stdin, and add them in batches."},
 		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_add_many},
-	{{"rm", "STORE KEY...|-", "remove keys (- is stdin)", WRITES " prefix", NULL,
+	{{"rm", "STORE KEY...|-", "remove keys (- is stdin)", WRITES " prefix",
 		"Remove keys. A missing key is not an error. With -, read the keys from stdin."},
 		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_remove_many},
-	{{"has", "STORE KEY", "test whether KEY exists", READS, NULL,
+	{{"has", "STORE KEY", "test whether KEY exists", READS,
 		"Exit with status 0 if KEY exists, and with status 1 otherwise."},
 		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_NOTHING, .part = set_has},
-	{{"ttl", "STORE KEY", "print the seconds until KEY expires", READS, NULL,
+	{{"ttl", "STORE KEY", "print the seconds until KEY expires", READS,
 		"Print the seconds until KEY expires, or 'none' if it has no TTL. Exit with\n"
 		"status 1 if KEY is missing."},
 		VERB_IS_REQUEST, "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
-	{{"len", "STORE", NULL, READS " prefix", "STORE",
+	{{"len", "STORE", "count the entries", READS " prefix",
 		"Print the number of entries."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .part = set_len},
-	{{"ls", "STORE [--prefix P]", "count or list keys; --prefix selects them", READS " prefix columns", "STORE",
+	{{"ls", "STORE", "list the entries", READS " prefix columns",
 		"Print the entries, in order."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	{{"clear", "STORE", "remove all keys", WRITES, "STORE",
+	{{"clear", "STORE", "remove all keys", WRITES,
 		"Remove all entries."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = set_clear},
-	{{"subset", "STORE OTHER", "test whether OTHER has every key of STORE", READS, NULL,
+	{{"subset", "STORE OTHER", "test whether OTHER has every key of STORE", READS,
 		"Exit with status 0 if the set OTHER has every key of STORE, and otherwise 1."}, .action = VERB_DO_SUBSET},
 	DUMP_AND_LOAD(" prefix", ""),
 	WATCH_AND_WAIT_FOR_KEY(""),
@@ -160,162 +158,161 @@ static const struct verb set_verbs[] = {
 };
 
 static const struct verb vec_verbs[] = {
-	SERVE_AND_REPAIR("V", ""),
-	{{"push", "STORE VALUE...|-", NULL, WRITES, NULL,
+	SERVE_AND_REPAIR(""),
+	{{"push", "STORE VALUE...|-", "append values (- is stdin)", WRITES,
 		"Append the values atomically. A last VALUE of - is read from stdin."},
 		VERB_IS_REQUEST, "VALUE...|-", "v", true, true, false, SHOWN_NOTHING, .part = vec_extend},
-	{{"push-front", "STORE VALUE|-", "append; prepend (- is stdin)", WRITES, NULL,
+	{{"push-front", "STORE VALUE|-", "prepend a value (- is stdin)", WRITES,
 		"Insert a value at index 0. A VALUE of - is read from stdin."},
 		VERB_IS_REQUEST, "VALUE|-", "v", false, true, false, SHOWN_NOTHING, .part = vec_push_front},
-	{{"pop", "STORE", NULL, WRITES " columns", NULL,
+	{{"pop", "STORE", "remove and print the last value", WRITES " columns",
 		"Remove and print the last value. Exit with status 1 if there is none."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_VALUE, .bare = vec_pop},
-	{{"pop-front", "STORE", "remove and print the last or first value", WRITES " columns", NULL,
+	{{"pop-front", "STORE", "remove and print the first value", WRITES " columns",
 		"Remove and print the first value. Exit with status 1 if there is none."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_VALUE, .bare = vec_pop_front},
-	{{"get", "STORE INDEX...", "print the values at these indexes", READS " columns", NULL,
+	{{"get", "STORE INDEX...", "print the values at these indexes", READS " columns",
 		"Print the value at each INDEX. Exit with status 1 if any is out of range."},
 		VERB_IS_REQUEST, "INDEX...", "n", true, false, true, SHOWN_VALUE, .number = vec_get},
-	{{"len", "STORE", NULL, READS, "STORE",
+	{{"len", "STORE", "count the entries", READS,
 		"Print the number of entries."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .bare = vec_len},
-	{{"ls", "STORE", "count or list the values", READS " columns", "STORE",
+	{{"ls", "STORE", "list the entries", READS " columns",
 		"Print the entries, in order."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	{{"index-of", "STORE VALUE", "print the index of VALUE", READS, NULL,
+	{{"index-of", "STORE VALUE", "print the index of VALUE", READS,
 		"Print the index of the first equal value, or exit with status 1."},
 		VERB_IS_REQUEST, "VALUE", "v", false, false, true, SHOWN_COUNT, .part = vec_index_of},
-	{{"insert", "STORE INDEX VALUE|-", "insert before INDEX, which counts from 0", WRITES, NULL,
+	{{"insert", "STORE INDEX VALUE|-", "insert before INDEX, which counts from 0", WRITES,
 		"Insert a value before the one at INDEX, which counts from 0."},
 		VERB_IS_REQUEST, "INDEX VALUE|-", "nv", false, true, true, SHOWN_NOTHING, .other = verb_encode_insert},
-	{{"swap", "STORE INDEX INDEX", "swap two values", WRITES, NULL,
+	{{"swap", "STORE INDEX INDEX", "swap two values", WRITES,
 		"Exchange two values. Exit with status 1 if either index is out of range."},
 		VERB_IS_REQUEST, "INDEX INDEX", "nn", false, true, true, SHOWN_NOTHING, .numbers = vec_swap},
-	{{"rm", "STORE INDEX", "remove one value", WRITES, NULL,
+	{{"rm", "STORE INDEX", "remove one value", WRITES,
 		"Remove one value. Exit with status 1 if INDEX is out of range."},
 		VERB_IS_REQUEST, "INDEX", "n", false, true, true, SHOWN_NOTHING, .number = vec_remove},
-	{{"truncate", "STORE LENGTH", NULL, WRITES, NULL,
+	{{"truncate", "STORE LENGTH", "keep only the first LENGTH values", WRITES,
 		"Keep only the first LENGTH values."},
 		VERB_IS_REQUEST, "LENGTH", "n", false, true, false, SHOWN_NOTHING, .number = vec_truncate},
-	{{"clear", "STORE [LENGTH]", "shorten the list to LENGTH; remove all values", WRITES, "STORE",
+	{{"clear", "STORE", "remove all values", WRITES,
 		"Remove all entries."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = vec_clear},
-	{{"tail", "STORE [-c N] [-f]", "print the last N values (10); -f follows new ones", READS " follow count", "STORE",
+	{{"tail", "STORE", "print the last values", READS " follow count",
 		"Print the last values."}, .action = VERB_DO_TAIL},
 	DUMP_AND_LOAD("", ""),
 	WATCH,
-	{{"wait", "STORE INDEX", "wait until the list has a value at INDEX", READS " absent value members", NULL,
+	{{"wait", "STORE INDEX", "wait until the list has a value at INDEX", READS " absent value members",
 		"Wait until the list has a value at INDEX."}, .action = VERB_DO_WAIT},
 	STATUS,
 	{.row.name = NULL},
 };
 
 static const struct verb cell_verbs[] = {
-	SERVE_AND_REPAIR("V", ""),
-	{{"get", "STORE", "print the value; exit with status 1 if unset", READS " columns", NULL,
+	SERVE_AND_REPAIR(""),
+	{{"get", "STORE", "print the value; exit with status 1 if unset", READS " columns",
 		"Print the value. Exit with status 1 if it is not set."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_VALUE, .bare = cell_get},
-	{{"set", "STORE VALUE|-", "set the value (- is stdin)", WRITES, NULL,
+	{{"set", "STORE VALUE|-", "set the value (- is stdin)", WRITES,
 		"Replace the value. A VALUE of - is read from stdin."},
 		VERB_IS_REQUEST, "VALUE|-", "v", false, true, false, SHOWN_NOTHING, .part = cell_set},
-	{{"cas", "STORE", "compare and swap: replace --from OLD with --to NEW", WRITES " from to delete absent", NULL,
+	{{"cas", "STORE", "replace the value --from OLD with --to NEW", WRITES " from to delete absent",
 		"Compare and swap. If the condition (--from or --absent) holds, make the change\n"
 		"(--to or --delete). Otherwise print the value, and exit with status 1."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
-	{{"clear", "STORE", "remove the value", WRITES, NULL,
+	{{"clear", "STORE", "remove the value", WRITES,
 		"Remove the value."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = cell_clear},
-	UPDATE("STORE -- CMD"),
+	UPDATE("STORE -- CMD..."),
 	DUMP_AND_LOAD("", ""),
 	WATCH,
-	{{"wait", "STORE", "wait until a value is set (--absent: until cleared)", READS " absent value members", NULL,
+	{{"wait", "STORE", "wait until the value is set", READS " absent value members",
 		"Wait until the value is set, or until the condition of an option holds."}, .action = VERB_DO_WAIT},
 	STATUS,
 	{.row.name = NULL},
 };
 
 static const struct verb once_verbs[] = {
-	SERVE_AND_REPAIR("V", ""),
-	{{"set", "STORE VALUE|-", "set if unset, else exit 1; print the stored value", WRITES, NULL,
+	SERVE_AND_REPAIR(""),
+	{{"set", "STORE VALUE|-", "set the value if unset, and print it", WRITES,
 		"Set the value unless there is one, and print the stored value.\n"
 		"Exit with status 1 if it was already set."},
 		VERB_IS_REQUEST, "VALUE|-", "v", false, true, true, SHOWN_STANDING, .part = once_set},
-	{{"get", "STORE", "print the value; exit with status 1 if unset", READS " columns", NULL,
+	{{"get", "STORE", "print the value; exit with status 1 if unset", READS " columns",
 		"Print the value. Exit with status 1 if it is not set."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_VALUE, .bare = once_get},
 	DUMP_AND_LOAD("", ""),
 	WATCH,
-	{{"wait", "STORE", "wait until the value is set", READS " absent value members", NULL,
+	{{"wait", "STORE", "wait until the value is set", READS " absent value members",
 		"Wait until the value is set, or until the condition of an option holds."}, .action = VERB_DO_WAIT},
 	STATUS,
 	{.row.name = NULL},
 };
 
 static const struct verb pqueue_verbs[] = {
-	SERVE_AND_REPAIR("P:K:V", " capacity"),
-	{{"push", "STORE PRIO KEY VALUE|-", NULL, WRITES " delay if-absent replace no-evict", NULL,
+	SERVE_AND_REPAIR(" capacity"),
+	{{"push", "STORE PRIO KEY VALUE|-", "add a job under KEY", WRITES " delay if-absent replace no-evict",
 		"Add a job under a unique KEY; add generates one. A VALUE of - reads stdin.\n"
 		"Example: mosaik-pqueue push jobs 5 build v17"},
 		VERB_IS_REQUEST, "PRIORITY KEY VALUE|-", "pkv", false, true, false, SHOWN_NOTHING, .other = verb_encode_push},
-	{{"add", "STORE PRIO [KEY] VALUE|-", "enqueue a job; add generates its KEY", WRITES " delay no-evict",
-		"STORE PRIO VALUE|-",
+	{{"add", "STORE PRIO VALUE|-", "add a job under a generated key", WRITES " delay no-evict",
 		"Add a job under a new key, and print the key. Jobs of equal priority run in\n"
 		"the order of their arrival. With -, add a job for each line of stdin.\n"
 		"Example: ls *.wav | mosaik-pqueue add jobs 5 -"},
 		VERB_IS_REQUEST, "PRIORITY VALUE|-", "pv", false, true, true, SHOWN_NEW_KEY, .other = verb_encode_add},
-	{{"take", "STORE [--max] [-- CMD]", "take the lowest (--max: highest) job; run CMD",
-		WRITES " retry attempts max job-timeout columns", "STORE [-- CMD...]",
+	{{"take", "STORE [-- CMD...]", "remove the next job, and print it or run CMD",
+		WRITES " retry attempts max job-timeout columns",
 		"Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
 		"value on stdin, and return the job to the queue if CMD fails.\n"
 		"Exit with status 1 if no job is ready; -w waits for one."},
 		VERB_IS_REQUEST, "", "", false, true, true, SHOWN_ENTRIES, .other = verb_encode_take},
-	{{"work", "STORE [--arg] -- CMD", "pass each job to CMD, on stdin or as an argument",
-		"id retry attempts parallel count max job-timeout idle arg persistent", "STORE -- CMD...",
+	{{"work", "STORE -- CMD...", "run CMD for every job",
+		"id retry attempts parallel count max job-timeout idle arg persistent",
 		"Run CMD for every job, with the value on stdin, and wait for more. A job whose\n"
 		"CMD fails is retried. SIGTERM lets running jobs finish; a second stops them.\n"
 		"Example: mosaik-pqueue work jobs -P 4 --attempts 3 --arg -- ./build"}, .action = VERB_DO_WORK},
-	{{"dismiss", "STORE", NULL, WRITES, NULL,
+	{{"dismiss", "STORE", "reset the number of evicted jobs", WRITES,
 		"Print and reset the number of evicted jobs, which 'mosaik status' reports."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_COUNT, .bare = pqueue_dismiss},
-	{{"retry", "STORE KEY...|--all", "dismiss evictions; requeue failed jobs", WRITES " all", NULL,
+	{{"retry", "STORE KEY...|--all", "requeue failed jobs", WRITES " all",
 		"Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
 		"not that of a failed job."}, .action = VERB_DO_RETRY},
-	{{"min", "STORE", NULL, READS " columns", NULL,
+	{{"min", "STORE", "print the ready job of the lowest priority", READS " columns",
 		"Print the ready job with the lowest priority, or exit with status 1."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_min},
-	{{"max", "STORE", NULL, READS " columns", NULL,
+	{{"max", "STORE", "print the ready job of the highest priority", READS " columns",
 		"Print the ready job with the highest priority, or exit with status 1."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_max},
-	{{"get", "STORE [KEY...]", "print the lowest, the highest, or these jobs", READS " columns", "STORE KEY...",
+	{{"get", "STORE KEY...", "print these jobs", READS " columns",
 		"Print these jobs, in any state. Exit with status 1 if any is missing."},
 		VERB_IS_REQUEST, "KEY...", "k", true, false, true, SHOWN_ENTRIES, .part = pqueue_get},
-	{{"len", "STORE", NULL, READS " taken failed", "STORE",
+	{{"len", "STORE", "count the ready jobs", READS " taken failed",
 		"Print the number of ready jobs."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_COUNT, .bare = pqueue_len},
-	{{"ls", "STORE [--desc]", "count or list the ready jobs", READS " taken failed desc columns", "STORE",
+	{{"ls", "STORE", "list the ready jobs", READS " taken failed desc columns",
 		"Print the ready jobs, starting at the lowest priority."},
 		VERB_IS_REQUEST, "", "", false, false, true, SHOWN_ENTRIES, .other = verb_encode_list},
-	{{"reprio", "STORE KEY PRIO", NULL, WRITES, NULL,
+	{{"reprio", "STORE KEY PRIO", "change the priority of a job", WRITES,
 		"Change the priority of a job. Exit with status 1 if it is missing."},
 		VERB_IS_REQUEST, "KEY PRIORITY", "kp", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_priority},
-	{{"set", "STORE KEY VALUE|-", NULL, WRITES, NULL,
+	{{"set", "STORE KEY VALUE|-", "change the value of a job", WRITES,
 		"Change the value of a job. Exit with status 1 if it is missing."},
 		VERB_IS_REQUEST, "KEY VALUE|-", "kv", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_value},
-	{{"cas", "STORE KEY ...", "change the priority or the value of a job", WRITES " from to delete absent", NULL,
+	{{"cas", "STORE KEY", "replace the value --from OLD with --to NEW", WRITES " from to delete absent",
 		"Compare and swap. If the condition (--from or --absent) holds, make the change\n"
 		"(--to or --delete). Otherwise print the value, and exit with status 1."},
 		VERB_IS_REQUEST, "KEY", "k", false, true, true, SHOWN_NOTHING, .other = verb_encode_swap},
-	{{"rm", "STORE KEY...|-", NULL, WRITES, NULL,
+	{{"rm", "STORE KEY...|-", "remove jobs (- is stdin)", WRITES,
 		"Remove jobs. A missing job is not an error. With -, read the keys from stdin."},
 		VERB_IS_REQUEST, "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = pqueue_remove_many},
-	{{"rm-range", "STORE LOW..HIGH", NULL, WRITES, "STORE [LOW]..[HIGH]",
+	{{"rm-range", "STORE [LOW]..[HIGH]", "remove the jobs in a range of priorities", WRITES,
 		"Remove the jobs whose priority is at least LOW and less than HIGH.\n"
 		"Write ..= to include HIGH."},
 		VERB_IS_REQUEST, "LOW..HIGH", "r", false, true, false, SHOWN_NOTHING, .other = verb_encode_range},
-	{{"clear", "STORE ...", "remove jobs by KEY, by LOW..HIGH, or all", WRITES, "STORE",
+	{{"clear", "STORE", "remove all jobs", WRITES,
 		"Remove all entries."},
 		VERB_IS_REQUEST, "", "", false, true, false, SHOWN_NOTHING, .bare = pqueue_clear},
-	UPDATE("STORE KEY -- CMD"),
+	UPDATE("STORE KEY -- CMD..."),
 	DUMP_AND_LOAD("", " if-absent no-evict"),
 	WATCH_AND_WAIT_FOR_KEY(" outcomes"),
 	STATUS,

@@ -541,19 +541,19 @@ static void test_environment_mistakes(void **state)
 static void test_help(void **state)
 {
 	struct ending ending = run(&plain, "-n net -h --nonsense");
-	size_t lines = 0;
 
 	(void)state;
 	assert_int_equal(ending.status, 0);
 	assert_string_equal(ending.err, "");
 	assert_int_equal(strncmp(ending.out, "usage: mosaik-test [options] THING\n  mosaik-test -n x y\n", 56), 0);
-	assert_non_null(strstr(ending.out, "  -c, --count N "));
-	assert_non_null(strstr(ending.out, "  -n, --network NAME "));
-	assert_non_null(strstr(ending.out, "\nSee 'mosaik-test SUBCOMMAND -h' and 'man mosaik-test' for all options.\n"));
-	for (const char *at = ending.out; *at; at++)
-		lines += *at == '\n';
-	assert_true(lines <= 24);
+	assert_non_null(strstr(ending.out, "\n  peers [PEER]  list\n  streams       list\n"));
+	assert_non_null(strstr(ending.out, "\nSee 'mosaik-test SUBCOMMAND -h' for options, and 'man mosaik-test'.\n"));
 	assert_string_equal(run(&plain, "--help").out, ending.out);
+	ending = run(&plain, "peers -h");
+	assert_non_null(strstr(ending.out, "\nOptions:\n  -c, --count N "));
+	assert_non_null(strstr(ending.out, "\nCommon options:\n  -n, --network NAME "));
+	assert_non_null(strstr(ending.out, "  --stats[=DUR] "));
+	assert_null(strstr(ending.out, "--deep"));
 }
 
 static void test_version(void **state)

@@ -12,6 +12,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/nettle_compat.h"
 
 #include <nettle/chacha-poly1305.h>
 #include <nettle/eddsa.h>
@@ -131,7 +132,7 @@ void crypto_seal(const struct id *key, struct bytes plain, uint8_t *out)
 
 	begin_sealing(&state, key);
 	chacha_poly1305_encrypt(&state, plain.size, out, plain.data);
-	chacha_poly1305_digest(&state, SEAL_SIZE, out + plain.size);
+	NETTLE_COMPAT_DIGEST(chacha_poly1305_digest, &state, SEAL_SIZE, out + plain.size);
 	memory_wipe(&state, sizeof(state));
 }
 
@@ -146,7 +147,7 @@ bool crypto_open(const struct id *key, struct bytes sealed, uint8_t *out)
 	size = sealed.size - SEAL_SIZE;
 	begin_sealing(&state, key);
 	chacha_poly1305_decrypt(&state, size, out, sealed.data);
-	chacha_poly1305_digest(&state, SEAL_SIZE, seal);
+	NETTLE_COMPAT_DIGEST(chacha_poly1305_digest, &state, SEAL_SIZE, seal);
 	memory_wipe(&state, sizeof(state));
 	return memeql_sec(seal, sealed.data + size, SEAL_SIZE) == 1;
 }
@@ -158,7 +159,7 @@ struct id hmac_sha256(struct bytes key, struct bytes message)
 
 	hmac_sha256_set_key(&state, key.size, key.data);
 	hmac_sha256_update(&state, message.size, message.data);
-	hmac_sha256_digest(&state, sizeof(code.byte), code.byte);
+	NETTLE_COMPAT_DIGEST(hmac_sha256_digest, &state, sizeof(code.byte), code.byte);
 	memory_wipe(&state, sizeof(state));
 	return code;
 }
@@ -169,5 +170,5 @@ void crypto_sha1(struct bytes message, uint8_t out[SHA1_SIZE])
 
 	sha1_init(&state);
 	sha1_update(&state, message.size, message.data);
-	sha1_digest(&state, SHA1_SIZE, out);
+	NETTLE_COMPAT_DIGEST(sha1_digest, &state, SHA1_SIZE, out);
 }

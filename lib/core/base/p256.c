@@ -9,6 +9,8 @@
 #include <nettle/ecdsa.h>
 #include <nettle/sha2.h>
 
+#include "core/base/nettle_compat.h"
+
 #define HALF (P256_POINT_SIZE / 2)
 
 _Static_assert(sizeof(struct signature) == P256_POINT_SIZE, "both are two numbers of the curve's size");
@@ -52,7 +54,7 @@ bool p256_verify(const struct p256_point *key, struct bytes message, const struc
 
 	sha256_init(&hash);
 	sha256_update(&hash, message.size, message.data);
-	sha256_digest(&hash, sizeof(digest), digest);
+	NETTLE_COMPAT_DIGEST(sha256_digest, &hash, sizeof(digest), digest);
 	pair_init(&pair, signature->byte);
 	/* ecdsa_verify checks that r and s are within 1 .. n - 1. */
 	good = point_init(&point, key) && ecdsa_verify(&point, sizeof(digest), digest, &pair) == 1;

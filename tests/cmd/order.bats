@@ -19,9 +19,12 @@ serve() { # own|replicated
 	server=$pid
 }
 
+has_imported() { [ -z "$(find d -path '*/inbox*/*' -type f)" ]; }
+
 publish() { # own|replicated
 	if [ "$1" = own ]; then
 		mosaik-produce --data d --enqueue events
+		[ -z "${server:-}" ] || eventually has_imported
 	else
 		mosaik-produce --replicated -w "$(scaled 60)" events
 	fi
@@ -29,7 +32,8 @@ publish() { # own|replicated
 
 # Applies offsets to the file `applied`, except those that have a file bad.OFFSET.
 apply() {
-	consume --order-by k --attempts 1 --idle 0.5 -- sh -c '[ ! -e bad.$MOSAIK_SEQUENCE ] && echo $MOSAIK_SEQUENCE >>applied'
+	consume --order-by k --attempts 1 --idle "$(scaled 2)" -- \
+		sh -c '[ ! -e bad.$MOSAIK_SEQUENCE ] && echo $MOSAIK_SEQUENCE >>applied'
 }
 
 # The caller defines `remedy VERB`.
@@ -105,7 +109,7 @@ blocks_one_key() { # own|replicated
 	background mosaik-consume --as db --ordered events -- sh -c 'trap "" TERM; echo $$ >first; exec tail -f /dev/null' 2>a.err
 	eventually test -s first
 	kill -STOP "$pid"
-	consume --ordered --idle 1 -- sh -c 'kill -0 "$(cat first)" 2>&- && echo overlap; echo $MOSAIK_SEQUENCE' >applied
+	consume --ordered --idle "$(scaled 2)" -- sh -c 'kill -0 "$(cat first)" 2>&- && echo overlap; echo $MOSAIK_SEQUENCE' >applied
 	prints "0 1" cat applied
 }
 
@@ -181,7 +185,7 @@ blocks_one_key() { # own|replicated
 @test "a persistent command is restarted after a crash, and its key keeps the order" {
 	serve replicated
 	events a a a | publish replicated
-	consume --order-by k -P 2 --persistent --idle 0.5 -- sh -c 'while read -r verb id again data; do
+	consume --order-by k -P 2 --persistent --idle "$(scaled 2)" -- sh -c 'while read -r verb id again data; do
 		[ $id != 1 ] || [ $again = 1 ] || exit 3
 		echo "$verb $id $again $data" >>applied; echo "ok $id"; done'
 	[ "$(cat applied)" = "$(printf 'job %s {"k":"a"}\n' '0 0' '1 1' '2 0')" ]

@@ -180,10 +180,10 @@ law() {
 	[[ -z $output && $stderr == *"error[no-producer]: it is unknown whether stream 's' has records"* ]]
 	mkfifo input
 	ready mosaik-produce s <>input
-	run --separate-stderr -1 mosaik-consume -w "$(scaled 20)" --idle 200ms s
+	run --separate-stderr -1 mosaik-consume -w "$(scaled 20)" --idle "$(scaled 2)" s
 	[ -z "$output$stderr" ]
 	producer=$pid
-	background mosaik-consume -w "$(scaled 20)" --idle 6s s
+	background mosaik-consume -w "$(scaled 20)" --idle "$(scaled 6)" s
 	eventually eval "mosaik-catalog consumers s -o state | grep reading"
 	kill -STOP "$producer"
 	status_of "$pid"

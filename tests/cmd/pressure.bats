@@ -176,12 +176,12 @@ says() { request_stats "$1" && grep -q "$3" "$2"; }
 @test "who waits for a command to end rests, also when --for has passed" {
 	mkfifo feed gate
 	exec 8<>feed
-	background mosaik-produce s <feed
-	background mosaik-consume --for 1s s -- sh -c 'touch began; read -r line <gate' 2>consumer.err
-	consumer=$pid
 	echo one >&8
+	ready mosaik-produce s <feed
+	background mosaik-consume --for "$(scaled 3)" s -- sh -c 'touch began; read -r line <gate' 2>consumer.err
+	consumer=$pid
 	eventually test -e began
-	timer_has_expired "$consumer" consumer.err 1000
+	timer_has_expired "$consumer" consumer.err "$(scaled 3000)"
 	eventually is_idle "$consumer"
 	echo go >gate
 	status_of "$consumer"
@@ -203,10 +203,10 @@ says() { request_stats "$1" && grep -q "$3" "$2"; }
 @test "stdout that takes nothing, or little: -W and --for still count" {
 	mkfifo stuck slow
 	exec 6<>slow 7<>stuck
-	background mosaik-produce --min-consumers 2 --on-slow drop s < <(yes)
-	ready mosaik-consume -W 2s s >stuck 2>err
+	ready mosaik-produce --min-consumers 2 --on-slow drop s < <(yes)
+	ready mosaik-consume -W "$(scaled 4)" s >stuck 2>err
 	stuck=$pid
-	background mosaik-consume --for 1s s >slow
+	background mosaik-consume --for "$(scaled 3)" s >slow
 	while IFS= read -r -N 65536 _; do :; done <&6 3>&- &    # far slower than they come
 	children+=($!)
 	status_of "$pid"
@@ -219,18 +219,18 @@ says() { request_stats "$1" && grep -q "$3" "$2"; }
 @test "a command that takes longer than --idle: what came meanwhile is not left out" {
 	mkfifo feed gate.one gate.two gate.three
 	exec 8<>feed
-	background mosaik-produce s <feed 2>err
+	echo one >&8
+	ready mosaik-produce s <feed 2>err
 	producer=$pid
 	# shellcheck disable=SC2016
-	background mosaik-consume --idle 500ms s -- sh -c 'read -r x; touch "began.$x"; read -r go <"gate.$x"; echo "$x" >>out' \
+	background mosaik-consume --idle "$(scaled 2)" s -- sh -c 'read -r x; touch "began.$x"; read -r go <"gate.$x"; echo "$x" >>out' \
 		2>consumer.err
 	consumer=$pid
-	echo one >&8
 	eventually test -e began.one
 	echo two >&8
 	eventually says "$producer" err records=2    # a batch each: one is in hand, the next waits
 	echo three >&8
-	timer_has_expired "$consumer" consumer.err 500
+	timer_has_expired "$consumer" consumer.err "$(scaled 2000)"
 	for x in one two three; do echo go >"gate.$x"; done 3>&- &
 	children+=($!)
 	status_of "$consumer"

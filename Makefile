@@ -2,12 +2,14 @@
 #
 #   make                 build every program into build/release/bin, and the guides into build/release/man
 #   make demo            install what is missing, build, run the main job on real input
-#   make check           install what is missing, build, run every lint and test, and repeat the main ones with sanitizers
+#   make check           install what is missing, build, run the unit tests, short simulations and the main command tests
+#   make lint            install what is missing, build, run the linters
+#   make check-all       the same for every lint and test, partly with sanitizers; check-rest omits what make check runs
 #   make quick           for the edit loop: unit tests and fuzz corpora, without sanitizers or link-time optimisation
 #   make install         programs, man pages, completions below $(DESTDIR)$(PREFIX); uninstall takes them away
 #   make dist            the sources as build/mosaik-VERSION.tar.gz
 #   make deb             a package for this Debian in build/deb/, with a systemd unit; deb-deps: what that needs
-#   make deps            install what building and testing needs (apt); analyze-deps, bench-deps: what those need
+#   make deps            install what make and make check need (apt); also lint-deps, check-all-deps, analyze-deps, bench-deps
 #   make analyze         clang-tidy, cppcheck and gcc -fanalyzer over everything
 #   make fuzz-NAME       fuzz tests/fuzz/fuzz_NAME.c for SECONDS=60
 #   make sim             SEEDS=1000 worlds full of faults, from FIRST=1; SEED=N: that one, with its log
@@ -17,8 +19,8 @@
 #   make bench           measure against socat, nats, etcd, redis, serf; see tests/README.md
 #   make clean           remove build/
 #
-#   T='WORD -WORD ...' makes check or quick run the tests with any WORD in their name, except those with a -WORD.
-#   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined or SAN=thread runs all tests with sanitizers.
+#   T='WORD -WORD ...' selects the tests with any WORD in their name, except those with a -WORD.
+#   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined or SAN=thread runs the tests with sanitizers.
 #   LTO=0 skips link-time optimisation, which takes half a minute after every change to lib/.
 #   STRIP=PROGRAM replaces strip in make install; STRIP=true keeps the debug information.
 #   PKG_CONFIG_PATH=DIR finds libraries outside the system's directories; PKG_CONFIG=PROGRAM replaces pkg-config.
@@ -35,12 +37,13 @@ SECONDS ?= 60
 SOURCE_DATE = $(or $(SOURCE_DATE_EPOCH),$(shell git log -1 --format=%ct 2>/dev/null),$(shell stat -c %Y Makefile))
 SEEDS ?= 1000
 FIRST ?= 1
+SUITE := all
 Q := $(if $(V),,@)
 comma := ,
 IS_CLANG := $(findstring clang,$(CC))
 build_directory = build/$(if $1,san-$(subst $(comma),-,$1),release)$(if $(IS_CLANG),-clang)
 B := $(call build_directory,$(SAN))
-# The second build of make check. With SAN or TEST_WRAPPER, the first build is already checked.
+# The second build of make check-all. With SAN or TEST_WRAPPER, the first build is already checked.
 CHECK_SAN := $(if $(SAN)$(TEST_WRAPPER),,address$(comma)undefined)
 CHECK_B := $(call build_directory,check)
 CHECK_OPTIONS := SAN=$(CHECK_SAN) B=$(CHECK_B) TRAP=1 WERROR=
@@ -51,116 +54,45 @@ LINKS := $(addprefix bin/,$(filter-out mosaik-map,$(file <cmd/mosaik-collections
 BINARIES := $(PROGRAMS:%=$B/bin/%)
 GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 
-# ---- what must be here: name=package. Names are looked up with command -v, modules with pkg-config. ----
-
-BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) $(firstword $(PKG_CONFIG))=pkg-config lowdown=lowdown
-BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypto-gnutls-dev gnutls=libgnutls28-dev \
-	nettle=nettle-dev hogweed=nettle-dev libuv=libuv1-dev libcbor=libcbor-dev lmdb=liblmdb-dev avahi-core=libavahi-core-dev libmicrohttpd=libmicrohttpd-dev libxxhash=libxxhash-dev \
-	libtasn1=libtasn1-6-dev zlib=zlib1g-dev
-# The versions of Debian 12, which are the oldest that are tested.
-OLDEST := libngtcp2=0.12.1 libngtcp2_crypto_gnutls=0.12.1 gnutls=3.7.9 nettle=3.8.1 hogweed=3.8.1 libuv=1.44.2 libcbor=0.8.0 \
-	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1 libtasn1=4.19.0 zlib=1.2.13
-TEST_TOOLS := bats=bats openssl=openssl mandoc=mandoc jq=jq curl=curl logrotate=logrotate pkill=procps valgrind=valgrind \
-	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8 shellcheck=shellcheck
-TEST_MODULES := cmocka=libcmocka-dev
-# For one lint and one test, which are skipped where no package has them.
-STYLE_TOOLS := clang-format-19=clang-format-19 clang-tidy-19=clang-tidy-19
-# For the lint and the test of the status page. They are large, so make demo does not install them.
-PAGE_TOOLS := chromium=chromium eslint=eslint tsc=node-typescript
-# For the test of the gateway's OpenAPI document.
-missing_openapi = $(if $(wildcard /usr/share/openapi-specification),,openapi-specification) \
-	$(foreach m,jsonschema yaml,$(if $(wildcard /usr/lib/python3/dist-packages/$m),,python3-$m))
-missing_torrent = $(if $(wildcard /usr/lib/python3/dist-packages/libtorrent*),,python3-libtorrent)
-ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck
-# Clang's sanitizers and libFuzzer. GCC's sanitizers are installed with the compiler.
-missing_clang_runtime = $(if $(wildcard /usr/lib/llvm-*/lib/clang/*/lib/linux/libclang_rt.fuzzer-*.a),,libclang-rt-dev)
-DEB_TOOLS := dpkg-buildpackage=dpkg-dev dh=debhelper fakeroot=fakeroot
-BENCH_TOOLS := socat=socat openssl=openssl
-# Contestants: whoever is absent is left out of its table.
-BENCH_OPTIONAL := nats-server=nats-server mosquitto=mosquitto mosquitto_pub=mosquitto-clients redis-server=redis-server \
-	redis-cli=redis-tools serf=serf etcd=etcd-server etcdctl=etcd-client wrk=wrk
-
 # BLAKE3: the system's library where there is one, else the reference sources that librust-blake3-dev installs.
 LIBBLAKE3 = $(shell $(pkg_config) --exists libblake3 2>/dev/null && echo libblake3)
 BLAKE3_SOURCES ?= $(lastword $(sort $(wildcard /usr/share/cargo/registry/blake3-*/c)))
 
-missing_tools = $(foreach p,$1,$(if $(shell PATH=$$PATH:/usr/sbin; command -v $(firstword $(subst =, ,$p)) 2>/dev/null),,$p))
-missing_modules = $(foreach p,$1,$(if $(shell $(pkg_config) --exists $(firstword $(subst =, ,$p)) 2>/dev/null && echo y),,$p))
-missing_build = $(call missing_tools,$(BUILD_TOOLS)) $(call missing_modules,$(BUILD_MODULES)) \
-	$(if $(BLAKE3_SOURCES)$(LIBBLAKE3),,blake3=blake3) $(if $(wildcard /usr/include/stdio.h),,libc=libc6-dev)
-missing_tests = $(call missing_tools,$(TEST_TOOLS)) $(call missing_modules,$(TEST_MODULES))
-names = $(foreach p,$1,$(firstword $(subst =, ,$p)))
-packages = $(sort $(foreach p,$1,$(lastword $(subst =, ,$p))))
+deps = CC='$(CC)' PKG_CONFIG='$(PKG_CONFIG)' PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' BLAKE3_SOURCES='$(BLAKE3_SOURCES)' cmd/package/deps
 
-.PHONY: library-packages all tests dist deb deps deb-deps analyze-deps bench-deps demo check quick run-tests sim sim-groups mutants rewrite analyze bench install uninstall clean help
-.PHONY: tools run-check sanitized-programs sanitized-tests optimised-tests
+.PHONY: all tests tools objects dist deb demo check lint check-all check-rest quick install uninstall clean help
+.PHONY: deps lint-deps check-all-deps deb-deps analyze-deps bench-deps sim sim-groups mutants rewrite analyze bench
+.PHONY: run-tests run-check sanitized-programs sanitized-tests unit-tests
 .DEFAULT_GOAL := all
 .SECONDARY:
 
 # Goals that only arrange work need no compiler. What they call is a second make, which sees what was just installed.
-OUTER := library-packages dist deb deps deb-deps analyze-deps bench-deps demo check quick uninstall clean help fuzz-% sanitized-%
+OUTER := dist deb deps %-deps demo check lint check-all check-rest quick uninstall clean help fuzz-% sanitized-%
 INNER := $(filter-out $(OUTER),$(or $(MAKECMDGOALS),all))
 SUBMAKE = $(MAKE) --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
-# apt-get runs only when something is missing. An older Debian has no libblake3-dev, a newer one may.
-define INSTALL
-@set -e; need='$(strip $1)'; test -n "$$need" || exit 0; \
-if ! command -v apt-get >/dev/null; then echo "missing: $$need (no apt here: install them your system's way)" >&2; exit 1; fi; \
-if [ "$$(id -u)" != 0 ]; then echo "missing: $$need (run as root: make $@)" >&2; exit 1; fi; \
-echo "  apt   $$need"; export DEBIAN_FRONTEND=noninteractive; apt-get -qq update; \
-case " $$need " in *' blake3 '*) b=librust-blake3-dev; ! apt-cache show libblake3-dev >/dev/null 2>&1 || b=libblake3-dev; \
-	need=$$(echo " $$need " | sed "s/ blake3 / $$b /");; esac; \
-apt-get -qq -y -o Dpkg::Use-Pty=0 install --no-install-recommends libc6-dev $$need >/dev/null
-endef
-
-# What is nice to have: installed if apt has it and we may.
-define OFFER
-@test -z '$1' || test "$$(id -u)" != 0 || ! apt-cache show $1 >/dev/null 2>&1 || { echo "  apt   $1"; \
-	DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Dpkg::Use-Pty=0 install --no-install-recommends $1 >/dev/null; } || true
-endef
-
-# On Debian 12, promtool is part of a package that starts a server, so the program is only unpacked.
-define UNPACK_PROMTOOL
-@test -x build/tools/promtool || ( mkdir -p build/tools && cd build/tools && \
-	{ apt-get -qq download promtool || apt-get -qq download prometheus; } && \
-	dpkg-deb --fsys-tarfile prom*.deb | tar -x --strip-components=3 ./usr/bin/promtool && rm prom*.deb ) 2>/dev/null || \
-	echo "  promtool is not available: the tests of the alert rules will be skipped"
-endef
-
-# The packages of nginx and haproxy start servers too, so only their libraries are installed.
-define UNPACK_PROXIES
-@for p in $(call missing_tools,nginx haproxy); do build/tools/$$p -v >/dev/null 2>&1 || ( mkdir -p build/tools && cd build/tools && \
-	rm -f $${p}_*.deb && { apt-get -qq download $$p || { apt-get -qq update && apt-get -qq download $$p; }; } && \
-	dpkg-deb --fsys-tarfile $${p}_*.deb | tar -x --strip-components=3 ./usr/sbin/$$p && \
-	libraries=$$(dpkg-deb -f $${p}_*.deb Depends | tr , '\n' | grep '^ *lib' | paste -sd,) && rm $${p}_*.deb && \
-	{ ./$$p -v || DEBIAN_FRONTEND=noninteractive apt-get -qq -y satisfy --no-install-recommends "$$libraries"; } \
-	) >/dev/null 2>&1 || echo "  $$p is not available: its tests will be skipped"; done
-endef
-
 deps:
-	$(call INSTALL,$(call packages,$(missing_build) $(missing_tests)) $(if $(IS_CLANG),$(missing_clang_runtime)))
-	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(call packages,$(call missing_tools,$(STYLE_TOOLS)))))
-	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(missing_torrent)))
-	$(if $(filter demo,$(MAKECMDGOALS)),,$(call INSTALL,$(call packages,$(call missing_tools,$(PAGE_TOOLS)))))
-	$(if $(filter demo,$(MAKECMDGOALS)),,$(if $(call missing_tools,promtool),$(UNPACK_PROMTOOL)))
-	$(if $(filter demo,$(MAKECMDGOALS)),,$(call INSTALL,$(missing_openapi)))
-	$(if $(filter demo,$(MAKECMDGOALS)),,$(UNPACK_PROXIES))
+	@$(deps) install build check
+lint-deps: deps
+	@$(deps) install lint
+check-all-deps: lint-deps
+	@$(deps) install all $(if $(IS_CLANG),clang)
 analyze-deps: deps
-	$(call INSTALL,$(call packages,$(call missing_tools,$(ANALYZE_TOOLS))) $(missing_clang_runtime))
-deb-deps:
-	$(call INSTALL,$(call packages,$(missing_build) $(call missing_tools,$(DEB_TOOLS))))
+	@$(deps) install clang analyze
 bench-deps: deps
-	$(call INSTALL,$(call packages,$(call missing_tools,$(BENCH_TOOLS))))
-	@for p in $(call packages,$(call missing_tools,$(BENCH_OPTIONAL))); do \
-		apt-get -qq -y install --no-install-recommends $$p >/dev/null 2>&1 || \
-		echo "  $$p is not here and cannot be installed: its column will be missing"; done
-library-packages:
-	@echo $(call packages,$(BUILD_MODULES) $(TEST_MODULES))
+	@$(deps) install bench
+deb-deps:
+	@$(deps) install build deb
 
 # Sanitizers cause false warnings that vary with the compiler, so only the build without them has -Werror.
+run_suite = $(SUBMAKE) $(if $(SAN),,WERROR=1) SUITE=$1 $(if $(CHECK_SAN),run-check,run-tests)
 check: deps
-	+@$(SUBMAKE) $(if $(SAN),,WERROR=1) $(if $(CHECK_SAN),run-check,run-tests)
-# tests/run builds these two goals and optimised-tests while the first tests run.
+	+@$(call run_suite,main)
+lint: lint-deps
+	+@$(call run_suite,lint)
+check-all check-rest: check-%: check-all-deps
+	+@$(call run_suite,$*)
+# tests/run builds these two goals, unit-tests and objects while the first tests run.
 sanitized-programs:
 	+@$(SUBMAKE) $(CHECK_OPTIONS) all tools
 sanitized-tests:
@@ -175,12 +107,14 @@ fuzz-%: analyze-deps
 	@mkdir -p build/fuzz/corpus/$* && cp -rn tests/fuzz/corpus/$*/* build/fuzz/corpus/$*/ 2>/dev/null || true
 	build/fuzz/tests/fuzz/explore_$* -max_total_time=$(SECONDS) -timeout=5 -rss_limit_mb=512 -malloc_limit_mb=64 \
 		-print_final_stats=1 -artifact_prefix=build/fuzz/ build/fuzz/corpus/$*
-# The same tree gives the same archive.
+# The same tree gives the same archive. In a clone, it has only the files that git tracks.
 DIST := mosaik-$(VERSION)
+DIST_TOP := .ci .clang-format .clang-tidy .eslintrc.json .flake8 .gitignore Makefile README.md cmd completions lib man tests
 dist:
 	@mkdir -p build && rm -f build/mosaik-*.tar.gz
-	$Qtar -cz --exclude=./build --exclude=./.git --sort=name --owner=0 --group=0 --numeric-owner --mtime=@$(SOURCE_DATE) \
-		--transform='s,^\.,$(DIST),' -f build/$(DIST).tar.gz .
+	$Q{ test -e .git && git ls-files -z $(DIST_TOP) || find $(DIST_TOP) ! -type d -print0; } | LC_ALL=C sort -z | \
+		tar -cz --owner=0 --group=0 --numeric-owner --mtime=@$(SOURCE_DATE) --transform='s,^,$(DIST)/,S' \
+		-f build/$(DIST).tar.gz --null -T -
 	@echo build/$(DIST).tar.gz
 deb: deb-deps dist
 	$Qrm -rf build/deb && mkdir -p build/deb && tar -xzf build/$(DIST).tar.gz -C build/deb
@@ -209,13 +143,12 @@ uninstall:
 # ---- everything below needs the tools ----
 ifneq ($(INNER),)
 
-MISSING := $(strip $(missing_build) $(if $(filter tests run-tests run-check,$(INNER)),$(missing_tests)))
+MISSING := $(shell $(deps) missing build $(if $(filter tests run-tests run-check,$(INNER)),check))
 ifneq ($(MISSING),)
-$(error missing: $(call names,$(MISSING)) (run: make deps))
+$(error missing: $(MISSING) (run: make deps))
 endif
 
-too_old = $(shell $(pkg_config) --atleast-version=$2 $1 || echo "$1 $$($(pkg_config) --modversion $1) (need $2)")
-TOO_OLD := $(strip $(foreach m,$(OLDEST),$(call too_old,$(call names,$m),$(call packages,$m))))
+TOO_OLD := $(shell $(deps) outdated build)
 ifneq ($(TOO_OLD),)
 $(error libraries are too old: $(TOO_OLD); install newer ones, and add their directory to PKG_CONFIG_PATH)
 endif
@@ -225,7 +158,7 @@ ifeq ($(call predefined,__SIZEOF_POINTER__),4)
 $(error mosaik needs a 64-bit system, but $(CC) compiles for 32 bits)
 endif
 
-MODULES := $(call names,$(BUILD_MODULES)) $(LIBBLAKE3)
+MODULES := $(shell $(deps) modules build) $(LIBBLAKE3)
 MACHINE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes \
 	-Wold-style-definition -Wvla -Wformat=2 -Wundef -Wnull-dereference -Wcast-qual -Wswitch-enum \
@@ -244,10 +177,12 @@ SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-fr
 # GCC's shared UBSan library ignores log_path when ASan is loaded too. Static libraries also let tests use LD_PRELOAD.
 SANLIBS := $(if $(SAN),$(if $(IS_CLANG),,-static-libasan -static-libubsan -static-libtsan))
 # UBSan adds 250,000 relocations to a program. Fixed addresses shorten each start, and gold halves the time of each link.
-GOLD := $(if $(call missing_tools,ld.gold),,-fuse-ld=gold)
+GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 SANLINK := $(if $(SANLIBS),$(if $(findstring undefined,$(SAN)),-no-pie $(GOLD)))
 override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
+# At -Og, GCC cannot inline what xxhash.h forces it to, and no macro reveals that level.
+override CPPFLAGS += $(if $(filter -Og,$(CFLAGS)),-DXXH_NO_INLINE_HINTS=1)
 export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
 # Packed relocations save 2% of a program's size. On Debian 12, gold lacks them, and ld has them only for x86.
 RELR = $(if $(SAN)$(findstring -fuse-ld,$(LDFLAGS)),,$(if $(filter x86_64,$(MACHINE)),-z pack-relative-relocs))
@@ -263,7 +198,7 @@ UNUSUAL := $(shell $(pkg_config) --libs-only-L $(LAZY_MODULES)) $(filter-out /%,
 LAZY := $(if $(SAN)$(strip $(UNUSUAL)),,$(if $(filter x86_64,$(MACHINE)),$(LAZY_MODULES)))
 LAZY_SONAME = $(shell objdump -p $(call shared_object,libngtcp2_crypto_gnutls) | awk '$$1 == "SONAME" { print $$2 }')
 PROGRAM_LDLIBS := $(if $(LAZY),$(call libraries,$(filter-out $(LAZY),$(MODULES))),$(LDLIBS))
-TEST_LDLIBS := $(shell $(pkg_config) --libs $(call names,$(TEST_MODULES)) 2>/dev/null)
+TEST_LDLIBS := $(shell $(pkg_config) --libs cmocka 2>/dev/null)
 
 LIB_SRC := $(wildcard lib/*/*.c lib/*/*/*.c)
 LIB := $B/libmosaik.a
@@ -281,9 +216,8 @@ TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c
 all: $(BINARIES) $(LINKS:%=$B/%) $(GUIDES)
 tools: $(TOOLS)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
-# Simulators run more seeds without sanitizers, and a test that mentions SANITIZED skips a part under them.
-optimised-tests: $(SIM) $(COMMON) $(filter $B/tests/sim/%,$(UNIT)) \
-	$(patsubst %.c,$B/%,$(shell grep -ls SANITIZED $(UNIT_SRC) /dev/null))
+unit-tests: $(UNIT)
+objects: $(LIB) $(COMMON) $(SIM)
 
 $B/man/%: man/%.md cmd/package/guide
 	@mkdir -p $(@D)
@@ -321,7 +255,7 @@ LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
 CORE := $(if $(filter 1,$(LTO)),$B/core.o)
 CORE_SRC := $(filter-out lib/disk/raftlog/% lib/disk/inotify/% lib/client/backup/% lib/io/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
 	$(wildcard cmd/shared/formats/*.c cmd/shared/stdio/*.c cmd/shared/session/*.c)
-# What programs link. Only tests need the ordinary objects of CORE_SRC, which also get the warnings of the optimiser.
+# What programs and unit tests link. The ordinary objects of CORE_SRC serve the lints, and get the warnings of the optimiser.
 SHARED := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
 $B/lto/%.o: %.c
 	@mkdir -p $(@D)
@@ -364,7 +298,9 @@ $B/bin/mosaik $B/bin/mosaik-key: PROGRAM_LDLIBS := $(filter-out -llmdb,$(PROGRAM
 
 $(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
-$(UNIT): %: %.o $B/libsim.a $B/libapi.a $(COMMON) $(LIB)
+# Each test would copy all debug information of core.o. To debug one, use the build of make quick.
+$(UNIT): LDFLAGS += $(if $(CORE),-Wl$(comma)--strip-debug)
+$(UNIT): %: %.o $B/libsim.a $B/libapi.a $(SHARED)
 	$(LINK) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(LINK) $(LDLIBS)
@@ -377,9 +313,9 @@ $B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $B/liba
 	$(LINK) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests
-	@CC='$(CC)' SAN='$(SAN)' tests/run $B $(T)
+	@CC='$(CC)' SAN='$(SAN)' tests/run --suite $(SUITE) $B $(T)
 run-check: all tools
-	@CC='$(CC)' SAN= tests/run --sanitized $(CHECK_B) --build $B $(T)
+	@CC='$(CC)' SAN= tests/run --suite $(SUITE) --sanitized $(CHECK_B) --build $B $(T)
 sim: $(SIM)
 	$B/tests/sim/swarm $(if $(SEED),--seed $(SEED) --verbose,--first $(FIRST) --seeds $(SEEDS))
 sim-groups: $(SIM)

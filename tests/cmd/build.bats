@@ -30,11 +30,26 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	[[ $output == *"mosaik needs a 64-bit system"* ]]
 }
 
+@test "a build at -Og does not force xxHash to inline" {
+	plan OPTIMISE=-Og | grep -- '-DXXH_NO_INLINE_HINTS=1 .* lib/core/base/checksum.c'
+}
+
 @test "-V prints the version of the source archive" {
 	local version
 	version=$(mosaik -V)
 	[[ $version =~ ^mosaik\ [0-9]+\.[0-9]+\.[0-9]+$ ]]
 	env -u MAKEFLAGS make -n -C "$BATS_TEST_DIRNAME/../.." dist | grep -qF "build/${version/ /-}.tar.gz"
+}
+
+@test "make dist packs the listed files, and in a clone only the tracked ones" {
+	packed() { env -u MAKEFLAGS make -s dist | xargs tar -tzf | cut -d / -f 2- | grep -v '^[.]' | xargs; }
+	mkdir -p 1 cmd completions lib/node man tests
+	cp -r "$BATS_TEST_DIRNAME"/../../{Makefile,README.md,.c*,.eslintrc.json,.flake8,.gitignore} .
+	touch 1/key lib/node/version.h
+	[ "$(packed)" = "Makefile README.md lib/node/version.h" ]
+	git init -q . && git add .
+	touch tests/key
+	[ "$(packed)" = "Makefile README.md lib/node/version.h" ]
 }
 
 @test "make install strips the programs and links the collections to one file, and make uninstall removes everything" {

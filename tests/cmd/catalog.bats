@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Bootstrap nodes, the catalog, and how nodes find each other.
+# tests/run: main
 # tests/run: sanitized
 load helper
 

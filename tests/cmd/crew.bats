@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Consumers that share the work: mosaik-consume --as.
+# tests/run: main
 # tests/run: sanitized
 load helper
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-bootstrap as all that a host runs: several stores in one process, a file of options, and restarts.
+# tests/run: main
 # tests/run: sanitized
 load helper
 load collections

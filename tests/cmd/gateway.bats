@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-gateway: every kind of route, and its refusals.
+# tests/run: main
 # tests/run: sanitized
 load helper
 load collections

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # What members of a group see of each other, and that their values agree, not only their positions.
 # A replica's value is what its machine wrote last into NAME.total.
+# tests/run: main
 # tests/run: sanitized
 load helper
 load group_helper

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-access invite and join.
+# tests/run: main
 # tests/run: sanitized
 load helper
 

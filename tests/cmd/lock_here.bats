@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-group lock on one host: the kernel decides, whatever session, cleaner or clock there is.
+# tests/run: main
 # tests/run: sanitized
 load helper
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-node recover. service.bats runs it after the loss of two hosts.
+# tests/run: main
 # tests/run: sanitized
 load helper
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Every verb accepts the operands that -h shows. No node runs, so an accepted command fails later, with a status other than 64.
+# tests/run: main
 load helper
 
 # forms_of OPERANDS: prints them with and without the optional parts, with each alternative, and with repeated operands.

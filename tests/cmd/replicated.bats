@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Publishers and consumers of a replicated stream, and the subcommands of mosaik-stream for them.
+# tests/run: main
 # tests/run: sanitized
 # shellcheck disable=SC2154  # helper.bash sets pid and exit_status, and bats sets stderr
 

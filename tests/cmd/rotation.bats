@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # A file counts as written only while it has its name.
+# tests/run: main
 # tests/run: sanitized
 load helper
 load delivery

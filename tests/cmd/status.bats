@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik status, /health and the daemon's log, on one cluster. tests/unit/client/survey/overview_test.c covers the judgement.
+# tests/run: main
 # tests/run: sanitized
 load helper
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Who reads from whom: predicates, places, tags that change, refusals in words.
+# tests/run: main
 # tests/run: sanitized
 load helper
 

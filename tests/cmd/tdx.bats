@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # mosaik-tdx and the rule tdx:FILE, against a mock guest. unit/io/tdx/verify_test.c covers each reason for a refusal.
 # shellcheck disable=SC2154  # bats sets $stderr
+# tests/run: main
 # tests/run: sanitized
 load helper
 load tdx_guest

@@ -3,7 +3,7 @@
  *
  *      fuzz_cbor tests/fuzz/corpus/cbor [DIRECTORY|FILE ...]
  *
- * Every target links with this main, so that every input that once mattered runs again in every `make check`,
+ * Every target links with this main, so that every input that once mattered runs again in every `make check-all`,
  * in name order, also from folders inside. An empty corpus is an error: a replay that replays nothing would always
  * pass.
  */

@@ -146,11 +146,12 @@ object() { # PATH: compiles a source where the build would
 	sees headers 'lib/core/base/b.h: does not compile alone'
 }
 
-@test "warnings: a unit test with a compiler warning" {
-	echo 'int a(void) { return 1; }' >tests/unit/node/a_test.c
+@test "warnings: a fuzz target with a compiler warning" {
+	mkdir tests/fuzz
+	echo 'int a(void) { return 1; }' >tests/fuzz/fuzz_a.c
 	ALL_CFLAGS=-Wall passes warnings
-	echo 'int b(void) { int unused; return 1; }' >tests/unit/node/b_test.c
-	ALL_CFLAGS=-Wall sees warnings b_test.c
+	echo 'int b(void) { int unused; return 1; }' >tests/fuzz/fuzz_b.c
+	ALL_CFLAGS=-Wall sees warnings fuzz_b.c
 }
 
 long_function() { # NAME LINES, at least 3
@@ -241,6 +242,8 @@ long_function() { # NAME LINES, at least 3
 	printf '# tests/run: sanitized\n# mosaik-x is only named here\n' >tests/cmd/b.bats
 	sees sanitized 'mosaik-x: no file'
 	printf '# tests/run: sanitized\n' >>tests/cmd/a.bats
+	sees sanitized 'tests/run: main'
+	printf '# tests/run: main\n' >>tests/cmd/a.bats
 	passes sanitized
 }
 
@@ -607,4 +610,11 @@ program() { # LISTING
 	sees booleans 'struct door has 12 booleans, more than 11'
 	: >tests/lint/boolean-exceptions
 	sees booleans 'lib/core/base/a.h:2: struct door has 12 booleans, more than 9'
+}
+
+@test "top: the top level is fixed" {
+	mv B build
+	passes top
+	mkdir 1
+	sees top '1: does not belong'
 }

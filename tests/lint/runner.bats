@@ -142,15 +142,41 @@ END
 	verdict "1 passed, 0 failed"
 }
 
-@test "SIGTERM ends the run without a verdict" {
+@test "SIGTERM ends the run without a verdict, and with all of its children" {
 	mkfifo started never
-	unit a 'echo >started; read -r line <never'
+	unit a 'exec 9>held; flock 9; trap "" TERM; (setsid cat never &); env -i cat never & echo >started; wait'
 	"$runner" B >out 2>&1 3>&- &
 	read -r <started
 	kill -TERM $!
 	wait $! || ended=$?
 	[ "$ended" = 130 ]
 	run -1 grep passed out
+	flock -n held true
+}
+
+@test "a run that changes the source tree fails" {
+	ln -s "$runner" tests/run
+	unit a 'echo 1..1; echo ok 1 - x; touch B/result'
+	"$runner" B >log
+	unit a 'echo 1..1; echo ok 1 - x; mkdir 1; echo more >>tests/unit/core/base/a_test.c'
+	run -1 "$runner" B
+	[[ $output == *"the source tree changed"*"> 1"*"> tests/unit/core/base/a_test.c 5 "* ]]
+	verdict "1 passed, 1 failed"
+}
+
+@test "the main suite and the rest divide all jobs, and only a simulator runs in both" {
+	jobs_of() { "$runner" --suite "$1" --sanitized S B | sed -n 's/^  ok  *\(.*\) (.*/\1/p' | sort | paste -sd ,; }
+	unit a 'echo 1..1; echo ok 1 - x'
+	unit b 'echo 1..1; echo ok 1 - x; echo "$0 ${TEST_FEW_SEEDS:-all}" >>ran'
+	echo seed_runner >tests/unit/core/base/b_test.c
+	cp -r B S
+	printf '@test "x" {\n\ttrue\n}\n' | tee tests/cmd/c.bats >tests/cmd/d.bats
+	printf '# tests/run: %s\n' main sanitized >>tests/cmd/c.bats
+	ln -s /bin/true tests/lint/e
+	[ "$(jobs_of main)" = "bats c,unit core/base/a,unit core/base/b" ]
+	[ "$(jobs_of rest)" = "bats d,lint e,sanitized bats c,sanitized unit core/base/a,sanitized unit core/base/b,unit core/base/b" ]
+	[ "$(jobs_of lint)" = "lint e" ]
+	[ "$(awk '/^B/ { print $2 }' ran | xargs)" = "1 all" ]
 }
 
 @test "a process that is left behind is seen and ended" {
@@ -185,20 +211,20 @@ END
 	verdict "1 passed, 0 failed"
 }
 
-@test "a sanitized build runs the unit tests, and repeats marked files and tests that mention SANITIZED" {
+@test "a sanitized build repeats the unit tests and the marked files" {
 	unit a 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
 	unit b 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
-	echo 'getenv("SANITIZED")' >tests/unit/core/base/a_test.c
 	cp -r B S
 	printf '@test "x" {\n\techo "a ${MOSAIK_BIN#"$PWD"/} [$SANITIZED]" >>ran\n}\n' >tests/cmd/a.bats
 	{ echo '# tests/run: sanitized' && sed 's/"a /"b /' tests/cmd/a.bats; } >tests/cmd/b.bats
 	run -0 "$runner" --sanitized S B
-	verdict "6 passed, 0 failed"
+	verdict "7 passed, 0 failed"
 	diff <(sort ran) - <<-END
 		a B/bin []
 		b B/bin []
 		b S/bin [address,undefined]
 		ok 1 - B/tests/unit/core/base/a_test []
+		ok 1 - B/tests/unit/core/base/b_test []
 		ok 1 - S/tests/unit/core/base/a_test [address,undefined]
 		ok 1 - S/tests/unit/core/base/b_test [address,undefined]
 	END
@@ -209,10 +235,10 @@ END
 @test "with --build, a job waits for its build, and a failed build fails the run" {
 	unit a 'echo 1..1; echo ok 1 - x'
 	printf 'sanitized-tests:\n\tcp -r B S\n' >Makefile
-	run -0 env -u MAKEFLAGS "$runner" --sanitized S --build B
+	run -0 env -u MAKEFLAGS "$runner" --sanitized S --build B sanitized
 	verdict "1 passed, 0 failed"
 	printf 'sanitized-tests:\n\t@echo no compiler; false\n' >Makefile
-	run -1 env -u MAKEFLAGS "$runner" --sanitized S --build B
+	run -1 env -u MAKEFLAGS "$runner" --sanitized S --build B sanitized
 	[[ $output == *"FAIL  build sanitized-tests"*"no compiler"* ]]
 	verdict "0 passed, 1 failed"
 }

@@ -52,5 +52,5 @@ uint64_t seed_runner_affordable(uint64_t seeds)
 {
 	const char *sanitizers = getenv("SANITIZED");
 
-	return sanitizers && *sanitizers ? (seeds + 7) / 8 : seeds;
+	return (sanitizers && *sanitizers) || getenv("TEST_FEW_SEEDS") ? (seeds + 7) / 8 : seeds;
 }

@@ -19,7 +19,7 @@ struct seed_runner {
 /* Accepts --first N, --seeds N, --stop and --verbose. Returns the exit status. */
 int seed_runner_main(const struct seed_runner *runner, int argc, char **argv);
 
-/* Returns `seeds`, or an eighth of them under sanitizers, which make each seed about that much slower. */
+/* Returns `seeds`, or an eighth of them with TEST_FEW_SEEDS or under sanitizers, which are about that much slower. */
 uint64_t seed_runner_affordable(uint64_t seeds);
 
 #endif

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-backup save and list.
+# tests/run: main
 # tests/run: sanitized
 load ../helper
 load ../collections

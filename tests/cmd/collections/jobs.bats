@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-pqueue take -- CMD: supervision of jobs and their child processes, large jobs, and outcomes.
+# tests/run: main
 # tests/run: sanitized
 load ../helper
 load ../collections

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-map with real processes; what holds for every collection is tried here.
+# tests/run: main
 # tests/run: sanitized
 # tests/run: long
 load ../helper

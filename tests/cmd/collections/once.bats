@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-once with real processes.
+# tests/run: main
 # tests/run: sanitized
 load ../helper
 load ../collections

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-vec with real processes.
+# tests/run: main
 # tests/run: sanitized
 load ../helper
 load ../collections

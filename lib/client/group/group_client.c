@@ -22,6 +22,7 @@
 #define SNAPSHOT_SILENCE_MAX 3000   /* leaves time for a failover within the default timeout of a read */
 #define OUTAGE_MAX 30000            /* see WAITS_WHILE_RESPONSIVE; longer than several elections or a restart */
 #define STANDBY_MAX 1500            /* how long a scout's report of a leader is trusted */
+#define READER_GRACE 2000           /* replaces GRACE, so that a read reports the lost member before its default timeout */
 
 #define REROUTES_MAX 4
 
@@ -902,7 +903,7 @@ bool group_client_move(struct group_client *client, msec now)
  */
 static bool reroute(struct group_client *client, msec now)
 {
-	if (client->kind != REQUEST_PROPOSE || client->delivery != DELIVERY_PINNED || client->reroutes == REROUTES_MAX)
+	if (client->kind != REQUEST_PROPOSE || client->delivery == DELIVERY_NONE || client->reroutes == REROUTES_MAX)
 		return false;
 	exclude_member(client);
 	if (now < client->standby_until) {
@@ -916,12 +917,17 @@ static bool reroute(struct group_client *client, msec now)
 	return true;
 }
 
-/* Whether a request of a writer had no effect only because its member or its session has ended. */
+/*
+ * Whether a request had no effect only because its link or its session has ended, or its member serves no clients. A member
+ * that merely lacks a leader holds a linearizable read.
+ */
 static bool has_lost_member(const struct group_client *client, enum error reason)
 {
-	return client->session.link && group_client_is_retryable(reason) &&
-		(reason == ERROR_GRACEFUL ||
-			(client_link(client->link) == 0 && client->session.state != WRITE_SESSION_ABANDONED));
+	if (client->state != MEMBER_CONNECTED || !group_client_is_retryable(reason))
+		return false;
+	if (reason == ERROR_NOT_LEADER && client->kind == REQUEST_QUERY && !group_client_is_local(client))
+		return true;
+	return reason == ERROR_GRACEFUL || (client_link(client->link) == 0 && client->session.state != WRITE_SESSION_ABANDONED);
 }
 
 bool group_client_retry(struct group_client *client, msec now, enum error reason)
@@ -945,6 +951,8 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 		client->reroutes++;
 		client->delivery = DELIVERY_NONE;
 		on_down(client, now, reason);
+		if (!client->options.has_session && !is_persistent(client))
+			client->fetch->grace_until = now + READER_GRACE;
 		return true;
 	}
 	if (reason == ERROR_NOT_LEADER && reroute(client, now))

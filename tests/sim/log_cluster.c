@@ -29,11 +29,12 @@ static void store(struct log_host *host, const struct persist *persist)
 	}
 }
 
-static void start_log(struct log_cluster *cluster, size_t place)
+void log_cluster_start_group(struct log_cluster *cluster, size_t place, struct state state, const struct raft_timing *timing)
 {
 	struct log_host *host = &cluster->host[place];
-	struct group_options options = {.terms = {.key = log_cluster_key(), .timing = raft_timing_default},
-		.state = log_state_new(),
+	struct group_options options = {.terms = {.key = log_cluster_key(), .timing = *timing},
+		.state = state,
+		.tell_changes = !log_state_is(&state),
 		.incarnation = place + 1,
 		.expect = (uint8_t)cluster->members,
 		.durable = true,
@@ -53,7 +54,10 @@ static void start_log(struct log_cluster *cluster, size_t place)
 static void start_member(struct log_cluster *cluster, size_t place)
 {
 	sim_start(cluster->sim, place, true);
-	(cluster->start ? cluster->start : start_log)(cluster, place);
+	if (cluster->start)
+		cluster->start(cluster, place);
+	else
+		log_cluster_start_group(cluster, place, log_state_new(), &raft_timing_default);
 	cluster->group = *group_id(cluster->host[place].group);
 	for (size_t other = 0; other < cluster->members; other++)
 		if (other != place)

@@ -37,6 +37,8 @@ void log_cluster_crash(struct log_cluster *cluster, size_t place);
 /* Runs until *is_done, which must happen soon after the faults. */
 void log_cluster_await(struct log_cluster *cluster, const bool *is_done);
 
+/* For a `start` that changes only the state, which is taken, and the timing. */
+void log_cluster_start_group(struct log_cluster *cluster, size_t place, struct state state, const struct raft_timing *timing);
 struct id log_cluster_key(void);
 /* Ends every partition, and starts the members that do not run. The first call creates the group. */
 void log_cluster_repair(struct log_cluster *cluster);

@@ -19,7 +19,7 @@ void group_snapshot_needed(struct group *group, uint64_t leader_first)
 	if (group->needs_snapshot)
 		return;
 	group->needs_snapshot = true;
-	group->ask_at = group->now;
+	group->ask_at = group->lagging_since = group->now;
 }
 
 static void set_restoring(struct group *group, bool is_restoring)

@@ -297,6 +297,7 @@ struct group {
 	bool needs_snapshot;             /* our log ends before those of the others begin */
 	bool restoring;                  /* the replica is empty, and filled from chunks */
 	bool was_known;                  /* when it was last emptied, the owner had heard of commands of this history */
+	msec lagging_since;              /* needs_snapshot: when that was first reported */
 	uint64_t lagging_term;           /* needs_snapshot: the term of the leader that reported it */
 	uint64_t compared_term;          /* the latest in which the annex was found to agree with the leader's */
 	uint64_t leader_first;           /* needs_snapshot: the first index in the log of the leader that reported it */

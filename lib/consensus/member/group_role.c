@@ -8,6 +8,7 @@
 #include "consensus/raft/raft_tuning.h"
 
 #define REPLAY_ELECTIONS 4
+#define BLOCKED_AFTER 2000 /* msec; the renewal of a job has 5 s, which must also cover the failover */
 
 struct group_role group_role(const struct group *group)
 {
@@ -109,6 +110,18 @@ void group_role_refuse_unsent(struct group *group)
 {
 	handle_refuse(&group->handle, MSEC_NEVER, ERROR_NOT_ALLOWED);
 	group->dirty = true;
+}
+
+void group_role_withdraw(struct group *group, uint64_t ticket)
+{
+	handle_void(&group->handle, ticket);
+}
+
+bool group_role_is_blocked(const struct group *group)
+{
+	msec since = msec_min(raft_persisting_since(group->raft), group->needs_snapshot ? group->lagging_since : MSEC_NEVER);
+
+	return group->online && !group->leads && since <= group->now - BLOCKED_AFTER;
 }
 
 bool group_role_is_founder(const struct group *group)

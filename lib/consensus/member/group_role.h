@@ -60,6 +60,14 @@ MUST_CHECK bool group_role_begin_unit(struct group *group, size_t count, size_t 
 void group_role_refuse_commands(struct group *group, bool refuses);
 /* Answers all commands that have not been sent to a leader of the present history with ERROR_NOT_ALLOWED. */
 void group_role_refuse_unsent(struct group *group);
+/* Replaces a command of group_propose by zeros. A copy that was sent before may still be applied. The ticket is answered. */
+void group_role_withdraw(struct group *group, uint64_t ticket);
+
+/*
+ * Returns whether this member has waited so long for its disk or for a snapshot that its clients must use another one. That is
+ * much earlier than a fault is reported (health.h). It holds only while another member leads, and so can serve them.
+ */
+bool group_role_is_blocked(const struct group *group);
 
 /*
  * Returns whether this member bootstrapped its history: it is one of the first voters, and no other first voter that is

@@ -16,6 +16,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "consensus/raft/raft_tuning.h"
 
 void raft_say(struct raft *raft, const struct raft_output *output)
 {
@@ -128,6 +129,11 @@ static void persist(struct raft *raft)
 	raft->persisting = true;
 	raft->persisting_since = raft->now;
 	raft_say(raft, &(struct raft_output){.kind = RAFT_PERSIST, .persist = persist});
+}
+
+msec raft_persisting_since(const struct raft *raft)
+{
+	return raft->persisting ? raft->persisting_since : MSEC_NEVER;
 }
 
 void raft_persisted(struct raft *raft, msec now, uint64_t token, enum error status)

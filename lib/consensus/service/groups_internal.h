@@ -145,7 +145,7 @@ struct hosted {
 	msec status_after;                   /* but not before this */
 	uint64_t status_position;            /* the one that they were told */
 	uint64_t status_conditions;          /* digest of the conditions of the members then */
-	msec served_at;                      /* the last instant at which group_refuses_clients was false */
+	msec served_at;                      /* the last instant at which clients were not sent to other members */
 	size_t status_followers;
 	size_t watchers;                     /* clients that follow anything */
 	uint64_t timed_token;                /* of the write whose latency is being measured */
@@ -282,6 +282,7 @@ struct request {
 	msec proposed_at;                    /* MSEC_NEVER: it is no command */
 	bool feed;                           /* PROPOSE: answered when the group has it */
 	bool is_chained, is_staged;          /* PROPOSE: see struct client_request */
+	bool acquires_lease;                 /* PROPOSE without a session: see state_ops */
 	struct blob *message;                /* holds the command while that waits */
 	struct bytes command;
 };

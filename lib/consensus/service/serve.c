@@ -8,7 +8,7 @@
  *
  * Everything is bounded: the requests and waiting bytes of one client (then it gets BUSY), the bytes that it has not
  * read (then its link is closed), and the number of clients. If a client is gone, its requests stay until the group
- * has answered, because their commands may still be applied.
+ * has answered, because their commands may still be applied. Those that acquire a lease are withdrawn.
  *
  * A client that pipelines a sequence learns of a refusal too late to hold back the next commands. So once a chained command is
  * refused, all later chained commands of that link are refused too, and the applied ones have no gap.
@@ -26,6 +26,7 @@
 
 #define QUERY_WAIT_MAX 600000    /* msec; also ends the queries of clients that are gone, for positions that never come */
 #define TURN_AWAY_GRACE 3000     /* msec that open requests get to finish when our disk has a fault */
+#define BLOCKED_GRACE 500        /* the same with group_role_is_blocked */
 
 /* ---- answering ---- */
 
@@ -134,11 +135,14 @@ static void note_sender(struct served *served, msec now, struct bytes command)
 
 static void propose(struct request *request, msec now, struct bytes command, struct outbox *out)
 {
+	const struct state_ops *ops = group_state(request->hosted->group)->ops;
+
 	if (request->is_chained && request->served->chain_refusal != OK) {
 		answer(request->served, request->theirs, request->served->chain_refusal, out);
 		served_request_free(request);
 		return;
 	}
+	request->acquires_lease = ops->acquires_lease && ops->acquires_lease(command);
 	group_propose(request->hosted->group, now, served_request_number(request), command);
 	note_sender(request->served, now, command);
 	groups_touch(request->hosted);
@@ -238,7 +242,14 @@ static void obey(struct served *served, msec now, const struct client_request *a
 /* A member that cannot write also stops applying entries. Operators who address one history are still served. */
 static bool turns_away(const struct hosted *hosted, uint64_t access)
 {
-	return access < CLIENT_ANY_HISTORY && group_refuses_clients(hosted->group);
+	return access < CLIENT_ANY_HISTORY && (group_refuses_clients(hosted->group) || group_role_is_blocked(hosted->group));
+}
+
+/* The later pages of a snapshot need no progress of the group, and no other member has them. */
+static bool needs_group(const struct served *served, const struct client_request *asked)
+{
+	return asked->kind == REQUEST_PROPOSE ||
+		(asked->kind == REQUEST_QUERY && (asked->snapshot != SNAPSHOT_CONTINUE || served->view.self == NULL));
 }
 
 /* Returns OK if the complete unit must be proposed now. Otherwise all its commands are refused for the same reason. */
@@ -296,7 +307,7 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		refuse(served, &asked, ERROR_BUSY, out);
 		return OK;
 	}
-	if ((served->hosted->groups->refuses_clients || turns_away(served->hosted, served->access)) && (asked.kind == REQUEST_PROPOSE || asked.kind == REQUEST_QUERY)) {
+	if ((served->hosted->groups->refuses_clients || turns_away(served->hosted, served->access)) && needs_group(served, &asked)) {
 		refuse(served, &asked, served_has_session(served) ? ERROR_GRACEFUL : ERROR_NOT_LEADER, out);
 		return OK;
 	}
@@ -308,10 +319,10 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 			ask_to_propose(served, now, &asked, message, out);
 		break;
 	case REQUEST_QUERY:
-		if (asked.snapshot == SNAPSHOT_CONTINUE && served->view.self != NULL)
-			read_snapshot(served, &asked, out);
-		else
+		if (needs_group(served, &asked))
 			ask_to_query(served, now, &asked);
+		else
+			read_snapshot(served, &asked, out);
 		break;
 	case REQUEST_STATUS:
 	case REQUEST_HEALTH:
@@ -430,10 +441,12 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 void served_drop(struct served *served)
 {
 	LIST_EACH_OF_SAFE (struct request, request, place, &served->requests) {
+		if (request->acquires_lease)
+			group_role_withdraw(served->hosted->group, request->node.ticket);
 		if (request->node.ticket == 0)
 			served_request_free(request);
 		else
-		disown(request);
+			disown(request);
 	}
 	for (size_t i = 0; i < served->follow_count; i++) {
 		served->hosted->status_followers -= served->follow[i].what == FOLLOW_STATUS;
@@ -455,7 +468,8 @@ void served_drop(struct served *served)
 
 void served_sweep(struct hosted *hosted, msec now, struct outbox *out)
 {
-	bool refuses = group_refuses_clients(hosted->group);
+	bool refuses = turns_away(hosted, 0);
+	msec grace = group_role_is_blocked(hosted->group) ? BLOCKED_GRACE : TURN_AWAY_GRACE;
 
 	if (!refuses)
 		hosted->served_at = now;
@@ -466,7 +480,8 @@ void served_sweep(struct hosted *hosted, msec now, struct outbox *out)
 		struct served *served = LIST_OF(place, struct served, place);
 		struct groups_link *link = served->link;
 		enum error reason = served->drowned ? ERROR_TOO_SLOW : OK;   /* OK: after the answers that it was sent */
-		bool must_move = turns_away(hosted, served->access) && (served->request_count == 0 || now - hosted->served_at >= TURN_AWAY_GRACE);
+		bool must_move = turns_away(hosted, served->access) &&
+			(served->request_count == 0 ? served->view.self == NULL : now - hosted->served_at >= grace);
 
 		if (!served->drowned && !must_move && (admits(hosted, served->access) || served->request_count > 0))
 			continue;

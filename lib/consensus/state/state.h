@@ -71,6 +71,11 @@ struct state_ops {
 	enum error (*prepare)(const void *self, const struct state_proposer *proposer, struct bytes command, struct buffer *out);
 	/* Removes a fencing token from a result; 0: it has none. The client receives it instead of the position. May be NULL. */
 	uint64_t (*take_token)(struct bytes *result);
+	/*
+	 * Whether a client's command acquires a lease. A member withdraws such a command when its client disconnects, because the
+	 * lease would have no holder. The state must then ignore a command of zeros. May be NULL.
+	 */
+	bool (*acquires_lease)(struct bytes command);
 
 	/*
 	 * Carries out one command. Appends its result to *result, and to *changes one CBOR item for each change (NULL:

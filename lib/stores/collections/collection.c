@@ -318,6 +318,14 @@ static uint64_t needs(const void *self, struct bytes command)
 	return collection->kind->needs == NULL ? 0 : collection->kind->needs(op);
 }
 
+static bool acquires_lease(struct bytes command)
+{
+	struct cbor in;
+	uint64_t op = command_open(&in, command);
+
+	return op == HOLD_PUT || op == HOLD_JOIN || op == HOLD_TAKE || op == HOLD_CLAIM;
+}
+
 command_function *command_of(const struct kind *kind, uint64_t op)
 {
 	if (op < kind->command_count)
@@ -693,7 +701,7 @@ static uint64_t count(const void *self)
 	.signature = signature, .needs = needs, .due = staging_due, .due_at = staging_due_at, .set_time = expiry_set_time, \
 	.idle = staging_idle, .apply = apply, .query = query, .read = export_read, .read_end = export_read_end, .freeze = freeze, \
 	.forget = forget, .thaw = free_collection, .defragment = staging_defragment, .clear = clear, .count = count, \
-	.figures = collection_figures, .free = free_collection
+	.figures = collection_figures, .acquires_lease = acquires_lease, .free = free_collection
 
 static const struct state_ops ops = {
 	COMMON_OPS,

@@ -18,11 +18,13 @@
 #define WAIT_MARGIN 500          /* msec that the leader adds to a wait, */
 #define WAIT_DRIFT 500           /* and the fraction of the wait that it adds for clock drift */
 #define TOKENS_MISSED 10000      /* skipped after a pause: the other history may have granted more than is known */
+#define FINISHED_MAX 4096        /* owners whose release is remembered */
 
 struct owner {
 	struct id id;
 	uint64_t grace;
 	char note[ENTRY_HOST_MAX];       /* see lock_list.h; not part of the content */
+	enum { OWNER_ACTIVE, OWNER_FINISHED, OWNER_RELEASING } phase;   /* not part of the content */
 };
 
 struct lock {
@@ -47,6 +49,8 @@ struct locks {
 	bool is_open;
 	struct lock_pause pause;
 	msec now, started_at;            /* this server's clock, and its first value; not part of the content */
+	struct id *finished;             /* [FINISHED_MAX] or NULL: a ring of the last owners to release; not part of the content */
+	uint64_t releases;               /* how many were added to that ring */
 };
 
 /* ---- the set of locks ---- */
@@ -59,6 +63,7 @@ static void locks_fini(struct locks *locks)
 		memory_free(locks->lock[i].queue);
 	}
 	memory_free(locks->lock);
+	memory_free(locks->finished);
 	*locks = (struct locks){0};
 }
 
@@ -122,6 +127,36 @@ static size_t queue_place(const struct lock *lock, const struct id *owner)
 	return at;
 }
 
+/* ---- requests that arrive after their owner's release ---- */
+
+static void note_finished(struct locks *locks, const struct id *owner)
+{
+	if (!locks->finished)
+		locks->finished = memory_new(FINISHED_MAX * sizeof *locks->finished);
+	locks->finished[locks->releases++ % FINISHED_MAX] = *owner;
+}
+
+static bool has_finished(const struct locks *locks, const struct id *owner)
+{
+	for (size_t i = 0; i < u64_min(locks->releases, FINISHED_MAX); i++)
+		if (id_equal(&locks->finished[i], owner))
+			return true;
+	return false;
+}
+
+static bool has_finished_holder(const struct lock *lock)
+{
+	return lock->count > 0 && lock->queue[0].phase == OWNER_FINISHED;
+}
+
+/* This holder has not waited for the command of an expired one, so the lock keeps its wait. */
+static void release_finished(struct lock *lock, struct buffer *command)
+{
+	lock->queue[0].phase = OWNER_RELEASING;
+	lock_command_encode(&(struct lock_command){.verb = LOCK_RELEASE, .name = buffer_bytes(&lock->name),
+		.owner = lock->queue[0].id, .renewals = 1}, command);
+}
+
 /* ---- commands ---- */
 
 static void hold(struct locks *locks, struct lock *lock, uint64_t token)
@@ -149,7 +184,11 @@ static bool enqueue(struct lock *lock, const struct lock_command *command)
 
 static void enter(struct locks *locks, struct lock *lock, const struct lock_command *command)
 {
-	if (enqueue(lock, command) && lock->count == 1)
+	if (!enqueue(lock, command))
+		return;
+	if (has_finished(locks, &command->owner))
+		lock->queue[lock->count - 1].phase = OWNER_FINISHED;
+	if (lock->count == 1)
 		hold(locks, lock, next_token(locks, command->token_min));
 }
 
@@ -262,6 +301,8 @@ static void carry_out(struct locks *locks, uint64_t position, const struct lock_
 		end_pause(locks, command->renewals);
 	else if (command->verb == LOCK_RELEASE && command->name.size > ID_SIZE)
 		set_label(locks, command->name);
+	else if (command->verb == LOCK_RELEASE)
+		note_finished(locks, &command->owner);
 	else if (command->verb == LOCK_EXPIRE && command->name.size > ID_SIZE)
 		set_note(locks, command);
 	if (!lock)
@@ -405,6 +446,14 @@ static uint64_t needs(const void *self, struct bytes command)
 	return read.span > 0 ? SKILL_GATE : read.verb >= LOCK_PAUSE ? SKILL_LOCK_SERVERS : 0;
 }
 
+static bool acquires_lease(struct bytes command)
+{
+	struct lock_command read;
+
+	return lock_command_decode(command, &read) == OK &&
+		(read.verb == LOCK_ACQUIRE || read.verb == LOCK_TRY || read.verb == LOCK_RENEW);
+}
+
 static uint64_t content_needs(const void *self)
 {
 	const struct locks *locks = self;
@@ -433,6 +482,10 @@ static bool due(void *self, msec now, struct buffer *command)
 		struct lock *lock = &locks->lock[i];
 		bool has_passed = lock->wait_ends_at != 0;
 
+		if (has_finished_holder(lock)) {
+			release_finished(lock, command);
+			return true;
+		}
 		if (wait_due_at(locks, lock) > now)
 			continue;
 		lock->wait_ends_at = now + (msec)(lock->wait + lock->wait / WAIT_DRIFT) + WAIT_MARGIN;
@@ -450,7 +503,7 @@ static msec due_at(const void *self)
 	msec at = MSEC_NEVER;
 
 	for (size_t i = 0; i < locks->count; i++)
-		at = msec_min(at, wait_due_at(locks, &locks->lock[i]));
+		at = msec_min(at, has_finished_holder(&locks->lock[i]) ? 0 : wait_due_at(locks, &locks->lock[i]));
 	return at;
 }
 
@@ -458,8 +511,13 @@ static void idle(void *self)
 {
 	struct locks *locks = self;
 
-	for (size_t i = 0; i < locks->count; i++)
-		locks->lock[i].wait_ends_at = 0;
+	for (size_t i = 0; i < locks->count; i++) {
+		struct lock *lock = &locks->lock[i];
+
+		lock->wait_ends_at = 0;
+		if (lock->count > 0 && lock->queue[0].phase == OWNER_RELEASING)
+			lock->queue[0].phase = OWNER_FINISHED;
+	}
 }
 
 /* ---- queries and snapshots ---- */
@@ -660,7 +718,7 @@ static void figures(const void *self, struct state_figures *out)
 }
 
 static const struct state_ops ops = {.signature = signature, .apply = apply, .query = query, .freeze = freeze, .items = items,
-	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free, .needs = needs,
+	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free, .needs = needs, .acquires_lease = acquires_lease,
 	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle, .figures = figures, .set_time = set_time};
 
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out)

@@ -13,6 +13,9 @@
  *
  * The leader clears the `wait` of a free lock once that time has passed (state_ops.due).
  *
+ * An owner id must not be used again after LOCK_RELEASE. A later ACQUIRE or TRY was delayed at a frozen or partitioned server, so
+ * the leader releases that owner as soon as it holds the lock. Servers remember only recent releases, and only in memory.
+ *
  * Each change of a holder is told (state.h) as [name, holder], so that a waiting owner can follow its own turn alone.
  */
 #ifndef COLLECTIONS_LOCK_STATE_H

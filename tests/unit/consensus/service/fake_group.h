@@ -306,6 +306,17 @@ bool group_refuses_clients(const struct group *group)
 	return group->refuses_clients;
 }
 
+bool group_role_is_blocked(const struct group *group)
+{
+	(void)group;
+	return false;
+}
+
+void group_role_withdraw(struct group *group, uint64_t ticket)
+{
+	(void)group, (void)ticket;
+}
+
 bool group_redirects(const struct group *group)
 {
 	return group->redirects;

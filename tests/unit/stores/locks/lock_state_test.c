@@ -66,6 +66,37 @@ static struct lock_standing verb(struct bench *bench, enum lock_verb verb, int w
 		.token_min = 100, .grace = 1000 * (uint64_t)who, .renewals = renewals});
 }
 
+static void the_leader_releases_an_owner_that_arrives_after_its_release(void **state)
+{
+	struct bench bench;
+	struct buffer due = {0};
+	struct lock_command release;
+	struct id next = owner(3);
+
+	(void)state;
+	bench_init(&bench);
+	verb(&bench, LOCK_RELEASE, 1, 1);
+	verb(&bench, LOCK_ACQUIRE, 2, 0);
+	verb(&bench, LOCK_ACQUIRE, 1, 0);
+	verb(&bench, LOCK_ACQUIRE, 3, 0);
+	assert_false(bench.state.ops->due(bench.state.self, 1, &due));
+	verb(&bench, LOCK_EXPIRE, 2, 0);
+	for (int term = 0; term < 2; term++) {
+		buffer_clear(&due);
+		assert_int_equal(bench.state.ops->due_at(bench.state.self), 0);
+		assert_true(bench.state.ops->due(bench.state.self, 1, &due));
+		assert_false(bench.state.ops->due(bench.state.self, 1, &due));
+		bench.state.ops->idle(bench.state.self);
+	}
+	assert_int_equal(lock_command_decode(buffer_bytes(&due), &release), OK);
+	struct lock_standing standing = run(&bench, &release);
+	assert_true(id_equal(&standing.holder, &next));
+	assert_int_equal(standing.wait, 2000);   /* the grace of the expired holder */
+	assert_false(bench.state.ops->due(bench.state.self, 1, &due));
+	buffer_fini(&due);
+	bench_fini(&bench);
+}
+
 static void the_first_holds_and_the_others_queue(void **state)
 {
 	struct bench bench;
@@ -395,6 +426,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_first_holds_and_the_others_queue),
+		cmocka_unit_test(the_leader_releases_an_owner_that_arrives_after_its_release),
 		cmocka_unit_test(a_try_never_queues),
 		cmocka_unit_test(a_holder_who_renewed_is_not_expired),
 		cmocka_unit_test(a_new_history_takes_running_holders_back_first),

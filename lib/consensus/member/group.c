@@ -145,6 +145,7 @@ void group_free(struct group *group)
 	group_peers_fini(group);
 	group_capabilities_fini(group);
 	group_health_fini(group);
+	group_audit_fini(group);
 	sync_fini(&group->sync);
 	restore_fini(&group->restore);
 	genesis_fini(&group->genesis);

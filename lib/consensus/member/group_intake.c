@@ -11,6 +11,7 @@
  */
 #include "consensus/member/group_internal.h"
 
+#include "consensus/member/group_audit.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 
@@ -71,7 +72,7 @@ static enum intake append(struct group *group, const struct sending *sending)
 static bool is_open(const struct group *group)
 {
 	return group_is_operational(group) && !group->replica.frozen && !group->replica.dissolved && !group->restoring
-		&& group->replica.index >= group->lead_index && !group->annex.status.refuses_entries;
+		&& group->replica.index >= group->lead_index && !group->annex.status.refuses_entries && group_audit_is_cleared(group);
 }
 
 /* A session that the replica does not have will not come. Its handle learns that when its own replica gets there. */

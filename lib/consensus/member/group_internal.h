@@ -21,6 +21,7 @@
  *      group_life.c       beginnings and ends: genesis, a new incarnation, leaving
  *      group_conflict.c    other histories: merges and conflicts
  *      group_fork.c       a member that a leader contradicts
+ *      group_audit.c      whether a new leader may lack committed commands
  *      group_archive.c    the archive that is written before a store is erased
  *      group_health.c     the condition of members, and the health of the group
  *      group_annex.c      data that the owner stores outside the state
@@ -260,6 +261,7 @@ struct group {
 	struct health_watch health;
 	struct drain_watch drain;
 	struct group_annex annex;
+	struct group_audit *audit;       /* NULL: not enabled */
 	struct id_table peers;           /* struct group_peer * */
 	msec now;                        /* of the latest input */
 	struct id_table capabilities;    /* uint64_t *: skill.h, of peers and of voters that are down */
@@ -401,6 +403,12 @@ void group_annex_commit(struct group *group, const struct applied *applied);
 uint64_t group_annex_await(struct group *group);         /* see on_snapshot; 0 without an annex */
 void group_annex_reset(struct group *group);
 MUST_CHECK enum error group_annex_receive(struct group *group, const struct group_peer *peer, const struct group_message *message);
+
+/* ---- group_audit.c ---- */
+
+bool group_audit_turn(struct group *group);              /* returns whether it has appended entries */
+MUST_CHECK enum error group_audit_receive(struct group *group, const struct group_peer *peer, const struct group_message *message);
+void group_audit_fini(struct group *group);
 
 /* ---- group_peers.c ---- */
 

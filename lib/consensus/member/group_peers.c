@@ -310,6 +310,8 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 		return ERROR_MALFORMED;
 	if (message.kind == MESSAGE_ANNEX)
 		return group_annex_receive(group, peer, &message);
+	if (message.kind == MESSAGE_AUDIT || message.kind == MESSAGE_CLEARED)
+		return group_audit_receive(group, peer, &message);
 	if (message.kind == MESSAGE_CLOCK)
 		return group_clock_receive(group, peer, &message);
 	if (message.kind == MESSAGE_HEALTH)

@@ -275,6 +275,7 @@ static void turn(struct group *group, bool applies)
 		moved = take_outputs(group);
 		moved = (applies && group_apply(group)) || moved;
 		moved = note_online(group) || moved;
+		moved = group_audit_turn(group) || moved;
 		moved = send_proposals(group) || moved;
 		group_tell_outcomes(group);
 		moved = group_queries_turn(group) || moved;

@@ -33,6 +33,9 @@ enum group_message_kind {
 	MESSAGE_HEALTH,              /* lineage, kind: the sender's condition, number, bytes: verdicts */
 	MESSAGE_ANNEX,               /* lineage, bytes. Only in a group with an annex (group_annex.h) */
 	MESSAGE_CLOCK,               /* lineage, index: upper bound, number: wall time; 0: unknown. Needs SKILL_GATE */
+	/* Only to peers with SKILL_V0_6; see group_audit.h. number: the term. */
+	MESSAGE_AUDIT,               /* lineage, kind: 1 if the sender is sure, number */
+	MESSAGE_CLEARED,             /* lineage, index: the leader's last, number */
 	MESSAGE_END
 };
 

@@ -167,6 +167,7 @@ static enum error on_append(struct raft *raft, const struct raft_message *messag
 		return contradict(raft, conflict, message);
 	if (conflict > 0 && conflict <= raft->verified)
 		return ERROR_MALFORMED;   /* a leader only appends: it never takes back what it showed in this term */
+	raft->discards += conflict > 0;
 	if (conflict > 0)
 		raft_truncate(raft, conflict);
 	take_entries(raft, message);

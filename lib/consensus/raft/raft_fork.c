@@ -42,3 +42,19 @@ void raft_fork_diverge(struct raft *raft, msec now)
 	if (!raft->stopped)
 		raft_stop(raft, RAFT_DIVERGED, OK, raft->commit);
 }
+
+uint64_t raft_fork_discards(const struct raft *raft)
+{
+	return raft->discards;
+}
+
+bool raft_fork_has_entry_of_term(const struct raft *raft)
+{
+	return raft->verified > 0 && raft->verified >= raft->log.base.index &&
+		raft_log_term(&raft->log, raft->verified) == raft->hard.term;
+}
+
+uint64_t raft_fork_stored_match(const struct raft *raft)
+{
+	return raft->role == RAFT_IS_LEADER ? raft->durable : raft_match(raft);
+}

@@ -29,4 +29,11 @@ void raft_fork_refuse_entries(struct raft *raft, bool refuses);
 /* The owner has found that the leader's data contradicts our committed entries. RAFT_DIVERGED follows. */
 void raft_fork_diverge(struct raft *raft, msec now);
 
+/* Increases whenever entries are truncated, or replaced by a snapshot that could not be compared with them. */
+uint64_t raft_fork_discards(const struct raft *raft);
+/* Follower: whether the log is known to match the leader's up to an entry of the current term. */
+bool raft_fork_has_entry_of_term(const struct raft *raft);
+/* The index up to which the log is durable, and known to match that of the current term's leader. */
+uint64_t raft_fork_stored_match(const struct raft *raft);
+
 #endif

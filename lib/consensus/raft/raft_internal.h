@@ -170,6 +170,7 @@ struct raft {
 	uint64_t leader_term;        /* the term of the latest RAFT_LEADER */
 	struct member term_leader;   /* who led this term, even if it is unreachable now */
 	uint64_t verified;
+	uint64_t discards;           /* see raft_fork_discards */
 	uint64_t agreed_term;        /* the last term whose leader had our committed entries; 0: a member has connected since */
 	unsigned contradictions;     /* appends of this term's leader that were ignored: see raft_follower.c */
 	enum { APPENDS_EXTEND, APPENDS_ONLY_COMPARE } appends;   /* see raft_fork_refuse_entries */

@@ -86,6 +86,7 @@ bool raft_install(struct raft *raft, msec now, const struct snapshot_meta *meta)
 		if (raft->commit < raft_log_last(&raft->log))
 			raft_truncate(raft, raft->commit + 1);
 		raft_log_reset(&raft->log, &base);
+		raft->discards++;
 		raft->handed = meta->index;
 	}
 	raft->meta = *meta;

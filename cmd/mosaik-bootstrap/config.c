@@ -230,8 +230,8 @@ static const char *surprise_in_serve(const char *value)
 	return surprise;
 }
 
-/* The value is not printed, because it may be the network secret. A start is never refused. */
-static void warn_of_line(const char *word, bool only_checks)
+/* The value is not printed, because it may be the network secret. */
+static void warn_of_line(const char *word)
 {
 	const char *equals = strchr(word, '='), *surprise;
 
@@ -241,7 +241,7 @@ static void warn_of_line(const char *word, bool only_checks)
 	if (!surprise && words_value(word, "tag") && strchr(equals, ','))
 		surprise = "the comma is part of the tag; write one line for each tag";
 	if (surprise)
-		(only_checks ? refuse_or_warn : warn)("%.*s: %s", (int)(equals - word - 2), word + 2, surprise);
+		warn("%.*s: %s", (int)(equals - word - 2), word + 2, surprise);
 }
 
 static void check_line(char *word)
@@ -440,7 +440,7 @@ static void check_words(const char *path, struct word_list *words, enum config_o
 		usage_error("unexpected operand '%s'", words->word[first]);
 	for (int i = 1; i < words->count && words->line[i] > 0 && !settings.common.quiet; i++) {
 		at_line(&checker, words->line[i]);
-		warn_of_line(words->owned[i], settings.only_check);
+		warn_of_line(words->owned[i]);
 	}
 	check_one_bind(&checker);
 	check_readable(&checker, "network-file", settings.common.network_file, "network-file");

@@ -434,6 +434,8 @@ int collection_load_run(const struct collection_invocation *invocation)
 				.has_keys = loader.has_keys,
 				.has_nul = loader.has_keys && invocation->settings->common.null});
 		status = load(&loader);
+		if (status == EXIT_YES)
+			collection_input_summarize(loader.input);
 		if (loader.leased > 0)
 			warn("skipped %" PRIu64 " key%s written with --while: a lease cannot be loaded", loader.leased,
 				loader.leased == 1 ? "" : "s");

@@ -15,7 +15,6 @@
 #include "cmd/shared/formats/text_in.h"
 
 #define PRINT_AT (64u * 1024)     /* bytes of output that are collected before they are written */
-#define REPLACE_ADVICE "'add STORE PRIO VALUE' generates a unique key, and --replace confirms"
 
 /* A value of type bytes or str is stdin, byte for byte. Any other is text, which an editor may have saved with a byte-order
  * mark or as UTF-16. */
@@ -115,13 +114,10 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 
 	if (is_queue && result.outcome == OUTCOME_LARGE && strcmp(call->verb->row.name, "take") == 0)
 		return take_large(remote, settings, call, output);
-	if (is_queue && result.outcome == OUTCOME_NOTHING && call->options->push.if_absent && !settings->push.if_absent) {
-		report("usage", NULL, "a job with this key is in the queue; " REPLACE_ADVICE);
-		return EXIT_USAGE;
-	}
 	if (verb_has_option(call->verb, "replace") && !settings->push.replace && result.count == 0 && result.values == PARTS &&
 		!bytes_equal(result.value[PART_VALUE], buffer_bytes(&call->part[PART_VALUE])))
-		warn("another job with this key was replaced; " REPLACE_ADVICE);
+		warn("another job with this key was replaced; "
+		     "'add STORE PRIO VALUE' generates a unique key, and --replace confirms");
 	status = show_answer(settings, call, answer->bytes, answer->position, output);
 	job_report_answer(call, answer->bytes);
 	if (is_queue && result.outcome == OUTCOME_FULL) {
@@ -246,7 +242,6 @@ int collection_verb_run(const struct collection_invocation *invocation)
 			invocation->kind == COLLECTION_PQUEUE ? ", and 'work STORE -- CMD' runs the jobs" : "");
 	if (settings->push.replace && settings->push.if_absent)
 		usage_error("--replace and --if-absent cannot be combined");
-	options.push.if_absent |= verb_has_option(verb, "replace") && !settings->push.replace && refuses_ambiguity();
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {

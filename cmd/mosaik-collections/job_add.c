@@ -23,7 +23,7 @@ struct job_adder {
 	struct verb_options options;
 	struct text_feed *lines;   /* NULL with -0 */
 	struct feed *records;      /* only with -0 */
-	struct buffer priority, value, batch, first_line;
+	struct buffer priority, value, batch;
 	size_t key_size;
 	uint64_t line;             /* the last one that was read */
 	uint64_t line_of[BATCH_JOBS];   /* for each job of the batch */
@@ -131,8 +131,6 @@ static enum feed_status read_value(struct job_adder *adder)
 					field_doubts_of_whole(adder->lines, type, record) |
 					(field_doubts_of_line(record) & ~(unsigned)FIELD_ESCAPE),
 				&adder->doubts);
-		if (adder->lines && field_follows_header(&adder->first_line, adder->line - 1, record))
-			field_warn(1, FIELD_HEADER, &adder->doubts);
 		if (record.size > 0 || adder->records)
 			return parse_value(adder, record) ? FEED_RECORD : FEED_BAD;
 		if (!adder->has_warned)
@@ -247,6 +245,5 @@ int collection_add_run(const struct collection_invocation *invocation)
 	buffer_fini(&adder.priority);
 	buffer_fini(&adder.value);
 	buffer_fini(&adder.batch);
-	buffer_fini(&adder.first_line);
 	return remote_free(adder.remote, status);
 }

@@ -33,7 +33,7 @@ static uint64_t all_but(const struct acks *acks, uint64_t left)
 static struct boundaries locate(const struct ack_mark *mark, uint64_t amount)
 {
 	if (mark->ack.batch == NULL)
-		return (struct boundaries){.after = {mark->ack.amount, mark->ack.next}};
+		return (struct boundaries){.after = {.bytes = mark->ack.amount, .position = mark->ack.next}};
 	return output_batch_locate(mark->ack.batch, amount - start_of(mark));
 }
 
@@ -58,6 +58,7 @@ void acks_add(struct acks *acks, msec now, const struct ack *ack)
 	struct ack_mark *mark = queue_put(&acks->marks, sizeof *mark);
 
 	acks->delivered += ack->amount;
+	acks->drained += ack->drained;
 	*mark = (struct ack_mark){*ack, acks->delivered};
 	if (acks->due == MSEC_NEVER)
 		acks->due = now + acks->backoff_min;
@@ -152,14 +153,19 @@ static struct boundaries positions_at(const struct ack_mark *mark, uint64_t amou
 	return start_of(mark) < amount ? locate(mark, amount) : (struct boundaries){.before.position = 0};
 }
 
-void acks_conclude(const struct acks *acks, struct readings *readings, uint64_t left, uint64_t unseen)
+uint64_t acks_conclude(const struct acks *acks, struct readings *readings, uint64_t left, uint64_t unseen)
 {
 	const struct ack_mark *mark = acks->marks.item;
+	uint64_t drained = acks->drained;
 
 	for (size_t i = acks->marks.first; i < acks->marks.count; i++) {
-		struct parting reached = {.next = positions_at(&mark[i], all_but(acks, left)).before.position,
+		struct boundary processed = positions_at(&mark[i], all_but(acks, left)).before;
+		struct parting reached = {.next = processed.position,
 			.exposed = positions_at(&mark[i], all_but(acks, unseen)).after.position};
 
 		readings_note(readings, mark[i].ack.link, &reached);
+		if (mark[i].ack.drained > 0 && mark[i].end > all_but(acks, left))
+			drained -= mark[i].ack.drained - processed.records;
 	}
+	return drained;
 }

@@ -14,6 +14,7 @@
 struct acks {
 	struct queue marks;   /* struct ack_mark, in delivery order */
 	uint64_t delivered;   /* total amount */
+	uint64_t drained;     /* total of ack.drained */
 	uint64_t processed;   /* amount that was processed at the last acks_send */
 	uint64_t checked;     /* the same at the last acks_send that looked inside a batch */
 	msec due;             /* of the next acks_send; MSEC_NEVER: everything is acknowledged */
@@ -25,6 +26,7 @@ struct ack {
 	link_id link;
 	uint64_t next;                /* position on the link after these records */
 	uint64_t amount;              /* of these records */
+	uint64_t drained;             /* their number if the summary at the exit counts them, or 0 */
 	struct output_batch *batch;   /* owned; NULL: there is only one record */
 };
 
@@ -54,7 +56,7 @@ struct split_record acks_split(const struct acks *acks, uint64_t left);
 void acks_withdraw(struct acks *acks, uint64_t amount);
 
 /* Stores the final position of each link in `readings`, exact to the record. Of the amount delivered, `left` is not processed
- * and `unseen` has not reached stdout or a command. */
-void acks_conclude(const struct acks *acks, struct readings *readings, uint64_t left, uint64_t unseen);
+ * and `unseen` has not reached stdout or a command. Returns the number of drained records that are acknowledged. */
+uint64_t acks_conclude(const struct acks *acks, struct readings *readings, uint64_t left, uint64_t unseen);
 
 #endif

@@ -22,7 +22,8 @@ struct consume_source {
 	const char *name;
 	struct consumer *consumer;
 	bool has_producer;         /* a producer has accepted a subscription */
-	bool is_drained;           /* it is a spool, and no option confirms the deletion of its records */
+	/* Where printed records are used up, unless an option confirms that; see mismatch_check_drain. */
+	enum { DRAINS_NOTHING, DRAINS_MEMORY, DRAINS_SPOOL, DRAINS_GROUP } drains;
 	bool has_ignored;          /* the warning about a producer beside a replicated stream was printed */
 	/* UNKNOWN: the stream is not known to be replicated. OVERDUE: it is lost, and the warning was printed. */
 	enum { LEADER_UNKNOWN, LEADER_CONNECTED, LEADER_LOST, LEADER_OVERDUE } leader;
@@ -69,8 +70,6 @@ struct consume {
 	struct refusals refusals;
 	struct worker worker;
 	const char *data_error;   /* why the output is incomplete or wrong; NULL: it is not */
-	bool refuses_spool;       /* see mismatch.h */
-	const char *sink;         /* the program in a typed pipeline that discards records; NULL: none */
 	bool is_refused;          /* the network refuses this host, and the program is stopping */
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;

@@ -62,6 +62,8 @@ static void write_batch(struct consume *consume, const struct streams_fact *fact
 		readings_cut(&consume->readings);
 		consume_finish(consume, EXIT_DATA);
 	}
+	if (source_of(consume, fact->consumer)->drains != DRAINS_NOTHING)
+		ack.drained = error == OK ? count : output_batch_locate(&batch, ack.amount).before.records;
 	if (count > 1) {
 		ack.batch = memory_copy(&batch, sizeof batch);
 	} else {
@@ -160,8 +162,9 @@ static void on_oversized(struct consume *consume, const struct streams_fact *fac
 static void on_ended(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	readings_end(&consume->readings, fact->link);
-	if (consume->ends++ == 0 && !consume->settings.end && !consume->runner && !isatty(STDOUT_FILENO) && refuses_ambiguity())
-		warn("producer %s has finished: waiting for the next one; -e exits instead", peer);
+	if (consume->ends++ == 0 && !consume->settings.end && !consume->runner && !isatty(STDOUT_FILENO) &&
+		isatty(STDERR_FILENO))
+		inform("producer %s has finished: waiting for the next one; -e exits instead", peer);
 	if (fact->verified)
 		return;
 	if (fact->missed > 0) {

@@ -92,7 +92,7 @@ static void conclude_receipts(struct consume *consume)
 	if (consume->runner)
 		acks_conclude(&consume->acks, &consume->readings, runner_unfinished(consume->runner), 0);
 	else
-		acks_conclude(&consume->acks, &consume->readings, pending + unread, pending);
+		mismatch_report_drained(consume, acks_conclude(&consume->acks, &consume->readings, pending + unread, pending));
 }
 
 /* Keeps the node running until every producer has confirmed the acknowledgement of its end marker. */
@@ -126,7 +126,7 @@ static void leave(struct consume *consume, int status)
 		print_stats(consume, now);
 	replicated_warn_at_exit(consume, status);
 	resume_warn_at_exit(consume, status);
-	mismatch_check_exit(consume, status);
+	status = mismatch_check_exit(consume, status);
 	runner_close(consume->runner);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);
@@ -730,7 +730,6 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->progress = argv ? progress_none() : progress_begin(&settings->common, STDOUT_FILENO, consume->session.started_at);
 	consume->source_count = (size_t)count;
 	consume->source = memory_new((size_t)count * sizeof *consume->source);
-	mismatch_spare_sources(consume, &options);
 	options = resume_begin(consume, &options);
 	for (int i = 0; i < count; i++) {
 		consume->source[i].name = stream[i];

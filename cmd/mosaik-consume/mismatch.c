@@ -7,13 +7,10 @@
 #include <unistd.h>
 
 #include "core/base/minmax.h"
-#include "io/os/ancestors.h"
 
 #define DRAIN_TEXT \
 	"stream '%s' is a spool, which deletes the records that are read or filtered out; " \
 	"add --peek to keep them, or --ack to confirm"
-#define LOOK_HINT "to count the retained records: --peek --from begin --to end; to see the last ten: --last 10"
-#define JOBS_HINT "to run jobs: --as NAME STREAM -- COMMAND"
 #define KEEP_HINT "to retain records: mosaik-produce --data DIR --keep 1G --follow STREAM"
 
 static void check_raw_copy(struct consume *consume, const struct consume_source *source, const struct streams_fact *batch)
@@ -28,12 +25,9 @@ static void check_raw_copy(struct consume *consume, const struct consume_source 
 
 	consume->raw.is_filtered = consume->criteria.size > 0;
 	consume->raw.is_split = consume->runner != NULL;
-	if (!raw_copy_add(&consume->raw, &batch->peer, batch->about.forms, batch->sequence, end))
-		return;
-	warn("the raw input in stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[consume->raw.state], batch->sequence);
-	bool lacks_part = consume->raw.state == COPY_LACKS_PART && !consume->settings.from_text;
-	if ((lacks_part || consume->raw.state == COPY_MIXED) && refuses_ambiguity())
-		consume->data_error = "it is not exactly one raw input";
+	if (raw_copy_add(&consume->raw, &batch->peer, batch->about.forms, batch->sequence, end))
+		warn("the raw input in stream '%s' %s (offset %" PRIu64 ")", source->name, flaws[consume->raw.state],
+			batch->sequence);
 }
 
 void mismatch_check_framing(struct consume *consume, struct consume_source *source, const struct streams_fact *batch)
@@ -88,78 +82,32 @@ static bool is_processing(const struct consume *consume)
 	return consume->runner || consume->settings.form == RECORD_FORM_RAW || consume->settings.form == RECORD_FORM_WHOLE;
 }
 
-/* Whether stdout is a pipe, or a device such as /dev/null. */
-static bool is_volatile(void)
-{
-	struct stat output;
-
-	return fstat(STDOUT_FILENO, &output) == 0 && (S_ISFIFO(output.st_mode) || S_ISCHR(output.st_mode)) &&
-		!isatty(STDOUT_FILENO);
-}
-
-/* Returns which of the programs reads the records that a typed consumer prints, or NULL. */
-static const char *find_reader(const struct consume *consume, const char *const *programs)
-{
-	return consume->runner || consume->settings.count > 0 || !refuses_ambiguity() ? NULL : ancestors_find_reader(programs);
-}
-
-static const char *find_sink(const struct consume *consume)
-{
-	return may_delete(consume) ? find_reader(consume, (const char *const[]){"wc", "head", "tail", NULL}) : NULL;
-}
-
-void mismatch_spare_sources(struct consume *consume, struct consumer_options *options)
-{
-	bool is_glance = !is_processing(consume) && (consume->settings.count > 0 ? isatty(STDOUT_FILENO) : is_volatile());
-
-	consume->sink = find_sink(consume);
-	if (consume->sink && consume->worker.is_on) /* joining creates the group, so it cannot wait for the kind of stream */
-		usage_error("the consumer group would lose the records that '%s' discards; omit --as to look, or add --ack",
-			consume->sink);
-	options->spares_memory = consume->sink != NULL;
-	options->spares_spool = consume->refuses_spool = consume->sink ||
-		(may_delete(consume) && !consume->worker.is_on && (selects(consume) || is_glance) && refuses_ambiguity());
-}
-
-static void check_typed(const struct consume *consume, const struct streams_fact *fact)
+static void print_hints(const struct consume *consume, const struct streams_fact *fact)
 {
 	const struct consume_settings *settings = &consume->settings;
-	const char *counter = find_reader(consume, (const char *const[]){"wc", "tail", NULL});
-	bool ends = settings->to.kind != LIMIT_NONE || settings->idle != MSEC_NEVER || settings->run_for != MSEC_NEVER ||
-		(settings->end && settings->ack);
 
-	if (counter && !ends)
-		warn("'%s' prints nothing until this consumer exits; " LOOK_HINT, counter);
 	if (settings->peek && settings->to.kind == LIMIT_NONE && fact->about.end == 0 && is_in_memory(consume, fact))
-		warn("the producer has sent nothing yet, and may be waiting for a consumer without --peek; " KEEP_HINT);
+		inform("the producer has sent nothing yet, and may be waiting for a consumer without --peek; " KEEP_HINT);
 	if (may_delete(consume) && consume->worker.is_on && consume->criteria.size > 0 &&
 		(fact->about.is_spool || is_in_memory(consume, fact)))
-		warn("the producer may delete the records that no consumer's filter matches; start all groups first");
-	if (may_delete(consume) && find_reader(consume, (const char *const[]){"xargs", "bash", "-bash", "zsh", "-zsh", NULL}))
-		warn("a record is acknowledged when it enters the pipe, so an interrupted loop skips records; " JOBS_HINT);
+		inform("the producer may delete the records that no consumer's filter matches; start all groups first");
 }
 
-void mismatch_check_drain(struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
+void mismatch_check_drain(const struct consume *consume, struct consume_source *source, const struct streams_fact *fact)
 {
-	const char *sink = consume->sink || consume->worker.is_on ? consume->sink
-								  : find_sink(consume); /* it may have started late */
-
-	if (fact->about.is_spool && (sink || consume->refuses_spool)) {
-		report("usage", (const char *const[]){LOOK_HINT, JOBS_HINT, NULL}, DRAIN_TEXT, source->name);
-		consume_finish(consume, EXIT_USAGE);
-	} else if (sink && is_in_memory(consume, fact)) {
-		report("usage", (const char *const[]){"to consume and count them: --ack --idle 2s", LOOK_HINT, KEEP_HINT, NULL},
-			"stream '%s' is only in memory, so the records that '%s' discards may be lost", source->name, sink);
-		consume_finish(consume, EXIT_USAGE);
-	} else if (!source->has_producer && refuses_ambiguity()) {
-		check_typed(consume, fact);
-	}
-	if (consume->done || !fact->about.is_spool || source->is_drained || !may_delete(consume) || consume->worker.is_on ||
+	if (!source->has_producer && isatty(STDERR_FILENO))
+		print_hints(consume, fact);
+	if (consume->done || source->drains == DRAINS_SPOOL || !may_delete(consume) ||
 		(is_processing(consume) && !selects(consume)))
 		return;
-	if (selects(consume) || isatty(consume->settings.count == 0 && is_volatile() ? STDERR_FILENO : STDOUT_FILENO))
+	if (consume->worker.is_on)
+		source->drains = DRAINS_GROUP;
+	else if (fact->about.is_spool)
+		source->drains = DRAINS_SPOOL;
+	else if (is_in_memory(consume, fact))
+		source->drains = DRAINS_MEMORY;
+	if (source->drains == DRAINS_SPOOL && selects(consume))
 		warn(DRAIN_TEXT, source->name);
-	source->is_drained = true;
 }
 
 void mismatch_check_stream(const char *name)
@@ -168,13 +116,24 @@ void mismatch_check_stream(const char *name)
 
 	if (options_has_word("sh bash python python3 perl echo cat xargs", name) ||
 		(strchr(name, '/') && stat(name, &file) == 0 && S_ISREG(file.st_mode) && access(name, X_OK) == 0))
-		refuse_or_warn("'%s' counts as a stream; put -- before a command, or name such a stream first", name);
+		warn("'%s' counts as a stream; put -- before a command, or name such a stream first", name);
 }
 
-void mismatch_check_exit(const struct consume *consume, int status)
+/* A start or an end that the user has chosen is no flaw. */
+static bool is_flawed_copy(const struct consume *consume)
+{
+	const struct consume_settings *settings = &consume->settings;
+
+	if (consume->raw.state == COPY_LACKS_PART)
+		return settings->from.kind == ORIGIN_USUAL || settings->from.kind == ORIGIN_OLDEST;
+	return consume->raw.state == COPY_MIXED ||
+		(raw_copy_is_unfinished(&consume->raw) && settings->count == 0 && settings->to.kind != LIMIT_OFFSET);
+}
+
+int mismatch_check_exit(const struct consume *consume, int status)
 {
 	for (size_t i = 0; i < consume->source_count; i++)
-		if (consume->source[i].is_drained && consume->records > 0 && consume->session.died_of == SIGPIPE)
+		if (consume->source[i].drains == DRAINS_SPOOL && consume->records > 0 && consume->session.died_of == SIGPIPE)
 			warn("the reader of stdout has exited, and may have discarded records; " DRAIN_TEXT,
 				consume->source[i].name);
 	if (consume->worker.is_on && !consume->runner && consume->records > 0 && consume->session.died_of == SIGPIPE)
@@ -182,6 +141,20 @@ void mismatch_check_exit(const struct consume *consume, int status)
 	if (status <= EXIT_NO && raw_copy_is_unfinished(&consume->raw))
 		warn(consume->records > 0 ? "the raw output may lack its end: it stops early, or its sender has not finished"
 					  : "the output is empty, but the stream had a raw input earlier; try --from begin");
+	if (status != EXIT_YES || consume->session.was_signalled || consume->records == 0 || !consume->settings.strict ||
+		!is_flawed_copy(consume))
+		return status;
+	report("missed", NULL, "the output is not exactly one raw input (--strict)");
+	return EXIT_DATA;
+}
+
+void mismatch_report_drained(const struct consume *consume, uint64_t records)
+{
+	if (records > 0 && isatty(STDERR_FILENO))
+		inform("%" PRIu64 " %s gone %s", records,
+			records == 1 ? "record was acknowledged and is" : "records were acknowledged and are",
+			consume->worker.is_on ? "for this consumer group; --peek without --as leaves records in place"
+					      : "unless the producer has --keep; --peek leaves records in place");
 }
 
 void mismatch_check_start(const struct consume *consume, const struct consume_source *source, const struct streams_fact *fact)

@@ -17,7 +17,7 @@ static size_t framed_size(const struct output_batch *batch, struct bytes record,
 
 struct boundaries output_batch_locate(const struct output_batch *batch, uint64_t bytes)
 {
-	struct boundary before = {0, batch->position};
+	struct boundary before = {.position = batch->position};
 	struct bytes rest = batch->records, record;
 
 	for (uint64_t index = 0; before.bytes < bytes && records_next(&rest, &record); index++) {
@@ -25,7 +25,8 @@ struct boundaries output_batch_locate(const struct output_batch *batch, uint64_t
 
 		while (index / 8 < batch->picked.size && !picking_bit(batch->picked, index))
 			index++;
-		after = (struct boundary){before.bytes + framed_size(batch, record, index), batch->position + index + 1};
+		after = (struct boundary){before.bytes + framed_size(batch, record, index), batch->position + index + 1,
+			before.records + 1};
 		if (after.bytes > bytes)
 			return (struct boundaries){before, after};
 		before = after;

@@ -20,6 +20,7 @@ struct output_batch {
 struct boundary {
 	uint64_t bytes;    /* of output since the start of the batch */
 	uint64_t position; /* of the next record */
+	uint64_t records;  /* since the start of the batch */
 };
 
 /* The record boundaries around a byte of the output. They are equal if that byte is at a boundary. */

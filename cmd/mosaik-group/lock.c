@@ -134,12 +134,12 @@ void lock_check_usage(const struct common *common, int count, char **operand)
 	if (operand[0][0] == '/' && common->behind < count)
 		usage_error("a lock has a name such as 'backup', not a path: %s", usage);
 	if (has_secret && fnmatch(FLOCK_ARGUMENT, common->network_text, FNM_EXTMATCH) == 0)
-		refuse_or_warn("the network secret looks like a lock file or an option%s; to confirm, set MOSAIK_NETWORK", note);
+		warn("the network secret looks like a lock file or an option%s; to confirm, set MOSAIK_NETWORK", note);
 	if (common->behind != count ||
 		!(strchr(operand[0], '/') ? program_path_is_executable(operand[0]) : program_path_search(operand[0], path)))
 		return;
 	/* If -n took the name, the lock would be in another network and would exclude nothing. */
-	(has_secret ? usage_error : refuse_or_warn)("the command '%s' is in the place of the lock's name: %s%s", operand[0], usage, note);
+	(has_secret ? usage_error : warn)("the command '%s' is in the place of the lock's name: %s%s", operand[0], usage, note);
 }
 
 int lock_run(const struct invocation *invocation)
@@ -157,7 +157,7 @@ int lock_run(const struct invocation *invocation)
 	int status;
 
 	if (!settings->try && !common->has_timeout && common_waits_bounded(common) && options_was_typed(&command, common, "wait"))
-		refuse_or_warn("-w does not limit the wait for a lock; use -W DUR, or --try to give up at once");
+		warn("-w does not limit the wait for a lock; use -W DUR, or --try to give up at once");
 	if (!settings->try && common->timeout == 0 && options_was_typed(&command, common, "timeout"))
 		warn("-W 0 waits without limit, as does -W inf; --try gives up at once");
 	read_name(invocation, name, &lock);

@@ -23,7 +23,6 @@
 #define BUFFER_DEFAULT 1024
 #define MAX_STALL_DEFAULT (30 * 1000)
 #define LINGER_DEFAULT (5 * 1000)
-#define LINGER_TYPED (300 * 1000) /* time to correct the command of a consumer that has failed */
 #define LINGER_UNSET (-1)
 #define RETRY_DEFAULT 5
 #define RATE_MAX 1000000000        /* records per span: far more than can be sent, and small enough that no product overflows */
@@ -137,7 +136,7 @@ void settings_check_input(const struct produce_settings *settings, struct bytes 
 		warn("the input is UTF-16 and is sent unchanged, so --where and --prefix will "
 		     "not match; convert it with 'iconv -f UTF-16 -t UTF-8'");
 	else if (memchr(start.data, '\0', start.size < settings->text_sample ? start.size : settings->text_sample))
-		refuse_or_warn("the input has NUL bytes, but is split into lines; use -F raw on both sides and consume -e for a copy, "
+		warn("the input has NUL bytes, but is split into lines; use -F raw on both sides and consume -e for a copy, "
 			"-0 for records that end with NUL, or -F lines to confirm");
 }
 
@@ -176,14 +175,13 @@ void settings_read(struct produce_settings *settings)
 	check_stdin(settings);
 	if (settings->data && settings->common.framing == FRAMING_WHOLE && !settings->message && !settings->collect &&
 		!settings->rewind && !settings->delete_group && fstat(STDIN_FILENO, &input) == 0 && S_ISCHR(input.st_mode) && !isatty(STDIN_FILENO))
-		refuse_or_warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
-	if (settings->follow && fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && refuses_ambiguity())
-		warn("--follow keeps the producer running, but stdin is read only once; --file follows a log");
+		warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
+	if (settings->follow && fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && isatty(STDERR_FILENO))
+		inform("--follow keeps the producer running, but stdin is read only once; --file follows a log");
 	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)
-		settings->linger = !settings->data && settings->min_consumers != 0 && refuses_ambiguity() ? LINGER_TYPED
-			: LINGER_DEFAULT;
+		settings->linger = LINGER_DEFAULT;
 	/* What is kept is there for the first consumer, too. */
 	if (settings->min_consumers == MIN_CONSUMERS_UNSAID)
 		settings->min_consumers = settings_keep(settings) ? 0 : MIN_CONSUMERS_DEFAULT;
@@ -229,11 +227,11 @@ static void check_exclusion(const char *pattern)
 
 	if (pattern[0] == '^' || strpbrk(pattern, "$|") || strstr(pattern, "\\.") || strstr(pattern, ".+") || strstr(pattern, "**/") ||
 		(any == pattern && isalnum((unsigned char)any[2])))
-		refuse_or_warn("--exclude: '%s' is read as a shell pattern such as '*debug.log', without regular expressions or **", pattern);
+		warn("--exclude: '%s' is read as a shell pattern such as '*debug.log', without regular expressions or **", pattern);
 	else if (strncmp(pattern, "*/", 2) == 0)
-		refuse_or_warn("--exclude: '%s' applies to the working directory; give a file name or a full path, or confirm with ./", pattern);
+		warn("--exclude: '%s' applies to the working directory; give a file name or a full path, or confirm with ./", pattern);
 	else if (!strchr(pattern, '/') && stat(pattern, &about) == 0 && S_ISDIR(about.st_mode))
-		refuse_or_warn("--exclude: '%s' matches only file names; write '%s/' for the directory", pattern, pattern);
+		warn("--exclude: '%s' matches only file names; write '%s/' for the directory", pattern, pattern);
 }
 
 static void check_files(const struct produce_settings *settings)

@@ -66,7 +66,7 @@ static inline bool settings_keep(const struct produce_settings *settings)
 
 /* To be called after the options are parsed: interprets their texts. Exits with 64 if one is invalid. */
 void settings_read(struct produce_settings *settings);
-/* Calls refuse_or_warn if the first bytes of stdin are binary and no framing was chosen. Warns of UTF-16. */
+/* Warns if the first bytes of stdin are UTF-16, or are binary and no framing was chosen. */
 void settings_check_input(const struct produce_settings *settings, struct bytes start);
 
 #endif

@@ -4,18 +4,6 @@ load helper
 
 at_terminal() { script -qec "$*" /dev/null </dev/null; }
 
-typed_pipe() { # PIPELINE ITS_LAST_COMMAND: starts it at a terminal, which writes to consumer.err
-	background script -qefc "$1" /dev/null </dev/null >consumer.err
-	eventually sh -c "pgrep -P \"\$(pgrep -P $pid)\" -fx '$2'"
-}
-
-typed_count() { # ARGUMENTS: types "mosaik-consume ARGUMENTS | wc -l", with wc started first, and waits for its end
-	mkfifo go
-	typed_pipe "{ cat go; exec mosaik-consume $1; } | wc -l" 'wc -l'
-	: >go
-	status_of "$pid"
-}
-
 advises() { # TEXT ARGUMENT...
 	run -64 mosaik "${@:2}"
 	[[ ${lines[0]} == *"$1"* ]]
@@ -73,27 +61,32 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[[ $output == *'serve s -n '*' --data DIR --keep'* ]]
 }
 
-@test "a position without a unit is refused at a terminal, and causes a warning in a script" {
+@test "a trim by an age without a unit can be interrupted, and spares the records that arrive during its pause" {
 	replicated
 	seq 10 | publish
-	for words in 'stream trim s -- -5' 'stream rewind s g -- -5' 'consume --from -5 s' 'produce --data d --rewind g=-5 s'; do
-		run -64 at_terminal mosaik "$words"
-		[[ $output == *'-5s for seconds, or end-5'* ]]
-	done
 	run -0 mosaik-stream trim s -- -3600
-	[[ $output == *warning*'counts seconds'* ]]
-	at_terminal mosaik-stream trim s -- -1h30m
+	[[ $output == *warning*'counts seconds'*'0 of 10 records will be deleted' ]]
+	[ "$(mosaik-stream trim s -- -1h30m 2>&1)" = '' ]
 	mosaik-stream keep s 2w
+	start_trim() {
+		background mosaik-stream trim s "${@:2}" -- -0.001 2>"$1"
+		eventually grep -q '10 of 10 records.*Ctrl-C' "$1"
+	}
+	start_trim interrupted.err
+	kill "$pid"
+	status_of "$pid"
 	[ "$(mosaik-stream info s -o records)" = 10 ]
+	start_trim completed.err -W "$(scaled 5)"
+	publish -m later
+	status_of "$pid"
+	[ "$exit_status $(mosaik-consume --from begin --to end s)" = '0 later' ]
 }
 
 @test "lock explains the options of flock" {
 	advises --try group lock -n backup -- nice touch ran
 	advises --try group lock -n backup ./job
 	advises 'not a path' group lock /run/backup.lock -- touch ran
-	run -64 at_terminal mosaik-group lock -- nice touch ran
 	[ ! -e ran ]
-	run -64 at_terminal mosaik-group lock -w 1 backup -- true
 	run -0 mosaik-group lock -w 1 backup -- true
 	[[ $output == *'use -W'* ]]
 	run -0 mosaik-group lock -W 0 backup -- true
@@ -102,30 +95,30 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$output" = '' ]
 }
 
-@test "at a terminal, --check refuses commas, trailing comments, continued lines and Latin-1" {
+@test "--check warns of commas, trailing comments, continued lines and Latin-1" {
 	for line in 'serve map conf, users' 'data d # ours' 'tag eu, us' $'tag caf\xe9' $'serve map a \\\n --expect 1'; do
 		echo "$line" >conf
-		run -78 at_terminal mosaik-bootstrap --config conf --check
+		run mosaik-bootstrap --config conf --check
+		[[ $output == *"'conf', line "* ]]
 	done
 	printf '%s\n' 'peer 127.0.0.1' 'serve map conf # a, b' >conf
-	at_terminal mosaik-bootstrap --config conf --check
+	run -0 mosaik-bootstrap --config conf --check
+	[[ $output != *warning* ]]
 }
 
-@test "a TSV header is skipped in a spreadsheet's file, and refused at a terminal if ls could have printed it" {
+@test "load skips the header key, value in a spreadsheet's file, and sums up its input on a terminal" {
 	ready mosaik-map serve m --lan
+	ready mosaik-vec serve v -T u64 --lan
 	printf 'key\tvalue\r\na\t1\r\n' | mosaik-map load m -w "$(scaled 60)"
-	printf 'key\tvalue\nb\t2\n' >table
-	run -64 at_terminal 'mosaik-map load m <table'
-	[[ $output == *--header* ]]
 	[ "$(mosaik-map keys m)" = a ]
-	printf 'host\tip\nweb1\t10.0.0.1\n' >sorted
-	run -0 at_terminal 'cat sorted | mosaik-map load m'
-	[[ $output == *warning*--header* ]]
-	[ "$(at_terminal 'mosaik-map ls m | mosaik-map load m --format ls')" = '' ]
-	for header in $'Name\tValue' $'Name\tValue\r' $'Part number\tShelf\r' $'name\tcity\r'; do
-		run -0 mosaik-map load m <<<"$header"
-		[[ $output == *warning*--header* ]]
-	done
+	printf 'host\tip\nweb1\t10.0.0.1\nweb1\t10.0.0.2\n' >table
+	run -0 at_terminal 'mosaik-map load m <table'
+	[ "$output" = $'mosaik-map: note: rows: 3, format: ls, first key: \'host\', repeated keys: 1\r' ]
+	run -0 at_terminal 'mosaik-map dump m | mosaik-map load m'
+	[[ $output == *"rows: 3, format: dump, first key: 'a', repeated keys: 0"* ]]
+	run -0 at_terminal "seq 7 8 | mosaik-vec load v -w $(scaled 60)"
+	[[ $output == *"rows: 2, format: ls, first value: '7'"* ]]
+	[ "$(at_terminal 'mosaik-map load m -q <table')$(mosaik-map load m <table 2>&1)" = '' ]
 }
 
 @test "a raw file arrives unchanged without -F, and other mismatches are reported" {
@@ -168,6 +161,8 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	warns 'may lack its end' --from begin -c 1
 	warns 'may lack its end' --from begin --to 1
 	warns 'not read in sequence' --last 1
+	mosaik-consume --strict --peek --from begin -c 1 s >part
+	mosaik-consume --strict --last 1 s >part
 	warns 'the output is empty' --from end --to end
 	run ! warns 'raw output' --from begin --to end -F lines
 	printf second | mosaik-produce --data d --enqueue -F raw s
@@ -196,6 +191,7 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 		background mosaik-produce -F raw -w "$(scaled 60)" "${words[@]}" <"${words[0]}"
 		mosaik-consume --peek --from begin -c 1 -W "$(scaled 60)" "${words[0]}"
 		[[ $(mosaik-consume --peek --from begin --to end "${words[0]}" 2>&1) == half*'may lack its end'* ]]
+		run -65 mosaik-consume --strict --peek --from begin --to end "${words[0]}"
 		exec 8>&-
 		is_complete() { [ "$(mosaik-consume --peek --from begin --to end "${words[0]}" 2>&1)" = half ]; }
 		eventually is_complete
@@ -295,25 +291,18 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[ "$(mosaik-consume --from 0 --to 1 s 2>&1)" = ab ]
 }
 
-@test "binary input without -F, and an --exclude that is no shell pattern, are ambiguous" {
+@test "binary input without -F gets a warning" {
 	printf 'a\0b' >photo
-	run -64 at_terminal 'mosaik-produce s <photo'
+	run -0 mosaik-produce --data d --enqueue s <photo
 	[[ $output == *'-F raw on both sides'* ]]
-	run -64 at_terminal 'cat photo | mosaik-produce --min-consumers 0 s'
 	run -0 mosaik-produce --data d --enqueue s < <(cat photo)
 	[[ $output == *'has NUL bytes'* ]]
 	printf '\xff\xfea\0' >wide
 	[ "$(mosaik-produce --data d --enqueue s <wide 2>&1 | grep -c 'warning.*UTF-16')" = 1 ]
-	at_terminal 'mosaik-produce --data d --enqueue -F lines s <photo'
-	for pattern in 'debug\.log$' d '*/audit.log'; do
-		run -64 at_terminal "mosaik-produce --data d --file app.log --exclude '$pattern' s"
-		[[ $output == *"--exclude: '$pattern'"* ]]
-	done
+	[ "$(mosaik-produce --data d --enqueue -F lines s <photo 2>&1)" = '' ]
 }
 
 @test "-F whole without an input is ambiguous on a spool" {
-	run -64 at_terminal 'mosaik-produce --data d -F whole s </dev/null'
-	[[ $output == *'omit -F'* ]]
 	run -0 mosaik-produce --data d --enqueue -F whole s </dev/null
 	[[ $output == *warning*'empty input as a record'* ]]
 	[ "$(mosaik-produce --data d --enqueue -F whole -m '' s 2>&1)" = '' ]
@@ -391,95 +380,39 @@ positions_work() { # REWIND_COMMAND...
 	[[ $output == *'retains only its last 2 records'*$'\n19\n20' ]]
 }
 
-@test "counting a spool with --to end is refused at a terminal, and warns in a script" {
-	seq 3 | mosaik-produce --data d --enqueue s
-	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
-	run -64 at_terminal mosaik-consume --to end s
-	[[ $output == *'add --peek'* ]]
-	run -0 --separate-stderr mosaik-consume --to end s
-	[ "$output" = "$(seq 3)" ]
-	# shellcheck disable=SC2154  # bats sets it
-	[[ $stderr == *'add --peek'* ]]
-	run -0 at_terminal mosaik-consume --ack --to end s
+@test "on a terminal, a consumer counts the records that it has used up" {
+	seq 100000 >input
+	ready mosaik-produce --data d --follow s <input 2>producer.err
+	[[ $(at_terminal 'mosaik-consume -c 3 s') == *'note: 3 records were acknowledged and are gone'*--peek* ]]
+	[ "$(at_terminal 'mosaik-consume --peek --prefix 4 -c 1 s')" = $'4\r' ]
+	[ "$(at_terminal 'mosaik-consume --ack --prefix 4 -c 1 s')" = $'4\r' ]
+	[ "$(mosaik-consume -c 1 s 2>&1 | wc -l)" = 1 ]
+	run -0 at_terminal 'mosaik-consume s | head -1 >first'
+	[[ $output =~ may\ have\ discarded.*note:\ ([0-9]+)\ record ]]
+	[ "$(mosaik-consume -c 1 s)" = $(($(<first) + BASH_REMATCH[1])) ]
+	ready mosaik-produce -m one memory
+	[[ $(at_terminal 'mosaik-consume -e memory') == *'1 record was acknowledged'* ]]
+	run -69 mosaik-stream info s
+	[[ $output == *'it is a plain stream'* ]]
 }
 
-@test "filtering a spool is refused at a terminal, and warns in a script" {
-	seq 3 | mosaik-produce --data d --enqueue s
-	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
-	run -64 at_terminal 'mosaik-consume --prefix 2 s >found'
-	[[ $output == *'filtered out; add --peek'* ]]
-	[ "$(mosaik-consume --peek --prefix 2 -c 1 s 2>&1)" = 2 ]
-	[ "$(mosaik-consume --prefix 1 -c 1 s 2>said)" = 1 ]
-	grep -q 'filtered out; add --peek' said
+@test "only a consumer group uses up the records of a replicated stream" {
+	replicated
+	publish -m one
+	[ "$(at_terminal 'mosaik-consume --from begin -c 1 s')" = $'one\r' ]
+	[[ $(at_terminal 'mosaik-consume --as g --from begin -c 1 s') == *'gone for this consumer group'* ]]
 }
 
-@test "a refused read of a spool skips no record" {
-	seq 100 | mosaik-produce --data d --enqueue s
-	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
-	eventually sh -c 'mosaik-consume --last 1 s | grep -x 100'
-	for words in '--prefix x s' '--where a=b s' '--from 50 --to 50 s' '--from end s | cat' 's >/dev/null' 's 2>&1 | cat'; do
-		run at_terminal "mosaik-consume $words"
-		[[ $output == *error*'add --peek'* ]]
-	done
-	[ "$(mosaik-consume --strict --to end --ack s)" = "$(seq 100)" ]
-}
-
-@test "a typed loop, a filtered group and a peek that starts no producer get warnings" {
-	typed_pipe 'mosaik-consume --as pool --prefix t s | xargs -n1' 'xargs -n1'
+@test "a filtered group and a peek that starts no producer get hints on a terminal" {
+	background script -qefc 'mosaik-consume --as pool --prefix t s' /dev/null </dev/null >consumer.err
 	mosaik-produce --data d -m two s
-	eventually grep -q 'acknowledged when it enters the pipe' consumer.err
-	grep -q "no consumer's filter matches" consumer.err
+	eventually grep -q "no consumer's filter matches" consumer.err
 	ready mosaik-produce -m one other 2>producer.err
 	background script -qefc 'mosaik-consume --peek other' /dev/null </dev/null >peek.err
 	eventually grep -q 'waiting for a consumer without --peek' peek.err
 }
 
-@test "a refused count creates no consumer group" {
-	ready mosaik-produce -m one s 2>producer.err
-	typed_count '--as look -e s'
-	grep -q 'error.*omit --as' consumer.err
-	[ "$(mosaik-consume -e s)" = one ]
-}
-
-@test "a command without -- is refused at a terminal, and warns in a script" {
-	install -m 755 /dev/null work
-	for command in ./work 'python3 work.py'; do
-		run -64 at_terminal "mosaik-consume --as pool s $command"
-		[[ $output == *'put -- before a command'* ]]
-	done
-	run -69 mosaik-consume -w 100ms s ./work
-	[[ $output == *warning*'put -- before a command'* ]]
-	run -69 at_terminal mosaik-consume -w 100ms cat s a/b
-}
-
-@test "a typed worker whose shell finds no program leaves its job" {
-	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
-	mosaik-pqueue add q 1 one -w "$(scaled 60)"
-	ready mosaik-produce --data d --follow s < <(seq 2) 2>producer.err
-	for worker in 'mosaik-pqueue work q' 'mosaik-consume s' 'mosaik-consume --as g s'; do
-		run -127 at_terminal "set -m; $worker -- sh -c ./nosuch; exit \$?"
-		[[ $output == *'the record stays'* ]]
-	done
-	[ "$(mosaik-pqueue len q)" = 1 ]
-	[ "$(mosaik-consume --as g -c 2 s | sort)" = "$(seq 2)" ]
-}
-
-@test "a raw copy that lacks its start fails at a terminal" {
-	seq 50000 >file
-	ready mosaik-produce -F raw --max-record 64K --keep 1M --linger inf s <file 2>producer.err
-	mosaik-consume -F raw -c 1 s >first
-	run -65 at_terminal 'mosaik-consume -e -F raw s >rest'
-}
-
-@test "a refused count does not start a producer in memory" {
-	seq 100 >input
-	ready mosaik-produce --linger 0 s <input 2>producer.err
-	typed_count '--prefix x s'
-	grep -q 'error.*only in memory' consumer.err
-	mosaik-consume -e -w "$(scaled 30)" s | cmp - input
-}
-
-@test "a typed --follow says that it does not follow the file on its stdin" {
+@test "on a terminal, --follow says that it does not follow the file on its stdin" {
 	echo one >log
 	background script -qefc 'mosaik-produce --data d --follow s <log' /dev/null </dev/null >producer.err
 	eventually grep -q -- '--file follows a log' producer.err
@@ -496,80 +429,16 @@ positions_work() { # REWIND_COMMAND...
 	eventually sh -c 'mosaik-consume --peek --from begin --to end s 2>&1 | grep -q "has no retained record"'
 }
 
-@test "a pipe from a spool is refused at a terminal, and warns in a script if its reader exits" {
-	seq 9 | mosaik-produce --data d --enqueue s
-	ready mosaik-produce --data d --follow s </dev/null 2>producer.err
-	for words in 's | head -2' '-e s | wc -l'; do
-		for shell in /bin/sh "$BASH"; do
-			SHELL=$shell run at_terminal "mosaik-consume $words"
-			[[ $output == *error*'add --peek'* ]]
-		done
-	done
-	run -69 mosaik-stream info s
-	[[ $output == *'it is a plain stream'* ]]
-	run -64 at_terminal mosaik-consume -c 1 s
-	[[ $output == *error*'add --peek'* ]]
-	run -0 at_terminal mosaik-consume --ack -c 1 s
-	[ "$(mosaik-consume s 2>said | head -1)" = 2 ]
-	grep -q 'may have discarded records' said
-	run at_terminal mosaik-consume -w "$(scaled 30)" --idle 1 s
-	[[ $output == *warning*'add --peek'* ]]
-}
-
-@test "a typed pipe that discards the records of a producer in memory is refused, and loses none" {
-	seq 5 >input
-	for reader in 'wc -l' 'cat | tail' 'head -2'; do
-		typed_pipe "mosaik-consume s | $reader" "${reader#cat | }"
-		consumer=$pid
-		ready mosaik-produce s --linger inf <input 2>producer.err
-		producer=$pid
-		status_of "$consumer"
-		grep -q 'error.*only in memory' consumer.err
-		grep -q -- '--ack --idle' consumer.err
-		[ "$(at_terminal 'mosaik-consume --ack -e s | wc -l')" = $'5\r' ]
-		status_of "$producer"
-	done
-	ready mosaik-produce s <input 2>producer.err
-	[ "$(at_terminal 'mosaik-consume -e s | tee copy | wc -l')" = $'5\r' ]
-}
-
-@test "a typed count that would never end says how to count, for every kind of stream" {
-	for kind in '--keep 1M' '--data d --follow' '--data k --keep 1M --follow' replicated; do
-		name=s${kind//[ -]/}
-		typed_pipe "mosaik-consume --peek $([[ $kind != *--data* ]] || echo -e) $name | wc -l" 'wc -l'
-		if [ "$kind" = replicated ]; then
-			ready mosaik-stream serve "$name" --keep all --expect 1 --lan --data replica 2>replica.err
-		else
-			# shellcheck disable=SC2086  # options
-			ready mosaik-produce $kind --linger inf -m one "$name" 2>producer.err
-		fi
-		eventually grep -q "'wc' prints nothing.*--from begin --to end" consumer.err
-		rm consumer.err
-	done
-}
-
-@test "a push over another job is refused at a terminal, and warns in a script" {
+@test "a push over another job warns, unless --replace confirms it" {
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
-	run -0 at_terminal mosaik-pqueue push q 1 resize a.jpg -w "$(scaled 60)"
-	for options in '' '--delay 1h' --no-evict; do
-		run -64 at_terminal "mosaik-pqueue push q 1 resize b.jpg $options"
-		[[ $output == *'generates a unique key'* ]]
-	done
-	run -0 at_terminal mosaik-pqueue push q 1 resize b.jpg --if-absent
+	run -0 mosaik-pqueue push q 1 resize a.jpg -w "$(scaled 60)"
+	run -0 mosaik-pqueue push q 1 resize b.jpg --if-absent
 	[[ $(mosaik-pqueue ls q) == *a.jpg ]]
-	run -0 at_terminal mosaik-pqueue push q 1 resize b.jpg --replace
+	run -0 mosaik-pqueue push q 1 resize b.jpg --replace
 	[ -z "$output" ]
 	[ -z "$(mosaik-pqueue push q 2 resize b.jpg 2>&1)" ]
 	run -0 mosaik-pqueue push q 1 resize c.jpg
 	[[ $output == *warning*'was replaced'* && $(mosaik-pqueue ls q) == *c.jpg ]]
-}
-
-@test "a script at a terminal reads a spool into a pipe, with a warning" {
-	ready mosaik-produce --data d -m one s
-	echo 'mosaik-consume -e s | grep one >found' >job
-	run -0 at_terminal sh job
-	[[ $output == *warning*'add --peek'* ]]
-	[ "$(cat found)" = one ]
 }
 
 @test "--idle 0 asks the producer before it exits" {
@@ -580,39 +449,32 @@ positions_work() { # REWIND_COMMAND...
 	eventually mosaik-consume --idle 0 s
 }
 
-@test "the {} of xargs and the lock file of flock are refused at a terminal" {
-	for worker in 'mosaik-consume s' 'mosaik-pqueue work q' 'mosaik-pqueue take q'; do
-		run -64 at_terminal "$worker -- echo {}"
-		[[ $output == *'{} is not replaced'* ]]
-	done
-	run -64 at_terminal mosaik-group lock -n /var/lock/x cron -- true
-	[[ $output == *'looks like a lock file'* ]]
+@test "lock warns of a network secret that looks like an option of flock" {
 	for options in -nx '-n -x' -nw5 '-n --try'; do
-		run -64 at_terminal "mosaik-group lock $options cron -- true"
+		run -0 sh -c "mosaik-group lock $options cron -- true"
 		[[ $output == *'or an option'*--try* ]]
 	done
-	for secret in sox 2024; do at_terminal "mosaik-group lock -n $secret cron -- true"; done
-	MOSAIK_NETWORK=x at_terminal mosaik-group lock cron -- true
+	for lock in 'mosaik-group lock -n sox' 'mosaik-group lock -n 2024' 'MOSAIK_NETWORK=x mosaik-group lock'; do
+		run -0 sh -c "$lock cron -- true"
+		[[ $output != *'or an option'* ]]
+	done
 }
 
-@test "a second -m, and a loop that skips a job, are refused at a terminal" {
-	run -64 at_terminal mosaik-produce -m a -m b s
-	[[ $output == *'only the last -m'* ]]
+@test "a loop that skips a job gets a warning" {
 	ready mosaik-pqueue serve q --expect 1 --lan
-	seq 5 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
-	run -64 at_terminal "mosaik-pqueue work q -- sh -c 'while read -r job; do :; done'"
+	seq 8 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
 	for loop in 'while read -r j; do :; done' 'cat | while read -r j; do :; done' 'if read -r j; then :; fi'; do
-		run -64 at_terminal "mosaik-pqueue take q -F lines -- sh -c '$loop'"
+		run -0 mosaik-pqueue take q -F lines -- sh -c "$loop"
 		[[ $output == *'skips a job'* ]]
 	done
 	# shellcheck disable=SC2016
 	printf '#!/bin/sh\nwhile IFS= read -r job\ndo echo "$job"\ndone\n' >job
-	[ "$(mosaik-pqueue work q -c 1 -F lines -- sh job 2>&1)" = 1 ]
+	[ "$(mosaik-pqueue work q -c 1 -F lines -- sh job 2>&1)" = 4 ]
 	run -0 mosaik-pqueue take q -- sh job
 	[[ $output == *'skips a job'* ]]
 	at_terminal "mosaik-pqueue take q -- sh -c 'grep . | { :; while read -r job; do touch ran; done; }'"
 	[ -e ran ]
-	[ "$(at_terminal "mosaik-pqueue take q -- sh -c 'while read j || [ \"\$j\" ]; do printf \$j; done'")" = 4 ]
+	[ "$(at_terminal "mosaik-pqueue take q -- sh -c 'while read j || [ \"\$j\" ]; do printf \$j; done'")" = 7 ]
 	run -0 mosaik-pqueue take q -- sh -c 'while read -r j; do :; done </dev/stdin'
 	[[ $output == *'skips a job'* ]]
 }
@@ -636,47 +498,31 @@ positions_work() { # REWIND_COMMAND...
 	[[ $output != *'no effect'* ]]
 }
 
-@test "a command that ignores its record is refused at a terminal, and warns once in a script" {
+@test "a command that ignores its record gets one warning" {
 	ready mosaik-pqueue serve q --expect 1 --lan 2>queue.err
-	seq 9 | sed 's/.*/1\t&\tv/' | mosaik-pqueue load q -w "$(scaled 60)"
+	seq 9 | mosaik-pqueue add q 1 - -w "$(scaled 60)"
 	ready mosaik-produce --data d --follow s < <(echo && seq 8) 2>producer.err
-	in_shell() { at_terminal "set -m; $*; exit \$?"; }
-	run -64 in_shell mosaik-pqueue take q -- echo
 	for worker in 'mosaik-pqueue work q' 'mosaik-consume --as g s'; do
-		run -64 in_shell "$worker --arg -- sh -c 'echo \$1'"
-		run -64 in_shell "$worker -- rm"
-		run -64 in_shell "$worker -P 3 -- echo"
-		[[ $output == *'did not read the record'*--arg* ]]
 		for command in '-- cat' '-- cat /dev/stdin' '-- wc -c' '--arg -- echo' '-- true' '-- printenv MOSAIK_NETWORK'; do
-			in_shell "$worker -c 1 $command"
+			run -0 sh -c "$worker -c 1 $command"
+			[[ $output != *'did not read'* ]]
 		done
-		run -0 at_terminal "exec $worker -c 3 -- echo"
-		[ "$(grep -c 'did not read the record' <<<"$output")" = 1 ]
+		run -0 sh -c "$worker -c 3 -- echo"
+		[ "$(grep -c 'did not read the record.*--arg' <<<"$output")" = 1 ]
 	done
-	[ "$(mosaik-pqueue len q)" = 0 ]
 	mosaik-pqueue add q 1 ''
 	mosaik-pqueue add q 2 v
-	run -64 in_shell 'mosaik-pqueue work q -c 2 -- echo'
-	run -64 in_shell "mosaik-pqueue work q -c 1 -- sh -c 'tail -f /dev/null &'"
-	[ "$(mosaik-pqueue len q)" = 1 ]
+	run -0 mosaik-pqueue work q -c 2 -- echo
+	[[ $output == *'did not read the record'* && $(mosaik-pqueue len q) == 0 ]]
 }
 
-@test "a typed consumer says why it does not exit with its producer" {
+@test "on a terminal, a consumer says why it does not exit with its producer" {
 	background script -qefc 'mosaik-consume -c 2 s >out' /dev/null </dev/null >consumer.err
 	mosaik-produce -m one s
 	eventually grep -q 'waiting for the next one; -e exits' consumer.err
 	mosaik-produce -m two s
 	status_of "$pid"
 	[ "$(xargs <out)" = 'one two' ]
-}
-
-@test "a typed producer keeps its records while the command of a failed consumer is corrected" {
-	background script -qefc 'seq 5 | mosaik-produce s' /dev/null </dev/null >producer.err
-	run ! mosaik-consume -e --strict s -- false
-	eventually has_passed $(($(now_ms) + 7000))
-	[[ $(mosaik-consume -e -w "$(scaled 30)" s) == *"$(seq 2 5)" ]]
-	status_of "$pid"
-	[ "$exit_status" = 0 ]
 }
 
 @test "load warns of columns in another order, and of a header that looks like a number" {
@@ -693,7 +539,7 @@ positions_work() { # REWIND_COMMAND...
 		warns --header "Name${separator}2024\r\n" mosaik-map load m
 	done
 	warns 'line 2 repeats a key' '1\tj1\tx\n1\tj1\ty\n' mosaik-pqueue load q
-	warns 'line 1 is used like the others' 'Server\nweb1\n' mosaik-pqueue add q 1 -
+	warns 'line 1 is used like the others' 'Server\r\nweb1\r\n' mosaik-pqueue add q 1 -
 	# Comparing all keys would take quadratic time.
 	warns 'line 10003 repeats a key' "$(seq -f %g,1 10001)\n10001,2\n10000,2\n" mosaik-map load m
 }
@@ -707,15 +553,15 @@ positions_work() { # REWIND_COMMAND...
 	for kind in map vec set; do ready "mosaik-$kind" serve s --expect 1 --lan 2>"$kind.err"; done
 	warns --header sorted.tsv 'body\tmoons\nearth\t1\n' map
 	warns '' sorted.tsv 'body\tmoons\nearth\t1\n' map --header
-	warns --header sorted.txt 'body\tmoons\nearth\t1\n' map
-	warns --header year.txt 'body\t2024\nearth\t1\n' map
+	warns '' sorted.txt 'body\tmoons\nearth\t1\n' map
+	warns '' year.txt 'body\t2024\nearth\t1\n' map
 	warns '' ls.txt 'earth\t1\nmars\t2\n' map
 	warns '--separator tab' tabs.txt 'Doe, J\t1\n' map --format csv
 	for kind in vec set; do
 		warns --header excel.txt 'Email\r\na@b\r\n' "$kind"
-		warns --header calc.txt 'User ID\na\n' "$kind"
-		warns --header calc.txt 'Order No.\n17\n' "$kind"
-		warns --header calc.txt 'Name,City\nAl,Rome\n' "$kind"
+		warns '' calc.txt 'User ID\na\n' "$kind"
+		warns '' calc.txt 'Order No.\n17\n' "$kind"
+		warns '' calc.txt 'Name,City\nAl,Rome\n' "$kind"
 		warns '' names.txt 'Alice\nBob\n' "$kind"
 		warns --header calc.CSV 'email\na@b\n' "$kind"
 		warns '--format csv' two.csv 'name,n\na,1\n' "$kind" --header

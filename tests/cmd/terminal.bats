@@ -71,27 +71,3 @@ stop_and_go_on() { # COMMAND...: that wraps another
 	keys 'echo it ended with $?\n'
 	shows 'it ended with 123'
 }
-
-@test "an ambiguous command is refused if it is typed, but not in a script at the same terminal" {
-	local lock='mosaik group lock -w 60 b -- true' count=0 line
-	exits() { # STATUS LINE
-		keys "$2; echo \"result $((++count)): \$?.\"\n"
-		shows "result $count: [0-9]"
-		grep "result $count: $1\\." screen
-	}
-	printf '#!/bin/sh\n%s\nexit\n' "$lock" >plain
-	printf '#!/bin/sh\ntimeout 600 %s\nexit\n' "$lock" >limited
-	printf '#!/bin/sh\nexec %s\n' "$lock" >replaced
-	printf 'all:\n\t%s && true\n' "$lock" >Makefile
-	printf '#!/bin/sh\nexec timeout 600 %s\n' "$lock" >both
-	chmod +x plain limited replaced both
-	sit_down
-	for line in "$lock" "true | $lock" "timeout 600 $lock" "nice $lock" "sh -c '$lock; exit'" "$lock & wait \$!"; do
-		exits 64 "$line"
-	done
-	for line in ./plain 'bash -e plain' 'sh <plain' './limited & wait $!' ./replaced ./both 'bash replaced' 'MAKEFLAGS= make' \
-		"python3 -c 'import os; exit(os.system(\"$lock\") != 0)'"; do
-		exits 0 "$line"
-	done
-	[ "$(grep -c 'warning.*use -W' screen)" = 9 ]
-}

@@ -35,7 +35,7 @@ EXCUSED = {
               **dict.fromkeys(["--exclude", "--from-end", "--join", "--with-filename"], "needs --file"),
               "--file": "replaces the input with files; tests/cmd/logrotate.bats stops and kills such a producer"},
     CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does",
-              "--ack": "only suppresses a warning, or a refusal at a terminal",
+              "--ack": "only suppresses messages",
               "--last": "is short for --peek with --from and --to"},
 }
 

@@ -6,10 +6,8 @@
 #include <regex.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "core/base/memory.h"
-#include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 #include "io/os/file.h"
 
@@ -50,7 +48,6 @@ void record_argument_check_loop(char *const *argv)
 				     "use $(cat), 'read j || [ \"$j\" ]', or work -F lines";
 	struct stat about;
 	regex_t loop;
-	regmatch_t found;
 
 	if (regcomp(&loop, READ_LOOP, REG_EXTENDED | REG_NEWLINE) != 0)
 		return;
@@ -61,10 +58,9 @@ void record_argument_check_loop(char *const *argv)
 
 		buffer_append(&script, bytes_of("", 1));
 		const char *text = is_file ? (const char *)script.data : *argv;
-		/* After a pipe or a redirection, the loop may read something other than the job. */
-		if (regexec(&loop, text, 1, &found, 0) == 0 && (!strstr(text, "done <") || strstr(text, "/dev/stdin")))
-			(is_file || strchr(text, '<') || strcspn(text, "|") < (size_t)found.rm_so ? warn : refuse_or_warn)("%s",
-				advice);
+		/* After a redirection, the loop may read something other than the job. */
+		if (regexec(&loop, text, 0, NULL, 0) == 0 && (!strstr(text, "done <") || strstr(text, "/dev/stdin")))
+			warn("%s", advice);
 		buffer_fini(&script);
 	}
 	regfree(&loop);
@@ -74,46 +70,25 @@ void record_argument_check_placeholder(char *const *argv, bool is_appended)
 {
 	if (is_appended && argv[0] && options_has_word("sh bash dash", basename(argv[0])) && argv[1] && argv[2] && !argv[3] &&
 		strcmp(argv[1], "-c") == 0 && !strstr(argv[2], "$0") && !strstr(argv[2], "${0") && !strstr(argv[2], "MOSAIK_"))
-		refuse_or_warn("--arg makes the record $0 of this script; for $1, add the word sh after the script");
+		warn("--arg makes the record $0 of this script; for $1, add the word sh after the script");
 	for (; *argv && !options_has_word("xargs parallel find jq", basename(*argv)); argv++) {
 		if (strcmp(*argv, "{}") == 0) {
-			refuse_or_warn(
-				"{} is not replaced: --arg appends the record to the command; for a literal {}, use sh -c");
+			warn("{} is not replaced: --arg appends the record to the command; for a literal {}, use sh -c");
 			return;
 		}
 	}
 }
 
-/* Without job control, this may be a service with a terminal, as under "docker run -t". */
-static bool is_typed(void)
+void record_argument_check_read(char *const *argv, const struct guardian_end *end)
 {
-	return getpgrp() != getsid(0) && refuses_ambiguity();
-}
+	static bool has_succeeded;
 
-void record_argument_check_read(char *const *argv, struct guardian_end *end)
-{
-	static enum { UNDECIDED, ACCEPTED, REFUSED } verdict;
-
-	/* A shell exits with these statuses if it cannot run a program, and would do so for every record. */
-	if (verdict == UNDECIDED && (end->status == EXIT_NOT_RUNNABLE || end->status == EXIT_NOT_FOUND) &&
-		!end->was_not_started && is_typed()) {
-		report("usage", NULL, "'%s' could not run a program (status %d); the record stays", argv[0], end->status);
-		end->was_not_started = true;
-	}
-	if (verdict == ACCEPTED || end->status >= EXIT_WRAPPER || end->lease_was_over)
+	if (has_succeeded || end->status != 0 || end->lease_was_over)
 		return;
-	bool is_mistake = end->has_unread_input && !options_has_word(NEED_NO_READ, basename(argv[0]));
-
+	has_succeeded = true;
 	for (char *const *word = argv; *word; word++)
-		is_mistake &= !strstr(*word, "MOSAIK_");
-	if (verdict == UNDECIDED && is_mistake && is_typed()) {
-		verdict = REFUSED;
-		report("usage", NULL, UNREAD "; the record stays", argv[0]);
-	} else if (verdict == UNDECIDED && end->status == 0) {
-		verdict = ACCEPTED;
-		if (is_mistake)
-			warn(UNREAD, argv[0]);
-	}
-	if (verdict == REFUSED && is_mistake)
-		*end = (struct guardian_end){.status = EXIT_USAGE, .was_not_started = true};
+		if (strstr(*word, "MOSAIK_"))
+			return;
+	if (end->has_unread_input && !options_has_word(NEED_NO_READ, basename(argv[0])))
+		warn(UNREAD, argv[0]);
 }

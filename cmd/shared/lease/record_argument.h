@@ -11,11 +11,10 @@
  * *failure is static text with the reason. That is a failed attempt with status 65.
  */
 char **record_argument_append(char *const *argv, struct bytes record, const char **failure);
-/* Calls refuse_or_warn if the command would not see its record: it has a {}, or is a script that ignores $0. */
+/* Warns if the command would not see its record: it has a {}, or is a script that ignores $0. */
 void record_argument_check_placeholder(char *const *argv, bool is_appended);
 void record_argument_check_loop(char *const *argv); /* for a job without a line feed, which a shell loop would skip */
-/* Warns if the first command to succeed has ignored its record. If it was typed, *end becomes "not started", status 64.
- * A typed command that exits with status 126 or 127 before any success also counts as not started. */
-void record_argument_check_read(char *const *argv, struct guardian_end *end);
+/* Warns if the first command to succeed has ignored its record. */
+void record_argument_check_read(char *const *argv, const struct guardian_end *end);
 
 #endif

@@ -384,7 +384,7 @@ static void take_option(struct parse *parse, int code)
 		strcmp(((struct common *)parse->settings)->bind_text, optarg) != 0)
 		parse->first_bind = ((struct common *)parse->settings)->bind_text;
 	if (parse->given[i] == BY_LINE && row->letter && row->letter == parse->command->data_option)
-		refuse_or_warn("only the last -%c is used; for several, pipe them as lines", row->letter);
+		warn("only the last -%c is used; for several, pipe them as lines", row->letter);
 	parse->given[i] = BY_LINE;
 	((struct common *)parse->settings)->said[i / 64] |= UINT64_C(1) << i % 64;
 	if (optarg) {

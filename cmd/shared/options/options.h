@@ -220,19 +220,14 @@ __attribute__((format(printf, 3, 4)))
 void report(const char *slug, const char *const *hints, const char *format, ...);
 __attribute__((format(printf, 1, 2)))
 void warn(const char *format, ...);      /* one line, unless -q was given */
+__attribute__((format(printf, 1, 2)))
+void inform(const char *format, ...);    /* the same for a fact that need not be a mistake */
 /* is_open: the last line written has no newline yet, and whatever is printed next overwrites it. */
 void options_tell_over(bool is_open);
 void options_tell_clear(void);           /* wipes such a line */
 /* Prints two lines, what is wrong and "try: mosaik-X -h", and exits with 64. */
 _Noreturn __attribute__((format(printf, 1, 2)))
 void usage_error(const char *format, ...);
-/*
- * For input that scripts may rely on, but that does harm if the user meant something else. If the command was typed, this is
- * usage_error. Otherwise it warns and returns. The text must give the unambiguous spellings.
- */
-__attribute__((format(printf, 1, 2)))
-void refuse_or_warn(const char *format, ...);
-bool refuses_ambiguity(void);   /* that decision, for a program that must not exit at once */
 
 /*
  * Until it is called with NULL, errors and warnings begin with `place`, such as "'mosaik.conf', line 3", which is borrowed. A usage

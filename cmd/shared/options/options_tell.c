@@ -18,7 +18,6 @@
 
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/notice.h"
-#include "io/os/ancestors.h"
 #include "io/os/log_queue.h"
 
 #define HINTS_MAX 4
@@ -199,6 +198,18 @@ void warn(const char *format, ...)
 	va_end(arguments);
 }
 
+void inform(const char *format, ...)
+{
+	va_list arguments;
+
+	if (speaker.quiet)
+		return;
+	options_tell_clear();
+	va_start(arguments, format);
+	say("note", format, arguments);
+	va_end(arguments);
+}
+
 /* Child processes inherit the variable, so it counts only if it names our stderr; see systemd.exec(5). */
 static bool is_journal(void)
 {
@@ -266,22 +277,4 @@ void usage_error(const char *format, ...)
 	}
 	put_line(true, "try: %s%s%s -h\n", speaker_name(), speaker.verb ? " " : "", speaker.verb ? speaker.verb : "");
 	exit_early(EXIT_USAGE);
-}
-
-bool refuses_ambiguity(void)
-{
-	return ancestors_are_interactive();
-}
-
-void refuse_or_warn(const char *format, ...)
-{
-	char text[LINE_SIZE];
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(text, sizeof text, format, arguments);
-	va_end(arguments);
-	if (refuses_ambiguity())
-		usage_error("%s", text);
-	warn("%s", text);
 }

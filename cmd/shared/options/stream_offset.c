@@ -30,6 +30,11 @@ static bool read_count(const char *text, uint64_t *out)
 	return text[strspn(text, "0123456789")] == '\0' && options_size(text, out) == OK && *out <= INT64_MAX;
 }
 
+bool stream_offset_lacks_unit(const char *text)
+{
+	return *text == '-' && text[strspn(text, "-.0123456789")] == '\0' && strpbrk(text, "123456789");
+}
+
 struct origin stream_offset_parse(const char *option, const char *text)
 {
 	msec wall = host_wall(), time;
@@ -44,9 +49,9 @@ struct origin stream_offset_parse(const char *option, const char *text)
 	if (read_count(text, &number))
 		return (struct origin){ORIGIN_RECORD, number};
 	if (*text == '-' && options_duration(text + 1, &time) == OK && time != MSEC_NEVER) {
-		if (time > 0 && text[strspn(text, "-.0123456789")] == '\0')
-			refuse_or_warn("%s: '%s' counts seconds, not records; write %ss for seconds, or end%s for records",
-				option, text, text, text);
+		if (stream_offset_lacks_unit(text))
+			warn("%s: '%s' counts seconds, not records; write %ss for seconds, or end%s for records", option, text,
+				text, text);
 		return (struct origin){ORIGIN_AGE, (uint64_t)time};
 	}
 	if (read_time(text, &time) && time <= wall)

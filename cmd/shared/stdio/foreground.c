@@ -7,12 +7,35 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "io/os/ancestors.h"
-
 #define PATH_SIZE 300
+
+/* Returns 0 if the process is gone or hidden. */
+static pid_t parent_of(pid_t pid)
+{
+	char text[PATH_SIZE];
+
+	snprintf(text, sizeof text, "/proc/%d/stat", (int)pid);
+	FILE *file = fopen(text, "re");
+	if (!file)
+		return 0;
+	text[fread(text, 1, sizeof text - 1, file)] = '\0';
+	fclose(file);
+	const char *name_end = strrchr(text, ')'); /* a name may contain blanks and brackets */
+	return name_end ? (pid_t)strtol(name_end + strlen(") S"), NULL, 10) : 0;
+}
+
+static bool is_ancestor(pid_t pid)
+{
+	pid_t above = getppid();
+
+	while (above > 0 && above != pid)
+		above = parent_of(above);
+	return above == pid;
+}
 
 static bool prints_on(int processes, const char *pid, const struct stat *terminal)
 {
@@ -32,7 +55,7 @@ static bool is_shared(const struct stat *terminal)
 	while (!found && (entry = readdir(folder)) != NULL) {
 		pid_t pid = isdigit((unsigned char)entry->d_name[0]) ? (pid_t)atoi(entry->d_name) : 0;
 
-		found = pid != 0 && pid != getpid() && prints_on(dirfd(folder), entry->d_name, terminal) && !ancestors_include(pid);
+		found = pid != 0 && pid != getpid() && prints_on(dirfd(folder), entry->d_name, terminal) && !is_ancestor(pid);
 	}
 	if (folder)
 		closedir(folder);

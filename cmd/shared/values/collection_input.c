@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "client/backup/backup_file.h"
 #include "core/base/checksum.h"
@@ -42,7 +43,6 @@ enum input_doubt {
 	DOUBT_SEVERAL,
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
-	DOUBT_FIRST_ROW,
 	DOUBT_ARRAY,
 	DOUBT_ENTRY,
 	DOUBT_MEMBERS,
@@ -66,10 +66,12 @@ struct collection_input {
 	uint64_t line;
 	uint64_t count;   /* of entries so far */
 	uint64_t skipped; /* the first blank line that was no entry; 0: none */
-	uint64_t bare;    /* the first entry's line, if that has a key and an empty value; 0: it has not */
+	uint64_t comment; /* the line that decided the format, if it begins like a comment; 0: it does not */
 	bool has_quotes;  /* a number stood in quotes, so they are a spreadsheet's */
-	struct buffer last_key; /* see doubt_first_row */
-	struct number_table keys; /* checksums; see doubt_repeated_key */
+	char first[VALUES_SHOWN_SIZE]; /* the first key, or the first value of a vec */
+	bool has_summary;
+	uint64_t repeats; /* of keys */
+	struct number_table keys; /* checksums; see count_key */
 	bool is_told[DOUBTS];
 	unsigned warned;  /* see field_warn */
 	struct unused_members unused;
@@ -88,6 +90,7 @@ struct collection_input *collection_input_open(const struct collection_input_opt
 	if (options->has_keys)
 		input->shape.kind = COLLECTION_SET;
 	input->format = options->format;
+	input->has_summary = isatty(STDERR_FILENO);
 	input->csv = values_csv_new(&input->shape, options->format.separator);
 	if (options->has_nul)
 		input->feed = feed_open(options->loop, FRAMING_NULL, LINE_MAX_BYTES);
@@ -104,7 +107,6 @@ void collection_input_close(struct collection_input *input)
 	text_feed_close(input->text);
 	unused_members_fini(&input->unused);
 	buffer_fini(&input->object);
-	buffer_fini(&input->last_key);
 	number_table_fini(&input->keys);
 	memory_free(input);
 }
@@ -147,6 +149,8 @@ static enum feed_status refuse(const struct collection_input *input, const char 
 	report("entry", NULL, "%s: line %" PRIu64 " is not a valid %s for a %s of types %.*s", problem, input->line,
 		input->has_keys ? "key" : "entry", collection_kind_name(input->kind), (int)types.size,
 		(const char *)types.data);
+	if (input->comment > 0 && input->count <= 1)
+		report("entry", NULL, "no format has comments: remove line %" PRIu64 " if it is one", input->comment);
 	buffer_fini(&types);
 	return FEED_BAD;
 }
@@ -191,6 +195,11 @@ static bool may_be_sheet(const struct collection_input *input)
 	return text_feed_is_table(input->text) || text_in_is_foreign(text_feed_text(input->text));
 }
 
+static bool is_table(const struct collection_input *input)
+{
+	return input->form == FORM_CSV || input->format.has_header || may_be_sheet(input);
+}
+
 /* Export-Csv of Windows PowerShell begins with such a line. */
 static bool names_type(const struct collection_input *input, struct bytes line)
 {
@@ -210,17 +219,6 @@ static bool is_word(struct bytes text, const char *word)
 static bool looks_like_array(struct bytes line)
 {
 	return line.size > 0 && line.data[0] == '[' && (line.size == 1 || line.data[line.size - 1] == ']');
-}
-
-/* A spreadsheet often has a title above its columns. */
-static void doubt_title(struct collection_input *input, struct bytes value)
-{
-	if (input->count == 0 && value.size == 0)
-		input->bare = input->line;
-	if (input->count == 1 && value.size > 0 && input->bare > 0)
-		warn("line %" PRIu64
-			" has an empty value, unlike the next line: if it is a title, remove its key from the store",
-			input->bare);
 }
 
 static void doubt_fields(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
@@ -250,63 +248,45 @@ static void doubt_fields(struct collection_input *input, struct bytes line, cons
 	field_warn(input->line, doubts, &input->warned);
 }
 
-/* As in CSV, any first row of texts may be a header. In a script, one that cannot be two names is exempt in sorted input. */
-static void doubt_first_row(struct collection_input *input, struct bytes key, struct bytes value)
+/* For a spreadsheet's file. The content of the row plays no part. */
+static void doubt_first_row(struct collection_input *input)
 {
-	bool is_foreign = text_in_is_foreign(text_feed_text(input->text));
-	bool is_unlike_ls = input->count > 0 ? bytes_compare(key, buffer_bytes(&input->last_key)) < 0
-		: text_feed_is_table(input->text) || refuses_ambiguity() || field_are_names(key, value);
-	bool is_numbered = input->count == 1 &&
-		bytes_equal(text_trim(key, "0123456789"), text_trim(buffer_bytes(&input->last_key), "0123456789")) &&
-		key.size == input->last_key.size;
-
-	buffer_assign(&input->last_key, key);
-	input->is_told[DOUBT_FIRST_ROW] = is_foreign || is_unlike_ls || is_numbered;
-	if (is_foreign || is_unlike_ls)
-		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm", is_foreign ? "--separator tab" : "--format ls");
+	if (input->form == FORM_CSV)
+		tell(input, DOUBT_NAMES,
+			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
+	else if (!input->is_told[DOUBT_NAMES])
+		warn("the first row is loaded as an entry: use --header to skip it, or %s to confirm",
+			text_in_is_foreign(text_feed_text(input->text)) ? "--separator tab" : "--format ls");
 }
 
 /* A key that repeats in a table suggests that its columns have another order. */
-static void doubt_repeated_key(struct collection_input *input, struct bytes key)
+static void count_key(struct collection_input *input, struct bytes key)
 {
+	bool warns = input->form != FORM_JSON && input->format.kind != INPUT_LS && !is_alone(input) &&
+		(is_table(input) || input->kind == COLLECTION_PQUEUE);
+
+	if (!warns && !input->has_summary)
+		return;
 	struct checksum sum = checksum_of(key);
 
 	if (number_table_get(&input->keys, bytes_get_be64(sum.byte)))
-		tell(input, DOUBT_REPEATED_KEY, "repeats a key, so it replaces an earlier row; check the order of the columns");
+		input->repeats++;
 	else if (input->count < KEYS_COMPARED)
 		number_table_put(&input->keys, bytes_get_be64(sum.byte), input);
-}
-
-/* A header may also follow a title, or come from a second file that was appended to the first. */
-static bool looks_like_header(const struct collection_input *input, struct bytes key, struct bytes value)
-{
-	bool is_first = input->count == 0 && !input->format.has_header && !input->csv.has_names;
-
-	if (is_alone(input))
-		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
-	if (is_word(key, "value"))
-		return is_first || is_word(value, "key");
-	return (is_first && is_word(value, "key")) || ((is_first || is_word(key, "key")) && is_word(value, "value"));
+	if (warns && input->repeats > 0)
+		tell(input, DOUBT_REPEATED_KEY, "repeats a key, so it replaces an earlier row; check the order of the columns");
 }
 
 static void doubt(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
 {
-	struct bytes key = buffer_bytes(&part[PART_KEY]), value = buffer_bytes(&part[PART_VALUE]);
-	bool has_key = is_text(input, PART_KEY), has_value = is_text(input, PART_VALUE) && !is_alone(input);
-
-	if (looks_like_header(input, key, value))
+	/* The header may follow a title, or come from a second file that was appended to the first. */
+	if (is_word(buffer_bytes(&part[PART_KEY]), "key") && is_word(buffer_bytes(&part[PART_VALUE]), "value") && is_table(input))
 		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips a first line");
-	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->format.kind == INPUT_DETECT &&
-		!input->format.has_header && !may_be_sheet(input) && !input->is_told[DOUBT_NAMES] &&
-		field_follows_header(&input->last_key, input->count, line))
-		warn("the first line looks like a header but is loaded as an entry: --header skips it, and --format ls confirms");
-	if (has_key && has_value)
-		doubt_title(input, value);
 	if (is_alone(input) && is_text(input, first_part(input)) && !input->has_keys && input->count == 0 && is_word(line, "[]"))
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but is loaded as text; --format dump reads it as no entries");
 	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
 		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the input is not one array of strings or entries: it is read as text");
-	if (input->has_keys && has_key && text_starts_with(line, "{\"key\":"))
+	if (input->has_keys && is_text(input, PART_KEY) && text_starts_with(line, "{\"key\":"))
 		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && text_trim(line, " \t").size == 0)
 		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
@@ -524,20 +504,9 @@ static bool has_only_texts(const struct collection_input *input)
 	return true;
 }
 
-/* A year may name a column of numbers. */
-static bool ends_with_year(struct bytes row)
-{
-	size_t tail = strlen(",2024\"");
-
-	return row.size >= tail && field_is_like(bytes_of(row.data + row.size - tail, tail), "*[!0-9.]@(19|20)[0-9][0-9]?(\")");
-}
-
 static enum feed_status read_row(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
 {
 	bool may_be_header = input->count == 0 && !input->has_rows && !input->has_keys;
-	bool is_table = input->form == FORM_CSV || input->format.has_header || may_be_sheet(input);
-	bool fits_names = has_only_texts(input) || (is_table && may_be_header && is_text(input, first_part(input)) &&
-		ends_with_year(record));
 	char problem[VALUES_PROBLEM_SIZE];
 	enum error error = input->form == FORM_CSV ? values_csv_read(&input->csv, record, part, problem)
 						   : read_columns(input, record, part, problem);
@@ -545,24 +514,35 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 	input->has_rows = true;
 	if (error == ERROR_BAD_TEXT && may_be_header)
 		return refuse_with_advice(input, problem, "if the line is a header, use --header");
+	if (error == ERROR_MALFORMED && input->format.kind == INPUT_DETECT && input->form == FORM_COLUMNS &&
+		!text_has(record, '\t') && input->count <= (input->comment > 0))
+		return refuse(input, "it has no TAB, and CSV or JSON must begin in the first line");
 	if (error != OK)
 		return refuse(input, problem);
-	if (input->form == FORM_CSV && input->format.kind == INPUT_DETECT && may_be_header && fits_names)
-		tell(input, DOUBT_NAMES,
-			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
+	bool is_undeclared = input->format.kind == INPUT_DETECT && !input->has_keys && is_table(input);
+
+	if (is_undeclared && may_be_header && !is_alone(input))
+		doubt_first_row(input);
 	if (input->format.kind != INPUT_LS)
 		doubt(input, record, part);
-	if (input->format.kind != INPUT_LS && (is_table || input->kind == COLLECTION_PQUEUE) && !is_alone(input))
-		doubt_repeated_key(input, buffer_bytes(&part[PART_KEY]));
-	if (input->form != FORM_COLUMNS || input->format.kind != INPUT_DETECT || !fits_names || input->is_told[DOUBT_NAMES])
-		return FEED_RECORD;
-	if ((input->kind == COLLECTION_VEC || input->kind == COLLECTION_SET) && is_table && !input->has_keys &&
-		(may_be_header || text_has(record, ',') || text_has(record, ';') || text_has(record, '\t')))
+	if (is_undeclared && input->form == FORM_COLUMNS && (input->kind == COLLECTION_VEC || input->kind == COLLECTION_SET) &&
+		(may_be_header || (has_only_texts(input) && (text_has(record, ',') || text_has(record, ';') || text_has(record, '\t')))))
 		tell(input, DOUBT_NAMES,
 			"is loaded as one entry: --header skips a header, --format csv reads cells, and --format ls confirms");
-	if (!input->format.has_header && !is_alone(input) && !input->is_told[DOUBT_FIRST_ROW])
-		doubt_first_row(input, buffer_bytes(&part[first_part(input)]), buffer_bytes(&part[PART_VALUE]));
 	return FEED_RECORD;
+}
+
+static void note_first(struct collection_input *input, const struct buffer part[PARTS])
+{
+	enum part shown = input->kind == COLLECTION_VEC ? PART_VALUE : PART_KEY;
+	struct buffer text = {0}, room = {0};
+	enum type type = input->shape.type[shown];
+
+	if (collection_has(input->shape.kind, shown))
+		values_field(type, values_shown(shown, type, buffer_bytes(&part[shown]), &room), &text);
+	values_quote(buffer_bytes(&text), input->first);
+	buffer_fini(&text);
+	buffer_fini(&room);
 }
 
 static enum feed_status take(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
@@ -583,7 +563,10 @@ static enum feed_status take(struct collection_input *input, struct bytes record
 	}
 	if (input->count > 0 && input->kind == COLLECTION_CELL)
 		tell(input, DOUBT_SEVERAL, "is a second value, but a cell holds one value: only the last remains; " WHOLE_INPUT);
-	input->count++;
+	if (collection_has(input->shape.kind, PART_KEY))
+		count_key(input, buffer_bytes(&part[PART_KEY]));
+	if (input->count++ == 0)
+		note_first(input, part);
 	return FEED_RECORD;
 }
 
@@ -665,9 +648,8 @@ static bool has_tab_header(struct collection_input *input, struct bytes row)
 	if (!values_csv_has_misplaced_name(&plain, row)) {
 		if (text_in_is_foreign(text_feed_text(input->text)))
 			return true;   /* `ls` did not print it */
-		refuse_or_warn("line %" PRIu64 " looks like a header, but counts as an entry: --header skips it, and --format ls "
-			       "confirms that it is an entry", input->line);
-		input->is_told[DOUBT_NAMES] = true;
+		tell(input, DOUBT_NAMES,
+			"looks like a header, but counts as an entry: --header skips it, and --format ls confirms that it is an entry");
 		return false;
 	}
 	warn("line %" PRIu64 " is read as a header, which selects the columns: --header confirms that, and --format ls "
@@ -798,6 +780,7 @@ static enum feed_status next_entry(struct collection_input *input, struct buffer
 		}
 		if (input->form == FORM_OPEN) {
 			input->form = choose(input, record, part);
+			input->comment = text_starts_with(record, "#") || text_starts_with(record, "//") ? input->line : 0;
 			if (input->form == FORM_JSON || input->form == FORM_LIST) {
 				text_in_again(
 					text_feed_text(input->text), input->form == FORM_JSON ? TEXT_JSON : TEXT_LINES);
@@ -837,4 +820,17 @@ enum feed_status collection_input_next(struct collection_input *input, struct bu
 	if (input->feed)
 		return next_key(input, part);
 	return input->kind == COLLECTION_ONCE ? next_sole_entry(input, part) : next_entry(input, part);
+}
+
+void collection_input_summarize(const struct collection_input *input)
+{
+	const char *format = input->form == FORM_JSON ? "dump" : input->form == FORM_CSV ? "csv" : "ls";
+
+	if (!input->has_summary || input->count == 0)
+		return;
+	if (input->kind == COLLECTION_VEC)
+		inform("rows: %" PRIu64 ", format: %s, first value: '%s'", input->count, format, input->first);
+	else if (collection_has(input->shape.kind, PART_KEY))
+		inform("rows: %" PRIu64 ", format: %s, first key: '%s', repeated keys: %" PRIu64 "%s", input->count, format,
+			input->first, input->repeats, input->count > KEYS_COMPARED ? " of the first 10,000" : "");
 }

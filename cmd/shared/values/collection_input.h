@@ -38,5 +38,7 @@ enum feed_status collection_input_next(struct collection_input *input, struct bu
 struct entry_state collection_input_state(const struct collection_input *input);
 /* Returns the line on which the last one began or, with has_nul, its number. */
 uint64_t collection_input_line(const struct collection_input *input);
+/* If stderr is a terminal, prints the number of rows, their format, the first key and the number of repeated keys. */
+void collection_input_summarize(const struct collection_input *input);
 
 #endif

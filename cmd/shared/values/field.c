@@ -3,17 +3,12 @@
  */
 #include "cmd/shared/values/field.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cmd/shared/options/options.h"
 #include "core/base/text.h"
-
-#define NAME_SIZE 64 /* bytes of a cell that are compared with a pattern */
-#define OR_YEAR "|@(19|20)[0-9][0-9])"
-#define USUAL_NAME "?(*[ _-])@(key|value|name|id|email|mail|address|user|username|host|hostname|url|path|item|title)?(s)"
 
 /* Returns the size of a field in quotes at the front, with them. 0: there is none. text.size + 1: it has no end. */
 static size_t quoted_size(struct bytes text)
@@ -179,36 +174,6 @@ unsigned field_doubts_of_whole(struct text_feed *feed, enum type type, struct by
 	return (quoted_size(line) > line.size ? FIELD_OPEN_QUOTE : 0) |
 		(text_in_is_foreign(text_feed_text(feed)) && text_in_line(text_feed_text(feed)) == 1 ? FIELD_HEADER : 0) |
 		(has_cells || text_is(line, "[") || text_is(line, "{") || text_feed_is_table(feed) ? FIELD_ROW : 0);
-}
-
-bool field_is_like(struct bytes text, const char *pattern)
-{
-	char copy[NAME_SIZE];
-
-	snprintf(copy, sizeof copy, "%.*s", (int)text.size, text.size > 0 ? (const char *)text.data : "");
-	return fnmatch(pattern, copy, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
-}
-
-/* The names in a header are capitalised alike. Lowercase words with digits are rather data. */
-bool field_are_names(struct bytes key, struct bytes value)
-{
-	static const char lower[] = "@([![:upper:][:digit:][:punct:]]+([![:digit:]])" OR_YEAR;
-
-	return field_is_like(value, USUAL_NAME) ||
-		(field_is_like(key, "[[:upper:]]*") && field_is_like(value, "@([[:upper:]]*" OR_YEAR)) ||
-		(field_is_like(key, lower) && field_is_like(value, lower) && value.size < NAME_SIZE);
-}
-
-/* A header has a usual name, several cells, or a capital letter that the next line lacks. */
-bool field_follows_header(struct buffer *first, uint64_t index, struct bytes line)
-{
-	if (index == 0)
-		buffer_assign(first, line);
-	struct bytes head = buffer_bytes(first);
-
-	return index == 1 &&
-		(field_is_like(head, USUAL_NAME) || field_is_like(head, "[[:alpha:]]+([[:alpha:] _])[,;\t][[:alpha:]]*") ||
-			(field_is_like(head, "[[:upper:]]+([!./,])?(.)") && field_is_like(line, "[[:lower:][:digit:]-]*")));
 }
 
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned)

@@ -49,9 +49,5 @@ unsigned field_doubts_of_quotes(const struct collection_shape *shape, struct byt
 unsigned field_doubts_of_whole(struct text_feed *feed, enum type type, struct bytes line); /* one key or job, never a row */
 /* Prints a warning for each doubt that is not in the mask *warned, and adds it. */
 void field_warn(uint64_t line, unsigned doubts, unsigned *warned);
-bool field_is_like(struct bytes text, const char *pattern); /* fnmatch(3) with extended patterns, ignoring case */
-bool field_are_names(struct bytes key, struct bytes value); /* whether a first row looks like a header */
-/* For each line of a list, from index 0. true: at index 1, if the line before, which *first stores, looks like a header. */
-bool field_follows_header(struct buffer *first, uint64_t index, struct bytes line);
 
 #endif

@@ -68,14 +68,6 @@ static void send_others(const struct source *source, struct outbox *out)
 	buffer_fini(&list);
 }
 
-static bool peeks(const struct source *source)
-{
-	const struct consumer_options *options = &source->consumer->options;
-	bool is_in_memory = source->leaders == NULL && (source->skills & (SKILL_PEEKING | SKILL_DURABLE)) == SKILL_PEEKING;
-
-	return options->peeks || (options->spares_memory && options->room == 0 && is_in_memory);
-}
-
 void source_send_request(const struct source *source, msec now, struct outbox *out)
 {
 	if (source->has_accounting)
@@ -84,11 +76,9 @@ void source_send_request(const struct source *source, msec now, struct outbox *o
 		outbox_send(out, source->link->id, make_since(source->consumer, now));
 	if (source->consumer->options.wants_about && (source->skills & SKILL_ABOUT))
 		outbox_send(out, source->link->id, stream_wire_describe());
-	if (source->consumer->options.spares_spool && (source->skills & SKILL_ABOUT))
-		outbox_send(out, source->link->id, stream_wire_spare());
 	if (!group_mode_is_default(&source->consumer->options.mode))
 		outbox_send(out, source->link->id, stream_wire_mode(&source->consumer->options.mode));
-	if (peeks(source))
+	if (source->consumer->options.peeks)
 		outbox_send(out, source->link->id, stream_wire_peek());
 	else if (source->skills & SKILL_ROLL_CALL)
 		send_others(source, out);

@@ -40,8 +40,6 @@ same() {
 	warning=$first$'\n'$second same quotes
 	printf 'Key\tValue\na\tb\n' | mosaik-map load m 2>said
 	grep -q 'line 1 looks like a header' said
-	printf 'Report\t\n\t\na\tb\n' | mosaik-map load m 2>said
-	grep -q 'line 1 has an empty value, unlike the next line: if it is a title' said
 	printf 'a\t\nb\t\n' | mosaik-map load m 2>said
 	[ ! -s said ]
 	printf 'a\t"one\ntwo ""2"""\r\n' >wanted.txt
@@ -49,20 +47,53 @@ same() {
 	[ "$(mosaik-map get m a)" = $'one\ntwo "2"' ]
 }
 
-@test "load: a header of a tab-separated file is not loaded silently, whatever its names are" {
+@test "load: a spreadsheet's file gets one warning about its first row, whatever that contains" {
 	replicas map m a -- -T str:str
 	printf 'earth\t1\nmars\t2\n' >wanted
-	for header in 'body\tmoons\r' 'planet\tmoons' 'Planet\tMoons'; do
-		printf '%b\n' "$header" | cat - wanted >sheet
-		run -0 mosaik-map load m < <(cat sheet)
-		[[ $output == *'the first row is loaded as an entry: use --header'* ]]
-		options=--header same sheet
+	for header in 'body\tmoons' 'Planet\t2024' '1\t2'; do
+		printf '%b\n' "$header" | cat - wanted >sheet.tsv
+		sed 's/$/\r/' sheet.tsv >sheet.crlf
+		sed '1s/^/\xef\xbb\xbf/' sheet.tsv >sheet.bom
+		iconv -t UTF-16 sheet.tsv >sheet.wide
+		tr '\t' , <sheet.tsv >sheet.commas
+		for sheet in sheet.*; do
+			run -0 mosaik-map load m <"$sheet"
+			[[ $output == *'loaded as an entry: use --header'* && ${#lines[@]} == 1 ]]
+		done
+		options=--header same sheet.*
 	done
-	same <(cat wanted)
-	run -0 mosaik-map load m < <(printf 'host\tstate\n' && seq -f $'host%g\tup' 10)
-	[[ $output == *'the first row is loaded as an entry: use --header'* ]]
-	run -0 mosaik-map load m < <(seq -f $'host%g\tup' 10)
-	[ -z "$output" ]
+}
+
+@test "load: the first row of a plain table or list is data, also in the output of ls" {
+	quiet() { # KIND ROWS
+		"mosaik-$1" clear s
+		printf '%b\n' "$2" | "mosaik-$1" load s 2>said
+		"mosaik-$1" ls s | tee listed | sort | diff - <(printf '%b\n' "$2" | sort)
+		"mosaik-$1" load s <listed 2>>said
+		diff /dev/null said
+	}
+	for kind in map vec set; do replicas "$kind" s "$kind"; done
+	for rows in 'AD\tAndorra\nBE\tBelgium' 'cat\tchat\ndog\tchien' 'zoe\t3\nadam\t4' 'Alien\t1979\nBrazil\t1985' \
+		'alice\tuser\nbob\tadmin' 'sort\tname\nlimit\t10' 'web2\t10.0.0.2\ndb\t10.0.0.1' 'France\tParis\nChile\tSantiago' \
+		'debug\t\nport\t80' 'a\tvalue\nb\tkey' 'value\t1\nweight\t2' 'a\t1\nkey\tvalue' '9\tnine\n10\tten' \
+		'EUR\tEuro\nCHF\tFranc' 'PATH\t/bin\nHOME\t/root' '#fff\twhite\n#000\tblack'; do
+		quiet map "$rows"
+	done
+	for rows in 'users\norders' 'Makefile\nmain.c' 'README\n1.txt' 'mail\nwww' 'key\nlock' 'value\nprice' 'Rome\nparis' \
+		'id\nls' 'red,green\nblue,red' 'New York\n10001' 'path\nurl' 'db-host\ndb-port' 'Total\n-3' 'title\nbody'; do
+		quiet vec "$rows"
+		quiet set "$rows"
+	done
+}
+
+@test "load: a comment above CSV or JSON is named as the cause" {
+	replicas map m a -- -T str:str
+	for rows in '# export\na,1' '// export\n{"key":"a","value":"1"}' '# name\tage\na,1' '# Monday, noon\na,1'; do
+		run -65 mosaik-map load m < <(printf '%b\n' "$rows")
+		[[ $output == *'no format has comments: remove line 1'* && $output != *TAB-separated* ]]
+	done
+	run -65 mosaik-map load m --header <<<$'# export\nname,age\na,1'
+	[[ $output == *'remove line 1'* && $output != *TAB-separated* ]]
 }
 
 @test "load: a queue with text priorities takes the order of its ls without a warning about a header" {
@@ -71,7 +102,7 @@ same() {
 	run -0 mosaik-pqueue load q < <(cat rows)
 	[ -z "$output" ]
 	mosaik-pqueue ls q | cmp - rows
-	run -0 mosaik-pqueue load q < <(printf 'urgency\tjob\ttext\n' | cat - rows)
+	run -0 mosaik-pqueue load q < <(printf 'urgency\tjob\ttext\r\n' | cat - rows)
 	[[ $output == *'the first row is loaded as an entry: use --header'* ]]
 }
 
@@ -86,7 +117,7 @@ same() {
 	printf 'alice\t17\r\n' | mosaik-map load m
 	[ "$(mosaik-map get m alice)" = 17 ]
 	refused 'a\t1\nb\t17\rx\n' "*the value '17\\\\rx' is not of type u64: line 2 is not a valid entry*"
-	refused 'a 1\n' "*it has 1 TAB-separated column, not 2: line 1 is not a valid entry*"
+	refused 'a 1\n' "*it has no TAB*: line 1 is not a valid entry*"
 	refused 'a\t1\n\xfc\t1\n' "*the key '\\\\xfc' is not of type str: it is not valid UTF-8*line 2*"
 	refused '{"key":"a"}\n' '*it has no member "value": line 1*'
 	refused '[{"key":"a","value":1},\n{"key":"b","value":-1}]' "*the value -1 is not of type u64: line 2*"

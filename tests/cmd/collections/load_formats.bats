@@ -4,11 +4,11 @@
 load ../helper
 load ../collections
 
-# loads TEXT LISTING [OPTION...]: loading TEXT into the empty map m prints nothing and gives this output of ls.
+# loads TEXT LISTING [OPTION...]: loading TEXT into the empty map m gives this output of ls, and prints only $warning.
 loads() {
 	mosaik-map clear m
 	run -0 mosaik-map load m "${@:3}" < <(printf '%b' "$1")
-	[ -z "$output" ]
+	[ "$output" = "${warning:-}" ]
 	[ "$(mosaik-map ls m)" = "$2" ]
 }
 
@@ -21,9 +21,10 @@ refuses() {
 @test "CSV with commas, semicolons, quotes and headers" {
 	replicas map m a -- -T str:u64
 	listing=$'a, "b"\t17\nc\\\\d\t4'
-	loads '"a, ""b""",17\r\nc\\d,4\r\n' "$listing"
-	loads '\xef\xbb\xbf"a, ""b""";17;;\n;;;\nc\\d;4;;' "$listing"
-	loads 'sep=|\r\na, "b"|17\r\nc\\d|4\r\n' "$listing"
+	first='mosaik-map: warning: line 1 is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm'
+	warning=$first loads '"a, ""b""",17\r\nc\\d,4\r\n' "$listing"
+	warning=$first loads '\xef\xbb\xbf"a, ""b""";17;;\n;;;\nc\\d;4;;' "$listing"
+	warning=${first/1/2} loads 'sep=|\r\na, "b"|17\r\nc\\d|4\r\n' "$listing"
 	loads 'Value,Note,Key\n17,,"a, ""b"""\n4,x,c\\d\n' "$listing" -q
 	loads 'name,age\n"a, ""b""",17\nc\\d,4\n' "$listing" --header
 	loads 'name\tage\r\na, "b"\t17\r\nc\\d\t4\r\n' "$listing" --header --separator tab
@@ -32,9 +33,9 @@ refuses() {
 	loads '"two\nlines",1\n' $'two\\nlines\t1' --format csv
 	refuses 'name,age\nb,4\n' 'use --header'
 	refuses 'a,1,2\n' "it has 3 CSV columns separated by ',', not 2"
-	refuses 'a,1\nb;2\n' "separated by ',', not 2: line 2"
+	refuses 'a,1\nb;2\n' "separated by ',', not 2: line 2" -q
 	refuses 'a;1,5\n' 'could be the comma or the semicolon'
-	refuses 'a,1\n"b"c,2\n' 'text after its closing quote'
+	refuses 'a,1\n"b"c,2\n' 'text after its closing quote' -q
 	run -64 mosaik-map load m --format xml </dev/null
 	run -64 mosaik-map load m --separator ab </dev/null
 }

@@ -62,6 +62,7 @@ struct mesh {
 	link_id next_odd;
 	uint64_t skills;                       /* of every node: 0, as an older release */
 	bool hold_acks;                        /* acknowledgements wait for mesh_acknowledge */
+	struct blob *inserted;                 /* taken; follows the next message that is sent */
 	unsigned errors;                       /* receive() said no */
 	enum error last_error;
 	unsigned connects;                     /* EFFECT_CONNECTs carried out */
@@ -221,6 +222,9 @@ static inline void mesh_carry_one(struct mesh *mesh, size_t n, struct effect *ef
 		if (effect->kind == EFFECT_SEND) {
 			assert_true(wire->open);
 			mesh_push(&wire->end[1 - e], blob_keep(effect->payload));
+			if (mesh->inserted)
+				mesh_push(&wire->end[1 - e], mesh->inserted);
+			mesh->inserted = NULL;
 		} else if (effect->kind == EFFECT_CONSUMED) {
 			assert_true(effect->bytes <= wire->end[e].unconsumed);
 			wire->end[e].unconsumed -= effect->bytes;

@@ -3,6 +3,7 @@
 
 #include "core/base/rng.h"
 #include "streams/ledger/ledger.h"
+#include "streams/protocol/stream_wire.h"
 
 #define START(n) ((uint64_t)(n) << 32 | 77 * (n))
 
@@ -337,6 +338,30 @@ static void a_new_consumer_starts_at_the_end_beside_one_that_answers(void **stat
 	}
 }
 
+/* Only version 0.5 sends SPARE. */
+static void a_spool_keeps_what_a_consumer_acknowledges_after_spare(void **state)
+{
+	(void)state;
+	for (int spares = 0; spares <= 1; spares++) {
+		struct disk disk = {.is_spool = true};
+		struct scene scene = {.mesh = mesh_new(3, 7)};
+
+		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING;
+		start(&scene, &disk);
+		scene.mesh->inserted = spares ? stream_wire_spare() : NULL;
+		subscribe(&scene, 1, bytes_of(NULL, 0));
+		produce(&scene, 20, 20);
+		run_with(&scene, &disk);
+		acknowledge(&scene, 1, 20);
+		subscribe(&scene, 2, bytes_of(NULL, 0));
+		mesh_sleep(scene.mesh, 1000);
+		run_with(&scene, &disk);
+		assert_int_equal(scene.first[2], spares ? 0 : 20);
+		assert_true(scene.next[2] == 20 && scene.mesh->errors == 0);
+		scene_free(&scene);
+	}
+}
+
 static void a_stop_counts_expired_records_that_only_memory_has(void **state)
 {
 	struct disk disk = {.runs = 0};
@@ -365,6 +390,7 @@ int main(void)
 		cmocka_unit_test(an_absent_group_repeats_its_disk_read),
 		cmocka_unit_test(the_filtered_backlog_of_an_absent_consumer_is_unprocessed_until_it_is_deleted),
 		cmocka_unit_test(a_new_consumer_starts_at_the_end_beside_one_that_answers),
+		cmocka_unit_test(a_spool_keeps_what_a_consumer_acknowledges_after_spare),
 		cmocka_unit_test(a_stop_counts_expired_records_that_only_memory_has),
 		cmocka_unit_test(a_stop_stores_every_lagging_consumer_not_only_the_slowest),
 	};

@@ -94,6 +94,12 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		warn("a rotation of '%s' left no readable copy: any lines that were rotated away "
 		     "while this producer was stopped or paused were not read",
 			notice->path);
+	else if (notice->kind == FOLLOWER_READ_BY_NAME)
+		inform("'%s' is read because it is named like a rotated file of a followed log", notice->path);
+	else if (notice->kind == FOLLOWER_SKIPPED_BY_NAME)
+		inform("'%s' is skipped because it is named like a rotated file of an excluded log, or like an archive "
+		       "from before the first start",
+			notice->path);
 	else
 		warn("'%s' %s", notice->path, text_after_path[notice->kind]);
 }

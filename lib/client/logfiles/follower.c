@@ -162,7 +162,9 @@ enum path_match follower_match(const struct follower *follower, const char *path
 		/* A counter also reaches 80 and 443, and an excluded log must not be sent on a guess. */
 		if (is_excluded(options, origin) && !is_spelled(options->pattern, options->patterns, path, origin) &&
 			(!rotated_name_has_port(path, origin) || rotated_name_number(path, origin) > 0))
-			match = rotated_name_is_ambiguous(path, origin) ? MATCH_AMBIGUOUS : MATCH_NO;
+			match = rotated_name_is_ambiguous(path, origin) ? MATCH_AMBIGUOUS
+				: rotated_name_is_plain(path, origin)   ? MATCH_NO
+									: MATCH_DERIVED;
 		memory_free(origin);
 	}
 	return match;
@@ -268,7 +270,7 @@ bool follower_notice_is_gap(enum follower_long on_long, const struct follower_no
 	if (notice->kind == FOLLOWER_LONG_LINE)
 		return on_long != FOLLOWER_LONG_FAIL;
 	return !notice->is_lasting && notice->kind != FOLLOWER_REWRITTEN && notice->kind != FOLLOWER_UTF16 &&
-		notice->kind != FOLLOWER_UNANCHORED;
+		notice->kind != FOLLOWER_UNANCHORED && notice->kind != FOLLOWER_READ_BY_NAME;
 }
 
 static void add_lag(struct follower *follower, struct followed *file, struct follower_backlog *backlog)

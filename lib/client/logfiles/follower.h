@@ -43,7 +43,9 @@ enum follower_notice_kind {
 	FOLLOWER_UTF16, /* the file is still split at each byte 10 */
 	FOLLOWER_REWRITTEN, /* a file with other content has replaced the log, and is read from its start */
 	FOLLOWER_ORPHANED, /* a deleted file still has a writer; only this run can read it */
-	FOLLOWER_UNTERMINATED /* the last line has long been waiting for its line feed */
+	FOLLOWER_UNTERMINATED, /* the last line has long been waiting for its line feed */
+	FOLLOWER_READ_BY_NAME, /* no pattern matches the file, and neither its inode nor its content is known */
+	FOLLOWER_SKIPPED_BY_NAME /* a pattern matches the file, and no exclusion does */
 };
 
 struct follower_notice {

@@ -156,9 +156,10 @@ enum followed_packing follower_judge_archive(const struct directory_scan *scan, 
 	struct follower *follower = scan->follower;
 	uint64_t time = name->listed.facts.modified, known_until = name->origin ? follower_known_until(scan, name->origin) : 0;
 	bool is_new = name->origin && (time > known_until || is_overlooked(scan, name, known_until)), is_sought = false;
+	bool predates_pattern = name->origin && !follower->options.has_lost_positions &&
+		!follower_matches(follower->known.item, scan->known, name->origin);
 
-	if (name->origin && !follower->options.has_lost_positions &&
-		!follower_matches(follower->known.item, scan->known, name->origin)) {
+	if (predates_pattern) {
 		name->is_skipped = !lists_archive(scan, name->origin, time + 1, UINT64_MAX);
 		is_new = false;
 	}
@@ -170,6 +171,10 @@ enum followed_packing follower_judge_archive(const struct directory_scan *scan, 
 	}
 	if (!has_open_source(scan, name) && (is_new || is_sought) && !has_listed_source(scan, &name->listed))
 		return is_new ? PACKING_NEW : PACKING_OLD;
+	if (predates_pattern && follower_wants(follower, name->listed.path) &&
+		!rotated_name_is_plain(name->listed.path, name->origin))
+		follower_note_problem(follower, scan->now,
+			(struct follower_notice){FOLLOWER_SKIPPED_BY_NAME, .path = name->listed.path});
 	name->is_taken = name->origin != NULL;
 	return PACKING_NONE;
 }
@@ -223,6 +228,7 @@ static void take_over(const struct directory_scan *scan, struct followed *archiv
 	archive->rotation_scan = strcmp(old->path, old->origin) == 0 ? follower->scans : 0;
 	follower_set_name(&archive->origin, old->origin);
 	follower_place(follower, archive, id, &old->position);
+	follower_check_name(follower, archive);
 	if (archive->role == NAME_OTHER)
 		follower_note_move(follower, archive);
 }

@@ -48,8 +48,8 @@ enum followed_state {
 /* Ascending by the claim that a name gives a file. */
 enum name_role { NAME_NONE, NAME_OTHER, NAME_ROTATED, NAME_MATCHED };
 
-/* AMBIGUOUS: a pattern matches app.N.log, and app.log is excluded. */
-enum path_match { MATCH_NO, MATCH_AMBIGUOUS, MATCH_YES };
+/* AMBIGUOUS: a pattern matches app.N.log, and app.log is excluded. DERIVED: the same for app-DATE.log. */
+enum path_match { MATCH_NO, MATCH_DERIVED, MATCH_AMBIGUOUS, MATCH_YES };
 
 enum followed_packing {
 	PACKING_NONE,
@@ -228,6 +228,7 @@ bool follower_skip_repeated(struct follower *follower, msec now, const struct fo
 
 /* follower_missed.c */
 void follower_notify(const struct follower *follower, enum follower_notice_kind kind, const char *path);
+void follower_check_name(const struct follower *follower, const struct followed *file); /* that was just placed */
 /* Returns the other stored file of the log that has the highest id under `below`, or NULL. */
 const struct followed *follower_other_generation(const struct follower *follower, const struct followed *file, uint64_t below);
 void follower_check_gap(const struct directory_scan *scan, const struct followed *file); /* after the files are placed */

@@ -12,6 +12,14 @@ void follower_notify(const struct follower *follower, enum follower_notice_kind 
 	follower->options.notify(follower->options.listener, &(struct follower_notice){kind, .path = path});
 }
 
+void follower_check_name(const struct follower *follower, const struct followed *file)
+{
+	if (file->state == FOLLOWED_OPEN && file->position.offset == 0 && !file->is_finished &&
+		file->evidence != EVIDENCE_ASSUMED && !follower_wants(follower, file->path) &&
+		!rotated_name_is_plain(file->path, file->origin))
+		follower_notify(follower, FOLLOWER_READ_BY_NAME, file->path);
+}
+
 /* Whether the archive has the time of a known file, or the name of an open one that was not deleted before it. */
 static bool has_known_source(const struct follower *follower, const struct listed_file *archive, const char *origin)
 {

@@ -245,6 +245,7 @@ static void admit(struct follower *follower, msec now, struct followed *file)
 	follower_place(follower, file, ++follower->last_id, &position);
 	if (file->packing == PACKING_NONE)
 		follower_check_namesake(follower, now, file);
+	follower_check_name(follower, file);
 }
 
 /* Copies are detected before truncations. In the other order, a truncation between the two steps would make the copy look like

@@ -43,13 +43,25 @@ static void free_name(struct scanned_name *name)
 	memory_free(name->origin);
 }
 
+/* Reports a match that is not read because it has a rotated name of an excluded log. */
+static void note_excluded(const struct directory_scan *scan, const char *path)
+{
+	enum path_match match = follower_match(scan->follower, path);
+	struct follower_notice notice = {match == MATCH_DERIVED ? FOLLOWER_SKIPPED_BY_NAME : FOLLOWER_UNMATCHED, .path = path};
+
+	if (match == MATCH_DERIVED || match == MATCH_AMBIGUOUS)
+		follower_note_problem(scan->follower, scan->now, notice);
+}
+
 /* Empties `names`. Foreign files are left out here, so that no search for a generation can find them. */
 static void add_names(struct directory_scan *scan, struct queue *names)
 {
 	scan->name = memory_grow(scan->name, &scan->capacity, scan->names + names->count + 1, sizeof *scan->name);
 	while (queue_take(names, &scan->name[scan->names], sizeof *scan->name))
-		if (follower_is_foreign(scan->follower, scan->name[scan->names++].listed.path))
-			free_name(&scan->name[--scan->names]);
+		if (follower_is_foreign(scan->follower, scan->name[scan->names++].listed.path)) {
+			note_excluded(scan, scan->name[--scan->names].listed.path);
+			free_name(&scan->name[scan->names]);
+		}
 	qsort(scan->name, scan->names, sizeof *scan->name, compare_names);
 	queue_fini(names);
 }
@@ -317,9 +329,8 @@ static void note_unread(const struct directory_scan *scan, const struct scanned_
 {
 	if (scan->follower->scans == 1 && name->role == NAME_OTHER)
 		follower_check_unanchored(scan, &name->listed);
-	if (name->role == NAME_OTHER && follower_match(scan->follower, name->listed.path) == MATCH_AMBIGUOUS)
-		follower_note_problem(scan->follower, scan->now,
-			(struct follower_notice){FOLLOWER_UNMATCHED, .path = name->listed.path});
+	if (name->role == NAME_OTHER)
+		note_excluded(scan, name->listed.path);
 	if (name->role == NAME_ROTATED && !scan->is_stale &&
 		!follower_matches(scan->follower->known.item, scan->known, name->origin))
 		follower_check_respelled(scan, &name->listed);

@@ -145,6 +145,14 @@ bool rotated_name_derives(const char *path, const char *origin)
 		strncmp(name + stem + size - base_size, base + stem, base_size - stem) == 0;
 }
 
+bool rotated_name_is_plain(const char *path, const char *origin)
+{
+	size_t size = strlen(origin);
+	size_t end = rotated_name_is_compressed(path) ? (size_t)(rotated_name_extension(path) - path) : strlen(path);
+
+	return end > size && strncmp(path, origin, size) == 0 && is_number_or_date(path + size, end - size);
+}
+
 bool rotated_name_is_ambiguous(const char *path, const char *origin)
 {
 	return strlen(path) - strlen(origin) - 1 < DATE_DIGITS_MIN &&

@@ -1,4 +1,5 @@
-/* rotated_name.h - the names that log rotation gives to files. All arguments are paths. */
+/* rotated_name.h - the names that log rotation gives to files. All arguments are paths.
+ * mosaik-produce(1) prints the lists of words, so they must not change. */
 #ifndef FOLLOW_ROTATED_NAME_H
 #define FOLLOW_ROTATED_NAME_H
 
@@ -14,6 +15,7 @@
 char *rotated_name_origin(const char *path, size_t n);
 /* Whether the file name is a rotated form of the origin's, or extends it as app.log.old does. Directories are ignored. */
 bool rotated_name_derives(const char *path, const char *origin);
+bool rotated_name_is_plain(const char *path, const char *origin); /* ORIGIN.N or ORIGIN-DATE, compressed or not */
 bool rotated_name_is_backup(const char *path, const char *origin); /* as app.log~ or app-backup.log beside app.log */
 bool rotated_name_differs_in_digits(const char *a, const char *b); /* or not at all; a final .gz is ignored */
 bool rotated_name_is_compressed(const char *path);

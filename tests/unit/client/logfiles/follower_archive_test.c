@@ -811,6 +811,62 @@ static void a_skipped_archive_does_not_claim_the_next_one_of_its_day(void **stat
 	EXPECT_LATER("2|");
 }
 
+static void expect_named(const char *verb, const char *path)
+{
+	char text[128] = "";
+
+	if (verb)
+		snprintf(text, sizeof text, "<%s %s 0>", verb, path);
+	buffer_append(&scene.named, bytes_of("", 1));
+	assert_string_equal((const char *)scene.named.data, text);
+}
+
+/* The first generation is known by its inode, and the second only by its name. */
+static void a_file_that_is_read_because_of_its_name_is_named_once(void **state)
+{
+	static const struct {
+		const char *pattern, *first, *second, *verb;
+	} rows[] = {{LOG, LOG ".2", LOG ".1", NULL}, {LOG, LOG "-20260101", LOG "-20260102.gz", NULL},
+		{"/log/*.log", "/log/app.2.log", "/log/app.1.log", NULL}, {LOG, "/log/app.2.log", "/log/app.1.log", "read"},
+		{LOG, "/log/old/app.log.2", "/log/old/app.log.1.gz", "read"},
+		{"/log/*.log", LOG ".1", "/log/backup/payroll-2026-01-31.log", "read"}};
+
+	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+		scene.pattern = rows[i].pattern;
+		read_one_line_and_stop();
+		move(LOG, rows[i].first);
+		put(rows[i].second, "2\n")->is_gzip = rotated_name_is_gzip(rows[i].second);
+		put(LOG, "");
+		EXPECT_LATER("2|");
+		stop();
+		EXPECT_LATER("");
+		expect_named(rows[i].verb, rows[i].second);
+		tear_down(state);
+		set_up(state);
+	}
+	assert_false(follower_notice_is_gap(FOLLOWER_LONG_SKIP, &(struct follower_notice){.kind = FOLLOWER_READ_BY_NAME}));
+}
+
+static void a_match_that_is_skipped_because_of_its_name_is_named_once(void **state)
+{
+	static const char *const exclusions[] = {"debug.log", "app.8080.log"};
+	static const char *const rows[][2] = {{"/log/debug.log"}, {"/log/debug.log.1"}, {LOG ".1.gz"},
+		{"/log/debug-20260131.log", "skipped"}, {"/log/app.8080-20260131.log", "skipped"},
+		{"/log/app-20260131.log.gz", "skipped"}};
+
+	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+		scene.pattern = "/log/*";
+		scene.options.exclusion = exclusions;
+		scene.options.exclusions = 2;
+		put(rows[i][0], "skipped\n")->is_gzip = rotated_name_is_gzip(rows[i][0]);
+		put(LOG, "1\n");
+		EXPECT_LATER("1|");
+		expect_named(rows[i][1], rows[i][0]);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -860,6 +916,8 @@ int main(void)
 		TEST(copies_beside_the_log_and_in_its_olddir_are_read),
 		TEST(earlier_targets_of_a_link_are_read_from_their_archives),
 		TEST(a_log_that_was_moved_and_compressed_under_its_name_is_read),
+		TEST(a_file_that_is_read_because_of_its_name_is_named_once),
+		TEST(a_match_that_is_skipped_because_of_its_name_is_named_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,6 +24,7 @@ static struct {
 	struct follower_options options;
 	struct follower *follower;
 	struct buffer stored, output; /* each line ends with '|', and notices are in angle brackets */
+	struct buffer named; /* the notices of files that are read or skipped because of their names */
 	msec now;
 	bool is_spool_full; /* the follower scans, but does not read */
 } scene;
@@ -31,12 +32,12 @@ static struct {
 static inline void on_notice(void *listener, const struct follower_notice *notice)
 {
 	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long", "unmatched",
-		"unanchored", "unverified", "assumed", "utf-16", "rewritten", "orphaned", "unterminated"};
+		"unanchored", "unverified", "assumed", "utf-16", "rewritten", "orphaned", "unterminated", "read", "skipped"};
 	char text[128];
 
 	(void)listener;
 	snprintf(text, sizeof text, "<%s %s %llu>", kind[notice->kind], notice->path, (unsigned long long)notice->offset);
-	buffer_append(&scene.output, bytes_of_text(text));
+	buffer_append(notice->kind >= FOLLOWER_READ_BY_NAME ? &scene.named : &scene.output, bytes_of_text(text));
 }
 
 static inline void stop(void)
@@ -61,6 +62,7 @@ static inline int tear_down(void **state)
 	stop();
 	sim_files_fini(&scene.files);
 	buffer_fini(&scene.stored);
+	buffer_fini(&scene.named);
 	buffer_fini(&scene.output);
 	return 0;
 }

@@ -10,6 +10,7 @@
 #include "cmd/shared/client/tour.h"
 #include "cmd/shared/stdio/listing.h"
 #include "cmd/shared/options/printed.h"
+#include "core/wire/level.h"
 
 enum { KIND, NAME, STATE };
 static const struct column columns[] = {
@@ -78,10 +79,10 @@ static int refuse_unseen_voters(const struct tour *tour)
 static void step(void *self, struct tour_group *group)
 {
 	struct tour *tour = self;
-	enum error error = ERROR_OLDER_MEMBER;
+	uint64_t skills = catalog_skills(catalog_client_catalog(tour->search.client), &group->link.status.peer);
+	struct client_request request = {.kind = REQUEST_ADMIN, .verb = VERB_OPEN_LEVEL(level_latest())};
+	enum error error = level_supported(skills) == level_latest() ? tour_ask(tour, group, request) : ERROR_OLDER_MEMBER;
 
-	if (catalog_skills(catalog_client_catalog(tour->search.client), &group->link.status.peer) & SKILL_GATE)
-		error = tour_ask(tour, group, (struct client_request){.kind = REQUEST_ADMIN, .verb = VERB_OPEN_GATE});
 	if (error == OK)
 		group->state = STORE_FINISHED;
 	else if (error == ERROR_OLDER_MEMBER)

@@ -7,6 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/wire/level.h"
 #include "node/node_internal.h"
 #include "node/node_probe.h"
 #include "node/node_refusal.h"
@@ -69,8 +70,8 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	node->started_at = now;
 	announce_card(node->announce)->skills |= SKILL_REPORTING | SKILL_HEALTH | SKILL_LOCK_LIST | SKILL_CALM |
 		SKILL_CHAINS | (options->relays ? SKILL_RELAYING : 0) | (options->shares ? SKILL_ONE_CONNECTION : 0);
-	announce_card(node->announce)->skills |= SKILL_ORDER | SKILL_ABOUT | SKILL_V0_6;
-	announce_card(node->announce)->skills |= SKILL_CERTIFIED_NAMES | SKILL_SESSIONS | SKILL_GATE | SKILL_POSTS | options->traits;
+	announce_card(node->announce)->skills |= SKILL_ORDER | SKILL_ABOUT | level_markers(level_latest());
+	announce_card(node->announce)->skills |= SKILL_CERTIFIED_NAMES | SKILL_SESSIONS | SKILL_POSTS | options->traits;
 	card_set_host(announce_card(node->announce), options->host);
 	return node;
 }

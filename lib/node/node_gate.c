@@ -6,10 +6,12 @@
 #include "consensus/member/group_gate.h"
 #include "node/node_internal.h"
 #include "consensus/service/groups.h"
+#include "core/base/minmax.h"
+#include "core/wire/level.h"
 
-static bool shows_upgrade(const struct card *card)
+static unsigned level_of(const struct card *card)
 {
-	return card->groups.count > 0 && (card->skills & (SKILL_GATE | SKILL_GATE_CLOSED)) != SKILL_GATE;
+	return card->groups.count > 0 ? level_announced(card->skills) : level_latest();
 }
 
 static const struct group *hosted_at(const struct node *node, size_t n)
@@ -22,26 +24,29 @@ static const struct group *hosted_at(const struct node *node, size_t n)
 void node_gate_review(struct node *node, msec now)
 {
 	struct card *card = announce_card(node->announce);
-	const struct catalog_peer *peer;
-	bool is_upgrading = false;
+	unsigned level = level_latest();
 	const struct group *group;
 
-	for (size_t n = 0; !is_upgrading && (group = hosted_at(node, n)) != NULL; n++)
-		is_upgrading = group_gate(group) == GATE_CLOSED;
-	if (is_upgrading != ((card->skills & SKILL_GATE_CLOSED) != 0)) {
-		card->skills ^= SKILL_GATE_CLOSED;
+	for (size_t n = 0; (group = hosted_at(node, n)) != NULL; n++)
+		if (group_gate(group, level) == GATE_CLOSED)
+			level = group_gate_level(group);
+	uint64_t skills = (card->skills & ~level_closed_bits(0)) | level_closed_bits(level);
+
+	if (skills != card->skills) {
+		card->skills = skills;
 		announce_changed(node->announce, now);
 	}
-	for (size_t at = 0; !is_upgrading && (peer = catalog_next(&node->catalog, &at)) != NULL;)
-		is_upgrading = !id_equal(&peer->entry->card.peer, &node->catalog.self) && shows_upgrade(&peer->entry->card);
-	groups_set_upgrading(node->groups, is_upgrading);
+	CATALOG_EACH (peer, &node->catalog)
+		if (!id_equal(&peer->entry->card.peer, &node->catalog.self))
+			level = (unsigned)u64_min(level, level_of(&peer->entry->card));
+	groups_set_network_level(node->groups, level);
 }
 
 void node_gate_on_card(struct node *node, msec now, const struct card *card, bool departed)
 {
 	const struct group *group = hosted_at(node, 0);
 
-	if (group && group_gate_is_upgrading(group) != (!departed && shows_upgrade(card)))
+	if (group && group_gate_network_level(group) != (departed ? level_latest() : level_of(card)))
 		node_gate_review(node, now);
 }
 

@@ -1,7 +1,7 @@
 /*
- * node_gate.h - tells the groups of this node whether the network is in an upgrade (member/group_gate.h).
+ * node_gate.h - gives the groups of this node the feature level of the network (member/group_gate.h).
  *
- * It is while any node hosts a group and either runs 0.4 or older, or announces SKILL_GATE_CLOSED.
+ * That is the lowest level that any node with a group announces: the level of its release, or of a group in which it votes.
  */
 #ifndef NODE_NODE_GATE_H
 #define NODE_NODE_GATE_H

@@ -273,10 +273,11 @@ static void add_expect(struct builder *builder, const struct id *group)
 
 static void add_gate(struct builder *builder, const struct id *group)
 {
-	enum gate_state state = group_gate(groups_find(builder->node->groups, group));
+	const struct group *member = groups_find(builder->node->groups, group);
+	struct report_gate gate = {*group, group_gate(member, 1), group_gate_level(member), group_gate_open_level(member)};
 
-	if (state == GATE_CLOSED || state == GATE_OPEN)
-		add_item(builder, &(struct report_item){.kind = REPORT_GATE, .gate = {*group, state}});
+	if (gate.state != GATE_UNKNOWN)
+		add_item(builder, &(struct report_item){.kind = REPORT_GATE, .gate = gate});
 }
 
 static void add_keys(struct builder *builder, const struct id *group)

@@ -87,7 +87,7 @@ static const struct report_field {
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
 	[REPORT_EXPECT] = {FIELD(expect.group), FIELD(expect.count)},
-	[REPORT_GATE] = {FIELD(gate.group), FIELD(gate.state)},
+	[REPORT_GATE] = {FIELD(gate.group), FIELD(gate.state), FIELD(gate.level), FIELD(gate.open_level)},
 	[REPORT_STORING] = {FIELD(storing_group)},
 	[REPORT_KEYS] = {FIELD(keys.group), FIELD(keys.count), FIELD(keys.digest)},
 	[REPORT_ACCESS] = {FIELD(access.certificate.ca), FIELD(access.certificate.key), FIELD(access.certificate.serial),
@@ -115,8 +115,12 @@ static const struct report_field {
 _Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
 
 /* Older versions omit this many fields at the end of a layout. */
-static const uint8_t optional_fields[REPORT_KINDS] = {
-	[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1, [REPORT_HOLDER] = 3, [REPORT_ABSENT] = 1};
+static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1,
+	[REPORT_GROUP] = 7,
+	[REPORT_BACKLOG] = 1,
+	[REPORT_HOLDER] = 3,
+	[REPORT_ABSENT] = 1,
+	[REPORT_GATE] = 2};
 /* Version 0.4 omits this many, which follow the optional ones. They too are all present or all absent. */
 static const uint8_t newer_fields[REPORT_KINDS] = {
 	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3};
@@ -225,6 +229,7 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 	size_t count = layout_size(item->kind) - (needs_newer_fields(item) ? 0 : newer_fields[item->kind]);
 
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
+		(item->kind == REPORT_GATE && (item->gate.level | item->gate.open_level) == 0) ||
 		(item->kind == REPORT_ABSENT && item->absent.cause == ABSENCE_UNEXPLAINED) ||
 		(item->kind == REPORT_HOLDER &&
 			(item->backlog.groups.lost | item->backlog.groups.failed | item->backlog.groups.blocked) == 0) ||

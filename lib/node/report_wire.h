@@ -26,7 +26,7 @@
  *      REFUSALS    [17, sent, received]                                      connections; only with a host file, or if not 0
  *      KNOWN_STORE [18, group, listed name, age]                             see known_stores.h; age 0: a node lists it
  *      EXPECT      [19, group, count]                                        the --expect of the preceding GROUP, if above 1
- *      GATE        [20, group, state]                                        of the preceding GROUP; see enum gate_state
+ *      GATE        [20, group, state, level, open level]                     of the preceding GROUP
  *      STORING     [21, group]                                               its disk lacks entries that it has applied
  *      HOLDER      [22, the fields of BACKLOG, kind, fate, age, name or null, detail or null, version, epoch, dismissed lost,
  *                  dismissed failed, is copy, lost, failed and blocked of its groups]                 see holders.h
@@ -254,7 +254,8 @@ struct report_expect {
 
 struct report_gate {
 	struct id group;
-	uint64_t state;
+	uint64_t state; /* enum gate_state, of level 1 */
+	uint64_t level, open_level; /* see member/group_gate.h; omitted if they are 0, and by version 0.5 */
 };
 
 /* See ticket_policy_keys. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-node end-upgrade, on the data of version 0.4. tests/soak/rollback runs that version itself.
+# mosaik-node end-upgrade, on the data of versions 0.4 and 0.5. tests/soak/rollback runs an older version itself.
 # tests/run: sanitized
 load helper
 
@@ -8,8 +8,8 @@ notes() { mosaik-status -j | jq -r '.notes[] | select(.note == "upgrade-pending"
 reminds_of() { [[ $(notes) == *" $1 group"* ]]; }
 states() { mosaik-node end-upgrade -o state "$@" | sort | uniq -c | xargs; }
 
-sample() {
-	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-1.tar.gz"
+sample() { # [LEVEL]
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/gate-${1:-1}.tar.gz"
 	use_sample_network stored
 	MOSAIK_PEERS=$(free_address)
 	export MOSAIK_PEERS
@@ -67,8 +67,30 @@ has_content() {
 	has_content
 }
 
-@test "data with an open gate in its log or snapshot opens" {
+has_features_of_0_5_and_waits() { # DIRECTORY
+	daemon "$1"
+	has_content
+	mosaik-map get m k --revisions
+	[ "$(mosaik-consume --as g --ordered -c 1 r -- cat)" = kept ]
+	replica a during
+	mosaik-map put during k v --if-revision 0 -w "$(scaled 30)"
+	eventually reminds_of 10
+	[ "$(states -k key)" = '10 ended' ]
+	[ -z "$(notes)" ]
+}
+
+@test "a cluster whose upgrade to 0.5 was ended keeps its features, and waits for the command again" {
 	sample
+	has_features_of_0_5_and_waits open
+}
+
+@test "a cluster that 0.5 created keeps its features, and waits for the command" {
+	sample 2
+	has_features_of_0_5_and_waits closed
+}
+
+@test "data with an open gate in its log or snapshot opens" {
+	sample 2
 	daemon open
 	[ "$(states -k key)" = '9 unchanged' ]
 	has_content

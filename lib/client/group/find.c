@@ -9,10 +9,8 @@
 #include "mesh/discovery/group_name.h"
 #include "core/base/memory.h"
 #include "core/base/near.h"
-#include "core/wire/skill.h"
+#include "core/wire/level.h"
 
-#define STORE_SKILLS \
-	(SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS | SKILL_GATE)
 #define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
 /* The member with the highest sum is preferred. */
@@ -194,7 +192,7 @@ size_t find_older_members(const struct catalog *catalog, const struct id *group,
 		const struct card *card = &one->entry->card;
 		char id[ID_SHORT_SIZE];
 
-		if (!id_set_has(&card->groups, group) || (card->skills & STORE_SKILLS) == STORE_SKILLS ||
+		if (!id_set_has(&card->groups, group) || level_supported(card->skills) == level_latest() ||
 			count++ >= OLDER_NAMED)
 			continue;
 		id_format_short(&card->peer, id);

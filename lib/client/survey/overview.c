@@ -244,7 +244,7 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 	} else if (item->kind == REPORT_EXPECT) {
 		replica_of(overview, node, &item->expect.group)->expect = item->expect.count;
 	} else if (item->kind == REPORT_GATE) {
-		replica_of(overview, node, &item->gate.group)->gate = item->gate.state;
+		replica_of(overview, node, &item->gate.group)->gate = item->gate;
 	} else if (item->kind == REPORT_STORING) {
 		replica_of(overview, node, &item->storing_group)->is_storing = true;
 	} else if (item->kind == REPORT_KEYS) {

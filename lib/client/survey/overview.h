@@ -54,7 +54,7 @@ struct overview_replica {
 	uint64_t key_count; /* of the issuer keys that it accepts; 0: not reported */
 	struct id key_digest;
 	uint64_t expect; /* its --expect; 0: at most 1, or not reported */
-	uint64_t gate; /* enum gate_state; GATE_UNKNOWN: not reported */
+	struct report_gate gate; /* zero: not reported */
 };
 
 struct overview_store {

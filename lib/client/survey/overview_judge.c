@@ -366,8 +366,8 @@ static bool may_be_excluded(const struct overview_store *store, const struct ove
 {
 	if (replica->report.status.health.is_estimate)
 		return !store->status.health.is_estimate;
-	if (store->source->gate == GATE_OPEN)
-		return (replica->node->skills & SKILL_GATE) == 0;
+	if (store->source->gate.state == GATE_OPEN)
+		return upgrade_excludes(&store->source->gate, replica->node->skills);
 	return bytes_equal(overview_store_name(store).kind, bytes_of_text("pqueue")) &&
 		(store->source->node->skills & ~replica->node->skills & SKILL_JOB_STAMPS) != 0;
 }

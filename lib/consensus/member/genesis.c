@@ -136,8 +136,7 @@ static struct id lineage_of(const struct genesis *genesis, msec now, struct byte
 	hash_update(&hash, bytes_of(genesis->options.group.byte, ID_SIZE));
 	hash_update(&hash, proposal);
 	random = hash_final(&hash);
-	if (genesis->is_ungated)
-		random = lineage_id_ungated(&random);
+	random = lineage_id_at_level(&random, genesis->level);
 	if (genesis->is_unrequested)
 		random = lineage_id_unrequested(&random);
 	return lineage_id_new(&random, ahead != 0 ? now + ahead : 0);

@@ -71,7 +71,7 @@ struct genesis {
 	size_t missing;                  /* peers that should be there and are not bonded */
 	bool is_protected;               /* the group requires tickets: see group_admission.h */
 	struct id_table unadmitted;      /* its keys: peers that list the group, and whose tickets we refuse */
-	bool is_ungated;                 /* a history that we propose gets lineage_id_ungated */
+	unsigned level;                  /* the feature level of a history that we propose */
 	bool is_unrequested;             /* a history that we propose gets lineage_id_unrequested */
 	bool is_barred;                  /* we propose nothing */
 	struct id_table candidates;      /* bonded, without a lineage: struct candidate * */

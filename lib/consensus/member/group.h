@@ -142,7 +142,7 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 bool group_has_room(const struct group *group);
 /*
  * The capabilities that commands may use now: those that every member has, including voters that are down, and those that
- * the log or the state already needs. A closed gate (group_gate.h) removes SKILLS_GATED.
+ * the log or the state already needs. A closed gate (group_gate.h) removes those of its level.
  */
 uint64_t group_capabilities(const struct group *group);
 void group_set_wall(struct group *group, msec now, msec wall);   /* updates group_options.wall_ahead */

@@ -14,7 +14,7 @@
 
 #include "core/base/memory.h"
 #include "consensus/member/incarnation.h"
-#include "core/wire/skill.h"
+#include "core/wire/level.h"
 
 /*
  * Assumed of a voter that has not been seen since this process started. Without the assumption, a restart while one voter
@@ -78,8 +78,7 @@ uint64_t group_capabilities(const struct group *group)
 
 	for (size_t i = 0; i < group->peers.count; i++)
 		skills &= recorded(group, &group->peers.slot[i].key, UINT64_MAX);
-	if (!group_gate_admits(group))
-		skills &= ~SKILLS_GATED;
+	skills &= group_gate_admits(group);
 	return (skills | group->required) & ~group->options.lacks;
 }
 
@@ -114,7 +113,7 @@ static uint64_t entry_needs(const struct group *group, enum entry_kind kind, str
 	uint64_t needs = 0;
 
 	if (kind == ENTRY_SESSION_EXPIRE)
-		return expiry_opens_gate(payload) ? SKILL_GATE : 0;
+		return level_markers(expiry_level(payload));
 	if (kind != ENTRY_COMMANDS || group->replica.state.ops->needs == NULL || session_command_decode(payload, &batch) != OK)
 		return 0;
 	while (session_command_next(&batch.commands, &command))
@@ -124,12 +123,11 @@ static uint64_t entry_needs(const struct group *group, enum entry_kind kind, str
 
 void group_require(struct group *group, uint64_t skills)
 {
-	if (skills & SKILLS_GATED)
-		skills |= SKILL_GATE;
+	skills |= level_markers(level_needed(skills));
 	skills &= ~group->options.lacks;
 	if ((skills & ~group->required) == 0)
 		return;
-	if (skills & ~group->required & SKILL_GATE)
+	if (level_needed(skills) > level_needed(group->required))
 		group_tell(group, GROUP_GATE_OPENED);
 	group->required |= skills;
 	group_peers_to_raft(group);
@@ -146,8 +144,7 @@ void group_require_content(struct group *group)
 
 	if (state->ops->content_needs != NULL)
 		group_require(group, state->ops->content_needs(state->self));
-	if (group->replica.is_gate_open)
-		group_require(group, SKILL_GATE);
+	group_require(group, level_markers(group->replica.level));
 }
 
 /* A command may have been accepted before this member knew the others, so rule 1 is checked again when it is sent. */

@@ -5,44 +5,57 @@
 
 #include "consensus/member/group_internal.h"
 #include "consensus/member/lineage_id.h"
-#include "core/wire/skill.h"
+#include "core/base/minmax.h"
+#include "core/wire/level.h"
 
-static bool is_open(const struct group *group)
+unsigned group_gate_open_level(const struct group *group)
 {
-	return (group->required & SKILL_GATE) != 0;
+	return level_needed(group->required);
 }
 
-enum gate_state group_gate(const struct group *group)
+static unsigned level_in_network(const struct group *group, unsigned network_level)
 {
-	if (is_open(group))
+	return (unsigned)u64_max(group_gate_open_level(group),
+		u64_min(lineage_id_level(raft_lineage(group->raft)), network_level));
+}
+
+unsigned group_gate_level(const struct group *group)
+{
+	return level_in_network(group, level_latest());
+}
+
+enum gate_state group_gate(const struct group *group, unsigned level)
+{
+	if (level <= group_gate_open_level(group))
 		return GATE_OPEN;
-	if (lineage_id_is_ungated(raft_lineage(group->raft)))
+	if (level <= group_gate_level(group))
 		return GATE_ON_USE;
 	return configuration_has(group_latest_configuration(group), &group->self) ? GATE_CLOSED : GATE_UNKNOWN;
 }
 
-bool group_gate_admits(const struct group *group)
+uint64_t group_gate_admits(const struct group *group)
 {
-	return is_open(group) || (lineage_id_is_ungated(raft_lineage(group->raft)) && !group_gate_is_upgrading(group));
+	return level_capabilities(level_in_network(group, group->network_level));
 }
 
-bool group_gate_is_upgrading(const struct group *group)
+unsigned group_gate_network_level(const struct group *group)
 {
-	return group->network != NETWORK_SETTLED;
+	return group->network_level;
 }
 
 void group_gate_review_genesis(struct group *group)
 {
-	bool is_ungated = !group_gate_is_upgrading(group);
+	unsigned level = group->network_level;
 
-	for (size_t i = 0; is_ungated && i < group->capabilities.count; i++)
-		is_ungated = group_peer_has(group, &group->capabilities.slot[i].key, SKILL_GATE);
-	group->genesis.is_ungated = is_ungated;
+	for (size_t i = 0; i < group->capabilities.count; i++)
+		while (!group_peer_has(group, &group->capabilities.slot[i].key, level_markers(level)))
+			level--;
+	group->genesis.level = level;
 }
 
-void group_gate_set_upgrading(struct group *group, bool is_upgrading)
+void group_gate_set_network_level(struct group *group, unsigned level)
 {
-	group->network = is_upgrading ? NETWORK_UPGRADING : NETWORK_SETTLED;
+	group->network_level = level;
 	group_gate_review_genesis(group);
 }
 
@@ -58,27 +71,27 @@ static bool are_connected(const struct group *group, const struct voters *voters
 	return true;
 }
 
-static bool are_all_upgraded(const struct group *group)
+static bool are_all_upgraded(const struct group *group, unsigned level)
 {
 	const struct configuration *latest = group_latest_configuration(group);
 
 	for (size_t i = 0; i < group->peers.count; i++)
-		if (!group_peer_has(group, &group->peers.slot[i].key, SKILL_GATE))
+		if (!group_peer_has(group, &group->peers.slot[i].key, level_markers(level)))
 			return false;
 	return are_connected(group, &latest->incoming) && are_connected(group, &latest->outgoing);
 }
 
-enum error group_gate_open(struct group *group, msec now)
+enum error group_gate_open(struct group *group, msec now, unsigned level)
 {
 	group->now = now;
-	if (group->replica.is_gate_open)
+	if (group->replica.level >= level)
 		return OK;
 	if (!group_is_operational(group) || !group_may_propose(group))
 		return ERROR_NOT_LEADER;
-	if (!are_all_upgraded(group))
+	if (!are_all_upgraded(group, level))
 		return ERROR_OLDER_MEMBER;
-	group_require(group, SKILL_GATE);
-	group_expire_session(group, REPLICA_GATE_SESSION, 0);
+	group_require(group, level_markers(level));
+	group_expire_session(group, REPLICA_GATE_SESSION, level - 1);
 	group->dirty = true;
 	return ERROR_BUSY;
 }

@@ -10,7 +10,7 @@
  *      group_apply.c      committed entries into the replica
  *      group_peers.c      the others: hellos, messages
  *      group_capabilities.c  members of different versions
- *      group_gate.c       what is newer than 0.4, until the upgrade is ended
+ *      group_gate.c       the group's feature level
  *      group_query.c      reads
  *      group_snapshot.c   snapshots: made, stored, served; compaction
  *      group_fetch.c      snapshots of the others
@@ -266,7 +266,7 @@ struct group {
 	msec now;                        /* of the latest input */
 	struct id_table capabilities;    /* uint64_t *: skill.h, of peers and of voters that are down */
 	uint64_t required;               /* skill.h: needed to apply our log and to restore our state */
-	enum { NETWORK_UPGRADING, NETWORK_SETTLED } network;   /* see group_gate_set_upgrading */
+	unsigned network_level;          /* see group_gate_set_network_level */
 	bool dirty;                      /* requests were made since the last turn */
 	bool more;                       /* the last turn left work */
 	bool halted;
@@ -461,7 +461,7 @@ void group_capabilities_fini(struct group *group);
 
 /* ---- group_gate.c ---- */
 
-bool group_gate_admits(const struct group *group);      /* gated commands */
+uint64_t group_gate_admits(const struct group *group);  /* the capabilities that commands may need */
 void group_gate_review_genesis(struct group *group);    /* the capabilities of a peer have changed */
 
 /* ---- group_prepare.c ---- */

@@ -3,11 +3,14 @@
  */
 #include "consensus/member/lineage_id.h"
 
+#include "core/wire/level.h"
+
 #define MARKER_BOOTSTRAP UINT64_C(0x6d6b4831)
 #define MARKER_UNREQUESTED UINT64_C(0x6d6b5531)
 #define MARKER_CONTRADICTED UINT64_C(0x6d6b4331)
 #define MARKER_FORK UINT64_C(0x6d6b4631)
 #define MARKER_UNGATED UINT64_C(0x6d6b35)
+#define MARKER_LEVEL UINT64_C(0x6d6b4c50) /* plus the level; a fork has room only for the last two bytes */
 
 /* A big-endian number inside an id. */
 struct id_field {
@@ -66,17 +69,34 @@ struct id lineage_id_new(const struct id *random, msec wall)
 	return id;
 }
 
-struct id lineage_id_ungated(const struct id *lineage)
+static struct id_field level_field(const struct id *id)
+{
+	return get(id, marker_field) == MARKER_FORK ? (struct id_field){3, 2} : (struct id_field){12, 4};
+}
+
+struct id lineage_id_at_level(const struct id *lineage, unsigned level)
 {
 	struct id id = *lineage;
 
-	put(&id, gate_field, MARKER_UNGATED);
+	if (level > 0)
+		put(&id, gate_field, MARKER_UNGATED);
+	if (level > 1)
+		put(&id, level_field(&id), MARKER_LEVEL + level);
 	return id;
 }
 
-bool lineage_id_is_ungated(const struct id *lineage)
+/*
+ * One in 4,700 forks of level 1 shows a higher level by chance. That opens no gate while any member is older, or while
+ * any other group waits for the end of the upgrade.
+ */
+unsigned lineage_id_level(const struct id *lineage)
 {
-	return get(lineage, gate_field) == MARKER_UNGATED;
+	if (get(lineage, gate_field) != MARKER_UNGATED)
+		return 0;
+	unsigned level = get(lineage, level_field(lineage)) & LEVEL_MAX;
+	struct id marked = lineage_id_at_level(lineage, level);
+
+	return level > 0 && id_equal(&marked, lineage) ? level : 1;
 }
 
 struct id lineage_id_unrequested(const struct id *random)
@@ -97,6 +117,8 @@ struct id lineage_id_contradicted(const struct id *random, const struct id *pare
 	/* Without a position, the id matches no state of the parent, so neither history gives way to the other. */
 	struct id id = lineage_id_fork(random, &(struct lineage_point){*parent, UINT64_MAX, {{0}}});
 
+	/* Each voter derives this id by itself, so it must equal that of version 0.5, which records no level above 1. */
+	put(&id, level_field(&id), get(random, level_field(&id)));
 	put(&id, parent_field, MARKER_CONTRADICTED);
 	return id;
 }
@@ -108,17 +130,18 @@ bool lineage_id_is_contradicted(const struct id *lineage)
 
 struct id lineage_id_fork(const struct id *random, const struct lineage_point *parent)
 {
-	struct id id = lineage_id_is_ungated(&parent->lineage) ? lineage_id_ungated(random) : *random;
+	struct id id = *random;
 
 	put(&id, created_field, (uint64_t)lineage_id_created(&parent->lineage));
 	put(&id, marker_field, MARKER_BOOTSTRAP);
-	if (parent->position >> 8 * position_field.size != 0)
-		return id; /* the position does not fit, so the fork will conflict with its parent */
-	put(&id, parent_field, parent_hash(&parent->lineage));
-	put(&id, point_field, point_hash(parent));
-	put(&id, position_field, parent->position);
-	put(&id, marker_field, MARKER_FORK);
-	return id;
+	/* If the position does not fit, the fork will conflict with its parent. */
+	if (parent->position >> 8 * position_field.size == 0) {
+		put(&id, parent_field, parent_hash(&parent->lineage));
+		put(&id, point_field, point_hash(parent));
+		put(&id, position_field, parent->position);
+		put(&id, marker_field, MARKER_FORK);
+	}
+	return lineage_id_at_level(&id, lineage_id_level(&parent->lineage));
 }
 
 msec lineage_id_created(const struct id *lineage)

@@ -8,7 +8,8 @@
  *            22-27  creation time                   |       22-27  the parent's creation time
  *            28-31  marker of a bootstrap           |       28-31  marker of a fork
  *
- * In both forms, bytes 5-7 hold another marker if the history was created outside an upgrade (group_gate.h).
+ * In both forms, bytes 5-7 hold another marker if the history starts at feature level 1 or higher (group_gate.h). Version 0.5
+ * knows only that marker. A higher level follows a third marker, in bytes 12-15 of a bootstrap or bytes 3-4 of a fork.
  *
  * The id reaches every member and every disk, also through older versions, so this needs no new stored record. An id
  * from an older version is random throughout. The hashes guard against accidents only: members trust each other.
@@ -35,9 +36,9 @@ struct id lineage_id_fork(const struct id *random, const struct lineage_point *p
 struct id lineage_id_contradicted(const struct id *random, const struct id *parent);
 bool lineage_id_is_contradicted(const struct id *lineage);
 
-/* Returns the id with the marker of a history that needs no command to open its gate. A fork inherits it. */
-struct id lineage_id_ungated(const struct id *lineage);
-bool lineage_id_is_ungated(const struct id *lineage);
+/* Returns the id with the feature level at which its history starts. A fork inherits it. */
+struct id lineage_id_at_level(const struct id *lineage, unsigned level);
+unsigned lineage_id_level(const struct id *lineage); /* may exceed level_latest() */
 
 /* For lineage_id_new: marks, in bytes 8-11, a history that was bootstrapped without an explicit --expect. */
 struct id lineage_id_unrequested(const struct id *random);

@@ -13,7 +13,7 @@
  *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
  *             FOLLOW  [4, ticket, what, position, filter, true]     detailed; needs SKILL_GATE
  *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`;
- *                                                              4 group_gate_open, which needs SKILL_GATE
+ *                                                              3 + level: group_gate_open; needs that level
  *     C -> M  HISTORIES [7, ticket]                            result: [profile ...], see group_histories
  *     C -> M  HEALTH  [8, ticket]                              as STATUS, with health, conditions and host names
  *     C -> M  STAGE   [11, ticket, command]                    a PROPOSE that waits for a SEAL
@@ -122,6 +122,7 @@ enum client_request_kind {
 };
 /* TRANSFER and ADOPT are refused. */
 enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD, VERB_OPEN_GATE };
+#define VERB_OPEN_LEVEL(level) ((enum client_verb)(VERB_OPEN_GATE - 1 + (level)))   /* VERB_OPEN_GATE is that of level 1 */
 /* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */
 enum follow_what { FOLLOW_LOG, FOLLOW_CHANGES, FOLLOW_STATUS, FOLLOW_ALL_CHANGES };
 

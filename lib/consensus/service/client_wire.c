@@ -9,6 +9,7 @@
 #include "consensus/member/group_role.h"
 #include "consensus/service/unit.h"
 #include "core/wire/cbor.h"
+#include "core/wire/level.h"
 
 #define FIELDS_MAX 7
 #define WIRE_STAGE 11
@@ -141,7 +142,7 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 		request->bytes = cbor_bytes(in);
 		break;
 	case REQUEST_ADMIN:
-		request->verb = (enum client_verb)cbor_uint_up_to(in, VERB_OPEN_GATE);
+		request->verb = (enum client_verb)cbor_uint_up_to(in, VERB_OPEN_LEVEL(level_latest()));
 		request->peer = cbor_id(in);
 		break;
 	case REQUEST_SEAL:

@@ -525,10 +525,10 @@ void groups_peer_relay(struct groups *groups, const struct id *peer, const struc
 		group_peer_relay(((struct hosted *)groups->hosted.slot[i].value)->group, peer, relay);
 }
 
-void groups_set_upgrading(struct groups *groups, bool is_upgrading)
+void groups_set_network_level(struct groups *groups, unsigned level)
 {
 	for (size_t i = 0; i < groups->hosted.count; i++)
-		group_gate_set_upgrading(((struct hosted *)groups->hosted.slot[i].value)->group, is_upgrading);
+		group_gate_set_network_level(((struct hosted *)groups->hosted.slot[i].value)->group, level);
 }
 
 void groups_peer_host(struct groups *groups, const struct id *group, const struct id *peer, const char *host)

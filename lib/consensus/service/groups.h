@@ -125,6 +125,6 @@ struct groups_done {
 };
 void groups_persisted(struct groups *groups, msec now, const struct groups_done *done, struct outbox *out);
 
-void groups_set_upgrading(struct groups *groups, bool is_upgrading); /* group_gate_set_upgrading */
+void groups_set_network_level(struct groups *groups, unsigned level); /* group_gate_set_network_level */
 
 #endif

@@ -225,8 +225,8 @@ static void obey(struct served *served, msec now, const struct client_request *a
 		groups_touch(served->hosted);
 		return;
 	}
-	if (asked->verb == VERB_OPEN_GATE) {
-		answer(served, asked->ticket, group_gate_open(served->hosted->group, now), out);
+	if (asked->verb >= VERB_OPEN_GATE) {
+		answer(served, asked->ticket, group_gate_open(served->hosted->group, now, asked->verb - VERB_OPEN_LEVEL(0)), out);
 		groups_touch(served->hosted);
 		return;
 	}

@@ -7,10 +7,11 @@
 #include "consensus/state/replica.h"
 
 #include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "consensus/state/log_origins.h"
 #include "consensus/state/log_state.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
+#include "core/wire/level.h"
 
 void replica_init(struct replica *replica, const struct state *state)
 {
@@ -86,16 +87,19 @@ enum error expiry_decode(struct bytes payload, struct expiry *out)
 	return OK;
 }
 
-bool expiry_opens_gate(struct bytes payload)
+unsigned expiry_level(struct bytes payload)
 {
 	struct expiry expiry;
 
-	return expiry_decode(payload, &expiry) == OK && expiry.session == REPLICA_GATE_SESSION;
+	if (expiry_decode(payload, &expiry) != OK || expiry.session != REPLICA_GATE_SESSION)
+		return 0;
+	return (unsigned)u64_min(expiry.if_idle_since, level_latest() - 1) + 1;
 }
 
-static bool is_gated(const struct state *state, struct bytes command)
+static void raise_level(struct replica *replica, unsigned level)
 {
-	return state->ops->needs != NULL && (state->ops->needs(state->self, command) & SKILLS_GATED) != 0;
+	if (level > replica->level)
+		replica->level = level;
 }
 
 /* Carries out the commands of one entry. Their results become one blob. */
@@ -108,7 +112,8 @@ static struct blob *carry_out(struct replica *replica, const struct log_entry *e
 
 	while (session_command_next(&commands, &command)) {
 		moment.position++;
-		replica->is_gate_open = replica->is_gate_open || is_gated(&replica->state, command);
+		if (replica->state.ops->needs != NULL && replica->level < level_latest())
+			raise_level(replica, level_needed(replica->state.ops->needs(replica->state.self, command)));
 		buffer_clear(&replica->result);
 		buffer_clear(&replica->change);
 		replica->state.ops->apply(replica->state.self, &moment, command, &replica->result,
@@ -146,10 +151,11 @@ static void apply_commands(struct replica *replica, const struct log_entry *entr
 
 static void apply_expiry(struct replica *replica, const struct log_entry *entry)
 {
+	unsigned level = expiry_level(blob_bytes(entry->payload));
 	struct expiry expiry;
 
-	if (expiry_opens_gate(blob_bytes(entry->payload)))
-		replica->is_gate_open = true;
+	if (level > 0)
+		raise_level(replica, level);
 	else if (expiry_decode(blob_bytes(entry->payload), &expiry) == OK)
 		sessions_expire(&replica->sessions, expiry.session, expiry.if_idle_since);
 }

@@ -11,7 +11,7 @@
 
 #define REPLICA_CHECKPOINT_EVERY 4096      /* indexes between two hashes that members compare */
 #define REPLICA_CHECKPOINTS 8              /* how many of these are remembered */
-#define REPLICA_GATE_SESSION UINT64_MAX    /* no such session exists; its SESSION_EXPIRE opens the gate */
+#define REPLICA_GATE_SESSION UINT64_MAX    /* no such session exists; its expiry opens the gate if_idle_since + 1 */
 
 /* The history to which ours gives way, and its position when that was decided: see lineage.h. */
 struct surrender {
@@ -30,7 +30,7 @@ struct replica {
 	uint64_t frozen_index;           /* if frozen: of that FREEZE, or of the snapshot that contained it */
 	bool frozen;                     /* commands are not carried out */
 	bool dissolved;                  /* for ever */
-	bool is_gate_open;               /* see member/group_gate.h */
+	unsigned level;                  /* the highest open gate; see member/group_gate.h */
 	struct surrender to;             /* if frozen or dissolved */
 	struct checkpoint {
 		uint64_t index;          /* 0: none */
@@ -75,6 +75,6 @@ struct expiry {
 };
 void expiry_encode(const struct expiry *expiry, struct buffer *out);
 MUST_CHECK enum error expiry_decode(struct bytes payload, struct expiry *out);
-bool expiry_opens_gate(struct bytes payload);
+unsigned expiry_level(struct bytes payload);   /* the feature level that it opens; 0: it is an ordinary expiry */
 
 #endif

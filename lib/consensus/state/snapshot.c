@@ -16,6 +16,7 @@
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "core/wire/cbor.h"
+#include "core/wire/level.h"
 
 #include <string.h>
 
@@ -48,7 +49,7 @@ static void put_head(const struct replica *replica, struct buffer *out)
 
 	replica->state.ops->signature(replica->state.self, &signature);
 	cbor_put_array(&head, 5);
-	cbor_put_uint(&head, replica->is_gate_open ? SNAPSHOT_VERSION_OPEN : SNAPSHOT_VERSION);
+	cbor_put_uint(&head, SNAPSHOT_VERSION + replica->level);
 	cbor_put_bytes(&head, buffer_bytes(&signature));
 	cbor_put_bool(&head, replica->frozen || replica->dissolved);
 	cbor_put_id(&head, &replica->to.lineage);
@@ -222,7 +223,7 @@ enum error snapshot_signature(struct bytes snapshot, struct bytes *out)
 	if (head == 0 || length > snapshot.size - head)
 		return ERROR_MALFORMED;
 	cbor_init_array(&in, bytes_of(snapshot.data + head, length), 5);
-	if (cbor_uint_up_to(&in, SNAPSHOT_VERSION_OPEN) < SNAPSHOT_VERSION)
+	if (cbor_uint_up_to(&in, SNAPSHOT_VERSION + level_latest()) < SNAPSHOT_VERSION)
 		return ERROR_MALFORMED;
 	signature = cbor_bytes(&in);
 	if (in.failed)
@@ -240,7 +241,7 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	bool is_ours, frozen;
 
 	cbor_init_array(&in, item, 5);
-	version = cbor_uint_up_to(&in, SNAPSHOT_VERSION_OPEN);
+	version = cbor_uint_up_to(&in, SNAPSHOT_VERSION + level_latest());
 	into->state.ops->signature(into->state.self, &signature);
 	is_ours = bytes_equal(cbor_bytes(&in), buffer_bytes(&signature)) && version >= SNAPSHOT_VERSION;
 	buffer_fini(&signature);
@@ -249,7 +250,7 @@ static enum error restore_head(struct replica *into, struct bytes item)
 	to.position = cbor_uint(&in);
 	if (cbor_end(&in) != OK || !is_ours || frozen == id_is_zero(&to.lineage))
 		return ERROR_MALFORMED;
-	into->is_gate_open = version == SNAPSHOT_VERSION_OPEN;
+	into->level = (unsigned)(version - SNAPSHOT_VERSION);
 	into->frozen = frozen;
 	into->to = to;
 	return OK;

@@ -12,8 +12,7 @@
 
 #include "consensus/state/replica.h"
 
-#define SNAPSHOT_VERSION 2
-#define SNAPSHOT_VERSION_OPEN 3            /* the same layout, of a replica whose gate is open */
+#define SNAPSHOT_VERSION 2                 /* plus the replica's level; the layout is the same */
 #define SNAPSHOT_CHUNK_SIZE (256u << 10)
 #define SNAPSHOT_CHUNKS_MAX 65536          /* 16 GiB; a manifest of 2 MiB */
 

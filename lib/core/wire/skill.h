@@ -2,7 +2,7 @@
  * skill.h - capabilities: the optional protocol features that a node advertises in its card (discovery/card.h).
  *
  * A peer is never sent a message that it does not support. A group accepts a command only if all its members support it,
- * because a replica that ignored it would diverge. A version that adds messages or commands must therefore add a capability.
+ * because a replica that ignored it would diverge. Every capability belongs to the feature level of one release (level.h).
  */
 #ifndef WIRE_SKILL_H
 #define WIRE_SKILL_H
@@ -44,11 +44,7 @@
 #define SKILL_ABOUT SKILL_BIT(29) /* protocol/streams.h: the messages DESCRIBE and ABOUT, and ORIGIN_LAST */
 #define SKILL_V0_6 SKILL_BIT(30) /* the node runs 0.6 or later: the messages and log commands that 0.6 added */
 
-/* The capabilities that are newer than 0.4. A log command that needs one waits for the gate. */
-#define SKILLS_GATED (~((SKILL_GATE - 1ULL) | SKILL_REPLICATED))
-/* Not a capability: the node is a voter of a group whose gate is closed. */
-#define SKILL_GATE_CLOSED SKILL_BIT(62)
-/* Not a capability: the node has a data directory. */
+/* Not a capability: the node has a data directory. level.c uses bit 62, and those from 60 downwards. */
 #define SKILL_DURABLE SKILL_BIT(61)
 
 /* Capabilities for groups that every version with host certificates has. Never add to this list. */

@@ -6,13 +6,13 @@
 
 #include "disk/raftlog/store_file.h"
 #include "core/wire/cbor.h"
-#include "core/wire/skill.h"
+#include "core/wire/level.h"
 
 #define STORE_FORMAT 1
 #define STORE_FORMAT_RECENT 2            /* not all is in this file: earlier releases must leave it alone */
 #define STORE_FORMAT_WAL 3               /* the same with store_wal.h, or the content needs a capability */
 /* Capabilities that the owner's record lists. Versions that know only formats 1 and 2 would misread their log entries. */
-#define STORE_NEEDS ((uint64_t)(SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE | SKILL_JOB_STAMPS | SKILL_GATE))
+#define STORE_NEEDS (SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE | SKILL_JOB_STAMPS | level_markers(level_latest()))
 #define STORE_SUM_SIZE 8
 #define STORE_CHUNK_KEY_SIZE 12
 #define STORE_CHUNKS_MAX (1u << 20)

@@ -8,8 +8,8 @@
 #include "consensus/member/lineage_id.h"
 #include "stores/locks/lock_state.h"
 
-/* Returns the gate of the old history. A snapshot that cannot be read adds nothing, as after a lost disk. */
-static enum gate_state read_carryover(const struct image *image, struct lock_record *record)
+/* Returns the feature level of the old history. A snapshot that cannot be read adds nothing, as after a lost disk. */
+static unsigned read_carryover(const struct image *image, struct lock_record *record)
 {
 	struct group_options options = {.terms.timing = raft_timing_lan,
 		.peer = record->peer,
@@ -20,12 +20,12 @@ static enum gate_state read_carryover(const struct image *image, struct lock_rec
 
 	lock_carryover_add(&record->owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
 	if (group_new(&options, image, 0, &group) != OK)
-		return GATE_UNKNOWN;
+		return lineage_id_level(&image->hard.lineage);
 	(void)lock_carryover_read(&record->owed, group, true);
-	enum gate_state gate = group_gate(group);
+	unsigned level = group_gate_level(group);
 
 	group_free(group);
-	return gate;
+	return level;
 }
 
 static void append_genesis(struct persist *request, const struct id *peer)
@@ -45,15 +45,14 @@ static void append_genesis(struct persist *request, const struct id *peer)
 struct persist *lock_recovery_plan(const struct image *image, uint64_t seed, struct lock_record *record)
 {
 	struct persist *request = persist_new(1);
-	enum gate_state gate = read_carryover(image, record);
+	unsigned level = read_carryover(image, record);
 	uint8_t nonce[sizeof(uint64_t)];
 	struct rng rng;
 
 	rng_init(&rng, seed);
 	bytes_put_be64(nonce, rng_next(&rng));
 	record->lineage = id_derive(&record->peer, bytes_of(nonce, sizeof nonce));
-	if (gate == GATE_OPEN || lineage_id_is_ungated(&image->hard.lineage))
-		record->lineage = lineage_id_ungated(&record->lineage);
+	record->lineage = lineage_id_at_level(&record->lineage, level);
 	record->is_founder = record->is_named = true;
 	record->has_left = false;
 	request->has_hard = request->has_meta = true;

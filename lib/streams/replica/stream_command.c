@@ -20,7 +20,7 @@ enum {
 	FIELDS = 10
 };
 
-static const unsigned fields[] = {
+static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_APPEND] = ID | OFFSET | CONFIRMED | BATCH,
 	[STREAM_PUT_GROUP] = ID | TERM | EXPECTED | VERSION | BYTES,
 	[STREAM_KEEP] = RETENTION,
@@ -56,7 +56,7 @@ void stream_command_encode(const struct stream_command *command, struct buffer *
 {
 	const uint64_t number[] = {command->term, command->offset, command->confirmed, command->expected, command->version};
 
-	ASSERT(command->kind >= STREAM_APPEND && command->kind <= STREAM_DECLARE);
+	ASSERT(command->kind >= STREAM_APPEND && command->kind <= STREAM_COMMAND_LAST);
 	unsigned set = fields[command->kind];
 
 	cbor_put_array(out, item_count(set));
@@ -123,7 +123,7 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 		return checkpoint_has_mode(command.bytes) ? SKILL_GATE : 0;
 	if (command.kind == STREAM_RESTORE_ITEMS)
 		return stream_state_items_have_mode(command.bytes) ? SKILL_GATE : 0;
-	return command.kind > STREAM_RESTORE_END ? SKILL_GATE : 0;
+	return command.kind == STREAM_DECLARE ? SKILL_GATE : 0;
 }
 
 bool stream_command_needs_serve(struct bytes encoded)

@@ -54,6 +54,8 @@ enum stream_command_kind {
 	STREAM_DECLARE
 };
 
+#define STREAM_COMMAND_LAST STREAM_DECLARE
+
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */
 struct stream_command {
 	enum stream_command_kind kind;
@@ -86,7 +88,7 @@ struct stream_result {
 
 void stream_command_encode(const struct stream_command *command, struct buffer *out); /* appends */
 MUST_CHECK enum error stream_command_decode(struct bytes encoded, struct stream_command *out); /* does not check records */
-/* As `needs` of state/state.h. Every kind after STREAM_RESTORE_END is gated, and so is a checkpoint with a mode. */
+/* As `needs` of state/state.h. */
 uint64_t stream_command_capabilities(const void *state, struct bytes encoded);
 bool stream_command_needs_serve(struct bytes encoded);
 bool stream_command_needs_work(struct bytes encoded);

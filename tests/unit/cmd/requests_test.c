@@ -9,7 +9,7 @@
 #include "cmd/shared/verbs/verbs.h"
 #include "cmd/shared/options/exit.h"
 #include "stores/collections/sequence.h"
-#include "core/wire/skill.h"
+#include "core/wire/level.h"
 
 #include "spoken_requests.h"
 
@@ -101,7 +101,7 @@ static void check_capabilities(const struct verb_call *call, struct bytes comman
 {
 	struct state state = collection_new(call->shape);
 
-	if (call->verb->writes && (state.ops->needs(state.self, command) & SKILLS_GATED & ~verb_capabilities(call)))
+	if (call->verb->writes && (state.ops->needs(state.self, command) & ~level_capabilities(0) & ~verb_capabilities(call)))
 		fail_msg("verb_capabilities lacks a capability of %s", call->verb->row.name);
 	state.ops->free(state.self);
 }

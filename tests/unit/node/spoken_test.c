@@ -405,7 +405,7 @@ static void say_reports(void)
 
 static void say_gate(void)
 {
-	say_item(&(struct report_item){.kind = REPORT_GATE, .gate = {named("group"), 1}});
+	say_item(&(struct report_item){.kind = REPORT_GATE, .gate = {named("group"), 1, 0, 0}});
 	say("request", REQUEST_ADMIN,
 		client_wire_request(&(struct client_request){.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_OPEN_GATE}), read_request);
 }
@@ -468,6 +468,9 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_losses();
 	say_detailed_follow();
 	say_item(&(struct report_item){REPORT_HOLDER, .backlog = {.kind = BACKLOG_SPOOL, .groups = {1, 2, 3}}});
+	say_item(&(struct report_item){.kind = REPORT_GATE, .gate = {named("group"), 3, 2, 1}});
+	say("request", REQUEST_ADMIN,
+		client_wire_request(&(struct client_request){.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_OPEN_LEVEL(2)}), read_request);
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -2,6 +2,7 @@
  * find_test.c - which member a client picks, given the groups in the catalog.
  */
 #include "client/group/find.h"
+#include "core/wire/level.h"
 
 #include <string.h>
 
@@ -285,7 +286,7 @@ static void only_the_older_members_of_the_group_are_named(void **state)
 	(void)state;
 	list(&fixture, 1, "map other str:str", "");
 	fixture.skills = SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE | SKILL_JOB_STAMPS;
-	fixture.skills |= SKILL_GATE;
+	fixture.skills |= level_markers(level_latest());
 	list(&fixture, 2, "map m str:str", "");
 	assert_int_equal(find_older_members(&fixture.catalog, &group, older), 0);
 	assert_string_equal(older, "");

@@ -335,16 +335,17 @@ enum error group_discard(struct group *group, msec now, const struct id *lineage
 	return group->verdict;
 }
 
-enum error group_gate_open(struct group *group, msec now)
+enum error group_gate_open(struct group *group, msec now, unsigned level)
 {
+	(void)level;
 	(void)now;
 	return group->verdict;
 }
 
-void group_gate_set_upgrading(struct group *group, bool is_upgrading)
+void group_gate_set_network_level(struct group *group, unsigned level)
 {
 	(void)group;
-	(void)is_upgrading;
+	(void)level;
 }
 
 bool group_next_effect(struct group *group, struct group_effect *out)

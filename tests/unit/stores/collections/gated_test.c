@@ -3,13 +3,14 @@
  */
 #include "stores/collections/pqueue_gated.h"
 
+#include "core/wire/level.h"
 #include "stores/collections/lease.h"
 #include "stores/collections/pqueue_stamp.h"
 #include "stores/collections/pqueue_waits.h"
 #include "stores/collections/pqueue_workers.h"
 #include "replicas.h"
 
-#define CLOSED (~SKILLS_GATED)
+#define CLOSED level_capabilities(0)
 #define OPEN UINT64_MAX
 
 static int open_queue(void **state)

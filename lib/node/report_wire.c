@@ -12,7 +12,7 @@
 #include "core/wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
-#define LAYOUT_MAX 27 /* fields that this version knows, without the kind */
+#define LAYOUT_MAX 29 /* fields that this version knows, without the kind */
 #define IP_SIZE sizeof((struct address){0}.ip)
 
 enum report_encoding {
@@ -103,7 +103,8 @@ static const struct report_field {
 	[REPORT_HOLDER] = {BACKLOG_FIELDS, FIELD(backlog.kind), FIELD(backlog.fate), FIELD(backlog.age),
 		FIELD_AS(AS_OPTIONAL_TEXT, backlog.name), FIELD_AS(AS_OPTIONAL_TEXT, backlog.detail), FIELD(backlog.version),
 		FIELD(backlog.epoch), FIELD(backlog.dismissed.lost), FIELD(backlog.dismissed.failed), FIELD(backlog.is_copy),
-		FIELD(backlog.groups.lost), FIELD(backlog.groups.failed), FIELD(backlog.groups.blocked)},
+		FIELD(backlog.groups.lost), FIELD(backlog.groups.failed), FIELD(backlog.groups.blocked),
+		FIELD(backlog.damaged_files), FIELD(backlog.sync_time)},
 	[REPORT_RECEIPT] = {FIELD(receipt.refused_backlogs), FIELD(receipt.refused_absences), FIELD(receipt.retried),
 		FIELD(receipt.is_stored)},
 	[REPORT_ABSENT] = {FIELD(absent.id), FIELD(absent.kind), FIELD(absent.name), FIELD_AS(AS_OPTIONAL_TEXT, absent.host),
@@ -121,9 +122,9 @@ static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1,
 	[REPORT_HOLDER] = 3,
 	[REPORT_ABSENT] = 1,
 	[REPORT_GATE] = 2};
-/* Version 0.4 omits this many, which follow the optional ones. They too are all present or all absent. */
+/* They may also omit this many, which follow the optional ones. They too are all present or all absent. */
 static const uint8_t newer_fields[REPORT_KINDS] = {
-	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3};
+	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3, [REPORT_HOLDER] = 2};
 
 static size_t layout_size(enum report_kind kind)
 {
@@ -221,6 +222,8 @@ static bool needs_newer_fields(const struct report_item *item)
 		return item->group.has_job_history && !item->group.status.health.is_estimate;
 	if (item->kind == REPORT_BACKLOG)
 		return (item->backlog.lost | item->backlog.blocked | item->backlog.stall) != 0;
+	if (item->kind == REPORT_HOLDER)
+		return item->backlog.damaged_files != 0 || item->backlog.sync_time != 0;
 	return item->kind == REPORT_TROUBLE && item->fault_code != FAULT_UNCODED;
 }
 
@@ -231,7 +234,7 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
 		(item->kind == REPORT_GATE && (item->gate.level | item->gate.open_level) == 0) ||
 		(item->kind == REPORT_ABSENT && item->absent.cause == ABSENCE_UNEXPLAINED) ||
-		(item->kind == REPORT_HOLDER &&
+		(item->kind == REPORT_HOLDER && !needs_newer_fields(item) &&
 			(item->backlog.groups.lost | item->backlog.groups.failed | item->backlog.groups.blocked) == 0) ||
 		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive && !needs_newer_fields(item)) ||
 		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))

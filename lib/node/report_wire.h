@@ -30,6 +30,7 @@
  *      STORING     [21, group]                                               its disk lacks entries that it has applied
  *      HOLDER      [22, the fields of BACKLOG, kind, fate, age, name or null, detail or null, version, epoch, dismissed lost,
  *                  dismissed failed, is copy, lost, failed and blocked of its groups]                 see holders.h
+ *                  Further fields, if they have content: damaged files, sync time
  *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age, cause if any]   see known_stores.h
  *      RECEIPT     [24, refused backlogs, refused absences, retried, is stored]   of the DISMISS messages on this link
  *      REPLICA     [25, group, run, phase, history, sole since, first, reached]   only in a POST; see own_replicas.h
@@ -62,7 +63,7 @@ enum fault_code {
 	FAULT_DISK, /* a write waits for space, or does not finish */
 };
 
-enum backlog_kind { BACKLOG_GROUP, BACKLOG_SPOOL, BACKLOG_FILE, BACKLOG_QUEUE, BACKLOG_INBOX, BACKLOG_KINDS };
+enum backlog_kind { BACKLOG_GROUP, BACKLOG_SPOOL, BACKLOG_FILE, BACKLOG_QUEUE, BACKLOG_INBOX, BACKLOG_NODE, BACKLOG_KINDS };
 
 /* Why the records of a backlog do not move. */
 enum backlog_stall {
@@ -84,6 +85,7 @@ enum backlog_stall {
 	STALL_NOT_IMPORTED, /* the records are in the inbox of a producer whose input has ended */
 	STALL_NO_SOURCE, /* no producer of the collected stream has connected */
 	STALL_NO_OFFSETS, /* see holders.h */
+	STALL_DISK, /* a write to the spool does not finish */
 	STALL_KINDS
 };
 
@@ -232,6 +234,8 @@ struct report_backlog {
 	struct holder_counts dismissed; /* `lost` and `failed` still include these */
 	bool is_copy; /* another server exports its metrics */
 	struct group_totals groups; /* of a running plain producer, whose groups also report them */
+	uint64_t damaged_files; /* with counters; `lost` includes one for each, which is all that version 0.5 shows */
+	msec sync_time; /* of a recent write to a spool; 0: there was none */
 };
 
 struct report_member {

@@ -120,6 +120,8 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.oldest_age = item->oldest_age,
 		.lost = holders_remaining(&counts).lost,
 		.blocked = counts.blocked,
+		.damaged_files = u64_min(item->damaged_files, holders_remaining(&counts).lost),
+		.sync_time = item->sync_time,
 		.kind = item->kind < BACKLOG_KINDS ? (enum backlog_kind)item->kind : BACKLOG_SPOOL,
 		.stall = item->stall < STALL_KINDS ? (enum backlog_stall)item->stall : STALL_OTHER,
 		.fate = item->fate <= FATE_DISMISSED ? (enum report_fate)item->fate : FATE_VANISHED,
@@ -263,7 +265,8 @@ const char *backlogs_kind_word(enum backlog_kind kind)
 		[BACKLOG_SPOOL] = "spool",
 		[BACKLOG_FILE] = "file",
 		[BACKLOG_QUEUE] = "queue",
-		[BACKLOG_INBOX] = "inbox"};
+		[BACKLOG_INBOX] = "inbox",
+		[BACKLOG_NODE] = "node"};
 
 	return words[kind];
 }

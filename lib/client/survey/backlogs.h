@@ -18,6 +18,8 @@ struct backlog_row {
 	msec oldest_age; /* negative: unknown */
 	bool is_archive;
 	uint64_t lost, blocked;
+	uint64_t damaged_files; /* at most `lost` */
+	msec sync_time;
 	uint64_t retrying; /* jobs of a queue; `records` includes them */
 	enum backlog_kind kind;
 	enum backlog_stall stall;

@@ -21,6 +21,8 @@ static const struct problem_kind lost_replicated = {"lost", OVERVIEW_DEGRADED,
 	"start its consumers or raise the retention, and then run " STREAM_DISMISS};
 static const struct problem_kind lost_jobs = {"lost", OVERVIEW_DEGRADED,
 	"its capacity has evicted them; add workers, and then run 'mosaik pqueue dismiss STORE'"};
+static const struct problem_kind forgotten = {"lost", OVERVIEW_DEGRADED,
+	"check that disk, look for losses in the logs, and then " ROW_DISMISS};
 static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
 	"read the producer's log and its --undelivered file, and then " ROW_DISMISS};
 static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
@@ -64,6 +66,8 @@ static const struct {
 		"waits, because the disks of the stream are full"},
 	[STALL_SPOOL_FULL] = {{"disk-full", OVERVIEW_DEGRADED, "free some space on that host"},
 		"has a full disk, so its input waits"},
+	[STALL_DISK] = {{"disk-stalled", OVERVIEW_DEGRADED, "check the disk of that host"},
+		"cannot write, because its disk does not respond"},
 	[STALL_NO_FILE] = {{"no-file", OVERVIEW_HEALTHY, "check the pattern of --file"}, "finds no file that matches "},
 	[STALL_NO_SOURCE] = {{"no-source", OVERVIEW_HEALTHY, "start one, or check the name in --collect"},
 		"finds no producer of the collected stream "},
@@ -176,6 +180,8 @@ static const char *subject_of(const struct backlog_row *row, char out[SUBJECT_SI
 		snprintf(out, SUBJECT_SIZE, "%s '%s'", row->kind == BACKLOG_QUEUE ? "pqueue" : "stream", stream);
 	else if (row->kind == BACKLOG_GROUP)
 		snprintf(out, SUBJECT_SIZE, "consumer group '%s' of stream '%s'", label, stream);
+	else if (row->kind == BACKLOG_NODE)
+		snprintf(out, SUBJECT_SIZE, "the node %s", label);
 	else
 		snprintf(out, SUBJECT_SIZE, "the %s %s of stream '%s'",
 			row->kind == BACKLOG_FILE ? "follower" : backlogs_kind_word(row->kind), label, stream);
@@ -195,7 +201,11 @@ static const char *plural(uint64_t count)
 static void judge_losses(struct overview *overview, const struct backlog_row *row, const char *subject, bool is_replicated)
 {
 	bool is_queue = row->kind == BACKLOG_QUEUE;
+	uint64_t records = row->lost - row->damaged_files;
 
+	if (row->damaged_files > 0)
+		overview_add_problem(overview, &forgotten, "%s may have forgotten losses: it found %" PRIu64 " damaged file%s",
+			subject, row->damaged_files, plural(row->damaged_files));
 	if (is_positive(row->lost) && row->kind == BACKLOG_FILE)
 		overview_add_problem(overview, &lost, "%s has %" PRIu64 " gap%s in which lines may be lost%s%s", subject,
 			row->lost, plural(row->lost), row->detail[0] && row->stall == STALL_NONE ? ", the last in " : "",
@@ -203,9 +213,9 @@ static void judge_losses(struct overview *overview, const struct backlog_row *ro
 	else if (is_positive(row->lost) && is_queue)
 		overview_add_problem(overview, &lost_jobs, "%s has lost %" PRIu64 " job%s", subject, row->lost,
 			plural(row->lost));
-	else if (is_positive(row->lost))
+	else if (is_positive(row->lost) && records > 0)
 		overview_add_problem(overview, is_replicated && row->kind == BACKLOG_GROUP ? &lost_replicated : &lost,
-			"%s has lost %" PRIu64 " record%s", subject, row->lost, plural(row->lost));
+			"%s has lost %" PRIu64 " record%s", subject, records, plural(records));
 	if (is_positive(row->blocked))
 		overview_add_problem(overview,
 			is_replicated                        ? &blocked_replicated

@@ -26,6 +26,12 @@ stop() {
 
 has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader')" = "$1" ]; }
 
+answers_try() { # sets $tried
+	tried=0
+	on hub mosaik-group lock l --try -- true || tried=$?
+	[[ $tried == 0 || $tried == 75 ]]
+}
+
 @test "visitors leave the lock group and are not remembered; a named server keeps its vote" {
 	server hub
 	# A slow visitor can bootstrap before it reaches the hub. A history that has granted a lock then prevails.
@@ -246,4 +252,43 @@ inside() { exec ip netns exec "mosaik-$$-$1" env MOSAIK_BIND="*:$2" MOSAIK_RUNTI
 	(inside 1 0 mosaik-group --no-local -p 127.0.0.9:6677 lock l -W "$(scaled 10)" -- true)
 	# A client that introduces its servers runs a second node for a moment.
 	run -69 inside 2 0 mosaik-group --discover mdns -p 10.98.0.1:6677 -p 10.98.0.1:6678 lock l --try -- true
+}
+
+@test "the lock group pauses after a server's files are overwritten with a snapshot, but not after clean restarts" {
+	member() { server "$1" --data "$1.data" --require-expect --expect 3; }
+	at_hub=$(free_address) at_b=$(free_address) at_c=$(free_address)
+	export MOSAIK_PEERS="$at_hub $at_b $at_c"
+	for name in hub b c; do member "$name"; done
+	eventually has_voter_set 3 on hub mosaik-group status --locks
+	on hub run -0 mosaik-group lock l -- true
+	stop "$pid_c"
+	stop "$pid_b"
+	stop "$pid_hub"
+	run ! ls ./*.data/locks-*/unsure
+	member hub
+	kill -STOP "$pid_hub"
+	cp -a hub.data copy
+	kill -CONT "$pid_hub"
+	member b
+	eventually answers_try
+	[ "$tried" = 0 ]
+
+	stop "$pid_b"
+	kill -KILL "$pid_hub"
+	cp -a copy/. hub.data/
+	member hub
+	stop "$pid_hub" # a clean stop does not hide the rollback
+	member hub
+	member c
+	eventually answers_try
+	[ "$tried" = 75 ]
+}
+
+@test "a clean stop keeps the mark of a lock server whose files were overwritten while it ran" {
+	server hub --data hub.data
+	on hub run -0 mosaik-group lock l -- true
+	cp -a hub.data/locks-*/unsure .
+	cp -a unsure hub.data/locks-*/
+	stop "$pid_hub"
+	ls hub.data/locks-*/unsure
 }

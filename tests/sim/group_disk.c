@@ -155,7 +155,8 @@ void disk_write(struct world *world, size_t place, const struct persist *persist
 		forget_below(disk, persist->log_first);
 	for (size_t i = 0; i < persist->count; i++)
 		append(world, place, &persist->entry[i]);
-	oracle_wrote(world->oracle, place, persist);
+	if (!world->is_rolled_back)
+		oracle_wrote(world->oracle, place, persist);
 }
 
 static usec duration(struct world *world)

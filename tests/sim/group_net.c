@@ -403,7 +403,7 @@ static void arrived(struct world *world, struct world_event *event)
 	for (size_t i = 0; i < message.size && i < 64; i += 8)
 		world_mix(world, (uint64_t)message.data[i] << 32 | message.size);
 	error = group_receive(member->group, world_clock(world, event->place), peer, (enum raft_lane)event->lane, message);
-	if (error != OK)
+	if (error != OK && !world->is_rolled_back)
 		world_fail(world, "member %u refuses a message of kind %" PRIu64 " of member %u (%s)", event->place,
 			kind_of(message), event->from, error_name(error));
 	world_turn(world, event->place);

@@ -400,7 +400,8 @@ static void effects(struct world *world, size_t place)
 			disk_accept(world, place, effect.persist);
 			continue;
 		}
-		oracle_before_send(world->oracle, place, &effect);
+		if (!world->is_rolled_back)
+			oracle_before_send(world->oracle, place, &effect);
 		net_send(world, place, &effect);
 	}
 }
@@ -411,7 +412,8 @@ static bool take_fact(struct world *world, size_t place, const struct group_fact
 
 	world_mix(world, (uint64_t)fact->kind << 8 | place);
 	world_mix(world, fact->position ^ fact->ticket << 32);
-	oracle_fact(world->oracle, place, fact);
+	if (!world->is_rolled_back)
+		oracle_fact(world->oracle, place, fact);
 	if (world->options.external)
 		own(world, place, fact);
 	if (world->lockers ? lockers_fact(world->lockers, place, fact) : clients_fact(world->clients, place, fact))
@@ -422,7 +424,8 @@ static bool take_fact(struct world *world, size_t place, const struct group_fact
 			world_fail(world, "member %zu halts (%s), and its disk is well", place, error_name(fact->reason));
 		break;
 	case GROUP_DIVERGED:
-		world_fail(world, "member %zu says that it diverged at %" PRIu64, place, fact->position);
+		if (!world->is_rolled_back)
+			world_fail(world, "member %zu says that it diverged at %" PRIu64, place, fact->position);
 		break;
 	case GROUP_SPLIT:
 		world->saw[SAW_TWO_LINEAGES]++;
@@ -494,7 +497,8 @@ void world_turn(struct world *world, size_t place)
 		member->hello_version = group_hello_version(member->group);
 		net_tell_hello(world, place);
 	}
-	oracle_look(world->oracle, place);
+	if (!world->is_rolled_back)
+		oracle_look(world->oracle, place);
 	clients_settle(world->clients);
 	if (world->events % CHECK_EVERY == 0)
 		group_check(member->group);

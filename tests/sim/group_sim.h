@@ -258,6 +258,7 @@ struct world {
 	bool removing;                        /* or a leader has written a configuration without itself */
 	bool binding;                         /* or a member has said that it is ready for a beginning */
 	bool freezing;                        /* or the leader of a history that must give way has said that it does */
+	bool is_rolled_back;                  /* a disk was, so the invariants of Raft are no longer checked */
 	bool failed;
 	char failure[512];
 	struct log log[GROUP_PLACES_MAX];

@@ -357,6 +357,8 @@ void lockers_free(struct lockers *lockers)
 	for (size_t i = 0; i < GROUP_PLACES_MAX; i++) {
 		lock_servers_life_ended(lockers, i);
 		buffer_fini(&lockers->server[i].record);
+		buffer_fini(&lockers->server[i].saved_record);
+		disk_fini(&lockers->server[i].saved_disk);
 	}
 	memory_free(lockers->message);
 	memory_free(lockers);

@@ -31,6 +31,29 @@ static struct lock_record stored_record(const struct lockers *lockers, size_t pl
 	return record;
 }
 
+static void check_founding(struct lockers *lockers, size_t place)
+{
+	struct simulated_server *server = &lockers->server[place];
+	const struct world *world = lockers->world;
+	struct founding_evidence evidence = {.options = *server->founding_options, .nodes = 1};
+
+	for (size_t other = 0; other < world->options.places; other++) {
+		const struct id *history = &lockers->server[other].machine.record.lineage;
+		bool is_connected = world->place[place].side[other].up;
+		bool is_listed = other != place && (is_connected || (lockers->has_relay && world->place[other].group));
+
+		evidence.nodes += is_listed;
+		evidence.has_met_other |= is_listed;
+		evidence.has_silent_peer |= (server->names >> other & 1) != 0 && !is_connected;
+		if (is_listed && !id_is_zero(history)) {
+			evidence.has_unreached_server |= !is_connected;
+			evidence.has_rival |= !id_equal(history, &server->machine.record.lineage);
+		}
+	}
+	lock_founding_check(&server->founding, world_clock(world, place), &evidence);
+	server->founding_at = world_clock(world, place) + LOCK_FOUNDING_CHECK_EVERY;
+}
+
 /* The world has no hook for starting a member, so the server starts in the member's first turn. */
 static void begin(struct lockers *lockers, size_t place)
 {
@@ -40,6 +63,13 @@ static void begin(struct lockers *lockers, size_t place)
 
 	server->is_running = true;
 	lock_server_init(&server->machine, &record);
+	server->machine.is_sure = !server->is_marked;
+	server->is_marked |= world->options.durable[place] && !world->place[place].older;
+	server->founding_at = MSEC_NEVER;
+	if (server->founding_options) {
+		lock_founding_init(&server->founding, &server->machine, world->place[place].group);
+		check_founding(lockers, place);
+	}
 	if (world->place[place].older)
 		world->saw[SAW_OLDER_SERVER]++;
 	else
@@ -96,7 +126,7 @@ static void count_events(struct lockers *lockers, size_t place)
 
 	lockers->world->saw[SAW_LOCKS_OPENED] += is_open && !server->was_open;
 	lockers->world->saw[SAW_LOCKS_PAUSED] += server->was_open && lock_state_pause(state).number != 0;
-	lockers->has_paused |= server->machine.record.owed.has_holder;
+	lockers->has_paused |= server->machine.record.owed.has_holder || lock_state_pause(state).number != 0;
 	server->was_open = is_open;
 }
 
@@ -112,6 +142,10 @@ bool lockers_lead(struct lockers *lockers, size_t place)
 		return lead_as_older(lockers, place);
 	if (is_named(lockers, place))
 		lock_server_named(&server->machine);
+	if (world_clock(world, place) >= server->founding_at) {
+		check_founding(lockers, place);
+		has_acted = true;
+	}
 	has_acted |= lock_server_turn(&server->machine, world_clock(world, place), world->place[place].group);
 	store_record(lockers, place);
 	count_events(lockers, place);
@@ -121,9 +155,12 @@ bool lockers_lead(struct lockers *lockers, size_t place)
 msec lockers_deadline(const struct lockers *lockers, size_t place)
 {
 	const struct simulated_server *server = &lockers->server[place];
-	msec at = server->is_running ? lock_server_deadline(&server->machine, lockers->world->place[place].group) : MSEC_NEVER;
 
-	return server->is_running && at == server->machine.leave_by ? MSEC_NEVER : at;   /* LOCK_EXIT fires then */
+	if (!server->is_running)
+		return MSEC_NEVER;
+	msec at = msec_min(server->founding_at, lock_server_deadline(&server->machine, lockers->world->place[place].group));
+
+	return at == server->machine.leave_by ? MSEC_NEVER : at; /* LOCK_EXIT fires then */
 }
 
 bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group_fact *fact)
@@ -147,6 +184,7 @@ void lock_servers_exit(struct lockers *lockers, size_t place)
 
 	if (!world->place[place].group || !world->place[place].leaving || world->now < lockers->server[place].exit_at)
 		return;
+	lockers->server[place].is_marked &= !lockers->server[place].machine.is_sure;
 	world_crash(world, place, false);
 	world->place[place].leaving = false;
 	for (size_t other = 0; other < world->options.places; other++) {
@@ -185,6 +223,30 @@ void lock_servers_wipe(struct lockers *lockers, size_t place)
 {
 	world_wipe(lockers->world, place);
 	buffer_clear(&lockers->server[place].record);
+	lockers->server[place].is_marked = false;
+}
+
+void lock_servers_save(struct lockers *lockers, size_t place)
+{
+	struct simulated_server *server = &lockers->server[place];
+
+	ASSERT(server->is_running && server->is_marked);
+	world_say(lockers->world, "save the disk of %zu", place);
+	disk_copy(&lockers->world->place[place].disk, &server->saved_disk);
+	buffer_assign(&server->saved_record, buffer_bytes(&server->record));
+}
+
+void lock_servers_roll_back(struct lockers *lockers, size_t place)
+{
+	struct simulated_server *server = &lockers->server[place];
+	struct world *world = lockers->world;
+
+	world_crash(world, place, true);
+	world_say(world, "roll back the disk of %zu", place);
+	disk_copy(&server->saved_disk, &world->place[place].disk);
+	buffer_assign(&server->record, buffer_bytes(&server->saved_record));
+	server->is_marked = world->is_rolled_back = true;
+	world->saw[SAW_BACKUP_RESTORED]++;
 }
 
 /* A crash may lose the request. The operator then runs the command again. */

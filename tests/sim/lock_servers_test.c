@@ -335,6 +335,123 @@ static void beside_an_older_version_the_server_waits_instead(void **unused)
 	world_free(world);
 }
 
+/* Three permanent voters. */
+static struct world *open_with_named(void)
+{
+	struct world *world = open_with_visitors(false);
+
+	world->lockers->server[0].names = 1 << 1 | 1 << 2;
+	run_for(world, 1000);
+	return world;
+}
+
+static void assert_grants_without_pause(struct world *world)
+{
+	struct lock_command command = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = holder};
+	size_t leader = world_leader(world);
+
+	bytes_put_be64(command.owner.byte + 8, world->events); /* a new client */
+	assert_true(leader < SERVERS);
+	propose(world, leader, &command);
+	assert_true(standing_of(world, leader, "a").held);
+	command.verb = LOCK_RELEASE;
+	propose(world, leader, &command);
+	assert_false(standing_of(world, leader, "a").held);
+	assert_false(world->lockers->has_paused);
+}
+
+static void clean_restarts_cause_no_pause(void **unused)
+{
+	struct world *world = open_with_named();
+
+	(void)unused;
+	for (size_t i = 0; i < 12; i++) {
+		stop(world, i % SERVERS);
+		assert_grants_without_pause(world);
+		world_start(world, i % SERVERS);
+	}
+	for (size_t place = 0; place < SERVERS; place++)
+		stop(world, place);
+	world_start(world, 0);
+	world_start(world, 1);
+	run_for(world, 4000);
+	assert_grants_without_pause(world);
+	world_free(world);
+}
+
+static void one_crash_at_a_time_causes_no_pause(void **unused)
+{
+	struct world *world = open_with_named();
+
+	(void)unused;
+	for (size_t i = 0; i < 40; i++) {
+		size_t place = (world_leader(world) + (i % 5 == 0)) % SERVERS;
+
+		world_crash(world, place, i % 2 == 0);
+		run_for(world, i % 4 < 2 ? 0 : 4000);
+		world_start(world, place);
+		run_for(world, 4000);
+		assert_grants_without_pause(world);
+	}
+	world_free(world);
+}
+
+static void a_sole_server_does_not_pause_after_a_crash(void **unused)
+{
+	struct world *world = open_world(false);
+
+	(void)unused;
+	world_start(world, 0);
+	run_for(world, 7000);
+	world_crash(world, 0, true);
+	world_start(world, 0);
+	run_for(world, 1500);
+	assert_grants_without_pause(world);
+	world_free(world);
+}
+
+static void a_power_loss_causes_one_pause(void **unused)
+{
+	struct world *world = open_with_named();
+
+	(void)unused;
+	for (size_t place = 0; place < SERVERS; place++)
+		world_crash(world, place, true);
+	for (size_t place = 0; place < SERVERS; place++)
+		world_start(world, place);
+	run_for(world, LOCK_EXPIRY + LOCK_GRACE_DEFAULT);
+	assert_false(standing_of(world, 0, "a").is_open);
+	run_for(world, 5000);
+	world->lockers->has_paused = false;
+	world_crash(world, world_leader(world), true);
+	run_for(world, 4000);
+	assert_grants_without_pause(world);
+	world_free(world);
+}
+
+/* Both leaders begin the same term with the same entry, so the log of the witness matches all that the second one has. */
+static void a_witness_does_not_confirm_a_leader_that_reuses_its_term(void **unused)
+{
+	struct world *world = open_with_named();
+
+	(void)unused;
+	lock_servers_save(world->lockers, 1);
+	stop(world, 0);
+	acquire_lock(world, 1, "a", 0);
+	uint64_t term = status_of(world, 2).term;
+
+	stop(world, 2);
+	lock_servers_roll_back(world->lockers, 1);
+	world_start(world, 0);
+	world_start(world, 1);
+	run_for(world, 1000);
+	assert_int_equal(status_of(world, 0).term, term);
+	world_start(world, 2);
+	run_for(world, 3000);
+	assert_false(standing_of(world, 0, "a").is_open);
+	world_free(world);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -348,6 +465,11 @@ int main(void)
 		cmocka_unit_test(tokens_keep_growing_after_a_merge_without_a_pause),
 		cmocka_unit_test(a_history_pauses_if_its_holder_has_a_lower_token),
 		cmocka_unit_test(beside_an_older_version_the_server_waits_instead),
+		cmocka_unit_test(clean_restarts_cause_no_pause),
+		cmocka_unit_test(one_crash_at_a_time_causes_no_pause),
+		cmocka_unit_test(a_sole_server_does_not_pause_after_a_crash),
+		cmocka_unit_test(a_power_loss_causes_one_pause),
+		cmocka_unit_test(a_witness_does_not_confirm_a_leader_that_reuses_its_term),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

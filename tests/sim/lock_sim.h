@@ -10,7 +10,7 @@
 #ifndef TESTS_SIM_LOCK_SIM_H
 #define TESTS_SIM_LOCK_SIM_H
 
-#include "stores/locks/lock_server.h"
+#include "stores/locks/lock_founding.h"
 #include "stores/locks/lock_client.h"
 #include "stores/locks/lock_trust.h"
 #include "tests/sim/group_swarm.h"
@@ -53,7 +53,7 @@ struct lock_host {
 
 /* A request in flight, or its reply. */
 struct lock_message {
-	size_t host;		     /* LOCK_NONE: free slot */
+	size_t host;       /* LOCK_NONE: free slot */
 	uint32_t life, request_id;
 	size_t server_id;
 	uint32_t server_life;
@@ -69,6 +69,12 @@ struct simulated_server {
 	struct lock_server machine;
 	bool is_running;              /* the machine is initialised */
 	struct buffer record;         /* on its disk; empty: none */
+	bool is_marked; /* on its disk: see lock_server.h */
+	struct disk saved_disk; /* with saved_record: a snapshot of the running server */
+	struct buffer saved_record;
+	const struct founding_options *founding_options; /* NULL: it bootstraps without lock_founding.h */
+	struct lock_founding founding;
+	msec founding_at; /* of the next check */
 	uint64_t names;               /* the servers in its -p, one bit each */
 	usec exit_at;                 /* while its member is `leaving` */
 	bool was_open;
@@ -83,11 +89,12 @@ struct lockers {
 	size_t messages, messages_capacity;
 	struct simulated_server server[GROUP_PLACES_MAX];
 	size_t named;                /* hosts name the servers below this index; the others start as visitors */
-	bool has_paused;             /* a server has owed a pause */
+	bool has_paused; /* a server has owed or applied a pause */
+	bool has_relay; /* gossip passes every cut, so each catalog has all running servers */
 	usec latency, think, work;   /* means */
 	usec quiet_until;            /* no faults or slow messages until then, so that holders can reclaim their locks */
 	msec grace_max;
-	bool held;		   /* no new client starts */
+	bool held;     /* no new client starts */
 
 	uint64_t token[LOCKS_MAX];   /* the last fencing token given to a command */
 	size_t runner[LOCKS_MAX];    /* the host that last started a command, or LOCK_NONE */
@@ -132,6 +139,8 @@ void lock_servers_life_ended(struct lockers *lockers, size_t place);
 void lock_servers_stop(struct lockers *lockers, size_t place, bool retires); /* gracefully; LOCK_EXIT follows */
 void lock_servers_exit(struct lockers *lockers, size_t place);
 void lock_servers_wipe(struct lockers *lockers, size_t place); /* the server must be down */
+void lock_servers_save(struct lockers *lockers, size_t place); /* takes a snapshot of a running server's files */
+void lock_servers_roll_back(struct lockers *lockers, size_t place); /* kills the server, and restores that snapshot */
 /* Runs `recover` on a server that is down. Returns the grace that its pause covers. */
 msec lock_servers_recover(struct lockers *lockers, size_t place);
 
@@ -142,5 +151,7 @@ void lockers_free(struct lockers *lockers);
 
 /* events: the length of the run; a simulated second has a few dozen. */
 void lock_swarm_run(uint64_t seed, uint64_t events, const struct group_how *how, struct group_result *out);
+/* Restores snapshots of running servers, among the faults that destroy no disk. */
+void lock_swarm_run_rollbacks(uint64_t seed, const struct group_how *how, struct group_result *out);
 
 #endif

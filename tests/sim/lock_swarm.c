@@ -23,6 +23,7 @@
 #define RECLAIM_WITHIN 12000000   /* usec without faults after all servers lost their state */
 #define JOINED_WITHIN 5000000     /* usec without faults in which servers find the history of a survivor */
 #define SETTLED_WITHIN 15000000   /* usec in which the leader adjusts the voters */
+#define ROLLBACK_HOSTS_MAX 8
 #define RECOVERIES_MAX 4
 #define KILLED_MAX 20             /* clients; each killed waiter costs a lease expiry */
 
@@ -63,6 +64,7 @@ struct lock_swarm {
 	bool on[LOCK_FAULTS];
 	usec fault_mean, destroyed_at;
 	size_t killed;
+	bool has_rollbacks;
 	size_t survivor;                 /* LOCK_NONE, or the recovered server; the others are down and may return */
 };
 
@@ -123,6 +125,20 @@ static void draw_clients(struct rng *shape, struct lock_swarm *swarm)
 	swarm->lockers = swarm->world->lockers = lockers;
 }
 
+/* Returns the number of servers. The manual promises nothing for a sole server, an older version or a replaced voter. */
+static size_t limit_to_covered_rollbacks(struct lock_swarm *swarm, struct world_options *options)
+{
+	options->places = options->places == 5 ? 5 : 3;
+	options->expect = (uint8_t)options->places;
+	for (size_t i = 0; i < options->places; i++) {
+		options->durable[i] = true;
+		options->older[i] = false;
+	}
+	swarm->on[LOCK_FAULT_WIPE] = swarm->on[LOCK_FAULT_FORGET] = false;
+	swarm->on[LOCK_FAULT_RETIRE] = swarm->on[LOCK_FAULT_RECOVER] = false;
+	return options->places;
+}
+
 static void open_world(struct lock_swarm *swarm, uint64_t seed, const struct group_how *how)
 {
 	struct world_options options = {.seed = seed, .log = how->log, .messages = how->log && how->messages};
@@ -137,6 +153,8 @@ static void open_world(struct lock_swarm *swarm, uint64_t seed, const struct gro
 	swarm->on[LOCK_FAULT_FORGET] = group_chance(&shape, 30);
 	swarm->on[LOCK_FAULT_RECOVER] = group_chance(&shape, 35);
 	swarm->fault_mean = 300000 + (usec)rng_below(&shape, 6000000);
+	if (swarm->has_rollbacks)
+		named = limit_to_covered_rollbacks(swarm, &options);
 	swarm->world = world_new(&options);
 	for (size_t i = 0; i < options.places; i++)
 		swarm->world->place[i].rate = 999500 + rng_below(&shape, 1001);
@@ -604,6 +622,19 @@ static void departure(struct lock_swarm *swarm)
 	liveness(swarm);
 }
 
+static void close_world(struct lock_swarm *swarm, struct group_result *out)
+{
+	out->failed = swarm->world->failed;
+	memcpy(out->why, swarm->world->failure, sizeof out->why);
+	out->hash = swarm->world->hash;
+	out->events = swarm->world->events;
+	out->simulated = swarm->world->now;
+	out->operations = swarm->lockers->wanted;
+	out->acknowledged = swarm->lockers->got;
+	memcpy(out->saw, swarm->world->saw, sizeof out->saw);
+	world_free(swarm->world);
+}
+
 void lock_swarm_run(uint64_t seed, uint64_t events, const struct group_how *how, struct group_result *out)
 {
 	struct lock_swarm swarm = {.result = out, .survivor = LOCK_NONE};
@@ -617,13 +648,127 @@ void lock_swarm_run(uint64_t seed, uint64_t events, const struct group_how *how,
 	liveness(&swarm);
 	out->settled_after = swarm.world->now - healed;
 	departure(&swarm);
-	out->failed = swarm.world->failed;
-	memcpy(out->why, swarm.world->failure, sizeof out->why);
-	out->hash = swarm.world->hash;
-	out->events = swarm.world->events;
-	out->simulated = swarm.world->now;
-	out->operations = swarm.lockers->wanted;
-	out->acknowledged = swarm.lockers->got;
-	memcpy(out->saw, swarm.world->saw, sizeof out->saw);
-	world_free(swarm.world);
+	close_world(&swarm, out);
+}
+
+/* ---- rollbacks ---- */
+
+static void run_with_faults(struct lock_swarm *swarm, usec span_max)
+{
+	struct world *world = swarm->world;
+	usec until = world->now + (usec)draw(swarm, (uint64_t)span_max), at;
+
+	while (!world->failed && (at = world->now + 1000 + world_exponential(&world->faults, swarm->fault_mean)) < until) {
+		run_until(swarm, at, UINT64_MAX);
+		inflict(swarm);
+	}
+	run_until(swarm, until, UINT64_MAX);
+}
+
+static void take_away(struct lock_swarm *swarm, size_t server_id)
+{
+	uint64_t way = draw(swarm, 3);
+
+	world_say(swarm->world, "take %zu away", server_id);
+	if (way == 0)
+		stop_cleanly(swarm, server_id, false);
+	else if (way == 1)
+		crash(swarm, server_id, false);
+	else
+		isolate(swarm, server_id);
+}
+
+/* Going round from the victim, the first half of the other servers misses some grants, and the second half witnesses them. */
+static void roll_back_behind_witnesses(struct lock_swarm *swarm, size_t victim)
+{
+	size_t count = server_count(swarm);
+
+	for (size_t i = 1; i <= count / 2; i++)
+		take_away(swarm, (victim + i) % count);
+	run_with_faults(swarm, 15000000);
+	net_heal(swarm->world);
+	for (size_t i = count / 2 + 1; i < count; i++)
+		take_away(swarm, (victim + i) % count);
+	inflict_on_holder(swarm, LOCK_FAULT_CUT_HOLDER);
+	lock_servers_roll_back(swarm->lockers, victim);
+	if (draw(swarm, 4) == 0) { /* a clean restart must not hide the rollback */
+		start(swarm, victim);
+		stop_cleanly(swarm, victim, false);
+		run_until(swarm, swarm->world->now + 1000, UINT64_MAX);
+	}
+	for (size_t i = 0; i <= count / 2; i++)
+		start(swarm, (victim + i) % count);
+}
+
+static void rollback_round(struct lock_swarm *swarm)
+{
+	struct world *world = swarm->world;
+	size_t victim = draw(swarm, server_count(swarm));
+
+	mend(swarm);
+	start_all(swarm);
+	if (world->failed)
+		return;
+	lock_servers_save(swarm->lockers, victim);
+	if (draw(swarm, 4) == 0) {
+		run_with_faults(swarm, 20000000);
+		lock_servers_roll_back(swarm->lockers, victim);
+		start(swarm, victim);
+	} else {
+		roll_back_behind_witnesses(swarm, victim);
+	}
+	if (draw(swarm, 3) == 0) { /* the witnesses return during the audit, which may lose its leader */
+		run_with_faults(swarm, 3000000);
+		net_heal(world);
+		start_all(swarm);
+		run_with_faults(swarm, 1000000);
+		if (world_leader(world) < server_count(swarm))
+			take_away(swarm, world_leader(world));
+	}
+	run_with_faults(swarm, 30000000);
+}
+
+/* A voter whose committed entries a leader contradicts becomes a new member. If most do, only `recover` helps. */
+static bool has_lost_quorum(const struct lock_swarm *swarm)
+{
+	const struct world *world = swarm->world;
+
+	for (size_t i = 0; i < server_count(swarm); i++) {
+		const struct raft *raft = group_raft(world->place[i].group);
+		uint64_t written;
+
+		if (raft_last(raft) > 0 &&
+			!world_survives(world, raft_configuration(raft, raft_last(raft), &written), LOCK_NONE))
+			return true;
+	}
+	return false;
+}
+
+void lock_swarm_run_rollbacks(uint64_t seed, const struct group_how *how, struct group_result *out)
+{
+	struct lock_swarm swarm = {.result = out, .survivor = LOCK_NONE, .has_rollbacks = true};
+
+	*out = (struct group_result){.state = "locks"};
+	open_world(&swarm, seed, how);
+	struct lockers *lockers = swarm.lockers;
+
+	lockers->hosts = 2 + draw(&swarm, ROLLBACK_HOSTS_MAX - 1);
+	lockers->grace_max = msec_min(lockers->grace_max, LOCK_GRACE_DEFAULT + 1);
+	start_all(&swarm);
+	run_until(&swarm, SETTLED_WITHIN, UINT64_MAX);
+	for (size_t i = 0; i < lockers->hosts; i++) {
+		lockers->host[i].wall_skew %= 5000; /* the manual requires clocks within 10 s of each other */
+		lockers_push(lockers, swarm.world->now + (usec)draw(&swarm, 8000000), LOCK_BEGIN, i);
+	}
+	run_with_faults(&swarm, 4000000);
+	for (uint64_t rounds = 1 + draw(&swarm, 2); rounds > 0; rounds--)
+		rollback_round(&swarm);
+	heal(&swarm);
+	run_until(&swarm, swarm.world->now + SETTLED_WITHIN, UINT64_MAX);
+	if (!swarm.world->failed && has_lost_quorum(&swarm)) {
+		recover(&swarm);
+		heal(&swarm);
+	}
+	liveness(&swarm);
+	close_world(&swarm, out);
 }

@@ -12,12 +12,18 @@
 #include "io/os/host.h"
 #include "io/runtime/runtime.h"
 
-#define CHECK_EVERY 200 /* msec; well below the time for which the candidates of a bootstrap settle */
 #define REPORT_AFTER 3000 /* msec */
 #define DIAL_EVERY 2000 /* msec; a new group grants its first lock 6 s after the start */
 #define WARN_FOR 3600000 /* msec after an unrequested bootstrap */
 #define WAITS "no lock is granted until "
-#define SILENT_PEER WAITS "all peers of this lock server have answered; start or remove: %s"
+
+/* The evidence, with the names that messages need. */
+struct findings {
+	struct founding_evidence evidence;
+	const char *silent; /* may point to `address` */
+	char address[ADDRESS_TEXT_SIZE];
+	char unreached[ID_SHORT_SIZE];
+};
 
 /* ---- a server without a history ---- */
 
@@ -50,75 +56,75 @@ static const char *find_silent_peer(const struct session *session, char text[ADD
 	return NULL;
 }
 
-static void find_obstacle(const struct lock_bootstrap *bootstrap, const struct group *group, char out[ENTRY_NAME_MAX])
+static void collect(const struct lock_bootstrap *bootstrap, const struct group *group, struct findings *out)
 {
 	const struct session *session = bootstrap->session;
 	const struct catalog *catalog = node_catalog(runtime_node(session->runtime));
-	bool only_discovers = session->common->ways != 0 && session->common->peers.count == 0;
-	char address[ADDRESS_TEXT_SIZE], unreached[ID_SHORT_SIZE] = "";
-	const char *silent = find_silent_peer(session, address);
-	size_t members = 1, others = 0;
+	struct founding_evidence *evidence = &out->evidence;
 
+	out->silent = find_silent_peer(session, out->address);
+	evidence->has_silent_peer = out->silent != NULL;
+	evidence->has_met_other = runtime_has_met_other_host(session->runtime);
+	evidence->has_rival = lock_notes_has_other_history(catalog, &bootstrap->server->record.lineage);
+	evidence->nodes = 1;
 	CATALOG_EACH (peer, catalog) {
 		const struct card *card = &peer->entry->card;
 
 		if (id_equal(&card->peer, &catalog->self))
 			continue;
-		members += card->groups.count > 0;
-		if (group_role_is_connected(group, &card->peer))
-			others++;
-		else if (lock_notes_is_server(card) && lock_notes_is_elsewhere(card, &(struct id){{0}}))
-			id_format_short(&card->peer, unreached);
+		evidence->nodes += card->groups.count > 0;
+		if (group_role_is_connected(group, &card->peer)) {
+			evidence->has_met_other = true;
+		} else if (lock_notes_is_server(card) && lock_notes_is_elsewhere(card, &(struct id){{0}})) {
+			evidence->has_unreached_server = true;
+			id_format_short(&card->peer, out->unreached);
+		}
 	}
-	if (silent)
-		snprintf(out, ENTRY_NAME_MAX, SILENT_PEER, silent);
-	else if (unreached[0])
+}
+
+static void describe(enum founding_verdict verdict, const struct findings *findings, char out[ENTRY_NAME_MAX])
+{
+	switch (verdict) {
+	case FOUNDING_CLEAR:
+		break;
+	case FOUNDING_AWAITS_REQUEST:
+		snprintf(out, ENTRY_NAME_MAX,
+			WAITS "this server joins a lock group; to create one, start the daemon with --expect N");
+		break;
+	case FOUNDING_AWAITS_PEER:
+		snprintf(out, ENTRY_NAME_MAX, WAITS "all peers of this lock server have answered; start or remove: %s",
+			findings->silent);
+		break;
+	case FOUNDING_AWAITS_SERVER:
 		snprintf(out, ENTRY_NAME_MAX, WAITS "this new lock server reaches node %s, which is in a lock group",
-			unreached);
-	else if (members < bootstrap->replicas)
+			findings->unreached);
+		break;
+	case FOUNDING_AWAITS_NODES:
 		snprintf(out, ENTRY_NAME_MAX, WAITS "the %u nodes of --expect are up; this new lock server sees %zu",
-			bootstrap->replicas, members);
-	else if (only_discovers && others == 0 && !runtime_has_met_other_host(session->runtime))
+			findings->evidence.options.replicas, findings->evidence.nodes);
+		break;
+	case FOUNDING_AWAITS_DISCOVERY:
 		snprintf(out, ENTRY_NAME_MAX,
 			WAITS "this new lock server discovers another host; if it is the only one, name it as its own peer");
-}
-
-static void check_bootstrap(struct lock_bootstrap *bootstrap, msec now, struct group *group)
-{
-	enum bootstrap_mode mode = bootstrap->requires_expect ? BOOTSTRAP_NEVER : BOOTSTRAP_UNREQUESTED;
-
-	if (bootstrap->replicas > 0)
-		mode = BOOTSTRAP_REQUESTED;
-	group_role_set_bootstrap(group, now,
-		bootstrap->server->record.has_left || bootstrap->has_other_secret ? BOOTSTRAP_NEVER : mode);
-	if (bootstrap->is_new)
-		find_obstacle(bootstrap, group, bootstrap->obstacle);
-	if (bootstrap->vetoes != (bootstrap->obstacle[0] != '\0')) {
-		bootstrap->vetoes = !bootstrap->vetoes;
-		group_role_veto_bootstrap(group, now, bootstrap->vetoes);
+		break;
 	}
-	/* No veto: other servers may have been asked to bootstrap. */
-	if (bootstrap->is_new && !bootstrap->vetoes && mode == BOOTSTRAP_NEVER)
-		snprintf(bootstrap->obstacle, ENTRY_NAME_MAX,
-			WAITS "this server joins a lock group; to create one, start the daemon with --expect N");
 }
 
-static void check_suspension(struct lock_bootstrap *bootstrap, msec now)
+static void check_founding(struct lock_bootstrap *bootstrap, msec now, const struct group *group)
 {
-	const struct catalog *catalog = node_catalog(runtime_node(bootstrap->session->runtime));
-	char address[ADDRESS_TEXT_SIZE];
-	const char *silent = find_silent_peer(bootstrap->session, address);
-	bool has_rival = lock_notes_has_other_history(catalog, &bootstrap->server->record.lineage);
+	struct findings findings = {.evidence.options = bootstrap->options};
+	struct lock_founding *founding = &bootstrap->founding;
 
-	if (silent && !has_rival)
-		snprintf(bootstrap->obstacle, ENTRY_NAME_MAX, SILENT_PEER, silent);
-	else
-		lock_server_resume(bootstrap->server, now, has_rival);
+	if (lock_founding_stage(founding) != FOUNDING_OVER)
+		collect(bootstrap, group, &findings);
+	lock_founding_check(founding, now, &findings.evidence);
+	describe(founding->verdict, &findings, bootstrap->obstacle);
+	bootstrap->check_at = now + (lock_founding_stage(founding) != FOUNDING_OVER ? LOCK_FOUNDING_CHECK_EVERY : DIAL_EVERY);
 }
 
 static void report_obstacle(struct lock_bootstrap *bootstrap, msec now)
 {
-	if (!bootstrap->obstacle[0]) {
+	if (bootstrap->founding.verdict == FOUNDING_CLEAR) {
 		bootstrap->report_at = now + REPORT_AFTER;
 	} else if (now >= bootstrap->report_at) {
 		bootstrap->report_at = MSEC_NEVER;
@@ -158,7 +164,8 @@ static void advise_peers(struct lock_bootstrap *bootstrap, const struct group *g
 	const struct session *session = bootstrap->session;
 	struct group_status status;
 
-	if (bootstrap->has_advised || session->common->peers.count > 0 || session->common->ways != 0 || bootstrap->replicas > 1)
+	if (bootstrap->has_advised || session->common->peers.count > 0 || session->common->ways != 0 ||
+		bootstrap->options.replicas > 1)
 		return;
 	group_status(group, &status);
 	bootstrap->has_advised = status.voters >= 3 && lock_notes_is_named(node_catalog(runtime_node(session->runtime)));
@@ -178,13 +185,11 @@ bool lock_bootstrap_warn_if_unrequested(const struct id *lineage)
 
 void lock_bootstrap_attach(struct lock_bootstrap *bootstrap, msec now, struct group *group)
 {
-	const struct lock_record *record = &bootstrap->server->record;
-	struct group_status status;
+	const struct common *common = bootstrap->session->common;
 
-	group_status(group, &status);
-	if (status.voters == 1 && group_role(group).is_voter && record->is_founder && !record->is_named)
-		lock_server_suspend(bootstrap->server);
-	bootstrap->vetoes = bootstrap->is_new = false;
+	bootstrap->options.only_discovers = common->ways != 0 && common->peers.count == 0;
+	lock_founding_init(&bootstrap->founding, bootstrap->server, group);
+	bootstrap->is_new = false;
 	bootstrap->check_at = now;
 	bootstrap->report_at = now + REPORT_AFTER;
 	lock_bootstrap_turn(bootstrap, now, group);
@@ -199,11 +204,7 @@ void lock_bootstrap_turn(struct lock_bootstrap *bootstrap, msec now, struct grou
 	if (bootstrap->is_new && role.is_voter)
 		(void)lock_bootstrap_warn_if_unrequested(&role.lineage);
 	bootstrap->is_new = id_is_zero(&role.lineage);
-	bootstrap->obstacle[0] = '\0';
-	if (bootstrap->server->is_suspended)
-		check_suspension(bootstrap, now);
-	bootstrap->check_at = now + (id_is_zero(&role.lineage) || bootstrap->server->is_suspended ? CHECK_EVERY : DIAL_EVERY);
-	check_bootstrap(bootstrap, now, group);
+	check_founding(bootstrap, now, group);
 	report_obstacle(bootstrap, now);
 	if (role.is_voter && role.is_online) {
 		dial_absent_peers(bootstrap->session, now, group);

@@ -41,6 +41,7 @@ struct lock_service {
 	char *data; /* directory; NULL: none */
 	int directory_fd; /* holds the lock on `data`; -1: none */
 	bool locks_directory; /* the store may be open only while directory_fd holds that lock */
+	struct timespec marked_at; /* see lock_directory_mark; zero: the mark has not been written for this group */
 	msec write_at; /* 0: the last write of the record succeeded */
 	uint64_t revision; /* of the catalog, when it was last searched for a server that names us */
 	struct id *published; /* for each peer of -p, the key published in our notes */
@@ -76,6 +77,13 @@ static void read_record(struct lock_service *lock_service)
 	lock_server_init(&lock_service->server, &record);
 }
 
+static int write_files(struct lock_service *lock_service)
+{
+	int error = lock_service->marked_at.tv_sec == 0 ? lock_directory_mark(lock_service->data, &lock_service->marked_at) : 0;
+
+	return error != 0 ? error : lock_directory_write(lock_service->data, &lock_service->server.record);
+}
+
 static void store_record(struct lock_service *lock_service, msec now)
 {
 	struct lock_server *server = &lock_service->server;
@@ -84,7 +92,7 @@ static void store_record(struct lock_service *lock_service, msec now)
 	if (!server->is_changed || now < lock_service->write_at)
 		return;
 	lock_notes_publish_role(node_of(lock_service), now, lock_server_is_permanent(server), &server->record.lineage);
-	error = lock_service->data ? lock_directory_write(lock_service->data, &server->record) : 0;
+	error = lock_service->data ? write_files(lock_service) : 0;
 	if (error != 0 && lock_service->write_at == 0)
 		warn("cannot write '%s/" LOCK_DIRECTORY_RECORD "': %s; retrying", lock_service->data, strerror(error));
 	server->is_changed = error != 0;
@@ -269,8 +277,9 @@ static void reopen_later(struct lock_service *lock_service)
 /* The error was already reported. The rest of the node keeps running. */
 static void over(void *self, int status)
 {
-	const struct lock_service *lock_service = self;
+	struct lock_service *lock_service = self;
 
+	lock_service->server.is_sure &= status == EXIT_YES;
 	if (status == EXIT_IO && !lock_service->is_drained)
 		reopen_later(self);
 }
@@ -280,10 +289,12 @@ static void attach(struct lock_service *lock_service)
 	msec now = runtime_now(lock_service->session->runtime);
 
 	pause_if_copy(lock_service);
-	lock_service->bootstrap.has_other_secret = lock_service->bootstrap.requires_expect &&
+	lock_service->bootstrap.options.has_other_secret = lock_service->bootstrap.options.requires_expect &&
 		lock_service->participant.other_secret.path;
 	if (lock_service->bootstrap.session)
 		lock_bootstrap_attach(&lock_service->bootstrap, now, lock_service->participant.group);
+	lock_service->server.is_sure = !lock_service->data || !lock_directory_is_marked(lock_service->data);
+	lock_service->marked_at = (struct timespec){0};
 	lock_server_attach(&lock_service->server, now, lock_service->participant.group);
 	lock_service->server.is_changed = true;
 	lock_service->write_at = 0;
@@ -332,7 +343,7 @@ static struct participant_options options_of(struct lock_service *lock_service)
 	options.self = lock_service;
 	options.data = lock_service->data;
 	options.expect = lock_service->expect;
-	options.on_other_secret = lock_service->bootstrap.requires_expect ? OTHER_SECRET_REFUSES : OTHER_SECRET_WARNS;
+	options.on_other_secret = lock_service->bootstrap.options.requires_expect ? OTHER_SECRET_REFUSES : OTHER_SECRET_WARNS;
 	lock_server_prepare(&lock_service->server, &options.preference, &options.join_only);
 	options.join_only |= !lock_service->may_bootstrap;
 	return options;
@@ -415,8 +426,7 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	lock_service->expect = options->expect;
 	lock_service->may_bootstrap = may_bootstrap(lock_service, how);
 	lock_service->bootstrap = (struct lock_bootstrap){.server = &lock_service->server,
-		.replicas = options->replicas,
-		.requires_expect = options->requires_expect,
+		.options = {.replicas = options->replicas, .requires_expect = options->requires_expect},
 		.check_at = MSEC_NEVER};
 	if (lock_service->may_bootstrap && !how) /* with `lock --expect`, the user has stated how many servers suffice */
 		lock_service->bootstrap.session = session;
@@ -458,7 +468,7 @@ struct lock_service *lock_service_open_beside(const struct participant *first)
 void lock_service_set_replicas(struct lock_service *lock_service, uint8_t replicas)
 {
 	if (lock_service)
-		lock_service->bootstrap.replicas = replicas;
+		lock_service->bootstrap.options.replicas = replicas;
 }
 
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact)
@@ -567,7 +577,7 @@ const char *lock_service_obstacle(const struct lock_service *lock_service)
 		return NULL;
 	if (!lock_service->participant.group)
 		return "the lock server has not opened its data";
-	if (lock_service->bootstrap.obstacle[0])
+	if (lock_service->bootstrap.founding.verdict != FOUNDING_CLEAR)
 		return lock_service->bootstrap.obstacle;
 	group_status(lock_service->participant.group, &status);
 	if (condition_is_disk_fault(status.health.own))
@@ -608,6 +618,8 @@ void lock_service_close(struct lock_service *lock_service)
 		return;
 	lock_service->participant.group = NULL; /* as in lock_service_turn */
 	close_participant(lock_service);
+	if (lock_service->data && lock_service->server.is_sure)
+		lock_directory_unmark(lock_service->data, &lock_service->marked_at);
 	lock_server_fini(&lock_service->server);
 	if (lock_service->directory_fd >= 0)
 		close(lock_service->directory_fd);

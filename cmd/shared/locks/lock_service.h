@@ -24,7 +24,7 @@ struct lock_service_options {
 	const char *above;
 	const char *earlier;   /* an earlier value of `above`, from which our directory is moved; NULL: none */
 	uint8_t expect;        /* lock servers required before the first grant; 0 means 1 */
-	uint8_t replicas;      /* the largest --expect of the node and its stores: see lock_bootstrap.h */
+	uint8_t replicas;      /* the largest --expect of the node and its stores: see lock_founding.h */
 	bool requires_expect;  /* while `replicas` is 0, only join a lock group */
 	enum drain_mode drain; /* at the start */
 	bool owner_stops;      /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */

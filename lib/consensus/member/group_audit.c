@@ -1,7 +1,7 @@
 /*
  * group_audit.c - see group_audit.h.
  *
- * A follower that has an entry of the current term repeats AUDIT until the leader answers with CLEARED. The leader's heartbeats
+ * A follower whose log matches the leader's repeats AUDIT until the leader answers with CLEARED. The leader's heartbeats
  * drive the repetition.
  */
 #include "consensus/member/group_audit.h"
@@ -150,7 +150,7 @@ static bool follow(struct group *group)
 {
 	struct term_audit *current = &group->audit->current;
 
-	if (id_is_zero(&group->leader) || !raft_fork_has_entry_of_term(group->raft))
+	if (id_is_zero(&group->leader) || !raft_fork_is_prefix_of_leader(group->raft))
 		return false;
 	if (group->now >= current->report_at && group_peer_has(group, &group->leader, SKILL_V0_6)) {
 		current->report_at = group->now + group->options.terms.timing.heartbeat;

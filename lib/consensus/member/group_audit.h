@@ -6,8 +6,8 @@
  *
  * A new leader accepts no proposal and changes no voters until its term is *cleared*, in one of two ways:
  *
- *   1. Every quorum contains a sure voter that has an entry of this term. Such a voter has discarded nothing, so the leader has
- *      all that it ever acknowledged, and each committed entry was acknowledged by one of them.
+ *   1. Every quorum contains a sure voter whose log is a prefix of the leader's. Such a voter has discarded nothing, so the
+ *      leader has all that it ever acknowledged, and each committed entry was acknowledged by one of them.
  *   2. After GROUP_AUDIT_ELECTIONS election timeouts, the leader commits the owner's *remedy*, which makes a loss harmless.
  *
  * A member is sure again once it has stored the log of a cleared term. A sole voter always clears its term. A version without

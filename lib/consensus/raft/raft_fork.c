@@ -48,9 +48,9 @@ uint64_t raft_fork_discards(const struct raft *raft)
 	return raft->discards;
 }
 
-bool raft_fork_has_entry_of_term(const struct raft *raft)
+bool raft_fork_is_prefix_of_leader(const struct raft *raft)
 {
-	return raft->verified > 0 && raft->verified >= raft->log.base.index &&
+	return raft->verified > 0 && raft->verified == raft_log_last(&raft->log) &&
 		raft_log_term(&raft->log, raft->verified) == raft->hard.term;
 }
 

@@ -31,8 +31,11 @@ void raft_fork_diverge(struct raft *raft, msec now);
 
 /* Increases whenever entries are truncated, or replaced by a snapshot that could not be compared with them. */
 uint64_t raft_fork_discards(const struct raft *raft);
-/* Follower: whether the log is known to match the leader's up to an entry of the current term. */
-bool raft_fork_has_entry_of_term(const struct raft *raft);
+/*
+ * Follower: whether the whole log is known to match the leader's, and ends in the current term. A matching entry of this term
+ * is not enough: after a rollback, another leader may have had the same term.
+ */
+bool raft_fork_is_prefix_of_leader(const struct raft *raft);
 /* The index up to which the log is durable, and known to match that of the current term's leader. */
 uint64_t raft_fork_stored_match(const struct raft *raft);
 

@@ -3,6 +3,7 @@
  */
 #include "stores/locks/lock_server.h"
 
+#include "consensus/member/group_audit.h"
 #include "consensus/member/group_role.h"
 #include "core/wire/skill.h"
 #include "core/wire/cbor.h"
@@ -46,7 +47,8 @@ static void observe(struct lock_server *server, const struct group *group, const
 	server->had_entries |= role->has_entries;
 	/* A history is dissolved only when frozen or empty. In any other state, this server has missed its end. */
 	server->is_complete = role->is_online && role->position == server->known_position &&
-		(role->is_frozen || role->position == 0);
+		(role->is_frozen || role->position == 0) && (!role->has_entries || group_audit_is_cleared(group));
+	server->is_sure = group_audit_is_sure(group);
 }
 
 static void change_history(struct lock_server *server, msec now, const struct group *group, const struct id *lineage)
@@ -256,10 +258,24 @@ void lock_server_prepare(const struct lock_server *server, enum preference *pref
 	*join_only = server->record.has_left;
 }
 
+/* Holders in the log keep their own grace through a pause, so the default is needed only for those that the log has lost. */
+static void enable_audit(const struct lock_server *server, struct group *group)
+{
+	struct buffer pause = {0};
+
+	lock_command_encode(&(struct lock_command){.verb = LOCK_PAUSE, .grace = LOCK_GRACE_DEFAULT}, &pause);
+	group_audit_enable(group,
+		&(struct group_audit_options){.is_sure = server->is_sure,
+			.remedy = buffer_bytes(&pause),
+			.harmless_after = lock_clock_pause(LOCK_GRACE_DEFAULT)});
+	buffer_fini(&pause);
+}
+
 void lock_server_attach(struct lock_server *server, msec now, struct group *group)
 {
 	struct group_role role = group_role(group);
 
+	enable_audit(server, group);
 	group_role_limit_reluctant(group);
 	lock_clock_stop(&server->clock);
 	server->pause_first = server->pause_last = 0;

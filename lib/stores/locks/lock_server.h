@@ -13,6 +13,9 @@
  * that of the old one instead, and is an observer until then. If the new history then has a holder with a lower token, the
  * server owes a pause after all.
  *
+ * A new leader also pauses if a voter's disk may have been rolled back (group_audit.h). The owner stores a mark before the
+ * server votes, and removes it at a clean stop if `is_sure` is set.
+ *
  *     lock_server_init, lock_server_prepare, group_new, lock_server_attach
  *     each turn:  lock_server_on_fact for each fact of the group; lock_server_turn; store the record if it has changed
  */
@@ -28,6 +31,7 @@
 struct lock_server {
 	struct lock_record record;          /* readable */
 	bool is_changed;                    /* the owner clears this after storing the record */
+	bool is_sure; /* readable. Before each lock_server_attach, the owner sets it unless the mark exists */
 	struct lock_clock clock;
 	struct lock_carryover known;        /* of the present history, at known_position */
 	uint64_t known_position;

@@ -1,0 +1,44 @@
+/*
+ * lock_rollback_test.c - runs the lock simulation with servers whose disks are rolled back; see lock_swarm.c.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "tests/sim/lock_sim.h"
+#include "tests/sim/seed_runner.h"
+
+enum { ROLLBACKS, PAUSES, RECOVERIES, COMMANDS, COUNTERS };
+
+static const char *run(uint64_t seed, bool is_verbose, uint64_t *count)
+{
+	static struct group_result result;
+
+	lock_swarm_run_rollbacks(seed, &(struct group_how){.log = is_verbose ? stdout : NULL}, &result);
+	count[ROLLBACKS] += result.saw[SAW_BACKUP_RESTORED];
+	count[PAUSES] += result.saw[SAW_LOCKS_PAUSED];
+	count[RECOVERIES] += result.saw[SAW_LOCKS_RECOVERED];
+	count[COMMANDS] += result.acknowledged;
+	return result.failed ? result.why : NULL;
+}
+
+static const char *const counter_name[COUNTERS] = {"rollbacks", "pauses", "recoveries", "commands"};
+static const struct seed_runner runner = {run, 80, counter_name, COUNTERS};
+static char *program;
+
+static void no_rollback_makes_two_holders(void **unused)
+{
+	(void)unused;
+	assert_int_equal(seed_runner_main(&runner, 1, &program), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(no_rollback_makes_two_holders)};
+
+	program = argv[0];
+	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
+}

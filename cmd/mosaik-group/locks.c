@@ -22,18 +22,49 @@ static const struct column columns[] = {
 	{.name = NULL},
 };
 
-static void print_lock(void *self, const struct lock_listed *lock)
+enum { EXPIRED_WAITERS = LOCKS_HOST + 1, EXPIRED_GRACE };
+
+static const struct column expired_columns[] = {
+	{"name", COLUMN_NAME},
+	{"host", COLUMN_TEXT},
+	{"waiters", COLUMN_NUMBER},
+	{"grace_s", COLUMN_NUMBER},
+	{.name = NULL},
+};
+
+/* Returns false for the servers' own lock, which has no row. */
+static bool begin_row(struct listing *listing, const struct lock_listed *lock)
 {
-	struct listing *listing = self;
 	struct bytes host = lock_list_host(&lock->holder);
 	struct id id;
 
 	if (lock->name.size != ID_SIZE)
-		return; /* the servers' own */
+		return false;
 	memcpy(id.byte, lock->name.data, ID_SIZE);
 	listing_name(listing, LOCKS_NAME, &id, lock->label);
 	if (host.size > 0)
 		listing_text(listing, LOCKS_HOST, host);
+	return true;
+}
+
+static void print_expired(void *self, const struct lock_listed *lock)
+{
+	struct listing *listing = self;
+
+	if (!begin_row(listing, lock))
+		return;
+	listing_number(listing, EXPIRED_WAITERS, lock->waiters);
+	if (lock->age < LOCK_ENDLESS)
+		listing_number(listing, EXPIRED_GRACE, (lock->age + 999) / 1000);
+	listing_end_row(listing);
+}
+
+static void print_lock(void *self, const struct lock_listed *lock)
+{
+	struct listing *listing = self;
+
+	if (!begin_row(listing, lock))
+		return;
 	listing_number(listing, LOCKS_TOKEN, lock->token);
 	listing_number(listing, LOCKS_WAITERS, lock->waiters);
 	if (lock->certified.size > 0)
@@ -43,8 +74,9 @@ static void print_lock(void *self, const struct lock_listed *lock)
 	listing_end_row(listing);
 }
 
-static int print_locks(const struct common *common, struct bytes answer)
+static int print_locks(const struct group_settings *settings, struct bytes answer)
 {
+	const struct common *common = &settings->common;
 	struct column shown[sizeof columns / sizeof *columns];
 	size_t rows;
 	int status = EXIT_YES;
@@ -52,8 +84,8 @@ static int print_locks(const struct common *common, struct bytes answer)
 	memcpy(shown, columns, sizeof shown);
 	if (host_access_peek(common))
 		shown[LOCKS_CERTIFIED].kind = COLUMN_EXTRA_TEXT;
-	struct listing *listing = listing_open(common, shown);
-	if (lock_list_decode(answer, print_lock, listing) != OK)
+	struct listing *listing = listing_open(common, settings->expired ? expired_columns : shown);
+	if (lock_list_decode(answer, settings->expired ? print_expired : print_lock, listing) != OK)
 		status = remote_malformed();
 	else if (listing_finish(listing, &rows) != OK)
 		status = printed_not(errno);
@@ -61,18 +93,23 @@ static int print_locks(const struct common *common, struct bytes answer)
 	return status;
 }
 
-static int list(const struct common *common, struct remote *remote)
+static int list(const struct group_settings *settings, struct remote *remote)
 {
+	const struct common *common = &settings->common;
+	const uint64_t needed = settings->expired ? SKILL_V0_6 : SKILL_LOCK_LIST;
 	struct buffer query = {0};
 	struct client_fact answer;
 	enum error error;
 
-	remote_require(remote, SKILL_LOCK_LIST);
-	if (!remote_member_has(remote, SKILL_LOCK_LIST) && !remote_move(remote)) {
-		report("older-member", NULL, "all lock servers run an older version, which cannot list locks: upgrade one");
+	remote_require(remote, needed);
+	if (!remote_member_has(remote, needed) && !remote_move(remote)) {
+		report("older-member", NULL, "all lock servers run an older version, which cannot list %s: upgrade one",
+			settings->expired ? "grace periods" : "locks");
 		return EXIT_PROTOCOL;
 	}
-	if (remote_member_has(remote, SKILL_GATE)) {
+	if (settings->expired) {
+		buffer_append(&query, LOCK_LIST_GRACE_QUERY);
+	} else if (remote_member_has(remote, SKILL_GATE)) {
 		remote_require(remote, SKILL_LOCK_LIST | SKILL_GATE);
 		lock_list_encode_timed_query(host_access_peek(common) != NULL, &query);
 	} else if (host_access_peek(common) && remote_member_has(remote, SKILL_CERTIFIED_NAMES)) {
@@ -84,7 +121,7 @@ static int list(const struct common *common, struct remote *remote)
 	error = remote_ask(remote,
 		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)}, &answer);
 	buffer_fini(&query);
-	return error == OK ? print_locks(common, answer.bytes) : remote_outcome(remote, error);
+	return error == OK ? print_locks(settings, answer.bytes) : remote_outcome(remote, error);
 }
 
 int locks_run(const struct invocation *invocation)
@@ -94,11 +131,11 @@ int locks_run(const struct invocation *invocation)
 
 	if (invocation->group)
 		usage_error("locks takes no operand");
-	listing_check(&settings->common, columns);
+	listing_check(&settings->common, settings->expired ? expired_columns : columns);
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
 		.kind = LOCK_GROUP_KIND,
 		.name = LOCK_GROUP_NAME,
 		.missing = "no lock server can be reached",
 		.is_brief = true});
-	return remote_free(remote, list(&settings->common, remote));
+	return remote_free(remote, list(settings, remote));
 }

@@ -49,6 +49,7 @@ static const struct option_row rows[] = {
 	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, "read this history during a split brain"},
 	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "FILE", NULL, "read the archive of a discarded history"},
 	{0, "grace", OPTION_DURATION, FIELD(grace, msec), "DUR", NULL, "wait DUR between SIGTERM and SIGKILL (default 5s)"},
+	{0, "expired", OPTION_FLAG, FIELD(expired, bool), NULL, NULL, "list the locks in a grace period instead"},
 	{0, "locks", OPTION_FLAG, FIELD(locks, bool), NULL, NULL, "act on the lock servers instead of a GROUP"},
 	{.name = NULL}
 };
@@ -119,7 +120,7 @@ static const struct group_row subcommands[] = {
 		.page = "Wait until the conditions of all options hold."},
 		wait_run, GROUP_ALONE, false},
 	{{"locks", "", "list the locks that are held",
-		.options = "columns",
+		.options = "expired columns",
 		.page = "List the locks that are held across hosts, with the holder's host, the fencing\n"
 			"token and the number of waiters."},
 		locks_run, GROUP_NOT_NAMED, false},

@@ -44,6 +44,7 @@ struct group_settings {
 	const char *archive;           /* dump */
 	bool leader;                   /* wait */
 	bool try;                      /* lock */
+	bool expired;                  /* locks: list those in a grace period */
 	bool locks;                    /* status, members, recover: the lock group instead of GROUP */
 	bool has_grace;                /* --grace was given */
 	bool forget_keepers;           /* lock */

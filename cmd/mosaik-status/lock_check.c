@@ -50,11 +50,15 @@ static void check_remembered(struct network_view *view, struct texts servers, co
 	(void)catalog_client_close(&client, EXIT_YES);
 }
 
-static bool is_paused(const struct network_view *view, const struct overview_store *locks)
+static void check_leader(struct network_view *view, const struct overview_store *locks)
 {
 	const struct catalog_peer *leader = catalog_find(catalog_client_catalog(view->client), &locks->status.leader);
+	enum lock_grace grace = leader ? lock_notes_grace(&leader->entry->card) : LOCK_GRACE_NONE;
 
-	return leader && lock_notes_is_paused(&leader->entry->card);
+	if (leader && lock_notes_is_paused(&leader->entry->card))
+		overview_add_lock_pause(&view->overview);
+	else if (grace != LOCK_GRACE_NONE)
+		overview_add_lock_grace(&view->overview, grace == LOCK_GRACE_ENDLESS);
 }
 
 void lock_check(struct network_view *view)
@@ -67,8 +71,8 @@ void lock_check(struct network_view *view)
 	/* These already have a problem that names the cause. */
 	if (view->overview.isolation || (locks && (!locks->source || locks->status.health.level == HEALTH_DOWN)))
 		return;
-	if (locks && is_paused(view, locks))
-		overview_add_lock_pause(&view->overview);
+	if (locks)
+		check_leader(view, locks);
 	if (common->peers.count == 0 && !common->no_local)
 		lock_server_list_read(common, &remembered);
 	if (!locks && (common->host_config || remembered.count > 0))

@@ -233,12 +233,18 @@ no_overlap() {
 	ends_with "$pid_b" 143
 	on c run -75 mosaik-group lock l --try -- touch second
 	[[ $output == *"may still run"*"declare-dead l"* ]]
+	notes_are() { [ "$(on c mosaik-status -j | jq -r '.notes[].note | select(startswith("lock"))')" = "$1" ]; }
+	eventually notes_are lock-blocked
+	[ -z "$(on c mosaik-group locks)" ]
+	on c mosaik-group locks --expired -j | jq -es 'map([.name, .host != null, .waiters, .grace_s]) == [["l", true, 0, null]]'
 	on b background mosaik-group lock l -- touch second 2>b.err
 	pid_b=$pid
 	eventually grep -q "declare-dead" b.err
 	on c run -0 mosaik-group declare-dead l
 	ends_with "$pid_b" 0
 	[ -e second ]
+	eventually notes_are ''
+	[ -z "$(on c mosaik-group locks --expired)" ]
 	touch go
 }
 

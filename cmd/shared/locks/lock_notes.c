@@ -12,6 +12,8 @@
 #define VISITOR "lock server: visitor"
 #define HISTORY "lock server: history"
 #define PAUSE "lock server: pause"
+#define GRACE "lock server: grace"
+#define ENDLESS "endless"
 #define PEER "lock server: peer"
 
 static struct id note_of(const struct id *about, const char *subject)
@@ -58,6 +60,23 @@ void lock_notes_publish_pause(struct node *node, msec now, bool is_paused)
 	struct id note = note_of(&node_catalog(node)->self, PAUSE);
 
 	node_note_set(node, now, &note, is_paused ? "yes" : NULL);
+}
+
+void lock_notes_publish_grace(struct node *node, msec now, enum lock_grace grace)
+{
+	static const char *const text[] = {[LOCK_GRACE_FINITE] = "finite", [LOCK_GRACE_ENDLESS] = ENDLESS};
+	struct id note = note_of(&node_catalog(node)->self, GRACE);
+
+	node_note_set(node, now, &note, text[grace]);
+}
+
+enum lock_grace lock_notes_grace(const struct card *card)
+{
+	const char *text = read_note(card, &card->peer, GRACE);
+
+	if (!text)
+		return LOCK_GRACE_NONE;
+	return strcmp(text, ENDLESS) == 0 ? LOCK_GRACE_ENDLESS : LOCK_GRACE_FINITE;
 }
 
 bool lock_notes_is_paused(const struct card *card)

@@ -7,12 +7,15 @@
 #define CMD_MEMBER_LOCK_NOTES_H
 
 #include "io/runtime/runtime.h"
+#include "stores/locks/lock_state.h"
 
 /* lineage: the server's history; zero: none yet. */
 void lock_notes_publish_role(struct node *node, msec now, bool is_permanent, const struct id *lineage);
 void lock_notes_publish_peer(struct node *node, msec now, const struct dial *peer);   /* the server names this peer */
 void lock_notes_publish_pause(struct node *node, msec now, bool is_paused);
+void lock_notes_publish_grace(struct node *node, msec now, enum lock_grace grace);
 
+enum lock_grace lock_notes_grace(const struct card *card); /* LOCK_GRACE_NONE for a server of an older version */
 bool lock_notes_is_paused(const struct card *card);
 bool lock_notes_is_server(const struct card *card);
 bool lock_notes_is_visitor(const struct card *card);   /* false for a server of an older version */

@@ -46,7 +46,8 @@ struct lock_service {
 	uint64_t revision; /* of the catalog, when it was last searched for a server that names us */
 	struct id *published; /* for each peer of -p, the key published in our notes */
 	msec warn_at; /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
-	bool is_paused; /* as published in our notes */
+	bool is_paused; /* as published in our notes, as is the next */
+	enum lock_grace grace;
 	bool is_stopping;
 	bool is_drained; /* it has left the group, or is leaving */
 };
@@ -117,6 +118,16 @@ static void publish_pause(struct lock_service *lock_service, msec now)
 	if (is_paused != lock_service->is_paused)
 		lock_notes_publish_pause(node_of(lock_service), now, is_paused);
 	lock_service->is_paused = is_paused;
+}
+
+static void publish_grace(struct lock_service *lock_service, msec now)
+{
+	const struct group *group = lock_service->participant.group;
+	enum lock_grace grace = group_leads(group) ? lock_state_grace(group_state(group)) : LOCK_GRACE_NONE;
+
+	if (grace != lock_service->grace)
+		lock_notes_publish_grace(node_of(lock_service), now, grace);
+	lock_service->grace = grace;
 }
 
 /* A copy keeps its old stamp until the owed pause is stored in the record. */
@@ -504,6 +515,7 @@ void lock_service_turn(struct lock_service *lock_service, msec now)
 	(void)lock_server_turn(&lock_service->server, now, lock_service->participant.group);
 	store_record(lock_service, now);
 	publish_pause(lock_service, now);
+	publish_grace(lock_service, now);
 	watch_quorum(lock_service, now);
 	participant_turn(&lock_service->participant, now);
 }

@@ -133,6 +133,7 @@ struct group_member *overview_members(const struct overview_store *store, size_t
 /* After overview_judge: the reasons why a lock client on this host would get no lock. servers: those that the group lacks. */
 void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered);
 void overview_add_no_lock_server(struct overview *overview);
+void overview_add_lock_grace(struct overview *overview, bool is_endless);
 void overview_add_lock_pause(struct overview *overview);
 
 /* Copies the store's most recent report; see health_is_fresher. Returns false if no replica has answered. */

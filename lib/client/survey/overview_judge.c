@@ -83,6 +83,9 @@ static const struct problem_kind no_remembered_majority = {"no-majority", OVERVI
 	"start those servers, or if they were retired, run 'mosaik group lock' once with --forget-keepers"};
 static const struct problem_kind no_lock_server = {"no-lock-server", OVERVIEW_HEALTHY, GUIDE("Lock servers")};
 static const struct problem_kind locks_paused = {"locks-paused", OVERVIEW_HEALTHY, GUIDE("Recover the lock group")};
+static const struct problem_kind lock_grace = {"lock-grace", OVERVIEW_HEALTHY, "'mosaik group locks --expired' lists them"};
+static const struct problem_kind lock_blocked = {"lock-blocked", OVERVIEW_HEALTHY,
+	"see 'mosaik group locks --expired'; when a holder's command has ended, run 'mosaik group declare-dead LOCK'"};
 static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTHY,
 	"start more replicas, so that an odd number of them is running, or lower --expect"};
 static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
@@ -876,6 +879,14 @@ void overview_add_no_majority(struct overview *overview, const char *servers, bo
 void overview_add_no_lock_server(struct overview *overview)
 {
 	overview_add_problem(overview, &no_lock_server, "this client gets no lock, because no lock server is running");
+}
+
+void overview_add_lock_grace(struct overview *overview, bool is_endless)
+{
+	if (is_endless)
+		overview_add_problem(overview, &lock_blocked, "a lock is blocked, because its expired holder may run forever");
+	else
+		overview_add_problem(overview, &lock_grace, "some locks wait for the grace period of an expired holder");
 }
 
 void overview_add_lock_pause(struct overview *overview)

@@ -40,6 +40,11 @@ void lock_list_encode_query(struct buffer *out);
 void lock_list_encode_certified_query(struct buffer *out);
 /* The query [has_notes, true] needs SKILL_GATE of the server. Each item has a note, which may be empty, and the age. */
 void lock_list_encode_timed_query(bool has_notes, struct buffer *out);
+/*
+ * The query [0] needs SKILL_V0_6, and lists the locks in a grace period instead. In its items, `holder` is the expired holder
+ * or zero, `token` is 0, and `age` is the length of the period.
+ */
+#define LOCK_LIST_GRACE_QUERY bytes_of("\x81\x00", 2)
 void lock_list_put(const struct lock_listed *lock, struct buffer *out);
 /* Calls `each`, if not NULL, for every lock, unless the answer is malformed (ERROR_MALFORMED). */
 MUST_CHECK enum error lock_list_decode(struct bytes answer, void (*each)(void *self, const struct lock_listed *lock),

@@ -37,6 +37,7 @@ struct lock {
 	uint64_t renewals;
 	uint32_t span;                   /* of the holder; see lock_command. 0 if there is none */
 	uint64_t wait;                   /* grace of the previous holder, if it was expired */
+	struct id expired;               /* the holder that caused `wait`; not part of the content; zero: unknown */
 	msec wait_ends_at;               /* by the leader's clock, and not part of the content; 0: not timed yet */
 	msec granted_at;                 /* by this server's clock, and not part of the content; 0: see locks.started_at */
 };
@@ -221,9 +222,16 @@ static void renew(struct locks *locks, struct lock *lock, const struct lock_comm
 		lock->queue[0].grace = command->grace;
 }
 
+static void note_expired(struct lock *lock)
+{
+	if (lock->count > 0 && lock->wait < LOCK_ENDLESS && lock->queue[0].grace >= lock->wait)
+		lock->expired = lock->queue[0].id;
+}
+
 static void expire(struct locks *locks, struct lock *lock)
 {
 	lock->wait_ends_at = 0;
+	note_expired(lock);
 	dequeue(locks, lock, 0, u64_max(lock->queue[0].grace, lock->wait));
 }
 
@@ -239,6 +247,7 @@ static void begin_pause(struct locks *locks, uint64_t position, const struct loc
 		struct lock *lock = &locks->lock[i];
 
 		lock->wait_ends_at = 0;
+		note_expired(lock);
 		if (lock->count > 0)
 			lock->wait = u64_max(lock->wait, lock_clock_overrun(lock->queue[0].grace, lock->span));
 		lock->count = lock->span = 0;
@@ -549,12 +558,41 @@ static void encode_list(const struct locks *locks, bool has_notes, bool has_ages
 	}
 }
 
+/* `wait` stays set while the next holder runs, and when the expired holder has taken its lock back. */
+static bool is_in_grace(const struct locks *locks, const struct lock *lock)
+{
+	if (lock->wait == 0 || lock->count == 0)
+		return lock->wait > 0 && lock->name.size > 0;
+	return !id_equal(&lock->queue[0].id, &lock->expired) &&
+		(uint64_t)(locks->now - msec_max(lock->granted_at, locks->started_at)) < lock->wait;
+}
+
+static void encode_graces(const struct locks *locks, struct buffer *out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < locks->count; i++)
+		count += is_in_grace(locks, &locks->lock[i]);
+	cbor_put_array(out, count);
+	for (size_t i = 0; i < locks->count; i++) {
+		const struct lock *lock = &locks->lock[i];
+
+		if (is_in_grace(locks, lock))
+			lock_list_put(&(struct lock_listed){.name = buffer_bytes(&lock->name), .label = buffer_bytes(&lock->label),
+				.holder = lock->expired, .waiters = lock->count, .age = lock->wait}, out);
+	}
+}
+
 static enum error query(const void *self, struct bytes query, struct buffer *answer)
 {
 	struct bytes name;
 	struct id owner;
 	struct cbor in;
 
+	if (bytes_equal(query, LOCK_LIST_GRACE_QUERY)) {
+		encode_graces(self, answer);
+		return OK;
+	}
 	size_t flags = cbor_init_list(&in, query, 2);
 	bool has_notes = flags >= 1 && cbor_bool(&in), has_ages = flags == 2 && cbor_bool(&in);
 	if (cbor_end(&in) == OK) {
@@ -752,6 +790,17 @@ bool lock_state_needs_note(const struct state *state, const struct lock_command 
 struct lock_pause lock_state_pause(const struct state *state)
 {
 	return ((const struct locks *)state->self)->pause;
+}
+
+enum lock_grace lock_state_grace(const struct state *state)
+{
+	const struct locks *locks = state->self;
+	uint64_t longest = 0;
+
+	for (size_t i = 0; i < locks->count; i++)
+		if (is_in_grace(locks, &locks->lock[i]))
+			longest = u64_max(longest, locks->lock[i].wait);
+	return longest == 0 ? LOCK_GRACE_NONE : longest < LOCK_ENDLESS ? LOCK_GRACE_FINITE : LOCK_GRACE_ENDLESS;
 }
 
 void lock_state_legacy(const struct state *state, struct lock_carryover *legacy)

@@ -101,6 +101,10 @@ struct lock_pause {
 };
 struct lock_pause lock_state_pause(const struct state *state);
 
+/* The longest grace period of an expired holder that keeps a new command from starting. */
+enum lock_grace { LOCK_GRACE_NONE, LOCK_GRACE_FINITE, LOCK_GRACE_ENDLESS };
+enum lock_grace lock_state_grace(const struct state *state);
+
 struct lock_carryover;
 void lock_state_legacy(const struct state *state, struct lock_carryover *legacy);   /* adds the present content to *legacy */
 

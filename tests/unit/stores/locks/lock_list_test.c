@@ -167,11 +167,58 @@ static void the_encodings_of_version_0_3_stay(void **state)
 	assert_encoded(&encoded, item, sizeof item - 1);
 }
 
+static void copy_listed(void *self, const struct lock_listed *lock)
+{
+	*(struct lock_listed *)self = (struct lock_listed){.holder = lock->holder, .age = lock->age};
+}
+
+/* grace: msec; 0: no lock is in a grace period. */
+static void assert_grace(const struct state *locks, const struct id *expired, uint64_t grace)
+{
+	struct lock_listed listed = {.holder = *expired};
+	struct buffer answer = {0};
+
+	assert_int_equal(locks->ops->query(locks->self, bytes_of("\x81\x00", 2), &answer), OK);
+	assert_int_equal(lock_list_decode(buffer_bytes(&answer), copy_listed, &listed), OK);
+	assert_int_equal(listed.age, grace);
+	assert_true(id_equal(&listed.holder, expired));
+	assert_int_equal(lock_state_grace(locks), grace > 0 ? LOCK_GRACE_FINITE : LOCK_GRACE_NONE);
+	buffer_fini(&answer);
+}
+
+static void a_grace_period_is_listed_only_while_it_delays_commands(void **state)
+{
+	struct state locks = lock_state_new();
+	struct id lock = {{1}}, holder = {{3}}, waiter = {{4}};
+	struct buffer command = {0};
+
+	(void)state;
+	locks.ops->set_time(locks.self, 1000);
+	run(&locks, LOCK_OPEN, &lock, &holder);
+	lock_command_encode(&(struct lock_command){LOCK_ACQUIRE, bytes_of(lock.byte, ID_SIZE), holder, .grace = 5000},
+		&command);
+	apply(&locks, &command);
+	assert_grace(&locks, &holder, 0);
+	run(&locks, LOCK_EXPIRE, &lock, &holder);
+	assert_grace(&locks, &holder, 5000);
+	run(&locks, LOCK_RENEW, &lock, &holder);
+	assert_grace(&locks, &holder, 0);
+	run(&locks, LOCK_ACQUIRE, &lock, &waiter);
+	lock_command_encode(&(struct lock_command){LOCK_EXPIRE, bytes_of(lock.byte, ID_SIZE), holder, .renewals = 1}, &command);
+	apply(&locks, &command);
+	locks.ops->set_time(locks.self, 5999);
+	assert_grace(&locks, &holder, 5000);
+	locks.ops->set_time(locks.self, 6000);
+	assert_grace(&locks, &holder, 0);
+	locks.ops->free(locks.self);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_note_follows_its_owner_and_is_not_part_of_the_content),
 		cmocka_unit_test(a_renewal_adds_a_note_only_if_it_is_missing_or_due),
 		cmocka_unit_test(a_label_is_listed_but_is_not_part_of_the_content),
+		cmocka_unit_test(a_grace_period_is_listed_only_while_it_delays_commands),
 		cmocka_unit_test(the_encodings_of_version_0_3_stay)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

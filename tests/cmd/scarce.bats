@@ -100,15 +100,15 @@ confined() {
 	done
 }
 
-@test "a store whose threads cannot be started: 71 and a sentence, and nothing is lost" {
+@test "a store needs one process or thread for its disk: without it, 71 and a sentence, and nothing is lost" {
 	[ "$(id -u)" = 0 ] || skip "root alone can become another user"
 	local serve=(mosaik-map serve m -q --no-local -T str:str --data data -W 0.5)
 	confined 50 "${serve[@]}"
 	[ "$exit_status" = 124 ]
-	confined 3 "${serve[@]}"
+	confined 2 "${serve[@]}"
 	[ "$exit_status" = 71 ]
-	grep -q "error\[system\]: cannot start a thread: Resource temporarily unavailable" err
-	confined 50 "${serve[@]}"
+	grep -q "cannot start the process that checks the data" err
+	confined 3 "${serve[@]}"
 	[ "$exit_status" = 124 ]
 	[[ $(ls data) != *damaged* ]]
 }
@@ -118,7 +118,7 @@ confined() {
 	ready mosaik-bootstrap -q >token
 	background mosaik-produce -q -m hello s
 	local producer=$pid
-	confined 2 mosaik-consume -q -e -W "$(scaled 20)" --no-local -p "$(cat token)" s >file
+	confined 1 mosaik-consume -q -e -W "$(scaled 20)" --no-local -p "$(cat token)" s >file
 	grep -q "error\[system\]: cannot start a thread: Resource temporarily unavailable" err
 	[ "$exit_status" = 71 ]
 	status_of "$producer"

@@ -11,7 +11,6 @@
 #include "core/base/memory.h"
 #include "io/keys/key.h"
 #include "io/os/file.h"
-#include "io/os/needs.h"
 #include "disk/journal/journal_internal.h"
 #include "disk/raftlog/store_directory.h"
 
@@ -134,12 +133,11 @@ static void free_if_unused(struct journal *journal)
 
 /* ---- tasks ---- */
 
-void journal_task_start(struct journal *journal, struct journal_task *task, uv_work_cb work, uv_after_work_cb after)
+void journal_task_start(struct journal *journal, struct journal_task *task, thread_pool_step *work, thread_pool_step *after)
 {
 	ASSERT(!task->is_queued && !journal->is_closed);
 	task->is_running = task->is_queued = true;
-	task->work.data = journal;
-	uv_queue_work(journal->options.loop, &task->work, work, after);
+	thread_pool_submit(journal->options.loop, &task->work, work, after, journal);
 }
 
 static void wait_for(struct journal_task *task)
@@ -268,7 +266,7 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 	journal->trimmed_at = MSEC_NEVER;
 	error = uv_sem_init(&journal->writer.done, 0) | uv_sem_init(&journal->reader.done, 0);
 	ASSERT(error == 0);
-	needs_threads();
+	thread_pool_prepare();
 	error = open_directory(journal);
 	if (error == 0)
 		error = load(journal, &loaded);

@@ -22,6 +22,7 @@
 #include "disk/journal/journal_offsets.h"
 #include "disk/journal/journal_positions.h"
 #include "disk/journal/journal_scan.h"
+#include "io/os/thread_pool.h"
 
 #define JOURNAL_CURSORS 16       /* cached read positions, so that sequential reads need no search */
 #define JOURNAL_AGE_PARTS 8      /* a segment spans at most this fraction of the retention */
@@ -81,10 +82,10 @@ struct journal_reading {
 
 /* Work in the thread pool that journal_close can wait for without running the loop. */
 struct journal_task {
-	uv_work_t work;
+	struct thread_pool_task work;
 	uv_sem_t done;
 	bool is_running; /* its result was not collected yet */
-	bool is_queued;  /* libuv has not called back yet */
+	bool is_queued;  /* the pool has not called back yet */
 };
 
 /* A notice without its long path. */
@@ -158,7 +159,7 @@ void journal_notify(struct journal *journal, struct journal_event event);
 /* Queues notices for the parts of the range that were not reported before. */
 void journal_report_damage(struct journal *journal, uint64_t segment, struct journal_range range);
 void journal_report_header(struct journal *journal, struct journal_segment *segment);
-void journal_task_start(struct journal *journal, struct journal_task *task, uv_work_cb work, uv_after_work_cb after);
+void journal_task_start(struct journal *journal, struct journal_task *task, thread_pool_step *work, thread_pool_step *after);
 /* For the callback of a task. false: the journal was closed meanwhile, and may be freed now. */
 bool journal_task_end(struct journal *journal, struct journal_task *task);
 

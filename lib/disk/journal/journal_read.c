@@ -133,9 +133,9 @@ static bool is_in_segment(const struct journal_reading *reading)
 	return reading->sequence >= reading->segment.first && reading->sequence < reading->end;
 }
 
-static void in_thread(uv_work_t *work)
+static void in_thread(void *self)
 {
-	struct journal *journal = work->data;
+	struct journal *journal = self;
 
 	if (!queue_is_empty(&journal->reading.patch.batches))
 		journal_patch_run(&journal->reading);
@@ -204,7 +204,7 @@ static void collect(struct journal *journal)
 	journal->next_cursor = (journal->next_cursor + 1) % JOURNAL_CURSORS;
 }
 
-static void after_thread(uv_work_t *work, int status);
+static void after_thread(void *self);
 
 /* Every request goes through the thread pool, even one without records, so that each answer wakes the loop. */
 static void start(struct journal *journal)
@@ -221,11 +221,10 @@ static void start(struct journal *journal)
 	journal_task_start(journal, &journal->reader, in_thread, after_thread);
 }
 
-static void after_thread(uv_work_t *work, int status)
+static void after_thread(void *self)
 {
-	struct journal *journal = work->data;
+	struct journal *journal = self;
 
-	(void)status;
 	if (!journal_task_end(journal, &journal->reader))
 		return;
 	if (queue_is_empty(&journal->reading.patch.batches))

@@ -170,20 +170,19 @@ static void on_checkpoint(uv_timer_t *timer)
 	journal_write_start(journal);
 }
 
-static void in_thread(uv_work_t *work)
+static void in_thread(void *self)
 {
-	struct journal *journal = work->data;
+	struct journal *journal = self;
 
 	journal_job_run(&journal->job);
 	uv_sem_post(&journal->writer.done);
 }
 
-static void after_thread(uv_work_t *work, int status)
+static void after_thread(void *self)
 {
-	struct journal *journal = work->data;
+	struct journal *journal = self;
 	bool has_result = journal->writer.is_running; /* journal_sync may have collected it */
 
-	(void)status;
 	if (!journal_task_end(journal, &journal->writer))
 		return;
 	if (has_result)

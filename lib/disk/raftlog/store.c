@@ -18,7 +18,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/os/directory.h"
-#include "io/os/needs.h"
+#include "io/os/thread_pool.h"
 #include "disk/raftlog/store_commit.h"
 #include "disk/raftlog/store_directory.h"
 #include "disk/raftlog/store_judge.h"
@@ -54,7 +54,7 @@ struct store {
 	struct store_read_ahead *ahead;  /* owns `file` unless it is NULL */
 	int stream_error;                /* why a chunk of it could not be read */
 	enum writer_phase phase;
-	uv_work_t work;
+	struct thread_pool_task work;
 	uv_timer_t retry;                /* while the disk is full; otherwise for COMMIT_DELAY */
 	struct requests waiting;
 	struct requests busy;            /* belong to the thread while is_working */
@@ -264,12 +264,11 @@ enum store_trouble store_stream_trouble(const struct store *store)
 
 void store_attach(struct store *store, struct uv_loop_s *loop)
 {
-	needs_threads();
+	thread_pool_prepare();
 	stop_reading_ahead(store);
 	store->options.loop = loop;
 	uv_timer_init(loop, &store->retry);
 	store->retry.data = store;
-	store->work.data = store;
 }
 
 /* ---- work ---- */
@@ -292,9 +291,9 @@ static int mark_if_overwritten(struct store *store, int error)
 	return error;
 }
 
-static void in_thread(uv_work_t *work)
+static void in_thread(void *self)
 {
-	struct store *store = work->data;
+	struct store *store = self;
 
 	if (store->saves_wal && store->broken == 0 && store_file_settle(&store->file) != 0)
 		store->broken = ENOENT;
@@ -309,7 +308,7 @@ static void in_thread(uv_work_t *work)
 		store_commit_write(store->path, &store->busy_commit);
 }
 
-static void after_thread(uv_work_t *work, int status);
+static void after_thread(void *self);
 
 static void start_work(struct store *store)
 {
@@ -318,7 +317,7 @@ static void start_work(struct store *store)
 	store->writes_commit = store->is_commit_due;
 	store->busy_commit = store->commit;
 	store->is_commit_due = false;
-	uv_queue_work(store->options.loop, &store->work, in_thread, after_thread);
+	thread_pool_submit(store->options.loop, &store->work, in_thread, after_thread, store);
 }
 
 static void start_waiting(struct store *store)
@@ -382,11 +381,10 @@ static void finish_close(struct store *store)
 	uv_close((uv_handle_t *)&store->retry, closed);
 }
 
-static void after_thread(uv_work_t *work, int status)
+static void after_thread(void *self)
 {
-	struct store *store = work->data;
+	struct store *store = self;
 
-	(void)status;
 	if (store->result == ENOSPC || store->result == EDQUOT) {
 		store->phase = WRITER_FULL;
 	} else {

@@ -3,7 +3,7 @@
  *
  * A request is carried out in a single transaction, or, if it has only entries, by one write to a file that the next
  * transaction takes them from (store_wal.h). Requests that come in while one is under way share the next one, so one disk
- * commit serves them all. They are written in libuv's thread pool and answered on the loop, in order. Every record carries a
+ * commit serves them all. They are written in the thread pool and answered on the loop, in order. Every record carries a
  * checksum that is bound to its key.
  *
  * When the disk is full, requests stay unanswered until there is room. Any other failure is final, and so is the removal

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -13,7 +12,6 @@
 
 #include "core/base/check.h"
 
-#define POOL 4   /* threads that libuv starts for its first piece of work */
 #define STORE_FILES 3
 
 /* The first loop takes one descriptor, and then needs a pipe for signals. */
@@ -28,35 +26,6 @@ void needs_loop(uv_loop_t *loop)
 	status = uv_loop_init(loop);
 	if (status != 0)
 		check_refused("start", -status);
-}
-
-static void wait_for(void *semaphore)
-{
-	uv_sem_wait(semaphore);
-}
-
-/* All of them must be there at the same time. Once libuv has its threads, it keeps them. */
-void needs_threads(void)
-{
-	static bool were_there;
-	uv_thread_t thread[POOL];
-	uv_sem_t end;
-
-	if (were_there)
-		return;
-	were_there = true;
-	uv_sem_init(&end, 0);
-	for (size_t i = 0; i < POOL; i++) {
-		int status = uv_thread_create(&thread[i], wait_for, &end);
-
-		if (status != 0)
-			check_refused("start a thread", -status);
-	}
-	for (size_t i = 0; i < POOL; i++)
-		uv_sem_post(&end);
-	for (size_t i = 0; i < POOL; i++)
-		uv_thread_join(&thread[i]);
-	uv_sem_destroy(&end);
 }
 
 /* If that is not enough, the store that gets no file says so. */

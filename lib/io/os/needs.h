@@ -10,7 +10,6 @@
 struct uv_loop_s;
 
 void needs_loop(struct uv_loop_s *loop);   /* in place of uv_loop_init */
-void needs_threads(void);                  /* before uv_queue_work */
 void needs_stores(size_t count);           /* before so many are opened: lets the process have more files, if the system does */
 
 #endif

@@ -25,7 +25,7 @@
 #include "core/base/list.h"
 #include "core/base/memory.h"
 #include "io/os/file.h"
-#include "io/os/needs.h"
+#include "io/os/thread_pool.h"
 
 #define PIPE_SIZE_WANTED (1024 * 1024)   /* for fewer, larger reads and writes; silently refused above the system's limit */
 #define COPY_SIZE (128 * 1024)           /* of one buffer for small pieces */
@@ -61,7 +61,7 @@ struct piece {
 
 /* A sync in the thread pool. It goes on by itself if the output is closed meanwhile. */
 struct settling {
-	uv_work_t work;
+	struct thread_pool_task work;
 	struct output *output;    /* NULL: closed */
 	int fd;                   /* a duplicate; -1: done already */
 	int error;
@@ -504,9 +504,9 @@ int stdio_sync(int fd)
 	return error;
 }
 
-static void sync_in_thread(uv_work_t *work)
+static void sync_in_thread(void *self)
 {
-	struct settling *settling = work->data;
+	struct settling *settling = self;
 
 	if (settling->fd < 0)
 		return;
@@ -514,12 +514,11 @@ static void sync_in_thread(uv_work_t *work)
 	close(settling->fd);
 }
 
-static void on_synced(uv_work_t *work, int status)
+static void on_synced(void *self)
 {
-	struct settling *settling = work->data;
+	struct settling *settling = self;
 	struct output *output = settling->output;
 
-	(void)status;
 	if (output) {
 		output->settling = NULL;
 		output->has_settled = true;
@@ -554,11 +553,9 @@ enum stdio_status output_settle(struct output *output)
 	*settling = (struct settling){.output = output, .fd = fcntl(output->watch.fd, F_DUPFD_CLOEXEC, 0)};
 	if (settling->fd < 0)
 		settling->error = stdio_sync(output->watch.fd);   /* no descriptor is free, and the thread may outlive ours */
-	settling->work.data = settling;
 	output->settling = settling;
 	output->is_unsettled = false;
-	needs_threads();
-	uv_queue_work(output->loop, &settling->work, sync_in_thread, on_synced);
+	thread_pool_submit(output->loop, &settling->work, sync_in_thread, on_synced, settling);
 	return STDIO_AGAIN;
 }
 

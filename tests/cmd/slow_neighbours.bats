@@ -1,0 +1,70 @@
+#!/usr/bin/env bats
+# The stores of one daemon do not wait for each other's syncs.
+# tests/run: sanitized
+load helper
+
+# While the file "hold" is locked, a sync below a directory with the file "slow" blocks, and creates "blocked" there.
+build_slow_library() {
+	"${CC:-cc}" -shared -fPIC -o slow.so -xc - <<-'END'
+		#include <stdio.h>
+		#include <string.h>
+		#include <sys/file.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		static int slowly(long call, int fd)
+		{
+			char link[64], path[4200] = "", *slash;
+
+			sprintf(link, "/proc/self/fd/%d", fd);
+			for (long size = readlink(link, path, 4096); size > 0 && (slash = strrchr(path, '/')); *slash = 0) {
+				strcpy(slash, "/slow");
+				if (access(path, F_OK) != 0)
+					continue;
+				strcpy(slash, "/blocked");
+				close(creat(path, 0600));
+				int hold = open("hold", O_RDONLY);
+				flock(hold, LOCK_SH);
+				close(hold);
+			}
+			return syscall(call, fd);
+		}
+		int fsync(int fd) { return slowly(SYS_fsync, fd); }
+		int fdatasync(int fd) { return slowly(SYS_fdatasync, fd); }
+	END
+}
+
+@test "every kind is served while the syncs of eight other stores hang" {
+	local name directories=() directory
+	MOSAIK_WAIT=$(scaled 60)
+	export MOSAIK_WAIT
+	build_slow_library
+	ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 LD_PRELOAD=$PWD/slow.so \
+		ready mosaik-bootstrap -b "$(free_address)" --expect 1 --data data --serve 'map m slow1 slow2 slow3 slow4' --serve 'pqueue q' \
+		--serve 'stream s slow1 slow2 slow3 slow4 --keep all' >address 2>daemon.err
+	use_others() {
+		mosaik-map put m k "$1"
+		mosaik-pqueue add q 1 "$1"
+		mosaik-produce --replicated -m "$1" s
+		mosaik-group lock -p "$(head -n 1 address)" -W "$(scaled 60)" l -- true
+		[ "$(mosaik-map get m k) $(mosaik-pqueue take q -- cat)" = "$1 $1" ]
+		[ "$(mosaik-consume --as g --from begin -c 1 -W "$(scaled 60)" s)" = "$1" ]
+	}
+	use_others before
+	for name in slow{1..4}; do
+		mosaik-map put "$name" k v
+		mosaik-produce --replicated -m v "$name"
+	done
+	mapfile -t directories < <(grep -l slow data/*/label | xargs dirname)
+	[ "${#directories[@]}" = 8 ]
+	exec 8>hold
+	flock 8
+	for directory in "${directories[@]}"; do touch "$directory/slow"; done
+	for name in slow{1..4}; do
+		background mosaik-map put "$name" k w
+		background mosaik-produce --replicated -m w "$name"
+	done 2>writers.err
+	for directory in "${directories[@]}"; do eventually test -e "$directory/blocked"; done
+	use_others meanwhile
+	flock -u 8
+	eventually mosaik-map put slow1 k after
+}

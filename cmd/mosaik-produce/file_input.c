@@ -34,22 +34,10 @@ static void on_long_line(struct file_input *input, const struct follower_notice 
 	too_long_warn(*found, where, &input->long_warned);
 }
 
-void file_input_dismiss(struct file_input *input, uint64_t count)
-{
-	input->gaps.count -= count;
-	if (input->gaps.count != input->gaps.stored &&
-		journal_label_write_number(&input->label, "gaps", input->gaps.count) == 0)
-		input->gaps.stored = input->gaps.count;
-}
-
-/* The count is stored before the positions, after which the next start would not find the gap again. Skipped
- * lines can be many, so only the first is stored at once. */
 static void count_gap(struct file_input *input, const struct follower_notice *notice)
 {
-	input->gaps.count++;
-	snprintf(input->gaps.last, sizeof input->gaps.last, "%s", notice->path);
-	if (notice->kind != FOLLOWER_LONG_LINE || input->gaps.stored == 0)
-		file_input_dismiss(input, 0);
+	snprintf(input->last_gap, sizeof input->last_gap, "%s", notice->path);
+	spool_losses_add_gap(input->losses, notice->kind == FOLLOWER_LONG_LINE);
 }
 
 /* The warnings that only need the path in front. */
@@ -178,9 +166,6 @@ void file_input_open(struct file_input *input, struct journal_label label)
 		input->pattern[settings->files.count + i] = strchr(text, '/') ? absolute_pattern(text) : memory_copy_text(text);
 	}
 	input->files = watched_files_open(runtime_loop(input->runtime), &input->follower);
-	input->label = label;
-	input->gaps.count = input->gaps.stored = journal_label_read_number(&label, "gaps");
-	(void)journal_label_write_number(&label, "gaps", input->gaps.count); /* reserves its space */
 	exclude_own_files(input, &label.journal);
 	struct follower_options options = {.ops = &watched_files_ops,
 		.files = input->files,
@@ -205,7 +190,7 @@ void file_input_open(struct file_input *input, struct journal_label label)
 			settings->from_end ? "end" : "start");
 	/* After a deletion of the positions, files that were rotated during the stop are skipped. */
 	if (!options.has_lost_positions && journal_recovered_positions(input->journal).size == 0 &&
-		journal_label_read_number(&label, "follower") != 0)
+		journal_label_read_counter(&label, COUNTER_FOLLOWER).state != COUNTER_MISSING)
 		count_gap(input, &(struct follower_notice){.kind = FOLLOWER_UNVERIFIED, .path = input->pattern[0]});
 	input->follower = follower_new(&options, journal_recovered_positions(input->journal));
 	if (!input->follower)

@@ -6,15 +6,17 @@
 #include "disk/journal/journal.h"
 #include "disk/journal/journal_label.h"
 #include "client/publish/input_gate.h"
+#include "client/publish/spool_losses.h"
 #include "io/runtime/runtime.h"
 #include "disk/inotify/watched_files.h"
 
-/* The caller sets the first four fields, which are borrowed. While it is not open, the functions do nothing. */
+/* The caller sets the first five fields, which are borrowed. While it is not open, the functions do nothing. */
 struct file_input {
 	const struct produce_settings *settings;
 	struct runtime *runtime;
 	struct input_gate *gate;
 	struct journal *journal;
+	struct spool_losses *losses;
 
 	struct follower *follower;
 	struct watched_files *files;
@@ -22,19 +24,13 @@ struct file_input {
 	struct buffer line; /* for --join */
 	struct long_records long_lines;
 	uint64_t long_warned;
-	struct journal_label label;
-	struct {
-		uint64_t count, stored; /* that were not dismissed */
-		char last[ENTRY_NAME_MAX + 1]; /* the file of the last one in this run */
-	} gaps;
+	char last_gap[ENTRY_NAME_MAX + 1]; /* the file of the last one in this run */
 };
 
 /* Finds the files and syncs their positions, or exits. */
 void file_input_open(struct file_input *input, struct journal_label label);
 void file_input_close(struct file_input *input); /* call it before the journal is closed */
 
-/* Lowers the count of gaps, and stores it if the last write has failed. */
-void file_input_dismiss(struct file_input *input, uint64_t count);
 void file_input_turn(struct file_input *input, msec now);
 MUST_CHECK bool file_input_feed(struct file_input *input, msec now); /* false: a line is too long, which was reported */
 msec file_input_deadline(const struct file_input *input);

@@ -142,6 +142,8 @@ void inbox_report(const struct produce_settings *settings, const char *stream, m
 	enum inbox_duty duty = inbox_reporter_elect(&reporter);
 	struct dial local;
 
+	if (reporter.census.had_damaged_id)
+		spool_warn_of_counter(&reporter.label, COUNTER_ENQUEUED);
 	if (duty == INBOX_DUTY_OURS) {
 		bool has_contact = expects_server || (!common->no_local && local_find(&common->network, NULL, &local, 1) > 0);
 

@@ -495,7 +495,7 @@ static void open_producer(struct produce *produce)
 static void open_files(struct produce *produce)
 {
 	produce->file_input = (struct file_input){.settings = &produce->settings, .runtime = produce->session->runtime,
-		.gate = &produce->publisher.input, .journal = produce->files.journal};
+		.gate = &produce->publisher.input, .journal = produce->files.journal, .losses = &produce->files.losses};
 	if (produce->settings.files.count > 0)
 		file_input_open(&produce->file_input, spool_label(&produce->settings, produce->stream));
 	spool_report_open(&produce->report, &produce->file_input, produce->stream, &produce->session->identity.public_key);

@@ -260,10 +260,9 @@ static void store_first_run(struct publication *self)
 {
 	if (!self->settings->data || self->first_run == self->forwarder.appender.first_run)
 		return;
-	struct journal_label label = spool_label(self->settings, self->stream);
-
 	self->first_run = self->forwarder.appender.first_run;
-	(void)journal_label_write_number(&label, "first-run", self->first_run);
+	(void)journal_label_write_counter(&self->files.label, COUNTER_FIRST_RUN,
+		(struct spool_counter){.number = {self->first_run}});
 }
 
 static void turn(struct publication *self, msec now)
@@ -396,9 +395,9 @@ static void open_forwarder(struct publication *self, msec now)
 	if (settings->data) {
 		struct journal_found found = spool_open_journal(settings, remote_runtime(self->remote), self->stream,
 			&self->files);
-		struct journal_label label = spool_label(settings, self->stream);
 
-		options.first_run = self->first_run = journal_label_read_number(&label, "first-run");
+		options.first_run = self->first_run = journal_label_read_counter(&self->files.label, COUNTER_FIRST_RUN)
+							      .number[0];
 		for (size_t i = 0; i < found.runs; i++)
 			self->run[i] = (struct stream_run){found.run[i].number, found.run[i].first};
 		options.past = (struct past){.first = found.first,
@@ -426,7 +425,8 @@ static void open_input(struct publication *self)
 	self->file_input = (struct file_input){.settings = self->settings,
 		.runtime = runtime,
 		.gate = &self->forwarder.input,
-		.journal = self->files.journal};
+		.journal = self->files.journal,
+		.losses = &self->files.losses};
 	if (self->settings->files.count > 0)
 		file_input_open(&self->file_input, spool_label(self->settings, self->stream));
 	spool_report_open(&self->report, &self->file_input, self->stream, &self->forwarder.inherited.spool);

@@ -137,6 +137,15 @@ static void report_other_secret(struct runtime *runtime, const struct journal_la
 		node_set_trouble(runtime_node(runtime), fault, fault);
 }
 
+void spool_warn_of_counter(const struct journal_label *label, enum counter_file file)
+{
+	char id[ID_TEXT_SIZE];
+
+	id_format(&label->journal, id);
+	warn("'%s/%s/%s' is empty, damaged or unreadable, and is replaced; check the disk and 'mosaik status'",
+		label->directory, id, spool_counter_name(file));
+}
+
 struct journal_found spool_open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
 	struct journal_spool *files)
 {
@@ -166,10 +175,17 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 	*files = (struct journal_spool){.directory = settings->data,
 		.journal = journal,
 		.inbox = inbox_open(settings->data, &options.stream, journal),
-		.forms = journal_forms_open(label, &found),
+		.label = label,
+		.losses = {.ops = &journal_label_counter_ops, .files = &files->label},
 		.input.form = settings->form,
 		.has_lost_offsets = found.has_lost_offsets,
 		.on_notice = messages_on_journal};
+	unsigned damaged = spool_losses_open(&files->losses, runtime_wall(runtime));
+
+	for (enum counter_file file = 0; file < COUNTER_FILES; file++)
+		if (damaged & 1u << file)
+			spool_warn_of_counter(&label, file);
+	files->forms = journal_forms_open(label, &found);
 	return found;
 }
 

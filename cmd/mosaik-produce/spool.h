@@ -12,6 +12,7 @@
 
 /* Identifies a stream and its network in a data directory. The name must have passed options_id. */
 struct journal_label spool_label(const struct produce_settings *settings, const char *stream);
+void spool_warn_of_counter(const struct journal_label *label, enum counter_file file); /* it was damaged */
 
 /* Creates the producer's key if it is missing, for --enqueue. The first start then needs no free space, and a backup from
  * before that start has the identity by which consumers recognise it. */

@@ -1,33 +1,21 @@
-/* spool_report.h - keeps the figures of a spool and of its follower current in the node's report (node/holders.h). */
+/* spool_report.h - measures a spool, its inbox and its follower for client/publish/spool_holders.h. */
 #ifndef PRODUCE_SPOOL_REPORT_H
 #define PRODUCE_SPOOL_REPORT_H
 
 #include "cmd/mosaik-produce/file_input.h"
-#include "node/holders.h"
+#include "client/publish/spool_holders.h"
 
 #define FAULT_WITHIN 5000 /* msec to find an expected server, and to report a fault to it */
 
 struct session;
 
-struct own_holder {
-	struct id id;
-	const char *epoch_file;
-	uint64_t epoch, stored_epoch;
-};
-
 struct spool_report {
 	struct node *node; /* NULL: it is not open */
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
-	struct own_holder spool, follower, inbox;
-	uint64_t first_inbox; /* the first inbox_census.stamp of this run */
-	uint64_t group_losses; /* as in the file `group-losses` */
-	uint64_t long_records; /* those of spool_figures that `lost` has counted */
-	uint64_t lost, stored_lost; /* spool.lost since the last dismissal, and its value in the file `lost-records` */
-	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */
+	struct spool_holders holders;
 	const char *name; /* of the stream; "": it is hidden */
 	char label[ENTRY_NAME_MAX + 1];
-	msec due;
 };
 
 /* What the owner knows about the spool. */
@@ -40,7 +28,7 @@ struct spool_figures {
 };
 
 /*
- * The arguments are borrowed. files: its `settings`, `runtime` and `gate` are set, whether or not it is open.
+ * The arguments are borrowed. files: its first fields are set, whether or not it is open.
  * identity: an id that is stored with the spool.
  */
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity);

@@ -3,11 +3,15 @@
  */
 #include "node/holders.h"
 
+#include "core/base/check.h"
+#include "core/base/checksum.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "node/node_internal.h"
 
 #define WALL_SIZE 8
+#define UNCHECKED_HEAD 0x82 /* CBOR: an array of two fields */
+#define CHECKSUM_FIELD_SIZE (1 + CHECKSUM_SIZE)
 
 struct holder {
 	struct report_backlog figures; /* its texts are in `text` */
@@ -342,7 +346,7 @@ static void encode(const struct holder_table *holders, msec now, msec wall, cons
 {
 	struct report_item item = {.kind = REPORT_HOLDER};
 	struct buffer items = {0};
-	size_t count = 0;
+	size_t count = 0, start = out->size;
 
 	for (size_t n = 0; holders_at(holders, now, n, &item.backlog); n++, count++) {
 		report_put_item(&items, &item);
@@ -354,12 +358,27 @@ static void encode(const struct holder_table *holders, msec now, msec wall, cons
 		report_put_item(&items, &(struct report_item){REPORT_ABSENT, .absent = goodbye});
 		count++;
 	}
-	struct blob *post = report_encode_post(count, buffer_bytes(&items));
-
 	bytes_put_be64(buffer_extend(out, WALL_SIZE), (uint64_t)wall);
-	buffer_append(out, blob_bytes(post));
-	blob_drop(post);
+	cbor_put_array(out, 3);
+	cbor_put_uint(out, REPORT_POST);
+	cbor_put_array(out, count);
+	buffer_append(out, buffer_bytes(&items));
+	struct checksum sum = checksum_of(bytes_of(out->data + start, out->size - start));
+
+	cbor_put_bytes(out, bytes_of(sum.byte, CHECKSUM_SIZE));
 	buffer_fini(&items);
+}
+
+static bool passes_checksum(struct bytes stored)
+{
+	if (stored.size > WALL_SIZE && stored.data[WALL_SIZE] == UNCHECKED_HEAD)
+		return true;
+	if (stored.size <= WALL_SIZE + CHECKSUM_FIELD_SIZE)
+		return false;
+	struct checksum sum = checksum_of(bytes_of(stored.data, stored.size - CHECKSUM_FIELD_SIZE));
+
+	return bytes_equal(bytes_of(sum.byte, CHECKSUM_SIZE),
+		bytes_of(stored.data + stored.size - CHECKSUM_SIZE, CHECKSUM_SIZE));
 }
 
 static enum error decode(struct holder_table *holders, msec now, msec wall, struct bytes stored, struct known_stores *known)
@@ -367,7 +386,8 @@ static enum error decode(struct holder_table *holders, msec now, msec wall, stru
 	struct report_message post;
 	struct report_item item;
 
-	if (stored.size < WALL_SIZE || report_decode(bytes_of(stored.data + WALL_SIZE, stored.size - WALL_SIZE), &post) != OK ||
+	if (!passes_checksum(stored) ||
+		report_decode(bytes_of(stored.data + WALL_SIZE, stored.size - WALL_SIZE), &post) != OK ||
 		post.kind != REPORT_POST)
 		return ERROR_MALFORMED;
 	msec since = wall - (msec)u64_min(bytes_get_be64(stored.data), (uint64_t)wall);
@@ -378,6 +398,19 @@ static enum error decode(struct holder_table *holders, msec now, msec wall, stru
 		else if (item.kind == REPORT_ABSENT)
 			known_stores_merge_ended(known, wall, &item.absent);
 	return OK;
+}
+
+void holders_note_damage(struct holder_table *holders, msec now, msec wall, struct report_backlog damage)
+{
+	struct id place = id_hash(damage.label);
+	uint8_t time[WALL_SIZE];
+
+	ASSERT(damage.damaged_files > 0 && !holders_are_own(holders));
+	bytes_put_be64(time, (uint64_t)wall);
+	(void)replace(holders, now,
+		&(struct report_backlog){id_hash(damage.name), id_derive(&place, bytes_of(time, sizeof time)), damage.label,
+			.lost = damage.damaged_files, .kind = BACKLOG_NODE, .fate = FATE_LEFT, .name = damage.name,
+			.version = (uint64_t)wall, .damaged_files = damage.damaged_files});
 }
 
 void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out)

@@ -11,6 +11,7 @@
  * - Enqueued records count only in the holder of their inbox. While no producer runs, --enqueue posts that one.
  *
  * The stored form is the time of writing in msec since 1970 (8 bytes, big-endian), followed by a POST message.
+ * That has a third field, which version 0.5 skips and omits: the checksum of all preceding bytes.
  */
 #ifndef NODE_HOLDERS_H
 #define NODE_HOLDERS_H
@@ -76,6 +77,11 @@ bool holders_conclude(const struct holder_ending *ending, msec now, struct repor
 /* Subtracts counts that holders_conclude has summed. */
 void holders_dismiss_groups(struct producer *producer, msec now, struct holder_counts sums);
 
+/*
+ * For a server whose stored tables were damaged: adds a stopped holder of the kind BACKLOG_NODE, which lasts until it is
+ * dismissed. It copies `name`, `label` and `damaged_files` from `damage`.
+ */
+void holders_note_damage(struct holder_table *holders, msec now, msec wall, struct report_backlog damage);
 void holders_encode(const struct holder_table *holders, msec now, msec wall, struct buffer *out);
 MUST_CHECK enum error holders_decode(struct holder_table *holders, msec now, msec wall,
 	struct bytes stored); /* ERROR_MALFORMED */

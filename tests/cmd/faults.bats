@@ -267,7 +267,7 @@ check() {
 	remedy() {
 		mosaik-node dismiss spool
 		mosaik-node dismiss stream
-		eventually eval '[ "$(cat {plain,publisher}/*/gaps | tr -d "\0")" = "" ]'
+		eventually eval '[ "$(head -qc 8 {plain,publisher}/*/gaps | tr -d "\0")" = "" ]'
 	}
 	check gap remedy
 }
@@ -887,8 +887,8 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	echo bad | enqueue plain spool
 	run mosaik-consume --as g -c 1 spool -- false
 	eventually compgen -G 'plain/*/group-losses'
-	# The stored figures end with the lost, failed and blocked records of the groups.
-	eventually eval 'tail -c 3 hub/known-stores.spools | od -An -tu1 | grep -E "0 +1 +0"'
+	# The stored figures end with the lost, failed and blocked records of the groups, and the checksum.
+	eventually eval 'tail -c 20 hub/known-stores.spools | od -N 3 -An -tu1 | grep -E "0 +1 +0"'
 	kill -KILL "$pid_plain"
 	status_of "$pid_plain"
 	eventually reports "^failed: the spool .* of stream 'spool' has 1 failed record"

@@ -348,7 +348,7 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually grep -q truncated producer.err
 	kill "$(<pid)"
 	status_of "$pid"
-	[ "$(od -An -tu8 --endian=big data/*/gaps | xargs)" = 1 ]
+	[ "$(od -N 8 -An -tu8 --endian=big data/*/gaps | xargs)" = 1 ]
 }
 
 @test "100 idle files cause no system call between routine scans" {

@@ -90,7 +90,8 @@ static enum error decode(struct session *session, size_t number, struct bytes co
 	return known_stores_decode(content, &session->common->network, node_known_stores(runtime_node(runtime)));
 }
 
-static void read_file(struct session *session, const char *directory, size_t number)
+/* Returns false if the file exists, but is unusable. */
+static bool read_file(struct session *session, const char *directory, size_t number)
 {
 	const char *name = names[number];
 	struct buffer content = {0};
@@ -101,16 +102,35 @@ static void read_file(struct session *session, const char *directory, size_t num
 		error = file_read_path(path, KNOWN_STORES_SIZE_MAX, &content);
 	if (error == 0 && decode(session, number, buffer_bytes(&content)) == ERROR_MALFORMED)
 		error = EBADMSG;
-	if (error != 0 && error != ENOENT && error != ENOTDIR)
-		warn("cannot read '%s/%s': %s; status and backups may miss stores that stopped before this start", directory,
-			name, error == EBADMSG ? "its format is invalid" : strerror(error));
 	buffer_fini(&content);
+	if (error == 0 || error == ENOENT || error == ENOTDIR)
+		return true;
+	warn("cannot read '%s/%s': %s; status and backups may miss stores that stopped before this start", directory, name,
+		error == EBADMSG ? "it is empty or damaged" : strerror(error));
+	return false;
+}
+
+static void report_damage(struct session *session, const char *directory, uint64_t files)
+{
+	struct runtime *runtime = session->runtime;
+	char host[ENTRY_HOST_MAX + 1], label[ENTRY_NAME_MAX + 1];
+	const char *host_name = session_host_name(session->common, host);
+
+	if (snprintf(label, sizeof label, "%s:%s", host_name ? host_name : "", directory) < 0 || session->common->no_names ||
+		!card_is_name(bytes_of_text(label)))
+		id_format_short(&session->identity.public_key, label);
+	holders_note_damage(node_holders(runtime_node(runtime)), runtime_now(runtime), runtime_wall(runtime),
+		(struct report_backlog){.name = bytes_of_text(NAME), .label = bytes_of_text(label), .damaged_files = files});
 }
 
 void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory)
 {
+	uint64_t damaged = 0;
+
 	for (size_t i = FILES; i-- > 0;)
-		read_file(session, directory, i);
+		damaged += !read_file(session, directory, i);
+	if (damaged > 0)
+		report_damage(session, directory, damaged);
 	if (node_holders(runtime_node(session->runtime))->table.count > 0)
 		farewell_collect(session);
 	*file = (struct known_stores_file){.session = session, .directory = directory};

@@ -17,7 +17,7 @@ struct known_stores_file {
 	msec phase_ends_at;
 };
 
-/* Reads the files. One that is unusable is replaced, with a warning. */
+/* Reads the files. One that is unusable is replaced, and reported as a loss. */
 void known_stores_file_open(struct known_stores_file *file, struct session *session, const char *directory);
 /* Writes in a thread, and retries a failed write. */
 void known_stores_file_turn(struct known_stores_file *file, msec now);

@@ -14,11 +14,11 @@
 #define ID_FILE "enqueued"
 #define ORDERS_PER_MSEC 1000
 
-enum { ID_RANDOM, ID_STAMP, ID_NUMBERS }; /* the stamp may be missing */
+enum { ID_RANDOM, ID_STAMP }; /* the stamp may be missing */
 
 struct id inbox_census_id(const struct journal_label *label)
 {
-	uint64_t random = journal_label_read_number(label, ID_FILE);
+	uint64_t random = journal_label_read_counter(label, COUNTER_ENQUEUED).number[ID_RANDOM];
 	uint8_t number[sizeof random];
 
 	bytes_put_be64(number, random);
@@ -26,23 +26,23 @@ struct id inbox_census_id(const struct journal_label *label)
 }
 
 /* Returns 0 or errno. The lock keeps concurrent writers from choosing different ids. */
-static int update_id(const struct journal_label *label, int inbox, uint64_t records)
+static int update_id(const struct journal_label *label, int inbox, struct inbox_census *census)
 {
-	uint64_t stamp = copy_stamp_of(inbox), number[ID_NUMBERS];
+	struct spool_counter stored = journal_label_read_counter(label, COUNTER_ENQUEUED);
+	uint64_t stamp = copy_stamp_of(inbox), *number = stored.number;
 
-	journal_label_read_numbers(label, ID_FILE, number, ID_NUMBERS);
-	if (number[ID_STAMP] == stamp || (number[ID_STAMP] == 0 && records == 0))
+	if (number[ID_STAMP] == stamp || (number[ID_STAMP] == 0 && census->records == 0))
 		return 0;
 	if (flock(inbox, LOCK_EX) != 0)
 		return errno;
-	journal_label_read_numbers(label, ID_FILE, number, ID_NUMBERS);
+	stored = journal_label_read_counter(label, COUNTER_ENQUEUED);
 	if (number[ID_STAMP] == stamp)
 		return 0;
-	number[ID_RANDOM] = number[ID_STAMP] == 0 ? journal_label_read_number(label, ID_FILE) : 0;
-	if (number[ID_RANDOM] == 0)
+	census->had_damaged_id = stored.state == COUNTER_DAMAGED;
+	if (number[ID_STAMP] != 0 || number[ID_RANDOM] == 0)
 		key_entropy(&number[ID_RANDOM], sizeof number[ID_RANDOM]);
 	number[ID_STAMP] = stamp;
-	return journal_label_write_numbers(label, ID_FILE, number, ID_NUMBERS);
+	return journal_label_write_counter(label, COUNTER_ENQUEUED, stored);
 }
 
 /* A starting producer retries for a second, so this does not lock it out. */
@@ -103,7 +103,7 @@ bool inbox_census_take(const struct journal_label *label, struct inbox_census *o
 	if (is_unattended)
 		*out = count(inbox);
 	if (is_unattended && out->error == 0)
-		out->error = update_id(label, inbox, out->records);
+		out->error = update_id(label, inbox, out);
 	close(inbox);
 	return is_unattended && out->error == 0;
 }
@@ -119,7 +119,7 @@ struct inbox_census inbox_census_take_own(const struct journal_label *label, mse
 	if (census.oldest_age < age_min)
 		census = (struct inbox_census){.error = census.error};
 	if (census.error == 0)
-		census.error = update_id(label, inbox, census.records);
+		census.error = update_id(label, inbox, &census);
 	census.stamp = copy_stamp_of(inbox);
 	close(inbox);
 	return census;

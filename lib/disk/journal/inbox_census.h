@@ -15,6 +15,7 @@ struct inbox_census {
 	msec oldest_age;
 	msec taken_at; /* msec since 1970 */
 	uint64_t stamp; /* identifies the directory, in the census of its producer; 0: it was not opened */
+	bool had_damaged_id; /* so this census has chosen a new one */
 	int error; /* errno; if it is not 0, the figures are unknown */
 };
 

@@ -3,26 +3,22 @@
 
 #include "core/base/minmax.h"
 
-#define NAME "framing"
-
-enum { FORM, FIRST, END, RUN, START, DONE, FIELDS };
+enum { FORM, FIRST, END, RUN, START, DONE };
 
 static void store(const struct journal_forms *forms)
 {
-	const uint64_t field[FIELDS] = {forms->span.form, forms->span.first, forms->span.end, forms->run, forms->span.start,
-		forms->span.done};
+	const struct spool_counter counter = {.number = {forms->span.form, forms->span.first, forms->span.end, forms->run,
+						      forms->span.start, forms->span.done}};
 
-	if (journal_label_write_numbers(&forms->label, NAME, field, FIELDS) != 0)
-		journal_label_remove(&forms->label, NAME);
+	if (journal_label_write_counter(&forms->label, COUNTER_FRAMING, counter) != 0)
+		journal_label_remove_counter(&forms->label, COUNTER_FRAMING);
 }
 
 struct journal_forms journal_forms_open(struct journal_label label, const struct journal_found *found)
 {
 	struct journal_forms forms = {.label = label};
-	uint64_t field[FIELDS];
-
-	journal_label_read_numbers(&label, NAME, field, FIELDS);
-	journal_label_read_numbers(&label, NAME, field, START); /* the first format ends there */
+	const struct spool_counter counter = journal_label_read_counter(&label, COUNTER_FRAMING);
+	const uint64_t *field = counter.number;
 	uint64_t end = field[RUN] == 0 ? found->next : 0;
 	for (size_t i = 1; i < found->runs; i++)
 		if (found->run[i - 1].number == field[RUN])

@@ -1,7 +1,7 @@
 /*
  * journal_forms.h - the file DIR/ID/framing, which has the latest range of records that were sent with -F raw, whole or null.
  *
- *      form [8], first offset [8], end offset [8], run [8], start [8], done [8]
+ *      form [8], first offset [8], end offset [8], run [8], start [8], done [8], checksum [16]
  *
  * Version 0.4 appends without updating the file, and a crash can cut the journal. So the range ends with its run at the
  * latest. The next start stores that end, with run 0. The functions block; after an error, the form is unknown.

@@ -34,62 +34,65 @@ void journal_label_write(const struct journal_label *label)
 		close(fd);
 }
 
-int journal_label_write_numbers(const struct journal_label *label, const char *name, const uint64_t *value, size_t count)
+struct spool_counter journal_label_read_counter(const struct journal_label *label, enum counter_file file)
 {
+	struct buffer content = {0};
+	char path[PATH_MAX];
+	int error = file_read_path(path_of(label, spool_counter_name(file), path), COUNTER_SIZE_MAX + 1, &content);
+	struct spool_counter counter = {.state = error == ENOENT ? COUNTER_MISSING : COUNTER_DAMAGED};
+
+	if (error == 0)
+		counter = spool_counter_decode(file, buffer_bytes(&content));
+	buffer_fini(&content);
+	return counter;
+}
+
+int journal_label_write_counter(const struct journal_label *label, enum counter_file file, struct spool_counter counter)
+{
+	const char *name = spool_counter_name(file);
 	char temporary[NAME_MAX + 1], path[PATH_MAX];
-	uint8_t number[JOURNAL_LABEL_NUMBERS_MAX][8];
+	uint8_t encoded[COUNTER_SIZE_MAX];
+	struct bytes content = spool_counter_encode(file, counter, encoded);
 	int directory = open(path_of(label, "", path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (directory < 0)
 		return errno;
 	snprintf(temporary, sizeof temporary, "%s.new", name);
-	for (size_t i = 0; i < count; i++)
-		bytes_put_be64(number[i], value[i]);
-	int error = file_replace_at(directory,
-		&(struct file_replacement){name, temporary, 0600, true, .content = bytes_of(number, count * sizeof *number)});
-	/* A full disk must not erase a count of losses. The numbers fit into one sector, so this write is atomic too. */
+	int error = file_replace_at(directory, &(struct file_replacement){name, temporary, 0600, true, .content = content});
+	/* A full disk must not erase a count of losses. The content fits into one sector, so this write is atomic too. */
 	int fd = error == ENOSPC || error == EDQUOT ? openat(directory, name, O_WRONLY | O_DSYNC | O_CLOEXEC) : -1;
 
 	if (fd >= 0) {
-		error = file_write(fd, bytes_of(number, count * sizeof *number));
+		error = file_write(fd, content);
 		close(fd);
 	}
 	close(directory);
 	return error;
 }
 
-void journal_label_read_numbers(const struct journal_label *label, const char *name, uint64_t *value, size_t count)
-{
-	uint8_t number[JOURNAL_LABEL_NUMBERS_MAX][8];
-	char path[PATH_MAX];
-	int fd = open(path_of(label, name, path), O_RDONLY | O_CLOEXEC);
-	bool is_read = fd >= 0 && read(fd, number, sizeof number) >= (ssize_t)(count * sizeof *number);
-
-	for (size_t i = 0; i < count; i++)
-		value[i] = is_read ? bytes_get_be64(number[i]) : 0;
-	if (fd >= 0)
-		close(fd);
-}
-
-void journal_label_remove(const struct journal_label *label, const char *name)
+void journal_label_remove_counter(const struct journal_label *label, enum counter_file file)
 {
 	char path[PATH_MAX];
 
-	(void)unlink(path_of(label, name, path));
+	(void)unlink(path_of(label, spool_counter_name(file), path));
 }
 
-int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value)
+static struct spool_counter read_counter(void *label, enum counter_file file)
 {
-	return journal_label_write_numbers(label, name, &value, 1);
+	return journal_label_read_counter(label, file);
 }
 
-uint64_t journal_label_read_number(const struct journal_label *label, const char *name)
+static bool write_counter(void *label, enum counter_file file, struct spool_counter counter)
 {
-	uint64_t value;
-
-	journal_label_read_numbers(label, name, &value, 1);
-	return value;
+	return journal_label_write_counter(label, file, counter) == 0;
 }
+
+static void remove_counter(void *label, enum counter_file file)
+{
+	journal_label_remove_counter(label, file);
+}
+
+const struct spool_counter_ops journal_label_counter_ops = {read_counter, write_counter, remove_counter};
 
 static enum journal_use use_of(DIR *journal)
 {

@@ -1,13 +1,6 @@
 /*
  * journal_label.h - the empty file DIR/ID/stream.STREAM, which shows the journals of one stream whatever their network is.
- * The spool of a replicated stream also has DIR/ID/first-run: the number of that stream's oldest run (8 bytes, big-endian).
- * DIR/ID/gaps has, in the same form, the number of gaps in followed files that were not dismissed.
- * `spool-epoch` and `gaps-epoch` count the dismissals (node/holders.h), and `created` has the spool's first start with -i.
- * `lost-records` counts the lost records that no consumer group counts, until they are dismissed.
- * Its further three numbers are the `span` and `records` of spool.counted (client/publish/spool.h).
- * `group-losses` has the sum of the groups' lost and failed records, in case their offsets are lost.
- * `enqueued` identifies the inbox in reports; see inbox_census.h.
- * `follower` identifies the follower of files in reports. It is written after the first positions.
+ * It also reads and writes the counter files in that directory (client/publish/spool_counter.h).
  *
  * All functions block. Most ignore errors, because a missing label only disables a check.
  */
@@ -16,8 +9,7 @@
 
 #include "core/base/id.h"
 #include "client/publish/network_match.h"
-
-#define JOURNAL_LABEL_NUMBERS_MAX 6 /* in one file */
+#include "client/publish/spool_counter.h"
 
 struct journal_label {
 	const char *directory; /* borrowed */
@@ -28,11 +20,10 @@ struct journal_label {
 void journal_label_write(const struct journal_label *label); /* DIR/ID must exist */
 struct journal_uses journal_label_find_uses(const struct journal_label *label);
 
-/* name: of the file. Writing returns 0 or errno. A file that cannot be read has the value 0. */
-int journal_label_write_number(const struct journal_label *label, const char *name, uint64_t value);
-uint64_t journal_label_read_number(const struct journal_label *label, const char *name);
-int journal_label_write_numbers(const struct journal_label *label, const char *name, const uint64_t *value, size_t count);
-void journal_label_read_numbers(const struct journal_label *label, const char *name, uint64_t *value, size_t count);
-void journal_label_remove(const struct journal_label *label, const char *name);
+/* See struct spool_counter_ops. Writing returns 0 or errno. */
+struct spool_counter journal_label_read_counter(const struct journal_label *label, enum counter_file file);
+int journal_label_write_counter(const struct journal_label *label, enum counter_file file, struct spool_counter counter);
+void journal_label_remove_counter(const struct journal_label *label, enum counter_file file);
+extern const struct spool_counter_ops journal_label_counter_ops; /* their first argument is a struct journal_label */
 
 #endif

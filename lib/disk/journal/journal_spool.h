@@ -4,12 +4,15 @@
 
 #include "disk/journal/inbox.h"
 #include "client/publish/spool_journal.h"
+#include "client/publish/spool_losses.h"
 
 /* The first argument of journal_spool_ops. Its `close` closes the journal and the inbox. */
 struct journal_spool {
 	const char *directory; /* borrowed */
 	struct journal *journal;
 	struct inbox *inbox;
+	struct journal_label label;
+	struct spool_losses losses; /* points to `label` */
 	struct journal_forms forms;
 	struct form_span input; /* of the records that `append` gets; the owner sets the form */
 	bool has_lost_offsets; /* see journal_found */

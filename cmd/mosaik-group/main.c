@@ -26,7 +26,8 @@ static int lock_recover_run(const struct group_settings *settings)
 	if (settings->new_key)
 		usage_error("recover --locks: --new-key does not apply, because the lock history starts empty");
 	return lock_recover(&(struct lock_recover_options){.common = &settings->common, .data = settings->data,
-		.grace = settings->has_grace ? &settings->grace : NULL, .from_survivors = settings->from_survivors});
+		.grace = settings->given_grace != GRACE_NOT_GIVEN ? &settings->grace : NULL,
+		.from_survivors = settings->from_survivors});
 }
 
 static int run(struct group_settings *settings, int count, char **operand)
@@ -37,10 +38,8 @@ static int run(struct group_settings *settings, int count, char **operand)
 	settings->common.json = settings->common.json || settings->common.framing == FRAMING_JSON;
 	if (route->operands == GROUP_NOT_NAMED)
 		return route->run(&invocation);
-	settings->has_grace = settings->grace != GRACE_NOT_GIVEN;
-	if (!settings->has_grace)
-		settings->grace = LOCK_GRACE_DEFAULT;
-	if (settings->has_grace && route->run == recover_run && !settings->locks)
+	settings->grace = settings->given_grace != GRACE_NOT_GIVEN ? settings->given_grace : LOCK_GRACE_DEFAULT;
+	if (settings->given_grace != GRACE_NOT_GIVEN && route->run == recover_run && !settings->locks)
 		usage_error("recover takes --grace only with --locks");
 	if ((route->endless || settings->follow) && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;

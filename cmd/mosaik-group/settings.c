@@ -48,7 +48,7 @@ static const struct option_row rows[] = {
 	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},
 	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, "read this history during a split brain"},
 	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "FILE", NULL, "read the archive of a discarded history"},
-	{0, "grace", OPTION_DURATION, FIELD(grace, msec), "DUR", NULL, "wait DUR between SIGTERM and SIGKILL (default 5s)"},
+	{0, "grace", OPTION_DURATION, FIELD(given_grace, msec), "DUR", NULL, "wait DUR between SIGTERM and SIGKILL (default 5s)"},
 	{0, "expired", OPTION_FLAG, FIELD(expired, bool), NULL, NULL, "list the locks in a grace period instead"},
 	{0, "locks", OPTION_FLAG, FIELD(locks, bool), NULL, NULL, "act on the lock servers instead of a GROUP"},
 	{.name = NULL}
@@ -74,7 +74,7 @@ static void check(const void *of)
 		usage_error("--expect: a group can start with at most 9 members");
 }
 
-const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .grace = GRACE_NOT_GIVEN,
+const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .given_grace = GRACE_NOT_GIVEN,
 	.snapshot_every = APPLIER_SNAPSHOT_EVERY};
 
 static const struct group_row subcommands[] = {

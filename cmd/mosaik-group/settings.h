@@ -22,6 +22,7 @@ struct group_settings {
 	uint64_t count;                /* log: at most this many; 0: all */
 	uint64_t members;              /* wait */
 	uint64_t committed;            /* wait */
+	msec given_grace;              /* --grace, or GRACE_NOT_GIVEN */
 	msec grace;                    /* lock */
 	struct vote_settings vote;
 	const char *reluctant;         /* the factor; "": the default; NULL: not given */
@@ -46,7 +47,6 @@ struct group_settings {
 	bool try;                      /* lock */
 	bool expired;                  /* locks: list those in a grace period */
 	bool locks;                    /* status, members, recover: the lock group instead of GROUP */
-	bool has_grace;                /* --grace was given */
 	bool forget_keepers;           /* lock */
 };
 

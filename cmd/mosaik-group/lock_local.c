@@ -22,17 +22,16 @@
 /* The host lock is unusable. error: from local_lock_acquire; errno is set for ERROR_SYSTEM. */
 _Noreturn static void fail_local(const struct common *common, enum error error)
 {
-	static const char *const hints[] = {"set MOSAIK_RUNTIME_DIR to another directory, the same for all clients of the lock",
-		NULL};
+	static const char remedy[] = "set MOSAIK_RUNTIME_DIR to another directory, the same for all clients on this host";
 	int reason = errno;
 	char path[LOCAL_PATH_SIZE];
 	const char *fault = local_fault(&common->network, path);
 
 	if (error == ERROR_SYSTEM)
-		fail(EXIT_SYSTEM, "lock", hints, "locks need the directory '%s', which cannot be used: %s", path,
-			strerror(reason));
-	fail(EXIT_SYSTEM, "lock", hints, "locks need the directory '%s', which %s", path,
-		fault ? fault : "failed a safety check");
+		fail(EXIT_SYSTEM, "lock", NULL, "locks need the directory '%s', which cannot be used: %s; %s", path,
+			strerror(reason), remedy);
+	fail(EXIT_SYSTEM, "lock", NULL, "locks need the directory '%s', which %s; %s", path,
+		fault ? fault : "failed a safety check", remedy);
 }
 
 /* ---- waiting ---- */

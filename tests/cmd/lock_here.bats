@@ -174,7 +174,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 @test "a folder that cannot be used is an error, and CMD does not run" {
 	: >run
 	run -71 mosaik-group lock l -- touch ran
-	[[ "$output" == *"locks need the directory '$PWD/run', which is not a directory"* ]]
+	[[ "$output" == *"locks need the directory '$PWD/run', which is not a directory; set MOSAIK_RUNTIME_DIR "* ]]
 	rm run
 	mkdir -m 777 run
 	chmod 777 run

@@ -127,11 +127,13 @@ static void on_request(void *self, struct http_exchange *exchange, const struct 
 		bool is_healthy = exporter->check(exporter->self, &text);
 
 		http_respond(exchange, is_healthy ? 200 : 503, "text/plain; charset=utf-8", buffer_bytes(&text));
+	} else if (strcmp(request->path, "/live") == 0) {
+		http_respond(exchange, 200, "text/plain; charset=utf-8", bytes_of_text("ok\n"));
 	} else if (strcmp(request->path, "/metrics") == 0) {
 		render(self, &text);
 		http_respond(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", buffer_bytes(&text));
 	} else {
-		http_respond(exchange, 404, "text/plain", bytes_of_text("not found; use /metrics or /health\n"));
+		http_respond(exchange, 404, "text/plain", bytes_of_text("not found; use /metrics, /health or /live\n"));
 	}
 	buffer_fini(&text);
 }

@@ -1,7 +1,7 @@
 /*
  * exporter.h - --metrics [HOST:]PORT: the Prometheus exporter for this node and for the backlog of the producers on its host.
  *
- * The same port serves /health. A scrape is answered at once, so the producers are polled in the background.
+ * The same port serves /health and /live. A scrape is answered at once, so the producers are polled in the background.
  * Every function that takes an exporter accepts NULL.
  */
 #ifndef BOOTSTRAP_EXPORTER_H

@@ -237,13 +237,19 @@ static bool can_serve(void *self, struct buffer *reasons)
 	return !reason && stores_can_serve(bootstrap->stores, reasons) && !refusal;
 }
 
-/* Locks do not change the status, so that a load balancer keeps using a node whose stores work. */
+/* A failing lock server does not change the status, so that a load balancer keeps using a node whose stores work. */
 static bool check_health(void *self, struct buffer *body)
 {
 	const struct bootstrap *bootstrap = self;
 	const char *obstacle = lock_service_obstacle(bootstrap->keeper);
-	bool is_serving = can_serve(self, body);
+	const char *pending = readiness_text(lock_service_readiness(bootstrap->keeper));
+	bool is_serving = can_serve(self, body) && !pending;
 
+	if (pending) {
+		buffer_append(body, bytes_of_text("the lock server "));
+		buffer_append(body, bytes_of_text(pending));
+		buffer_append(body, bytes_of_text("\n"));
+	}
 	if (is_serving)
 		buffer_append(body, bytes_of_text("ok\n"));
 	if (obstacle) {

@@ -744,7 +744,7 @@ bool stores_are_replaying(struct stores *stores, msec now)
 	return is_replaying;
 }
 
-/* Returns why this node cannot serve the store now, or NULL if it can. */
+/* Returns why this replica is not ready, or NULL if it is. */
 static const char *obstacle_of(const struct served_store *store)
 {
 	struct group_status status;
@@ -766,7 +766,9 @@ static const char *obstacle_of(const struct served_store *store)
 		return "is replaying its log";
 	if (group_refuses_clients(store->host.participant.group))
 		return "cannot reach its leader";
-	return group_redirects(store->host.participant.group) ? "is served by another history" : NULL;
+	if (group_redirects(store->host.participant.group))
+		return "is served by another history";
+	return readiness_text(group_role_readiness(store->host.participant.group));
 }
 
 bool stores_can_serve(const struct stores *stores, struct buffer *obstacles)

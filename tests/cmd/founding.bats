@@ -21,6 +21,7 @@ stop() { # SIGNAL
 	eventually grep 'no lock is granted until.*--expect' a.err # later than a bootstrap would be
 	run -69 mosaik-group lock l --try -p "$a" -- true
 	health_has ${#kinds[@]} 'has no quorum'
+	[ "$(curl -sf "http://$metrics/live")" = ok ]
 	{ cat "$package/mosaik.conf" && echo 'expect 1' && serve_lines; } >b.conf
 	daemon b "$b" --config b.conf -p "$a"
 	eventually health_has 1 '^ok'

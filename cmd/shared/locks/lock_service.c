@@ -603,6 +603,27 @@ const char *lock_service_obstacle(const struct lock_service *lock_service)
 	return group_refuses_clients(lock_service->participant.group) ? "the lock server cannot reach its leader" : NULL;
 }
 
+enum readiness lock_service_readiness(const struct lock_service *lock_service)
+{
+	if (!lock_service || lock_service->is_drained || has_departed(lock_service))
+		return READINESS_READY;
+	const struct group *group = lock_service->participant.group;
+	enum readiness readiness = group ? group_role_readiness(group) : READINESS_ALONE;
+	const struct id none = {{0}};
+
+	if (readiness != READINESS_ALONE)
+		return readiness;
+	if (group && !group_role(group).has_entries && lock_notes_has_other_history(node_catalog(node_of(lock_service)), &none))
+		return READINESS_JOINING;
+	/* At first, the catalog may not list the other servers. */
+	const struct session *session = lock_service->session;
+	bool expects_others = session->common->peers.count > 0 || session->common->ways != 0;
+
+	if (expects_others && runtime_now(session->runtime) - session->started_at < HEALTH_PATIENCE)
+		return READINESS_JOINING;
+	return READINESS_READY;
+}
+
 bool lock_service_stop(struct lock_service *lock_service, msec now)
 {
 	if (!lock_service || !lock_service->participant.group || has_departed(lock_service))

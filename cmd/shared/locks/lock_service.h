@@ -9,6 +9,7 @@
 
 #include "cmd/shared/host/drain_survey.h"
 #include "cmd/shared/session/session.h"
+#include "consensus/member/group_role.h"
 
 #define LOCK_GROUP_KIND "locks"          /* the group's listed name: see group_name.h */
 #define LOCK_GROUP_NAME "all"
@@ -51,6 +52,8 @@ msec lock_service_deadline(const struct lock_service *lock_service);
 bool lock_service_is_replaying(const struct lock_service *lock_service); /* the log that it had at its start */
 /* Returns why this server cannot grant locks now. NULL if it can, or if it has been drained. */
 const char *lock_service_obstacle(const struct lock_service *lock_service);
+/* A server that stays alone counts as ready, because a network need not have a working lock group. */
+enum readiness lock_service_readiness(const struct lock_service *lock_service);
 /* Call it in every turn. During a drain, the server leaves the group as soon as that is safe. DRAIN_OFF makes it rejoin. */
 void lock_service_drain(struct lock_service *lock_service, msec now, enum drain_mode mode);
 void lock_service_survey(const struct lock_service *lock_service, msec now, struct drain_survey *survey);

@@ -18,6 +18,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "consensus/member/group_role.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
@@ -322,6 +323,94 @@ bool group_refuses_clients(const struct group *group)
 	return count_voters(group, all.member, all.count).up > 0;
 }
 
+/* ---- readiness ---- */
+
+/* Until the old voters are in no set, the group still needs a quorum of them. */
+static bool votes_in_every_set(const struct group *group, const struct electorate *all)
+{
+	for (size_t s = 0; s < SETS; s++)
+		if (all->set[s]->count > 0 && !voters_have(all->set[s], &group->self))
+			return false;
+	return all->count > 0;
+}
+
+/* The leader may not have noticed a crash yet, and our log may not have the latest voters yet, so both views count. */
+static bool has_unreachable_voter(const struct group *group, const struct electorate *all)
+{
+	const struct verdicts *verdicts = &group->health.verdicts;
+
+	for (size_t i = 0; i < all->count; i++)
+		if (observe(group, &all->member[i]) == CONDITION_DOWN ||
+			!condition_is_alive(group_condition(group, &all->member[i])))
+			return true;
+	for (size_t i = 0; has_verdicts(group) && i < verdicts->count; i++)
+		if (verdicts->on[i].condition == CONDITION_DOWN) /* only voters get this verdict */
+			return true;
+	return false;
+}
+
+/* See raft_autopilot_limit_reluctant. */
+static bool is_surplus_reluctant(const struct group *group)
+{
+	size_t normal = 0, reluctant_voters = 0;
+	struct group_member member;
+
+	if (group->reluctant_voters != RELUCTANT_VOTERS_ONE || group_role(group).preference != PREFER_RELUCTANT)
+		return false;
+	for (size_t n = 0; group_member_at(group, n, &member); n++) {
+		normal += member.preference == PREFER_NORMAL;
+		reluctant_voters += member.preference == PREFER_RELUCTANT && member.voter && member.up;
+	}
+	return normal >= 2 && reluctant_voters > 0;
+}
+
+static bool awaits_vote(const struct group *group, const struct electorate *all)
+{
+	struct group_status status;
+
+	group_status_unhashed(group, &status);
+	/* Otherwise the restart of one voter would take all standbys of a large group out of service. */
+	if (group->health.was_ready && status.health.survives > 0)
+		return false;
+	if (voters_have(&group_latest_configuration(group)->incoming, &group->self))
+		return true;
+	return !is_surplus_reluctant(group) &&
+		(has_unreachable_voter(group, all) || (status.voters < 3 && lacks_voters(group)));
+}
+
+enum readiness group_role_readiness(const struct group *group)
+{
+	if (group_role(group).preference == PREFER_OBSERVER)
+		return READINESS_READY;
+	if (!group_has_lineage(group))
+		return READINESS_ALONE;
+	if (group->needs_snapshot || group->restoring || group->annex.status.condition == CONDITION_LAGGING)
+		return READINESS_COPYING;
+	struct electorate all = electorate_of(group);
+
+	if (votes_in_every_set(group, &all))
+		return group->online || group->health.was_ready ? READINESS_READY : READINESS_ALONE;
+	if (all.count == 0 || !group->online || (speaks_health(group, &group->leader) && !has_verdicts(group)))
+		return group->health.was_ready ? READINESS_READY : READINESS_JOINING;
+	return awaits_vote(group, &all) ? READINESS_AWAITS_VOTE : READINESS_READY;
+}
+
+const char *readiness_text(enum readiness readiness)
+{
+	switch (readiness) {
+	case READINESS_READY:
+		break;
+	case READINESS_ALONE:
+	case READINESS_JOINING:
+		return "is joining its group";
+	case READINESS_COPYING:
+		return "is copying data from other replicas";
+	case READINESS_AWAITS_VOTE:
+		return "is waiting to become a voter";
+	}
+	return NULL;
+}
+
 /* ---- verdicts ---- */
 
 static bool misses(const struct group *group, const struct member *member, const struct member *other)
@@ -561,6 +650,7 @@ void group_health_tick(struct group *group)
 		return;
 	for (size_t i = 0; health->life != group->life && i < HEALTH_SAMPLES; i++)
 		health->sample[i].last = 0; /* indexes of another log */
+	health->was_ready = health->was_ready && health->life == group->life;
 	health->life = group->life;
 	if (is_due)
 		take_sample(group);
@@ -573,6 +663,7 @@ void group_health_tick(struct group *group)
 	all = electorate_of(group);
 	watch_peers(group, &all);
 	watch_promotions(group);
+	health->was_ready = health->was_ready || group_role_readiness(group) == READINESS_READY;
 	if (group->leads) {
 		judge_members(group, &all, &verdicts);
 		keep_verdicts(group, &verdicts);

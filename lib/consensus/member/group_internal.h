@@ -111,6 +111,7 @@ struct health_watch {
 	struct verdicts verdicts;        /* of the latest leader */
 	msec verdicts_at;
 	bool has_verdicts;
+	bool was_ready;                  /* READINESS_READY was reached in this life */
 	struct blob *told;               /* our latest HEALTH; NULL: none yet */
 	enum member_condition told_own;
 	struct group_disk disk;

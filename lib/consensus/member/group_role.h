@@ -46,6 +46,18 @@ void group_role_start(struct group *group, msec now);
  */
 bool group_role_awaits_replay(const struct group *group);
 
+/* Whether a rollout may stop the next member, as far as this member is concerned. */
+enum readiness {
+	READINESS_READY,
+	READINESS_ALONE, /* it has no history, or it is a voter that has not had a leader since its start */
+	READINESS_JOINING, /* it is a new standby that has no report from a leader */
+	READINESS_COPYING, /* it is fetching a snapshot or the records of a stream */
+	READINESS_AWAITS_VOTE /* it is due to become a voter, and that change is not committed */
+};
+
+enum readiness group_role_readiness(const struct group *group); /* in group_health.c */
+const char *readiness_text(enum readiness readiness); /* follows the name of the member; NULL for READINESS_READY */
+
 /* Sets the factor by which this member multiplies its election timeout while it is reluctant: see raft/raft_tuning.h. */
 void group_role_set_reluctance(struct group *group, unsigned factor);
 void group_role_limit_reluctant(struct group *group); /* to RELUCTANT_VOTERS_ONE of raft/raft_tuning.h */

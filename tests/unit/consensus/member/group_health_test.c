@@ -2,6 +2,7 @@
  * group_health_test.c - the conditions of members and the health of a group, one cause at a time.
  */
 #include "consensus/member/group_internal.h"
+#include "consensus/member/group_role.h"
 #include "consensus/member/group_wire.h"
 #include "tests/unit/consensus/member/groups_cluster.h"
 #include "core/wire/cbor.h"
@@ -329,6 +330,85 @@ static void a_group_that_does_not_promote_its_standbys_is_weak(void **state)
 	finish(c);
 }
 
+static bool is_ready(const struct cluster *c, size_t n)
+{
+	return group_role_readiness(c->node[n].group) == READINESS_READY;
+}
+
+/* Three more nodes are left to start. */
+static struct cluster *voters_on_disk(uint8_t voters)
+{
+	struct cluster *c = memory_new(sizeof *c);
+
+	cluster_init_empty(c, voters + 3u);
+	for (size_t n = 0; n < voters + 3u; n++) {
+		c->node[n].durable = true;
+		c->node[n].expect = voters;
+		if (n < voters)
+			cluster_start(c, n);
+	}
+	CLUSTER_UNTIL(c, cluster_status(c, 0).voters_up == voters && is_ready(c, 0), 30000);
+	cluster_run(c, HEALTH_PERIOD);
+	return c;
+}
+
+static void the_next_voter_may_stop_as_soon_as_a_replacement_is_ready(void **state)
+{
+	struct cluster *c = voters_on_disk(3);
+
+	(void)state;
+	for (size_t n = 0; n < 3; n++) {
+		cluster_stop(c, n);
+		cluster_start(c, n + 3);
+		CLUSTER_UNTIL(c, is_ready(c, n + 3), 90000);
+		assert_true(group_role(c->node[n + 3].group).is_voter);
+		assert_false(cluster_status(c, n + 3).joint);
+	}
+	cluster_propose(c, 5, "after");
+	CLUSTER_UNTIL(c, cluster_is_ok(c, 5, c->last_ticket), 5000);
+	finish(c);
+}
+
+static void a_spare_standby_is_ready_while_the_group_survives_another_stop(void **state)
+{
+	(void)state;
+	for (uint8_t voters = 3; voters <= 5; voters += 2) {
+		struct cluster *c = voters_on_disk(voters);
+		size_t spare = voters, observer = spare + 1, newcomer = spare + 2;
+
+		cluster_start(c, spare);
+		cluster_run(c, 2 * (msec)HEALTH_PERIOD);
+		assert_true(is_ready(c, spare));
+		cluster_stop(c, (cluster_leader(c) + 1) % voters);
+		c->node[observer].preference = PREFER_OBSERVER;
+		cluster_start(c, observer);
+		cluster_start(c, newcomer);
+		CLUSTER_UNTIL(c, group_role_readiness(c->node[newcomer].group) == READINESS_AWAITS_VOTE, 5000);
+		assert_int_equal(is_ready(c, spare), voters == 5);
+		assert_true(is_ready(c, observer) && is_ready(c, cluster_leader(c)));
+		CLUSTER_UNTIL(c, is_ready(c, spare) && is_ready(c, newcomer), 90000);
+		finish(c);
+	}
+}
+
+/* After a power failure, the leader's connection stays open for a while. */
+static void a_replacement_waits_while_the_leader_takes_the_lost_voter_for_lagging(void **state)
+{
+	struct cluster *c = voters_on_disk(3);
+	size_t leader = cluster_leader(c), lost = (leader + 1) % 3;
+
+	(void)state;
+	c->node[lost].disk_delay = 1000000;
+	cluster_propose(c, leader, "write");
+	CLUSTER_UNTIL(c, member_at(c, leader, lost).condition != CONDITION_OK, HEALTH_DELAY_MAX);
+	cluster_cut(c, 3, lost, true);
+	cluster_start(c, 3);
+	CLUSTER_UNTIL(c, c->node[3].group->health.has_verdicts && cluster_status(c, 3).position > 0, 5000);
+	assert_true(member_at(c, 3, lost).up);
+	assert_false(is_ready(c, 3));
+	finish(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -342,6 +422,9 @@ int main(void)
 		cmocka_unit_test(a_slow_disk_and_a_change_of_leader_raise_no_alarm),
 		cmocka_unit_test(a_lone_member_reports_its_voters_after_a_restart),
 		cmocka_unit_test(a_standby_notices_that_its_leader_has_stepped_down),
+		cmocka_unit_test(the_next_voter_may_stop_as_soon_as_a_replacement_is_ready),
+		cmocka_unit_test(a_spare_standby_is_ready_while_the_group_survives_another_stop),
+		cmocka_unit_test(a_replacement_waits_while_the_leader_takes_the_lost_voter_for_lagging),
 		cmocka_unit_test(a_dead_voter_keeps_its_host_name),
 		cmocka_unit_test(damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count),
 		cmocka_unit_test(a_status_without_voters_is_not_fresher_for_its_term),

@@ -66,7 +66,7 @@ struct report_backlog spool_report_inbox(struct spool_report *report, const stru
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
 {
 	const struct produce_settings *settings = files->settings;
-	const struct journal_spool *disk = files->gate->spool->journal;
+	const struct journal_spool *disk = settings->data ? files->gate->spool->journal : NULL;
 	struct spool_holders *holders = &report->holders;
 	msec wall = runtime_wall(files->runtime);
 

@@ -139,7 +139,7 @@ static void on_catalog(struct sim *sim, void *subject)
 
 static void on_client_fact(struct world *world, msec now, const struct client *link, struct client_fact fact)
 {
-	if (!group_client_on_fact(&world->client, now, link, &fact))
+	if (!group_client_on_fact(&world->client, now, link, &fact) || fact.kind == CLIENT_ROOM)
 		return;
 	assert_true(world->fetch.answers > 0);
 	assert_int_equal(fact.kind, CLIENT_UP);
@@ -502,6 +502,48 @@ static void a_write_avoids_a_member_without_a_leader(void **state)
 	}
 }
 
+enum stop { STOP_HANDS_OVER, STOP_EXITS, STOPS };
+
+/* The leader stops `delay` msec after it has sent the catalog. */
+static void expect_result_despite_stop(const struct client_request *request, enum stop stop, msec delay)
+{
+	void *state;
+
+	set_up(&state);
+	struct world *world = state;
+	struct sim *sim = world->sim;
+
+	sim->options.check_every = 64;
+	form_three_on_a_lan(world);
+	begin(world, (struct command){.seed = FIRST, .request = request, .predicted = &write_request});
+	while (world->fetch.answers == 0)
+		sim_run_until(sim, sim->now + 1);
+	sim_run_until(sim, sim->now + delay);
+	if (stop == STOP_HANDS_OVER) {
+		node_refuse_clients(sim->node[FIRST].node, sim->now);
+		sim_turn(sim, &sim->node[FIRST]);
+		sim_run_until(sim, sim->now + TRIP);
+	}
+	sim_crash(sim, FIRST, false);
+	struct outcome outcome = finish(world);
+
+	assert_true(outcome.has_result);
+	assert_int_equal(outcome.reason, OK);
+	assert_int_equal(outcome.position, request->kind == REQUEST_PROPOSE ? 2 : 1);
+	tear_down(&state);
+}
+
+static void a_command_without_a_wait_outlasts_the_stop_of_its_member(void **state)
+{
+	(void)state;
+	for (enum stop stop = STOP_HANDS_OVER; stop < STOPS; stop++) {
+		for (msec delay = 0; delay < 30; delay += 5) {
+			expect_result_despite_stop(&read_request, stop, delay);
+			expect_result_despite_stop(&write_request, stop, delay);
+		}
+	}
+}
+
 static void without_any_leader_a_write_is_refused_before_the_default_timeout(void **state)
 {
 	struct world *world = *state;
@@ -700,6 +742,7 @@ int main(void)
 		SCENARIO(a_snapshot_read_leaves_its_member_only_after_a_long_silence),
 		SCENARIO(a_client_with_read_cannot_write),
 		SCENARIO(a_write_avoids_a_member_without_a_leader),
+		cmocka_unit_test(a_command_without_a_wait_outlasts_the_stop_of_its_member),
 		SCENARIO(a_waiting_client_returns_to_a_member_that_had_no_leader),
 		SCENARIO(without_any_leader_a_write_is_refused_before_the_default_timeout),
 	};

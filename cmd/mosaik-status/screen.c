@@ -212,7 +212,8 @@ static void put_groups(const struct screen *screen, struct listing *listing)
 static void put_backlogs(const struct screen *screen, struct listing *listing)
 {
 	for (size_t i = 0; i < screen->overview->backlogs.count; i++)
-		put_backlog(listing, &screen->overview->backlogs.row[i]);
+		if (screen->is_json || !backlogs_is_routine(&screen->overview->backlogs.row[i]))
+			put_backlog(listing, &screen->overview->backlogs.row[i]);
 }
 
 /* ---- what is absent ---- */
@@ -387,6 +388,19 @@ static void print_json(const struct screen *screen)
 	buffer_fini(&out);
 }
 
+static void print_notes(const struct overview *overview)
+{
+	size_t routine = 0;
+
+	for (size_t i = 0; i < overview->notes; i++)
+		routine += overview->note[i].is_routine;
+	for (size_t i = 0; i < overview->notes; i++)
+		if (routine == 1 || !overview->note[i].is_routine)
+			printf("note: %s: %s; %s\n", overview->note[i].word, overview->note[i].text, overview->note[i].advice);
+	if (routine > 1)
+		printf("note: stopped: %zu followers were stopped, with no unread lines and no gaps; -j lists them\n", routine);
+}
+
 /* The problems come last, where they stay visible if the tables scroll. */
 static void print_text(const struct screen *screen)
 {
@@ -410,8 +424,7 @@ static void print_text(const struct screen *screen)
 	printf("status: %s\n", overview_verdict_word(overview->verdict));
 	for (size_t i = 0; i < overview->problems; i++)
 		printf("%s: %s; %s\n", overview->problem[i].word, overview->problem[i].text, overview->problem[i].advice);
-	for (size_t i = 0; i < overview->notes; i++)
-		printf("note: %s: %s; %s\n", overview->note[i].word, overview->note[i].text, overview->note[i].advice);
+	print_notes(overview);
 }
 
 void screen_print(const struct screen *screen)

@@ -552,6 +552,24 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	done
 }
 
+@test "stopped followers share one line, unless they have a loss; JSON and metrics keep their rows" {
+	daemon hub
+	eventually is_healthy
+	touch a.log b.log c.log
+	printf '%2000s\n' long >d.log
+	for name in a b c d; do
+		producer $name --file $name.log --max-record 1K --on-long skip spool
+		eventually has_row ".kind == \"file\" and (.group | endswith(\"/$name\")) and .lag == 0"
+		stop "$pid"
+	done
+	eventually reports '^note: stopped: 3 followers were stopped'
+	run -1 reports '/[abc] '
+	reports '^lost: the follower .*/d '
+	reports '^spool .*/d '
+	[ "$(mosaik-status -j | jq '[.backlogs[], (.notes[] | select(.note == "stopped"))] | length')" = 8 ]
+	[ "$(metrics | grep -c '^mosaik_backlog_records.*"file"')" = 4 ]
+}
+
 @test "a stopped follower is a note, and a problem if its disk was full" {
 	small_disk 8m
 	daemon hub

@@ -165,6 +165,12 @@ bool backlogs_is_stalled(const struct backlog_row *row)
 		row->stall == STALL_DELETED || is_event(row) || (row->fate == FATE_PRESENT && row->stall != STALL_NONE);
 }
 
+bool backlogs_is_routine(const struct backlog_row *row)
+{
+	return row->kind == BACKLOG_FILE && row->fate == FATE_LEFT && row->records == 0 && row->lost == 0 &&
+		!backlogs_is_stalled(row);
+}
+
 bool backlogs_is_finished(const struct backlog_row *row)
 {
 	bool is_empty = row->lost == 0 && row->failed == 0 &&

@@ -43,6 +43,7 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 void backlogs_note_version(struct backlog_row *row, uint64_t skills); /* of its node; an older one counts no losses */
 bool backlogs_is_newer(const struct backlog_row *row, const struct backlog_row *other); /* two copies of one holder */
 bool backlogs_is_stalled(const struct backlog_row *row);
+bool backlogs_is_routine(const struct backlog_row *row); /* a follower that stopped cleanly, with nothing waiting or lost */
 bool backlogs_is_finished(const struct backlog_row *row); /* it has nothing to report, so backlogs_sum omits it */
 /* Sorts by stream, group and producer. A label from one producer is copied to the other rows of that group. */
 void backlogs_sort(struct backlogs *backlogs);

@@ -96,6 +96,7 @@ struct overview_problem {
 	const char *word;            /* stable; mosaik-status(1) lists them */
 	char *text;                  /* what is wrong */
 	char *advice; /* what to do */
+	bool is_routine; /* the note of a row for which backlogs_is_routine holds */
 };
 
 struct overview {      /* zero-initialised: empty */

@@ -231,6 +231,13 @@ static void judge_losses(struct overview *overview, const struct backlog_row *ro
 			plural(row->failed));
 }
 
+static void note_stop(struct overview *overview, const struct backlog_row *row, const char *subject, const char *waiting)
+{
+	overview_add_problem(overview, &stopped, "%s%s was stopped%s", row->kind == BACKLOG_FILE ? "" : "the publisher of ",
+		subject, waiting);
+	overview->note[overview->notes - 1].is_routine = backlogs_is_routine(row);
+}
+
 static void judge_progress(struct overview *overview, const struct backlog_row *row, const char *subject)
 {
 	uint64_t count = row->records;
@@ -253,8 +260,7 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 	else if (row->kind == BACKLOG_INBOX)
 		overview_add_problem(overview, &no_producer, "%s has no producer%s", subject, waiting);
 	else if (row->fate == FATE_LEFT && (is_positive(count) || row->kind == BACKLOG_FILE))
-		overview_add_problem(overview, &stopped, "%s%s was stopped%s",
-			row->kind == BACKLOG_FILE ? "" : "the publisher of ", subject, waiting);
+		note_stop(overview, row, subject, waiting);
 	else if (row->retrying > 0)
 		overview_add_problem(overview, &retrying, "%s has %" PRIu64 " job%s waiting after a failed attempt", subject,
 			row->retrying, plural(row->retrying));

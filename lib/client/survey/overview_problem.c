@@ -57,7 +57,7 @@ void overview_add_problem(struct overview *overview, const struct problem_kind *
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
 	struct overview_problem problem = {kind->verdict, kind->word, memory_copy_text(text),
-		new_advice(overview, kind->advice)};
+		.advice = new_advice(overview, kind->advice)};
 
 	if (kind->verdict == OVERVIEW_HEALTHY) {
 		overview->note = memory_grow(overview->note, &overview->note_capacity, overview->notes + 1, sizeof problem);

@@ -559,6 +559,7 @@ bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fac
 static void correct_line(struct served_store *store, msec now)
 {
 	end_takeover(store);
+	participant_faults_clear_io_error(store->stores->session, store->host.line.listed);
 	node_set_trouble(runtime_node(store->stores->session->runtime), store->host.line.listed, NULL);
 	store_line_fini(&store->host.line);
 	store->host.line = store->corrected;
@@ -619,6 +620,7 @@ void stores_turn(struct stores *stores, msec now)
 			store->phase = STORE_CLOSED;
 			store->retry_at = now + open_backoff.min;
 			if (!store->is_configured) {
+				participant_faults_clear_io_error(stores->session, store->host.line.listed);
 				node_set_trouble(runtime_node(stores->session->runtime), store->host.line.listed, NULL);
 				*slot = store->next;
 				store_line_fini(&store->host.line);

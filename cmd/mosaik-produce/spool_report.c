@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/shared/options/exit.h"
@@ -119,6 +120,20 @@ static struct holder_figures observe_follower(const struct spool_report *report,
 		.detail = name_or_empty(report, backlog.problem.path ? backlog.problem.path : report->files->last_gap)};
 }
 
+static void describe_disk(struct spool_report *report, bool was_stalled)
+{
+	bool is_stalled = spool_holders_has_stalled_disk(&report->holders);
+	int error = spool_state(report->holders.spool).error;
+
+	if (error != 0)
+		snprintf(report->reason, sizeof report->reason, ": %s", strerror(error));
+	else if (is_stalled && !was_stalled)
+		warn("a write to '%s' has not finished in %d s: check the disk", report->place.directory,
+			HEALTH_PATIENCE / 1000);
+	else if (was_stalled && !is_stalled)
+		warn("the disk of '%s' responds again", report->place.directory);
+}
+
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now)
 {
 	struct spool_figures figures = {REPORT_UNKNOWN, {REPORT_UNKNOWN, now}, .stall = STALL_NONE};
@@ -147,7 +162,10 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 		seen.spool.stall = STALL_NO_SOURCE;
 		seen.spool.detail = name_or_empty(report, figures.missing_source);
 	}
+	bool was_stalled = spool_holders_has_stalled_disk(&report->holders);
+
 	spool_holders_update(&report->holders, now, &seen);
+	describe_disk(report, was_stalled);
 }
 
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status)
@@ -157,6 +175,7 @@ void spool_report_end(struct spool_report *report, msec now, const struct produc
 	const struct produce_settings *settings = report->files->settings;
 	struct report_backlog row = spool_holders_row(&report->holders, BACKLOG_SPOOL, FATE_LEFT);
 	const struct holder_ending ending = {.producer = producer,
+		.reason = bytes_of_text(report->reason),
 		.is_service = settings->follow || settings->collect || settings->files.count > 0,
 		.cause = status == EXIT_IO                              ? HOLDER_IO_ERROR
 			: status == EXIT_YES || status >= EXIT_DEADLINE ? HOLDER_STOPPED

@@ -14,6 +14,7 @@ struct spool_report {
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
 	struct spool_holders holders;
+	char reason[ENTRY_NAME_MAX + 1]; /* see holder_ending */
 	const char *name; /* of the stream; "": it is hidden */
 	char label[ENTRY_NAME_MAX + 1];
 };

@@ -28,6 +28,12 @@ groups:
     for: 5m
   - alert: MosaikDiskFault
     expr: mosaik_store_disk_fault == 1
+  # 'mosaik status' shows nothing until a write takes 6 seconds. Check the disk of that host, and what else uses it.
+  - alert: MosaikSlowSyncs
+    expr: >
+      rate(mosaik_sync_seconds_total[5m]) / rate(mosaik_syncs_total[5m]) > 0.25
+      or avg_over_time(mosaik_spool_write_seconds[5m]) > 0.5
+    for: 10m
   # Any other fault of a daemon, such as a damaged store, an invalid configuration or a duplicate identity.
   - alert: MosaikFault
     expr: mosaik_troubles > 0

@@ -336,6 +336,8 @@ bool holders_conclude(const struct holder_ending *ending, msec now, struct repor
 	else if (figures->stall != STALL_DELETED &&
 		(ending->cause == HOLDER_IO_ERROR || (ending->is_service && ending->cause == HOLDER_ERROR)))
 		figures->stall = STALL_ENDED;
+	if (figures->stall == STALL_ENDED)
+		figures->detail = ending->reason;
 	return ending->has_disk || figures->lost > 0 || figures->failed > 0;
 }
 
@@ -349,6 +351,7 @@ static void encode(const struct holder_table *holders, msec now, msec wall, cons
 	size_t count = 0, start = out->size;
 
 	for (size_t n = 0; holders_at(holders, now, n, &item.backlog); n++, count++) {
+		item.backlog.sync_time = 0; /* it would be out of date */
 		report_put_item(&items, &item);
 		if (!leaver || item.backlog.kind != BACKLOG_SPOOL)
 			continue;

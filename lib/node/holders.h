@@ -67,6 +67,7 @@ struct holder_ending {
 	bool has_disk;
 	bool is_service; /* it should run until it is stopped */
 	enum { HOLDER_STOPPED, HOLDER_ERROR, HOLDER_IO_ERROR } cause;
+	struct bytes reason; /* borrowed; ": " and the error of the disk, or empty. Status appends it to its text */
 };
 
 struct group_totals holders_group_totals(const struct producer *producer, msec now);

@@ -45,6 +45,14 @@ unread_series() {
 	fires 'DiskLow DiskFault Fault JobsFailed' "$online" mosaik_{troubles,store_{disk_fault,disk_free_bytes,jobs_failed}}=1+0x30
 }
 
+@test "slow syncs fire an alert, but a busy disk, an idle one and a single slow write do not" {
+	fires SlowSyncs mosaik_syncs_total=0+100x30 mosaik_sync_seconds_total=0+30x30
+	fires SlowSyncs mosaik_spool_write_seconds=0.8+0x30
+	fires '' mosaik_syncs_total=0+9000x30 mosaik_sync_seconds_total=0+450x30 mosaik_spool_write_seconds=0.1+0x30
+	fires '' mosaik_sync{s,_seconds}_total=7+0x30
+	fires '' 'mosaik_syncs_total=0x26 1x3' 'mosaik_sync_seconds_total=0x26 5x3' 'mosaik_spool_write_seconds=_x27 5 stale'
+}
+
 @test "losses fire an alert for as long as they are counted" {
 	fires 'DeadLetters RecordsLost' mosaik_backlog_{failed,lost}_records='0 3+0x30'
 	fires '' mosaik_backlog_{failed,lost}_records='3+0x25 0+0x5'

@@ -60,8 +60,11 @@ static void on_stored(void *self, uint64_t token, enum error status)
 	if (!participant->group)
 		return;
 	if (status != OK) {
+		int error = errno;
+
+		participant_faults_set_io_error(participant, error);
 		report("storage", NULL, "cannot write to '%s': %s", participant->options.data,
-			errno == ESTALE ? "its files were overwritten or replaced" : strerror(errno));
+			error == ESTALE ? "its files were overwritten or replaced" : strerror(error));
 		if (is_hosted)
 			participant_faults_update_members(participant);
 	} else if (is_hosted && group_role_needs_disk_state(participant->group)) {
@@ -158,6 +161,8 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	enum error error = opening->error;
 	int status = async_open_report(opening, wanted);
 
+	if (opening->trouble == STORE_FAILED)
+		participant_faults_set_io_error(participant, opening->reason);
 	if (status != EXIT_YES)
 		return status;
 	participant->store = opening->store;
@@ -182,6 +187,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 			participant_faults_find_archives(participant, now);
 		participant_quarantine_open(participant, now, &opening->found);
 		other_secret_open(participant, now, opening);
+		participant_faults_clear_io_error(participant->session, participant->listed);
 		return EXIT_YES;
 	}
 	report("storage", NULL, "the data in '%s' does not belong to this %s (%s)",

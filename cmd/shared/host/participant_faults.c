@@ -3,6 +3,7 @@
  */
 #include "cmd/shared/host/participant_faults.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -218,6 +219,30 @@ static void report_disk(const struct participant *participant, enum member_condi
 			participant->told_disk == CONDITION_DISK_FULL ? "has free space" : "responds");
 		participant_faults_set(participant, "disk", NULL);
 	}
+}
+
+static void set_io_fault(const struct session *session, const char *listed, const char *text)
+{
+	char about[ENTRY_NAME_MAX + 16];
+
+	snprintf(about, sizeof about, "I/O %s", listed);
+	node_set_trouble(runtime_node(session->runtime), about, text);
+}
+
+void participant_faults_set_io_error(const struct participant *participant, int error)
+{
+	char text[ENTRY_NAME_MAX + 1];
+
+	if (error != EIO && error != EROFS && error != EUCLEAN)
+		return; /* the disk is not at fault */
+	snprintf(text, sizeof text, "%s '%.100s' cannot use its disk: %s. Check the disk", participant->options.kind,
+		participant->options.name, strerror(error));
+	set_io_fault(participant->session, participant->listed, text);
+}
+
+void participant_faults_clear_io_error(const struct session *session, const char *listed)
+{
+	set_io_fault(session, listed, NULL);
 }
 
 void participant_faults_update_members(struct participant *participant)

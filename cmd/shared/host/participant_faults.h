@@ -33,6 +33,9 @@ void participant_faults_close(struct participant *participant);
 void participant_faults_set(const struct participant *participant, const char *topic, const char *text);
 void participant_faults_set_coded(const struct participant *participant, const char *topic, enum fault_code code,
 	const char *text);
+/* Reports the errno of a failed write or open. That fault outlasts the participant, until the store has been opened again. */
+void participant_faults_set_io_error(const struct participant *participant, int error);
+void participant_faults_clear_io_error(const struct session *session, const char *listed);
 /* Tells the store whether the group has other members. Both must be open. */
 void participant_faults_update_members(struct participant *participant);
 /* Whether the member takes no part, because its tickets are refused or still being validated. */

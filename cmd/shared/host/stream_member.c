@@ -135,6 +135,7 @@ void stream_member_turn(struct stream_member *member, msec now)
 	if (error != 0) {
 		report("storage", NULL, "cannot use the journal of stream '%s' in '%s': %s", participant->options.name,
 			participant->options.data, error == ENOENT ? "a file was removed or replaced" : strerror(error));
+		participant_faults_set_io_error(participant, error);
 		stream_readers_close(&member->readers, now);
 		participant_halt(participant, EXIT_IO);
 		return;

@@ -333,6 +333,34 @@ static void print_backlog_metric(const struct backlogs *backlogs, const struct c
 	}
 }
 
+static bool has_write_time(const struct backlog_row *row)
+{
+	return row->fate == FATE_PRESENT && row->sync_time > 0;
+}
+
+/* It precedes backlogs_sum, which drops the spools of plain producers. So a spool may still have several rows. */
+static void print_write_times(const struct backlogs *backlogs, const struct catalog *catalog, FILE *out)
+{
+	struct id_table printed = {0};
+
+	for (size_t i = 0; i < backlogs->count; i++) {
+		struct backlog_row *row = &backlogs->row[i];
+		struct id series = row->label[0] ? id_derive(&row->stream, bytes_of_text(row->label)) : row->group;
+
+		if (!has_write_time(row) || id_table_get(&printed, &series))
+			continue;
+		if (printed.count == 0)
+			fputs("# HELP mosaik_spool_write_seconds Duration of the last write to a spool, with its syncs.\n"
+			      "# TYPE mosaik_spool_write_seconds gauge\n",
+				out);
+		id_table_put(&printed, &series, row);
+		fputs("mosaik_spool_write_seconds", out);
+		print_backlog_labels(backlogs, catalog, row, out);
+		fprintf(out, " %.3f\n", (double)row->sync_time / 1000);
+	}
+	id_table_fini(&printed);
+}
+
 /* A clean departure has the value 0, so that the minimum over all daemons corrects one that has missed the goodbye. */
 static void print_absent(const struct id_table *table, FILE *out)
 {
@@ -384,6 +412,7 @@ void exposition_print(struct exposition *exposition, const struct catalog *catal
 	for (size_t i = 0; i < exposition->backlogs.count; i++)
 		backlogs_note_version(&exposition->backlogs.row[i],
 			catalog_skills(catalog, &exposition->backlogs.row[i].producer));
+	print_write_times(&exposition->backlogs, catalog, out);
 	backlogs_sum(&exposition->backlogs);
 	drop_repeated_labels(&exposition->backlogs);
 	for (size_t i = 0; i < sizeof backlog_metrics / sizeof *backlog_metrics; i++)

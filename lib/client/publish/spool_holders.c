@@ -5,6 +5,7 @@
 
 #define UPDATE_EVERY 1000 /* msec */
 #define STORING_POLL 20 /* msec */
+#define WRITE_TIME_LASTS 60000 /* msec for which an idle spool reports the duration of its last write */
 
 static struct id derive(const struct id *id, uint64_t number)
 {
@@ -111,10 +112,26 @@ static bool has_lost_inbox(const struct spool_holders *holders, const struct spo
 		(seen->inbox_stamp != 0 || seen->inbox_state == SPOOL_INBOX_MISSING);
 }
 
+/* A pause of the whole process is no fault of the disk, so it counts as one interval. */
+static void watch_writes(struct spool_holders *holders, msec now)
+{
+	struct spool_writes writes = spool_state(holders->spool).writes;
+
+	ASSERT(writes.finished <= writes.started);
+	if (writes.started == holders->writes.started && writes.finished == holders->writes.finished)
+		holders->unchanged_for += msec_min(now - holders->updated_at, UPDATE_EVERY);
+	else
+		holders->unchanged_for = 0;
+	holders->writes = writes;
+	holders->updated_at = now;
+}
+
 static enum backlog_stall stall_of(const struct spool_holders *holders, const struct spool_observation *seen)
 {
 	if (seen->lacks_files || has_lost_inbox(holders, seen))
 		return STALL_DELETED;
+	if (spool_holders_has_stalled_disk(holders))
+		return STALL_DISK;
 	return seen->spool.stall == STALL_NO_SOURCE && seen->fate != FATE_PRESENT ? STALL_NONE : seen->spool.stall;
 }
 
@@ -124,6 +141,8 @@ static void update_spool(struct spool_holders *holders, msec now, const struct s
 	bool is_stored = update_counts(holders, now, seen);
 
 	row.offset = spool_state(holders->spool).synced;
+	if (seen->fate == FATE_PRESENT && holders->unchanged_for < WRITE_TIME_LASTS)
+		row.sync_time = holders->writes.last_time;
 	row.stall = stall_of(holders, seen);
 	if (row.stall != seen->spool.stall)
 		row.detail = bytes_of(NULL, 0);
@@ -172,6 +191,7 @@ void spool_holders_open(struct spool_holders *holders, msec wall, bool has_lost_
 void spool_holders_update(struct spool_holders *holders, msec now, const struct spool_observation *seen)
 {
 	ASSERT(holders->losses && holders->spool->journal);
+	watch_writes(holders, now);
 	spool_holders_update_inbox(holders, seen);
 	if (holders->has_follower)
 		update_follower(holders, seen);
@@ -199,6 +219,11 @@ void spool_holders_update_inbox(struct spool_holders *holders, const struct spoo
 		row.stall = STALL_NOT_IMPORTED;
 	if (!id_is_zero(&holders->inbox_id))
 		put(holders, seen->wall, holders->inbox_id, row);
+}
+
+bool spool_holders_has_stalled_disk(const struct spool_holders *holders)
+{
+	return holders->writes.started > holders->writes.finished && holders->unchanged_for >= HEALTH_PATIENCE;
 }
 
 msec spool_holders_deadline(const struct spool_holders *holders)

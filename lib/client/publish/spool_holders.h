@@ -21,7 +21,9 @@ struct spool_holders {
 	uint64_t first_inbox; /* the first stamp of this run */
 	uint64_t long_records; /* those of spool_observation that are counted */
 	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */
-	msec due;
+	struct spool_writes writes; /* at the last update */
+	msec unchanged_for; /* for which updates have seen those counts of writes */
+	msec updated_at, due;
 };
 
 /* See report_backlog. */
@@ -52,6 +54,7 @@ uint64_t spool_holders_add_origin(struct spool_holders *holders, msec wall);
 void spool_holders_open(struct spool_holders *holders, msec wall, bool has_lost_groups);
 void spool_holders_update(struct spool_holders *holders, msec now, const struct spool_observation *seen);
 void spool_holders_update_inbox(struct spool_holders *holders, const struct spool_observation *seen); /* a part of that */
+bool spool_holders_has_stalled_disk(const struct spool_holders *holders); /* at the last update */
 msec spool_holders_deadline(const struct spool_holders *holders); /* of the next update */
 /* Returns a row without an id and figures. */
 struct report_backlog spool_holders_row(const struct spool_holders *holders, enum backlog_kind kind, enum report_fate fate);

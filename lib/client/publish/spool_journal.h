@@ -15,6 +15,12 @@ struct spool_batch {
 	struct stamp stamp; /* with an origin: from another producer, which keeps the records until they are synced here */
 };
 
+/* The background writes of this run, each with its syncs. */
+struct spool_writes {
+	uint64_t started, finished;
+	msec last_time; /* that the last finished one took */
+};
+
 struct spool_journal_state {
 	uint64_t written, synced; /* offsets after the last appended and the last synced record */
 	uint64_t offsets_put, offsets_synced; /* calls of put_offsets in this run, and how many of them are synced */
@@ -25,6 +31,7 @@ struct spool_journal_state {
 	bool is_importing; /* a scan found records that are not appended yet; nothing else may be appended */
 	int error; /* errno of a fatal error; 0: none */
 	struct form_span forms; /* of the appended records */
+	struct spool_writes writes;
 };
 
 struct spool_journal_end {

@@ -18,6 +18,7 @@
 
 #include <uv.h>
 
+#include "client/publish/spool_journal.h"
 #include "disk/journal/journal.h"
 #include "disk/journal/journal_offsets.h"
 #include "disk/journal/journal_positions.h"
@@ -47,6 +48,7 @@ struct journal_job {
 	uint64_t compact_below;   /* see journal_positions_compact; UINT64_MAX: no compaction is due */
 	bool needs_offsets;       /* batches may be written only after the offsets file */
 
+	msec elapsed; /* in the thread */
 	size_t written; /* batches that were synced */
 	size_t positions_written; /* bytes */
 	int offsets_error, batches_error;
@@ -136,6 +138,7 @@ struct journal {
 	uint64_t snapshot_end;            /* of a snapshot of positions that awaits a compaction; UINT64_MAX: none */
 	struct journal_job job;
 	struct journal_task writer;
+	struct spool_writes writes;
 	uv_timer_t retry, checkpoint;
 
 	struct queue requests;   /* struct journal_request */

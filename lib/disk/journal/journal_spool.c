@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "disk/journal/journal_internal.h"
 #include "io/os/host.h"
 
 static struct journal *journal_of(const struct journal_spool *files)
@@ -27,6 +28,7 @@ static struct spool_journal_state state(void *self)
 		.offsets_put = journal_offsets_version(journal),
 		.offsets_synced = journal_offsets_synced(journal),
 		.forms = files->forms.span,
+		.writes = journal->writes,
 		.has_room = journal_has_room(journal),
 		.is_idle = journal_is_idle(journal),
 		.is_full = journal_is_full(journal),

@@ -10,6 +10,7 @@
 
 #define METADATA_GROWTH 1024 /* bytes of the offsets file that are left for new segments and runs */
 #define PENDING_MAX (8u * 1024 * 1024)   /* bytes of memory in batches that wait for the disk */
+#define NSEC_PER_MSEC 1000000
 #define FULL_RETRY 500                   /* msec */
 #define CHECKPOINT_DELAY 900             /* msec from a sync until `places` records it */
 
@@ -173,8 +174,10 @@ static void on_checkpoint(uv_timer_t *timer)
 static void in_thread(void *self)
 {
 	struct journal *journal = self;
+	uint64_t start = uv_hrtime();
 
 	journal_job_run(&journal->job);
+	journal->job.elapsed = (msec)((uv_hrtime() - start) / NSEC_PER_MSEC) + 1; /* rounded up, because 0 means none */
 	uv_sem_post(&journal->writer.done);
 }
 
@@ -185,6 +188,8 @@ static void after_thread(void *self)
 
 	if (!journal_task_end(journal, &journal->writer))
 		return;
+	journal->writes.finished++;
+	journal->writes.last_time = journal->job.elapsed;
 	if (has_result)
 		journal_write_collect(journal);
 	journal_write_start(journal);
@@ -192,8 +197,10 @@ static void after_thread(void *self)
 
 void journal_write_start(struct journal *journal)
 {
-	if (!journal->writer.is_queued && plan(journal))
+	if (!journal->writer.is_queued && plan(journal)) {
+		journal->writes.started++;
 		journal_task_start(journal, &journal->writer, in_thread, after_thread);
+	}
 	if (journal->error != 0)
 		return;
 	if (journal_is_full(journal) && !uv_is_active((uv_handle_t *)&journal->retry))

@@ -350,17 +350,19 @@ static bool disk_is_full(const char *directory)
 	int fd = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	struct statvfs disk;
 	uint8_t *some;
-	bool is_full;
+	int error;
 
 	if (fd < 0)
 		return errno == ENOSPC || errno == EDQUOT ||
 			(statvfs(directory, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < ROOM_MIN);
 	some = memory_new(ROOM_MIN);
 	some[0] = 1;
-	is_full = write(fd, some, ROOM_MIN) != (ssize_t)ROOM_MIN || fsync(fd) != 0;
+	error = file_write(fd, bytes_of(some, ROOM_MIN));
+	if (error == 0 && fsync(fd) != 0)
+		error = errno;
 	memory_free(some);
 	close(fd);
-	return is_full;
+	return error == ENOSPC || error == EDQUOT || error == EFBIG;
 }
 
 static bool is_for_room(const struct store_file *file, int error)

@@ -1,0 +1,94 @@
+#!/usr/bin/env bats
+# A disk that hangs or fails is reported with that cause, and the report ends with the fault. faults.bats has full disks.
+# shellcheck disable=SC2154  # helper.bash sets pid
+load helper
+
+# Builds fail.so for LD_PRELOAD. Syncs then fail while the file "broken" exists.
+build_fail_library() {
+	"${CC:-cc}" -shared -fPIC -o fail.so -xc - <<-'END'
+		#include <errno.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		static int sync_unless_broken(long call, int fd)
+		{
+			if (access("broken", F_OK) != 0)
+				return syscall(call, fd);
+			errno = EIO;
+			return -1;
+		}
+		int fsync(int fd) { return sync_unless_broken(SYS_fsync, fd); }
+		int fdatasync(int fd) { return sync_unless_broken(SYS_fdatasync, fd); }
+	END
+}
+
+reports() { mosaik-status | tee status.err | grep "$1"; }
+exports() { curl -sS --noproxy '*' "$metrics_at/metrics" | tee metrics.err | grep -E "$1"; }
+
+# Starts a daemon, and each kind of spool with the library. A line in app.log makes all of them write.
+spools=(plain publisher collector mirror)
+start_spools() { # LIBRARY
+	local produce=(env LD_PRELOAD="$PWD/$1" mosaik-produce --name hub)
+	metrics_at=$(free_address)
+	echo first >app.log
+	ready mosaik-bootstrap --name hub --data hub --metrics "$metrics_at" --serve 'stream all --keep all --lan' >/dev/null 2>hub.err
+	ready mosaik-produce --data source --keep 1M --file app.log source 2>source.err
+	ready "${produce[@]}" --data plain --file app.log lines 2>plain.err
+	ready "${produce[@]}" --data publisher --replicated --file app.log all 2>publisher.err
+	ready "${produce[@]}" --data collector --keep 1M --collect source copy 2>collector.err
+	ready "${produce[@]}" --data mirror --replicated --collect source all 2>mirror.err
+	eventually eval '[ "$(mosaik-stream info all -o next)" = 2 ]'
+	eventually grep -rq first collector
+}
+
+@test "each kind of spool on a hung disk is disk-stalled, until the disk responds" {
+	local hold name
+	build_hold_library
+	start_spools hold.so
+	exec {hold}>hold
+	flock "$hold"
+	echo second >>app.log
+	for name in "${spools[@]}"; do
+		eventually reports "^disk-stalled: the spool hub:.*/$name of"
+		eventually exports "^mosaik_backlog_stalled.*/$name\",kind=\"spool\". 1"
+		grep 'has not finished in 6 s' "$name.err"
+	done
+	flock -u "$hold"
+	eventually mosaik-status
+	eventually eval '[ "$(mosaik-stream info all -o next)" = 4 ]'
+	for name in "${spools[@]}"; do
+		eventually grep 'responds again' "$name.err"
+		eventually exports "^mosaik_spool_write_seconds.*/$name\""
+	done
+	[ -z "$(grep -o '^mosaik_spool.*}' metrics.err | sort | uniq -d)" ]
+}
+
+@test "each kind of spool names the I/O error that has ended it" {
+	local name
+	build_fail_library
+	start_spools fail.so
+	touch broken
+	echo second >>app.log
+	for name in "${spools[@]}"; do eventually reports "^stalled: the spool hub:.*/$name of .*: Input/output error"; done
+}
+
+@test "an I/O error of a store, a stream or a lock server is a fault, and no full disk" {
+	local kind address
+	address=$(free_address)
+	build_fail_library
+	ready env LD_PRELOAD="$PWD/fail.so" mosaik-bootstrap -b "$address" --name hub --data hub --serve 'map m --lan' \
+		--serve 'stream s --keep all --lan' >/dev/null 2>hub.err
+	mosaik-map put m kept 1 -w "$(scaled 60)"
+	mosaik-group -p "$address" lock l -- true
+	eventually mosaik-status m s
+	touch broken
+	background mosaik-map put m key 2 2>client.err
+	background mosaik-produce --replicated -m record s 2>>client.err
+	background mosaik-group -p "$address" lock l -- true 2>>client.err
+	for kind in "map 'm'" "stream 's'" "locks '.*'"; do
+		eventually reports "^fault: hub.*$kind cannot use its disk: Input/output error"
+	done
+	run -1 grep -E 'disk-full|full disk|is full' status.err hub.err
+	rm broken
+	eventually mosaik-status m s
+	[ "$(mosaik-map get m kept)" = 1 ]
+}

@@ -272,7 +272,8 @@ $B/lazy_load.o: $(or $(CORE),$(patsubst %.c,$B/%.o,$(wildcard lib/io/keys/*.c li
 
 $(LIB): $(LIB_SRC:%.c=$B/%.o) $(BLAKE3_OBJ)
 $(COMMON): $(COMMON_SRC:%.c=$B/%.o)
-$B/librest.a: $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC) $(COMMON_SRC))) $(BLAKE3_OBJ)
+REST := $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(LIB_SRC) $(COMMON_SRC))) $(BLAKE3_OBJ)
+$B/librest.a: $(REST)
 $B/libsim.a: $(SIM_SRC:%.c=$B/%.o)
 # The part of the gateway that does no I/O, for its tests.
 $B/libapi.a: $(patsubst %.c,$B/%.o,$(wildcard cmd/mosaik-gateway/api_*.c))
@@ -300,7 +301,12 @@ $(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
 # Each test would copy all debug information of core.o. To debug one, use the build of make quick.
 $(UNIT): LDFLAGS += $(if $(CORE),-Wl$(comma)--strip-debug)
-$(UNIT): %: %.o $B/libsim.a $B/libapi.a $(SHARED)
+# These tests replace a group by a fake, so they link only those parts of core.o that they need.
+FAKING := $(if $(CORE),$(filter $B/tests/unit/consensus/service/%,$(UNIT)))
+$B/libparts.a: $(CORE_SRC:%.c=$B/lto/%.o) $(REST)
+$(FAKING): %: %.o $B/libsim.a $B/libparts.a
+	$(LINK) -flto=auto -g0 $(TEST_LDLIBS) $(LDLIBS)
+$(filter-out $(FAKING),$(UNIT)): %: %.o $B/libsim.a $B/libapi.a $(SHARED)
 	$(LINK) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(LINK) $(LDLIBS)

@@ -461,7 +461,9 @@ static bool settle_exchange(struct node *node, msec now)
 void node_settle(struct node *node, msec now)
 {
 	node->now = now;
-	exchange_set_calm(node->exchange, now, announce_is_calm(node->announce));
+	announce_set_joining(node->announce, exchange_count(node->exchange).completed == 0);
+	exchange_set_pace(node->exchange, now, announce_is_calm(node->announce) ? EXCHANGE_PACE_CALM :
+		announce_is_overloaded(node->announce) ? EXCHANGE_PACE_OVERLOADED : EXCHANGE_PACE_NORMAL);
 	while (settle_announce(node, now) || settle_exchange(node, now) || settle_rival(node, now) || settle_catalog(node, now))
 		;
 	settle_lost_events(node, now);

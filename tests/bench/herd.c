@@ -2,6 +2,7 @@
  * herd - a network of real processes on one host, and how it does.
  *
  *   herd mosaik|serf NODES [JOINS KILLS STOPS IDLE]
+ *   herd mosaik|serf NODES stall
  *
  *     start   NODES processes that know the first one, until each has listed all others
  *     join    JOINS times one more: from its fork until the last of the others has listed it
@@ -9,6 +10,8 @@
  *             time; memory at the end. IDLE must cover a refresh of every node, which takes up to 135 s
  *     stop    STOPS times SIGSTOP, half a second, SIGCONT to one of them: nobody may take it for dead
  *     kill    KILLS times SIGKILL to one of them: until the last of the others has noticed. With IDLE, each kill hits an idle network
+ *
+ * With "stall", ten nodes start each second. Half of them are then frozen for 3 s, and all must list all others again.
  *
  * What a node knows is read from its own log, the moment the line arrives; both contestants log each peer that comes or
  * goes. The herd lives in a network namespace of its own where the system lets it: then the kernel's counters show its traffic
@@ -33,10 +36,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#define HERD_MAX 512
+#define HERD_MAX 1010
 #define NAME_SIZE 16
 #define ID_SHORT 10              /* digits of a peer's id in our logs */
 #define STOPPED 0.5              /* seconds */
+#define STALLED 3.0
+#define STEADY 5.0               /* seconds for which all lists must stay complete */
+#define STALL_PATIENCE 120.0
 #define CALM 75.0
 #define SETTLED 1.5              /* seconds between two events */
 
@@ -47,6 +53,7 @@ struct node {
 	char line[1024];
 	size_t used;
 	size_t listed;           /* lines about somebody who came */
+	size_t dropped;          /* lines about a peer that was declared dead */
 	bool knows;              /* what is awaited */
 };
 
@@ -175,6 +182,7 @@ static void hear(struct node *node, const char *line)
 			snprintf(token, sizeof(token), "%.*s", (int)strcspn(line, "\n"), line);
 	}
 	node->listed += strstr(line, contestant->came) != NULL;
+	node->dropped += strstr(line, contestant->gone) != NULL;
 	gone_lines += strstr(line, contestant->gone) != NULL;
 	if (awaited_word != NULL && says(line, awaited_word, awaited_name))
 		node->knows = true;
@@ -235,7 +243,7 @@ static void pass(double seconds)
 static bool all_list_all(void)
 {
 	for (size_t i = 0; i < count; i++)
-		if (herd[i].listed < count - !contestant->lists_itself)
+		if (herd[i].listed - herd[i].dropped < count - !contestant->lists_itself)
 			return false;
 	return true;
 }
@@ -456,6 +464,39 @@ static void kill_some(size_t times, double rest)
 	print_times("a killed node is known to be dead", seconds, times);
 }
 
+static bool settle(const char *what)
+{
+	double began = now(), since = began;
+
+	while (now() < since + STEADY && since < began + STALL_PATIENCE) {
+		pass(0.2);
+		if (!all_list_all())
+			since = now();
+	}
+	printf("  %-34s %scomplete after %.0f s, %" PRIu64 " drops of live nodes\n", what, all_list_all() ? "" : "NOT ",
+		since - began, gone_lines);
+	fflush(stdout);
+	gone_lines = 0;
+	return all_list_all();
+}
+
+static bool recovers_from_stall(size_t nodes)
+{
+	printf("%zu x %s\n", nodes, contestant->name);
+	while (count < nodes) {
+		start();
+		pass(0.1);
+	}
+	if (!settle("ten nodes started each second"))
+		return false;
+	for (size_t i = 1; i < count; i += 2)
+		kill(herd[i].pid, SIGSTOP);
+	pass(STALLED);
+	for (size_t i = 1; i < count; i += 2)
+		kill(herd[i].pid, SIGCONT);
+	return settle("half of them frozen for 3 s");
+}
+
 /* A network of our own, with its loopback up. */
 static bool go_apart(void)
 {
@@ -489,13 +530,15 @@ int main(int argc, char **argv)
 		if (strcmp(contestants[i].name, argv[1]) == 0)
 			contestant = &contestants[i];
 	if (contestant == NULL || nodes < 2 || nodes + number(argv, argc, 3) > HERD_MAX) {
-		fputs("usage: herd mosaik|serf NODES [JOINS KILLS STOPS IDLE]\n", stderr);
+		fputs("usage: herd mosaik|serf NODES [JOINS KILLS STOPS IDLE | stall]\n", stderr);
 		return 64;
 	}
 	is_apart = go_apart();
 	started = now();
 	start();
 	until(first_is_up, started, "the first node does not start");
+	if (argc > 3 && strcmp(argv[3], "stall") == 0)
+		return !recovers_from_stall(nodes);
 	while (count < nodes)
 		start();
 	printf("%zu x %s\n  %-34s %.2f s\n", nodes, contestant->name, "all started, all list all",

@@ -15,6 +15,8 @@
 #define SEQUENCE_BITS 40
 #define LEAVE_AFTER 1000       /* msec from goodbye to the end of the process */
 #define ROUNDS_MAX 1000        /* of one turn: more is a node that never comes to rest */
+#define TURN_COST 15           /* usec of CPU time for a message or a timer */
+#define HANDSHAKE_COST 2000    /* the same for both sides of a QUIC handshake */
 #define HASH_PRIME 0x100000001B3u
 
 const struct sim_options sim_defaults = {.seed = 1, .places = 3, .latency_min = 10, .latency_max = 40, .idle = 30000,
@@ -46,22 +48,45 @@ uint64_t sim_hash(const struct sim *sim)
 	return sim->hash;
 }
 
+static uint64_t total_cost(const struct sim *sim)
+{
+	return sim_crypto_cost() + sim->count.turns * TURN_COST + sim->connections * HANDSHAKE_COST;
+}
+
+/*
+ * Moves the clock to `at`, or past it if the shared CPU is still busy. All events that are due by then form the next round, so
+ * each hop of a message waits for the work of all other nodes, as under a fair scheduler.
+ */
+static void advance(struct sim *sim, msec at)
+{
+	uint64_t per_msec = 10 * (uint64_t)sim->options.cpu_percent;
+
+	if (per_msec == 0) {
+		sim->now = at;
+	} else if (at > sim->now) {
+		sim->now = msec_max(at, sim->now + (msec)((sim->cpu_used - sim->cpu_elapsed) / per_msec));
+		sim->cpu_elapsed = sim->cpu_used;
+	}
+}
+
 void sim_run_until(struct sim *sim, msec until)
 {
 	struct heap_node *first;
 
 	while ((first = heap_first(&sim->events)) != NULL && (msec)(first->key >> SEQUENCE_BITS) <= until) {
 		struct sim_event *event = LIST_OF(first, struct sim_event, place);
+		uint64_t cost = total_cost(sim);
 
-		sim->now = (msec)(first->key >> SEQUENCE_BITS);
+		advance(sim, (msec)(first->key >> SEQUENCE_BITS));
 		heap_remove(&sim->events, first);
 		sim->count.events++;
 		ASSERT(sim->options.events_max == 0 || sim->count.events <= sim->options.events_max);
 		ASSERT(sim->options.announced_max == 0 || sim->count.bytes[PROTOCOL_ANNOUNCE] <= sim->options.announced_max);
 		sim_mix(sim, (uint64_t)sim->now);
 		event->happen(sim, event->subject);
+		sim->cpu_used += total_cost(sim) - cost;
 	}
-	sim->now = until;
+	advance(sim, until);
 }
 
 bool sim_run_until_agreed(struct sim *sim, msec until, msec step)
@@ -207,8 +232,8 @@ void sim_start(struct sim *sim, size_t place, bool same_identity)
 	node->departing = node->host_off = false;
 	node->paused_until = 0;
 	struct node_options options = {.network = sim->id, .identity = &node->identity, .crypto = &sim_crypto,
-		.log = sim->options.log ? &node->log : NULL, .seed = rng_next(&sim->identities), .pool = entry_pool_cache(sim->pool),
-		.guest = node->is_guest};
+		.log = sim->options.log ? &node->log : NULL, .seed = rng_next(&sim->identities), .guest = node->is_guest,
+		.pool = sim->options.cpu_percent == 0 ? entry_pool_cache(sim->pool) : NULL};   /* the pool skips verifications */
 	node->node = node_new(&options, sim->now, wall_of(node));
 	if (!node->is_guest)
 		node_set_addresses(node->node, sim->now, &address, 1);

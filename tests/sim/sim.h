@@ -42,6 +42,7 @@ struct sim_options {
 	size_t places;
 	msec latency_min, latency_max;    /* one way */
 	unsigned loss_percent;            /* of packets; each costs a retransmission */
+	unsigned cpu_percent;             /* of one core, which all nodes share; 0: their work takes no time */
 	msec idle;                        /* silence until a connection is given up */
 	msec handshake;                   /* until a dial without an answer fails */
 	size_t window;                    /* bytes a link may have under way and unread */
@@ -111,6 +112,7 @@ struct sim {
 	msec now;
 	uint64_t sequence;
 	uint64_t connections;             /* so far */
+	uint64_t cpu_used, cpu_elapsed;   /* usec of work so far, and the part of it for which time has passed */
 	struct heap events;
 	struct rng network, workload, faults, identities;
 	struct id id;                     /* the network of its nodes */
@@ -134,7 +136,7 @@ struct sim {
 struct sim *sim_new(const struct sim_options *options);
 void sim_free(struct sim *sim);
 
-/* Runs all events until this time, which is then the current time. */
+/* Runs all events until this time, which is then the current time. With cpu_percent, it may end later. */
 void sim_run_until(struct sim *sim, msec until);
 /*
  * Runs until every node lists exactly the nodes that run, or until this time. Checks every `step` msec. Returns false
@@ -166,6 +168,7 @@ size_t sim_missing(const struct sim *sim, const struct sim_node *node, size_t *w
 bool sim_agreed(const struct sim *sim);
 
 struct address sim_address(size_t place);
+uint64_t sim_crypto_cost(void);          /* usec that Ed25519 would have taken for all calls in this process */
 extern const struct crypto sim_crypto;   /* fast; a signature breaks if a byte changes, but anybody can forge one */
 
 /* ---- network: sim_net.c ---- */

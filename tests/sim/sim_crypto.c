@@ -6,6 +6,16 @@
 
 #include <string.h>
 
+#define SIGN_COST 80      /* usec, with Nettle on a 2 GHz Xeon */
+#define VERIFY_COST 183
+
+static uint64_t cost;
+
+uint64_t sim_crypto_cost(void)
+{
+	return cost;
+}
+
 static void derive(struct keypair *pair)
 {
 	pair->public_key = id_hash(bytes_of(pair->seed, SEED_SIZE));
@@ -20,6 +30,7 @@ static void sign(const struct keypair *pair, struct bytes message, struct signat
 {
 	struct id tag = tag_of(&pair->public_key, message);
 
+	cost += SIGN_COST;
 	memset(out->byte, 0, sizeof(out->byte));
 	memcpy(out->byte, tag.byte, ID_SIZE);
 }
@@ -29,6 +40,7 @@ static bool verify(const struct id *public_key, struct bytes message, const stru
 	static const uint8_t zero[sizeof(signature->byte) - ID_SIZE];
 	struct id tag = tag_of(public_key, message);
 
+	cost += VERIFY_COST;
 	return memcmp(signature->byte, tag.byte, ID_SIZE) == 0 &&
 		memcmp(signature->byte + ID_SIZE, zero, sizeof(zero)) == 0;
 }

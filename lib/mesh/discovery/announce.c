@@ -32,9 +32,17 @@ static msec wall_now(const struct announce *announce)
 	return announce->wall + (announce->now - announce->wall_at);
 }
 
+static msec on_deadline(const void *self);
+
 /* Every call brings the time. The tests of a driver may pass the same instant many times. */
 static void advance(struct announce *announce, msec now)
 {
+	struct local_health *health = &announce->suspicion.health;
+	msec due = now - announce->now >= LOCAL_HEALTH_LATE ? msec_max(on_deadline(announce), announce->now) : now;
+
+	local_health_advance(health, now, announce->catalog->live);
+	local_health_note_delay(health, now, now - due);
+	announce->broadcast.is_overloaded = local_health_is_overloaded(health, now);
 		/* A node with neighbours hears from them, or pings them, far more often than that. */
 	if (now - announce->now > SLEPT)
 		announce->has_slept = true;
@@ -112,7 +120,7 @@ static void choose_refresh(struct announce *announce)
 	announce->plan = PLAN_FINAL;
 	announce->announce_at = announce->refresh_at;
 	/* A wave shares packets. A tree with cycles must not get one: concurrent pilots would cut each cycle in several places. */
-	if (announce->is_calm)
+	if (announce->is_calm || (announce_is_overloaded(announce) && !announce_gossip_is_pilot(announce, &announce->card.peer)))
 		announce->announce_at = msec_min(announce->refresh_at, announce->now + until_phase(wall_now(announce), 0, wave_of(announce)));
 }
 
@@ -410,6 +418,11 @@ void announce_set_wall(struct announce *announce, msec now, msec wall)
 	announce->wall_at = announce->now;
 }
 
+void announce_set_joining(struct announce *announce, bool is_joining)
+{
+	announce->is_joining = is_joining;
+}
+
 struct card *announce_card(struct announce *announce)
 {
 	return &announce->card;
@@ -553,6 +566,11 @@ bool announce_next_fact(struct announce *announce, struct announce_fact *fact)
 struct announce_counters announce_count(const struct announce *announce)
 {
 	return announce->counters;
+}
+
+bool announce_is_overloaded(const struct announce *announce)
+{
+	return local_health_is_overloaded(&announce->suspicion.health, announce->now);
 }
 
 size_t announce_neighbours(const struct announce *announce)

@@ -45,6 +45,7 @@
 #define ANNOUNCE_QUIET_RELAXED 18000   /* ANNOUNCE_QUIET of a relaxed link; below QUIC's keep-alive interval, which it replaces */
 #define ANNOUNCE_CALM_AFTER 25000      /* msec without a disturbance; longer than the time between two waves of refreshes */
 #define ANNOUNCE_ANSWER 300            /* msec from a ping until silence becomes a doubt */
+#define ANNOUNCE_ANSWER_JOINING 8000   /* the same until the first catalog arrives */
 #define ANNOUNCE_JITTER_PERCENT 50
 #define ANNOUNCE_JITTER_MAX 15000      /* msec */
 #define ANNOUNCE_COALESCE 20
@@ -72,6 +73,9 @@ extern const struct machine_ops announce_ops;
 
 /* Sets the wall clock, in msec since 1970. The driver does this once a turn. */
 void announce_set_wall(struct announce *announce, msec now, msec wall);
+
+/* Until a node has received a catalog, it cannot tell whether its contact is silent because a crowd is joining. */
+void announce_set_joining(struct announce *announce, bool is_joining);
 
 /* Our card, to be changed; call announce_changed afterwards. The machine itself sets network, peer and version. */
 struct card *announce_card(struct announce *announce);
@@ -149,6 +153,7 @@ struct announce_counters announce_count(const struct announce *announce);
 size_t announce_neighbours(const struct announce *announce);
 /* Whether the network is large, and nothing but refreshes has happened for ANNOUNCE_CALM_AFTER. */
 bool announce_is_calm(const struct announce *announce);
+bool announce_is_overloaded(const struct announce *announce);   /* see local_health_is_overloaded */
 
 /* Returns whether the node has bootstrap peers other than itself, and misses all of them. */
 bool announce_is_cut_off(const struct announce *announce);

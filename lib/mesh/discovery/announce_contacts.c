@@ -213,6 +213,15 @@ void announce_contacts_unlinked(struct announce *announce, struct contact *conta
 	contact_remove(announce, at);
 }
 
+void announce_contacts_declared_dead(struct announce *announce, const struct id *peer)
+{
+	msec spread = announce_stretch(announce, SUSPICION_REFUTE) - SUSPICION_REFUTE;
+
+	for (size_t i = 0; spread > 0 && announce->neighbours.count > 0 && i < announce->contact_count; i++)
+		if (id_equal(&announce->contact[i]->answered, peer))
+			announce->contact[i]->retry_at = announce->now + (msec)rng_below(&announce->rng, (uint64_t)spread);
+}
+
 void announce_contacts_departed(struct announce *announce, const struct id *peer)
 {
 	for (size_t i = announce->contact_count; i-- > 0;) {

@@ -40,6 +40,8 @@ static void answer_askers(struct announce *announce, const struct id *target, bo
 
 void announce_doubts_heard(struct announce *announce, struct announce_link *link, struct outbox *out)
 {
+	if (link->ping_due == MSEC_NEVER)
+		local_health_note_false_alarm(&announce->suspicion.health, announce->now);
 	link->heard_at = announce->now;
 	link->ping_due = 0;
 	suspicion_alive(&announce->suspicion, &link->link.peer);
@@ -66,6 +68,14 @@ static msec ping_at(const struct announce_link *link)
 	msec at = link->heard_at + link->quiet + (link->has_spoken_last ? ANNOUNCE_QUIET_SPOKE : 0);
 
 	return link->we_relax && link->they_relax ? at + ANNOUNCE_QUIET_RELAXED - ANNOUNCE_QUIET : at - link->early;
+}
+
+static msec answer_due(const struct announce *announce, const struct announce_link *link)
+{
+	if (link->ping_due == MSEC_NEVER)
+		return MSEC_NEVER;
+	return link->ping_due - ANNOUNCE_ANSWER +
+		(announce->is_joining && link->contact != NULL ? ANNOUNCE_ANSWER_JOINING : announce_stretch(announce, ANNOUNCE_ANSWER));
 }
 
 static void ping(struct announce *announce, struct announce_link *link, struct outbox *out)
@@ -100,7 +110,8 @@ void announce_doubts_begin(struct announce *announce, const struct id *peer, str
 	const struct catalog_peer *known = catalog_find(announce->catalog, peer);
 	bool is_neighbour = id_table_get(&announce->neighbours, peer) != NULL;
 	size_t others = announce->neighbours.count - is_neighbour;
-	size_t asked = others < PROBES_MAX ? others : PROBES_MAX;
+	size_t most = announce_is_overloaded(announce) ? 1 : PROBES_MAX;
+	size_t asked = others < most ? others : most;
 
 	/* A guest has nobody to tell. */
 	if (known == NULL || announce->options.guest)
@@ -129,7 +140,7 @@ static void receive_probe(struct announce *announce, struct announce_link *from,
 			ping(announce, link, out);
 		if (link != NULL || announce_contacts_dial_now(announce, target, true, out)) {
 			announce->asker[announce->asker_count++] = (struct announce_asker){.asker = from->link.peer,
-				.target = *target, .until = announce->now + SUSPICION_DOUBT};
+				.target = *target, .until = announce->now + announce_stretch(announce, SUSPICION_DOUBT)};
 			return;
 		}
 	}
@@ -144,6 +155,7 @@ static void tell_all(struct announce *announce, const struct id *from, const str
 	struct announce_message message = {.kind = ANNOUNCE_SUSPECT, .id = {.peer = *peer, .version = *version}};
 	struct blob *blob = announce_wire_put(&message);
 
+	local_health_note_suspicions(&announce->suspicion.health, announce->now, announce->suspicion.doubts.count);
 	/* The accused is not left out: it has to hear of the suspicion to refute it. */
 	announce_links_flood(announce, from, NULL, blob, out);
 	blob_drop(blob);
@@ -158,7 +170,7 @@ static void refute(struct announce *announce, const struct version *version)
 		return;
 	announce->counters.refutations++;
 	announce->plan = PLAN_FINAL;   /* a refutation waits for no wave */
-	announce->announce_at = msec_min(announce->announce_at, announce->signed_at + REFUTE_INTERVAL);
+	announce->announce_at = msec_min(announce->announce_at, announce->signed_at + announce_stretch(announce, REFUTE_INTERVAL));
 }
 
 static void receive_suspicion(struct announce *announce, const struct announce_link *link, const struct message_id *id,
@@ -206,6 +218,7 @@ void announce_doubts_on_news(struct announce *announce, const struct id *from, c
 	const struct id *peer = &news->card.peer;
 	bool is_second_hand = from != NULL && !id_equal(from, peer) && id_table_get(&announce->neighbours, peer) == NULL;
 	bool is_late = needs_another_probe(announce, news);
+	bool was_doubted = suspicion_holds(&announce->suspicion, peer);
 
 	if (suspicion_take_stranger(&announce->suspicion, peer, &news->card.version) && is_second_hand &&
 		catalog_suspect(announce->catalog, announce->now, peer, &news->card.version))
@@ -215,6 +228,8 @@ void announce_doubts_on_news(struct announce *announce, const struct id *from, c
 		announce_doubts_begin(announce, peer, out);
 		suspicion_mark_repeated(&announce->suspicion, peer);
 	}
+	if (was_doubted && !news->is_goodbye && !suspicion_holds(&announce->suspicion, peer))
+		local_health_note_false_alarm(&announce->suspicion.health, announce->now);
 }
 
 /* A new neighbour gets the entries of dead peers like all others. We tell it of them, as nobody suspects them a second time. */
@@ -260,6 +275,16 @@ void announce_doubts_receive(struct announce *announce, struct announce_link *li
 
 /* --- time --- */
 
+/* If the link still works, the refutation is only late. Closing the link would delay it further, and cost a handshake. */
+static void bury_if_silent(struct announce *announce, const struct id *peer, struct outbox *out)
+{
+	const struct announce_link *link = id_table_get(&announce->neighbours, peer);
+
+	if (link != NULL && (link->ping_due == MSEC_NEVER ||
+		announce->now - link->heard_at >= announce_stretch(announce, SUSPICION_REFUTE)))
+		announce_links_bury(announce, peer, out);
+}
+
 static void decide(struct announce *announce, struct outbox *out)
 {
 	struct suspicion_verdict verdict;
@@ -279,7 +304,8 @@ static void decide(struct announce *announce, struct outbox *out)
 			tell_all(announce, NULL, &verdict.peer, &verdict.version, out);
 		} else if (catalog_suspect(announce->catalog, announce->now, &verdict.peer, &verdict.version)) {
 			announce->counters.deaths++;
-			announce_links_bury(announce, &verdict.peer, out);
+			bury_if_silent(announce, &verdict.peer, out);
+			announce_contacts_declared_dead(announce, &verdict.peer);
 		}
 	}
 }
@@ -294,12 +320,18 @@ void announce_doubts_tick(struct announce *announce, struct outbox *out)
 	}
 	announce->has_slept = false;
 	decide(announce, out);
-	TABLE_EACH (struct announce_link, link, &announce->neighbours) {
+	/* If a neighbour is removed, the next one is skipped. It stays due, so another tick follows at once. */
+	for (size_t i = 0; i < announce->neighbours.count; i++) {
+		struct announce_link *link = announce->neighbours.slot[i].value;
+
 		if (link->ping_due == 0 && ping_at(link) <= announce->now) {
 			ping(announce, link, out);
-		} else if (link->ping_due != 0 && link->ping_due <= announce->now) {
+		} else if (link->ping_due != 0 && answer_due(announce, link) <= announce->now) {
 			link->ping_due = MSEC_NEVER;
-			announce_doubts_begin(announce, &link->link.peer, out);
+			if (catalog_is_suspected(announce->catalog, &link->link.peer))
+				announce_links_bury(announce, &link->link.peer, out);
+			else
+				announce_doubts_begin(announce, &link->link.peer, out);
 		}
 	}
 }
@@ -309,6 +341,6 @@ msec announce_doubts_deadline(const struct announce *announce)
 	msec due = suspicion_deadline(&announce->suspicion);
 
 	TABLE_EACH (const struct announce_link, link, &announce->neighbours)
-		due = msec_min(due, link->ping_due != 0 ? link->ping_due : ping_at(link));
+		due = msec_min(due, link->ping_due != 0 ? answer_due(announce, link) : ping_at(link));
 	return due;
 }

@@ -56,7 +56,7 @@ struct announce_link {
 	msec early;              /* msec by which the next ping is advanced */
 	bool we_relax;           /* our last RELAX was an offer */
 	bool they_relax;         /* the peer's was */
-	msec ping_due;           /* when our ping must be answered; 0: none is open; MSEC_NEVER: in doubt already */
+	msec ping_due;           /* when a healthy node expects the answer; 0: no ping is open; MSEC_NEVER: in doubt already */
 	bool has_spoken;         /* the peer's first word, JOIN or NEIGHBOR, was heard */
 	bool has_joined;         /* it was JOIN: the peer knows nobody */
 	size_t outstanding;      /* bytes sent and not acknowledged */
@@ -123,6 +123,7 @@ struct announce {
 	bool is_calm;
 	msec flood_at;                   /* when the current FLOOD_SPAN began */
 	uint64_t flood_count;            /* news that anti-entropy has brought since then */
+	bool is_joining;                 /* see announce_set_joining */
 	bool is_unbundling;              /* more news of the same message follows */
 	bool has_slept;                  /* no call came for long: the others were not silent, we were away */
 
@@ -217,6 +218,8 @@ const struct id *announce_contacts_draw_listed(struct announce *announce);
 void announce_contacts_succeeded(struct announce *announce);
 void announce_contacts_neighbour_down(struct announce *announce, const struct announce_link *link);
 void announce_contacts_unlinked(struct announce *announce, struct contact *contact);   /* its link is gone */
+/* With stretched timers, delays the next dial at random. All nodes would otherwise dial an overloaded bootstrap peer at once. */
+void announce_contacts_declared_dead(struct announce *announce, const struct id *peer);
 void announce_contacts_departed(struct announce *announce, const struct id *peer);
 void announce_contacts_free(struct announce *announce);
 void announce_contacts_check(const struct announce *announce);
@@ -233,6 +236,11 @@ void announce_strangers_tick(struct announce *announce, struct outbox *out);
 msec announce_strangers_deadline(const struct announce *announce);
 void announce_strangers_free(struct announce *announce);
 void announce_strangers_check(const struct announce *announce);
+
+static inline msec announce_stretch(const struct announce *announce, msec span)
+{
+	return span * local_health_multiplier(&announce->suspicion.health);
+}
 
 static inline bool is_self(const struct announce *announce, const struct id *peer)
 {

@@ -16,6 +16,10 @@
 #include "mesh/discovery/announce_internal.h"
 #include "core/wire/limits.h"
 
+/* The oldest links of an overloaded node stay. A crowd of new peers would otherwise end each link before it carried a refutation. */
+#define ANCHORS 3
+_Static_assert(ANCHORS < ANNOUNCE_NEIGHBOURS, "a node that evicts has a neighbour that is no anchor");
+
 static const char protocol[] = "announce";
 
 static bool is_ours(const struct link *link)
@@ -264,16 +268,26 @@ void announce_links_tell(struct announce *announce, struct announce_link *link, 
 	blob_drop(blob);
 }
 
+static size_t count_older(const struct announce *announce, const struct announce_link *than)
+{
+	size_t count = 0;
+
+	TABLE_EACH (const struct announce_link, link, &announce->neighbours)
+		count += link->up_at < than->up_at || (link->up_at == than->up_at && id_compare(&link->link.peer, &than->link.peer) < 0);
+	return count;
+}
+
 void announce_links_evict(struct announce *announce, struct outbox *out)
 {
-	struct announce_link *oldest = NULL;
+	size_t spared = announce_is_overloaded(announce) ? ANCHORS : 0;
+	struct announce_link *evicted = NULL;
 
 	TABLE_EACH (struct announce_link, link, &announce->neighbours)
-		if (oldest == NULL || link->up_at < oldest->up_at)
-			oldest = link;
-	ASSERT(oldest != NULL);
-	neighbour_down(announce, oldest, ERROR_CANCELLED);
-	close_link(oldest, ERROR_CANCELLED, out);
+		if (count_older(announce, link) == spared)
+			evicted = link;
+	ASSERT(evicted != NULL);
+	neighbour_down(announce, evicted, ERROR_CANCELLED);
+	close_link(evicted, ERROR_CANCELLED, out);
 }
 
 void announce_links_admit(struct announce *announce, struct announce_link *link, struct outbox *out)

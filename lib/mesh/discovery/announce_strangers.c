@@ -202,6 +202,9 @@ static void mix_if_due(struct announce *announce, struct outbox *out)
 	/* If the network more than doubled since the last time, the views are as new as its nodes, and mixing begins again. */
 	if (announce->catalog->live > 2 * announce->mix_live)
 		announce->mix_span = MIX_FIRST;
+	/* Each round costs a handshake, so an overloaded node skips the first, rapid ones. */
+	if (announce_is_overloaded(announce))
+		announce->mix_span = msec_max(announce->mix_span, MIX_URGENT);
 	announce->mix_live = announce->catalog->live;
 	announce->mix_at = announce->now + rng_jitter(&announce->rng, announce->mix_span, ANNOUNCE_JITTER_PERCENT);
 	if (announce->mix_span < MIX_LAST)

@@ -158,6 +158,11 @@ static void ask_for_missing(struct broadcast *broadcast, msec now)
 
 /* --- what is sent --- */
 
+static msec bundle_delay(const struct broadcast *broadcast)
+{
+	return broadcast->is_overloaded ? BROADCAST_OVERLOAD_BUNDLE : BROADCAST_BUNDLE_DELAY;
+}
+
 static void bundle_put(struct bundle *bundle, const struct announce_have *have)
 {
 	bundle->have = memory_grow(bundle->have, &bundle->capacity, bundle->count + 1, sizeof(*bundle->have));
@@ -182,14 +187,14 @@ static void push_whole(struct broadcast *broadcast, msec now, const struct id *p
 	bundle_put(&branch->whole, news);
 	if (branch->whole.count < ANNOUNCE_GOSSIP_MAX)
 		return;
-	branch->whole.due = now + BROADCAST_BUNDLE_DELAY;
+	branch->whole.due = now + bundle_delay(broadcast);
 	bundle_send(broadcast, BROADCAST_GOSSIP, peer, &branch->whole);
 }
 
 static void push_lazily(struct broadcast *broadcast, msec now, const struct id *peer, const struct announce_have *news)
 {
 	struct branch *branch = id_table_get(&broadcast->branches, peer);
-	msec due = now + (news->is_refresh ? BROADCAST_REFRESH_DELAY : BROADCAST_LAZY_DELAY);
+	msec due = now + (news->is_refresh || broadcast->is_overloaded ? BROADCAST_REFRESH_DELAY : BROADCAST_LAZY_DELAY);
 
 	ASSERT(branch != NULL);
 	if (branch->named.count == ANNOUNCE_HAVE_MAX)
@@ -348,7 +353,7 @@ void broadcast_flush(struct broadcast *broadcast, msec now)
 
 		if (branch->whole.count == 0 || branch->whole.due > now)
 			continue;
-		branch->whole.due = now + BROADCAST_BUNDLE_DELAY;
+		branch->whole.due = now + bundle_delay(broadcast);
 		bundle_send(broadcast, BROADCAST_GOSSIP, &broadcast->branches.slot[i].key, &branch->whole);
 	}
 }

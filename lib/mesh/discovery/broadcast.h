@@ -51,6 +51,7 @@
 #define BROADCAST_SOURCES_MAX 4      /* neighbours remembered for one name */
 #define BROADCAST_RECENT_MAX 256     /* slots for ids whose sender we know; a copy of any other id prunes nobody */
 #define BROADCAST_BUNDLE_DELAY 20    /* msec between two bundles on one branch; news that comes meanwhile waits for the next */
+#define BROADCAST_OVERLOAD_BUNDLE 300 /* replaces BROADCAST_BUNDLE_DELAY while the node is overloaded */
 
 enum broadcast_kind { BROADCAST_GOSSIP, BROADCAST_IHAVE, BROADCAST_WANT, BROADCAST_GRAFT, BROADCAST_PRUNE };
 
@@ -74,6 +75,7 @@ struct broadcast {
 	struct broadcast_recent recent[BROADCAST_RECENT_MAX];   /* by the first bits of the peer's id */
 	uint64_t spread;                 /* news so far */
 	bool is_stable;                  /* set by the owner: an occasional name suffices to check the tree */
+	bool is_overloaded;              /* set by the owner: fewer and larger messages matter more than speed */
 	msec name_at;                    /* with is_stable, no refresh is named before then */
 	msec cut_at;                     /* we cut no branch before then */
 	msec calm_until;                 /* until then we refuse PRUNEs */

@@ -26,6 +26,11 @@ static void advance(struct exchange *exchange, msec now)
 		exchange->now = now;
 }
 
+static msec paced(const struct exchange *exchange, msec span)
+{
+	return exchange->pace == EXCHANGE_PACE_OVERLOADED ? EXCHANGE_OVERLOAD_SLOWER * span : span;
+}
+
 static msec next_round(struct exchange *exchange)
 {
 	uint64_t spread = EXCHANGE_INTERVAL_MAX - EXCHANGE_INTERVAL_MIN + 1;
@@ -33,7 +38,7 @@ static msec next_round(struct exchange *exchange)
 	/* Drawn anew each time: otherwise nodes that started together would ask together for ever. */
 	msec interval = EXCHANGE_INTERVAL_MIN + (msec)rng_below(&exchange->rng, spread);
 
-	return exchange->now + (exchange->is_calm ? EXCHANGE_CALM_SLOWER * interval : interval);
+	return exchange->now + (exchange->pace == EXCHANGE_PACE_CALM ? EXCHANGE_CALM_SLOWER * interval : paced(exchange, interval));
 }
 
 void exchange_put_fact(struct exchange *exchange, const struct exchange_fact *fact)
@@ -120,7 +125,7 @@ void exchange_round_over(struct exchange *exchange, struct exchange_session *ses
 	exchange->counters.completed++;
 	if (session->has_differed)
 		exchange->round_at = msec_min(exchange->round_at, exchange->now +
-			rng_jitter(&exchange->rng, EXCHANGE_AGAIN, EXCHANGE_AGAIN_JITTER));
+			rng_jitter(&exchange->rng, paced(exchange, EXCHANGE_AGAIN), EXCHANGE_AGAIN_JITTER));
 	exchange_put_fact(exchange, &(struct exchange_fact){.kind = EXCHANGE_DONE, .link = session->link.id,
 		.peer = session->link.peer});
 	session->is_asked = false;
@@ -211,7 +216,7 @@ static void visit_all_due(struct exchange *exchange, struct outbox *out)
 		if (neighbour->due_at <= exchange->now) {
 			visit(exchange, &peer, out);
 			if (neighbour->due_at <= exchange->now)
-				neighbour->due_at = exchange->now + EXCHANGE_HURRY;
+				neighbour->due_at = exchange->now + paced(exchange, EXCHANGE_HURRY);
 		}
 		exchange->due_at = msec_min(exchange->due_at, neighbour->due_at);
 	}
@@ -219,7 +224,7 @@ static void visit_all_due(struct exchange *exchange, struct outbox *out)
 
 static bool is_stalled(const struct exchange *exchange, const struct exchange_session *session)
 {
-	return exchange_round_is_under_way(session) && exchange->now - session->progress_at >= EXCHANGE_STALL;
+	return exchange_round_is_under_way(session) && exchange->now - session->progress_at >= paced(exchange, EXCHANGE_STALL);
 }
 
 static void give_up_stalled(struct exchange *exchange, struct outbox *out)
@@ -320,7 +325,7 @@ static msec on_deadline(const void *self)
 
 	TABLE_EACH (const struct exchange_session, session, &exchange->sessions)
 		if (exchange_round_is_under_way(session))
-			due = msec_min(due, session->progress_at + EXCHANGE_STALL);
+			due = msec_min(due, session->progress_at + paced(exchange, EXCHANGE_STALL));
 	return due;
 }
 
@@ -427,15 +432,15 @@ void exchange_hurry(struct exchange *exchange, msec now)
 {
 	advance(exchange, now);
 	for (size_t i = 0; i < exchange->neighbours.count; i++)
-		set_due(exchange, exchange->neighbours.slot[i].value, exchange->now + EXCHANGE_HURRY);
+		set_due(exchange, exchange->neighbours.slot[i].value, exchange->now + paced(exchange, EXCHANGE_HURRY));
 }
 
-void exchange_set_calm(struct exchange *exchange, msec now, bool is_calm)
+void exchange_set_pace(struct exchange *exchange, msec now, enum exchange_pace pace)
 {
-	if (is_calm == exchange->is_calm)
+	if (pace == exchange->pace)
 		return;
 	advance(exchange, now);
-	exchange->is_calm = is_calm;
+	exchange->pace = pace;
 	exchange->round_at = msec_min(exchange->round_at, next_round(exchange));
 }
 

@@ -35,7 +35,8 @@
 
 #define EXCHANGE_INTERVAL_MIN 1000     /* msec between rounds, drawn anew each time */
 #define EXCHANGE_INTERVAL_MAX 2000
-#define EXCHANGE_CALM_SLOWER 60        /* times longer between rounds, see exchange_set_calm */
+#define EXCHANGE_CALM_SLOWER 60        /* times longer between rounds, see exchange_set_pace */
+#define EXCHANGE_OVERLOAD_SLOWER 8
 #define EXCHANGE_AGAIN 300             /* msec until the next round after one that found differences: there may be more */
 #define EXCHANGE_AGAIN_JITTER 50       /* per cent */
 #define EXCHANGE_FIRST 20              /* msec until the first round with a new neighbour, if ours is the smaller id */
@@ -72,8 +73,12 @@ void exchange_neighbour_down(struct exchange *exchange, const struct id *peer, s
  */
 void exchange_hurry(struct exchange *exchange, msec now);
 
-/* While the network is calm (announce_is_calm), rounds are EXCHANGE_CALM_SLOWER times rarer. */
-void exchange_set_calm(struct exchange *exchange, msec now, bool is_calm);
+enum exchange_pace {
+	EXCHANGE_PACE_NORMAL,
+	EXCHANGE_PACE_OVERLOADED,          /* announce_is_overloaded: all pauses are EXCHANGE_OVERLOAD_SLOWER times longer */
+	EXCHANGE_PACE_CALM                 /* announce_is_calm: periodic rounds are EXCHANGE_CALM_SLOWER times rarer */
+};
+void exchange_set_pace(struct exchange *exchange, msec now, enum exchange_pace pace);
 
 /* Begins one round with a peer, now, on a link of its own. A guest asks for the whole list. dial: as in outbox_connect. */
 link_id exchange_with(struct exchange *exchange, msec now, const struct dial *dial, struct outbox *out);

@@ -70,7 +70,7 @@ struct exchange {
 	msec now;
 	msec round_at;                 /* when a random neighbour is next drawn for a round */
 	msec due_at;                   /* the earliest due_at of a neighbour */
-	bool is_calm;
+	enum exchange_pace pace;
 	bool keeps;                    /* guests: the next of their links whose round ends is kept */
 	struct exchange_session *kept;   /* that link; NULL: none */
 	struct number_table sessions;   /* link id -> struct exchange_session */

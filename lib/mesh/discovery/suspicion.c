@@ -14,8 +14,20 @@ struct doubt {
 	msec ours_since;          /* when we lost the peer ourselves; MSEC_NEVER: we were only told */
 	size_t open;              /* answers still to come */
 	unsigned awaited;         /* how often we waited for that version */
-	msec due;
+	msec since;               /* the start of the current wait */
+	msec span;                /* its length at a healthy node */
 };
+
+static void doubt_wait(struct doubt *doubt, msec now, msec span)
+{
+	doubt->since = now;
+	doubt->span = span;
+}
+
+static msec doubt_due(const struct suspicion *suspicion, const struct doubt *doubt)
+{
+	return doubt->since + doubt->span * local_health_multiplier(&suspicion->health);
+}
 
 static struct doubt *doubt_new(struct suspicion *suspicion, const struct id *peer, const struct version *version)
 {
@@ -44,7 +56,7 @@ bool suspicion_doubt(
 	doubt = doubt_new(suspicion, peer, version);
 	doubt->ours_since = now;
 	doubt->open = asked + 1;
-	doubt->due = now + SUSPICION_DOUBT;
+	doubt_wait(doubt, now, SUSPICION_DOUBT);
 	return true;
 }
 
@@ -70,7 +82,7 @@ void suspicion_denied(struct suspicion *suspicion, msec now, const struct id *pe
 	if (doubt == NULL || doubt->is_told || doubt->open == 0)
 		return;
 	if (--doubt->open == 0)
-		doubt->due = now;
+		doubt_wait(doubt, now, 0);
 }
 
 void suspicion_alive(struct suspicion *suspicion, const struct id *peer)
@@ -95,7 +107,7 @@ bool suspicion_told(struct suspicion *suspicion, msec now, const struct id *peer
 	}
 	doubt->is_told = true;
 	doubt->version = *version;
-	doubt->due = now + SUSPICION_REFUTE;
+	doubt_wait(doubt, now, SUSPICION_REFUTE);
 	return true;
 }
 
@@ -150,7 +162,7 @@ bool suspicion_next(struct suspicion *suspicion, msec now, struct suspicion_verd
 	for (size_t i = 0; i < suspicion->doubts.count; i++) {
 		struct doubt *doubt = suspicion->doubts.slot[i].value;
 
-		if (doubt->due > now)
+		if (doubt_due(suspicion, doubt) > now)
 			continue;
 		verdict->peer = suspicion->doubts.slot[i].key;
 		verdict->version = doubt->version;
@@ -160,7 +172,7 @@ bool suspicion_next(struct suspicion *suspicion, msec now, struct suspicion_verd
 			doubt_end(suspicion, &verdict->peer);
 		} else {
 			doubt->is_told = true;
-			doubt->due = now + SUSPICION_REFUTE;
+			doubt_wait(doubt, now, SUSPICION_REFUTE);
 		}
 		return true;
 	}
@@ -177,7 +189,7 @@ void suspicion_await(struct suspicion *suspicion, msec now, const struct suspici
 	doubt = doubt_new(suspicion, &verdict->peer, &verdict->version);
 	doubt->is_told = true;
 	doubt->awaited = verdict->awaited + 1;
-	doubt->due = now + SUSPICION_REFUTE;
+	doubt_wait(doubt, now, SUSPICION_REFUTE);
 }
 
 void suspicion_put_off(struct suspicion *suspicion, msec now, bool keeps_doubts)
@@ -188,9 +200,10 @@ void suspicion_put_off(struct suspicion *suspicion, msec now, bool keeps_doubts)
 		struct id peer = suspicion->doubts.slot[i].key;
 
 		if (doubt->is_told) {
-			doubt->due = now + SUSPICION_REFUTE;
+			/* A stretched wait does not start again, or repeated pauses could keep a dead peer listed. */
+			doubt->since += msec_max(now + SUSPICION_REFUTE - doubt_due(suspicion, doubt), 0);
 		} else if (keeps_doubts) {
-			doubt->due = now + SUSPICION_DOUBT;
+			doubt->since += msec_max(now + SUSPICION_DOUBT - doubt_due(suspicion, doubt), 0);
 			doubt->open = 0;
 		} else {
 			doubt_end(suspicion, &peer);
@@ -203,7 +216,7 @@ msec suspicion_deadline(const struct suspicion *suspicion)
 	msec due = MSEC_NEVER;
 
 	TABLE_EACH (const struct doubt, doubt, &suspicion->doubts)
-		due = msec_min(due, doubt->due);
+		due = msec_min(due, doubt_due(suspicion, doubt));
 	return due;
 }
 
@@ -218,7 +231,7 @@ void suspicion_check(const struct suspicion *suspicion)
 	for (size_t i = 0; i < suspicion->doubts.count; i++) {
 		const struct doubt *doubt = suspicion->doubts.slot[i].value;
 
-		ASSERT(doubt->due != MSEC_NEVER && doubt->awaited <= SUSPICION_AWAITED);
+		ASSERT(doubt->since != MSEC_NEVER && doubt->awaited <= SUSPICION_AWAITED);
 		ASSERT(!id_is_zero(&suspicion->doubts.slot[i].key));
 	}
 }

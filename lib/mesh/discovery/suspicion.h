@@ -16,6 +16,7 @@
 #include "core/base/table.h"
 #include "core/base/time.h"
 #include "mesh/discovery/card.h"
+#include "mesh/discovery/local_health.h"
 
 #define SUSPICION_DOUBT 400      /* msec for the answers */
 #define SUSPICION_REFUTE 1000    /* msec for the accused to refute */
@@ -25,6 +26,7 @@
 /* Zero-initialised is empty and valid. */
 struct suspicion {
 	struct id_table doubts;      /* peer -> struct doubt */
+	struct local_health health;  /* its multiplier applies to all times above, also to those that are running */
 };
 
 void suspicion_fini(struct suspicion *suspicion);

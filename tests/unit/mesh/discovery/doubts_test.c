@@ -361,9 +361,28 @@ static void a_peer_that_was_listed_keeps_its_time_to_refute(void **state)
 	solo_fini(&solo);
 }
 
+static void a_link_outlasts_a_verdict_of_death_until_it_is_silent(void **state)
+{
+	struct announce_message suspicion = {.kind = ANNOUNCE_SUSPECT};
+	struct solo solo;
+
+	(void)state;
+	solo_init(&solo);
+	suspicion.id.peer = fake_pair(NEIGHBOUR).public_key;
+	suspicion.id.version = (struct version){WALL, WALL};
+	say(&solo, &suspicion);
+	listen_for(&solo, 2 * SUSPICION_REFUTE);
+	assert_true(catalog_is_suspected(&solo.catalog, &suspicion.id.peer));
+	assert_int_equal(announce_neighbours(solo.announce), 1);
+	until(&solo, solo.now + QUIET_MAX + ANNOUNCE_ANSWER);
+	assert_int_equal(announce_neighbours(solo.announce), 0);
+	solo_fini(&solo);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_link_outlasts_a_verdict_of_death_until_it_is_silent),
 		cmocka_unit_test(a_node_that_is_only_asked_remembers_suspicions),
 		cmocka_unit_test(who_was_away_gives_the_accused_their_time_once_more),
 		cmocka_unit_test(an_acknowledgement_is_a_sign_of_life),

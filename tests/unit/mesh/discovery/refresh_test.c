@@ -30,7 +30,10 @@ static void start(struct solo *solo)
 	for (unsigned number = NEW; number <= THIRD; number++)
 		link_up(solo, link_to(number), number);
 	tick(solo);
-	solo->now += 1000;
+	for (int i = 0; i < 10; i++) {
+		solo->now += 100;
+		tick(solo);
+	}
 	drain(solo);
 }
 
@@ -194,7 +197,9 @@ static void a_stall_does_not_end_a_probe(void **state)
 	start(&solo);
 	solo.now += 2500;
 	link_down(&solo, link_to(NEW), ERROR_REFUSED);
-	assert_int_equal(run(&solo, SUSPICION_DOUBT + 100, link_to(THIRD), ANNOUNCE_SUSPECT), 1);
+	/* In a network of this size, the stall doubles the wait. */
+	assert_int_equal(run(&solo, SUSPICION_DOUBT + 100, link_to(THIRD), ANNOUNCE_SUSPECT), 0);
+	assert_int_equal(run(&solo, SUSPICION_DOUBT, link_to(THIRD), ANNOUNCE_SUSPECT), 1);
 	solo_fini(&solo);
 }
 

@@ -39,6 +39,7 @@ struct id lock_host_owner(size_t number, uint32_t life)
 {
 	struct id id = {{(uint8_t)number, (uint8_t)(number >> 8), (uint8_t)life, (uint8_t)(life >> 8), (uint8_t)(life >> 16)}};
 
+	id.byte[ID_SIZE - 1] = 1; /* zero is the owner of the servers' own commands */
 	return id;
 }
 

@@ -35,9 +35,20 @@ static void no_rollback_makes_two_holders(void **unused)
 	assert_int_equal(seed_runner_main(&runner, 1, &program), 0);
 }
 
+/* The pause never ended, because the leader had kept its session from a log that it had discarded. */
+static void a_server_that_was_contradicted_can_end_a_pause(void **unused)
+{
+	uint64_t count[COUNTERS] = {0};
+
+	(void)unused;
+	assert_null(run(2441, false, count));
+	assert_null(run(2912, false, count));
+}
+
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(no_rollback_makes_two_holders)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(no_rollback_makes_two_holders),
+		cmocka_unit_test(a_server_that_was_contradicted_can_end_a_pause)};
 
 	program = argv[0];
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);

@@ -34,6 +34,7 @@ void group_fork(struct group *group)
 {
 	/* A member that is fetching a snapshot cannot serve a fork, and the leases of the lock group are transient. */
 	if (group->lineage.always_merges || group->restoring || !has_commands(group)) {
+		handle_reborn(&group->handle, false); /* the leader's log may lack entries of our session */
 		group_end(group, &(struct ending){.next = *raft_lineage(group->raft), .is_diverged = true});
 		return;
 	}

@@ -264,6 +264,8 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 			"%s '%s' has either its old or the saved content; the reply was lost", kind, saved->name);
 	} else {
 		status = report_unchanged(remote, &restore, saved);
+		if (restore.step == RESTORE_STEP_END)
+			send_end(remote, &restore);
 	}
 	status = remote_free(remote, status);
 	if (restore.effect != RESTORE_UNCHANGED)

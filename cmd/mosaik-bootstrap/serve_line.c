@@ -39,6 +39,7 @@ static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the store key from FILE"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap with N members (default 1)"},
 	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "pqueue: limit the queue to N entries"},
+	{0, "quota", OPTION_LIMIT, FIELD(common.quota, uint64_t), "SIZE", NULL, "refuse writes that grow a store beyond SIZE"},
 	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "collections: replicate, but never vote"},
 	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL, "group, stream: set the retention"},
 	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", NULL, "stream: fail a record after N attempts"},
@@ -54,15 +55,15 @@ static const struct option_row rows[] = {
 };
 
 static const struct subcommand kinds[] = {
-	{"map", "STORE...", COLLECTION_HELP, .options = "types reader key"},
-	{"vec", "STORE...", COLLECTION_HELP, .options = "types reader key"},
-	{"set", "STORE...", COLLECTION_HELP, .options = "types reader key"},
-	{"cell", "STORE...", COLLECTION_HELP, .options = "types reader key"},
-	{"once", "STORE...", COLLECTION_HELP, .options = "types reader key"},
-	{"pqueue", "STORE...", COLLECTION_HELP, .options = "types reader key capacity"},
+	{"map", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
+	{"vec", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
+	{"set", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
+	{"cell", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
+	{"once", "STORE...", COLLECTION_HELP, .options = "types reader key quota"},
+	{"pqueue", "STORE...", COLLECTION_HELP, .options = "types reader key capacity quota"},
 	{"stream", "STREAM...", "run a replica of each stream", .options = "reader keep retry"},
 	{"group", "GROUP...", "run a member of each replicated log",
-		.options = "key keep observer reluctant join-only sm-id snapshot-every"},
+		.options = "key keep observer reluctant join-only sm-id snapshot-every quota"},
 	{.name = NULL},
 };
 
@@ -110,6 +111,7 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 	line.expect = (uint8_t)words->expect;
 	line.join_only = words->join_only || words->reader;
 	line.wan = words->wan;
+	line.quota = words->common.quota;
 	line.reluctance = timing_reluctance(words->reluctant);
 	line.preference = words->reader || words->observer ? PREFER_OBSERVER
 		: words->reluctant                         ? PREFER_RELUCTANT

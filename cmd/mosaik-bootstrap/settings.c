@@ -28,6 +28,8 @@ static const struct option_row rows[] = {
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap locks and stores with N members"},
 	{0, "require-expect", OPTION_FLAG, FIELD(requires_expect, bool), NULL, NULL, "bootstrap nothing without --expect"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", "MOSAIK_DATA", "store the key and the replicas in DIR"},
+	{0, "memory-limit", OPTION_LIMIT, FIELD(common.memory_limit, uint64_t), "SIZE", NULL,
+		"assume this memory limit, or none"},
 	{0, "host-file", OPTION_TEXT, FIELD(common.host_file, const char *), "FILE", "MOSAIK_HOST_FILE",
 		"read this host's certificate from FILE"},
 	{0, "users-host-file", OPTION_TEXT, FIELD(users_host_file, const char *), "FILE", NULL,

@@ -11,7 +11,7 @@
 #include "cmd/shared/options/vote_settings.h"
 
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
-#define COLLECTION_ROWS_MAX 56
+#define COLLECTION_ROWS_MAX 64
 
 struct worker_settings {
 	uint64_t attempts;             /* 0: not given; it also sets `retries` */

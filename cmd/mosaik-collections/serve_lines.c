@@ -283,7 +283,9 @@ void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now
 	if (!line)
 		return;
 	if (fact->reason != OK || (status != EXIT_YES && status != EXIT_NO)) {
-		if (fact->reason != OK)
+		if (fact->reason == ERROR_NO_CAPACITY)
+			snprintf(line->call.problem, sizeof line->call.problem, "the store has reached its quota or a memory budget");
+		else if (fact->reason != OK)
 			snprintf(line->call.problem, sizeof line->call.problem, "this replica %s", error_text(fact->reason));
 		complain(line, line->call.problem);
 		line->is_done = true;

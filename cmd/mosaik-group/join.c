@@ -21,6 +21,7 @@
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/timing.h"
 #include "io/os/stdio.h"
+#include "consensus/member/group_memory.h"
 
 struct join {
 	const struct group_settings *settings;
@@ -106,6 +107,12 @@ static void propose(struct join *join, msec now)
 	while (join->feed && join->participant->group && !join->loop.is_stopping && group_has_room(join->participant->group)) {
 		switch (feed_next(join->feed, &record)) {
 		case FEED_RECORD:
+			if (!group_memory_fits(join->participant->group, record)) {
+				report("no-capacity", NULL, "record %" PRIu64 " of stdin and all later ones are not proposed: the log has "
+					"reached its quota or the memory budget of a member", join->sent + 1);
+				stop(join, EXIT_TEMPORARY);
+				return;
+			}
 			group_propose(join->participant->group, now, ++join->sent, record);
 			break;
 		case FEED_WAIT:

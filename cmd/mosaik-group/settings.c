@@ -18,6 +18,9 @@ static const struct option_row rows[] = {
 	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "lead only if no other member can"},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "never bootstrap the group"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "memory-limit", OPTION_LIMIT, FIELD(common.memory_limit, uint64_t), "SIZE", NULL,
+		"assume this memory limit, or none"},
+	{0, "quota", OPTION_LIMIT, FIELD(common.quota, uint64_t), "SIZE", NULL, "refuse writes that grow the log beyond SIZE"},
 	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
 	{0, "while-leader", OPTION_FLAG, FIELD(while_leader, bool), NULL, NULL, "run CMD only while this member is the leader"},
 	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, "name the state machine; part of the group's id"},
@@ -79,7 +82,7 @@ const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEO
 
 static const struct group_row subcommands[] = {
 	{{"join", "GROUP [-- CMD...]", "run a member: propose stdin, print the log",
-		.options = "data expect lan observer reluctant join-only keep-vote snapshot-every keep wan while-leader sm-id require-ticket grace",
+		.options = "data expect lan observer reluctant join-only keep-vote memory-limit quota snapshot-every keep wan while-leader sm-id require-ticket grace",
 		.page = "Run a member of a group: propose the records on stdin, and print the committed\n"
 			"commands. With CMD, pass them to CMD, which is the group's state machine."},
 		join_run, GROUP_AND_MORE, true},

@@ -15,6 +15,8 @@ static const struct option_row rows[] = {
 	{0, "keep", OPTION_TEXTS, FIELD(keep, struct texts), "LIMIT", NULL, "retain a size, a time, one of each, or all"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new stream with N replicas"},
 	{0, "retry", OPTION_POSITIVE, FIELD(retry, uint64_t), "N", NULL, "fail a record after N attempts (default 5)"},
+	{0, "memory-limit", OPTION_LIMIT, FIELD(common.memory_limit, uint64_t), "SIZE", NULL,
+		"assume this memory limit, or none"},
 	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a clean stop"},
 	{0, "reader", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "run a replica that never votes"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
@@ -34,8 +36,8 @@ static const struct option_row rows[] = {
 };
 
 static const struct stream_row subcommands[] = {
-	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote reader wan"}, replicas_serve, 1,
-		1},
+	{{"serve", "STREAM", "run a replica", .options = "data lan keep expect retry keep-vote reader wan memory-limit"},
+		replicas_serve, 1, 1},
 	{{"info", "STREAM", "print the offsets, size and retention", .options = "local columns id"}, verbs_info, 1, 1},
 	{{"groups", "STREAM [GROUP]", "list the consumer groups", .options = "local columns id"}, verbs_groups, 1, 2},
 	{{"failed", "STREAM [GROUP]", "list the records that have failed", .options = "local columns id"}, verbs_failed, 1, 2},

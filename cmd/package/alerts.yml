@@ -26,6 +26,13 @@ groups:
   - alert: MosaikDiskLow
     expr: min by (instance) (mosaik_store_disk_free_bytes) < 1e9
     for: 5m
+  # At 100%, writes that add data are refused. The labels name the largest store of the daemon.
+  - alert: MosaikMemoryLow
+    expr: >
+      topk by (instance) (1, mosaik_store_memory_bytes)
+      and on (instance) mosaik_memory_used_bytes > 0.8 * mosaik_memory_budget_bytes
+  - alert: MosaikQuotaLow
+    expr: mosaik_store_memory_bytes > 0.8 * mosaik_store_quota_bytes
   - alert: MosaikDiskFault
     expr: mosaik_store_disk_fault == 1
   # 'mosaik status' shows nothing until a write takes 6 seconds. Check the disk of that host, and what else uses it.

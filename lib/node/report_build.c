@@ -6,7 +6,9 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "consensus/member/group_gate.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
+#include "consensus/service/memory_budget.h"
 #include "node/fault_note.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
@@ -290,12 +292,28 @@ static void add_keys(struct builder *builder, const struct id *group)
 		add_item(builder, &item);
 }
 
+static void add_size(struct builder *builder, const struct id *id)
+{
+	const struct group *group = groups_find(builder->node->groups, id);
+	uint64_t quota = memory_budget_quota(builder->node->groups, id);
+
+	if (group_state(group)->ops->size && !groups_own_admission(builder->node->groups, id))
+		add_item(builder,
+			&(struct report_item){.kind = REPORT_SIZE,
+				.size = {*id, group_memory_use(group).state, quota > 0 ? quota : UINT64_MAX}});
+}
+
 static void add_groups(struct builder *builder, bool with_members)
 {
+	const struct memory_totals memory = memory_budget_totals(builder->node->groups);
 	const struct id *id;
 
+	if (memory.limit != UINT64_MAX)
+		add_item(builder,
+			&(struct report_item){.kind = REPORT_MEMORY, .memory = {memory.limit, memory.budget, memory.used}});
 	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++) {
 		add_group(builder, groups_find(builder->node->groups, id));
+		add_size(builder, id);
 		if (!with_members)
 			continue;
 		add_members(builder, groups_find(builder->node->groups, id));

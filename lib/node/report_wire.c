@@ -88,6 +88,8 @@ static const struct report_field {
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
 	[REPORT_EXPECT] = {FIELD(expect.group), FIELD(expect.count)},
 	[REPORT_GATE] = {FIELD(gate.group), FIELD(gate.state), FIELD(gate.level), FIELD(gate.open_level)},
+	[REPORT_MEMORY] = {FIELD(memory.limit), FIELD(memory.budget), FIELD(memory.used)},
+	[REPORT_SIZE] = {FIELD(size.group), FIELD(size.bytes), FIELD(size.quota)},
 	[REPORT_STORING] = {FIELD(storing_group)},
 	[REPORT_KEYS] = {FIELD(keys.group), FIELD(keys.count), FIELD(keys.digest)},
 	[REPORT_ACCESS] = {FIELD(access.certificate.ca), FIELD(access.certificate.key), FIELD(access.certificate.serial),

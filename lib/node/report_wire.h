@@ -34,6 +34,8 @@
  *      ABSENT      [23, id, kind, name, host or null, peer, fate, is durable, seen, age, cause if any]   see known_stores.h
  *      RECEIPT     [24, refused backlogs, refused absences, retried, is stored]   of the DISMISS messages on this link
  *      REPLICA     [25, group, run, phase, history, sole since, first, reached]   only in a POST; see own_replicas.h
+ *      MEMORY      [26, limit, budget, used]                                 bytes; see service/memory_budget.h
+ *      SIZE        [27, group, bytes, quota]                                 the memory of the preceding GROUP
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
@@ -134,6 +136,8 @@ enum report_kind {
 	REPORT_ABSENT,
 	REPORT_RECEIPT,
 	REPORT_REPLICA,
+	REPORT_MEMORY,
+	REPORT_SIZE,
 	REPORT_KINDS
 };
 
@@ -256,6 +260,16 @@ struct report_expect {
 	uint64_t count;
 };
 
+/* In these two, UINT64_MAX means none. */
+struct report_memory {
+	uint64_t limit, budget, used;
+};
+
+struct report_size {
+	struct id group;
+	uint64_t bytes, quota;
+};
+
 struct report_gate {
 	struct id group;
 	uint64_t state; /* enum gate_state, of level 1 */
@@ -357,6 +371,8 @@ struct report_item {
 		struct report_keys keys;
 		struct report_expect expect;
 		struct report_gate gate;
+		struct report_memory memory;
+		struct report_size size;
 		struct id storing_group;
 		struct report_access access;
 		struct report_sighting sighting; /* CERTIFIED and UNCERTIFIED */

@@ -65,6 +65,7 @@ static void command(struct rig *rig, struct bytes bytes)
 	struct bytes answer;
 	struct result result;
 
+	ASSERT(rig->state.ops->growth(rig->state.self, bytes, GROWTH_NET) <= rig->state.ops->growth(rig->state.self, bytes, GROWTH_GROSS));
 	rig->state.ops->apply(rig->state.self, &moment, bytes, &rig->one, &rig->changes);
 	rig->twin.ops->apply(rig->twin.self, &moment, bytes, &rig->other, NULL);
 	ASSERT(bytes_equal(buffer_bytes(&rig->one), buffer_bytes(&rig->other)));

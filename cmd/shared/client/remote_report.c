@@ -228,6 +228,15 @@ static void report_member_failed(const struct remote_failure *failure)
 		remote->client.writes ? failure->extent : "");
 }
 
+static void report_no_memory(const struct remote_failure *failure)
+{
+	static const char *const hints[] = {"delete data, or raise --quota or the memory limit; 'mosaik status' names the host",
+		NULL};
+
+	report("no-capacity", hints, "%s '%s' would exceed its quota or the memory budget of a replica; %s",
+		failure->remote->wanted.kind, failure->remote->wanted.name, failure->extent);
+}
+
 static void report_wrong_key(const struct remote_failure *failure)
 {
 	const struct remote *remote = failure->remote;
@@ -324,6 +333,7 @@ static const struct cause_row {
 	[CAUSE_TICKET_EXPIRED] = {EXIT_REFUSED, NULL, "ticket-refused",
 		": a ticket of this client or of its member is no longer valid"},
 	[CAUSE_OLDER_MEMBER] = {EXIT_PROTOCOL, .report = report_older_member},
+	[CAUSE_NO_MEMORY] = {EXIT_TEMPORARY, .report = report_no_memory},
 	[CAUSE_MEMBER_FAILED] = {EXIT_TEMPORARY, .report = report_member_failed, .is_outage = true},
 };
 

@@ -11,6 +11,7 @@
 #include "core/base/queue.h"
 #include "cmd/shared/stdio/command.h"
 #include "cmd/shared/host/coprocess.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/state/log_state.h"
 #include "consensus/state/reply_cache.h"
 #include "consensus/state/reply_timer.h"
@@ -143,11 +144,14 @@ static void replied(struct applier *applier, msec now, const struct coprocess_re
 }
 
 /* Returns whether enough commands have come since the last snapshot, and whether they are at least as large as it is. */
-static bool snapshot_is_due(const struct applier *applier, const struct state *state)
+static bool snapshot_is_due(const struct applier *applier, const struct group *group)
 {
+	const struct state *state = group_state(group);
 	size_t size = log_state_size(state);
 	bool many = applier->options.snapshot_every > 0 && log_state_count(state) >= applier->options.snapshot_every;
 
+	if (applier->options.snapshot_every > 0 && size > group_memory_room(group))
+		return true;   /* a full log would accept no further command */
 	return applier->options.snapshot_every > 0 && (many || size >= SNAPSHOT_SIZE) &&
 		size >= log_base_size(log_state_base(state));
 }
@@ -159,7 +163,7 @@ static void ask_for_snapshot(struct applier *applier)
 
 	if (!group || applier->behind || applier->awaits_snapshot || applier->no_snapshots || group_is_folding(group))
 		return;
-	if (!snapshot_is_due(applier, group_state(group)))
+	if (!snapshot_is_due(applier, group))
 		return;
 	group_status(group, &status);
 	if (status.role != RAFT_IS_LEADER || applier->applied <= log_state_base(group_state(group))->position)

@@ -182,6 +182,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 		group_role_start(participant->group, runtime_now(participant->session->runtime));
 		if (wanted->reluctance > 0)
 			group_role_set_reluctance(participant->group, wanted->reluctance);
+		participant_memory_open(participant, now);
 		participant->log = participant_log_new(participant, now);
 		if (!opening->stored.is_clear)
 			participant_faults_find_archives(participant, now);
@@ -328,6 +329,7 @@ static void quit(struct participant *participant, msec now)
 	note_commit(participant);
 	if (participant->group) {
 		participant_faults_close(participant);
+		participant_memory_close(participant);
 		other_secret_close(participant);
 		node_group_quit(node_of(participant), now, participant->group);
 	}
@@ -478,6 +480,8 @@ void participant_turn(struct participant *participant, msec now)
 	if (!participant->options.over && session_stats_due(participant->session, now))
 		participant_stats(participant);
 	participant_faults_turn(participant, now);
+	if (participant->group)
+		participant_memory_turn(participant, now);
 	participant_log_turn(participant->log, now);
 	look_for_others(participant);
 	known_stores_observe(node_known_stores(node_of(participant)), now, node_catalog(node_of(participant)));

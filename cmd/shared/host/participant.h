@@ -6,6 +6,7 @@
 
 #include "cmd/shared/host/other_secret.h"
 #include "cmd/shared/host/participant_faults.h"
+#include "cmd/shared/host/participant_memory.h"
 #include "cmd/shared/host/participant_quarantine.h"
 #include "cmd/shared/session/session.h"
 #include "disk/raftlog/store_recover.h"
@@ -53,6 +54,7 @@ struct participant_options {
 	enum { STOP_LEAVES, STOP_KEEPS_VOTE } on_stop;   /* what participant_leave does; a vote can be kept only with `data` */
 	enum other_secret_rule on_other_secret;
 	enum preference preference;
+	uint64_t quota;                  /* bytes; 0 or UINT64_MAX: none */
 	uint8_t expect;
 	uint8_t copies_min;
 };
@@ -66,6 +68,7 @@ struct participant {
 	struct participant_log *log;     /* NULL: changes of leader and voters are not logged */
 	char *listed;                    /* a copy of the one in the options */
 	struct participant_quarantine quarantine;
+	struct participant_memory memory;
 	struct other_secret other_secret;
 	msec handover_by;                /* see participant_handover.h; 0: it has not begun */
 	struct id id;

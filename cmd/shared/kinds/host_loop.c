@@ -184,6 +184,7 @@ void host_loop_add(struct host_loop *loop, struct store_line line)
 {
 	timing_check(line.lan, line.wan);
 	line.policy = rule_policy(loop->common);
+	line.quota = loop->common->quota;
 	if (loop->vote.never)
 		line.preference = PREFER_OBSERVER;
 	loop->replica = memory_resize(loop->replica, (loop->count + 1) * sizeof *loop->replica);

@@ -130,7 +130,7 @@ bool store_line_equal(const struct store_line *a, const struct store_line *b)
 		memcmp(&a->stream, &b->stream, sizeof a->stream) == 0 && a->preference == b->preference &&
 		a->join_only == b->join_only && a->lan == b->lan && a->wan == b->wan && a->reluctance == b->reluctance &&
 		a->snapshot_every == b->snapshot_every && texts_equal(a->machine, b->machine) &&
-		commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules);
+		commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules) && a->quota == b->quota;
 }
 
 void store_line_fini(struct store_line *line)
@@ -165,6 +165,7 @@ struct participant_options store_line_options(struct store_line *line)
 	options.reluctance = line->reluctance;
 	options.external = line->reader != LOG_HAS_NO_READER;
 	options.has_machine = line->reader == LOG_HAS_MACHINE;
+	options.quota = line->quota;
 	options.expect = line->expect;
 	options.preference = line->preference;
 	options.join_only = line->join_only;

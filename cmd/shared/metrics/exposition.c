@@ -16,6 +16,7 @@ struct exposed {
 	uint64_t uptime;             /* seconds */
 	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.group.status */
 	uint64_t jobs_lost, jobs_retrying, jobs_age; /* the age is in seconds */
+	uint64_t memory, quota; /* from the SIZE item of a group */
 	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
 };
 
@@ -75,6 +76,11 @@ static const struct metric metrics[] = {
 		FIELD(item.refusals.sent)},
 	{REPORT_REFUSALS, "mosaik_access_refusals_received_total", "Links that ended because a peer refused this host.",
 		FIELD(item.refusals.received)},
+	{REPORT_MEMORY, "mosaik_memory_limit_bytes", "Memory limit of this process.", FIELD(item.memory.limit)},
+	{REPORT_MEMORY, "mosaik_memory_budget_bytes", "Part of the limit that stores may fill.", FIELD(item.memory.budget)},
+	{REPORT_MEMORY, "mosaik_memory_used_bytes", "Part of the budget that stores fill.", FIELD(item.memory.used)},
+	{REPORT_GROUP, "mosaik_store_memory_bytes", "Estimated memory of the store's content.", FIELD(memory)},
+	{REPORT_GROUP, "mosaik_store_quota_bytes", "The --quota of this replica.", FIELD(quota)},
 	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", FIELD(online)},
 	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", FIELD(leads)},
 	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", FIELD(voters)},
@@ -147,6 +153,8 @@ static struct exposed exposed_group(const struct report_group *group)
 		.jobs_lost = group->has_job_history ? group->jobs_lost : UINT64_MAX,
 		.jobs_retrying = group->has_job_history ? group->jobs_retrying : UINT64_MAX,
 		.jobs_age = group->has_job_history && group->jobs_age != UINT64_MAX ? group->jobs_age / 1000 : UINT64_MAX,
+		.memory = UINT64_MAX,
+		.quota = UINT64_MAX,
 		.online = status->online,
 		.leads = status->role == RAFT_IS_LEADER,
 		.disk_fault = status->health.is_estimate ? UINT64_MAX : condition_is_disk_fault(status->health.own),
@@ -167,6 +175,10 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 		if (!item->backlog.is_copy)
 			backlogs_add(&exposition->backlogs, peer, &item->backlog);
 		return;
+	}
+	if (item->kind == REPORT_SIZE && last && id_equal(&last->subject, &item->size.group)) {
+		last->memory = item->size.bytes;
+		last->quota = item->size.quota;
 	}
 	if (item->kind == REPORT_ABSENT) {
 		overview_add_absent(&exposition->absent, &item->absent);
@@ -192,7 +204,7 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 		added = (struct exposed){.subject = policy.ca,
 			.policy_version = policy.version,
 			.is_enforcing = policy.is_enforcing};
-	else if (item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
+	else if (item->kind != REPORT_COUNTS && item->kind != REPORT_MEMORY && item->kind != REPORT_REFUSALS)
 		return;
 	added.item = *item;
 	exposition->item = memory_grow(exposition->item, &exposition->capacity, exposition->count + 1,
@@ -289,7 +301,8 @@ static void print_metric(const struct exposition *exposition, const struct metri
 				is_counter ? "counter" : "gauge");
 		is_first = false;
 		fputs(metric->name, out);
-		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
+		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS &&
+			item->kind != REPORT_MEMORY)
 			print_labels(card, item->kind, &exposition->item[i].subject, out);
 		if (strstr(metric->name, "_seconds_total"))
 			fprintf(out, " %.3f\n", (double)value / 1000);

@@ -28,6 +28,7 @@ enum option_kind {
 	OPTION_NUMBER,       /* uint64_t */
 	OPTION_POSITIVE,     /* uint64_t, at least 1; a default of 0 means "not given" */
 	OPTION_SIZE,         /* uint64_t: 64K 1M 2G */
+	OPTION_LIMIT,        /* uint64_t: a size of at least 64K, or none = UINT64_MAX; a default of 0 means "not given" */
 	OPTION_DURATION,     /* msec: 250ms 5s 2m 1h inf; bare = seconds; inf = MSEC_NEVER */
 	OPTION_FRAMING,      /* enum framing */
 	OPTION_COUNT,        /* unsigned: repeatable flag (-v) */
@@ -75,6 +76,7 @@ struct common {
 	struct texts tickets;        /* --ticket */
 	struct texts raw_tickets;    /* --raw-ticket */
 	struct texts rules;          /* --require-ticket of a store or group: see rule_policy */
+	uint64_t memory_limit, quota;   /* --memory-limit and --quota of a program that serves: see OPTION_LIMIT */
 	bool no_local;
 	const char *discover;        /* "mdns", "dht", both with a comma, or "none"; NULL: as "none" */
 	unsigned ways;               /* enum discover_way: what that means */

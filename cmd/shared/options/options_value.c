@@ -196,6 +196,8 @@ static const char *wanted(enum option_kind kind)
 		return "a number";
 	case OPTION_POSITIVE:
 		return "a positive number";
+	case OPTION_LIMIT:
+		return "a size of at least 64K (512M, 2G) or none";
 	case OPTION_SIZE:
 		return "a size (4096, 64K, 1M, 2G)";
 	case OPTION_DURATION:
@@ -211,6 +213,17 @@ static const char *wanted(enum option_kind kind)
 		break;
 	}
 	return "a value";
+}
+
+/* The minimum catches a number that lacks its unit. */
+static enum error read_limit(const char *text, uint64_t *out)
+{
+	uint64_t limit = UINT64_MAX;
+
+	if (strcmp(text, "none") != 0 && (options_size(text, &limit) != OK || limit < (64u << 10)))
+		return ERROR_BAD_TEXT;
+	*out = limit;
+	return OK;
 }
 
 void options_assign(const struct option_row *row, void *settings, const char *source, const char *text)
@@ -235,6 +248,9 @@ void options_assign(const struct option_row *row, void *settings, const char *so
 		break;
 	case OPTION_POSITIVE:
 		error = read_positive(text, field(row, settings));
+		break;
+	case OPTION_LIMIT:
+		error = read_limit(text, field(row, settings));
 		break;
 	case OPTION_SIZE:
 		error = options_size(text, field(row, settings));

@@ -23,6 +23,13 @@ struct session_linger {
 	void *self;
 };
 
+/* See participant_memory.h. */
+struct session_memory {
+	msec find_at, totals_at;     /* when the limit and the next two are determined again */
+	unsigned warning;
+	struct id largest;
+};
+
 struct session {
 	char service[LOCAL_TOKEN_SIZE];    /* see host_service.h */
 	char **default_peers;        /* of a member without -p: the service, and the host's contacts */
@@ -44,6 +51,7 @@ struct session {
 	struct address *told;        /* peers of -p that the user knows to be no way into the network */
 	size_t told_count;
 	size_t told_capacity;
+	struct session_memory memory;
 	size_t closing_stores;       /* see store_close_counted */
 	bool release_differs;        /* a peer that we dialled runs a release that cannot talk to this one */
 	bool is_daemon, has_store;   /* from the options */

@@ -25,7 +25,7 @@
 /* clang-format off */
 #define SERVE_AND_REPAIR(more) \
 	{{"serve", "STORE... | STORE -", "run a replica", \
-		"data lan expect keep-vote reader wan" more, \
+		"data lan expect keep-vote reader wan memory-limit quota" more, \
 		"Run a replica of each STORE until a signal arrives. Without --data, the\n" \
 		"replica is in memory. With -, also execute the verbs on stdin, one per line."}, .action = VERB_DO_SERVE}, \
 	{{"resolve", "STORE --discard HISTORY", "end a split brain", "discard id", \

@@ -96,6 +96,13 @@ msec backup_restore_reply(struct backup_restore *restore, msec now, const struct
 		on_result(restore, &result, reply->position);
 		return now;
 	}
+	if (error == ERROR_NO_CAPACITY) { /* the upload would block other writes until its timeout */
+		restore->error = error;
+		restore->step = RESTORE_STEP_END;
+		buffer_clear(&restore->command);
+		staging_end(&restore->command, &restore->upload);
+		return now;
+	}
 	restore->give_up_at = msec_min(restore->give_up_at, now + BACKUP_RESTORE_PATIENCE);
 	if (!is_permanent(error) && now < restore->give_up_at)
 		return now + RETRY_INTERVAL;

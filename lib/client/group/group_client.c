@@ -934,6 +934,8 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 {
 	if (!client->fetch)
 		return false;
+	if (group_client_lacks_memory(client, reason))
+		return false;
 	if (reason == ERROR_NOT_ALLOWED)
 		return group_client_move(client, now) || group_client_seek_writable(client, now);
 	if ((reason == ERROR_BOND_NOT_ALLOWED || error_refuses_us(reason) || error_refuses_peer(reason)) && client->link) {

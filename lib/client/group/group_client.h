@@ -280,5 +280,7 @@ void group_client_follow(struct group_client *client, enum follow_what what, uin
 void group_client_unfollow(struct group_client *client, msec now);
 /* Directly after group_client_follow: an earlier client has delivered so many events of the first position, in this history. */
 void group_client_resume_follow(struct group_client *client, const struct id *history, uint64_t delivered);
+/* Whether this result means that the write would exceed a quota or a memory budget. Every member would refuse it. */
+bool group_client_lacks_memory(const struct group_client *client, enum error reason);
 
 #endif

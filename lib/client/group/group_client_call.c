@@ -107,8 +107,12 @@ bool group_client_on_call_result(struct group_client *client, const struct clien
 	if (!call)
 		return false;
 	set_result(call, fact);
+	if (group_client_lacks_memory(client, fact->reason))
+		client->reroutes = 0; /* the calls behind it need a new session, although no member has failed */
 	if (fact->reason == ERROR_INDETERMINATE && call->request.is_idempotent)
 		enter(client, call, CALL_WAITING);
+	else if (group_client_lacks_memory(client, fact->reason))
+		enter(client, call, CALL_DONE);
 	else
 		enter(client, call, group_client_is_retryable(fact->reason) ? CALL_REFUSED : CALL_DONE);
 	return true;

@@ -8,6 +8,12 @@
 #define DOUBLINGS_MAX 10
 #define REFUSALS_MAX 5000   /* plus `wait`: how long members may refuse a write that was resent */
 
+/* Writers of streams have no session, and get this reason for a full disk. */
+bool group_client_lacks_memory(const struct group_client *client, enum error reason)
+{
+	return reason == ERROR_NO_CAPACITY && client->options.has_session;
+}
+
 bool group_client_session_takes(const struct group_client *client, const struct client_request *request)
 {
 	return request->kind == REQUEST_PROPOSE && request->is_resendable && !request->is_idempotent && !request->feed &&

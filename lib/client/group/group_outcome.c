@@ -83,6 +83,8 @@ static enum outcome_cause cause_of_result(const struct group_client *client, enu
 		return CAUSE_READ_ONLY;
 	case ERROR_BOND_NOT_ALLOWED:
 		return CAUSE_TICKET_EXPIRED;
+	case ERROR_NO_CAPACITY:
+		return group_client_lacks_memory(client, reason) ? CAUSE_NO_MEMORY : CAUSE_MEMBER_FAILED;
 	case ERROR_OLDER_MEMBER:
 		return CAUSE_OLDER_MEMBER;
 	default:

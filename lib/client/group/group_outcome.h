@@ -35,6 +35,7 @@ enum outcome_cause {
 	CAUSE_READ_ONLY,
 	CAUSE_TICKET_EXPIRED,
 	CAUSE_OLDER_MEMBER,
+	CAUSE_NO_MEMORY, /* see member/group_memory.h */
 	CAUSE_MEMBER_FAILED,
 	OUTCOME_CAUSES
 };

@@ -102,7 +102,8 @@ void write_pipeline_on_result(struct write_pipeline *pipeline, uint64_t ticket, 
 	pipeline->in_flight--;
 	write->range.outcome = reason == OK ? WRITE_STORED : is_unknown ? WRITE_UNKNOWN : WRITE_REFUSED;
 	pipeline->is_rejected |= reason == ERROR_BAD_TEXT;
-	if (pipeline->reason == OK || is_unknown || (pipeline->reason == ERROR_GRACEFUL && reason == ERROR_OLDER_MEMBER))
+	if (pipeline->reason == OK || is_unknown ||
+		(pipeline->reason == ERROR_GRACEFUL && (reason == ERROR_OLDER_MEMBER || reason == ERROR_NO_CAPACITY)))
 		pipeline->reason = reason;
 	settle(pipeline);
 }

@@ -88,6 +88,7 @@ static struct group *group_alone(const struct group_options *options, msec now)
 	handle_init(&group->handle, log_origins_nonce(&options->peer, rng_next(&group->rng)),
 		2 * options->terms.timing.election_timeout);
 	group_forward_init(group);
+	group_memory_init(group);
 	return group;
 }
 
@@ -145,6 +146,7 @@ void group_free(struct group *group)
 	group_peers_fini(group);
 	group_capabilities_fini(group);
 	group_health_fini(group);
+	id_table_free_all(&group->memory.peers);
 	group_audit_fini(group);
 	sync_fini(&group->sync);
 	restore_fini(&group->restore);
@@ -170,10 +172,11 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 	if (known && !only_reads && !group_redirects(group) && !group->halted && !group->left && command.size <= GROUP_COMMAND_MAX
 		&& handle_has_room(&group->handle)) {
 		struct buffer prepared = {0};
+		uint64_t growth = group_memory_growth(group, command);
 
-		objection = group_prepare(group, &command, &prepared);
+		objection = growth > group_memory_room(group) ? ERROR_NO_CAPACITY : group_prepare(group, &command, &prepared);
 		if (objection == OK) {
-			handle_propose(&group->handle, now, ticket, command);
+			group_memory_propose(group, ticket, command, growth);
 			buffer_fini(&prepared);
 			group->dirty = true;
 			return;

@@ -20,6 +20,7 @@ struct forwarded {
 	enum entry_copies copies;
 	bool is_in_flight;         /* in `sent` */
 	msec since;
+	uint64_t growth; /* see group_memory.h */
 };
 
 static struct forwarded *at_place(struct list *place)
@@ -43,6 +44,7 @@ static void forget(struct group *group, struct forwarded *one)
 
 	if (one->is_in_flight)
 		forwarding->sent_size -= blob_size(one->payload);
+	group->memory.forwarded_growth -= one->growth;
 	list_remove(&one->place);
 	list_remove(&one->session_place);
 	if (!next_of(group, session, NULL))
@@ -70,7 +72,9 @@ static void fail(struct group *group, struct forwarded *one, enum error reason)
 
 	for (uint64_t ticket = one->entry.first_ticket; session_command_next(&rest, &command); ticket++)
 		put_result(group, ticket,
-			reason == ERROR_OLDER_MEMBER && group_can_send(group, command) ? ERROR_GRACEFUL : reason);
+			reason == ERROR_OLDER_MEMBER && group_can_send(group, command)
+				? ERROR_GRACEFUL
+				: group_memory_outcome(group, reason, command));
 	forget(group, one);
 }
 
@@ -216,6 +220,17 @@ static void send_one(struct group *group, struct forwarded *one)
 	(void)group_submit(group, &(struct sending){ENTRY_COMMANDS, one->entry.count, blob_keep(one->payload)});
 }
 
+/* The first unsent entry that need not wait for the snapshot. The entries of one session keep their order. */
+static struct forwarded *next_to_send(const struct group *group)
+{
+	LIST_EACH_OF (struct forwarded, one, place, &group->forwarding.unsent)
+		if (!group_memory_delays(group, blob_size(one->payload)) &&
+			(&one->place == group->forwarding.unsent.next ||
+				one == next_of(group, one->entry.seal.grant.session, NULL)))
+			return one;
+	return NULL;
+}
+
 bool group_forward_send(struct group *group)
 {
 	struct forwarding *forwarding = &group->forwarding;
@@ -225,9 +240,7 @@ bool group_forward_send(struct group *group)
 		return false;
 	if (!awaits_leader(group))
 		forwarding->timeout_at = group->now + group->handle.retry;
-	while (!list_is_empty(&forwarding->unsent) && forwarding->sent_size < HANDLE_SIZE_MAX) {
-		struct forwarded *one = at_place(forwarding->unsent.next);
-
+	for (struct forwarded *one; forwarding->sent_size < HANDLE_SIZE_MAX && (one = next_to_send(group)) != NULL;) {
 		if (!resolve(group, one))
 			send_one(group, one);
 		moved = true;
@@ -341,13 +354,18 @@ void client_sessions_propose(struct group *group, msec now, const struct client_
 	struct client_entry prepared = *entry;
 	struct buffer room = {0};
 	enum error objection;
+	uint64_t growth = group_memory_growth_of_all(group, entry->commands);
 
 	ASSERT(entry->count > 0 && entry->count <= HANDLE_BATCH_COMMANDS);
 	ASSERT(entry->seal.grant.session != 0 && entry->seal.floor < entry->seal.sequence);
 	group->now = now;
 	group->dirty = true;
 	objection = group_prepare_all(group, &prepared.commands, &room);
+	if (objection == OK && !entry->seal.is_repeat && growth > group_memory_room(group))
+		objection = ERROR_NO_CAPACITY;
 	one = add(group, &prepared);
+	one->growth = growth;
+	group->memory.forwarded_growth += growth;
 	buffer_fini(&room);
 	if (refusal != OK)
 		fail(group, one, refusal);

@@ -671,6 +671,7 @@ void group_health_tick(struct group *group)
 		list_unheard(group, &all, &verdicts);
 	}
 	send_health(group, &verdicts, is_due);
+	group_memory_review(group);
 }
 
 /* A log that one tick can apply never counts as lag, so a quick restart does not change the health twice. */

@@ -24,6 +24,7 @@
  *      group_audit.c      whether a new leader may lack committed commands
  *      group_archive.c    the archive that is written before a store is erased
  *      group_health.c     the condition of members, and the health of the group
+ *      group_memory.c     commands that would not fit the memory of a member
  *      group_annex.c      data that the owner stores outside the state
  *      group_look.c       status, members, invariants
  */
@@ -36,6 +37,7 @@
 #include "consensus/member/genesis.h"
 #include "consensus/member/group.h"
 #include "consensus/member/group_annex.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/member/group_wire.h"
 #include "consensus/member/handle.h"
 #include "consensus/member/lineage.h"
@@ -93,6 +95,7 @@ struct peer_health {
 	bool is_suspect;                 /* our latest HEALTH has a verdict on it */
 	enum member_condition reported;         /* from its latest HEALTH, as is the next */
 	struct verdicts *unheard;        /* the voters that it does not hear; NULL: none */
+	uint64_t memory_version;         /* of the latest MEMORY that it has from us */
 	msec wall_ahead, latest_ahead;   /* the times in its latest CLOCK, minus `now`; 0: unknown */
 };
 
@@ -165,6 +168,7 @@ struct frozen_image {
 	struct snapshot *snapshot;
 	bool to_store;                   /* its chunks go to disk, and then the log is compacted */
 	uint64_t items;                  /* of the state */
+	uint64_t state_size;             /* bytes; see state_ops.size */
 	uint64_t annex_end;              /* to_store: nothing is written until the annex is synced up to here */
 	uint64_t stored_at;              /* to_store, whole: token of the PERSIST with its meta; 0: none yet */
 	uint64_t log_first;              /* the log_first of that PERSIST */
@@ -242,6 +246,23 @@ struct group_annex {
 	uint64_t awaited;                /* its end at the latest snapshot */
 };
 
+/* The content of a MEMORY message. */
+struct memory_news {
+	struct memory_share share;
+	uint64_t pending;
+};
+
+/* In bytes; see group_memory.h. */
+struct memory_watch {
+	struct memory_share share;       /* its budget is 0 until it is set */
+	uint64_t forwarded_growth;       /* of the entries in `forwarding` */
+	uint64_t handle_growth, handle_size;   /* of the handle's commands, when the last one was added */
+	struct memory_news told;
+	uint64_t version;                /* of `told` */
+	struct id_table peers;           /* struct memory_news *, also of voters that are down */
+	uint64_t peers_ceiling, peers_log_max, peers_pending;   /* the least, the least and the sum */
+};
+
 struct group {
 	struct group_options options;
 	enum raft_reluctant_voters reluctant_voters;
@@ -261,6 +282,7 @@ struct group {
 	struct restore restore;
 	struct health_watch health;
 	struct drain_watch drain;
+	struct memory_watch memory;
 	struct group_annex annex;
 	struct group_audit *audit;       /* NULL: not enabled */
 	struct id_table peers;           /* struct group_peer * */
@@ -311,6 +333,7 @@ struct group {
 	uint64_t apply_room;             /* bytes that may be applied before the next tick */
 	uint64_t compacted_size;         /* log_size and index at the last compaction */
 	uint64_t compacted_index;
+	uint64_t stored_size;            /* log_size at the last compaction that has finished */
 	uint64_t kept_items;             /* of the state, and chunks, in the latest snapshot on our disk */
 	uint32_t kept_chunks;
 	bool compact_now;                /* compact, however little was applied since */
@@ -490,6 +513,17 @@ void group_health_tick(struct group *group);
 msec group_health_deadline(const struct group *group);
 void group_health_fini(struct group *group);
 
+/* ---- group_memory.c ---- */
+
+void group_memory_init(struct group *group);
+uint64_t group_memory_growth_of_all(const struct group *group, struct bytes commands);   /* a CBOR sequence */
+void group_memory_propose(struct group *group, uint64_t ticket, struct bytes command, uint64_t growth);   /* to the handle */
+bool group_memory_delays(const struct group *group, size_t size);   /* a proposal of this size would outrun our snapshot */
+void group_memory_turn(struct group *group);
+void group_memory_review(struct group *group);           /* the members or their conditions may have changed */
+void group_memory_forget(struct group *group, const struct id *peer);   /* it may have restarted with another limit */
+MUST_CHECK enum error group_memory_receive(struct group *group, const struct group_peer *peer, const struct group_message *message);
+
 /* ---- group_drain.c ---- */
 
 /* Returns whether the message is the answer to a probe. */
@@ -520,6 +554,7 @@ void group_snapshots_drop(struct group *group);
 void group_snapshot_kept(struct group *group, const struct snapshot_meta *meta);
 void group_store_chunk(struct group *group, uint64_t index, uint32_t number, struct blob *chunk);
 void group_compact(struct group *group);
+uint64_t group_log_held(const struct group *group);      /* estimated bytes of the applied log that a restart would read */
 
 /* ---- group_fetch.c ---- */
 

@@ -216,6 +216,8 @@ void group_peer_up(struct group *group, msec now, const struct id *id, const str
 	}
 	if (is_changed && peer->in_raft)
 		peer->in_raft = false;   /* so that raft is told again */
+	if (!peer->up)
+		group_memory_forget(group, id);
 	peer->up = true;
 	before = peer->hello.lineage;
 	peer->hello = *hello;
@@ -312,6 +314,8 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 		return group_annex_receive(group, peer, &message);
 	if (message.kind == MESSAGE_AUDIT || message.kind == MESSAGE_CLEARED)
 		return group_audit_receive(group, peer, &message);
+	if (message.kind == MESSAGE_MEMORY)
+		return group_memory_receive(group, peer, &message);
 	if (message.kind == MESSAGE_CLOCK)
 		return group_clock_receive(group, peer, &message);
 	if (message.kind == MESSAGE_HEALTH)

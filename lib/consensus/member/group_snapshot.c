@@ -93,6 +93,7 @@ static void freeze(struct group *group, bool to_store)
 		.until = group->now + GROUP_IMAGE_TTL,
 		.log_size = group->log_size,
 		.items = items_of(&group->replica),
+		.state_size = group_memory_use(group).state,
 	};
 }
 
@@ -131,6 +132,11 @@ static uint64_t compact_entries(const struct group *group)
 	return group->options.compact_entries > 0 ? group->options.compact_entries : GROUP_COMPACT_ENTRIES;
 }
 
+static uint64_t trailing_max(const struct group *group)
+{
+	return u64_min(GROUP_TRAILING_SIZE, group->memory.share.log_max / 4);
+}
+
 /* The first entry to keep, so that members that lag a little need no snapshot. */
 static uint64_t trailing_first(const struct group *group, uint64_t index)
 {
@@ -141,7 +147,7 @@ static uint64_t trailing_first(const struct group *group, uint64_t index)
 	while (first > raft_first(group->raft) && index + 1 - first < most) {
 		const struct log_entry *entry = raft_entry(group->raft, first - 1);
 
-		if (entry == NULL || (size += blob_size(entry->payload)) > GROUP_TRAILING_SIZE)
+		if (entry == NULL || (size += blob_size(entry->payload)) > trailing_max(group))
 			break;
 		first--;
 	}
@@ -188,6 +194,7 @@ void group_snapshot_stored(struct group *group, uint64_t token)
 		/* A snapshot that was fetched meanwhile may reach further. It is written after this one. */
 		if (index_of(image) >= group->compacted_index) {
 			group->kept_items = image->items;
+			group->stored_size = image->log_size;
 			group->kept_chunks = snapshot_meta(image->snapshot)->chunks;
 		}
 		image_drop(image);
@@ -280,6 +287,7 @@ static bool is_storing(const struct group *group)
 void group_snapshot_kept(struct group *group, const struct snapshot_meta *meta)
 {
 	group->compacted_index = meta->index;
+	group->stored_size = group->compacted_size = group->log_size;
 	group->kept_items = items_of(&group->replica);
 	group->kept_chunks = meta->chunks;
 }
@@ -291,6 +299,8 @@ static bool has_log_grown(const struct group *group)
 	uint64_t share = is_scaled ? (uint64_t)group->kept_chunks * SNAPSHOT_CHUNK_SIZE / LOG_SHARE : 0;
 	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
 
+	if (size + entries * RAFT_ENTRY_COST > group->memory.share.log_max / 2)
+		return true;
 	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && size + entries * RAFT_ENTRY_COST >= share;
 }
 
@@ -299,13 +309,28 @@ static uint64_t log_memory_max(const struct group *group)
 	return group->options.compact_entries > 0 ? compact_entries(group) * RAFT_ENTRY_COST : LOG_MEMORY_MAX;
 }
 
+/* After most of a state was deleted, its images still hold the memory that admission already gives to new writes. */
+static void drop_deleted(struct group *group)
+{
+	for (size_t i = 0; i < GROUP_IMAGES_MAX; i++) {
+		struct frozen_image *image = &group->image[i];
+
+		if (image->snapshot != NULL && image->stored_at == 0 && image->state_size > group->memory.share.log_max / 2
+			&& group_memory_use(group).state < image->state_size / 2) {
+			group->compact_now |= image->to_store;
+			image_drop(image);
+		}
+	}
+}
+
 void group_compact(struct group *group)
 {
 	struct snapshot_meta meta;
 	uint64_t first;
 
+	drop_deleted(group);
 	if (group->options.durable)
-		raft_evict(group->raft, log_memory_max(group));
+		raft_evict(group->raft, u64_min(log_memory_max(group), group->memory.share.log_max));
 	if (!group->compact_now && !has_shrunk(group) && !has_log_grown(group))
 		return;
 	if (group->options.durable) {
@@ -317,10 +342,18 @@ void group_compact(struct group *group)
 		first = trailing_first(group, meta.index);
 		if (first > raft_first(group->raft))
 			raft_compact(group->raft, &meta, first);
+		group->stored_size = group->log_size;
 	}
 	group->compact_now = false;
 	group->compacted_size = group->log_size;
 	group->compacted_index = group->replica.index;
+}
+
+uint64_t group_log_held(const struct group *group)
+{
+	uint64_t entries = group->replica.index - u64_min(group->replica.index, group->compacted_index);
+
+	return group->log_size - group->stored_size + entries * RAFT_ENTRY_COST + u64_min(group->stored_size, trailing_max(group));
 }
 
 /* ---- serving ---- */
@@ -448,12 +481,14 @@ void group_snapshot_receive(struct group *group, struct group_peer *peer, const 
 
 /* ---- time ---- */
 
+/* An image holds the items that were replaced since it was frozen, and the log from there on. */
 static void drop_old(struct group *group)
 {
 	for (size_t i = 0; i < GROUP_IMAGES_MAX; i++) {
 		struct frozen_image *image = &group->image[i];
 
-		if (image->snapshot != NULL && !image->to_store && group->now >= image->until)
+		if (image->snapshot != NULL && !image->to_store
+			&& (group->now >= image->until || group->log_size - image->log_size > group->memory.share.log_max))
 			image_drop(image);
 	}
 }

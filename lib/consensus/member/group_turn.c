@@ -174,7 +174,8 @@ static bool send_proposals(struct group *group)
 
 	if (group->annex.status.holds_proposals)
 		return false;
-	while (group_may_propose(group) && handle_next(&group->handle, group->now, &sending)) {
+	while (group_may_propose(group) && !group_memory_delays(group, group->handle.size)
+		&& handle_next(&group->handle, group->now, &sending)) {
 		moved = true;
 		if (group_withholds(group, &sending))
 			blob_drop(sending.payload);
@@ -286,6 +287,7 @@ static void turn(struct group *group, bool applies)
 		moved = group_rival_turn(group) || moved;
 		moved = group_life_turn(group) || moved;
 	}
+	group_memory_turn(group);
 	group->more = group->more || (moved && (!group->ending.is_archiving || group->online));
 }
 

@@ -16,7 +16,8 @@ enum {
 	ROOT = 16,
 	META = 32,
 	BYTES = 64,
-	FIELDS = 7
+	SIZE = 128,
+	FIELDS = 8
 };
 
 static const unsigned fields[MESSAGE_END - MESSAGE_PROPOSE] = {
@@ -42,6 +43,7 @@ static const unsigned fields[MESSAGE_END - MESSAGE_PROPOSE] = {
 	[MESSAGE_HEALTH - MESSAGE_PROPOSE] = LINEAGE | WHAT | NUMBER | BYTES,
 	[MESSAGE_ANNEX - MESSAGE_PROPOSE] = LINEAGE | BYTES,
 	[MESSAGE_CLOCK - MESSAGE_PROPOSE] = LINEAGE | INDEX | NUMBER,
+	[MESSAGE_MEMORY - MESSAGE_PROPOSE] = LINEAGE | WHAT | INDEX | NUMBER | SIZE,
 	[MESSAGE_AUDIT - MESSAGE_PROPOSE] = LINEAGE | WHAT | NUMBER,
 	[MESSAGE_CLEARED - MESSAGE_PROPOSE] = LINEAGE | INDEX | NUMBER,
 };
@@ -82,6 +84,8 @@ struct blob *group_wire_encode(const struct group_message *message)
 		snapshot_meta_put(&out, &message->meta);
 	if (set & BYTES)
 		cbor_put_bytes(&out, message->bytes);
+	if (set & SIZE)
+		cbor_put_uint(&out, message->size);
 	return blob_from_buffer(&out);
 }
 
@@ -121,6 +125,8 @@ enum error group_wire_decode(struct bytes encoded, struct group_message *out)
 		snapshot_meta_get(&in, &read.meta);
 	if (set & BYTES)
 		read.bytes = cbor_bytes(&in);
+	if (set & SIZE)
+		read.size = cbor_uint(&in);
 	if (cbor_end(&in) != OK || id_is_zero(&read.lineage))
 		return ERROR_MALFORMED;
 	*out = read;

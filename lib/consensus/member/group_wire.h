@@ -36,6 +36,7 @@ enum group_message_kind {
 	/* Only to peers with SKILL_V0_6; see group_audit.h. number: the term. */
 	MESSAGE_AUDIT,               /* lineage, kind: 1 if the sender is sure, number */
 	MESSAGE_CLEARED,             /* lineage, index: the leader's last, number */
+	MESSAGE_MEMORY,              /* lineage, kind: pending, index: ceiling, number: budget, size: log_max. Needs SKILL_V0_6 */
 	MESSAGE_END
 };
 
@@ -48,6 +49,7 @@ struct group_message {
 	struct id root;
 	struct snapshot_meta meta;
 	struct bytes bytes;              /* borrowed */
+	uint64_t size;
 };
 
 struct blob *group_wire_encode(const struct group_message *message);

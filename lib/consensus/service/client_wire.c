@@ -21,7 +21,8 @@
 static const enum error outcomes[] = {
 	OK, ERROR_BUSY, ERROR_NOT_LEADER, ERROR_FROZEN, ERROR_TIMEOUT, ERROR_INDETERMINATE, ERROR_MALFORMED, ERROR_NOT_ALLOWED,
 	ERROR_BAD_TEXT, ERROR_STREAM_NOT_FOUND, ERROR_OLDER_MEMBER, ERROR_NO_PERMISSION, ERROR_GRACEFUL,
-	ERROR_NO_CAPACITY, ERROR_STALE,   /* only from replicated streams */
+	ERROR_NO_CAPACITY,
+	ERROR_STALE,   /* only from replicated streams */
 };
 #define OUTCOME_INDETERMINATE 5
 #define OUTCOMES (sizeof outcomes / sizeof *outcomes)

@@ -218,6 +218,7 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 	hosted->touched = false;
 	groups_timer_set(hosted->groups, &hosted->timer,
 		msec_min(group_deadline(hosted->group), follow_deadline(hosted)));
+	memory_budget_update(hosted);
 }
 
 static void settle_touched(struct groups *groups, msec now, struct outbox *out)
@@ -449,6 +450,7 @@ static void hosted_free(struct hosted *hosted)
 	prefix_index_fini(&hosted->parked);
 	groups_timer_set(hosted->groups, &hosted->timer, MSEC_NEVER);
 	id_table_remove(&hosted->groups->hosted, &hosted->id);
+	hosted->groups->memory_drift += hosted->memory.state;
 	group_free(hosted->group);
 	memory_free(hosted->target_kind);
 	memory_free(hosted->target_name);
@@ -499,6 +501,7 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 	id_table_put(&groups->hosted, id, hosted);
 	/* What the group wants to say from the start goes out at the next tick, which is due at once. */
 	groups_timer_set(groups, &hosted->timer, now);
+	memory_budget_divide(groups);
 	look_for_voters(hosted, now);
 	if (groups->is_excluded)
 		permit_review_bootstrap(hosted, now);

@@ -28,6 +28,7 @@
 #include "core/base/queue.h"
 #include "core/base/rng.h"
 #include "core/base/table.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/service/bond_wire.h"
 #include "consensus/service/client_wire.h"
 #include "consensus/service/groups.h"
@@ -95,6 +96,8 @@ struct groups {
 	struct heap timers;                  /* struct groups_timer */
 	struct queue facts;                  /* struct groups_fact */
 	struct groups_counters counters;
+	uint64_t memory_limit;               /* bytes; 0: not set */
+	uint64_t memory_drift;               /* bytes by which the use has changed since memory_budget_divide */
 	struct ticket_set tickets;           /* our own */
 	uint64_t tickets_version;            /* from 1 on */
 	msec wall_ahead;                     /* the wall clock minus `now` */
@@ -132,6 +135,8 @@ struct hosted {
 	struct id_table bonds;               /* struct bond, by peer */
 	struct list clients;                 /* struct served */
 	size_t client_count;
+	struct memory_use memory;            /* at the last settle; its log includes `history` */
+	uint64_t quota;                      /* bytes; 0: none */
 	size_t pinned_count;                 /* clients that address one history */
 	struct list ungranted;               /* struct served: those that wait for a session */
 	uint64_t restored_at;                /* position of the last restore that this process has applied; 0: none */
@@ -344,5 +349,10 @@ msec follow_deadline(const struct hosted *hosted);
 void follow_note(struct hosted *hosted, const struct group_fact *fact, struct outbox *out);
 
 void groups_check(const void *self);
+
+/* ---- memory_budget.c ---- */
+
+void memory_budget_update(struct hosted *hosted);        /* its use may have changed */
+void memory_budget_divide(struct groups *groups);        /* gives every group its share */
 
 #endif

@@ -73,8 +73,10 @@ void history_fini(struct history *history)
 
 void history_add(struct history *history, const struct history_event *event)
 {
+	size_t limit = HISTORY_BYTES_MAX - history->withheld;
+
 	while (history->first < history->next && (history->next - history->first >= HISTORY_EVENTS_MAX ||
-							 history->bytes + history_event_size(event) > HISTORY_BYTES_MAX))
+							 history->bytes + history_event_size(event) > limit))
 		drop_first(history);
 	if (history->next - history->first == history->capacity)
 		grow(history);
@@ -87,6 +89,16 @@ void history_add(struct history *history, const struct history_event *event)
 	if (stored->owner)
 		(void)blob_keep(stored->owner);
 	history->bytes += history_event_size(event);
+}
+
+bool history_set_limit(struct history *history, uint64_t limit)
+{
+	uint64_t first = history->first;
+
+	history->withheld = HISTORY_BYTES_MAX - u64_min(limit, HISTORY_BYTES_MAX);
+	while (history->next - history->first > 1 && history->bytes > limit) /* a parked follow needs the last event */
+		drop_first(history);
+	return history->first > first;
 }
 
 void history_clear(struct history *history, uint64_t floor)

@@ -26,6 +26,7 @@ struct history {
 	size_t capacity;
 	uint64_t first, next;
 	size_t bytes;
+	size_t withheld; /* the part of HISTORY_BYTES_MAX that may not be used */
 	uint64_t floor;
 	struct blob *chunk; /* receives the bytes of the next short events; may be NULL */
 };
@@ -36,6 +37,8 @@ size_t history_event_size(const struct history_event *event);   /* as it counts 
 void history_fini(struct history *history);
 /* Positions never go back. The owner is borrowed. The oldest events are dropped when there is no room. */
 void history_add(struct history *history, const struct history_event *event);
+/* Sets a limit in bytes below HISTORY_BYTES_MAX. Returns whether events were dropped. */
+bool history_set_limit(struct history *history, uint64_t limit);
 /* Drops everything. No event up to `floor` will ever be here. */
 void history_clear(struct history *history, uint64_t floor);
 /* first <= number < next. Borrowed until the next call that is not const. */

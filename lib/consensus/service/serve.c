@@ -137,8 +137,15 @@ static void propose(struct request *request, msec now, struct bytes command, str
 {
 	const struct state_ops *ops = group_state(request->hosted->group)->ops;
 
-	if (request->is_chained && request->served->chain_refusal != OK) {
-		answer(request->served, request->theirs, request->served->chain_refusal, out);
+	enum error refusal = request->is_chained ? request->served->chain_refusal : OK;
+
+	/* The group's own refusal would come too late for a feed, and for the next command of a chain. */
+	if (refusal == OK && (request->feed || request->is_chained) && !group_memory_fits(request->hosted->group, command))
+		refusal = ERROR_NO_CAPACITY;
+	if (refusal != OK) {
+		if (request->is_chained)
+			request->served->chain_refusal = refusal;
+		answer(request->served, request->theirs, refusal, out);
 		served_request_free(request);
 		return;
 	}
@@ -264,6 +271,8 @@ static enum error begin_unit(struct served *served)
 		return ERROR_NOT_LEADER;
 	if (!list_is_empty(&served->waiting) || served->request_count + unit->count > SERVED_REQUESTS_MAX)
 		return ERROR_BUSY;
+	if (unit->size + unit->count * group_memory_growth(group, bytes_of(NULL, 0)) > group_memory_room(group))
+		return ERROR_NO_CAPACITY;
 	return group_role_begin_unit(group, unit->count, unit->size + unit->count * CBOR_HEAD_MAX) ? OK : ERROR_BUSY;
 }
 
@@ -360,6 +369,8 @@ void served_answer(struct groups *groups, msec now, const struct group_fact *fac
 		groups->counters.commits++;
 		groups->counters.commit_time += (uint64_t)(now - request->proposed_at);
 	}
+	if (request->served && request->is_staged && fact->reason == ERROR_NO_CAPACITY)
+		request->served->session.refusal = fact->reason;   /* the commands behind it get the true cause */
 	if (request->served && request->is_chained)
 		track_chain(request->served, fact->reason);
 	if (request->served)

@@ -21,7 +21,8 @@ void served_session_refuse(struct served *served, enum error reason, struct outb
 		served_reply(served,
 			&(struct client_reply){.kind = REPLY_RESULT,
 				.ticket = request->theirs,
-				.outcome = served->session.refusal},
+				.outcome = group_memory_outcome(served->hosted->group, served->session.refusal,
+					request->command)},
 			out);
 		served_request_free(request);
 	}

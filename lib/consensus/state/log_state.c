@@ -23,6 +23,7 @@
 
 #define BLOCK_SIZE (64u << 10)
 #define BLOCK_RECORDS 1024
+#define RECORD_COST 12 /* bytes for its position and its end */
 
 struct block {
 	uint32_t references;
@@ -41,6 +42,7 @@ struct blocks {
 	size_t capacity;
 	uint64_t records;
 	size_t bytes;
+	uint64_t allocated; /* bytes of all blocks; of the last one, only the part in use */
 };
 
 struct content {
@@ -83,6 +85,8 @@ static struct block *block_for(struct blocks *blocks, size_t size)
 
 	if (last != NULL && last->count < BLOCK_RECORDS && size <= last->capacity - last->size)
 		return last;
+	if (last != NULL)
+		blocks->allocated += (uint64_t)(BLOCK_RECORDS - last->count) * RECORD_COST + last->capacity - last->size;
 	blocks->block = memory_grow(blocks->block, &blocks->capacity, blocks->count + 1, sizeof(struct block *));
 	last = block_new(size > BLOCK_SIZE ? size : BLOCK_SIZE, blocks->records);
 	blocks->block[blocks->count++] = last;
@@ -100,6 +104,7 @@ static void append(struct blocks *blocks, uint64_t position, struct bytes record
 	block->count++;
 	blocks->records++;
 	blocks->bytes += record.size;
+	blocks->allocated += record.size + RECORD_COST;
 }
 
 /* The block that holds record `number`; number < records. */
@@ -209,17 +214,23 @@ static void hash_parts(struct log_state *log)
 static void drop_records(struct log_state *log, uint64_t position)
 {
 	struct blocks old = log->content.blocks;
+	uint64_t n = number_of(&old, position + 1);
 
 	log->content.blocks = (struct blocks){0};
 	hash_init(&log->hash);
-	for (uint64_t n = number_of(&old, position + 1); n < old.records; n++) {
-		const struct block *block = block_of(&old, n);
-		struct bytes record = record_at(block, (size_t)(n - block->before));
+	for (size_t i = 0; i < old.count; i++) {
+		struct block *block = old.block[i];
 
-		append(&log->content.blocks, block->position[n - block->before], record);
-		hash_update(&log->hash, record);
+		for (; n < block->before + block->count; n++) {
+			struct bytes record = record_at(block, (size_t)(n - block->before));
+
+			append(&log->content.blocks, block->position[n - block->before], record);
+			hash_update(&log->hash, record);
+		}
+		if (--block->references == 0)   /* at once, so that the log is never in memory twice */
+			memory_free(block);
 	}
-	blocks_fini(&old);
+	memory_free(old.block);
 	log_origins_drop(&log->origins, position);
 }
 
@@ -425,6 +436,20 @@ static void log_state_free(void *self)
 	memory_free(log);
 }
 
+static uint64_t memory_size(const void *self)
+{
+	const struct content *content = &((const struct log_state *)self)->content;
+
+	return content->blocks.allocated + log_base_size(&content->base) + log_base_size(&content->coming);
+}
+
+static uint64_t growth(const void *self, struct bytes command, enum growth_method method)
+{
+	(void)self;
+	(void)method;
+	return command.size + RECORD_COST;
+}
+
 static const struct state_ops log_state_ops = {
 	.signature = put_signature,
 	.apply = apply,
@@ -436,6 +461,8 @@ static const struct state_ops log_state_ops = {
 	.clear = clear,
 	.restore = restore,
 	.hash = content_hash,
+	.size = memory_size,
+	.growth = growth,
 	.free = log_state_free,
 };
 

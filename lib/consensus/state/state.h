@@ -55,6 +55,11 @@ struct state_figures {
 	uint64_t jobs_retrying;          /* in their backoff after a failed attempt */
 };
 
+enum growth_method {
+	GROWTH_GROSS, /* as if the command replaced nothing; needs no lookup */
+	GROWTH_NET
+};
+
 struct state_ops {
 	/* Kind and parameters ("map str u64"): part of the group's identity, so that unlike states never meet. */
 	void (*signature)(const void *self, struct buffer *out);
@@ -141,6 +146,12 @@ struct state_ops {
 
 	/* How many items the content has; O(1). NULL: nobody knows. */
 	uint64_t (*count)(const void *self);
+	/*
+	 * For admission (member/group_memory.h): estimates the bytes of memory that the content takes, in O(1), and those that an
+	 * unchecked command would add. A command with a growth of 0 is never refused. Both or neither.
+	 */
+	uint64_t (*size)(const void *self);
+	uint64_t (*growth)(const void *self, struct bytes command, enum growth_method method);
 	/* Sets the figures that apply to this state, and leaves the others. NULL: none apply. */
 	void (*figures)(const void *self, struct state_figures *out);
 

@@ -15,6 +15,7 @@
 #include <sys/statvfs.h>
 #include <uv.h>
 
+#include "consensus/state/snapshot.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/os/directory.h"
@@ -149,6 +150,8 @@ static int read_records(struct store *store, struct image *image, enum store_rea
 	if (!store->options.streams_snapshot)
 		return store_file_read(&store->file, &store->options.group, &store->options.peer, image, out);
 	error = store_file_read_log(&store->file, &store->options.group, &store->options.peer, image, out);
+	if (error == 0 && *out == STORE_READ_WHOLE && (error = memory_for((size_t)image->meta.chunks * SNAPSHOT_CHUNK_SIZE + 1)) != 0)
+		image_fini(image);
 	store->streamed_index = image->meta.index;
 	store->streamed_chunks = image->meta.chunks;
 	image->read_chunk = stream_chunk;
@@ -167,7 +170,7 @@ static int read_image(struct store *store, struct image *image)
 	if (error == 0 && !store->file.env)
 		error = ENOSPC;
 	if (error == 0)
-		error = memory_for(size.used);
+		error = memory_for(size.used / 2 + 1);   /* the other half may be an unfinished snapshot */
 	if (error == 0)
 		error = read_records(store, image, &read);
 	if (error == 0)

@@ -9,6 +9,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "io/os/thread_pool.h"
 
 #define RING_SIZE 16 /* chunks */
 
@@ -70,7 +71,8 @@ struct store_read_ahead *store_read_ahead_start(struct store_file *file, uint64_
 	*ahead = (struct store_read_ahead){.file = file, .index = index, .chunks = chunks};
 	uv_mutex_init(&ahead->mutex);
 	uv_cond_init(&ahead->changed);
-	if (uv_thread_create(&ahead->thread, in_thread, ahead) == 0)
+	if (uv_thread_create_ex(&ahead->thread, &(uv_thread_options_t){UV_THREAD_HAS_STACK_SIZE, THREAD_POOL_STACK}, in_thread,
+		    ahead) == 0)
 		return ahead;
 	read_ahead_free(ahead);
 	return NULL;

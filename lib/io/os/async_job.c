@@ -12,6 +12,8 @@
 
 #include "core/base/memory.h"
 
+#define STACK_SIZE ((size_t)1 << 20) /* bytes; the default of 8 MiB would count against a resource limit */
+
 struct async_job {
 	const struct async_job_ops *ops;
 	void *self;
@@ -78,7 +80,8 @@ struct async_job *async_job_start(uv_loop_t *loop, const struct async_job_ops *o
 	uv_mutex_init(&async_job->mutex);
 	uv_async_init(loop, &async_job->wakeup, on_wakeup);
 	async_job->wakeup.data = async_job;
-	error = uv_thread_create(&async_job->thread, in_thread, async_job);
+	error = uv_thread_create_ex(&async_job->thread, &(uv_thread_options_t){UV_THREAD_HAS_STACK_SIZE, STACK_SIZE}, in_thread,
+		async_job);
 	if (error == 0)
 		return async_job;
 	async_job->references = 1;

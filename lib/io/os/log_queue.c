@@ -17,6 +17,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "io/os/thread_pool.h"
 
 #define NSEC_PER_MSEC 1000000ull
 #define WAIT_BUDGET (50 * NSEC_PER_MSEC) /* in each period */
@@ -141,7 +142,8 @@ void log_queue_start(log_queue_describe *describe)
 	ASSERT(uv_mutex_init(&queue.mutex) == 0 && uv_cond_init(&queue.filled) == 0 && uv_cond_init(&queue.drained) == 0);
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = uv_thread_create(&queue.thread, run, NULL);
+	error = uv_thread_create_ex(&queue.thread, &(uv_thread_options_t){UV_THREAD_HAS_STACK_SIZE, THREAD_POOL_STACK}, run,
+		NULL);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (error != 0)
 		check_refused("start the thread of the log", -error);

@@ -185,7 +185,12 @@ bool collection_items(void *frozen, enum item_form form, uint64_t *cursor, size_
 MUST_CHECK enum error collection_add_item(void *self, enum item_form form, struct bytes item);
 struct id collection_hash(const void *self);
 
+/* In collection_size.c: operations of state.h. */
+uint64_t collection_size(const void *self);
+uint64_t collection_growth(const void *self, struct bytes command, enum growth_method method);
+
 /* In staging.c. */
+uint64_t staging_size(const struct staging *staging);             /* as collection_size; 0 for NULL */
 command_function *staging_command(uint64_t op);                   /* NULL: not one of enum staging_op */
 struct staging *staging_freeze(const struct staging *staging);    /* these three accept a missing staging area */
 uint64_t staging_count(const struct staging *staging);            /* of its items */

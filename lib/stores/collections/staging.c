@@ -466,6 +466,11 @@ uint64_t staging_count(const struct staging *staging)
 	return staging != NULL ? 1 + staging->hidden.ops->count(staging->hidden.self) : 0;
 }
 
+uint64_t staging_size(const struct staging *staging)
+{
+	return staging != NULL ? collection_size(staging->hidden.self) : 0;
+}
+
 uint64_t staging_content_needs(const void *self)
 {
 	const struct collection *collection = self;

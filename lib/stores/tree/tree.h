@@ -15,6 +15,7 @@
 
 #include "core/base/id.h"
 
+#define TREE_ENTRY_WEIGHT 64 /* bytes that an entry weighs beside its key and value, for hashing and as memory */
 #define TREE_DEPTH_MAX 20
 
 struct tree_node;

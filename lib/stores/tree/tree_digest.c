@@ -28,7 +28,6 @@
 #define REPLACED_MAX (2 * TREE_FANOUT)   /* between two digests; beyond that, a cache saves most of the hashing */
 #define LARGE_LEAF (32u << 10)           /* bytes of keys and values, to which a cache adds at most 3 % */
 #define LARGE_ENTRY (LARGE_LEAF / TREE_FANOUT)
-#define ENTRY_WEIGHT 64                  /* bytes that take as long to hash as an empty entry */
 #define PATH_ENTRIES 4                   /* summing another leaf and its branches counts as hashing this many entries */
 
 /* One base per lane, each of order p - 1 (a unit test proves it), so that no two places have the same weight. */
@@ -95,7 +94,7 @@ static void add_child(struct tree_node *restrict node, const struct tree_node *r
 
 static uint64_t weight_of(const struct tree_entry *entry)
 {
-	return entry != NULL ? (uint64_t)ENTRY_WEIGHT + entry->key_size + entry->value_size : 0;
+	return entry != NULL ? (uint64_t)TREE_ENTRY_WEIGHT + entry->key_size + entry->value_size : 0;
 }
 
 static void add_cache(struct tree_leaf *leaf)
@@ -224,7 +223,7 @@ static void sum_up(struct tree_node *node)
 void tree_digest_note(struct tree *tree, uint64_t rank, const struct tree_entry *removed, const struct tree_entry *added)
 {
 	tree->weight = tree->weight + weight_of(added) - weight_of(removed);
-	tree->backlog += u64_max(weight_of(added), ENTRY_WEIGHT);
+	tree->backlog += u64_max(weight_of(added), TREE_ENTRY_WEIGHT);
 	if (rank > tree->changed_rank + 1 || rank + 1 < tree->changed_rank)
 		tree->backlog += PATH_ENTRIES * u64_min(tree->weight / (tree_count(tree) + 1), LARGE_ENTRY);
 	tree->changed_rank = rank;

@@ -100,6 +100,7 @@ static void a_node_reports_its_status(void **state)
 	assert_true(item.group.status.online && item.group.status.voters == 1);
 	assert_int_equal(item.group.members, 1);
 	assert_int_equal(item.group.members_up, 1);
+	assert_int_equal(next(&message, REPORT_SIZE).size.quota, UINT64_MAX);
 	item = next(&message, REPORT_PRODUCER);
 	assert_true(id_equal(&item.producer.stream, &stream));
 	assert_int_equal(item.producer.records, 10);

@@ -11,6 +11,7 @@
 #include "consensus/member/group.h"
 #include "consensus/member/group_admission.h"
 #include "consensus/member/group_gate.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
 
 #include <setjmp.h>
@@ -218,6 +219,43 @@ void client_sessions_propose(struct group *group, msec now, const struct client_
 void client_sessions_cancel(struct group *group, uint64_t session, uint64_t owner)
 {
 	(void)group, (void)session, (void)owner;
+}
+
+bool group_memory_set_share(struct group *group, const struct memory_share *share)
+{
+	(void)group;
+	(void)share;
+	return false;
+}
+
+struct memory_use group_memory_use(const struct group *group)
+{
+	(void)group;
+	return (struct memory_use){0};
+}
+
+uint64_t group_memory_room(const struct group *group)
+{
+	(void)group;
+	return UINT64_MAX;
+}
+
+uint64_t group_memory_growth(const struct group *group, struct bytes command)
+{
+	(void)group;
+	return command.size;
+}
+
+bool group_memory_fits(const struct group *group, struct bytes command)
+{
+	return group_memory_growth(group, command) <= group_memory_room(group);
+}
+
+enum error group_memory_outcome(const struct group *group, enum error refusal, struct bytes command)
+{
+	(void)group;
+	(void)command;
+	return refusal;
 }
 
 bool group_has_room(const struct group *group)

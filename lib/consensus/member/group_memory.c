@@ -1,0 +1,258 @@
+/*
+ * group_memory.c - see group_memory.h.
+ */
+#include "consensus/member/group_memory.h"
+
+#include "consensus/member/group_internal.h"
+#include "core/base/minmax.h"
+#include "core/wire/skill.h"
+
+#define NEWS_MIN (256u << 10) /* bytes; a smaller change of the ceiling is not announced */
+#define PENDING_NEWS_MIN (2 * (uint64_t)GROUP_COMMAND_MAX) /* the same for pending growth; above any single write */
+#define UNPACED_MAX 4096 /* bytes; such a write, like a renewal, never waits for a snapshot */
+#define NEWS_SHARE 8 /* nor is a change below this fraction of the room */
+#define ROUGH_SHARE 8 /* growth is estimated without lookups while all of it stays below this fraction of the room */
+#define PENDING_MAX (UINT64_C(1) << 40) /* of a peer, so that sums cannot overflow */
+
+static uint64_t less(uint64_t from, uint64_t amount)
+{
+	return from - u64_min(from, amount);
+}
+
+static uint64_t state_size(const struct group *group)
+{
+	const struct state *state = &group->replica.state;
+
+	return state->ops->size ? state->ops->size(state->self) : 0;
+}
+
+/* The handle does not record the growth of each command, so its total is released in proportion to the bytes. */
+static uint64_t handle_growth(const struct group *group)
+{
+	const struct memory_watch *memory = &group->memory;
+
+	if (group->handle.size >= memory->handle_size)
+		return group->handle.commands > 0 ? memory->handle_growth : 0;
+	return memory->handle_growth * group->handle.size / memory->handle_size;
+}
+
+static uint64_t pending(const struct group *group)
+{
+	return handle_growth(group) + group->memory.forwarded_growth;
+}
+
+/* ---- admission ---- */
+
+uint64_t group_memory_room(const struct group *group)
+{
+	const struct memory_watch *memory = &group->memory;
+
+	return less(u64_min(memory->share.ceiling, memory->peers_ceiling),
+		state_size(group) + pending(group) + memory->peers_pending);
+}
+
+static uint64_t growth_of(const struct group *group, struct bytes command, enum growth_method method)
+{
+	const struct state *state = &group->replica.state;
+
+	return state->ops->growth ? state->ops->growth(state->self, command, method) : 0;
+}
+
+static uint64_t growth_of_all(const struct group *group, struct bytes commands, enum growth_method method)
+{
+	uint64_t growth = 0;
+
+	for (struct bytes command; session_command_next(&commands, &command);)
+		growth += growth_of(group, command, method);
+	return growth;
+}
+
+static bool is_negligible(const struct group *group, uint64_t growth)
+{
+	return growth == 0 || pending(group) + growth <= group_memory_room(group) / ROUGH_SHARE;
+}
+
+uint64_t group_memory_growth(const struct group *group, struct bytes command)
+{
+	uint64_t growth = growth_of(group, command, GROWTH_GROSS);
+
+	return is_negligible(group, growth) ? growth : growth_of(group, command, GROWTH_NET);
+}
+
+uint64_t group_memory_growth_of_all(const struct group *group, struct bytes commands)
+{
+	uint64_t growth = growth_of_all(group, commands, GROWTH_GROSS);
+
+	return is_negligible(group, growth) ? growth : growth_of_all(group, commands, GROWTH_NET);
+}
+
+bool group_memory_fits(const struct group *group, struct bytes command)
+{
+	return group_memory_growth(group, command) <= group_memory_room(group);
+}
+
+enum error group_memory_outcome(const struct group *group, enum error refusal, struct bytes command)
+{
+	bool is_of_memory = refusal == ERROR_NO_CAPACITY && group->replica.state.ops->growth;
+
+	return is_of_memory && growth_of(group, command, GROWTH_NET) == 0 ? ERROR_GRACEFUL : refusal;
+}
+
+void group_memory_propose(struct group *group, uint64_t ticket, struct bytes command, uint64_t growth)
+{
+	group->memory.handle_growth = handle_growth(group) + growth;
+	handle_propose(&group->handle, group->now, ticket, command);
+	group->memory.handle_size = group->handle.size;
+}
+
+/*
+ * A restart reads the whole log since the stored snapshot. One half of log_max starts the next snapshot, and the other half is
+ * released in step with its progress.
+ */
+bool group_memory_delays(const struct group *group, size_t size)
+{
+	if (size <= UNPACED_MAX || !group->replica.state.ops->growth)
+		return false;
+	for (size_t i = 0; i < GROUP_IMAGES_MAX; i++) {
+		const struct frozen_image *image = &group->image[i];
+
+		if (!image->snapshot || !image->to_store)
+			continue;
+		uint64_t eighth = u64_min(group->memory.share.log_max, group->memory.peers_log_max) / 8;
+		uint64_t chunks = image->state_size / SNAPSHOT_CHUNK_SIZE + 1;
+		uint64_t written = u64_min(snapshot_meta(image->snapshot)->chunks, chunks);
+
+		return group->log_size - image->log_size + group->forwarding.sent_size > eighth + 3 * eighth / chunks * written;
+	}
+	return false;
+}
+
+/* ---- the other members ---- */
+
+static void announce(struct group *group)
+{
+	const struct memory_watch *memory = &group->memory;
+
+	if (memory->told.share.budget == 0 || !group_has_lineage(group))
+		return;
+	TABLE_EACH (struct group_peer, peer, &group->peers) {
+		if (!peer->in_raft || peer->health.memory_version == memory->version ||
+			!group_peer_has(group, &peer->id, SKILL_V0_6))
+			continue;
+		peer->health.memory_version = memory->version;
+		group_say(group, &peer->id, LANE_CONTROL,
+			&(struct group_message){.kind = MESSAGE_MEMORY,
+				.lineage = *raft_lineage(group->raft),
+				.what = memory->told.pending,
+				.index = memory->told.share.ceiling,
+				.number = memory->told.share.budget,
+				.size = memory->told.share.log_max});
+	}
+}
+
+/* The ceiling of a voter that applies nothing would not rise after deletes, so only its whole budget counts. */
+static void count_peer(struct group *group, const struct id *id, const struct memory_news *news)
+{
+	struct memory_watch *memory = &group->memory;
+	const struct group_peer *peer = group_peer_find(group, id);
+	enum member_condition condition = CONDITION_DOWN;
+
+	if (peer && peer->in_raft)
+		condition = group_condition(group, &(struct member){*id, peer->hello.incarnation});
+	if (condition_is_alive(condition) && !condition_is_disk_fault(condition)) {
+		memory->peers_ceiling = u64_min(memory->peers_ceiling, news->share.ceiling);
+		memory->peers_log_max = u64_min(memory->peers_log_max, news->share.log_max);
+		memory->peers_pending += condition == CONDITION_OK ? news->pending : 0;
+	} else if (group_is_voter(group, id)) {
+		memory->peers_ceiling = u64_min(memory->peers_ceiling, news->share.budget);
+	}
+}
+
+void group_memory_review(struct group *group)
+{
+	struct memory_watch *memory = &group->memory;
+
+	memory->peers_ceiling = memory->peers_log_max = UINT64_MAX;
+	memory->peers_pending = 0;
+	for (size_t i = memory->peers.count; i-- > 0;) {
+		const struct id id = memory->peers.slot[i].key;
+		const struct group_peer *peer = group_peer_find(group, &id);
+		bool counts = peer && peer->up ? peer->hello.preference != PREFER_OBSERVER : group_is_voter(group, &id);
+
+		if (counts)
+			count_peer(group, &id, memory->peers.slot[i].value);
+		else
+			memory_free(id_table_remove(&memory->peers, &id));
+	}
+	announce(group);
+}
+
+void group_memory_forget(struct group *group, const struct id *peer)
+{
+	memory_free(id_table_remove(&group->memory.peers, peer));
+}
+
+enum error group_memory_receive(struct group *group, const struct group_peer *peer, const struct group_message *message)
+{
+	const struct memory_news news = {{message->number, message->index, message->size}, u64_min(message->what, PENDING_MAX)};
+
+	group_memory_forget(group, &peer->id);
+	id_table_put(&group->memory.peers, &peer->id, memory_copy(&news, sizeof news));
+	group_memory_review(group);
+	return OK;
+}
+
+static bool differ(uint64_t a, uint64_t b, uint64_t tolerance)
+{
+	return u64_max(a, b) - u64_min(a, b) > tolerance;
+}
+
+/* Far from its ceiling, a group sends no message however much is written to it or to others. */
+static bool has_news(const struct group *group)
+{
+	const struct memory_share *now = &group->memory.share, *told = &group->memory.told.share;
+	uint64_t room = less(told->ceiling, state_size(group)), admitted = pending(group);
+
+	return now->budget != told->budget || differ(now->ceiling, told->ceiling, u64_max(room / NEWS_SHARE, NEWS_MIN)) ||
+		differ(now->log_max, told->log_max, told->log_max / 4) || (admitted == 0 && group->memory.told.pending > 0) ||
+		differ(admitted, group->memory.told.pending, u64_max(group_memory_room(group) / NEWS_SHARE, PENDING_NEWS_MIN));
+}
+
+void group_memory_turn(struct group *group)
+{
+	struct memory_watch *memory = &group->memory;
+
+	if (memory->share.budget == 0 || !group->replica.state.ops->growth || !has_news(group))
+		return;
+	memory->told = (struct memory_news){memory->share, pending(group)};
+	memory->version++;
+	announce(group);
+}
+
+/* ---- this member ---- */
+
+void group_memory_init(struct group *group)
+{
+	group->memory = (struct memory_watch){.share = {.ceiling = UINT64_MAX, .log_max = UINT64_MAX},
+		.peers_ceiling = UINT64_MAX,
+		.peers_log_max = UINT64_MAX};
+}
+
+bool group_memory_set_share(struct group *group, const struct memory_share *share)
+{
+	bool must_compact = share->log_max < group->memory.share.log_max && group_memory_use(group).log > share->log_max / 2;
+
+	ASSERT(share->budget > 0);
+	group->memory.share = *share;
+	if (must_compact && group->replica.index > 0 && !group->restoring && !group->halted && !group->ending.is_archiving) {
+		group_compact(group);
+		group->dirty = true;
+	}
+	group->dirty |= group->replica.state.ops->growth && has_news(group);
+	return group->dirty;
+}
+
+struct memory_use group_memory_use(const struct group *group)
+{
+	return (struct memory_use){state_size(group), pending(group), group_log_held(group)};
+}

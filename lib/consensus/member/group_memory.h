@@ -1,0 +1,37 @@
+/*
+ * group_memory.h - keeps a group within the memory of its members.
+ *
+ * The member that accepts a command refuses it with ERROR_NO_CAPACITY if the state would outgrow the ceiling of any member but
+ * an observer. Nothing is decided at apply, and a command that may already be in a log is never refused. Members exchange their
+ * ceilings, and the growth that they have admitted but not yet applied, in MEMORY messages.
+ *
+ * All sizes are in bytes, as state_ops.size estimates them. UINT64_MAX means no limit.
+ */
+#ifndef MEMBER_GROUP_MEMORY_H
+#define MEMBER_GROUP_MEMORY_H
+
+#include "consensus/member/group.h"
+
+/* What this process can give to the group; see service/memory_budget.h. */
+struct memory_share {
+	uint64_t budget; /* for the states of all its groups */
+	uint64_t ceiling; /* for this state: what the others leave, within its quota */
+	uint64_t log_max; /* for the log since the stored snapshot */
+};
+
+struct memory_use {
+	uint64_t state;
+	uint64_t pending; /* growth that this member has admitted, and not yet applied */
+	uint64_t log;
+};
+
+/* Before the first call, this member has no limit and announces none. Returns whether a tick is due now. */
+bool group_memory_set_share(struct group *group, const struct memory_share *share);
+struct memory_use group_memory_use(const struct group *group); /* O(1) */
+uint64_t group_memory_room(const struct group *group); /* the growth that would be admitted now */
+uint64_t group_memory_growth(const struct group *group, struct bytes command); /* what admission would charge now */
+bool group_memory_fits(const struct group *group, struct bytes command); /* group_propose would admit it */
+/* The outcome of a command whose session was refused. If it adds no data, ERROR_GRACEFUL makes its client retry. */
+enum error group_memory_outcome(const struct group *group, enum error refusal, struct bytes command);
+
+#endif

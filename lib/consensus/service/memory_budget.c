@@ -1,0 +1,127 @@
+/*
+ * memory_budget.c - see memory_budget.h.
+ */
+#include "consensus/service/memory_budget.h"
+
+#include "consensus/service/groups_internal.h"
+#include "core/base/minmax.h"
+
+/* In bytes. */
+#define PROGRAM_SIZE (UINT64_C(64) << 20) /* code, stacks and buffers */
+#define DRIFT_MAX (512u << 10) /* the shares are computed again after this much change */
+#define LOG_MIN (256u << 10)
+
+#define WARNING_FROM 80 /* percent */
+#define WARNING_STEP 5
+
+uint64_t memory_budget_of(uint64_t limit)
+{
+	if (limit == UINT64_MAX)
+		return limit;
+	return u64_max((limit + 3) / 4, (limit - u64_min(limit, PROGRAM_SIZE)) / 3 * 2);
+}
+
+static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
+{
+	uint64_t sum = 0;
+
+	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
+		sum += u64_min(hosted->memory.log, log_max);
+	return sum;
+}
+
+/* Logs get a quarter of the margin and of the unused budget. If they hold more, the largest shrink first. */
+static uint64_t choose_log_max(const struct groups *groups, uint64_t used)
+{
+	uint64_t pool = (groups->memory_limit - u64_min(used, memory_budget_of(groups->memory_limit))) / 4, log_max = pool;
+
+	while (log_max > LOG_MIN && logs_within(groups, log_max) > pool)
+		log_max -= log_max / 4;
+	return u64_max(log_max, LOG_MIN);
+}
+
+void memory_budget_divide(struct groups *groups)
+{
+	struct memory_share share = {.budget = memory_budget_of(groups->memory_limit)};
+	uint64_t used = 0;
+
+	if (groups->memory_limit == 0)
+		return;
+	groups->memory_drift = 0;
+	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
+		used += hosted->memory.state + hosted->memory.pending;
+	share.log_max = choose_log_max(groups, used);
+	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
+		share.ceiling = share.budget - u64_min(share.budget, used - hosted->memory.state - hosted->memory.pending);
+		if (hosted->quota > 0)
+			share.ceiling = u64_min(share.ceiling, hosted->quota);
+		bool has_work = group_memory_set_share(hosted->group, &share);
+
+		if (history_set_limit(&hosted->history, share.log_max / 4) || has_work)
+			groups_timer_set(groups, &hosted->timer, 0);
+	}
+}
+
+static uint64_t distance(uint64_t a, uint64_t b)
+{
+	return u64_max(a, b) - u64_min(a, b);
+}
+
+void memory_budget_update(struct hosted *hosted)
+{
+	struct groups *groups = hosted->groups;
+	struct memory_use use = group_memory_use(hosted->group), *old = &hosted->memory;
+
+	use.log += hosted->history.bytes;
+	groups->memory_drift += distance(use.state + use.pending, old->state + old->pending);
+	groups->memory_drift += use.log - u64_min(use.log, old->log);
+	*old = use;
+	if (groups->memory_drift > DRIFT_MAX)
+		memory_budget_divide(groups);
+}
+
+void memory_budget_set_limit(struct groups *groups, uint64_t limit)
+{
+	ASSERT(limit > 0);
+	if (limit == groups->memory_limit && groups->memory_drift == 0)
+		return;
+	groups->memory_limit = limit;
+	memory_budget_divide(groups);
+}
+
+void memory_budget_set_quota(struct groups *groups, const struct id *group, uint64_t quota)
+{
+	struct hosted *hosted = id_table_get(&groups->hosted, group);
+
+	hosted->quota = quota;
+	memory_budget_divide(groups);
+}
+
+uint64_t memory_budget_quota(const struct groups *groups, const struct id *group)
+{
+	return ((const struct hosted *)id_table_get(&groups->hosted, group))->quota;
+}
+
+struct memory_totals memory_budget_totals(const struct groups *groups)
+{
+	uint64_t limit = groups->memory_limit > 0 ? groups->memory_limit : UINT64_MAX, most = 0;
+	struct memory_totals totals = {.limit = limit, .budget = memory_budget_of(limit)};
+
+	TABLE_EACH (const struct hosted, hosted, &groups->hosted) {
+		totals.used += hosted->memory.state;
+		if (hosted->memory.state > most) {
+			most = hosted->memory.state;
+			totals.largest = hosted->id;
+		}
+	}
+	return totals;
+}
+
+unsigned memory_budget_warning(uint64_t used, uint64_t most, unsigned previous)
+{
+	unsigned percent = most > 0 ? (unsigned)u64_min(used * 100 / most, 100) : 0;
+
+	if (previous > 0 && distance(percent, previous) < WARNING_STEP)
+		return previous;
+	return percent >= WARNING_FROM ? (percent + WARNING_STEP / 2) / WARNING_STEP * WARNING_STEP : 0;
+}

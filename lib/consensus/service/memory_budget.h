@@ -1,0 +1,33 @@
+/*
+ * memory_budget.h - divides the memory limit of a process among its groups, which member/group_memory.h then enforces.
+ *
+ * The budget is the part of the limit that states may fill. The rest is the margin for logs, snapshots, connections and the
+ * program. Use is computed from the content, because the resident size of a process does not fall promptly after deletes.
+ *
+ * All sizes are in bytes. UINT64_MAX means no limit, which is the default.
+ */
+#ifndef SERVICE_MEMORY_BUDGET_H
+#define SERVICE_MEMORY_BUDGET_H
+
+#include "consensus/service/groups.h"
+
+struct memory_totals {
+	uint64_t limit, budget;
+	uint64_t used; /* by all states */
+	struct id largest; /* the group with the largest state; zero: all are empty */
+};
+
+uint64_t memory_budget_of(uint64_t limit);
+void memory_budget_set_limit(struct groups *groups, uint64_t limit); /* above 0 */
+/* These two need a hosted group. A quota of 0 means none. It takes effect once a limit has been set. */
+void memory_budget_set_quota(struct groups *groups, const struct id *group, uint64_t quota);
+uint64_t memory_budget_quota(const struct groups *groups, const struct id *group);
+struct memory_totals memory_budget_totals(const struct groups *groups); /* O(groups) */
+
+/*
+ * Returns the percentage to report as a warning, in steps of 5, or 0 for none. previous: the last result. A warning begins at
+ * 80%, and changes only when the use has moved by a whole step.
+ */
+unsigned memory_budget_warning(uint64_t used, uint64_t most, unsigned previous);
+
+#endif

@@ -1,0 +1,106 @@
+/*
+ * memory_limit.c - see memory_limit.h.
+ */
+#include "io/os/memory_limit.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "core/base/memory.h"
+#include "core/base/minmax.h"
+#include "io/os/file.h"
+
+#define TEXT_MAX 16384 /* bytes of a file */
+
+/* Returns a string for memory_free, which is empty if the file cannot be read. */
+static char *read_text(const char *directory, const char *name)
+{
+	struct buffer text = {0};
+	char path[PATH_MAX];
+
+	if (snprintf(path, sizeof path, "%s/%s", directory, name) >= PATH_MAX || file_read_path(path, TEXT_MAX, &text) != 0)
+		buffer_clear(&text);
+	buffer_append(&text, bytes_of("", 1));
+	return (char *)text.data;
+}
+
+static uint64_t read_limit(const char *directory, const char *name)
+{
+	char *text = read_text(directory, name);
+	uint64_t limit = strtoull(text, NULL, 10);
+
+	memory_free(text);
+	return limit > 0 ? limit : UINT64_MAX;
+}
+
+/* In a container, the mount may begin at our own cgroup. The deeper paths are then missing, and the last one has the limit. */
+static uint64_t least_on_path(const char *root, const char *mount, const char *cgroup, const char *name)
+{
+	uint64_t least = UINT64_MAX;
+	char directory[PATH_MAX];
+
+	if (snprintf(directory, sizeof directory, "%s%s%s/", root, mount, cgroup) >= PATH_MAX)
+		return least;
+	for (char *slash; (slash = strrchr(directory + strlen(root) + strlen(mount), '/')) != NULL;) {
+		*slash = '\0';
+		least = u64_min(least, read_limit(directory, name));
+	}
+	return least;
+}
+
+uint64_t memory_limit_of_cgroup(const char *root)
+{
+	char *text = read_text(root, "proc/self/cgroup"), *rest = text;
+	uint64_t least = UINT64_MAX;
+
+	/* Each line is NUMBER:CONTROLLERS:PATH, without controllers in version 2. */
+	for (char *path; (path = strsep(&rest, "\n")) != NULL;) {
+		(void)strsep(&path, ":");
+		const char *controllers = strsep(&path, ":");
+
+		if (path && controllers[0] == '\0') {
+			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup", path, "memory.max"));
+			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup", path, "memory.high"));
+		} else if (path && strstr(controllers, "memory")) {
+			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes"));
+		}
+	}
+	memory_free(text);
+	return least;
+}
+
+static uint64_t status_bytes(const char *status, const char *name)
+{
+	const char *field = strstr(status, name);
+
+	return field ? strtoull(field + strlen(name), NULL, 10) * 1024 : 0;
+}
+
+/* Libraries and the files of stores take address space too. */
+static uint64_t address_space_for_data(uint64_t limit)
+{
+	char *status = read_text("/proc/self", "status");
+	uint64_t mapped = status_bytes(status, "VmSize:") - status_bytes(status, "VmData:");
+
+	memory_free(status);
+	return limit - u64_min(limit, mapped);
+}
+
+uint64_t memory_limit_find(void)
+{
+	uint64_t least = memory_limit_of_cgroup("");
+	long pages = sysconf(_SC_PHYS_PAGES);
+	struct rlimit limit;
+
+	if (pages > 0)
+		least = u64_min(least, (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE));
+	if (getrlimit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+		least = u64_min(least, limit.rlim_cur);
+	if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+		least = u64_min(least, address_space_for_data(limit.rlim_cur));
+	return u64_max(least, 1);
+}

@@ -1,0 +1,14 @@
+/*
+ * memory_limit.h - how much memory the system lets this process use, in bytes. UINT64_MAX means that no limit was found.
+ */
+#ifndef OS_MEMORY_LIMIT_H
+#define OS_MEMORY_LIMIT_H
+
+#include <stdint.h>
+
+/* The smallest of the cgroup's limit, the resource limits and the machine's memory; at least 1. It can change at any time. */
+uint64_t memory_limit_find(void);
+/* The smallest limit of our cgroup and its ancestors, in version 1 or 2. root: the prefix of /proc and /sys, normally "". */
+uint64_t memory_limit_of_cgroup(const char *root);
+
+#endif

@@ -1,0 +1,21 @@
+/*
+ * node_memory.c - see node_memory.h.
+ */
+#include "node/node_memory.h"
+
+#include "node/node_internal.h"
+
+void node_memory_set_limit(struct node *node, uint64_t limit)
+{
+	memory_budget_set_limit(node->groups, limit);
+}
+
+void node_memory_set_quota(struct node *node, const struct id *group, uint64_t quota)
+{
+	memory_budget_set_quota(node->groups, group, quota);
+}
+
+struct memory_totals node_memory_totals(const struct node *node)
+{
+	return memory_budget_totals(node->groups);
+}

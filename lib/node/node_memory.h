@@ -1,0 +1,14 @@
+/*
+ * node_memory.h - the memory limit and the quotas of a node's groups. Units and defaults are those of service/memory_budget.h.
+ */
+#ifndef NODE_NODE_MEMORY_H
+#define NODE_NODE_MEMORY_H
+
+#include "consensus/service/memory_budget.h"
+#include "node/node.h"
+
+void node_memory_set_limit(struct node *node, uint64_t limit);
+void node_memory_set_quota(struct node *node, const struct id *group, uint64_t quota);
+struct memory_totals node_memory_totals(const struct node *node);
+
+#endif

@@ -1,0 +1,211 @@
+/*
+ * collection_size.c - estimates the memory of a collection, and how much a command adds to it; see `size` in state.h.
+ *
+ * The unit is the weight of a tree, which is close to what an entry takes with its share of the nodes.
+ */
+#include "stores/collections/collection_internal.h"
+
+#include "core/base/minmax.h"
+#include "stores/collections/map_wire.h"
+#include "stores/collections/sequence.h"
+
+#define WRAPPERS_MAX 4 /* around one command */
+#define LEASED_FREE_MAX 4096 /* bytes; a full store still accepts a leased entry of this size */
+#define GENERATED_KEY_SIZE 20
+
+struct estimate {
+	const struct collection *self;
+	enum growth_method method;
+	struct cbor in; /* after the op */
+	bool has_ttl;
+};
+
+uint64_t collection_size(const void *self)
+{
+	const struct collection *collection = self;
+
+	return collection->tree.weight + collection->order.weight + collection->holds.weight + collection->due.weight +
+		collection->by_due.weight + staging_size(collection->staging);
+}
+
+static const struct tree_entry *replaced_by(const struct estimate *estimate, struct bytes key)
+{
+	const struct collection *self = estimate->self;
+
+	if (estimate->method == GROWTH_GROSS || tree_count(&self->tree) == 0)
+		return NULL;
+	if (self->kind->single)
+		return tree_at(&self->tree, 0);
+	return self->kind->mask & WITH_KEY ? tree_get(&self->tree, key) : NULL;
+}
+
+static uint64_t of_entry(const struct estimate *estimate, const struct parts *parts)
+{
+	struct bytes key = parts->part[PART_KEY];
+	const struct tree_entry *old = replaced_by(estimate, key);
+	uint64_t keyed = TREE_ENTRY_WEIGHT + key.size, growth = 0, before = 0;
+	uint64_t after = 2 * parts->part[PART_PRIORITY].size + parts->part[PART_VALUE].size;
+
+	if (estimate->has_ttl && !(old && expiry_has(estimate->self, key)))
+		growth = 2 * (keyed + sizeof(uint64_t));
+	if (!old)
+		return growth + after + (estimate->self->kind->mask & WITH_PRIORITY ? 2 * keyed : keyed);
+	struct parts had = collection_parts(estimate->self, old);
+
+	before += parts->mask & WITH_PRIORITY ? 2 * had.part[PART_PRIORITY].size : 0;
+	before += parts->mask & WITH_VALUE ? had.part[PART_VALUE].size : 0;
+	return growth + after - u64_min(after, before);
+}
+
+/* The next arguments are the parts in `mask`. */
+static uint64_t of_one(struct estimate *estimate, unsigned mask)
+{
+	struct parts parts = {.mask = mask};
+
+	for (unsigned part = 0; part < PARTS; part++)
+		if (mask & PART_BIT(part))
+			parts.part[part] = cbor_bytes(&estimate->in);
+	return of_entry(estimate, &parts);
+}
+
+/* The next argument is a sequence of entries, each followed by `extra` other items. */
+static uint64_t of_many(struct estimate *estimate, unsigned extra)
+{
+	struct walk walk = {.rest = cbor_bytes(&estimate->in), .mask = estimate->self->kind->mask};
+	struct bytes skipped;
+	uint64_t growth = 0;
+
+	for (struct parts parts; walk_next(&walk, &parts);) {
+		growth += of_entry(estimate, &parts);
+		for (unsigned i = 0; i < extra; i++)
+			(void)sequence_next(&walk.rest, &skipped);
+	}
+	return growth;
+}
+
+static uint64_t of_swap(struct estimate *estimate)
+{
+	struct bytes key = estimate->self->kind->single ? bytes_of(NULL, 0) : cbor_bytes(&estimate->in);
+	bool is_present;
+
+	(void)call_optional(&estimate->in, &is_present);
+	struct parts parts = parts_of_pair(key, call_optional(&estimate->in, &is_present));
+
+	return is_present ? of_entry(estimate, &parts) : 0;
+}
+
+static uint64_t of_transaction(struct estimate *estimate)
+{
+	struct bytes steps = cbor_bytes(&estimate->in);
+	uint64_t growth = 0;
+
+	for (struct map_step step; map_step_next(&steps, &step);) {
+		struct parts parts = parts_of_pair(step.key, step.value);
+
+		growth += step.kind == MAP_STEP_PUT ? of_entry(estimate, &parts) : 0;
+	}
+	return growth;
+}
+
+static uint64_t of_added_jobs(struct estimate *estimate)
+{
+	uint64_t growth = 0;
+
+	(void)cbor_uint(&estimate->in);
+	uint64_t keyed = TREE_ENTRY_WEIGHT + GENERATED_KEY_SIZE + cbor_bytes(&estimate->in).size;
+	uint64_t trees = cbor_uint(&estimate->in) > 0 ? 3 : 2;
+
+	for (struct bytes values = cbor_bytes(&estimate->in), value; sequence_next(&values, &value);)
+		growth += trees * keyed + value.size;
+	return growth;
+}
+
+static uint64_t of_new_priority(struct estimate *estimate)
+{
+	struct parts parts = parts_of_key(cbor_bytes(&estimate->in));
+
+	parts.mask |= WITH_PRIORITY;
+	parts.part[PART_PRIORITY] = cbor_bytes(&estimate->in);
+	return of_entry(estimate, &parts);
+}
+
+#define OP(kind, op) ((kind) * HOLD_PUT + (op))
+
+/* op: below HOLD_PUT. */
+static uint64_t of_own_command(struct estimate *estimate, unsigned op)
+{
+	switch (OP(estimate->self->shape.kind, op)) {
+	case OP(COLLECTION_VEC, VEC_INSERT):
+		(void)cbor_uint(&estimate->in);
+		return of_one(estimate, WITH_VALUE);
+	case OP(COLLECTION_MAP, MAP_PUT):
+	case OP(COLLECTION_SET, SET_ADD):
+	case OP(COLLECTION_VEC, VEC_PUSH):
+	case OP(COLLECTION_VEC, VEC_PUSH_FRONT):
+	case OP(COLLECTION_CELL, CELL_SET):
+	case OP(COLLECTION_ONCE, ONCE_SET):
+	case OP(COLLECTION_PQUEUE, PQUEUE_PUSH):
+		return of_one(estimate, estimate->self->kind->mask);
+	case OP(COLLECTION_MAP, MAP_PUT_MANY):
+	case OP(COLLECTION_SET, SET_ADD_MANY):
+	case OP(COLLECTION_VEC, VEC_EXTEND):
+	case OP(COLLECTION_PQUEUE, PQUEUE_PUSH_MANY):
+		return of_many(estimate, 0);
+	case OP(COLLECTION_MAP, MAP_CAS):
+	case OP(COLLECTION_CELL, CELL_CAS):
+	case OP(COLLECTION_PQUEUE, PQUEUE_CAS):
+		return of_swap(estimate);
+	case OP(COLLECTION_MAP, MAP_TRANSACTION):
+		return of_transaction(estimate);
+	case OP(COLLECTION_PQUEUE, PQUEUE_SET_VALUE):
+		return of_one(estimate, WITH_KEY | WITH_VALUE);
+	case OP(COLLECTION_PQUEUE, PQUEUE_SET_PRIORITY):
+		return of_new_priority(estimate);
+	default:
+		return 0;
+	}
+}
+
+static uint64_t of_command(struct estimate *estimate, uint64_t op, size_t size)
+{
+	switch (op) {
+	case HOLD_PUT:
+	case HOLD_JOIN:
+		return size <= LEASED_FREE_MAX ? 0 : of_one(estimate, estimate->self->kind->mask);
+	case HOLD_PUT_FOR:
+		estimate->has_ttl = true;
+		return of_one(estimate, estimate->self->kind->mask);
+	case HOLD_PUSH_JOBS:
+		return of_many(estimate, 1);
+	case JOB_ADD:
+		return of_added_jobs(estimate);
+	case STAGING_PART:
+		return size;
+	case REVISION_TRANSACTION:
+		estimate->has_ttl = cbor_uint(&estimate->in) > 0;
+		return of_transaction(estimate);
+	default:
+		return op < HOLD_PUT ? of_own_command(estimate, (unsigned)op) : 0;
+	}
+}
+
+/* Their form is [op, number, command]. */
+static bool is_wrapper(uint64_t op)
+{
+	return op == HOLD_LIFETIME || op == JOB_STAMP || op == JOB_PUSH_WITH || op == JOB_GATED || op == REVISION_STAMP;
+}
+
+uint64_t collection_growth(const void *self, struct bytes command, enum growth_method method)
+{
+	struct estimate estimate = {.self = self, .method = method};
+
+	for (unsigned depth = 0; depth <= WRAPPERS_MAX; depth++) {
+		uint64_t op = command_open(&estimate.in, command);
+
+		if (!is_wrapper(op))
+			return of_command(&estimate, op, command.size);
+		estimate.has_ttl |= cbor_uint(&estimate.in) > 0 && op == HOLD_LIFETIME;
+		command = cbor_bytes(&estimate.in);
+	}
+	return command.size;
+}

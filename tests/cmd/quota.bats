@@ -1,0 +1,117 @@
+#!/usr/bin/env bats
+# Stores that reach their quota, or the memory budget of a replica.
+# tests/run: sanitized
+load helper
+load collections
+load gateway
+
+text() { printf "%0${1}d" 0; } # BYTES
+entries() { seq -f "$1%.0f"$'\t'"$(text 1000)" "$2"; } # PREFIX COUNT
+refused() {
+	run -75 "$@"
+	[[ $output = *'error[no-capacity]'* ]]
+}
+status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
+
+@test "every verb that adds data is refused at the quota, and the others continue" {
+	daemon {map,vec,set,cell,once,pqueue}' s --quota 64K' 'map other'
+	large=$(text 70000)
+	mosaik-map put s key value
+	mosaik-pqueue push s 1 key value
+	for words in 'map put s key' 'map put s new --ttl 1h' 'map cas s key --from value --to' 'vec push s' 'vec push-front s' \
+		'vec insert s 0' 'set add s' 'cell set s' 'once set s' 'pqueue push s 1 new' 'pqueue push s 1 new --delay 1h' \
+		'pqueue add s 1' 'pqueue set s key' 'pqueue cas s key --from value --to'; do
+		echo "$words"
+		# shellcheck disable=SC2086
+		refused mosaik-$words "$large" -w 1h
+	done
+	refused mosaik-map txn s <<<"put new $large"
+	refused mosaik-map update s key -- echo "$large"
+	refused mosaik-vec load s <<<"$large"
+	refused mosaik-set load s <<<"$large"
+	refused mosaik-pqueue load s <<<$'1\tnew\t'"$large"
+	[ "$(mosaik-map ls s)" = $'key\tvalue' ]
+	mosaik-map put other key "$large"
+}
+
+@test "a store above its quota still overwrites, leases, finishes jobs and deletes" {
+	daemon 'map s' 'pqueue s'
+	entries key 100 | mosaik-map load s
+	entries $'1\tkey' 100 | mosaik-pqueue load s
+	crash daemon
+	daemon {map,pqueue}' s --quota 64K'
+	eventually status_shows "map 's' takes about 100% of its quota"
+	refused mosaik-map put s new value
+	[[ $output = *'nothing was changed'* ]]
+	entries key 100 | mosaik-map load s
+	mosaik-map put s leased value --while -- true
+	mosaik-pqueue take s -- true
+	[ "$(mosaik-pqueue len s)" = 99 ]
+	mosaik-map del s key{1..60}
+	mosaik-map put s new value
+	mosaik-pqueue clear s
+	eventually mosaik status
+}
+
+@test "the smallest limit bounds all stores together, and a load reports what it stored" {
+	for limit in none 1G 16M; do
+		ready mosaik-bootstrap -q --name "host$limit" --data "$limit" --memory-limit "$limit" \
+			--serve 'map cache conf --expect 3' >/dev/null 2>"$limit.err"
+	done
+	entries first 3300 | mosaik-map load cache -w "$(scaled 30)"
+	eventually status_shows "map 'cache' is the largest store"
+	mosaik-catalog metrics host16M >metrics
+	grep -x 'mosaik_memory_budget_bytes 4194304' metrics
+	grep '^mosaik_store_memory_bytes{kind="map",store="cache"} 3[0-9]\{6\}$' metrics
+	entries second 3000 >input
+	refused mosaik-map load conf -w "$(scaled 30)" <input
+	stored=$(mosaik-map len conf)
+	((stored < 1700))
+	((stored == 0)) || [[ $output = *"$stored"* ]]
+	mosaik-map clear cache
+	eventually sh -c 'mosaik-map load conf <input'
+}
+
+@test "a full log has no gap, with any way to propose" {
+	ready mosaik-bootstrap -q --data data --serve 'group plain feed atomic --quota 64K' >/dev/null
+	printf '%s\n' first "$(text 70000)" last >input
+	run mosaik-group propose plain - -w "$(scaled 30)" <input
+	[[ $status != 0 && $output = *'error[no-capacity]'* ]]
+	run mosaik-group propose feed - --feed -w "$(scaled 30)" <input
+	[[ $status != 0 && $output = *'error[no-capacity]'* ]]
+	refused mosaik-group propose atomic - --atomic -w "$(scaled 30)" <input
+	[[ $(mosaik-group log plain && mosaik-group log feed) != *last* ]]
+	[ -z "$(mosaik-group log atomic)" ]
+	refused mosaik-group join own -q --quota 64K <input
+}
+
+@test "deletes succeed among the refused writes of a gateway" {
+	daemon 'map s --quota 64K'
+	entries key 20 | mosaik-map load s
+	gateway sock
+	echo "{\"key\":\"new\",\"value\":\"$(text 70000)\"}" >body
+	post 503 map/s/put @body '*"error":"no-capacity"*"applied":"no"*'
+	for n in {1..20}; do
+		requests+=(--next --unix-socket sock -d @body localhost/v1/map/s/put)
+		requests+=(--next --unix-socket sock -d "{\"key\":\"key$n\"}" localhost/v1/map/s/del)
+	done
+	curl -s --parallel --parallel-immediate "${requests[@]:1}" >replies.err
+	[ "$(grep -c no-capacity replies.err)" = 20 ]
+	[ "$(mosaik-map len s)" = 0 ]
+}
+
+@test "a refused restore releases its upload" {
+	daemon 'map s --quota 2M'
+	entries key 1200 | mosaik-map load s
+	mosaik-backup save saved s
+	refused mosaik-backup restore saved s
+	entries more 600 >input
+	eventually sh -c 'mosaik-map load s <input'
+}
+
+@test "a resource limit is found without an option, and a size needs its unit" {
+	run -64 mosaik-map serve s --memory-limit 512
+	[ -z "$SANITIZED" ] || skip "a sanitizer maps more memory than that"
+	ready prlimit --data=268435456 mosaik-map serve s -q --name host
+	mosaik-catalog metrics host | grep -x 'mosaik_memory_limit_bytes 268435456'
+}

@@ -1,0 +1,179 @@
+/*
+ * group_memory_test.c - admission to a map whose members have unequal memory.
+ */
+#include "tests/unit/consensus/member/groups_cluster.h"
+
+#include "consensus/member/client_sessions.h"
+#include "consensus/member/group_memory.h"
+#include "consensus/service/memory_budget.h"
+#include "core/wire/cbor.h"
+#include "stores/collections/collection.h"
+#include "stores/collections/map_wire.h"
+
+#define VALUE_SIZE 10000
+#define TEN_VALUES UINT64_C(105000) /* bytes */
+
+static const uint8_t value[VALUE_SIZE];
+
+static struct state new_map(void)
+{
+	return collection_new(&(struct collection_shape){.kind = COLLECTION_MAP, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}});
+}
+
+/* Members after the third are observers. Returns a follower. */
+static size_t start(struct cluster *c, size_t count, uint64_t first_lacks)
+{
+	cluster_init_empty(c, count);
+	c->new_state = new_map;
+	c->node[0].lacks = first_lacks;
+	for (size_t n = 0; n < count; n++) {
+		c->node[n].durable = true;
+		c->node[n].expect = 3;
+		c->node[n].preference = n < 3 ? PREFER_NORMAL : PREFER_OBSERVER;
+		cluster_start(c, n);
+	}
+	CLUSTER_UNTIL(c, cluster_has_voters(c, 3), 20000);
+	return (cluster_leader(c) + 1) % 3;
+}
+
+static void limit(struct cluster *c, size_t n, uint64_t ceiling, uint64_t log_max)
+{
+	(void)group_memory_set_share(c->node[n].group, &(struct memory_share){2 * ceiling, ceiling, log_max});
+	cluster_run(c, 100);
+}
+
+/* Proposes the keys from 0 to count - 1 all at once. Returns how many were stored. */
+static size_t offer(struct cluster *c, size_t n, size_t count)
+{
+	struct buffer command = {0};
+	size_t stored = 0;
+
+	for (size_t key = 0; key < count; key++) {
+		map_put(&command, bytes_of(&key, sizeof key), bytes_of(value, sizeof value));
+		group_propose(c->node[n].group, c->now, ++c->last_ticket, buffer_bytes(&command));
+		buffer_fini(&command);
+	}
+	for (uint64_t ticket = c->last_ticket - count + 1; ticket <= c->last_ticket; ticket++) {
+		const struct outcome_told *result = &c->node[n].result[ticket];
+
+		CLUSTER_UNTIL(c, result->answers == 1, 20000);
+		assert_true(result->reason == OK || result->reason == ERROR_NO_CAPACITY);
+		stored += result->reason == OK;
+	}
+	return stored;
+}
+
+static void every_member_respects_the_smallest_voter_but_no_observer(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	limit(&c, start(&c, 4, 0), TEN_VALUES, UINT64_MAX);
+	limit(&c, 3, 1, UINT64_MAX);
+	for (size_t n = 0; n < 3; n++) {
+		assert_int_equal(offer(&c, n, 30), 10);
+		assert_int_equal(group_memory_use(c.node[n].group).pending, 0);
+		cluster_run(&c, 100);
+	}
+	assert_int_equal(group_memory_use(c.node[3].group).state, group_memory_use(c.node[0].group).state);
+	cluster_fini(&c);
+}
+
+static void a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more(void **unused)
+{
+	struct cluster c;
+	size_t small = start(&c, 3, 0), leader = cluster_leader(&c);
+
+	(void)unused;
+	limit(&c, small, TEN_VALUES, UINT64_MAX);
+	cluster_stop(&c, small);
+	cluster_run(&c, 100);
+	assert_int_equal(offer(&c, leader, 30), 20);
+	cluster_start(&c, small);
+	cluster_run(&c, 100);
+	assert_int_equal(offer(&c, leader, 30), 30);
+	cluster_fini(&c);
+}
+
+static void an_older_member_receives_no_limit(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	(void)start(&c, 3, SKILL_V0_6);
+	limit(&c, 1, TEN_VALUES, UINT64_MAX);
+	assert_int_equal(group_memory_room(c.node[0].group), UINT64_MAX);
+	assert_int_equal(group_memory_room(c.node[2].group), TEN_VALUES);
+	cluster_fini(&c);
+}
+
+static void only_the_first_attempt_of_an_entry_is_refused(void **unused)
+{
+	struct client_entry entry = {.seal.sequence = 1, .owner = 1, .first_ticket = 1, .count = 2};
+	struct buffer clear = {0}, put = {0}, both = {0};
+	struct cluster c;
+
+	(void)unused;
+	limit(&c, start(&c, 3, 0), 1, UINT64_MAX);
+	(void)client_sessions_set_demand(c.node[0].group, c.now, 1, MSEC_NEVER);
+	cluster_run(&c, 100);
+	assert_true(client_sessions_take(c.node[0].group, &entry.seal.grant));
+	map_clear(&clear);
+	map_put(&put, bytes_of_text("key"), bytes_of_text("value"));
+	cbor_put_bytes(&both, buffer_bytes(&clear));
+	cbor_put_bytes(&both, buffer_bytes(&put));
+	entry.commands = buffer_bytes(&both);
+	client_sessions_propose(c.node[0].group, c.now, &entry);
+	cluster_run(&c, 100);
+	assert_int_equal(c.node[0].result[1].reason, ERROR_GRACEFUL);
+	assert_int_equal(c.node[0].result[2].reason, ERROR_NO_CAPACITY);
+	assert_int_equal(cluster_status(&c, 0).position, 0);
+	entry.seal.is_repeat = true;
+	client_sessions_propose(c.node[1].group, c.now, &entry);
+	CLUSTER_UNTIL(&c, cluster_is_ok(&c, 1, 2), 1000);
+	assert_int_equal(group_memory_use(c.node[1].group).pending, 0);
+	buffer_fini(&clear);
+	buffer_fini(&put);
+	buffer_fini(&both);
+	cluster_fini(&c);
+}
+
+static void an_idle_log_is_compacted_when_its_share_shrinks(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	(void)start(&c, 3, 0);
+	for (int round = 0; round < 5; round++)
+		assert_int_equal(offer(&c, 0, 10), 10);
+	assert_true(group_memory_use(c.node[0].group).log > 4 * TEN_VALUES);
+	limit(&c, 0, TEN_VALUES, TEN_VALUES);
+	assert_true(group_memory_use(c.node[0].group).log < TEN_VALUES);
+	assert_true(cluster_status(&c, 0).log_first > 5);
+	cluster_fini(&c);
+}
+
+static void a_warning_does_not_flap_at_its_threshold(void **unused)
+{
+	(void)unused;
+	assert_int_equal(memory_budget_warning(79, 100, 0), 0);
+	assert_int_equal(memory_budget_warning(80, 100, 0), 80);
+	assert_int_equal(memory_budget_warning(76, 100, 80), 80);
+	assert_int_equal(memory_budget_warning(75, 100, 80), 0);
+	assert_int_equal(memory_budget_warning(300, 100, 80), 100);
+	assert_int_equal(memory_budget_warning(UINT32_MAX, memory_budget_of(UINT64_MAX), 0), 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(every_member_respects_the_smallest_voter_but_no_observer),
+		cmocka_unit_test(a_voter_that_is_down_keeps_its_budget_until_it_returns_with_more),
+		cmocka_unit_test(an_older_member_receives_no_limit),
+		cmocka_unit_test(only_the_first_attempt_of_an_entry_is_refused),
+		cmocka_unit_test(an_idle_log_is_compacted_when_its_share_shrinks),
+		cmocka_unit_test(a_warning_does_not_flap_at_its_threshold),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

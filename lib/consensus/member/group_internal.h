@@ -43,7 +43,7 @@
 #include "consensus/member/lineage.h"
 #include "consensus/raft/raft_tuning.h"
 #include "consensus/state/snapshot.h"
-#include "consensus/member/sync.h"
+#include "consensus/state/sync.h"
 
 #define GROUP_DUE_TICKET UINT64_MAX        /* of commands that are due; nobody hears their results */
 #define GROUP_LEAVE_MAX 5000               /* msec after which a member that leaves goes in any case */

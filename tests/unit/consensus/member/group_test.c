@@ -3,7 +3,7 @@
  */
 #include "consensus/member/group_wire.h"
 #include "consensus/state/snapshot.h"
-#include "consensus/member/sync.h"
+#include "consensus/state/sync.h"
 #include "groups_cluster.h"
 #include "tests/unit/consensus/state/sum_state.h"
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "consensus/member/sync.h"
+#include "consensus/state/sync.h"
 
 #define CHUNKS 200
 

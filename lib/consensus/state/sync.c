@@ -1,7 +1,7 @@
 /*
  * sync.c - see sync.h.
  */
-#include "consensus/member/sync.h"
+#include "consensus/state/sync.h"
 
 #include "core/base/memory.h"
 

@@ -86,9 +86,10 @@ void record_argument_check_read(char *const *argv, const struct guardian_end *en
 	if (has_succeeded || end->status != 0 || end->lease_was_over)
 		return;
 	has_succeeded = true;
+	if (!end->has_unread_input || options_has_word(NEED_NO_READ, basename(argv[0])))
+		return;
 	for (char *const *word = argv; *word; word++)
 		if (strstr(*word, "MOSAIK_"))
 			return;
-	if (end->has_unread_input && !options_has_word(NEED_NO_READ, basename(argv[0])))
-		warn(UNREAD, argv[0]);
+	warn(UNREAD, argv[0]);
 }

@@ -15,12 +15,12 @@ build_slow_library() {
 		{
 			char link[64], path[4200] = "", *slash;
 
-			sprintf(link, "/proc/self/fd/%d", fd);
+			snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
 			for (long size = readlink(link, path, 4096); size > 0 && (slash = strrchr(path, '/')); *slash = 0) {
-				strcpy(slash, "/slow");
+				memcpy(slash, "/slow", sizeof "/slow");
 				if (access(path, F_OK) != 0)
 					continue;
-				strcpy(slash, "/blocked");
+				memcpy(slash, "/blocked", sizeof "/blocked");
 				close(creat(path, 0600));
 				int hold = open("hold", O_RDONLY);
 				flock(hold, LOCK_SH);
@@ -33,14 +33,17 @@ build_slow_library() {
 	END
 }
 
-@test "every kind is served while the syncs of eight other stores hang" {
-	local name directories=() directory
-	MOSAIK_WAIT=$(scaled 60)
-	export MOSAIK_WAIT
+serve() {
 	build_slow_library
 	ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 LD_PRELOAD=$PWD/slow.so \
-		ready mosaik-bootstrap -b "$(free_address)" --expect 1 --data data --serve 'map m slow1 slow2 slow3 slow4' --serve 'pqueue q' \
-		--serve 'stream s slow1 slow2 slow3 slow4 --keep all' >address 2>daemon.err
+		ready mosaik-bootstrap -b "$(free_address)" --expect 1 --data data "$@" >address 2>daemon.err
+	MOSAIK_WAIT=$(scaled 60)
+	export MOSAIK_WAIT
+}
+
+@test "every kind is served while the syncs of eight other stores hang" {
+	local name directories=() directory
+	serve --serve 'map m slow1 slow2 slow3 slow4' --serve 'pqueue q' --serve 'stream s slow1 slow2 slow3 slow4 --keep all'
 	use_others() {
 		mosaik-map put m k "$1"
 		mosaik-pqueue add q 1 "$1"
@@ -67,4 +70,20 @@ build_slow_library() {
 	use_others meanwhile
 	flock -u 8
 	eventually mosaik-map put slow1 k after
+}
+
+@test "a trim that overtakes a slow journal does not stop the other stores" {
+	serve --serve 'map m' --serve 'stream s --keep all'
+	mosaik-produce --replicated -m first s
+	local journal=(data/*/journal)
+	exec 8>hold
+	flock 8
+	touch "${journal[0]}/slow"
+	mosaik-produce --replicated -m second s
+	eventually test -e "${journal[0]}/blocked"
+	mosaik-stream trim s end
+	mosaik-map put m k v
+	flock -u 8
+	mosaik-produce --replicated -m third s
+	[ "$(mosaik-consume --from begin --to end s)" = third ]
 }

@@ -164,7 +164,7 @@ bool stream_replica_can_append(const struct stream_replica *replica);
 void stream_replica_append(struct stream_replica *replica, struct bytes page); /* as far as it continues the journal */
 void stream_tail_hide(struct stream_replica *replica, uint64_t first); /* the records from here on become the tail */
 void stream_tail_forget(struct stream_replica *replica);
-void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first); /* the journal then ends there or later */
+void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first); /* unless appends will reach that offset */
 /* Moves the end of the journal forward. false: try again after the tail has been archived. */
 bool stream_tail_leave_hole(struct stream_replica *replica, uint64_t end);
 void stream_tail_turn(struct stream_replica *replica);

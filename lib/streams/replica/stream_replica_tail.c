@@ -70,6 +70,16 @@ void stream_tail_forget(struct stream_replica *replica)
 	enter(replica, TAIL_IS_ABSENT);
 }
 
+/* Whether ordinary appends will bring the journal up to date. set_end blocks the event loop, and with it all other stores. */
+static bool is_only_slow(const struct stream_replica *replica, struct stream_disk_status disk)
+{
+	const struct unsynced_batch *batch = stream_replica_backlog_at(replica, disk.written);
+	struct range gap = stream_replica_gap(replica);
+
+	return !disk.is_full && replica->rewrite_from == UINT64_MAX && gap.first == gap.end &&
+		(batch ? batch->range.first <= disk.written : disk.written == gap.first);
+}
+
 void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first)
 {
 	if (replica->tail.phase != TAIL_IS_ABSENT && first > replica->tail.first && !is_obsolete(&replica->tail))
@@ -78,7 +88,8 @@ void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first)
 
 	if (replica->tail.phase == TAIL_IS_OBSOLETE_WITHOUT_ROOM && first >= whole_journal(replica).written)
 		stream_tail_forget(replica);
-	if (replica->tail.phase == TAIL_IS_ABSENT && disk.written <= first && disk.synced < first)
+	if (replica->tail.phase == TAIL_IS_ABSENT && disk.written <= first && disk.synced < first &&
+		!is_only_slow(replica, disk))
 		replica->options.disk->set_end(replica->options.disk_self, first);
 }
 

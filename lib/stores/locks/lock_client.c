@@ -83,6 +83,8 @@ enum lock_client_action lock_client_next(struct lock_client *lock_client, msec n
 		lock_client->check = LOCK_CHECK_DUE;
 		return LOCK_CLIENT_REDISCOVER;
 	}
+	if (lock_client->phase == LOCK_PHASE_WAITING && now >= lock_client->sent_at + LOCK_CLIENT_LEASE)
+		lock_client->is_ours = false; /* a whole pause may have passed: see drop_stale_grant */
 	lock_client->in_flight = true;
 	lock_client->sent_at = now;
 	if (lock_client->check == LOCK_CHECK_DUE)
@@ -170,9 +172,24 @@ static enum lock_client_event wait_for_work(struct lock_client *lock_client, mse
 	return ends ? LOCK_CLIENT_NO_EVENT : LOCK_CLIENT_BLOCKED;
 }
 
+/* The log may have lost higher tokens before a pause. A command that has not started therefore lets its grant expire. */
+static bool drop_stale_grant(struct lock_client *lock_client, const struct lock_standing *standing)
+{
+	if (lock_client->phase != LOCK_PHASE_WAITING)
+		return false;
+	if (!standing->is_open && standing->wait > 0)
+		lock_client->stale_token = standing->token;
+	if (lock_client->stale_token == 0 || standing->token != lock_client->stale_token)
+		return false;
+	lock_client->is_ours = false;
+	return true;
+}
+
 /* Only a renewal starts the lease: the leader's expiry timer for the grant may have started long ago. */
 static enum lock_client_event held(struct lock_client *lock_client, msec now, const struct lock_standing *standing)
 {
+	if (drop_stale_grant(lock_client, standing))
+		return LOCK_CLIENT_NO_EVENT;
 	lock_client->history = lock_client->offered;
 	if (standing->token != lock_client->token)
 		lock_client->run_at = 0;   /* a new grant: time waited under the previous one does not count */

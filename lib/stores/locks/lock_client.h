@@ -68,6 +68,7 @@ struct lock_client {            /* private, except for the fields marked "readab
 	struct id offered;      /* the history of the current server */
 	struct id history;      /* the one that last confirmed our lease; zero: none */
 	uint64_t token;         /* readable: the command's fencing token, once it may run */
+	uint64_t stale_token; /* of a grant that a pause interrupted before the command started; 0: none */
 	msec lease_until;       /* readable */
 	msec run_at;            /* when an expired holder's command has certainly ended */
 	msec release_by;        /* MSEC_NEVER: not releasing yet */

@@ -259,6 +259,7 @@ struct memory_watch {
 	uint64_t handle_growth, handle_size;   /* of the handle's commands, when the last one was added */
 	struct memory_news told;
 	uint64_t version;                /* of `told` */
+	msec repeat_at;                  /* when it is sent again */
 	struct id_table peers;           /* struct memory_news *, also of voters that are down */
 	uint64_t peers_ceiling, peers_log_max, peers_pending;   /* the least, the least and the sum */
 };

@@ -10,6 +10,7 @@
 #define NEWS_MIN (256u << 10) /* bytes; a smaller change of the ceiling is not announced */
 #define PENDING_NEWS_MIN (2 * (uint64_t)GROUP_COMMAND_MAX) /* the same for pending growth; above any single write */
 #define UNPACED_MAX 4096 /* bytes; such a write, like a renewal, never waits for a snapshot */
+#define REPEAT_EVERY 20000 /* msec; a congested bond drops messages */
 #define NEWS_SHARE 8 /* nor is a change below this fraction of the room */
 #define ROUGH_SHARE 8 /* growth is estimated without lookups while all of it stays below this fraction of the room */
 #define PENDING_MAX (UINT64_C(1) << 40) /* of a peer, so that sums cannot overflow */
@@ -133,7 +134,7 @@ static void announce(struct group *group)
 {
 	const struct memory_watch *memory = &group->memory;
 
-	if (memory->told.share.budget == 0 || !group_has_lineage(group))
+	if (memory->told.share.budget == 0 || !group_has_lineage(group) || group->options.preference == PREFER_OBSERVER)
 		return;
 	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		if (!peer->in_raft || peer->health.memory_version == memory->version ||
@@ -183,6 +184,10 @@ void group_memory_review(struct group *group)
 			count_peer(group, &id, memory->peers.slot[i].value);
 		else
 			memory_free(id_table_remove(&memory->peers, &id));
+	}
+	if (group->now >= memory->repeat_at) {
+		memory->repeat_at = group->now + REPEAT_EVERY;
+		memory->version++;
 	}
 	announce(group);
 }

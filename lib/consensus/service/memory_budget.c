@@ -30,10 +30,11 @@ static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
 	return sum;
 }
 
-/* Logs get a quarter of the margin and of the unused budget. If they hold more, the largest shrink first. */
+/* Logs get a quarter of what the states and the buffers leave. If they hold more, the largest shrink first. */
 static uint64_t choose_log_max(const struct groups *groups, uint64_t used)
 {
-	uint64_t pool = (groups->memory_limit - u64_min(used, memory_budget_of(groups->memory_limit))) / 4, log_max = pool;
+	uint64_t limit = groups->memory_limit, buffers = u64_min(PROGRAM_SIZE / 2, limit / 4);
+	uint64_t pool = (limit - buffers - u64_min(used, memory_budget_of(limit))) / 4, log_max = pool;
 
 	while (log_max > LOG_MIN && logs_within(groups, log_max) > pool)
 		log_max -= log_max / 4;

@@ -153,6 +153,60 @@ static void an_idle_log_is_compacted_when_its_share_shrinks(void **unused)
 	cluster_fini(&c);
 }
 
+/* Returns the leader, which has begun a snapshot of 6 MB on a slow disk. */
+static size_t begin_slow_snapshot(struct cluster *c)
+{
+	(void)start(c, 3, 0);
+	size_t leader = cluster_leader(c);
+
+	assert_int_equal(offer(c, leader, 600), 600);
+	c->node[leader].disk_delay = 20;
+	limit(c, leader, 100 * TEN_VALUES, 10 * TEN_VALUES);
+	assert_int_equal(c->node[leader].disk.meta.index, 0);
+	return leader;
+}
+
+static void writes_do_not_outrun_a_slow_snapshot(void **unused)
+{
+	struct cluster c;
+	size_t leader = begin_slow_snapshot(&c), written = 0;
+
+	(void)unused;
+	while (c.node[leader].disk.meta.index == 0 && written < 1000)
+		written += offer(&c, leader, 5);
+	assert_in_range(written, 20, 65);
+	cluster_fini(&c);
+}
+
+static void a_snapshot_of_cleared_content_is_abandoned(void **unused)
+{
+	struct buffer clear = {0};
+	struct cluster c;
+	size_t leader = begin_slow_snapshot(&c);
+
+	(void)unused;
+	map_clear(&clear);
+	group_propose(c.node[leader].group, c.now, ++c.last_ticket, buffer_bytes(&clear));
+	CLUSTER_UNTIL(&c, c.node[leader].disk.meta.index > 0, 5000);
+	assert_int_equal(c.node[leader].disk.meta.position, 601);
+	buffer_fini(&clear);
+	cluster_fini(&c);
+}
+
+static void a_lost_announcement_is_repeated(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	(void)start(&c, 3, 0);
+	c.loss = 100;
+	limit(&c, 1, TEN_VALUES, UINT64_MAX);
+	c.loss = 0;
+	assert_int_equal(group_memory_room(c.node[0].group), UINT64_MAX);
+	CLUSTER_UNTIL(&c, group_memory_room(c.node[0].group) == TEN_VALUES, 25000);
+	cluster_fini(&c);
+}
+
 static void a_warning_does_not_flap_at_its_threshold(void **unused)
 {
 	(void)unused;
@@ -172,6 +226,9 @@ int main(void)
 		cmocka_unit_test(an_older_member_receives_no_limit),
 		cmocka_unit_test(only_the_first_attempt_of_an_entry_is_refused),
 		cmocka_unit_test(an_idle_log_is_compacted_when_its_share_shrinks),
+		cmocka_unit_test(writes_do_not_outrun_a_slow_snapshot),
+		cmocka_unit_test(a_snapshot_of_cleared_content_is_abandoned),
+		cmocka_unit_test(a_lost_announcement_is_repeated),
 		cmocka_unit_test(a_warning_does_not_flap_at_its_threshold),
 	};
 

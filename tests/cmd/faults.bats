@@ -1020,7 +1020,10 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	mkdir -p hub/known-stores.2/obstacle
 	daemon hub
 	eventually reports "^fault: hub.*cannot write 'known-stores'"
+	reports '^lost: the node hub:.* 1 damaged file' # it could not read that file either
 	rm -r hub/known-stores.2
+	eventually test -f hub/known-stores.2
+	mosaik-node dismiss known-stores
 	eventually is_healthy
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/shared/session/farewell.h"
 #include "core/base/memory.h"
@@ -107,7 +108,7 @@ static bool read_file(struct session *session, const char *directory, size_t num
 		return true;
 	warn("cannot read '%s/%s': %s; status and backups may miss stores that stopped before this start", directory, name,
 		error == EBADMSG ? "it is empty or damaged" : strerror(error));
-	return false;
+	return error == ENAMETOOLONG || (error == EACCES && access(path, F_OK) != 0); /* the directory is unusable */
 }
 
 static void report_damage(struct session *session, const char *directory, uint64_t files)

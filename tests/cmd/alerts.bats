@@ -45,6 +45,12 @@ unread_series() {
 	fires 'DiskLow DiskFault Fault JobsFailed' "$online" mosaik_{troubles,store_{disk_fault,disk_free_bytes,jobs_failed}}=1+0x30
 }
 
+@test "a memory budget and a quota fire their alerts above 80%" {
+	fires '' mosaik_{memory_used,store_memory}_bytes=79+0x30 mosaik_{memory_budget,store_quota}_bytes=100+0x30
+	fires MemoryLow mosaik_{memory_used,store_memory}_bytes=81+0x30 mosaik_memory_budget_bytes=100+0x30
+	fires QuotaLow mosaik_store_memory_bytes=81+0x30 mosaik_store_quota_bytes=100+0x30
+}
+
 @test "slow syncs fire an alert, but a busy disk, an idle one and a single slow write do not" {
 	fires SlowSyncs mosaik_syncs_total=0+100x30 mosaik_sync_seconds_total=0+30x30
 	fires SlowSyncs mosaik_spool_write_seconds=0.8+0x30

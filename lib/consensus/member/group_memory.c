@@ -13,6 +13,7 @@
 #define REPEAT_EVERY 20000 /* msec; a congested bond drops messages */
 #define NEWS_SHARE 8 /* nor is a change below this fraction of the room */
 #define ROUGH_SHARE 8 /* growth is estimated without lookups while all of it stays below this fraction of the room */
+#define UNPARSED_SHARE 256 /* below this fraction, even the shortest entries fit, so commands count with their size */
 #define PENDING_MAX (UINT64_C(1) << 40) /* of a peer, so that sums cannot overflow */
 
 static uint64_t less(uint64_t from, uint64_t amount)
@@ -82,6 +83,10 @@ uint64_t group_memory_growth(const struct group *group, struct bytes command)
 
 uint64_t group_memory_growth_of_all(const struct group *group, struct bytes commands)
 {
+	if (!group->replica.state.ops->growth)
+		return 0;
+	if (pending(group) + commands.size <= group_memory_room(group) / UNPARSED_SHARE)
+		return commands.size;
 	uint64_t growth = growth_of_all(group, commands, GROWTH_GROSS);
 
 	return is_negligible(group, growth) ? growth : growth_of_all(group, commands, GROWTH_NET);

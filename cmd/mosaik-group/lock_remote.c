@@ -157,11 +157,12 @@ static void report_no_quorum(struct remote_lock *run)
 {
 	const struct common *common = &run->lock->common;
 	msec waited = now_of(run) - remote_started(run->remote);
-	bool gives_up = run->lock->settings->try && !is_running(run) && waited >= WARN_AFTER &&
-		waited >= (common->has_wait ? common->wait : 0);
+	bool gives_up = run->lock->settings->try && !is_running(run) && waited >= (common->has_wait ? common->wait : 0);
 	const char *advice = run->search == SEARCH_NO_QUORUM ? RECOVER_TEXT : "";
 	char reason[REASON_SIZE], disks[ENTRY_HOST_MAX + 128];
 
+	if (now_of(run) - run->searching_since < WARN_AFTER) /* an election is no outage, however long the client has run */
+		return;
 	explain(run, "the lock group has no quorum", reason);
 	if (run->bad_disk[0]) {
 		snprintf(disks, sizeof disks,
@@ -172,7 +173,7 @@ static void report_no_quorum(struct remote_lock *run)
 		report("no-majority", NULL, "the lock cannot be granted: %s%s", reason, advice);
 		run->status = EXIT_UNAVAILABLE;
 		lock_client_end(&run->lock_client, guardian_clock(), true);
-	} else if (!run->warned_quorum && waited >= WARN_AFTER) {
+	} else if (!run->warned_quorum) {
 		warn("%s: %s%s", is_running(run) ? "cannot renew the lease yet" : "waiting", reason, advice);
 		run->warned_quorum = true;
 	}

@@ -181,7 +181,7 @@ GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 SANLINK := $(if $(SANLIBS),$(if $(findstring undefined,$(SAN)),-no-pie $(GOLD)))
 override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
-# At -Og, GCC cannot inline what xxhash.h forces it to, and no macro reveals that level.
+# At -Og, GCC cannot inline what xxHash forces it to, and no macro reveals that level.
 override CPPFLAGS += $(if $(filter -Og,$(CFLAGS)),-DXXH_NO_INLINE_HINTS=1)
 export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
 # Packed relocations save 2% of a program's size. On Debian 12, gold lacks them, and ld has them only for x86.

@@ -41,6 +41,7 @@ static struct provenance *provenance_of(struct consume *consume, const struct st
 /* Queues the first `count` records of the batch for stdout. */
 static void write_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
 {
+	const struct consume_source *source = source_of(consume, fact->consumer);
 	enum framing framing = consume->framing;
 	struct ack ack = {.link = fact->link, .next = readings_take(&consume->readings, fact, count)};
 	struct output_batch batch = {.framing = framing,
@@ -62,7 +63,7 @@ static void write_batch(struct consume *consume, const struct streams_fact *fact
 		readings_cut(&consume->readings);
 		consume_finish(consume, EXIT_DATA);
 	}
-	if (source_of(consume, fact->consumer)->drains != DRAINS_NOTHING)
+	if (source != NULL && source->drains != DRAINS_NOTHING)
 		ack.drained = error == OK ? count : output_batch_locate(&batch, ack.amount).before.records;
 	if (count > 1) {
 		ack.batch = memory_copy(&batch, sizeof batch);

@@ -21,6 +21,8 @@
 #define FORMAT_2_FIELDS_MIN 14
 #define PROGRESS_STORED_EVERY 30000 /* msec */
 #define FILTER_BITS 3 /* for each peer */
+#define SCAN_LARGE 100 /* nodes; a larger catalog changes all the time, and is scanned less often */
+#define SCAN_LARGE_SLOWER 10
 #define UNNAMED "store " /* is followed by the short id */
 
 struct known_stores *node_known_stores(struct node *node)
@@ -338,7 +340,7 @@ void known_stores_observe(struct known_stores *known, msec now, const struct cat
 	if (now < known_stores_deadline(known, catalog) || wall == MSEC_NEVER)
 		return;
 	known->revision = catalog->revision;
-	known->scan_at = now + (msec)catalog->live;
+	known->scan_at = now + (msec)catalog->live * (catalog->live > SCAN_LARGE ? SCAN_LARGE_SLOWER : 1);
 	forget_absent(known, wall, KNOWN_STORES_SPAN, true);
 	make_room(known, wall, true);
 	make_room(known, wall, false);

@@ -111,6 +111,8 @@ static enum error open_connection(struct attempt *attempt, const struct address 
 		.alpn = protocol_alpn(attempt->protocol),
 		.peer = attempt->dial.peer,
 		.address = *address,
+		/* A crowded bootstrap node would otherwise spend all its time on handshakes that their diallers have abandoned. */
+		.extension = attempt->protocol == PROTOCOL_ANNOUNCE ? 3 * (nsec)attempt->links->tuning.handshake_max * NSEC_PER_MSEC : 0,
 		.bulk = attempt->protocol == PROTOCOL_STREAMS || attempt->protocol == PROTOCOL_GROUPS,
 		.owner = connection,
 	};

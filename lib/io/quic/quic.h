@@ -94,6 +94,7 @@ struct quic_dial {
 	const char *alpn;
 	struct id peer;                   /* zero: whoever answers */
 	struct address address;
+	nsec extension;                   /* added to the handshake deadline if the peer has answered, but late */
 	bool bulk;                        /* much will be sent: use packets as large as the path allows */
 	void *owner;
 };

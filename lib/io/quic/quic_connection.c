@@ -24,6 +24,7 @@
 #define TLS_ALERT_FIRST 0x100        /* RFC 9001 section 4.8: alerts as transport codes */
 #define TLS_ALERT_LAST 0x1ff
 #define TLS_NO_APPLICATION_PROTOCOL 0x178
+#define LATE_SHARE 10   /* an answer after this part of the handshake deadline is late */
 #define IDLE_MAX (60 * NGTCP2_SECONDS)
 /*
  * With 333 ms, the standard's initial value, a lost handshake packet costs a second. 30 ms costs one
@@ -176,7 +177,12 @@ static void on_deadline(struct alarm *alarm, nsec now)
 {
 	struct quic_connection *connection = ALARM_OF(alarm, struct quic_connection, deadline);
 
-	(void)now;
+	if (connection->trust != QUIC_PROVEN && connection->extension > 0 &&
+		connection->heard_at > connection->born_at + connection->quic->options.handshake_max / LATE_SHARE) {
+		timers_set(connection->quic->timers, alarm, now + connection->extension);
+		connection->extension = 0;
+		return;
+	}
 	if (connection->trust != QUIC_PROVEN) {
 		quic_connection_give_up(connection, ERROR_NO_ANSWER);
 		return;
@@ -296,6 +302,7 @@ static void enrol(struct quic_connection *connection, const struct quic_birth *b
 	list_append(&quic->connections, &connection->node);
 	quic->connection_count++;
 	connection->expiry.fire = on_expiry;
+	connection->extension = birth->dial ? birth->dial->extension : 0;
 	connection->deadline.fire = on_deadline;
 	timers_set(quic->timers, &connection->deadline, quic->now + quic->options.handshake_max);
 }

@@ -109,6 +109,7 @@ struct quic_connection {
 	struct list half_open_node;
 	uint64_t source;                /* of a half-open connection */
 	nsec born_at;
+	nsec extension;                 /* see quic_dial; 0 once it is used */
 	struct alarm expiry;            /* ngtcp2's timer; after the end: when to free */
 	struct alarm deadline;          /* for the proof; later, for an answer on a new path */
 	struct quic_screen screen;

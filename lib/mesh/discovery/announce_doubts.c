@@ -63,10 +63,11 @@ void announce_doubts_stagger(struct announce *announce, struct announce_link *li
 		link->early = (msec)rng_below(&announce->rng, ANNOUNCE_QUIET - ANNOUNCE_ANSWER);
 }
 
-static msec ping_at(const struct announce_link *link)
+static msec ping_at(const struct announce *announce, const struct announce_link *link)
 {
 	msec at = link->heard_at + link->quiet + (link->has_spoken_last ? ANNOUNCE_QUIET_SPOKE : 0);
 
+	at += (announce_stretch(announce, ANNOUNCE_ANSWER) - ANNOUNCE_ANSWER) / 2;
 	return link->we_relax && link->they_relax ? at + ANNOUNCE_QUIET_RELAXED - ANNOUNCE_QUIET : at - link->early;
 }
 
@@ -324,7 +325,7 @@ void announce_doubts_tick(struct announce *announce, struct outbox *out)
 	for (size_t i = 0; i < announce->neighbours.count; i++) {
 		struct announce_link *link = announce->neighbours.slot[i].value;
 
-		if (link->ping_due == 0 && ping_at(link) <= announce->now) {
+		if (link->ping_due == 0 && ping_at(announce, link) <= announce->now) {
 			ping(announce, link, out);
 		} else if (link->ping_due != 0 && answer_due(announce, link) <= announce->now) {
 			link->ping_due = MSEC_NEVER;
@@ -341,6 +342,6 @@ msec announce_doubts_deadline(const struct announce *announce)
 	msec due = suspicion_deadline(&announce->suspicion);
 
 	TABLE_EACH (const struct announce_link, link, &announce->neighbours)
-		due = msec_min(due, link->ping_due != 0 ? answer_due(announce, link) : ping_at(link));
+		due = msec_min(due, link->ping_due != 0 ? answer_due(announce, link) : ping_at(announce, link));
 	return due;
 }

@@ -92,7 +92,7 @@ static struct missing *missing_new(struct broadcast *broadcast, msec now, const 
 {
 	struct missing *missing = memory_new(sizeof(*missing));
 
-	*missing = (struct missing){.id = *id, .due = now + BROADCAST_MISSING_FIRST};
+	*missing = (struct missing){.id = *id, .due = now + BROADCAST_MISSING_FIRST + (broadcast->is_overloaded ? BROADCAST_REFRESH_DELAY : 0)};
 	broadcast->missing_due =
 		broadcast->missing.count > 0 ? msec_min(broadcast->missing_due, missing->due) : missing->due;
 	id_table_put(&broadcast->missing, &id->peer, missing);

@@ -51,7 +51,7 @@
 #define BROADCAST_SOURCES_MAX 4      /* neighbours remembered for one name */
 #define BROADCAST_RECENT_MAX 256     /* slots for ids whose sender we know; a copy of any other id prunes nobody */
 #define BROADCAST_BUNDLE_DELAY 20    /* msec between two bundles on one branch; news that comes meanwhile waits for the next */
-#define BROADCAST_OVERLOAD_BUNDLE 300 /* replaces BROADCAST_BUNDLE_DELAY while the node is overloaded */
+#define BROADCAST_OVERLOAD_BUNDLE 600 /* replaces BROADCAST_BUNDLE_DELAY while the node is overloaded */
 
 enum broadcast_kind { BROADCAST_GOSSIP, BROADCAST_IHAVE, BROADCAST_WANT, BROADCAST_GRAFT, BROADCAST_PRUNE };
 

@@ -52,10 +52,14 @@ static uint64_t least_on_path(const char *root, const char *mount, const char *c
 	return least;
 }
 
-uint64_t memory_limit_of_cgroup(const char *root)
+uint64_t memory_limit_of_list(const char *root, struct bytes list)
 {
-	char *text = read_text(root, "proc/self/cgroup"), *rest = text;
+	struct buffer text = {0};
 	uint64_t least = UINT64_MAX;
+
+	buffer_append(&text, list);
+	buffer_append(&text, bytes_of("", 1));
+	char *rest = (char *)text.data;
 
 	/* Each line is NUMBER:CONTROLLERS:PATH, without controllers in version 2. */
 	for (char *path; (path = strsep(&rest, "\n")) != NULL;) {
@@ -69,6 +73,15 @@ uint64_t memory_limit_of_cgroup(const char *root)
 			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes"));
 		}
 	}
+	buffer_fini(&text);
+	return least;
+}
+
+uint64_t memory_limit_of_cgroup(const char *root)
+{
+	char *text = read_text(root, "proc/self/cgroup");
+	uint64_t least = memory_limit_of_list(root, bytes_of_text(text));
+
 	memory_free(text);
 	return least;
 }

@@ -6,9 +6,13 @@
 
 #include <stdint.h>
 
+#include "core/base/bytes.h"
+
 /* The smallest of the cgroup's limit, the resource limits and the machine's memory; at least 1. It can change at any time. */
 uint64_t memory_limit_find(void);
 /* The smallest limit of our cgroup and its ancestors, in version 1 or 2. root: the prefix of /proc and /sys, normally "". */
 uint64_t memory_limit_of_cgroup(const char *root);
+/* The same for a list in the format of /proc/self/cgroup, which is borrowed. */
+uint64_t memory_limit_of_list(const char *root, struct bytes list);
 
 #endif

@@ -231,6 +231,8 @@ static void remember_servers(const struct remote_lock *run, const struct client_
 	const struct lock_request *lock = run->lock;
 	struct common servers = lock->common;
 
+	if (is_running(run))
+		return;   /* a write to a hung disk would stop the renewals */
 	servers.peers = lock_quorum_counted(run->quorum);
 	if (!are_remembered(lock) || !lock_quorum_has_retired(run->quorum, status) ||
 		!lock_server_list_renew(&lock->common, status, remote_catalog(run->remote)))

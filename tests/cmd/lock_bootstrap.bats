@@ -103,3 +103,20 @@ waits_for() { eventually grep "no lock is granted until.*$2" "$1.err"; } # NAME 
 	(inside 1 mosaik-group lock l -W "$(scaled 40)" -- true)
 	eventually eval '(inside 2 mosaik-group lock l --try -- true)'
 }
+
+@test "a holder writes no file during a failover, because a hung disk would cost its lease" {
+	local address server holder
+	address=$(free_address)
+	ready mosaik-bootstrap -b "$address" --data d --expect 1 >/dev/null 2>server.err
+	server=$pid
+	background mosaik-group lock -p "$address" x -- sh -c 'touch held; exec tail -f /dev/null' 2>holder.err
+	holder=$pid
+	eventually test -e held
+	rm "$MOSAIK_RUNTIME_DIR"/*/keepers
+	kill -KILL "$server"
+	ready mosaik-bootstrap -b "$address" --data d --expect 1 >/dev/null 2>server.err
+	# This outlasts the lease, so the holder has renewed it at the new process.
+	MOSAIK_RUNTIME_DIR=$PWD/other run -124 mosaik-group lock -p "$address" -W 11 x -- true
+	is_running "$holder"
+	[ -z "$(find "$MOSAIK_RUNTIME_DIR" -name keepers)" ]
+}

@@ -427,6 +427,8 @@ int remote_report_cancelled(struct remote *remote)
 {
 	int status = remote->catalog.over;
 
+	if (remote->client.lost_member != OK && (status == EXIT_DEADLINE || status == EXIT_UNAVAILABLE))
+		return remote_report_failed(remote);
 	if (remote_is_denied(remote))
 		return with_effect(remote, CAUSE_DENIED, EXIT_REFUSED);
 	if (status == EXIT_DEADLINE)

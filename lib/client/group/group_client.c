@@ -617,7 +617,7 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	client->probe = PROBE_NONE;
 	if (client->connections++ == 0)
 		group_client_fix_types(client);
-	client->denial = client->bar = OK;
+	client->denial = client->bar = client->lost_member = OK;
 	client->denials = 0;
 	client->is_key_wrong = client->is_refused = client->is_turned_away = client->fetch->is_partial = false;
 	client->last_group = client->group;
@@ -953,8 +953,10 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 		client->reroutes++;
 		client->delivery = DELIVERY_NONE;
 		on_down(client, now, reason);
-		if (!client->options.has_session && !is_persistent(client))
+		if (!client->options.has_session && !is_persistent(client)) {
 			client->fetch->grace_until = now + READER_GRACE;
+			client->lost_member = may_wait(client, now) ? OK : reason;
+		}
 		return true;
 	}
 	if (reason == ERROR_NOT_LEADER && reroute(client, now))

@@ -179,6 +179,7 @@ struct group_client {                  /* the driver only reads; for the reasons
 	size_t denials;                /* how many members in `tried` did */
 	msec waits_from;               /* the start of options.wait */
 	enum error failure;            /* why the last member failed */
+	enum error lost_member; /* the result that a brief search for another member delays; OK: none */
 	unsigned warnings;             /* the set of warning actions that were returned */
 	bool awaits_ticket;
 	bool is_full;                  /* a member in `tried` is at its limit of watchers, clients or connections */

@@ -111,6 +111,8 @@ struct group_outcome group_outcome_of_client(const struct group_client *client)
 	bool is_in_flight = client->kind == REQUEST_PROPOSE && client->in_flight > 0 && client->delivery != DELIVERY_NONE &&
 		client->denial != ERROR_NO_PERMISSION;
 
+	if (client->lost_member != OK)
+		outcome = group_outcome_of_request(client, client->lost_member, false);
 	if (outcome.cause == CAUSE_DENIED || outcome.cause == CAUSE_BARRED)
 		outcome.reason = outcome.cause == CAUSE_DENIED ? client->denial : client->bar;
 	if (client->has_unknown_write || is_stranded || is_in_flight)

@@ -23,6 +23,7 @@
 /* msec. A new neighbour may have missed news that went round before its link was up; a join with lost packets takes so long. */
 #define RECENT 3000
 #define RECENT_MAX ANNOUNCE_GOSSIP_MAX   /* one frame; with more recent news, the exchange repeats less */
+#define BRIEF_GREETING 16                /* entries that an overloaded node sends instead */
 
 #define PILOT_BITS 5   /* 32 pilots: their refreshes are 4 s apart at the longest interval */
 
@@ -230,11 +231,34 @@ static size_t count_recent(const struct announce *announce)
 	return count;
 }
 
+/* Gives a joining peer a few other nodes to dial, from which it can get the catalog. It would ignore entries that are not young. */
+static void greet_briefly(struct announce *announce, struct announce_link *link, struct outbox *out)
+{
+	const struct peer_table *peers = &announce->catalog->peers;
+	struct parcel parcel = {.link = link, .message.kind = ANNOUNCE_GOSSIP};
+	size_t first = (size_t)rng_below(&announce->rng, peers->count), left = BRIEF_GREETING;
+
+	for (size_t i = 0; i < peers->count && left > 0; i++) {
+		const struct catalog_peer *peer = peer_table_at(peers, (first + i) % peers->count);
+
+		if (peer->entry->is_goodbye || peer->is_suspected || !announce_gossip_is_young(announce, &peer->entry->card.version))
+			continue;
+		left--;
+		parcel_put(announce, &parcel, &(struct announce_whole){0, blob_bytes(peer->entry->signed_bytes)}, out);
+	}
+	parcel_send(announce, &parcel, out);
+}
+
 void announce_gossip_greet(struct announce *announce, struct announce_link *link, struct outbox *out)
 {
 	const struct peer_table *peers = &announce->catalog->peers;
 	struct parcel parcel = {.link = link, .message.kind = ANNOUNCE_GOSSIP};
 
+	if (announce_is_overloaded(announce)) {
+		if (link->has_joined)
+			greet_briefly(announce, link, out);
+		return;
+	}
 	if (!link->has_joined && count_recent(announce) > RECENT_MAX)
 		return;
 	for (size_t i = 0; i < peers->count; i++) {

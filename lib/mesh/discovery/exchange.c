@@ -431,8 +431,13 @@ void exchange_neighbour_down(struct exchange *exchange, const struct id *peer, s
 void exchange_hurry(struct exchange *exchange, msec now)
 {
 	advance(exchange, now);
+	/* Under overload most news is late, and rounds with every neighbour would take the remaining CPU time. */
+	if (exchange->pace == EXCHANGE_PACE_OVERLOADED) {
+		exchange->round_at = msec_min(exchange->round_at, exchange->now + EXCHANGE_INTERVAL_MIN);
+		return;
+	}
 	for (size_t i = 0; i < exchange->neighbours.count; i++)
-		set_due(exchange, exchange->neighbours.slot[i].value, exchange->now + paced(exchange, EXCHANGE_HURRY));
+		set_due(exchange, exchange->neighbours.slot[i].value, exchange->now + EXCHANGE_HURRY);
 }
 
 void exchange_set_pace(struct exchange *exchange, msec now, enum exchange_pace pace)

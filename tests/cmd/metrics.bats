@@ -9,7 +9,7 @@ well_formed() { # FILE
 		/^# TYPE / { typed = $3; if ($3 != helped || ($4 == "counter") != ($3 ~ /_total$/)) bad = $0; next }
 		{ name = $1; sub(/{.*/, "", name); sample = $0; sub(/ [0-9.]+$/, "", sample) }
 		name != typed || seen[sample]++ || $0 !~ /^[a-z_]+({[a-z]+="[^"]*"(,[a-z]+="[^"]*")*})? [0-9]+(\.[0-9]+)?$/ { bad = $0 }
-		$0 ~ /\.[0-9]+$/ && name !~ /_(sync|commit)_seconds_total$/ { bad = $0 }
+		$0 ~ /\.[0-9]+$/ && name !~ /_((sync|commit)_seconds_total|write_seconds)$/ { bad = $0 }
 		END { if (bad) print bad; exit bad != "" }' "$1"
 }
 

@@ -269,7 +269,7 @@ static void a_delay_ends_by_the_median_clock_across_an_outage(void **unused)
 		c.new_state = new_queue;
 		start_with_wrong_clock(&c, round % 3, error);
 		for (size_t n = 0; n < 3; n++)
-			assert_int_not_equal(group_gate_open(c.node[n].group, c.now), ERROR_OLDER_MEMBER);
+			assert_int_not_equal(group_gate_open(c.node[n].group, c.now, 1), ERROR_OLDER_MEMBER);
 		cluster_run(&c, 500);
 		pqueue_job_put(&jobs, &(struct pqueue_entry){.key = bytes_of_text("job")},
 			&(struct pqueue_job_state){.delay = 30000});

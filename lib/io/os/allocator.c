@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "io/os/file.h"
+#include "io/os/memory_limit.h"
 
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
 #define WORK_MIN 50  /* msec of CPU time between two trims */
@@ -43,8 +44,8 @@ static void disable_automatic_trims(void)
 }
 
 #ifdef __GLIBC__
-/* Returns the bytes of resident anonymous memory, or 0 if they are unknown. */
-static size_t resident_size(void)
+/* Returns a size from the status of the process in bytes, or 0 if it is unknown. */
+static size_t status_size(const char *name)
 {
 	struct buffer status = {0};
 	const char *field = NULL;
@@ -52,9 +53,9 @@ static size_t resident_size(void)
 
 	if (file_read_path("/proc/self/status", 65536, &status) == 0) {
 		buffer_append(&status, bytes_of("", 1));
-		field = strstr((const char *)status.data, "RssAnon:");
+		field = strstr((const char *)status.data, name);
 	}
-	size = field ? strtoul(field + strlen("RssAnon:"), NULL, 10) * 1024 : 0;
+	size = field ? strtoul(field + strlen(name), NULL, 10) * 1024 : 0;
 	buffer_fini(&status);
 	return size;
 }
@@ -67,7 +68,8 @@ void allocator_trim_begin(struct allocator_trim *trim)
 		return;
 #ifdef __GLIBC__
 	*trim = (struct allocator_trim){.is_running = true};
-	if (resident_size() > STEP_SIZE) {
+	/* The steps hold all free areas, so other allocations extend the heap meanwhile. A resource limit must allow that. */
+	if (status_size("RssAnon:") > STEP_SIZE && status_size("VmData:") < memory_limit_of_resources() / 2) {
 		trim->block_size = BLOCK_MAX;
 		trim->heap_end = sbrk(0);
 	}

@@ -103,17 +103,24 @@ static uint64_t address_space_for_data(uint64_t limit)
 	return limit - u64_min(limit, mapped);
 }
 
-uint64_t memory_limit_find(void)
+uint64_t memory_limit_of_resources(void)
 {
-	uint64_t least = memory_limit_of_cgroup("");
-	long pages = sysconf(_SC_PHYS_PAGES);
+	uint64_t least = UINT64_MAX;
 	struct rlimit limit;
 
-	if (pages > 0)
-		least = u64_min(least, (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE));
 	if (getrlimit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
 		least = u64_min(least, limit.rlim_cur);
 	if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
 		least = u64_min(least, address_space_for_data(limit.rlim_cur));
+	return least;
+}
+
+uint64_t memory_limit_find(void)
+{
+	uint64_t least = u64_min(memory_limit_of_cgroup(""), memory_limit_of_resources());
+	long pages = sysconf(_SC_PHYS_PAGES);
+
+	if (pages > 0)
+		least = u64_min(least, (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE));
 	return u64_max(least, 1);
 }

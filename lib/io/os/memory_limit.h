@@ -10,6 +10,8 @@
 
 /* The smallest of the cgroup's limit, the resource limits and the machine's memory; at least 1. It can change at any time. */
 uint64_t memory_limit_find(void);
+/* What RLIMIT_DATA and RLIMIT_AS leave for data. Unlike the other limits, they also count pages that are not resident. */
+uint64_t memory_limit_of_resources(void);
 /* The smallest limit of our cgroup and its ancestors, in version 1 or 2. root: the prefix of /proc and /sys, normally "". */
 uint64_t memory_limit_of_cgroup(const char *root);
 /* The same for a list in the format of /proc/self/cgroup, which is borrowed. */

@@ -13,6 +13,7 @@
 #include <malloc.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -153,6 +154,25 @@ static void many_small_areas_are_released_in_steps_too(void **state)
 		memory_free(separator[i]);
 }
 
+static void a_trim_holds_no_memory_near_a_resource_limit(void **state)
+{
+	const size_t size = (size_t)64 << 20;
+	void *used = memset(memory_resize(NULL, size), 1, size);
+	const struct mallinfo2 heap = mallinfo2();
+	struct allocator_trim trim = {0};
+	struct rlimit old;
+
+	(void)state;
+	assert_int_equal(getrlimit(RLIMIT_DATA, &old), 0);
+	if (heap.arena + heap.hblkhd >= size) { /* false if a sanitizer replaces glibc's malloc */
+		assert_int_equal(setrlimit(RLIMIT_DATA, &(struct rlimit){heap.arena + heap.hblkhd + size, old.rlim_max}), 0);
+		allocator_trim_begin(&trim);
+		assert_false(allocator_trim_step(&trim, &(struct allocator_load){0}));
+		assert_int_equal(setrlimit(RLIMIT_DATA, &old), 0);
+	}
+	memory_free(used);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -160,6 +180,7 @@ int main(void)
 		cmocka_unit_test(memory_from_another_thread_is_reused),
 		cmocka_unit_test(many_small_areas_are_released_in_steps_too),
 		cmocka_unit_test(a_trim_follows_work_once_the_process_is_idle),
+		cmocka_unit_test(a_trim_holds_no_memory_near_a_resource_limit),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

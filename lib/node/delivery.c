@@ -153,6 +153,12 @@ void delivery_on_group(struct stream_delivery *delivery, msec now, const struct 
 		name, delivery->options.name);
 }
 
+void delivery_limit_cache(struct stream_delivery *delivery, uint64_t size)
+{
+	if (delivery->producer != NULL)
+		leader_set_cache(delivery->producer, u64_min(size, (uint64_t)CACHE_BYTES));
+}
+
 void delivery_allow_modes(struct stream_delivery *delivery, bool is_allowed)
 {
 	if (delivery->producer != NULL)

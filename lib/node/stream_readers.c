@@ -8,6 +8,9 @@
  */
 #include "node/stream_readers.h"
 
+#include "consensus/member/group_memory.h"
+
+#define CACHE_SHARE 8 /* the cache may take this fraction of the memory for the log */
 #define BARRIER_TIMEOUT 10000 /* msec */
 
 enum { TICKET_CHECKPOINT = STREAM_READERS_TICKETS, TICKET_BARRIERS };
@@ -81,6 +84,7 @@ static void on_batches(struct stream_readers *readers, msec now, struct bytes pa
 {
 	struct stream_batch batch;
 
+	delivery_limit_cache(readers->delivery, group_memory_log_max(readers->group) / CACHE_SHARE);
 	while (stream_batch_next(&page, &batch)) {
 		struct stamp stamp = stream_batch_stamp(&batch);
 

@@ -115,3 +115,15 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	ready prlimit --data=268435456 mosaik-map serve s -q --name host
 	mosaik-catalog metrics host | grep -x 'mosaik_memory_limit_bytes 268435456'
 }
+
+@test "the buffers of streams are charged to the memory limit" {
+	ready mosaik-bootstrap -q --name host --data data --memory-limit 256M --serve 'stream a b c --keep 1d' >/dev/null
+	eventually sh -c "mosaik-catalog metrics host | grep -x 'mosaik_memory_budget_bytes $((96 << 20))'"
+}
+
+@test "a stream with the smallest buffers delivers every record" {
+	ready mosaik-bootstrap -q --data data --memory-limit 16M --serve 'stream s --keep 1d' >/dev/null
+	entries key 8000 >input
+	mosaik-produce --replicated s -w "$(scaled 30)" <input
+	mosaik-consume --from begin --to end s | cmp - input
+}

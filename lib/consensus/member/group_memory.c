@@ -262,6 +262,11 @@ bool group_memory_set_share(struct group *group, const struct memory_share *shar
 	return group->dirty;
 }
 
+uint64_t group_memory_log_max(const struct group *group)
+{
+	return group->memory.share.log_max;
+}
+
 struct memory_use group_memory_use(const struct group *group)
 {
 	return (struct memory_use){state_size(group), pending(group), group_log_held(group)};

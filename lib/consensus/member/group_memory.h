@@ -28,6 +28,7 @@ struct memory_use {
 /* Before the first call, this member has no limit and announces none. Returns whether a tick is due now. */
 bool group_memory_set_share(struct group *group, const struct memory_share *share);
 struct memory_use group_memory_use(const struct group *group); /* O(1) */
+uint64_t group_memory_log_max(const struct group *group); /* of the share; a stream scales its buffers by it */
 uint64_t group_memory_room(const struct group *group); /* the growth that would be admitted now */
 uint64_t group_memory_growth(const struct group *group, struct bytes command); /* what admission would charge now */
 bool group_memory_fits(const struct group *group, struct bytes command); /* group_propose would admit it */

@@ -9,6 +9,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "consensus/state/log_origins.h"
 #include "core/wire/cbor.h"
 
@@ -104,7 +105,7 @@ static void write(struct command_batch *batch, struct bytes data)
 	size_t wanted = blob_size(payload) + data.size;
 
 	if (payload->start + wanted > payload->capacity)
-		payload = batch->payload = blob_grow(payload, 2 * wanted);
+		payload = batch->payload = blob_grow(payload, u64_max(wanted, u64_min(2 * wanted, HANDLE_BATCH_SIZE)));
 	if (data.size > 0)
 		memcpy(payload->data + payload->end, data.data, data.size);
 	payload->end += data.size;

@@ -3,6 +3,7 @@
  */
 #include "consensus/service/memory_budget.h"
 
+#include "consensus/member/group_annex.h"
 #include "consensus/service/groups_internal.h"
 #include "core/base/minmax.h"
 
@@ -10,6 +11,8 @@
 #define PROGRAM_SIZE (UINT64_C(64) << 20) /* code, stacks and buffers */
 #define DRIFT_MAX (512u << 10) /* the shares are computed again after this much change */
 #define LOG_MIN (256u << 10)
+#define STREAM_SIZE (UINT64_C(16) << 20) /* the copies of a bulk publisher's records on their way to peers and disks */
+#define STREAMS_SIZE_MAX (8 * STREAM_SIZE) /* most of many streams are idle */
 
 #define WARNING_FROM 80 /* percent */
 #define WARNING_STEP 5
@@ -19,6 +22,18 @@ uint64_t memory_budget_of(uint64_t limit)
 	if (limit == UINT64_MAX)
 		return limit;
 	return u64_max((limit + 3) / 4, (limit - u64_min(limit, PROGRAM_SIZE)) / 3 * 2);
+}
+
+/* Streams are never refused, so their buffers are set aside first. */
+static uint64_t limit_after_streams(const struct groups *groups)
+{
+	uint64_t limit = groups->memory_limit, reserved = 0;
+
+	if (limit == 0 || limit == UINT64_MAX)
+		return UINT64_MAX;
+	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
+		reserved += group_annex_exists(hosted->group) ? STREAM_SIZE : 0;
+	return limit - u64_min(reserved, u64_min(STREAMS_SIZE_MAX, limit / 2));
 }
 
 static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
@@ -33,7 +48,7 @@ static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
 /* Logs get a quarter of what the states and the buffers leave. If they hold more, the largest shrink first. */
 static uint64_t choose_log_max(const struct groups *groups, uint64_t used)
 {
-	uint64_t limit = groups->memory_limit, buffers = u64_min(PROGRAM_SIZE / 2, limit / 4);
+	uint64_t limit = limit_after_streams(groups), buffers = u64_min(PROGRAM_SIZE / 2, limit / 4);
 	uint64_t pool = (limit - buffers - u64_min(used, memory_budget_of(limit))) / 4, log_max = pool;
 
 	while (log_max > LOG_MIN && logs_within(groups, log_max) > pool)
@@ -43,7 +58,7 @@ static uint64_t choose_log_max(const struct groups *groups, uint64_t used)
 
 void memory_budget_divide(struct groups *groups)
 {
-	struct memory_share share = {.budget = memory_budget_of(groups->memory_limit)};
+	struct memory_share share = {.budget = memory_budget_of(limit_after_streams(groups))};
 	uint64_t used = 0;
 
 	if (groups->memory_limit == 0)
@@ -106,7 +121,7 @@ uint64_t memory_budget_quota(const struct groups *groups, const struct id *group
 struct memory_totals memory_budget_totals(const struct groups *groups)
 {
 	uint64_t limit = groups->memory_limit > 0 ? groups->memory_limit : UINT64_MAX, most = 0;
-	struct memory_totals totals = {.limit = limit, .budget = memory_budget_of(limit)};
+	struct memory_totals totals = {.limit = limit, .budget = memory_budget_of(limit_after_streams(groups))};
 
 	TABLE_EACH (const struct hosted, hosted, &groups->hosted) {
 		totals.used += hosted->memory.state;

@@ -150,6 +150,12 @@ void leader_allow_modes(struct producer *producer, bool is_allowed)
 	producer->allows_modes = is_allowed;
 }
 
+void leader_set_cache(struct producer *producer, size_t size)
+{
+	ASSERT(size > 0);
+	producer->options.keep = size;
+}
+
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out)
 {
 	if (first <= producer_first(producer))

@@ -28,6 +28,7 @@ struct stored_group {
 void leader_write(struct producer *producer, msec now, struct bytes records, uint64_t count, struct outbox *out);
 /* Whether checkpoints with a mode can be committed. Until then, a member with a mode gets ERROR_OLDER_RELEASE. */
 void leader_allow_modes(struct producer *producer, bool is_allowed);
+void leader_set_cache(struct producer *producer, size_t size); /* replaces options.keep; bytes, above 0 */
 /* Call it before the records that a change concerns are written. */
 void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out);
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);

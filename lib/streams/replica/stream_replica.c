@@ -3,6 +3,7 @@
 
 #include "core/base/minmax.h"
 #include "core/base/search.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/member/group_role.h"
 #include "streams/replica/stream_replica_internal.h"
 #include "core/wire/cbor.h"
@@ -10,6 +11,7 @@
 /* Batches wait this long for the journal, so that its syncs rarely delay those of the Raft log. */
 #define FLUSH_DELAY 50 /* msec */
 #define FLUSH_BYTES (2u * MIB)
+#define BACKLOG_MIN (2 * (uint64_t)FLUSH_BYTES) /* under any memory limit */
 
 const struct stream_summary *stream_replica_summary(const struct stream_replica *replica)
 {
@@ -78,6 +80,11 @@ static void serve_in_term(struct stream_replica *replica, uint64_t term)
 }
 
 /* ---- the backlog ---- */
+
+uint64_t stream_replica_backlog_max(const struct stream_replica *replica)
+{
+	return u64_min(replica->options.backlog_max, u64_max(group_memory_log_max(replica->options.group), BACKLOG_MIN));
+}
 
 const struct unsynced_batch *stream_replica_backlog_at(const struct stream_replica *replica, uint64_t offset)
 {
@@ -336,7 +343,7 @@ static void report_to_group(struct stream_replica *replica)
 	struct stream_disk_status disk = stream_replica_disk(replica);
 	/* A member that has just moved here may forward old batches. They must not precede the run that `recover` starts. */
 	struct annex_status status = {.synced = u64_min(disk.synced, replica->rewrite_from),
-		.refuses_entries = replica->backlog_bytes >= replica->options.backlog_max,
+		.refuses_entries = replica->backlog_bytes >= stream_replica_backlog_max(replica),
 		.holds_proposals = replica->is_paced,
 		.is_restored = stream_replica_summary(replica)->runs > 1,
 		.is_archivable = replica->phase == REPLICA_IS_READING_BACK && replica->scan_finished >= replica->last_pass,

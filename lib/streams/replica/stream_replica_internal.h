@@ -147,6 +147,7 @@ const struct stream_summary *stream_replica_summary(const struct stream_replica 
 bool stream_replica_has_current_run(const struct stream_replica *replica); /* it started in the present history */
 /* Returns the first batch of the backlog that ends after this offset, or NULL. */
 const struct unsynced_batch *stream_replica_backlog_at(const struct stream_replica *replica, uint64_t offset);
+uint64_t stream_replica_backlog_max(const struct stream_replica *replica); /* bytes; it shrinks near the memory limit */
 struct range stream_replica_gap(const struct stream_replica *replica); /* between the journal and the backlog; may be empty */
 bool stream_replica_is_unverified(const struct stream_replica *replica); /* see struct annex_view */
 bool stream_replica_has_old_copy(const struct stream_replica *replica); /* `copy_term` is an earlier term */

@@ -261,7 +261,7 @@ static bool is_expiry_due(const struct stream_summary *summary, struct stream_ti
 static bool is_unfit_to_lead(const struct stream_replica *replica)
 {
 	return replica->announced.is_full ||
-		(replica->announced.is_copying && replica->backlog_bytes >= replica->options.backlog_max / 2);
+		(replica->announced.is_copying && replica->backlog_bytes >= stream_replica_backlog_max(replica) / 2);
 }
 
 static void lead(struct stream_replica *replica, uint64_t term, const struct voter_poll *poll)

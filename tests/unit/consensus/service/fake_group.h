@@ -7,6 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "consensus/member/group_annex.h"
 #include "consensus/member/client_sessions.h"
 #include "consensus/member/group.h"
 #include "consensus/member/group_admission.h"
@@ -225,6 +226,12 @@ bool group_memory_set_share(struct group *group, const struct memory_share *shar
 {
 	(void)group;
 	(void)share;
+	return false;
+}
+
+bool group_annex_exists(const struct group *group)
+{
+	(void)group;
 	return false;
 }
 

@@ -127,3 +127,13 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	mosaik-produce --replicated s -w "$(scaled 30)" <input
 	mosaik-consume --from begin --to end s | cmp - input
 }
+
+@test "the files of all stores count against a limit of the address space from the start" {
+	[ -z "$SANITIZED" ] || skip "a sanitizer maps more memory than that"
+	ready prlimit --as=$((5 << 30)) mosaik-bootstrap -q --name host --data data --serve 'map a b c' >/dev/null
+	for store in a b c; do
+		mosaik-map len "$store" -w "$(scaled 30)"
+	done
+	limit=$(mosaik-catalog metrics host | sed -n 's/^mosaik_memory_limit_bytes //p')
+	((limit > 0 && limit < 2 << 30))
+}

@@ -58,6 +58,8 @@ static void set_warning(const struct participant *participant, const struct warn
 
 void participant_memory_open(struct participant *participant, msec now)
 {
+	if (memory_limit_of_resources() != UINT64_MAX)
+		participant->session->memory.find_at = now; /* the store has just mapped its file */
 	refresh(participant->session, now);
 	node_memory_set_quota(runtime_node(participant->session->runtime), &participant->id, participant->options.quota);
 }

@@ -235,6 +235,13 @@ static int report_unchanged(struct remote *remote, const struct backup_restore *
 
 	if (restore->error == OK)
 		return report_refusal(restore, kind, saved->name);
+	if (restore->error == ERROR_NO_CAPACITY) {
+		report("no-capacity", NULL,
+			"%s '%s' would exceed its quota or the memory budget of a replica, where both the old and the saved "
+			"content count; raise --quota or the memory limit, or clear the store first",
+			kind, saved->name);
+		return EXIT_TEMPORARY;
+	}
 	/* Only the fate of a part is unknown, which does not matter. */
 	return remote_outcome(remote, restore->error == ERROR_INDETERMINATE ? ERROR_TIMEOUT : restore->error);
 }

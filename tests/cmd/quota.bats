@@ -105,6 +105,7 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	entries key 1200 | mosaik-map load s
 	mosaik-backup save saved s
 	refused mosaik-backup restore saved s
+	[[ $output = *'raise --quota or the memory limit, or clear the store first'* ]]
 	entries more 600 >input
 	eventually sh -c 'mosaik-map load s <input'
 }

@@ -450,7 +450,7 @@ static void hosted_free(struct hosted *hosted)
 	prefix_index_fini(&hosted->parked);
 	groups_timer_set(hosted->groups, &hosted->timer, MSEC_NEVER);
 	id_table_remove(&hosted->groups->hosted, &hosted->id);
-	hosted->groups->memory_drift += hosted->memory.state;
+	hosted->groups->memory_drift += hosted->memory.state + 1;   /* a stream frees memory without a state */
 	group_free(hosted->group);
 	memory_free(hosted->target_kind);
 	memory_free(hosted->target_name);

@@ -187,7 +187,8 @@ static void a_new_neighbour_is_told_what_is_new(void **state)
 	}
 	link_up(&solo, 1);
 	assert_int_equal(solo.told, 16);                                   /* and ourselves, and nobody who has left */
-	solo.now += 3001;
+	for (msec end = solo.now + 3001; solo.now < end;)   /* a jump of the clock would count as overload */
+		announce_set_wall(solo.announce, ++solo.now, WALL);
 	entry_drop(list(&solo, 200));
 	link_up(&solo, 2);
 	assert_int_equal(solo.told, 2);                                    /* the others are known everywhere by now */
@@ -197,6 +198,12 @@ static void a_new_neighbour_is_told_what_is_new(void **state)
 	assert_int_equal(solo.told, 1);
 	say(&solo, 5, (struct announce_message){.kind = ANNOUNCE_JOIN});   /* whoever knows nobody is told of all */
 	assert_int_equal(solo.told, ANNOUNCE_GOSSIP_MAX + 1);
+	solo.now += 1000;   /* an overloaded node greets only a joining peer, with 16 entries */
+	link_up(&solo, 4);
+	assert_int_equal(solo.told, 1);
+	solo.told = 0;
+	say(&solo, 7, (struct announce_message){.kind = ANNOUNCE_JOIN});
+	assert_int_equal(solo.told, 16);
 	solo_fini(&solo);
 }
 

@@ -7,6 +7,7 @@
 
 #include "cmd/shared/lease/record_argument.h"
 #include "cmd/shared/options/group_name.h"
+#include "cmd/shared/stdio/hook.h"
 #include "stores/collections/lease.h"
 
 #define FRAMINGS "lines null json"   /* of every verb but `work` */
@@ -125,10 +126,11 @@ static void settle_worker(const struct command *command, const struct verb *verb
 	if (worker->attempts > 0 && options_was_typed(command, &settings->common, "retry"))
 		usage_error("--attempts and --retry set the same limit; use one of them");
 	if (worker->attempts > 0)
-		settings->retries = worker->attempts - 1;
+		settings->retries = worker->attempts == UINT64_MAX ? HOOK_RETRY_NEVER : worker->attempts - 1;
+	worker->is_persistent |= worker->is_persistent_json;
 	if (worker->as_argument && worker->is_persistent)
 		usage_error("--arg cannot be combined with --persistent, whose command reads its jobs from stdin");
-	if (settings->common.json && (worker->as_argument || worker->is_persistent))
+	if (worker->is_persistent_json || (settings->common.json && (worker->as_argument || worker->is_persistent)))
 		worker->framing = FRAMING_JSON;
 	if (has_framing && (worker->as_argument || worker->is_persistent) && !settings->common.json)
 		usage_error("-F %s cannot be combined with --arg or --persistent, which delimit each job; only -F json can", framing);

@@ -46,10 +46,12 @@ static const struct option_row rows[] = {
 	{0, "initial", OPTION_FLAG, FIELD(initial, bool), NULL, NULL, "first report the existing entries"},
 	{0, "outcomes", OPTION_FLAG, FIELD(outcomes, bool), NULL, NULL, "also report how jobs end"},
 	{0, "retry", OPTION_NUMBER, FIELD(retries, uint64_t), "N", NULL, "retry a failed CMD up to N times"},
-	{0, "attempts", OPTION_POSITIVE, FIELD(worker.attempts, uint64_t), "N", NULL, "mark a job as failed after N attempts"},
+	{0, "attempts", OPTION_POSITIVE_OR_INF, FIELD(worker.attempts, uint64_t), "N", NULL, "try each job up to N times, or inf"},
 	{0, "idle", OPTION_DURATION, FIELD(worker.idle, msec), "DUR", NULL, "exit after DUR without a job"},
 	{0, "arg", OPTION_FLAG, FIELD(worker.as_argument, bool), NULL, NULL, "pass the job as the last argument of CMD"},
 	{0, "persistent", OPTION_FLAG, FIELD(worker.is_persistent, bool), NULL, NULL, "keep CMD running; it answers each job"},
+	{0, "persistent-json", OPTION_FLAG, FIELD(worker.is_persistent_json, bool), NULL, NULL, "keep CMD running, and exchange JSON lines"},
+	{0, "drain", OPTION_DURATION, FIELD(worker.drain, msec), "DUR", NULL, "after a signal, let jobs run for DUR (default inf)"},
 	{0, "settle", OPTION_DURATION, FIELD(settle, msec), "DUR", NULL, "run CMD once, after DUR without changes"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N changes"},
@@ -75,7 +77,7 @@ static const struct option_row rows[] = {
 _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 
 const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT), .retries = HOOK_RETRY_NEVER,
-	.worker = {.idle = MSEC_NEVER, .framing = FRAMING_RAW}};
+	.worker = {.idle = MSEC_NEVER, .drain = MSEC_NEVER, .framing = FRAMING_RAW}};
 
 static bool is_used(enum collection_kind kind, const char *option)
 {

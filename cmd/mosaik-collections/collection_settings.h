@@ -14,10 +14,12 @@
 #define COLLECTION_ROWS_MAX 64
 
 struct worker_settings {
-	uint64_t attempts;             /* 0: not given; it also sets `retries` */
+	uint64_t attempts;             /* 0: not given; UINT64_MAX: inf. It also sets `retries` */
 	msec idle;                     /* MSEC_NEVER: not given */
+	msec drain;                    /* from the first signal until the jobs are stopped */
 	enum framing framing;          /* of the command's input */
 	bool as_argument, is_persistent;
+	bool is_persistent_json;       /* it also sets is_persistent */
 };
 
 struct collection_settings {

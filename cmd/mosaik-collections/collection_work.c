@@ -25,8 +25,9 @@ struct work {
 	struct job_runner *runner;      /* one for each slot */
 	msec drain_at;                  /* -W, by the remote's clock */
 	int signal;       /* received, and not yet handled */
-	bool was_signalled;
-	int died_of;                    /* the second signal, or SIGPIPE */
+	int first_signal;               /* 0: none yet */
+	msec abort_at;                  /* the end of --drain, by the guardian's clock; MSEC_NEVER: not pending */
+	int died_of;                    /* the signal that stopped the jobs, or SIGPIPE */
 	enum error refusal;             /* the last one that was logged */
 	const char *outage;             /* the same for remote_outage */
 	msec refused_since;             /* by the guardian's clock; valid while `refusal` is set */
@@ -207,13 +208,38 @@ static void check_outage(struct work *work)
 	}
 }
 
+static void abort_jobs(struct work *work, int signal_number)
+{
+	work->died_of = signal_number;
+	work->abort_at = MSEC_NEVER;
+	job_pool_abort(&work->claim.pool, guardian_clock());
+}
+
+static bool runs_jobs(const struct job_pool *pool)
+{
+	for (size_t i = 0; i < pool->options.slots; i++)
+		if (pool->slot[i].state == JOB_RUNNING)
+			return true;
+	return false;
+}
+
+static void check_drain(struct work *work)
+{
+	if (!runs_jobs(&work->claim.pool))
+		work->abort_at = MSEC_NEVER;
+	if (guardian_clock() < work->abort_at)
+		return;
+	warn("--drain has expired; the running jobs are stopped");
+	abort_jobs(work, work->first_signal);
+}
+
 static void check_stop(struct work *work)
 {
-	if (work->signal != 0 && work->was_signalled) {
-		work->died_of = work->signal;
-		job_pool_abort(&work->claim.pool, guardian_clock());
+	if (work->signal != 0 && work->first_signal != 0) {
+		abort_jobs(work, work->signal);
 	} else if (work->signal != 0) {
-		work->was_signalled = true;
+		work->first_signal = work->signal;
+		work->abort_at = msec_after(guardian_clock(), work->invocation->settings->worker.drain);
 		job_pool_drain(&work->claim.pool);
 		runtime_forget_signals(remote_runtime(work->remote));
 	}
@@ -244,7 +270,7 @@ static void step(struct work *work)
 /* Returns false if the client was cancelled, for example because the store now has another key. */
 static bool await_event(struct work *work)
 {
-	msec until = job_pool_deadline(&work->claim.pool);
+	msec until = msec_min(job_pool_deadline(&work->claim.pool), work->abort_at);
 
 	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
 		until = msec_min(until, job_runner_deadline(&work->runner[i]));
@@ -299,6 +325,7 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 		receive(work);
 		check_outage(work);
 		check_stop(work);
+		check_drain(work);
 		step(work);
 	} while (!job_pool_is_over(&work->claim.pool, guardian_clock()) && await_event(work));
 	reader_watch_close(reader);
@@ -311,7 +338,7 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 int collection_work_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	struct work work = {.invocation = invocation};
+	struct work work = {.invocation = invocation, .abort_at = MSEC_NEVER};
 	struct common common = settings->common;
 	struct remote_wanted wanted = {.common = &common,
 		.permission = ACCESS_WRITE,

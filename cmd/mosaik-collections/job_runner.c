@@ -3,9 +3,6 @@
  */
 #include "cmd/mosaik-collections/job_runner.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "core/base/memory.h"
 #include "cmd/shared/lease/record_argument.h"
 
@@ -41,15 +38,13 @@ void job_runner_start(struct job_runner *self, const struct collection_invocatio
 	if (!frame_job(worker, &claim->pool.options.shape, slot, &data)) {
 		self->failure = "-F null cannot pass a NUL byte";
 	} else if (worker->is_persistent) {
-		char token[24];
-
 		if (!self->persistent)
 			self->persistent = persistent_command_new(runtime_loop(remote_runtime(claim->remote)),
-				invocation->command, LEASE_CLIENT_GRACE);
-		snprintf(token, sizeof token, "%" PRIu64, slot->version);
+				invocation->command, worker->is_persistent_json ? WORKER_JSON : WORKER_TEXT,
+				LEASE_CLIENT_GRACE);
 		persistent_command_start(self->persistent,
-			&(struct persistent_job){token, job_is_repeat(slot), buffer_bytes(&data),
-				job_pool_stop_at(&claim->pool, slot)});
+			&(struct worker_job){slot->version, job_is_repeat(slot), buffer_bytes(&data)},
+			job_pool_stop_at(&claim->pool, slot));
 	} else if (worker->as_argument) {
 		char **argv = record_argument_append(invocation->command, buffer_bytes(&data), &self->failure);
 

@@ -73,6 +73,7 @@ struct consume {
 	bool is_refused;          /* the network refuses this host, and the program is stopping */
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
+	msec drain_until; /* after a signal: the end of --drain; MSEC_NEVER: not pending */
 	msec last_record_at;
 	uint64_t idle_checked; /* `records` plus 1 when --idle last checked the leaders; 0: never */
 	msec idle_ends_at; /* see has_been_idle */

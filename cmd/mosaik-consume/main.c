@@ -587,6 +587,33 @@ static void stop_if_refused(struct consume *consume, msec now)
 	interrupt(consume, SIGTERM, EXIT_REFUSED);
 }
 
+static void stop_by_signal(struct consume *consume, msec now, int number)
+{
+	consume->drain_until = MSEC_NEVER;
+	consume->session.died_of = number;
+	consume->session.deadline = msec_min(consume->session.deadline, now + INTERRUPT_WITHIN);
+	interrupt(consume, number, 128 + number);
+}
+
+/* Defers stop_by_signal until --drain expires or a second signal arrives. */
+static void start_drain(struct consume *consume, msec now, int number)
+{
+	consume->drain_until = msec_after(now, consume->settings.drain);
+	consume->session.died_of = number;
+	finish_with_error(consume, 128 + number);
+	runtime_forget_signals(consume->session.runtime);
+	inform("stopping after the running commands; a second signal stops them");
+}
+
+static void check_drain(struct consume *consume, msec now)
+{
+	if (now < consume->drain_until)
+		return;
+	if (!is_used_up(consume))
+		warn("--drain has expired; the running commands are stopped");
+	stop_by_signal(consume, now, consume->session.died_of);
+}
+
 static void turn(void *self, msec now)
 {
 	struct consume *consume = self;
@@ -597,6 +624,7 @@ static void turn(void *self, msec now)
 		replicated_restart_idle(consume, now);   /* --idle counts from the last acknowledgement */
 	if (consume->runner)
 		more |= run_commands(consume);
+	check_drain(consume, now);
 	if (session_stats_due(&consume->session, now))
 		print_stats(consume, now);
 	progress_show(&consume->progress, now,
@@ -640,7 +668,7 @@ static msec deadline(void *self)
 	msec answers_due = consume->probed_at != 0 ? consume->probed_at + ANSWER_WITHIN : 0;
 
 	if (consume->runner)
-		due = msec_min(due, runner_deadline(consume->runner));
+		due = msec_min(due, msec_min(runner_deadline(consume->runner), consume->drain_until));
 	due = msec_min(due, msec_min(consume->progress.due, consume->acks.due));
 	/* A deadline about which turn() would do nothing must be left out: the loop would run again and again without sleeping. */
 	if (consume->done)
@@ -686,9 +714,10 @@ static void on_signal(void *self, int number)
 		lose_reader(consume);
 		return;
 	}
-	consume->session.died_of = number;
-	consume->session.deadline = msec_min(consume->session.deadline, runtime_now(consume->session.runtime) + INTERRUPT_WITHIN);
-	interrupt(consume, number, 128 + number);
+	if (consume->settings.drain > 0 && consume->session.died_of == 0 && !is_used_up(consume))
+		start_drain(consume, runtime_now(consume->session.runtime), number);
+	else
+		stop_by_signal(consume, runtime_now(consume->session.runtime), number);
 }
 
 static const struct program program = {turn, deadline, on_signal};
@@ -717,6 +746,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	named_file_init(&consume->output_file, STDOUT_FILENO, settings->common.framing != FRAMING_RAW);
 	consume->writable = true;
 	consume->catalog_due = MSEC_NEVER;
+	consume->drain_until = MSEC_NEVER;
 	consume->framing = settings->common.framing;
 	if (argv) {
 		consume->runner = runner_new(consume->session.runtime, argv, settings, &consume->acks);

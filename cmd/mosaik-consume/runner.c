@@ -17,6 +17,7 @@
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
 #include "io/os/stdio.h"
+#include "stores/jobs/job_pool.h"
 
 struct runner {
 	struct runtime *runtime;
@@ -55,7 +56,8 @@ struct runner *runner_new(struct runtime *runtime, char *const *argv, const stru
 	runner->settings = settings;
 	runner->of = memory_new(parallel * sizeof *runner->of);
 	for (size_t i = 0; settings->persistent && i < parallel; i++)
-		runner->of[i].slot.persistent = persistent_command_new(runtime_loop(runtime), argv, MEMBER_LEASE_GRACE);
+		runner->of[i].slot.persistent = persistent_command_new(runtime_loop(runtime), argv,
+			settings->persistent_json ? WORKER_JSON : WORKER_TEXT, MEMBER_LEASE_GRACE);
 	slot_update_clock(&runner->clock);
 	return runner;
 }
@@ -134,9 +136,11 @@ static bool has_lost_reader(const struct runner *runner, const struct guardian_e
 }
 
 /* A command that lost its lease may have handled SIGTERM, so its status 0 proves nothing. */
-static enum task_outcome result_of(const struct runner *runner, const struct started *started, const struct guardian_end *end)
+static enum task_outcome result_of(const struct runner *runner, const struct started *started, const struct guardian_end *end,
+	bool has_timed_out)
 {
 	unsigned long long offset = started->record.sequence;
+	const char *hint = runner->settings->as || runner->is_stopping ? "" : "; only a consumer group (--as) retries it";
 
 	if (end->was_not_started)
 		return TASK_NOT_STARTED;
@@ -148,11 +152,12 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 		return TASK_DONE;
 	if (has_lost_reader(runner, end))
 		return TASK_INTERRUPTED;
-	if (started->slot.persistent)
+	if (has_timed_out)
+		warn("record %llu has failed: the command exceeded --job-timeout%s", offset, hint);
+	else if (started->slot.persistent)
 		warn("record %llu has failed: %s", offset, persistent_command_failure(started->slot.persistent));
 	else
-		warn("'%s' exited with status %d for record %llu%s", runner->argv[0], end->status, offset,
-			runner->settings->as || runner->is_stopping ? "" : "; only a consumer group (--as) retries it");
+		warn("'%s' exited with status %d for record %llu%s", runner->argv[0], end->status, offset, hint);
 	return runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
 }
 
@@ -170,9 +175,13 @@ struct runner_ended runner_reap(struct runner *runner)
 			slot_idle_turn(&started->slot);
 		if (started->number == 0 || !slot_turn(&started->slot, lease_of(runner, record), &end))
 			continue;
+		bool has_timed_out = slot_has_timed_out(&started->slot, &end);
+
+		if (has_timed_out)
+			end = (struct guardian_end){.status = JOB_TIMEOUT_STATUS};
 		record_argument_check_read(runner->argv, &end);
 		record->status = end.status;
-		record->result = result_of(runner, started, &end);
+		record->result = result_of(runner, started, &end, has_timed_out);
 		if (record->result != TASK_DONE && record->result != TASK_FAILED && !end.lease_was_over) {
 			runner->interrupted = u64_min(runner->interrupted, started->number);
 			ended.interrupted++;
@@ -215,6 +224,8 @@ static bool frame(struct runner *runner, struct bytes record, uint64_t sequence)
 	bool is_bare = runner->settings->persistent || runner->settings->argument;
 
 	origin.sequence = sequence;
+	if (runner->settings->persistent_json)
+		origin.again = 0;   /* the request has that member already */
 	buffer_clear(&runner->input);
 	if (record_frame(is_bare && framing != FRAMING_JSON ? FRAMING_RAW : framing, record, &origin, &runner->input) == OK) {
 		runner->input.size -= is_bare && framing == FRAMING_JSON;   /* the line feed */
@@ -238,6 +249,7 @@ static int start_in(struct runner *runner, struct command_slot *slot, struct run
 {
 	struct slot_job job = {.argv = runner->argv, .input = buffer_bytes(&runner->input), .offset = outcome->sequence,
 		.is_redelivered = outcome->sequence < runner->job.provenance->record.again,
+		.timeout_at = runner->settings->job_timeout > 0 ? msec_after(guardian_clock(), runner->settings->job_timeout) : MSEC_NEVER,
 		.lease_until = lease_of(runner, outcome), .output = runner->settings->reply ? &outcome->output : NULL};
 	const char *failure = NULL;
 	char **argv = NULL;

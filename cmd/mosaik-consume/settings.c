@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/minmax.h"
 #include "cmd/shared/lease/persistent_command.h"
 #include "cmd/shared/options/stream_offset.h"
 
@@ -19,8 +20,11 @@ static const struct option_row rows[] = {
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records in the consumer group NAME"},
 	{0, "order-by", OPTION_TEXT, FIELD(order_by, const char *), "FIELD", NULL, "with --as: keep order by FIELD"},
 	{0, "ordered", OPTION_FLAG, FIELD(ordered, bool), NULL, NULL, "with --as: run all records in order"},
-	{0, "attempts", OPTION_POSITIVE, FIELD(attempts, uint64_t), "N", NULL, "with --as: try each record up to N times"},
+	{0, "attempts", OPTION_POSITIVE_OR_INF, FIELD(attempts, uint64_t), "N", NULL, "with --as: try a record up to N times, or inf"},
+	{0, "job-timeout", OPTION_DURATION, FIELD(job_timeout, msec), "DUR", NULL, "stop COMMAND after DUR, as a failed attempt"},
+	{0, "drain", OPTION_DURATION, FIELD(drain, msec), "DUR", NULL, "after a signal, let commands run for DUR"},
 	{0, "persistent", OPTION_FLAG, FIELD(persistent, bool), NULL, NULL, "keep COMMAND running, and pass records as lines"},
+	{0, "persistent-json", OPTION_FLAG, FIELD(persistent_json, bool), NULL, NULL, "keep COMMAND running, and exchange JSON lines"},
 	{0, "arg", OPTION_FLAG, FIELD(argument, bool), NULL, NULL, "pass the record as the last argument of COMMAND"},
 	{0, "last", OPTION_POSITIVE, FIELD(last, uint64_t), "N", NULL, "peek at the last N records, and exit"},
 	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging, so nothing is deleted"},
@@ -56,8 +60,8 @@ static void check_mode(const struct consume_settings *settings)
 
 	if ((order || settings->attempts > 0) && !settings->as)
 		usage_error("%s belongs to a consumer group, so it needs --as NAME", order ? order : "--attempts");
-	if (settings->attempts > UINT32_MAX)
-		usage_error("--attempts must be at most %lu", (unsigned long)UINT32_MAX);
+	if (settings->attempts > UINT32_MAX && settings->attempts != UINT64_MAX)
+		usage_error("--attempts must be at most %lu, or inf", (unsigned long)UINT32_MAX);
 	if (order && settings->common.behind == 0)
 		usage_error("%s needs a command after '--', because a pipe does not show when a record is finished", order);
 	if (order && settings->reply)
@@ -70,18 +74,21 @@ static void check_mode(const struct consume_settings *settings)
 
 static void check_command(const struct consume_settings *settings)
 {
-	const char *style = settings->persistent ? "--persistent" : settings->argument ? "--arg" : NULL;
+	const char *persistent = settings->persistent_json ? "--persistent-json" : settings->persistent ? "--persistent" : NULL;
+	const char *style = persistent ? persistent : settings->argument ? "--arg" : NULL;
 	enum framing framing = settings->common.framing;
 
 	if (style && settings->common.behind == 0)
 		usage_error("%s needs a command after '--'", style);
+	if ((settings->job_timeout > 0 || settings->drain > 0) && settings->common.behind == 0)
+		usage_error("%s needs a command after '--'", settings->drain > 0 ? "--drain" : "--job-timeout");
 	if (style && framing != FRAMING_LINES && framing != FRAMING_JSON)
 		usage_error("%s delimits the record by itself, so the only framing that it takes is json", style);
-	if (settings->persistent && settings->argument)
-		usage_error("--persistent starts the command once, so it cannot be used with --arg");
-	if (settings->persistent && settings->reply)
-		usage_error("--persistent reads results from the command's stdout, so it cannot be used with --reply");
-	if (settings->parallel > PERSISTENT_COMMANDS_MAX && (settings->persistent || settings->order_by))
+	if (persistent && settings->argument)
+		usage_error("%s starts the command once, so it cannot be used with --arg", persistent);
+	if (persistent && settings->reply)
+		usage_error("%s reads results from the command's stdout, so it cannot be used with --reply", persistent);
+	if (settings->parallel > PERSISTENT_COMMANDS_MAX && (persistent || settings->order_by))
 		usage_error("-P must be at most %d with --persistent or --order-by", PERSISTENT_COMMANDS_MAX);
 }
 
@@ -150,6 +157,10 @@ void settings_read(struct consume_settings *settings)
 {
 	const char *variable = getenv("MOSAIK_FRAMING");
 
+	if (settings->persistent_json) {
+		settings->persistent = true;
+		settings->common.framing = FRAMING_JSON;
+	}
 	if (settings->persistent || settings->argument)
 		settings->form = RECORD_FORM_DELIMITED;
 	else if (settings->common.framing != FRAMING_LINES || (variable && *variable) || options_was_typed(&command, &settings->common, "framing"))
@@ -160,7 +171,8 @@ void settings_read(struct consume_settings *settings)
 		settings->peek = true;
 	}
 	settings->mode.order = settings->order_by ? ORDER_BY_KEY : settings->ordered ? ORDER_TOTAL : ORDER_NONE;
-	settings->mode.attempts = (uint32_t)settings->attempts;
+	/* The largest limit serves as inf, also at a producer of version 0.5. With the backoff, it lasts for 8,000 years. */
+	settings->mode.attempts = (uint32_t)u64_min(settings->attempts, UINT32_MAX);
 	if (settings->order_by)
 		memcpy(settings->mode.field, settings->order_by, strlen(settings->order_by));
 	if (settings->from_text && strchr(settings->from_text, '@'))

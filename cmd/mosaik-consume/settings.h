@@ -38,9 +38,12 @@ struct consume_settings {
 	bool ack;                      /* see mismatch_check_drain */
 	bool ordered;
 	const char *order_by;
-	uint64_t attempts;             /* 0: not given */
+	uint64_t attempts;             /* 0: not given; UINT64_MAX: inf */
 	struct group_mode mode;        /* from those three */
+	msec job_timeout;              /* 0: none */
+	msec drain;                    /* from the first signal until the commands are stopped */
 	bool persistent;
+	bool persistent_json;          /* settings_read then sets `persistent` and the framing */
 	bool argument;                 /* --arg */
 };
 

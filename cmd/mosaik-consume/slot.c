@@ -1,30 +1,51 @@
 /* slot.c - see slot.h. */
 #include "cmd/mosaik-consume/slot.h"
 
-#include <inttypes.h>
-#include <stdio.h>
+#include <sys/mman.h>
 #include <time.h>
 
 #include "cmd/shared/stdio/command.h"
+
+static msec stop_at(const struct command_slot *slot)
+{
+	return msec_min(slot->lease_until, slot->timeout_at);
+}
+
+/* Without a lease, a command that succeeds may leave processes running, as it may without a guardian. */
+static bool spares_children(const struct command_slot *slot)
+{
+	return slot->lease_until == MSEC_NEVER;
+}
+
+static int start_guarded(struct command_slot *slot, struct runtime *runtime, const struct slot_job *job)
+{
+	if (job->output != NULL) {
+		*job->output = memfd_create("output", MFD_CLOEXEC);
+		if (*job->output < 0)
+			return command_failed(job->argv[0]);
+	}
+	lease_supervisor_start(&slot->leased, runtime_loop(runtime),
+		&(struct guardian_options){.argv = job->argv,
+			.input = &job->input,
+			.output = job->output,
+			.lease_until = stop_at(slot),
+			.grace = MEMBER_LEASE_GRACE,
+			.has_strict_grace = true,
+			.may_spare = spares_children(slot)});
+	return 0;
+}
 
 int slot_start(struct command_slot *slot, struct runtime *runtime, const struct slot_job *job)
 {
 	int status = 0;
 
 	slot->lease_until = job->lease_until;
+	slot->timeout_at = job->timeout_at;
 	if (slot->persistent != NULL) {
-		char id[sizeof "18446744073709551615"];
-
-		(void)snprintf(id, sizeof id, "%" PRIu64, job->offset);
-		persistent_command_start(slot->persistent,
-			&(struct persistent_job){id, job->is_redelivered, job->input, job->lease_until});
-	} else if (job->lease_until != MSEC_NEVER) {
-		lease_supervisor_start(&slot->leased, runtime_loop(runtime),
-			&(struct guardian_options){.argv = job->argv,
-				.input = &job->input,
-				.lease_until = job->lease_until,
-				.grace = MEMBER_LEASE_GRACE,
-				.has_strict_grace = true});
+		persistent_command_start(slot->persistent, &(struct worker_job){job->offset, job->is_redelivered, job->input},
+			stop_at(slot));
+	} else if (stop_at(slot) != MSEC_NEVER) {
+		status = start_guarded(slot, runtime, job);
 	} else if (job->output != NULL) {
 		slot->child = command_start_answering(runtime, job->argv, &job->input, job->output, &status);
 	} else {
@@ -37,8 +58,11 @@ bool slot_turn(struct command_slot *slot, msec lease_until, struct guardian_end 
 {
 	slot->lease_until = lease_until;
 	if (slot->persistent != NULL) {
-		persistent_command_renew(slot->persistent, lease_until);
-		return persistent_command_turn(slot->persistent, end);
+		persistent_command_renew(slot->persistent, stop_at(slot));
+		if (!persistent_command_turn(slot->persistent, end))
+			return false;
+		persistent_command_renew(slot->persistent, lease_until); /* the timeout ends with the job */
+		return true;
 	}
 	if (slot->child != NULL) {
 		*end = (struct guardian_end){.status = 0};
@@ -49,12 +73,17 @@ bool slot_turn(struct command_slot *slot, msec lease_until, struct guardian_end 
 		slot->child = NULL;
 		return true;
 	}
-	lease_supervisor_renew(&slot->leased, lease_until);
-	if (!lease_supervisor_turn(&slot->leased) || !lease_supervisor_dismiss(&slot->leased, false))
+	lease_supervisor_renew(&slot->leased, stop_at(slot));
+	if (!lease_supervisor_turn(&slot->leased) || !lease_supervisor_dismiss(&slot->leased, spares_children(slot)))
 		return false;
 	*end = slot->leased.end;
 	lease_supervisor_close(&slot->leased);
 	return true;
+}
+
+bool slot_has_timed_out(const struct command_slot *slot, const struct guardian_end *end)
+{
+	return end->lease_was_over && slot->timeout_at != MSEC_NEVER && slot->timeout_at <= slot->lease_until;
 }
 
 /* An idle process needs no lease. Lifting it after every job would cost two orders to the guardian. */

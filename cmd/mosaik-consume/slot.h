@@ -1,5 +1,5 @@
 /*
- * slot.h - runs the command for one record at a time: as a child, under a lease, or as a persistent process.
+ * slot.h - runs the command for one record at a time: as a child, under a guardian, or as a persistent process.
  */
 #ifndef CONSUME_SLOT_H
 #define CONSUME_SLOT_H
@@ -12,6 +12,7 @@ struct command_slot { /* starts zeroed */
 	struct lease_supervisor leased;
 	struct persistent_command *persistent; /* the caller may set it; taken */
 	msec lease_until;
+	msec timeout_at;
 };
 
 struct slot_job { /* borrowed */
@@ -20,6 +21,7 @@ struct slot_job { /* borrowed */
 	uint64_t offset;
 	bool is_redelivered;
 	msec lease_until; /* by guardian_clock; MSEC_NEVER: none */
+	msec timeout_at; /* the same */
 	int *output; /* as for command_start_answering; NULL: the command inherits stdout */
 };
 
@@ -27,6 +29,8 @@ struct slot_job { /* borrowed */
 int slot_start(struct command_slot *slot, struct runtime *runtime, const struct slot_job *job);
 /* Renews the lease of the running job. Returns true once the job has ended; a leased job then has no process left. */
 bool slot_turn(struct command_slot *slot, msec lease_until, struct guardian_end *end);
+/* Whether the job that has just ended was stopped by its timeout, and not by the end of its lease. */
+bool slot_has_timed_out(const struct command_slot *slot, const struct guardian_end *end);
 void slot_idle_turn(struct command_slot *slot); /* call it in every turn without a job */
 void slot_signal(struct command_slot *slot, int signal_number);
 

@@ -50,4 +50,7 @@ complete -c mosaik-consume -l order-by -x -d 'keep order for each value of this 
 complete -c mosaik-consume -l ordered -d 'run one record at a time, in order'
 complete -c mosaik-consume -l attempts -x -d 'attempts of the group for each record'
 complete -c mosaik-consume -l persistent -d 'keep the command running'
+complete -c mosaik-consume -l persistent-json -d 'keep the command running, and exchange JSON lines'
+complete -c mosaik-consume -l job-timeout -x -d 'stop the command after this time, as a failed attempt'
+complete -c mosaik-consume -l drain -x -d 'after a signal, let commands run for this time'
 complete -c mosaik-consume -l arg -d 'pass the record as the last argument'

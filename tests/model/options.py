@@ -35,6 +35,9 @@ EXCUSED = {
               **dict.fromkeys(["--exclude", "--from-end", "--join", "--with-filename"], "needs --file"),
               "--file": "replaces the input with files; tests/cmd/logrotate.bats stops and kills such a producer"},
     CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does",
+              "--persistent-json": "changes only the encoding of --persistent",
+              "--job-timeout": "only turns a slow command into a failed one",
+              "--drain": "makes a signal stop the consumer as --for does",
               "--ack": "only suppresses messages",
               "--last": "is short for --peek with --from and --to"},
 }

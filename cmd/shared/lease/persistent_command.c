@@ -6,13 +6,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "core/base/memory.h"
 #include "core/base/text.h"
-#include "cmd/shared/host/coprocess.h"
 #include "cmd/shared/lease/lease_supervisor.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/options.h"
@@ -23,11 +21,11 @@
 #define READ_SIZE 4096
 #define REPLY_MAX (4u << 20)      /* bytes */
 #define SHOWN_MAX 200             /* bytes of a reply in a message */
-#define REQUEST_VERB "job\t"
 
 struct persistent_command {
 	struct uv_loop_s *loop;
 	char *const *argv;
+	enum worker_protocol protocol;
 	msec grace;
 
 	struct lease_supervisor process;
@@ -41,7 +39,7 @@ struct persistent_command {
 
 	enum { STAGE_IDLE, STAGE_UNSENT, STAGE_SENT, STAGE_DECIDED } stage;
 	struct buffer request;
-	size_t id_size;
+	uint64_t id;
 	msec lease_until, warn_at;
 	struct guardian_end end;
 	char failure[SHOWN_MAX + 160];
@@ -51,16 +49,6 @@ static bool may_warn = true;   /* until any process has replied, or the warning 
 
 /* ---- replies ---- */
 
-enum persistent_reply persistent_command_parse(struct bytes line, struct bytes id)
-{
-	line.size -= line.size > 0 && line.data[line.size - 1] == '\r';
-	struct bytes verdict = text_take(&line, " \t");
-	bool is_ok = text_is(verdict, "ok");
-	if ((!is_ok && !text_is(verdict, "err")) || !bytes_equal(text_take(&line, " \t"), id))
-		return PERSISTENT_WRONG;
-	return is_ok ? PERSISTENT_OK : PERSISTENT_ERR;
-}
-
 static void retire(struct persistent_command *self, msec within)
 {
 	self->retire_at = msec_min(self->retire_at, msec_after(guardian_clock(), within));
@@ -69,27 +57,27 @@ static void retire(struct persistent_command *self, msec within)
 
 static void on_reply(struct persistent_command *self, struct bytes line)
 {
-	struct bytes id = bytes_of(self->request.data + strlen(REQUEST_VERB), self->id_size);
-	enum persistent_reply reply = line.size > REPLY_MAX ? PERSISTENT_WRONG : persistent_command_parse(line, id);
-	char shown[SHOWN_MAX + 1] = "";
+	enum worker_reply reply = line.size > REPLY_MAX ? WORKER_REPLY_WRONG
+							: worker_protocol_parse(self->protocol, line, self->id);
+	char shown[SHOWN_MAX + 1] = "", expected[WORKER_EXAMPLE_SIZE];
 
 	may_warn = false;
 	self->has_replied = true;
 	self->stage = STAGE_DECIDED;
 	self->end = (struct guardian_end){.lease_was_over = guardian_clock() >= self->lease_until};
-	if (reply == PERSISTENT_WRONG || self->end.lease_was_over)
+	if (reply == WORKER_REPLY_WRONG || self->end.lease_was_over)
 		retire(self, 0);
-	if (reply == PERSISTENT_OK)
+	if (reply == WORKER_REPLY_OK)
 		return;
 	for (size_t i = 0; i < line.size && i < SHOWN_MAX; i++)
 		shown[i] = (char)(line.data[i] < ' ' ? ' ' : line.data[i]);
-	self->end.status = reply == PERSISTENT_ERR ? EXIT_NO : EXIT_PROTOCOL;
-	if (reply == PERSISTENT_ERR)
+	self->end.status = reply == WORKER_REPLY_FAILED ? EXIT_NO : EXIT_PROTOCOL;
+	worker_protocol_example(self->protocol, self->id, expected);
+	if (reply == WORKER_REPLY_FAILED)
 		snprintf(self->failure, sizeof self->failure, "the command replied '%s'", shown);
 	else
 		snprintf(self->failure, sizeof self->failure,
-			"the command printed '%s' instead of 'ok %.*s' (other output belongs on stderr)", shown, (int)id.size,
-			(const char *)id.data);
+			"the command printed '%s' instead of '%s' (other output belongs on stderr)", shown, expected);
 }
 
 /* Returns whether more may be readable. After an exit, input_read is bypassed, because it can defer a read to the next turn. */
@@ -217,12 +205,17 @@ static bool advance(struct persistent_command *self)
 	return has_ended;
 }
 
-struct persistent_command *persistent_command_new(struct uv_loop_s *loop, char *const *argv, msec grace)
+struct persistent_command *persistent_command_new(struct uv_loop_s *loop, char *const *argv, enum worker_protocol protocol,
+	msec grace)
 {
 	struct persistent_command *self = memory_new(sizeof *self);
 
 	ASSERT(grace != MSEC_NEVER);
-	*self = (struct persistent_command){.loop = loop, .argv = argv, .grace = grace, .retire_at = MSEC_NEVER};
+	*self = (struct persistent_command){.loop = loop,
+		.argv = argv,
+		.protocol = protocol,
+		.grace = grace,
+		.retire_at = MSEC_NEVER};
 	return self;
 }
 
@@ -255,18 +248,14 @@ void persistent_command_free(struct persistent_command *self)
 	memory_free(self);
 }
 
-void persistent_command_start(struct persistent_command *self, const struct persistent_job *job)
+void persistent_command_start(struct persistent_command *self, const struct worker_job *job, msec lease_until)
 {
 	ASSERT(self->stage == STAGE_IDLE);
 	self->stage = STAGE_UNSENT;
-	self->id_size = strlen(job->id);
+	self->id = job->id;
 	snprintf(self->failure, sizeof self->failure, "the command could not be started");
-	buffer_assign(&self->request, bytes_of_text(REQUEST_VERB));
-	buffer_append(&self->request, bytes_of_text(job->id));
-	buffer_append(&self->request, bytes_of_text(job->again ? "\t1\t" : "\t0\t"));
-	coprocess_escape(job->data, &self->request);
-	buffer_append(&self->request, bytes_of_text("\n"));
-	persistent_command_renew(self, job->lease_until);
+	worker_protocol_request(self->protocol, job, &self->request);
+	persistent_command_renew(self, lease_until);
 }
 
 void persistent_command_renew(struct persistent_command *self, msec lease_until)
@@ -292,8 +281,8 @@ bool persistent_command_turn(struct persistent_command *self, struct guardian_en
 		continue;
 	if (may_warn && guardian_clock() >= persistent_command_deadline(self)) {
 		may_warn = false;
-		warn("'%s' has not replied to its first job yet; it must print 'ok ID' or 'err ID', and flush its output",
-			self->argv[0]);
+		warn("'%s' has not replied to its first job yet; it must print %s, and flush its output", self->argv[0],
+			self->protocol == WORKER_JSON ? "one line of JSON" : "'ok ID' or 'err ID'");
 	}
 	if (self->stage != STAGE_DECIDED || self->retire_at != MSEC_NEVER)
 		return false;

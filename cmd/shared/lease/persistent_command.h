@@ -1,10 +1,7 @@
 /*
  * persistent_command.h - `--persistent`: a long-running command that answers one record at a time.
  *
- *      to it      job TAB ID TAB AGAIN TAB DATA
- *      from it    ok TAB ID [TAB TEXT]            err TAB ID [TAB TEXT]
- *
- * DATA is escaped as in host/coprocess.h. The process starts on demand, under a guardian. If it exits, replies wrongly or loses
+ * worker_protocol.h has the messages. The process starts on demand, under a guardian. If it exits, replies wrongly or loses
  * its lease, its whole group is gone before the result is reported. If it ends between two records, it is replaced without a
  * failure. All times are by guardian_clock.
  */
@@ -12,28 +9,23 @@
 #define CMD_PERSISTENT_COMMAND_H
 
 #include "cmd/shared/lease/guardian.h"
+#include "cmd/shared/lease/worker_protocol.h"
 
 #define PERSISTENT_COMMANDS_MAX 128 /* each needs 7 descriptors, and a guardian closes only the first 1024 that it inherits */
 
 struct uv_loop_s;
 struct persistent_command;
 
-struct persistent_job { /* copied */
-	const char *id; /* without white space or backslashes */
-	bool again;
-	struct bytes data;
-	msec lease_until; /* MSEC_NEVER: none */
-};
-
 /* argv is borrowed until the end. grace: from SIGTERM to SIGKILL. */
-struct persistent_command *persistent_command_new(struct uv_loop_s *loop, char *const *argv, msec grace);
+struct persistent_command *persistent_command_new(struct uv_loop_s *loop, char *const *argv, enum worker_protocol protocol,
+	msec grace);
 /* Closes its stdin, and gives it `grace` to exit before SIGTERM. Use it on all commands before freeing the first. */
 void persistent_command_close(struct persistent_command *self);
 /* Closes it, and blocks until the process is gone. The loop must run once more. Both functions accept NULL. */
 void persistent_command_free(struct persistent_command *self);
 
-/* The previous job must have ended. Call persistent_command_turn before the loop next waits. */
-void persistent_command_start(struct persistent_command *self, const struct persistent_job *job);
+/* The previous job must have ended. The job is copied. Call persistent_command_turn before the loop next waits. */
+void persistent_command_start(struct persistent_command *self, const struct worker_job *job, msec lease_until);
 /* Moves the end of the lease; the present time stops the process. The lease also applies between jobs: MSEC_NEVER lifts it. */
 void persistent_command_renew(struct persistent_command *self, msec lease_until);
 void persistent_command_signal(struct persistent_command *self, int signal_number); /* sent to its group by the next turn */
@@ -46,9 +38,5 @@ bool persistent_command_turn(struct persistent_command *self, struct guardian_en
 const char *persistent_command_failure(const struct persistent_command *self);
 /* When the next turn is due without an event; it warns about a late first reply. */
 msec persistent_command_deadline(const struct persistent_command *self);
-
-enum persistent_reply { PERSISTENT_OK, PERSISTENT_ERR, PERSISTENT_WRONG };
-/* line: without its LF. A space may replace each TAB, and a final CR is ignored. */
-enum persistent_reply persistent_command_parse(struct bytes line, struct bytes id);
 
 #endif

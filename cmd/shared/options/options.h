@@ -27,6 +27,7 @@ enum option_kind {
 	OPTION_PEERS,        /* the same, except that a comma inside PEERID@HOST:PORT,HOST:PORT does not separate */
 	OPTION_NUMBER,       /* uint64_t */
 	OPTION_POSITIVE,     /* uint64_t, at least 1; a default of 0 means "not given" */
+	OPTION_POSITIVE_OR_INF,   /* the same, or inf = UINT64_MAX */
 	OPTION_SIZE,         /* uint64_t: 64K 1M 2G */
 	OPTION_LIMIT,        /* uint64_t: a size of at least 64K, or none = UINT64_MAX; a default of 0 means "not given" */
 	OPTION_DURATION,     /* msec: 250ms 5s 2m 1h inf; bare = seconds; inf = MSEC_NEVER */

@@ -196,6 +196,8 @@ static const char *wanted(enum option_kind kind)
 		return "a number";
 	case OPTION_POSITIVE:
 		return "a positive number";
+	case OPTION_POSITIVE_OR_INF:
+		return "a positive number or inf";
 	case OPTION_LIMIT:
 		return "a size of at least 64K (512M, 2G) or none";
 	case OPTION_SIZE:
@@ -248,6 +250,12 @@ void options_assign(const struct option_row *row, void *settings, const char *so
 		break;
 	case OPTION_POSITIVE:
 		error = read_positive(text, field(row, settings));
+		break;
+	case OPTION_POSITIVE_OR_INF:
+		if (strcmp(text, "inf") == 0)
+			*(uint64_t *)field(row, settings) = UINT64_MAX;
+		else
+			error = read_positive(text, field(row, settings));
 		break;
 	case OPTION_LIMIT:
 		error = read_limit(text, field(row, settings));

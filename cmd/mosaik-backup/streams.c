@@ -140,6 +140,22 @@ static int status_before_upload(struct remote *remote, enum error reason)
 	return status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE ? EXIT_TEMPORARY : status;
 }
 
+/* The marks follow the records, so a closed gate would leave the stream half restored. Returns the exit status. */
+static int check_gate(const struct common *common, struct remote *remote)
+{
+	struct buffer probe = {0};
+
+	if (!remote_check_capability(remote, SKILL_V0_6))
+		return EXIT_PROTOCOL;
+	stream_command_encode(&(struct stream_command){.kind = STREAM_SET_MARK}, &probe); /* no name, so no effect */
+	enum error reason = ask(common, remote,
+		&(struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true, .bytes = buffer_bytes(&probe)})
+				    .reason;
+
+	buffer_fini(&probe);
+	return status_before_upload(remote, reason);
+}
+
 static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
 	const struct saved_stream *stream, uint64_t *version)
 {
@@ -148,7 +164,10 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	struct stream_restore restore;
 	struct saved_stream sent = *stream;
 	struct buffer items = {0};
+	int status = stream_state_items_have_mark(stream->items) ? check_gate(common, remote) : EXIT_YES;
 
+	if (status != EXIT_YES)
+		return status;
 	if (!remote_members_have(remote, SKILL_GATE) && stream_state_items_have_mode(stream->items)) {
 		warn("stream '%s' has a replica of 0.4, so its consumer groups "
 		     "keep their offsets but lose their order and attempts",

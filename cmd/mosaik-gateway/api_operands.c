@@ -9,6 +9,7 @@
 #include "stores/collections/map_wire.h"
 #include "stores/collections/sequence.h"
 #include "streams/replica/stream_batch.h"
+#include "streams/replica/stream_mark.h"
 #include "stores/values/document.h"
 #include "core/wire/cbor.h"
 
@@ -249,4 +250,26 @@ bool api_operands_records(const struct api_request *request, struct buffer *out,
 		if (!add_record(&element, out, error))
 			return false;
 	return true;
+}
+
+bool api_operands_publisher(const struct api_request *request, struct buffer *out, struct api_error *error)
+{
+	return (document_text(request->member[API_AS].json, out) && stream_mark_is_name(buffer_bytes(out))) ||
+		api_fail(error, 400, "usage", "'as' must have 1 to %d bytes of printable UTF-8", STREAM_MARK_NAME_MAX);
+}
+
+bool api_operands_number_field(const struct api_request *request, struct bytes records, struct buffer *out,
+	struct api_error *error)
+{
+	char fault[NUMBERING_TEXT_SIZE];
+
+	if (!document_text(request->member[API_NUMBER_BY].json, out) || out->size == 0)
+		return api_fail(error, 400, "usage", "'number_by' must be the name of a JSON field");
+	struct numbering numbering = {.field = buffer_bytes(out)};
+
+	(void)numbering_check(&numbering, records);
+	if (numbering.fault == NUMBERING_OK)
+		return true;
+	numbering_describe(&numbering, fault);
+	return api_fail(error, 400, "number", "%s", fault);
 }

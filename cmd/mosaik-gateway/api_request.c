@@ -37,9 +37,9 @@ static bool read_verb(const char *name, struct api_request *request, struct api_
 		request->verb = route->verb;
 		request->action = route->action;
 		request->answer = route->answer;
-		request->writes = route->verb
-			? route->verb->writes
-			: route->action != API_DO_WATCH && route->action != API_DO_READ && route->action != API_DO_INFO;
+		request->writes = route->verb ? route->verb->writes
+					      : route->action != API_DO_WATCH && route->action != API_DO_READ &&
+				route->action != API_DO_INFO && route->action != API_DO_MARK;
 		*form = route->form;
 		return true;
 	}
@@ -88,7 +88,7 @@ static bool check_combinations(const struct api_request *request, struct api_for
 {
 	static const enum api_member conflicts[][2] = {{API_KEY, API_PREFIX}, {API_DELETE, API_TTL}, {API_KEYS, API_TTL},
 		{API_KEYS, API_PREFIX}, {API_IF_REVISION, API_PREFIX}, {API_KEY, API_ALL}, {API_KEYS, API_ALL},
-		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}};
+		{API_TAKEN, API_FAILED}, {API_TAKEN, API_DESC}, {API_FAILED, API_DESC}, {API_AS, API_PUBLISHER}};
 	const struct api_value *member = request->member;
 	const struct verb *verb = request->verb;
 	enum api_member selector = verb ? API_PREFIX : API_ALL; /* of a batch */
@@ -101,6 +101,10 @@ static bool check_combinations(const struct api_request *request, struct api_for
 	}
 	if (!member[API_PUBLISHER].name != !member[API_NUMBER].name || !member[API_PUBLISHER].name != !member[API_AFTER].name)
 		return api_fail(error, 400, "usage", "'publisher', 'number' and 'after' must be given together");
+	if (request->action == API_DO_APPEND &&
+		(member[API_AS].name || member[API_NUMBER_BY].name || member[API_AFTER_MARK].name) &&
+		!(member[API_AS].name && member[API_NUMBER_BY].name))
+		return api_fail(error, 400, "usage", "publishing by number needs both 'as' and 'number_by'");
 	if (request->action == API_DO_APPEND)
 		return api_body_has_either(member, API_DATA, API_RECORDS, error);
 	if (request->writes && (form.optional & API_BIT(selector)))

@@ -10,6 +10,7 @@
 #define ROUTES_MAX 32 /* of one kind */
 #define WATCH_OPTIONS (API_BIT(API_INITIAL) | API_BIT(API_CURSOR))
 #define PUBLISHER_OPTIONS (API_BIT(API_PUBLISHER) | API_BIT(API_NUMBER) | API_BIT(API_AFTER))
+#define MARK_OPTIONS (API_BIT(API_AS) | API_BIT(API_NUMBER_BY) | API_BIT(API_AFTER_MARK))
 #define FILTERS (API_BIT(API_KEY) | API_BIT(API_PREFIX))
 #define RANGE_OPTIONS (API_BIT(API_FROM_OFFSET) | API_BIT(API_TO_OFFSET) | API_BIT(API_COUNT) | API_BIT(API_RUN))
 #define LEASE_OPTIONS (API_BIT(API_WAIT) | API_BIT(API_LEASE_TTL))
@@ -42,10 +43,11 @@ static const struct api_extra {
 	{"lock", "acquire", API_DO_ACQUIRE, API_GIVES_LEASE, {0, LEASE_OPTIONS}, "Take the lock under a lease."},
 	{"lock", "renew", API_DO_RENEW_LOCK, API_GIVES_LEASE, {API_BIT(API_LEASE), 0}, RENEW_SUMMARY},
 	{"lock", "release", API_DO_RELEASE, API_GIVES_DONE, {API_BIT(API_LEASE), 0}, "Release the lock."},
-	{"stream", "append", API_DO_APPEND, API_GIVES_APPEND, {0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | PUBLISHER_OPTIONS},
-		"Commit records."},
+	{"stream", "append", API_DO_APPEND, API_GIVES_APPEND,
+		{0, API_BIT(API_DATA) | API_BIT(API_RECORDS) | PUBLISHER_OPTIONS | MARK_OPTIONS}, "Commit records."},
 	{"stream", "read", API_DO_READ, API_GIVES_RECORDS, {0, RANGE_OPTIONS | API_BIT(API_WAIT)}, "Read a range of records."},
 	{"stream", "info", API_DO_INFO, API_GIVES_INFO, {0, 0}, "Return the retained offsets."},
+	{"stream", "mark", API_DO_MARK, API_GIVES_MARK, {API_BIT(API_AS), 0}, "Return the highest number of a publisher."},
 };
 
 /* The options of the command line that a request can have too. */

@@ -30,6 +30,7 @@ enum api_action {
 	API_DO_APPEND,
 	API_DO_READ,
 	API_DO_INFO,
+	API_DO_MARK,
 	API_ACTIONS
 };
 
@@ -45,6 +46,7 @@ enum api_answer {
 	API_GIVES_LEASE,
 	API_GIVES_APPEND,
 	API_GIVES_INFO,
+	API_GIVES_MARK,
 	API_GIVES_CHANGES, /* without end */
 	API_GIVES_ENTRIES, /* this and the following are lists */
 	API_GIVES_JOBS,

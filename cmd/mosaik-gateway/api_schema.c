@@ -31,8 +31,9 @@ static const struct api_object {
 	[API_GIVES_PUSH] = {"Pushed", "", "key evicted"},
 	[API_GIVES_CLAIM] = {"Claim", LEASE " try", "priority key value"},
 	[API_GIVES_LEASE] = {"Lease", LEASE, ""},
-	[API_GIVES_APPEND] = {"Appended", "added next", "offset number"},
+	[API_GIVES_APPEND] = {"Appended", "added next", "offset number skipped mark"},
 	[API_GIVES_INFO] = {"StreamInfo", "first next run run_first", ""},
+	[API_GIVES_MARK] = {"Mark", "mark", ""},
 	[API_GIVES_CHANGES] = {"Change", "op", ENTRY " version length other last cursor"},
 	[API_GIVES_JOBS] = {"Job", "", "priority key value host try status failed_at"},
 	[API_GIVES_RECORDS] = {"StreamRecord", "run produced seq", "data"},
@@ -40,7 +41,7 @@ static const struct api_object {
 
 static const struct api_object others[] = {
 	{"Problem", "status error detail", "applied found"},
-	{"Found", "", ENTRY " op omitted offset added next number"},
+	{"Found", "", ENTRY " op omitted offset added next number skipped mark"},
 	{"Step", "op", "key value revision"},
 };
 

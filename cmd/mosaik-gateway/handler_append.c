@@ -3,6 +3,8 @@
  *
  * A request that names no publisher borrows an idle one. A new one for each request would soon evict all others from the
  * stream's table.
+ *
+ * A request with `as` first reads that publisher's mark, and sends the records above it. A mismatch repeats both steps.
  */
 #include "cmd/shared/formats/json_put.h"
 #include "cmd/mosaik-gateway/api_operands.h"
@@ -21,6 +23,13 @@ struct append_task {
 	struct spare_publisher spare;
 	uint64_t after; /* for the spare: an offset from before any try that may have been applied */
 	msec retry_at; /* 0: the channel has not failed */
+	struct buffer records;
+
+	/* Only with `as`: */
+	struct buffer name, field;
+	enum { MARK_IS_DUE, MARK_IS_READ } phase;
+	uint64_t mark;
+	struct numbered_part skipped, all;
 };
 
 static uint64_t count_of(const struct task *task)
@@ -48,29 +57,53 @@ static void choose_publisher(struct task *task, struct stream_command *append)
 	append->offset = state->after;
 }
 
-static void send_batch(struct task *task)
+static bool is_named(const struct task *task)
+{
+	return task->request.member[API_AS].name != NULL;
+}
+
+static bool read_operands(struct task *task, struct append_task *state)
+{
+	if (!api_operands_records(&task->request, &state->records, &task->error))
+		return false;
+	if (!is_named(task))
+		return true;
+	if (!api_operands_publisher(&task->request, &state->name, &task->error) ||
+		!api_operands_number_field(&task->request, buffer_bytes(&state->records), &state->field, &task->error))
+		return false;
+	state->all = numbering_up_to(buffer_bytes(&state->field), buffer_bytes(&state->records), NUMBERING_MAX);
+	state->mark = task->request.member[API_AFTER_MARK].number;
+	return true;
+}
+
+static void start(struct task *task)
+{
+	struct append_task *state = task->state;
+
+	state->phase = MARK_IS_DUE;
+	if (state->records.size == 0 && !read_operands(task, state))
+		task_finish(task);
+}
+
+static void send_batch(struct task *task, const struct append_task *state)
 {
 	struct catalog_client *catalog = task->runner->channels.catalog;
-	struct stream_command append = {.kind = STREAM_APPEND};
-	struct buffer records = {0};
 	char host[ENTRY_HOST_MAX + 1];
+	struct blob *origin = stamp_origin_new(&catalog->session.identity.public_key,
+		session_host_name(&catalog->common, host));
+	struct stream_command append = {.kind = is_named(task) ? STREAM_APPEND_NUMBERED : STREAM_APPEND,
+		.expected = state->mark,
+		.mark = {buffer_bytes(&state->name), state->all.last}};
 
-	if (api_operands_records(&task->request, &records, &task->error)) {
-		struct blob *origin = stamp_origin_new(&catalog->session.identity.public_key,
-			session_host_name(&catalog->common, host));
-
-		append.batch = (struct stream_batch){.count = count_of(task),
-			.produced = runtime_wall(catalog->runtime),
-			.origin = blob_bytes(origin),
-			.records = buffer_bytes(&records)};
+	append.batch = (struct stream_batch){.count = count_of(task) - state->skipped.count,
+		.produced = runtime_wall(catalog->runtime),
+		.origin = blob_bytes(origin),
+		.records = bytes_of(state->records.data + state->skipped.size, state->records.size - state->skipped.size)};
+	if (!is_named(task))
 		choose_publisher(task, &append);
-		stream_command_encode(&append, &task->command);
-		blob_drop(origin);
-		task_call(task, (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true});
-	} else {
-		task_finish(task);
-	}
-	buffer_fini(&records);
+	stream_command_encode(&append, &task->command);
+	blob_drop(origin);
+	task_call(task, (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true});
 }
 
 static void step(struct task *task)
@@ -78,8 +111,10 @@ static void step(struct task *task)
 	struct append_task *state = task->state;
 	msec deadline = task->deadline;
 
-	if (state->retry_at == 0) {
-		send_batch(task);
+	if (state->retry_at == 0 && is_named(task) && state->phase == MARK_IS_DUE) {
+		handler_mark_query(task);
+	} else if (state->retry_at == 0) {
+		send_batch(task, state);
 	} else if (task_now(task) < state->retry_at) {
 		task_wake_at(task, state->retry_at);
 	} else {
@@ -115,6 +150,55 @@ static void put_result(struct task *task, const struct stream_result *result)
 	json_put_close(&task->output, "}\n");
 }
 
+static void finish_numbered(struct task *task, const struct append_task *state, uint64_t next, uint64_t added)
+{
+	json_put_open(&task->output, NULL, '{');
+	if (added > 0)
+		json_put_number(&task->output, "offset", next - added);
+	json_put_number(&task->output, "added", added);
+	json_put_number(&task->output, "next", next);
+	json_put_number(&task->output, "skipped", state->skipped.count);
+	json_put_number(&task->output, "mark", state->mark);
+	json_put_close(&task->output, "}\n");
+	task_finish(task);
+}
+
+static void on_mark(struct task *task, struct append_task *state, struct bytes answer)
+{
+	uint64_t known = state->mark;
+	struct stream_marks marks;
+
+	if (stream_marks_decode(answer, &marks) != OK) {
+		task_fail(task, ERROR_MALFORMED);
+		return;
+	}
+	state->phase = MARK_IS_READ;
+	state->mark = stream_marks_take(&marks).number;
+	state->skipped = numbering_up_to(buffer_bytes(&state->field), buffer_bytes(&state->records), state->mark);
+	if (state->mark < known)
+		api_fail(&task->error, 409, "mismatch", "the mark is only %llu; publish again from there",
+			(unsigned long long)state->mark);
+	if (state->mark < known || state->skipped.count == state->all.count)
+		finish_numbered(task, state, marks.next, 0);
+}
+
+static void on_numbered_result(struct task *task, struct append_task *state, struct bytes answer)
+{
+	struct stream_result result;
+
+	if (stream_result_decode(answer, &result) != OK || result.kind == STREAM_INVALID) {
+		task_fail(task, ERROR_MALFORMED);
+	} else if (result.kind == STREAM_APPLIED) {
+		state->mark = state->all.last;
+		finish_numbered(task, state, result.next, result.added);
+	} else if (result.kind == STREAM_OVER_LIMIT) {
+		api_fail(&task->error, 409, "full", "the stream " STREAM_MARKS_ARE_FULL, STREAM_MARKS_MAX);
+		task_finish(task);
+	} else {
+		state->phase = MARK_IS_DUE;
+	}
+}
+
 static void on_answer(struct task *task, const struct client_fact *answer)
 {
 	struct append_task *state = task->state;
@@ -124,6 +208,10 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 		task->effect = API_MAYBE_APPLIED;
 	if (answer->reason != OK) {
 		on_failure(task, state, answer->reason);
+		return;
+	}
+	if (is_named(task)) {
+		(state->phase == MARK_IS_DUE ? on_mark : on_numbered_result)(task, state, answer->bytes);
 		return;
 	}
 	if (stream_result_decode(answer->bytes, &result) != OK || result.kind == STREAM_INVALID) {
@@ -151,12 +239,20 @@ static void on_answer(struct task *task, const struct client_fact *answer)
 
 static void fini(struct task *task)
 {
-	struct spare_publisher *spare = &((struct append_task *)task->state)->spare;
+	struct append_task *state = task->state;
+	struct spare_publisher *spare = &state->spare;
 
+	buffer_fini(&state->records);
+	buffer_fini(&state->name);
+	buffer_fini(&state->field);
 	spare->next += count_of(task);
 	if (!id_is_zero(&spare->id))
 		*(struct spare_publisher *)queue_put(&task->runner->publishers, sizeof *spare) = *spare;
 }
 
-const struct task_handler handler_append = {
-	.size = sizeof(struct append_task), .step = step, .on_answer = on_answer, .takes_failures = true, .fini = fini};
+const struct task_handler handler_append = {.size = sizeof(struct append_task),
+	.start = start,
+	.step = step,
+	.on_answer = on_answer,
+	.takes_failures = true,
+	.fini = fini};

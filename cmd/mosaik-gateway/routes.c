@@ -31,6 +31,7 @@ static const struct task_handler *const handlers[API_ACTIONS] = {
 	[API_DO_APPEND] = &handler_append,
 	[API_DO_READ] = &handler_read,
 	[API_DO_INFO] = &handler_read,
+	[API_DO_MARK] = &handler_mark,
 };
 
 static bool is_post(const struct http_request *request)
@@ -123,7 +124,9 @@ static bool check_permission(const struct gateway *gateway, const struct api_req
 
 	if (request->writes && gateway->settings.read_only)
 		return api_fail(error, 403, "not-allowed", "the gateway runs with --read-only");
-	if (access_may(access, verb, &target) || (request->action == API_DO_INFO && access_may(access, ACCESS_WRITE, &target)))
+	if (access_may(access, verb, &target) ||
+		((request->action == API_DO_INFO || request->action == API_DO_MARK) &&
+			access_may(access, ACCESS_WRITE, &target)))
 		return true;
 	permission_format(verb, &target, permission);
 	return api_fail(error, 403, "not-allowed", "the gateway's host certificate lacks %s", permission);

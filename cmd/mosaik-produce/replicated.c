@@ -9,6 +9,7 @@
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
+#include "cmd/mosaik-produce/numbered.h"
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/spool_report.h"
 #include "cmd/mosaik-produce/too_long.h"
@@ -328,6 +329,8 @@ static bool is_over(struct publication *self, msec now)
 			STREAM_RECORD_MAX);
 	else if (fault == FORWARDER_REJECTED)
 		(void)remote_malformed();
+	else if (fault == FORWARDER_UNSUPPORTED)
+		(void)remote_outcome(self->remote, ERROR_OLDER_MEMBER);
 	if (fault != FORWARDER_OK)
 		return true;
 	if (!expects_input(self) && forwarder_is_done(&self->forwarder)) {
@@ -392,6 +395,10 @@ static void open_forwarder(struct publication *self, msec now)
 		session_host_name(&settings->common, host));
 	options.origin = blob_bytes(self->origin);
 	key_entropy(&options.random, sizeof options.random);
+	if (settings->as) {
+		options.mark = (struct stream_mark){bytes_of_text(settings->as), settings->after_mark};
+		options.number_field = bytes_of_text(settings->number_by);
+	}
 	if (settings->data) {
 		struct journal_found found = spool_open_journal(settings, remote_runtime(self->remote), self->stream,
 			&self->files);
@@ -470,7 +477,7 @@ static int finish(struct publication *self, msec now)
 	struct long_records too_long = self->settings->files.count > 0 ? self->file_input.long_lines
 								       : record_reader_long(self->intake.reader);
 
-	if (self->input_status == EXIT_YES) {
+	if (self->input_status == EXIT_YES && !self->settings->as) {
 		if (self->settings->data)
 			spool_rest(self, now);
 		else
@@ -489,7 +496,9 @@ static int finish(struct publication *self, msec now)
 	int status = self->input_status != EXIT_YES ? self->input_status : status_of[outcome.verdict];
 	if (self->is_refused && (status == EXIT_YES || status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY))
 		status = EXIT_REFUSED;
-	if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
+	if (self->settings->as)
+		numbered_report(&self->forwarder, self->settings, self->stream, status == EXIT_YES && self->signal == 0);
+	else if (status != EXIT_YES || (self->signal != 0 && !self->settings->data))
 		print_outcome(self, &outcome);
 	intake_close(&self->intake);
 	int cause = status == EXIT_DEADLINE && now < self->stop_at ? EXIT_UNAVAILABLE
@@ -524,6 +533,8 @@ int replicated_run(const struct produce_settings *settings, const char *stream)
 	self.common.has_timeout = true; /* the loop below ends the wait for a leader */
 	self.remote = settings->data ? remote_start(&wanted) : remote_find(&wanted);
 	memory_wipe(&own, sizeof own);
+	if (settings->as && !remote_check_capability(self.remote, SKILL_V0_6))
+		return remote_free(self.remote, EXIT_PROTOCOL);
 	self.stop_at = remote_session(self.remote)->deadline;
 	remote_deadline(self.remote, MSEC_NEVER);
 	remote_capture_signals(self.remote, &self.signal);

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/mosaik-produce/numbered.h"
 #include "core/base/one_line.h"
 #include "disk/inotify/watched_files.h"
 #include "streams/replica/stream_batch.h"
@@ -32,6 +33,10 @@ static const struct option_row rows[] = {
 		"send TEXT as one record, and do not read stdin"},
 	{0, "replicated", OPTION_FLAG, FIELD(replicated, bool), NULL, NULL, "publish to the replicas of mosaik-stream"},
 	{0, "resend", OPTION_FLAG, FIELD(resend, bool), NULL, NULL, "also send spooled records that may be duplicates"},
+	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", NULL, "publish only records above the mark of NAME"},
+	{0, "number-by", OPTION_TEXT, FIELD(number_by, const char *), "FIELD", NULL,
+		"with --as: read the numbers from this JSON field"},
+	{0, "after-mark", OPTION_NUMBER, FIELD(after_mark, uint64_t), "N", NULL, "with --as: fail if the mark is below N"},
 	{0, "min-consumers", OPTION_NUMBER, FIELD(min_consumers, uint64_t), "N", "MOSAIK_MIN_CONSUMERS",
 		"wait for N consumers (1; 0 with --keep or --data)"},
 	{0, "max-consumers", OPTION_POSITIVE, FIELD(max_consumers, uint64_t), "N", "MOSAIK_MAX_CONSUMERS",
@@ -194,7 +199,8 @@ void settings_read(struct produce_settings *settings)
 		warn("-F whole stores an empty input as a record; omit -F to deliver only the stored records, or use -m ''");
 	if (settings->follow && fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && isatty(STDERR_FILENO))
 		inform("--follow keeps the producer running, but stdin is read only once; --file follows a log");
-	settings->form = settings->message || settings->collect ? RECORD_FORM_DELIMITED : framing_form(settings->common.framing);
+	settings->form = settings->message || settings->collect || settings->as ? RECORD_FORM_DELIMITED :
+		framing_form(settings->common.framing);
 	settings->is_linger_default = settings->linger == LINGER_UNSET;
 	if (settings->is_linger_default)
 		settings->linger = LINGER_DEFAULT;
@@ -327,6 +333,7 @@ static void check(const void *of)
 {
 	const struct produce_settings *settings = of;
 
+	numbered_check_options(settings);
 	check_replicated(settings);
 	check_inbox(settings);
 	check_files(settings);

@@ -42,6 +42,8 @@ struct produce_settings {
 	const char *rate_text;         /* NULL: none */
 	struct rate rate;              /* from it */
 	bool replicated, resend;
+	const char *as, *number_by;    /* of a named publisher; NULL: none */
+	uint64_t after_mark;
 	size_t text_sample;            /* bytes of stdin that settings_check_input has yet to examine */
 	enum record_form form;         /* of the input */
 	bool tee;

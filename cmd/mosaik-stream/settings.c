@@ -45,6 +45,10 @@ static const struct stream_row subcommands[] = {
 	{{"dismiss", "STREAM GROUP [N]", "clear lost and failed records, or offset N", .options = "id"}, verbs_dismiss, 2, 3},
 	{{"rewind", "STREAM GROUP WHERE", "move a consumer group", .options = "id"}, verbs_rewind, 3, 3},
 	{{"delete-group", "STREAM GROUP", "delete a consumer group", .options = "id"}, verbs_delete_group, 2, 2},
+	{{"mark", "STREAM NAME", "print the highest number of a publisher", .options = "id"}, verbs_mark, 2, 2},
+	{{"marks", "STREAM", "list the named publishers", .options = "local columns id"}, verbs_marks, 1, 1},
+	{{"reset-mark", "STREAM NAME [N]", "delete a publisher's mark, or set it to N", .options = "id"}, verbs_reset_mark, 2,
+		3},
 	{{"keep", "STREAM LIMIT [LIMIT]", "replace the retention", .options = "id"}, verbs_keep, 2, 3},
 	{{"trim", "STREAM WHERE", "delete the records before WHERE", .options = "id",
 		 .page = "Delete the records before WHERE, which is an offset, an age (-- -7d) or a\n"

@@ -1,4 +1,4 @@
-/* verbs.h - the subcommands about a stream's records (verbs.c) and consumer groups (verbs_groups.c). */
+/* verbs.h - the subcommands about a stream's records, consumer groups and marks. */
 #ifndef STREAM_VERBS_H
 #define STREAM_VERBS_H
 
@@ -18,6 +18,9 @@ int verbs_rewind(const struct stream_invocation *invocation);
 int verbs_retry(const struct stream_invocation *invocation);
 int verbs_dismiss(const struct stream_invocation *invocation);
 int verbs_delete_group(const struct stream_invocation *invocation);
+int verbs_mark(const struct stream_invocation *invocation);
+int verbs_marks(const struct stream_invocation *invocation);
+int verbs_reset_mark(const struct stream_invocation *invocation);
 
 /* The functions that return false have printed an error and set `status`. They also fail after an earlier error. */
 struct stream_client {

@@ -22,6 +22,19 @@ static void check_refusal(const struct api_error *error)
 	buffer_fini(&parsed);
 }
 
+static bool read_numbered(const struct api_request *request, struct buffer *records, struct api_error *error)
+{
+	struct buffer name = {0}, field = {0};
+	bool is_valid = api_operands_publisher(request, &name, error);
+
+	if (is_valid && request->action == API_DO_APPEND)
+		is_valid = api_operands_records(request, records, error) &&
+			api_operands_number_field(request, buffer_bytes(records), &field, error);
+	buffer_fini(&name);
+	buffer_fini(&field);
+	return is_valid;
+}
+
 static bool encode(const struct api_request *request, enum type type, struct buffer *out, struct api_error *error)
 {
 	const struct collection_shape shape = {.kind = request->kind, .type = {type, type, type}};
@@ -31,6 +44,8 @@ static bool encode(const struct api_request *request, enum type type, struct buf
 
 	if (request->member[API_LEASE].name || request->member[API_CURSOR].name)
 		return api_handle_read(request, out, &handle, error);
+	if (request->member[API_AS].name)
+		return read_numbered(request, out, error);
 	if (request->action == API_DO_TXN)
 		return api_operands_steps(request, &shape, out, error);
 	if (request->action == API_DO_APPEND)

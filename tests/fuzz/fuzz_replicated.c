@@ -1,8 +1,10 @@
 /*
  * fuzz_replicated.c - every decoder of a replicated stream. The input is a sequence of CBOR byte strings, and each is tried as
- * a command, an item, a query, an answer and a message. The resulting state must survive a snapshot.
+ * a command, an item, a query, an answer and a message, and all as numbered records.
+ * The resulting state must survive a snapshot.
  */
 #include "stores/collections/sequence.h"
+#include "streams/records/records.h"
 #include "streams/replica/stream_peer_wire.h"
 #include "streams/replica/stream_state.h"
 
@@ -13,6 +15,7 @@ static void decode_others(struct bytes input)
 	struct stream_peer_message message;
 	struct stream_result result;
 	struct stream_info info;
+	struct stream_marks marks;
 	struct buffer again = {0};
 
 	if (stream_peer_decode(input, &message) == OK)
@@ -21,8 +24,23 @@ static void decode_others(struct bytes input)
 		stream_result_encode(&result, &again);
 	else if (stream_info_decode(input, &info) == OK)
 		stream_info_encode(&info, &again);
+	else if (stream_marks_decode(input, &marks) == OK)
+		stream_marks_encode(marks, &again);
 	ASSERT(again.size == 0 || bytes_equal(buffer_bytes(&again), input));
 	buffer_fini(&again);
+}
+
+static void check_numbers(struct bytes records, uint64_t count)
+{
+	struct numbering numbering = {.field = bytes_of_text("row.id")};
+
+	if (!records_check(records, count, STREAM_RECORD_MAX))
+		return;
+	struct numbered_part valid = numbering_check(&numbering, records);
+	struct numbered_part again = numbering_up_to(numbering.field, bytes_of(records.data, valid.size), NUMBERING_MAX);
+
+	ASSERT((valid.count == count) == (numbering.fault == NUMBERING_OK));
+	ASSERT(again.count == valid.count && again.size == valid.size && again.last == valid.last);
 }
 
 static void feed(const struct state *state, struct bytes input)
@@ -65,12 +83,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct state state = stream_state_new();
 	struct bytes input;
+	uint64_t count = 0;
 
 	stream_state_set_gate(&state, (struct stream_gate){.intake = STREAM_IS_OPEN});
-	for (struct bytes rest = bytes_of(data, size); sequence_next(&rest, &input);) {
+	for (struct bytes rest = bytes_of(data, size); sequence_next(&rest, &input); count++) {
 		decode_others(input);
 		feed(&state, input);
 	}
+	check_numbers(bytes_of(data, size), count);
 	check_snapshot(&state);
 	state.ops->free(state.self);
 	return 0;

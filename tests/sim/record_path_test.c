@@ -12,12 +12,10 @@
 
 #include <cmocka.h>
 
-#include "client/group/group_client.h"
-#include "client/publish/forwarder.h"
 #include "core/base/minmax.h"
 #include "tests/sim/seed_runner.h"
+#include "tests/sim/sim_forwarder.h"
 #include "tests/sim/sim_journal.h"
-#include "tests/sim/stream_cluster.h"
 
 #define SEEDS 16
 #define TICK 20 /* msec */
@@ -34,8 +32,7 @@ static const char *const counter_name[COUNTERS] = {"stored records", "restarts o
 	"restarts with unconfirmed records", "redeliveries", "reads to the end", "failovers of publishers"};
 
 struct path_publisher {
-	struct catalog_fetch fetch;
-	struct group_client client;
+	struct sim_forwarder_link link;
 	struct forwarder forwarder;
 	struct spool spool;
 	uint64_t written;
@@ -125,15 +122,7 @@ static void start_publisher(struct path_world *world, enum role role)
 	struct sim_node *node = node_of(world, role);
 	struct forwarder_options options = {.random = {{(uint8_t)role, (uint8_t)node->life}}, .rate = {0}};
 
-	node->is_guest = true;
-	sim_start(sim, node->place, false);
-	publisher->fetch = (struct catalog_fetch){.node = node->node, .started_at = sim->now, .retry_until = MSEC_NEVER};
-	group_client_init(&publisher->client, &publisher->fetch,
-		&(struct group_client_options){.query = {.kind = "stream", .name = STREAM_CLUSTER_NAME},
-			.key = log_cluster_key(),
-			.waiting = WAITS_FOR_GROUP,
-			.has_deadline = true,
-			.writes = true});
+	sim_forwarder_start(&publisher->link, &world->stream.cluster, node->place, &publisher->forwarder);
 	if (role == SPOOLING_PUBLISHER) {
 		options.past = sim_journal_open(&world->journal);
 		publisher->spool = (struct spool){.ops = &world->journal_ops, .journal = &world->journal};
@@ -148,43 +137,17 @@ static void kill_publisher(struct path_world *world, enum role role)
 {
 	struct path_publisher *publisher = &world->publisher[role];
 
-	group_client_fini(&publisher->client);
+	group_client_fini(&publisher->link.client);
 	appender_fini(&publisher->forwarder.appender);
 	spool_fini(&publisher->spool);
 	sim_crash(world->stream.cluster.sim, node_of(world, role)->place, false);
 }
 
-static void on_publisher_fact(struct path_world *world, struct path_publisher *publisher, const struct node_fact *fact)
-{
-	struct client_fact result = fact->client_fact;
-	msec now = world->stream.cluster.sim->now;
-
-	if (fact->kind == NODE_CLIENT && group_client_on_fact(&publisher->client, now, fact->client, &result)) {
-		world->count[FAILOVERS] += result.kind == CLIENT_UP && publisher->client.connections > 1;
-		if (appender_on_fact(&publisher->forwarder.appender, now, &result))
-			(void)group_client_retry(&publisher->client, now, result.reason);
-	} else if (fact->kind == NODE_LIST_FAILED) {
-		(void)catalog_fetch_on_failure(&publisher->fetch, now, fact->reason);
-	} else if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&publisher->fetch, now, &fact->peer)) {
-		group_client_on_catalog(&publisher->client, now);
-	}
-}
-
 static void turn_publisher(struct path_world *world, struct path_publisher *publisher)
 {
-	struct appender *appender = &publisher->forwarder.appender;
-	msec now = world->stream.cluster.sim->now;
-	struct client_request request;
-	uint64_t ticket;
+	const struct appender *appender = &publisher->forwarder.appender;
 
-	group_client_tick(&publisher->client, now);
-	if (catalog_fetch_next(&publisher->fetch, now) == CATALOG_FETCH_ASK_SEEDS)
-		for (size_t place = 0; place < world->stream.cluster.members; place++)
-			node_ask(publisher->fetch.node, now, &(struct dial){.count = 1, .address = {sim_address(place)}});
-	forwarder_turn(&publisher->forwarder, now);
-	while (appender_next(appender, now, &request) && (ticket = group_client_send(&publisher->client, now, &request)) != 0)
-		appender_sent(appender, now, ticket);
-	forwarder_check(&publisher->forwarder);
+	sim_forwarder_turn(&publisher->link);
 	world->confirmed_end = u64_max(world->confirmed_end, appender->confirmed_end);
 	expect(world,
 		forwarder_fault(&publisher->forwarder) == FORWARDER_OK && appender->losses == 0 && !appender->has_earlier_loss,
@@ -279,13 +242,13 @@ static bool run_node(struct sim *sim, struct sim_node *node)
 	struct node_fact fact;
 
 	if (is_member ? !world->stream.disks.host[node->place].replica
-		      : role < PUBLISHERS && !world->publisher[role].client.node)
+		      : role < PUBLISHERS && !world->publisher[role].link.client.node)
 		return false; /* it is starting */
 	while (node_next_fact(node->node, &fact)) {
 		if (is_member)
 			stream_cluster_on_fact(&world->stream, node->place, &fact);
 		else if (role < PUBLISHERS)
-			on_publisher_fact(world, &world->publisher[role], &fact);
+			world->count[FAILOVERS] += sim_forwarder_on_fact(&world->publisher[role].link, &fact);
 		else if (fact.kind == NODE_STREAM)
 			on_consumer_fact(world, (enum role)role, &fact.stream);
 		blob_drop(fact.stream.message);

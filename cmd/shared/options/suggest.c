@@ -7,7 +7,7 @@
 
 #define DELETING \
 	"clear declare-dead del delete-group dismiss drain drop keep pop pop-front recover remove resolve restore revoke " \
-	"rewind rm rm-range take trim truncate"
+	"reset-mark rewind rm rm-range take trim truncate"
 #define ONCE_SERVED(kind) ", while 'mosaik " kind " serve STORE --data DIR' runs"
 #define COUNT_RECORDS "'mosaik consume --peek --from begin --to end STREAM | wc -l'"
 
@@ -78,7 +78,7 @@ static const struct {
 	{"vec", "push-front pop pop-front index-of insert swap truncate tail"},
 	{"set", "subset"},
 	{"catalog", "peers tags streams groups consumers backlog metrics top me id ping explain graph doctor announce"},
-	{"stream", "info failed rewind delete-group keep trim release"},
+	{"stream", "info failed rewind delete-group mark marks reset-mark keep trim release"},
 	{"group", "propose query log leader lock locks"},
 	{"backup", "save restore"},
 	{"node", "drain resume remove dismiss recover rekey end-upgrade"},

@@ -4,6 +4,7 @@
  *      A1  A batch is confirmed only by STREAM_APPLIED, for it or for a later one, in the run that the appender knows.
  *      A2  After a failure, nothing is sent until all results are in. Sending then starts at the first unconfirmed batch.
  *      A3  A batch that may be stored keeps the position from before its first attempt, by which the stream recognises it.
+ *      A4  For a named publisher, the mark replaces A1 and A3. It confirms the records up to it, and must never fall.
  */
 #include "client/publish/appender.h"
 
@@ -26,6 +27,7 @@ struct pending_batch {
 	struct id publisher;
 	struct stream_batch batch; /* points into `data` */
 	struct stream_position sent_after;
+	uint64_t mark; /* of a named publisher: the number in the last record */
 	uint64_t ticket; /* 0: it is not in flight */
 	bool is_unknown; /* an attempt that has ended may have stored it */
 	uint8_t data[];
@@ -52,6 +54,11 @@ void appender_fini(struct appender *appender)
 	LIST_EACH_SAFE (node, after, &appender->batches)
 		memory_free(pending_of(node));
 	buffer_fini(&appender->request);
+}
+
+bool appender_is_named(const struct appender *appender)
+{
+	return appender->mark.name.size > 0;
 }
 
 bool appender_has_room(const struct appender *appender)
@@ -83,6 +90,29 @@ static struct stream_batch take_batch(struct stream_batch *rest)
 	return batch;
 }
 
+/* A4: removes the records up to the mark. */
+static void confirm_marked(struct appender *appender)
+{
+	LIST_EACH_SAFE (node, after, &appender->batches) {
+		struct pending_batch *pending = pending_of(node);
+		struct numbered_part part = {pending->batch.count, pending->batch.records.size, pending->mark};
+
+		if (pending->mark > appender->mark.number)
+			part = numbering_up_to(appender->number_field, pending->batch.records, appender->mark.number);
+		appender->confirmed += part.count;
+		appender->skipped += pending->is_unknown || pending->ticket != 0 ? 0 : part.count;
+		appender->cost -= part.size;
+		if (part.count == 0 ||
+			stream_batch_clip(&pending->batch, (struct range){pending->batch.first + part.count, UINT64_MAX}))
+			return;
+		if (appender->unsent == node)
+			appender->unsent = after;
+		appender->cost -= BATCH_COST;
+		list_remove(node);
+		memory_free(pending);
+	}
+}
+
 void appender_add(struct appender *appender, msec now, const struct id *publisher, struct stream_batch records,
 	const struct stream_position *sent_after)
 {
@@ -97,6 +127,8 @@ void appender_add(struct appender *appender, msec now, const struct id *publishe
 			batch.origin.data = memcpy(pending->data + batch.records.size, batch.origin.data, batch.origin.size);
 		pending->publisher = *publisher;
 		pending->batch = batch;
+		if (appender_is_named(appender))
+			pending->mark = numbering_up_to(appender->number_field, batch.records, NUMBERING_MAX).last;
 		pending->is_unknown = sent_after != NULL;
 		pending->sent_after = sent_after != NULL ? *sent_after : appender->position;
 		list_append(&appender->batches, &pending->place);
@@ -104,6 +136,8 @@ void appender_add(struct appender *appender, msec now, const struct id *publishe
 		if (appender->unsent == &appender->batches)
 			appender->unsent = &pending->place;
 	}
+	if (appender_is_named(appender))
+		confirm_marked(appender);
 }
 
 /* ---- requests ---- */
@@ -130,6 +164,17 @@ static bool may_send_batch(const struct appender *appender)
 	const struct pending_batch *pending = pending_of(appender->unsent), *before = pending_of(appender->unsent->prev);
 	return !appender->is_full && id_equal(&before->publisher, &pending->publisher) &&
 		end_of(before) == pending->batch.first;
+}
+
+static void encode_numbered(struct appender *appender, const struct pending_batch *pending)
+{
+	struct list *before = pending->place.prev;
+	const struct stream_command command = {.kind = STREAM_APPEND_NUMBERED,
+		.expected = before == &appender->batches ? appender->mark.number : pending_of(before)->mark,
+		.mark = {appender->mark.name, pending->mark},
+		.batch = pending->batch};
+
+	stream_command_encode(&command, &appender->request);
 }
 
 static void encode_batch(struct appender *appender, struct pending_batch *pending)
@@ -163,10 +208,15 @@ bool appender_next(struct appender *appender, msec now, struct client_request *o
 	} else if (needs_info(appender) && appender->in_flight == 0) {
 		struct stream_query query = {STREAM_QUERY_INFO, .number = appender->check == APPENDER_REPLACED};
 
+		if (appender_is_named(appender))
+			query = (struct stream_query){STREAM_QUERY_MARKS, .id = stream_mark_key(appender->mark.name)};
 		stream_query_encode(&query, &appender->request);
 		*out = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
 	} else if (appender->phase == APPENDER_SENDING && may_send_batch(appender)) {
-		encode_batch(appender, pending_of(appender->unsent));
+		if (appender_is_named(appender))
+			encode_numbered(appender, pending_of(appender->unsent));
+		else
+			encode_batch(appender, pending_of(appender->unsent));
 		*out = (struct client_request){.kind = REQUEST_PROPOSE, .is_idempotent = true};
 	} else {
 		return false;
@@ -336,6 +386,51 @@ static bool on_batch_result(struct appender *appender, struct pending_batch *pen
 	return result.kind == STREAM_APPLIED;
 }
 
+/* A4 */
+static bool on_mark(struct appender *appender, struct bytes answer)
+{
+	uint64_t known = appender->mark.number;
+	struct stream_marks marks;
+
+	if (stream_marks_decode(answer, &marks) != OK) {
+		appender->phase = APPENDER_REJECTED;
+		return false;
+	}
+	appender->mark.number = stream_marks_take(&marks).number;
+	appender->check = APPENDER_CHECKED;
+	appender->check_until = 0;
+	if (appender->mark.number < known)
+		appender->phase = APPENDER_MARK_FELL;
+	else if (appender->phase == APPENDER_STARTING)
+		appender->phase = APPENDER_SENDING;
+	confirm_marked(appender);
+	return true;
+}
+
+/* Returns whether the batch is confirmed. */
+static bool on_numbered_result(struct appender *appender, struct pending_batch *pending, const struct client_fact *fact)
+{
+	struct stream_result result;
+
+	if (fact->reason == ERROR_OLDER_MEMBER) {
+		appender->phase = APPENDER_UNSUPPORTED;
+	} else if (fact->reason != OK) {
+		pending->is_unknown |= !is_refusal(fact->reason);
+	} else if (stream_result_decode(fact->bytes, &result) != OK || result.kind == STREAM_INVALID) {
+		appender->phase = APPENDER_REJECTED;
+	} else if (result.kind == STREAM_APPLIED) {
+		appender->mark.number = pending->mark;
+		confirm_marked(appender);
+		return true;
+	} else if (result.kind == STREAM_OVER_LIMIT) {
+		appender->phase = APPENDER_MARKS_FULL;
+	} else {
+		appender->check = APPENDER_MUST_CHECK;
+	}
+	pending->ticket = 0;
+	return false;
+}
+
 static bool on_result(struct appender *appender, const struct client_fact *fact)
 {
 	if (fact->ticket == appender->declare_ticket) {
@@ -347,10 +442,11 @@ static bool on_result(struct appender *appender, const struct client_fact *fact)
 		return true;
 	}
 	if (fact->ticket == appender->info_ticket)
-		return fact->reason == OK && on_info(appender, fact->bytes);
+		return fact->reason == OK && (appender_is_named(appender) ? on_mark : on_info)(appender, fact->bytes);
 	LIST_EACH (node, &appender->batches)
 		if (pending_of(node)->ticket == fact->ticket)
-			return on_batch_result(appender, pending_of(node), fact);
+			return (appender_is_named(appender) ? on_numbered_result : on_batch_result)(appender, pending_of(node),
+				fact);
 	return true; /* the result of a later batch has confirmed it */
 }
 
@@ -366,19 +462,20 @@ bool appender_on_fact(struct appender *appender, msec now, const struct client_f
 	if (fact->kind == CLIENT_UP) {
 		restart(appender, now);
 		appender->moved_at = now;
-		if (appender->awaits_restore && appender->check == APPENDER_CHECKED)
+		if ((appender->awaits_restore || appender_is_named(appender)) && appender->check == APPENDER_CHECKED)
 			appender->check = APPENDER_MUST_CHECK;
 	}
 	if (fact->kind != CLIENT_RESULT || appender->in_flight == 0)
 		return false;
 	/* A repeated check does not show that the stream accepts records. */
 	bool is_recheck = appender->phase == APPENDER_SENDING && appender->check == APPENDER_MUST_CHECK;
+	uint64_t confirmed = appender->confirmed;
 
 	appender->is_full = fact->reason == ERROR_NO_CAPACITY;
 	appender->is_closed = fact->reason == ERROR_BUSY;
 	bool has_succeeded = on_result(appender, fact);
 	appender->heard_at = now;
-	if ((has_succeeded && !is_recheck) || appender->is_full)
+	if ((has_succeeded && !is_recheck) || appender->confirmed > confirmed || appender->is_full)
 		appender->progress_at = now;
 	appender->is_draining |= !has_succeeded;
 	if (--appender->in_flight > 0 || !appender->is_draining)
@@ -439,6 +536,7 @@ void appender_check_invariants(const struct appender *appender)
 
 		is_unsent |= node == appender->unsent;
 		ASSERT(pending->batch.first >= end && !(is_unsent && pending->ticket != 0));
+		ASSERT(!appender_is_named(appender) || pending->mark > appender->mark.number);
 		end = end_of(pending);
 		cost += BATCH_COST + pending->batch.records.size;
 		in_flight += pending->ticket != 0;

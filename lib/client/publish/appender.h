@@ -8,6 +8,9 @@
  * One record in a redeployed stream prevents the restore of its backup. With `awaits_restore`, the appender checks the
  * runs at each new member. The stream was replaced if it has only one run, which the appender does not know. Nothing is sent
  * until it has another one, which a restore, `recover` or `release` starts. Runs do not depend on the name or id of the group.
+ *
+ * A named publisher reads its mark instead, and skips the records up to it. Each batch expects the mark that the batch before
+ * it sets. After a mismatch, and at each new member, the appender reads the mark again.
  */
 #ifndef PUBLISHER_APPENDER_H
 #define PUBLISHER_APPENDER_H
@@ -20,6 +23,9 @@ enum appender_phase {
 	APPENDER_STARTING,
 	APPENDER_SENDING,
 	APPENDER_EVICTED, /* final: the stream cannot tell whether it has the next record */
+	APPENDER_MARK_FELL, /* final: the next record could leave a gap */
+	APPENDER_MARKS_FULL, /* final: the stream has no room for the name */
+	APPENDER_UNSUPPORTED, /* final: the stream accepts no named publisher until its upgrade has ended */
 	APPENDER_REJECTED /* final: a request or a result was malformed */
 };
 
@@ -53,6 +59,11 @@ struct appender {
 	bool has_earlier_loss; /* the stream was cut before the position that the owner had set */
 	msec progress_at; /* when the current wait for the stream began */
 
+	/* For a named publisher, the owner sets these two before the first request. Their bytes are borrowed. */
+	struct stream_mark mark; /* the latest one that is known; a lower one is a fault */
+	struct bytes number_field; /* every record must have passed numbering_check */
+	uint64_t skipped; /* confirmed records that were certainly not stored by this appender */
+
 	struct list batches; /* unconfirmed, in order */
 	struct list *unsent; /* the next one to send; &batches: none */
 	size_t cost; /* of the batches, in bytes */
@@ -70,6 +81,7 @@ struct appender {
 void appender_init(struct appender *appender, msec now);
 void appender_fini(struct appender *appender);
 
+bool appender_is_named(const struct appender *appender);
 bool appender_has_room(const struct appender *appender);
 bool appender_is_done(const struct appender *appender); /* it has reached the stream, and every record is confirmed */
 /*

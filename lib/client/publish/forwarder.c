@@ -100,6 +100,9 @@ void forwarder_init(struct forwarder *forwarder, msec now, const struct forwarde
 	*forwarder = (struct forwarder){.options = *options, .inherited = {.spool = options->random, .sent_end = UINT64_MAX}};
 	forwarder->input = (struct input_gate){.spool = options->spool, .pace = pace_new(options->rate, now)};
 	appender_init(&forwarder->appender, now);
+	forwarder->appender.mark = options->mark;
+	forwarder->appender.number_field = forwarder->numbering.field = options->number_field;
+	ASSERT(options->spool == NULL || !appender_is_named(&forwarder->appender));
 	if (options->spool == NULL)
 		return;
 	(void)forwarder_state_decode(past->offsets, inherited);
@@ -239,8 +242,17 @@ static void feed_appender(struct forwarder *forwarder, msec now)
 
 uint64_t forwarder_admits(struct forwarder *forwarder, msec now)
 {
-	return forwarder->options.spool || appender_has_room(&forwarder->appender) ? input_gate_admits(&forwarder->input, now)
-										   : 0;
+	return forwarder->options.spool || wants_records(forwarder) ? input_gate_admits(&forwarder->input, now) : 0;
+}
+
+static void check_numbers(struct forwarder *forwarder, struct stream_batch *batch)
+{
+	struct numbered_part valid = numbering_check(&forwarder->numbering, batch->records);
+
+	batch->count = valid.count;
+	batch->records.size = valid.size;
+	if (forwarder->numbering.fault != NUMBERING_OK)
+		forwarder->fault = FORWARDER_BAD_NUMBER;
 }
 
 void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch batch)
@@ -248,8 +260,12 @@ void forwarder_write(struct forwarder *forwarder, msec now, struct spool_batch b
 	input_gate_write(&forwarder->input, now, batch);
 	if (forwarder->options.spool != NULL)
 		return;
-	appender_add(&forwarder->appender, now, &forwarder->options.random, next_batch(forwarder, &batch), NULL);
-	forwarder->queued += batch.count;
+	struct stream_batch next = next_batch(forwarder, &batch);
+
+	if (appender_is_named(&forwarder->appender))
+		check_numbers(forwarder, &next);
+	appender_add(&forwarder->appender, now, &forwarder->options.random, next, NULL);
+	forwarder->queued += next.count;
 	blob_drop(batch.records);
 }
 
@@ -326,6 +342,12 @@ enum forwarder_fault forwarder_fault(const struct forwarder *forwarder)
 		return FORWARDER_REJECTED;
 	if (forwarder->appender.phase == APPENDER_EVICTED)
 		return FORWARDER_NEEDS_RESEND;
+	if (forwarder->appender.phase == APPENDER_MARK_FELL)
+		return FORWARDER_MARK_FELL;
+	if (forwarder->appender.phase == APPENDER_MARKS_FULL)
+		return FORWARDER_MARKS_FULL;
+	if (forwarder->appender.phase == APPENDER_UNSUPPORTED)
+		return FORWARDER_UNSUPPORTED;
 	return list_is_empty(&forwarder->appender.batches) ? forwarder->fault : FORWARDER_OK;
 }
 
@@ -367,18 +389,20 @@ struct forwarder_outcome forwarder_close(struct forwarder *forwarder, msec now, 
 	struct forwarder_outcome outcome = {.verdict = is_done ? FORWARDED_ALL : FORWARDED_NONE,
 		.confirmed = forwarder->appender.confirmed,
 		.unknown = appender_backlog(&forwarder->appender).unknown};
+	bool may_repeat = outcome.confirmed + outcome.unknown > 0 && !appender_is_named(&forwarder->appender);
 
 	if (spool != NULL)
 		close_spool(forwarder, now, &outcome);
 	if (outcome.lost > 0 || outcome.error != 0)
 		outcome.verdict = FORWARDED_UNSTORED;
-	else if (fault == FORWARDER_REJECTED)
+	else if (fault == FORWARDER_REJECTED || fault == FORWARDER_UNSUPPORTED)
 		outcome.verdict = FORWARDED_MALFORMED;
-	else if (fault == FORWARDER_TOO_LONG || forwarder->damaged > 0 || (spool != NULL && spool->has_damage))
+	else if (fault == FORWARDER_TOO_LONG || fault == FORWARDER_BAD_NUMBER || fault == FORWARDER_MARKS_FULL ||
+		forwarder->damaged > 0 || (spool != NULL && spool->has_damage))
 		outcome.verdict = FORWARDED_BAD_DATA;
 	else if (fault == FORWARDER_NEEDS_RESEND || forwarder->appender.losses > 0 ||
 		(forwarder->appender.check == APPENDER_REPLACED && outcome.confirmed > 0) ||
-		(spool != NULL ? !is_complete : !is_done && outcome.confirmed + outcome.unknown > 0))
+		(spool != NULL ? !is_complete : !is_done && may_repeat))
 		outcome.verdict = FORWARDED_UNKNOWN;
 	else if (spool != NULL && !is_done)
 		outcome.verdict = FORWARDED_SPOOLED;

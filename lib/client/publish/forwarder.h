@@ -30,6 +30,8 @@ struct forwarder_options { /* the pointers are borrowed until forwarder_close */
 	struct past past; /* of that journal. `offsets` is empty, or can be decoded or adopted */
 	uint64_t first_run; /* of the appender that last used the spool; 0: unknown */
 	struct rate rate;
+	struct stream_mark mark; /* of a named publisher, which has no spool; the stream's number must not be lower */
+	struct bytes number_field; /* of a named publisher */
 	bool resends; /* also send the records that the stream may have and cannot recognise */
 	bool skips_long; /* drop spooled records over STREAM_RECORD_MAX, instead of stopping there */
 };
@@ -39,7 +41,11 @@ enum forwarder_fault {
 	FORWARDER_NEEDS_RESEND, /* the identity of the next record is lost, here or in the stream */
 	FORWARDER_TOO_LONG, /* the next record */
 	FORWARDER_REJECTED,
-	FORWARDER_STORAGE
+	FORWARDER_STORAGE,
+	FORWARDER_BAD_NUMBER, /* of the next record; see `numbering` */
+	FORWARDER_MARK_FELL, /* these three are phases of the appender */
+	FORWARDER_MARKS_FULL,
+	FORWARDER_UNSUPPORTED
 };
 
 /* The owner may read the fields. It connects the appender to a group client. The struct must not be moved. */
@@ -47,8 +53,9 @@ struct forwarder {
 	struct forwarder_options options;
 	struct input_gate input; /* the owner sets is_urgent */
 	struct appender appender;
+	struct numbering numbering;
 	struct forwarder_state inherited; /* from the last start */
-	enum forwarder_fault fault; /* of reading the journal */
+	enum forwarder_fault fault; /* of reading the journal or the numbers */
 	uint64_t queued; /* the number of the next record for the appender */
 	uint64_t synced; /* the offset of the next batch that the journal reports */
 	uint64_t sending_version; /* of the offsets that allow sending; 0: they were not put */
@@ -79,11 +86,11 @@ void forwarder_check(const struct forwarder *forwarder); /* asserts the invarian
 /* The first that applies. */
 enum forwarder_verdict {
 	FORWARDED_UNSTORED, /* the spool has failed, or records did not fit */
-	FORWARDED_MALFORMED,
-	FORWARDED_BAD_DATA, /* spooled records are damaged or too long */
+	FORWARDED_MALFORMED, /* or unsupported */
+	FORWARDED_BAD_DATA, /* spooled records are damaged or too long, a number is invalid, or no mark fits */
 	FORWARDED_UNKNOWN, /* running the command again may repeat records, or confirmed records may be lost */
 	FORWARDED_SPOOLED, /* the spool has the rest of the input */
-	FORWARDED_NONE,
+	FORWARDED_NONE, /* running the command again repeats no record */
 	FORWARDED_ALL
 };
 

@@ -190,3 +190,29 @@ uint64_t json_field_hash(struct bytes record, struct bytes path)
 	}
 	return FNV_BASIS;
 }
+
+bool json_field_text(struct bytes record, struct bytes path, struct bytes *out)
+{
+	struct json_scan scan;
+
+	if (!find_value(record, path, &scan))
+		return false;
+	const uint8_t *start = scan.at;
+
+	if (!skip_value(&scan))
+		return false;
+	size_t quote = *start == '"';
+
+	*out = bytes_of(start + quote, (size_t)(scan.at - start) - 2 * quote);
+	return true;
+}
+
+bool json_field_is_whole_object(struct bytes record)
+{
+	record = text_trim(record, TEXT_SPACE);
+	if (!text_starts_with(record, "{") || !text_ends_with(record, "}"))
+		return false;
+	struct json_scan scan = {record.data, record.data + record.size};
+
+	return skip_value(&scan) && scan.at == scan.end;
+}

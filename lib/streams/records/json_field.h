@@ -19,4 +19,9 @@ bool json_field_equals(struct bytes record, struct bytes path, struct bytes valu
 /* The 64-bit FNV-1a hash of that value. A missing or unreadable member, an object and an array count as the empty string. */
 uint64_t json_field_hash(struct bytes record, struct bytes path);
 
+/* Finds that value as it is written, without the quotes of a string. false: the member is missing or unreadable. */
+bool json_field_text(struct bytes record, struct bytes path, struct bytes *out);
+/* Whether the record is one object whose strings and brackets are all closed. The rest of the syntax is not checked. */
+bool json_field_is_whole_object(struct bytes record);
+
 #endif

@@ -17,7 +17,8 @@ enum {
 	TIME = 1 << 7,
 	BATCH = 1 << 8,
 	BYTES = 1 << 9,
-	FIELDS = 10
+	MARK = 1 << 10,
+	FIELDS = 11
 };
 
 static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
@@ -32,6 +33,8 @@ static const unsigned fields[STREAM_COMMAND_LAST + 1] = {
 	[STREAM_RESTORE_ITEMS] = ID | BYTES,
 	[STREAM_RESTORE_END] = ID | OFFSET,
 	[STREAM_DECLARE] = ID | VERSION,
+	[STREAM_APPEND_NUMBERED] = EXPECTED | MARK | BATCH,
+	[STREAM_SET_MARK] = MARK,
 };
 
 static size_t item_count(unsigned set)
@@ -73,6 +76,8 @@ void stream_command_encode(const struct stream_command *command, struct buffer *
 		cbor_put_int(out, command->time.earliest);
 		cbor_put_int(out, command->time.latest);
 	}
+	if (set & MARK)
+		stream_mark_put(out, command->mark);
 	if (set & BATCH)
 		put_batch(out, &command->batch);
 	if (set & BYTES)
@@ -104,6 +109,8 @@ enum error stream_command_decode(struct bytes encoded, struct stream_command *ou
 		read.time.earliest = (msec)cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
 		read.time.latest = (msec)cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
 	}
+	if (set & MARK)
+		read.mark = stream_mark_get(&in);
 	if (set & (BATCH | BYTES))
 		read.bytes = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || (set & BATCH && (!stream_batch_next(&read.bytes, &read.batch) || read.bytes.size > 0)))
@@ -119,6 +126,9 @@ uint64_t stream_command_capabilities(const void *state, struct bytes encoded)
 	(void)state;
 	if (stream_command_decode(encoded, &command) != OK)
 		return 0;
+	if (command.kind == STREAM_APPEND_NUMBERED || command.kind == STREAM_SET_MARK ||
+		(command.kind == STREAM_RESTORE_ITEMS && stream_state_items_have_mark(command.bytes)))
+		return SKILL_V0_6;
 	if (command.kind == STREAM_PUT_GROUP)
 		return checkpoint_has_mode(command.bytes) ? SKILL_GATE : 0;
 	if (command.kind == STREAM_RESTORE_ITEMS)
@@ -131,7 +141,7 @@ bool stream_command_needs_serve(struct bytes encoded)
 	struct stream_command command;
 
 	return stream_command_decode(encoded, &command) != OK ||
-		(command.kind != STREAM_APPEND && command.kind != STREAM_DECLARE);
+		(command.kind != STREAM_APPEND && command.kind != STREAM_APPEND_NUMBERED && command.kind != STREAM_DECLARE);
 }
 
 bool stream_command_needs_work(struct bytes encoded)

@@ -1,16 +1,17 @@
 /*
  * stream_command.h - the commands of a replicated stream, and their results. Each is a CBOR array.
  *
- * APPEND and DECLARE need the permission `write`, PUT_GROUP needs `work`, and `serve` allows all.
+ * APPEND, APPEND_NUMBERED and DECLARE need the permission `write`, PUT_GROUP needs `work`, and `serve` allows all.
  * A stream grants no client sessions.
  *
- * A replica may refuse APPEND before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space. ERROR_BUSY
+ * A replica may refuse a batch before it reaches the log. ERROR_NO_CAPACITY means that no quorum has disk space. ERROR_BUSY
  * means that the stream is starting or being restored. The publisher can retry after both.
  */
 #ifndef REPLICATED_STREAM_COMMAND_H
 #define REPLICATED_STREAM_COMMAND_H
 
 #include "streams/replica/stream_batch.h"
+#include "streams/replica/stream_mark.h"
 
 #define STREAM_PUBLISHERS_MAX 16384
 #define STREAM_CHECKPOINT_MAX (1000u * KIB) /* bytes for one consumer group */
@@ -51,10 +52,16 @@ enum stream_command_kind {
 	STREAM_RESTORE_ITEMS, /* id. bytes: items of the saved state, each as a CBOR byte string */
 	STREAM_RESTORE_END, /* id. offset: the backup's next */
 	/* id: the publisher. version: the enum record_form of its records, which applies until another publisher appends. */
-	STREAM_DECLARE
+	STREAM_DECLARE,
+	/*
+	 * If the publisher's mark is `expected`, stores the whole batch and sets `mark`, which must be higher. The batch is as in
+	 * APPEND, but must not be empty, and its `first` has no meaning.
+	 */
+	STREAM_APPEND_NUMBERED,
+	STREAM_SET_MARK /* mark: the number 0 deletes it */
 };
 
-#define STREAM_COMMAND_LAST STREAM_DECLARE
+#define STREAM_COMMAND_LAST STREAM_SET_MARK
 
 /* Each kind uses only the fields that its comment names. The bytes are borrowed. */
 struct stream_command {
@@ -63,6 +70,7 @@ struct stream_command {
 	uint64_t term, offset, confirmed, expected, version;
 	struct stream_retention retention;
 	struct stream_time time;
+	struct stream_mark mark;
 	struct stream_batch batch;
 	struct bytes bytes;
 };
@@ -71,9 +79,9 @@ enum stream_result_kind {
 	STREAM_APPLIED, /* APPEND: every record is stored, by this command or an earlier one */
 	STREAM_INVALID,
 	STREAM_REJECTED, /* a condition of the command does not hold. APPEND: retry, because the stream is not open */
-	STREAM_OUT_OF_ORDER, /* an earlier record is missing */
+	STREAM_OUT_OF_ORDER, /* an earlier record is missing, or the mark is not the expected one */
 	STREAM_EVICTED, /* the publisher may have been evicted, so the records may already be stored */
-	STREAM_OVER_LIMIT /* there are too many consumer groups */
+	STREAM_OVER_LIMIT /* there are too many consumer groups or marks */
 };
 
 struct stream_result {

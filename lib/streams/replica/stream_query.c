@@ -17,7 +17,7 @@ enum error stream_query_decode(struct bytes encoded, struct stream_query *out)
 	struct cbor in;
 
 	cbor_init_array(&in, encoded, 3);
-	read.kind = (enum stream_query_kind)cbor_uint_up_to(&in, STREAM_QUERY_RECORDS);
+	read.kind = (enum stream_query_kind)cbor_uint_up_to(&in, STREAM_QUERY_MARKS);
 	read.id = cbor_id(&in);
 	read.number = cbor_uint_up_to(&in, MSEC_NEVER);
 	if (cbor_end(&in) != OK || read.kind < STREAM_QUERY_INFO)
@@ -30,7 +30,9 @@ bool stream_query_needs_read(struct bytes encoded)
 {
 	struct stream_query query;
 
-	return encoded.size > 0 && (stream_query_decode(encoded, &query) != OK || query.kind != STREAM_QUERY_INFO);
+	return encoded.size > 0 &&
+		(stream_query_decode(encoded, &query) != OK ||
+			(query.kind != STREAM_QUERY_INFO && query.kind != STREAM_QUERY_MARKS));
 }
 
 void stream_info_encode(const struct stream_info *info, struct buffer *out)

@@ -7,7 +7,7 @@
 
 #define STREAM_HOLD_EXPIRES 5000 /* msec after its last query in which a spool counts as holding back */
 
-/* All kinds but the first need the permission `read`. */
+/* All kinds but INFO and MARKS need the permission `read`. */
 enum stream_query_kind {
 	/* number: 1 from a spool that holds back for a restore (publish/appender.h), else 0. Answer: struct stream_info */
 	STREAM_QUERY_INFO = 1,
@@ -21,7 +21,9 @@ enum stream_query_kind {
 	 * number: an offset below the next one. Answer: a page that starts there (stream_batch.h). ERROR_STALE: the record was
 	 * deleted. ERROR_STREAM_NOT_FOUND: no replica has it.
 	 */
-	STREAM_QUERY_RECORDS
+	STREAM_QUERY_RECORDS,
+	/* id: a stream_mark_key, or zero for all. Answer: struct stream_marks. ERROR_BUSY during a restore. Needs SKILL_V0_6. */
+	STREAM_QUERY_MARKS
 };
 
 struct stream_query {

@@ -315,7 +315,8 @@ static bool answers(struct bytes encoded)
 {
 	struct stream_query query;
 
-	return stream_query_decode(encoded, &query) == OK && query.kind >= STREAM_QUERY_OFFSET_AT;
+	return stream_query_decode(encoded, &query) == OK &&
+		(query.kind == STREAM_QUERY_OFFSET_AT || query.kind == STREAM_QUERY_RECORDS);
 }
 
 static void verify(void *self, uint64_t token)

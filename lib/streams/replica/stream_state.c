@@ -2,6 +2,7 @@
 #include "streams/replica/stream_state.h"
 
 #include "core/base/memory.h"
+#include "core/wire/skill.h"
 #include "consensus/member/lineage_id.h"
 #include "streams/replica/stream_state_internal.h"
 
@@ -29,7 +30,7 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 		return state->gate.is_cut_off ? ERROR_NOT_LEADER : ERROR_BUSY;
 	if (state->gate.intake == STREAM_IS_FULL && (command.batch.records.size > 0 || command.kind == STREAM_RESTORE_PAGE))
 		return ERROR_NO_CAPACITY;
-	if (command.kind != STREAM_APPEND)
+	if (command.kind != STREAM_APPEND && command.kind != STREAM_APPEND_NUMBERED)
 		return OK;
 	if (intake_of(state) == STREAM_IS_RESTORING)
 		return ERROR_BUSY;
@@ -78,11 +79,23 @@ static void put_group(const struct stream_state *state, const struct stream_quer
 	}
 }
 
+static enum error put_marks(const struct stream_state *state, const struct id *key, struct buffer *answer)
+{
+	if (intake_of(state) == STREAM_IS_RESTORING)
+		return ERROR_BUSY; /* the marks arrive after the records */
+	stream_state_list_marks(state, key, answer);
+	return OK;
+}
+
 static enum error answer_query(const void *self, struct bytes encoded, struct buffer *answer)
 {
 	struct stream_query query;
 
-	if (stream_query_decode(encoded, &query) != OK || query.kind > STREAM_QUERY_NEXT_GROUP)
+	if (stream_query_decode(encoded, &query) != OK)
+		return ERROR_MALFORMED;
+	if (query.kind == STREAM_QUERY_MARKS)
+		return put_marks(self, &query.id, answer);
+	if (query.kind > STREAM_QUERY_NEXT_GROUP)
 		return ERROR_MALFORMED;
 	if (query.kind == STREAM_QUERY_INFO && query.number == 1) {
 		union {
@@ -121,7 +134,14 @@ static uint64_t count(const void *self)
 {
 	const struct stream_state *state = self;
 
-	return (state->summary.extents.next > 0) + state->publishers.count + state->groups.count;
+	return (state->summary.extents.next > 0) + state->publishers.count + state->groups.count + state->marks.count;
+}
+
+static uint64_t content_needs(const void *self)
+{
+	const struct stream_state *state = self;
+
+	return state->marks.count > 0 ? SKILL_V0_6 : 0;
 }
 
 static void figures(const void *self, struct state_figures *out)
@@ -141,6 +161,7 @@ static void free_state(void *self)
 
 static const struct state_ops ops = {.signature = signature,
 	.needs = stream_command_capabilities,
+	.content_needs = content_needs,
 	.prepare = prepare,
 	.apply = stream_state_apply,
 	.query = answer_query,

@@ -7,6 +7,7 @@
  *      1  [publisher, next number, offset after its last record]             least recently used first
  *      2  [name, version, checkpoint]                                         consumer groups, by name
  *      3  [publisher, [form, first, end, start, done]]                        only after DECLARE, and not in backups
+ *      4  [name, number]                                                      marks, by key; they precede type 3
  */
 #ifndef REPLICATED_STREAM_STATE_H
 #define REPLICATED_STREAM_STATE_H
@@ -18,7 +19,7 @@
 
 #define STREAM_KIND "stream" /* of the group, which is listed as "stream NAME" */
 
-/* The state without its publishers and consumer groups. */
+/* The state without its publishers, marks and consumer groups. */
 struct stream_summary {
 	struct id history; /* in which the current run started */
 	struct id backup; /* that is being restored; zero: none */
@@ -54,6 +55,7 @@ void stream_state_client_runs(const struct stream_summary *summary, struct strea
 struct stream_summary *stream_state_decode_summary(struct bytes item);
 /* Whether checkpoint_has_mode holds for any consumer group among the items of STREAM_RESTORE_ITEMS. */
 bool stream_state_items_have_mode(struct bytes items);
+bool stream_state_items_have_mark(struct bytes items);
 /* Appends those items with the default mode for each group, as version 0.4 can read them. */
 void stream_state_items_drop_modes(struct bytes items, struct buffer *out);
 

@@ -12,7 +12,19 @@ static bool is_restoring(const struct stream_summary *summary)
 	return !id_is_zero(&summary->backup);
 }
 
+static bool is_open(const struct stream_summary *summary)
+{
+	return summary->runs > 0 && !is_restoring(summary);
+}
+
 /* ---- records ---- */
+
+static bool is_valid_batch(const struct stream_summary *summary, const struct stream_batch *batch)
+{
+	if (stamp_origin_source(batch->origin).size > 0)
+		return false; /* a publisher must not choose a certified name */
+	return stream_batch_has_valid_records(batch) && summary->extents.next + batch->count <= STREAM_NUMBER_MAX;
+}
 
 /* Stores the records from `expected` on, which counts as batch.first does. Adds to result->added. */
 static enum stream_result_kind add_records(struct stream_summary *summary, struct stream_batch batch, uint64_t expected,
@@ -37,12 +49,9 @@ static enum stream_result_kind append(struct stream_state *state, const struct s
 	struct stream_summary *summary = &state->summary;
 
 	result->number_before = result->number = known ? known->number : 0;
-	if (stamp_origin_source(command->batch.origin).size > 0)
-		return STREAM_INVALID; /* a publisher must not choose a certified name */
-	if (!stream_batch_has_valid_records(&command->batch) ||
-		summary->extents.next + command->batch.count > STREAM_NUMBER_MAX)
+	if (!is_valid_batch(summary, &command->batch))
 		return STREAM_INVALID;
-	if (summary->runs == 0 || is_restoring(summary))
+	if (!is_open(summary))
 		return STREAM_REJECTED;
 	if (command->batch.count == 0)
 		return STREAM_APPLIED;
@@ -57,6 +66,28 @@ static enum stream_result_kind append(struct stream_state *state, const struct s
 			&(struct known_publisher){.id = command->id, .number = result->number, .end = summary->extents.next});
 	}
 	return kind;
+}
+
+static enum stream_result_kind set_mark(struct stream_state *state, struct stream_mark mark)
+{
+	if (mark.name.size == 0)
+		return STREAM_INVALID;
+	if (!is_open(&state->summary))
+		return STREAM_REJECTED;
+	return stream_state_put_mark(state, mark) ? STREAM_APPLIED : STREAM_OVER_LIMIT;
+}
+
+static enum stream_result_kind append_numbered(struct stream_state *state, const struct stream_command *command,
+	struct stream_result *result)
+{
+	if (!is_valid_batch(&state->summary, &command->batch) || command->batch.count == 0 ||
+		command->mark.number <= command->expected)
+		return STREAM_INVALID;
+	if (stream_state_mark(state, command->mark.name) != command->expected)
+		return STREAM_OUT_OF_ORDER;
+	enum stream_result_kind kind = set_mark(state, command->mark);
+
+	return kind == STREAM_APPLIED ? add_records(&state->summary, command->batch, command->batch.first, result) : kind;
 }
 
 static enum stream_result_kind declare(struct stream_state *state, const struct stream_command *command)
@@ -132,14 +163,17 @@ static enum stream_result_kind start_run(struct stream_summary *summary, const s
 
 /* ---- restoring a backup ---- */
 
-static enum stream_result_kind begin_restore(struct stream_summary *summary, const struct stream_command *command)
+static enum stream_result_kind begin_restore(struct stream_state *state, const struct stream_command *command)
 {
+	struct stream_summary *summary = &state->summary;
+
 	if (id_is_zero(&command->id) || command->offset > STREAM_NUMBER_MAX)
 		return STREAM_INVALID;
 	if (id_equal(&summary->backup, &command->id))
 		return STREAM_APPLIED;
 	if (summary->runs == 0 || summary->extents.next > 0)
 		return STREAM_REJECTED;
+	stream_state_clear_marks(state);
 	summary->backup = command->id;
 	summary->extents.first = summary->extents.next = command->offset;
 	return STREAM_APPLIED;
@@ -212,6 +246,10 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 	switch (command->kind) {
 	case STREAM_APPEND:
 		return append(state, command, result);
+	case STREAM_APPEND_NUMBERED:
+		return append_numbered(state, command, result);
+	case STREAM_SET_MARK:
+		return set_mark(state, command->mark);
 	case STREAM_DECLARE:
 		return declare(state, command);
 	case STREAM_PUT_GROUP:
@@ -228,7 +266,7 @@ static enum stream_result_kind dispatch(struct stream_state *state, const struct
 	case STREAM_EXPIRE:
 		return expire(&state->summary, command);
 	case STREAM_RESTORE_BEGIN:
-		return begin_restore(&state->summary, command);
+		return begin_restore(state, command);
 	case STREAM_RESTORE_PAGE:
 	case STREAM_RESTORE_ITEMS:
 	case STREAM_RESTORE_END:

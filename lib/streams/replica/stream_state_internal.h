@@ -3,7 +3,7 @@
  *
  *      stream_state.c         creation, queries, and the admission of batches
  *      stream_state_apply.c   commands
- *      stream_state_items.c   publishers and consumer groups, snapshots and the hash
+ *      stream_state_items.c   publishers, marks and consumer groups, snapshots and the hash
  */
 #ifndef REPLICATED_STREAM_STATE_INTERNAL_H
 #define REPLICATED_STREAM_STATE_INTERNAL_H
@@ -12,7 +12,7 @@
 #include "core/base/table.h"
 #include "streams/replica/stream_state.h"
 
-enum stream_item_type { STREAM_ITEM_SUMMARY, STREAM_ITEM_PUBLISHER, STREAM_ITEM_GROUP, STREAM_ITEM_FORMS };
+enum stream_item_type { STREAM_ITEM_SUMMARY, STREAM_ITEM_PUBLISHER, STREAM_ITEM_GROUP, STREAM_ITEM_FORMS, STREAM_ITEM_MARK };
 
 struct known_publisher {
 	struct list use;
@@ -27,7 +27,8 @@ struct stream_state {
 	struct list by_use; /* the publishers, least recently used first */
 	struct id_table groups; /* struct blob *: the item */
 	size_t group_bytes;
-	struct id digest; /* the XOR of the checksums of all publishers and groups */
+	struct id_table marks; /* struct blob *: the item */
+	struct id digest; /* the XOR of the checksums of all publishers, groups and marks */
 	struct id declarer; /* the publisher of the last DECLARE */
 	struct form_span forms;
 	struct stream_gate gate;
@@ -43,7 +44,12 @@ void stream_state_put_publisher(struct stream_state *state, const struct known_p
 bool stream_state_put_group(struct stream_state *state, const struct stream_checkpoint *checkpoint);
 struct stream_checkpoint stream_state_checkpoint_of(const struct blob *item);
 
-void *stream_state_export(const struct stream_state *state); /* as stream_state_freeze, with the items that 0.4 can read */
+uint64_t stream_state_mark(const struct stream_state *state, struct bytes name); /* 0: none */
+bool stream_state_put_mark(struct stream_state *state, struct stream_mark mark); /* false: there is no room for a new name */
+void stream_state_clear_marks(struct stream_state *state);
+void stream_state_list_marks(const struct stream_state *state, const struct id *key, struct buffer *answer);
+
+void *stream_state_export(const struct stream_state *state); /* as stream_state_freeze, with the items of a backup */
 
 /* See struct state_ops. */
 void *stream_state_freeze(const void *self);

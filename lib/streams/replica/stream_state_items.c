@@ -1,4 +1,4 @@
-/* stream_state_items.c - the publishers and consumer groups of a stream's state, its snapshots and its hash. */
+/* stream_state_items.c - the publishers, marks and consumer groups of a stream's state, its snapshots and its hash. */
 #include "core/base/checksum.h"
 #include "core/base/minmax.h"
 #include "core/base/queue.h"
@@ -191,6 +191,81 @@ void stream_state_items_drop_modes(struct bytes items, struct buffer *out)
 	}
 }
 
+/* ---- marks ---- */
+
+uint64_t stream_state_mark(const struct stream_state *state, struct bytes name)
+{
+	struct id key = stream_mark_key(name);
+	const struct blob *item = id_table_get(&state->marks, &key);
+	struct stream_mark mark = {.number = 0};
+	enum error error = item ? stream_mark_decode(body_of(blob_bytes(item)), &mark) : OK;
+
+	ASSERT(error == OK);
+	return mark.number;
+}
+
+static void remove_mark(struct stream_state *state, struct id key)
+{
+	struct blob *item = id_table_remove(&state->marks, &key);
+
+	if (item)
+		toggle(state, item);
+	blob_drop(item);
+}
+
+bool stream_state_put_mark(struct stream_state *state, struct stream_mark mark)
+{
+	struct id key = stream_mark_key(mark.name);
+
+	remove_mark(state, key);
+	if (mark.number == 0)
+		return true;
+	if (state->marks.count == STREAM_MARKS_MAX)
+		return false;
+	struct buffer encoded = begin_item(STREAM_ITEM_MARK);
+
+	stream_mark_put(&encoded, mark);
+	struct blob *item = blob_from_buffer(&encoded);
+
+	toggle(state, item);
+	id_table_put(&state->marks, &key, item);
+	return true;
+}
+
+void stream_state_clear_marks(struct stream_state *state)
+{
+	while (state->marks.count > 0)
+		remove_mark(state, state->marks.slot[state->marks.count - 1].key);
+}
+
+void stream_state_list_marks(const struct stream_state *state, const struct id *key, struct buffer *answer)
+{
+	struct buffer marks = {0};
+
+	for (size_t i = 0; i < state->marks.count; i++)
+		if (id_is_zero(key) || id_equal(key, &state->marks.slot[i].key))
+			cbor_put_bytes(&marks, body_of(blob_bytes(state->marks.slot[i].value)));
+	stream_marks_encode((struct stream_marks){state->summary.extents.next, buffer_bytes(&marks)}, answer);
+	buffer_fini(&marks);
+}
+
+static enum error restore_mark(struct stream_state *state, struct bytes body)
+{
+	struct stream_mark mark;
+
+	return stream_mark_decode(body, &mark) == OK && stream_state_put_mark(state, mark) ? OK : ERROR_MALFORMED;
+}
+
+bool stream_state_items_have_mark(struct bytes items)
+{
+	struct bytes item;
+
+	while (cbor_bytes_next(&items, &item))
+		if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
+			return true;
+	return false;
+}
+
 /* ---- the summary ---- */
 
 static struct blob *encode_summary(const struct stream_summary *summary)
@@ -273,6 +348,8 @@ void *stream_state_export(const struct stream_state *state)
 		add_item(items, encode_publisher(LIST_OF(use, struct known_publisher, use)));
 	for (size_t i = 0; i < state->groups.count; i++)
 		add_item(items, blob_keep(state->groups.slot[i].value));
+	TABLE_EACH (struct blob, mark, &state->marks)
+		add_item(items, blob_keep(mark));
 	return items;
 }
 
@@ -315,6 +392,8 @@ void stream_state_clear(void *self)
 	for (size_t i = 0; i < state->groups.count; i++)
 		blob_drop(state->groups.slot[i].value);
 	id_table_fini(&state->groups);
+	stream_state_clear_marks(state);
+	id_table_fini(&state->marks);
 	id_table_free_all(&state->publishers);
 	memset(state, 0, sizeof *state);
 	list_init(&state->by_use);
@@ -332,6 +411,8 @@ enum error stream_state_restore(void *self, struct bytes item)
 		return restore_group(state, item);
 	if (item.size > 0 && item.data[0] == STREAM_ITEM_FORMS)
 		return restore_forms(state, body_of(item));
+	if (item.size > 0 && item.data[0] == STREAM_ITEM_MARK)
+		return restore_mark(state, body_of(item));
 	struct stream_summary *summary = state->publishers.count == 0 ? stream_state_decode_summary(item) : NULL;
 
 	if (!summary)

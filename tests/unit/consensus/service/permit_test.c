@@ -124,6 +124,8 @@ static void each_request_to_a_stream_needs_its_verb(void **state)
 		{SERVE, .command = {STREAM_PUT_GROUP, .term = 2}}, {SERVE, .command.kind = STREAM_TRIM},
 		{SERVE, .command.kind = STREAM_RESTORE_BEGIN}, {READ | WRITE | WORK | SERVE, .query.kind = STREAM_QUERY_INFO},
 		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_RECORDS},
+		{WRITE | SERVE, .command.kind = STREAM_APPEND_NUMBERED}, {SERVE, .command.kind = STREAM_SET_MARK},
+		{READ | WRITE | WORK | SERVE, .query.kind = STREAM_QUERY_MARKS},
 		{READ | WORK | SERVE, .query.kind = STREAM_QUERY_ITEMS}};
 
 	(void)state;

@@ -1,5 +1,6 @@
 /* stream_state_test.c - the state machine of a replicated stream. */
 #include "tests/unit/streams/replica/stream_bench.h"
+#include "core/wire/skill.h"
 
 #include "stores/collections/sequence.h"
 
@@ -170,11 +171,70 @@ static void a_declared_form_lasts_until_another_publisher_appends(void **unused)
 	state.ops->free(state.self);
 }
 
+static enum stream_result_kind append_numbered(const struct state *state, uint64_t name, uint64_t expected, uint64_t number)
+{
+	const struct stream_command command = {STREAM_APPEND_NUMBERED, .expected = expected,
+		.mark = {bytes_of(&name, sizeof name), number}, .batch = batch_of(5, 2)};
+	struct stream_result result = apply(state, command);
+
+	assert_int_equal(result.added, result.kind == STREAM_APPLIED ? 2 : 0);
+	return result.kind;
+}
+
+static void a_numbered_batch_needs_its_mark_and_room_for_its_name(void **unused)
+{
+	struct state state = started(1, STREAM_KEEP_ALL);
+	const uint64_t first = 0;
+
+	(void)unused;
+	for (uint64_t name = 0; name < STREAM_MARKS_MAX; name++)
+		assert_int_equal(append_numbered(&state, name, 0, 10), STREAM_APPLIED);
+	struct state copy = copy_by_snapshot(&state);
+
+	assert_int_equal(append_numbered(&copy, first, 0, 20), STREAM_OUT_OF_ORDER);
+	assert_int_equal(append_numbered(&copy, first, 15, 20), STREAM_OUT_OF_ORDER);
+	assert_int_equal(append_numbered(&copy, first, 10, 10), STREAM_INVALID);
+	assert_int_equal(append_numbered(&copy, first, 10, NUMBERING_MAX + 1), STREAM_INVALID);
+	assert_int_equal(append_numbered(&copy, first, 10, NUMBERING_MAX), STREAM_APPLIED);
+	assert_int_equal(append_numbered(&copy, STREAM_MARKS_MAX, 0, 10), STREAM_OVER_LIMIT);
+	apply(&copy, (struct stream_command){STREAM_SET_MARK, .mark.name = bytes_of(&first, sizeof first)});
+	assert_int_equal(append_numbered(&copy, STREAM_MARKS_MAX, 0, 10), STREAM_APPLIED);
+	copy.ops->free(copy.self);
+	state.ops->free(state.self);
+}
+
+static void a_restore_replaces_the_marks_and_hides_them_until_its_end(void **unused)
+{
+	static const uint8_t items[] = {0x45, 4, 0x82, 0x41, 'a', 7}, listed[] = {0x82, 0, 0x45, 0x44, 0x82, 0x41, 'a', 7};
+	const struct stream_command restore = {STREAM_RESTORE_ITEMS, id_of(9), .bytes = bytes_of(items, sizeof items)};
+	struct state state = started(1, STREAM_KEEP_ALL);
+	struct buffer encoded = {0}, query = {0}, answer = {0};
+
+	(void)unused;
+	stream_command_encode(&restore, &encoded);
+	assert_int_equal(stream_command_capabilities(NULL, buffer_bytes(&encoded)), SKILL_V0_6);
+	stream_query_encode(&(struct stream_query){.kind = STREAM_QUERY_MARKS}, &query);
+	apply(&state, (struct stream_command){STREAM_SET_MARK, .mark = {bytes_of_text("earlier"), 3}});
+	apply(&state, (struct stream_command){STREAM_RESTORE_BEGIN, .id = id_of(9)});
+	assert_int_equal(append_numbered(&state, 1, 0, 10), STREAM_REJECTED);
+	assert_int_equal(state.ops->query(state.self, buffer_bytes(&query), &answer), ERROR_BUSY);
+	apply(&state, restore);
+	apply(&state, (struct stream_command){STREAM_RESTORE_END, .id = id_of(9)});
+	assert_int_equal(state.ops->query(state.self, buffer_bytes(&query), &answer), OK);
+	assert_true(bytes_equal(buffer_bytes(&answer), bytes_of(listed, sizeof listed)));
+	buffer_fini(&encoded);
+	buffer_fini(&query);
+	buffer_fini(&answer);
+	state.ops->free(state.self);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(only_the_next_numbers_of_a_publisher_are_stored),
 		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
 		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
+		cmocka_unit_test(a_numbered_batch_needs_its_mark_and_room_for_its_name),
+		cmocka_unit_test(a_restore_replaces_the_marks_and_hides_them_until_its_end),
 		cmocka_unit_test(the_retry_of_an_evicted_publisher_is_refused),
 		cmocka_unit_test(a_checkpoint_needs_its_term_and_the_expected_version),
 		cmocka_unit_test(retention_keeps_its_limit_and_little_more), cmocka_unit_test(a_new_run_keeps_the_retention)};

@@ -1,0 +1,38 @@
+/* stream_mark.h - the mark of a named publisher: the highest of its numbers (records/numbering.h) that a stream has stored. */
+#ifndef REPLICATED_STREAM_MARK_H
+#define REPLICATED_STREAM_MARK_H
+
+#include "core/base/error.h"
+#include "core/base/id.h"
+#include "streams/records/numbering.h"
+
+#define STREAM_MARKS_MAX 1024
+#define STREAM_MARK_NAME_MAX 128 /* bytes */
+#define STREAM_MARKS_ARE_FULL "has its maximum of %d marks; delete an unused one with 'mosaik-stream reset-mark'"
+
+struct cbor;
+
+struct stream_mark {
+	struct bytes name; /* borrowed */
+	uint64_t number; /* 0: the publisher has no mark */
+};
+
+/* The answer to STREAM_QUERY_MARKS, which is the CBOR array [next, bytes]. */
+struct stream_marks {
+	uint64_t next; /* the stream's next offset */
+	struct bytes rest; /* marks, each in a CBOR byte string; borrowed */
+};
+
+bool stream_mark_is_name(struct bytes name); /* for clients; a replica checks only the size */
+struct id stream_mark_key(struct bytes name);
+
+/* As the CBOR array [name, number]. */
+void stream_mark_put(struct buffer *out, struct stream_mark mark);
+struct stream_mark stream_mark_get(struct cbor *in);
+MUST_CHECK enum error stream_mark_decode(struct bytes encoded, struct stream_mark *out); /* needs a name and a number */
+
+void stream_marks_encode(struct stream_marks marks, struct buffer *out); /* appends */
+MUST_CHECK enum error stream_marks_decode(struct bytes encoded, struct stream_marks *out);
+struct stream_mark stream_marks_take(struct stream_marks *marks); /* after the last one, the number is 0 */
+
+#endif

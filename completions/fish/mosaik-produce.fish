@@ -58,3 +58,6 @@ complete -c mosaik-produce -l raw-ticket -r -F -d 'present this ticket, which is
 complete -c mosaik-produce -l require-ticket -r -F -d 'refuse consumers without a ticket signed by this key'
 complete -c mosaik-produce -l replicated -d 'publish to the replicas of mosaik-stream'
 complete -c mosaik-produce -l resend -d 'send spooled records that the stream may already have'
+complete -c mosaik-produce -l as -x -d 'publish only records above the mark of this name'
+complete -c mosaik-produce -l number-by -x -d 'read the numbers from this JSON field'
+complete -c mosaik-produce -l after-mark -x -d 'fail if the mark is below this number'

@@ -54,8 +54,8 @@ enum stream_command_kind {
 	/* id: the publisher. version: the enum record_form of its records, which applies until another publisher appends. */
 	STREAM_DECLARE,
 	/*
-	 * If the publisher's mark is `expected`, stores the whole batch and sets `mark`, which must be higher. The batch is as in
-	 * APPEND, but must not be empty, and its `first` has no meaning.
+	 * If the publisher's mark is `expected`, stores the whole batch and sets `mark`, which must be higher.
+	 * The batch is as in APPEND, but must not be empty, and its `first` has no meaning.
 	 */
 	STREAM_APPEND_NUMBERED,
 	STREAM_SET_MARK /* mark: the number 0 deletes it */

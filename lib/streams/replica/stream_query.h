@@ -22,7 +22,7 @@ enum stream_query_kind {
 	 * deleted. ERROR_STREAM_NOT_FOUND: no replica has it.
 	 */
 	STREAM_QUERY_RECORDS,
-	/* id: a stream_mark_key, or zero for all. Answer: struct stream_marks. ERROR_BUSY during a restore. Needs SKILL_V0_6. */
+	/* id: a stream_mark_key; zero: all. Answer: struct stream_marks. ERROR_BUSY during a restore. Needs SKILL_V0_6. */
 	STREAM_QUERY_MARKS
 };
 

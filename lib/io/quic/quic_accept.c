@@ -25,6 +25,8 @@
 #define RESET_RANDOM_SIZE 24
 #define ANSWER_MAX 512
 #define PATIENCE (2 * NSEC_PER_SEC)  /* how long a connection that proves nothing keeps out others of its source */
+#define QUEUE_DELAY_MAX (200 * NSEC_PER_MSEC)
+#define HANDSHAKES_WHILE_BEHIND 3
 
 /* Tokens may outlive a restart, so they are dated by the wall clock. */
 static ngtcp2_tstamp wall_clock(void)
@@ -146,6 +148,16 @@ void quic_refused(struct quic_connection *connection)
 		allowances_spend(&connection->quic->refusals, socket_key(&remote), connection->quic->now);
 }
 
+/*
+ * Load shedding. Handshakes are expensive, and share the socket's queue with heartbeats and data. Dropping a first packet that
+ * has waited too long keeps that queue short. Its sender retransmits it with backoff.
+ */
+static bool is_behind(const struct quic *quic, const struct udp_packet *packet)
+{
+	return quic->half_open_count >= HANDSHAKES_WHILE_BEHIND && packet->queued_at != 0 &&
+		wall_clock() > packet->queued_at + QUEUE_DELAY_MAX;
+}
+
 /* What to do with the first packet of a stranger. */
 enum accept_verdict { DROP, TAKE, TAKE_RETRIED };
 
@@ -182,7 +194,7 @@ struct quic_connection *quic_accept(struct quic *quic, const struct udp_packet *
 	ngtcp2_cid original;
 
 	/* 0.12 asks for a Retry if early data arrives. We do not want early data, so drop all that is no Initial. */
-	if (ngtcp2_accept(&header, packet->data.data, packet->data.size) != 0)
+	if (ngtcp2_accept(&header, packet->data.data, packet->data.size) != 0 || is_behind(quic, packet))
 		return NULL;
 	if (quic->connection_count >= quic->options.connections_max) {
 		refuse(quic, packet, &header, NGTCP2_CONNECTION_REFUSED);

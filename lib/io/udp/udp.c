@@ -30,6 +30,7 @@ static void set_options(int fd, sa_family_t family, bool wildcard)
 {
 	set_option(fd, SOL_SOCKET, SO_RCVBUF, SOCKET_BUFFER);
 	set_option(fd, SOL_SOCKET, SO_SNDBUF, SOCKET_BUFFER);
+	set_option(fd, SOL_SOCKET, SO_TIMESTAMPNS, 1);
 	if (wildcard)   /* the IPv6 option reports mapped addresses as well */
 		set_option(fd, family == AF_INET6 ? IPPROTO_IPV6 : IPPROTO_IP, family == AF_INET6 ? IPV6_RECVPKTINFO : IP_PKTINFO, 1);
 	/* A dual-stack socket needs the IPv4 options too: they govern its mapped traffic. */

@@ -27,6 +27,7 @@ struct udp_packet {              /* one datagram, borrowed */
 	struct address to;       /* ours; the port is the socket's */
 	struct bytes data;
 	uint8_t ecn;             /* RFC 3168, two bits */
+	uint64_t queued_at;      /* when it entered the socket's queue, in nsec since 1970; 0: unknown */
 };
 
 struct udp_target {

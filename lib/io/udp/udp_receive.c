@@ -2,7 +2,7 @@
  * udp_receive.c - receives packets in batches.
  *
  * One recvmmsg fills up to eight buffers. With GRO each holds a train of packets of one flow, all of the same size but
- * the last. Control messages tell that size, the address of ours that was used, and the ECN bits.
+ * the last. Control messages tell that size, the address of ours that was used, the time of arrival, and the ECN bits.
  */
 #include "io/udp/udp.h"
 
@@ -22,6 +22,7 @@ struct udp_arrival {
 	struct address to;
 	size_t segment;
 	uint8_t ecn;
+	struct timespec at;
 };
 
 static void read_control(const struct cmsghdr *head, struct udp_arrival *out)
@@ -33,6 +34,8 @@ static void read_control(const struct cmsghdr *head, struct udp_arrival *out)
 		memcpy(&segment, data, sizeof segment);
 		if (segment > 0)
 			out->segment = (size_t)segment;
+	} else if (head->cmsg_level == SOL_SOCKET && head->cmsg_type == SCM_TIMESTAMPNS) {
+		memcpy(&out->at, data, sizeof out->at);
 	} else if (head->cmsg_level == IPPROTO_IPV6 && head->cmsg_type == IPV6_PKTINFO) {
 		struct in6_pktinfo info;
 		memcpy(&info, data, sizeof info);
@@ -56,6 +59,7 @@ static void take_message(struct udp *udp, struct msghdr *message, size_t size)
 		read_control(head, &arrival);
 	packet.to = arrival.to;
 	packet.ecn = arrival.ecn;
+	packet.queued_at = (uint64_t)arrival.at.tv_sec * 1000000000 + (uint64_t)arrival.at.tv_nsec;
 	sockaddr_to_address(message->msg_name, &packet.from);
 
 	const uint8_t *at = message->msg_iov->iov_base;

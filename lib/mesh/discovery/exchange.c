@@ -112,7 +112,7 @@ static void session_ended(struct exchange *exchange, struct exchange_session *se
 		resume_postponed(exchange, &session->link.peer, false, out);
 }
 
-static void session_close(struct exchange *exchange, struct exchange_session *session, enum error reason, struct outbox *out)
+void exchange_session_close(struct exchange *exchange, struct exchange_session *session, enum error reason, struct outbox *out)
 {
 	ASSERT(session->state != SESSION_CLOSING && session->state != SESSION_CONNECTING);
 	outbox_close(out, session->link.id, reason);
@@ -123,9 +123,10 @@ void exchange_round_over(struct exchange *exchange, struct exchange_session *ses
 {
 	ASSERT(session_is_ours(session) && session->state == SESSION_IDLE);
 	exchange->counters.completed++;
-	if (session->has_differed)
+	/* Under overload, catalogs differ by the news that waits in bundles. */
+	if (session->has_differed && exchange->pace != EXCHANGE_PACE_OVERLOADED)
 		exchange->round_at = msec_min(exchange->round_at, exchange->now +
-			rng_jitter(&exchange->rng, paced(exchange, EXCHANGE_AGAIN), EXCHANGE_AGAIN_JITTER));
+			rng_jitter(&exchange->rng, EXCHANGE_AGAIN, EXCHANGE_AGAIN_JITTER));
 	exchange_put_fact(exchange, &(struct exchange_fact){.kind = EXCHANGE_DONE, .link = session->link.id,
 		.peer = session->link.peer});
 	session->is_asked = false;
@@ -134,7 +135,7 @@ void exchange_round_over(struct exchange *exchange, struct exchange_session *ses
 	if (session->may_stay && exchange->kept == NULL)
 		exchange->kept = session;
 	if (!session->is_neighbour && session != exchange->kept)
-		session_close(exchange, session, OK, out);
+		exchange_session_close(exchange, session, OK, out);
 }
 
 /* Each link that others open costs us a session and, while they ask, up to a reference to every entry. */
@@ -160,9 +161,9 @@ static void accept(struct exchange *exchange, const struct link *link, struct ou
 	session->link.peer = link->peer;
 	/* A guest has nothing to tell, and a link to ourselves would only compare our catalog with itself. */
 	if (exchange->options.guest || id_equal(&link->peer, &exchange->catalog->self))
-		session_close(exchange, session, ERROR_NOT_ALLOWED, out);
+		exchange_session_close(exchange, session, ERROR_NOT_ALLOWED, out);
 	else if (!has_room)
-		session_close(exchange, session, ERROR_NO_CAPACITY, out);
+		exchange_session_close(exchange, session, ERROR_NO_CAPACITY, out);
 }
 
 /* --- rounds with neighbours --- */
@@ -236,7 +237,7 @@ static void give_up_stalled(struct exchange *exchange, struct outbox *out)
 			continue;
 		id_format_short(&session->link.peer, text);
 		log_event(exchange->options.log, LOG_DEBUG, exchange->now, protocol, "stalled peer=%s", text);
-		session_close(exchange, session, ERROR_CANCELLED, out);
+		exchange_session_close(exchange, session, ERROR_CANCELLED, out);
 	}
 }
 
@@ -258,7 +259,7 @@ static void on_linked(void *self, msec now, const struct link *link, struct outb
 	session->link.peer = link->peer;
 	session->state = SESSION_IDLE;
 	if (!session->is_asked && !session->is_neighbour)
-		session_close(exchange, session, ERROR_CANCELLED, out);   /* the neighbour went down meanwhile */
+		exchange_session_close(exchange, session, ERROR_CANCELLED, out);   /* the neighbour went down meanwhile */
 	else if (session->is_asked || !is_asked_by(exchange, &link->peer))
 		exchange_round_begin(exchange, session, out);
 }
@@ -285,7 +286,7 @@ static enum error on_receive(void *self, msec now, link_id id, struct blob *mess
 	exchange->counters.bytes_received += blob_size(message);
 	if (session->state == SESSION_CLOSING)
 		return OK;
-	return exchange_round_receive(exchange, session, blob_bytes(message), out);
+	return exchange_backlog_receive(exchange, session, message, out);
 }
 
 static void on_sent(void *self, link_id id, size_t bytes, struct outbox *out)
@@ -304,6 +305,9 @@ static void on_tick(void *self, msec now, struct outbox *out)
 	struct exchange *exchange = self;
 
 	advance(exchange, now);
+	exchange_backlog_tick(exchange, out);
+	if (!queue_is_empty(&exchange->backlog))
+		return;   /* a round would fetch the same entries again, and a session may only be waiting for us */
 	give_up_stalled(exchange, out);
 	if (exchange->due_at <= exchange->now)
 		visit_all_due(exchange, out);
@@ -326,7 +330,7 @@ static msec on_deadline(const void *self)
 	TABLE_EACH (const struct exchange_session, session, &exchange->sessions)
 		if (exchange_round_is_under_way(session))
 			due = msec_min(due, session->progress_at + paced(exchange, EXCHANGE_STALL));
-	return due;
+	return queue_is_empty(&exchange->backlog) ? due : exchange->backlog_at;
 }
 
 static void on_check(const void *self)
@@ -391,6 +395,7 @@ void exchange_free(struct exchange *exchange)
 		entry_drop(fact.news);
 	for (size_t i = 0; i < exchange->sessions.count; i++)
 		session_free(exchange->sessions.slot[i].value);
+	exchange_backlog_free(exchange);
 	number_table_fini(&exchange->sessions);
 	id_table_free_all(&exchange->neighbours);
 	memory_free(exchange);
@@ -407,7 +412,10 @@ void exchange_neighbour_up(struct exchange *exchange, msec now, const struct id 
 	neighbour = memory_new(sizeof(*neighbour));
 	neighbour->due_at = MSEC_NEVER;
 	id_table_put(&exchange->neighbours, peer, neighbour);
-	set_due(exchange, neighbour, exchange->now + (we_are_smaller ? EXCHANGE_FIRST : EXCHANGE_SECOND));
+	if (exchange->pace == EXCHANGE_PACE_OVERLOADED && exchange->counters.completed > 0)
+		exchange_hurry(exchange, now);
+	else
+		set_due(exchange, neighbour, exchange->now + (we_are_smaller ? EXCHANGE_FIRST : EXCHANGE_SECOND));
 }
 
 void exchange_neighbour_down(struct exchange *exchange, const struct id *peer, struct outbox *out)
@@ -423,7 +431,7 @@ void exchange_neighbour_down(struct exchange *exchange, const struct id *peer, s
 		forget_neighbour_session(exchange, session);
 		/* A round under way may still bring something. It ends, or stalls, by itself. */
 		if (session->state == SESSION_IDLE)
-			session_close(exchange, session, OK, out);
+			exchange_session_close(exchange, session, OK, out);
 	}
 	memory_free(id_table_remove(&exchange->neighbours, &gone));
 }
@@ -433,7 +441,7 @@ void exchange_hurry(struct exchange *exchange, msec now)
 	advance(exchange, now);
 	/* Under overload most news is late, and rounds with every neighbour would take the remaining CPU time. */
 	if (exchange->pace == EXCHANGE_PACE_OVERLOADED) {
-		exchange->round_at = msec_min(exchange->round_at, exchange->now + EXCHANGE_INTERVAL_MIN);
+		exchange->round_at = msec_min(exchange->round_at, exchange->now + paced(exchange, EXCHANGE_AGAIN));
 		return;
 	}
 	for (size_t i = 0; i < exchange->neighbours.count; i++)

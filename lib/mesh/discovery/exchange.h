@@ -36,13 +36,15 @@
 #define EXCHANGE_INTERVAL_MIN 1000     /* msec between rounds, drawn anew each time */
 #define EXCHANGE_INTERVAL_MAX 2000
 #define EXCHANGE_CALM_SLOWER 60        /* times longer between rounds, see exchange_set_pace */
-#define EXCHANGE_OVERLOAD_SLOWER 8
+#define EXCHANGE_OVERLOAD_SLOWER 12
 #define EXCHANGE_AGAIN 300             /* msec until the next round after one that found differences: there may be more */
 #define EXCHANGE_AGAIN_JITTER 50       /* per cent */
 #define EXCHANGE_FIRST 20              /* msec until the first round with a new neighbour, if ours is the smaller id */
 #define EXCHANGE_SECOND 60             /* the same for the larger id, which then finds a connection: they need only one */
 #define EXCHANGE_HURRY 50              /* msec until the rounds after exchange_hurry; more of that news may be on its way */
 #define EXCHANGE_STALL 5000            /* msec without progress until a round is given up and its link closed */
+#define EXCHANGE_VERIFY_BATCH 24       /* signatures that a member verifies in one tick: about 5 ms */
+#define EXCHANGE_BACKLOG_MAX MIB       /* bytes that may wait for that; above it, the oldest are verified at once */
 #define EXCHANGE_ACCEPTED_MAX 256      /* links that others may have open to us, in all */
 #define EXCHANGE_ACCEPTED_PEER_MAX 4   /* and of one peer */
 

@@ -3,6 +3,7 @@
  *
  *     exchange.c         links, neighbours, time
  *     exchange_round.c   what is said on one link
+ *     exchange_backlog.c received entries that await verification
  *     exchange_wire.c    how it is said
  */
 #ifndef DISCOVERY_EXCHANGE_INTERNAL_H
@@ -76,6 +77,9 @@ struct exchange {
 	struct number_table sessions;   /* link id -> struct exchange_session */
 	struct id_table neighbours;    /* peer -> struct exchange_neighbour */
 	struct queue facts;            /* struct exchange_fact */
+	struct queue backlog;          /* struct deferred_message */
+	size_t backlog_bytes;
+	msec backlog_at;               /* when the next batch is verified */
 	struct exchange_counters counters;
 	struct exchange_watcher watcher;
 };
@@ -88,13 +92,21 @@ static inline bool session_is_ours(const struct exchange_session *session)
 /* exchange.c */
 void exchange_put_fact(struct exchange *exchange, const struct exchange_fact *fact);
 void exchange_round_over(struct exchange *exchange, struct exchange_session *session, struct outbox *out);   /* one of ours */
+void exchange_session_close(struct exchange *exchange, struct exchange_session *session, enum error reason, struct outbox *out);
+
+/* exchange_backlog.c; exchange_backlog_receive handles a borrowed message now or later, and returns why its link must end. */
+enum error exchange_backlog_receive(struct exchange *exchange, struct exchange_session *session, struct blob *blob, struct outbox *out);
+void exchange_backlog_tick(struct exchange *exchange, struct outbox *out);
+void exchange_backlog_free(struct exchange *exchange);
 
 /* exchange_round.c */
 bool exchange_round_is_under_way(const struct exchange_session *session);
 bool exchange_round_is_compared(const struct exchange_session *session);   /* it was answered, and there are differences */
 void exchange_round_begin(struct exchange *exchange, struct exchange_session *session, struct outbox *out);
-enum error exchange_round_receive(struct exchange *exchange, struct exchange_session *session, struct bytes message,
+enum error exchange_round_receive(struct exchange *exchange, struct exchange_session *session, const struct exchange_message *message,
 	struct outbox *out);
+/* Gives the catalog an entry that arrived at `received_at`. Returns false if it was skipped as old or known. */
+bool exchange_round_take(struct exchange *exchange, const struct link *link, msec received_at, const struct exchange_item *item);
 /* Sends what is to go, until the link holds as much as it may. */
 void exchange_round_pump(struct exchange *exchange, struct exchange_session *session, struct outbox *out);
 /* Answers a postponed question; is_equal: our own round has just made both catalogs equal. */

@@ -528,23 +528,24 @@ static enum error on_want(struct exchange *exchange, struct exchange_session *se
 
 /* --- taking --- */
 
-static void take(struct exchange *exchange, const struct exchange_session *session, const struct exchange_item *item)
+bool exchange_round_take(struct exchange *exchange, const struct link *link, msec received_at, const struct exchange_item *item)
 {
 	struct catalog *catalog = exchange->catalog;
 	enum catalog_result result;
 	struct entry *news = NULL;
 
 	if (item->age >= (uint64_t)catalog->purge_after || (!exchange->options.guest && is_fading(exchange, item->age)))
-		return;
+		return false;
 	/* A bad entry is counted by the catalog, and does not affect the others. */
-	if (catalog_put_signed(catalog, exchange->now - (msec)item->age, item->signed_bytes, &result, &news) != OK)
-		return;
+	if (catalog_put_signed(catalog, received_at - (msec)item->age, item->signed_bytes, &result, &news) != OK)
+		return true;
 	if (news == NULL)
-		return;
+		return false;
 	if (item->rtt_us > 0)
 		catalog_set_rtt(catalog, &news->card.peer, item->rtt_us);
 	exchange_put_fact(exchange, &(struct exchange_fact){.kind = EXCHANGE_NEWS, .news = entry_keep(news),
-		.link = session->link.id, .peer = session->link.peer});
+		.link = link->id, .peer = link->peer});
+	return true;
 }
 
 static void notify_watcher(const struct exchange *exchange, const struct exchange_session *session, struct bytes entry)
@@ -567,7 +568,7 @@ static enum error on_entries(struct exchange *exchange, struct exchange_session 
 	if (!is_listing && !(session->state == SESSION_SWAPPING && session->taking))
 		return ERROR_MALFORMED;
 	for (size_t i = 0; i < message->item_count; i++) {
-		take(exchange, session, &message->item[i]);
+		(void)exchange_round_take(exchange, &session->link, exchange->now, &message->item[i]);
 		if (is_listing)
 			notify_watcher(exchange, session, message->item[i].signed_bytes);
 	}
@@ -595,9 +596,12 @@ static enum error on_ask_all(struct exchange *exchange, struct exchange_session 
 	return OK;
 }
 
-static enum error dispatch(struct exchange *exchange, struct exchange_session *session, const struct exchange_message *message,
+enum error exchange_round_receive(struct exchange *exchange, struct exchange_session *session, const struct exchange_message *message,
 	struct outbox *out)
 {
+	if (session->outstanding >= OUTSTANDING_ABUSE)
+		return ERROR_TOO_SLOW;
+	session->progress_at = exchange->now;
 	switch (message->kind) {
 	case EXCHANGE_DIGEST:
 		return on_digest(exchange, session, message, out);
@@ -618,23 +622,6 @@ static enum error dispatch(struct exchange *exchange, struct exchange_session *s
 		return on_ask_all(exchange, session, out);
 	}
 	return ERROR_MALFORMED;
-}
-
-enum error exchange_round_receive(struct exchange *exchange, struct exchange_session *session, struct bytes data,
-	struct outbox *out)
-{
-	struct exchange_message message;
-	enum error error;
-
-	if (session->outstanding >= OUTSTANDING_ABUSE)
-		return ERROR_TOO_SLOW;
-	error = exchange_wire_decode(data, &message);
-	if (error != OK)
-		return error;
-	session->progress_at = exchange->now;
-	error = dispatch(exchange, session, &message, out);
-	exchange_wire_fini(&message);
-	return error;
 }
 
 void exchange_round_check(const struct exchange_session *session)

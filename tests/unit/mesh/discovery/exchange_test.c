@@ -63,6 +63,29 @@ static void one_round_makes_both_equal(void **state)
 	world_fini(&world);
 }
 
+/* Also if the sender has closed the link by then. */
+static void many_entries_are_verified_in_batches(void **state)
+{
+	struct world world;
+
+	(void)state;
+	for (size_t asker = 0; asker < 2; asker++) {
+		start_pair(&world);
+		add_entries(&world, 1, 100, 1100);
+		world_run(&world, 2 * ANNOUNCE_DRIFT_MAX);   /* gossip would carry younger entries */
+		ask(&world, asker, 1 - asker);
+		for (size_t live = 0; world.now < 3 * ANNOUNCE_DRIFT_MAX && live < 1002; live = world.member[0].catalog.live) {
+			assert_int_equal(world.member[0].rounds_done, 0);
+			world_run(&world, 1);
+			assert_in_range(world.member[0].catalog.live - live, 0, 2 * EXCHANGE_VERIFY_BATCH);
+		}
+		world_run(&world, 10 * LATENCY);
+		assert_equal_catalogs(&world, 0, 1);
+		assert_int_not_equal(world.member[asker].rounds_done, 0);
+		world_fini(&world);
+	}
+}
+
 static void only_what_is_missing_travels(void **state)
 {
 	struct world world;
@@ -445,6 +468,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_round_makes_both_equal),
+		cmocka_unit_test(many_entries_are_verified_in_batches),
 		cmocka_unit_test(only_what_is_missing_travels),
 		cmocka_unit_test(newer_versions_and_goodbyes_go_both_ways),
 		cmocka_unit_test(a_goodbye_of_a_stranger_stays_where_it_is),

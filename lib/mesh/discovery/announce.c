@@ -23,6 +23,7 @@
 #define FLOOD_SPAN 1000                  /* msec: about what asking by name takes per hop */
 #define WAVE_MAX 22500                   /* msec between two waves of refreshes */
 #define WAVE_NODES 128                   /* a larger network has more waves, so that each takes little time to verify */
+#define OVERLOAD_BUNDLE 75               /* msec, stretched like SUSPICION_REFUTE, which must outlast the bundles of all hops */
 #define FACTS_MAX 1024                   /* the owner pulls them after each call */
 
 /* --- small things --- */
@@ -42,7 +43,8 @@ static void advance(struct announce *announce, msec now)
 
 	local_health_advance(health, now, announce->catalog->live);
 	local_health_note_delay(health, now, now - due);
-	announce->broadcast.is_overloaded = local_health_is_overloaded(health, now);
+	announce->broadcast.flood_interval =
+		local_health_is_overloaded(health, now) && !announce->is_calm ? announce_stretch(announce, OVERLOAD_BUNDLE) : 0;
 		/* A node with neighbours hears from them, or pings them, far more often than that. */
 	if (now - announce->now > SLEPT)
 		announce->has_slept = true;
@@ -117,6 +119,14 @@ static void choose_refresh(struct announce *announce)
 		plan_refresh(announce, CATALOG_SETTLE);
 	if (announce->plan != PLAN_OPEN || announce->announce_at > announce->now)
 		return;
+	msec slack = announce->signed_at + interval_of(announce) - announce->refresh_at;
+
+	/* A first refresh is early, to reach its time in the cycle. Postponing it by half the slack keeps the nodes spread out. */
+	if (announce_is_overloaded(announce) && slack > 2 * wave_of(announce)) {
+		announce->refresh_at += slack / 2;
+		announce->announce_at = announce->refresh_at - wave_of(announce);
+		return;
+	}
 	announce->plan = PLAN_FINAL;
 	announce->announce_at = announce->refresh_at;
 	/* A wave shares packets. A tree with cycles must not get one: concurrent pilots would cut each cycle in several places. */
@@ -506,7 +516,7 @@ bool announce_spread_from(struct announce *announce, const struct id *from, stru
 	/* Neighbours would mistake an old entry for a skewed clock. The exchange brings it to them. */
 	if (!news->is_goodbye && !announce_gossip_is_young(announce, &news->card.version))
 		return false;
-	if (from != NULL && !is_flood(announce))
+	if (from != NULL && !is_flood(announce) && !announce_is_overloaded(announce))
 		announce_gossip_offer(announce, news, from, out);
 	else
 		announce_gossip_spread(announce, news, 0, from, out);

@@ -37,7 +37,10 @@ bool announce_views_is_urgent(const struct announce *announce, const struct cont
 {
 	/* HyParView: a node without neighbours asks with high priority. We also ask lost and bootstrap peers so: they may be
 	 * the other half of a split network. */
-	return announce->neighbours.count == 0 || contact->is_urgent || contact->kind == CONTACT_BOOTSTRAP;
+	if (announce->neighbours.count == 0 || contact->is_urgent || contact->kind == CONTACT_BOOTSTRAP)
+		return true;
+	/* In a growing crowd most views are full, and each refusal would waste a handshake. */
+	return contact->kind == CONTACT_DRAWN && announce_is_overloaded(announce);
 }
 
 void announce_views_first_word(struct announce *announce, struct announce_link *link, struct outbox *out)
@@ -83,7 +86,8 @@ static void receive_first_word(struct announce *announce, struct announce_link *
 		}
 		announce_links_admit(announce, link, out);
 	}
-	if (is_join)
+	/* The new node also dials peers itself. Under overload, it would only lose those links to the walks. */
+	if (is_join && !announce_is_overloaded(announce))
 		forward_join(announce, &peer, out);
 }
 

@@ -92,7 +92,7 @@ static struct missing *missing_new(struct broadcast *broadcast, msec now, const 
 {
 	struct missing *missing = memory_new(sizeof(*missing));
 
-	*missing = (struct missing){.id = *id, .due = now + BROADCAST_MISSING_FIRST + (broadcast->is_overloaded ? BROADCAST_REFRESH_DELAY : 0)};
+	*missing = (struct missing){.id = *id, .due = now + BROADCAST_MISSING_FIRST + broadcast->flood_interval};
 	broadcast->missing_due =
 		broadcast->missing.count > 0 ? msec_min(broadcast->missing_due, missing->due) : missing->due;
 	id_table_put(&broadcast->missing, &id->peer, missing);
@@ -160,7 +160,7 @@ static void ask_for_missing(struct broadcast *broadcast, msec now)
 
 static msec bundle_delay(const struct broadcast *broadcast)
 {
-	return broadcast->is_overloaded ? BROADCAST_OVERLOAD_BUNDLE : BROADCAST_BUNDLE_DELAY;
+	return msec_max(broadcast->flood_interval, BROADCAST_BUNDLE_DELAY);
 }
 
 static void bundle_put(struct bundle *bundle, const struct announce_have *have)
@@ -194,7 +194,7 @@ static void push_whole(struct broadcast *broadcast, msec now, const struct id *p
 static void push_lazily(struct broadcast *broadcast, msec now, const struct id *peer, const struct announce_have *news)
 {
 	struct branch *branch = id_table_get(&broadcast->branches, peer);
-	msec due = now + (news->is_refresh || broadcast->is_overloaded ? BROADCAST_REFRESH_DELAY : BROADCAST_LAZY_DELAY);
+	msec due = now + (news->is_refresh ? BROADCAST_REFRESH_DELAY : BROADCAST_LAZY_DELAY);
 
 	ASSERT(branch != NULL);
 	if (branch->named.count == ANNOUNCE_HAVE_MAX)
@@ -251,6 +251,10 @@ void broadcast_news(struct broadcast *broadcast, msec now, const struct announce
 		/* Neither back to the sender, nor to the peer that the news is about. */
 		if ((from != NULL && id_equal(peer, from)) || id_equal(peer, &news->id.peer))
 			continue;
+		if (branch->is_lazy && broadcast->flood_interval > 0) {
+			push_whole(broadcast, now, peer, &(struct announce_have){.id = news->id, .is_refresh = news->is_refresh});
+			continue;
+		}
 		if (branch->is_lazy) {
 			if (!next.is_refresh || lazy++ == turn) {
 				push_lazily(broadcast, now, peer, &next);

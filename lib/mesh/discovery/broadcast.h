@@ -21,6 +21,8 @@
  *     In a large network, refreshes are so frequent that their cuts would break the tree as fast as grafts repair it. So only
  *     the refreshes of a few PILOTS are named and cut branches. They travel one at a time, and follow the paper: a missing
  *     one is always grafted.
+ *     Under overload, packets cost more than bytes, and the tree is too deep for rare bundles. So lazy branches get the news
+ *     too, as round 0, and no names have to be answered. The pilots repair the tree afterwards.
  *     The paper's optimization, which swaps branches for shorter ones by hop counts, is left out: each source would want
  *     another tree.
  *
@@ -51,7 +53,6 @@
 #define BROADCAST_SOURCES_MAX 4      /* neighbours remembered for one name */
 #define BROADCAST_RECENT_MAX 256     /* slots for ids whose sender we know; a copy of any other id prunes nobody */
 #define BROADCAST_BUNDLE_DELAY 20    /* msec between two bundles on one branch; news that comes meanwhile waits for the next */
-#define BROADCAST_OVERLOAD_BUNDLE 600 /* replaces BROADCAST_BUNDLE_DELAY while the node is overloaded */
 
 enum broadcast_kind { BROADCAST_GOSSIP, BROADCAST_IHAVE, BROADCAST_WANT, BROADCAST_GRAFT, BROADCAST_PRUNE };
 
@@ -75,7 +76,7 @@ struct broadcast {
 	struct broadcast_recent recent[BROADCAST_RECENT_MAX];   /* by the first bits of the peer's id */
 	uint64_t spread;                 /* news so far */
 	bool is_stable;                  /* set by the owner: an occasional name suffices to check the tree */
-	bool is_overloaded;              /* set by the owner: fewer and larger messages matter more than speed */
+	msec flood_interval;             /* set by the owner under overload: replaces BROADCAST_BUNDLE_DELAY; 0: use the tree */
 	msec name_at;                    /* with is_stable, no refresh is named before then */
 	msec cut_at;                     /* we cut no branch before then */
 	msec calm_until;                 /* until then we refuse PRUNEs */

@@ -12,6 +12,7 @@
 #define CROWD 32 /* nodes; the growth of a smaller network overloads no contact */
 #define DELAY_HARMLESS 200 /* msec; a shorter one endangers no ping */
 #define OVERLOADED_FOR 10000 /* msec after a late timer */
+#define OVERLOADED_PER_POINT 800 /* msec for each point of the limit, if that is longer: a larger network settles later */
 #define DECAY_INTERVAL 1500       /* msec in which a quarter of the score decays; the highest one lasts 15 s */
 
 static void raise_to(struct local_health *health, msec now, uint64_t score)
@@ -22,14 +23,22 @@ static void raise_to(struct local_health *health, msec now, uint64_t score)
 	health->decay_at = now + DECAY_INTERVAL;
 }
 
+/* The decay waits this long too, but then makes up for all time after OVERLOADED_FOR. */
+static msec overloaded_for(const struct local_health *health)
+{
+	return msec_max(OVERLOADED_FOR, (msec)health->score_max * OVERLOADED_PER_POINT);
+}
+
 void local_health_advance(struct local_health *health, msec now, size_t nodes)
 {
 	size_t points = nodes > 0 ? (nodes - 1) / NODES_PER_POINT : 0;
 
 	health->score_max = points < LOCAL_HEALTH_MULTIPLIER_MAX ? (unsigned)points : LOCAL_HEALTH_MULTIPLIER_MAX - 1;
-	health->decay_at = msec_max(health->decay_at, health->overloaded_until);
-	for (; health->score > 0 && health->decay_at <= now; health->decay_at += DECAY_INTERVAL)
+	health->decay_at = msec_max(health->decay_at, health->overloaded_until - overloaded_for(health) + OVERLOADED_FOR);
+	while (health->score > 0 && health->decay_at <= now && !local_health_is_overloaded(health, now)) {
 		health->score = health->score * 3 / 4;
+		health->decay_at += DECAY_INTERVAL;
+	}
 	if (nodes >= health->nodes + JOINS_PER_POINT && nodes >= CROWD)
 		raise_to(health, now, health->score + (nodes - health->nodes) / JOINS_PER_POINT);
 	if (nodes >= health->nodes + JOINS_PER_POINT || nodes < health->nodes)
@@ -39,7 +48,7 @@ void local_health_advance(struct local_health *health, msec now, size_t nodes)
 void local_health_note_delay(struct local_health *health, msec now, msec delay)
 {
 	if (delay >= LOCAL_HEALTH_LATE && health->score_max > 0)
-		health->overloaded_until = now + OVERLOADED_FOR;
+		health->overloaded_until = now + overloaded_for(health);
 	if (delay >= DELAY_HARMLESS)
 		raise_to(health, now, (uint64_t)delay / DELAY_PER_POINT);
 }

@@ -53,6 +53,19 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	eventually mosaik status
 }
 
+@test "a transaction above the quota passes unless it adds more than it frees" {
+	daemon 'map s'
+	entries key 100 | mosaik-map load s
+	crash daemon
+	daemon 'map s --quota 64K'
+	printf '%s\n' 'del key1' 'del key2' "put new1 $(text 1500)" | mosaik-map txn s
+	printf '%s\n' 'put key3 short' "put new2 $(text 500)" | mosaik-map txn s
+	for second in 'del key4' 'del absent' $'del key5\nput key5 '"$(text 1000)"; do
+		refused mosaik-map txn s < <(printf '%s\n' 'del key4' "$second" "put new3 $(text 1500)")
+	done
+	[ "$(mosaik-map len s)" = 100 ]
+}
+
 @test "the smallest limit bounds all stores together, and a load reports what it stored" {
 	for limit in none 1G 16M; do
 		ready mosaik-bootstrap -q --name "host$limit" --data "$limit" --memory-limit "$limit" \

@@ -94,17 +94,42 @@ static uint64_t of_swap(struct estimate *estimate)
 	return is_present ? of_entry(estimate, &parts) : 0;
 }
 
+/* What the steps delete or shorten. Only the last change of each key counts. */
+static uint64_t freed_by(const struct estimate *estimate, struct bytes steps)
+{
+	struct tree by_key = {0};
+	uint64_t sum = 0;
+
+	for (struct map_step step; map_step_next(&steps, &step);) {
+		const struct tree_entry *old = map_step_changes(step.kind) ? replaced_by(estimate, step.key) : NULL;
+		uint8_t freed[sizeof sum];
+
+		if (!old)
+			continue;
+		bytes_put_be64(freed,
+			step.kind == MAP_STEP_DELETE ? TREE_ENTRY_WEIGHT + step.key.size + old->value_size
+						     : old->value_size - u64_min(old->value_size, step.value.size));
+		struct tree_entry *earlier = tree_put(&by_key, step.key, bytes_of(freed, sizeof freed));
+
+		sum += bytes_get_be64(freed);
+		sum -= earlier ? bytes_get_be64(tree_entry_value(earlier).data) : 0;
+		tree_entry_drop(earlier);
+	}
+	tree_fini(&by_key);
+	return sum;
+}
+
 static uint64_t of_transaction(struct estimate *estimate)
 {
 	struct bytes steps = cbor_bytes(&estimate->in);
-	uint64_t growth = 0;
+	uint64_t growth = 0, freed = freed_by(estimate, steps);
 
 	for (struct map_step step; map_step_next(&steps, &step);) {
 		struct parts parts = parts_of_pair(step.key, step.value);
 
 		growth += step.kind == MAP_STEP_PUT ? of_entry(estimate, &parts) : 0;
 	}
-	return growth;
+	return growth - u64_min(growth, freed);
 }
 
 static uint64_t of_added_jobs(struct estimate *estimate)

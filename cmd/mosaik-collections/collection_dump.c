@@ -79,7 +79,7 @@ static int finish(const struct collection_invocation *invocation, struct dumper 
 	if (pages->first != pages->last) {
 		report("torn", NULL,
 			"%s '%s' changed while it was read: the entries are from versions %" PRIu64 " to %" PRIu64
-			", because a replica failed or runs an older version; repeat the dump",
+			", because a replica failed, lacks memory or runs an older version; repeat the dump",
 			kind, invocation->store, pages->first, pages->last);
 		return EXIT_TEMPORARY;
 	}

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#include "consensus/service/memory_budget.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "node/node_card.h"
@@ -266,6 +267,7 @@ void delivery_turn(struct stream_delivery *delivery, msec now)
 {
 	if (delivery->producer == NULL)
 		return;
+	leader_set_buffers(delivery->producer, u64_max(memory_budget_buffers(delivery->options.node->groups), 1));
 	delivery->due = leader_put_checkpoints(delivery->producer, now, delivery->options.ops->put_group,
 		delivery->options.self, outbox_of(delivery));
 	start_reads(delivery, now);

@@ -66,6 +66,27 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	[ "$(mosaik-map len s)" = 100 ]
 }
 
+@test "bulk writers that together exceed the memory limit slow down, and none fails" {
+	ready mosaik-bootstrap -q --data data --memory-limit 32M --serve 'map s' >/dev/null
+	mosaik-map len s -w "$(scaled 30)"
+	entries key 3000 >input
+	seq 12 | xargs -P 12 -I {} sh -c "mosaik-map load s -W $(scaled 60) <input"
+	[ "$(mosaik-map ls s | wc -l)" = 3000 ]
+}
+
+@test "a stalled dump loses its snapshot only when the replaced entries do not fit" {
+	ready mosaik-bootstrap -q --data data --memory-limit 16M --serve 'map s' >/dev/null
+	entries key 3000 | mosaik-map load s -w "$(scaled 30)"
+	dump_during_load() {
+		mosaik-map dump s | { read -r && entries key "$1" | sed "s/....$/$1/" | mosaik-map load s && wc -l; }
+		return "${PIPESTATUS[0]}"
+	}
+	run -0 dump_during_load 700
+	[ "$output" = 2999 ]
+	run -75 dump_during_load 3000
+	[[ $output = *'error[torn]'* ]]
+}
+
 @test "the smallest limit bounds all stores together, and a load reports what it stored" {
 	for limit in none 1G 16M; do
 		ready mosaik-bootstrap -q --name "host$limit" --data "$limit" --memory-limit "$limit" \

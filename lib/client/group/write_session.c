@@ -101,6 +101,9 @@ static bool stage(struct write_session *session, uint64_t ticket, struct bytes c
 
 static bool stage_rest(struct write_session *session, struct session_entry *entry)
 {
+	/* Abandoned writes must all end with the next link. */
+	if (entry->staged == 0 && session->state != WRITE_SESSION_ABANDONED && !client_check_window(session->link))
+		return false;
 	for (; entry->staged < entry->count; entry->staged++) {
 		const struct session_write *write = &entry->write[entry->staged];
 
@@ -168,11 +171,12 @@ bool write_session_is_busy(const struct write_session *session)
 bool write_session_add(struct write_session *session, const struct client_request *request)
 {
 	struct session_entry *entry = list_is_empty(&session->entries) ? NULL : entry_at(session->entries.prev);
+	bool begins_entry = !entry || !takes(entry, request);
 
 	if (session->state != WRITE_SESSION_OPEN || !is_linked(session) || (entry && entry->staged < entry->count) ||
-		!stage(session, request->ticket, request->bytes))
+		(begins_entry && !client_check_window(session->link)) || !stage(session, request->ticket, request->bytes))
 		return false;
-	if (!entry || !takes(entry, request)) {
+	if (begins_entry) {
 		ASSERT(!entry || entry->fill != FILL_UNIT);
 		if (entry)
 			entry->fill = FILL_CLOSED;

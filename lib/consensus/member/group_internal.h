@@ -228,6 +228,7 @@ struct forwarding {
 };
 
 struct spare_sessions {
+	uint64_t results_size;           /* bytes of large results in all sessions, at the last check */
 	uint64_t nonce;
 	struct queue ready;              /* uint64_t: sessions that were never granted; some may have expired */
 	uint64_t newest;                 /* the last that was added */

@@ -269,5 +269,5 @@ uint64_t group_memory_log_max(const struct group *group)
 
 struct memory_use group_memory_use(const struct group *group)
 {
-	return (struct memory_use){state_size(group), pending(group), group_log_held(group)};
+	return (struct memory_use){state_size(group), pending(group), group_log_held(group) + group->spares.results_size};
 }

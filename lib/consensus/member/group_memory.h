@@ -22,7 +22,7 @@ struct memory_share {
 struct memory_use {
 	uint64_t state;
 	uint64_t pending; /* growth that this member has admitted, and not yet applied */
-	uint64_t log;
+	uint64_t log; /* with the results that sessions retain */
 };
 
 /* Before the first call, this member has no limit and announces none. Returns whether a tick is due now. */

@@ -14,6 +14,8 @@
 #define TRIM_IDLE 512               /* entries since the last use of a session that may be trimmed */
 #define RESULTS_MAX (16u << 20)     /* bytes of results in idle sessions, */
 #define RESULTS_SMALL 1024          /* not counting sessions with at most this many */
+#define RESULTS_SHARE 8             /* near a memory limit, RESULTS_MAX falls to this fraction of the log's share, */
+#define TRIM_IDLE_MIN 64            /* and TRIM_IDLE falls in proportion, but not below this */
 
 /* A new incarnation applies the log again, and must not grant the sessions of the previous one. */
 static struct blob *opening(const struct group *group)
@@ -28,16 +30,20 @@ static struct blob *opening(const struct group *group)
 static void trim(struct group *group)
 {
 	const struct sessions *sessions = &group->replica.sessions;
+	uint64_t most = u64_min(RESULTS_MAX, u64_min(group->memory.share.log_max, group->memory.peers_log_max) / RESULTS_SHARE);
+	uint64_t idle = u64_max(TRIM_IDLE * most / RESULTS_MAX, TRIM_IDLE_MIN);
 	size_t total = 0;
 
+	group->spares.results_size = 0;
 	for (size_t i = sessions->by_id.count; i-- > 0;) {
 		uint64_t session = sessions->by_id.slot[i].key;
 		size_t size = sessions_size_at(sessions, i);
 
-		if (size <= RESULTS_SMALL || sessions_used(sessions, session) + TRIM_IDLE > group->replica.index)
+		group->spares.results_size += size > RESULTS_SMALL ? size : 0;
+		if (size <= RESULTS_SMALL || sessions_used(sessions, session) + idle > group->replica.index)
 			continue;
 		total += size;
-		if (total > RESULTS_MAX)
+		if (total > most && group_is_operational(group))
 			group_expire_session(group, session, sessions_used(sessions, session));
 	}
 }
@@ -53,7 +59,7 @@ void group_spares_opened(struct group *group, const struct log_entry *entry)
 		spares->opening -= spares->opening > 0;
 	}
 	blob_drop(ours);
-	if (++spares->seen % TRIM_EVERY == 0 && group_is_operational(group))
+	if (++spares->seen % TRIM_EVERY == 0)
 		trim(group);
 }
 

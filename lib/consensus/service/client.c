@@ -17,6 +17,7 @@
 #include "core/base/queue.h"
 #include "core/base/table.h"
 #include "consensus/service/bond_wire.h"
+#include "consensus/service/client_limits.h"
 #include "consensus/service/client_wire.h"
 #include "consensus/service/groups.h"
 #include "consensus/service/ticket_wire.h"
@@ -49,6 +50,8 @@ struct client {
 	struct list waiting;             /* asks that wait for the link, in the order of the calls */
 	size_t timed;                    /* asks with a deadline */
 	size_t open;                     /* bytes of all asks */
+	size_t proposed;                 /* bytes of the asks that are commands */
+	uint64_t window;                 /* bounds `proposed`; 0: the member sets none */
 	bool choked;                     /* ERROR_FULL was returned, and CLIENT_ROOM not told yet */
 	struct queue facts;              /* struct client_fact */
 	bool holds_facts;
@@ -126,11 +129,23 @@ static bool has_room(const struct client *client)
 	return client->asks.count < ASKS_MAX && client->open < OPEN_MAX;
 }
 
+static bool is_window_full(const struct client *client)
+{
+	return client->window > 0 && client->proposed >= client->window;
+}
+
+bool client_check_window(struct client *client)
+{
+	client->choked |= is_window_full(client);
+	return !is_window_full(client);
+}
+
 static void ask_free(struct client *client, struct client_ask *ask)
 {
 	number_table_remove(&client->asks, ask->ticket);
 	client->timed -= ask->deadline != MSEC_NEVER;
 	client->open -= ask->size;
+	client->proposed -= ask->kind == REQUEST_PROPOSE ? ask->size : 0;
 	list_remove(&ask->place);
 	blob_drop(ask->message);
 	memory_free(ask);
@@ -138,7 +153,7 @@ static void ask_free(struct client *client, struct client_ask *ask)
 
 static void tell_room(struct client *client)
 {
-	if (!client->choked || !has_room(client))
+	if (!client->choked || !has_room(client) || is_window_full(client))
 		return;
 	client->choked = false;
 	put_fact(client, CLIENT_ROOM);
@@ -215,6 +230,8 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 		client->choked = true;
 		return ERROR_FULL;
 	}
+	if (request->kind == REQUEST_PROPOSE && !request->is_staged && request->unit == 0 && !client_check_window(client))
+		return ERROR_FULL;
 	message = request->kind == REQUEST_FOLLOW ? encode_follow(client, *request) : client_wire_request(request);
 	ask = memory_new(sizeof *ask);
 	*ask = (struct client_ask){.ticket = request->ticket, .kind = request->kind, .size = blob_size(message),
@@ -223,6 +240,7 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 	client->timed += has_limit;
 	wake_owner(client);
 	client->open += ask->size;
+	client->proposed += ask->kind == REQUEST_PROPOSE ? ask->size : 0;
 	ask->message = message;
 	list_append(&client->waiting, &ask->place);
 	send_waiting(client, out);
@@ -315,6 +333,7 @@ static struct id proof_of(const struct client *client, const struct prover *prov
 	handshake->role = BOND_CLIENT;
 	handshake->number = client->options.access != 0 ? client->options.access : client->number;
 	handshake->number |= client->has_session ? CLIENT_WANTS_SESSION : 0;
+	handshake->number |= client->window > 0 ? CLIENT_WANTS_WINDOW : 0;
 	return bond_wire_proof(&client->proof_key, prover, handshake);
 }
 
@@ -341,6 +360,7 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 	client->link = *link;
 	client->restored_at = 0;
 	client->has_session = client->options.wants_session && client->options.access == 0 && (link->skills & SKILL_SESSIONS) != 0;
+	client->window = client->options.access == 0 && (link->skills & SKILL_V0_6) != 0 ? CLIENT_SHARE_MIN : 0;
 	client->grant.session = 0;
 	client->state = CLIENT_PROVING;
 	client->due = now + BOND_HANDSHAKE_MAX;
@@ -445,6 +465,10 @@ static void hear(struct client *client, const struct client_reply *reply, struct
 		client->restored_at = reply->position;
 		if (client->state == CLIENT_IS_UP)
 			put_fact(client, CLIENT_ROOM);
+	}
+	if (reply->ticket == 0 && client->state == CLIENT_IS_UP && reply->kind == REPLY_EVENT && reply->event == EVENT_STATUS) {
+		client->window = reply->position;
+		tell_room(client);
 	}
 	if (!ask) {
 		outbox_consumed(out, client->link.id, blob_size(message));   /* the answer to a query whose time was up */

@@ -64,6 +64,7 @@
 
 struct client;
 
+#define CLIENT_WANTS_WINDOW (UINT64_C(1) << 60)
 #define CLIENT_WANTS_SESSION (UINT64_C(1) << 61)
 #define CLIENT_ANY_HISTORY (UINT64_C(1) << 62)
 uint64_t client_one_history(const struct id *lineage);   /* only its first 5 bytes count */
@@ -169,6 +170,11 @@ bool client_sends_reads_early(const struct client *client);
  * after the next result, or after CLIENT_ROOM.
  */
 MUST_CHECK enum error client_ask(struct client *client, msec now, const struct client_request *request, struct outbox *out);
+/*
+ * Whether the member's window allows another command. client_ask checks that, except for a staged command or a part of a unit,
+ * because an incomplete entry gets no result. After false, try again as after ERROR_FULL.
+ */
+bool client_check_window(struct client *client);
 /* Ends the link. Open tickets get their facts, then CLIENT_DOWN follows. Does nothing if there is no link. */
 void client_hang_up(struct client *client, struct outbox *out);
 

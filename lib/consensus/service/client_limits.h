@@ -13,4 +13,8 @@
 #define GROUP_WATCHERS_MAX 1024
 #define NODE_WATCHERS_MAX (CONNECTIONS_MAX - (GROUP_CLIENTS_MAX - GROUP_WATCHERS_MAX))
 
+/* Bytes of buffers for one client; see serve_memory.c. A window starts at the minimum. */
+#define CLIENT_SHARE_MIN (64u << 10)
+#define CLIENT_SHARE_MAX (8u << 20)
+
 #endif

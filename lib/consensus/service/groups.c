@@ -360,7 +360,7 @@ static void sent(void *self, link_id id, size_t bytes, struct outbox *out)
 	ASSERT(bytes <= link->outstanding);
 	link->outstanding -= bytes;
 	if (link->role == LINK_SERVED)
-		follow_sent(link->served, bytes, out);
+		follow_sent(link->served, out);
 }
 
 static void tick_one(struct groups *groups, msec now, struct groups_timer *timer, struct outbox *out)
@@ -428,6 +428,7 @@ struct groups *groups_new(const struct groups_options *options)
 	for (size_t i = 0; i < ID_SIZE; i++)
 		groups->decoy.byte[i] = (uint8_t)rng_next(&groups->rng);
 	groups->next_ticket = GROUPS_TICKET;
+	groups->memory_margin = UINT64_MAX;
 	groups->tickets_version = 1;
 	groups->review_wall = MSEC_NEVER;
 	return groups;
@@ -476,6 +477,7 @@ void groups_free(struct groups *groups)
 	for (size_t i = 0; i < groups->links.count; i++)
 		admit_forget_link(groups->links.slot[i].value);
 	number_table_free_all(&groups->links);
+	blob_drop(groups->last_event);
 	ticket_set_fini(&groups->tickets);
 	memory_free(groups);
 }
@@ -498,6 +500,7 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 	list_init(&hosted->feeding);
 	list_init(&hosted->ungranted);
 	list_init(&hosted->follows);
+	list_init(&hosted->readers);
 	id_table_put(&groups->hosted, id, hosted);
 	/* What the group wants to say from the start goes out at the next tick, which is due at once. */
 	groups_timer_set(groups, &hosted->timer, now);

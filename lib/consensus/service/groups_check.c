@@ -50,12 +50,13 @@ static void check_bond(const struct bond *bond, const struct hosted *hosted)
 
 static void check_served(const struct served *served, const struct hosted *hosted)
 {
-	size_t count = 0, bytes = 0;
+	size_t count = 0, bytes = 0, command_bytes = 0;
 
 	ASSERT(served->hosted == hosted && served->link->served == served);
 	ASSERT(!hosted->policy || served->link->presented->admission.state == ADMISSION_GRANTED);
 	LIST_EACH_OF(const struct request, request, place, &served->requests) {
 		ASSERT(request->served == served && request->hosted == hosted);
+		command_bytes += request->command_bytes;
 		count++;
 	}
 	LIST_EACH_OF(const struct request, request, waiting_place, &served->waiting) {
@@ -63,6 +64,7 @@ static void check_served(const struct served *served, const struct hosted *hoste
 		bytes += request->command.size;
 	}
 	ASSERT(count == served->request_count && count <= SERVED_REQUESTS_MAX);
+	ASSERT(command_bytes == served->command_bytes && command_bytes <= hosted->groups->command_bytes);
 	ASSERT(bytes == served->waiting_bytes && bytes <= SERVED_WAITING_MAX);
 	ASSERT(list_is_linked(&served->feeding_place) == !list_is_empty(&served->waiting));
 	ASSERT(!served->drowned || hosted->has_drowned);

@@ -18,6 +18,7 @@
  *      bond_accept.c  a bond that a peer opens, and which of two bonds stands
  *      serve.c        clients and their requests
  *      serve_follow.c clients that follow a group, and the history from which they resume
+ *      serve_memory.c the memory that clients take
  */
 #ifndef SERVICE_GROUPS_INTERNAL_H
 #define SERVICE_GROUPS_INTERNAL_H
@@ -98,6 +99,10 @@ struct groups {
 	struct groups_counters counters;
 	uint64_t memory_limit;               /* bytes; 0: not set */
 	uint64_t memory_drift;               /* bytes by which the use has changed since memory_budget_divide */
+	uint64_t memory_margin;              /* bytes that the states and the program leave of the limit */
+	size_t client_count;                 /* of all groups */
+	uint64_t command_bytes;              /* of all requests */
+	struct blob *last_event;             /* see served_memory_deduplicate; may be NULL */
 	struct ticket_set tickets;           /* our own */
 	uint64_t tickets_version;            /* from 1 on */
 	msec wall_ahead;                     /* the wall clock minus `now` */
@@ -136,6 +141,9 @@ struct hosted {
 	struct list clients;                 /* struct served */
 	size_t client_count;
 	struct memory_use memory;            /* at the last settle; its log includes `history` */
+	uint64_t written;                    /* bytes that may have entered the state since the last settle */
+	uint64_t replaced;                   /* bytes that have ever left the state; an estimate */
+	struct list readers;                 /* struct served: those that have taken a view, the oldest first */
 	uint64_t quota;                      /* bytes; 0: none */
 	size_t pinned_count;                 /* clients that address one history */
 	struct list ungranted;               /* struct served: those that wait for a session */
@@ -271,6 +279,13 @@ struct served {
 	size_t follow_count;
 	uint64_t access;                     /* the number of its handshake: see client.h */
 	struct group_view view;              /* its snapshot: see enum client_snapshot */
+	struct {
+		struct list place;           /* in hosted->readers */
+		uint64_t state_size, replaced;   /* of the group, when the view was taken */
+	} reader;
+	size_t command_bytes;                /* of its requests */
+	size_t window;                       /* bytes, as last announced; 0: it has requested none */
+	bool is_stalled;                     /* a follow waits for room on the link */
 	enum error chain_refusal;            /* why the first chained command was refused; OK: none was */
 	bool may_write, may_serve;           /* by its certificate; every client may read */
 	bool drowned;                        /* it does not read, and is to be dropped */
@@ -284,6 +299,7 @@ struct request {
 	struct hosted *hosted;
 	struct request_node node;            /* our ticket; 0: none yet */
 	uint64_t theirs;
+	size_t command_bytes;
 	msec proposed_at;                    /* MSEC_NEVER: it is no command */
 	bool feed;                           /* PROPOSE: answered when the group has it */
 	bool is_chained, is_staged;          /* PROPOSE: see struct client_request */
@@ -304,6 +320,16 @@ void served_reply(struct served *served, const struct client_reply *reply, struc
 struct request *served_request_new(struct served *served, const struct client_request *asked);
 uint64_t served_request_number(struct request *request);    /* assigns the next ticket, and returns it */
 void served_request_free(struct request *request);
+
+/* serve_memory.c; all sizes are in bytes */
+size_t served_memory_share(const struct groups *groups);    /* of one client */
+bool served_memory_admits(const struct served *served, size_t size);   /* another command */
+void served_memory_update_window(struct served *served, struct outbox *out);   /* after a command */
+/* Takes an event and returns an equal one, so that the watchers of a large value share one copy. */
+struct blob *served_memory_deduplicate(struct groups *groups, struct blob *message);
+void served_memory_note_view(struct served *served);        /* it has just taken one */
+/* Releases the oldest views until the others retain at most this much replaced content. */
+void served_memory_limit_views(struct groups *groups, uint64_t most);
 
 /* serve_session.c */
 bool served_has_session(const struct served *served);       /* its handshake has requested one */
@@ -341,7 +367,7 @@ void permit_review_bootstrap(struct hosted *hosted, msec now);
 /* serve_follow.c */
 /* false: the client follows too much already. */
 bool follow_begin(struct served *served, const struct client_request *request, struct outbox *out);
-void follow_sent(struct served *served, size_t bytes, struct outbox *out);   /* after link->outstanding was reduced by `bytes` */
+void follow_sent(struct served *served, struct outbox *out);                 /* after link->outstanding was reduced */
 void follow_flush(struct served *served, struct outbox *out);                /* sends the events that wait for its turn */
 void follow_flush_all(struct hosted *hosted, struct outbox *out);
 void follow_settle(struct hosted *hosted, msec now, struct outbox *out);

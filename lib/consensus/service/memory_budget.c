@@ -14,6 +14,11 @@
 #define STREAM_SIZE (UINT64_C(16) << 20) /* the copies of a bulk publisher's records on their way to peers and disks */
 #define STREAMS_SIZE_MAX (8 * STREAM_SIZE) /* most of many streams are idle */
 
+/* Fractions of the margin. */
+#define LOGS_SHARE 4
+#define BUFFERS_SHARE 16 /* each byte has several copies */
+#define VIEWS_SHARE 8 /* the snapshots of readers get the unused budget, or at least this */
+
 #define WARNING_FROM 80 /* percent */
 #define WARNING_STEP 5
 
@@ -45,11 +50,17 @@ static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
 	return sum;
 }
 
-/* Logs get a quarter of what the states and the buffers leave. If they hold more, the largest shrink first. */
-static uint64_t choose_log_max(const struct groups *groups, uint64_t used)
+static uint64_t margin_of(const struct groups *groups, uint64_t used)
 {
-	uint64_t limit = limit_after_streams(groups), buffers = u64_min(PROGRAM_SIZE / 2, limit / 4);
-	uint64_t pool = (limit - buffers - u64_min(used, memory_budget_of(limit))) / 4, log_max = pool;
+	uint64_t limit = limit_after_streams(groups), program = u64_min(PROGRAM_SIZE / 2, limit / 4);
+
+	return limit - program - u64_min(used, memory_budget_of(limit));
+}
+
+/* If the logs hold more than their share, the largest shrink first. */
+static uint64_t choose_log_max(const struct groups *groups)
+{
+	uint64_t pool = groups->memory_margin / LOGS_SHARE, log_max = pool;
 
 	while (log_max > LOG_MIN && logs_within(groups, log_max) > pool)
 		log_max -= log_max / 4;
@@ -66,7 +77,10 @@ void memory_budget_divide(struct groups *groups)
 	groups->memory_drift = 0;
 	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
 		used += hosted->memory.state + hosted->memory.pending;
-	share.log_max = choose_log_max(groups, used);
+	groups->memory_margin = margin_of(groups, used);
+	share.log_max = choose_log_max(groups);
+	served_memory_limit_views(groups,
+		u64_max(share.budget - u64_min(share.budget, used), groups->memory_margin / VIEWS_SHARE));
 	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
 		share.ceiling = share.budget - u64_min(share.budget, used - hosted->memory.state - hosted->memory.pending);
 		if (hosted->quota > 0)
@@ -91,6 +105,8 @@ void memory_budget_update(struct hosted *hosted)
 	use.log += hosted->history.bytes;
 	groups->memory_drift += distance(use.state + use.pending, old->state + old->pending);
 	groups->memory_drift += use.log - u64_min(use.log, old->log);
+	hosted->replaced += u64_max(old->state + hosted->written, use.state) - use.state;
+	hosted->written = 0;
 	*old = use;
 	if (groups->memory_drift > DRIFT_MAX)
 		memory_budget_divide(groups);
@@ -131,6 +147,11 @@ struct memory_totals memory_budget_totals(const struct groups *groups)
 		}
 	}
 	return totals;
+}
+
+uint64_t memory_budget_buffers(const struct groups *groups)
+{
+	return groups->memory_margin / BUFFERS_SHARE;
 }
 
 unsigned memory_budget_warning(uint64_t used, uint64_t most, unsigned previous)

@@ -23,6 +23,8 @@ void memory_budget_set_limit(struct groups *groups, uint64_t limit); /* above 0 
 void memory_budget_set_quota(struct groups *groups, const struct id *group, uint64_t quota);
 uint64_t memory_budget_quota(const struct groups *groups, const struct id *group);
 struct memory_totals memory_budget_totals(const struct groups *groups); /* O(groups) */
+/* What all clients together may have in flight. The consumers of streams get as much again. */
+uint64_t memory_budget_buffers(const struct groups *groups);
 
 /*
  * Returns the percentage to report as a warning, in steps of 5, or 0 for none. previous: the last result. A warning begins at

@@ -78,6 +78,9 @@ struct request *served_request_new(struct served *served, const struct client_re
 	list_append(&served->requests, &request->place);
 	list_init(&request->waiting_place);
 	served->request_count++;
+	request->command_bytes = asked->kind == REQUEST_PROPOSE ? asked->bytes.size : 0;
+	served->command_bytes += request->command_bytes;
+	served->hosted->groups->command_bytes += request->command_bytes;
 	return request;
 }
 
@@ -94,8 +97,11 @@ void served_request_free(struct request *request)
 {
 	if (request->node.ticket != 0)
 		request_table_remove(&request->hosted->groups->requests, &request->node);
-	if (request->served)
+	request->hosted->groups->command_bytes -= request->command_bytes;
+	if (request->served) {
 		request->served->request_count--;
+		request->served->command_bytes -= request->command_bytes;
+	}
 	if (request->served && request->is_staged)
 		request->served->session.size -= request->command.size;
 	else if (list_is_linked(&request->waiting_place))
@@ -110,6 +116,7 @@ void served_request_free(struct request *request)
 static void disown(struct request *request)
 {
 	request->served->request_count--;
+	request->served->command_bytes -= request->command_bytes;
 	request->served = NULL;
 	list_remove(&request->place);
 }
@@ -181,6 +188,7 @@ static void ask_to_propose(struct served *served, msec now, const struct client_
 
 static void ask_to_query(struct served *served, msec now, const struct client_request *asked)
 {
+	const struct state *state = group_state(served->hosted->group);
 	bool has_limit = asked->wait > 0 && asked->wait < QUERY_WAIT_MAX;
 	struct group_query query = {.level = asked->level, .position = asked->position, .query = asked->bytes,
 		.any_history = served->access >= CLIENT_ANY_HISTORY, .takes_snapshot = asked->snapshot != SNAPSHOT_NONE,
@@ -188,6 +196,8 @@ static void ask_to_query(struct served *served, msec now, const struct client_re
 
 	if (query.takes_snapshot)
 		group_view_fini(&served->view);
+	if (state->ops->limit_pages)
+		state->ops->limit_pages(state->self, served_memory_share(served->hosted->groups));
 	query.ticket = served_request_number(served_request_new(served, asked));
 	group_query(served->hosted->group, now, &query);
 	groups_touch(served->hosted);
@@ -269,7 +279,8 @@ static enum error begin_unit(struct served *served)
 		return ERROR_NOT_ALLOWED;
 	if (served->hosted->groups->refuses_clients || turns_away(served->hosted, served->access))
 		return ERROR_NOT_LEADER;
-	if (!list_is_empty(&served->waiting) || served->request_count + unit->count > SERVED_REQUESTS_MAX)
+	if (!list_is_empty(&served->waiting) || served->request_count + unit->count > SERVED_REQUESTS_MAX ||
+		!served_memory_admits(served, unit->size))
 		return ERROR_BUSY;
 	if (unit->size + unit->count * group_memory_growth(group, bytes_of(NULL, 0)) > group_memory_room(group))
 		return ERROR_NO_CAPACITY;
@@ -312,7 +323,8 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 			propose_unit(served, now, out);
 		return error;
 	}
-	if (served->request_count >= SERVED_REQUESTS_MAX || served->waiting_bytes + asked.bytes.size > SERVED_WAITING_MAX) {
+	if (served->request_count >= SERVED_REQUESTS_MAX || served->waiting_bytes + asked.bytes.size > SERVED_WAITING_MAX ||
+		(asked.kind == REQUEST_PROPOSE && !served_memory_admits(served, asked.bytes.size))) {
 		refuse(served, &asked, ERROR_BUSY, out);
 		return OK;
 	}
@@ -326,6 +338,7 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 			served_session_stage(served, now, &asked, message, out);
 		else
 			ask_to_propose(served, now, &asked, message, out);
+		served_memory_update_window(served, out);
 		break;
 	case REQUEST_QUERY:
 		if (needs_group(served, &asked))
@@ -365,6 +378,8 @@ void served_answer(struct groups *groups, msec now, const struct group_fact *fac
 	request = LIST_OF(node, struct request, node);
 	group_view_take(request->served ? &request->served->view : &unwanted, request->hosted->group, fact);
 	group_view_fini(&unwanted);
+	if (request->served && fact->view)
+		served_memory_note_view(request->served);
 	if (fact->reason == OK && request->proposed_at <= now) {
 		groups->counters.commits++;
 		groups->counters.commit_time += (uint64_t)(now - request->proposed_at);
@@ -435,11 +450,15 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 	*served = (struct served){.hosted = hosted, .link = link, .access = handshake->number};
 	served->may_write = permit_allows(hosted, link, ACCESS_WRITE);
 	served->may_serve = permit_allows(hosted, link, ACCESS_SERVE);
+	if (served->access < CLIENT_ANY_HISTORY && (served->access & CLIENT_WANTS_WINDOW) != 0)
+		served->window = CLIENT_SHARE_MIN;
+	list_init(&served->reader.place);
 	list_init(&served->requests);
 	list_init(&served->waiting);
 	list_init(&served->feeding_place);
 	list_append(&hosted->clients, &served->place);
 	hosted->client_count++;
+	hosted->groups->client_count++;
 	hosted->pinned_count += served->access > CLIENT_ANY_HISTORY;
 	groups_timer_set(hosted->groups, &link->timer, MSEC_NEVER);
 	link->role = LINK_SERVED;
@@ -465,12 +484,14 @@ void served_drop(struct served *served)
 		blob_drop(served->follow[i].filter);
 	}
 	group_view_fini(&served->view);
+	list_remove(&served->reader.place);
 	unit_fini(&served->unit);
 	served_session_end(served);
 	served->hosted->watchers -= served->follow_count > 0;
 	served->hosted->groups->watchers -= served->follow_count > 0;
 	served->link->served = NULL;
 	served->hosted->client_count--;
+	served->hosted->groups->client_count--;
 	served->hosted->pinned_count -= served->access > CLIENT_ANY_HISTORY;
 	list_remove(&served->feeding_place);
 	list_remove(&served->place);

@@ -26,10 +26,12 @@
 #include "consensus/state/log_origins.h"
 #include "consensus/state/log_state.h"
 #include "consensus/service/client_limits.h"
+#include "core/base/minmax.h"
 #include "core/wire/cbor.h"
 
 #define STATUS_EVERY 100   /* msec */
 #define KEPT_AT_ONCE 256   /* records read from a state */
+#define EVENT_OVERHEAD 4   /* a queued short event takes about this many times its size */
 
 /* ---- parked follows ---- */
 
@@ -152,6 +154,7 @@ static void add(struct hosted *hosted, enum client_event kind, const struct grou
 	struct history_event event = {.kind = kind, .position = fact->position, .term = fact->term,
 		.bytes = fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0), .owner = fact->bytes};
 
+	hosted->written += history_event_size(&event);
 	hosted->fanout.added += history_event_size(&event);
 	limit_deferred(hosted, FOLLOW_DEFERRED_MAX, out);
 	if (kind == EVENT_CHANGE && fact->bytes)
@@ -165,6 +168,7 @@ static void begin_anew(struct hosted *hosted, uint64_t floor, struct outbox *out
 	follow_flush_all(hosted, out);
 	wake(hosted, NULL);
 	history_clear(&hosted->history, floor);
+	hosted->written += group_memory_use(hosted->group).state;
 	hosted->fanout.added++;
 	LIST_EACH(node, &hosted->follows) {
 		follow_of(node)->lost = true;
@@ -271,9 +275,19 @@ static bool passes(const struct follow *follow, const struct history_event *even
 	return key.size >= filter.size && bytes_equal(bytes_of(key.data, filter.size), filter);
 }
 
+/* Without room, follow_sent continues. */
+static bool check_room(struct served *served)
+{
+	size_t share = served_memory_share(served->hosted->groups);
+	bool is_full = served->link->outstanding >= u64_min(FOLLOW_AHEAD_MAX, share / EVENT_OVERHEAD);
+
+	served->is_stalled |= is_full;
+	return !served->drowned && !is_full;
+}
+
 static void tell(struct served *served, const struct client_reply *event, struct outbox *out)
 {
-	groups_send(served->link, client_wire_reply(event), out);
+	groups_send(served->link, served_memory_deduplicate(served->hosted->groups, client_wire_reply(event)), out);
 }
 
 /* Tells the client that events up to `position` are missing. */
@@ -398,7 +412,7 @@ static bool tell_kept(struct served *served, struct follow *follow, struct outbo
 	if (state->ops->query(state->self, buffer_bytes(&query), &records) != OK)
 		records.size = 0;
 	rest = buffer_bytes(&records);
-	while (log_record_next(&rest, &record) && record.position <= floor) {
+	while (check_room(served) && log_record_next(&rest, &record) && record.position <= floor) {
 		event.position = record.position;
 		event.term = record.term;
 		event.bytes = record.command;
@@ -426,18 +440,13 @@ static void tell_lost(struct served *served, struct follow *follow, struct outbo
 	follow->next = history_find(history, follow->position);
 }
 
-static bool has_room(const struct served *served)
-{
-	return !served->drowned && served->link->outstanding < FOLLOW_AHEAD_MAX;
-}
-
 static void pump_events(struct served *served, struct follow *follow, struct outbox *out)
 {
 	const struct history *history = &served->hosted->history;
 
 	if (follow->next < history->first)
 		follow->lost = true;
-	while (has_room(served) && (follow->lost || follow->next < served->hosted->fanout.settled_next)) {
+	while (check_room(served) && (follow->lost || follow->next < served->hosted->fanout.settled_next)) {
 		if (follow->lost) {
 			tell_lost(served, follow, out);
 		} else {
@@ -454,7 +463,7 @@ static void pump_status(struct served *served, struct follow *follow, struct out
 {
 	struct buffer status = {0};
 
-	if (!follow->changed || !has_room(served))
+	if (!follow->changed || !check_room(served))
 		return;
 	follow->changed = false;
 	client_wire_status(served->hosted->group, &served->hosted->groups->options.self,
@@ -481,10 +490,12 @@ static void follow_pump(struct served *served, struct outbox *out)
 	}
 }
 
-void follow_sent(struct served *served, size_t bytes, struct outbox *out)
+void follow_sent(struct served *served, struct outbox *out)
 {
-	if (served->link->outstanding + bytes >= FOLLOW_AHEAD_MAX)
-		follow_pump(served, out);
+	if (!served->is_stalled)
+		return;
+	served->is_stalled = false;
+	follow_pump(served, out);
 }
 
 static uint64_t digest_conditions(const struct group *group)

@@ -120,6 +120,8 @@ struct state_ops {
 	 */
 	enum error (*read)(const struct state *state, void **view, struct bytes query, struct buffer *answer);
 	void (*read_end)(void *view);
+	/* Shortens the pages of later queries and snapshots to about this many bytes, but at least one entry. May be NULL. */
+	void (*limit_pages)(void *self, size_t size);
 
 	/* The content at this moment, unaffected by later commands; O(1) or nearly. Released by `thaw`. */
 	void *(*freeze)(const void *self);

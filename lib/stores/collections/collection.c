@@ -389,9 +389,15 @@ void answer_outcome(struct buffer *answer, enum outcome outcome, uint64_t count)
 	answer_put(answer, &(struct result){.outcome = outcome, .count = count});
 }
 
-struct page page_new(uint64_t limit)
+static void limit_pages(void *self, size_t size)
 {
-	return (struct page){.left = limit > 0 ? limit : UINT64_MAX};
+	((struct collection *)self)->page_max = size < COLLECTION_ENTRY_MAX ? size : COLLECTION_ENTRY_MAX;
+}
+
+struct page page_new(const struct collection *self, uint64_t limit)
+{
+	return (struct page){.left = limit > 0 ? limit : UINT64_MAX,
+		.size_max = self->page_max > 0 ? self->page_max : COLLECTION_ENTRY_MAX};
 }
 
 bool page_add(struct page *page, const struct parts *parts)
@@ -402,7 +408,7 @@ bool page_add(struct page *page, const struct parts *parts)
 		if (parts->mask & PART_BIT(part))
 			size += sequence_size(parts->part[part]);
 	}
-	if (page->left == 0 || (page->entries.size > 0 && size > COLLECTION_ENTRY_MAX))
+	if (page->left == 0 || (page->entries.size > 0 && size > page->size_max))
 		return false;
 	page->left--;
 	for (unsigned part = 0; part < PARTS; part++) {
@@ -467,6 +473,7 @@ static void *freeze(const void *self)
 	frozen->order = tree_snapshot(&collection->order);
 	frozen->holds = tree_snapshot(&collection->holds);
 	frozen->due = tree_snapshot(&collection->due);
+	frozen->page_max = collection->page_max;
 	frozen->age = collection->age;
 	frozen->serial = collection->serial;
 	frozen->base_revision = collection->base_revision;
@@ -701,7 +708,7 @@ static uint64_t count(const void *self)
 	.signature = signature, .needs = needs, .due = staging_due, .due_at = staging_due_at, .set_time = expiry_set_time, \
 	.idle = staging_idle, .apply = apply, .query = query, .read = export_read, .read_end = export_read_end, .freeze = freeze, \
 	.forget = forget, .thaw = free_collection, .defragment = staging_defragment, .clear = clear, .count = count, \
-	.size = collection_size, .growth = collection_growth, \
+	.size = collection_size, .growth = collection_growth, .limit_pages = limit_pages, \
 	.figures = collection_figures, .acquires_lease = acquires_lease, .free = free_collection
 
 static const struct state_ops ops = {

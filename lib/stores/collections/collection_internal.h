@@ -83,6 +83,7 @@ struct collection {
 	msec loaded_at;              /* the first value of `now` */
 	struct id last_worker;       /* see workers_note */
 	msec last_worker_until;
+	size_t page_max;             /* bytes; see limit_pages in state.h; 0: not set */
 };
 
 /* One command while it is applied. */
@@ -163,10 +164,11 @@ void answer_outcome(struct buffer *answer, enum outcome outcome, uint64_t count)
 
 /* Collects the entries of a list: as many as fit an answer, but no more than the query asks for. */
 struct page {
+	size_t size_max;
 	struct buffer entries;
 	uint64_t left;
 };
-struct page page_new(uint64_t limit);                            /* 0: as many as fit */
+struct page page_new(const struct collection *self, uint64_t limit);   /* 0: as many as fit */
 bool page_add(struct page *page, const struct parts *parts);     /* false: the page is full; nothing was added */
 void page_answer(struct page *page, bool more, struct buffer *answer);   /* answers with the page and frees it */
 

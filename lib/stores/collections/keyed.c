@@ -189,7 +189,7 @@ static void query_list(const struct collection *self, struct cbor *in, struct bu
 	uint64_t from, to, mask;
 
 	after = call_optional(in, &has_after);
-	page = page_new(cbor_uint(in));
+	page = page_new(self, cbor_uint(in));
 	mask = cbor_uint(in);
 	with_revisions = self->kind == &map_kind && mask == MAP_REVISED_PAIRS;
 	if (mask == 0 || ((mask & ~(uint64_t)self->kind->mask) != 0 && !with_revisions))

@@ -614,7 +614,7 @@ static void query_list(const struct collection *self, struct cbor *in, struct bu
 
 	list.after_priority = call_optional(in, &list.resumes);
 	list.after_key = call_optional(in, &has_key);
-	page = page_new(cbor_uint(in));
+	page = page_new(self, cbor_uint(in));
 	if (has_key != list.resumes || (list.resumes && !type_holds(self->shape.type[PART_PRIORITY], list.after_priority)))
 		cbor_fail(in);
 	if (cbor_end(in) != OK)

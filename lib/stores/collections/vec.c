@@ -214,7 +214,7 @@ static void query_index_of(const struct collection *self, struct cbor *in, struc
 static void query_list(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
 	uint64_t from = cbor_uint(in), count = tree_count(&self->tree);
-	struct page page = page_new(cbor_uint(in));
+	struct page page = page_new(self, cbor_uint(in));
 	struct tree_cursor cursor;
 
 	if (cbor_end(in) != OK)

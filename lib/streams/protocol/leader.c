@@ -156,6 +156,12 @@ void leader_set_cache(struct producer *producer, size_t size)
 	producer->options.keep = size;
 }
 
+void leader_set_buffers(struct producer *producer, uint64_t size)
+{
+	ASSERT(size > 0);
+	producer->buffers = size;
+}
+
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out)
 {
 	if (first <= producer_first(producer))

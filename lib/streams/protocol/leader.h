@@ -29,6 +29,8 @@ void leader_write(struct producer *producer, msec now, struct bytes records, uin
 /* Whether checkpoints with a mode can be committed. Until then, a member with a mode gets ERROR_OLDER_RELEASE. */
 void leader_allow_modes(struct producer *producer, bool is_allowed);
 void leader_set_cache(struct producer *producer, size_t size); /* replaces options.keep; bytes, above 0 */
+/* Sets the bytes, above 0, that all consumers of this node may have in flight. Each gets an equal share. */
+void leader_set_buffers(struct producer *producer, uint64_t size);
 /* Call it before the records that a change concerns are written. */
 void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out);
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);

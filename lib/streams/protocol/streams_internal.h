@@ -199,6 +199,7 @@ struct producer {
 	bool choked;                           /* room was lost, and PRODUCER_ROOM not yet given */
 	bool is_gathering;                     /* see producer_gather */
 	bool is_paused;                        /* see producer_pause */
+	uint64_t buffers;                      /* see leader_set_buffers; 0: no limit */
 	bool allows_modes;                     /* see leader_allow_modes */
 	bool ended;
 };
@@ -274,6 +275,7 @@ struct subscription {
 	size_t queued_bytes;
 	size_t late_bytes;                     /* of these: what was written before it came */
 	bool catches_up;                       /* it has not had all of that yet: being behind is no sign that it is slow */
+	size_t window;                         /* bytes of `outstanding` at which it is full */
 	size_t outstanding;                    /* bytes of everything sent on the link, not acknowledged */
 	struct inflight transit;                /* the same in records */
 	bool lags;                             /* it is not sent what is written, but what is kept, */

@@ -19,9 +19,11 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "core/wire/limits.h"
 
 
+#define WINDOW_MIN (64u * KIB)
 #define PATIENCE_SLICES 4
 
 msec producer_final_patience(const struct producer *producer)
@@ -57,6 +59,13 @@ static void arm(struct subscription *subscription, msec now)
 	stream_timer_set(subscription->producer->streams, &subscription->timer, due);
 }
 
+static size_t choose_window(const struct producer *producer)
+{
+	if (producer->buffers == 0)
+		return LINK_OUTSTANDING_MAX;
+	return u64_min(u64_max(producer->buffers / producer->streams->links.count, WINDOW_MIN), LINK_OUTSTANDING_MAX);
+}
+
 struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
 	struct subscription *subscription = memory_new(sizeof(*subscription));
@@ -66,6 +75,7 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 	subscription->criteria = wish->criteria;
 	subscription->producer = producer;
 	subscription->link = link;
+	subscription->window = choose_window(producer);
 	subscription->has_intro = wish->has_intro;
 	subscription->wants_stamps = wish->has_intro && wish->intro.wants_stamps;
 	subscription->runs_commands = !wish->has_intro || wish->intro.runs_commands;
@@ -123,7 +133,7 @@ void subscription_set_lags(struct subscription *subscription, bool lags)
 
 bool subscription_is_full(const struct subscription *subscription)
 {
-	return subscription->outstanding >= LINK_OUTSTANDING_MAX;
+	return subscription->outstanding >= subscription->window;
 }
 
 bool subscription_holds_up(const struct subscription *subscription)
@@ -277,6 +287,7 @@ void subscription_sent(struct subscription *subscription, size_t bytes, struct o
 
 	ASSERT(bytes <= subscription->outstanding);
 	subscription->outstanding -= bytes;
+	subscription->window = choose_window(subscription->producer);
 	subscription->answered_probe = subscription->producer->probes;
 	if (subscription->crew != NULL && crew_member_of(subscription->crew->members.prev)->progress == PROGRESS_PENDING)
 		stream_timer_set(subscription->producer->streams, &subscription->crew->timer, 0);   /* it may await this answer */

@@ -5,6 +5,7 @@
 
 #include "stores/collections/collection.h"
 #include "consensus/member/client_sessions.h"
+#include "consensus/member/group_memory.h"
 #include "consensus/state/session.h"
 
 static struct session_seal first_seal(struct cluster *c, size_t n)
@@ -159,6 +160,22 @@ static void idle_sessions_retain_only_the_newest_16_mib_of_large_results(void **
 	cluster_fini(&c);
 }
 
+static void sessions_retain_fewer_results_near_a_memory_limit(void **state)
+{
+	const struct memory_share share = {UINT64_MAX, UINT64_MAX, .log_max = 8u << 20};
+	struct cluster c;
+
+	(void)state;
+	cluster_init_empty(&c, 1);
+	c.new_state = new_with_large_results;
+	cluster_start(&c, 0);
+	(void)group_memory_set_share(c.node[0].group, &share);
+	for (size_t i = 0; i < 400; i++)
+		assert_int_equal(propose(&c, 0, first_seal(&c, 0)).reason, OK);
+	assert_in_range(group_memory_use(c.node[0].group).log, 1u << 20, 10u << 20);
+	cluster_fini(&c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -166,6 +183,7 @@ int main(void)
 		cmocka_unit_test(an_evicted_session_and_another_history_apply_nothing),
 		cmocka_unit_test(an_entry_without_its_predecessor_is_refused),
 		cmocka_unit_test(only_the_first_burst_of_clients_waits_for_sessions),
+		cmocka_unit_test(sessions_retain_fewer_results_near_a_memory_limit),
 		cmocka_unit_test(idle_sessions_retain_only_the_newest_16_mib_of_large_results),
 	};
 

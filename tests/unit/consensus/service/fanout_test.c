@@ -1,6 +1,8 @@
 /* fanout_test.c - many watchers of one group: the work of one write is bounded, and no watcher misses a change. */
 #include "shop.h"
 
+#include "consensus/service/memory_budget.h"
+
 #define WATCHERS_MAX 1000
 #define WATCHERS_FEW (FOLLOW_SLICE + 2)
 
@@ -191,9 +193,69 @@ static void deferred_changes_precede_a_stop(void **state)
 	close_audience();
 }
 
+static void stalled_watchers_share_the_buffers_and_miss_nothing(void **unused)
+{
+	char key[1000] = {0};
+	size_t outstanding = 0;
+
+	(void)unused;
+	open_audience(100, "");
+	memory_budget_set_limit(audience.groups, UINT64_C(128) << 20);
+	memset(key, 'k', sizeof key - 1);
+	while (audience.written < 500)
+		change(&audience.shop, ++audience.written, key);
+	groups_turn(audience.groups, audience.shop.mesh->now, &audience.shop.group->id, &audience.out);
+	TABLE_EACH (const struct groups_link, link, &audience.groups->links)
+		outstanding += link->outstanding;
+	assert_in_range(outstanding, 1, memory_budget_buffers(audience.groups));
+	assert_int_equal(deliver(), 100 * 500);
+	outbox_fini(&audience.out);
+	shop_free(&audience.shop);
+}
+
+static void watchers_share_one_copy_of_a_large_change(void **unused)
+{
+	static char key[100000];
+	struct effect effect;
+
+	(void)unused;
+	open_audience(100, "");
+	memset(key, 'k', sizeof key - 1);
+	change(&audience.shop, 1, key);
+	groups_turn(audience.groups, audience.shop.mesh->now, &audience.shop.group->id, &audience.out);
+	assert_true(outbox_next(&audience.out, &effect));
+	assert_true(effect.payload->references >= 100);
+	effect_drop(&effect);
+	outbox_fini(&audience.out);
+	shop_free(&audience.shop);
+}
+
+static void writers_without_a_window_are_refused_before_they_fill_the_margin(void **unused)
+{
+	static const uint8_t command[1000000];
+	struct client_request write = {.kind = REQUEST_PROPOSE, .ticket = 2, .bytes = {command, sizeof command}};
+
+	(void)unused;
+	open_audience(30, "");
+	memory_budget_set_limit(audience.groups, UINT64_C(32) << 20);
+	for (size_t n = 0; n < 30; n++)
+		request(n, &write);
+	assert_int_equal(audience.shop.group->commands, 16);
+	assert_int_equal(groups_count(audience.groups).failed_requests, 14);
+	write.bytes.size = 64000;
+	for (size_t n = 16; n < 30; n++)
+		request(n, &write);
+	assert_int_equal(audience.shop.group->commands, 30);
+	outbox_fini(&audience.out);
+	shop_free(&audience.shop);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(stalled_watchers_share_the_buffers_and_miss_nothing),
+		cmocka_unit_test(watchers_share_one_copy_of_a_large_change),
+		cmocka_unit_test(writers_without_a_window_are_refused_before_they_fill_the_margin),
 		cmocka_unit_test(a_write_waits_for_one_slice_of_1000_watchers),
 		cmocka_unit_test(constant_writes_starve_no_watcher),
 		cmocka_unit_test(a_burst_that_fills_the_history_evicts_no_deferred_change),

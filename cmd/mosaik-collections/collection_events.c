@@ -18,6 +18,7 @@ struct event {
 	uint64_t version;
 	struct buffer change;        /* empty: a reset */
 	bool is_last;
+	char *cursor;                /* NULL: none */
 };
 
 struct collection_events {
@@ -32,7 +33,7 @@ struct collection_events {
 
 /* What change_text_environment sets. */
 static const char *const variables[] = {"MOSAIK_VERSION", "MOSAIK_OP", "MOSAIK_KEY", "MOSAIK_KEY_B64", "MOSAIK_PRIORITY",
-	"MOSAIK_PRIORITY_B64", NULL};
+	"MOSAIK_PRIORITY_B64", "MOSAIK_CURSOR", NULL};
 
 struct collection_events *events_new(const struct collection_events_options *options)
 {
@@ -57,6 +58,7 @@ static void drop_first(struct collection_events *events)
 	list_remove(&event->place);
 	events->bytes -= event->change.size + sizeof *event;
 	buffer_fini(&event->change);
+	memory_free(event->cursor);
 	memory_free(event);
 }
 
@@ -72,7 +74,7 @@ void events_free(struct collection_events *events)
 	memory_free(events);
 }
 
-enum error events_add(struct collection_events *events, uint64_t version, struct bytes change, bool is_last)
+enum error events_add(struct collection_events *events, uint64_t version, struct bytes change, bool is_last, const char *cursor)
 {
 	struct change decoded;
 	struct event *event;
@@ -80,7 +82,7 @@ enum error events_add(struct collection_events *events, uint64_t version, struct
 	if (change.size > 0 && (change_decode(change, &decoded) != OK || !change_text_is_sound(&events->options.shape, &decoded)))
 		return ERROR_MALFORMED;
 	event = memory_new(sizeof *event);
-	*event = (struct event){.version = version, .is_last = is_last};
+	*event = (struct event){.version = version, .is_last = is_last, .cursor = cursor ? memory_copy_text(cursor) : NULL};
 	buffer_append(&event->change, change);
 	events->bytes += event->change.size + sizeof *event;
 	list_append(&events->queue, &event->place);
@@ -101,7 +103,7 @@ static bool all_told(const struct collection_events *events)
 static struct change_told first_of(const struct collection_events *events, struct change *change)
 {
 	const struct event *event = LIST_OF(events->queue.next, struct event, place);
-	struct change_told told = {.version = event->version, .is_last = event->is_last};
+	struct change_told told = {.version = event->version, .is_last = event->is_last, .cursor = event->cursor};
 
 	if (event->change.size > 0 && change_decode(buffer_bytes(&event->change), change) == OK)
 		told.change = change;

@@ -26,8 +26,9 @@ struct collection_events_options {
 struct collection_events *events_new(const struct collection_events_options *options);
 void events_free(struct collection_events *events);   /* ends a CMD that runs; the loop must run once more; NULL is fine */
 
-/* change: encoded, copied; empty: a reset. ERROR_MALFORMED: it is not a change of this shape. */
-MUST_CHECK enum error events_add(struct collection_events *events, uint64_t version, struct bytes change, bool is_last);
+/* change: encoded, copied; empty: a reset. cursor: copied; NULL: none. ERROR_MALFORMED: it is not a change of this shape. */
+MUST_CHECK enum error events_add(struct collection_events *events, uint64_t version, struct bytes change, bool is_last,
+	const char *cursor);
 size_t events_bytes(const struct collection_events *events);     /* in the queue */
 
 /*

@@ -8,6 +8,6 @@ const struct help_note collection_help_notes[] = {
 	{"vec", "tail", "--follow", "keep printing values as they are appended"},
 	{"pqueue", "work", "--count", "exit after N attempts"},
 	{"pqueue", "take work", "--retry", "retry a job up to N times, then mark it as failed"},
-	{NULL, "watch", "--from VERSION", "start at this version"},
+	{NULL, "watch", "--from VERSION", "start at this version, or after a cursor"},
 	{.subcommands = NULL},
 };

@@ -2,6 +2,7 @@
  * collection_watch.c - prints the changes of a store as they are committed: each once and in order, even across a failover.
  *
  *     --from V                                                    -> follow from V
+ *     --from CURSOR                                               -> follow after it; in another history, reset
  *     default: an empty query, for the version       -> version V -> follow from V + 1
  *     --initial: pages until all have one version    -> version V -> follow from V + 1
  *     no member has the next change any more         -> reset; with --initial, read the content again
@@ -11,6 +12,7 @@
 #include "core/base/check.h"
 #include "cmd/mosaik-collections/collection_events.h"
 #include "cmd/shared/verbs/collection_pages.h"
+#include "cmd/shared/verbs/handle_text.h"
 #include "cmd/mosaik-collections/subcommands.h"
 #include "cmd/shared/values/values.h"
 #include "stores/collections/map_wire.h"
@@ -32,6 +34,9 @@ struct watcher {
 	bool is_single;         /* one key, or a cell or once */
 	bool has_last;          /* `last` is what the reader last received */
 	struct buffer last;     /* the change that set the single value; empty: no value */
+	struct resume reached; /* after the last change that was received, wanted or not */
+	struct id digest; /* see handle_text_digest */
+	struct buffer cursor; /* the text of cursor_of */
 };
 
 static bool is_wanted(const struct watcher *watcher, struct bytes key)
@@ -41,6 +46,26 @@ static bool is_wanted(const struct watcher *watcher, struct bytes key)
 	if (watcher->exact)
 		return bytes_equal(key, filter);
 	return key.size >= filter.size && bytes_equal(bytes_of(key.data, filter.size), filter);
+}
+
+static struct handle_scope scope_of(const struct collection_invocation *invocation)
+{
+	return (struct handle_scope){invocation->kind, invocation->store, .is_cursor = true};
+}
+
+/* Returns the cursor after what was received, borrowed until the next call, or NULL if the reader gets none. */
+static const char *cursor_of(struct watcher *watcher)
+{
+	const struct collection_invocation *invocation = watcher->invocation;
+	struct api_handle cursor = {*remote_follow_history(watcher->remote), watcher->reached.at, watcher->reached.delivered,
+		.bytes = bytes_of(watcher->digest.byte, HANDLE_DIGEST_SIZE)};
+
+	if (!invocation->command && !columns_has(&invocation->settings->columns, CHANGE_CURSOR))
+		return NULL;
+	buffer_clear(&watcher->cursor);
+	handle_text_put(scope_of(invocation), &cursor, &watcher->cursor);
+	buffer_append(&watcher->cursor, bytes_of("", 1));
+	return (const char *)watcher->cursor.data;
 }
 
 /* ---- the starting point ---- */
@@ -134,13 +159,15 @@ static int begin(struct watcher *watcher, bool is_first)
 	int status = reads ? read_content(watcher, &version) : read_version(watcher, &version);
 	struct bytes entries = buffer_bytes(&watcher->entries), change;
 
+	resume_init(&watcher->reached, version + 1);
 	if (status == EXIT_YES && watcher->is_single) {
 		change = single_change(watcher, is_first, &end);
-		if (change.size > 0 && events_add(watcher->events, version, change, true) != OK)
+		if (change.size > 0 && events_add(watcher->events, version, change, true, cursor_of(watcher)) != OK)
 			status = remote_malformed();
 	} else {
 		while (status == EXIT_YES && sequence_next(&entries, &change))
-			if (events_add(watcher->events, version, change, entries.size == 0) != OK)
+			if (events_add(watcher->events, version, change, entries.size == 0,
+				    entries.size == 0 ? cursor_of(watcher) : NULL) != OK)
 				status = remote_malformed();
 	}
 	buffer_fini(&end);
@@ -148,6 +175,29 @@ static int begin(struct watcher *watcher, bool is_first)
 	if (status == EXIT_YES)
 		remote_follow(watcher->remote, watcher->follows, version + 1, buffer_bytes(&watcher->filter));
 	return status;
+}
+
+/* from: a cursor, or only the number of a version. Returns the exit status. */
+static int begin_at(struct watcher *watcher, const struct api_handle *from)
+{
+	bool is_cursor = from->bytes.size > 0;
+	uint64_t version;
+
+	if (is_cursor && !bytes_equal(from->bytes, bytes_of(watcher->digest.byte, HANDLE_DIGEST_SIZE))) {
+		report("usage", NULL, "--from: the cursor is from a watch with another KEY, --prefix or --outcomes");
+		return EXIT_USAGE;
+	}
+	int status = watcher->invocation->settings->revision.is_shown ? read_version(watcher, &version) : EXIT_YES;
+	if (status != EXIT_YES)
+		return status;
+	if (id_is_zero(&from->id))
+		remote_warn_if_ahead(watcher->remote, from->number);
+	resume_init(&watcher->reached, from->number);
+	watcher->reached.delivered = from->count;
+	remote_follow(watcher->remote, watcher->follows, watcher->reached.at, buffer_bytes(&watcher->filter));
+	if (is_cursor)
+		remote_resume_follow(watcher->remote, &from->id, from->count);
+	return EXIT_YES;
 }
 
 /* ---- changes ---- */
@@ -160,6 +210,7 @@ static int on_change(struct watcher *watcher, const struct client_fact *fact)
 
 	if (change_decode(fact->bytes, &change) != OK)
 		return remote_malformed();
+	(void)resume_accept(&watcher->reached, fact->position);
 	if (change.has_key && !is_wanted(watcher, change.key) && watcher->shape.kind != COLLECTION_VEC)
 		return EXIT_YES;
 	if (!change_is_outcome(change.op)) {
@@ -170,7 +221,8 @@ static int on_change(struct watcher *watcher, const struct client_fact *fact)
 		change.revision = 0; /* as in on_entry */
 	if (watcher->is_single && change.op == CHANGE_PUT)
 		change_put(&watcher->last, &change);
-	return events_add(watcher->events, fact->position, fact->bytes, is_last) == OK ? EXIT_YES : remote_malformed();
+	enum error error = events_add(watcher->events, fact->position, fact->bytes, is_last, cursor_of(watcher));
+	return error == OK ? EXIT_YES : remote_malformed();
 }
 
 /* Returns the exit status. */
@@ -185,7 +237,9 @@ static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 	if (fact->event == EVENT_CHANGE)
 		return on_change(watcher, fact);
 	if (!watcher->is_single) {
-		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0), false);
+		resume_init(&watcher->reached, fact->position + 1);
+		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0), false,
+			watcher->invocation->settings->initial ? NULL : cursor_of(watcher));
 		ASSERT(error == OK); /* a reset is always valid */
 		/* A new history has no revisions until `begin` requests them. */
 		if (!watcher->invocation->settings->initial && !watcher->invocation->settings->revision.is_shown)
@@ -229,16 +283,25 @@ static int read_filter(struct watcher *watcher)
 		buffer_append(&watcher->filter, bytes_of_text(prefix));
 	if (key && values_parse_part(PART_KEY, type, bytes_of_text(key), &watcher->filter) != OK)
 		return collection_refuse(key, type);
+	watcher->digest = handle_text_digest(watcher->exact, buffer_bytes(&watcher->filter), invocation->settings->outcomes);
 	return EXIT_YES;
 }
 
-static uint64_t parse_version(const char *from)
+/* The result borrows from *storage. */
+static struct api_handle parse_from(const struct collection_invocation *invocation, struct buffer *storage)
 {
-	uint64_t version;
+	const char *text = invocation->settings->from;
+	struct api_handle from = {.number = 0};
 
-	if (!text_number(bytes_of_text(from), UINT64_MAX, &version))
-		usage_error("--from '%s': the version must be a number", from);
-	return version;
+	if (!text)
+		return from;
+	if (text_number(bytes_of_text(text), UINT64_MAX, &from.number)) {
+		if (invocation->settings->initial)
+			usage_error("--initial and --from cannot be combined, unless --from has a cursor");
+	} else if (!handle_text_read(scope_of(invocation), bytes_of_text(text), storage, &from)) {
+		usage_error("--from '%s': the version must be a number, or a cursor of this store", text);
+	}
+	return from;
 }
 
 static void check(const struct collection_invocation *invocation)
@@ -253,8 +316,6 @@ static void check(const struct collection_invocation *invocation)
 	if (invocation->command && settings->common.columns)
 		usage_error("-o cannot be combined with CMD, which always receives the whole change");
 	hook_check(invocation->command, settings->retries, settings->settle);
-	if (settings->initial && settings->from)
-		usage_error("--initial and --from cannot be combined");
 	if (settings->prefix && !has_keys)
 		usage_error("--prefix: a %s has no keys", collection_kind_name(invocation->kind));
 }
@@ -264,8 +325,9 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	const struct collection_settings *settings = invocation->settings;
 	struct watcher watcher = {.invocation = invocation,
 		.follows = settings->outcomes ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES};
-	uint64_t from = settings->from ? parse_version(settings->from) : 0;
-	uint64_t skills = settings->outcomes ? SKILL_JOBS : 0, version;
+	struct buffer storage = {0};
+	struct api_handle from = parse_from(invocation, &storage);
+	uint64_t skills = settings->outcomes ? SKILL_JOBS : 0;
 	int status;
 
 	check(invocation);
@@ -284,12 +346,8 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	watcher.is_single = invocation->count > 0 || invocation->kind == COLLECTION_CELL || invocation->kind == COLLECTION_ONCE;
 	remote_expect_follow(watcher.remote);
 	status = read_filter(&watcher);
-	if (status == EXIT_YES && settings->from && settings->revision.is_shown)
-		status = read_version(&watcher, &version);
-	if (status == EXIT_YES && settings->from)
-		remote_follow(watcher.remote, watcher.follows, from > 0 ? from : 1, buffer_bytes(&watcher.filter));
-	else if (status == EXIT_YES)
-		status = begin(&watcher, true);
+	if (status == EXIT_YES)
+		status = settings->from ? begin_at(&watcher, &from) : begin(&watcher, true);
 	if (status == EXIT_YES) {
 		session_ready(remote_session(watcher.remote));
 		status = watch(&watcher);
@@ -298,5 +356,7 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	status = remote_free(watcher.remote, status);
 	buffer_fini(&watcher.filter);
 	buffer_fini(&watcher.last);
+	buffer_fini(&watcher.cursor);
+	buffer_fini(&storage);
 	return status;
 }

@@ -16,7 +16,6 @@
 #include "stores/collections/map_wire.h"
 
 #define READY_INTERVAL 10000 /* msec */
-#define DIGEST_SIZE 4
 
 struct watch_task {
 	enum { WATCH_VERSION, WATCH_HISTORY, WATCH_CONTENT, WATCH_STARTING, WATCH_FOLLOWING, WATCH_PAUSED } phase;
@@ -91,7 +90,6 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 static bool read_filter(struct task *task, struct watch_task *watch)
 {
 	const struct api_value *member = task->request.member;
-	const struct id options = {{member[API_KEY].name != NULL, member[API_OUTCOMES].name != NULL}};
 
 	buffer_clear(&watch->filter);
 	if (member[API_KEY].name &&
@@ -102,12 +100,12 @@ static bool read_filter(struct task *task, struct watch_task *watch)
 	if (watch->filter.size > COLLECTION_ENTRY_MAX)
 		return api_fail(&task->error, 400, "too-large", "the key or prefix exceeds the limit of %u bytes",
 			COLLECTION_ENTRY_MAX);
-	watch->digest = id_derive(&options, buffer_bytes(&watch->filter));
+	watch->digest = handle_text_digest(member[API_KEY].name, buffer_bytes(&watch->filter), member[API_OUTCOMES].name);
 	if (!member[API_CURSOR].name || watch->cursor_state != CURSOR_NONE)
 		return true;
 	watch->cursor = task->handle;
 	watch->cursor_state = CURSOR_SET;
-	return bytes_equal(watch->cursor.bytes, bytes_of(watch->digest.byte, DIGEST_SIZE)) ||
+	return bytes_equal(watch->cursor.bytes, bytes_of(watch->digest.byte, HANDLE_DIGEST_SIZE)) ||
 		api_fail(&task->error, 400, "operand", "the cursor is from a watch with another 'key', 'prefix' or 'outcomes'");
 }
 
@@ -164,7 +162,8 @@ static void on_history(struct task *task, struct watch_task *watch, const struct
 		watch->cursor_state = CURSOR_LOST;
 		put_change(task, VERB_JSON, watch->version, NULL);
 	}
-	watch->cursor = (struct api_handle){*history, watch->version + 1, 0, bytes_of(watch->digest.byte, DIGEST_SIZE), 0};
+	watch->cursor = (struct api_handle){*history, watch->version + 1, 0, bytes_of(watch->digest.byte, HANDLE_DIGEST_SIZE),
+		0};
 	pages_fini(&watch->pages);
 	watch->pages = (struct collection_pages){.shape = task_shape(task),
 		.prefix = buffer_bytes(&watch->filter),

@@ -110,6 +110,8 @@ static int print_log(struct log_reading *reading, struct remote *remote)
 	remote_expect_follow(remote);
 	if (!reading->settings->follow)
 		status = find_end(reading, remote);
+	else
+		remote_warn_if_ahead(remote, reading->next);
 	if (status == EXIT_YES && !reading->done)
 		remote_follow(remote, FOLLOW_LOG, reading->next, bytes_of_text(reading->settings->proposer ? "origin" : ""));
 	for (;;) {

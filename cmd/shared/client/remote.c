@@ -261,6 +261,34 @@ void remote_follow(struct remote *remote, enum follow_what what, uint64_t from, 
 	group_client_follow(&remote->client, what, from, filter);
 }
 
+void remote_resume_follow(struct remote *remote, const struct id *history, uint64_t delivered)
+{
+	group_client_resume_follow(&remote->client, history, delivered);
+}
+
+const struct id *remote_follow_history(const struct remote *remote)
+{
+	return &remote->client.follow.history;
+}
+
+/* A follow needs no quorum, so the leader is asked only if the member's own position is too low. */
+void remote_warn_if_ahead(struct remote *remote, uint64_t from)
+{
+	struct client_request query = {.kind = REQUEST_QUERY, .level = QUERY_LOCAL};
+	struct client_fact answer;
+
+	if (from <= 1 || remote_ask(remote, &query, &answer) != OK || from - 1 <= answer.position)
+		return;
+	uint64_t position = answer.position;
+	query.level = QUERY_STRONG;
+	if (remote->wanted.target != TARGET_LOCAL && remote_ask(remote, &query, &answer) == OK)
+		position = answer.position;
+	if (from - 1 > position && !remote_is_cancelled(remote))
+		warn("--from %llu is in the future: %s '%s' is at %llu, and the changes in between will be skipped; "
+		     "if it was restored or recovered, read it again without --from",
+			(unsigned long long)from, remote->wanted.kind, remote->wanted.name, (unsigned long long)position);
+}
+
 void remote_unfollow(struct remote *remote)
 {
 	group_client_unfollow(&remote->client, remote_now(remote));

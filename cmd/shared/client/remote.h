@@ -128,6 +128,11 @@ void remote_expect_follow(struct remote *remote);
  * an EVENT_RESET with the position of the last missing event. With `from` 0, only new events are delivered, and events that
  * occur while no member is connected are lost. filter: see client.h; copied. Only one follow can be active. */
 void remote_follow(struct remote *remote, enum follow_what what, uint64_t from, struct bytes filter);
+/* Directly after remote_follow: as group_client_resume_follow. Another or a shorter history then gives an EVENT_RESET. */
+void remote_resume_follow(struct remote *remote, const struct id *history, uint64_t delivered);
+const struct id *remote_follow_history(const struct remote *remote); /* of the last event or read; zero: not known yet */
+/* Before a follow from a position that the user gave: warns if that would skip future events. */
+void remote_warn_if_ahead(struct remote *remote, uint64_t from);
 /* Stops following. This needs a new link, and the next request waits for it. */
 void remote_unfollow(struct remote *remote);
 

@@ -82,6 +82,7 @@ static void names_of(enum collection_kind kind, const char *name[CHANGE_COLUMNS]
 	name[CHANGE_PRIORITY] = kind == COLLECTION_PQUEUE ? "priority" : NULL;
 	name[CHANGE_REVISION] = kind == COLLECTION_MAP ? "revision" : NULL;
 	name[CHANGE_LAST] = "last";
+	name[CHANGE_CURSOR] = "cursor";
 }
 
 bool change_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown)
@@ -124,6 +125,7 @@ void change_text_put(const struct collection_shape *shape, const struct change_f
 	type_put_u64(change->revision, revision);
 	field[CHANGE_REVISION] = (struct row_field){change->revision != 0, TYPE_U64, bytes_of(revision, sizeof revision), "revision"};
 	field[CHANGE_LAST] = (struct row_field){true, TYPE_BOOL, bytes_of(&is_last, 1), "last"};
+	field[CHANGE_CURSOR] = (struct row_field){told->cursor != NULL, TYPE_STR, bytes_of_text(told->cursor ? told->cursor : ""), "cursor"};
 	if (form->shows_revision)
 		columns_add(&columns, CHANGE_REVISION);
 	verb_put_row(form->form, &columns, field, out);
@@ -171,6 +173,10 @@ void change_text_environment(const struct collection_shape *shape, const struct 
 	snprintf(version, sizeof version, "%" PRIu64, told->version);
 	setenv("MOSAIK_VERSION", version, 1);
 	setenv("MOSAIK_OP", op_of(told), 1);
+	if (told->cursor)
+		setenv("MOSAIK_CURSOR", told->cursor, 1);
+	else
+		unsetenv("MOSAIK_CURSOR");
 	change_text_entry_environment(shape, told->change ? told->change : &nothing, value);
 }
 

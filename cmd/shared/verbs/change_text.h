@@ -25,11 +25,12 @@ struct change_told {
 	uint64_t version;
 	const struct change *change;     /* NULL: a reset */
 	bool is_last;                    /* of the changes of its version that the reader receives */
+	const char *cursor;              /* resumes after this change; NULL: none */
 };
 
 enum change_column {
 	CHANGE_VERSION, CHANGE_OP, CHANGE_KEY, CHANGE_VALUE, CHANGE_PRIORITY,
-	CHANGE_REVISION, CHANGE_LAST,    /* only on request */
+	CHANGE_REVISION, CHANGE_LAST, CHANGE_CURSOR,    /* only on request */
 	CHANGE_COLUMNS
 };
 
@@ -46,12 +47,12 @@ void change_text_put(const struct collection_shape *shape, const struct change_f
 	struct buffer *out);
 
 /*
- * Sets MOSAIK_VERSION, MOSAIK_OP, MOSAIK_KEY (vec: the index) and MOSAIK_PRIORITY, unescaped; leaves out what the
- * change does not have. A key with a NUL goes into MOSAIK_KEY_B64 instead. Appends to *value what the command gets on
- * its stdin.
+ * Sets MOSAIK_VERSION, MOSAIK_CURSOR, MOSAIK_OP, MOSAIK_KEY (vec: the index) and MOSAIK_PRIORITY, unescaped; leaves out
+ * what the change does not have. A key with a NUL goes into MOSAIK_KEY_B64 instead. Appends to *value what the command
+ * gets on its stdin.
  */
 void change_text_environment(const struct collection_shape *shape, const struct change_told *told, struct buffer *value);
-/* The same without MOSAIK_VERSION and MOSAIK_OP. */
+/* The same without MOSAIK_VERSION, MOSAIK_CURSOR and MOSAIK_OP. */
 void change_text_entry_environment(const struct collection_shape *shape, const struct change *change, struct buffer *value);
 
 #endif

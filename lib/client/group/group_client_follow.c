@@ -2,6 +2,7 @@
  * group_client_follow.c - follows a group's events across failovers; see group_client.h.
  */
 #include "client/group/group_client_internal.h"
+#include "core/base/minmax.h"
 
 #define LEADER_WAIT 1000 /* msec at a member of another history, before the next member is tried */
 
@@ -122,6 +123,7 @@ void group_client_resume_follow(struct group_client *client, const struct id *hi
 {
 	client->follow.history = *history;
 	client->follow.resume.delivered = delivered;
+	client->follow.seen = u64_max(client->follow.seen, client->follow.resume.at - (delivered == 0));
 }
 
 void group_client_unfollow(struct group_client *client, msec now)

@@ -38,6 +38,17 @@ static struct provenance *provenance_of(struct consume *consume, const struct st
 	return provenance_new(&consume->session, fact, source != NULL ? source->name : "");
 }
 
+/* A crash can leave half a record or NUL bytes at the end of a file. The redelivered record must not be joined to them. */
+static void end_torn_record(struct consume *consume)
+{
+	enum framing framing = consume->framing;
+	uint8_t terminator = framing == FRAMING_NULL ? '\0' : '\n';
+
+	if ((framing == FRAMING_LINES || framing == FRAMING_JSON || framing == FRAMING_NULL) &&
+		named_file_is_torn(&consume->output_file, terminator))
+		output_put(consume->output, bytes_of(&terminator, 1));
+}
+
 /* Queues the first `count` records of the batch for stdout. */
 static void write_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
 {
@@ -102,6 +113,8 @@ static void on_batch(struct consume *consume, const struct streams_fact *fact)
 	}
 	mismatch_check_framing(consume, source_of(consume, fact->consumer), fact);
 	ordered_check_key(consume, fact);
+	if (consume->records == 0 && consume->worker.is_on && consume->runner == NULL)
+		end_torn_record(consume);
 	consume->probed_at = 0;
 	consume->records += count;
 	consume->bytes += fact->records.size;

@@ -80,7 +80,7 @@ static void give_receipts(struct consume *consume, msec now)
 	struct acks_target to = {&consume->readings, consume_node(consume)};
 
 	acks_send(&consume->acks, now, &to, consume->runner ? runner_unfinished(consume->runner) :
-		output_pending(consume->output) + output_unread(consume->output));
+		output_pending(consume->output) + output_unread(consume->output) + output_unsynced(consume->output));
 }
 
 /* Bytes in a pipe count as processed, because its reader gets them after we exit, unless that reader is gone. */
@@ -88,11 +88,12 @@ static void conclude_receipts(struct consume *consume)
 {
 	uint64_t pending = output_pending(consume->output);
 	uint64_t unread = output_has_lost_reader(consume->output) ? output_unread(consume->output) : 0;
+	uint64_t left = pending + unread + output_unsynced(consume->output);
 
 	if (consume->runner)
 		acks_conclude(&consume->acks, &consume->readings, runner_unfinished(consume->runner), 0);
 	else
-		mismatch_report_drained(consume, acks_conclude(&consume->acks, &consume->readings, pending + unread, pending));
+		mismatch_report_drained(consume, acks_conclude(&consume->acks, &consume->readings, left, pending));
 }
 
 /* Keeps the node running until every producer has confirmed the acknowledgement of its end marker. */
@@ -199,8 +200,10 @@ static void lose_reader(struct consume *consume)
 /* false: stdout was rotated and cannot be reopened, which is reported. */
 static bool follow_rotation(struct consume *consume)
 {
-	enum named_file_status status = named_file_follow(&consume->output_file);
+	enum named_file_status status = named_file_follow(&consume->output_file, output_sync_state(consume->output));
 
+	if (status == NAMED_FILE_BUSY)
+		consume->writable = false;
 	if (status == NAMED_FILE_RENAMED)
 		warn("the file of stdout was renamed and is still written; restart this consumer before the file is "
 		     "compressed or deleted, or records are lost");
@@ -215,12 +218,12 @@ static bool follow_rotation(struct consume *consume)
 /* Returns true if nothing is pending any more. */
 static bool flush(struct consume *consume)
 {
-	if (!consume->writable)
-		return false;
-	if (output_pending(consume->output) > 0 && !follow_rotation(consume)) {
+	if (consume->writable && output_pending(consume->output) > 0 && !follow_rotation(consume)) {
 		cannot_write(consume);
 		return true;
 	}
+	if (!consume->writable)
+		return false;
 	switch (output_flush(consume->output)) {
 	case STDIO_OK:
 		return true;
@@ -753,6 +756,8 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	} else {
 		runtime_mind_reader(consume->session.runtime);
 		output_hold_reserve(consume->output);
+		if (settings->as && !settings->no_sync && output_sync_writes(consume->output))
+			options.room = settings_room(settings, GROUP_MEMBER_RECORDS_SYNCED);
 	}
 	consume->worker = (struct worker){.is_on = options.room > 0, .answers = options.answers};
 	consume->readings = (struct readings){.has_commands = argv != NULL, .is_shared = options.room > 0};

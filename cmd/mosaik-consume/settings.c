@@ -29,6 +29,7 @@ static const struct option_row rows[] = {
 	{0, "last", OPTION_POSITIVE, FIELD(last, uint64_t), "N", NULL, "peek at the last N records, and exit"},
 	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging, so nothing is deleted"},
 	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", "confirm that the producer may delete what is read"},
+	{0, "no-sync", OPTION_FLAG, FIELD(no_sync, bool), NULL, NULL, "with --as: acknowledge before a file is synced"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", "send the output of COMMAND to the producer"},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end[-N], an offset, -10m or a time"},
 	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, or before OFFSET"},
@@ -190,6 +191,11 @@ enum access_verb settings_permission(const struct consume_settings *settings)
 	return settings->peek ? ACCESS_PEEK : settings->as || settings->reply ? ACCESS_WORK : ACCESS_READ;
 }
 
+uint64_t settings_room(const struct consume_settings *settings, uint64_t most)
+{
+	return settings->count > 0 && settings->count < most ? settings->count : most;
+}
+
 struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command)
 {
 	struct consumer_options options = {.record_max = settings->max_record, .from = settings->from, .to = settings->to,
@@ -200,9 +206,7 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	if (!settings->as && !settings->reply)
 		return options;
 	options.crew = options_id("--as", settings->as ? settings->as : "--reply");
-	options.room = has_command ? settings->parallel : GROUP_MEMBER_RECORDS;
-	if (settings->count > 0 && settings->count < options.room)
-		options.room = settings->count;
+	options.room = settings_room(settings, has_command ? settings->parallel : GROUP_MEMBER_RECORDS);
 	options.answers = settings->reply;
 	options.mode = settings->mode;
 	options.rejoins = !settings->end;
@@ -220,6 +224,17 @@ static struct criterion where_of(const char *text)
 	return (struct criterion){CRITERION_FIELD, bytes_of(text, (size_t)(equals - text)), bytes_of_text(equals + 1)};
 }
 
+static void warn_of_conflict(const struct criterion *criterion, size_t count)
+{
+	const struct criterion *conflict = criteria_find_conflict(criterion, count);
+
+	if (conflict && conflict->kind == CRITERION_PREFIX)
+		warn("no record can match, so all are skipped: --where needs a JSON object, and none starts with this --prefix");
+	else if (conflict)
+		warn("no record can match, so all are skipped: every --where must hold, but '%.*s' has two values; "
+		     "use one consumer or group for each", (int)conflict->path.size, (const char *)conflict->path.data);
+}
+
 void settings_criteria(const struct consume_settings *settings, struct buffer *out)
 {
 	struct criterion criterion[CRITERIA_MAX];
@@ -233,6 +248,7 @@ void settings_criteria(const struct consume_settings *settings, struct buffer *o
 		criterion[count++] = where_of(settings->where.text[i]);
 	if (count > 0 && criteria_encode(criterion, count, out) != OK)
 		usage_error("--prefix and --where: the conditions are longer than %d bytes", CRITERIA_SIZE_MAX);
+	warn_of_conflict(criterion, count);
 }
 
 const struct consume_settings settings_defaults = {

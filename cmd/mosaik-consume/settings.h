@@ -35,6 +35,7 @@ struct consume_settings {
 	uint64_t max_record;
 	bool strict;
 	bool peek;
+	bool no_sync;
 	bool ack;                      /* see mismatch_check_drain */
 	bool ordered;
 	const char *order_by;
@@ -54,6 +55,8 @@ extern const struct command command;
 void settings_read(struct consume_settings *settings);
 
 enum access_verb settings_permission(const struct consume_settings *settings);   /* needed for each stream */
+
+uint64_t settings_room(const struct consume_settings *settings, uint64_t most);   /* records in flight, limited by -c */
 
 /* Returns the options for node_consume, except the rule and the criteria. */
 struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command);

@@ -9,6 +9,7 @@
 #include "cmd/mosaik-consume/runner.h"
 
 #define GROUP_MEMBER_RECORDS 4096   /* maximum number of records in flight without a command */
+#define GROUP_MEMBER_RECORDS_SYNCED 32768 /* the same if they wait for a sync, during which further ones must arrive */
 
 struct worker {
 	bool is_on;

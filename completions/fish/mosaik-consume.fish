@@ -41,6 +41,7 @@ complete -c mosaik-consume -l max-rtt -x -d 'read only from producers within thi
 complete -c mosaik-consume -l prefix -x -d 'select records that start with this text'
 complete -c mosaik-consume -l where -x -d 'select JSON records in which FIELD is VALUE'
 complete -c mosaik-consume -s P -l parallel -x -d 'run up to N commands at a time'
+complete -c mosaik-consume -l no-sync -d 'acknowledge before a file is synced'
 complete -c mosaik-consume -l strict -d 'exit with status 65 if a record is missed'
 complete -c mosaik-consume -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-consume -l ticket -r -F -d 'present this ticket'

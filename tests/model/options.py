@@ -41,6 +41,7 @@ EXCUSED = {
               "--persistent-json": "changes only the encoding of --persistent",
               "--job-timeout": "only turns a slow command into a failed one",
               "--drain": "makes a signal stop the consumer as --for does",
+              "--no-sync": "matters only in a power cut; see tests/cmd/synced_output.bats",
               "--ack": "only suppresses messages",
               "--last": "is short for --peek with --from and --to"},
 }

@@ -12,7 +12,6 @@
 
 #include "core/base/memory.h"
 #include "io/os/file.h"
-#include "io/os/stdio.h"
 
 #define OPEN_FLAGS (O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
 #define OPEN_TRIES 20
@@ -57,13 +56,13 @@ static int open_successor(const char *path, mode_t mode)
 }
 
 /* Returns 0 or errno. */
-static int reopen(struct named_file *file)
+static int reopen(struct named_file *file, enum output_sync sync)
 {
 	struct stat about;
 
 	if (fstat(file->fd, &about) != 0)
 		return errno;
-	int error = stdio_sync(file->fd);
+	int error = sync == OUTPUT_SYNC_OFF ? stdio_sync(file->fd) : 0;
 	if (error != 0)
 		return error;
 	int fd = open_successor(file->path, about.st_mode & 0666);
@@ -98,7 +97,7 @@ void named_file_fini(struct named_file *file)
 	file->path = NULL;
 }
 
-enum named_file_status named_file_follow(struct named_file *file)
+enum named_file_status named_file_follow(struct named_file *file, enum output_sync sync)
 {
 	struct file_inode inode;
 	bool exists = file->path && file_inode_at(AT_FDCWD, file->path, &inode) == 0;
@@ -106,11 +105,30 @@ enum named_file_status named_file_follow(struct named_file *file)
 	if (!file->path || (exists && inode.number == file->inode))
 		return NAMED_FILE_OK;
 	if (file->may_reopen && ((exists && (fcntl(file->fd, F_GETFL) & O_APPEND)) || has_rotated_name(file))) {
-		errno = reopen(file);
+		if (sync == OUTPUT_SYNC_RUNNING)
+			return NAMED_FILE_BUSY;
+		errno = reopen(file, sync);
 		return errno == 0 ? NAMED_FILE_OK : NAMED_FILE_FAILED;
 	}
 	if (file->is_reported || (file_inode_at(file->fd, "", &inode) == 0 && inode.links == 0))
 		return NAMED_FILE_OK;
 	file->is_reported = true;
 	return NAMED_FILE_RENAMED;
+}
+
+bool named_file_is_torn(const struct named_file *file, uint8_t terminator)
+{
+	bool appends = file->path && (fcntl(file->fd, F_GETFL) & O_APPEND);
+	int fd = appends ? open(file->path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC) : -1;
+	uint8_t last;
+
+	if (fd < 0)
+		return false;
+	off_t size = lseek(fd, 0, SEEK_END);
+	bool is_torn = size > 0 && pread(fd, &last, 1, size - 1) == 1 && last != terminator;
+	/* Another process may be in the middle of a write. On XFS the read waits for its end, and elsewhere SEEK_HOLE does. */
+	(void)lseek(fd, size - 1, SEEK_HOLE);
+	is_torn = is_torn && lseek(fd, 0, SEEK_END) == size;
+	close(fd);
+	return is_torn;
 }

@@ -6,8 +6,7 @@
 #ifndef OS_NAMED_FILE_H
 #define OS_NAMED_FILE_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "io/os/stdio.h"
 
 struct named_file {
 	int fd; /* borrowed */
@@ -20,15 +19,18 @@ struct named_file {
 enum named_file_status {
 	NAMED_FILE_OK,
 	NAMED_FILE_RENAMED, /* the descriptor stays on the renamed file; returned once */
+	NAMED_FILE_BUSY, /* write nothing, and call again after the running sync */
 	NAMED_FILE_FAILED /* errno has the reason */
 };
 
 void named_file_init(struct named_file *file, int fd, bool may_reopen);
 void named_file_fini(struct named_file *file);
 /*
- * Call it before a write that starts a record. It syncs the old file and replaces the descriptor if it has a rotated name, or
- * if the descriptor appends and another file has the name. It may then block for the sync and another 200 msec.
+ * Call it before a write that starts a record. It replaces the descriptor if it has a rotated name, or if it appends and
+ * another file has the name. That may block for 200 msec, and with OUTPUT_SYNC_OFF for a sync of the old file.
  */
-enum named_file_status named_file_follow(struct named_file *file);
+enum named_file_status named_file_follow(struct named_file *file, enum output_sync sync);
+/* Whether the descriptor appends to a readable file whose last byte is not `terminator`, as after a crash of its writer. */
+bool named_file_is_torn(const struct named_file *file, uint8_t terminator);
 
 #endif

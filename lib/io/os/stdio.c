@@ -64,6 +64,7 @@ struct settling {
 	struct thread_pool_task work;
 	struct output *output;    /* NULL: closed */
 	int fd;                   /* a duplicate; -1: done already */
+	uint64_t written;         /* of the output, when the sync began */
 	int error;
 };
 
@@ -76,14 +77,17 @@ struct output {
 	bool is_pipe;
 	bool is_file;             /* what it takes has to be synced */
 	bool needs_name;          /* see output_require_name */
-	bool is_unsettled;        /* something was written since the last sync began */
-	bool has_settled;         /* a sync has ended that nobody has asked about yet */
+	bool syncs_writes;        /* see output_sync_writes */
+	uint64_t written, synced; /* bytes of a file */
+	uint64_t awaited;         /* `written` at the first call of a pending output_settle; 0: none */
 	int lost;                 /* errno of a sync that failed; 0: none */
 	struct settling *settling;   /* NULL: none */
 	int pipe_size;            /* bytes, before output_hold_reserve; 0: no reserve is held */
 	off_t tail_end;           /* file offset after the last write that left something pending */
 	size_t tail_size;         /* bytes before tail_end that such writes produced without a gap */
 };
+
+static void start_sync(struct output *output);
 
 static void free_handle(uv_handle_t *handle)
 {
@@ -418,7 +422,9 @@ enum stdio_status output_flush(struct output *output)
 			return STDIO_FAILED;
 		}
 		if (put >= 0) {
-			output->is_unsettled = output->is_file;
+			output->written += output->is_file ? (uint64_t)put : 0;
+			if (output->syncs_writes)
+				start_sync(output);
 			output_written(output, (size_t)put);
 			if (output->is_file && output->pending > 0)
 				note_tail(output, (size_t)put);
@@ -521,42 +527,68 @@ static void on_synced(void *self)
 
 	if (output) {
 		output->settling = NULL;
-		output->has_settled = true;
 		output->lost = settling->error;
+		if (output->lost == 0)
+			output->synced = settling->written;
+		if (output->syncs_writes)
+			start_sync(output);
 	}
 	memory_free(settling);
 	if (output)
 		output->watch.ready(output->watch.self);
 }
 
+/* A sync after a failed one can succeed although the data is lost, so none is started. */
+static void start_sync(struct output *output)
+{
+	struct settling *settling;
+
+	if (output->settling || output->lost != 0 || output->synced == output->written)
+		return;
+	settling = memory_new(sizeof *settling);
+	*settling = (struct settling){.output = output, .fd = fcntl(output->watch.fd, F_DUPFD_CLOEXEC, 0), .written = output->written};
+	if (settling->fd < 0)
+		settling->error = stdio_sync(output->watch.fd);   /* no descriptor is free, and the thread may outlive ours */
+	output->settling = settling;
+	thread_pool_submit(output->loop, &settling->work, sync_in_thread, on_synced, settling);
+}
+
 bool output_is_settled(const struct output *output)
 {
-	return !output->settling && !output->is_unsettled && output->lost == 0;
+	return output->synced == output->written;
 }
 
 enum stdio_status output_settle(struct output *output)
 {
-	struct settling *settling;
-
-	ASSERT(output->pending == 0 || output->settling || output->has_settled);
-	if (output->settling)
-		return STDIO_AGAIN;
+	ASSERT(output->pending == 0 || output->awaited > 0);
 	if (output->lost != 0) {
 		errno = output->lost;
 		return STDIO_FAILED;
 	}
-	if (output->has_settled || !output->is_unsettled) {
-		output->has_settled = false;
-		return STDIO_OK;
+	if (output->awaited == 0)
+		output->awaited = output->written;
+	if (output->synced < output->awaited) {
+		start_sync(output);
+		return STDIO_AGAIN;
 	}
-	settling = memory_new(sizeof *settling);
-	*settling = (struct settling){.output = output, .fd = fcntl(output->watch.fd, F_DUPFD_CLOEXEC, 0)};
-	if (settling->fd < 0)
-		settling->error = stdio_sync(output->watch.fd);   /* no descriptor is free, and the thread may outlive ours */
-	output->settling = settling;
-	output->is_unsettled = false;
-	thread_pool_submit(output->loop, &settling->work, sync_in_thread, on_synced, settling);
-	return STDIO_AGAIN;
+	output->awaited = 0;
+	return STDIO_OK;
+}
+
+bool output_sync_writes(struct output *output)
+{
+	output->syncs_writes = output->is_file;
+	return output->syncs_writes;
+}
+
+uint64_t output_unsynced(const struct output *output)
+{
+	return output->syncs_writes ? output->written - output->synced : 0;
+}
+
+enum output_sync output_sync_state(const struct output *output)
+{
+	return !output->syncs_writes ? OUTPUT_SYNC_OFF : output->settling ? OUTPUT_SYNC_RUNNING : OUTPUT_SYNC_IDLE;
 }
 
 /* ---- whether anybody reads ---- */

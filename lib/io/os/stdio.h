@@ -78,6 +78,15 @@ enum stdio_status output_settle(struct output *output);
 bool output_is_settled(const struct output *output);     /* output_settle would have nothing to do */
 int stdio_sync(int fd);                                  /* the same for any descriptor: blocks, and returns 0 or errno */
 
+/*
+ * From now on, the thread pool syncs whatever is written, and ready() follows each sync. Writing continues meanwhile, and the
+ * next sync covers all of it. A failure is returned by output_flush. Returns false, without an effect, unless this is a file.
+ */
+bool output_sync_writes(struct output *output);
+uint64_t output_unsynced(const struct output *output);   /* bytes that those syncs have yet to cover; 0 without them */
+enum output_sync { OUTPUT_SYNC_OFF, OUTPUT_SYNC_RUNNING, OUTPUT_SYNC_IDLE };
+enum output_sync output_sync_state(const struct output *output);
+
 struct reader_watch;
 
 /*

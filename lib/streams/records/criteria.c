@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "streams/records/json_field.h"
 #include "core/wire/cbor.h"
+#include "core/wire/json_scan.h"
 
 #include <string.h>
 
@@ -91,6 +92,31 @@ struct bytes criteria_skip_bom(struct bytes record)
 {
 	text_skip(&record, TEXT_BOM);
 	return record;
+}
+
+static bool may_start_object(struct bytes prefix)
+{
+	if (begins_with(bytes_of_text(TEXT_BOM), prefix))
+		return true;
+	prefix = criteria_skip_bom(prefix);
+	struct json_scan scan = {prefix.data, prefix.data + prefix.size};
+	return (json_take(&scan, '{') && json_take(&scan, '"')) || scan.at == scan.end;
+}
+
+static bool excludes_field(const struct criterion *one, const struct criterion *field)
+{
+	if (one->kind == CRITERION_PREFIX)
+		return !may_start_object(one->value);
+	return bytes_equal(one->path, field->path) && !bytes_equal(one->value, field->value);
+}
+
+const struct criterion *criteria_find_conflict(const struct criterion *criterion, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		for (size_t k = 0; k < count; k++)
+			if (criterion[k].kind == CRITERION_FIELD && excludes_field(&criterion[i], &criterion[k]))
+				return &criterion[i];
+	return NULL;
 }
 
 static bool matches(const struct criterion *criterion, struct bytes record)

@@ -27,6 +27,9 @@ struct criterion {
 /* Appends 1 to CRITERIA_MAX conditions. ERROR_FULL: more than CRITERIA_SIZE_MAX bytes. */
 MUST_CHECK enum error criteria_encode(const struct criterion *criterion, size_t count, struct buffer *out);
 
+/* Returns a condition that no record can meet together with one of the others, or NULL. */
+const struct criterion *criteria_find_conflict(const struct criterion *criterion, size_t count);
+
 struct criteria;
 
 /* encoded: copied, not empty. ERROR_MALFORMED: not of the form above, or of a kind that we do not know. */

@@ -150,6 +150,27 @@ static void picks_and_what_is_left_make_the_whole(void **state)
 	criteria_free(criteria);
 }
 
+static bool conflicts(enum criterion_kind kind, const char *path, const char *value)
+{
+	const struct criterion pair[] = {{kind, bytes_of_text(path), bytes_of_text(value)},
+		{CRITERION_FIELD, bytes_of_text("a"), bytes_of_text("1")}};
+
+	return criteria_find_conflict(pair, 2) != NULL;
+}
+
+static void only_conditions_that_exclude_each_other_conflict(void **state)
+{
+	(void)state;
+	assert_true(conflicts(CRITERION_FIELD, "a", "2"));
+	assert_false(conflicts(CRITERION_FIELD, "a", "1"));
+	assert_false(conflicts(CRITERION_FIELD, "a.b", "2")); /* a member may have that whole name */
+	assert_true(conflicts(CRITERION_PREFIX, "", "ERROR"));
+	assert_true(conflicts(CRITERION_PREFIX, "", "{a"));
+	assert_false(conflicts(CRITERION_PREFIX, "", ""));
+	assert_false(conflicts(CRITERION_PREFIX, "", " {"));
+	assert_false(conflicts(CRITERION_PREFIX, "", "\xEF\xBB\xBF{ \"b"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -157,6 +178,7 @@ int main(void)
 		cmocka_unit_test(a_byte_order_mark_hides_nothing),
 		cmocka_unit_test(an_empty_prefix_matches_everything),
 		cmocka_unit_test(too_much_is_refused_on_both_sides),
+		cmocka_unit_test(only_conditions_that_exclude_each_other_conflict),
 		cmocka_unit_test(refuses_other_shapes),
 		cmocka_unit_test(picks_and_what_is_left_make_the_whole),
 	};

@@ -458,6 +458,7 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 					.stall = backlog.is_paused    ? STALL_PAUSED
 						: backlog.damaged > 0 ? STALL_DAMAGED
 								      : STALL_NONE,
+					.delay = backlog.delay,
 					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});

@@ -82,7 +82,8 @@ static const struct report_field {
 		FIELD(counted[5]), FIELD(counted[6]), FIELD(counted[7]), FIELD(counted[8]), FIELD(counted[9]),
 		FIELD(counted[10]), FIELD(counted[11]), FIELD(counted[12]), FIELD(counted[13])},
 	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
-	[REPORT_BACKLOG] = {BACKLOG_FIELDS},
+	[REPORT_BACKLOG] = {BACKLOG_FIELDS, FIELD(backlog.delay.kind), FIELD(backlog.delay.offset),
+		FIELD(backlog.delay.amount)},
 	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
@@ -127,6 +128,8 @@ static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1,
 /* They may also omit this many, which follow the optional ones. They too are all present or all absent. */
 static const uint8_t newer_fields[REPORT_KINDS] = {
 	[REPORT_GROUP] = 4, [REPORT_TROUBLE] = 3, [REPORT_COUNTS] = 5, [REPORT_BACKLOG] = 3, [REPORT_HOLDER] = 2};
+/* The same for a third set, which follows those. */
+static const uint8_t latest_fields[REPORT_KINDS] = {[REPORT_BACKLOG] = 3};
 
 static size_t layout_size(enum report_kind kind)
 {
@@ -223,7 +226,7 @@ static bool needs_newer_fields(const struct report_item *item)
 	if (item->kind == REPORT_GROUP)
 		return item->group.has_job_history && !item->group.status.health.is_estimate;
 	if (item->kind == REPORT_BACKLOG)
-		return (item->backlog.lost | item->backlog.blocked | item->backlog.stall) != 0;
+		return (item->backlog.lost | item->backlog.blocked | item->backlog.stall | item->backlog.delay.kind) != 0;
 	if (item->kind == REPORT_HOLDER)
 		return item->backlog.damaged_files != 0 || item->backlog.sync_time != 0;
 	return item->kind == REPORT_TROUBLE && item->fault_code != FAULT_UNCODED;
@@ -233,6 +236,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 {
 	size_t count = layout_size(item->kind) - (needs_newer_fields(item) ? 0 : newer_fields[item->kind]);
 
+	if (item->kind == REPORT_BACKLOG && item->backlog.delay.kind == DELAY_NONE)
+		count -= latest_fields[item->kind];
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
 		(item->kind == REPORT_GATE && (item->gate.level | item->gate.open_level) == 0) ||
 		(item->kind == REPORT_ABSENT && item->absent.cause == ABSENCE_UNEXPLAINED) ||
@@ -422,8 +427,8 @@ static void get_field(struct cbor *in, const struct report_field *field, struct 
 static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
 {
 	const struct report_field *field = layouts[item->kind];
-	size_t newest = layout_size(item->kind), all = newest - newer_fields[item->kind],
-	       required = all - optional_fields[item->kind];
+	size_t latest = layout_size(item->kind), newer = latest - latest_fields[item->kind];
+	size_t all = newer - newer_fields[item->kind], required = all - optional_fields[item->kind];
 
 	if (sent < required)
 		cbor_fail(in);
@@ -435,11 +440,13 @@ static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
 			get_field(in, &field[i], item);
 		else if (field[i].encoding == AS_FIGURE)
 			memcpy((char *)item + field[i].offset, &(uint64_t){UINT64_MAX}, sizeof(uint64_t));
-	if (newest == all || sent < newest)
+	if (newer == all || sent < newer)
 		return has_optional ? all : required;
-	for (size_t i = all; i < newest; i++)
+	size_t known = sent < latest ? newer : latest;
+
+	for (size_t i = all; i < known; i++)
 		get_field(in, &field[i], item);
-	return newest;
+	return known;
 }
 
 static bool has_valid_policy(const struct report_access *access)

@@ -17,6 +17,7 @@
  *      BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, age of the oldest]
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
  *                  Further fields, if they have content: is archive, lost, blocked, stall
+ *                  A delayed group appends: kind, offset, amount             see ledger/group_delay.h; not in a HOLDER
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
@@ -46,6 +47,7 @@
 
 #include "consensus/member/group.h"
 #include "streams/protocol/consumer.h"
+#include "streams/protocol/producer.h"
 #include "core/wire/cbor.h"
 
 #define REPORT_SPAN_MAX ((msec)1 << 53)      /* a longer time is malformed */
@@ -229,6 +231,7 @@ struct report_backlog {
 	uint64_t lost; /* records; of a follower: gaps */
 	uint64_t blocked; /* keys */
 	uint64_t stall; /* enum backlog_stall */
+	struct group_delay delay; /* only for a BACKLOG */
 	/* The rest is only for a HOLDER, whose `group` identifies it, and whose `label` is HOST:DIRECTORY. */
 	uint64_t kind, fate; /* enum backlog_kind, enum report_fate */
 	msec age; /* since the holder has sent these figures */

@@ -64,6 +64,8 @@ static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 	sum->blocked += row->blocked;
 	if (row->stall != STALL_NONE)
 		sum->stall = row->stall;
+	if (row->delay.kind > sum->delay.kind)
+		sum->delay = row->delay;
 	sum->is_archive &= row->is_archive;
 	if (row->members > sum->members)
 		sum->members = row->members;
@@ -121,6 +123,7 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.lost = holders_remaining(&counts).lost,
 		.blocked = counts.blocked,
 		.damaged_files = u64_min(item->damaged_files, holders_remaining(&counts).lost),
+		.delay = item->delay,
 		.sync_time = item->sync_time,
 		.kind = item->kind < BACKLOG_KINDS ? (enum backlog_kind)item->kind : BACKLOG_SPOOL,
 		.stall = item->stall < STALL_KINDS ? (enum backlog_stall)item->stall : STALL_OTHER,

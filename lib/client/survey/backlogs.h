@@ -23,6 +23,7 @@ struct backlog_row {
 	uint64_t retrying; /* jobs of a queue; `records` includes them */
 	enum backlog_kind kind;
 	enum backlog_stall stall;
+	struct group_delay delay;
 	enum report_fate fate;
 	uint64_t version, epoch;
 	struct holder_counts dismissed; /* `lost` and `failed` do not include these */

@@ -39,6 +39,10 @@ static const struct problem_kind no_consumer = {"no-consumer", OVERVIEW_HEALTHY,
 static const struct problem_kind no_worker = {"no-consumer", OVERVIEW_HEALTHY,
 	"start a worker, or check the name that it uses"};
 static const struct problem_kind retrying = {"retrying", OVERVIEW_HEALTHY, "if that lasts, read the logs of its workers"};
+static const struct problem_kind no_progress = {"no-progress", OVERVIEW_HEALTHY,
+	"unless a record takes that long, check its members; --job-timeout stops a hung command"};
+static const struct problem_kind key_limit = {"key-limit", OVERVIEW_HEALTHY,
+	"find out why that record does not finish; --job-timeout stops a hung command"};
 static const struct problem_kind vanished = {"absent", OVERVIEW_DEGRADED,
 	"start it again, or if it is gone for good, " ROW_DISMISS};
 static const struct problem_kind replaced = {"replaced", OVERVIEW_DEGRADED,
@@ -238,6 +242,21 @@ static void note_stop(struct overview *overview, const struct backlog_row *row, 
 	overview->note[overview->notes - 1].is_routine = backlogs_is_routine(row);
 }
 
+static void note_delay(struct overview *overview, const struct group_delay *delay, const char *subject, const char *waiting)
+{
+	if (delay->kind == DELAY_NO_PROGRESS)
+		overview_add_problem(overview, &no_progress,
+			"%s has made no progress for %" PRIu64 " s at record %" PRIu64 "%s", subject, delay->amount,
+			delay->offset, waiting);
+	else if (delay->kind == DELAY_RETRYING)
+		overview_add_problem(overview, &retrying, "%s still retries record %" PRIu64 " after %" PRIu64 " attempts%s",
+			subject, delay->offset, delay->amount, waiting);
+	else if (delay->kind == DELAY_KEY_LIMIT)
+		overview_add_problem(overview, &key_limit,
+			"%s runs no other key, because the key of record %" PRIu64 " fills its limit with %" PRIu64 " records",
+			subject, delay->offset, delay->amount);
+}
+
 static void judge_progress(struct overview *overview, const struct backlog_row *row, const char *subject)
 {
 	uint64_t count = row->records;
@@ -270,6 +289,8 @@ static void judge_progress(struct overview *overview, const struct backlog_row *
 	else if (row->kind == BACKLOG_GROUP && is_positive(count) && row->members == 0 && !row->is_archive &&
 		row->oldest_age >= UNREAD_AFTER)
 		overview_add_problem(overview, &no_consumer, "%s has no consumer%s", subject, waiting);
+	else
+		note_delay(overview, &row->delay, subject, waiting);
 }
 
 void overview_judge_backlogs(struct overview *overview)

@@ -25,6 +25,7 @@
 #include "core/base/list.h"
 #include "streams/records/criteria.h"
 #include "streams/ledger/absent_readers.h"
+#include "streams/ledger/group_delay.h"
 #include "streams/ledger/group_mode.h"
 #include "streams/ledger/key_queues.h"
 #include "streams/ledger/ranges.h"
@@ -57,6 +58,7 @@ struct open_record {
 	uint64_t member;        /* held: the key of its member */
 	struct list queue;      /* in one of the lists of its group or member */
 	uint64_t turn;          /* held: its position on the member's link. Dead-lettered: its ticket */
+	msec assigned_at;       /* to its last member */
 	msec due;               /* of the next attempt */
 	msec written_at;        /* on the monotonic clock, if it was opened from memory */
 	struct stamp stamp;
@@ -88,6 +90,7 @@ struct account {
 	struct group_mode mode;
 	struct buffer lessees; /* as in group_mode.h */
 	struct key_queues keys;
+	struct group_delay_timer delay;
 	size_t blocked; /* open records with BLOCK_ACTIVE */
 	struct list open; /* struct open_record, by offset */
 	size_t open_count;
@@ -107,6 +110,14 @@ static inline struct account *account_of(struct list *node)
 static inline struct open_record *open_record_of(struct list *node)
 {
 	return LIST_OF(node, struct open_record, place);
+}
+
+/* Whether the record gets no more attempts. stream_max: the limit for a group without its own; 0: none. */
+static inline bool account_is_exhausted(const struct account *account, const struct open_record *record, uint64_t stream_max)
+{
+	uint64_t max = account->mode.attempts > 0 ? account->mode.attempts : stream_max;
+
+	return record->block != BLOCK_NONE || (max > 0 && record->attempts >= max);
 }
 
 struct ledger {

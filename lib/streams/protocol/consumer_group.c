@@ -144,6 +144,7 @@ static void await_members(struct crew *crew, msec now)
 
 	ASSERT(crew->workers == 0);
 	crew->account->presence = PRESENCE_AWAITED;
+	group_delay_update(&crew->account->delay, now, false);
 	crew_note_cursor(crew);
 	stream_timer_set(producer->streams, &crew->timer, msec_after(now, readers_patience(producer)));
 }

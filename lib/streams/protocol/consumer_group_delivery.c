@@ -49,9 +49,7 @@ static void dead_letter(struct crew *crew, struct open_record *record)
 
 static bool is_exhausted(const struct crew *crew, const struct open_record *record)
 {
-	uint64_t max = crew->account->mode.attempts > 0 ? crew->account->mode.attempts : crew->producer->options.tries_max;
-
-	return record->block != BLOCK_NONE || (max > 0 && record->attempts >= max);
+	return account_is_exhausted(crew->account, record, crew->producer->options.tries_max);
 }
 
 void crew_make_ready(struct crew *crew, struct open_record *record)
@@ -154,12 +152,13 @@ static bool fits(const struct subscription *worker, const struct assignment *ass
 		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
 }
 
-static void hold(struct subscription *worker, struct assignment *assignment, struct open_record *record)
+static void hold(struct subscription *worker, msec now, struct assignment *assignment, struct open_record *record)
 {
 	assignment->first = assignment->count++ == 0 ? record : assignment->first;
 	buffer_append(&assignment->records, record->encoded);
 	list_move(&worker->held, &record->queue);
 	record->is_held = true;
+	record->assigned_at = now;
 	record->member = worker->key;
 	record->holder = 0;
 	record->turn = worker->given++;
@@ -215,7 +214,7 @@ static void assign(struct subscription *worker, msec now, struct open_record *re
 		return;
 	}
 	do
-		hold(worker, &assignment, record);
+		hold(worker, now, &assignment, record);
 	while (assignment.count < max && has_room(worker) && fits(worker, &assignment, record = crew_next_record(crew, now)));
 	pace_spend(&crew->pace, assignment.count);
 	send_given(worker, now, &assignment, out);
@@ -235,7 +234,7 @@ static void reassign_held(struct subscription *worker, msec now, struct outbox *
 		record->is_suspect = false; /* the member has survived */
 		if (assignment.count > 0 && !fits(worker, &assignment, record))
 			send_given(worker, now, &assignment, out);
-		hold(worker, &assignment, record);
+		hold(worker, now, &assignment, record);
 	}
 	if (assignment.count > 0)
 		send_given(worker, now, &assignment, out);
@@ -400,6 +399,7 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 		crew_make_ready(crew, crew_record_of(crew->account->keys.released.next));
 	due = crew_leases_grant(crew, now, out);
 	due = msec_min(due, deliver(crew, now, out));
+	group_delay_update(&crew->account->delay, now, crew->held > 0 || !list_is_empty(&crew->resting));
 	crew_note_cursor(crew);
 	window_update(crew->producer);
 	send_gap_and_end(crew, now, out);
@@ -467,6 +467,7 @@ bool crew_hear(struct subscription *worker, msec now, const struct stream_messag
 	record->is_marked |= done->outcome == TASK_INTERRUPTED;
 	record->is_suspect &= done->outcome != TASK_FAILED;
 	if (done->outcome == TASK_DONE) {
+		group_delay_acknowledge(&worker->account->delay, record->assigned_at);
 		breaker_succeed(&worker->breaker);
 		worker->retry_due = 0;
 	} else if (done->outcome == TASK_FAILED && worker->runs_commands) {
@@ -489,6 +490,7 @@ void crew_take(struct subscription *worker, struct given_count given)
 		struct open_record *record = crew_record_of(worker->held.next);
 
 		release(worker, record);
+		group_delay_acknowledge(&worker->account->delay, record->assigned_at);
 		account_finish(worker->account, record);
 	}
 }

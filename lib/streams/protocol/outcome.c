@@ -167,6 +167,18 @@ static uint64_t damaged_from(const struct producer *producer, uint64_t offset)
 	return count;
 }
 
+static struct group_delay delay_of(const struct crew *crew, msec now)
+{
+	const struct producer *producer = crew->producer;
+	struct group_load load = {.waiting = account_backlog(crew->account, producer->next),
+		.attempts_max = producer->options.tries_max,
+		.is_full = crew->account->cursor < producer->next && crew_is_at_limit(crew)};
+
+	LIST_EACH (node, &crew->members)
+		load.waiting -= crew_member_of(node)->runs_commands ? crew_member_of(node)->held_count : 0;
+	return group_delay_judge(crew->account, now, &load);
+}
+
 static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 {
 	const struct producer *producer = crew->producer;
@@ -182,6 +194,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		.is_paused = crew_is_paused(crew),
 		.lost = account->lost,
 		.damaged = damaged_from(producer, account->cursor),
+		.delay = delay_of(crew, now),
 		.members = crew->workers};
 
 	if (producer->past == NULL) {

@@ -20,6 +20,7 @@
 #include "core/base/machine.h"
 #include "core/base/pace.h"
 #include "mesh/tickets/peer_rule.h"
+#include "streams/ledger/group_delay.h"
 #include "streams/records/record_form.h"
 #include "core/wire/stamp.h"
 
@@ -181,6 +182,7 @@ struct group_backlog {
 	uint64_t damaged; /* unreadable records that count as lost once the group reaches them */
 	bool is_paused;                    /* an ordered group has lost records, and delivers none until that is dismissed */
 	uint64_t members;                  /* connected now */
+	struct group_delay delay;
 };
 
 /*

@@ -250,6 +250,7 @@ static void a_backlog_item_keeps_every_field(void **state)
 				.bytes = 6,
 				.in_flight = 7,
 				.failed = 8,
+				.delay = {i == 0 ? DELAY_RETRYING : DELAY_NONE, i == 0 ? 9 : 0, i == 0 ? 10 : 0},
 				.oldest_age = REPORT_SPAN_MAX}};
 		struct report_message message;
 		struct report_item item;
@@ -260,6 +261,7 @@ static void a_backlog_item_keeps_every_field(void **state)
 		assert_true(id_equal(&item.backlog.stream, &sent.backlog.stream) &&
 			id_equal(&item.backlog.group, &sent.backlog.group));
 		assert_true(bytes_equal(item.backlog.label, sent.backlog.label));
+		assert_memory_equal(&item.backlog.delay, &sent.backlog.delay, sizeof sent.backlog.delay);
 		assert_true(item.backlog.members == 3 && item.backlog.offset == 4 && item.backlog.records == 5 &&
 			item.backlog.bytes == 6);
 		assert_true(

@@ -19,6 +19,7 @@ struct scene {
 	unsigned given[RECORDS], done[RECORDS];
 	unsigned marked[RECORDS];
 	uint64_t written, gave_up, lost;
+	bool runs_commands;
 };
 
 static struct scene *scene_new(size_t nodes, struct producer_options options)
@@ -93,6 +94,7 @@ static void subscribe(struct scene *scene, size_t n, uint64_t room)
 		&(struct consumer_options){.stream = id_hash(bytes_of_text("jobs")),
 			.record_max = RECORD_MAX,
 			.crew = id_hash(bytes_of_text("crew")),
+			.runs_commands = scene->runs_commands,
 			.room = room});
 	consumer_producer_found(node->streams, scene->mesh->now, scene->worker[n], &scene->mesh->node[0].id, &node->out);
 	run(scene);
@@ -392,9 +394,84 @@ static void every_record_is_done(void **state)
 	}
 }
 
+static struct scene *scene_with_command(void)
+{
+	struct scene *scene = scene_new(2, (struct producer_options){.max_stall = 20000, .linger = MSEC_NEVER});
+
+	scene->mesh->skills |= SKILL_ACCOUNTING;
+	scene->runs_commands = true;
+	subscribe(scene, 1, 1);
+	return scene;
+}
+
+static struct group_delay delay_after(struct scene *scene, msec span)
+{
+	struct group_backlog backlog = {.crew = NULL};
+
+	mesh_sleep(scene->mesh, span);
+	run(scene);
+	assert_true(producer_next_backlog(scene->producer, scene->mesh->now, &backlog));
+	return backlog.delay;
+}
+
+static void a_hung_member_is_a_delay_but_idle_time_is_not(void **state)
+{
+	struct scene *scene = scene_with_command();
+
+	(void)state;
+	assert_int_equal(delay_after(scene, GROUP_DELAY_AFTER).kind, DELAY_NONE);
+	produce(scene, 3);
+	assert_int_equal(delay_after(scene, 1000).kind, DELAY_NONE);
+	report(scene, 1, 0, TASK_DONE);
+	run(scene);
+	assert_int_equal(delay_after(scene, GROUP_DELAY_AFTER - 1).kind, DELAY_NONE);
+	produce(scene, 1);
+	struct group_delay delay = delay_after(scene, 1);
+
+	assert_true(delay.kind == DELAY_NO_PROGRESS && delay.offset == 1 && delay.amount == 300);
+	cut_link(scene, 1, ERROR_REFUSED);
+	assert_int_equal(delay_after(scene, 1).kind, DELAY_NONE);
+	subscribe(scene, 1, 1);
+	assert_int_equal(delay_after(scene, 5000).kind, DELAY_NONE);
+	scene_free(scene);
+}
+
+static void long_commands_are_no_delay(void **state)
+{
+	const msec hour = 3600000;
+	struct scene *scene = scene_with_command();
+
+	(void)state;
+	produce(scene, 1);
+	assert_int_equal(delay_after(scene, hour).kind, DELAY_NONE);
+	report(scene, 1, 0, TASK_DONE);
+	produce(scene, 2);
+	assert_int_equal(delay_after(scene, 2 * hour - 1).kind, DELAY_NONE);
+	assert_int_equal(delay_after(scene, 1).kind, DELAY_NO_PROGRESS);
+	scene_free(scene);
+}
+
+static void endless_retries_are_a_delay_and_at_most_a_minute_apart(void **state)
+{
+	struct scene *scene = scene_with_command();
+
+	(void)state;
+	produce(scene, 1);
+	for (int attempts = 1; attempts < 100; attempts++) {
+		report(scene, 1, 0, TASK_FAILED);
+		assert_int_equal(delay_after(scene, 60000).kind, attempts < GROUP_DELAY_ATTEMPTS ? DELAY_NONE : DELAY_RETRYING);
+	}
+	report(scene, 1, 0, TASK_DONE);
+	assert_int_equal(delay_after(scene, 1).kind, DELAY_NONE);
+	scene_free(scene);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_hung_member_is_a_delay_but_idle_time_is_not),
+		cmocka_unit_test(long_commands_are_no_delay),
+		cmocka_unit_test(endless_retries_are_a_delay_and_at_most_a_minute_apart),
 		cmocka_unit_test(three_members_process_each_job_once),
 		cmocka_unit_test(records_of_a_crashed_member_are_redelivered_marked),
 		cmocka_unit_test(a_crash_costs_an_attempt_only_if_the_record_has_arrived),

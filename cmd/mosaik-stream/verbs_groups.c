@@ -4,13 +4,17 @@
 #include <inttypes.h>
 
 #include "core/base/minmax.h"
+#include "cmd/mosaik-stream/record_lookup.h"
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/options/stream_offset.h"
 #include "io/keys/key.h"
 #include "streams/ledger/checkpoint.h"
+#include "streams/records/criteria.h"
+#include "streams/records/json_field.h"
 
 /* Over a slow link, a busy group changes faster than a swap. The last attempt overwrites it, which only repeats records. */
 #define SWAP_ATTEMPTS 5
+#define FAILED_KEY_COLUMN 4
 
 struct read_group {
 	struct stream_checkpoint stored;
@@ -65,7 +69,7 @@ bool verbs_warn_unfinished(struct stream_client *client, uint64_t end)
 
 /* ---- listings ---- */
 
-typedef void group_printer(struct listing *listing, const struct stream_info *info, const struct read_group *group);
+typedef void group_printer(struct listing *listing, struct stream_client *client, const struct read_group *group);
 
 static int list_groups(const struct stream_invocation *invocation, const struct column *columns, group_printer *print)
 {
@@ -77,7 +81,7 @@ static int list_groups(const struct stream_invocation *invocation, const struct 
 	(void)verbs_connect(&client, invocation, ACCESS_READ);
 	while (invocation->count > 0 ? read_named_group(&client, name, &group)
 				     : read_group(&client, STREAM_QUERY_NEXT_GROUP, name, &group)) {
-		print(listing, &client.info, &group);
+		print(listing, &client, &group);
 		checkpoint_records_fini(&group.checkpoint.records);
 		if (invocation->count > 0)
 			break;
@@ -93,9 +97,9 @@ static void print_row(struct listing *listing, const struct read_group *group, c
 		listing_number(listing, 1 + i, number[i]);
 }
 
-static void print_group(struct listing *listing, const struct stream_info *info, const struct read_group *group)
+static void print_group(struct listing *listing, struct stream_client *client, const struct read_group *group)
 {
-	struct checkpoint_summary summary = checkpoint_summarize(&group->checkpoint, info->first, info->next);
+	struct checkpoint_summary summary = checkpoint_summarize(&group->checkpoint, client->info.first, client->info.next);
 	const struct group_mode *mode = &group->checkpoint.mode;
 	static const char *const orders[] = {[ORDER_NONE] = "none", [ORDER_TOTAL] = "total", [ORDER_BY_KEY] = "key"};
 	uint64_t blocked = mode->order != ORDER_NONE ? summary.failed : 0;
@@ -130,23 +134,43 @@ int verbs_groups(const struct stream_invocation *invocation)
 	return list_groups(invocation, columns, print_group);
 }
 
-static void print_failed(struct listing *listing, const struct stream_info *info, const struct read_group *group)
+static void print_key(struct listing *listing, struct record_lookup *lookup, const struct group_mode *mode, uint64_t offset)
 {
+	struct buffer key = {0};
+	struct bytes record;
+
+	if (mode->order != ORDER_BY_KEY || !listing_shows(listing, FAILED_KEY_COLUMN) ||
+		!record_lookup_find(lookup, offset, &record))
+		return;
+	json_field_decode(criteria_skip_bom(record), bytes_of_text(mode->field), &key);
+	listing_text(listing, FAILED_KEY_COLUMN, buffer_bytes(&key));
+	buffer_fini(&key);
+}
+
+static void print_failed(struct listing *listing, struct stream_client *client, const struct read_group *group)
+{
+	struct record_lookup lookup = {.client = client};
+	struct blob *label = blob_copy(group->checkpoint.label); /* a lookup replaces the answer that holds it */
+	struct read_group named = {.stored.name = group->stored.name, .checkpoint.label = blob_bytes(label)};
+
 	for (size_t i = 0; i < group->checkpoint.records.count; i++) {
 		const struct checkpoint_record *record = &group->checkpoint.records.record[i];
 
-		if (record->state != CHECKPOINT_FAILED || record->offset < info->first)
+		if (record->state != CHECKPOINT_FAILED || record->offset < client->info.first)
 			continue;
-		print_row(listing, group, (uint64_t[]){record->offset, record->attempts, record->status},
+		print_row(listing, &named, (uint64_t[]){record->offset, record->attempts, record->status},
 			record->status != 0 ? 3 : 2);
+		print_key(listing, &lookup, &group->checkpoint.mode, record->offset);
 		listing_end_row(listing);
 	}
+	blob_drop(label);
+	record_lookup_fini(&lookup);
 }
 
 int verbs_failed(const struct stream_invocation *invocation)
 {
 	static const struct column columns[] = {{"group", COLUMN_NAME}, {"offset", COLUMN_NUMBER}, {"attempts", COLUMN_NUMBER},
-		{"status", COLUMN_NUMBER}, {.name = NULL}};
+		{"status", COLUMN_NUMBER}, {"key", COLUMN_EXTRA_TEXT}, {.name = NULL}};
 
 	return list_groups(invocation, columns, print_failed);
 }

@@ -164,14 +164,17 @@ bool json_field_equals(struct bytes record, struct bytes path, struct bytes valu
 	return value.size > 0 && bytes_equal(take_literal(&scan), value);
 }
 
-static uint64_t add_to_hash(uint64_t hash, struct bytes text)
+static uint64_t add_to_hash(uint64_t hash, struct bytes text, struct buffer *copy)
 {
+	if (copy != NULL)
+		buffer_append(copy, text);
 	for (size_t i = 0; i < text.size; i++)
 		hash = (hash ^ text.data[i]) * FNV_PRIME;
 	return hash;
 }
 
-uint64_t json_field_hash(struct bytes record, struct bytes path)
+/* text: NULL, or an empty buffer for the hashed bytes. */
+static uint64_t hash_value(struct bytes record, struct bytes path, struct buffer *text)
 {
 	uint64_t hash = FNV_BASIS;
 	struct json_scan scan;
@@ -179,16 +182,29 @@ uint64_t json_field_hash(struct bytes record, struct bytes path)
 	if (!find_value(record, path, &scan) || json_take(&scan, '{') || json_take(&scan, '['))
 		return FNV_BASIS;
 	if (!json_take(&scan, '"'))
-		return add_to_hash(hash, take_literal(&scan));
+		return add_to_hash(hash, take_literal(&scan), text);
 	for (size_t size = 1; size > 0 && scan.at < scan.end;) {
 		uint8_t out[4] = {*scan.at++};
 
 		if (out[0] == '"')
 			return hash;
 		size = out[0] == '\\' ? json_escape(&scan, out) : 1;
-		hash = add_to_hash(hash, bytes_of(out, size));
+		hash = add_to_hash(hash, bytes_of(out, size), text);
 	}
+	if (text != NULL)
+		buffer_clear(text);
 	return FNV_BASIS;
+}
+
+uint64_t json_field_hash(struct bytes record, struct bytes path)
+{
+	return hash_value(record, path, NULL);
+}
+
+void json_field_decode(struct bytes record, struct bytes path, struct buffer *out)
+{
+	buffer_clear(out);
+	(void)hash_value(record, path, out);
 }
 
 bool json_field_text(struct bytes record, struct bytes path, struct bytes *out)

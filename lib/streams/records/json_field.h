@@ -18,6 +18,8 @@ bool json_field_equals(struct bytes record, struct bytes path, struct bytes valu
 
 /* The 64-bit FNV-1a hash of that value. A missing or unreadable member, an object and an array count as the empty string. */
 uint64_t json_field_hash(struct bytes record, struct bytes path);
+/* Replaces the content of `out` with the text that json_field_hash hashes. */
+void json_field_decode(struct bytes record, struct bytes path, struct buffer *out);
 
 /* Finds that value as it is written, without the quotes of a string. false: the member is missing or unreadable. */
 bool json_field_text(struct bytes record, struct bytes path, struct bytes *out);

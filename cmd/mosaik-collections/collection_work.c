@@ -240,6 +240,8 @@ static void check_stop(struct work *work)
 	} else if (work->signal != 0) {
 		work->first_signal = work->signal;
 		work->abort_at = msec_after(guardian_clock(), work->invocation->settings->worker.drain);
+		if (work->abort_at != MSEC_NEVER && runs_jobs(&work->claim.pool))
+			inform("stopping after the running jobs; a second signal stops them");
 		job_pool_drain(&work->claim.pool);
 		runtime_forget_signals(remote_runtime(work->remote));
 	}

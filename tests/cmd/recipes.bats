@@ -119,6 +119,8 @@ END
 	start '--as workers'
 	local worker=$pid
 	eventually has_lines started 24
+	kill "$worker"
+	eventually grep -q 'a second signal stops them' recipe.err
 	stop TERM "$worker"
 	stop TERM "$producer"
 	[ "$exit_status" = 143 ]

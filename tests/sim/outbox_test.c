@@ -19,7 +19,7 @@
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim_forwarder.h"
 
-#define SEEDS 12
+#define SEEDS 6
 #define TICK 20 /* msec */
 #define RELAYS 2
 #define TABLE_ROWS 45

@@ -28,7 +28,7 @@ static enum numbering_fault check_record(struct numbering *numbering, struct byt
 
 	/* A source that is killed can leave half a line, which would take the number of the whole record. */
 	if (!json_field_is_whole_object(criteria_skip_bom(record)))
-		return NUMBERING_NO_OBJECT;
+		return text_trim(record, TEXT_SPACE).size == 0 ? NUMBERING_BLANK : NUMBERING_NO_OBJECT;
 	enum numbering_fault fault = read_number(numbering->field, record, &number);
 
 	if (fault != NUMBERING_OK)
@@ -75,7 +75,10 @@ void numbering_describe(const struct numbering *numbering, char out[NUMBERING_TE
 	uint64_t record = numbering->count + 1;
 
 	ASSERT(numbering->fault != NUMBERING_OK);
-	if (numbering->fault == NUMBERING_NO_OBJECT)
+	if (numbering->fault == NUMBERING_BLANK)
+		snprintf(out, NUMBERING_TEXT_SIZE, "record %" PRIu64 " is blank, so it has no number; remove blank lines",
+			record);
+	else if (numbering->fault == NUMBERING_NO_OBJECT)
 		snprintf(out, NUMBERING_TEXT_SIZE, "record %" PRIu64 " is not one complete JSON object", record);
 	else if (numbering->fault == NUMBERING_NO_FIELD)
 		snprintf(out, NUMBERING_TEXT_SIZE, "record %" PRIu64 " has no field '%.*s'", record, width, field);

@@ -7,7 +7,14 @@
 #define NUMBERING_MAX ((uint64_t)INT64_MAX) /* the lowest number is 1 */
 #define NUMBERING_TEXT_SIZE 256
 
-enum numbering_fault { NUMBERING_OK, NUMBERING_NO_OBJECT, NUMBERING_NO_FIELD, NUMBERING_NO_NUMBER, NUMBERING_NOT_RISING };
+enum numbering_fault {
+	NUMBERING_OK,
+	NUMBERING_BLANK,
+	NUMBERING_NO_OBJECT,
+	NUMBERING_NO_FIELD,
+	NUMBERING_NO_NUMBER,
+	NUMBERING_NOT_RISING
+};
 
 /* Checks one input. The caller sets `field`, and zeroes the rest. */
 struct numbering {

@@ -309,6 +309,20 @@ static void two_new_runs_are_no_loss_if_they_have_every_confirmed_record(void **
 	assert_int_equal(rig.appender.losses, 0);
 }
 
+static void a_new_name_stops_when_the_stream_has_no_room_for_its_mark(void **state)
+{
+	(void)state;
+	for (uint32_t name = 0; name < STREAM_MARKS_MAX; name++)
+		commit((struct stream_command){STREAM_SET_MARK, .mark = {bytes_of(&name, sizeof name), 1}});
+	rig.appender.mark.name = bytes_of_text("outbox");
+	rig.appender.number_field = bytes_of_text("id");
+	appender_add(&rig.appender, rig.now, &(struct id){{1}},
+		(struct stream_batch){.count = 1, .records = bytes_of_text("\x48{\"id\":1}")}, NULL);
+	settle();
+	assert_int_equal(rig.appender.phase, APPENDER_MARKS_FULL);
+	assert_int_equal(rig.log.size, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -321,6 +335,7 @@ int main(void)
 			tear_down),
 		cmocka_unit_test_setup_teardown(a_spool_keeps_a_batch_that_has_reached_a_replaced_stream_without_a_reconnection,
 			set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_new_name_stops_when_the_stream_has_no_room_for_its_mark, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_return_to_the_first_run_is_no_replacement, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(two_new_runs_are_no_loss_if_they_have_every_confirmed_record, set_up,
 			tear_down),

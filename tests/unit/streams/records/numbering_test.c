@@ -38,6 +38,7 @@ static void numbers_are_exact_or_refused(void **unused)
 		{"{\"id\":1e3}", NUMBERING_NO_NUMBER, 0},
 		{"{\"id\":null}", NUMBERING_NO_NUMBER, 0},
 		{"{\"id\":1}\n{\"ID\":2}\n{\"id\":3}", NUMBERING_NO_FIELD, 1},
+		{"{\"id\":1}\n \r\n", NUMBERING_BLANK, 1},
 		{"[{\"id\":1}]", NUMBERING_NO_OBJECT, 0},
 		{"{\"id\":1}{\"id\":2}", NUMBERING_NO_OBJECT, 0},
 		{"{\"id\":1}\n{\"id\":5}\n{\"id\":3}", NUMBERING_NOT_RISING, 1},

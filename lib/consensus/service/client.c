@@ -27,6 +27,7 @@
 #define ASKS_MAX 4095   /* one below SERVED_REQUESTS_MAX, or the member would answer a health check with BUSY */
 /* Bytes of unanswered requests. Even with one more of the largest kind, this is less than a member holds back for a client. */
 #define OPEN_MAX (4u << 20)
+#define SHORT_MAX 1024  /* bytes of a command that needs no window */
 
 enum client_state { CLIENT_OFF, CLIENT_DIALLING, CLIENT_PROVING, CLIENT_IS_UP };
 
@@ -134,6 +135,13 @@ static bool is_window_full(const struct client *client)
 	return client->window > 0 && client->proposed >= client->window;
 }
 
+/* A renewal or a release must not wait for the result of a bulk write. */
+static bool needs_window(const struct client_request *request)
+{
+	return request->kind == REQUEST_PROPOSE && !request->is_staged && request->unit == 0 &&
+		(request->is_chained || request->bytes.size > SHORT_MAX);
+}
+
 bool client_check_window(struct client *client)
 {
 	client->choked |= is_window_full(client);
@@ -230,7 +238,7 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 		client->choked = true;
 		return ERROR_FULL;
 	}
-	if (request->kind == REQUEST_PROPOSE && !request->is_staged && request->unit == 0 && !client_check_window(client))
+	if (needs_window(request) && !client_check_window(client))
 		return ERROR_FULL;
 	message = request->kind == REQUEST_FOLLOW ? encode_follow(client, *request) : client_wire_request(request);
 	ask = memory_new(sizeof *ask);

@@ -171,8 +171,8 @@ bool client_sends_reads_early(const struct client *client);
  */
 MUST_CHECK enum error client_ask(struct client *client, msec now, const struct client_request *request, struct outbox *out);
 /*
- * Whether the member's window allows another command. client_ask checks that, except for a staged command or a part of a unit,
- * because an incomplete entry gets no result. After false, try again as after ERROR_FULL.
+ * Whether the member's window allows another command. client_ask checks that, except for single short commands, staged ones and
+ * the parts of a unit. After false, try again as after ERROR_FULL.
  */
 bool client_check_window(struct client *client);
 /* Ends the link. Open tickets get their facts, then CLIENT_DOWN follows. Does nothing if there is no link. */

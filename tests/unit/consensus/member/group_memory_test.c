@@ -207,6 +207,29 @@ static void a_lost_announcement_is_repeated(void **unused)
 	cluster_fini(&c);
 }
 
+static void a_limited_page_has_at_least_one_entry(void **unused)
+{
+	struct buffer list = {0}, page = {0};
+	struct cluster c;
+
+	(void)unused;
+	assert_int_equal(offer(&c, start(&c, 3, 0), 20), 20);
+	const struct state *map = group_state(c.node[cluster_leader(&c)].group);
+
+	map_list(&list, &(struct map_list){.parts = MAP_PAIRS});
+	for (size_t entries = 1; entries <= 10; entries += 9) {
+		void *view = NULL;
+
+		map->ops->limit_pages(map->self, entries == 1 ? 1 : TEN_VALUES);
+		assert_int_equal(map->ops->read(map, &view, buffer_bytes(&list), &page), OK);
+		assert_int_equal(page.size / VALUE_SIZE, entries);
+		map->ops->read_end(view);
+		buffer_fini(&page);
+	}
+	buffer_fini(&list);
+	cluster_fini(&c);
+}
+
 static void a_warning_does_not_flap_at_its_threshold(void **unused)
 {
 	(void)unused;
@@ -229,6 +252,7 @@ int main(void)
 		cmocka_unit_test(writes_do_not_outrun_a_slow_snapshot),
 		cmocka_unit_test(a_snapshot_of_cleared_content_is_abandoned),
 		cmocka_unit_test(a_lost_announcement_is_repeated),
+		cmocka_unit_test(a_limited_page_has_at_least_one_entry),
 		cmocka_unit_test(a_warning_does_not_flap_at_its_threshold),
 	};
 

@@ -607,9 +607,35 @@ static void clients_take_turns(void **state)
 	shop_free(&shop);
 }
 
+static void a_full_window_holds_back_only_bulk_writes(void **state)
+{
+	static const uint8_t command[70000];
+	struct client_request write = {.kind = REQUEST_PROPOSE, .ticket = 1, .bytes = {command, sizeof command}};
+	struct shop shop = shop_open();
+	struct groups_link *link = shop.mesh->node[MEMBER].groups->links.slot[0].value;
+
+	(void)state;
+	served_reply(link->served, &(struct client_reply){.kind = REPLY_EVENT, .event = EVENT_STATUS, .position = 65536},
+		&shop.mesh->node[MEMBER].out);
+	run(&shop, 100);
+	assert_int_equal(client_ask(shop.client, shop.mesh->now, &write, shop.out), OK);
+	write.ticket = 3;
+	assert_int_equal(client_ask(shop.client, shop.mesh->now, &write, shop.out), ERROR_FULL);
+	propose(&shop, 2, "release");
+	run(&shop, 100);
+	answer(&shop, 0, OK, "done");
+	run(&shop, 100);
+	expect_result(&shop, 1, OK, "done");
+	assert_int_equal(next(&shop).kind, CLIENT_ROOM);
+	assert_int_equal(client_ask(shop.client, shop.mesh->now, &write, shop.out), OK);
+	run(&shop, 100);
+	shop_free(&shop);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_full_window_holds_back_only_bulk_writes),
 		cmocka_unit_test(commands_keep_their_order),
 		cmocka_unit_test(a_unit_is_proposed_whole_or_not_at_all),
 		cmocka_unit_test(no_chained_command_is_proposed_after_a_refused_one),

@@ -76,7 +76,7 @@ answers_try() { # sets $tried
 	run -78 mosaik-group recover --locks --data elsewhere --from-survivors
 	run -78 mosaik-group -n other recover --locks --data hub.data --from-survivors
 	run -64 mosaik-group recover --locks --data hub.data
-	[[ $output == *"grants no lock for the first 17 s"* ]]
+	[[ $output == *"grants no lock for about 16 s"* ]]
 	run -0 mosaik-group recover --locks --data hub.data --from-survivors --grace 1
 	[[ $output == *"--grace above 1 s can still overlap"* ]]
 	server hub --data hub.data
@@ -291,4 +291,24 @@ inside() { exec ip netns exec "mosaik-$$-$1" env MOSAIK_BIND="*:$2" MOSAIK_RUNTI
 	cp -a unsure hub.data/locks-*/
 	stop "$pid_hub"
 	ls hub.data/locks-*/unsure
+}
+
+@test "a lock server completes no quorum until it has written its mark" {
+	member() { server "$1" --data "$1.data" --require-expect --expect 3; }
+	at_hub=$(free_address) at_b=$(free_address) at_c=$(free_address)
+	export MOSAIK_PEERS="$at_hub $at_b $at_c"
+	for name in hub b c; do member "$name"; done
+	eventually has_voter_set 3 on hub mosaik-group status --locks
+	on hub run -0 mosaik-group lock l -- true
+	stop "$pid_c"
+	stop "$pid_b"
+	mkdir "$(echo b.data/locks-*)/unsure.new"
+	member b
+	on hub background mosaik-group lock l -- touch granted 2>client.err
+	eventually grep "cannot write '.*/unsure'" b.err
+	eventually grep 'error.storage.*cannot write to' b.err
+	[ ! -e granted ]
+	rmdir b.data/locks-*/unsure.new
+	eventually test -e granted
+	ls b.data/locks-*/unsure
 }

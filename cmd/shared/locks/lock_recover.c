@@ -170,15 +170,15 @@ static int confirm(const char *directory, msec pause)
 		"use it on one lock server only", NULL};
 
 	report("survivors", hints,
-		"--from-survivors starts an empty lock history in '%s', which grants no lock for the first %" PRId64 " s",
-		directory, (pause + 999) / 1000);
+		"--from-survivors starts an empty lock history in '%s', which grants no lock for about %" PRId64 " s",
+		directory, pause / 1000);
 	return EXIT_USAGE;
 }
 
 static int announce(const char *directory, const struct lock_record *record)
 {
-	warn("'%s' has a new lock history; after its start, the server grants no lock for %" PRId64 " s", directory,
-		(lock_clock_pause(record->owed.grace) + 999) / 1000);
+	warn("'%s' has a new lock history; after its start, the server grants no lock for about %" PRId64 " s", directory,
+		lock_clock_pause(record->owed.grace) / 1000);
 	warn("a holder that cannot reach the server and has a --grace above %" PRIu64
 	     " s can still overlap with the next holder",
 		record->owed.grace / 1000);

@@ -15,6 +15,7 @@
 #include "cmd/shared/locks/lock_directory.h"
 #include "cmd/shared/locks/lock_notes.h"
 #include "cmd/shared/host/participant_data.h"
+#include "disk/raftlog/store.h"
 #include "io/os/copy_stamp.h"
 #include "io/os/directory_move.h"
 #include "stores/locks/lock_server.h"
@@ -78,10 +79,12 @@ static void read_record(struct lock_service *lock_service)
 	lock_server_init(&lock_service->server, &record);
 }
 
+/* Without the mark, a rollback would go undetected, so the server stores no vote and no entry. */
 static int write_files(struct lock_service *lock_service)
 {
 	int error = lock_service->marked_at.tv_sec == 0 ? lock_directory_mark(lock_service->data, &lock_service->marked_at) : 0;
 
+	store_refuse_writes(lock_service->participant.store, error);
 	return error != 0 ? error : lock_directory_write(lock_service->data, &lock_service->server.record);
 }
 
@@ -95,7 +98,8 @@ static void store_record(struct lock_service *lock_service, msec now)
 	lock_notes_publish_role(node_of(lock_service), now, lock_server_is_permanent(server), &server->record.lineage);
 	error = lock_service->data ? write_files(lock_service) : 0;
 	if (error != 0 && lock_service->write_at == 0)
-		warn("cannot write '%s/" LOCK_DIRECTORY_RECORD "': %s; retrying", lock_service->data, strerror(error));
+		warn("cannot write '%s/%s': %s; retrying", lock_service->data,
+			lock_service->marked_at.tv_sec == 0 ? LOCK_DIRECTORY_MARK : LOCK_DIRECTORY_RECORD, strerror(error));
 	server->is_changed = error != 0;
 	lock_service->write_at = error != 0 ? now + WRITE_RETRY : 0;
 }

@@ -60,6 +60,7 @@ struct store {
 	struct requests waiting;
 	struct requests busy;            /* belong to the thread while is_working */
 	int result;                      /* of the last transaction: 0, errno or an error of LMDB */
+	int refusal;                     /* see store_refuse_writes */
 	struct chain commit;             /* the latest of store_note_commit */
 	struct chain busy_commit;        /* what the thread writes if `writes_commit` */
 	bool has_commit;                 /* store_note_commit was called */
@@ -304,8 +305,7 @@ static void in_thread(void *self)
 	if (store->is_thrifty && store->broken == 0)
 		store->broken = give_back(store);
 	store->is_thrifty = false;
-	store->result = 0;
-	if (store->busy.count > 0)
+	if (store->busy.count > 0 && store->result == 0)
 		store->result = store->broken != 0 ? store->broken : store_file_write(&store->file, store->busy.request, store->busy.count);
 	if (store->writes_commit)
 		store_commit_write(store->path, &store->busy_commit);
@@ -317,6 +317,7 @@ static void start_work(struct store *store)
 {
 	ASSERT(store->phase == WRITER_IDLE || store->phase == WRITER_FULL);
 	store->phase = store->phase == WRITER_FULL ? WRITER_RETRYING : WRITER_WORKING;
+	store->result = store->busy.count > 0 ? store->refusal : 0;
 	store->writes_commit = store->is_commit_due;
 	store->busy_commit = store->commit;
 	store->is_commit_due = false;
@@ -438,6 +439,11 @@ void store_note_commit(struct store *store, const struct chain *chain)
 bool store_is_full(const struct store *store)
 {
 	return store->phase == WRITER_FULL || store->phase == WRITER_RETRYING;
+}
+
+void store_refuse_writes(struct store *store, int error)
+{
+	store->refusal = error;
 }
 
 void store_set_replicated(struct store *store, bool is_replicated)

@@ -82,6 +82,8 @@ void store_put(struct store *store, struct persist *request);    /* taken; answe
 /* Sets image.committed for the next start. It is written within 200 ms and at close, but not synced (store_commit.h). */
 void store_note_commit(struct store *store, const struct chain *chain);
 bool store_is_full(const struct store *store);                   /* true while it waits for room on the disk */
+/* Further writes end as if the disk had returned this errno, until it is set to 0. */
+void store_refuse_writes(struct store *store, int error);
 /* While other members exist, a store whose files are overwritten with an earlier copy is damaged at its next start. */
 void store_set_replicated(struct store *store, bool is_replicated);
 /*

@@ -163,6 +163,8 @@ static void report_no_quorum(struct remote_lock *run)
 
 	if (now_of(run) - run->searching_since < WARN_AFTER) /* an election is no outage, however long the client has run */
 		return;
+	if (lock_client_has_ample_lease(&run->lock_client, guardian_clock())) /* a rolling restart causes several elections */
+		return;
 	explain(run, "the lock group has no quorum", reason);
 	if (run->bad_disk[0]) {
 		snprintf(disks, sizeof disks,

@@ -280,6 +280,11 @@ msec lock_client_lease(const struct lock_client *lock_client, msec now)
 	return may_run ? msec_max(lock_client->lease_until - now, 0) : 0;
 }
 
+bool lock_client_has_ample_lease(const struct lock_client *lock_client, msec now)
+{
+	return lock_client->phase == LOCK_PHASE_RUNNING && lock_client->lease_until - now > lease_of(lock_client) / 3;
+}
+
 void lock_client_started(struct lock_client *lock_client)
 {
 	lock_client->phase = LOCK_PHASE_RUNNING;

@@ -126,5 +126,7 @@ void lock_client_cannot_stop(struct lock_client *lock_client);
 void lock_client_end(struct lock_client *lock_client, msec now, bool unknown);
 /* Ends a wait at the user's deadline. Only a server that has been answering gets the usual time to dequeue the client. */
 void lock_client_time_out(struct lock_client *lock_client, msec now);
+/* Whether the command runs with more than a third of its lease left. A failed renewal then needs no warning. */
+bool lock_client_has_ample_lease(const struct lock_client *lock_client, msec now);
 
 #endif

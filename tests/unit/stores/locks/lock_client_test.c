@@ -337,9 +337,22 @@ static void only_a_started_command_skips_the_quorum_check_and_only_in_its_histor
 	assert_true(lock_client_on_history(&lock_client, &second));
 }
 
+static void a_holder_can_miss_two_renewals_without_a_warning(void **state)
+{
+	struct lock_client client;
+
+	(void)state;
+	lock_client_init(&client, 0, &(struct lock_client_options){.token = 1});
+	assert_false(lock_client_has_ample_lease(&client, 0));
+	lock_client_resume(&client, 0, &(struct id){{1}});
+	assert_true(lock_client_has_ample_lease(&client, 6000));
+	assert_false(lock_client_has_ample_lease(&client, 7000));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_holder_can_miss_two_renewals_without_a_warning),
 		cmocka_unit_test(a_timeout_does_not_wait_for_a_silent_server),
 		cmocka_unit_test(only_a_renewal_starts_the_lease),
 		cmocka_unit_test(the_requested_fencing_token_grows_with_the_clock),

@@ -138,6 +138,11 @@ bool dead_letters_are_full(const struct dead_letters *letters)
 	return letters->output && output_pending(letters->output) >= PENDING_MAX;
 }
 
+struct spool_writes dead_letters_writes(const struct dead_letters *letters)
+{
+	return (struct spool_writes){letters->syncs, .finished = letters->syncs - (letters->output && letters->is_syncing)};
+}
+
 /* Half a record would merge with the first one of the next run. It is cut off unless another process has appended too. */
 static void fail_file(struct dead_letters *letters, int reason)
 {
@@ -158,6 +163,7 @@ static enum stdio_status sync_written(struct dead_letters *letters)
 	while (status == STDIO_OK && (letters->is_syncing || (letters->is_dirty && output_pending(letters->output) == 0))) {
 		if (!letters->is_syncing) {
 			letters->syncing = letters->put;
+			letters->syncs++;
 			letters->is_dirty = false;
 		}
 		status = output_settle(letters->output);

@@ -4,6 +4,7 @@
 #ifndef PRODUCE_DEAD_LETTERS_H
 #define PRODUCE_DEAD_LETTERS_H
 
+#include "client/publish/spool_journal.h"
 #include "cmd/shared/formats/framing.h"
 #include "io/os/stdio.h"
 
@@ -20,6 +21,7 @@ struct dead_letters {
 	/* Tickets of the producer (protocol/streams.h): the last one appended, the last one being synced, and the last one
 	 * synced. */
 	uint64_t put, syncing, stored;
+	uint64_t syncs;          /* that were started in the background */
 	bool has_split;          /* a record with a line feed was written as lines */
 	bool has_failed;         /* in dead_letters_put */
 	bool is_syncing;
@@ -34,6 +36,7 @@ void dead_letters_open(struct dead_letters *letters, struct uv_loop_s *loop, con
 void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
 	uint64_t ticket);
 bool dead_letters_are_full(const struct dead_letters *letters); /* backpressure: the input should wait */
+struct spool_writes dead_letters_writes(const struct dead_letters *letters);
 /* Writes and syncs without blocking; returns STDIO_OK also while in progress. A failure is printed, and closes the file. */
 enum stdio_status dead_letters_turn(struct dead_letters *letters);
 /* Writes what it can without waiting for a reader, syncs and closes. Returns false if a record that was put is not stored. */

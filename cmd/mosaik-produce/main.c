@@ -152,6 +152,7 @@ static void report_spool(struct produce *produce, msec now, enum report_fate fat
 	struct long_records too_long = record_reader_long(produce->intake.reader);
 
 	figures.long_records = too_long.skipped + too_long.cut;
+	produce->report.dead_letters = dead_letters_writes(&produce->dead_letters);
 	figures.missing_source = produce->hub.missing_source;
 	spool_report_update(&produce->report, now, figures, fate);
 }

@@ -185,7 +185,7 @@ struct journal_found spool_open_journal(const struct produce_settings *settings,
 	for (enum counter_file file = 0; file < COUNTER_FILES; file++)
 		if (damaged & 1u << file)
 			spool_warn_of_counter(&label, file);
-	files->forms = journal_forms_open(label, &found);
+	files->forms = journal_forms_open(journal, label, &found);
 	return found;
 }
 

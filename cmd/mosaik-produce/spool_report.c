@@ -10,7 +10,7 @@
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/session/session.h"
-#include "disk/journal/inbox_census.h"
+#include "disk/journal/journal_aux.h"
 #include "io/local/local.h"
 #include "node/known_stores.h"
 
@@ -67,7 +67,7 @@ struct report_backlog spool_report_inbox(struct spool_report *report, const stru
 void spool_report_open(struct spool_report *report, struct file_input *files, const char *stream, const struct id *identity)
 {
 	const struct produce_settings *settings = files->settings;
-	const struct journal_spool *disk = settings->data ? files->gate->spool->journal : NULL;
+	struct journal_spool *disk = settings->data ? files->gate->spool->journal : NULL;
 	struct spool_holders *holders = &report->holders;
 	msec wall = runtime_wall(files->runtime);
 
@@ -85,13 +85,48 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 		if (disk)
 			known_publish_origin(report->node, runtime_now(files->runtime), &holders->stream, origin);
 	}
-	if (disk)
-		spool_holders_open(holders, wall, disk->has_lost_offsets && !settings->replicated);
+	if (!disk)
+		return;
+	spool_holders_open(holders, wall, disk->has_lost_offsets && !settings->replicated);
+	journal_spool_defer_losses(disk);
 }
 
-static struct spool_observation observe_inbox(const struct spool_report *report, enum report_fate fate)
+static void write_inbox_id(void *self)
 {
-	struct inbox_census census = inbox_census_take_own(&report->place, fate == FATE_PRESENT ? IMPORT_WITHIN : 0);
+	struct spool_report *report = self;
+
+	report->census = inbox_census_take_own(&report->place, IMPORT_WITHIN);
+}
+
+static void note_damaged_id(void *self)
+{
+	struct spool_report *report = self;
+
+	if (report->census.error != 0 || !report->census.had_damaged_id)
+		return;
+	spool_warn_of_counter(&report->place, COUNTER_ENQUEUED);
+	spool_losses_add_damage(report->holders.losses);
+}
+
+static struct inbox_census count_inbox(struct spool_report *report, enum report_fate fate)
+{
+	static const struct journal_aux_ops ops = {AUX_UNORDERED, .run = write_inbox_id, .finish = note_damaged_id};
+
+	if (fate != FATE_PRESENT) {
+		report->census = inbox_census_take_own(&report->place, 0);
+		note_damaged_id(report);
+		return report->census;
+	}
+	struct inbox_census census = inbox_census_peek_own(&report->place, IMPORT_WITHIN);
+
+	if (census.error == EAGAIN)
+		journal_aux_request(report->files->journal, &ops, report);
+	return census;
+}
+
+static struct spool_observation observe_inbox(struct spool_report *report, enum report_fate fate)
+{
+	struct inbox_census census = count_inbox(report, fate);
 	struct spool_observation seen = {runtime_wall(report->files->runtime), fate,
 		.inbox = {census.records, REPORT_UNKNOWN, .oldest_age = census.oldest_age},
 		.inbox_state = census.error == ENOENT ? SPOOL_INBOX_MISSING : SPOOL_INBOX_UNREADABLE,
@@ -99,8 +134,6 @@ static struct spool_observation observe_inbox(const struct spool_report *report,
 
 	if (census.error != 0)
 		return seen;
-	if (census.had_damaged_id)
-		spool_warn_of_counter(&report->place, COUNTER_ENQUEUED);
 	seen.inbox_state = SPOOL_INBOX_COUNTED;
 	seen.inbox_id = inbox_census_id(&report->place);
 	return seen;
@@ -120,18 +153,23 @@ static struct holder_figures observe_follower(const struct spool_report *report,
 		.detail = name_or_empty(report, backlog.problem.path ? backlog.problem.path : report->files->last_gap)};
 }
 
-static void describe_disk(struct spool_report *report, bool was_stalled)
+static void warn_of_stall(const char *path, const struct write_watch *before, const struct write_watch *after)
 {
-	bool is_stalled = spool_holders_has_stalled_disk(&report->holders);
+	if (spool_holders_is_stalled(after) && !spool_holders_is_stalled(before))
+		warn("a write to '%s' has not finished in %d s: check the disk", path, HEALTH_PATIENCE / 1000);
+	else if (spool_holders_is_stalled(before) && !spool_holders_is_stalled(after))
+		warn("the disk of '%s' responds again", path);
+}
+
+static void describe_disks(struct spool_report *report, const struct spool_holders *before)
+{
 	int error = spool_state(report->holders.spool).error;
 
 	if (error != 0)
 		snprintf(report->reason, sizeof report->reason, ": %s", strerror(error));
-	else if (is_stalled && !was_stalled)
-		warn("a write to '%s' has not finished in %d s: check the disk", report->place.directory,
-			HEALTH_PATIENCE / 1000);
-	else if (was_stalled && !is_stalled)
-		warn("the disk of '%s' responds again", report->place.directory);
+	else
+		warn_of_stall(report->place.directory, &before->journal, &report->holders.journal);
+	warn_of_stall(report->files->settings->undelivered, &before->dead_letters, &report->holders.dead_letters);
 }
 
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now)
@@ -147,11 +185,14 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 {
 	if (!report->place.directory)
 		return;
+	if (fate != FATE_PRESENT)
+		journal_spool_flush_losses(report->holders.spool->journal);
 	struct spool_observation seen = observe_inbox(report, fate);
 
 	if (report->files->follower)
 		seen.follower = observe_follower(report, seen.wall);
 	seen.lacks_files = journal_lacks_files(report->files->journal);
+	seen.dead_letters = report->dead_letters;
 	seen.long_records = figures.long_records;
 	seen.spool = (struct holder_figures){figures.records, .stall = figures.stall};
 	if (figures.records > 0) {
@@ -162,10 +203,10 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 		seen.spool.stall = STALL_NO_SOURCE;
 		seen.spool.detail = name_or_empty(report, figures.missing_source);
 	}
-	bool was_stalled = spool_holders_has_stalled_disk(&report->holders);
+	const struct spool_holders before = report->holders;
 
 	spool_holders_update(&report->holders, now, &seen);
-	describe_disk(report, was_stalled);
+	describe_disks(report, &before);
 }
 
 void spool_report_end(struct spool_report *report, msec now, const struct producer *producer, int status)

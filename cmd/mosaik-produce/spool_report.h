@@ -4,6 +4,7 @@
 
 #include "cmd/mosaik-produce/file_input.h"
 #include "client/publish/spool_holders.h"
+#include "disk/journal/inbox_census.h"
 
 #define FAULT_WITHIN 5000 /* msec to find an expected server, and to report a fault to it */
 
@@ -14,6 +15,8 @@ struct spool_report {
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
 	struct spool_holders holders;
+	struct spool_writes dead_letters; /* the owner sets it before an update */
+	struct inbox_census census; /* of the thread that writes the id of the inbox */
 	char reason[ENTRY_NAME_MAX + 1]; /* see holder_ending */
 	const char *name; /* of the stream; "": it is hidden */
 	char label[ENTRY_NAME_MAX + 1];

@@ -19,7 +19,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 		grep "/$file' is empty, damaged or unreadable" producer.err
 		eventually reports "^lost: the spool .* may have forgotten losses: it found $((++count)) damaged file"
 	done
-	reports '^lost: the follower .* has 1 gap'
+	run -1 reports '^lost: the follower'
 	run -1 reports 'has lost'
 	mosaik-node dismiss lines
 	kill -KILL "$pid"
@@ -41,13 +41,29 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	eventually mosaik-status
 }
 
-@test "--enqueue warns once about a damaged id of its inbox" {
+@test "--enqueue counts a damaged id of its inbox once" {
 	mosaik-produce --data spool --enqueue -m 1 lines
 	: >"$(echo spool/*/enqueued)"
 	run -0 mosaik-produce --data spool --enqueue -m 2 lines
 	[[ $output == *"/enqueued' is empty"* ]]
 	run -0 mosaik-produce --data spool --enqueue -m 3 lines
 	[ -z "$output" ]
+	follower
+	eventually reports '^lost: the spool .* it found 1 damaged file;'
+}
+
+@test "damage that was dismissed while the producer was stopped does not return with the next damage" {
+	daemon
+	follower
+	stop "$pid"
+	: >"$(echo spool/*/)framing"
+	follower
+	eventually reports 'it found 1 damaged file;'
+	stop "$pid"
+	mosaik-node dismiss lines
+	truncate -s 0 "$(echo spool/*/)"{first-run,group-losses}
+	follower
+	eventually reports 'it found 2 damaged files;'
 }
 
 @test "a daemon reports its emptied tables, also after a restart" {

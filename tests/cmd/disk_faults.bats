@@ -21,6 +21,27 @@ build_fail_library() {
 	END
 }
 
+# Builds hang.so. While the file "hold" is locked, syncs, renames and deletions hang in every thread.
+build_hang_library() {
+	"${CC:-cc}" -shared -fPIC -o hang.so -xc - <<-'END'
+		#include <sys/file.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		static long held(long call)
+		{
+			int hold = open("hold", O_RDONLY);
+
+			flock(hold, LOCK_SH);
+			close(hold);
+			return call;
+		}
+		int fsync(int fd) { return syscall(held(SYS_fsync), fd); }
+		int fdatasync(int fd) { return syscall(held(SYS_fdatasync), fd); }
+		int unlinkat(int at, const char *name, int flags) { return syscall(held(SYS_unlinkat), at, name, flags); }
+		int renameat(int a, const char *from, int b, const char *to) { return syscall(held(SYS_renameat2), a, from, b, to, 0); }
+	END
+}
+
 reports() { mosaik-status | tee status.err | grep "$1"; }
 exports() { curl -sS --noproxy '*' "$metrics_at/metrics" | tee metrics.err | grep -E "$1"; }
 
@@ -42,17 +63,38 @@ start_spools() { # LIBRARY
 
 @test "each kind of spool on a hung disk is disk-stalled, until the disk responds" {
 	local hold name
-	build_hold_library
-	start_spools hold.so
+	local produce=(env LD_PRELOAD="$PWD/hang.so" mosaik-produce --name hub)
+	build_hang_library
+	start_spools hang.so
+	# These begin with another file than the journal.
+	mkfifo long.pipe raw.pipe fail.pipe
+	touch long.log
+	ready "${produce[@]}" --data inbox --follow enqueued </dev/null 2>inbox.err
+	ready "${produce[@]}" --data gaps --max-record 1K --on-long skip --file long.log gaps 2>gaps.err
+	ready "${produce[@]}" --data losses --max-record 1K --on-long skip losses <>long.pipe 2>losses.err
+	ready "${produce[@]}" --data framing -F raw raw <>raw.pipe 2>framing.err
+	ready "${produce[@]}" --data jobs --retry 1 --undelivered letters --follow jobs <<<bad 2>jobs.err
+	background mosaik-consume --as workers jobs -- sh -c 'mkdir began && cat fail.pipe; exit 1' 2>worker.err
+	eventually test -e began
+	spools+=(inbox gaps losses framing jobs)
 	exec {hold}>hold
 	flock "$hold"
+	echo >fail.pipe
+	mosaik-produce --data inbox --enqueue -m record enqueued
+	printf '%2000s\n' long | tee long.log long.pipe >raw.pipe
 	echo second >>app.log
 	for name in "${spools[@]}"; do
 		eventually reports "^disk-stalled: the spool hub:.*/$name of"
 		eventually exports "^mosaik_backlog_stalled.*/$name\",kind=\"spool\". 1"
 		grep 'has not finished in 6 s' "$name.err"
 	done
+	eventually grep "a write to 'letters' has not finished" jobs.err
 	flock -u "$hold"
+	[ "$(mosaik-consume -c 1 enqueued)" = record ]
+	eventually reports '^lost: the follower .* has 1 gap'
+	eventually reports '^lost: the spool .* has lost 1 record'
+	eventually grep "'letters' responds again" jobs.err
+	for name in gaps losses jobs; do mosaik-node dismiss "$name"; done
 	eventually mosaik-status
 	eventually eval '[ "$(mosaik-stream info all -o next)" = 4 ]'
 	for name in "${spools[@]}"; do

@@ -31,7 +31,6 @@ enum { RECORDS, GAPS, TALLIES };
 enum { TORN, REFUSED, DAMAGED, APPLIED, STALE, EVENT_KINDS };
 static const char *const event_name[EVENT_KINDS] = {"crashes between two writes", "writes refused by a full disk",
 	"damaged files", "dismissals at the producer", "dismissals of an earlier epoch"};
-static const enum counter_file count_file[TALLIES] = {COUNTER_LOST, COUNTER_GAPS};
 
 struct loss_message {
 	enum { MESSAGE_NONE, MESSAGE_POST, MESSAGE_DISMISS } kind;
@@ -54,6 +53,9 @@ struct loss_world {
 	uint64_t writes_left; /* until the producer crashes */
 	struct spool spool;
 	struct spool_losses losses;
+	bool wants_update;
+	enum { UPDATE_NONE, UPDATE_BEGUN, UPDATE_WRITTEN } update_phase;
+	struct losses_update update;
 	struct spool_holders holders;
 	struct holder_table table[SERVERS + 1];
 	struct buffer stored[SERVERS];
@@ -61,6 +63,7 @@ struct loss_world {
 
 	struct {
 		uint64_t total, excused;
+		uint64_t found, in_update; /* not in `total` yet */
 		uint64_t reported[STEPS_MAX]; /* `total` in the report of that step */
 	} oracle[TALLIES];
 };
@@ -168,14 +171,52 @@ static void post(struct loss_world *world, size_t node)
 	}
 }
 
-/* A loss that a crash interrupts is found again by the next run, so the oracle does not count it. */
-static void report(struct loss_world *world, enum report_fate fate, uint64_t lost)
+static void defer(void *self)
+{
+	((struct loss_world *)self)->wants_update = true;
+}
+
+/* A loss that a crash interrupts is found again by the next run, so the oracle counts it only after the write. */
+static void advance_update(struct loss_world *world)
 {
 	if (!world->is_running)
 		return;
+	if (world->update_phase == UPDATE_BEGUN) {
+		spool_losses_run_update(&world->update);
+		world->update_phase = UPDATE_WRITTEN;
+	} else if (world->update_phase == UPDATE_WRITTEN) {
+		spool_losses_end_update(&world->losses, &world->update);
+		world->update_phase = UPDATE_NONE;
+		for (size_t tally = 0; tally < TALLIES; tally++)
+			world->oracle[tally].total += world->oracle[tally].in_update;
+	} else if (world->wants_update) {
+		spool_losses_begin_update(&world->losses, &world->update);
+		world->update_phase = UPDATE_BEGUN;
+		world->wants_update = false;
+		for (size_t tally = 0; tally < TALLIES; tally++) {
+			world->oracle[tally].in_update = world->oracle[tally].found;
+			world->oracle[tally].found = 0;
+		}
+	}
+}
+
+static void flush_updates(struct loss_world *world)
+{
+	while (world->is_running && (world->wants_update || world->update_phase != UPDATE_NONE))
+		advance_update(world);
+}
+
+static void report(struct loss_world *world, enum report_fate fate, uint64_t lost)
+{
+	if (fate == FATE_LEFT) {
+		flush_updates(world);
+		world->losses.defer = NULL;
+	}
+	if (!world->is_running)
+		return;
 	world->spool.lost = lost;
+	world->oracle[RECORDS].found += lost;
 	spool_holders_update(&world->holders, now_of(world), &(struct spool_observation){now_of(world), .fate = fate});
-	world->oracle[RECORDS].total += world->is_running ? lost : 0;
 	for (size_t tally = 0; tally < TALLIES; tally++)
 		world->oracle[tally].reported[world->step] = world->oracle[tally].total;
 	post(world, OWNER);
@@ -188,19 +229,24 @@ static void start(struct loss_world *world)
 
 	if (world->is_running)
 		return;
-	/* The number in a damaged file is gone, but at least one loss must remain. */
-	for (size_t tally = 0; tally < TALLIES; tally++)
-		if (read_file(world, count_file[tally]).state == COUNTER_DAMAGED)
-			world->oracle[tally].excused = world->oracle[tally].total++;
+	/* The number in a damaged file is gone, but the spool must show at least one loss. */
+	if (read_file(world, COUNTER_LOST).state == COUNTER_DAMAGED)
+		world->oracle[RECORDS].excused = world->oracle[RECORDS].total++;
+	if (read_file(world, COUNTER_GAPS).state == COUNTER_DAMAGED)
+		world->oracle[GAPS].excused = world->oracle[GAPS].total;
+	world->oracle[RECORDS].found = world->oracle[GAPS].found = 0;
+	world->update_phase = UPDATE_NONE;
+	world->wants_update = false;
 	holders_fini(&world->table[OWNER]);
 	world->table[OWNER] = (struct holder_table){0};
 	world->is_running = true;
 	world->spool = (struct spool){.ops = &journal, .journal = world};
-	world->losses = (struct spool_losses){.ops = &files, .files = world};
+	world->losses = (struct spool_losses){.ops = &files, .files = world, .owner = world};
 	world->holders = (struct spool_holders){&world->table[OWNER], &world->spool, &world->losses,
 		id_hash(bytes_of_text(STREAM)), id_hash(bytes_of_text("spool")), .has_follower = true};
 	(void)spool_losses_open(&world->losses, now_of(world));
 	spool_holders_open(&world->holders, now_of(world), false);
+	world->losses.defer = defer;
 	report(world, FATE_PRESENT, 0);
 }
 
@@ -213,7 +259,7 @@ static void find_gap(struct loss_world *world)
 {
 	if (world->is_running)
 		spool_losses_add_gap(&world->losses, false);
-	world->oracle[GAPS].total += world->is_running;
+	world->oracle[GAPS].found++;
 }
 
 static void stop(struct loss_world *world)
@@ -349,6 +395,9 @@ static void dismiss_all(struct loss_world *world)
 		if (decide_dismissal(world, OWNER, tally, &dismissal))
 			holders_dismiss(&world->table[OWNER], &dismissal);
 	report(world, FATE_PRESENT, 0);
+	flush_updates(world);
+	world->step++;
+	report(world, FATE_PRESENT, 0);
 	require(world, holders_are_settled(&world->table[OWNER]), "a dismissal is not confirmed");
 }
 
@@ -373,7 +422,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		size_t percent; /* of its draws that take effect */
 	} actions[] = {{"deliver", deliver, 100}, {"start", start, 30}, {"lose", lose_records, 25}, {"gap", find_gap, 15},
 		{"dismiss", dismiss, 20}, {"share", share, 5}, {"stop", stop, 8}, {"plan a crash", plan_crash, 5},
-		{"restart a server", restart_server, 3}, {"damage", damage_file, 8}, {"fill or free", toggle_space, 3}};
+		{"restart a server", restart_server, 3}, {"damage", damage_file, 8}, {"fill or free", toggle_space, 3},
+		{"write", advance_update, 100}};
 	struct loss_world world = {.writes_left = UINT64_MAX};
 
 	world.count = count;

@@ -5,6 +5,7 @@
 
 #define UPDATE_EVERY 1000 /* msec */
 #define STORING_POLL 20 /* msec */
+#define ADDED_POLL 100 /* msec; longer, because each update may find further losses to sync */
 #define WRITE_TIME_LASTS 60000 /* msec for which an idle spool reports the duration of its last write */
 
 static struct id derive(const struct id *id, uint64_t number)
@@ -91,7 +92,7 @@ static bool update_counts(struct spool_holders *holders, msec now, const struct 
 	ASSERT(seen->long_records >= holders->long_records);
 	if (is_dismissed)
 		dismissed.lost = spool_losses_dismiss(losses, seen->wall, &losses->records, dismissed.lost);
-	losses->records.count += spool->lost + seen->long_records - holders->long_records;
+	losses->records.added += spool->lost + seen->long_records - holders->long_records;
 	losses->counted = spool->counted;
 	holders->long_records = seen->long_records;
 	spool->lost = 0;
@@ -113,24 +114,21 @@ static bool has_lost_inbox(const struct spool_holders *holders, const struct spo
 }
 
 /* A pause of the whole process is no fault of the disk, so it counts as one interval. */
-static void watch_writes(struct spool_holders *holders, msec now)
+static void watch_writes(struct write_watch *watch, msec elapsed, struct spool_writes writes)
 {
-	struct spool_writes writes = spool_state(holders->spool).writes;
-
 	ASSERT(writes.finished <= writes.started);
-	if (writes.started == holders->writes.started && writes.finished == holders->writes.finished)
-		holders->unchanged_for += msec_min(now - holders->updated_at, UPDATE_EVERY);
+	if (writes.started == watch->writes.started && writes.finished == watch->writes.finished)
+		watch->unchanged_for += msec_min(elapsed, UPDATE_EVERY);
 	else
-		holders->unchanged_for = 0;
-	holders->writes = writes;
-	holders->updated_at = now;
+		watch->unchanged_for = 0;
+	watch->writes = writes;
 }
 
 static enum backlog_stall stall_of(const struct spool_holders *holders, const struct spool_observation *seen)
 {
 	if (seen->lacks_files || has_lost_inbox(holders, seen))
 		return STALL_DELETED;
-	if (spool_holders_has_stalled_disk(holders))
+	if (spool_holders_is_stalled(&holders->journal) || spool_holders_is_stalled(&holders->dead_letters))
 		return STALL_DISK;
 	return seen->spool.stall == STALL_NO_SOURCE && seen->fate != FATE_PRESENT ? STALL_NONE : seen->spool.stall;
 }
@@ -141,8 +139,8 @@ static void update_spool(struct spool_holders *holders, msec now, const struct s
 	bool is_stored = update_counts(holders, now, seen);
 
 	row.offset = spool_state(holders->spool).synced;
-	if (seen->fate == FATE_PRESENT && holders->unchanged_for < WRITE_TIME_LASTS)
-		row.sync_time = holders->writes.last_time;
+	if (seen->fate == FATE_PRESENT && holders->journal.unchanged_for < WRITE_TIME_LASTS)
+		row.sync_time = holders->journal.writes.last_time;
 	row.stall = stall_of(holders, seen);
 	if (row.stall != seen->spool.stall)
 		row.detail = bytes_of(NULL, 0);
@@ -191,7 +189,9 @@ void spool_holders_open(struct spool_holders *holders, msec wall, bool has_lost_
 void spool_holders_update(struct spool_holders *holders, msec now, const struct spool_observation *seen)
 {
 	ASSERT(holders->losses && holders->spool->journal);
-	watch_writes(holders, now);
+	watch_writes(&holders->journal, now - holders->updated_at, spool_state(holders->spool).writes);
+	watch_writes(&holders->dead_letters, now - holders->updated_at, seen->dead_letters);
+	holders->updated_at = now;
 	spool_holders_update_inbox(holders, seen);
 	if (holders->has_follower)
 		update_follower(holders, seen);
@@ -199,6 +199,8 @@ void spool_holders_update(struct spool_holders *holders, msec now, const struct 
 	ASSERT(!is_in_phase(holders, HOLDER_DISMISSED));
 	holders->due = now +
 		(is_in_phase(holders, HOLDER_STORING) && !spool_is_full(holders->spool) ? STORING_POLL : UPDATE_EVERY);
+	if (holders->losses->records.added > 0 || holders->losses->gaps.added > 0)
+		holders->due = msec_min(holders->due, now + ADDED_POLL);
 }
 
 void spool_holders_update_inbox(struct spool_holders *holders, const struct spool_observation *seen)
@@ -221,9 +223,9 @@ void spool_holders_update_inbox(struct spool_holders *holders, const struct spoo
 		put(holders, seen->wall, holders->inbox_id, row);
 }
 
-bool spool_holders_has_stalled_disk(const struct spool_holders *holders)
+bool spool_holders_is_stalled(const struct write_watch *watch)
 {
-	return holders->writes.started > holders->writes.finished && holders->unchanged_for >= HEALTH_PATIENCE;
+	return watch->writes.started > watch->writes.finished && watch->unchanged_for >= HEALTH_PATIENCE;
 }
 
 msec spool_holders_deadline(const struct spool_holders *holders)

@@ -8,6 +8,11 @@
 #include "client/publish/spool_losses.h"
 #include "node/holders.h"
 
+struct write_watch {
+	struct spool_writes writes; /* at the last update */
+	msec unchanged_for; /* for which updates have seen those counts */
+};
+
 /* The owner sets the first block, whose pointers and texts are borrowed, and zeroes the rest. */
 struct spool_holders {
 	struct holder_table *table;
@@ -21,8 +26,7 @@ struct spool_holders {
 	uint64_t first_inbox; /* the first stamp of this run */
 	uint64_t long_records; /* those of spool_observation that are counted */
 	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */
-	struct spool_writes writes; /* at the last update */
-	msec unchanged_for; /* for which updates have seen those counts of writes */
+	struct write_watch journal, dead_letters; /* they may be on different disks */
 	msec updated_at, due;
 };
 
@@ -38,6 +42,7 @@ struct spool_observation {
 	msec wall;
 	enum report_fate fate; /* FATE_LEFT in the last one */
 	struct holder_figures spool, follower, inbox;
+	struct spool_writes dead_letters;
 	bool lacks_files;
 	uint64_t long_records; /* skipped or cut in this run, apart from the lines of followed files */
 	enum { SPOOL_INBOX_MISSING, SPOOL_INBOX_COUNTED, SPOOL_INBOX_UNREADABLE } inbox_state;
@@ -54,7 +59,7 @@ uint64_t spool_holders_add_origin(struct spool_holders *holders, msec wall);
 void spool_holders_open(struct spool_holders *holders, msec wall, bool has_lost_groups);
 void spool_holders_update(struct spool_holders *holders, msec now, const struct spool_observation *seen);
 void spool_holders_update_inbox(struct spool_holders *holders, const struct spool_observation *seen); /* a part of that */
-bool spool_holders_has_stalled_disk(const struct spool_holders *holders); /* at the last update */
+bool spool_holders_is_stalled(const struct write_watch *watch); /* at the last update */
 msec spool_holders_deadline(const struct spool_holders *holders); /* of the next update */
 /* Returns a row without an id and figures. */
 struct report_backlog spool_holders_row(const struct spool_holders *holders, enum backlog_kind kind, enum report_fate fate);

@@ -23,7 +23,8 @@ static struct loss_tally tally_of(const struct spool_counter *found, enum counte
 {
 	uint64_t epoch = found[epoch_file].number[0];
 
-	return (struct loss_tally){file, epoch_file, found[file].number[COUNT], epoch, epoch, .stored = found[file]};
+	return (struct loss_tally){file, epoch_file, found[file].number[COUNT], .epoch = epoch, .stored_epoch = epoch,
+		.stored = found[file]};
 }
 
 static struct spool_counter content_of(const struct spool_losses *losses, const struct loss_tally *tally)
@@ -58,13 +59,45 @@ static void write_count(const struct spool_losses *losses, struct loss_tally *ta
 		tally->stored = content;
 }
 
+static bool is_stored(const struct spool_losses *losses, const struct loss_tally *tally)
+{
+	return tally->added == 0 && tally->epoch == tally->stored_epoch && has_stored_count(losses, tally);
+}
+
+static void write_tally(const struct spool_losses *losses, struct loss_tally *tally)
+{
+	tally->count += tally->added;
+	tally->added = 0;
+	if (tally->epoch != tally->stored_epoch && write_number(losses, tally->epoch_file, tally->epoch)) {
+		tally->stored_epoch = tally->epoch;
+		tally->dismissed = 0;
+	}
+	if (!has_stored_count(losses, tally))
+		write_count(losses, tally);
+}
+
+static void write_groups(struct spool_losses *losses)
+{
+	if (losses->of_groups_now != losses->of_groups && write_number(losses, COUNTER_GROUP_LOSSES, losses->of_groups_now))
+		losses->of_groups = losses->of_groups_now;
+}
+
+static void merge_tally(struct loss_tally *tally, const struct loss_tally *before, const struct loss_tally *after)
+{
+	tally->count += before->added;
+	tally->added -= before->added;
+	tally->dismissed -= before->dismissed - after->dismissed;
+	tally->stored_epoch = after->stored_epoch;
+	tally->stored = after->stored;
+}
+
 /* The damage is stored before its evidence is removed. */
 static void repair(struct spool_losses *losses, msec wall, const struct spool_counter *found)
 {
-	start_epoch(&losses->records, wall);
+	if (found[COUNTER_LOST].state == COUNTER_DAMAGED || found[COUNTER_LOST_EPOCH].state == COUNTER_DAMAGED)
+		start_epoch(&losses->records, wall);
 	if (found[COUNTER_GAPS].state == COUNTER_DAMAGED || found[COUNTER_GAPS_EPOCH].state == COUNTER_DAMAGED)
 		start_epoch(&losses->gaps, wall);
-	losses->gaps.count += found[COUNTER_GAPS].state == COUNTER_DAMAGED;
 	write_count(losses, &losses->records);
 	if (!spool_losses_store(losses, &losses->records))
 		return;
@@ -97,6 +130,7 @@ unsigned spool_losses_open(struct spool_losses *losses, msec wall)
 	if (damaged != 0)
 		repair(losses, wall, found);
 	spool_losses_reserve(losses, &losses->records);
+	losses->of_groups_now = losses->of_groups;
 	return damaged;
 }
 
@@ -112,7 +146,7 @@ uint64_t spool_losses_dismiss(struct spool_losses *losses, msec wall, struct los
 
 	tally->count -= own;
 	tally->dismissed += own;
-	losses->damaged_files = u64_min(losses->damaged_files, losses->records.count);
+	losses->damaged_files = u64_min(losses->damaged_files, losses->records.count + losses->records.added);
 	start_epoch(tally, wall);
 	return count - own;
 }
@@ -121,21 +155,20 @@ bool spool_losses_store(struct spool_losses *losses, struct loss_tally *tally)
 {
 	ASSERT(tally == &losses->records || tally == &losses->gaps);
 	ASSERT(tally->dismissed == 0 || tally->epoch != tally->stored_epoch);
-	if (tally->epoch != tally->stored_epoch && write_number(losses, tally->epoch_file, tally->epoch)) {
-		tally->stored_epoch = tally->epoch;
-		tally->dismissed = 0;
-	}
-	if (!has_stored_count(losses, tally))
-		write_count(losses, tally);
-	return tally->epoch == tally->stored_epoch && has_stored_count(losses, tally);
+	if (!losses->defer)
+		write_tally(losses, tally);
+	else if (!is_stored(losses, tally))
+		losses->defer(losses->owner);
+	return is_stored(losses, tally);
 }
 
 void spool_losses_store_groups(struct spool_losses *losses, struct group_totals totals)
 {
-	uint64_t sum = totals.lost + totals.failed - u64_min(totals.blocked, totals.failed); /* blocked records stay */
-
-	if (sum != losses->of_groups && write_number(losses, COUNTER_GROUP_LOSSES, sum))
-		losses->of_groups = sum;
+	losses->of_groups_now = totals.lost + totals.failed - u64_min(totals.blocked, totals.failed); /* blocked records stay */
+	if (!losses->defer)
+		write_groups(losses);
+	else if (losses->of_groups_now != losses->of_groups)
+		losses->defer(losses->owner);
 }
 
 void spool_losses_adopt_groups(struct spool_losses *losses)
@@ -149,7 +182,39 @@ void spool_losses_add_gap(struct spool_losses *losses, bool is_line)
 {
 	struct loss_tally *gaps = &losses->gaps;
 
-	gaps->count++;
+	gaps->added++;
 	if (!is_line || gaps->stored.number[COUNT] <= gaps->dismissed)
 		(void)spool_losses_store(losses, gaps);
+}
+
+void spool_losses_add_damage(struct spool_losses *losses)
+{
+	losses->records.added++;
+	losses->damaged_files++;
+}
+
+bool spool_losses_add_stored_damage(struct spool_counter *lost)
+{
+	lost->number[COUNT]++;
+	lost->number[DAMAGED_FILES]++;
+	return lost->state != COUNTER_DAMAGED;
+}
+
+void spool_losses_begin_update(const struct spool_losses *losses, struct losses_update *out)
+{
+	out->before = out->after = *losses;
+}
+
+void spool_losses_run_update(struct losses_update *update)
+{
+	write_tally(&update->after, &update->after.records);
+	write_tally(&update->after, &update->after.gaps);
+	write_groups(&update->after);
+}
+
+void spool_losses_end_update(struct spool_losses *losses, const struct losses_update *update)
+{
+	merge_tally(&losses->records, &update->before.records, &update->after.records);
+	merge_tally(&losses->gaps, &update->before.gaps, &update->after.gaps);
+	losses->of_groups = update->after.of_groups;
 }

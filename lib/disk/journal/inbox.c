@@ -18,15 +18,27 @@
 
 #include "core/base/memory.h"
 #include "disk/journal/inbox_name.h"
+#include "disk/journal/journal_aux.h"
 #include "disk/journal/journal_scan.h"
 
 #define IMPORT_BYTES ((size_t)1024 * 1024) /* per call of inbox_import */
-#define CLAIM_COST (IMPORT_BYTES / 16)     /* a claim needs a sync, so it counts as this many bytes */
 
 struct inbox_file {
 	struct inbox_name name;
 	uint64_t done;           /* its records before this index are appended or damaged */
 	uint64_t removable_at;   /* the journal offset (records) or offsets version (commands) that must be synced first */
+};
+
+/* A thread uses each of these two while it is pending, together with inbox.directory. */
+struct inbox_claim {
+	struct inbox_name name, wanted; /* of the current file */
+	int error;
+};
+
+struct inbox_removal {
+	struct queue names; /* struct inbox_name; empty: none is pending */
+	size_t commands; /* among them; they stay in inbox.applied meanwhile, so that a scan skips them */
+	int error;
 };
 
 struct inbox {
@@ -42,7 +54,10 @@ struct inbox {
 	struct queue applied;
 	struct queue notices;   /* struct inbox_loss */
 	bool has_current;
-	bool is_claimed;        /* the name of the current file maps its next record to the journal's next offset */
+	/* SYNCED: the name of the current file maps its next record to the journal's next offset */
+	enum { INBOX_CLAIM_NONE, INBOX_CLAIM_PENDING, INBOX_CLAIM_SYNCED } claim_state;
+	struct inbox_claim claim;
+	struct inbox_removal removal;
 	bool is_blocked;        /* the disk was too full for a claim; the next scan retries */
 	struct inbox_file current;
 	int open_error;         /* errno if the current file is unreadable; 0 otherwise */
@@ -90,18 +105,29 @@ static bool was_applied(const struct inbox *inbox, const struct inbox_name *name
 	return false;
 }
 
-/* One pass may see a new file and miss its predecessor. A second pass sees all files up to the newest one of the first. */
-static int list(struct inbox *inbox, struct queue *names)
+/* The directory may have been created or replaced. Returns 0 or errno. */
+static int reopen(struct inbox *inbox)
 {
+	if (inbox->claim_state == INBOX_CLAIM_PENDING || !queue_is_empty(&inbox->removal.names))
+		return 0;
 	int fd = open(inbox->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	uint64_t newest;
-	int error;
 
 	if (fd < 0)
-		return errno == ENOENT ? 0 : errno;
+		return errno;
 	if (inbox->directory >= 0)
 		close(inbox->directory);
 	inbox->directory = fd;
+	return 0;
+}
+
+/* One pass may see a new file and miss its predecessor. A second pass sees all files up to the newest one of the first. */
+static int list(struct inbox *inbox, struct queue *names)
+{
+	int error = reopen(inbox), fd = inbox->directory;
+	uint64_t newest;
+
+	if (error != 0)
+		return error == ENOENT ? 0 : error;
 	error = inbox_name_list(fd, names);
 	if (error != 0 || names->count == 0)
 		return error;
@@ -181,7 +207,7 @@ static bool open_next(struct inbox *inbox)
 	if (error == ENOENT)
 		return true;                 /* it was deleted externally */
 	inbox->has_current = true;
-	inbox->is_claimed = false;
+	inbox->claim_state = INBOX_CLAIM_NONE;
 	inbox->scan.end = file->name.count;
 	inbox->open_error = error == EACCES || error == EPERM || error == EIO || error == ELOOP || error == ENXIO ? error : 0;
 	if (error == EINVAL || inbox->open_error != 0)
@@ -191,32 +217,50 @@ static bool open_next(struct inbox *inbox)
 	return true;
 }
 
-/* Renames the current file so that its record `index` maps to the journal's next offset. */
-static bool claim(struct inbox *inbox, uint64_t index)
+static void run_claim(void *self)
 {
-	struct inbox_name *name = &inbox->current.name, next = *name;
-	uint64_t offset = journal_written(inbox->journal);
+	struct inbox *inbox = self;
+	struct inbox_claim *claim = &inbox->claim;
 	char from[INBOX_NAME_SIZE], to[INBOX_NAME_SIZE];
 
+	inbox_name_format(&claim->name, from);
+	inbox_name_format(&claim->wanted, to);
+	if (renameat(inbox->directory, from, inbox->directory, to) != 0) {
+		claim->error = errno;
+		return;
+	}
+	claim->name = claim->wanted;
+	claim->error = fsync(inbox->directory) == 0 ? 0 : errno;
+}
+
+static void finish_claim(void *self)
+{
+	struct inbox *inbox = self;
+
+	inbox->current.name = inbox->claim.name;
+	inbox->claim_state = inbox->claim.error == 0 ? INBOX_CLAIM_SYNCED : INBOX_CLAIM_NONE;
+	note_error(inbox, inbox->claim.error);
+}
+
+/* Starts to rename the current file so that its record `index` maps to the journal's next offset, if that is possible now. */
+static void start_claim(struct inbox *inbox, uint64_t index)
+{
+	static const struct journal_aux_ops ops = {AUX_UNORDERED, .run = run_claim, .finish = finish_claim};
+	struct inbox_name *name = &inbox->current.name, next = *name;
+	uint64_t offset = journal_written(inbox->journal);
+
+	inbox->claim_state = INBOX_CLAIM_NONE;
 	if (name->kind != INBOX_FILE_CLAIMED || offset < name->offset || name->index + (offset - name->offset) != index) {
 		/* The old claim is needed until the records that were appended under it are synced. */
 		if (name->kind == INBOX_FILE_CLAIMED && offset > name->offset && journal_synced(inbox->journal) < offset)
-			return false;
+			return;
 		next.kind = INBOX_FILE_CLAIMED;
 		next.index = index;
 		next.offset = offset;
-		inbox_name_format(name, from);
-		inbox_name_format(&next, to);
-		if (renameat(inbox->directory, from, inbox->directory, to) != 0) {
-			note_error(inbox, errno);
-			return false;
-		}
-		*name = next;
 	}
-	inbox->is_claimed = fsync(inbox->directory) == 0;
-	if (!inbox->is_claimed)
-		note_error(inbox, errno);
-	return inbox->is_claimed;
+	inbox->claim = (struct inbox_claim){.name = *name, .wanted = next};
+	inbox->claim_state = INBOX_CLAIM_PENDING;
+	journal_aux_request(inbox->journal, &ops, inbox);
 }
 
 /* Claims the record `index`, and reports the skipped records as damaged. Returns false if that is not possible now. */
@@ -224,10 +268,13 @@ static bool advance_to(struct inbox *inbox, uint64_t index)
 {
 	struct inbox_file *file = &inbox->current;
 
-	if (inbox->is_claimed && index == file->done)
+	if (inbox->claim_state == INBOX_CLAIM_SYNCED && index == file->done)
 		return true;
-	inbox->is_claimed = false;
-	if (!claim(inbox, index))
+	start_claim(inbox, index);
+	/* No later run would report the damage that this claim skips, so a stop must not come between the two. */
+	if (inbox->claim_state == INBOX_CLAIM_PENDING && index != file->done)
+		journal_aux_flush(inbox->journal);
+	if (inbox->claim_state != INBOX_CLAIM_SYNCED)
 		return false;
 	if (index > file->done)
 		*(struct inbox_loss *)queue_put(&inbox->notices, sizeof(struct inbox_loss)) = (struct inbox_loss){file->name,
@@ -268,7 +315,7 @@ static size_t import_batch(struct inbox *inbox, msec wall, struct journal_forms 
 	struct journal_head head;
 	struct blob *records = next_batch(inbox, &head);
 	uint64_t index = records ? head.sequence : inbox->current.name.count;
-	size_t cost = inbox->is_claimed ? JOURNAL_BATCH_HEAD : CLAIM_COST;
+	size_t cost = JOURNAL_BATCH_HEAD;
 
 	if (inbox->scan.error != EIO)
 		note_error(inbox, inbox->scan.error);
@@ -300,25 +347,59 @@ static void quarantined_name(struct inbox_name name, char out[INBOX_NAME_SIZE])
 	inbox_name_format(&name, out);
 }
 
-/* Deletes the files that are removable at `reached`. If that fails for records, the next start sees that they were imported. */
-static void remove_synced(struct inbox *inbox, struct queue *files, uint64_t reached)
+/* Appends the names of the files that are removable at `reached`, and returns their number. */
+static size_t list_removable(const struct queue *files, uint64_t reached, struct queue *names)
 {
-	const struct inbox_file *first;
+	const struct inbox_file *file = files->item;
+	size_t i = files->first;
+
+	for (; i < files->count && file[i].removable_at <= reached; i++)
+		*(struct inbox_name *)queue_put(names, sizeof file->name) = file[i].name;
+	return i - files->first;
+}
+
+static void drop_files(struct queue *files, size_t count)
+{
 	struct inbox_file file;
 
-	while ((first = queue_first(files, sizeof file)) != NULL && first->removable_at <= reached &&
-		queue_take(files, &file, sizeof file)) {
-		char name[INBOX_NAME_SIZE], quarantined[INBOX_NAME_SIZE];
+	while (count > 0 && queue_take(files, &file, sizeof file))
+		count--;
+}
 
-		inbox_name_format(&file.name, name);
-		quarantined_name(file.name, quarantined);
-		if (file.name.index > 0)
-			(void)renameat(inbox->directory, name, inbox->directory, quarantined);
-		else if (unlinkat(inbox->directory, name, 0) != 0 && errno != ENOENT)
-			note_error(inbox, errno);
-		if (file.name.kind == INBOX_FILE_COMMAND)
+static void plan_removal(struct inbox *inbox, uint64_t synced, uint64_t offsets_version)
+{
+	drop_files(&inbox->appended, list_removable(&inbox->appended, synced, &inbox->removal.names));
+	inbox->removal.commands = list_removable(&inbox->applied, offsets_version, &inbox->removal.names);
+}
+
+/* If this fails for records, the next start sees that they were imported. */
+static void run_removal(void *self)
+{
+	struct inbox *inbox = self;
+	const struct inbox_name *name = inbox->removal.names.item;
+
+	for (size_t i = 0; i < inbox->removal.names.count; i++) {
+		char text[INBOX_NAME_SIZE], quarantined[INBOX_NAME_SIZE];
+
+		inbox_name_format(&name[i], text);
+		quarantined_name(name[i], quarantined);
+		if (name[i].index > 0)
+			(void)renameat(inbox->directory, text, inbox->directory, quarantined);
+		else if (unlinkat(inbox->directory, text, 0) != 0 && errno != ENOENT)
+			inbox->removal.error = errno;
+		if (name[i].kind == INBOX_FILE_COMMAND)
 			(void)fsync(inbox->directory);
 	}
+}
+
+static void finish_removal(void *self)
+{
+	struct inbox *inbox = self;
+
+	note_error(inbox, inbox->removal.error);
+	drop_files(&inbox->applied, inbox->removal.commands);
+	queue_fini(&inbox->removal.names);
+	inbox->removal = (struct inbox_removal){0};
 }
 
 /* ---- the interface ---- */
@@ -358,7 +439,7 @@ uint64_t inbox_import(struct inbox *inbox, msec wall, struct journal_forms *form
 	size_t spent = 0, cost = 1;
 
 	while (cost > 0 && spent < IMPORT_BYTES && inbox->error == 0 && !inbox->is_blocked &&
-		journal_has_room(inbox->journal)) {
+		inbox->claim_state != INBOX_CLAIM_PENDING && journal_has_room(inbox->journal)) {
 		cost = inbox->has_current ? import_batch(inbox, wall, forms) : open_next(inbox);
 		spent += cost;
 	}
@@ -367,8 +448,13 @@ uint64_t inbox_import(struct inbox *inbox, msec wall, struct journal_forms *form
 
 void inbox_remove_synced(struct inbox *inbox)
 {
-	remove_synced(inbox, &inbox->appended, journal_synced(inbox->journal));
-	remove_synced(inbox, &inbox->applied, journal_offsets_synced(inbox->journal));
+	static const struct journal_aux_ops ops = {AUX_UNORDERED, .run = run_removal, .finish = finish_removal};
+
+	if (!queue_is_empty(&inbox->removal.names))
+		return;
+	plan_removal(inbox, journal_synced(inbox->journal), journal_offsets_synced(inbox->journal));
+	if (!queue_is_empty(&inbox->removal.names))
+		journal_aux_request(inbox->journal, &ops, inbox);
 }
 
 uint64_t inbox_backlog(struct inbox *inbox)
@@ -424,8 +510,9 @@ uint64_t inbox_close(struct inbox *inbox, const struct journal_closed *closed)
 
 	if (!inbox)
 		return 0;
-	remove_synced(inbox, &inbox->appended, closed->next);
-	remove_synced(inbox, &inbox->applied, closed->has_offsets ? UINT64_MAX : 0);
+	plan_removal(inbox, closed->next, closed->has_offsets ? UINT64_MAX : 0);
+	run_removal(inbox);
+	finish_removal(inbox);
 	(void)list(inbox, &names);
 	while (queue_take(&names, &name, sizeof name))
 		if (name.kind == INBOX_FILE_RECORDS || name.kind == INBOX_FILE_CLAIMED)

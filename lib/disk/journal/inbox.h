@@ -9,7 +9,8 @@
  *
  * The import sets the time at which a batch was written, so that field holds its enum record_form. Version 0.4 stores a time.
  *
- * All functions block. Those that return int return 0 or errno.
+ * The functions of writers block. The producer claims and deletes files in the background (journal_aux.h).
+ * Functions that return int return 0 or errno.
  */
 #ifndef JOURNAL_INBOX_H
 #define JOURNAL_INBOX_H
@@ -53,7 +54,7 @@ void inbox_scan(struct inbox *inbox);                 /* looks for new files, an
 bool inbox_is_importing(const struct inbox *inbox);   /* a scanned file is not fully appended */
 /*
  * Appends about 1 MiB at most, while the journal has room. Returns the number of records. If that is 0 although a file is being
- * imported, call it again after the journal's next sync or the next scan.
+ * imported, call it again after the journal's next write or the next scan.
  */
 uint64_t inbox_import(struct inbox *inbox, msec wall, struct journal_forms *forms);
 void inbox_remove_synced(struct inbox *inbox);        /* deletes the files whose records or resulting offsets are synced */

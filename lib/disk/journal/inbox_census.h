@@ -19,10 +19,13 @@ struct inbox_census {
 	int error; /* errno; if it is not 0, the figures are unknown */
 };
 
-/* Returns false if a producer runs, or after an error. Otherwise an inbox with records has an id. */
+/* Returns false if a producer runs, or after an error. Otherwise an inbox with records has an id.
+ * A damaged id is added to the stored losses of the spool. */
 bool inbox_census_take(const struct journal_label *label, struct inbox_census *out);
 /* For the producer: the same count. If all records are younger than `age_min` msec, they count as none. ENOENT: no inbox. */
 struct inbox_census inbox_census_take_own(const struct journal_label *label, msec age_min);
+/* The same, but it does not write the id. EAGAIN: inbox_census_take_own must do that first. */
+struct inbox_census inbox_census_peek_own(const struct journal_label *label, msec age_min);
 struct id inbox_census_id(const struct journal_label *label); /* zero: no census was taken */
 int inbox_census_open_id(const struct journal_label *label); /* for locking; the caller closes it. -1: see errno */
 

@@ -117,17 +117,23 @@ static void journal_free(struct journal *journal)
 	journal_part_fini(&journal->reading.part);
 	for (size_t i = 0; i < sizeof queue / sizeof queue[0]; i++)
 		queue_fini(queue[i]);
+	for (size_t i = 0; i < AUX_ORDERS; i++) {
+		queue_fini(&journal->aux[i].waiting);
+		queue_fini(&journal->aux[i].running);
+	}
 	buffer_fini(&journal->recovered_positions);
 	buffer_fini(&journal->positions);
 	journal_offsets_fini(&journal->state);
 	uv_sem_destroy(&journal->writer.done);
+	uv_sem_destroy(&journal->aux_writer.done);
 	uv_sem_destroy(&journal->reader.done);
 	memory_free(journal);
 }
 
 static void free_if_unused(struct journal *journal)
 {
-	if (journal->open_timers == 0 && !journal->writer.is_queued && !journal->reader.is_queued)
+	if (journal->open_timers == 0 && !journal->writer.is_queued && !journal->reader.is_queued &&
+		!journal->aux_writer.is_queued)
 		journal_free(journal);
 }
 
@@ -140,7 +146,7 @@ void journal_task_start(struct journal *journal, struct journal_task *task, thre
 	thread_pool_submit(journal->options.loop, &task->work, work, after, journal);
 }
 
-static void wait_for(struct journal_task *task)
+void journal_task_wait(struct journal_task *task)
 {
 	if (task->is_running)
 		uv_sem_wait(&task->done);
@@ -149,7 +155,7 @@ static void wait_for(struct journal_task *task)
 
 bool journal_task_end(struct journal *journal, struct journal_task *task)
 {
-	wait_for(task);
+	journal_task_wait(task);
 	task->is_queued = false;
 	if (!journal->is_closed)
 		return true;
@@ -161,7 +167,7 @@ void journal_finish_job(struct journal *journal)
 {
 	if (!journal->writer.is_running)
 		return;
-	wait_for(&journal->writer);
+	journal_task_wait(&journal->writer);
 	journal_write_collect(journal);
 }
 
@@ -264,7 +270,8 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 	journal->directory = journal->lock = journal->job.tail.fd = -1;
 	journal->boot_id = journal_clock_boot_id();
 	journal->trimmed_at = MSEC_NEVER;
-	error = uv_sem_init(&journal->writer.done, 0) | uv_sem_init(&journal->reader.done, 0);
+	error = uv_sem_init(&journal->writer.done, 0) | uv_sem_init(&journal->reader.done, 0) |
+		uv_sem_init(&journal->aux_writer.done, 0);
 	ASSERT(error == 0);
 	thread_pool_prepare();
 	error = open_directory(journal);
@@ -362,8 +369,8 @@ struct journal_closed journal_close(struct journal *journal)
 		return closed;
 	ASSERT(!journal->is_closed);
 	journal->is_closed = true;
-	wait_for(&journal->reader);
-	journal_finish_job(journal);
+	journal_task_wait(&journal->reader);
+	journal_aux_flush(journal);
 	journal->is_urgent = journal->is_urgent || (journal->is_dirty && queue_is_empty(&journal->waiting));
 	journal_write_now(journal);
 	if (journal->error == 0 && has_lost_segment(journal))

@@ -2,21 +2,31 @@
 #include "disk/journal/journal_forms.h"
 
 #include "core/base/minmax.h"
+#include "disk/journal/journal_aux.h"
 
 enum { FORM, FIRST, END, RUN, START, DONE };
 
-static void store(const struct journal_forms *forms)
+static void copy_span(void *self)
 {
-	const struct spool_counter counter = {.number = {forms->span.form, forms->span.first, forms->span.end, forms->run,
-						      forms->span.start, forms->span.done}};
+	struct journal_forms *forms = self;
+
+	forms->storing = forms->span;
+}
+
+static void store(void *self)
+{
+	const struct journal_forms *forms = self;
+	const struct form_span *span = &forms->storing;
+	const struct spool_counter counter = {
+		.number = {span->form, span->first, span->end, forms->run, span->start, span->done}};
 
 	if (journal_label_write_counter(&forms->label, COUNTER_FRAMING, counter) != 0)
 		journal_label_remove_counter(&forms->label, COUNTER_FRAMING);
 }
 
-struct journal_forms journal_forms_open(struct journal_label label, const struct journal_found *found)
+struct journal_forms journal_forms_open(struct journal *journal, struct journal_label label, const struct journal_found *found)
 {
-	struct journal_forms forms = {.label = label};
+	struct journal_forms forms = {.journal = journal, .label = label};
 	const struct spool_counter counter = journal_label_read_counter(&label, COUNTER_FRAMING);
 	const uint64_t *field = counter.number;
 	uint64_t end = field[RUN] == 0 ? found->next : 0;
@@ -26,6 +36,7 @@ struct journal_forms journal_forms_open(struct journal_label label, const struct
 	if (field[FORM] < RECORD_FORM_MIXED && field[FIRST] < end)
 		forms.span = (struct form_span){(enum record_form)field[FORM], field[FIRST], u64_min(field[END], end),
 			field[START], field[DONE]};
+	copy_span(&forms);
 	if (field[RUN] != 0 || field[END] != forms.span.end)
 		store(&forms);
 	forms.run = found->run[found->runs - 1].number;
@@ -34,6 +45,7 @@ struct journal_forms journal_forms_open(struct journal_label label, const struct
 
 void journal_forms_note(struct journal_forms *forms, struct form_span part)
 {
+	static const struct journal_aux_ops ops = {AUX_BEFORE_LATER_WRITES, .prepare = copy_span, .run = store};
 	enum record_form form = part.form;
 	struct form_span *span = &forms->span, before = *span;
 
@@ -46,5 +58,5 @@ void journal_forms_note(struct journal_forms *forms, struct form_span part)
 		span->done = part.done;
 	}
 	if (!record_form_equal(before, *span))
-		store(forms);
+		journal_aux_request(forms->journal, &ops, forms);
 }

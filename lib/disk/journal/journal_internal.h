@@ -6,6 +6,7 @@
  *      journal_recover.c  crash recovery
  *      journal_write.c    appending; plans the writer thread's next job
  *      journal_job.c      the writer thread's system calls
+ *      journal_aux.c      see journal_aux.h
  *      journal_trim.c     retention
  *      journal_read.c     reading, in another thread
  *      journal_edit.c     see journal_edit.h
@@ -20,6 +21,7 @@
 
 #include "client/publish/spool_journal.h"
 #include "disk/journal/journal.h"
+#include "disk/journal/journal_aux.h"
 #include "disk/journal/journal_offsets.h"
 #include "disk/journal/journal_positions.h"
 #include "disk/journal/journal_scan.h"
@@ -90,6 +92,12 @@ struct journal_task {
 	bool is_queued;  /* the pool has not called back yet */
 };
 
+/* The requests of one enum aux_order. */
+struct aux_queue {
+	struct queue waiting;
+	struct queue running; /* belongs to the thread */
+};
+
 /* A notice without its long path. */
 struct journal_event {
 	enum journal_notice_kind kind;
@@ -137,7 +145,8 @@ struct journal {
 	struct buffer positions;          /* encoded entries that are not synced yet */
 	uint64_t snapshot_end;            /* of a snapshot of positions that awaits a compaction; UINT64_MAX: none */
 	struct journal_job job;
-	struct journal_task writer;
+	struct aux_queue aux[AUX_ORDERS];
+	struct journal_task writer, aux_writer;
 	struct spool_writes writes;
 	uv_timer_t retry, checkpoint;
 
@@ -163,6 +172,7 @@ void journal_notify(struct journal *journal, struct journal_event event);
 void journal_report_damage(struct journal *journal, uint64_t segment, struct journal_range range);
 void journal_report_header(struct journal *journal, struct journal_segment *segment);
 void journal_task_start(struct journal *journal, struct journal_task *task, thread_pool_step *work, thread_pool_step *after);
+void journal_task_wait(struct journal_task *task); /* blocks until its thread has finished */
 /* For the callback of a task. false: the journal was closed meanwhile, and may be freed now. */
 bool journal_task_end(struct journal *journal, struct journal_task *task);
 
@@ -185,6 +195,11 @@ void journal_write_start(struct journal *journal);   /* starts a job if there is
 void journal_write_collect(struct journal *journal); /* applies the result of a finished job */
 void journal_write_now(struct journal *journal);     /* runs jobs in this thread for as long as they make progress */
 void journal_write_roll(struct journal *journal);    /* starts a new segment at the synced end */
+
+/* journal_aux.c */
+void journal_aux_prepare(struct aux_queue *aux);
+void journal_aux_run(const struct aux_queue *aux);
+void journal_aux_finish(struct aux_queue *aux);
 
 /* journal_trim.c */
 void journal_trim_oldest(struct journal *journal);

@@ -187,3 +187,45 @@ static struct spool_journal_end close_files(void *self)
 const struct spool_journal_ops journal_spool_ops = {state, free_bytes, append, next_synced, start_read, next_read, next_damage,
 	offset_at, measure, put_offsets, offsets_reserved, trim, scan, enqueued, import_part, next_command, close_files,
 	complete};
+
+/* ---- losses ---- */
+
+static void begin_update(void *self)
+{
+	struct journal_spool *files = self;
+
+	spool_losses_begin_update(&files->losses, &files->update);
+}
+
+static void run_update(void *self)
+{
+	struct journal_spool *files = self;
+
+	spool_losses_run_update(&files->update);
+}
+
+static void end_update(void *self)
+{
+	struct journal_spool *files = self;
+
+	spool_losses_end_update(&files->losses, &files->update);
+}
+
+static void request_update(void *self)
+{
+	static const struct journal_aux_ops ops = {AUX_BEFORE_LATER_WRITES, begin_update, run_update, end_update};
+
+	journal_aux_request(journal_of(self), &ops, self);
+}
+
+void journal_spool_defer_losses(struct journal_spool *files)
+{
+	files->losses.defer = request_update;
+	files->losses.owner = files;
+}
+
+void journal_spool_flush_losses(struct journal_spool *files)
+{
+	journal_aux_flush(files->journal);
+	files->losses.defer = NULL;
+}

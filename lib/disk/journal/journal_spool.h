@@ -13,6 +13,7 @@ struct journal_spool {
 	struct inbox *inbox;
 	struct journal_label label;
 	struct spool_losses losses; /* points to `label` */
+	struct losses_update update; /* internal */
 	struct journal_forms forms;
 	struct form_span input; /* of the records that `append` gets; the owner sets the form */
 	bool has_lost_offsets; /* see journal_found */
@@ -21,5 +22,9 @@ struct journal_spool {
 };
 
 extern const struct spool_journal_ops journal_spool_ops;
+
+/* Between these calls, the journal's thread writes the losses. The second one blocks until that has finished. */
+void journal_spool_defer_losses(struct journal_spool *files);
+void journal_spool_flush_losses(struct journal_spool *files);
 
 #endif

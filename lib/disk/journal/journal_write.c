@@ -66,11 +66,13 @@ static bool plan(struct journal *journal)
 	bool has_input = (!queue_is_empty(&journal->waiting) || journal->positions.size > 0) &&
 		(retries || (journal->batches_full == 0 && journal->is_run_stored));
 	bool has_offsets = deletes || (journal->is_urgent && (retries || journal->offsets_full == 0));
+	struct aux_queue *aux = &journal->aux[AUX_BEFORE_LATER_WRITES];
 	struct queue empty = job->to_delete;
 
-	if (journal->error != 0 || (!has_input && !has_offsets))
+	if (journal->error != 0 || (!has_input && !has_offsets && queue_is_empty(&aux->waiting)))
 		return false;
 	ASSERT(queue_is_empty(&job->batches) && queue_is_empty(&job->to_delete) && job->offsets.size == 0);
+	journal_aux_prepare(aux);
 	if (has_input)
 		choose_positions(journal);
 	if (has_input && !queue_is_empty(&journal->waiting))
@@ -137,6 +139,13 @@ void journal_write_collect(struct journal *journal)
 	job->batches.count = 0;
 	buffer_fini(&job->offsets);
 	journal->is_deleting = false;
+	journal_aux_finish(&journal->aux[AUX_BEFORE_LATER_WRITES]);
+}
+
+static void run_job(struct journal *journal)
+{
+	journal_aux_run(&journal->aux[AUX_BEFORE_LATER_WRITES]);
+	journal_job_run(&journal->job);
 }
 
 void journal_write_now(struct journal *journal)
@@ -145,7 +154,7 @@ void journal_write_now(struct journal *journal)
 
 	journal->may_retry = true;
 	while (plan(journal)) {
-		journal_job_run(&journal->job);
+		run_job(journal);
 		journal_write_collect(journal);
 		has_batches = has_batches && journal->batches_full == 0 && !queue_is_empty(&journal->waiting);
 		if (!has_batches && journal->is_dirty)
@@ -176,7 +185,7 @@ static void in_thread(void *self)
 	struct journal *journal = self;
 	uint64_t start = uv_hrtime();
 
-	journal_job_run(&journal->job);
+	run_job(journal);
 	journal->job.elapsed = (msec)((uv_hrtime() - start) / NSEC_PER_MSEC) + 1; /* rounded up, because 0 means none */
 	uv_sem_post(&journal->writer.done);
 }

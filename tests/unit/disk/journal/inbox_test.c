@@ -5,6 +5,7 @@
 
 #include "disk/journal/inbox_name.h"
 #include "disk/journal/inbox_reporter.h"
+#include "disk/journal/journal_aux.h"
 
 #define ENQUEUED_AT 77
 
@@ -44,11 +45,24 @@ static void crash(struct journal_scene *scene, struct inbox *inbox)
 	inbox_close(inbox, &(struct journal_closed){.next = 0});
 }
 
+/* Waits for claims, but does not run the loop, so the journal syncs at most one more job. */
+static uint64_t import(struct journal_scene *scene, struct inbox *inbox)
+{
+	uint64_t total = inbox_import(inbox, 100, &(struct journal_forms){0}), count;
+
+	do {
+		journal_aux_flush(scene->journal);
+		count = inbox_import(inbox, 100, &(struct journal_forms){0});
+		total += count;
+	} while (count > 0);
+	return total;
+}
+
 static void import_all(struct journal_scene *scene, struct inbox *inbox)
 {
 	while (inbox_is_importing(inbox) && !journal_is_full(scene->journal)) {
 		assert_int_equal(inbox_error(inbox), 0);
-		inbox_import(inbox, 100, &(struct journal_forms){0});
+		import(scene, inbox);
 		sync_all(scene);
 	}
 }
@@ -81,11 +95,16 @@ static void files_are_imported_in_order_and_deleted_after_the_sync(void **state)
 	enqueue(scene, 0, 0);
 	inbox = start(scene);
 	assert_true(inbox_is_importing(inbox) && inbox_backlog(inbox) == 100);
-	assert_int_equal(inbox_import(inbox, 100, &(struct journal_forms){0}), 100);
+	assert_int_equal(import(scene, inbox), 100);
+	uint64_t unsynced_files = 5 - journal_synced(scene->journal) / 20;
+
+	assert_true(unsynced_files >= 4);
 	inbox_remove_synced(inbox);
-	assert_true(count_files(scene, NULL) == 5 && inbox_backlog(inbox) == 0 && !inbox_is_importing(inbox));
+	journal_aux_flush(scene->journal);
+	assert_true(count_files(scene, NULL) == unsynced_files && inbox_backlog(inbox) == 0 && !inbox_is_importing(inbox));
 	sync_all(scene);
 	inbox_remove_synced(inbox);
+	journal_aux_flush(scene->journal);
 	assert_true(count_files(scene, NULL) == 0 && read_all(scene, 0) == 0);
 	part = read_part(scene, 0);
 	assert_int_equal(((struct stamp_span *)part.stamps.item)->stamp.produced, ENQUEUED_AT);
@@ -128,6 +147,8 @@ static void an_interrupted_import_resumes_without_loss_or_repetition(void **stat
 static void a_claim_after_lost_input_is_renewed(void **state)
 {
 	struct journal_scene *scene = *state;
+	char path[2 * PATH_SIZE];
+	struct inbox_name name;
 	struct inbox *inbox = start(scene);
 
 	enqueue(scene, 0, 2);
@@ -135,7 +156,10 @@ static void a_claim_after_lost_input_is_renewed(void **state)
 	disk.is_limited = true;
 	put(scene, 7, 1); /* never synced, so the file's claim on offset 7 is outdated */
 	inbox_scan(inbox);
-	assert_int_equal(inbox_import(inbox, 100, &(struct journal_forms){0}), 20);
+	assert_int_equal(import(scene, inbox), 0);
+	assert_int_equal(count_files(scene, path), 1);
+	assert_true(inbox_name_parse(strrchr(path, '/') + 1, &name));
+	assert_true(name.kind == INBOX_FILE_CLAIMED && name.offset == 7);
 	crash(scene, inbox);
 	disk.is_limited = false;
 	inbox = start(scene);
@@ -208,9 +232,11 @@ static void a_command_stays_until_its_offsets_are_synced(void **state)
 		inbox_scan(inbox);
 	}
 	inbox_remove_synced(inbox);
+	journal_aux_flush(scene->journal);
 	assert_true(!inbox_next_command(inbox, &command) && !inbox_is_importing(inbox) && count_files(scene, NULL) == 2);
 	uv_run(&scene->loop, UV_RUN_DEFAULT);
 	inbox_remove_synced(inbox);
+	journal_aux_flush(scene->journal);
 	assert_true(count_files(scene, NULL) == 0 && stop(scene, inbox) == 0);
 }
 

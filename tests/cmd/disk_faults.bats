@@ -134,3 +134,11 @@ start_spools() { # LIBRARY
 	eventually mosaik-status m s
 	[ "$(mosaik-map get m kept)" = 1 ]
 }
+
+@test "a store that reaches the limit on file sizes names that cause" {
+	ready prlimit --fsize=3000000 mosaik-bootstrap --name hub --data hub --serve 'map m --lan' >/dev/null 2>hub.err
+	printf '%s\t%500000s\n' {1..20} >input
+	background mosaik-map load m -w "$(scaled 60)" <input 2>client.err
+	eventually reports "^fault: hub.*map 'm' .*File too large.*ulimit -f"
+	run -1 grep -E 'Input/output|disk-full' status.err hub.err
+}

@@ -233,10 +233,11 @@ void participant_faults_set_io_error(const struct participant *participant, int 
 {
 	char text[ENTRY_NAME_MAX + 1];
 
-	if (error != EIO && error != EROFS && error != EUCLEAN)
+	if (error != EIO && error != EROFS && error != EUCLEAN && error != EFBIG)
 		return; /* the disk is not at fault */
-	snprintf(text, sizeof text, "%s '%.100s' cannot use its disk: %s. Check the disk", participant->options.kind,
-		participant->options.name, strerror(error));
+	snprintf(text, sizeof text, "%s '%.100s' cannot use its disk: %s. %s", participant->options.kind,
+		participant->options.name, strerror(error),
+		error == EFBIG ? "Raise the limit on file sizes (ulimit -f)" : "Check the disk");
 	set_io_fault(participant->session, participant->listed, text);
 }
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include <sys/resource.h>
 #include <sys/statvfs.h>
 
 #include "core/base/memory.h"
@@ -362,12 +363,7 @@ static bool disk_is_full(const char *directory)
 		error = errno;
 	memory_free(some);
 	close(fd);
-	return error == ENOSPC || error == EDQUOT || error == EFBIG;
-}
-
-static bool is_for_room(const struct store_file *file, int error)
-{
-	return error == ENOSPC || error == EDQUOT || (error == EIO && disk_is_full(file->directory));
+	return error == ENOSPC || error == EDQUOT;
 }
 
 static int inode_of(const char *directory, struct file_inode *out)
@@ -376,6 +372,22 @@ static int inode_of(const char *directory, struct file_inode *out)
 	int error = directory_join(directory, STORE_DATA, path);
 
 	return error == 0 ? file_inode_at(AT_FDCWD, path, out) : error;
+}
+
+static bool is_at_size_limit(const struct store_file *file)
+{
+	struct file_inode inode = {0};
+	struct rlimit limit;
+
+	return getrlimit(RLIMIT_FSIZE, &limit) == 0 && inode_of(file->directory, &inode) == 0 && (rlim_t)inode.size >= limit.rlim_cur;
+}
+
+/* Replaces the EIO of a partial write by its cause. Every lack of space becomes ENOSPC. */
+static int cause_of(const struct store_file *file, int error)
+{
+	if (error == EIO && is_at_size_limit(file))
+		return EFBIG;
+	return error == EDQUOT || (error == EIO && disk_is_full(file->directory)) ? ENOSPC : error;
 }
 
 /* cp(1) overwrites a file in place, so a restored copy has the same inode. */
@@ -470,7 +482,8 @@ static int write_or_grow(struct store_file *file, struct persist *const *request
 		file->is_in_doubt = false;
 		release_pages_if_due(file, request, count);
 	}
-	if (!is_for_room(file, error))
+	error = cause_of(file, error);
+	if (error != ENOSPC)
 		return error;
 	close_environment(file);
 	return ENOSPC;
@@ -483,7 +496,7 @@ int store_file_write(struct store_file *file, struct persist *const *request, si
 	if (error == 0 && !file->env)
 		error = open_again(file);
 	if (error != 0)
-		return is_for_room(file, error) ? ENOSPC : error;
+		return cause_of(file, error);
 	if (file->salt == 0)
 		return write_or_grow(file, request, count, store_is_recent(file, request, count) ? store_create_wal(file) : 0);
 	/* The owner's record must stop naming an unusable log before a later write can create a new one. */
@@ -537,7 +550,7 @@ int store_file_change_group(struct store_file *file, const struct id *group, con
 		error = store_owner_put(txn, file,
 			&(struct store_owner){.group = *group, .peer = *peer, .salt = file->salt, .needs = file->needs});
 	error = end_write(txn, file, &scratch, error);
-	return is_for_room(file, error) ? ENOSPC : error;
+	return cause_of(file, error);
 }
 
 /* in a transaction of its own */

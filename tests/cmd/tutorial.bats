@@ -20,6 +20,7 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 	eventually is_ready '$'
 	try "$readme" "Pipe data"
 	eventually cmp b/photos/cat.jpg c/photos/cat.jpg
+	try "$readme" "Find nodes"
 	try "$readme" "Run jobs"
 	try "$readme" "Replicate a map"
 	try "$readme" "Call it over HTTP"

@@ -788,7 +788,7 @@ int main(int argc, char **argv)
 	consume.raw.output = consume.settings.form;
 	for (int i = first + 1; i < last && last == argc; i++)
 		mismatch_check_stream(argv[i]);
-	record_argument_check_placeholder(argv + last, consume.settings.argument);
+	record_argument_check_placeholder(argv + last, consume.settings.style.argument);
 	if (consume.settings.cursor.offset > 0 && last - first > 1)
 		usage_error("--from CURSOR belongs to one stream, but %d are given", last - first);
 	start(&consume, last - first, argv + first, last < argc ? argv + last : NULL);

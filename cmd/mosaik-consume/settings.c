@@ -23,9 +23,9 @@ static const struct option_row rows[] = {
 	{0, "attempts", OPTION_POSITIVE_OR_INF, FIELD(attempts, uint64_t), "N", NULL, "with --as: try a record up to N times, or inf"},
 	{0, "job-timeout", OPTION_DURATION, FIELD(job_timeout, msec), "DUR", NULL, "stop COMMAND after DUR, as a failed attempt"},
 	{0, "drain", OPTION_DURATION, FIELD(drain, msec), "DUR", NULL, "after a signal, let commands run for DUR"},
-	{0, "persistent", OPTION_FLAG, FIELD(persistent, bool), NULL, NULL, "keep COMMAND running, and pass records as lines"},
-	{0, "persistent-json", OPTION_FLAG, FIELD(persistent_json, bool), NULL, NULL, "keep COMMAND running, and exchange JSON lines"},
-	{0, "arg", OPTION_FLAG, FIELD(argument, bool), NULL, NULL, "pass the record as the last argument of COMMAND"},
+	{0, "persistent", OPTION_FLAG, FIELD(style.persistent, bool), NULL, NULL, "keep COMMAND running, and pass records as lines"},
+	{0, "persistent-json", OPTION_FLAG, FIELD(style.persistent_json, bool), NULL, NULL, "keep COMMAND running, and exchange JSON lines"},
+	{0, "arg", OPTION_FLAG, FIELD(style.argument, bool), NULL, NULL, "pass the record as the last argument of COMMAND"},
 	{0, "last", OPTION_POSITIVE, FIELD(last, uint64_t), "N", NULL, "peek at the last N records, and exit"},
 	{0, "peek", OPTION_FLAG, FIELD(peek, bool), NULL, NULL, "read without acknowledging, so nothing is deleted"},
 	{0, "ack", OPTION_FLAG, FIELD(ack, bool), NULL, "MOSAIK_ACK", "confirm that the producer may delete what is read"},
@@ -75,8 +75,8 @@ static void check_mode(const struct consume_settings *settings)
 
 static void check_command(const struct consume_settings *settings)
 {
-	const char *persistent = settings->persistent_json ? "--persistent-json" : settings->persistent ? "--persistent" : NULL;
-	const char *style = persistent ? persistent : settings->argument ? "--arg" : NULL;
+	const char *persistent = settings->style.persistent_json ? "--persistent-json" : settings->style.persistent ? "--persistent" : NULL;
+	const char *style = persistent ? persistent : settings->style.argument ? "--arg" : NULL;
 	enum framing framing = settings->common.framing;
 
 	if (style && settings->common.behind == 0)
@@ -85,7 +85,7 @@ static void check_command(const struct consume_settings *settings)
 		usage_error("%s needs a command after '--'", settings->drain > 0 ? "--drain" : "--job-timeout");
 	if (style && framing != FRAMING_LINES && framing != FRAMING_JSON)
 		usage_error("%s delimits the record by itself, so the only framing that it takes is json", style);
-	if (persistent && settings->argument)
+	if (persistent && settings->style.argument)
 		usage_error("%s starts the command once, so it cannot be used with --arg", persistent);
 	if (persistent && settings->reply)
 		usage_error("%s reads results from the command's stdout, so it cannot be used with --reply", persistent);
@@ -158,11 +158,11 @@ void settings_read(struct consume_settings *settings)
 {
 	const char *variable = getenv("MOSAIK_FRAMING");
 
-	if (settings->persistent_json) {
-		settings->persistent = true;
+	if (settings->style.persistent_json) {
+		settings->style.persistent = true;
 		settings->common.framing = FRAMING_JSON;
 	}
-	if (settings->persistent || settings->argument)
+	if (settings->style.persistent || settings->style.argument)
 		settings->form = RECORD_FORM_DELIMITED;
 	else if (settings->common.framing != FRAMING_LINES || (variable && *variable) || options_was_typed(&command, &settings->common, "framing"))
 		settings->form = framing_form(settings->common.framing);

@@ -8,6 +8,13 @@
 #include "node/node.h"
 #include "node/cursor_check.h"
 
+/* The options that choose how the command gets its records. */
+struct command_style {
+	bool persistent;
+	bool persistent_json;          /* settings_read then sets `persistent` and the framing */
+	bool argument;                 /* --arg */
+};
+
 struct consume_settings {
 	struct common common;
 	uint64_t count;                /* -c: stop after this many records; 0: no limit */
@@ -43,9 +50,7 @@ struct consume_settings {
 	struct group_mode mode;        /* from those three */
 	msec job_timeout;              /* 0: none */
 	msec drain;                    /* from the first signal until the commands are stopped */
-	bool persistent;
-	bool persistent_json;          /* settings_read then sets `persistent` and the framing */
-	bool argument;                 /* --arg */
+	struct command_style style;
 };
 
 extern const struct consume_settings settings_defaults;

@@ -35,7 +35,7 @@ in_every_case() { # FUNCTION
 			(
 				children=()
 				trap 'builtin kill "${children[@]}" 2>/dev/null || :; wait' EXIT
-				mkdir "$kind-$style" && cd "$kind-$style"
+				mkdir "$kind-$style" && cd "$kind-$style" || exit
 				export MOSAIK_NETWORK=$MOSAIK_NETWORK-$kind-$style
 				job=(--arg -- sh ../step)
 				[ $style = arg ] ||
@@ -75,6 +75,20 @@ open_gate() { flock -u 8; }
 	}
 	gated_step
 	in_every_case drains
+}
+
+@test "--drain also works without a group" {
+	gated_step
+	offer spool a b
+	close_gate
+	background mosaik-consume "$name" --drain inf --arg -- sh step 2>err
+	eventually has_lines 1 started
+	kill "$pid"
+	eventually grep -q 'a second signal' err
+	open_gate
+	status_of "$pid"
+	[ "$(cat finished)" = a ]
+	[ "$(mosaik-consume "$name" -c 1 -W "$(scaled 60)")" = b ]
 }
 
 @test "the end of --drain and a second signal stop the commands, and no attempt counts" {

@@ -473,6 +473,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 		client_wire_request(&(struct client_request){.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_OPEN_LEVEL(2)}), read_request);
 	say_item(&(struct report_item){REPORT_MEMORY, .memory = {3, 2, 1}});
 	say_item(&(struct report_item){REPORT_SIZE, .size = {named("group"), 1, UINT64_MAX}});
+	say_item(&(struct report_item){REPORT_BACKLOG, .backlog.delay = {DELAY_KEY_LIMIT, 1, 2}});
 	speech_end(&speech);
 	entry_drop(entry);
 }

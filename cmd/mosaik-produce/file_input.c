@@ -12,6 +12,11 @@
 
 #define READS_PER_TURN 16 /* before the network gets its share */
 
+struct held_notice {
+	struct follower_notice notice;
+	char *path; /* owns notice.path */
+};
+
 /* ---- messages ---- */
 
 static const enum follower_long on_long[] = {
@@ -42,7 +47,7 @@ static void count_gap(struct file_input *input, const struct follower_notice *no
 
 /* The warnings that only need the path in front. */
 static const char *const text_after_path[] = {
-	[FOLLOWER_COMPRESSED] = "is compressed and is not read, as only intact rotated .gz files are; "
+	[FOLLOWER_COMPRESSED] = "is compressed and is not read, as only complete rotated .gz files are; "
 				"if its lines are missing, unpack it into --enqueue",
 	[FOLLOWER_UNMATCHED] = "may be a rotated file or another log, and is not read; to read it, name it in --file, "
 			       "or use --enqueue if the path of the log has changed",
@@ -57,10 +62,8 @@ static const char *const text_after_path[] = {
 	[FOLLOWER_UNTERMINATED] = "does not end with a line feed, so its last line waits for one, or for a rotation",
 };
 
-static void on_notice(void *listener, const struct follower_notice *notice)
+static void print_notice(struct file_input *input, const struct follower_notice *notice)
 {
-	struct file_input *input = listener;
-
 	if (follower_notice_is_gap(on_long[input->settings->on_long], notice))
 		count_gap(input, notice);
 	if (notice->kind == FOLLOWER_LONG_LINE)
@@ -78,6 +81,10 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 		warn("'%s' was truncated or rewritten, and has no readable copy: any old lines after byte %" PRIu64
 		     " were not read, and any that it kept are sent again",
 			notice->path, notice->offset);
+	else if (notice->kind == FOLLOWER_DAMAGED)
+		warn("'%s' is damaged: any lines after byte %" PRIu64
+		     " of its content are not read, and earlier ones may be altered",
+			notice->path, notice->offset);
 	else if (notice->kind == FOLLOWER_UNVERIFIED)
 		warn("a rotation of '%s' left no readable copy: any lines that were rotated away "
 		     "while this producer was stopped or paused were not read",
@@ -90,6 +97,36 @@ static void on_notice(void *listener, const struct follower_notice *notice)
 			notice->path);
 	else
 		warn("'%s' %s", notice->path, text_after_path[notice->kind]);
+}
+
+/* The thread of a scan calls this too. */
+static void on_notice(void *listener, const struct follower_notice *notice)
+{
+	struct held_notice *held = queue_put(&((struct file_input *)listener)->notices, sizeof *held);
+
+	*held = (struct held_notice){*notice, memory_copy_text(notice->path)};
+	held->notice.path = held->path;
+}
+
+static void release_notices(struct file_input *input, bool prints)
+{
+	struct held_notice held;
+
+	while (queue_take(&input->notices, &held, sizeof held)) {
+		if (prints)
+			print_notice(input, &held.notice);
+		memory_free(held.path);
+	}
+}
+
+static void check_syncs(struct file_input *input)
+{
+	int error = journal_input_error(input->journal);
+
+	if (error != input->sync_error)
+		warn("cannot sync a followed file: %s; its lines are still sent, but may be repeated after a power cut",
+			strerror(error));
+	input->sync_error = error;
 }
 
 /* ---- opening ---- */
@@ -146,11 +183,24 @@ static void exclude_own_files(const struct file_input *input, const struct id *s
 /* count: of the records that the caller appends next. */
 static void store_positions(const struct file_input *input, uint64_t count)
 {
-	struct journal_positions positions = {.end = journal_written(input->journal) + count};
+	struct journal_positions positions = {.end = journal_written(input->journal) + count,
+		.inputs = watched_files_unsynced(input->files)};
 
 	positions.changes = follower_take_changes(input->follower, &positions.is_snapshot);
 	if (positions.changes.size > 0)
 		journal_put_positions(input->journal, &positions);
+}
+
+void file_input_finish_scan(struct file_input *input)
+{
+	if (!input->scan)
+		return;
+	bool is_valid = background_scan_finish(input->scan);
+
+	input->scan = NULL;
+	release_notices(input, is_valid);
+	if (is_valid)
+		store_positions(input, 0);
 }
 
 void file_input_open(struct file_input *input, struct journal_label label)
@@ -198,16 +248,26 @@ void file_input_open(struct file_input *input, struct journal_label label)
 			"the stored positions in '%s' are malformed; remove its file 'positions' to read the files again",
 			settings->data);
 	input->gate->spool->can_reread = true;
-	/* If a crash lost the first scan, the next start would skip the files that were rotated meanwhile. */
 	file_input_turn(input, runtime_now(input->runtime));
-	journal_sync(input->journal);
+}
+
+void file_input_announce(struct file_input *input, struct session *session)
+{
+	if (input->follower)
+		input->unready = session;
+	else
+		session_ready(session);
 }
 
 void file_input_close(struct file_input *input)
 {
 	if (!input->follower)
 		return;
+	file_input_finish_scan(input);
 	follower_free(input->follower);
+	release_notices(input, true);
+	queue_fini(&input->notices);
+	memory_free(input->problem_path);
 	input->follower = NULL;
 	watched_files_close(input->files);
 	buffer_fini(&input->line);
@@ -222,13 +282,28 @@ void file_input_turn(struct file_input *input, msec now)
 {
 	if (!input->follower)
 		return;
-	follower_turn(input->follower, now);
-	store_positions(input, 0);
+	check_syncs(input);
+	if (input->scan && background_scan_is_done(input->scan)) {
+		file_input_finish_scan(input);
+	} else if (now >= file_input_deadline(input)) {
+		(void)file_input_backlog(input);
+		input->scan = background_scan_start(runtime_loop(input->runtime), now, input->follower, input->files);
+	}
+	/* If a crash lost the first scan, the next start would skip the files that were rotated meanwhile. */
+	if (input->unready && !input->scan && !journal_is_storing_positions(input->journal)) {
+		session_ready(input->unready);
+		input->unready = NULL;
+	}
+}
+
+static bool may_use_follower(const struct file_input *input)
+{
+	return input->follower && !input->scan && !input->unready;
 }
 
 bool file_input_feed(struct file_input *input, msec now)
 {
-	for (int reads = 0; input->follower && follower_has_input(input->follower); reads++) {
+	for (int reads = 0; may_use_follower(input) && follower_has_input(input->follower); reads++) {
 		struct follower_limit limit = {input_gate_admits(input->gate, now), input_gate_may_read(input->gate, false)};
 		struct follower_batch batch;
 
@@ -239,6 +314,7 @@ bool file_input_feed(struct file_input *input, msec now)
 			break;
 		}
 		enum follower_status status = follower_read(input->follower, now, limit, &batch);
+		release_notices(input, true);
 		store_positions(input, batch.count);
 		if (batch.records)
 			input_gate_write(input->gate, now,
@@ -251,7 +327,18 @@ bool file_input_feed(struct file_input *input, msec now)
 	return true;
 }
 
+struct follower_backlog file_input_backlog(struct file_input *input)
+{
+	if (input->scan)
+		return input->backlog;
+	input->backlog = follower_backlog(input->follower);
+	memory_free(input->problem_path);
+	input->problem_path = input->backlog.problem.path ? memory_copy_text(input->backlog.problem.path) : NULL;
+	input->backlog.problem.path = input->problem_path;
+	return input->backlog;
+}
+
 msec file_input_deadline(const struct file_input *input)
 {
-	return input->follower ? follower_deadline(input->follower) : MSEC_NEVER;
+	return may_use_follower(input) ? follower_deadline(input->follower) : MSEC_NEVER;
 }

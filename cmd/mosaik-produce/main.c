@@ -538,7 +538,7 @@ static void start(struct produce *produce)
 		.data = settings->data, .self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
 	memory_wipe(&own, sizeof own);
 	produce_open(produce);
-	session_ready(produce->session);
+	file_input_announce(&produce->file_input, produce->session);
 }
 
 static int write_to_inbox(struct produce_settings *settings, const char *stream)

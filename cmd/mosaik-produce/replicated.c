@@ -541,7 +541,7 @@ int replicated_run(const struct produce_settings *settings, const char *stream)
 	msec now = remote_now(self.remote);
 	open_forwarder(&self, now);
 	open_input(&self);
-	session_ready(remote_session(self.remote));
+	file_input_announce(&self.file_input, remote_session(self.remote));
 	do {
 		now = remote_now(self.remote);
 		turn(&self, now);

@@ -144,7 +144,7 @@ static struct holder_figures observe_follower(const struct spool_report *report,
 	static const enum backlog_stall stall_of[] = {[FOLLOWER_NO_MATCH] = STALL_NO_FILE,
 		[FOLLOWER_UNREADABLE] = STALL_UNREADABLE,
 		[FOLLOWER_LONG_LINE] = STALL_LONG_LINE};
-	struct follower_backlog backlog = follower_backlog(report->files->follower);
+	struct follower_backlog backlog = file_input_backlog(report->files);
 
 	return (struct holder_figures){.records = backlog.lines,
 		.bytes = backlog.bytes,
@@ -185,8 +185,10 @@ void spool_report_update(struct spool_report *report, msec now, struct spool_fig
 {
 	if (!report->place.directory)
 		return;
-	if (fate != FATE_PRESENT)
+	if (fate != FATE_PRESENT) {
+		file_input_finish_scan(report->files);
 		journal_spool_flush_losses(report->holders.spool->journal);
+	}
 	struct spool_observation seen = observe_inbox(report, fate);
 
 	if (report->files->follower)

@@ -117,7 +117,7 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually sh -c 'mosaik-status | grep "has 1 gap"'
 }
 
-@test "an archive that is damaged is reported" {
+@test "a damaged archive gives its readable lines, and a warning with its name" {
 	echo one >app.log
 	archive
 	start --file app.log
@@ -129,8 +129,68 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	gzip app.log.1
 	truncate -s -1 app.log.1.gz
 	start --file app.log
-	eventually grep "app.log' was .* after byte 4 were not read" producer.err
-	eventually has one three
+	grep "app.log.1.gz' is damaged: any lines after byte 8 " producer.err
+	eventually has one two three
+}
+
+@test "an archive that is still being written is not taken for a damaged one" {
+	echo one >app.log
+	archive
+	start --file app.log
+	eventually has one
+	stop TERM
+	echo two >>app.log
+	gzip <app.log >whole
+	exec 8>app.log.1.gz
+	head -c -1 whole >&8
+	start --file app.log
+	eventually has one two
+	: >app.log
+	eventually grep 'was truncated' producer.err
+	run -1 grep damaged producer.err
+}
+
+@test "while an archive is unpacked, the spool is served, and a stop loses nothing" {
+	echo one >app.log
+	start --file app.log
+	[ "$(mosaik-consume --peek -c 1 logs)" = one ]
+	stop TERM
+	echo two >>app.log
+	mv app.log app.log.1
+	gzip app.log.1
+	size=$(stat -c %s app.log.1.gz)
+	truncate -s 1T app.log.1.gz # padding that takes minutes to read
+	echo three >app.log
+	background mosaik-produce --data data --file app.log logs 2>>producer.err
+	producer=$pid
+	archive
+	eventually has one
+	stop TERM
+	[ "$exit_status" = 143 ]
+	truncate -s "$size" app.log.1.gz
+	start --file app.log
+	eventually has one two three
+	run -1 grep app.log producer.err
+}
+
+@test "a line is stored only after its log is synced, and a failed sync is a warning" {
+	load sync_gate
+	: >app.log
+	with_sync_gate app.log start --file app.log
+	archive
+	hold_syncs
+	echo 'line 1' >>app.log
+	eventually is_sync_held
+	request_stats "$producer"
+	eventually grep -q stats producer.err
+	[ ! -s out ]
+	run -1 grep 'line 1' data/*/positions
+	release_syncs
+	eventually has 'line 1'
+	touch syncs.fail
+	echo two >>app.log
+	eventually has 'line 1' two
+	eventually grep 'cannot sync a followed file: Input/output error' producer.err
 }
 
 @test "files that were gzipped during a stop are read once, through a crash" {

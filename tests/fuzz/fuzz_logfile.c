@@ -14,11 +14,12 @@ static void read_gzip(struct bytes file)
 {
 	int fd = memfd_create("archive", 0);
 	struct gzip_reader *reader = NULL;
+	atomic_bool is_cancelled = false;
 	struct buffer piece = {0};
 	ssize_t written = write(fd, file.data, file.size);
 
 	ASSERT(written == (ssize_t)file.size);
-	if (gzip_reader_open(fd, &reader) == 0) {
+	if (gzip_reader_open(fd, &is_cancelled, &reader) == 0) {
 		uint64_t size = gzip_reader_size(reader);
 		const uint64_t offset[] = {size - size / 100, 0, size / 2, 0, size};
 

@@ -85,7 +85,7 @@ static struct file_facts facts_of(const struct sim_files *files, const struct si
 {
 	return (struct file_facts){files->device + 1, (uint64_t)(file - files->file) + 1,
 		files->lacks_birth_times ? 0 : file->born, file->modified, file->content.size, !file->path[0], file->writers,
-		file->renamed > file->modified ? file->renamed : file->modified, 0};
+		file->renamed > file->modified ? file->renamed : file->modified, 0, false};
 }
 
 static bool is_reached(const char *const *pattern, size_t count, const char *path)
@@ -144,7 +144,10 @@ static void close_file(void *self, int handle)
 
 static int describe(void *self, int handle, struct file_facts *out)
 {
-	*out = facts_of(self, file_of(self, handle));
+	const struct sim_file *file = file_of(self, handle);
+
+	*out = facts_of(self, file);
+	out->is_damaged = file->is_damaged;
 	return 0;
 }
 
@@ -241,5 +244,12 @@ static int unpack(void *self, int handle)
 	return file->is_gzip ? 0 : EILSEQ;
 }
 
+static void require_sync(void *self, int handle)
+{
+	struct sim_file *file = file_of(self, handle);
+
+	file->synced = file->content.size;
+}
+
 const struct file_system_ops sim_files_ops = {list, open_file, close_file, describe, read_file, hole_end, needs_polling,
-	list_around, search, unpack};
+	list_around, search, unpack, require_sync};

@@ -16,6 +16,8 @@ struct sim_file {
 	int open_error, read_error; /* errno; 0: none */
 	bool is_gzip; /* a complete archive, which has `content` when it is unpacked */
 	bool is_unpacked;
+	bool is_damaged; /* an archive whose `content` is only its readable part */
+	size_t synced; /* its size when the follower last required a sync */
 	bool was_written; /* an event is pending */
 };
 

@@ -16,6 +16,7 @@ struct file_facts {
 	enum file_writers writers; /* of a deleted file: processes that have it open for writing */
 	uint64_t changed; /* as `modified`, but a rename or deletion counts too */
 	uint32_t owner; /* user id */
+	bool is_damaged; /* after `unpack`: the content is only the lines before the damage */
 };
 
 static inline bool file_facts_match(const struct file_facts *known, const struct file_facts *found)
@@ -51,8 +52,10 @@ struct file_system_ops {
 	void (*list_around)(void *self, int handle, struct queue *out); /* where the file is now, or was deleted */
 	/* This also appends the files with the inode or name of a struct sought_file; NULL: none. */
 	void (*search)(void *self, const char *path, enum search_scope scope, const struct queue *sought, struct queue *out);
-	/* From now on, `read` and `describe` show the content of this gzip file. EILSEQ: it is damaged or incomplete. */
+	/* From now on, `read` and `describe` show the content of this gzip file. EILSEQ: it is still being written. */
 	int (*unpack)(void *self, int handle);
+	/* The file must be synced before the next result of follower_take_changes is stored, even if it is closed by then. */
+	void (*require_sync)(void *self, int handle);
 };
 
 #endif

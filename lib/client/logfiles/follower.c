@@ -46,6 +46,9 @@ struct followed *follower_add(struct follower *follower)
 void follower_close(struct follower *follower, msec now, struct followed *file, enum followed_state state)
 {
 	ASSERT(state > FOLLOWED_OPEN && (file->id != 0 || state == FOLLOWED_DROPPED));
+	/* If a power cut undid the truncation or deletion, the old lines would look new. */
+	if (file->handle >= 0 && (state == FOLLOWED_TRUNCATED || state == FOLLOWED_GONE))
+		follower->options.ops->require_sync(follower->options.files, file->handle);
 	if (file->handle >= 0)
 		follower->options.ops->close(follower->options.files, file->handle);
 	if (file->packing != PACKING_NONE)

@@ -12,6 +12,7 @@
  *      moved elsewhere         later files that take the same way belong to the log too (follower_moved.c)
  *      compressed with gzip    the archive takes over the position, or is read from its start (follower_archive.c)
  *
+ * A file is synced before its position is stored. Otherwise a power cut could shorten it, which would look like a truncation.
  * No line is buffered between calls, so the owner can stop at any time.
  */
 #ifndef FOLLOW_FOLLOWER_H
@@ -44,6 +45,7 @@ enum follower_notice_kind {
 	FOLLOWER_REWRITTEN, /* a file with other content has replaced the log, and is read from its start */
 	FOLLOWER_ORPHANED, /* a deleted file still has a writer; only this run can read it */
 	FOLLOWER_UNTERMINATED, /* the last line has long been waiting for its line feed */
+	FOLLOWER_DAMAGED, /* an archive is read only up to `offset` */
 	FOLLOWER_READ_BY_NAME, /* no pattern matches the file, and neither its inode nor its content is known */
 	FOLLOWER_SKIPPED_BY_NAME /* a pattern matches the file, and no exclusion does */
 };

@@ -206,6 +206,7 @@ static struct followed *find_predecessor(const struct directory_scan *scan, cons
 	for (struct followed *old = NULL; (old = follower_next(scan->follower, NULL, old));)
 		if ((!best || old->position.offset > best->position.offset) && may_hold(scan, name, old) &&
 			(follower_continues(scan->follower, archive->handle, &old->position) ||
+				(archive->facts.is_damaged && follower_shares_head(scan->follower, archive, &old->position)) ||
 				(!best && is_short_copy(scan, archive, old))))
 			best = old;
 	return best;
@@ -222,6 +223,8 @@ static void take_over(const struct directory_scan *scan, struct followed *archiv
 		follower_notify(follower, is_first ? FOLLOWER_UNANCHORED : FOLLOWER_UNVERIFIED, old->origin);
 	if (old->position.offset > archive->facts.size)
 		old->position = follower_end_of(follower, archive);
+	else if (archive->facts.is_damaged)
+		old->position = follower_position_at(follower, archive, old->position.offset);
 	old->id = 0;
 	old->position.modified = time;
 	follower_close(follower, scan->now, old, FOLLOWED_DROPPED);

@@ -25,6 +25,15 @@ struct bytes follower_load(struct follower *follower, int handle, uint64_t offse
 	return read_into(follower, handle, offset, size, &follower->window);
 }
 
+void follower_set_birth(struct follower *follower, struct followed *file, uint64_t born)
+{
+	if (born == file->facts.born)
+		return;
+	file->facts.born = born;
+	if (file->id != 0)
+		follower_store_file(follower, file);
+}
+
 void follower_describe(struct follower *follower, msec now, struct followed *file)
 {
 	struct file_facts facts;
@@ -36,6 +45,7 @@ void follower_describe(struct follower *follower, msec now, struct followed *fil
 	}
 	if (facts.size != file->facts.size)
 		file->changed_at = now;
+	follower_set_birth(follower, file, facts.born);
 	file->facts = facts;
 }
 
@@ -107,7 +117,7 @@ bool follower_advance(struct follower *follower, int handle, struct bytes data, 
 		(follower_find_start(follower, handle) == at->start && has_head(follower, handle, at, at->head_size));
 }
 
-static struct file_position position_at(struct follower *follower, const struct followed *file, uint64_t offset)
+struct file_position follower_position_at(struct follower *follower, const struct followed *file, uint64_t offset)
 {
 	uint64_t start = follower_find_start(follower, file->handle);
 	struct file_position end = {.start = start, .offset = start, .modified = file->facts.modified};
@@ -120,7 +130,7 @@ static struct file_position position_at(struct follower *follower, const struct 
 
 struct file_position follower_end_of(struct follower *follower, const struct followed *file)
 {
-	return position_at(follower, file, file->facts.size);
+	return follower_position_at(follower, file, file->facts.size);
 }
 
 struct file_position follower_after_last_line(struct follower *follower, const struct followed *file)
@@ -131,9 +141,9 @@ struct file_position follower_after_last_line(struct follower *follower, const s
 		const uint8_t *last = text.size > 0 ? memrchr(text.data, '\n', text.size) : NULL;
 
 		if (last)
-			return position_at(follower, file, from + (size_t)(last - text.data) + 1);
+			return follower_position_at(follower, file, from + (size_t)(last - text.data) + 1);
 	}
-	return position_at(follower, file, 0);
+	return follower_position_at(follower, file, 0);
 }
 
 /* Lines that are written between the copy and the truncation may be read, although the copy lacks them. Such a copy is older
@@ -145,8 +155,14 @@ bool follower_is_short_copy(struct follower *follower, const struct followed *co
 	if (facts->size <= position->start || facts->size >= position->offset ||
 		(facts->born != 0 ? facts->born : facts->modified) > position->modified)
 		return false;
-	size_t size = sample_size(facts->size - position->start);
-	return has_head(follower, copy->handle, position, size < position->head_size ? size : position->head_size);
+	return follower_shares_head(follower, copy, position);
+}
+
+bool follower_shares_head(struct follower *follower, const struct followed *file, const struct file_position *position)
+{
+	size_t size = file->facts.size > position->start ? sample_size(file->facts.size - position->start) : 0;
+
+	return has_head(follower, file->handle, position, size < position->head_size ? size : position->head_size);
 }
 
 bool follower_is_prefix(struct follower *follower, const struct followed *part, const struct followed *whole)

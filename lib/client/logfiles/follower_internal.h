@@ -158,16 +158,19 @@ bool follower_check_error(struct follower *follower, msec now, struct followed *
 
 /* follower_content.c: a failed read sets follower->error, and returns no bytes. */
 struct bytes follower_load(struct follower *follower, int handle, uint64_t offset, size_t size); /* into the window */
+void follower_set_birth(struct follower *follower, struct followed *file, uint64_t born); /* stores a change */
 void follower_describe(struct follower *follower, msec now, struct followed *file);
 uint64_t follower_skip_zeros(struct follower *follower, int handle, uint64_t offset); /* returns where they end */
 uint64_t follower_find_start(struct follower *follower, int handle);
 /* Moves a position forward. `data` begins at its old offset. false: the file no longer has that content. */
 bool follower_advance(struct follower *follower, int handle, struct bytes data, uint64_t offset, struct file_position *at);
+struct file_position follower_position_at(struct follower *follower, const struct followed *file, uint64_t offset);
 struct file_position follower_end_of(struct follower *follower, const struct followed *file);
 struct file_position follower_after_last_line(struct follower *follower, const struct followed *file);
 bool follower_continues(struct follower *follower, int handle, const struct file_position *position);
 bool follower_path_continues(struct follower *follower, const char *path, const struct file_position *position);
 bool follower_is_short_copy(struct follower *follower, const struct followed *copy, const struct file_position *position);
+bool follower_shares_head(struct follower *follower, const struct followed *file, const struct file_position *position);
 bool follower_is_prefix(struct follower *follower, const struct followed *part, const struct followed *whole);
 bool follower_is_noise(struct follower *follower, int handle); /* compressed, encrypted or shredded */
 

@@ -48,6 +48,8 @@ static void note_truncation(struct follower *follower, msec now, struct followed
 static void detect_copy(struct follower *follower, msec now, struct followed *file)
 {
 	file->state = FOLLOWED_NEW;
+	if (file->facts.is_damaged && file->facts.size == 0) /* it would be a prefix of every file */
+		return;
 	for (struct followed *original = NULL;
 		(original = follower_next(follower, NULL, original)) && file->state == FOLLOWED_NEW;) {
 		const char *name = follower_is_in_transit(original) ? original->origin : original->path;
@@ -143,6 +145,9 @@ void follower_place(struct follower *follower, struct followed *file, uint64_t i
 	ASSERT(is_unplaced(file) && id != 0);
 	if (file->evidence == EVIDENCE_ASSUMED && position->offset == 0)
 		follower_notify(follower, FOLLOWER_ASSUMED, file->path);
+	if (file->facts.is_damaged)
+		follower->options.notify(follower->options.listener,
+			&(struct follower_notice){FOLLOWER_DAMAGED, file->path, .offset = file->facts.size});
 	file->id = id;
 	file->state = FOLLOWED_OPEN;
 	file->position = *position;

@@ -66,6 +66,18 @@ static void add_names(struct directory_scan *scan, struct queue *names)
 	queue_fini(names);
 }
 
+/* The inode of an open file cannot be reused, so its time of birth does not identify it. overlayfs changes that at copy-up. */
+static void refresh_births(const struct directory_scan *scan)
+{
+	struct follower *follower = scan->follower;
+	struct file_facts facts;
+
+	for (struct followed *file = NULL; (file = follower_next(follower, NULL, file));)
+		if (file->handle >= 0 && !follower_find_name(scan, &file->facts) &&
+			follower->options.ops->describe(follower->options.files, file->handle, &facts) == 0)
+			follower_set_birth(follower, file, facts.born);
+}
+
 static void list_names(struct directory_scan *scan)
 {
 	struct queue listing = {0}, names = {0};
@@ -75,6 +87,7 @@ static void list_names(struct directory_scan *scan)
 	while (queue_take(&listing, &listed, sizeof listed))
 		*(struct scanned_name *)queue_put(&names, sizeof *scan->name) = classify(scan->follower, listed);
 	add_names(scan, &names);
+	refresh_births(scan);
 	follower_adopt_names(scan);
 	follower_search(scan, &names);
 	add_names(scan, &names);

@@ -69,13 +69,21 @@ static void put_file(struct follower *follower, enum stored_change kind, const s
 	end_change(follower, &change);
 }
 
+static void require_sync(const struct follower *follower, const struct followed *file)
+{
+	if (file->handle >= 0 && file->position.offset > 0)
+		follower->options.ops->require_sync(follower->options.files, file->handle);
+}
+
 void follower_store_file(struct follower *follower, const struct followed *file)
 {
+	require_sync(follower, file);
 	put_file(follower, file->state == FOLLOWED_DROPPED ? STORED_DROP : STORED_FILE, file);
 }
 
 void follower_store_offset(struct follower *follower, const struct followed *file)
 {
+	require_sync(follower, file);
 	put_file(follower, STORED_OFFSET, file);
 }
 

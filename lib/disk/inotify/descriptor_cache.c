@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "disk/inotify/gzip_reader.h"
@@ -16,6 +17,7 @@
 #define RESERVE 48 /* descriptors for the journal and the consumers, in addition to a quarter of the limit */
 #define OPEN_MIN 4
 #define NANOSECONDS 1000000000u
+#define PACKING_PAUSE 5 /* seconds without a write, after which an archive with unknown writers counts as closed */
 
 struct cached_file {
 	char *path; /* NULL: the handle is free */
@@ -151,16 +153,33 @@ int descriptor_cache_describe(struct descriptor_cache *cache, int handle, struct
 	if (error == 0 && facts->is_deleted)
 		facts->writers = writers_of(fd);
 	*out = *facts;
-	if (cache->file[handle].gzip)
+	if (cache->file[handle].gzip) {
 		out->size = gzip_reader_size(cache->file[handle].gzip);
+		out->is_damaged = gzip_reader_is_damaged(cache->file[handle].gzip);
+	}
 	return error;
+}
+
+static bool is_being_written(const struct cached_file *file)
+{
+	enum file_writers writers = writers_of(file->fd);
+	struct file_facts facts = {0};
+
+	if (writers == WRITERS_SOME || file_facts_at(file->fd, "", &facts) != 0 || facts.size != file->facts.size)
+		return true;
+	return writers == WRITERS_UNKNOWN && (uint64_t)time(NULL) + 1 - facts.modified / NANOSECONDS <= PACKING_PAUSE;
 }
 
 int descriptor_cache_unpack(struct descriptor_cache *cache, int handle)
 {
+	struct cached_file *file = &cache->file[handle];
 	int fd = -1, error = descriptor_cache_get(cache, handle, &fd);
 
-	return error != 0 ? error : gzip_reader_open(fd, &cache->file[handle].gzip);
+	if (error == 0)
+		error = gzip_reader_open(fd, &cache->is_cancelled, &file->gzip);
+	if (error == 0 && gzip_reader_is_damaged(file->gzip) && (file->facts.size == 0 || is_being_written(file)))
+		return EILSEQ;
+	return error;
 }
 
 int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t offset, size_t size, struct buffer *out)
@@ -173,6 +192,15 @@ int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t o
 		return gzip_reader_read(cache->file[handle].gzip, fd, offset, size, out);
 	buffer_clear(out);
 	return lseek(fd, (off_t)offset, SEEK_SET) < 0 ? errno : file_read(fd, size, out);
+}
+
+void descriptor_cache_require_sync(struct descriptor_cache *cache, int handle, struct sync_set *set)
+{
+	const struct file_facts *facts = &cache->file[handle].facts;
+	int fd = -1;
+
+	if (descriptor_cache_get(cache, handle, &fd) == 0)
+		sync_set_add(set, (struct sync_file){fd, facts->device, facts->inode});
 }
 
 void descriptor_cache_close(struct descriptor_cache *cache, int handle)

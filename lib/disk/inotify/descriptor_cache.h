@@ -7,12 +7,16 @@
 #ifndef WATCH_DESCRIPTOR_CACHE_H
 #define WATCH_DESCRIPTOR_CACHE_H
 
+#include <stdatomic.h>
+
 #include "client/logfiles/file_system.h"
+#include "io/os/sync_set.h"
 
 struct descriptor_cache {
 	struct cached_file *file; /* by handle */
 	size_t files, capacity;
 	size_t open, open_max; /* descriptors */
+	atomic_bool is_cancelled; /* any thread may set it; unpacking then fails with ECANCELED */
 };
 
 void descriptor_cache_init(struct descriptor_cache *cache); /* raises the limit of open files to the hard limit */
@@ -25,6 +29,7 @@ int descriptor_cache_describe(struct descriptor_cache *cache, int handle, struct
 /* These two are `unpack` and `read` of struct file_system_ops. */
 int descriptor_cache_unpack(struct descriptor_cache *cache, int handle);
 int descriptor_cache_read(struct descriptor_cache *cache, int handle, uint64_t offset, size_t size, struct buffer *out);
+void descriptor_cache_require_sync(struct descriptor_cache *cache, int handle, struct sync_set *set);
 void descriptor_cache_close(struct descriptor_cache *cache, int handle);
 /* Updates the names of the files without a descriptor. */
 void descriptor_cache_find_renamed(struct descriptor_cache *cache, const struct listed_file *listed, size_t count);

@@ -42,6 +42,8 @@ struct watched_files {
 	struct queue open, directories; /* struct file_watch */
 	struct queue excluded; /* struct excluded_file */
 	struct queue owners; /* uid_t of the matching files so far */
+	struct sync_set unsynced;
+	bool was_cancelled;
 };
 
 /* A directory that a listing has yet to visit. */
@@ -174,7 +176,18 @@ static void close_file(void *self, int handle)
 
 static int unpack(void *self, int handle)
 {
-	return descriptor_cache_unpack(&((struct watched_files *)self)->descriptors, handle);
+	struct watched_files *files = self;
+	int error = descriptor_cache_unpack(&files->descriptors, handle);
+
+	files->was_cancelled |= error == ECANCELED;
+	return error;
+}
+
+static void require_sync(void *self, int handle)
+{
+	struct watched_files *files = self;
+
+	descriptor_cache_require_sync(&files->descriptors, handle, &files->unsynced);
 }
 
 static int read_file(void *self, int handle, uint64_t offset, size_t size, struct buffer *out)
@@ -503,7 +516,7 @@ static void list_around(void *self, int handle, struct queue *out)
 /* ---- the interface ---- */
 
 const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_end, needs_polling,
-	list_around, search, unpack};
+	list_around, search, unpack, require_sync};
 
 struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const *follower)
 {
@@ -517,8 +530,7 @@ struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const
 		files->inotify = -1;
 	}
 	files->poll.data = files;
-	if (files->inotify >= 0)
-		uv_poll_start(&files->poll, UV_READABLE, on_events);
+	watched_files_resume(files);
 	return files;
 }
 
@@ -526,6 +538,33 @@ void watched_files_exclude(struct watched_files *files, const char *path)
 {
 	*(struct excluded_file *)queue_put(&files->excluded, sizeof(struct excluded_file)) = (struct excluded_file){
 		.path = memory_copy_text(path)};
+}
+
+struct sync_set *watched_files_unsynced(struct watched_files *files)
+{
+	return &files->unsynced;
+}
+
+void watched_files_pause(struct watched_files *files)
+{
+	if (files->inotify >= 0)
+		uv_poll_stop(&files->poll);
+}
+
+void watched_files_resume(struct watched_files *files)
+{
+	if (files->inotify >= 0)
+		uv_poll_start(&files->poll, UV_READABLE, on_events);
+}
+
+void watched_files_cancel(struct watched_files *files)
+{
+	files->descriptors.is_cancelled = true;
+}
+
+bool watched_files_was_cancelled(const struct watched_files *files)
+{
+	return files->was_cancelled;
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -552,6 +591,7 @@ void watched_files_close(struct watched_files *files)
 	queue_fini(&files->owners);
 	queue_fini(&files->directories);
 	queue_fini(&files->open);
+	sync_set_fini(&files->unsynced);
 	descriptor_cache_fini(&files->descriptors);
 	if (files->inotify >= 0)
 		uv_close((uv_handle_t *)&files->poll, on_closed);

@@ -123,6 +123,8 @@ static void journal_free(struct journal *journal)
 	}
 	buffer_fini(&journal->recovered_positions);
 	buffer_fini(&journal->positions);
+	sync_set_fini(&journal->inputs);
+	sync_set_fini(&journal->job.inputs);
 	journal_offsets_fini(&journal->state);
 	uv_sem_destroy(&journal->writer.done);
 	uv_sem_destroy(&journal->aux_writer.done);

@@ -93,6 +93,7 @@ struct journal_positions {
 	struct bytes changes; /* opaque; borrowed */
 	bool is_snapshot; /* they replace all earlier changes */
 	uint64_t end; /* the next start recovers them only if it has every record before this offset */
+	struct sync_set *inputs; /* files that are synced before the changes; emptied. NULL: none */
 };
 
 /* Call it before the last record below `end` is appended; the changes are then stored atomically with that record. */
@@ -100,6 +101,8 @@ void journal_put_positions(struct journal *journal, const struct journal_positio
 /* The changes that earlier runs stored, concatenated from the last snapshot on. Borrowed until journal_put_positions. */
 struct bytes journal_recovered_positions(const struct journal *journal);
 bool journal_has_lost_positions(const struct journal *journal); /* their file existed at the start, without a valid entry */
+bool journal_is_storing_positions(const struct journal *journal); /* some are unsynced, and the disk accepts writes */
+int journal_input_error(const struct journal *journal); /* errno of the last failed sync of `inputs`, which is not fatal */
 void journal_sync(struct journal *journal); /* blocks until everything is stored, as far as it fits */
 
 /* ---- deleting ---- */

@@ -25,6 +25,7 @@
 #include "disk/journal/journal_offsets.h"
 #include "disk/journal/journal_positions.h"
 #include "disk/journal/journal_scan.h"
+#include "io/os/sync_set.h"
 #include "io/os/thread_pool.h"
 
 #define JOURNAL_CURSORS 16       /* cached read positions, so that sequential reads need no search */
@@ -47,13 +48,14 @@ struct journal_job {
 	uint64_t first;           /* the first offset that remains after that */
 	struct queue batches;     /* struct journal_batch, borrowed from `waiting` */
 	struct buffer positions;  /* encoded entries, which are synced before the batches */
+	struct sync_set inputs; /* synced before the positions */
 	uint64_t compact_below;   /* see journal_positions_compact; UINT64_MAX: no compaction is due */
 	bool needs_offsets;       /* batches may be written only after the offsets file */
 
 	msec elapsed; /* in the thread */
 	size_t written; /* batches that were synced */
 	size_t positions_written; /* bytes */
-	int offsets_error, batches_error;
+	int offsets_error, batches_error, input_error;
 	size_t offsets_capacity; /* after the offsets file was written; see journal_offsets_capacity */
 };
 
@@ -143,6 +145,8 @@ struct journal {
 	bool has_lost_positions;
 	struct buffer recovered_positions;
 	struct buffer positions;          /* encoded entries that are not synced yet */
+	struct sync_set inputs; /* the files that they describe */
+	int input_error;
 	uint64_t snapshot_end;            /* of a snapshot of positions that awaits a compaction; UINT64_MAX: none */
 	struct journal_job job;
 	struct aux_queue aux[AUX_ORDERS];

@@ -154,6 +154,7 @@ void journal_job_run(struct journal_job *job)
 
 	job->written = job->positions_written = 0;
 	job->offsets_error = 0;
+	job->input_error = sync_set_run(&job->inputs); /* even on a full disk, whose space a deleted input would hold */
 	if (job->offsets.size > 0)
 		write_offsets(job);
 	if (!queue_is_empty(&job->to_delete) && (job->offsets_error == 0 || journal_job_is_full(job->offsets_error))) {

@@ -53,6 +53,7 @@ static void choose_positions(struct journal *journal)
 	bool compacts = journal->positions.size > 0 && journal->snapshot_end <= journal->state.next;
 
 	buffer_append(&journal->job.positions, buffer_bytes(&journal->positions));
+	sync_set_move(&journal->job.inputs, &journal->inputs);
 	journal->job.compact_below = compacts ? journal->state.next : UINT64_MAX;
 	if (compacts)
 		journal->snapshot_end = UINT64_MAX;
@@ -123,6 +124,8 @@ void journal_write_collect(struct journal *journal)
 	}
 	if (!queue_is_empty(&job->batches) || job->positions.size > 0)
 		journal->batches_full = batches_full;
+	if (job->input_error != 0)
+		journal->input_error = job->input_error;
 	if (job->positions_written > 0)
 		buffer_drop_front(&journal->positions, job->positions_written);
 	buffer_fini(&job->positions);
@@ -285,6 +288,8 @@ void journal_put_positions(struct journal *journal, const struct journal_positio
 {
 	ASSERT(!journal->is_closed && positions->end >= journal->next);
 	journal_positions_encode(positions, journal->state.run[journal->state.runs - 1].number, &journal->positions);
+	if (positions->inputs)
+		sync_set_move(&journal->inputs, positions->inputs);
 	buffer_fini(&journal->recovered_positions);
 	if (positions->is_snapshot && journal->snapshot_end == UINT64_MAX)
 		journal->snapshot_end = positions->end;
@@ -295,6 +300,16 @@ void journal_put_positions(struct journal *journal, const struct journal_positio
 bool journal_has_lost_positions(const struct journal *journal)
 {
 	return journal->has_lost_positions;
+}
+
+bool journal_is_storing_positions(const struct journal *journal)
+{
+	return journal->positions.size > 0 && journal->error == 0 && !journal_is_full(journal);
+}
+
+int journal_input_error(const struct journal *journal)
+{
+	return journal->input_error;
 }
 
 struct bytes journal_recovered_positions(const struct journal *journal)

@@ -867,6 +867,28 @@ static void a_match_that_is_skipped_because_of_its_name_is_named_once(void **sta
 	}
 }
 
+static void a_damaged_archive_gives_its_unread_lines_and_one_warning(void **state)
+{
+	static const char *const expected[] = {"<damaged " LOG ".1.gz 0>5|", "<damaged " LOG ".1.gz 2>5|",
+		"<damaged " LOG ".1.gz 4>5|", "<damaged " LOG ".1.gz 6>3|5|"};
+
+	for (size_t lines = 0; lines < sizeof expected / sizeof expected[0]; lines++) {
+		put(LOG, "1\n2\n");
+		EXPECT("1|2|");
+		stop();
+		put(LOG, "3\n4\n");
+		struct sim_file *archive = pack(LOG, LOG ".1.gz");
+		archive->is_damaged = true;
+		archive->content.size = 2 * lines;
+		put(LOG, "5\n");
+		EXPECT_LATER(expected[lines]);
+		stop();
+		EXPECT_LATER("");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -918,6 +940,7 @@ int main(void)
 		TEST(a_log_that_was_moved_and_compressed_under_its_name_is_read),
 		TEST(a_file_that_is_read_because_of_its_name_is_named_once),
 		TEST(a_match_that_is_skipped_because_of_its_name_is_named_once),
+		TEST(a_damaged_archive_gives_its_unread_lines_and_one_warning),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -800,6 +800,50 @@ static void a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_st
 	EXPECT_LATER("<unanchored " LOG " 0>1|2|");
 }
 
+static void a_power_cut_keeps_every_line_before_a_position(void **state)
+{
+	(void)state;
+	struct sim_file *log = put(LOG, "1\n");
+	EXPECT("1|");
+	put(LOG, "2\n");
+	EXPECT("2|");
+	put(LOG, "lost\n");
+	stop();
+	resize(log->synced);
+	put(LOG, "3\n");
+	EXPECT_LATER("3|");
+}
+
+static void a_copy_and_its_truncation_are_synced_before_the_position_moves(void **state)
+{
+	(void)state;
+	const struct sim_file *log = put(LOG, "1\n");
+	EXPECT("1|");
+	const struct sim_file *copy = copy_file(LOG, LOG ".1");
+	resize(0);
+	EXPECT("");
+	assert_int_equal(copy->synced, 2);
+	assert_int_equal(log->synced, 0);
+}
+
+static void an_open_file_stays_the_same_when_its_time_of_birth_changes(void **state)
+{
+	for (int is_empty = 0; is_empty < 2; is_empty++) {
+		struct sim_file *log = put(LOG, is_empty ? "" : "1\n");
+		EXPECT(is_empty ? "" : "1|");
+		log->born = ++scene.files.clock;
+		put(LOG, "2\n");
+		EXPECT_LATER("2|");
+		stop();
+		put(LOG, "3\n");
+		move(LOG, "/log/other");
+		put(LOG, "4\n");
+		EXPECT_LATER("3|4|");
+		tear_down(state);
+		set_up(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -855,6 +899,9 @@ int main(void)
 		TEST(rotated_names_have_a_number_or_a_date),
 		TEST(an_empty_log_that_may_have_been_copied_far_away_is_reported),
 		TEST(a_copy_in_a_sibling_directory_is_read_if_the_log_was_empty_at_the_stop),
+		TEST(a_power_cut_keeps_every_line_before_a_position),
+		TEST(a_copy_and_its_truncation_are_synced_before_the_position_moves),
+		TEST(an_open_file_stays_the_same_when_its_time_of_birth_changes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

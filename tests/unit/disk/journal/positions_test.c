@@ -4,7 +4,8 @@
 static void put_with(struct journal_scene *scene, uint64_t count, const char *changes, bool is_snapshot)
 {
 	journal_put_positions(scene->journal,
-		&(struct journal_positions){bytes_of_text(changes), is_snapshot, journal_written(scene->journal) + count});
+		&(struct journal_positions){bytes_of_text(changes), is_snapshot,
+			.end = journal_written(scene->journal) + count});
 	if (count > 0)
 		put(scene, count, 1);
 	journal_sync(scene->journal);

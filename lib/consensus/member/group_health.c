@@ -7,6 +7,9 @@
  *      leader   -> every member     its own condition, and its verdicts: the members that do not count, with the reason
  *      follower -> leader, voters   its own condition, and the voters that it does not hear
  *
+ * Long before the verdict SILENT, the leader lists a member whose answer to a heartbeat is *overdue*, so that it releases its
+ * clients. That notice is an entry with CONDITION_OK after the verdicts, which older versions ignore.
+ *
  * A member lags if it has not stored what was in the leader's log HEALTH_PATIENCE ago. That also reveals the full disk of a
  * member of an older version, which sends no HEALTH. Under an older leader, followers rely on the catalog. A member also lags
  * while it applies entries that are that old, or that it had at its start.
@@ -25,6 +28,8 @@
 
 #define SPACE_LOW (16u << 20) /* bytes; the write-ahead log hides a full disk until its next checkpoint */
 #define RECHECK_DELAY 100 /* msec from a message of a member that does not count until it is judged again */
+#define OVERDUE_AFTER 1500 /* msec of silence, beyond the interval of heartbeats */
+#define NOTICE_DELAY 500 /* msec in which the leader can withdraw that notice, because one of the two was only paused */
 #define SETS 4            /* the incoming and outgoing voters of the committed and of the latest configuration */
 #define SPARE_HOSTS 64    /* host names of former peers that are kept before the table is pruned */
 
@@ -128,6 +133,13 @@ static bool is_silent(const struct group *group, const struct group_peer *peer)
 	if (peer->health.is_watched && group->now - peer->health.watched_since >= grace)
 		return true;
 	return !peer->expected;
+}
+
+static msec overdue_at(const struct group *group, const struct group_peer *peer)
+{
+	if (!group->leads || group->health.led_term != group->lead_term || !peer->in_raft)
+		return MSEC_NEVER;
+	return msec_max(peer->health.heard_at, group->health.led_since) + raft_heartbeat_interval(group->raft) + OVERDUE_AFTER;
 }
 
 /* The index that every member should have stored by now. */
@@ -306,6 +318,11 @@ static bool is_unheard(const struct group *group)
 	return !group->leads && has_verdicts(group) && verdict_on(&group->health.verdicts, &group->self) == CONDITION_SILENT;
 }
 
+bool group_health_is_overdue(const struct group *group)
+{
+	return has_verdicts(group) && group->health.unheard_at != 0 && group->now >= group->health.unheard_at;
+}
+
 bool group_is_replaying(const struct group *group)
 {
 	return group->replica.index < u64_min(group->health.replay_until, group->health.last_at_start);
@@ -464,6 +481,29 @@ static void judge_members(const struct group *group, const struct electorate *al
 	}
 }
 
+/* Unless the leader hears a majority, clients would gain nothing by moving. */
+static void list_overdue(const struct group *group, const struct electorate *all, struct verdicts *out)
+{
+	size_t heard = 0;
+
+	for (size_t i = 0; i < all->count; i++) {
+		const struct group_peer *peer = connected(group, &all->member[i]);
+
+		heard += peer ? group->now < overdue_at(group, peer) : member_equal(&all->member[i], &group->self);
+	}
+	TABLE_EACH (const struct group_peer, peer, &group->peers)
+		if (2 * heard > all->count && group->now >= overdue_at(group, peer) && out->count < HEALTH_VERDICTS_MAX)
+			out->on[out->count++] = (struct verdict){member_of(peer), CONDITION_OK};
+}
+
+static bool lists_as_overdue(const struct verdicts *verdicts, const struct member *member)
+{
+	for (size_t i = 0; i < verdicts->count; i++)
+		if (verdicts->on[i].condition == CONDITION_OK && member_equal(&verdicts->on[i].member, member))
+			return true;
+	return false;
+}
+
 /* Such a path ends with the crash of that voter, so it does not help the group to survive one. */
 static bool is_relayed_by_voter(const struct group *group, const struct electorate *all, const struct member *member)
 {
@@ -559,8 +599,9 @@ static void send_health(struct group *group, const struct verdicts *verdicts, bo
 	TABLE_EACH (struct group_peer, peer, &group->peers) {
 		struct member member = member_of(peer);
 
-		peer->health.is_suspect = group->leads ? verdict_on(verdicts, &member) != CONDITION_OK
-						       : peer->health.is_watched && is_silent(group, peer);
+		peer->health.is_suspect = group->leads
+			? verdict_on(verdicts, &member) != CONDITION_OK || group->now >= overdue_at(group, peer)
+			: peer->health.is_watched && is_silent(group, peer);
 		if (peer->health.is_watched && (is_due || !peer->health.is_told) && speaks_health(group, &peer->id)) {
 			group_send(group, &peer->id, LANE_CONTROL, blob_copy(blob_bytes(encoded)));
 			group_clock_send(group, &peer->id);
@@ -574,6 +615,10 @@ static void keep_verdicts(struct group *group, const struct verdicts *verdicts)
 	group->health.verdicts = *verdicts;
 	group->health.verdicts_at = group->now;
 	group->health.has_verdicts = true;
+	if (!lists_as_overdue(verdicts, &group->self))
+		group->health.unheard_at = 0;
+	else if (group->health.unheard_at == 0)
+		group->health.unheard_at = group->now + NOTICE_DELAY;
 }
 
 enum error group_health_receive(struct group *group, struct group_peer *peer, const struct group_message *message)
@@ -636,7 +681,14 @@ msec group_health_deadline(const struct group *group)
 		return MSEC_NEVER;
 	if (group_own_condition(group) != group->health.told_own)
 		return group->now;
-	return msec_max(group->now, msec_min(group->health.sample_at, group->health.check_at));
+	msec at = msec_min(group->health.sample_at, group->health.check_at);
+
+	if (group->health.unheard_at > group->now)
+		at = msec_min(at, group->health.unheard_at);
+	TABLE_EACH (const struct group_peer, peer, &group->peers)
+		if (!peer->health.is_suspect)
+			at = msec_min(at, overdue_at(group, peer));
+	return msec_max(group->now, at);
 }
 
 void group_health_tick(struct group *group)
@@ -666,6 +718,7 @@ void group_health_tick(struct group *group)
 	health->was_ready = health->was_ready || group_role_readiness(group) == READINESS_READY;
 	if (group->leads) {
 		judge_members(group, &all, &verdicts);
+		list_overdue(group, &all, &verdicts);
 		keep_verdicts(group, &verdicts);
 	} else {
 		list_unheard(group, &all, &verdicts);

@@ -113,6 +113,7 @@ struct health_watch {
 	msec lacks_voters_since;         /* leader: standbys could have been promoted since then; 0: none could */
 	struct verdicts verdicts;        /* of the latest leader */
 	msec verdicts_at;
+	msec unheard_at;                 /* from then on, its notice that we are overdue counts; 0: there is none */
 	bool has_verdicts;
 	bool was_ready;                  /* READINESS_READY was reached in this life */
 	struct blob *told;               /* our latest HEALTH; NULL: none yet */
@@ -511,6 +512,7 @@ void group_health_heard(struct group *group, struct group_peer *peer);    /* for
 void group_health_forget(struct group *group, struct group_peer *peer);   /* its bond has begun or ended */
 void group_health_after_tick(struct group *group);                        /* the tick has applied what it could */
 void group_health_soon(struct group *group);                              /* the leader or the voters have changed */
+bool group_health_is_overdue(const struct group *group);                  /* our messages do not reach the leader */
 void group_health_tick(struct group *group);
 msec group_health_deadline(const struct group *group);
 void group_health_fini(struct group *group);

@@ -121,7 +121,7 @@ bool group_role_is_blocked(const struct group *group)
 {
 	msec since = msec_min(raft_persisting_since(group->raft), group->needs_snapshot ? group->lagging_since : MSEC_NEVER);
 
-	return group->online && !group->leads && since <= group->now - BLOCKED_AFTER;
+	return group->online && !group->leads && (since <= group->now - BLOCKED_AFTER || group_health_is_overdue(group));
 }
 
 bool group_role_is_founder(const struct group *group)

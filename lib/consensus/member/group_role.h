@@ -76,8 +76,8 @@ void group_role_refuse_unsent(struct group *group);
 void group_role_withdraw(struct group *group, uint64_t ticket);
 
 /*
- * Returns whether this member has waited so long for its disk or for a snapshot that its clients must use another one. That is
- * much earlier than a fault is reported (health.h). It holds only while another member leads, and so can serve them.
+ * Returns whether this member has waited so long for its disk, for a snapshot or for its leader that its clients must
+ * use another one. That is much earlier than a fault is reported (health.h). It holds only while another member leads.
  */
 bool group_role_is_blocked(const struct group *group);
 

@@ -131,6 +131,11 @@ static void persist(struct raft *raft)
 	raft_say(raft, &(struct raft_output){.kind = RAFT_PERSIST, .persist = persist});
 }
 
+msec raft_heartbeat_interval(const struct raft *raft)
+{
+	return raft_beat_at_rest(raft);
+}
+
 msec raft_persisting_since(const struct raft *raft)
 {
 	return raft->persisting ? raft->persisting_since : MSEC_NEVER;

@@ -20,6 +20,7 @@ enum raft_space { RAFT_SPACE_AMPLE, RAFT_SPACE_LOW };
 /* Reports the free disk space. When the voters shrink, a leader with little space gives up its own vote first. */
 void raft_autopilot_set_space(struct raft *raft, enum raft_space space);
 bool raft_autopilot_is_probing(const struct raft *raft); /* the next finished write may begin such a change */
+msec raft_heartbeat_interval(const struct raft *raft); /* the longest one, which an idle leader uses */
 msec raft_persisting_since(const struct raft *raft); /* the start of the unfinished write; MSEC_NEVER: there is none */
 
 /*

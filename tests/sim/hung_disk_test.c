@@ -1,10 +1,11 @@
 /*
- * hung_disk_test.c - lock clients and queue workers on guest nodes, while the disk of one member at a time hangs and recovers.
+ * hung_disk_test.c - lock clients and queue workers on guest nodes, while one member at a time makes no progress:
+ * its disk hangs, or the other members do not hear it. In some seeds, the sessions of idle workers expire instead.
  *
  *     hung_disk_test [--first N] [--seeds N] [--stop] [--verbose]
  *
  * Each seed runs a lock group and then a queue. A quorum is always healthy, so no lease may end, and no lock or job may go to a
- * client that has finished.
+ * client that has finished. Only a request for a lock that the network has delayed is granted, and then released at once.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,6 +14,7 @@
 #include <cmocka.h>
 
 #include "client/group/group_client.h"
+#include "consensus/member/group_internal.h"
 #include "consensus/raft/raft_tuning.h"
 #include "stores/collections/pqueue_wire.h"
 #include "stores/jobs/job_pool.h"
@@ -28,13 +30,16 @@
 /* All times are in msec. */
 #define HANG_MAX 16000
 #define CATCH_UP 3000 /* between a recovery and the next hang */
+#define RECONNECT 10000
+#define RELEASE_WITHIN 1000
+#define IDLE_WORKER 2000
 #define LONG_WORK 20000
 #define SHORT_WORK 500
 
-enum counter { HUNG_LEADERS, HUNG_FOLLOWERS, COMMANDS_RUN, JOBS_RUN, MOVED_HOLDERS, WITHDRAWN, COUNTERS };
+enum counter { HUNG_LEADERS, HUNG_FOLLOWERS, UNHEARD, EXPIRED, COMMANDS_RUN, JOBS_RUN, MOVED_HOLDERS, WITHDRAWN, COUNTERS };
 
-static const char *const counter_name[COUNTERS] = {"hung leaders", "hung followers", "commands under a lock", "jobs",
-	"failovers of holders", "withdrawn requests"};
+static const char *const counter_name[COUNTERS] = {"hung leaders", "hung followers", "unheard followers", "expired sessions",
+	"commands under a lock", "jobs", "failovers of holders", "withdrawn requests"};
 
 static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
 
@@ -58,6 +63,8 @@ struct run {
 	enum workload { WORK_LOCKS, WORK_JOBS } workload;
 	const struct raft_timing *timing;
 	struct user user[CLIENTS];
+	enum { FAULT_HUNG_DISK, FAULT_UNHEARD, FAULT_EXPIRY } fault;
+	msec release_by; /* of the lock that a finished client holds; MSEC_NEVER: there is none */
 	size_t hung; /* the place of that member; SIZE_MAX: none */
 	struct queue unsynced; /* uint64_t: the tokens of its writes */
 	uint64_t owners, position, *count;
@@ -115,12 +122,18 @@ static void check_holders(struct run *run, const struct state *state)
 		expect(run, figures.jobs_running <= busy, "a job is leased to a worker that has finished");
 		return;
 	}
+	msec now = run->cluster.sim->now, release_by = msec_min(run->release_by, now + RELEASE_WITHIN);
+
+	expect(run, now <= release_by, "the lock of a client that has finished is not released");
+	run->release_by = MSEC_NEVER;
 	for (size_t at = 0; (at = lock_state_held(state, at, &holding)) > 0;) {
 		bool is_active = false;
 
 		for (const struct user *user = run->user; user < run->user + CLIENTS; user++)
 			is_active |= user->state == USER_ACTIVE && id_equal(&user->owner, &holding.holder);
-		expect(run, is_active, "a lock is granted to a client that has finished");
+		if (!is_active)
+			run->release_by = release_by;
+		expect(run, is_active || run->fault == FAULT_UNHEARD, "a lock is granted to a client that has finished");
 	}
 }
 
@@ -158,6 +171,48 @@ static void hang_and_recover(struct run *run)
 	sim_turn(sim, &sim->node[place]);
 	sim_run_until(sim, sim->now + CATCH_UP);
 }
+
+/* Its messages arrive when the fault ends, unless the connection has timed out. */
+static void mute_and_recover(struct run *run)
+{
+	struct log_cluster *cluster = &run->cluster;
+	struct sim *sim = cluster->sim;
+	size_t place = (size_t)draw(run, cluster->members);
+
+	if (group_leads(cluster->host[place].group))
+		return;
+	run->count[UNHEARD]++;
+	for (size_t other = 0; other < cluster->members; other++)
+		if (other != place)
+			sim_cut(sim, place, other, true);
+	sim_run_until(sim, sim->now + draw(run, HANG_MAX));
+	sim_heal(sim);
+	sim_run_until(sim, sim->now + RECONNECT);
+}
+
+static void expire_sessions(struct run *run)
+{
+	struct sim *sim = run->cluster.sim;
+
+	for (size_t place = 0; place < run->cluster.members; place++) {
+		struct group *group = run->cluster.host[place].group;
+
+		for (const struct user *user = run->user; group_leads(group) && user < run->user + CLIENTS; user++) {
+			if (user->state != USER_ACTIVE || user->pool.claims > 0 || user->client.state != MEMBER_CONNECTED)
+				continue;
+			uint64_t session = client_grant(user->client.link).session;
+
+			if (session != 0)
+				group_expire_session(group, session, session);
+			run->count[EXPIRED] += session != 0;
+		}
+		node_group_turn(sim->node[place].node, sim->now, &run->cluster.group);
+		sim_turn(sim, &sim->node[place]);
+	}
+	sim_run_until(sim, sim->now + CATCH_UP);
+}
+
+static void (*const cause_fault[])(struct run *run) = {hang_and_recover, mute_and_recover, expire_sessions};
 
 /* ---- clients ---- */
 
@@ -236,6 +291,7 @@ static msec step_job(struct run *run, struct user *user, msec now)
 	struct client_request request = {.kind = kind == JOB_REQUEST_QUERY ? REQUEST_QUERY : REQUEST_PROPOSE,
 		.level = QUERY_STRONG,
 		.bytes = buffer_bytes(&text),
+		.is_resendable = pool->slot->state == JOB_CLAIMING,
 		.is_idempotent = true};
 
 	if (kind != JOB_REQUEST_NONE)
@@ -265,7 +321,7 @@ static void on_lock_fact(struct user *user, msec now, const struct client_fact *
 static void on_job_fact(struct user *user, msec now, const struct client_fact *fact)
 {
 	if (fact->kind == CLIENT_UP)
-		job_pool_on_failover(&user->pool, now);
+		job_pool_on_failover(&user->pool, now, fact->ticket);
 	if (fact->kind != CLIENT_RESULT)
 		return;
 	job_pool_on_answer(&user->pool, now,
@@ -304,6 +360,8 @@ static void start_user(struct run *run, struct user *user, msec now)
 	job_pool_init(&user->pool,
 		&(struct job_pool_options){.shape = shape, .slots = 1, .jobs_max = 1, .take.holder = user->owner});
 	user->pool.can_claim = true;
+	if (run->fault == FAULT_EXPIRY)
+		user->pool.claim_at = now + IDLE_WORKER;
 }
 
 static void stop_user(struct user *user)
@@ -358,6 +416,7 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&user->fetch, sim->now, &fact->peer)) {
 		group_client_on_catalog(&user->client, sim->now);
 	} else if (fact->kind == NODE_CLIENT && group_client_on_fact(&user->client, sim->now, fact->client, &result)) {
+		expect(run, run->fault != FAULT_EXPIRY || result.reason == OK, "an expired session has failed a request");
 		run->count[MOVED_HOLDERS] += result.kind == CLIENT_UP && user->work_until != MSEC_NEVER;
 		(run->workload == WORK_LOCKS ? on_lock_fact : on_job_fact)(user, sim->now, &result);
 	}
@@ -386,7 +445,7 @@ static void play(struct run *run)
 	}
 	sim_run_until(sim, sim->now + draw(run, CATCH_UP));
 	while (sim->now < LOG_CLUSTER_FAULTS_UNTIL)
-		hang_and_recover(run);
+		cause_fault[run->fault](run);
 	log_cluster_await(&run->cluster, &run->is_done);
 	for (struct user *user = run->user; user < run->user + CLIENTS; user++) {
 		sim_cancel(sim, &user->timer);
@@ -404,8 +463,12 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		struct run run = {.cluster.start = start_member,
 			.workload = workload,
 			.timing = timings[seed % 3],
+			.fault = seed % 5 < 3 ? FAULT_HUNG_DISK : FAULT_UNHEARD,
+			.release_by = MSEC_NEVER,
 			.hung = SIZE_MAX};
 
+		if (seed % 10 == 0 && workload == WORK_JOBS)
+			run.fault = FAULT_EXPIRY;
 		run.count = count;
 		log_cluster_open(&run.cluster, seed, CLIENTS, is_verbose);
 		play(&run);

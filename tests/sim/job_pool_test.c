@@ -473,7 +473,7 @@ static void run_worker(struct pool_world *world, struct pool_worker *worker)
 		worker->last_arrival = 0;
 		trace(world, worker, "fails over to link", worker->link);
 		world->count[FAILOVERS]++;
-		job_pool_on_failover(pool, world->now);
+		job_pool_on_failover(pool, world->now, 0);
 	} else if (!worker->is_woken && world->now < job_pool_deadline(pool)) {
 		return;
 	}

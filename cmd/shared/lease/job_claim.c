@@ -34,6 +34,7 @@ static bool next_request(struct job_claim *claim, struct job_slot *slot, struct 
 	enum job_request kind = job_pool_request(&claim->pool, guardian_clock(), slot, text);
 
 	*out = (struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(text)};
+	out->is_resendable = slot->state == JOB_CLAIMING; /* a late copy would take a job that no worker runs */
 	if (kind == JOB_REQUEST_QUERY) {
 		out->kind = REQUEST_QUERY;
 		out->level = QUERY_STRONG;
@@ -71,7 +72,7 @@ bool job_claim_receive(struct job_claim *claim, struct client_fact *fact)
 	if (!remote_take(claim->remote, fact))
 		return false;
 	if (fact->kind == CLIENT_UP)
-		job_pool_on_failover(&claim->pool, guardian_clock());
+		job_pool_on_failover(&claim->pool, guardian_clock(), fact->ticket);
 	else if (fact->kind == CLIENT_EVENT)
 		job_pool_on_change(&claim->pool, fact->bytes);
 	else if (fact->kind == CLIENT_RESULT)

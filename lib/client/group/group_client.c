@@ -635,6 +635,7 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 		check_health(client); /* shows a replaced history before a resent write fails in it */
 	group_client_session_on_connected(client);
 	fact->kind = CLIENT_UP;
+	fact->ticket = write_session_has(&client->session, client->movable_write) ? client->movable_write : 0;
 	return true;
 }
 
@@ -862,7 +863,8 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 		client->writes = true;
 		client->kind = REQUEST_PROPOSE;
 		client->snapshot = SNAPSHOT_NONE;
-		client->delivery = DELIVERY_PINNED;
+		client->delivery = request->is_idempotent ? DELIVERY_MOVABLE : DELIVERY_PINNED;
+		client->movable_write = request->is_idempotent ? sent.ticket : 0;
 	} else if (prefetched == 0 && node_client_ask(client->node, client->link, &sent) != OK) {
 		return 0;
 	}

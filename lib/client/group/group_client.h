@@ -226,6 +226,7 @@ struct group_client {                  /* the driver only reads; for the reasons
 	uint64_t attempts;             /* requests that were in flight at any time since the last success */
 	unsigned reroutes;             /* of refused writes, since the last success */
 	enum { DELIVERY_NONE, DELIVERY_PINNED, DELIVERY_MOVABLE } delivery; /* of the last request; NONE: no member has it */
+	uint64_t movable_write;        /* the ticket of the last idempotent request that the session took */
 	struct list calls[CALL_STATES];
 	msec calls_due;                /* no call has an earlier deadline */
 	const struct group_call *check;   /* of group_client_check_member; NULL: none */
@@ -272,7 +273,12 @@ struct client_fact group_client_end_call(struct group_client *client, struct gro
 /* Whether a read is in flight at a member that reports no leader. */
 bool group_client_is_leaderless(const struct group_client *client);
 
-/* cmd/shared/client/remote.h documents these six. */
+/*
+ * cmd/shared/client/remote.h documents these six.
+ *
+ * One request at a time may be both idempotent and resendable. It uses the session if that is open, so that a delayed copy has
+ * no effect. The ticket of a CLIENT_UP is that of such a request if the session has resent it, and otherwise 0.
+ */
 uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request);
 bool group_client_retry(struct group_client *client, msec now, enum error reason);
 bool group_client_move(struct group_client *client, msec now);

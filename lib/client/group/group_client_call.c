@@ -80,7 +80,7 @@ void group_client_advance_calls(struct group_client *client, msec now)
 void group_client_call(struct group_client *client, msec now, struct group_call *call)
 {
 	*call = (struct group_call){.request = call->request, .deadline = call->deadline};
-	call->request.is_resendable = true;
+	call->request.is_resendable = !call->request.is_idempotent;
 	list_append(&client->calls[CALL_WAITING], &call->place);
 	client->calls_due = msec_min(client->calls_due, call->deadline);
 	send_waiting(client, now);

@@ -16,8 +16,8 @@ bool group_client_lacks_memory(const struct group_client *client, enum error rea
 
 bool group_client_session_takes(const struct group_client *client, const struct client_request *request)
 {
-	return request->kind == REQUEST_PROPOSE && request->is_resendable && !request->is_idempotent && !request->feed &&
-		client->session.link;
+	return request->kind == REQUEST_PROPOSE && request->is_resendable && !request->feed && client->session.link &&
+		(!request->is_idempotent || client->session.state == WRITE_SESSION_OPEN);
 }
 
 bool group_client_session_add(struct group_client *client, msec now, const struct client_request *request)
@@ -33,7 +33,7 @@ void group_client_session_on_connected(struct group_client *client)
 	if (client->session.pending == 0)
 		return;
 	client->leaderless_since = 0;
-	client->delivery = DELIVERY_PINNED;
+	client->delivery = write_session_has(&client->session, client->movable_write) ? DELIVERY_MOVABLE : DELIVERY_PINNED;
 }
 
 void group_client_session_on_move(struct group_client *client, msec now)
@@ -61,5 +61,12 @@ enum write_verdict group_client_session_on_fact(struct group_client *client, mse
 		verdict = write_session_on_result(&client->session, fact);
 	if (verdict == VERDICT_MOVE && now - client->waits_from - REFUSALS_MAX >= client->options.wait)
 		write_session_abandon(&client->session);
+	/* The session of an idle client expires, which is no failure. The caller repeats the request after CLIENT_UP. */
+	if (verdict == VERDICT_DELIVER && fact->kind == CLIENT_RESULT && fact->ticket == client->movable_write &&
+		fact->reason == ERROR_GRACEFUL && client->reroutes == 0) {
+		client->reroutes++;
+		group_client_redial(client, now);
+		return VERDICT_DROP;
+	}
 	return verdict;
 }

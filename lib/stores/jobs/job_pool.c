@@ -307,11 +307,11 @@ void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer
 	}
 }
 
-void job_pool_on_failover(struct job_pool *pool, msec now)
+void job_pool_on_failover(struct job_pool *pool, msec now, uint64_t resent)
 {
 	pool->may_have_jobs = true;
 	for (size_t i = 0; i < pool->options.slots; i++)
-		if (pool->slot[i].ticket != 0)
+		if (pool->slot[i].ticket != 0 && pool->slot[i].ticket != resent)
 			on_unknown(pool, now, &pool->slot[i]);
 }
 

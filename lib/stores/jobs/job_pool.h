@@ -108,8 +108,8 @@ struct job_answer {
 	bool was_repeated; /* the driver has sent the request more than once */
 };
 void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer *answer);
-/* The requests in flight will not be answered, and changes may have been missed. */
-void job_pool_on_failover(struct job_pool *pool, msec now);
+/* The requests in flight will not be answered, except that with the ticket `resent` (0: none). Changes may have been missed. */
+void job_pool_on_failover(struct job_pool *pool, msec now, uint64_t resent);
 /* change: see collections/change.h; empty: a reset. */
 void job_pool_on_change(struct job_pool *pool, struct bytes change);
 
@@ -125,16 +125,16 @@ bool job_pool_has_timed_out(const struct job_pool *pool, msec now, const struct 
 enum job_exit {
 	JOB_EXIT_SUCCESS,
 	JOB_EXIT_FAILURE,
-	JOB_EXIT_TIMEOUT,    /* it was stopped at its timeout. That is a failure, whatever its status */
+	JOB_EXIT_TIMEOUT, /* it was stopped at its timeout. That is a failure, whatever its status */
 	JOB_EXIT_LEASE_OVER, /* it failed, or was not started, because of that deadline */
-	JOB_EXIT_NO_READER,  /* it failed after the reader of its output had exited; the pool drains */
+	JOB_EXIT_NO_READER, /* it failed after the reader of its output had exited; the pool drains */
 	JOB_EXIT_NOT_STARTED /* the pool pauses before its next claim */
 };
 /* status: the exit status of the command, from 0 to 255. */
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how, int status);
 /* In SWEEPING: the command's child processes have ended or, with JOB_DONE, were spared. */
 void job_pool_on_swept(struct job_slot *slot);
-bool job_is_repeat(const struct job_slot *slot);   /* an earlier attempt has failed, or its worker has died */
+bool job_is_repeat(const struct job_slot *slot); /* an earlier attempt has failed, or its worker has died */
 /* Returns the msec for which a job backs off after this attempt has failed. */
 uint32_t job_backoff(uint64_t attempt);
 

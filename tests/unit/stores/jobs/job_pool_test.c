@@ -87,7 +87,7 @@ static void exchange(struct world *w, struct job_pool *pool, struct job_slot *sl
 		tell_changes(w);
 	}
 	if (is_lost)
-		job_pool_on_failover(pool, w->now);
+		job_pool_on_failover(pool, w->now, 0);
 	else
 		job_pool_on_answer(pool, w->now, &answer);
 }

@@ -509,12 +509,15 @@ static bool is_flood(struct announce *announce)
 
 bool announce_spread_from(struct announce *announce, const struct id *from, struct entry *news, struct outbox *out)
 {
+	/* The neighbours share our suspicion, and the slow exchange of an overloaded network would refute it too late. */
+	bool is_awaited = announce_is_overloaded(announce) && suspicion_holds(&announce->suspicion, &news->card.peer);
+
 	announce_calm_disturb(announce);
 	announce_doubts_on_news(announce, from, news, out);
 	if (announce->options.guest)
 		return true;
 	/* Neighbours would mistake an old entry for a skewed clock. The exchange brings it to them. */
-	if (!news->is_goodbye && !announce_gossip_is_young(announce, &news->card.version))
+	if (!news->is_goodbye && !is_awaited && !announce_gossip_is_young(announce, &news->card.version))
 		return false;
 	if (from != NULL && !is_flood(announce) && !announce_is_overloaded(announce))
 		announce_gossip_offer(announce, news, from, out);

@@ -174,11 +174,14 @@ static void refute(struct announce *announce, const struct version *version)
 	announce->announce_at = msec_min(announce->announce_at, announce->signed_at + announce_stretch(announce, REFUTE_INTERVAL));
 }
 
-static void receive_suspicion(struct announce *announce, const struct announce_link *link, const struct message_id *id,
+static void receive_suspicion(struct announce *announce, struct announce_link *link, const struct message_id *id,
 	struct outbox *out)
 {
 	const struct catalog_peer *known = peer_table_get(&announce->catalog->peers, &id->peer);
 
+	/* Under overload, the newer version may have grown too old for gossip on its way. An accuser still accepts it. */
+	if (known != NULL && announce_is_overloaded(announce) && version_compare(&known->entry->card.version, &id->version) > 0)
+		announce_gossip_send_newest(announce, link, &id->peer, 0, out);
 	if (id_equal(&id->peer, &announce->catalog->self)) {
 		refute(announce, &id->version);
 		return;

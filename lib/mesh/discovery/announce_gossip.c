@@ -150,7 +150,7 @@ static const struct catalog_peer *may_be_sent(const struct announce *announce, c
 }
 
 /* Sends the newest entry that we know of the peer. That answers the question, whichever version was asked for. */
-static void send_newest(struct announce *announce, struct announce_link *link, const struct id *peer, unsigned round,
+void announce_gossip_send_newest(struct announce *announce, struct announce_link *link, const struct id *peer, unsigned round,
 	struct outbox *out)
 {
 	const struct catalog_peer *known = may_be_sent(announce, peer);
@@ -464,11 +464,11 @@ enum error announce_gossip_receive(struct announce *announce, struct announce_li
 	}
 	announce_calm_disturb(announce);
 	if (message->kind == ANNOUNCE_WANT) {
-		send_newest(announce, link, &message->id.peer, 0, out);
+		announce_gossip_send_newest(announce, link, &message->id.peer, 0, out);
 	} else if (message->kind == ANNOUNCE_GRAFT) {
 		broadcast_grafted(&announce->broadcast, &link->link.peer);
 		if (message->flag)
-			send_newest(announce, link, &message->id.peer, 1, out);
+			announce_gossip_send_newest(announce, link, &message->id.peer, 1, out);
 	} else {
 		ASSERT(message->kind == ANNOUNCE_PRUNE);
 		broadcast_pruned(&announce->broadcast, announce->now, &link->link.peer);

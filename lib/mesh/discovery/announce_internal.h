@@ -139,6 +139,8 @@ void announce_gossip_spread(struct announce *announce, struct entry *news, unsig
 	struct outbox *out);
 void announce_gossip_offer(struct announce *announce, struct entry *news, const struct id *from, struct outbox *out);
 void announce_gossip_greet(struct announce *announce, struct announce_link *link, struct outbox *out);   /* recent news */
+void announce_gossip_send_newest(struct announce *announce, struct announce_link *link, const struct id *peer, unsigned round,
+	struct outbox *out);
 bool announce_gossip_is_young(const struct announce *announce, const struct version *version);   /* by its clock */
 bool announce_gossip_is_pilot(const struct announce *announce, const struct id *peer);   /* see broadcast.h */
 void announce_gossip_carry_out(struct announce *announce, struct outbox *out);   /* sends what broadcast wants sent */

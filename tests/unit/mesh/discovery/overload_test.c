@@ -66,6 +66,26 @@ static void news_goes_to_lazy_branches_too_in_rare_bundles(void **state)
 	solo_fini(&solo);
 }
 
+static void a_refutation_travels_although_it_is_old(void **state)
+{
+	const struct announce_message suspicion = {.kind = ANNOUNCE_SUSPECT,
+		.id = {.peer = fake_pair(100).public_key, .version = {WALL, WALL}}};
+	struct entry *refutation = fake_entry(100, WALL, WALL + 1);
+	struct solo solo;
+
+	(void)state;
+	start_overloaded(&solo);
+	announce_set_wall(solo.announce, solo.now, WALL + 2 * (msec)ANNOUNCE_DRIFT_MAX);
+	say(&solo, link_of(1), &suspicion);
+	assert_int_equal(catalog_put(&solo.catalog, solo.now, refutation), CATALOG_UPDATED);
+	announce_spread(solo.announce, refutation, &solo.out);
+	assert_int_equal(drain(&solo).sends, ANNOUNCE_NEIGHBOURS_MAX);
+	say(&solo, link_of(2), &suspicion);
+	assert_int_equal(drain(&solo).sent_to, link_of(2));
+	entry_drop(refutation);
+	solo_fini(&solo);
+}
+
 static void a_silent_neighbour_is_dropped_in_about_a_minute(void **state)
 {
 	const struct id silent = fake_pair(1).public_key;
@@ -107,6 +127,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_join_starts_no_walks_and_spares_the_oldest_links),
 		cmocka_unit_test(news_goes_to_lazy_branches_too_in_rare_bundles),
+		cmocka_unit_test(a_refutation_travels_although_it_is_old),
 		cmocka_unit_test(a_silent_neighbour_is_dropped_in_about_a_minute),
 		cmocka_unit_test(a_joining_node_waits_longer_for_its_contact),
 	};

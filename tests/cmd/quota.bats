@@ -134,6 +134,20 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	[ "$(mosaik-map len s)" = 0 ]
 }
 
+@test "concurrent reads of large values wait for memory, on one link or on many" {
+	ready mosaik-map serve s -q --expect 1 --memory-limit 64M
+	local replica=$pid route
+	printf '%s\t%0500000d\n' a 0 b 0 | mosaik-map load s -w "$(scaled 30)"
+	gateway sock
+	for route in 'get {"key":"a"}' 'ls {}'; do
+		seq 150 | sed "s,.*,url=localhost/v1/map/s/${route% *}\\noutput=/dev/null," >requests
+		curl -sS --no-progress-meter -Z --parallel-immediate --parallel-max 150 --unix-socket sock -d "${route#* }" \
+			-w '%{http_code} %{size_download}\n' -K requests >replies
+		[[ $(sort replies | uniq -c) =~ ^\ *150\ 200\ [0-9]{6,}$ ]]
+	done
+	[ -n "$SANITIZED" ] || (($(awk '/^VmHWM/ { print $2 }' "/proc/$replica/status") < 64 << 10))
+}
+
 @test "a refused restore releases its upload" {
 	daemon 'map s --quota 2M'
 	entries key 1200 | mosaik-map load s

@@ -316,6 +316,8 @@ struct group {
 
 	struct pending_query *query;
 	size_t query_count, query_capacity;
+	const struct group_pacing *pacing;   /* may be NULL */
+	void *pacing_owner;
 	uint64_t last_read;
 	struct number_table asked;       /* ticket -> struct asked * */
 	size_t questions;                /* the queries among them */

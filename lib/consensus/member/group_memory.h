@@ -35,4 +35,20 @@ bool group_memory_fits(const struct group *group, struct bytes command); /* grou
 /* The outcome of a command whose session was refused. If it adds no data, ERROR_GRACEFUL makes its client retry. */
 enum error group_memory_outcome(const struct group *group, enum error refusal, struct bytes command);
 
+/*
+ * Lets the owner delay answers that it cannot send yet. A delayed query keeps its deadline and the barrier that it has passed.
+ * Its answer is computed later, so it takes no memory. The functions run during a turn, and must not call the group.
+ */
+struct group_pacing {
+	/* OK: answer the query now. ERROR_FULL: try again in the next turn. Another error fails the query. */
+	enum error (*admit)(void *owner, uint64_t ticket);
+	/* The state has answered with `size` bytes. If this returns false, they are discarded and the query waits. */
+	bool (*charge)(void *owner, uint64_t ticket, size_t size);
+};
+
+/* Both pointers must outlive the group. Without this call, no answer is delayed. */
+void group_pacing_set(struct group *group, const struct group_pacing *pacing, void *owner);
+/* There is room again. The group takes a turn when its owner next reads effects or facts. */
+void group_pacing_resume(struct group *group);
+
 #endif

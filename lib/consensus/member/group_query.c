@@ -41,6 +41,17 @@ void group_answer(struct group *group, msec now, uint64_t ticket, enum error out
 	memory_free(asked);
 }
 
+void group_pacing_set(struct group *group, const struct group_pacing *pacing, void *owner)
+{
+	group->pacing = pacing;
+	group->pacing_owner = owner;
+}
+
+void group_pacing_resume(struct group *group)
+{
+	group->dirty = true;
+}
+
 void group_queries_fini(struct group *group)
 {
 	for (size_t i = 0; i < group->query_count; i++)
@@ -137,7 +148,8 @@ void group_query_failed(struct group *group, uint64_t read)
 	query->ask_at = group->now + group->options.terms.timing.heartbeat / 4 + 1;
 }
 
-static void answer(struct group *group, struct pending_query *query)
+/* Returns false if the owner has no room for the answer. */
+static bool answer(struct group *group, struct pending_query *query)
 {
 	const struct state *state = &group->replica.state;
 	struct buffer out = {0};
@@ -147,7 +159,7 @@ static void answer(struct group *group, struct pending_query *query)
 
 	if (query->ticket == 0) {
 		group_meeting_confirmed(group);
-		return;
+		return true;
 	}
 	if (query->bytes != NULL &&
 		(group->options.external || (group->annex.ops != NULL && group->annex.ops->answers(blob_bytes(query->bytes))))) {
@@ -158,13 +170,18 @@ static void answer(struct group *group, struct pending_query *query)
 		fact->deadline = query->deadline;
 		fact->position = group->replica.position;
 		fact->bytes = blob_keep(query->bytes);
-		return;
+		return true;
 	}
 	group_set_time(group);
 	if (query->bytes != NULL && query->takes_snapshot && state->ops->read != NULL)
 		reason = state->ops->read(state, &view, blob_bytes(query->bytes), &out);
 	else if (query->bytes != NULL)
 		reason = state->ops->query(state->self, blob_bytes(query->bytes), &out);
+	if (reason == OK && group->pacing != NULL && !group->pacing->charge(group->pacing_owner, query->ticket, out.size)) {
+		group_view_fini(&(struct group_view){.ops = state->ops, .self = view});
+		buffer_fini(&out);
+		return false;
+	}
 	fact = group_tell(group, GROUP_ANSWER);
 	fact->view = view;
 	fact->ticket = query->ticket;
@@ -173,6 +190,7 @@ static void answer(struct group *group, struct pending_query *query)
 	fact->lineage = *raft_lineage(group->raft);
 	fact->bytes = reason == OK && out.size > 0 ? blob_copy(buffer_bytes(&out)) : NULL;
 	buffer_fini(&out);
+	return true;
 }
 
 static bool is_due(const struct group *group, const struct pending_query *query)
@@ -199,19 +217,24 @@ static enum error propose_prerequisite(struct group *group, struct pending_query
 	return error;
 }
 
-/* Returns false if the query must wait for its prerequisite. */
+/* Returns false if the query must wait for its prerequisite, or for room for its answer. */
 static bool try_answer(struct group *group, struct pending_query *query)
 {
 	const struct state *state = &group->replica.state;
 	struct buffer command = {0};
-	enum error error;
+	enum error error = group->pacing != NULL ? group->pacing->admit(group->pacing_owner, query->ticket) : OK;
 
-	if (query->bytes != NULL && state->ops->prerequisite != NULL)
-		state->ops->prerequisite(state->self, blob_bytes(query->bytes), &command);
-	if (command.size == 0) {
-		answer(group, query);
+	query->index = group->replica.index;   /* a replica that is reset while the query waits must catch up first */
+	if (error == ERROR_FULL)
+		return false;
+	if (error != OK) {
+		fail(group, query->ticket, error);
 		return true;
 	}
+	if (query->bytes != NULL && state->ops->prerequisite != NULL)
+		state->ops->prerequisite(state->self, blob_bytes(query->bytes), &command);
+	if (command.size == 0)
+		return answer(group, query);
 	error = propose_prerequisite(group, query, buffer_bytes(&command));
 	buffer_fini(&command);
 	if (error != OK)

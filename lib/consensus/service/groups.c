@@ -359,8 +359,10 @@ static void sent(void *self, link_id id, size_t bytes, struct outbox *out)
 
 	ASSERT(bytes <= link->outstanding);
 	link->outstanding -= bytes;
-	if (link->role == LINK_SERVED)
-		follow_sent(link->served, out);
+	if (link->role != LINK_SERVED)
+		return;
+	served_memory_release(link->served, bytes);
+	follow_sent(link->served, out);
 }
 
 static void tick_one(struct groups *groups, msec now, struct groups_timer *timer, struct outbox *out)
@@ -429,6 +431,7 @@ struct groups *groups_new(const struct groups_options *options)
 		groups->decoy.byte[i] = (uint8_t)rng_next(&groups->rng);
 	groups->next_ticket = GROUPS_TICKET;
 	groups->memory_margin = UINT64_MAX;
+	list_init(&groups->oversized);
 	groups->tickets_version = 1;
 	groups->review_wall = MSEC_NEVER;
 	return groups;
@@ -501,6 +504,8 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 	list_init(&hosted->ungranted);
 	list_init(&hosted->follows);
 	list_init(&hosted->readers);
+	list_init(&hosted->due_pages);
+	served_memory_pace(hosted);
 	id_table_put(&groups->hosted, id, hosted);
 	/* What the group wants to say from the start goes out at the next tick, which is due at once. */
 	groups_timer_set(groups, &hosted->timer, now);

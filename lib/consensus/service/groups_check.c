@@ -50,13 +50,14 @@ static void check_bond(const struct bond *bond, const struct hosted *hosted)
 
 static void check_served(const struct served *served, const struct hosted *hosted)
 {
-	size_t count = 0, bytes = 0, command_bytes = 0;
+	size_t count = 0, bytes = 0, command_bytes = 0, answer_bytes = 0;
 
 	ASSERT(served->hosted == hosted && served->link->served == served);
 	ASSERT(!hosted->policy || served->link->presented->admission.state == ADMISSION_GRANTED);
 	LIST_EACH_OF(const struct request, request, place, &served->requests) {
 		ASSERT(request->served == served && request->hosted == hosted);
 		command_bytes += request->command_bytes;
+		answer_bytes += request->answer_bytes;
 		count++;
 	}
 	LIST_EACH_OF(const struct request, request, waiting_place, &served->waiting) {
@@ -65,6 +66,7 @@ static void check_served(const struct served *served, const struct hosted *hoste
 	}
 	ASSERT(count == served->request_count && count <= SERVED_REQUESTS_MAX);
 	ASSERT(command_bytes == served->command_bytes && command_bytes <= hosted->groups->command_bytes);
+	ASSERT(answer_bytes == served->answers.reserved && answer_bytes + served->answers.in_flight <= hosted->groups->answer_bytes);
 	ASSERT(bytes == served->waiting_bytes && bytes <= SERVED_WAITING_MAX);
 	ASSERT(list_is_linked(&served->feeding_place) == !list_is_empty(&served->waiting));
 	ASSERT(!served->drowned || hosted->has_drowned);
@@ -119,5 +121,6 @@ void groups_check(const void *self)
 		check_link(groups->links.slot[i].value, groups->links.slot[i].key);
 	for (size_t i = 0; i < groups->hosted.count; i++)
 		check_hosted(groups->hosted.slot[i].value);
+	ASSERT(groups->client_count > 0 || (groups->answer_bytes == 0 && list_is_empty(&groups->oversized)));
 	ASSERT(groups->next_ticket - GROUPS_TICKET >= groups->requests.count);
 }

@@ -102,6 +102,8 @@ struct groups {
 	uint64_t memory_margin;              /* bytes that the states and the program leave of the limit */
 	size_t client_count;                 /* of all groups */
 	uint64_t command_bytes;              /* of all requests */
+	uint64_t answer_bytes;               /* reserved or in flight, of all clients */
+	struct list oversized;               /* struct request: those that wait for room beyond their client's share */
 	struct blob *last_event;             /* see served_memory_deduplicate; may be NULL */
 	struct ticket_set tickets;           /* our own */
 	uint64_t tickets_version;            /* from 1 on */
@@ -149,6 +151,7 @@ struct hosted {
 	struct list ungranted;               /* struct served: those that wait for a session */
 	uint64_t restored_at;                /* position of the last restore that this process has applied; 0: none */
 	struct list feeding;                 /* struct served: those with commands that wait for room */
+	struct list due_pages;               /* struct request: later pages of snapshots, which now have room */
 	bool has_drowned;                    /* a client has drowned since the last sweep */
 	struct history history;
 	struct list follows;                 /* struct follow, unless it is parked; ascending by `pumped` */
@@ -284,6 +287,11 @@ struct served {
 		uint64_t state_size, replaced;   /* of the group, when the view was taken */
 	} reader;
 	size_t command_bytes;                /* of its requests */
+	struct {
+		size_t reserved;             /* bytes, by its requests */
+		size_t in_flight;            /* bytes of replies on the link */
+		uint64_t first_delayed;      /* our ticket of the query behind which later ones wait; 0: none */
+	} answers;
 	size_t window;                       /* bytes, as last announced; 0: it has requested none */
 	bool is_stalled;                     /* a follow waits for room on the link */
 	enum error chain_refusal;            /* why the first chained command was refused; OK: none was */
@@ -300,6 +308,9 @@ struct request {
 	struct request_node node;            /* our ticket; 0: none yet */
 	uint64_t theirs;
 	size_t command_bytes;
+	size_t answer_bytes;                 /* its part of served->answers.reserved */
+	size_t wanted_bytes;                 /* what it has waited for in groups->oversized; or 0 */
+	struct list room_place;              /* in groups->oversized or hosted->due_pages */
 	msec proposed_at;                    /* MSEC_NEVER: it is no command */
 	bool feed;                           /* PROPOSE: answered when the group has it */
 	bool is_chained, is_staged;          /* PROPOSE: see struct client_request */
@@ -313,7 +324,7 @@ MUST_CHECK enum error served_receive(struct served *served, msec now, struct blo
 void served_drop(struct served *served);                    /* its link is gone, or is being closed */
 /* A result or an answer for a ticket of ours. */
 void served_answer(struct groups *groups, msec now, const struct group_fact *fact, struct outbox *out);
-void served_feed(struct hosted *hosted, msec now, struct outbox *out);             /* proposes commands that waited for room */
+void served_feed(struct hosted *hosted, msec now, struct outbox *out);             /* resumes commands and pages that waited for room */
 void served_sweep(struct hosted *hosted, msec now, struct outbox *out);      /* drops the clients that do not read, or are redirected */
 void served_forget(struct hosted *hosted);                  /* drops the requests of a group that is being removed */
 void served_reply(struct served *served, const struct client_reply *reply, struct outbox *out);
@@ -325,6 +336,11 @@ void served_request_free(struct request *request);
 size_t served_memory_share(const struct groups *groups);    /* of one client */
 bool served_memory_admits(const struct served *served, size_t size);   /* another command */
 void served_memory_update_window(struct served *served, struct outbox *out);   /* after a command */
+void served_memory_pace(struct hosted *hosted);             /* makes the queries of its clients wait for their shares */
+/* false: the request waits for room. Then the group resumes it, or it enters hosted->due_pages if it has no ticket. */
+bool served_memory_reserve(struct request *request, size_t size);
+void served_memory_unreserve(struct request *request);      /* before it is detached from its client */
+void served_memory_release(struct served *served, size_t size);   /* the link no longer holds this much */
 /* Takes an event and returns an equal one, so that the watchers of a large value share one copy. */
 struct blob *served_memory_deduplicate(struct groups *groups, struct blob *message);
 void served_memory_note_view(struct served *served);        /* it has just taken one */

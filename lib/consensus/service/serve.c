@@ -36,7 +36,11 @@ void served_reply(struct served *served, const struct client_reply *reply, struc
 	if (served->drowned)
 		return;
 	follow_flush(served, out);
-	groups_send(served->link, client_wire_reply(reply), out);
+	struct blob *message = client_wire_reply(reply);
+
+	served->answers.in_flight += blob_size(message);
+	served->hosted->groups->answer_bytes += blob_size(message);
+	groups_send(served->link, message, out);
 	if (served->link->outstanding <= SERVED_OUTSTANDING_MAX)
 		return;
 	served->drowned = true;   /* dropped at the next settling: callers are in the middle of something */
@@ -77,6 +81,7 @@ struct request *served_request_new(struct served *served, const struct client_re
 	*request = (struct request){.served = served, .hosted = served->hosted, .theirs = asked->ticket, .proposed_at = MSEC_NEVER};
 	list_append(&served->requests, &request->place);
 	list_init(&request->waiting_place);
+	list_init(&request->room_place);
 	served->request_count++;
 	request->command_bytes = asked->kind == REQUEST_PROPOSE ? asked->bytes.size : 0;
 	served->command_bytes += request->command_bytes;
@@ -99,6 +104,7 @@ void served_request_free(struct request *request)
 		request_table_remove(&request->hosted->groups->requests, &request->node);
 	request->hosted->groups->command_bytes -= request->command_bytes;
 	if (request->served) {
+		served_memory_unreserve(request);
 		request->served->request_count--;
 		request->served->command_bytes -= request->command_bytes;
 	}
@@ -115,6 +121,7 @@ void served_request_free(struct request *request)
 /* The group will answer the request, but no client is told. */
 static void disown(struct request *request)
 {
+	served_memory_unreserve(request);
 	request->served->request_count--;
 	request->served->command_bytes -= request->command_bytes;
 	request->served = NULL;
@@ -213,6 +220,32 @@ static void read_snapshot(struct served *served, const struct client_request *as
 	page.bytes = buffer_bytes(&bytes);
 	served_reply(served, &page, out);
 	buffer_fini(&bytes);
+}
+
+/* The last page ends the snapshot, so a page cannot be read twice. It reserves room for the largest one instead. */
+static void ask_for_page(struct served *served, const struct client_request *asked, struct blob *message, struct outbox *out)
+{
+	struct request *request = served_request_new(served, asked);
+
+	if (!served_memory_reserve(request, COLLECTION_ANSWER_MAX)) {
+		request->message = blob_keep(message);
+		return;
+	}
+	read_snapshot(served, asked, out);
+	served_request_free(request);
+}
+
+static void resume_page(struct request *request, msec now, struct outbox *out)
+{
+	struct client_request asked;
+	enum error error = client_wire_decode_request(blob_bytes(request->message), &asked);
+
+	ASSERT(error == OK);   /* it was decoded when it arrived */
+	if (request->served->view.self == NULL)
+		ask_to_query(request->served, now, &asked);
+	else
+		read_snapshot(request->served, &asked, out);
+	served_request_free(request);
 }
 
 static void tell_status(struct served *served, uint64_t ticket, bool with_health, struct outbox *out)
@@ -344,7 +377,7 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		if (needs_group(served, &asked))
 			ask_to_query(served, now, &asked);
 		else
-			read_snapshot(served, &asked, out);
+			ask_for_page(served, &asked, message, out);
 		break;
 	case REQUEST_STATUS:
 	case REQUEST_HEALTH:
@@ -413,6 +446,8 @@ static void feed_one(struct served *served, msec now, struct outbox *out)
 
 void served_feed(struct hosted *hosted, msec now, struct outbox *out)
 {
+	while (!list_is_empty(&hosted->due_pages))
+		resume_page(LIST_OF(hosted->due_pages.next, struct request, room_place), now, out);
 	while (!list_is_empty(&hosted->feeding) && group_has_room(hosted->group))
 		feed_one(LIST_OF(hosted->feeding.next, struct served, feeding_place), now, out);
 }
@@ -486,6 +521,7 @@ void served_drop(struct served *served)
 	group_view_fini(&served->view);
 	list_remove(&served->reader.place);
 	unit_fini(&served->unit);
+	served_memory_release(served, served->answers.in_flight);
 	served_session_end(served);
 	served->hosted->watchers -= served->follow_count > 0;
 	served->hosted->groups->watchers -= served->follow_count > 0;

@@ -2,7 +2,8 @@
  * serve_memory.c - keeps the clients of all groups within the margin of the memory limit; see memory_budget.h.
  *
  * Every client has an equal share of the buffers. It bounds the client's unanswered commands (its window), the pages that it
- * reads and the events on their way to it. One command or entry always passes, so no client waits for another.
+ * reads, and the answers and events on their way to it. One command or event always passes, whatever its size.
+ * Answers that exceed a share take turns in a pool that all clients have in common. Smaller ones never wait for the pool.
  */
 #include "consensus/service/groups_internal.h"
 
@@ -12,6 +13,8 @@
 
 #define COMMANDS_SHARE 2 /* unanswered commands may take this fraction of the margin, */
 #define COMMANDS_MIN (2 * (uint64_t)SERVED_WAITING_MAX) /* and at least this many bytes */
+#define ANSWERS_SHARE 2 /* queries wait while answers take this fraction of a client's share */
+#define POOL_SHARE 4 /* the pool is full while all answers take this fraction of the margin */
 #define REQUEST_OVERHEAD 16 /* bytes; a window counts whole messages */
 #define SHARED_MIN (16u << 10) /* bytes of a message that is worth a comparison */
 
@@ -58,6 +61,137 @@ struct blob *served_memory_deduplicate(struct groups *groups, struct blob *messa
 		groups->last_event = message;
 	}
 	return blob_keep(groups->last_event);
+}
+
+/* ---- answers ---- */
+
+static bool share_has_room(const struct served *served)
+{
+	return served->answers.reserved + served->answers.in_flight <
+		served_memory_share(served->hosted->groups) / ANSWERS_SHARE;
+}
+
+static bool pool_has_room(const struct groups *groups)
+{
+	return groups->answer_bytes < u64_max(groups->memory_margin / POOL_SHARE, CLIENT_SHARE_MAX);
+}
+
+static void set_reserved(struct request *request, size_t size)
+{
+	struct groups *groups = request->hosted->groups;
+
+	groups->answer_bytes = groups->answer_bytes - request->answer_bytes + size;
+	request->served->answers.reserved = request->served->answers.reserved - request->answer_bytes + size;
+	request->answer_bytes = size;
+}
+
+static void resume(struct hosted *hosted)
+{
+	group_pacing_resume(hosted->group);
+	groups_timer_set(hosted->groups, &hosted->timer, 0);
+}
+
+/* Passes on the room that this client has freed. The pool goes to the oldest requests, so none starves. */
+static void offer_room(struct served *served)
+{
+	struct groups *groups = served->hosted->groups;
+
+	while (!list_is_empty(&groups->oversized) && pool_has_room(groups)) {
+		struct request *request = LIST_OF(groups->oversized.next, struct request, room_place);
+
+		list_remove(&request->room_place);
+		set_reserved(request, request->wanted_bytes);
+		if (request->node.ticket == 0)
+			list_append(&request->hosted->due_pages, &request->room_place);
+		resume(request->hosted);
+	}
+	if (served->answers.first_delayed != 0 && share_has_room(served))
+		resume(served->hosted);
+}
+
+bool served_memory_reserve(struct request *request, size_t size)
+{
+	struct groups *groups = request->hosted->groups;
+
+	if (request->answer_bytes > 0 || pool_has_room(groups) || size <= served_memory_share(groups)) {
+		set_reserved(request, size);
+		return true;
+	}
+	request->wanted_bytes = size;
+	list_append(&groups->oversized, &request->room_place);
+	return false;
+}
+
+void served_memory_unreserve(struct request *request)
+{
+	struct served *served = request->served;
+
+	list_remove(&request->room_place);
+	if (request->node.ticket != 0 && served->answers.first_delayed == request->node.ticket) {
+		served->answers.first_delayed = 0;
+		resume(served->hosted);
+	}
+	if (request->answer_bytes == 0 && request->wanted_bytes == 0)
+		return;
+	set_reserved(request, 0);
+	offer_room(served);
+}
+
+/* Acknowledged events make room too, so a busy follow cannot starve the queries on its link. Events have their own bound. */
+void served_memory_release(struct served *served, size_t size)
+{
+	size = u64_min(size, served->answers.in_flight);
+	served->answers.in_flight -= size;
+	served->hosted->groups->answer_bytes -= size;
+	offer_room(served);
+}
+
+/* Returns NULL for a query of this process. */
+static struct request *request_of(struct groups *groups, uint64_t ticket)
+{
+	struct request_node *node = ticket >= GROUPS_TICKET ? request_table_get(&groups->requests, ticket) : NULL;
+
+	return node ? LIST_OF(node, struct request, node) : NULL;
+}
+
+/* A delay keeps the order of a client's queries. A query that has reserved room never waits, because others need that room. */
+static enum error admit_answer(void *groups, uint64_t ticket)
+{
+	const struct request *request = request_of(groups, ticket);
+
+	if (request == NULL)
+		return OK;
+	if (request->served == NULL)
+		return ERROR_CANCELLED;
+	uint64_t *first = &request->served->answers.first_delayed;
+
+	if (*first == ticket)
+		*first = 0;
+	if (request->answer_bytes > 0)
+		return OK;
+	if (*first != 0 && *first < ticket)
+		return ERROR_FULL;
+	if (!list_is_linked(&request->room_place) && share_has_room(request->served))
+		return OK;
+	*first = ticket;
+	return ERROR_FULL;
+}
+
+static bool charge_answer(void *groups, uint64_t ticket, size_t size)
+{
+	struct request *request = request_of(groups, ticket);
+
+	if (request == NULL || served_memory_reserve(request, size))
+		return true;
+	request->served->answers.first_delayed = ticket;
+	return false;
+}
+
+void served_memory_pace(struct hosted *hosted)
+{
+	static const struct group_pacing pacing = {.admit = admit_answer, .charge = charge_answer};
+
+	group_pacing_set(hosted->group, &pacing, hosted->groups);
 }
 
 /* ---- snapshots of readers ---- */

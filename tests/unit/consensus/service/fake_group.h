@@ -229,6 +229,16 @@ bool group_memory_set_share(struct group *group, const struct memory_share *shar
 	return false;
 }
 
+void group_pacing_set(struct group *group, const struct group_pacing *pacing, void *owner)
+{
+	(void)group, (void)pacing, (void)owner;
+}
+
+void group_pacing_resume(struct group *group)
+{
+	(void)group;
+}
+
 bool group_annex_exists(const struct group *group)
 {
 	(void)group;

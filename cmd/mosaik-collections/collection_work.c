@@ -28,8 +28,8 @@ struct work {
 	int first_signal;               /* 0: none yet */
 	msec abort_at;                  /* the end of --drain, by the guardian's clock; MSEC_NEVER: not pending */
 	int died_of;                    /* the signal that stopped the jobs, or SIGPIPE */
-	enum error refusal;             /* the last one that was logged */
-	const char *outage;             /* the same for remote_outage */
+	enum error refusal;             /* of the last request; OK: none */
+	const char *outage;             /* the last one that was logged */
 	msec refused_since;             /* by the guardian's clock; valid while `refusal` is set */
 	msec answered_at;               /* by that clock: of the last successful request, or time without one */
 	msec retry_at;                  /* by that clock: the end of the last backoff of a job that failed here */
@@ -134,8 +134,6 @@ static const char *cause_of(enum error reason)
 	switch ((int)reason) {
 	case ERROR_NOT_ALLOWED:
 		return "the replica is read-only or is being drained";
-	case ERROR_GRACEFUL:
-		return "the replica is stopping";
 	case ERROR_INDETERMINATE:
 		return "the replica did not answer";
 	case ERROR_NOT_LEADER:
@@ -149,7 +147,8 @@ static void on_answer(struct work *work, const struct client_fact *fact)
 {
 	if (fact->reason == ERROR_OLDER_MEMBER || fact->reason == ERROR_BUSY)
 		return;
-	if (fact->reason != OK && work->refusal == OK)
+	/* A replica that stops causes only a failover. If no other one takes over, check_outage warns. */
+	if (fact->reason != OK && fact->reason != ERROR_GRACEFUL && (work->refusal == OK || work->refusal == ERROR_GRACEFUL))
 		warn("pqueue '%s' is unavailable (%s); retrying", work->invocation->store, cause_of(fact->reason));
 	if (work->refusal == OK)
 		work->refused_since = guardian_clock();

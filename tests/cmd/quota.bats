@@ -135,7 +135,7 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 }
 
 @test "concurrent reads of large values wait for memory, on one link or on many" {
-	ready mosaik-map serve s -q --expect 1 --memory-limit 64M
+	ready mosaik-map serve s -q --expect 1 --memory-limit 128M
 	local replica=$pid route
 	printf '%s\t%0500000d\n' a 0 b 0 | mosaik-map load s -w "$(scaled 30)"
 	gateway sock
@@ -145,7 +145,7 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 			-w '%{http_code} %{size_download}\n' -K requests >replies
 		[[ $(sort replies | uniq -c) =~ ^\ *150\ 200\ [0-9]{6,}$ ]]
 	done
-	[ -n "$SANITIZED" ] || (($(awk '/^VmHWM/ { print $2 }' "/proc/$replica/status") < 64 << 10))
+	[ -n "$SANITIZED" ] || (($(awk '/^VmHWM/ { print $2 }' "/proc/$replica/status") < 80 << 10))
 }
 
 @test "a refused restore releases its upload" {

@@ -138,6 +138,7 @@ struct quic_connection {
 	nsec keep_alive_unused;         /* to a relay: the interval to restore when it carries nothing for us */
 	struct list streams;
 	struct list sending;            /* streams with something to send, in turn */
+	uint64_t unfinished;           /* bytes sent of incomplete messages: the sum of queue.next_part of its streams */
 	struct quic_stream *urgent;     /* see quic_stream_make_urgent; NULL: none */
 	uint64_t credit;                /* connection credit that is not granted yet */
 	size_t unanswered;              /* bytes received since we last wrote */

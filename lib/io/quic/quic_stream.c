@@ -44,6 +44,7 @@ void quic_stream_free(struct quic_stream *stream)
 		stream->connection->urgent = NULL;
 	list_remove(&stream->node);
 	list_remove(&stream->sending_node);
+	stream->connection->unfinished -= stream->queue.next_part;
 	send_queue_fini(&stream->queue);
 	memory_free(stream);
 }

@@ -27,6 +27,8 @@
  */
 #define URGENT_RESERVE (WINDOW_UNPROVEN / 2 + 64 * KIB)
 
+#define UNFINISHED_MAX (WINDOW_CONNECTION / 4)   /* bytes; see must_finish_message */
+
 struct packet_out {
 	ngtcp2_path_storage path;
 	ngtcp2_pkt_info info;
@@ -52,6 +54,17 @@ static struct quic_stream *next_stream(struct quic_connection *connection)
 	return NULL;
 }
 
+/*
+ * The peer credits a message of up to half a link's window only when it is complete. If many streams took turns without a limit,
+ * the beginnings of their messages would fill the connection's window for good. took: its bytes in the current packet.
+ */
+static bool must_finish_message(const struct quic_stream *stream, size_t took)
+{
+	size_t sent = stream->queue.next_part;
+
+	return stream->connection->unfinished > UNFINISHED_MAX && sent >= took && sent <= WINDOW_LINK / 2;
+}
+
 /* Accounts for `took` bytes of a stream, and perhaps its FIN, in the current packet. full: the packet is complete. */
 static void account(struct quic_stream *stream, size_t took, bool fin, bool full)
 {
@@ -65,10 +78,12 @@ static void account(struct quic_stream *stream, size_t took, bool fin, bool full
 		stream->progress_at = connection->quic->now;
 	if (connection->asked_at <= connection->heard_at)
 		connection->asked_at = connection->quic->now;
+	connection->unfinished -= stream->queue.next_part;
 	send_queue_advance(&stream->queue, took);
+	connection->unfinished += stream->queue.next_part;
 	if (!quic_stream_wants(stream)) {
 		list_remove(&stream->sending_node);
-	} else if (full) {
+	} else if (full && !must_finish_message(stream, took)) {
 		list_remove(&stream->sending_node);   /* round robin: one packet each */
 		list_append(&connection->sending, &stream->sending_node);
 	}

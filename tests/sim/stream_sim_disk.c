@@ -141,6 +141,9 @@ static void set_end(void *self, uint64_t end)
 	struct sim_record_journal *journal = &host->journal;
 
 	stream_sim_log(host, "sets the end of its journal to", end);
+	stream_sim_require(host->world,
+		end <= journal->status.written || journal->status.synced == journal->status.written || journal->status.is_full,
+		"skipping records blocks on an unfinished write");
 	host->world->oracle->on_journal(host, JOURNAL_IS_CUT, end);
 	erase(journal, u64_min(end, journal->status.synced), journal->status.written);
 	journal->status.written = journal->status.synced = end;

@@ -59,7 +59,10 @@ static void finish_scan(struct stream_replica *replica, const struct record_fetc
 static msec copy_due(const struct stream_replica *replica)
 {
 	struct range gap = stream_replica_gap(replica);
+	struct stream_disk_status disk = stream_replica_disk(replica);
 
+	if (disk.synced < disk.written && disk.written < gap.first)
+		return MSEC_NEVER; /* stream_tail_skip_deleted comes first, and waits for the sync */
 	return gap.first < gap.end && stream_replica_can_append(replica) ? replica->copy.due : MSEC_NEVER;
 }
 

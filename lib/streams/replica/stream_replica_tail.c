@@ -88,6 +88,8 @@ void stream_tail_skip_deleted(struct stream_replica *replica, uint64_t first)
 
 	if (replica->tail.phase == TAIL_IS_OBSOLETE_WITHOUT_ROOM && first >= whole_journal(replica).written)
 		stream_tail_forget(replica);
+	if (disk.synced < disk.written && !disk.is_full)
+		return; /* set_end would wait for a write that may hang */
 	if (replica->tail.phase == TAIL_IS_ABSENT && disk.written <= first && disk.synced < first &&
 		!is_only_slow(replica, disk))
 		replica->options.disk->set_end(replica->options.disk_self, first);

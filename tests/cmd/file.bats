@@ -133,6 +133,28 @@ has() { printf '%s\n' "$@" | cmp - out; }
 	eventually has one two three
 }
 
+@test "an archive without a readable line is reported once, even if it is empty" {
+	echo one >app.log
+	archive
+	start --file app.log
+	eventually has one
+	stop TERM
+	mv app.log app.log.3
+	gzip app.log.3
+	: >app.log.2.gz
+	eventually sh -c 'touch app.log.2.gz && [ app.log.2.gz -nt app.log.3.gz ]'
+	head -c 512 /dev/zero >app.log.1.gz
+	eventually sh -c 'touch app.log.1.gz && [ app.log.1.gz -nt app.log.2.gz ]'
+	for line in two three four; do
+		echo $line >>app.log
+		start --file app.log
+		eventually grep -qx $line out
+		stop TERM
+	done
+	cat producer.err
+	for n in 1 2; do [ "$(grep -c "app.log.$n.gz' is damaged" producer.err)" = 1 ]; done
+}
+
 @test "an archive that is still being written is not taken for a damaged one" {
 	echo one >app.log
 	archive

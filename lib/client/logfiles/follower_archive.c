@@ -164,7 +164,8 @@ enum followed_packing follower_judge_archive(const struct directory_scan *scan, 
 		is_new = false;
 	}
 	for (struct followed *old = NULL; (old = follower_next(follower, NULL, old));) {
-		if (follower_is_sought(old) && old->is_finished && old->position.offset > 0 &&
+		if (follower_is_sought(old) && old->is_finished &&
+			(old->position.offset > 0 || rotated_name_is_gzip(old->path)) &&
 			lists_archive(scan, old->origin, old->position.modified, old->position.modified))
 			follower_give_up(follower, scan->now, old);
 		is_sought = is_sought || may_hold(scan, name, old);

@@ -177,7 +177,7 @@ int descriptor_cache_unpack(struct descriptor_cache *cache, int handle)
 
 	if (error == 0)
 		error = gzip_reader_open(fd, &cache->is_cancelled, &file->gzip);
-	if (error == 0 && gzip_reader_is_damaged(file->gzip) && (file->facts.size == 0 || is_being_written(file)))
+	if (error == 0 && gzip_reader_is_damaged(file->gzip) && is_being_written(file))
 		return EILSEQ;
 	return error;
 }

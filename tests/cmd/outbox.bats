@@ -90,6 +90,26 @@ resumes_exactly() { # ROWS TO ADD
 	cmp <(read_all) <(odd_rows $((mark + 2 * $1)))
 }
 
+@test "mosaik-stream(1), Relay an outbox: a pruned outbox leaves a new stream empty for the restore" {
+	sed -n '/^\$ sqlite3 shop.db/,/^\$ while/p' "$BATS_TEST_DIRNAME/../../man/mosaik-stream.1" |
+		sed '$d; s/^\$ //; s/\\e$/\\/; s/ events / orders /' | sh -e
+	replica 1 --expect 1
+	sh ./relay
+	backup save all.mosaik
+	sqlite3 shop.db "DELETE FROM outbox; INSERT INTO outbox (key) VALUES ('bob')"
+	stop 1
+	replica 2 --expect 1
+	run -75 sh ./relay
+	backup restore all.mosaik --all
+	sh ./relay
+	cmp <(read_all | jq .id) <(seq 3)
+	sqlite3 shop.db "INSERT INTO outbox (id) VALUES (4), (5); DELETE FROM outbox WHERE id <= 4"
+	run -75 sh ./relay
+	stream reset-mark outbox 4
+	sh ./relay
+	has_mark 5
+}
+
 @test "the mark fits the records after a backup under load, a repair, a recovery and a restore" {
 	for n in 1 2 3; do replica $n --expect 3; done
 	eventually has_voter_set 3 stream status

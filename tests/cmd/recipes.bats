@@ -52,6 +52,20 @@ END
 	touch started finished hold
 }
 
+@test "the archive service of mosaik-operations(7) keeps its lines through a full disk" {
+	local page=$BATS_TEST_DIRNAME/../../man/mosaik-operations.7.md service
+	ARGS=$(sed -n "s/^echo 'ARGS=\(.*\)' .*archive.env$/\1/p" "$page")
+	export ARGS
+	service=$(sed -n '/ExecStart=.*all.log/{s/\$\$/$/; s/.*"\(.*\)".*/\1/p}' "$page")
+	rotate 1 3
+	start --file
+	ln -s /dev/full all.log
+	for _ in {1..7}; do run -74 sh -c "$service"; done # more than a record's attempts
+	rm all.log
+	background sh -c "$service"
+	eventually cmp all.log log/app.log
+}
+
 @test "log recipe: every line is archived once across graceful restarts" {
 	rotate 1 1000
 	start --file

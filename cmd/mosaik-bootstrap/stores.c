@@ -343,8 +343,9 @@ static void end_takeover(struct served_store *store)
 static void warn_of_new_options(const struct served_store *store)
 {
 	warn("%s '%s' keeps its current options: the new ones apply after a restart, but a change of -T, --capacity, --lan, "
-	     "--sm-id, -k or --require-ticket needs a migration; see 'Change the options of a store' in mosaik-operations(7)",
-		store->host.line.kind, store->host.line.name);
+	     "--sm-id, -k or --require-ticket needs a migration; see 'Change the options of a store' in mosaik-operations(7)%s",
+		store->host.line.kind, store->host.line.name,
+		strcmp(store->host.line.kind, "stream") == 0 ? "; only 'mosaik stream keep' changes its --keep" : "");
 }
 
 static const char *conflict_with(struct served_store *store, struct store_line *line)

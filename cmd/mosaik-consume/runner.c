@@ -153,9 +153,10 @@ static enum task_outcome result_of(const struct runner *runner, const struct sta
 	if (has_lost_reader(runner, end))
 		return TASK_INTERRUPTED;
 	if (has_timed_out)
-		warn("record %llu has failed: the command exceeded --job-timeout%s", offset, hint);
+		warn("an attempt at record %llu has failed: the command exceeded --job-timeout%s", offset, hint);
 	else if (started->slot.persistent)
-		warn("record %llu has failed: %s", offset, persistent_command_failure(started->slot.persistent));
+		warn("an attempt at record %llu %s: %s", offset, runner->is_stopping ? "was interrupted" : "has failed",
+			persistent_command_failure(started->slot.persistent));
 	else
 		warn("'%s' exited with status %d for record %llu%s", runner->argv[0], end->status, offset, hint);
 	return runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
@@ -264,7 +265,7 @@ static int start_in(struct runner *runner, struct command_slot *slot, struct run
 		job.input = bytes_of_text("");
 	}
 	if (!job.argv) {
-		warn("record %llu has failed: %s", (unsigned long long)job.offset, failure);
+		warn("an attempt at record %llu has failed: %s", (unsigned long long)job.offset, failure);
 		outcome->result = TASK_FAILED;
 		outcome->status = EXIT_DATA;
 		runner->rejected++;

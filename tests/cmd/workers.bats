@@ -214,7 +214,7 @@ sys.exit(dict(sqlite3.connect("history.db").execute("SELECT key, events FROM his
 	publish 1 'Zo\u00eb' a 2 bob b 4 Zoë c
 	mkdir history.db
 	background bash -c "$(block 2)" 2>err
-	eventually grep -q 'record 0 has failed' err
+	eventually grep -q 'an attempt at record 0 has failed' err
 	rmdir history.db
 	eventually has_history '{"Zo\xeb": "a c", "bob": "b"}'
 	publish 1 Zoë a 2 bob b 4 Zoë c 5 Zoë d 6 bob e

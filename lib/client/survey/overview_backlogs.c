@@ -24,7 +24,7 @@ static const struct problem_kind lost_jobs = {"lost", OVERVIEW_DEGRADED,
 static const struct problem_kind forgotten = {"lost", OVERVIEW_DEGRADED,
 	"check that disk, look for losses in the logs, and then " ROW_DISMISS};
 static const struct problem_kind failed = {"failed", OVERVIEW_DEGRADED,
-	"read the producer's log and its --undelivered file, and then " ROW_DISMISS};
+	"read the producer's log and any --undelivered file, and then " ROW_DISMISS};
 static const struct problem_kind failed_replicated = {"failed", OVERVIEW_DEGRADED,
 	"run 'mosaik stream retry STREAM GROUP', or give them up with " STREAM_DISMISS};
 static const struct problem_kind failed_jobs = {"failed", OVERVIEW_DEGRADED,

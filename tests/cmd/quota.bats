@@ -148,6 +148,21 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	[ -n "$SANITIZED" ] || (($(awk '/^VmHWM/ { print $2 }' "/proc/$replica/status") < 80 << 10))
 }
 
+@test "a client that freezes during large reads does not block those of others" {
+	ready mosaik-map serve s -q --expect 1 --memory-limit 128M
+	printf '%s\t%0900000d\n' a 0 b 0 c 0 d 0 | mosaik-map load s -w "$(scaled 30)"
+	gateway sock
+	local frozen=$pid reader
+	seq 150 | sed 's,.*,url=localhost/v1/map/s/ls\noutput=listing,' >requests
+	curl -s -Z --parallel-immediate --parallel-max 150 --unix-socket sock -d '{}' -K requests 2>/dev/null 3>&- &
+	reader=$!
+	eventually test -e listing
+	kill -STOP "$frozen"
+	[ "$(mosaik-map dump s -W "$(scaled 15)" | wc -l)" = 4 ]
+	kill -KILL "$frozen"
+	wait "$reader" || true
+}
+
 @test "a refused restore releases its upload" {
 	daemon 'map s --quota 2M'
 	entries key 1200 | mosaik-map load s

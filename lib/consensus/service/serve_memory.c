@@ -91,20 +91,48 @@ static void resume(struct hosted *hosted)
 	groups_timer_set(hosted->groups, &hosted->timer, 0);
 }
 
+static bool has_same_peer(const struct served *a, const struct served *b)
+{
+	return a->hosted == b->hosted && id_equal(&a->link->link.peer, &b->link->link.peer);
+}
+
+/* A stalled client can fill the pool. So each peer may have one answer of a group in transit, on any of its links. */
+static bool peer_is_idle(const struct served *served)
+{
+	LIST_EACH_OF (const struct served, other, place, &served->hosted->clients)
+		if (other->answers.reserved + other->answers.in_flight > 0 && has_same_peer(served, other))
+			return false;
+	return true;
+}
+
+static void grant(struct request *request)
+{
+	list_remove(&request->room_place);
+	set_reserved(request, request->wanted_bytes);
+	if (request->node.ticket == 0)
+		list_append(&request->hosted->due_pages, &request->room_place);
+	resume(request->hosted);
+}
+
+static struct request *oldest_of_peer(const struct served *served)
+{
+	LIST_EACH_OF (struct request, request, room_place, &served->hosted->groups->oversized)
+		if (has_same_peer(served, request->served))
+			return request;
+	return NULL;
+}
+
 /* Passes on the room that this client has freed. The pool goes to the oldest requests, so none starves. */
 static void offer_room(struct served *served)
 {
 	struct groups *groups = served->hosted->groups;
 
-	while (!list_is_empty(&groups->oversized) && pool_has_room(groups)) {
-		struct request *request = LIST_OF(groups->oversized.next, struct request, room_place);
+	while (!list_is_empty(&groups->oversized) && pool_has_room(groups))
+		grant(LIST_OF(groups->oversized.next, struct request, room_place));
+	struct request *own = oldest_of_peer(served);
 
-		list_remove(&request->room_place);
-		set_reserved(request, request->wanted_bytes);
-		if (request->node.ticket == 0)
-			list_append(&request->hosted->due_pages, &request->room_place);
-		resume(request->hosted);
-	}
+	if (own != NULL && peer_is_idle(served))
+		grant(own);
 	if (served->answers.first_delayed != 0 && share_has_room(served))
 		resume(served->hosted);
 }
@@ -113,7 +141,8 @@ bool served_memory_reserve(struct request *request, size_t size)
 {
 	struct groups *groups = request->hosted->groups;
 
-	if (request->answer_bytes > 0 || pool_has_room(groups) || size <= served_memory_share(groups)) {
+	if (request->answer_bytes > 0 || pool_has_room(groups) || size <= served_memory_share(groups) ||
+		peer_is_idle(request->served)) {
 		set_reserved(request, size);
 		return true;
 	}

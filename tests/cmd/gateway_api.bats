@@ -147,7 +147,7 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	post 200 lock/l/release "$(lease_of "$reply")"
 	crash daemon
 	run -0 mosaik-group recover --locks --data data --from-survivors
-	[[ $output == *'grants no lock for '??' s'* ]]
+	[[ $output == *'grants no lock for about '??' s'* ]]
 	daemon
 	post 200 lock/l/acquire '{"wait":600,"ttl":60}'
 }
@@ -160,5 +160,5 @@ has_open_lock_gate() { mosaik-node end-upgrade -k key -o kind,state | grep '^loc
 	post 200 pqueue/q/renew "$(lease_of "$(<job)")" '*"valid_ms":3600000}'
 	crash daemon
 	run -0 mosaik-group recover --locks --data data --from-survivors
-	[[ $output == *'grants no lock for 36'??' s'* ]]
+	[[ $output == *'grants no lock for about 36'??' s'* ]]
 }

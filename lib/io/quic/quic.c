@@ -326,6 +326,10 @@ void quic_flush(struct quic *quic, bool more)
 	else
 		uv_idle_stop(&quic->idle);
 	timers_arm(quic->timers);
+	if (quic->timestamps_until != 0 && quic->timestamps_until < quic->now) {
+		quic->timestamps_until = 0;
+		udp_set_timestamps(quic->udp, false);
+	}
 }
 
 void quic_shut(struct quic *quic)

@@ -27,6 +27,7 @@
 #define PATIENCE (2 * NSEC_PER_SEC)  /* how long a connection that proves nothing keeps out others of its source */
 #define QUEUE_DELAY_MAX (200 * NSEC_PER_MSEC)
 #define HANDSHAKES_WHILE_BEHIND 3
+#define TIMESTAMPS_FOR (30 * NSEC_PER_SEC)   /* after two handshakes have overlapped */
 
 /* Tokens may outlive a restart, so they are dated by the wall clock. */
 static ngtcp2_tstamp wall_clock(void)
@@ -158,6 +159,13 @@ static bool is_behind(const struct quic *quic, const struct udp_packet *packet)
 		wall_clock() > packet->queued_at + QUEUE_DELAY_MAX;
 }
 
+static void measure_queue_delay(struct quic *quic)
+{
+	if (quic->timestamps_until == 0)
+		udp_set_timestamps(quic->udp, true);
+	quic->timestamps_until = quic->now + TIMESTAMPS_FOR;
+}
+
 /* What to do with the first packet of a stranger. */
 enum accept_verdict { DROP, TAKE, TAKE_RETRIED };
 
@@ -196,6 +204,8 @@ struct quic_connection *quic_accept(struct quic *quic, const struct udp_packet *
 	/* 0.12 asks for a Retry if early data arrives. We do not want early data, so drop all that is no Initial. */
 	if (ngtcp2_accept(&header, packet->data.data, packet->data.size) != 0 || is_behind(quic, packet))
 		return NULL;
+	if (quic->half_open_count > 0)
+		measure_queue_delay(quic);
 	if (quic->connection_count >= quic->options.connections_max) {
 		refuse(quic, packet, &header, NGTCP2_CONNECTION_REFUSED);
 		return NULL;

@@ -61,6 +61,7 @@ struct quic {
 	size_t connection_count;
 	struct list half_open;          /* connections that were accepted and are not proven, the oldest first */
 	size_t half_open_count;
+	nsec timestamps_until;          /* when the socket stops reporting arrival times; 0: it reports none */
 	struct sources sources;         /* where they come from */
 	struct allowances guesses;      /* by source: wrong proofs */
 	struct allowances refusals;     /* by address and port: refused certificates */

@@ -30,7 +30,6 @@ static void set_options(int fd, sa_family_t family, bool wildcard)
 {
 	set_option(fd, SOL_SOCKET, SO_RCVBUF, SOCKET_BUFFER);
 	set_option(fd, SOL_SOCKET, SO_SNDBUF, SOCKET_BUFFER);
-	set_option(fd, SOL_SOCKET, SO_TIMESTAMPNS, 1);
 	if (wildcard)   /* the IPv6 option reports mapped addresses as well */
 		set_option(fd, family == AF_INET6 ? IPPROTO_IPV6 : IPPROTO_IP, family == AF_INET6 ? IPV6_RECVPKTINFO : IP_PKTINFO, 1);
 	/* A dual-stack socket needs the IPv4 options too: they govern its mapped traffic. */
@@ -45,6 +44,11 @@ static void set_options(int fd, sa_family_t family, bool wildcard)
 	set_option(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, 1);
 	set_option(fd, IPPROTO_IPV6, IPV6_RECVERR, 1);
 	set_option(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, IPV6_PMTUDISC_PROBE);
+}
+
+void udp_set_timestamps(struct udp *udp, bool is_on)
+{
+	set_option(udp->fd, SOL_SOCKET, SO_TIMESTAMPNS, is_on);
 }
 
 static int open_family(const struct address *at, sa_family_t family)

@@ -76,4 +76,7 @@ bool udp_send_apart(const struct udp *udp, const struct address *to, struct byte
 /* Hands everything to the kernel. False: the socket is blocked; call again when the descriptor is writable. */
 bool udp_flush(struct udp *udp);
 
+/* Turns udp_packet.queued_at on or off. It is off at first, because it costs a control message with every packet. */
+void udp_set_timestamps(struct udp *udp, bool is_on);
+
 #endif

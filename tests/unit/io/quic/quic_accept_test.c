@@ -18,9 +18,10 @@ static void handshakes_that_waited_too_long_are_shed_until_they_are_resent(void 
 	const struct address address = links_address(server->links);
 
 	stranger_dial(&stranger, &pair, "127.0.0.1:0", server, &address);
-	UNTIL(&pair, stranger.ready);
+	stranger_dial_again(&stranger, server);
+	UNTIL(&pair, stranger.ready_count == 2);
 	uv_sleep(STALL);   /* the kernel enables timestamps asynchronously */
-	for (int i = 1; i < DIALS; i++)
+	for (int i = 2; i < DIALS; i++)
 		stranger_dial_again(&stranger, server);
 	quic_flush(stranger.quic, false);
 	uv_sleep(STALL);

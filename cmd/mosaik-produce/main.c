@@ -152,7 +152,6 @@ static void report_spool(struct produce *produce, msec now, enum report_fate fat
 	struct long_records too_long = record_reader_long(produce->intake.reader);
 
 	figures.long_records = too_long.skipped + too_long.cut;
-	produce->report.dead_letters = dead_letters_writes(&produce->dead_letters);
 	figures.missing_source = produce->hub.missing_source;
 	spool_report_update(&produce->report, now, figures, fate);
 }
@@ -245,6 +244,7 @@ static bool serve_outputs(struct produce *produce, msec now)
 		publisher_fail(&produce->publisher, now, PUBLISHER_IO_ERROR);
 	}
 	letters = dead_letters_turn(&produce->dead_letters);
+	spool_report_letters(&produce->report, now, dead_letters_writes(&produce->dead_letters));
 	if (letters == STDIO_FAILED)
 		publisher_fail_storage(&produce->publisher, now);
 	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);

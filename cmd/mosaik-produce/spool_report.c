@@ -50,6 +50,8 @@ bool spool_report_is_due(const struct spool_report *report, msec now)
 
 msec spool_report_deadline(const struct spool_report *report)
 {
+	if (!report->place.directory)
+		return write_watch_deadline(&report->holders.dead_letters, report->dead_letters);
 	return spool_holders_deadline(&report->holders);
 }
 
@@ -155,9 +157,9 @@ static struct holder_figures observe_follower(const struct spool_report *report,
 
 static void warn_of_stall(const char *path, const struct write_watch *before, const struct write_watch *after)
 {
-	if (spool_holders_is_stalled(after) && !spool_holders_is_stalled(before))
+	if (write_watch_is_stalled(after) && !write_watch_is_stalled(before))
 		warn("a write to '%s' has not finished in %d s: check the disk", path, HEALTH_PATIENCE / 1000);
-	else if (spool_holders_is_stalled(before) && !spool_holders_is_stalled(after))
+	else if (write_watch_is_stalled(before) && !write_watch_is_stalled(after))
 		warn("the disk of '%s' responds again", path);
 }
 
@@ -170,6 +172,30 @@ static void describe_disks(struct spool_report *report, const struct spool_holde
 	else
 		warn_of_stall(report->place.directory, &before->journal, &report->holders.journal);
 	warn_of_stall(report->files->settings->undelivered, &before->dead_letters, &report->holders.dead_letters);
+}
+
+/* Without a spool, there is no row that could have the stall, so it is a fault of the node. */
+static void watch_letters(struct spool_report *report, msec now)
+{
+	struct write_watch *watch = &report->holders.dead_letters, before = *watch;
+	const char *path = report->files->settings->undelivered;
+	char about[ID_TEXT_SIZE], text[ENTRY_NAME_MAX + 1];
+
+	write_watch_update(watch, now, report->dead_letters);
+	if (write_watch_is_stalled(watch) == write_watch_is_stalled(&before))
+		return;
+	warn_of_stall(path, &before, watch);
+	id_format(&report->holders.stream, about);
+	snprintf(text, sizeof text, "cannot write to '%.150s', because its disk does not respond", path);
+	node_set_fault(report->node, about,
+		(struct node_fault){FAULT_DISK_STALLED, .text = write_watch_is_stalled(watch) ? text : NULL});
+}
+
+void spool_report_letters(struct spool_report *report, msec now, struct spool_writes writes)
+{
+	report->dead_letters = writes;
+	if (report->node && !report->place.directory)
+		watch_letters(report, now);
 }
 
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now)

@@ -15,7 +15,7 @@ struct spool_report {
 	struct file_input *files;
 	struct journal_label place; /* without a directory, only the final counts are reported */
 	struct spool_holders holders;
-	struct spool_writes dead_letters; /* the owner sets it before an update */
+	struct spool_writes dead_letters; /* see spool_report_letters */
 	struct inbox_census census; /* of the thread that writes the id of the inbox */
 	char reason[ENTRY_NAME_MAX + 1]; /* see holder_ending */
 	const char *name; /* of the stream; "": it is hidden */
@@ -40,6 +40,8 @@ void spool_report_open(struct spool_report *report, struct file_input *files, co
 struct report_backlog spool_report_inbox(struct spool_report *report, const struct produce_settings *settings,
 	const char *stream);
 struct spool_figures spool_report_plain_figures(const struct spool *spool, msec now); /* without --replicated */
+/* Call it after each turn of the dead-letter file. */
+void spool_report_letters(struct spool_report *report, msec now, struct spool_writes writes);
 bool spool_report_is_due(const struct spool_report *report, msec now);
 /* fate: FATE_LEFT in the last call, which must precede file_input_close. */
 void spool_report_update(struct spool_report *report, msec now, struct spool_figures figures, enum report_fate fate);

@@ -125,8 +125,13 @@ start_spools() { # LIBRARY
 		eventually grep -x good "$name.out"
 		[ ! -s "$name" ]
 	done
+	for name in appended rotated; do
+		eventually reports "^disk-stalled: .*cannot write to '$name'"
+		grep "a write to '$name' has not finished" "$name.err"
+	done
 	flock -u "$hold"
 	for name in appended rotated; do eventually grep -x bad "$name"; done
+	eventually eval '! reports ^disk-stalled'
 }
 
 @test "each kind of spool names the I/O error that has ended it" {

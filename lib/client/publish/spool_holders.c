@@ -3,7 +3,7 @@
 
 #include "core/base/check.h"
 
-#define UPDATE_EVERY 1000 /* msec */
+#define UPDATE_EVERY WRITE_WATCH_INTERVAL
 #define STORING_POLL 20 /* msec */
 #define ADDED_POLL 100 /* msec; longer, because each update may find further losses to sync */
 #define WRITE_TIME_LASTS 60000 /* msec for which an idle spool reports the duration of its last write */
@@ -113,22 +113,11 @@ static bool has_lost_inbox(const struct spool_holders *holders, const struct spo
 		(seen->inbox_stamp != 0 || seen->inbox_state == SPOOL_INBOX_MISSING);
 }
 
-/* A pause of the whole process is no fault of the disk, so it counts as one interval. */
-static void watch_writes(struct write_watch *watch, msec elapsed, struct spool_writes writes)
-{
-	ASSERT(writes.finished <= writes.started);
-	if (writes.started == watch->writes.started && writes.finished == watch->writes.finished)
-		watch->unchanged_for += msec_min(elapsed, UPDATE_EVERY);
-	else
-		watch->unchanged_for = 0;
-	watch->writes = writes;
-}
-
 static enum backlog_stall stall_of(const struct spool_holders *holders, const struct spool_observation *seen)
 {
 	if (seen->lacks_files || has_lost_inbox(holders, seen))
 		return STALL_DELETED;
-	if (spool_holders_is_stalled(&holders->journal) || spool_holders_is_stalled(&holders->dead_letters))
+	if (write_watch_is_stalled(&holders->journal) || write_watch_is_stalled(&holders->dead_letters))
 		return STALL_DISK;
 	return seen->spool.stall == STALL_NO_SOURCE && seen->fate != FATE_PRESENT ? STALL_NONE : seen->spool.stall;
 }
@@ -189,9 +178,8 @@ void spool_holders_open(struct spool_holders *holders, msec wall, bool has_lost_
 void spool_holders_update(struct spool_holders *holders, msec now, const struct spool_observation *seen)
 {
 	ASSERT(holders->losses && holders->spool->journal);
-	watch_writes(&holders->journal, now - holders->updated_at, spool_state(holders->spool).writes);
-	watch_writes(&holders->dead_letters, now - holders->updated_at, seen->dead_letters);
-	holders->updated_at = now;
+	write_watch_update(&holders->journal, now, spool_state(holders->spool).writes);
+	write_watch_update(&holders->dead_letters, now, seen->dead_letters);
 	spool_holders_update_inbox(holders, seen);
 	if (holders->has_follower)
 		update_follower(holders, seen);
@@ -221,11 +209,6 @@ void spool_holders_update_inbox(struct spool_holders *holders, const struct spoo
 		row.stall = STALL_NOT_IMPORTED;
 	if (!id_is_zero(&holders->inbox_id))
 		put(holders, seen->wall, holders->inbox_id, row);
-}
-
-bool spool_holders_is_stalled(const struct write_watch *watch)
-{
-	return watch->writes.started > watch->writes.finished && watch->unchanged_for >= HEALTH_PATIENCE;
 }
 
 msec spool_holders_deadline(const struct spool_holders *holders)

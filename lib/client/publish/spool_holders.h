@@ -6,12 +6,8 @@
 #define PUBLISHER_SPOOL_HOLDERS_H
 
 #include "client/publish/spool_losses.h"
+#include "client/publish/write_watch.h"
 #include "node/holders.h"
-
-struct write_watch {
-	struct spool_writes writes; /* at the last update */
-	msec unchanged_for; /* for which updates have seen those counts */
-};
 
 /* The owner sets the first block, whose pointers and texts are borrowed, and zeroes the rest. */
 struct spool_holders {
@@ -27,7 +23,7 @@ struct spool_holders {
 	uint64_t long_records; /* those of spool_observation that are counted */
 	uint64_t awaited_offsets; /* spool_journal_state.offsets_put after the last dismissal */
 	struct write_watch journal, dead_letters; /* they may be on different disks */
-	msec updated_at, due;
+	msec due;
 };
 
 /* See report_backlog. */
@@ -59,7 +55,6 @@ uint64_t spool_holders_add_origin(struct spool_holders *holders, msec wall);
 void spool_holders_open(struct spool_holders *holders, msec wall, bool has_lost_groups);
 void spool_holders_update(struct spool_holders *holders, msec now, const struct spool_observation *seen);
 void spool_holders_update_inbox(struct spool_holders *holders, const struct spool_observation *seen); /* a part of that */
-bool spool_holders_is_stalled(const struct write_watch *watch); /* at the last update */
 msec spool_holders_deadline(const struct spool_holders *holders); /* of the next update */
 /* Returns a row without an id and figures. */
 struct report_backlog spool_holders_row(const struct spool_holders *holders, enum backlog_kind kind, enum report_fate fate);

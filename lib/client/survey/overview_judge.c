@@ -787,6 +787,8 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 
 static const struct problem_kind *kind_of_fault(enum fault_code code)
 {
+	if (code == FAULT_DISK_STALLED)
+		return &disk_stalled;
 	return code == FAULT_DUPLICATE ? &duplicate : code == FAULT_TICKET_FILE ? &ticket_file : &fault;
 }
 

@@ -41,7 +41,7 @@ static void only_one_long_write_of_a_running_process_is_a_stall(void **state)
 	assert_int_equal(update(&holders, 1, 1000).stall, STALL_NONE);
 	assert_int_equal(update(&holders, 59, 1000).sync_time, 5000);
 	assert_int_equal(update(&holders, 1, 1000).sync_time, 0);
-	assert_false(spool_holders_is_stalled(&holders.journal));
+	assert_false(write_watch_is_stalled(&holders.journal));
 	holders_fini(&table);
 }
 

@@ -105,3 +105,51 @@ serve() {
 	flock -u 8
 	eventually flock -n "$directory/lock" true
 }
+
+reports() { mosaik-status | tee status.err | grep "$1"; }
+
+# Makes the syncs of the only stream's journal hang until: flock -u 8
+hang_journal() {
+	journal=$(echo data/*/journal)
+	exec 8>hold
+	flock 8
+	rm -f "$journal/blocked"
+	touch "$journal/slow"
+}
+
+others_are_served() {
+	eventually test -e "$journal/blocked"
+	mosaik-map put m k v -W "$(scaled 20)"
+}
+
+@test "a journal that hangs beside an idle Raft log is disk-stalled" {
+	serve --serve 'map m' --serve 'stream s --keep all'
+	mosaik-produce --replicated -m first s
+	hang_journal
+	mosaik-produce --replicated -m second s
+	others_are_served
+	eventually reports "^disk-stalled: "
+	grep "stream 's' cannot write" daemon.err
+	flock -u 8
+	eventually mosaik-status
+}
+
+@test "a journal that hangs while it is opened or closed does not stop the other stores" {
+	local journal
+	printf 'serve %s\n' 'map m' 'stream s --keep all' >both
+	cp both conf
+	serve --config conf
+	eventually mosaik-stream info s
+	hang_journal
+	echo 'serve map m' >conf
+	kill -HUP "$pid"
+	others_are_served
+	flock -u 8
+	eventually compgen -G "$journal/*/clean"
+	hang_journal
+	cp both conf
+	kill -HUP "$pid"
+	others_are_served
+	flock -u 8
+	mosaik-produce --replicated -m first s
+}

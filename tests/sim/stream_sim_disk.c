@@ -105,16 +105,18 @@ static void archive(void *self)
 	stream_sim_wipe_journal(host);
 }
 
-static bool archive_from(void *self, uint64_t first)
+static enum stream_archive archive_from(void *self, uint64_t first)
 {
 	struct stream_host *host = self;
 
 	if (host->journal.status.is_full)
-		return false;
+		return STREAM_ARCHIVE_NO_ROOM;
+	if (rng_below(&host->world->rng, 2) == 0)
+		return STREAM_ARCHIVE_PENDING;
 	stream_sim_log(host, "archives its journal from", first);
 	host->journal.status.synced = host->journal.status.written;
 	host->world->oracle->on_journal(host, JOURNAL_TAIL_IS_ARCHIVED, first);
-	return true;
+	return STREAM_ARCHIVE_DONE;
 }
 
 static void write_batch(struct stream_host *host, struct stream_batch batch)

@@ -20,6 +20,19 @@ static void check_stream(struct async_open *async_open)
 	async_open->store = NULL;
 }
 
+static void open_annex(struct async_open *async_open)
+{
+	const struct store_options *stored = &async_open->stored;
+
+	async_open->trouble = async_open->annex->open(stored->directory, &stored->group, &async_open->annex_files);
+	async_open->reason = errno;
+	if (async_open->trouble == STORE_NO_TROUBLE)
+		return;
+	async_open_drop(async_open);
+	async_open->group = NULL;
+	async_open->store = NULL;
+}
+
 void async_open_run(struct async_open *async_open)
 {
 	struct state *state = &async_open->options.state;
@@ -43,6 +56,8 @@ void async_open_run(struct async_open *async_open)
 		group_role_veto_bootstrap(async_open->group, async_open->now, true); /* see participant_quarantine.h */
 	if (async_open->error != OK && async_open->store)
 		check_stream(async_open);
+	if (async_open->error == OK && async_open->annex)
+		open_annex(async_open);
 }
 
 int async_open_report(const struct async_open *async_open, const struct participant_options *options)
@@ -73,6 +88,8 @@ int async_open_report(const struct async_open *async_open, const struct particip
 
 void async_open_drop(struct async_open *async_open)
 {
+	if (async_open->annex_files)
+		async_open->annex->drop(async_open->annex_files);
 	group_free(async_open->group);
 	store_close(async_open->store);
 }

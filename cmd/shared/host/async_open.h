@@ -12,6 +12,7 @@ struct async_open {
 	struct store_options stored;     /* has no loop; no directory: in memory only */
 	struct group_options options;    /* from node_group_options; async_open_run consumes the state */
 	msec now;
+	const struct annex_files_ops *annex; /* may be NULL */
 	enum store_rekey_scope scope;    /* of the search for the store under another secret */
 	enum other_secret_rule on_other_secret;
 
@@ -23,6 +24,7 @@ struct async_open {
 	char other_secret[STORE_PATH_MAX];   /* what that search found; empty: nothing */
 	enum error error;      /* OK: `group` is set */
 	struct group *group;
+	void *annex_files;     /* set with `group`, if there is an `annex` */
 };
 
 /* Touches no loop or node, so any thread may call it. */

@@ -135,7 +135,7 @@ static void prepare(struct participant *participant, msec now, struct async_open
 	options.terms = participant_terms(participant->session->common, wanted);
 	options.arbiter = options.durable ? NULL : runtime_arbiter(participant->session->runtime);
 	participant->id = group_id_of(&options.terms, &options.state);
-	*out = (struct async_open){.options = node_group_options(node_of(participant), &options), .now = now,
+	*out = (struct async_open){.options = node_group_options(node_of(participant), &options), .now = now, .annex = wanted->annex,
 		.stored = {.directory = wanted->data, .group = participant->id, .peer = participant->session->identity.public_key,
 			.done = on_stored, .self = participant}};
 	data_label_of(wanted, &out->stored.label);
@@ -168,7 +168,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	participant->store = opening->store;
 	if (participant->store)
 		store_attach(participant->store, runtime_loop(participant->session->runtime));
-	if (error == OK && wanted->attach && (status = wanted->attach(wanted->self, opening->group)) != EXIT_YES) {
+	if (error == OK && wanted->annex && (status = wanted->attach(wanted->self, opening->group, opening->annex_files)) != EXIT_YES) {
 		group_free(opening->group);
 		return status;
 	}

@@ -17,6 +17,12 @@ struct participant_log;
 struct store;
 struct store_census;
 
+/* The owner's files inside the directory of the store. These functions may block, and run in any thread. */
+struct annex_files_ops {
+	enum store_trouble (*open)(const char *directory, const struct id *group, void **files); /* sets errno on failure */
+	void (*drop)(void *files);
+};
+
 struct participant_options {
 	const char *kind;                /* "group", "map", ...: see group_name.h */
 	const char *name;                /* as the user typed it */
@@ -33,8 +39,9 @@ struct participant_options {
 	void (*over)(void *self, int status);
 	/* For participant_try: the data was read. EXIT_YES; or the user was told why it cannot be used, and there is no participant. */
 	void (*opened)(void *self, int status);
-	/* The store is open, and the group has not run yet. Returns EXIT_YES, or prints an error and returns its status. May be NULL. */
-	int (*attach)(void *self, struct group *group);
+	const struct annex_files_ops *annex; /* NULL: the owner has no files beside the store */
+	/* With `annex`: the group has not run yet. Takes `files`. Returns EXIT_YES, or prints an error and returns its status. */
+	int (*attach)(void *self, struct group *group, void *files);
 	void (*detach)(void *self);      /* called by participant_close, when the group is gone; may be NULL */
 	void *self;                      /* first argument of all these */
 	const struct group_permit *permit;   /* its target is ignored; borrowed; NULL: the default */

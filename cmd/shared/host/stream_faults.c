@@ -7,7 +7,6 @@
 #include "cmd/shared/options/notice.h"
 #include "cmd/shared/host/retention_text.h"
 #include "consensus/member/group_annex.h"
-#include "disk/journal/replica_journal.h"
 #include "disk/raftlog/store_directory.h"
 
 #define LIST_EVERY 1000 /* msec */
@@ -191,7 +190,10 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 	report_stranded(faults, now, status.is_stranded);
 	if (is_current || status.intake != STREAM_IS_RESTORING)
 		report_intake(faults, status.intake);
-	report_archives(faults, now, status.archived);
+	if (replica_journal_holds_log(faults->files))
+		status.archived = faults->status.archived; /* an archive may not exist yet */
+	else
+		report_archives(faults, now, status.archived);
 	report_held_spools(faults, now, status.intake);
 	if (status.intake != STREAM_IS_STARTING && faults->participant->is_online)
 		report_retention(faults);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/host/stream_faults.h"
 #include "disk/journal/replica_journal.h"
@@ -17,6 +16,7 @@ _Static_assert(READY_TICKET < STREAM_READERS_TICKETS, "each part has its own tic
 struct stream_member {
 	struct participant *participant;
 	struct replica_journal *files;
+	struct queue held; /* struct persist *: writes of the Raft store; see replica_journal_holds_log */
 	struct stream_replica *replica;
 	struct stream_readers readers;
 	struct stream_faults faults;
@@ -35,24 +35,35 @@ char *stream_member_listed(const char *name)
 	return (char *)listed.data;
 }
 
-int stream_member_open(struct participant *participant, struct group *group, const struct stream_member_options *options,
-	struct stream_member **out)
+static enum store_trouble open_files(const char *directory, const struct id *group, void **files)
+{
+	struct replica_journal *journal = NULL;
+	enum store_trouble trouble = replica_journal_open(directory, group, &journal);
+
+	*files = journal;
+	return trouble;
+}
+
+static void drop_files(void *files)
+{
+	replica_journal_drop(files);
+}
+
+const struct annex_files_ops stream_member_files = {open_files, drop_files};
+
+int stream_member_open(struct participant *participant, struct group *group, void *files,
+	const struct stream_member_options *options, struct stream_member **out)
 {
 	struct runtime *runtime = participant->session->runtime;
-	struct replica_journal *files;
-	enum store_trouble trouble = replica_journal_open(participant->options.data, &participant->id, runtime_loop(runtime),
-		&files);
-
-	if (trouble != STORE_NO_TROUBLE)
-		return participant_tell_trouble(&participant->options, trouble);
 	const struct stream_replica_options replica = {group, &replica_journal_ops, files, .retention = options->retention};
 	struct stream_member *member = memory_new(sizeof *member);
 
+	replica_journal_attach(files, runtime_loop(runtime));
 	member->participant = participant;
 	member->files = files;
 	member->replica = stream_replica_new(&replica, runtime_now(runtime));
 	member->readers = (struct stream_readers){.group = group, .replica = member->replica};
-	member->faults = (struct stream_faults){.participant = participant, .configured = options->retention};
+	member->faults = (struct stream_faults){participant, files, .configured = options->retention};
 	const struct delivery_options delivery = {runtime_node(runtime), participant->options.name,
 		.attempts_max = options->attempts_max};
 
@@ -67,6 +78,8 @@ int stream_member_open(struct participant *participant, struct group *group, con
 
 void stream_member_close(struct stream_member *member)
 {
+	struct persist *persist;
+
 	if (!member)
 		return;
 	if (member->readers.delivery) /* otherwise the runtime may be closed */
@@ -75,7 +88,10 @@ void stream_member_close(struct stream_member *member)
 	if (member->replica)
 		stream_replica_flush(member->replica);
 	stream_replica_free(member->replica);
-	replica_journal_close(member->files);
+	replica_journal_close(member->files, &member->participant->session->closing_stores);
+	while (queue_take(&member->held, &persist, sizeof(struct persist *)))
+		persist_free(persist);
+	queue_fini(&member->held);
 	memory_free(member);
 }
 
@@ -101,8 +117,27 @@ static void on_answer(struct stream_member *member, msec now, const struct group
 	}
 }
 
+static bool hold_write(struct stream_member *member, const struct node_fact *fact)
+{
+	if (!id_equal(&fact->group, &member->participant->id) ||
+		(queue_is_empty(&member->held) && !replica_journal_holds_log(member->files)))
+		return false;
+	*(struct persist **)queue_put(&member->held, sizeof(struct persist *)) = fact->persist;
+	return true;
+}
+
+static void release_writes(struct stream_member *member)
+{
+	struct persist *persist;
+
+	while (!replica_journal_holds_log(member->files) && queue_take(&member->held, &persist, sizeof(struct persist *)))
+		store_put(member->participant->store, persist);
+}
+
 bool stream_member_fact(struct stream_member *member, msec now, const struct node_fact *fact)
 {
+	if (member && fact->kind == NODE_GROUP_PERSIST)
+		return hold_write(member, fact);
 	if (!is_running(member))
 		return false;
 	if (fact->kind == NODE_STREAM)
@@ -124,9 +159,11 @@ static msec ready_check_due(const struct stream_member *member)
 
 void stream_member_turn(struct stream_member *member, msec now)
 {
+	if (!member)
+		return;
+	release_writes(member);
 	if (!is_running(member)) {
-		if (member)
-			stream_readers_close(&member->readers, now);
+		stream_readers_close(&member->readers, now);
 		return;
 	}
 	struct participant *participant = member->participant;

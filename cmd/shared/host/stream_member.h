@@ -17,14 +17,16 @@ struct stream_member_options {
 /* Returns the name that replicas list; the caller frees it. An invalid name exits with status 64. */
 char *stream_member_listed(const char *name);
 
+extern const struct annex_files_ops stream_member_files; /* for participant_options.annex */
+
 /* For participant_options.attach. The participant is borrowed. Sets *out only with EXIT_YES. */
-int stream_member_open(struct participant *participant, struct group *group, const struct stream_member_options *options,
-	struct stream_member **out);
+int stream_member_open(struct participant *participant, struct group *group, void *files,
+	const struct stream_member_options *options, struct stream_member **out);
 void stream_member_close(struct stream_member *member); /* for participant_options.detach; accepts NULL */
 
 /* The rest accepts NULL. Call each function directly before the participant's function of the same name. */
 
-/* Returns whether it has consumed the fact. It never consumes one of the group. */
+/* Returns whether it has consumed the fact. Of those of the group, it consumes only writes that must wait. */
 bool stream_member_fact(struct stream_member *member, msec now, const struct node_fact *fact);
 void stream_member_turn(struct stream_member *member, msec now);
 msec stream_member_deadline(const struct stream_member *member);

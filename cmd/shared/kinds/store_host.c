@@ -3,11 +3,11 @@
 
 #include "cmd/shared/host/job_ages.h"
 
-static int attach_stream(void *self, struct group *group)
+static int attach_stream(void *self, struct group *group, void *files)
 {
 	struct store_host *host = self;
 
-	return stream_member_open(&host->participant, group, &host->line.stream, &host->stream);
+	return stream_member_open(&host->participant, group, files, &host->line.stream, &host->stream);
 }
 
 static void detach_stream(void *self)
@@ -22,7 +22,8 @@ struct participant_options store_host_options(struct store_host *host)
 {
 	struct participant_options options = store_line_options(&host->line);
 
-	options.attach = host->line.family == FAMILY_STREAM ? attach_stream : NULL;
+	options.annex = host->line.family == FAMILY_STREAM ? &stream_member_files : NULL;
+	options.attach = attach_stream;
 	options.detach = detach_stream;
 	return options;
 }

@@ -116,7 +116,8 @@ enum member_condition group_own_condition(const struct group *group)
 
 	if (group->health.disk.is_full || group->annex.status.condition == CONDITION_DISK_FULL)
 		return CONDITION_DISK_FULL;
-	if (group->halted || group->health.disk.is_missing || stored < group->health.sample[0].token)
+	if (group->halted || group->health.disk.is_missing || stored < group->health.sample[0].token ||
+		group->annex.status.condition == CONDITION_DISK_STALLED)
 		return CONDITION_DISK_STALLED;
 	if (group->needs_snapshot || group->ending.is_archiving || group->replica.index < group->health.replay_until)
 		return CONDITION_LAGGING;

@@ -132,11 +132,54 @@ static void journal_free(struct journal *journal)
 	memory_free(journal);
 }
 
-static void free_if_unused(struct journal *journal)
+void journal_settle(struct journal *journal)
 {
-	if (journal->open_timers == 0 && !journal->writer.is_queued && !journal->reader.is_queued &&
-		!journal->aux_writer.is_queued)
+	void (*on_detached)(void *self) = journal->on_detached;
+
+	if (journal->open_timers > 0 || journal->writer.is_queued || journal->reader.is_queued || journal->aux_writer.is_queued)
+		return;
+	journal->on_detached = NULL;
+	if (journal->is_closed)
 		journal_free(journal);
+	else if (on_detached)
+		on_detached(journal->detached_self);
+}
+
+/* ---- the loop ---- */
+
+void journal_attach(struct journal *journal, struct uv_loop_s *loop)
+{
+	ASSERT(!journal->options.loop && journal->open_timers == 0);
+	journal->options.loop = loop;
+	uv_timer_init(loop, &journal->retry);
+	uv_timer_init(loop, &journal->checkpoint);
+	journal->retry.data = journal->checkpoint.data = journal;
+	journal->open_timers = 2;
+	journal_write_start(journal);
+	journal_read_start(journal);
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+	struct journal *journal = handle->data;
+
+	journal->open_timers--;
+	journal_settle(journal);
+}
+
+static void leave_loop(struct journal *journal)
+{
+	journal->options.loop = NULL;
+	uv_close((uv_handle_t *)&journal->retry, on_timer_closed);
+	uv_close((uv_handle_t *)&journal->checkpoint, on_timer_closed);
+}
+
+void journal_detach(struct journal *journal, void (*done)(void *self), void *self)
+{
+	ASSERT(journal->options.loop && !journal->aux_writer.is_queued);
+	journal->on_detached = done;
+	journal->detached_self = self;
+	leave_loop(journal);
 }
 
 /* ---- tasks ---- */
@@ -161,7 +204,7 @@ bool journal_task_end(struct journal *journal, struct journal_task *task)
 	task->is_queued = false;
 	if (!journal->is_closed)
 		return true;
-	free_if_unused(journal);
+	journal_settle(journal);
 	return false;
 }
 
@@ -269,6 +312,7 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 	int error;
 
 	journal->options = *options;
+	journal->options.loop = NULL;
 	journal->directory = journal->lock = journal->job.tail.fd = -1;
 	journal->boot_id = journal_clock_boot_id();
 	journal->trimmed_at = MSEC_NEVER;
@@ -285,12 +329,9 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 		journal_free(journal);
 		return error == ENOTSUP ? STORE_NEWER : store_trouble_of(error);
 	}
-	uv_timer_init(options->loop, &journal->retry);
-	uv_timer_init(options->loop, &journal->checkpoint);
-	journal->retry.data = journal->checkpoint.data = journal;
-	journal->open_timers = 2;
 	journal->offsets_capacity = journal_offsets_capacity(journal->directory);
-	journal_write_start(journal);
+	if (options->loop)
+		journal_attach(journal, options->loop);
 	*found = (struct journal_found){.first = journal_table_at(journal, 0)->first,
 		.next = journal->next,
 		.run = journal->state.run,
@@ -304,14 +345,6 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 }
 
 /* ---- closing ---- */
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-	struct journal *journal = handle->data;
-
-	journal->open_timers--;
-	free_if_unused(journal);
-}
 
 /* Failure loses nothing: the next start only marks more records as redelivered. */
 static void mark_clean(const struct journal *journal)
@@ -386,7 +419,9 @@ struct journal_closed journal_close(struct journal *journal)
 	closed.has_offsets = journal->offsets_synced == journal->offsets_version;
 	if (closed.error == 0)
 		mark_clean(journal);
-	uv_close((uv_handle_t *)&journal->retry, on_timer_closed);
-	uv_close((uv_handle_t *)&journal->checkpoint, on_timer_closed);
+	if (journal->options.loop)
+		leave_loop(journal);
+	else
+		journal_settle(journal);
 	return closed;
 }

@@ -22,6 +22,7 @@
 #ifndef JOURNAL_JOURNAL_H
 #define JOURNAL_JOURNAL_H
 
+#include "client/publish/spool_journal.h"
 #include "core/base/queue.h"
 #include "disk/journal/journal_segment.h"
 #include "disk/raftlog/store.h"
@@ -37,7 +38,7 @@ struct journal_retention {
 struct journal_options {
 	const char *directory;     /* created if it is missing; shared by streams; must outlive the journal */
 	struct id stream;          /* identifies the stream and its network */
-	struct uv_loop_s *loop;    /* wakes up when something was stored or read */
+	struct uv_loop_s *loop;    /* wakes up when something was stored or read. NULL: see journal_attach */
 	bool replaces_retention;   /* false: the stored retention applies, or none if none is stored */
 	struct journal_retention retention;
 	uint64_t needed_max;       /* bytes that may be retained for consumers that need them: see journal_trim */
@@ -64,6 +65,14 @@ struct journal_found {
 MUST_CHECK enum store_trouble journal_open(const struct journal_options *options, struct journal **out,
 	struct journal_found *found);
 
+/*
+ * A journal without a loop starts no background work, so any one thread may use it, and call its blocking functions.
+ * journal_detach calls `done` on the loop when the running work has ended; the journal must not be used until then.
+ * It does not support the requests of journal_aux.h.
+ */
+void journal_attach(struct journal *journal, struct uv_loop_s *loop);
+void journal_detach(struct journal *journal, void (*done)(void *self), void *self);
+
 /* ---- writing ---- */
 
 bool journal_has_room(const struct journal *journal);      /* for another batch */
@@ -76,6 +85,8 @@ uint64_t journal_synced(const struct journal *journal);    /* offset after the l
 bool journal_is_idle(const struct journal *journal);       /* every batch was synced and returned */
 bool journal_is_full(const struct journal *journal);       /* batches or offsets are waiting for disk space */
 bool journal_lacks_files(const struct journal *journal); /* checks its directory and its oldest segment */
+struct spool_writes journal_writes(const struct journal *journal);
+void journal_drop_batches(struct queue *batches); /* struct journal_batch; frees the queue too */
 int journal_error(const struct journal *journal);          /* errno of a fatal error; 0: none */
 
 /* Replaces the consumer offsets, which are opaque to the journal. They are stored within one or two syncs. */
@@ -189,7 +200,7 @@ struct journal_closed {
 };
 
 /* Blocks until pending batches (as far as they fit), deletions and offsets are stored. The memory and the lock are released
- * when the loop runs again. Returns {0, 0, true} for NULL. */
+ * when the loop runs again, if there is one. Returns {0, 0, true} for NULL. */
 struct journal_closed journal_close(struct journal *journal);
 
 #endif

@@ -166,10 +166,11 @@ struct journal {
 
 	bool is_closed;
 	int open_timers;
+	void (*on_detached)(void *self); /* set until journal_detach has called it */
+	void *detached_self;
 };
 
 /* journal.c */
-void journal_drop_batches(struct queue *batches);
 void journal_finish_job(struct journal *journal); /* blocks until the writer thread is idle */
 void journal_notify(struct journal *journal, struct journal_event event);
 /* Queues notices for the parts of the range that were not reported before. */
@@ -179,6 +180,8 @@ void journal_task_start(struct journal *journal, struct journal_task *task, thre
 void journal_task_wait(struct journal_task *task); /* blocks until its thread has finished */
 /* For the callback of a task. false: the journal was closed meanwhile, and may be freed now. */
 bool journal_task_end(struct journal *journal, struct journal_task *task);
+/* Completes a close or a detach if no task or timer remains. The journal must not be used afterwards. */
+void journal_settle(struct journal *journal);
 
 /* journal_table.c */
 size_t journal_table_count(const struct journal *journal);
@@ -209,6 +212,7 @@ void journal_aux_finish(struct aux_queue *aux);
 void journal_trim_oldest(struct journal *journal);
 
 /* journal_read.c */
+void journal_read_start(struct journal *journal); /* starts the next request if none is running */
 void journal_read_request(struct journal *journal, struct journal_request request);
 bool journal_read_is_damage(int error);
 

@@ -211,11 +211,11 @@ static void collect(struct journal *journal)
 static void after_thread(void *self);
 
 /* Every request goes through the thread pool, even one without records, so that each answer wakes the loop. */
-static void start(struct journal *journal)
+void journal_read_start(struct journal *journal)
 {
 	struct journal_request request;
 
-	if (journal->reader.is_running || !queue_take(&journal->requests, &request, sizeof request))
+	if (!journal->options.loop || journal->reader.is_running || !queue_take(&journal->requests, &request, sizeof request))
 		return;
 	if (!queue_is_empty(&request.patch))
 		journal_patch_prepare(journal, request.sequence);
@@ -235,14 +235,15 @@ static void after_thread(void *self)
 		collect(journal);
 	else
 		journal_patch_collect(journal);
-	start(journal);
+	journal_read_start(journal);
+	journal_settle(journal);
 }
 
 void journal_read_request(struct journal *journal, struct journal_request request)
 {
 	ASSERT(!journal->is_closed);
 	*(struct journal_request *)queue_put(&journal->requests, sizeof request) = request;
-	start(journal);
+	journal_read_start(journal);
 }
 
 void journal_read(struct journal *journal, uint64_t sequence)

@@ -28,7 +28,7 @@ static struct spool_journal_state state(void *self)
 		.offsets_put = journal_offsets_version(journal),
 		.offsets_synced = journal_offsets_synced(journal),
 		.forms = files->forms.span,
-		.writes = journal->writes,
+		.writes = journal_writes(journal),
 		.has_room = journal_has_room(journal),
 		.is_idle = journal_is_idle(journal),
 		.is_full = journal_is_full(journal),

@@ -205,10 +205,13 @@ static void after_thread(void *self)
 	if (has_result)
 		journal_write_collect(journal);
 	journal_write_start(journal);
+	journal_settle(journal);
 }
 
 void journal_write_start(struct journal *journal)
 {
+	if (!journal->options.loop)
+		return;
 	if (!journal->writer.is_queued && plan(journal)) {
 		journal->writes.started++;
 		journal_task_start(journal, &journal->writer, in_thread, after_thread);
@@ -264,6 +267,11 @@ bool journal_is_idle(const struct journal *journal)
 bool journal_is_full(const struct journal *journal)
 {
 	return journal->error == 0 && (journal->batches_full != 0 || journal->offsets_full != 0);
+}
+
+struct spool_writes journal_writes(const struct journal *journal)
+{
+	return journal->writes;
 }
 
 int journal_error(const struct journal *journal)

@@ -1,102 +1,52 @@
-/* replica_journal.c - see replica_journal.h. */
+/*
+ * replica_journal.c - see replica_journal.h. replica_files.c carries out the steps.
+ *
+ * A step that blocks takes the files away from the loop, and runs in a thread. Meanwhile, later steps wait in a queue, and the
+ * status is the one that all of them will produce.
+ */
 #include "disk/journal/replica_journal.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
-#include <unistd.h>
-
+#include "client/publish/write_watch.h"
 #include "core/base/minmax.h"
 #include "disk/journal/journal_edit.h"
-#include "disk/journal/journal_extract.h"
-#include "io/os/directory.h"
-#include "disk/raftlog/store_directory.h"
+#include "disk/journal/replica_files.h"
+#include "io/os/thread_pool.h"
 
 #define RESERVE_RETRY 500 /* msec */
+#define DEFERRED_MAX (8 * (size_t)MIB) /* bytes of appends that wait for a blocking step */
 
-struct replica_journal {
-	const char *directory;
-	char path[PATH_MAX]; /* DIR/ID/journal */
-	char extract[PATH_MAX]; /* DIR/ID/extract */
-	struct journal_options options;
-	struct journal *journal;
-	uint64_t owner;
-	int error;
-	int reserve; /* descriptor */
-	msec reserve_at; /* of the next attempt to allocate the reserve; MSEC_NEVER: it is allocated */
+/* What the loop knows while a blocking step has the files. */
+struct forecast {
+	struct stream_disk_status status;
+	struct spool_writes writes; /* the step counts as an unfinished write */
+	uint64_t bytes; /* in segments */
+	size_t appended; /* bytes in deferred steps */
+	size_t cuts; /* running and deferred steps that move the end */
+	int error; /* from before the step */
 };
 
-/* ---- the reserve ---- */
+struct replica_journal {
+	enum { FILES_WITHOUT_LOOP, FILES_ON_LOOP, FILES_IN_STEP } place;
+	struct replica_files files;
+	struct uv_loop_s *loop;
+	struct write_watch watch;
+	msec reserve_at; /* of the next attempt to allocate the reserve */
+	struct range extracted; /* by the last STEP_ARCHIVE_FROM; empty once its result is returned or outdated */
+	enum stream_archive extraction; /* that result */
+	size_t *closing;
 
-static void release_reserve(struct replica_journal *files, msec now)
+	/* FILES_IN_STEP: the thread owns `files`, `step` and `has_succeeded`. */
+	struct thread_pool_task task;
+	struct replica_step step;
+	bool has_succeeded;
+	struct queue deferred; /* struct replica_step */
+	struct forecast forecast;
+};
+
+/* ---- steps ---- */
+
+static struct stream_disk_status status_of(const struct replica_files *files)
 {
-	/* Some file systems reuse blocks only after a sync. */
-	if (ftruncate(files->reserve, 0) == 0)
-		(void)fsync(files->reserve);
-	files->reserve_at = now + RESERVE_RETRY;
-}
-
-static void allocate_reserve(struct replica_journal *files, msec now)
-{
-	struct statvfs system;
-
-	files->reserve_at = now + RESERVE_RETRY;
-	if (fstatvfs(files->reserve, &system) == 0 && system.f_blocks > 0 &&
-		(uint64_t)system.f_bavail * system.f_frsize < REPLICA_FREE_MIN)
-		return;
-	if (posix_fallocate(files->reserve, 0, REPLICA_RESERVE) == 0)
-		files->reserve_at = MSEC_NEVER;
-	else
-		release_reserve(files, now);
-}
-
-static void delete_quarantined_reserve(const struct replica_journal *files)
-{
-	char stem[ID_TEXT_SIZE], quarantined[STORE_PATH_MAX], path[PATH_MAX];
-
-	store_directory_stem("damaged", &files->options.stream, stem);
-	if (store_directory_find_aside(files->directory, stem, quarantined) &&
-		directory_join(quarantined, "reserve", path) == 0)
-		(void)unlink(path);
-}
-
-static int open_reserve(struct replica_journal *files, const char *store)
-{
-	char path[PATH_MAX];
-	struct stat info;
-	int error = directory_join(store, "reserve", path);
-
-	if (error != 0)
-		return error;
-	files->reserve = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (files->reserve < 0 || fstat(files->reserve, &info) != 0)
-		return errno;
-	if ((uint64_t)info.st_blocks * 512 >= REPLICA_RESERVE)
-		files->reserve_at = MSEC_NEVER;
-	else
-		allocate_reserve(files, 0);
-	return 0;
-}
-
-/* ---- the operations ---- */
-
-static enum store_trouble open_journal(struct replica_journal *files)
-{
-	struct journal_found found;
-	enum store_trouble trouble = journal_open(&files->options, &files->journal, &found);
-
-	if (trouble != STORE_NO_TROUBLE)
-		return trouble;
-	files->owner = found.offsets.size == sizeof files->owner ? bytes_get_be64(found.offsets.data) : 0;
-	return store_trouble_of(directory_sync_parent(files->path));
-}
-
-static struct stream_disk_status status(void *self)
-{
-	const struct replica_journal *files = self;
-
 	if (files->error != 0)
 		return (struct stream_disk_status){.is_busy = true};
 	return (struct stream_disk_status){.owner = files->owner,
@@ -104,101 +54,177 @@ static struct stream_disk_status status(void *self)
 		.written = journal_written(files->journal),
 		.synced = journal_synced(files->journal),
 		.is_busy = !journal_has_room(files->journal),
-		.is_full = files->reserve_at != MSEC_NEVER};
+		.is_full = !files->has_reserve};
+}
+
+static struct forecast start_forecast(const struct replica_journal *self)
+{
+	struct spool_writes writes = journal_writes(self->files.journal);
+
+	writes.started = writes.finished + 1;
+	return (struct forecast){status_of(&self->files), writes, .bytes = replica_journal_bytes(self),
+		.error = replica_journal_error(self)};
+}
+
+static void add_to_forecast(struct forecast *forecast, const struct replica_step *step)
+{
+	struct stream_disk_status *status = &forecast->status;
+
+	if (step->kind == STEP_SET_OWNER) {
+		status->owner = step->number;
+	} else if (step->kind == STEP_APPEND) {
+		status->written += step->batch.count;
+		forecast->appended += blob_size(step->batch.records);
+		status->is_busy |= forecast->appended >= DEFERRED_MAX;
+	} else if (step->kind == STEP_SET_END || step->kind == STEP_ARCHIVE) {
+		status->written = status->synced = step->number;
+		status->first = u64_min(status->first, step->number);
+		forecast->cuts++;
+	} else if (step->kind == STEP_RELEASE_RESERVE) {
+		status->is_full = true;
+	}
+}
+
+static void request(struct replica_journal *self, struct replica_step step);
+
+static void run_step(void *context)
+{
+	struct replica_journal *self = context;
+
+	self->has_succeeded = replica_files_run(&self->files, &self->step);
+}
+
+static void end_step(void *context)
+{
+	struct replica_journal *self = context;
+	struct queue deferred = self->deferred;
+	struct replica_step step;
+
+	if (self->step.kind == STEP_CLOSE) {
+		(*self->closing)--;
+		queue_fini(&self->deferred);
+		memory_free(self);
+		return;
+	}
+	if (self->step.kind == STEP_ARCHIVE_FROM)
+		self->extraction = self->has_succeeded ? STREAM_ARCHIVE_DONE : STREAM_ARCHIVE_NO_ROOM;
+	self->deferred = (struct queue){0};
+	self->watch = (struct write_watch){0};
+	replica_journal_attach(self, self->loop);
+	while (queue_take(&deferred, &step, sizeof step))
+		request(self, step);
+	queue_fini(&deferred);
+}
+
+static void on_detached(void *context)
+{
+	struct replica_journal *self = context;
+
+	thread_pool_submit(self->loop, &self->task, run_step, end_step, self);
+}
+
+static void request(struct replica_journal *self, struct replica_step step)
+{
+	if (self->place == FILES_IN_STEP) {
+		*(struct replica_step *)queue_put(&self->deferred, sizeof step) = step;
+	} else if (step.kind >= STEP_FIRST_BLOCKING) {
+		self->forecast = start_forecast(self);
+		self->place = FILES_IN_STEP;
+		self->step = step;
+		journal_detach(self->files.journal, on_detached, self);
+	} else {
+		(void)replica_files_run(&self->files, &step);
+		return;
+	}
+	add_to_forecast(&self->forecast, &step);
+}
+
+/* ---- the operations ---- */
+
+static struct stream_disk_status status(void *context)
+{
+	const struct replica_journal *self = context;
+	struct stream_disk_status status = self->place == FILES_IN_STEP ? self->forecast.status : status_of(&self->files);
+
+	status.is_stalled = write_watch_is_stalled(&self->watch);
+	return status;
 }
 
 static void set_owner(void *self, uint64_t incarnation)
 {
-	struct replica_journal *files = self;
-	uint8_t encoded[sizeof incarnation];
-
-	if (replica_journal_error(files) != 0)
-		return;
-	files->owner = incarnation;
-	bytes_put_be64(encoded, incarnation);
-	journal_put_offsets(files->journal, bytes_of(encoded, sizeof encoded));
+	request(self, (struct replica_step){STEP_SET_OWNER, .number = incarnation});
 }
 
-/* The old journal stays open until there is a new one, so that `journal` is valid after a failure too. */
+static void cut(struct replica_journal *self, enum replica_step_kind kind, uint64_t end)
+{
+	self->extracted = (struct range){0, 0};
+	request(self, (struct replica_step){kind, .number = end});
+}
+
 static void archive(void *self)
 {
-	struct replica_journal *files = self;
-	struct journal *old = files->journal;
-	char stem[ID_TEXT_SIZE], archived[STORE_PATH_MAX];
-
-	if (files->error != 0 || journal_written(old) == 0)
-		return;
-	store_directory_stem(REPLICA_ARCHIVE_STEM, &files->options.stream, stem);
-	files->error = store_directory_set_aside(files->directory, files->path, stem, archived);
-	if (files->error == 0 && open_journal(files) != STORE_NO_TROUBLE)
-		files->error = errno != 0 ? errno : EIO;
-	if (files->journal != old)
-		(void)journal_close(old);
-}
-
-static bool archive_from(void *self, uint64_t first)
-{
-	struct replica_journal *files = self;
-	char stem[ID_TEXT_SIZE], archived[STORE_PATH_MAX];
-
-	if (files->error != 0)
-		return false;
-	journal_sync(files->journal);
-	store_directory_stem(REPLICA_ARCHIVE_STEM, &files->options.stream, stem);
-	int error = journal_extract(files->path, files->extract, &files->options.stream, first);
-
-	if (error == 0)
-		error = store_directory_set_aside(files->directory, files->extract, stem, archived);
-	if (error != ENOSPC && error != EDQUOT)
-		files->error = error;
-	return error == 0;
-}
-
-static void append(void *self, const struct stream_batch *batch)
-{
-	struct replica_journal *files = self;
-	struct stamp stamp = stream_batch_stamp(batch);
-
-	ASSERT(batch->first == journal_written(files->journal));
-	journal_append(files->journal, blob_copy(batch->records), batch->count, batch->written, &stamp);
-	stamp_drop(&stamp);
+	if (status(self).written > 0)
+		cut(self, STEP_ARCHIVE, 0);
 }
 
 static void set_end(void *self, uint64_t end)
 {
-	struct replica_journal *files = self;
+	cut(self, STEP_SET_END, end);
+}
 
-	if (files->error == 0)
-		journal_edit_set_end(files->journal, end);
+static enum stream_archive archive_from(void *context, uint64_t first)
+{
+	struct replica_journal *self = context;
+	struct range wanted = {first, status(self).written};
+
+	if (self->extraction == STREAM_ARCHIVE_PENDING)
+		return STREAM_ARCHIVE_PENDING;
+	if (self->extracted.first == wanted.first && self->extracted.end == wanted.end) {
+		self->extracted = (struct range){0, 0};
+		return self->extraction;
+	}
+	self->extracted = wanted;
+	self->extraction = STREAM_ARCHIVE_PENDING;
+	request(self, (struct replica_step){STEP_ARCHIVE_FROM, .number = first});
+	return STREAM_ARCHIVE_PENDING;
+}
+
+static struct journal_batch copy_batch(const struct stream_batch *batch)
+{
+	return (struct journal_batch){blob_copy(batch->records), batch->first, batch->count, batch->written,
+		stream_batch_stamp(batch)};
+}
+
+static void append(void *self, const struct stream_batch *batch)
+{
+	request(self, (struct replica_step){STEP_APPEND, .batch = copy_batch(batch)});
 }
 
 /* Only whole segments are deleted. They grow with the journal, so that a trim frees space on a small disk too. */
-static void trim(void *self, uint64_t first, struct stream_retention retention)
+static void trim(void *context, uint64_t first, struct stream_retention retention)
 {
-	struct replica_journal *files = self;
+	struct replica_journal *self = context;
 
-	if (files->error != 0)
+	if (self->place == FILES_IN_STEP || self->files.error != 0)
 		return;
-	uint64_t bytes = u64_min(retention.bytes, u64_max(replica_journal_bytes(files), MIB));
+	uint64_t bytes = u64_min(retention.bytes, u64_max(replica_journal_bytes(self), MIB));
 
-	journal_edit_trim(files->journal, first, (struct journal_retention){bytes, retention.age});
+	journal_edit_trim(self->files.journal, first, (struct journal_retention){bytes, retention.age});
 }
 
 static void patch(void *self, struct bytes page)
 {
-	struct replica_journal *files = self;
-	struct queue batches = {0};
+	struct replica_step step = {.kind = STEP_PATCH};
 	struct stream_batch batch;
 
 	while (stream_batch_next(&page, &batch))
-		*(struct journal_batch *)queue_put(&batches, sizeof(struct journal_batch)) = (struct journal_batch){
-			blob_copy(batch.records), batch.first, batch.count, batch.written, stream_batch_stamp(&batch)};
-	journal_edit_patch(files->journal, &batches);
+		*(struct journal_batch *)queue_put(&step.patch, sizeof(struct journal_batch)) = copy_batch(&batch);
+	request(self, step);
 }
 
 static void start_read(void *self, uint64_t offset, size_t size)
 {
-	journal_edit_read(((struct replica_journal *)self)->journal, offset, size);
+	request(self, (struct replica_step){STEP_READ, .number = offset, .size = size});
 }
 
 static struct blob *page_of(const struct journal_part *part)
@@ -224,24 +250,26 @@ static struct blob *page_of(const struct journal_part *part)
 	return blob_from_buffer(&page);
 }
 
-static bool next_read(void *self, struct stream_disk_read *out)
+static bool next_read(void *context, struct stream_disk_read *out)
 {
-	struct replica_journal *files = self;
+	struct replica_journal *self = context;
 	struct journal_part part;
 
-	if (replica_journal_error(files) != 0 || !journal_next_part(files->journal, &part))
+	if (self->place == FILES_IN_STEP || replica_files_error(&self->files) != 0 ||
+		!journal_next_part(self->files.journal, &part))
 		return false;
 	*out = (struct stream_disk_read){part.records ? page_of(&part) : NULL, part.sequence + part.count};
 	journal_part_fini(&part);
 	return true;
 }
 
-static bool next_damage(void *self, struct range *out)
+static bool next_damage(void *context, struct range *out)
 {
-	struct replica_journal *files = self;
+	struct replica_journal *self = context;
 	struct journal_notice notice;
 
-	while (journal_next_notice(files->journal, &notice)) {
+	ASSERT(self->place == FILES_ON_LOOP);
+	while (journal_next_notice(self->files.journal, &notice)) {
 		if (notice.kind == JOURNAL_DAMAGED && notice.count > 0) {
 			*out = (struct range){notice.first, notice.first + notice.count};
 			return true;
@@ -250,9 +278,11 @@ static bool next_damage(void *self, struct range *out)
 	return false;
 }
 
-static uint64_t offset_at(void *self, msec wall)
+static uint64_t offset_at(void *context, msec wall)
 {
-	return journal_offset_at(((struct replica_journal *)self)->journal, wall);
+	const struct replica_journal *self = context;
+
+	return self->place == FILES_IN_STEP ? 0 : journal_offset_at(self->files.journal, wall);
 }
 
 const struct stream_disk_ops replica_journal_ops = {status, set_owner, archive, archive_from, append, set_end, trim, patch,
@@ -260,79 +290,92 @@ const struct stream_disk_ops replica_journal_ops = {status, set_owner, archive, 
 
 /* ---- the owner's interface ---- */
 
-enum store_trouble replica_journal_open(const char *directory, const struct id *group, struct uv_loop_s *loop,
-	struct replica_journal **out)
+enum store_trouble replica_journal_open(const char *directory, const struct id *group, struct replica_journal **out)
 {
-	struct replica_journal *files = memory_new(sizeof *files);
-	char id[ID_TEXT_SIZE], store[PATH_MAX];
-
-	files->directory = directory;
-	files->reserve = -1;
-	files->options = (struct journal_options){.directory = files->path, .stream = *group, .loop = loop};
-	delete_quarantined_reserve(files);
-	id_format(group, id);
-	int error = directory_join(directory, id, store);
-
-	if (error == 0)
-		error = directory_join(store, "journal", files->path);
-	if (error == 0)
-		error = directory_join(store, "extract", files->extract);
-	enum store_trouble trouble = error == 0 ? open_journal(files) : store_trouble_of(error);
+	struct replica_journal *self = memory_new(sizeof *self);
+	enum store_trouble trouble = replica_files_open(&self->files, directory, group);
 
 	if (trouble == STORE_NO_TROUBLE)
-		trouble = store_trouble_of(open_reserve(files, store));
-	if (trouble == STORE_NO_TROUBLE) {
-		*out = files;
-		return trouble;
-	}
-	error = errno;
-	replica_journal_close(files);
-	errno = error;
+		*out = self;
+	else
+		memory_free(self);
 	return trouble;
 }
 
-void replica_journal_close(struct replica_journal *files)
+void replica_journal_attach(struct replica_journal *self, struct uv_loop_s *loop)
 {
-	if (!files)
-		return;
-	(void)journal_close(files->journal); /* the Raft log has what it could not store */
-	if (files->reserve >= 0)
-		close(files->reserve);
-	memory_free(files);
+	self->place = FILES_ON_LOOP;
+	self->loop = loop;
+	journal_attach(self->files.journal, loop);
 }
 
-void replica_journal_turn(struct replica_journal *files, msec now, bool is_store_full)
+void replica_journal_drop(struct replica_journal *self)
+{
+	ASSERT(self->place == FILES_WITHOUT_LOOP);
+	(void)replica_files_run(&self->files, &(struct replica_step){.kind = STEP_CLOSE});
+	memory_free(self);
+}
+
+void replica_journal_close(struct replica_journal *self, size_t *closing)
+{
+	self->closing = closing;
+	(*closing)++;
+	request(self, (struct replica_step){.kind = STEP_CLOSE});
+}
+
+static struct spool_writes writes_of(const struct replica_journal *self)
+{
+	return self->place == FILES_IN_STEP ? self->forecast.writes : journal_writes(self->files.journal);
+}
+
+static void keep_reserve(struct replica_journal *self, msec now, bool is_full)
+{
+	bool has_reserve = self->files.has_reserve;
+
+	if (!is_full && (has_reserve || now < self->reserve_at))
+		return;
+	self->reserve_at = now + RESERVE_RETRY;
+	if (has_reserve)
+		request(self, (struct replica_step){.kind = STEP_RELEASE_RESERVE});
+	else if (!is_full && replica_files_have_room(&self->files))
+		request(self, (struct replica_step){.kind = STEP_ALLOCATE_RESERVE});
+}
+
+void replica_journal_turn(struct replica_journal *self, msec now, bool is_store_full)
 {
 	struct journal_notice notice;
 	struct journal_batch batch;
 
-	while (journal_next_stored(files->journal, &batch)) {
+	write_watch_update(&self->watch, now, writes_of(self));
+	if (self->place == FILES_IN_STEP)
+		return;
+	while (journal_next_stored(self->files.journal, &batch)) {
 		blob_drop(batch.records);
 		stamp_drop(&batch.stamp);
 	}
-	while (journal_next_notice(files->journal, &notice))
+	while (journal_next_notice(self->files.journal, &notice))
 		continue; /* the answers to reads report the same damage */
-	if (!is_store_full && !journal_is_full(files->journal)) {
-		if (now >= files->reserve_at)
-			allocate_reserve(files, now);
-	} else if (files->reserve_at == MSEC_NEVER) {
-		release_reserve(files, now);
-	} else {
-		files->reserve_at = now + RESERVE_RETRY;
-	}
+	keep_reserve(self, now, is_store_full || journal_is_full(self->files.journal));
 }
 
-msec replica_journal_deadline(const struct replica_journal *files)
+msec replica_journal_deadline(const struct replica_journal *self)
 {
-	return files->reserve_at;
+	msec due = write_watch_deadline(&self->watch, writes_of(self));
+
+	return self->place == FILES_IN_STEP || self->files.has_reserve ? due : msec_min(due, self->reserve_at);
 }
 
-int replica_journal_error(const struct replica_journal *files)
+bool replica_journal_holds_log(const struct replica_journal *self)
 {
-	return files->error != 0 ? files->error : journal_error(files->journal);
+	return (self->place == FILES_IN_STEP && self->forecast.cuts > 0) || replica_journal_error(self) != 0;
 }
 
-uint64_t replica_journal_bytes(const struct replica_journal *files)
+int replica_journal_error(const struct replica_journal *self)
 {
-	return journal_measure(files->journal, 0).bytes;
+	return self->place == FILES_IN_STEP ? self->forecast.error : replica_files_error(&self->files);
+}
+
+uint64_t replica_journal_bytes(const struct replica_journal *self)
+{
+	return self->place == FILES_IN_STEP ? self->forecast.bytes : journal_measure(self->files.journal, 0).bytes;
 }

@@ -21,15 +21,23 @@ struct replica_journal;
 
 extern const struct stream_disk_ops replica_journal_ops; /* their first argument is the struct replica_journal */
 
-/* Blocks. The store must be open. directory: borrowed until the journal is closed. Sets errno on failure. */
-MUST_CHECK enum store_trouble replica_journal_open(const char *directory, const struct id *group, struct uv_loop_s *loop,
-	struct replica_journal **out);
-void replica_journal_close(struct replica_journal *files); /* blocks; accepts NULL */
+/* Blocks; any thread may call it. The store must be open. Sets errno on failure. */
+MUST_CHECK enum store_trouble replica_journal_open(const char *directory, const struct id *group, struct replica_journal **out);
+void replica_journal_drop(struct replica_journal *self); /* closes one that was never attached; blocks */
+/* The operations and the functions below need a loop. None of them waits for a write to the disk. */
+void replica_journal_attach(struct replica_journal *self, struct uv_loop_s *loop);
+/* Adds 1 to *closing until the files are written and unlocked. The loop must run, and the counter live, that long. */
+void replica_journal_close(struct replica_journal *self, size_t *closing);
 
 /* Call it before each turn of the replica. is_store_full: the Raft store waits for space. */
-void replica_journal_turn(struct replica_journal *files, msec now, bool is_store_full);
-msec replica_journal_deadline(const struct replica_journal *files);
-int replica_journal_error(const struct replica_journal *files); /* errno of a fatal error; 0: none */
-uint64_t replica_journal_bytes(const struct replica_journal *files); /* in its segments */
+void replica_journal_turn(struct replica_journal *self, msec now, bool is_store_full);
+msec replica_journal_deadline(const struct replica_journal *self);
+/*
+ * The status shows the result of `set_end` and `archive` before it is stored. While this is true, the owner must keep further
+ * writes from the Raft store, so that a crash leaves no Raft state that depends on that result.
+ */
+bool replica_journal_holds_log(const struct replica_journal *self);
+int replica_journal_error(const struct replica_journal *self); /* errno of a fatal error; 0: none */
+uint64_t replica_journal_bytes(const struct replica_journal *self); /* in its segments */
 
 #endif

@@ -14,7 +14,10 @@ struct stream_disk_status {
 	uint64_t written, synced; /* the offsets after the last appended and the last synced record */
 	bool is_busy; /* too much waits for a sync */
 	bool is_full; /* the disk has no space, apart from a reserve for the Raft log */
+	bool is_stalled; /* a write has not finished in HEALTH_PATIENCE */
 };
+
+enum stream_archive { STREAM_ARCHIVE_DONE, STREAM_ARCHIVE_PENDING, STREAM_ARCHIVE_NO_ROOM };
 
 struct stream_disk_read {
 	struct blob *page; /* has the requested record; the caller drops it. NULL: unreadable */
@@ -25,8 +28,8 @@ struct stream_disk_ops {
 	struct stream_disk_status (*status)(void *self);
 	void (*set_owner)(void *self, uint64_t incarnation);
 	void (*archive)(void *self); /* continues with an empty journal; open reads get no answer */
-	/* Copies the records from this offset on to an archive, and reads it back. false: the disk has no room for it. */
-	bool (*archive_from)(void *self, uint64_t first);
+	/* Copies the records from this offset on to an archive, and reads it back. While that is pending, repeat the call. */
+	enum stream_archive (*archive_from)(void *self, uint64_t first);
 
 	void (*append)(void *self, const struct stream_batch *batch); /* at `written` */
 	/* Makes this offset the synced end. Later records are deleted. Earlier unsynced ones may become unreadable. */

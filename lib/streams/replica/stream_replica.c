@@ -358,6 +358,8 @@ static void report_to_group(struct stream_replica *replica)
 
 	if (disk.is_full)
 		status.condition = CONDITION_DISK_FULL;
+	else if (disk.is_stalled)
+		status.condition = CONDITION_DISK_STALLED;
 	else if (stream_repair_is_pending(replica))
 		status.condition = CONDITION_LAGGING;
 	group_annex_set_status(replica->options.group, replica->now, &status);

@@ -70,7 +70,7 @@ void stream_tail_forget(struct stream_replica *replica)
 	enter(replica, TAIL_IS_ABSENT);
 }
 
-/* Whether ordinary appends will bring the journal up to date. set_end blocks the event loop, and with it all other stores. */
+/* Whether ordinary appends will bring the journal up to date. set_end delays the writes of the Raft log. */
 static bool is_only_slow(const struct stream_replica *replica, struct stream_disk_status disk)
 {
 	const struct unsynced_batch *batch = stream_replica_backlog_at(replica, disk.written);
@@ -193,9 +193,13 @@ static void cut(struct stream_replica *replica)
 {
 	const struct stream_replica_options *options = &replica->options;
 	struct journal_tail *tail = &replica->tail;
+	enum stream_archive archive = STREAM_ARCHIVE_DONE;
 
-	if (is_obsolete(tail) && !options->disk->archive_from(options->disk_self, tail->first)) {
+	if (is_obsolete(tail))
+		archive = options->disk->archive_from(options->disk_self, tail->first);
+	if (archive == STREAM_ARCHIVE_NO_ROOM)
 		tail->phase = TAIL_IS_OBSOLETE_WITHOUT_ROOM;
+	if (archive != STREAM_ARCHIVE_DONE) {
 		tail->retry_at = replica->now + ARCHIVE_RETRY;
 		return;
 	}

@@ -43,7 +43,7 @@ static struct {
 	_Atomic int sync_error;      /* of the next fdatasync(2) */
 	_Atomic int spare_error;     /* of every fdatasync(2) of a file that is not a segment */
 	_Atomic size_t offsets_bytes;
-	_Atomic unsigned segment_syncs;
+	_Atomic unsigned segment_syncs, main_thread_syncs;
 } disk;
 
 static inline bool is_segment(int fd)
@@ -95,6 +95,7 @@ int unlinkat(int fd, const char *name, int flag)
 int fsync(int fd)
 {
 	disk.segment_syncs += is_segment(fd);
+	disk.main_thread_syncs += gettid() == getpid();
 	return 0;
 }
 

@@ -17,7 +17,7 @@ static struct report_backlog update(struct spool_holders *holders, size_t times,
 	struct report_backlog row;
 
 	while (times-- > 0)
-		spool_holders_update(holders, holders->updated_at + interval, &(struct spool_observation){.wall = 1});
+		spool_holders_update(holders, holders->journal.updated_at + interval, &(struct spool_observation){.wall = 1});
 	assert_true(holders_find(holders->table, 0, &holders->spool_id, &row));
 	return row;
 }

@@ -230,7 +230,7 @@ $B/%.o: %.c
 	$Q$(CC) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
 
 # Most unit tests take longer to optimise than to run.
-$B/tests/unit/%.o: ALL_CFLAGS += $(if $(filter file,$(origin CFLAGS)),$(if $(SAN),-O0,-Og))
+$B/tests/unit/%.o: ALL_CFLAGS += $(if $(filter file,$(origin CFLAGS)),$(if $(SAN),-O0,-Og -DXXH_NO_INLINE_HINTS=1))
 
 $B/cmd/mosaik-gateway/page.o: $(wildcard cmd/mosaik-gateway/page/*)
 

@@ -198,6 +198,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 
 	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
+	runtime_prepare_to_block(produce->session->runtime);
 	report_spool(produce, now, FATE_LEFT);
 	file_input_close(&produce->file_input);
 	too_long_print_total(long_records_of(produce));

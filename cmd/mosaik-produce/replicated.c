@@ -486,6 +486,7 @@ static int finish(struct publication *self, msec now)
 	struct long_records too_long = self->settings->files.count > 0 ? self->file_input.long_lines
 								       : record_reader_long(self->intake.reader);
 
+	runtime_prepare_to_block(self->file_input.runtime);
 	if (self->input_status == EXIT_YES && !self->settings->as) {
 		if (self->settings->data)
 			spool_rest(self, now);

@@ -57,7 +57,9 @@ start_spools() { # LIBRARY
 	ready mosaik-bootstrap --name hub --data hub --metrics "$metrics_at" --serve 'stream all --keep all --lan' >/dev/null 2>hub.err
 	ready mosaik-produce --data source --keep 1M --file app.log source 2>source.err
 	ready "${produce[@]}" --data plain --file app.log lines 2>plain.err
+	plain=$pid
 	ready "${produce[@]}" --data publisher --replicated --file app.log all 2>publisher.err
+	publisher=$pid
 	ready "${produce[@]}" --data collector --keep 1M --collect source copy 2>collector.err
 	ready "${produce[@]}" --data mirror --replicated --collect source all 2>mirror.err
 	eventually eval '[ "$(mosaik-stream info all -o next)" = 2 ]'
@@ -171,4 +173,22 @@ start_spools() { # LIBRARY
 	background mosaik-map load m -w "$(scaled 60)" <input 2>client.err
 	eventually reports "^fault: hub.*map 'm' .*File too large.*ulimit -f"
 	run -1 grep -E 'Input/output|disk-full' status.err hub.err
+}
+
+@test "a second signal ends a producer that waits for a hung disk" {
+	local hold name
+	build_hang_library
+	start_spools hang.so
+	exec {hold}>hold
+	flock "$hold"
+	echo second >>app.log
+	for name in plain publisher; do eventually grep 'has not finished in 6 s' "$name.err"; done
+	kill "$plain" "$publisher"
+	eventually reports "stream 'lines' .* has vanished"
+	eventually reports "/publisher of .* has vanished"
+	for name in plain publisher; do
+		kill "${!name}"
+		status_of "${!name}"
+		[ "$exit_status" = 143 ]
+	done
 }

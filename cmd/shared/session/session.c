@@ -312,6 +312,7 @@ void session_open(struct session *session, const struct session_options *options
 int session_run(struct session *session)
 {
 	runtime_run(session->runtime);
+	runtime_prepare_to_block(session->runtime);
 	if (session->closing)
 		session->closing(session->self);
 	farewell_write(session);

@@ -110,6 +110,8 @@ msec runtime_wall(struct runtime *runtime);                /* msec since 1970 */
 
 /* Lets the program's signal() handle the next signal as if it were the first. */
 void runtime_forget_signals(struct runtime *runtime);
+/* Call it before the blocking writes of a shutdown. From then on, a second SIGINT or SIGTERM ends the process without the loop. */
+void runtime_prepare_to_block(const struct runtime *runtime);
 
 void runtime_again(struct runtime *runtime);    /* another turn soon, without blocking */
 

@@ -15,6 +15,7 @@
 #include "cmd/shared/host/drain_marker.h"
 #include "cmd/mosaik-bootstrap/unserved_votes.h"
 #include "cmd/shared/options/notice.h"
+#include "io/os/async_job.h"
 #include "io/os/directory.h"
 
 /* All times are in msec. */
@@ -36,7 +37,10 @@ struct drain {
 	msec progress_at;
 	bool is_stuck;
 	msec decide_by;        /* for a request; 0: there is none */
-	struct buffer reasons; /* as last written */
+	struct buffer reasons; /* as last published */
+	uint64_t reasons_version, reasons_written;
+	enum drain_marker next; /* the marker that the last poll has decided on */
+	struct async_job *write; /* stores both; there is no poll meanwhile. NULL: none */
 	bool has_warned;
 	bool was_missing;      /* at the last poll, the marker of an accepted drain was gone */
 };
@@ -89,10 +93,8 @@ static void read_marker(struct drain *drain)
 	}
 }
 
-static bool move_marker(struct drain *drain, enum drain_marker to)
+static bool note_move(struct drain *drain, enum drain_marker to, int error)
 {
-	int error = drain_marker_move(drain->directory, drain->marker, to);
-
 	if (error == 0)
 		drain->marker = to;
 	else if (error != ENOENT && !drain->has_warned)
@@ -101,12 +103,17 @@ static bool move_marker(struct drain *drain, enum drain_marker to)
 	return error == 0;
 }
 
+static bool move_marker_now(struct drain *drain, enum drain_marker to)
+{
+	return note_move(drain, to, drain_marker_move(drain->directory, drain->marker, to));
+}
+
 static void publish(struct drain *drain, const struct buffer *reasons)
 {
 	if (bytes_equal(buffer_bytes(reasons), buffer_bytes(&drain->reasons)) && drain->decide_by == 0)
 		return;
 	buffer_assign(&drain->reasons, buffer_bytes(reasons));
-	drain_marker_write_reasons(drain->directory, buffer_bytes(reasons));
+	drain->reasons_version++;
 }
 
 static bool is_request(enum drain_marker marker)
@@ -138,14 +145,12 @@ static void decide(struct drain *drain, msec now, const struct drain_survey *sur
 	if (drain->decide_by == 0)
 		drain->decide_by = now + SETTLE_WAIT;
 	if (survey->refusing == 0 && survey->unsettled == 0) {
-		if (move_marker(drain, survey->is_forced ? MARKER_ACTIVE_FORCED : MARKER_ACTIVE))
-			notice("draining: this node is leaving its stores and the lock group");
+		drain->next = survey->is_forced ? MARKER_ACTIVE_FORCED : MARKER_ACTIVE;
 		drain->progress_at = now;
 	} else if (survey->refusing > 0 || now >= drain->decide_by) {
 		publish(drain, &survey->obstacles);
 		log_refusal(&survey->obstacles);
-		if (move_marker(drain, MARKER_REFUSED))
-			forget_request(drain);
+		drain->next = MARKER_REFUSED;
 	}
 }
 
@@ -195,11 +200,86 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 		if (survey.verifying > 0)
 			drain->progress_at = now;
 		set_stuck(drain, now - drain->progress_at >= STUCK_AFTER ? &survey.pending : NULL);
-		if (survey.pending.size == 0 && move_marker(drain, MARKER_DONE))
-			notice("drained: this node serves no store and no lock until 'mosaik node resume'");
+		if (survey.pending.size == 0)
+			drain->next = MARKER_DONE;
 	}
 	drain_survey_fini(&survey);
 }
+
+/* ---- writes, in a thread, so that a hung disk does not stop the daemon ---- */
+
+struct drain_write {
+	struct drain *drain;
+	int directory; /* a duplicate, because the drain may be closed first */
+	enum { REASONS_STAY, REASONS_CHANGE } change;
+	struct buffer reasons;
+	enum drain_marker from, to;
+	int error; /* of the move */
+};
+
+static void run_write(void *self)
+{
+	struct drain_write *write = self;
+
+	if (write->change == REASONS_CHANGE)
+		drain_marker_write_reasons(write->directory, buffer_bytes(&write->reasons));
+	if (write->from != write->to)
+		write->error = drain_marker_move(write->directory, write->from, write->to);
+}
+
+static void drop_write(void *self)
+{
+	struct drain_write *write = self;
+
+	if (write->directory >= 0)
+		close(write->directory);
+	buffer_fini(&write->reasons);
+	memory_free(write);
+}
+
+static void on_moved(struct drain *drain)
+{
+	if (drain->marker == MARKER_REFUSED)
+		forget_request(drain);
+	else if (drain->marker == MARKER_NONE)
+		notice("resumed: this node joins its stores and the lock group again");
+	else if (drain->marker == MARKER_DONE)
+		notice("drained: this node serves no store and no lock until 'mosaik node resume'");
+	else
+		notice("draining: this node is leaving its stores and the lock group");
+}
+
+static void end_write(void *self)
+{
+	struct drain_write *write = self;
+
+	write->drain->write = NULL;
+	if (write->from != write->to && note_move(write->drain, write->to, write->error))
+		on_moved(write->drain);
+	drop_write(write);
+}
+
+static void start_write(struct drain *drain)
+{
+	static const struct async_job_ops ops = {run_write, end_write, drop_write};
+
+	if (drain->next == drain->marker && drain->reasons_written == drain->reasons_version)
+		return;
+	struct drain_write *write = memory_new(sizeof *write);
+
+	*write = (struct drain_write){drain, fcntl(drain->directory, F_DUPFD_CLOEXEC, 0),
+		drain->reasons_written == drain->reasons_version ? REASONS_STAY : REASONS_CHANGE, .from = drain->marker,
+		.to = drain->next};
+	buffer_assign(&write->reasons, buffer_bytes(&drain->reasons));
+	drain->reasons_written = drain->reasons_version;
+	drain->write = async_job_start(runtime_loop(drain->session->runtime), &ops, write);
+	if (drain->write)
+		return;
+	run_write(write); /* the system has refused a thread */
+	end_write(write);
+}
+
+/* ---- the interface ---- */
 
 struct drain *drain_open(const char *directory, const char *data, const struct session *session)
 {
@@ -212,8 +292,8 @@ struct drain *drain_open(const char *directory, const char *data, const struct s
 	read_marker(drain);
 	/* The command that waited for this request has already reported a failure. */
 	if (is_request(drain->marker))
-		(void)move_marker(drain, MARKER_NONE);
-	if (drain->marker == MARKER_DONE && drain_marker_is_outdated(drain->directory) && move_marker(drain, MARKER_ACTIVE))
+		(void)move_marker_now(drain, MARKER_NONE);
+	if (drain->marker == MARKER_DONE && drain_marker_is_outdated(drain->directory) && move_marker_now(drain, MARKER_ACTIVE))
 		warn("the stores were used after the drain, so this node may have votes: draining again");
 	if (drain_mode(drain) != DRAIN_OFF)
 		warn("this node is %s: run 'mosaik node resume' to serve its stores and locks again",
@@ -233,6 +313,7 @@ void drain_close(struct drain *drain)
 {
 	if (!drain)
 		return;
+	async_job_abandon(drain->write);
 	if (drain->directory >= 0)
 		close(drain->directory);
 	unserved_votes_free(drain->unserved);
@@ -260,15 +341,17 @@ void drain_turn(struct drain *drain, msec now, struct stores *stores, struct loc
 {
 	enum drain_mode mode;
 
-	if (drain && now >= drain->poll_at) {
+	if (drain && now >= drain_deadline(drain)) {
 		read_marker(drain);
+		drain->next = drain->marker;
 		if (!is_request(drain->marker))
 			drain->decide_by = 0;
-		if (drain->marker == MARKER_RESUME && move_marker(drain, MARKER_NONE)) {
+		if (drain->marker == MARKER_RESUME) {
 			publish(drain, &(struct buffer){0});
-			notice("resumed: this node joins its stores and the lock group again");
+			drain->next = MARKER_NONE;
 		}
 		advance(drain, now, stores, locks);
+		start_write(drain);
 		mode = drain_mode(drain);
 		drain->poll_at = now +
 			(is_request(drain->marker) || mode == DRAIN_ON || mode == DRAIN_FORCED ? POLL_BUSY : POLL_IDLE);
@@ -279,5 +362,5 @@ void drain_turn(struct drain *drain, msec now, struct stores *stores, struct loc
 
 msec drain_deadline(const struct drain *drain)
 {
-	return drain ? drain->poll_at : MSEC_NEVER;
+	return drain && !drain->write ? drain->poll_at : MSEC_NEVER;
 }

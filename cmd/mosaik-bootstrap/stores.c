@@ -30,6 +30,8 @@
 #define OPENING_MAX STORE_JUDGE_POOL_MAX /* stores that are opened concurrently */
 #define REPLAY_STALL_MAX 10000           /* msec; see stores_are_replaying */
 
+#define SLOW_OPEN ", and is large or waits for its disk"
+
 static const struct backoff open_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
 enum store_phase {
@@ -57,6 +59,7 @@ struct served_store {
 	const char *conflict;        /* with that line; NULL: none */
 	struct store_line corrected; /* replaces `line` before the next attempt to open the store; kind NULL: none */
 	msec backoff, retry_at;
+	msec slow_at;                /* STORE_OPENING: when it counts as slow; MSEC_NEVER: that was reported */
 	uint64_t replayed;           /* the position at replayed_at */
 	msec replayed_at;
 	struct group_removal removal; /* STORE_SERVED, but not configured */
@@ -138,9 +141,9 @@ static void set_trouble(const struct served_store *store)
 	if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->host.line.kind, store->host.line.name,
 			why_unusable(store->stores, store->open_status));
-	else if (is_queued(store))
-		snprintf(text, sizeof text, "%s '%s' is not served: it is being opened", store->host.line.kind,
-			store->host.line.name);
+	else if (is_queued(store) || store->phase == STORE_OPENING)
+		snprintf(text, sizeof text, "%s '%s' is not served: it is being opened%s", store->host.line.kind,
+			store->host.line.name, store->phase == STORE_OPENING && store->slow_at == MSEC_NEVER ? SLOW_OPEN : "");
 	else if (store->phase == STORE_TAKEN_OVER)
 		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
 			store->host.line.kind, store->host.line.name);
@@ -151,7 +154,7 @@ static void set_trouble(const struct served_store *store)
 		snprintf(text, sizeof text, "%s '%s' has no serve line, and is served only until the daemon restarts",
 			store->host.line.kind, store->host.line.name);
 	bool is_unserved = (store->phase == STORE_CLOSED && store->backoff > 0) || is_queued(store) ||
-		store->phase == STORE_TAKEN_OVER;
+		store->phase == STORE_OPENING || store->phase == STORE_TAKEN_OVER;
 
 	node_set_fault(runtime_node(store->stores->session->runtime), store->host.line.listed,
 		(struct node_fault){is_unserved ? FAULT_NOT_SERVED : FAULT_OTHER, store->host.line.kind, store->host.line.name,
@@ -434,6 +437,9 @@ static void open_store(struct served_store *store)
 		return;
 	key_watch_check(stores->key);   /* no data may be stored without its key */
 	store->phase = STORE_OPENING;
+	store->slow_at = runtime_now(stores->session->runtime) + HEALTH_PATIENCE;
+	if (store->backoff == 0)
+		set_trouble(store);
 	stores->opening++;
 	status = participant_try(&store->host.participant, stores->session, &options, census);
 	if (status != EXIT_YES)
@@ -577,6 +583,11 @@ static void store_turn(struct served_store *store, msec now)
 		correct_line(store, now);
 	if (store->phase == STORE_CLOSED && !stays_closed(store) && now >= store->retry_at && may_open(store->stores))
 		open_store(store);
+	if (store->phase == STORE_OPENING && now >= store->slow_at) {
+		store->slow_at = MSEC_NEVER;
+		set_trouble(store);
+		notice("%s '%s' is still being opened" SLOW_OPEN, store->host.line.kind, store->host.line.name);
+	}
 	if (store->phase == STORE_TAKEN_OVER && takeover_turn(store->takeover, now)) {
 		store->must_join = takeover_had_history(store->takeover);
 		end_takeover(store);
@@ -710,6 +721,8 @@ msec stores_deadline(const struct stores *stores)
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
 		if (store->phase == STORE_CLOSED && !stays_closed(store) && may_open(stores))
 			due = msec_min(due, store->retry_at);
+		else if (store->phase == STORE_OPENING)
+			due = msec_min(due, store->slow_at);
 		else if (store->phase == STORE_TAKEN_OVER)
 			due = msec_min(due, takeover_deadline(store->takeover));
 		else if (store->phase == STORE_SERVED && store->host.participant.group && !store->is_configured)

@@ -92,8 +92,8 @@ static int report_reasons(const struct marker_run *run, int status, const char *
 	}
 	if (reasons.size == 0)
 		report(slug, NULL,
-			"the daemon cannot write to '%s', so its disk is probably full; see its log. Free some space and "
-			"drain again, or stop the daemon and run 'mosaik node remove HOST' on another host",
+			"the daemon cannot write to '%s', so its disk is probably full, or does not respond; see its log. "
+			"Free some space and drain again, or stop the daemon and run 'mosaik node remove HOST' on another host",
 			run->path);
 	buffer_fini(&reasons);
 	report(slug, NULL, "%s", outcome);

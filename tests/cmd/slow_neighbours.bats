@@ -36,7 +36,7 @@ build_slow_library() {
 serve() {
 	build_slow_library
 	ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 LD_PRELOAD=$PWD/slow.so \
-		ready mosaik-bootstrap -b "$(free_address)" --expect 1 --data data "$@" >address 2>daemon.err
+		ready mosaik-bootstrap -b "${bind:-$(free_address)}" --expect 1 --data data "$@" >address 2>daemon.err
 	MOSAIK_WAIT=$(scaled 60)
 	export MOSAIK_WAIT
 }
@@ -150,6 +150,22 @@ others_are_served() {
 	cp both conf
 	kill -HUP "$pid"
 	others_are_served
+	eventually reports "stream 's' is not served: .* waits for its disk"
 	flock -u 8
 	mosaik-produce --replicated -m first s
+}
+
+@test "a drain on a hung disk keeps its deadline, and does not stop the daemon" {
+	bind=127.0.0.1:0 serve --serve 'map m' # no lock server, whose last replica would refuse the drain
+	eventually mosaik-status m
+	exec 8>hold
+	flock 8
+	touch slow
+	ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 LD_PRELOAD=$PWD/slow.so \
+		run -124 mosaik-node drain --force --data data -W "$(scaled 3)"
+	test -e blocked
+	mosaik-catalog ping -c 1 -W "$(scaled 20)" "$(head -n 1 address)"
+	flock -u 8
+	mosaik-node resume --data data
+	mosaik-map put m k after
 }

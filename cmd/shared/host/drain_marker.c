@@ -48,6 +48,14 @@ static int create(int directory, const char *name)
 	return fd < 0 ? -1 : close(fd);
 }
 
+/* A start discards a request and ignores a refusal, and a resume is stored when the daemon has removed the marker. */
+static bool must_be_synced(enum drain_marker from, enum drain_marker to)
+{
+	enum drain_marker marker = to == MARKER_NONE ? from : to;
+
+	return marker != MARKER_REQUEST && marker != MARKER_REQUEST_FORCED && marker != MARKER_REFUSED && to != MARKER_RESUME;
+}
+
 int drain_marker_move(int directory, enum drain_marker from, enum drain_marker to)
 {
 	int result;
@@ -58,7 +66,7 @@ int drain_marker_move(int directory, enum drain_marker from, enum drain_marker t
 		result = unlinkat(directory, names[from], 0);
 	else
 		result = renameat(directory, names[from], directory, names[to]);
-	return result == 0 && (fsync(directory) == 0 || errno == EINVAL) ? 0 : errno;
+	return result == 0 && (!must_be_synced(from, to) || fsync(directory) == 0 || errno == EINVAL) ? 0 : errno;
 }
 
 static DIR *open_list(int parent, const char *name)

@@ -110,15 +110,15 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 
 # Makes the syncs of the only stream's journal hang until: flock -u 8
 hang_journal() {
-	journal=$(echo data/*/journal)
+	hung=$(echo data/*/journal)
 	exec 8>hold
 	flock 8
-	rm -f "$journal/blocked"
-	touch "$journal/slow"
+	rm -f "$hung/blocked"
+	touch "$hung/slow"
 }
 
 others_are_served() {
-	eventually test -e "$journal/blocked"
+	eventually test -e "$hung/blocked"
 	mosaik-map put m k v -W "$(scaled 20)"
 }
 
@@ -135,7 +135,6 @@ others_are_served() {
 }
 
 @test "a journal that hangs while it is opened or closed does not stop the other stores" {
-	local journal
 	printf 'serve %s\n' 'map m' 'stream s --keep all' >both
 	cp both conf
 	serve --config conf
@@ -145,7 +144,7 @@ others_are_served() {
 	kill -HUP "$pid"
 	others_are_served
 	flock -u 8
-	eventually compgen -G "$journal/*/clean"
+	eventually compgen -G "$hung/*/clean"
 	hang_journal
 	cp both conf
 	kill -HUP "$pid"

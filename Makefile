@@ -268,7 +268,7 @@ $B/core.o: $(CORE_SRC:%.c=$B/lto/%.o)
 # Code that runs at a start, in a fault or at the pace of timers is optimised for size, because most programs have a copy of it.
 COLD := lib/mesh/access/% lib/mesh/dht/% lib/mesh/tickets/% lib/client/survey/% lib/stores/locks/% lib/node/report% \
 	lib/node/relay_% lib/io/keys/% lib/io/local/% lib/io/locate/% lib/io/runtime/runtime_locate.c lib/io/tdx/% \
-	$(patsubst %,lib/consensus/member/%.c,genesis group_archive group_conflict group_life group_removal recovery) \
+	$(patsubst %,lib/consensus/member/%.c,genesis group_archive group_removal recovery) \
 	$(foreach d,client kinds lease locks metrics options session,cmd/shared/$d/%)
 COLD_SRC := $(filter-out lib/io/locate/tunnel%,$(filter $(COLD),$(LIB_SRC) $(COMMON_SRC))) \
 	$(wildcard $(patsubst %,cmd/mosaik-%/*.c,access bootstrap catalog node status))

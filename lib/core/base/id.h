@@ -41,7 +41,10 @@ static inline bool id_equal(const struct id *a, const struct id *b)
 
 static inline bool id_is_zero(const struct id *id)
 {
-	return id_equal(id, &(const struct id){{0}});
+	uint64_t word[ID_SIZE / sizeof(uint64_t)];
+
+	memcpy(word, id->byte, ID_SIZE);
+	return (word[0] | word[1] | word[2] | word[3]) == 0;
 }
 
 /* Incremental BLAKE3. hash_final may be called more than once. */

@@ -15,6 +15,8 @@
 
 #include <string.h>
 
+#define SCAN_MAX 8 /* up to this many ids, as in the peers of a group, a scan is faster than a binary search */
+
 /* Opens a gap at `index`, or closes the slot there, in an array of `count` slots. */
 static void open_gap(void *slots, size_t count, size_t index, size_t slot_size)
 {
@@ -53,6 +55,12 @@ void id_table_free_all(struct id_table *table)
 
 void *id_table_get(const struct id_table *table, const struct id *key)
 {
+	if (table->count <= SCAN_MAX) {
+		for (size_t i = 0; i < table->count; i++)
+			if (id_equal(&table->slot[i].key, key))
+				return table->slot[i].value;
+		return NULL;
+	}
 	size_t index = id_table_lower(table, key);
 
 	return id_is_at(table, index, key) ? table->slot[index].value : NULL;

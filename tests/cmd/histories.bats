@@ -3,6 +3,7 @@
 load helper
 load group_helper
 load collections
+load disk_faults
 
 setup() { group_setup; }
 
@@ -87,6 +88,34 @@ fill_large() { fill "$@" && mosaik-map put conf large "$(seq 20000)"; }
 	rm "$small/filler"
 	eventually has_members 2
 	[ "$(mosaik-map dump --archive "$small"/b/archive-*.snapshot | grep -c new)" = 3 ]
+}
+
+@test "an archive on a hung disk stops no other store, and nothing is erased before it is written" {
+	local hold resolve
+	build_hang_library
+	alone map a '' fill old 2
+	ready mosaik-bootstrap --data b --serve 'map conf --lan' >/dev/null 2>b.err
+	fill new 3
+	mosaik-map status conf -o lineage | cut -c 1-10 >b.history
+	kill "$pid"
+	status_of "$pid"
+	replica map conf a --data a
+	ready env LD_PRELOAD="$PWD/hang.so" HANG_ONLY=partial-archive mosaik-bootstrap --data b --serve 'map conf --lan' \
+		--serve 'map other --lan' >/dev/null 2>b.err
+	eventually has_conflict map
+	exec {hold}>hold
+	flock "$hold"
+	background mosaik-map resolve conf --discard "$(cat b.history)" -W "$(scaled 60)" {hold}>&-
+	resolve=$pid
+	eventually status_has "has not been archived in 6 s: check the disk of 'b"
+	mosaik-map put other key value
+	keys_are 'old1 old2'
+	run ! compgen -G 'b/archive-*'
+	flock -u "$hold"
+	wait "$resolve"
+	eventually has_members 2
+	[ "$(mosaik-map dump --archive b/archive-*.snapshot | grep -c new)" = 3 ]
+	status_lacks 'has not been archived'
 }
 
 @test "the only survivor of three keeps its data; discarding it archives the entries that it had not applied" {

@@ -87,27 +87,57 @@ static void report_failure(struct participant *participant, int error)
 	set_history_fault(participant, FAULT_ARCHIVING, text);
 }
 
-static void write_archive(struct participant *participant, msec now)
+static void on_archived(void *self, int error, const struct archive_name *name)
 {
+	struct participant *participant = self;
 	struct participant_history *history = &participant->history;
-	struct archive_name name = {""};
-	int error = 0;
+	msec now = runtime_now(participant->session->runtime);
 
-	if (!group_is_archiving(participant->group))
-		return; /* a repeated request that was already queued */
-	/* The archive of a stream is its journal, which cmd/shared/host/stream_faults.c reports. */
-	if (!group_annex_exists(participant->group))
-		error = archive_file_write(participant->options.data, participant->group, &name);
-	if (error != 0)
-		report_failure(participant, error);
-	history->archive_error = error;
-	if (error != 0)
+	history->job = NULL;
+	if (participant->session->leaving || !group_is_archiving(participant->group))
 		return;
-	history->written = name;
+	runtime_again(participant->session->runtime);
+	if (error != 0) {
+		report_failure(participant, error);
+		history->archive_error = error;
+		group_archive_failed(participant->group, now);
+		return;
+	}
+	history->archive_error = 0;
+	history->written = *name;
 	set_history_fault(participant, FAULT_ARCHIVING, NULL);
 	list_archives(participant, now);
 	group_archived(participant->group, now);
-	runtime_again(participant->session->runtime);
+}
+
+static void write_archive(struct participant *participant, msec now)
+{
+	struct participant_history *history = &participant->history;
+	const struct archive_job_options options = {runtime_loop(participant->session->runtime), participant->options.data,
+		participant->store, on_archived, participant};
+
+	if (!group_is_archiving(participant->group) || history->job)
+		return; /* a repeated request that was already queued */
+	/* The archive of a stream is its journal, which cmd/shared/host/stream_faults.c reports. */
+	if (group_annex_exists(participant->group)) {
+		on_archived(participant, 0, &(struct archive_name){""});
+		return;
+	}
+	group_archive_begun(participant->group);
+	history->job = archive_file_start(&options, participant->group);
+	history->job_overdue_at = now + HEALTH_PATIENCE;
+}
+
+static void report_slow_archive(struct participant *participant)
+{
+	char text[ENTRY_NAME_MAX];
+
+	snprintf(text, sizeof text, "has not been archived in %d s: check the disk of '%.160s'", HEALTH_PATIENCE / 1000,
+		participant->options.data);
+	warn("%s '%s' %s", participant->options.kind, participant->options.name, text);
+	set_history_fault(participant, FAULT_ARCHIVING, text);
+	participant->history.job_overdue_at = MSEC_NEVER;
+	participant->history.archive_error = 0; /* a failure replaces this fault */
 }
 
 static void log_dissolved(const struct participant *participant, const struct group_fact *fact)
@@ -424,6 +454,8 @@ void participant_faults_turn(struct participant *participant, msec now)
 	check_disk(participant, now);
 	if (participant->group && participant->history.archives > 0 && now >= participant->history.list_at)
 		list_archives(participant, now);
+	if (participant->history.job && now >= participant->history.job_overdue_at)
+		report_slow_archive(participant);
 	check_tickets(participant);
 }
 
@@ -441,5 +473,6 @@ void participant_faults_close(struct participant *participant)
 	participant->refused_peers = participant->obstacles = 0;
 	for (size_t i = 0; i < FAULT_FIRST_ARCHIVE + participant->history.archives; i++)
 		set_history_fault(participant, i, NULL);
+	archive_file_abandon(participant->history.job);
 	participant->history = (struct participant_history){.archives = 0};
 }

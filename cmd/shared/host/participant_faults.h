@@ -13,6 +13,8 @@ struct participant;
 
 struct participant_history {
 	struct archive_name written;   /* the archive of the state that is being discarded; empty: none */
+	struct archive_job *job;       /* writes it; NULL: none */
+	msec job_overdue_at;           /* when to report that job as slow */
 	int archive_error;             /* errno of the latest attempt to write it; 0: none failed */
 	size_t archives;               /* reported as faults */
 	msec list_at;                  /* when to check next whether they have been removed */

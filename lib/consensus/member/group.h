@@ -197,9 +197,12 @@ size_t group_histories(const struct group *group, struct profile out[GROUP_HISTO
  * leader. ERROR_OLDER_MEMBER: one of its members runs an older version.
  */
 MUST_CHECK enum error group_discard(struct group *group, msec now, const struct id *lineage);
-bool group_is_archiving(const struct group *group);      /* since GROUP_ARCHIVE; the next two need that */
+bool group_is_archiving(const struct group *group);      /* since GROUP_ARCHIVE; the next four need that */
 /* Writes the archive (archive.h). Returns false if the sink did. */
 bool group_archive(const struct group *group, archive_sink *sink, void *self);
+/* Optional, for a write that takes time: until it has failed, the fact is not repeated, and no delay is reported to peers. */
+void group_archive_begun(struct group *group);
+void group_archive_failed(struct group *group, msec now);
 /* The archive is complete and synced, so the store may be erased. */
 void group_archived(struct group *group, msec now);
 

@@ -148,6 +148,18 @@ bool group_archive(const struct group *group, archive_sink *sink, void *self)
 	return archive_write(&group->replica, sink, self);
 }
 
+void group_archive_begun(struct group *group)
+{
+	ASSERT(group_is_archiving(group));
+	group->ending.retry_at = MSEC_NEVER;
+}
+
+void group_archive_failed(struct group *group, msec now)
+{
+	ASSERT(group_is_archiving(group));
+	group->ending.retry_at = now + group->ending.retry_span;
+}
+
 void group_archived(struct group *group, msec now)
 {
 	ASSERT(group_is_archiving(group) && !awaits_annex(group));

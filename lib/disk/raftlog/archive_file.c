@@ -11,33 +11,35 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/base/memory.h"
+#include "disk/raftlog/store.h"
 #include "io/os/file.h"
+#include "io/os/thread_pool.h"
 
 #define SUFFIX ".snapshot"
 #define COPIES_MAX 10000 /* archives of one history */
 
-static bool write_part(void *fd, struct bytes part)
-{
-	errno = file_write(*(const int *)fd, part);
-	return errno == 0;
-}
+struct archive_job {
+	struct archive_job_options options; /* done is NULL once the job is abandoned */
+	struct thread_pool_task task;
 
-static int write_archive(int fd, const void *group)
-{
-	return group_archive(group, write_part, &fd) ? 0 : errno;
-}
+	/* The thread owns these. */
+	char *directory;
+	char group[ID_SHORT_SIZE], history[ID_SHORT_SIZE];
+	struct buffer content;
+	struct archive_name name;
+	int error;
+};
 
 /* The store's lock keeps other processes from choosing the same name. */
-static int choose_name(int directory, const struct group *group, struct archive_name *out)
+static int choose_name(int directory, struct archive_job *job)
 {
-	char group_text[ID_SHORT_SIZE], history[ID_SHORT_SIZE], number[16] = "";
+	char number[16] = "";
 	struct stat there;
 
-	id_format_short(group_id(group), group_text);
-	id_format_short(raft_lineage(group_raft(group)), history);
 	for (int copy = 2; copy < COPIES_MAX; copy++) {
-		snprintf(out->text, sizeof out->text, "archive-%s-%s%s" SUFFIX, group_text, history, number);
-		if (fstatat(directory, out->text, &there, AT_SYMLINK_NOFOLLOW) != 0)
+		snprintf(job->name.text, sizeof job->name.text, "archive-%s-%s%s" SUFFIX, job->group, job->history, number);
+		if (fstatat(directory, job->name.text, &there, AT_SYMLINK_NOFOLLOW) != 0)
 			return errno == ENOENT ? 0 : errno;
 		snprintf(number, sizeof number, "-%d", copy);
 	}
@@ -63,32 +65,69 @@ static int read_back(int directory, const char *name)
 	return error;
 }
 
-int archive_file_write(const char *directory, const struct group *group, struct archive_name *out)
+static int write_and_verify(int directory, struct archive_job *job)
 {
-	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	char partial[ARCHIVE_NAME_SIZE], group_text[ID_SHORT_SIZE];
-	const struct file_replacement file = {.name = out->text,
-		.temporary = partial,
-		.mode = 0600,
-		.is_synced = true,
-		.prepare = write_archive,
-		.context = group};
-	int error;
+	char partial[ARCHIVE_NAME_SIZE];
+	const struct file_replacement file = {job->name.text, partial, 0600, true, .content = buffer_bytes(&job->content)};
+	int error = choose_name(directory, job);
 
-	if (fd < 0)
-		return errno;
-	id_format_short(group_id(group), group_text);
-	snprintf(partial, sizeof partial, "partial-archive-%s", group_text);
-	error = choose_name(fd, group, out);
-	if (error == 0) {
-		error = file_replace_at(fd, &file);
-		if (error == 0)
-			error = read_back(fd, out->text);
-		if (error != 0)
-			(void)unlinkat(fd, out->text, 0); /* its name may not be durable, or its content may be wrong */
-	}
-	close(fd);
+	if (error != 0)
+		return error;
+	snprintf(partial, sizeof partial, "partial-archive-%s", job->group);
+	error = file_replace_at(directory, &file);
+	buffer_fini(&job->content); /* the check needs as much memory */
+	if (error == 0)
+		error = read_back(directory, job->name.text);
+	if (error != 0)
+		(void)unlinkat(directory, job->name.text, 0); /* its name may not be durable, or its content may be wrong */
 	return error;
+}
+
+static void run_job(void *self)
+{
+	struct archive_job *job = self;
+	int directory = open(job->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	job->error = directory < 0 ? errno : write_and_verify(directory, job);
+	if (directory >= 0)
+		close(directory);
+}
+
+static void end_job(void *self)
+{
+	struct archive_job *job = self;
+
+	store_drop(job->options.store);
+	if (job->options.done)
+		job->options.done(job->options.self, job->error, &job->name);
+	buffer_fini(&job->content);
+	memory_free(job->directory);
+	memory_free(job);
+}
+
+static bool append_part(void *content, struct bytes part)
+{
+	buffer_append(content, part);
+	return true;
+}
+
+struct archive_job *archive_file_start(const struct archive_job_options *options, const struct group *group)
+{
+	struct archive_job *job = memory_new(sizeof *job);
+
+	*job = (struct archive_job){*options, .directory = memory_copy_text(options->directory)};
+	id_format_short(group_id(group), job->group);
+	id_format_short(raft_lineage(group_raft(group)), job->history);
+	(void)group_archive(group, append_part, &job->content);
+	store_keep_locked(options->store);
+	thread_pool_submit(options->loop, &job->task, run_job, end_job, job);
+	return job;
+}
+
+void archive_file_abandon(struct archive_job *job)
+{
+	if (job)
+		job->options.done = NULL;
 }
 
 static bool is_archive(const char *name, const char *prefix)

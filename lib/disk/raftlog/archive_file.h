@@ -2,7 +2,7 @@
  * archive_file.h - the archives (state/archive.h) in a data directory.
  *
  * An archive is named "archive-GROUP-HISTORY.snapshot", with the first 10 digits of each id. If that name is taken, "-2",
- * "-3", ... is appended to HISTORY. A file gets such a name only when it is complete and synced. All functions block.
+ * "-3", ... is appended to HISTORY. A file gets such a name only when it is complete and synced.
  */
 #ifndef STORE_ARCHIVE_FILE_H
 #define STORE_ARCHIVE_FILE_H
@@ -15,8 +15,23 @@ struct archive_name {
 	char text[ARCHIVE_NAME_SIZE];
 };
 
-/* Writes the archive that GROUP_ARCHIVE requested. Returns 0 or errno. A failure leaves no file behind. */
-int archive_file_write(const char *directory, const struct group *group, struct archive_name *out);
+struct archive_job;
+struct store;
+struct uv_loop_s;
+
+struct archive_job_options {
+	struct uv_loop_s *loop;
+	const char *directory; /* copied */
+	struct store *store; /* of the group; it stays locked until the job has ended */
+	void (*done)(void *self, int error, const struct archive_name *name); /* error: 0 or errno. The job is freed */
+	void *self;
+};
+
+/* Copies the archive that GROUP_ARCHIVE requested, and writes it in a thread. A failure leaves no file behind. */
+struct archive_job *archive_file_start(const struct archive_job_options *options, const struct group *group);
+void archive_file_abandon(struct archive_job *job); /* the write continues, but `done` is not called; accepts NULL */
+
+/* These two block. */
 /* Stores the names of up to `most` archives of a group, in ascending order. Returns how many were stored. */
 size_t archive_file_list(const char *directory, const struct id *group, struct archive_name *out, size_t most);
 /* Appends the content of a file to *out. Returns 0, or errno. */

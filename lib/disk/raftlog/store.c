@@ -72,6 +72,7 @@ struct store {
 	bool is_missing;                 /* the last result of store_is_missing */
 	bool is_replicated;
 	bool closing;                    /* in any phase; it takes effect when the thread has finished */
+	size_t keepers;                  /* calls of store_keep_locked without their store_drop */
 	size_t *close_counter;           /* see store_close_counted; may be NULL */
 };
 
@@ -214,8 +215,15 @@ static enum store_trouble start(struct store *store, struct image *image, struct
 	return store_trouble_of(error);
 }
 
-static void store_free(struct store *store)
+void store_keep_locked(struct store *store)
 {
+	store->keepers++;
+}
+
+void store_drop(struct store *store)
+{
+	if (store->keepers-- > 0)
+		return;
 	if (store->lock >= 0)
 		store_directory_unlock(store->lock);
 	if (store->close_counter)
@@ -248,7 +256,7 @@ enum store_trouble store_open(const struct store_options *options, struct store 
 		int reason = errno;
 
 		store_file_close(&store->file);
-		store_free(store);
+		store_drop(store);
 		errno = reason;
 		return trouble;
 	}
@@ -376,7 +384,7 @@ static void close_in_thread(void *self)
 
 static void after_close(void *self)
 {
-	store_free(self);
+	store_drop(self);
 }
 
 static void closed(uv_handle_t *handle)
@@ -500,7 +508,7 @@ void store_close(struct store *store)
 	stop_reading_ahead(store);
 	if (!store->options.loop) {
 		store_file_close(&store->file);
-		store_free(store);
+		store_drop(store);
 	} else if (!is_working(store)) {
 		finish_close(store);
 	}

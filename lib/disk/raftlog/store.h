@@ -100,5 +100,8 @@ bool store_measure(const struct store *store, uint64_t *used, uint64_t *availabl
 void store_close(struct store *store);
 /* Like store_close, and adds 1 to *closing until the files are written and unlocked. The counter must live that long. */
 void store_close_counted(struct store *store, size_t *closing);
+/* Keeps the directory locked until store_drop, even if the store is closed meanwhile. */
+void store_keep_locked(struct store *store);
+void store_drop(struct store *store);
 
 #endif

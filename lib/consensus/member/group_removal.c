@@ -11,6 +11,7 @@
 #define STEP_BLOCKED 500
 #define PAUSE 500
 #define BLOCKED_AFTER 5000
+#define CONNECT_WAIT 3000 /* in which a member that has just started finds the others */
 
 /* A sole member is not isolated: it is about to elect itself. */
 static bool is_isolated(const struct group *group)
@@ -51,6 +52,8 @@ void group_removal_turn(struct group_removal *removal, msec now, struct group *g
 	}
 	if (!role.has_entries || (role.is_online && (is_empty || own == PREFER_OBSERVER)))
 		removal->phase = REMOVAL_DONE;
+	else if (!role.is_online && now < group->genesis.started_at + CONNECT_WAIT)
+		removal->phase = REMOVAL_UNDER_WAY;
 	else if (!role.is_online && group->conflicts == 0 && (own == PREFER_OBSERVER || is_isolated(group)))
 		removal->phase = REMOVAL_NO_QUORUM;
 	else if (now >= removal->due)

@@ -88,11 +88,24 @@ static void only_a_copy_on_disk_lets_a_member_leave(void **state)
 	}
 }
 
+static void a_member_that_has_just_started_hands_over_its_vote(void **state)
+{
+	struct cluster *c = start(3, 3);
+
+	(void)state;
+	cluster_stop(c, 0);
+	cluster_start(c, 0);
+	assert_int_equal(remove_members(c, 1, 0), 0);
+	assert_true(cluster_has_voters(c, 1));
+	finish(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_member_remains_and_commits_if_all_are_removed),
 		cmocka_unit_test(only_a_copy_on_disk_lets_a_member_leave),
+		cmocka_unit_test(a_member_that_has_just_started_hands_over_its_vote),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,7 +26,7 @@ static void check_majority(struct network_view *view, struct catalog_client *cli
 	while (lock_quorum_judge(quorum, &status, false, missing) == LOCK_NO_MAJORITY) {
 		now = catalog_client_now(client);
 		if (now >= until || !catalog_client_wait(client, false, msec_min(until, now + POLL_EVERY))) {
-			overview_add_no_majority(&view->overview, missing, client != view->client);
+			overview_add_no_majority(&view->overview, locks, missing, client != view->client);
 			break;
 		}
 		catalog_client_drop_events(client);

@@ -269,6 +269,20 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 }
 
 /* An older version does not report its voters, so each of its listed replicas may be one. */
+/* A new leader never learns which entries such a standby has. */
+static bool cannot_write(const struct overview_replica *replica)
+{
+	return replica->has_report && condition_is_disk_fault(replica->report.status.health.own);
+}
+
+bool overview_has_disk_fault(const struct overview_store *store)
+{
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
+		if (cannot_write(replica))
+			return true;
+	return false;
+}
+
 struct group_member *overview_members(const struct overview_store *store, size_t *count)
 {
 	const struct overview_replica *source = store->source;
@@ -287,7 +301,9 @@ struct group_member *overview_members(const struct overview_store *store, size_t
 		for (size_t n = 0; n < source->voters; n++)
 			is_added &= !id_equal(&source->voter[n].peer, &replica->node->peer);
 		if (is_added)
-			member[(*count)++] = (struct group_member){.member.peer = replica->node->peer, .up = true, .match = 1};
+			member[(*count)++] = (struct group_member){.member.peer = replica->node->peer,
+				.up = true,
+				.match = !cannot_write(replica)};
 	}
 	return member;
 }

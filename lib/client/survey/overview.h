@@ -131,8 +131,10 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 void overview_judge(struct overview *overview, char *const *required, size_t count);
 /* After overview_judge, for a store with a source: a list of its voters and its leader's followers. The caller frees it. */
 struct group_member *overview_members(const struct overview_store *store, size_t *count);
+bool overview_has_disk_fault(const struct overview_store *store); /* in any replica that has answered */
 /* After overview_judge: the reasons why a lock client on this host would get no lock. servers: those that the group lacks. */
-void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered);
+void overview_add_no_majority(struct overview *overview, const struct overview_store *locks, const char *servers,
+	bool are_remembered);
 void overview_add_no_lock_server(struct overview *overview);
 void overview_add_lock_grace(struct overview *overview, bool is_endless);
 void overview_add_lock_pause(struct overview *overview);

@@ -34,6 +34,7 @@ static const struct problem_kind no_quorum_secret = {"no-quorum", OVERVIEW_UNAVA
 	"run 'mosaik node rekey' on the hosts that have data of another network secret"};
 static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"free some space on its voters, or repair their disks"};
+static const struct problem_kind no_quorum_stalled = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the disks of its voters"};
 static const struct problem_kind stream_full = {"disk-full", OVERVIEW_UNAVAILABLE,
 	"free some space on its voters, or delete records with 'mosaik stream keep' or 'trim'"};
 static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAVAILABLE,
@@ -81,6 +82,8 @@ static const struct problem_kind no_majority = {"no-majority", OVERVIEW_DEGRADED
 	"start those servers, or if they were retired, update -p or MOSAIK_PEERS"};
 static const struct problem_kind no_remembered_majority = {"no-majority", OVERVIEW_DEGRADED,
 	"start those servers, or if they were retired, run 'mosaik group lock' once with --forget-keepers"};
+static const struct problem_kind no_writing_majority = {"no-majority", OVERVIEW_DEGRADED,
+	"repair the disk of that lock server, or start or resume the others"};
 static const struct problem_kind no_lock_server = {"no-lock-server", OVERVIEW_HEALTHY, GUIDE("Lock servers")};
 static const struct problem_kind locks_paused = {"locks-paused", OVERVIEW_HEALTHY, GUIDE("Recover the lock group")};
 static const struct problem_kind lock_grace = {"lock-grace", OVERVIEW_HEALTHY, "'mosaik group locks --expired' lists them"};
@@ -510,13 +513,15 @@ static void judge_outage(struct overview *overview, const struct overview_store 
 
 	for (size_t i = 0; i < store->source->voters; i++)
 		full += condition_of(store, &store->source->voter[i]) == CONDITION_DISK_FULL;
-	if (cause == &no_quorum_disks && full > 0 && status->online && is_stream(store))
+	if (cause == &no_quorum_disks && full == 0)
+		cause = &no_quorum_stalled;
+	if (cause == &no_quorum_disks && status->online && is_stream(store))
 		overview_add_problem(overview, &stream_full, "%s accepts no records, because %zu of %u voters have a full disk",
 			label, full, status->voters);
 	else
 		overview_add_problem(overview, cause, "%s has no %s, with %u of %u voters up%s", label,
 			status->online ? "quorum" : "leader", status->voters_up, status->voters,
-			cause == &no_quorum_disks && full > 0 ? ", because of full disks" : "");
+			cause == &no_quorum_disks ? ", because of full disks" : "");
 }
 
 static void judge_store(struct judgement *judgement, const struct overview_store *store)
@@ -871,11 +876,20 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	id_table_fini(&explained);
 }
 
-void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered)
+/* A standby that cannot write still counts for as long as the leader stays the same, which a report does not show. */
+void overview_add_no_majority(struct overview *overview, const struct overview_store *locks, const char *servers,
+	bool are_remembered)
 {
-	overview_add_problem(overview, are_remembered ? &no_remembered_majority : &no_majority,
-		"this client gets no lock: more than half of its %s lock servers must be in the lock group, which lacks %s",
-		are_remembered ? "remembered" : "named", servers);
+	const char *source = are_remembered ? "remembered" : "named";
+
+	if (overview_has_disk_fault(locks))
+		overview_add_problem(overview, &no_writing_majority,
+			"this client may get no lock: it needs more than half of its %s lock servers, and cannot rely on %s",
+			source, servers);
+	else
+		overview_add_problem(overview, are_remembered ? &no_remembered_majority : &no_majority,
+			"this client gets no lock: more than half of its %s lock servers must be in the lock group, which lacks %s",
+			source, servers);
 }
 
 void overview_add_no_lock_server(struct overview *overview)

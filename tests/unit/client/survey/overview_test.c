@@ -472,6 +472,17 @@ static void a_leader_that_has_stepped_down_outweighs_its_follower(void **state)
 	expect_advice(&network, "free some space");
 }
 
+static void stalled_disks_need_no_free_space(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	lose_leader(&network, 0, CONDITION_DISK_STALLED);
+	lose_leader(&network, 1, CONDITION_DISK_STALLED);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum disk-stalled disk-stalled ");
+	expect_advice(&network, "check the disks");
+}
+
 static void a_host_whose_backups_omit_streams_gets_a_note(void **state)
 {
 	struct network network = healthy();
@@ -658,6 +669,7 @@ int main(void)
 		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
+		cmocka_unit_test(stalled_disks_need_no_free_space),
 		cmocka_unit_test(a_host_whose_backups_omit_streams_gets_a_note),
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),
 		cmocka_unit_test(the_running_voters_of_a_deleted_store_are_not_down),

@@ -211,7 +211,7 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 struct drain_write {
 	struct drain *drain;
 	int directory; /* a duplicate, because the drain may be closed first */
-	enum { REASONS_STAY, REASONS_CHANGE } change;
+	uint64_t old_version, new_version; /* of the reasons */
 	struct buffer reasons;
 	enum drain_marker from, to;
 	int error; /* of the move */
@@ -221,7 +221,7 @@ static void run_write(void *self)
 {
 	struct drain_write *write = self;
 
-	if (write->change == REASONS_CHANGE)
+	if (write->old_version != write->new_version)
 		drain_marker_write_reasons(write->directory, buffer_bytes(&write->reasons));
 	if (write->from != write->to)
 		write->error = drain_marker_move(write->directory, write->from, write->to);
@@ -267,9 +267,8 @@ static void start_write(struct drain *drain)
 		return;
 	struct drain_write *write = memory_new(sizeof *write);
 
-	*write = (struct drain_write){drain, fcntl(drain->directory, F_DUPFD_CLOEXEC, 0),
-		drain->reasons_written == drain->reasons_version ? REASONS_STAY : REASONS_CHANGE, .from = drain->marker,
-		.to = drain->next};
+	*write = (struct drain_write){drain, fcntl(drain->directory, F_DUPFD_CLOEXEC, 0), drain->reasons_written,
+		drain->reasons_version, .from = drain->marker, .to = drain->next};
 	buffer_assign(&write->reasons, buffer_bytes(&drain->reasons));
 	drain->reasons_written = drain->reasons_version;
 	drain->write = async_job_start(runtime_loop(drain->session->runtime), &ops, write);

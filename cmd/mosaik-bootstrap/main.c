@@ -30,6 +30,7 @@
 #include "cmd/shared/options/key_file.h"
 #include "cmd/shared/options/notice.h"
 #include "cmd/shared/options/printed.h"
+#include "cmd/shared/session/disk_wait.h"
 #include "cmd/shared/session/session_stats.h"
 #include "cmd/shared/options/state_directory.h"
 #include "io/keys/key.h"
@@ -216,8 +217,6 @@ static void closing(void *self)
 	known_stores_file_close(&bootstrap->known);
 	drain_close(bootstrap->drain);
 	bootstrap->drain = NULL;
-	if (bootstrap->has_started)
-		notice("stopped");
 }
 
 static bool can_serve(void *self, struct buffer *reasons)
@@ -568,7 +567,9 @@ int main(int argc, char **argv)
 	set_up_stores(&bootstrap);
 	check_credentials(&bootstrap);
 	share_home(&bootstrap.settings);
+	disk_wait_begin(bootstrap.settings.common.identity_path || !bootstrap.key[0] ? NULL : bootstrap.key);
 	pair = choose_key(&bootstrap);
+	disk_wait_end();
 	if (pair)
 		chosen = *pair;
 	if (bootstrap.settings.advertise && advertise_is_name(bootstrap.settings.advertise))
@@ -587,8 +588,10 @@ int main(int argc, char **argv)
 		notice_enable();
 	notice_never_block();
 	watch_files(&bootstrap);
+	disk_wait_begin(bootstrap.session.data);
 	open_drain(&bootstrap);
 	known_stores_file_open(&bootstrap.known, &bootstrap.session, bootstrap.drain ? bootstrap.home : "");
+	disk_wait_end();
 	keep_locks(&bootstrap);
 	config_set_tags(bootstrap.session.runtime, &bootstrap.settings.common.tags);
 	if (bootstrap.settings.serve.count > 0)
@@ -602,6 +605,8 @@ int main(int argc, char **argv)
 	}
 	tell_ready(&bootstrap);
 	status = session_run(&bootstrap.session);
+	if (bootstrap.has_started)
+		notice("stopped");
 	release_files(&bootstrap);
 	options_free(&command, &bootstrap.settings);
 	if (bootstrap.config)

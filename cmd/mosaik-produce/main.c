@@ -16,6 +16,7 @@
 #include "cmd/mosaik-produce/replicated.h"
 #include "cmd/mosaik-produce/router.h"
 #include "cmd/mosaik-produce/too_long.h"
+#include "cmd/shared/session/disk_wait.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/stdio/stats.h"
 #include "cmd/shared/session/refusal.h"
@@ -184,8 +185,13 @@ static bool dead_letter(void *self, struct spool_batch batch, uint64_t offset)
 static bool sync_dead_letters(void *self, uint64_t *ticket)
 {
 	struct produce *produce = self;
+
+	disk_wait_end(); /* this file may be on another disk than the spool */
+	disk_wait_begin(produce->settings.undelivered);
 	bool is_stored = dead_letters_close(&produce->dead_letters);
 
+	disk_wait_end();
+	disk_wait_begin(produce->settings.data);
 	*ticket = produce->dead_letters.stored;
 	return is_stored;
 }
@@ -199,6 +205,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
 	runtime_prepare_to_block(produce->session->runtime);
+	disk_wait_begin(produce->settings.data);
 	report_spool(produce, now, FATE_LEFT);
 	file_input_close(&produce->file_input);
 	too_long_print_total(long_records_of(produce));
@@ -207,6 +214,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	progress_end(&produce->progress);
 	produce->messages.is_closing = true;
 	struct publisher_closed closed = publisher_close(&produce->publisher, now, cause);
+	disk_wait_end();
 	if (produce->publisher.has_accepted && cause != PUBLISHER_BAD_INPUT)
 		intake_warn_of_cut(&produce->intake);
 	if (produce->key_lock >= 0)

@@ -138,13 +138,14 @@ void messages_on_fact(struct messages *messages, msec now, const struct streams_
 	else if (fact->kind == PRODUCER_LOST)
 		warn_lost(messages, now, fact);
 	else if (fact->kind == PRODUCER_GAVE_UP)
-		warn("record %" PRIu64 " is %s: it failed %" PRIu64 " times%s", fact->sequence,
+		warn("record %" PRIu64 " is %s: it failed %" PRIu64 " time%s%s", fact->sequence,
 			messages->settings->undelivered ? "dead-lettered" : "dropped", fact->attempts,
+			fact->attempts == 1 ? "" : "s",
 			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
 	else if (fact->kind == PRODUCER_BLOCKED)
-		warn("record %" PRIu64 " failed %" PRIu64 " times, and blocks its key in consumer group '%s' "
+		warn("record %" PRIu64 " failed %" PRIu64 " time%s, and blocks its key in consumer group '%s' "
 		     "until 'mosaik node retry' or 'mosaik node dismiss'",
-			fact->sequence, fact->attempts, group_name(fact, now, name));
+			fact->sequence, fact->attempts, fact->attempts == 1 ? "" : "s", group_name(fact, now, name));
 	else if (fact->kind == PRODUCER_EXPIRED)
 		warn("%" PRIu64 " records were deleted before consumer group '%s' received them", fact->missed,
 			group_name(fact, now, name));

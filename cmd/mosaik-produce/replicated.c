@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "cmd/shared/session/disk_wait.h"
 #include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/file_input.h"
@@ -412,6 +413,7 @@ static void open_forwarder(struct publication *self, msec now)
 		struct journal_found found = spool_open_journal(settings, remote_runtime(self->remote), self->stream,
 			&self->files);
 
+		now = runtime_now_after_wait(remote_runtime(self->remote));
 		options.first_run = self->first_run = journal_label_read_counter(&self->files.label, COUNTER_FIRST_RUN)
 							      .number[0];
 		for (size_t i = 0; i < found.runs; i++)
@@ -430,8 +432,11 @@ static void open_forwarder(struct publication *self, msec now)
 		self->forwarder.appender.undeclared = settings->form;
 	else if (settings->form == RECORD_FORM_RAW)
 		warn("a spool does not pass -F raw on to the stream; its consumers need -F raw, and cannot verify a copy");
-	if (settings->data)
+	if (settings->data) {
+		disk_wait_begin(settings->data);
 		journal_sync(self->files.journal);
+		disk_wait_end();
+	}
 }
 
 static void open_input(struct publication *self)
@@ -487,6 +492,7 @@ static int finish(struct publication *self, msec now)
 								       : record_reader_long(self->intake.reader);
 
 	runtime_prepare_to_block(self->file_input.runtime);
+	disk_wait_begin(self->settings->data);
 	if (self->input_status == EXIT_YES && !self->settings->as) {
 		if (self->settings->data)
 			spool_rest(self, now);
@@ -500,6 +506,7 @@ static int finish(struct publication *self, msec now)
 	too_long.skipped += self->forwarder.skipped;
 	too_long_print_total(too_long);
 	struct forwarder_outcome outcome = forwarder_close(&self->forwarder, now, self->has_ended);
+	disk_wait_end();
 	collector_close(&self->collector, now, outcome.synced);
 	if (self->key_lock >= 0)
 		close(self->key_lock);

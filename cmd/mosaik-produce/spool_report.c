@@ -186,7 +186,8 @@ static void watch_letters(struct spool_report *report, msec now)
 		return;
 	warn_of_stall(path, &before, watch);
 	id_format(&report->holders.stream, about);
-	snprintf(text, sizeof text, "cannot write to '%.150s', because its disk does not respond", path);
+	snprintf(text, sizeof text, "cannot write to '%.150s', because its disk does not respond",
+		report->files->settings->common.no_names ? "--undelivered" : path);
 	node_set_fault(report->node, about,
 		(struct node_fault){FAULT_DISK_STALLED, .text = write_watch_is_stalled(watch) ? text : NULL});
 }

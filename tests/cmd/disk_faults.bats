@@ -2,48 +2,7 @@
 # A disk that hangs or fails is reported with that cause, and the report ends with the fault. faults.bats has full disks.
 # shellcheck disable=SC2154  # helper.bash sets pid
 load helper
-
-# Builds fail.so for LD_PRELOAD. Syncs then fail while the file "broken" exists.
-build_fail_library() {
-	"${CC:-cc}" -shared -fPIC -o fail.so -xc - <<-'END'
-		#include <errno.h>
-		#include <sys/syscall.h>
-		#include <unistd.h>
-		static int sync_unless_broken(long call, int fd)
-		{
-			if (access("broken", F_OK) != 0)
-				return syscall(call, fd);
-			errno = EIO;
-			return -1;
-		}
-		int fsync(int fd) { return sync_unless_broken(SYS_fsync, fd); }
-		int fdatasync(int fd) { return sync_unless_broken(SYS_fdatasync, fd); }
-	END
-}
-
-# Builds hang.so. While the file "hold" is locked, syncs, appends, renames and deletions hang in every thread.
-build_hang_library() {
-	"${CC:-cc}" -shared -fPIC -o hang.so -xc - <<-'END'
-		#include <sys/file.h>
-		#include <sys/syscall.h>
-		#include <unistd.h>
-		static long held(long call)
-		{
-			int hold = open("hold", O_RDONLY);
-
-			flock(hold, LOCK_SH);
-			close(hold);
-			return call;
-		}
-		static long appending(long call, int fd) { return fd > 2 && fcntl(fd, F_GETFL) & O_APPEND ? held(call) : call; }
-		ssize_t write(int fd, const void *data, size_t size) { return syscall(appending(SYS_write, fd), fd, data, size); }
-		ssize_t writev(int fd, const void *parts, int count) { return syscall(appending(SYS_writev, fd), fd, parts, count); }
-		int fsync(int fd) { return syscall(held(SYS_fsync), fd); }
-		int fdatasync(int fd) { return syscall(held(SYS_fdatasync), fd); }
-		int unlinkat(int at, const char *name, int flags) { return syscall(held(SYS_unlinkat), at, name, flags); }
-		int renameat(int a, const char *from, int b, const char *to) { return syscall(held(SYS_renameat2), a, from, b, to, 0); }
-	END
-}
+load disk_faults
 
 reports() { mosaik-status | tee status.err | grep "$1"; }
 exports() { curl -sS --noproxy '*' "$metrics_at/metrics" | tee metrics.err | grep -E "$1"; }
@@ -113,8 +72,10 @@ start_spools() { # LIBRARY
 	local hold name
 	build_hang_library
 	mkfifo appended.pipe rotated.pipe
+	local -A shown=([appended]=appended [rotated]=--undelivered) hides=([appended]=0 [rotated]=1)
 	for name in appended rotated; do
-		ready env LD_PRELOAD="$PWD/hang.so" mosaik-produce --retry 1 --undelivered "$name" "$name" <>"$name.pipe" 2>"$name.err"
+		MOSAIK_NO_NAMES=${hides[$name]} ready env LD_PRELOAD="$PWD/hang.so" mosaik-produce --retry 1 --undelivered "$name" "$name" \
+			<>"$name.pipe" 2>"$name.err"
 		background mosaik-consume --as workers "$name" -- grep good >"$name.out" 2>worker.err
 	done
 	mv rotated rotated.1
@@ -128,7 +89,7 @@ start_spools() { # LIBRARY
 		[ ! -s "$name" ]
 	done
 	for name in appended rotated; do
-		eventually reports "^disk-stalled: .*cannot write to '$name'"
+		eventually reports "^disk-stalled: .*cannot write to '${shown[$name]}'"
 		grep "a write to '$name' has not finished" "$name.err"
 	done
 	flock -u "$hold"
@@ -191,4 +152,71 @@ start_spools() { # LIBRARY
 		status_of "${!name}"
 		[ "$exit_status" = 143 ]
 	done
+}
+
+# Starts the commands with a hung disk, or stops them with one. Each must name its directory, and go on when the disk responds.
+hung_commands=(
+	'mosaik-bootstrap --serve "map m" --data daemon'
+	'mosaik-map serve served --data serve'
+	'mosaik-produce --follow lines --data plain'
+	'mosaik-produce --follow --replicated all --data publisher'
+)
+start_hung_commands() {
+	local command
+	pids=()
+	for command in "${hung_commands[@]}"; do
+		eval "background env LD_PRELOAD=$PWD/hang.so HANG_ONLY=/ $command <>input >/dev/null 2>${command##* }.err"
+		pids+=("$pid")
+	done
+}
+all_wait_for_their_disk() {
+	local command
+	for command in "${hung_commands[@]}"; do # a daemon that has its key starts, and reports the store
+		eventually grep -aE "waiting for the disk of '${command##* }|'m' .* waits for its disk" "${command##* }.err"
+	done
+}
+
+@test "a process that waits for its disk at a start or a stop names that disk" {
+	local hold each
+	build_hang_library
+	mkfifo input
+	ready mosaik-bootstrap --data hub --serve 'stream all --keep all --lan' >/dev/null 2>hub.err
+	exec {hold}>hold
+	for each in first later; do
+		flock "$hold"
+		start_hung_commands
+		all_wait_for_their_disk
+		flock -u "$hold"
+		mosaik-map put m "$each" 1 -w "$(scaled 60)"
+		mosaik-map put served "$each" 1 -w "$(scaled 60)"
+		eventually reports "/publisher .* spool"
+		eventually reports "^lines "
+		run -1 grep 'no reachable leader' publisher.err
+		[ "$each" = later ] || { kill "${pids[@]}" && wait "${pids[@]}"; } || true
+	done
+	truncate -s 0 ./*.err
+	flock "$hold"
+	kill "${pids[@]}"
+	all_wait_for_their_disk
+	run -1 grep -a stopped daemon.err
+	flock -u "$hold"
+	wait "${pids[0]}"
+	grep -a stopped daemon.err
+}
+
+@test "status warns when the lock majority depends on a standby whose disk hangs" {
+	local hold at=("$(free_address)" "$(free_address)")
+	build_hang_library
+	ready mosaik-bootstrap -b "${at[0]}" --data voter >/dev/null 2>voter.err
+	mosaik-group -p "${at[0]}" lock l -- true
+	ready env LD_PRELOAD="$PWD/hang.so" mosaik-bootstrap -b "${at[1]}" -p "${at[0]}" --data standby >/dev/null 2>standby.err
+	export MOSAIK_PEERS="${at[*]}"
+	mosaik-group lock l -- true
+	eventually mosaik-status
+	exec {hold}>hold
+	flock "$hold"
+	mosaik-group lock l -- true
+	eventually reports "^no-majority: this client may get no lock: .* cannot rely on ${at[1]}; repair the disk"
+	flock -u "$hold"
+	eventually mosaik-status
 }

@@ -254,6 +254,20 @@ try_item() {
 	[ -z "$(find 4 -type f -path '4/*/*' -newermc 4/drain.done)" ]
 }
 
+@test "a lock server that resumes after more than a lease does not report a lost quorum" {
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3" 3
+	mosaik node drain --force --data 1
+	background mosaik-group lock job -p "${at[2]}" -p "${at[3]}" -- sh -c 'touch held; exec sleep 600' 2>holder.err
+	eventually test -e held
+	kill -STOP "$pid"
+	eventually eval 'mosaik-group locks --expired -p "${at[2]}" -p "${at[3]}" | grep job'
+	kill -CONT "$pid"
+	mosaik node resume --data 1
+	eventually hosts_are "web1 web2 web3" 3
+	run -1 grep 'has no quorum' 1.err
+}
+
 @test "a reload corrects the options of a store that is not open" {
 	echo 'serve map conf' >conf
 	start 1

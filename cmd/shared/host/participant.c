@@ -16,6 +16,7 @@
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/host/participant_handover.h"
 #include "cmd/shared/host/participant_log.h"
+#include "cmd/shared/session/disk_wait.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/key_file.h"
@@ -112,8 +113,11 @@ static void open_session(struct participant *participant, const struct session_o
 	struct keypair pair;
 	bool keeps = participant->options.data && !how->common->identity_path;
 
-	if (keeps)
+	if (keeps) {
+		disk_wait_begin(participant->options.data);
 		keep_identity(participant, how->common, &pair);
+		disk_wait_end();
+	}
 	options.identity = keeps ? &pair : NULL;
 	options.data = participant->options.data;
 	options.has_store = true;   /* who asks for our group, and is told by us where it is, has no second handshake to make */
@@ -201,7 +205,9 @@ static int join(struct participant *participant, msec now)
 	struct async_open opening;
 
 	prepare(participant, now, &opening);
+	disk_wait_begin(participant->options.data);
 	run_interruptibly(&opening);
+	disk_wait_end();
 	return take_part(participant, now, &opening);
 }
 

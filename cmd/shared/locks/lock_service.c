@@ -16,6 +16,7 @@
 #include "cmd/shared/locks/lock_notes.h"
 #include "cmd/shared/host/participant_data.h"
 #include "disk/raftlog/store.h"
+#include "cmd/shared/session/disk_wait.h"
 #include "io/os/copy_stamp.h"
 #include "io/os/directory_move.h"
 #include "stores/locks/lock_server.h"
@@ -96,7 +97,9 @@ static void store_record(struct lock_service *lock_service, msec now)
 	if (!server->is_changed || now < lock_service->write_at)
 		return;
 	lock_notes_publish_role(node_of(lock_service), now, lock_server_is_permanent(server), &server->record.lineage);
+	disk_wait_begin(lock_service->data);
 	error = lock_service->data ? write_files(lock_service) : 0;
+	disk_wait_end();
 	if (error != 0 && lock_service->write_at == 0)
 		warn("cannot write '%s/%s': %s; retrying", lock_service->data,
 			lock_service->marked_at.tv_sec == 0 ? LOCK_DIRECTORY_MARK : LOCK_DIRECTORY_RECORD, strerror(error));
@@ -137,8 +140,10 @@ static void publish_grace(struct lock_service *lock_service, msec now)
 /* A copy keeps its old stamp until the owed pause is stored in the record. */
 static void renew_stamp(const struct lock_service *lock_service)
 {
+	disk_wait_begin(lock_service->data);
 	int error = lock_service->data && !lock_service->server.is_changed ? copy_stamp_write(lock_service->data) : 0;
 
+	disk_wait_end();
 	if (error != 0)
 		warn("cannot write to '%s': %s", lock_service->data, strerror(error));
 }
@@ -312,7 +317,7 @@ static void attach(struct lock_service *lock_service)
 	lock_service->marked_at = (struct timespec){0};
 	lock_server_attach(&lock_service->server, now, lock_service->participant.group);
 	lock_service->server.is_changed = true;
-	lock_service->write_at = 0;
+	lock_service->write_at = lock_service->warn_at = 0;
 	store_record(lock_service, now);
 	renew_stamp(lock_service);
 }
@@ -655,8 +660,10 @@ void lock_service_close(struct lock_service *lock_service)
 		return;
 	lock_service->participant.group = NULL; /* as in lock_service_turn */
 	close_participant(lock_service);
+	disk_wait_begin(lock_service->data);
 	if (lock_service->data && lock_service->server.is_sure)
 		lock_directory_unmark(lock_service->data, &lock_service->marked_at);
+	disk_wait_end();
 	lock_server_fini(&lock_service->server);
 	if (lock_service->directory_fd >= 0)
 		close(lock_service->directory_fd);

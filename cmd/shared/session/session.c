@@ -11,6 +11,7 @@
 
 #include "core/base/memory.h"
 #include "client/survey/diagnosis.h"
+#include "cmd/shared/session/disk_wait.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/session/clone_watch.h"
 #include "cmd/shared/options/discover.h"
@@ -277,8 +278,10 @@ void session_open(struct session *session, const struct session_options *options
 {
 	const struct common *common = options->common;
 	char path[STATE_PATH_SIZE];
+	const char *data = data_of(options, path);
 
 	memset(session, 0, sizeof *session);
+	session->data = data ? memory_copy_text(data) : NULL;
 	session->common = common;
 	session->is_daemon = options->is_daemon;
 	session->has_store = options->has_store;
@@ -292,7 +295,9 @@ void session_open(struct session *session, const struct session_options *options
 		session->identity = *options->identity;
 	else
 		load_identity(session, common->identity_path);
-	session->clone_watch = clone_watch_open(data_of(options, path), &session->identity.public_key);
+	disk_wait_begin(data);
+	session->clone_watch = clone_watch_open(data, &session->identity.public_key);
+	disk_wait_end();
 	if (!common->ignores_host_file)
 		host_access_open(common, options->data, &session->host);
 	open_runtime(session, options);
@@ -315,9 +320,12 @@ int session_run(struct session *session)
 	runtime_prepare_to_block(session->runtime);
 	if (session->closing)
 		session->closing(session->self);
+	disk_wait_begin(session->data);
 	farewell_write(session);
 	runtime_close(session->runtime);
 	clone_watch_close(session->clone_watch);
+	disk_wait_end();
+	memory_free(session->data);
 	host_access_close(&session->host);
 	memory_wipe(&session->identity, sizeof session->identity);
 	memory_free(session->told);

@@ -40,6 +40,7 @@ struct session {
 	const struct common *common;
 	const struct program *program;   /* gets its turns and signals from the session */
 	void *player;                /* first argument of its functions */
+	char *data;                  /* the data directory, or the state directory of a daemon without one; may be NULL */
 	msec started_at;
 	msec names_due;              /* when to check that the names of -p lead to other nodes; MSEC_NEVER: not needed */
 	msec judge_at;               /* when the network's name is judged; MSEC_NEVER: it was, or need not be */

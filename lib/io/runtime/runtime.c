@@ -56,6 +56,12 @@ msec runtime_now(struct runtime *runtime)
 	return (msec)uv_now(&runtime->loop);
 }
 
+msec runtime_now_after_wait(struct runtime *runtime)
+{
+	uv_update_time(&runtime->loop);
+	return runtime_now(runtime);
+}
+
 msec runtime_wall(struct runtime *runtime)
 {
 	(void)runtime;

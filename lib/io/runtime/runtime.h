@@ -106,6 +106,7 @@ struct uv_loop_s *runtime_loop(struct runtime *runtime);   /* for stdio.h */
 /* The arbiter for groups in memory; borrowed. NULL: there is none, as always without the same-host rendezvous. */
 const struct arbiter *runtime_arbiter(const struct runtime *runtime);
 msec runtime_now(struct runtime *runtime);
+msec runtime_now_after_wait(struct runtime *runtime);      /* reads the clock again, after the caller has blocked */
 msec runtime_wall(struct runtime *runtime);                /* msec since 1970 */
 
 /* Lets the program's signal() handle the next signal as if it were the first. */

@@ -155,10 +155,12 @@ static struct holder_figures observe_follower(const struct spool_report *report,
 		.detail = name_or_empty(report, backlog.problem.path ? backlog.problem.path : report->files->last_gap)};
 }
 
-static void warn_of_stall(const char *path, const struct write_watch *before, const struct write_watch *after)
+/* others: the further disks that the write may wait for. */
+static void warn_of_stall(const char *path, const char *others, const struct write_watch *before,
+	const struct write_watch *after)
 {
 	if (write_watch_is_stalled(after) && !write_watch_is_stalled(before))
-		warn("a write to '%s' has not finished in %d s: check the disk", path, HEALTH_PATIENCE / 1000);
+		warn("a write to '%s' has not finished in %d s: check the disk%s", path, HEALTH_PATIENCE / 1000, others);
 	else if (write_watch_is_stalled(before) && !write_watch_is_stalled(after))
 		warn("the disk of '%s' responds again", path);
 }
@@ -170,8 +172,9 @@ static void describe_disks(struct spool_report *report, const struct spool_holde
 	if (error != 0)
 		snprintf(report->reason, sizeof report->reason, ": %s", strerror(error));
 	else
-		warn_of_stall(report->place.directory, &before->journal, &report->holders.journal);
-	warn_of_stall(report->files->settings->undelivered, &before->dead_letters, &report->holders.dead_letters);
+		warn_of_stall(report->place.directory, report->files->follower ? ", and that of the followed files" : "",
+			&before->journal, &report->holders.journal);
+	warn_of_stall(report->files->settings->undelivered, "", &before->dead_letters, &report->holders.dead_letters);
 }
 
 /* Without a spool, there is no row that could have the stall, so it is a fault of the node. */
@@ -184,7 +187,7 @@ static void watch_letters(struct spool_report *report, msec now)
 	write_watch_update(watch, now, report->dead_letters);
 	if (write_watch_is_stalled(watch) == write_watch_is_stalled(&before))
 		return;
-	warn_of_stall(path, &before, watch);
+	warn_of_stall(path, "", &before, watch);
 	id_format(&report->holders.stream, about);
 	snprintf(text, sizeof text, "cannot write to '%.150s', because its disk does not respond",
 		report->files->settings->common.no_names ? "--undelivered" : path);

@@ -52,6 +52,7 @@ start_spools() { # LIBRARY
 		eventually exports "^mosaik_backlog_stalled.*/$name\",kind=\"spool\". 1"
 		grep 'has not finished in 6 s' "$name.err"
 	done
+	grep 'and that of the followed files' plain.err
 	eventually grep "a write to 'letters' has not finished" jobs.err
 	flock -u "$hold"
 	[ "$(mosaik-consume -c 1 enqueued)" = record ]

@@ -156,6 +156,7 @@ static void campaign(struct raft *raft, bool transferred)
 
 	raft_become_follower(raft, term, &(struct member){0});
 	raft->role = RAFT_CANDIDATE;
+	raft->campaign_term = term;
 	raft->transferred = transferred;
 	raft->hard.vote = raft->options.self;
 	raft_hard_changed(raft);
@@ -186,13 +187,24 @@ static void knock(struct raft *raft)
 		raft_follower_report(raft, 0);
 }
 
+/*
+ * On a slow disk, storing a vote can take longer than an election timeout. Meanwhile, a member neither starts nor supports the
+ * next election, which would supersede this one again and again.
+ */
+bool raft_election_is_storing_vote(const struct raft *raft)
+{
+	return !raft_is_hard_durable(raft) && !member_is_none(&raft->hard.vote);
+}
+
 void raft_election_tick(struct raft *raft)
 {
 	if (raft->now >= raft->knock_at)
 		knock(raft);
 	if (raft->now < raft->election_at)
 		return;
-	if (raft_election_may(raft))
+	if (raft_election_is_storing_vote(raft))
+		raft->election_at = raft->now + raft->options.timing.heartbeat;
+	else if (raft_election_may(raft))
 		precampaign(raft);
 	else
 		raft_election_reset(raft);
@@ -311,8 +323,20 @@ static void on_refusal(struct raft *raft, struct peer *from)
 		raft_election_soon(raft);
 }
 
+/* A vote from a slow disk arrives after our timeout. It still counts, unless this term has had a leader or we have restarted. */
+static void resume_campaign(struct raft *raft)
+{
+	if (raft->campaign_term != raft->hard.term || !member_is_none(&raft->term_leader))
+		return;
+	raft->role = RAFT_CANDIDATE;
+	raft_election_reset(raft);
+	ask_all(raft); /* the PreVotes have replaced the earlier votes */
+}
+
 static void on_vote_reply(struct raft *raft, struct peer *from, const struct raft_message *message)
 {
+	if (raft->role == RAFT_PRE_CANDIDATE && message->granted && message->term == raft->hard.term)
+		resume_campaign(raft);
 	if (message->term > raft->hard.term) {
 		raft_become_follower(raft, message->term, &(struct member){0});
 	} else if (raft->role == RAFT_CANDIDATE && message->term == raft->hard.term) {
@@ -326,6 +350,8 @@ static void on_vote_reply(struct raft *raft, struct peer *from, const struct raf
 
 void raft_election_message(struct raft *raft, struct peer *from, const struct raft_message *message)
 {
+	if (message->kind == RAFT_PREVOTE && raft_election_is_storing_vote(raft))
+		return;
 	if (message->kind == RAFT_PREVOTE)
 		on_prevote(raft, from, message);
 	else if (message->kind == RAFT_VOTE)

@@ -163,6 +163,7 @@ struct raft {
 	bool persisting;
 	uint64_t persisting_to;      /* the PERSIST under way makes entries up to here durable, unless they are overwritten */
 	msec persisting_since;
+	msec overtaken_at;           /* leader: since then, another voter has what is being persisted; MSEC_NEVER: none has */
 	enum raft_space space;
 
 	enum raft_role role;         /* RAFT_LEARNER is never stored here: see raft_role */
@@ -181,6 +182,7 @@ struct raft {
 	msec knock_at;               /* then the leader's silence is remarkable: see raft_election.c */
 	bool orphaned;               /* the leader's connection is over; the others will notice soon as well */
 	unsigned lost;               /* rounds in a row without a winner */
+	uint64_t campaign_term;      /* the last in which this process was a candidate */
 	bool transferred;            /* candidate because the leader asked for it */
 	msec forced_until;           /* see raft_fork_force_election */
 
@@ -297,6 +299,7 @@ bool raft_election_may(const struct raft *raft);     /* whether we may campaign 
 void raft_election_tick(struct raft *raft);
 void raft_election_voted_durably(struct raft *raft);
 void raft_election_meet(struct raft *raft, struct peer *peer);   /* a peer came up: if we are campaigning, it is asked */
+bool raft_election_is_storing_vote(const struct raft *raft);
 void raft_election_transferred(struct raft *raft, uint64_t index);   /* a TIMEOUT_NOW came, sent when the log ended at index */
 void raft_election_message(struct raft *raft, struct peer *from, const struct raft_message *message);
 

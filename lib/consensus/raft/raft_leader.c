@@ -212,6 +212,18 @@ static bool is_followed(struct raft *raft)
 	return raft_config_quorum(raft, raft_config_effective(raft), is_heard) > 0;
 }
 
+/* Voters with equally slow disks would otherwise pass the leadership on at every write. */
+static bool has_faster_voter(struct raft *raft)
+{
+	for (size_t i = 0; i < raft->peers.count; i++) {
+		const struct peer *peer = raft_peer_at(raft, i);
+
+		if (peer->match >= raft->persisting_to && configuration_has(raft_config_effective(raft), &peer->member))
+			raft->overtaken_at = msec_min(raft->overtaken_at, raft->now);
+	}
+	return raft->overtaken_at <= raft->now - raft->options.timing.election_timeout / 2;
+}
+
 void raft_leader_tick(struct raft *raft)
 {
 	msec timeout = raft->options.timing.election_timeout;
@@ -226,7 +238,7 @@ void raft_leader_tick(struct raft *raft)
 		return;
 	}
 	/* E9, B27: a disk that does not answer is a failure like any other. */
-	if (raft->persisting && raft->now - raft->persisting_since > timeout)
+	if (raft->persisting && has_faster_voter(raft) && raft->now - raft->persisting_since > timeout)
 		raft_transfer(raft, raft->now, NULL);
 	raft_leader_beat(raft);
 }

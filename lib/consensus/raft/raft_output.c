@@ -128,6 +128,7 @@ static void persist(struct raft *raft)
 	raft->install = false;
 	raft->persisting = true;
 	raft->persisting_since = raft->now;
+	raft->overtaken_at = MSEC_NEVER;
 	raft_say(raft, &(struct raft_output){.kind = RAFT_PERSIST, .persist = persist});
 }
 
@@ -152,6 +153,8 @@ void raft_persisted(struct raft *raft, msec now, uint64_t token, enum error stat
 		raft_stop(raft, RAFT_HALTED, status, 0);
 		return;
 	}
+	if (raft_election_is_storing_vote(raft))
+		raft->election_at += now - raft->persisting_since;   /* the timeout does not include that wait */
 	raft->hard_durable = raft->hard_handed;
 	if (raft->persisting_to > raft->durable)
 		raft->durable = raft->persisting_to;

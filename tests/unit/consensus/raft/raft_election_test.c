@@ -417,11 +417,60 @@ static void a_second_leader_of_a_term_ends_that_term(void **state)
 	lone_free(l);
 }
 
+/* The leader dies, and each write takes `delay` on the last `slow` survivors. Only a bare quorum is left. */
+static void fail_over_to_slow_disks(size_t voters, size_t slow, msec delay)
+{
+	struct cluster *c = cluster_new(voters, voters);
+
+	cluster_run(c, 100);
+	c->options.timing = raft_timing_lan;
+	for (size_t i = 0; i < voters; i++) {
+		cluster_crash(c, i, true);
+		cluster_restart(c, i);
+	}
+	cluster_run(c, 3000);
+	size_t first = cluster_leader(c), quorum = voters / 2 + 1;
+
+	for (size_t i = 0; i < voters; i++) {
+		if (i < voters - quorum)
+			cluster_crash(c, (first + i) % voters, true);
+		else if (i >= voters - slow)
+			c->node[(first + i) % voters].disk_delay = delay;
+	}
+	cluster_run(c, 6 * delay);
+	size_t leader = cluster_leader(c);
+
+	if (leader >= voters)
+		fail_msg("no leader: %zu voters, %zu slow, %d ms", voters, slow, (int)delay);
+	uint64_t term = raft_term(c->node[leader].raft), index = 0;
+
+	for (int i = 0; i < 20; i++) {
+		assert_int_equal(cluster_propose(c, leader, "write", &index), OK);
+		cluster_run(c, 300);
+	}
+	cluster_run(c, 3 * delay);
+	assert_int_equal(raft_term(c->node[leader].raft), term);
+	assert_true(raft_commit(c->node[leader].raft) >= index);
+	cluster_free(c);
+}
+
+static void disks_slower_than_the_timeout_elect_a_leader_and_keep_it(void **state)
+{
+	(void)state;
+	for (msec delay = 700; delay <= 2800; delay += 700) {
+		fail_over_to_slow_disks(3, 2, delay);
+		fail_over_to_slow_disks(5, 3, delay);
+		fail_over_to_slow_disks(3, 1, delay);
+		fail_over_to_slow_disks(5, 1, delay);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(e1_an_observer_and_a_learner_never_campaign),
 		cmocka_unit_test(e2_a_prevote_changes_nothing),
+		cmocka_unit_test(disks_slower_than_the_timeout_elect_a_leader_and_keep_it),
 		cmocka_unit_test(b13_a_prevote_reply_is_no_vote),
 		cmocka_unit_test(e2_joint_needs_both_majorities),
 		cmocka_unit_test(a_vote_waits_for_the_disk),

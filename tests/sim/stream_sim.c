@@ -236,8 +236,9 @@ static void turn(struct stream_host *host)
 
 static void take_entries(struct stream_host *host)
 {
+	bool awaits_deletion = host->replica && stream_replica_status(host->replica).intake == STREAM_IS_FULL;
 	bool is_full = host->replica && !host->has_input &&
-		stream_replica_status(host->replica).backlog >= backlog_max(host->world) &&
+		stream_replica_status(host->replica).backlog >= backlog_max(host->world) * (awaits_deletion ? 2 : 1) &&
 		raft_role(group_raft(host->group)) != RAFT_IS_LEADER;
 	uint64_t last = raft_last(group_raft(host->group));
 

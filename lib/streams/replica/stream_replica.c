@@ -345,12 +345,18 @@ bool stream_replica_has_current_run(const struct stream_replica *replica)
 	return summary->runs > 0 && id_equal(&summary->history, raft_lineage(group_raft(replica->options.group)));
 }
 
+/* On a full disk, only a deletion can shrink the backlog. A full stream admits no further batches, so it gets room for that. */
+static bool refuses_entries(const struct stream_replica *replica)
+{
+	return replica->backlog_bytes >= stream_replica_backlog_max(replica) * (replica->gate.intake == STREAM_IS_FULL ? 2 : 1);
+}
+
 static void report_to_group(struct stream_replica *replica)
 {
 	struct stream_disk_status disk = stream_replica_disk(replica);
 	/* A member that has just moved here may forward old batches. They must not precede the run that `recover` starts. */
 	struct annex_status status = {.synced = u64_min(disk.synced, replica->rewrite_from),
-		.refuses_entries = replica->backlog_bytes >= stream_replica_backlog_max(replica),
+		.refuses_entries = refuses_entries(replica),
 		.holds_proposals = replica->is_paced,
 		.is_restored = stream_replica_summary(replica)->runs > 1,
 		.is_archivable = replica->phase == REPLICA_IS_READING_BACK && replica->scan_finished >= replica->last_pass,

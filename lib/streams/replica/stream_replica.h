@@ -15,7 +15,7 @@
 #include "streams/replica/stream_state.h"
 
 #define STREAM_REPLICA_TICKET 1 /* of the replica's own proposals */
-#define STREAM_UNSYNCED_MAX (64u * MIB) /* bytes in the backlog from which the replica accepts no entries */
+#define STREAM_UNSYNCED_MAX (64u * MIB) /* bytes in the backlog from which the replica accepts no entries, unless full */
 
 struct stream_replica;
 

@@ -21,6 +21,7 @@
 
 #define WARNING_FROM 80 /* percent */
 #define WARNING_STEP 5
+#define WARNING_FULL 99 /* writes are refused just below 100, so this is always shown as 100 */
 
 uint64_t memory_budget_of(uint64_t limit)
 {
@@ -158,7 +159,7 @@ unsigned memory_budget_warning(uint64_t used, uint64_t most, unsigned previous)
 {
 	unsigned percent = most > 0 ? (unsigned)u64_min(used * 100 / most, 100) : 0;
 
-	if (previous > 0 && distance(percent, previous) < WARNING_STEP)
+	if (previous > 0 && distance(percent, previous) < WARNING_STEP && percent < WARNING_FULL)
 		return previous;
 	return percent >= WARNING_FROM ? (percent + WARNING_STEP / 2) / WARNING_STEP * WARNING_STEP : 0;
 }

@@ -277,6 +277,7 @@ static void a_warning_does_not_flap_at_its_threshold(void **unused)
 	assert_int_equal(memory_budget_warning(76, 100, 80), 80);
 	assert_int_equal(memory_budget_warning(75, 100, 80), 0);
 	assert_int_equal(memory_budget_warning(300, 100, 80), 100);
+	assert_int_equal(memory_budget_warning(999, 1000, 95), 100);
 	assert_int_equal(memory_budget_warning(UINT32_MAX, memory_budget_of(UINT64_MAX), 0), 0);
 }
 

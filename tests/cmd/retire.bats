@@ -268,6 +268,13 @@ try_item() {
 	run -1 grep 'has no quorum' 1.err
 }
 
+@test "a consumer does not take the lock group for a misspelt store" {
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3" 3
+	background mosaik-consume all 2>consumer.err
+	eventually grep 'no node publishes it$' consumer.err
+}
+
 @test "a reload corrects the options of a store that is not open" {
 	echo 'serve map conf' >conf
 	start 1

@@ -356,6 +356,7 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 	case GROUP_ONLINE:
 	case GROUP_OFFLINE:
 		participant->is_online = fact->kind == GROUP_ONLINE;
+		participant->online_changed_at = now;
 		break;
 	case GROUP_RESTORED:
 		participant->snapshots++;
@@ -502,7 +503,8 @@ void participant_turn(struct participant *participant, msec now)
 	if (participant->group && !participant->is_online && !participant->is_leaving &&
 		!participant_faults_lacks_ticket(participant) && participant->quarantine.phase != QUARANTINE_WAITING)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
-			&participant->id, participant->options.expect, .has_formed = group_role(participant->group).has_entries});
+			&participant->id, participant->options.expect, .since = participant->online_changed_at,
+			.has_formed = group_role(participant->group).has_entries});
 	if (participant->group)
 		node_group_turn(node_of(participant), now, &participant->id);
 	note_commit(participant);

@@ -82,6 +82,7 @@ struct participant {
 	int key_lock;                    /* descriptor that locks the key kept with the data; -1: none */
 	bool is_leaving;
 	bool is_online;
+	msec online_changed_at;          /* 0: never */
 	enum member_condition told_disk;        /* the disk fault that was last reported, or CONDITION_OK */
 	msec measure_at;                 /* when the disk is measured next */
 	uint64_t annex_bytes;            /* set by the owner: its own files, which count as used by the store */

@@ -146,8 +146,9 @@ static void log_dissolved(const struct participant *participant, const struct gr
 	const char *archive = participant->history.written.text;
 
 	if (archive[0] != '\0')
-		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " commands are archived in '%s/%s'",
-			options->kind, options->name, fact->position, options->data, archive);
+		warn("two histories of %s '%s' met: ours lost, and its %" PRIu64 " command%s archived in '%s/%s'",
+			options->kind, options->name, fact->position, fact->position == 1 ? " is" : "s are", options->data,
+			archive);
 	else if (participant->group && group_annex_exists(participant->group))
 		warn("two histories of %s '%s' met: ours lost", options->kind, options->name);
 	else if (fact->position > 0)

@@ -145,7 +145,8 @@ void awaited_hint(const struct catalog *catalog, const char *stream, char out[AW
 
 			if (id_set_has(&card->streams, &listed->id))
 				near_offer(&near, listed->text);
-			else if (id_set_has(&card->groups, &listed->id) && bytes_equal(store.name, bytes_of_text(stream)) && !bytes_equal(store.kind, bytes_of_text("stream")))
+			else if (id_set_has(&card->groups, &listed->id) && bytes_equal(store.name, bytes_of_text(stream)) && !bytes_equal(store.kind, bytes_of_text("stream")) &&
+					!bytes_equal(store.kind, bytes_of_text("locks")))
 				snprintf(out, AWAITED_HINT_SIZE, "; that is the name of a %.*s, so use mosaik-%.*s", (int)store.kind.size, (const char *)store.kind.data, (int)store.kind.size, (const char *)store.kind.data);
 		}
 	}
@@ -196,7 +197,8 @@ void awaited_turn(struct session *session, msec now, const struct awaited *await
 	}
 	if (user.is_told || now < user.due)
 		return;
-	user.is_told = user.due != 0 && now - user.due < STALE_AFTER && look(session, awaited);
+	user.is_told = user.due != 0 && now - user.due < STALE_AFTER && now - awaited->since >= AWAITED_FOR &&
+		look(session, awaited);
 	user.due = now + AWAITED_FOR;
 }
 

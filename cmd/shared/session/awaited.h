@@ -29,6 +29,7 @@ struct awaited {
 	const struct id *group;          /* borrowed; NULL unless members are awaited */
 	unsigned expect;                 /* how many members there have to be with us; 0: it is not known */
 	const char *note;                /* follows the name; NULL: none */
+	msec since;                      /* when this wait began; 0: at the start */
 	bool has_formed;                 /* the group exists already, so it lacks a quorum and --expect no longer applies */
 };
 

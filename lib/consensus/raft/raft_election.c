@@ -326,7 +326,8 @@ static void on_refusal(struct raft *raft, struct peer *from)
 /* A vote from a slow disk arrives after our timeout. It still counts, unless this term has had a leader or we have restarted. */
 static void resume_campaign(struct raft *raft)
 {
-	if (raft->campaign_term != raft->hard.term || !member_is_none(&raft->term_leader))
+	if (raft->campaign_term != raft->hard.term || !member_is_none(&raft->term_leader) ||
+		!member_equal(&raft->hard.vote, &raft->options.self) || !raft_election_may(raft))
 		return;
 	raft->role = RAFT_CANDIDATE;
 	raft_election_reset(raft);

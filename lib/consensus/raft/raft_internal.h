@@ -163,6 +163,9 @@ struct raft {
 	bool persisting;
 	uint64_t persisting_to;      /* the PERSIST under way makes entries up to here durable, unless they are overwritten */
 	msec persisting_since;
+	msec appended_at;            /* of the last entry */
+	msec persisting_appended_at; /* of the entry at persisting_to */
+	msec persist_span;           /* how long the previous PERSIST took */
 	msec overtaken_at;           /* leader: since then, another voter has what is being persisted; MSEC_NEVER: none has */
 	enum raft_space space;
 

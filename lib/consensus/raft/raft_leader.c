@@ -212,16 +212,22 @@ static bool is_followed(struct raft *raft)
 	return raft_config_quorum(raft, raft_config_effective(raft), is_heard) > 0;
 }
 
-/* Voters with equally slow disks would otherwise pass the leadership on at every write. */
+/*
+ * Voters with equally slow disks must not pass the leadership around. Such a voter can be up to one write ahead of us. A faster
+ * one has stored our entries soon after they were appended, or is further ahead than that.
+ */
 static bool has_faster_voter(struct raft *raft)
 {
+	msec margin = raft->options.timing.election_timeout / 2;
+
 	for (size_t i = 0; i < raft->peers.count; i++) {
 		const struct peer *peer = raft_peer_at(raft, i);
 
 		if (peer->match >= raft->persisting_to && configuration_has(raft_config_effective(raft), &peer->member))
 			raft->overtaken_at = msec_min(raft->overtaken_at, raft->now);
 	}
-	return raft->overtaken_at <= raft->now - raft->options.timing.election_timeout / 2;
+	return raft->overtaken_at <= raft->persisting_appended_at + margin ||
+		raft->overtaken_at <= raft->now - raft->persist_span - margin;
 }
 
 void raft_leader_tick(struct raft *raft)

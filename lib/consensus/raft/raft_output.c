@@ -95,6 +95,7 @@ void raft_truncate(struct raft *raft, uint64_t from)
 void raft_append(struct raft *raft, const struct entry_head *head, struct blob *payload)
 {
 	raft_log_append(&raft->log, head, payload);
+	raft->appended_at = raft->now;
 	if (head->kind != ENTRY_COMMANDS)
 		raft->urgent = raft_log_last(&raft->log);
 	raft_config_appended(raft, raft_log_entry(&raft->log, raft_log_last(&raft->log)));
@@ -128,6 +129,7 @@ static void persist(struct raft *raft)
 	raft->install = false;
 	raft->persisting = true;
 	raft->persisting_since = raft->now;
+	raft->persisting_appended_at = raft->appended_at;
 	raft->overtaken_at = MSEC_NEVER;
 	raft_say(raft, &(struct raft_output){.kind = RAFT_PERSIST, .persist = persist});
 }
@@ -153,8 +155,9 @@ void raft_persisted(struct raft *raft, msec now, uint64_t token, enum error stat
 		raft_stop(raft, RAFT_HALTED, status, 0);
 		return;
 	}
-	if (raft_election_is_storing_vote(raft))
-		raft->election_at += now - raft->persisting_since;   /* the timeout does not include that wait */
+	raft->persist_span = now - raft->persisting_since;
+	if (raft_election_is_storing_vote(raft))   /* the timeout does not include that wait */
+		raft->election_at += msec_min(raft->persist_span, raft->options.timing.election_timeout);
 	raft->hard_durable = raft->hard_handed;
 	if (raft->persisting_to > raft->durable)
 		raft->durable = raft->persisting_to;

@@ -417,8 +417,7 @@ static void a_second_leader_of_a_term_ends_that_term(void **state)
 	lone_free(l);
 }
 
-/* The leader dies, and each write takes `delay` on the last `slow` survivors. Only a bare quorum is left. */
-static void fail_over_to_slow_disks(size_t voters, size_t slow, msec delay)
+static struct cluster *start_on_lan(size_t voters)
 {
 	struct cluster *c = cluster_new(voters, voters);
 
@@ -429,6 +428,13 @@ static void fail_over_to_slow_disks(size_t voters, size_t slow, msec delay)
 		cluster_restart(c, i);
 	}
 	cluster_run(c, 3000);
+	return c;
+}
+
+/* The leader dies, and each write takes `delay` on the last `slow` survivors. Only a bare quorum is left. */
+static void fail_over_to_slow_disks(size_t voters, size_t slow, msec delay)
+{
+	struct cluster *c = start_on_lan(voters);
 	size_t first = cluster_leader(c), quorum = voters / 2 + 1;
 
 	for (size_t i = 0; i < voters; i++) {
@@ -465,12 +471,36 @@ static void disks_slower_than_the_timeout_elect_a_leader_and_keep_it(void **stat
 	}
 }
 
+static void a_slow_leader_hands_over_only_to_a_faster_disk(void **state)
+{
+	struct cluster *c = start_on_lan(5);
+	size_t leader = cluster_leader(c);
+	uint64_t term = raft_term(c->node[leader].raft), index;
+
+	(void)state;
+	for (size_t i = 0; i < c->count; i++)
+		c->node[i].disk_delay = i == leader ? 900 : 850 + 25 * (msec)i;
+	for (int i = 0; i < 200; i++) {
+		assert_int_equal(cluster_propose(c, leader, "write", &index), OK);
+		cluster_run(c, (msec)rng_below(&c->rng, 900));
+	}
+	assert_int_equal(raft_term(c->node[leader].raft), term);
+	cluster_run(c, 2000);
+	for (size_t i = 0; i < c->count; i++)
+		c->node[i].disk_delay = i == leader ? 900 : 1;
+	assert_int_equal(cluster_propose(c, leader, "write", &index), OK);
+	cluster_run(c, 1000);
+	assert_true(cluster_leader(c) != leader && cluster_leader(c) < c->count);
+	cluster_free(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(e1_an_observer_and_a_learner_never_campaign),
 		cmocka_unit_test(e2_a_prevote_changes_nothing),
 		cmocka_unit_test(disks_slower_than_the_timeout_elect_a_leader_and_keep_it),
+		cmocka_unit_test(a_slow_leader_hands_over_only_to_a_faster_disk),
 		cmocka_unit_test(b13_a_prevote_reply_is_no_vote),
 		cmocka_unit_test(e2_joint_needs_both_majorities),
 		cmocka_unit_test(a_vote_waits_for_the_disk),

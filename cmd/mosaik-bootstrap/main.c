@@ -30,7 +30,7 @@
 #include "cmd/shared/options/key_file.h"
 #include "cmd/shared/options/notice.h"
 #include "cmd/shared/options/printed.h"
-#include "cmd/shared/session/disk_wait.h"
+#include "io/os/disk_wait.h"
 #include "cmd/shared/session/session_stats.h"
 #include "cmd/shared/options/state_directory.h"
 #include "io/keys/key.h"
@@ -526,8 +526,27 @@ static void check_credentials(struct bootstrap *bootstrap)
 		host_access_read_shared(&settings->common, settings->users_host_file, &bootstrap->users_host_file);
 }
 
-static void release_files(const struct bootstrap *bootstrap)
+static const struct keypair *read_key(struct bootstrap *bootstrap)
 {
+	disk_wait_begin(bootstrap->settings.common.identity_path || !bootstrap->key[0] ? NULL : bootstrap->key, warn);
+	const struct keypair *pair = choose_key(bootstrap);
+
+	disk_wait_end();
+	return pair;
+}
+
+static void read_state(struct bootstrap *bootstrap)
+{
+	disk_wait_begin(bootstrap->session.data, warn);
+	open_drain(bootstrap);
+	known_stores_file_open(&bootstrap->known, &bootstrap->session, bootstrap->drain ? bootstrap->home : "");
+	disk_wait_end();
+}
+
+static void finish(const struct bootstrap *bootstrap)
+{
+	if (bootstrap->has_started)
+		notice("stopped");
 	if (bootstrap->key_lock >= 0)
 		close(bootstrap->key_lock);
 	if (bootstrap->setup.list_fd >= 0)
@@ -567,9 +586,7 @@ int main(int argc, char **argv)
 	set_up_stores(&bootstrap);
 	check_credentials(&bootstrap);
 	share_home(&bootstrap.settings);
-	disk_wait_begin(bootstrap.settings.common.identity_path || !bootstrap.key[0] ? NULL : bootstrap.key);
-	pair = choose_key(&bootstrap);
-	disk_wait_end();
+	pair = read_key(&bootstrap);
 	if (pair)
 		chosen = *pair;
 	if (bootstrap.settings.advertise && advertise_is_name(bootstrap.settings.advertise))
@@ -588,10 +605,7 @@ int main(int argc, char **argv)
 		notice_enable();
 	notice_never_block();
 	watch_files(&bootstrap);
-	disk_wait_begin(bootstrap.session.data);
-	open_drain(&bootstrap);
-	known_stores_file_open(&bootstrap.known, &bootstrap.session, bootstrap.drain ? bootstrap.home : "");
-	disk_wait_end();
+	read_state(&bootstrap);
 	keep_locks(&bootstrap);
 	config_set_tags(bootstrap.session.runtime, &bootstrap.settings.common.tags);
 	if (bootstrap.settings.serve.count > 0)
@@ -605,9 +619,7 @@ int main(int argc, char **argv)
 	}
 	tell_ready(&bootstrap);
 	status = session_run(&bootstrap.session);
-	if (bootstrap.has_started)
-		notice("stopped");
-	release_files(&bootstrap);
+	finish(&bootstrap);
 	options_free(&command, &bootstrap.settings);
 	if (bootstrap.config)
 		words_fini(&words);

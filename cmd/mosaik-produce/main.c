@@ -16,7 +16,7 @@
 #include "cmd/mosaik-produce/replicated.h"
 #include "cmd/mosaik-produce/router.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/shared/session/disk_wait.h"
+#include "io/os/disk_wait.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/stdio/stats.h"
 #include "cmd/shared/session/refusal.h"
@@ -187,11 +187,11 @@ static bool sync_dead_letters(void *self, uint64_t *ticket)
 	struct produce *produce = self;
 
 	disk_wait_end(); /* this file may be on another disk than the spool */
-	disk_wait_begin(produce->settings.undelivered);
+	disk_wait_begin(produce->settings.undelivered, warn);
 	bool is_stored = dead_letters_close(&produce->dead_letters);
 
 	disk_wait_end();
-	disk_wait_begin(produce->settings.data);
+	disk_wait_begin(produce->settings.data, warn);
 	*ticket = produce->dead_letters.stored;
 	return is_stored;
 }
@@ -205,7 +205,7 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
 	runtime_prepare_to_block(produce->session->runtime);
-	disk_wait_begin(produce->settings.data);
+	disk_wait_begin(produce->settings.data, warn);
 	report_spool(produce, now, FATE_LEFT);
 	file_input_close(&produce->file_input);
 	too_long_print_total(long_records_of(produce));

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "cmd/shared/session/disk_wait.h"
+#include "io/os/disk_wait.h"
 #include "cmd/shared/client/remote.h"
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/file_input.h"
@@ -433,7 +433,7 @@ static void open_forwarder(struct publication *self, msec now)
 	else if (settings->form == RECORD_FORM_RAW)
 		warn("a spool does not pass -F raw on to the stream; its consumers need -F raw, and cannot verify a copy");
 	if (settings->data) {
-		disk_wait_begin(settings->data);
+		disk_wait_begin(settings->data, warn);
 		journal_sync(self->files.journal);
 		disk_wait_end();
 	}
@@ -492,7 +492,7 @@ static int finish(struct publication *self, msec now)
 								       : record_reader_long(self->intake.reader);
 
 	runtime_prepare_to_block(self->file_input.runtime);
-	disk_wait_begin(self->settings->data);
+	disk_wait_begin(self->settings->data, warn);
 	if (self->input_status == EXIT_YES && !self->settings->as) {
 		if (self->settings->data)
 			spool_rest(self, now);

@@ -12,7 +12,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "io/os/directory.h"
-#include "cmd/shared/session/disk_wait.h"
+#include "io/os/disk_wait.h"
 #include "cmd/shared/options/key_file.h"
 #include "disk/journal/journal_rekey.h"
 #include "io/keys/key.h"
@@ -92,7 +92,7 @@ const struct keypair *spool_identity(const struct produce_settings *settings, co
 	if (!settings->data || settings->common.identity_path)
 		return NULL;
 	key_path(settings, &id, path);
-	disk_wait_begin(settings->data);
+	disk_wait_begin(settings->data, warn);
 	error = directory_make(settings->data);
 	if (error != 0 || !key_file_keep(path, own, lock))
 		refuse(settings->data, store_trouble_of(error != 0 ? error : errno == EWOULDBLOCK ? EBUSY : errno));
@@ -152,7 +152,7 @@ void spool_warn_of_counter(const struct journal_label *label, enum counter_file 
 struct journal_found spool_open_journal(const struct produce_settings *settings, struct runtime *runtime, const char *stream,
 	struct journal_spool *files)
 {
-	disk_wait_begin(settings->data);
+	disk_wait_begin(settings->data, warn);
 	struct journal_options options = {.directory = settings->data,
 		.stream = spool_label(settings, stream).journal,
 		.loop = runtime_loop(runtime),

@@ -258,14 +258,15 @@ try_item() {
 	start 1 2 3
 	eventually hosts_are "web1 web2 web3" 3
 	mosaik node drain --force --data 1
-	background mosaik-group lock job -p "${at[2]}" -p "${at[3]}" -- sh -c 'touch held; exec sleep 600' 2>holder.err
+	mkfifo never
+	background mosaik-group lock job -p "${at[2]}" -p "${at[3]}" -- sh -c 'touch held; exec cat never' 2>holder.err
 	eventually test -e held
 	kill -STOP "$pid"
 	eventually eval 'mosaik-group locks --expired -p "${at[2]}" -p "${at[3]}" | grep job'
 	kill -CONT "$pid"
 	mosaik node resume --data 1
 	eventually hosts_are "web1 web2 web3" 3
-	run -1 grep 'has no quorum' 1.err
+	run -1 grep -E 'has no quorum|warning: .*runs again' 1.err
 }
 
 @test "a consumer does not take the lock group for a misspelt store" {

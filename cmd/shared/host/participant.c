@@ -16,7 +16,7 @@
 #include "cmd/shared/host/participant_data.h"
 #include "cmd/shared/host/participant_handover.h"
 #include "cmd/shared/host/participant_log.h"
-#include "cmd/shared/session/disk_wait.h"
+#include "io/os/disk_wait.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/key_file.h"
@@ -114,7 +114,7 @@ static void open_session(struct participant *participant, const struct session_o
 	bool keeps = participant->options.data && !how->common->identity_path;
 
 	if (keeps) {
-		disk_wait_begin(participant->options.data);
+		disk_wait_begin(participant->options.data, warn);
 		keep_identity(participant, how->common, &pair);
 		disk_wait_end();
 	}
@@ -205,7 +205,7 @@ static int join(struct participant *participant, msec now)
 	struct async_open opening;
 
 	prepare(participant, now, &opening);
-	disk_wait_begin(participant->options.data);
+	disk_wait_begin(participant->options.data, warn);
 	run_interruptibly(&opening);
 	disk_wait_end();
 	return take_part(participant, now, &opening);

@@ -16,7 +16,8 @@
 #include "cmd/shared/locks/lock_notes.h"
 #include "cmd/shared/host/participant_data.h"
 #include "disk/raftlog/store.h"
-#include "cmd/shared/session/disk_wait.h"
+#include "io/os/disk_wait.h"
+#include "cmd/shared/options/notice.h"
 #include "io/os/copy_stamp.h"
 #include "io/os/directory_move.h"
 #include "stores/locks/lock_server.h"
@@ -97,7 +98,7 @@ static void store_record(struct lock_service *lock_service, msec now)
 	if (!server->is_changed || now < lock_service->write_at)
 		return;
 	lock_notes_publish_role(node_of(lock_service), now, lock_server_is_permanent(server), &server->record.lineage);
-	disk_wait_begin(lock_service->data);
+	disk_wait_begin(lock_service->data, warn);
 	error = lock_service->data ? write_files(lock_service) : 0;
 	disk_wait_end();
 	if (error != 0 && lock_service->write_at == 0)
@@ -140,7 +141,7 @@ static void publish_grace(struct lock_service *lock_service, msec now)
 /* A copy keeps its old stamp until the owed pause is stored in the record. */
 static void renew_stamp(const struct lock_service *lock_service)
 {
-	disk_wait_begin(lock_service->data);
+	disk_wait_begin(lock_service->data, warn);
 	int error = lock_service->data && !lock_service->server.is_changed ? copy_stamp_write(lock_service->data) : 0;
 
 	disk_wait_end();
@@ -331,8 +332,8 @@ static void on_reopened(void *self, int status)
 		return;
 	}
 	attach(lock_service);
-	if (lock_service->data)
-		warn("the lock server runs again in '%s'", lock_service->data);
+	if (lock_service->data) /* only a daemon prints notices, and for it this is also the end of a drain */
+		(lock_service->session->is_daemon ? notice : warn)("the lock server runs again in '%s'", lock_service->data);
 }
 
 static const struct participant_options member = {.kind = LOCK_GROUP_KIND,
@@ -660,7 +661,7 @@ void lock_service_close(struct lock_service *lock_service)
 		return;
 	lock_service->participant.group = NULL; /* as in lock_service_turn */
 	close_participant(lock_service);
-	disk_wait_begin(lock_service->data);
+	disk_wait_begin(lock_service->data, warn);
 	if (lock_service->data && lock_service->server.is_sure)
 		lock_directory_unmark(lock_service->data, &lock_service->marked_at);
 	disk_wait_end();

@@ -11,7 +11,7 @@
 
 #include "core/base/memory.h"
 #include "client/survey/diagnosis.h"
-#include "cmd/shared/session/disk_wait.h"
+#include "io/os/disk_wait.h"
 #include "cmd/shared/session/awaited.h"
 #include "cmd/shared/session/clone_watch.h"
 #include "cmd/shared/options/discover.h"
@@ -295,7 +295,7 @@ void session_open(struct session *session, const struct session_options *options
 		session->identity = *options->identity;
 	else
 		load_identity(session, common->identity_path);
-	disk_wait_begin(data);
+	disk_wait_begin(data, warn);
 	session->clone_watch = clone_watch_open(data, &session->identity.public_key);
 	disk_wait_end();
 	if (!common->ignores_host_file)
@@ -320,7 +320,7 @@ int session_run(struct session *session)
 	runtime_prepare_to_block(session->runtime);
 	if (session->closing)
 		session->closing(session->self);
-	disk_wait_begin(session->data);
+	disk_wait_begin(session->data, warn);
 	farewell_write(session);
 	runtime_close(session->runtime);
 	clone_watch_close(session->clone_watch);

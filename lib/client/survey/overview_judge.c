@@ -888,7 +888,8 @@ void overview_add_no_majority(struct overview *overview, const struct overview_s
 			source, servers);
 	else
 		overview_add_problem(overview, are_remembered ? &no_remembered_majority : &no_majority,
-			"this client gets no lock: more than half of its %s lock servers must be in the lock group, which lacks %s",
+			"this client gets no lock: more than half of its %s lock servers must be in the lock group, "
+			"which lacks %s",
 			source, servers);
 }
 

@@ -90,8 +90,8 @@ fill_large() { fill "$@" && mosaik-map put conf large "$(seq 20000)"; }
 	[ "$(mosaik-map dump --archive "$small"/b/archive-*.snapshot | grep -c new)" = 3 ]
 }
 
-@test "an archive on a hung disk stops no other store, and nothing is erased before it is written" {
-	local hold resolve
+# A daemon's history loses, and the write of its archive hangs until $hold is unlocked. Sets daemon and resolve to process ids.
+hang_in_archive() {
 	build_hang_library
 	alone map a '' fill old 2
 	ready mosaik-bootstrap --data b --serve 'map conf --lan' >/dev/null 2>b.err
@@ -100,14 +100,28 @@ fill_large() { fill "$@" && mosaik-map put conf large "$(seq 20000)"; }
 	kill "$pid"
 	status_of "$pid"
 	replica map conf a --data a
-	ready env LD_PRELOAD="$PWD/hang.so" HANG_ONLY=partial-archive mosaik-bootstrap --data b --serve 'map conf --lan' \
-		--serve 'map other --lan' >/dev/null 2>b.err
+	ready env LD_PRELOAD="$PWD/hang.so" HANG_ONLY=partial-archive MALLOC_PERTURB_=165 mosaik-bootstrap --data b \
+		--serve 'map conf --lan' --serve 'map other --lan' >/dev/null 2>b.err
+	daemon=$pid
 	eventually has_conflict map
 	exec {hold}>hold
 	flock "$hold"
 	background mosaik-map resolve conf --discard "$(cat b.history)" -W "$(scaled 60)" {hold}>&-
 	resolve=$pid
 	eventually status_has "has not been archived in 6 s: check the disk of 'b"
+}
+
+@test "a daemon that stops during a hung archive finishes it" {
+	hang_in_archive
+	kill "$daemon"
+	eventually grep "waiting for the disk of 'b'" b.err
+	flock -u "$hold"
+	wait "$daemon"
+	[ "$(mosaik-map dump --archive b/archive-*.snapshot | grep -c new)" = 3 ]
+}
+
+@test "an archive on a hung disk stops no other store, and nothing is erased before it is written" {
+	hang_in_archive
 	mosaik-map put other key value
 	keys_are 'old1 old2'
 	run ! compgen -G 'b/archive-*'

@@ -545,6 +545,7 @@ void participant_halt(struct participant *participant, int status)
 void participant_close(struct participant *participant)
 {
 	async_job_abandon(participant->errand);
+	archive_file_abandon(participant->history.job);   /* quit does not, if the node has already freed the group */
 	quit(participant, runtime_now(participant->session->runtime));
 	if (participant->options.detach)
 		participant->options.detach(participant->options.self);

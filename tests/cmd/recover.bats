@@ -24,7 +24,7 @@ await_stored() { # VERSION NAME...
 }
 
 log_is() { [ "$(mosaik-group log g)" = "$1" ]; }
-told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'; }
+told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* command.* archived'; }
 
 @test "two of three are destroyed: the third goes on with all it has, newcomers join, and then any one may be lost" {
 	members a b c -- --data %NAME

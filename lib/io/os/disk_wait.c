@@ -2,12 +2,14 @@
 #include "io/os/disk_wait.h"
 
 #include <signal.h>
+#include <sys/resource.h>
 #include <time.h>
 
 #include "core/base/check.h"
 #include "io/os/thread_pool.h"
 
 #define PATIENCE 6 /* samples of one second; as long as a running node waits before it reports a disk */
+#define PROCESSES_MIN 16 /* under a lower ulimit -u, the thread could displace one that the start needs */
 #define NSEC_PER_SAMPLE UINT64_C(1000000000)
 #define WORK_MIN (CLOCKS_PER_SEC / 100) /* CPU time in one sample that counts as work */
 
@@ -46,10 +48,11 @@ static void release(void)
 void disk_wait_begin(const char *path, disk_wait_warning *warn)
 {
 	static const uv_thread_options_t options = {UV_THREAD_HAS_STACK_SIZE, THREAD_POOL_STACK};
+	struct rlimit processes;
 	sigset_t all, before;
 
 	ASSERT(!watch.path);
-	if (!path)
+	if (!path || getrlimit(RLIMIT_NPROC, &processes) != 0 || processes.rlim_cur < PROCESSES_MIN)
 		return;
 	ASSERT(uv_mutex_init(&watch.mutex) == 0 && uv_cond_init(&watch.ended) == 0);
 	watch.path = path;

@@ -165,7 +165,7 @@ struct raft {
 	msec persisting_since;
 	msec appended_at;            /* of the last entry */
 	msec persisting_appended_at; /* of the entry at persisting_to */
-	msec persist_span;           /* how long the previous PERSIST took */
+	msec persist_span[2];        /* how long the last two PERSISTs took */
 	msec overtaken_at;           /* leader: since then, another voter has what is being persisted; MSEC_NEVER: none has */
 	enum raft_space space;
 

@@ -219,6 +219,7 @@ static bool is_followed(struct raft *raft)
 static bool has_faster_voter(struct raft *raft)
 {
 	msec margin = raft->options.timing.election_timeout / 2;
+	msec one_write = msec_min(raft->persist_span[0], raft->persist_span[1]);   /* a single stall is not the disk's speed */
 
 	for (size_t i = 0; i < raft->peers.count; i++) {
 		const struct peer *peer = raft_peer_at(raft, i);
@@ -227,7 +228,7 @@ static bool has_faster_voter(struct raft *raft)
 			raft->overtaken_at = msec_min(raft->overtaken_at, raft->now);
 	}
 	return raft->overtaken_at <= raft->persisting_appended_at + margin ||
-		raft->overtaken_at <= raft->now - raft->persist_span - margin;
+		raft->overtaken_at <= raft->now - one_write - margin;
 }
 
 void raft_leader_tick(struct raft *raft)

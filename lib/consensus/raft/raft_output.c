@@ -155,9 +155,10 @@ void raft_persisted(struct raft *raft, msec now, uint64_t token, enum error stat
 		raft_stop(raft, RAFT_HALTED, status, 0);
 		return;
 	}
-	raft->persist_span = now - raft->persisting_since;
+	raft->persist_span[1] = raft->persist_span[0];
+	raft->persist_span[0] = now - raft->persisting_since;
 	if (raft_election_is_storing_vote(raft))   /* the timeout does not include that wait */
-		raft->election_at += msec_min(raft->persist_span, raft->options.timing.election_timeout);
+		raft->election_at += msec_min(raft->persist_span[0], raft->options.timing.election_timeout);
 	raft->hard_durable = raft->hard_handed;
 	if (raft->persisting_to > raft->durable)
 		raft->durable = raft->persisting_to;

@@ -494,6 +494,27 @@ static void a_slow_leader_hands_over_only_to_a_faster_disk(void **state)
 	cluster_free(c);
 }
 
+static void one_stall_of_all_disks_does_not_delay_a_later_handover(void **state)
+{
+	struct cluster *c = start_on_lan(3);
+	size_t leader = cluster_leader(c);
+	uint64_t index;
+
+	(void)state;
+	for (size_t i = 0; i < c->count; i++)
+		c->node[i].disk_delay = 20000;
+	assert_int_equal(cluster_propose(c, leader, "stalls everywhere", &index), OK);
+	cluster_run(c, 1000);
+	assert_int_equal(cluster_propose(c, leader, "stalls at the leader", &index), OK);
+	for (size_t i = 0; i < c->count; i++)
+		c->node[i].disk_delay = i == leader ? 60000 : 1;
+	cluster_run(c, 18900);
+	assert_int_equal(cluster_leader(c), leader);
+	cluster_run(c, 1100);
+	assert_true(cluster_leader(c) != leader && cluster_leader(c) < c->count);
+	cluster_free(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -501,6 +522,7 @@ int main(void)
 		cmocka_unit_test(e2_a_prevote_changes_nothing),
 		cmocka_unit_test(disks_slower_than_the_timeout_elect_a_leader_and_keep_it),
 		cmocka_unit_test(a_slow_leader_hands_over_only_to_a_faster_disk),
+		cmocka_unit_test(one_stall_of_all_disks_does_not_delay_a_later_handover),
 		cmocka_unit_test(b13_a_prevote_reply_is_no_vote),
 		cmocka_unit_test(e2_joint_needs_both_majorities),
 		cmocka_unit_test(a_vote_waits_for_the_disk),

@@ -268,21 +268,29 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 		node->answer = is_complete ? SURVEY_COMPLETE : SURVEY_TRUNCATED;
 }
 
-/* An older version does not report its voters, so each of its listed replicas may be one. */
 /* A new leader never learns which entries such a standby has. */
 static bool cannot_write(const struct overview_replica *replica)
 {
 	return replica->has_report && condition_is_disk_fault(replica->report.status.health.own);
 }
 
-bool overview_has_disk_fault(const struct overview_store *store)
+static bool is_voter(const struct overview_replica *source, const struct id *peer)
 {
-	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
-		if (cannot_write(replica))
+	for (size_t i = 0; i < source->voters; i++)
+		if (id_equal(&source->voter[i].peer, peer))
 			return true;
 	return false;
 }
 
+bool overview_has_faulty_standby(const struct overview_store *store)
+{
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
+		if (cannot_write(replica) && !is_voter(store->source, &replica->node->peer))
+			return true;
+	return false;
+}
+
+/* An older version does not report its voters, so each of its listed replicas may be one. */
 struct group_member *overview_members(const struct overview_store *store, size_t *count)
 {
 	const struct overview_replica *source = store->source;
@@ -298,9 +306,7 @@ struct group_member *overview_members(const struct overview_store *store, size_t
 		bool is_added = replica->has_report ? status->online && id_equal(&status->lineage, &store->status.lineage)
 						    : source->voters == 0;
 
-		for (size_t n = 0; n < source->voters; n++)
-			is_added &= !id_equal(&source->voter[n].peer, &replica->node->peer);
-		if (is_added)
+		if (is_added && !is_voter(source, &replica->node->peer))
 			member[(*count)++] = (struct group_member){.member.peer = replica->node->peer,
 				.up = true,
 				.match = !cannot_write(replica)};

@@ -131,7 +131,7 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 void overview_judge(struct overview *overview, char *const *required, size_t count);
 /* After overview_judge, for a store with a source: a list of its voters and its leader's followers. The caller frees it. */
 struct group_member *overview_members(const struct overview_store *store, size_t *count);
-bool overview_has_disk_fault(const struct overview_store *store); /* in any replica that has answered */
+bool overview_has_faulty_standby(const struct overview_store *store); /* likewise: whether a standby cannot write */
 /* After overview_judge: the reasons why a lock client on this host would get no lock. servers: those that the group lacks. */
 void overview_add_no_majority(struct overview *overview, const struct overview_store *locks, const char *servers,
 	bool are_remembered);

@@ -882,7 +882,7 @@ void overview_add_no_majority(struct overview *overview, const struct overview_s
 {
 	const char *source = are_remembered ? "remembered" : "named";
 
-	if (overview_has_disk_fault(locks))
+	if (overview_has_faulty_standby(locks))
 		overview_add_problem(overview, &no_writing_majority,
 			"this client may get no lock: it needs more than half of its %s lock servers, and cannot rely on %s",
 			source, servers);

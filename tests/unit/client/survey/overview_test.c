@@ -439,6 +439,21 @@ static void the_lock_group_has_its_own_recovery(void **state)
 	}
 }
 
+static void a_voter_that_cannot_write_is_not_blamed_for_missing_lock_servers(void **state)
+{
+	struct network network = healthy();
+	struct overview *overview = &network.overview;
+	struct id locks = fake_id(LOCKS);
+
+	(void)state;
+	network.host[2].condition = network.host[2].report.status.health.own = CONDITION_DISK_FULL;
+	judge(&network, OVERVIEW_DEGRADED, "disk-full ");
+	overview_add_no_majority(overview, id_table_get(&overview->stores, &locks), "old1, old2", false);
+	assert_string_equal(overview->problem[1].word, "no-majority");
+	assert_non_null(strstr(overview->problem[1].advice, "if they were retired"));
+	overview_fini(overview);
+}
+
 static void lose_leader(struct network *network, unsigned n, enum member_condition own)
 {
 	struct group_status *status = &network->host[n].report.status;
@@ -668,6 +683,7 @@ int main(void)
 		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
 		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
+		cmocka_unit_test(a_voter_that_cannot_write_is_not_blamed_for_missing_lock_servers),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
 		cmocka_unit_test(stalled_disks_need_no_free_space),
 		cmocka_unit_test(a_host_whose_backups_omit_streams_gets_a_note),

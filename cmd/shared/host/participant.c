@@ -187,7 +187,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 		if (wanted->reluctance > 0)
 			group_role_set_reluctance(participant->group, wanted->reluctance);
 		participant_memory_open(participant, now);
-		participant->log = participant_log_new(participant, now);
+		participant->log = participant_log_new(participant);
 		if (!opening->stored.is_clear)
 			participant_faults_find_archives(participant, now);
 		participant_quarantine_open(participant, now, &opening->found);

@@ -13,13 +13,12 @@
 #include "cmd/shared/options/notice.h"
 
 #define POLL_EVERY 500     /* msec */
-#define CONNECT_TIME 3000  /* msec after the start in which a voter may still be connecting */
-#define LOST_AFTER 1000 /* msec for which a voter must be impaired, because conditions flicker while members connect */
+#define LOST_AFTER 3000 /* msec for which a voter must be impaired; a restart or a new connection takes less */
 #define LABEL_SIZE (ENTRY_HOST_MAX + ID_SHORT_SIZE + 4)
 
 struct logged_voter {
 	char label[LABEL_SIZE];   /* kept for the line that reports its removal */
-	msec up_at; /* when it was last up, or first found */
+	msec impaired_at; /* the first poll that found it impaired; MSEC_NEVER: it is up */
 	bool is_down; /* as logged */
 	bool is_new;              /* this poll is the first to find it */
 	bool is_present;          /* this poll has found it */
@@ -29,7 +28,7 @@ struct participant_log {
 	const struct participant *participant;
 	struct id_table voters;   /* struct logged_voter */
 	struct id leader;         /* zero: none */
-	msec started_at, poll_at;
+	msec poll_at;
 };
 
 /* Writes "web1 (2f9c41d077)", or only the id. host: may be NULL or empty. */
@@ -69,14 +68,13 @@ static void poll_voter(struct participant_log *log, msec now, const struct group
 	if (!voter) {
 		voter = memory_new(sizeof *voter);
 		voter->is_new = true;
-		voter->up_at = now;
+		voter->impaired_at = MSEC_NEVER;
 		id_table_put(&log->voters, &member->member.peer, voter);
 	}
 	voter->is_present = true;
 	write_label(&member->member.peer, member->host, voter->label);
-	if (member->condition == CONDITION_OK || now - log->started_at < CONNECT_TIME)
-		voter->up_at = now;
-	if (voter->is_down ? member->condition != CONDITION_OK : now - voter->up_at < LOST_AFTER)
+	voter->impaired_at = member->condition == CONDITION_OK ? MSEC_NEVER : msec_min(voter->impaired_at, now);
+	if (voter->is_down == (voter->impaired_at <= now - LOST_AFTER))
 		return;
 	voter->is_down = !voter->is_down;
 	if (voter->is_down)
@@ -121,12 +119,12 @@ static void log_changes(struct participant_log *log, bool is_first)
 			notice("%s '%s': voter %s was added", store->kind, store->name, added->label);
 }
 
-struct participant_log *participant_log_new(const struct participant *participant, msec now)
+struct participant_log *participant_log_new(const struct participant *participant)
 {
 	struct participant_log *log = notice_is_enabled() ? memory_new(sizeof *log) : NULL;
 
 	if (log)
-		*log = (struct participant_log){.participant = participant, .started_at = now};
+		*log = (struct participant_log){.participant = participant};
 	return log;
 }
 

@@ -10,7 +10,7 @@ struct participant;
 struct participant_log;
 
 /* Returns NULL if this process logs no notices (notice.h). The other functions accept NULL. participant: borrowed. */
-struct participant_log *participant_log_new(const struct participant *participant, msec now);
+struct participant_log *participant_log_new(const struct participant *participant);
 void participant_log_free(struct participant_log *log);
 
 void participant_log_fact(struct participant_log *log, msec now, const struct group_fact *fact);

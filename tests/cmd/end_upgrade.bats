@@ -31,6 +31,14 @@ replica() { # KEY STORE OPTION...
 	background mosaik-map serve "$2" --lan -i "$1" --data "$1.d" "${@:3}" </dev/null 2>>replica.err
 }
 
+# The two find each other only through the daemon, so they know of the upgrade before they bootstrap.
+pair_of_replicas() { # STORE
+	replica "$1.1" "$1" --expect 2
+	pair=("$pid")
+	replica "$1.2" "$1" --expect 2
+	pair+=("$pid")
+}
+
 has_content() {
 	[ "$(mosaik-map get m k) $(mosaik-vec get v 0) $(mosaik-set ls s -k key) $(mosaik-cell get c)" = 'kept kept kept kept' ]
 	[ "$(mosaik-once get o) $(mosaik-pqueue ls q -o key) $(mosaik-group log g)" = 'kept kept kept' ]
@@ -72,7 +80,7 @@ has_features_of_0_5_and_waits() { # DIRECTORY
 	has_content
 	mosaik-map get m k --revisions
 	[ "$(mosaik-consume --as g --ordered -c 1 r -- cat)" = kept ]
-	replica a during
+	pair_of_replicas during
 	mosaik-map put during k v --if-revision 0 -w "$(scaled 30)"
 	eventually reminds_of 10
 	[ "$(states -k key)" = '10 ended' ]
@@ -99,14 +107,15 @@ has_features_of_0_5_and_waits() { # DIRECTORY
 @test "a store that is created during the upgrade waits too, and a later one does not" {
 	sample
 	daemon closed
-	replica a during
+	pair_of_replicas during
 	mosaik-map put during k v -w "$(scaled 30)"
 	eventually reminds_of 10
 	[ "$(states -k key)" = '10 ended' ]
-	stop "$pid"
+	stop "${pair[0]}"
+	stop "${pair[1]}"
 	stop "$daemon"
 	daemon closed
-	replica b after
+	pair_of_replicas after
 	mosaik-map put after k v -w "$(scaled 30)"
 	[ -z "$(notes)" ]
 }
@@ -137,8 +146,10 @@ has_features_of_0_5_and_waits() { # DIRECTORY
 	stop "$pid"
 	sample
 	daemon closed
-	background mosaik-stream serve new --keep all --expect 1 --keep-vote --lan --data new.d 2>>replica.err
-	eventually all_good 10
+	for n in 1 2; do
+		background mosaik-stream serve new --keep all --expect 2 --keep-vote --lan --data "new.$n" 2>>replica.err
+	done
+	mosaik-stream info new -w "$(scaled 30)"
 	run -124 mosaik-backup restore saved.mosaik new
 	[[ $output == *end-upgrade*"restore it again"* ]]
 	mosaik-node end-upgrade -k key

@@ -198,7 +198,7 @@ static void watch_letters(struct spool_report *report, msec now)
 void spool_report_letters(struct spool_report *report, msec now, struct spool_writes writes)
 {
 	report->dead_letters = writes;
-	if (report->node && !report->place.directory)
+	if (writes.started > 0 && report->node && !report->place.directory)
 		watch_letters(report, now);
 }
 

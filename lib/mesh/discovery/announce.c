@@ -423,7 +423,8 @@ void announce_free(struct announce *announce)
 void announce_set_wall(struct announce *announce, msec now, msec wall)
 {
 	ASSERT(wall >= 0);
-	advance(announce, now);
+	if (now > announce->now)   /* this runs in every turn of the loop, and a busy one has many turns in a millisecond */
+		advance(announce, now);
 	announce->wall = wall;
 	announce->wall_at = announce->now;
 }

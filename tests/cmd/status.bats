@@ -52,13 +52,11 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	eventually health_is 1 200 ok
 	eventually logs 1 "warning: map 'conf': voter web3 .* is lost: "
 
-	stopped_at=$SECONDS
 	kill "${daemons[2]}"
 	status_of "${daemons[2]}"
 	logs 2 'notice: stopping on SIGTERM'
 	logs 2 'notice: stopped'
 	eventually logs 1 "warning: map 'conf': voter web2 .* is lost: down"
-	((SECONDS - stopped_at >= 3)) # so a quick restart causes no warning
 	eventually health_is 1 503 "map 'conf' has no quorum"
 	eventually reports 69 '.problems[0].problem == "no-quorum"'
 	kill -CONT "${daemons[3]}"

@@ -13,7 +13,6 @@
 #include "cmd/shared/options/notice.h"
 
 #define POLL_EVERY 500     /* msec */
-#define LOST_AFTER 3000 /* msec for which a voter must be impaired; a restart or a new connection takes less */
 #define LABEL_SIZE (ENTRY_HOST_MAX + ID_SHORT_SIZE + 4)
 
 struct logged_voter {
@@ -73,8 +72,7 @@ static void poll_voter(struct participant_log *log, msec now, const struct group
 	}
 	voter->is_present = true;
 	write_label(&member->member.peer, member->host, voter->label);
-	voter->impaired_at = member->condition == CONDITION_OK ? MSEC_NEVER : msec_min(voter->impaired_at, now);
-	if (voter->is_down == (voter->impaired_at <= now - LOST_AFTER))
+	if (voter->is_down == condition_observe_loss(&voter->impaired_at, now, member->condition))
 		return;
 	voter->is_down = !voter->is_down;
 	if (voter->is_down)

@@ -36,6 +36,12 @@ bool condition_is_disk_fault(enum member_condition condition)
 	return condition == CONDITION_DISK_FULL || condition == CONDITION_DISK_STALLED;
 }
 
+bool condition_observe_loss(msec *impaired_at, msec now, enum member_condition condition)
+{
+	*impaired_at = condition == CONDITION_OK ? MSEC_NEVER : msec_min(*impaired_at, now);
+	return *impaired_at <= now - HEALTH_LOST_AFTER;
+}
+
 const char *health_word(enum health_level level)
 {
 	return level == HEALTH_GOOD ? "good" : level == HEALTH_WEAK ? "weak" : "down";

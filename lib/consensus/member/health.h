@@ -9,6 +9,7 @@
 #include "consensus/raft/member.h"
 
 #define HEALTH_PERIOD 2000        /* msec between health messages */
+#define HEALTH_LOST_AFTER 3000    /* msec of impairment before a warning; a restart or a new connection takes less */
 #define HEALTH_PATIENCE 6000      /* msec of silence, or of lag, after which a member no longer counts */
 #define HEALTH_DELAY_MAX 10000    /* msec from a fault until every member that can be reached reports it */
 
@@ -28,6 +29,11 @@ const char *condition_word(enum member_condition condition);   /* "ok", "down", 
 enum member_condition condition_of_number(uint64_t number);
 bool condition_is_alive(enum member_condition condition);      /* the member's process answers */
 bool condition_is_disk_fault(enum member_condition condition);
+/*
+ * Records one observation of a member, and returns whether it has been impaired for HEALTH_LOST_AFTER.
+ * impaired_at: updated to the first of its consecutive observations as impaired. It starts as MSEC_NEVER.
+ */
+bool condition_observe_loss(msec *impaired_at, msec now, enum member_condition condition);
 
 enum health_level {
 	HEALTH_DOWN,              /* no leader, or no quorum that can write */

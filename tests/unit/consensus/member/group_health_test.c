@@ -409,9 +409,26 @@ static void a_replacement_waits_while_the_leader_takes_the_lost_voter_for_laggin
 	finish(c);
 }
 
+static void a_quick_restart_is_not_a_loss(void **state)
+{
+	msec impaired_at = MSEC_NEVER;
+
+	(void)state;
+	assert_false(condition_observe_loss(&impaired_at, 0, CONDITION_OK));
+	/* An idle process polls rarely, so the delay starts at the first impaired observation. */
+	assert_false(condition_observe_loss(&impaired_at, 10000, CONDITION_DOWN));
+	assert_false(condition_observe_loss(&impaired_at, 12000, CONDITION_PARTITIONED));
+	assert_false(condition_observe_loss(&impaired_at, 12500, CONDITION_OK));
+	assert_false(condition_observe_loss(&impaired_at, 13000, CONDITION_SILENT));
+	assert_false(condition_observe_loss(&impaired_at, 15999, CONDITION_DOWN));
+	assert_true(condition_observe_loss(&impaired_at, 16000, CONDITION_DOWN));
+	assert_false(condition_observe_loss(&impaired_at, 16500, CONDITION_OK));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_quick_restart_is_not_a_loss),
 		cmocka_unit_test(a_group_that_does_not_promote_its_standbys_is_weak),
 		cmocka_unit_test(a_full_disk_shows_at_once_and_its_member_is_still_alive),
 		cmocka_unit_test(a_restarted_member_lags_until_it_has_replayed_its_log),

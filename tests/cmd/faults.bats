@@ -413,7 +413,9 @@ check() {
 	fill
 	MOSAIK_TIMEOUT=1h launch=background write stream <large &>>writers.log
 	eventually eval "mosaik-status | tee status.err | grep \"^disk-full: stream 'stream'\""
-	fill # the stream has released its reserve
+	# The stream releases its reserve in the background, and may report the full disk before that.
+	eventually eval '[ "$(stat -c %b disk/hub/*/reserve)" = 0 ]'
+	fill
 	for kind in "${stores[@]}"; do MOSAIK_TIMEOUT=1h launch=background write "$kind" <large &>>writers.log; done
 	remedy() {
 		run ! mosaik-map put map other 1 -W 1

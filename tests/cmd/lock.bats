@@ -218,6 +218,20 @@ no_overlap() {
 	no_overlap
 }
 
+@test "a client that has died before its command started leaves no grace period" {
+	keeper 1
+	hold
+	locker a
+	eventually grep -q '^begin a' log
+	locker b 0 --grace inf
+	eventually waits b
+	kill -KILL "$pid_b"
+	touch a.go
+	ends_with "$pid_a" 0
+	on c run -0 mosaik-group lock l -W "$(scaled 60)" -- echo ran
+	[ "$output" = ran ]
+}
+
 @test "a command that nobody can end keeps the next one waiting, until an operator says that it is over" {
 	keeper 1
 	on a background mosaik-group -q lock l --grace inf -- bash -c 'trap "" TERM; : >runs; while [ ! -e go ]; do read -r -t 0.05 <> <(:); done'    # poll

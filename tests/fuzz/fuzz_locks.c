@@ -137,6 +137,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			apply_verb(&rig, action, &rest);
 		else if (action == 13 || action == 14)
 			apply_verb(&rig, action == 13 ? LOCK_PAUSE : LOCK_RESUME, &rest);
+		else if (action == 12)
+			apply_verb(&rig, LOCK_REVOKE, &rest);
 		else if (action < 15)
 			restore_twin(&rig, action);
 		else

@@ -182,6 +182,12 @@ static enum preference preference_of(const struct lock_server *server, const str
 	return lock_server_is_permanent(server) ? PREFER_NORMAL : PREFER_RELUCTANT;
 }
 
+/* A command starts only after a renewal. The log proves that there was none, unless it may have lost entries. */
+static bool can_revoke(const struct lock_server *server, const struct group *group)
+{
+	return !owes_pause(server) && group_audit_is_cleared(group) && (group_capabilities(group) & SKILL_V0_6) != 0;
+}
+
 static bool lead(struct lock_server *server, msec now, struct group *group)
 {
 	uint64_t before = server->ticket;
@@ -191,9 +197,12 @@ static bool lead(struct lock_server *server, msec now, struct group *group)
 		lock_clock_stop(&server->clock);
 		return false;
 	}
-	while (lock_clock_next(&server->clock, now, group_state(group), &command))
+	while (lock_clock_next(&server->clock, now, group_state(group), &command)) {
+		if (command.verb == LOCK_EXPIRE && command.renewals == 0 && can_revoke(server, group))
+			command.verb = LOCK_REVOKE;
 		if (command.verb == LOCK_EXPIRE || !owes_pause(server))
 			propose(server, now, group, &command);
+	}
 	return server->ticket != before;
 }
 

@@ -235,6 +235,13 @@ static void expire(struct locks *locks, struct lock *lock)
 	dequeue(locks, lock, 0, u64_max(lock->queue[0].grace, lock->wait));
 }
 
+/* The wait for an earlier holder stays. The token advances, so that a late renewal cannot take the lock back. */
+static void revoke_grant(struct locks *locks, struct lock *lock)
+{
+	dequeue(locks, lock, 0, lock->wait);
+	lock->token += lock->count == 0;
+}
+
 /* A holder that still runs takes its lock back with its next renewal, whichever history granted the lock. */
 static void begin_pause(struct locks *locks, uint64_t position, const struct lock_command *command)
 {
@@ -336,6 +343,10 @@ static void carry_out(struct locks *locks, uint64_t position, const struct lock_
 	case LOCK_EXPIRE:
 		if (lock->count > 0 && at == 0 && lock->renewals == command->renewals)
 			expire(locks, lock);
+		break;
+	case LOCK_REVOKE:
+		if (lock->count > 0 && at == 0 && lock->renewals == 0)
+			revoke_grant(locks, lock);
 		break;
 	case LOCK_FREE:
 		lock->wait = 0;
@@ -452,6 +463,8 @@ static uint64_t needs(const void *self, struct bytes command)
 	(void)self;
 	if (lock_command_decode(command, &read) != OK)
 		return 0;
+	if (read.verb == LOCK_REVOKE)
+		return SKILL_V0_6;
 	return read.span > 0 ? SKILL_GATE : read.verb >= LOCK_PAUSE ? SKILL_LOCK_SERVERS : 0;
 }
 

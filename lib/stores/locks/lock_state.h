@@ -43,13 +43,15 @@ enum lock_verb {
 	 * endless. This verb and the next need SKILL_LOCK_SERVERS.
 	 */
 	LOCK_PAUSE,
-	LOCK_RESUME        /* ends the pause whose number is in `renewals` */
+	LOCK_RESUME,       /* ends the pause whose number is in `renewals` */
+	/* Removes the holder if it has never renewed. Its command has not started, so its grace is ignored. Needs SKILL_V0_6. */
+	LOCK_REVOKE
 };
 
 struct lock_command {
 	enum lock_verb verb;
 	struct bytes name;
-	struct id owner;           /* a random number of whoever wants the lock; EXPIRE: the holder */
+	struct id owner;           /* a random number of whoever wants the lock; EXPIRE, REVOKE: the holder */
 	uint64_t token_min;        /* ACQUIRE, TRY: the token is at least this; the owner's wall clock in msec */
 	uint64_t grace;            /* ACQUIRE, TRY: msec for which the owner's work may outlive its right; RENEW: raises it */
 	uint64_t renewals;         /* EXPIRE: seen; RELEASE: not 0 if an expired holder's work was not waited for */

@@ -36,7 +36,7 @@ enum error lock_command_decode(struct bytes encoded, struct lock_command *out)
 	if (count != 6 && (read.span == 0 || verb != LOCK_RENEW))
 		cbor_fail(&in);
 	/* Tokens are counted up from here, so there must be room above. Half of the range is more than any clock needs. */
-	if (cbor_end(&in) != OK || verb > LOCK_RESUME || read.name.size > LOCK_NAME_MAX || read.token_min > UINT64_MAX / 2)
+	if (cbor_end(&in) != OK || verb > LOCK_REVOKE || read.name.size > LOCK_NAME_MAX || read.token_min > UINT64_MAX / 2)
 		return ERROR_MALFORMED;
 	read.verb = (enum lock_verb)verb;
 	*out = read;

@@ -17,11 +17,11 @@ static void only_servers_expire_open_pause_and_resume(void **state)
 	struct id id = {{1}};
 
 	(void)state;
-	for (enum lock_verb verb = LOCK_ACQUIRE; verb <= LOCK_RESUME; verb++) {
+	for (enum lock_verb verb = LOCK_ACQUIRE; verb <= LOCK_REVOKE; verb++) {
 		buffer_clear(&encoded);
 		lock_command_encode(&(struct lock_command){.verb = verb, .name = bytes_of_text("a"), .owner = id}, &encoded);
 		assert_int_equal(lock_command_is_of_server(buffer_bytes(&encoded)),
-			verb == LOCK_EXPIRE || verb == LOCK_OPEN || verb == LOCK_PAUSE || verb == LOCK_RESUME);
+			verb == LOCK_EXPIRE || verb == LOCK_OPEN || verb >= LOCK_PAUSE);
 	}
 	buffer_clear(&encoded);
 	lock_list_encode_label(&id, &id, "a", &encoded);

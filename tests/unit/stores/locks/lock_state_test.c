@@ -97,6 +97,39 @@ static void the_leader_releases_an_owner_that_arrives_after_its_release(void **s
 	bench_fini(&bench);
 }
 
+static void a_revoked_holder_leaves_no_wait_of_its_own(void **state)
+{
+	struct bench bench;
+	struct buffer encoded = {0};
+	struct id second = owner(2);
+
+	(void)state;
+	bench_init(&bench);
+	uint64_t token = verb(&bench, LOCK_TRY, 5, 0).token;
+	struct lock_standing standing = verb(&bench, LOCK_REVOKE, 5, 0);
+
+	assert_false(standing.held);
+	assert_int_equal(standing.wait, 0);
+	assert_false(renew(&bench, 5, token, 0).held);
+
+	for (int who = 1; who <= 3; who++)
+		token = verb(&bench, LOCK_ACQUIRE, who, 0).token;
+	assert_true(verb(&bench, LOCK_REVOKE, 2, 0).queued); /* a waiter keeps its place */
+	renew(&bench, 1, token, 0);
+	assert_true(verb(&bench, LOCK_REVOKE, 1, 0).queued); /* the renewal came first, so its command may run */
+	standing = verb(&bench, LOCK_EXPIRE, 1, 1);
+	assert_true(id_equal(&standing.holder, &second));
+	standing = verb(&bench, LOCK_REVOKE, 2, 0);
+	assert_false(standing.queued);
+	assert_true(standing.held);
+	assert_int_equal(standing.wait, 1000); /* the grace of the expired holder */
+
+	lock_command_encode(&(struct lock_command){.verb = LOCK_REVOKE}, &encoded);
+	assert_int_equal(bench.state.ops->needs(bench.state.self, buffer_bytes(&encoded)), SKILL_V0_6);
+	buffer_fini(&encoded);
+	bench_fini(&bench);
+}
+
 static void the_first_holds_and_the_others_queue(void **state)
 {
 	struct bench bench;
@@ -427,6 +460,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_first_holds_and_the_others_queue),
 		cmocka_unit_test(the_leader_releases_an_owner_that_arrives_after_its_release),
+		cmocka_unit_test(a_revoked_holder_leaves_no_wait_of_its_own),
 		cmocka_unit_test(a_try_never_queues),
 		cmocka_unit_test(a_holder_who_renewed_is_not_expired),
 		cmocka_unit_test(a_new_history_takes_running_holders_back_first),

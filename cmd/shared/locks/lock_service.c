@@ -608,6 +608,8 @@ const char *lock_service_obstacle(const struct lock_service *lock_service)
 		return "the lock group has no quorum";
 	if (lock_service_is_replaying(lock_service))
 		return "the lock server is replaying its log";
+	if (status.health.own == CONDITION_LAGGING)
+		return "the lock server is behind its leader";
 	if (lock_service->is_paused)
 		return "the lock group is paused until earlier leases have ended";
 	return group_refuses_clients(lock_service->participant.group) ? "the lock server cannot reach its leader" : NULL;
@@ -621,6 +623,8 @@ enum readiness lock_service_readiness(const struct lock_service *lock_service)
 	enum readiness readiness = group ? group_role_readiness(group) : READINESS_ALONE;
 	const struct id none = {{0}};
 
+	if (readiness == READINESS_BEHIND)
+		return READINESS_READY; /* lock_service_obstacle reports it, like a disk fault */
 	if (readiness != READINESS_ALONE)
 		return readiness;
 	if (group && !group_role(group).has_entries && lock_notes_has_other_history(node_catalog(node_of(lock_service)), &none))

@@ -396,7 +396,7 @@ static bool awaits_vote(const struct group *group, const struct electorate *all)
 		(has_unreachable_voter(group, all) || (status.voters < 3 && lacks_voters(group)));
 }
 
-enum readiness group_role_readiness(const struct group *group)
+static enum readiness joining_progress(const struct group *group)
 {
 	if (group_role(group).preference == PREFER_OBSERVER)
 		return READINESS_READY;
@@ -413,6 +413,15 @@ enum readiness group_role_readiness(const struct group *group)
 	return awaits_vote(group, &all) ? READINESS_AWAITS_VOTE : READINESS_READY;
 }
 
+enum readiness group_role_readiness(const struct group *group)
+{
+	enum readiness readiness = joining_progress(group);
+
+	if (readiness != READINESS_READY || group_role(group).preference == PREFER_OBSERVER)
+		return readiness;
+	return group_condition(group, &group->self) == CONDITION_LAGGING ? READINESS_BEHIND : READINESS_READY;
+}
+
 const char *readiness_text(enum readiness readiness)
 {
 	switch (readiness) {
@@ -423,6 +432,8 @@ const char *readiness_text(enum readiness readiness)
 		return "is joining its group";
 	case READINESS_COPYING:
 		return "is copying data from other replicas";
+	case READINESS_BEHIND:
+		return "is behind its leader";
 	case READINESS_AWAITS_VOTE:
 		return "is waiting to become a voter";
 	}
@@ -716,7 +727,7 @@ void group_health_tick(struct group *group)
 	all = electorate_of(group);
 	watch_peers(group, &all);
 	watch_promotions(group);
-	health->was_ready = health->was_ready || group_role_readiness(group) == READINESS_READY;
+	health->was_ready = health->was_ready || joining_progress(group) == READINESS_READY;
 	if (group->leads) {
 		judge_members(group, &all, &verdicts);
 		list_overdue(group, &all, &verdicts);

@@ -52,7 +52,8 @@ enum readiness {
 	READINESS_ALONE, /* it has no history, or it is a voter that has not had a leader since its start */
 	READINESS_JOINING, /* it is a new standby that has no report from a leader */
 	READINESS_COPYING, /* it is fetching a snapshot or the records of a stream */
-	READINESS_AWAITS_VOTE /* it is due to become a voter, and that change is not committed */
+	READINESS_AWAITS_VOTE, /* it is due to become a voter, and that change is not committed */
+	READINESS_BEHIND /* none of the above, but it has CONDITION_LAGGING, so the group does not count it */
 };
 
 enum readiness group_role_readiness(const struct group *group); /* in group_health.c */

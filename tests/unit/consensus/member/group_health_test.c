@@ -391,6 +391,31 @@ static void a_spare_standby_is_ready_while_the_group_survives_another_stop(void 
 	}
 }
 
+/* Each sync ends within HEALTH_PATIENCE, but an entry also waits for the sync before its own. */
+static void a_voter_that_the_leader_takes_for_lagging_is_not_ready(void **state)
+{
+	struct cluster *c = voters_on_disk(3);
+	size_t leader = cluster_leader(c), slow = (leader + 1) % 3;
+	msec usual = c->node[slow].disk_delay;
+	unsigned lagging = 0;
+
+	(void)state;
+	c->node[slow].disk_delay = 4000;
+	for (int i = 0; i < 100; i++) {
+		cluster_propose(c, leader, "write");
+		cluster_run(c, 300);
+		if (member_at(c, slow, slow).condition != CONDITION_LAGGING)
+			continue;
+		lagging++;
+		assert_int_equal(group_role_readiness(c->node[slow].group), READINESS_BEHIND);
+		assert_true(is_ready(c, leader));
+	}
+	assert_true(lagging > 0);
+	c->node[slow].disk_delay = usual;
+	CLUSTER_UNTIL(c, is_ready(c, slow), 20000);
+	finish(c);
+}
+
 /* After a power failure, the leader's connection stays open for a while. */
 static void a_replacement_waits_while_the_leader_takes_the_lost_voter_for_lagging(void **state)
 {
@@ -442,6 +467,7 @@ int main(void)
 		cmocka_unit_test(the_next_voter_may_stop_as_soon_as_a_replacement_is_ready),
 		cmocka_unit_test(a_spare_standby_is_ready_while_the_group_survives_another_stop),
 		cmocka_unit_test(a_replacement_waits_while_the_leader_takes_the_lost_voter_for_lagging),
+		cmocka_unit_test(a_voter_that_the_leader_takes_for_lagging_is_not_ready),
 		cmocka_unit_test(a_dead_voter_keeps_its_host_name),
 		cmocka_unit_test(damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count),
 		cmocka_unit_test(a_status_without_voters_is_not_fresher_for_its_term),

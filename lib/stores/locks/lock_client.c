@@ -11,6 +11,7 @@
 #define HANDOVER_MIN 10      /* msec; about the shortest time for which a client holds the lock */
 #define RETRY_DELAY 500      /* msec before a failed request is retried */
 #define REPLY_TIMEOUT 2500   /* msec before failing over to another lock server */
+#define SLOW_REPLY_TIMEOUT 4500 /* the same in a slow group; two replies must fit into one lease */
 #define MARGIN 500
 #define RELEASE_TIMEOUT 2000
 #define RELEASE_LATE_TIMEOUT 250   /* msec after the user's deadline */
@@ -26,6 +27,7 @@ void lock_client_init(struct lock_client *lock_client, msec now, const struct lo
 	*lock_client = (struct lock_client){.options = *options,
 		.began_at = now,
 		.token = options->token,
+		.reply_timeout = REPLY_TIMEOUT,
 		.release_by = MSEC_NEVER};
 }
 
@@ -68,13 +70,28 @@ static struct lock_command next_proposal(struct lock_client *lock_client, msec n
 	return proposal;
 }
 
+/* The quorum check needs no disk, so it still detects a frozen server quickly. */
+static msec reply_due_at(const struct lock_client *lock_client)
+{
+	return lock_client->sent_at + (lock_client->check == LOCK_CHECK_PASSED ? lock_client->reply_timeout : REPLY_TIMEOUT);
+}
+
+/* If the quorum has a slow disk, every server replies late, and failing over would discard each reply. `is_try` fails early. */
+static void adapt_timeout(struct lock_client *lock_client, msec now)
+{
+	bool may_wait = lock_client->has_run || !lock_client->options.is_try;
+	bool is_late = now - lock_client->sent_at >= REPLY_TIMEOUT / 2;
+
+	lock_client->reply_timeout = may_wait && is_late ? SLOW_REPLY_TIMEOUT : REPLY_TIMEOUT;
+}
+
 enum lock_client_action lock_client_next(struct lock_client *lock_client, msec now, struct lock_command *proposal)
 {
 	if (now >= lock_client->release_by)
 		lock_client->phase = LOCK_PHASE_OVER;
 	if (lock_client->phase == LOCK_PHASE_OVER)
 		return LOCK_CLIENT_WAIT;
-	if (lock_client->check == LOCK_CHECK_FAILED || (lock_client->in_flight && now >= lock_client->sent_at + REPLY_TIMEOUT))
+	if (lock_client->check == LOCK_CHECK_FAILED || (lock_client->in_flight && now >= reply_due_at(lock_client)))
 		return LOCK_CLIENT_FAIL_OVER;
 	if (lock_client->in_flight || now < lock_client->send_at)
 		return LOCK_CLIENT_WAIT;
@@ -95,8 +112,7 @@ enum lock_client_action lock_client_next(struct lock_client *lock_client, msec n
 
 msec lock_client_deadline(const struct lock_client *lock_client, msec now)
 {
-	msec at = msec_min(lock_client->release_by,
-		lock_client->in_flight ? lock_client->sent_at + REPLY_TIMEOUT : lock_client->send_at);
+	msec at = msec_min(lock_client->release_by, lock_client->in_flight ? reply_due_at(lock_client) : lock_client->send_at);
 
 	if (lock_client->phase != LOCK_PHASE_WAITING || !lock_client->is_ours || lock_client->run_at <= now)
 		return at;
@@ -120,6 +136,8 @@ void lock_client_connected(struct lock_client *lock_client)
 
 void lock_client_failed_over(struct lock_client *lock_client, msec now, bool is_another)
 {
+	if (lock_client->check == LOCK_CHECK_PASSED)
+		adapt_timeout(lock_client, now);
 	lock_client->in_flight = false;
 	lock_client->send_at = (is_another ? now : lock_client->sent_at) + RETRY_DELAY;   /* no extra delay after a timeout */
 	lock_client->check = is_another ? LOCK_CHECK_DUE : LOCK_CHECK_ALL_FAILED;
@@ -258,6 +276,7 @@ enum lock_client_event lock_client_on_reply(struct lock_client *lock_client, mse
 		lock_client->check = LOCK_CHECK_DUE;
 		return LOCK_CLIENT_NO_EVENT;
 	}
+	adapt_timeout(lock_client, now);
 	if (lock_client->phase == LOCK_PHASE_RELEASING) {
 		lock_client->phase = LOCK_PHASE_OVER;
 		return LOCK_CLIENT_NO_EVENT;

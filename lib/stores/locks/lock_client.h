@@ -60,6 +60,7 @@ struct lock_client {            /* private, except for the fields marked "readab
 	bool in_flight;         /* a request awaits its reply */
 	msec sent_at;           /* of the last request */
 	msec send_at;           /* of the next request */
+	msec reply_timeout;     /* for a proposal; longer after a late reply */
 	bool may_be_queued;     /* the servers may list us as holder or waiter */
 	bool has_old_server;    /* a lock server has an older version, which never clears a wait */
 	bool woken;             /* a grant was announced since the last request */

@@ -67,6 +67,50 @@ static void a_timeout_does_not_wait_for_a_silent_server(void **unused)
 	assert_int_equal(answering.release_by, 3000);
 }
 
+/* Lets a holder renew for a minute in a group that needs `latency` for each command. Returns how often it failed over. */
+static unsigned renew_with_latency(struct lock_client *lock_client, msec from, msec latency)
+{
+	struct lock_standing standing = ours(0);
+	struct lock_command proposal;
+	msec reply_at = MSEC_NEVER;
+	unsigned failovers = 0;
+
+	for (msec now = from; now < from + 60000 || reply_at != MSEC_NEVER; now += 100) {
+		assert_true(now < lock_client->lease_until);
+		if (now >= reply_at) {
+			assert_int_equal(lock_client_on_reply(lock_client, now, &standing), LOCK_CLIENT_RENEWED);
+			reply_at = MSEC_NEVER;
+			continue;
+		}
+		enum lock_client_action action = lock_client_next(lock_client, now, &proposal);
+
+		if (action == LOCK_CLIENT_GET_STATUS) {
+			lock_client_on_status(lock_client, true);
+		} else if (action == LOCK_CLIENT_PROPOSE) {
+			reply_at = now + latency;
+		} else if (action == LOCK_CLIENT_FAIL_OVER) {
+			lock_client_failed_over(lock_client, now, true);
+			reply_at = MSEC_NEVER;
+			failovers++;
+		}
+	}
+	return failovers;
+}
+
+static void a_holder_keeps_its_lease_when_every_server_replies_late(void **unused)
+{
+	struct lock_standing standing = ours(0);
+	struct lock_client lock_client = begin(0);
+
+	(void)unused;
+	grant(&lock_client, 0, &standing);
+	lock_client_started(&lock_client);
+	assert_int_equal(renew_with_latency(&lock_client, 0, 3500), 1);
+	assert_int_equal(renew_with_latency(&lock_client, lock_client.sent_at + 3500, 100), 0);
+	/* After quick replies, it leaves a silent server early again. */
+	assert_int_equal(renew_with_latency(&lock_client, lock_client.sent_at + 100, 3000), 1);
+}
+
 static void only_a_renewal_starts_the_lease(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -355,6 +399,7 @@ int main(void)
 		cmocka_unit_test(a_holder_can_miss_two_renewals_without_a_warning),
 		cmocka_unit_test(a_timeout_does_not_wait_for_a_silent_server),
 		cmocka_unit_test(only_a_renewal_starts_the_lease),
+		cmocka_unit_test(a_holder_keeps_its_lease_when_every_server_replies_late),
 		cmocka_unit_test(the_requested_fencing_token_grows_with_the_clock),
 		cmocka_unit_test(a_client_waits_for_the_grace_of_an_expired_holder),
 		cmocka_unit_test(a_client_fails_over_after_a_timeout),

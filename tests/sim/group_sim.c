@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "consensus/member/group_gate.h"
+#include "core/wire/level.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "tests/sim/lock_sim.h"
@@ -258,6 +260,9 @@ void world_start(struct world *world, size_t place)
 	if (world->options.external)
 		restore_external(world, place, has_image ? member->shadow.reported : 0);
 	release_tell(world);
+	/* In the other seeds, the lock group is in an upgrade. */
+	if (world->lockers && !world->has_older && world->options.seed % 3 == 1)
+		group_gate_set_network_level(member->group, level_latest());
 	member->hello_version = group_hello_version(member->group);
 	net_began(world, place);
 	expect_each_other(world, place, true);

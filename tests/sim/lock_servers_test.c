@@ -275,6 +275,24 @@ static void no_command_of_a_client_overtakes_the_pause(void **unused)
 	buffer_fini(&encoded);
 }
 
+static void only_a_holder_that_has_renewed_leaves_its_grace(void **unused)
+{
+	(void)unused;
+	for (int has_older = 0; has_older < 2; has_older++) {
+		struct world *world = open_with_visitors(has_older);
+
+		acquire_lock(world, 1, "unused", LOCK_ENDLESS);
+		acquire_lock(world, 1, "renewed", LOCK_ENDLESS);
+		propose(world, 1,
+			&(struct lock_command){.verb = LOCK_RENEW, .name = bytes_of_text("renewed"), .owner = holder});
+		run_for(world, 2 * (msec)LOCK_EXPIRY);
+		assert_false(standing_of(world, 1, "unused").held || standing_of(world, 1, "renewed").held);
+		assert_int_equal(standing_of(world, 1, "unused").wait, has_older ? LOCK_ENDLESS : 0);
+		assert_int_equal(standing_of(world, 1, "renewed").wait, LOCK_ENDLESS);
+		world_free(world);
+	}
+}
+
 static void a_history_without_a_holder_causes_no_pause(void **unused)
 {
 	struct world *world = open_apart(false);
@@ -462,6 +480,7 @@ int main(void)
 		cmocka_unit_test(a_history_pauses_before_it_admits_one_with_a_holder),
 		cmocka_unit_test(no_command_of_a_client_overtakes_the_pause),
 		cmocka_unit_test(a_history_without_a_holder_causes_no_pause),
+		cmocka_unit_test(only_a_holder_that_has_renewed_leaves_its_grace),
 		cmocka_unit_test(tokens_keep_growing_after_a_merge_without_a_pause),
 		cmocka_unit_test(a_history_pauses_if_its_holder_has_a_lower_token),
 		cmocka_unit_test(beside_an_older_version_the_server_waits_instead),

@@ -228,8 +228,8 @@ no_overlap() {
 	kill -KILL "$pid_b"
 	touch a.go
 	ends_with "$pid_a" 0
-	on c run -0 mosaik-group lock l -W "$(scaled 60)" -- echo ran
-	[ "$output" = ran ]
+	on c mosaik-group lock l -W "$(scaled 60)" -- touch second
+	[ -e second ]
 }
 
 @test "a command that nobody can end keeps the next one waiting, until an operator says that it is over" {

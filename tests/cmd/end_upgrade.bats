@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-node end-upgrade, on the data of versions 0.4 and 0.5. tests/soak/rollback runs an older version itself.
+# mosaik-node end-upgrade, on the data of versions 0.4 to 0.6. tests/soak/rollback runs an older version itself.
 # tests/run: sanitized
 load helper
 
@@ -87,6 +87,14 @@ has_features_of_0_5_and_waits() { # DIRECTORY
 	[ -z "$(notes)" ]
 }
 
+has_features_of_0_6_and_waits() { # DIRECTORY
+	daemon "$1"
+	has_content
+	mosaik-produce --replicated r --as relay --number-by id <<<'{"id":1}'
+	eventually reminds_of 9
+	[ "$(states -k key)" = '9 ended' ]
+}
+
 @test "a cluster whose upgrade to 0.5 was ended keeps its features, and waits for the command again" {
 	sample
 	has_features_of_0_5_and_waits open
@@ -97,8 +105,18 @@ has_features_of_0_5_and_waits() { # DIRECTORY
 	has_features_of_0_5_and_waits closed
 }
 
-@test "data with an open gate in its log or snapshot opens" {
+@test "a cluster whose upgrade to 0.6 was ended keeps its features, and waits for the command again" {
 	sample 2
+	has_features_of_0_6_and_waits open
+}
+
+@test "a cluster that 0.6 created keeps its features, and waits for the command" {
+	sample 3
+	has_features_of_0_6_and_waits closed
+}
+
+@test "data with an open gate in its log or snapshot opens" {
+	sample 3
 	daemon open
 	[ "$(states -k key)" = '9 unchanged' ]
 	has_content

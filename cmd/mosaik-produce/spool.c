@@ -39,6 +39,7 @@ _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 	case STORE_FOREIGN:
 	case STORE_KILLED:
 	case STORE_NO_MAPS:
+	case STORE_WRONG_LMDB:
 	case STORE_FAILED:
 		break;
 	}

@@ -79,6 +79,15 @@ setup_network() {
 	cd "$BATS_TEST_TMPDIR" || return 1
 }
 
+# copy_programs NAME...: copies programs into ./bin, and their library, if this build has one, into ./lib. All users can run them.
+copy_programs() {
+	install -D -t bin "${@/#/$MOSAIK_BIN/}"
+	[ ! -d "$MOSAIK_BIN/../lib/mosaik" ] || install -D -t lib/mosaik "$MOSAIK_BIN"/../lib/mosaik/*
+}
+
+# network_hash [SECRET]: prints the name that messages give a network.
+network_hash() { mosaik-catalog -q -n "${1:-$MOSAIK_NETWORK}" --no-local me | cut -f 2; }
+
 # use_sample_network SECRET: joins the network of a stored sample, and waits until no other test is in it. A node's Unix socket is
 # named after the secret and its key, so two tests that run one sample would reach each other's nodes.
 use_sample_network() {

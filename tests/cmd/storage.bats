@@ -28,15 +28,32 @@ start() { "$@" mosaik-map -q --lan serve bank --data d </dev/null; }
 	intact
 }
 
+@test "with LMDB 1.0 or its pre-release, a store is neither quarantined nor created" {
+	filled
+	for version in '1, 0, 0' '0, 9, 90'; do
+		cc -shared -fPIC -o lmdb.so -x c - <<-END
+			static const int version[] = {$version};
+			char *mdb_version(int *a, int *b, int *c) { *a = version[0], *b = version[1], *c = version[2]; return ""; }
+			int mdb_env_open(void) { return -30793; } /* MDB_INVALID */
+		END
+		run -78 start env LD_PRELOAD="$PWD/lmdb.so"
+		[[ $output == *"cannot open 'd'"*"install LMDB 0.9"* ]]
+		LD_PRELOAD=$PWD/lmdb.so run -78 mosaik-map --lan recover bank --data d --from-survivors
+		LD_PRELOAD=$PWD/lmdb.so run -78 mosaik-stream serve new --keep all --data new
+	done
+	intact
+}
+
 @test "a store that somebody else restored is left alone" {
 	[ "$(id -u)" = 0 ] || skip "needs root, to be somebody else"
 	filled
 	chmod 755 "$BATS_TEST_TMPDIR" d
 	find d -type f -exec chmod 600 {} +
 	find d -mindepth 1 -type d -exec chmod 755 {} +
+	copy_programs mosaik-map
 	for owner in 0 65534; do         # of the key: it cannot be read, or only the rest cannot
 		chown "$owner" d/*.key
-		run -74 start env MOSAIK_RUNTIME_DIR="$BATS_TEST_TMPDIR/other" setpriv --reuid=65534 --clear-groups
+		run -74 start env LD_LIBRARY_PATH=lib/mosaik MOSAIK_RUNTIME_DIR="$BATS_TEST_TMPDIR/other" setpriv --reuid=65534 --clear-groups
 		[[ $output = *"cannot open 'd': Permission denied"* ]]
 	done
 	chown 0 d/*.key

@@ -209,6 +209,9 @@ int participant_tell_trouble(const struct participant_options *options, enum sto
 	case STORE_NO_MAPS:
 		report("storage", local, "the file system of '%s' cannot map files into memory, which the store needs", data);
 		return EXIT_IO;
+	case STORE_WRONG_LMDB:
+		report("storage", NULL, "cannot open '%s': the installed LMDB has the file format of 1.0; install LMDB 0.9", data);
+		return EXIT_CONFIG;
 	case STORE_NO_TROUBLE:
 	case STORE_FAILED:
 		break;

@@ -46,6 +46,7 @@ enum store_trouble {
 	STORE_KILLED,                    /* the process that looked at it was killed */
 	STORE_NO_LOCKS,                  /* the file system has no flock(2), */
 	STORE_NO_MAPS,                   /* or cannot map files into memory */
+	STORE_WRONG_LMDB,                /* the loaded LMDB has another file format */
 	STORE_FAILED                     /* errno says why (EIO for faults that LMDB itself finds) */
 };
 

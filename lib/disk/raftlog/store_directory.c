@@ -132,7 +132,7 @@ enum store_trouble store_trouble_of(int error)
 		int error;
 		enum store_trouble trouble;
 	} row[] = {{0, STORE_NO_TROUBLE}, {EBUSY, STORE_IN_USE}, {MDB_VERSION_MISMATCH, STORE_NEWER}, {ECANCELED, STORE_KILLED},
-		{ENOLCK, STORE_NO_LOCKS}, {ENODEV, STORE_NO_MAPS}};
+		{ENOLCK, STORE_NO_LOCKS}, {ENODEV, STORE_NO_MAPS}, {ELIBBAD, STORE_WRONG_LMDB}};
 
 	/* LMDB's own errors are negative and mean nothing to a user: something that it read or wrote was not as it should be. */
 	errno = error >= 0 ? error : EIO;

@@ -599,12 +599,21 @@ static int open_tables(struct store_file *file)
 	return error == MDB_NOTFOUND ? MDB_CORRUPTED : error;
 }
 
+/* LMDB 1.0, whose pre-releases start at 0.9.90, has another file format. It would report an intact store as damaged. */
+static bool is_library_compatible(void)
+{
+	int major, minor, patch;
+
+	(void)mdb_version(&major, &minor, &patch);
+	return MDB_VERINT(major, minor, patch) < MDB_VERINT(0, 9, 90);
+}
+
 /* Opens the environment in `path`, which is a file. Returns 0, errno or an error of LMDB. */
 static int store_file_open_at(const char *path, struct store_file *out)
 {
 	struct store_file file = {.map_size = MAP_FIRST};
 	MDB_envinfo info;
-	int error = store_meta_pages_fit(path);
+	int error = is_library_compatible() ? store_meta_pages_fit(path) : ELIBBAD;
 
 	if (error == 0)
 		error = mdb_env_create(&file.env);

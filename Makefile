@@ -6,7 +6,7 @@
 #   make lint            install what is missing, build, run the linters
 #   make check-all       the same for every lint and test, partly with sanitizers; check-rest omits what make check runs
 #   make quick           for the edit loop: unit tests and fuzz corpora, without sanitizers or link-time optimisation
-#   make install         programs, man pages, completions below $(DESTDIR)$(PREFIX); uninstall takes them away
+#   make install         programs, their library, man pages and completions below $(DESTDIR)$(PREFIX); also uninstall
 #   make dist            the sources as build/mosaik-VERSION.tar.gz
 #   make deb             a package for this Debian in build/deb/, with a systemd unit; deb-deps: what that needs
 #   make deps            install what make and make check need (apt); also lint-deps, check-all-deps, analyze-deps, bench-deps
@@ -22,13 +22,25 @@
 #   T='WORD -WORD ...' selects the tests with any WORD in their name, except those with a -WORD.
 #   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined or SAN=thread runs the tests with sanitizers.
 #   LTO=0 skips link-time optimisation, which takes half a minute after every change to lib/.
+#   LINK=static copies the library libmosaik into each program, so that a single file can be copied to another host.
+#   BINDIR, LIBDIR and MANDIR replace the directories bin, lib and share/man of PREFIX.
 #   STRIP=PROGRAM replaces strip in make install; STRIP=true keeps the debug information.
 #   PKG_CONFIG_PATH=DIR finds libraries outside the system's directories; PKG_CONFIG=PROGRAM replaces pkg-config.
 
 VERSION := $(shell sed -n 's/^.define MOSAIK_VERSION "\(.*\)"/\1/p' lib/node/version.h)
 PREFIX ?= /usr/local
+BINDIR ?= $(PREFIX)/bin
+LIBDIR ?= $(PREFIX)/lib
+MANDIR ?= $(PREFIX)/share/man
 ZSH_FUNCTIONS ?= share/zsh/site-functions
+ifneq ($(filter default undefined,$(origin CC)),)
 CC = gcc
+endif
+# The runtime of a sanitizer is part of each program, so its builds have no shared library.
+LINK := $(if $(SAN),static,shared)
+ifeq ($(filter shared static,$(LINK)),)
+$(error LINK must be shared or static)
+endif
 STRIP ?= $(shell $(CC) -print-prog-name=strip)
 PKG_CONFIG ?= pkg-config
 pkg_config = PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' $(PKG_CONFIG)
@@ -46,12 +58,15 @@ B := $(call build_directory,$(SAN))
 # The second build of make check-all. With SAN or TEST_WRAPPER, the first build is already checked.
 CHECK_SAN := $(if $(SAN)$(TEST_WRAPPER),,address$(comma)undefined)
 CHECK_B := $(call build_directory,check)
-CHECK_OPTIONS := SAN=$(CHECK_SAN) B=$(CHECK_B) TRAP=1 WERROR=
+CHECK_OPTIONS := SAN=$(CHECK_SAN) B=$(CHECK_B) TRAP=1 LINK=static WERROR=
 
 # cmd/mosaik-collections is built as mosaik-map. Its other names are hard links to that file.
 PROGRAMS := $(subst mosaik-collections,mosaik-map,$(patsubst cmd/%/main.c,%,$(wildcard cmd/mosaik*/main.c)))
-LINKS := $(addprefix bin/,$(filter-out mosaik-map,$(file <cmd/mosaik-collections/names)))
+ALIASES := $(filter-out mosaik-map,$(file <cmd/mosaik-collections/names))
 BINARIES := $(PROGRAMS:%=$B/bin/%)
+# The library is private: its interface changes with every version.
+SONAME := libmosaik-$(VERSION).so
+SO := $(if $(filter shared,$(LINK)),$B/lib/mosaik/$(SONAME))
 GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 
 # BLAKE3: the system's library where there is one, else the reference sources that librust-blake3-dev installs.
@@ -62,7 +77,7 @@ deps = CC='$(CC)' PKG_CONFIG='$(PKG_CONFIG)' PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)
 
 .PHONY: all tests tools objects dist deb demo check lint check-all check-rest quick install uninstall clean help
 .PHONY: deps lint-deps check-all-deps deb-deps analyze-deps bench-deps sim sim-groups mutants rewrite analyze bench
-.PHONY: run-tests run-check sanitized-programs sanitized-tests unit-tests
+.PHONY: FORCE run-tests run-check sanitized-programs sanitized-tests unit-tests
 .DEFAULT_GOAL := all
 .SECONDARY:
 
@@ -128,17 +143,17 @@ clean:
 help:
 	@sed -n '2,/^$$/s/^# \{0,1\}//p' $(firstword $(MAKEFILE_LIST))
 
-# What is installed: source=target below PREFIX, for install and uninstall alike.
-INSTALLED := $(foreach p,$(PROGRAMS),$B/bin/$p=bin/$p) \
-	$(foreach m,$(wildcard man/*.[1-8]) $(GUIDES),$m=share/man/man$(subst .,,$(suffix $m))/$(notdir $m)) \
-	cmd/package/alerts.yml=share/mosaik/alerts.yml \
-	$(foreach f,$(wildcard completions/bash/*),$f=share/bash-completion/completions/$(notdir $f)) \
-	$(foreach f,$(wildcard completions/zsh/*),$f=$(ZSH_FUNCTIONS)/$(notdir $f)) \
-	$(foreach f,$(wildcard completions/fish/*.fish),$f=share/fish/vendor_completions.d/$(notdir $f)) \
-	$(foreach f,$(wildcard completions/fish/functions/*),$f=share/fish/vendor_functions.d/$(notdir $f))
-target = $(DESTDIR)$(PREFIX)/$(lastword $(subst =, ,$1))
+# Pairs of the form SOURCE=TARGET, for install and uninstall.
+INSTALLED := $(if $(SO),$(SO)=$(LIBDIR)/mosaik/$(SONAME)) $(foreach p,$(PROGRAMS),$B/bin/$p=$(BINDIR)/$p) \
+	$(foreach m,$(wildcard man/*.[1-8]) $(GUIDES),$m=$(MANDIR)/man$(subst .,,$(suffix $m))/$(notdir $m)) \
+	cmd/package/alerts.yml=$(PREFIX)/share/mosaik/alerts.yml \
+	$(foreach f,$(wildcard completions/bash/*),$f=$(PREFIX)/share/bash-completion/completions/$(notdir $f)) \
+	$(foreach f,$(wildcard completions/zsh/*),$f=$(PREFIX)/$(ZSH_FUNCTIONS)/$(notdir $f)) \
+	$(foreach f,$(wildcard completions/fish/*.fish),$f=$(PREFIX)/share/fish/vendor_completions.d/$(notdir $f)) \
+	$(foreach f,$(wildcard completions/fish/functions/*),$f=$(PREFIX)/share/fish/vendor_functions.d/$(notdir $f))
+target = $(DESTDIR)$(lastword $(subst =, ,$1))
 uninstall:
-	rm -f $(foreach f,$(INSTALLED) $(LINKS),$(call target,$f))
+	rm -f $(foreach f,$(INSTALLED) $(ALIASES:%=$(BINDIR)/%),$(call target,$f))
 
 # ---- everything below needs the tools ----
 ifneq ($(INNER),)
@@ -151,6 +166,9 @@ endif
 TOO_OLD := $(shell $(deps) outdated build)
 ifneq ($(TOO_OLD),)
 $(error libraries are too old: $(TOO_OLD); install newer ones, and add their directory to PKG_CONFIG_PATH)
+endif
+ifeq ($(shell $(pkg_config) --atleast-version=0.9.90 lmdb && echo new),new)
+$(error LMDB 1.0 and its pre-releases cannot read the files of mosaik; install LMDB 0.9, and add its directory to PKG_CONFIG_PATH)
 endif
 # The value of a predefined macro, or the macro's name.
 predefined = $(lastword $(shell echo $1 | $(CC) $(CPPFLAGS) $(CFLAGS) -E -P -x c - 2>/dev/null))
@@ -168,7 +186,11 @@ OPTIMISE ?= $(if $(SAN),-O1,-O2)
 # Line tables suffice for the stack traces of sanitizers, and are faster to link.
 # Only sanitizers unwind at run time. Otherwise the unwind tables, an eighth of a program, go into the debug information.
 CFLAGS ?= $(OPTIMISE) $(if $(SAN),-g1,-g -fno-asynchronous-unwind-tables)
-HARDEN := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
+# A level that the compiler or the packager has chosen stays in effect.
+OWN_FORTIFY := $(findstring _FORTIFY_SOURCE,$(CC) $(CPPFLAGS) $(CFLAGS))$(filter-out _FORTIFY_SOURCE,$(call predefined,_FORTIFY_SOURCE))
+HARDEN := $(if $(SAN)$(OWN_FORTIFY),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong
+# Programs get -fPIC too. With -fPIE they would copy the library's variables, and the library would not see those copies.
+PIC := $(if $(SAN),-fPIE,-fPIC -fno-semantic-interposition)
 # Calls go straight to their library, and a program has only the functions that it uses.
 LEAN := -fno-plt -ffunction-sections -fdata-sections
 # With TRAP=1, UBSan raises SIGILL, and ASan reports the line. The texts of its messages are a third of the time that a start takes.
@@ -183,7 +205,7 @@ override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
 # At -Og, GCC cannot inline what xxHash forces it to, and no macro reveals that level.
 override CPPFLAGS += $(if $(filter -Og,$(CFLAGS)),-DXXH_NO_INLINE_HINTS=1)
-export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
+export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS) $(PIC)
 # Packed relocations save 2% of a program's size. On Debian 12, gold lacks them, and ld has them only for x86.
 RELR = $(if $(SAN)$(findstring -fuse-ld,$(LDFLAGS)),,$(if $(filter x86_64,$(MACHINE)),-z pack-relative-relocs))
 ALL_LDFLAGS = $(or $(SANLINK),-pie) $(RELR) -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(SANLIBS) $(LDFLAGS)
@@ -213,7 +235,7 @@ FUZZ := $(patsubst %.c,$B/%,$(wildcard tests/fuzz/fuzz_*.c))
 TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/net/tdx_*.c tests/bench/*.c)) \
 	$B/tests/sim/linearizable
 
-all: $(BINARIES) $(LINKS:%=$B/%) $(GUIDES)
+all: $(BINARIES) $(ALIASES:%=$B/bin/%) $(GUIDES)
 tools: $(TOOLS)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
 unit-tests: $(UNIT)
@@ -241,40 +263,33 @@ ifeq ($(LIBBLAKE3),)
 BLAKE3_PARTS := blake3 blake3_dispatch blake3_portable $(if $(filter aarch64,$(MACHINE)),blake3_neon) \
 	$(if $(filter x86_64,$(MACHINE)),$(patsubst %,blake3_%_x86-64_unix,sse2 sse41 avx2 avx512))
 BLAKE3_OBJ := $(BLAKE3_PARTS:%=$B/blake3/%.o)
-BLAKE3_CC = $Qmkdir -p $(@D) && $(CC) -O3 -fPIE -Wa,--noexecstack -c -o $@ $<
+BLAKE3_CC = $Qmkdir -p $(@D) && $(CC) -O3 -fPIC -Wa,--noexecstack -c -o $@ $<
 $B/blake3/%.o: $(BLAKE3_SOURCES)/%.c
 	$(BLAKE3_CC)
 $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S
 	$(BLAKE3_CC)
 endif
 
+# These sources need LMDB, libmicrohttpd, libtasn1 or zlib. Only the programs that use them link them, and load those libraries.
+UNSHARED := lib/disk/raftlog/% lib/disk/rekey/% lib/disk/inotify/% lib/io/tdx/% %/http_server.c \
+	cmd/shared/host/% cmd/shared/kinds/% cmd/shared/locks/%
+SO_SRC := $(filter-out $(UNSHARED),$(LIB_SRC) $(COMMON_SRC))
+
 # Link-time optimisation takes a minute of CPU time for each link, so it runs once, on the code that all nodes share.
-# Sources that need LMDB, libmicrohttpd, libtasn1 or zlib stay out, or every program would load those libraries.
 # --unique keeps static functions of one name in separate sections, so that --gc-sections can drop each of them.
 LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
 CORE := $(if $(filter 1,$(LTO)),$B/core.o)
-CORE_SRC := $(filter-out lib/disk/raftlog/% lib/disk/inotify/% lib/client/backup/% lib/io/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
+CORE_SRC := $(filter-out $(UNSHARED) lib/client/backup/% %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
 	$(wildcard cmd/shared/formats/*.c cmd/shared/stdio/*.c cmd/shared/session/*.c)
-# What programs and unit tests link. The ordinary objects of CORE_SRC serve the lints, and get the warnings of the optimiser.
-SHARED := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
+# What static programs and unit tests link. The ordinary objects of CORE_SRC serve the lints, and get the warnings of the optimiser.
+STATIC := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
 $B/lto/%.o: %.c
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -flto -MMD -MP -c -o $@ $<
 $B/core.o: $(CORE_SRC:%.c=$B/lto/%.o)
 	$(if $(V),,@echo "  lto   core.o")
-	$Q$(CC) $(HARDEN) $(LEAN) $(CFLAGS) -flto=auto -flinker-output=nolto-rel -r -Wl,--unique -o $@ $^
-
-# Code that runs at a start, in a fault or at the pace of timers is optimised for size, because most programs have a copy of it.
-COLD := lib/mesh/access/% lib/mesh/dht/% lib/mesh/tickets/% lib/client/survey/% lib/stores/locks/% lib/node/report% \
-	lib/node/relay_% lib/io/keys/% lib/io/local/% lib/io/locate/% lib/io/runtime/runtime_locate.c lib/io/tdx/% \
-	$(patsubst %,lib/consensus/member/%.c,genesis group_archive group_removal recovery) \
-	$(foreach d,client kinds lease locks metrics options session,cmd/shared/$d/%)
-COLD_SRC := $(filter-out lib/io/locate/tunnel%,$(filter $(COLD),$(LIB_SRC) $(COMMON_SRC))) \
-	$(wildcard $(patsubst %,cmd/mosaik-%/*.c,access bootstrap catalog node status))
-ifneq ($(and $(CORE),$(filter -O2,$(CFLAGS))),)
-$(patsubst %.c,$B/lto/%.o,$(COLD_SRC)) $(patsubst %.c,$B/%.o,$(filter-out $(CORE_SRC),$(COLD_SRC))): ALL_CFLAGS += -Os
-endif
+	$Q$(CC) $(HARDEN) $(LEAN) $(CFLAGS) $(PIC) -flto=auto -flinker-output=nolto-rel -r -Wl,--unique -o $@ $^
 
 $B/lazy_quic.o: STUBS = -v library=$(call soname,libngtcp2_crypto_gnutls) -v prefixes='gnutls|ngtcp2'
 $B/lazy_zstd.o: STUBS = -v library=$(call soname,libzstd) -v prefixes=ZSTD
@@ -295,21 +310,35 @@ $B/%.a:
 	@mkdir -p $(@D)
 	$Qrm -f $@ && $(AR) rcs $@ $^
 
-LINK = $Q$(CC) $(ALL_LDFLAGS) -o $@ $^
+# The archive supplies the few files of UNSHARED that the library calls. The link fails if one of them needs another library.
+$B/lib/mosaik/$(SONAME): $(CORE) $(patsubst %.c,$B/%.o,$(filter-out $(if $(CORE),$(CORE_SRC)),$(SO_SRC))) \
+		$(if $(LAZY),$B/lazy_quic.o $B/lazy_zstd.o) $B/librest.a
+	@mkdir -p $(@D)
+	$(if $(V),,@echo "  link  $(@F)")
+	$Q$(CC) -shared -Wl,-soname,$(SONAME),-Bsymbolic,-z,defs $(filter-out -pie,$(ALL_LDFLAGS)) -o $@ $^ \
+		$(filter-out -llmdb -lmicrohttpd -ltasn1 -lz,$(PROGRAM_LDLIBS))
+
+# Programs search the installed library relative to their own directory, then that of the build tree.
+# The loader ignores both without /proc, or if a program has file capabilities, so the absolute path follows.
+RELATIVE_LIBDIR := $(shell realpath -m -s --relative-to=$(BINDIR) $(LIBDIR))
+RUNPATH := $(if $(SO),$(foreach d,$$ORIGIN/$(RELATIVE_LIBDIR) $$ORIGIN/../lib $(LIBDIR),'-Wl,-rpath,$d/mosaik'))
+# This file changes with LINK, BINDIR and LIBDIR, so that the programs are linked again.
+$B/runpath: FORCE
+	@mkdir -p $(@D) && echo $(RUNPATH) | cmp -s - $@ || echo $(RUNPATH) >$@
+
+link = $Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter-out $B/runpath,$^)
 define PROGRAM_RULE
-$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$(1:mosaik-map=mosaik-collections)/*.c)) \
-		$(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_quic.o) $B/lazy_zstd.o) $(SHARED)
+$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$(1:mosaik-map=mosaik-collections)/*.c)) $B/runpath \
+		$(if $(SO),$(SO) $B/librest.a,$(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_quic.o) $B/lazy_zstd.o) $(STATIC))
 	@mkdir -p $$(@D)
 	$(if $(V),,@echo "  link  $1")
-	$$(LINK) $$(PROGRAM_LDLIBS)
+	$$(link) $$(RUNPATH) $$(PROGRAM_LDLIBS)
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$p)))
-$(LINKS:%=$B/%): $B/bin/mosaik-map
+$(ALIASES:%=$B/bin/%): $B/bin/mosaik-map
 	$Qln -f $< $@
 # Only this program links libtasn1, and it always needs GnuTLS.
-$B/bin/mosaik-tdx: PROGRAM_LDLIBS := $(filter-out -llmdb $(if $(LAZY),-lzstd),$(LDLIBS))
-# These open no store. The linker would keep the library, because it discards the unused code later.
-$B/bin/mosaik $B/bin/mosaik-key: PROGRAM_LDLIBS := $(filter-out -llmdb,$(PROGRAM_LDLIBS))
+$B/bin/mosaik-tdx: private PROGRAM_LDLIBS := $(filter-out -llmdb $(if $(LAZY),-lzstd),$(LDLIBS))
 
 $(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
 $(UNIT) $(FUZZ): LDFLAGS += $(if $(SAN),,$(GOLD))
@@ -319,18 +348,18 @@ $(UNIT): LDFLAGS += $(if $(CORE),-Wl$(comma)--strip-debug)
 FAKING := $(if $(CORE),$(filter $B/tests/unit/consensus/service/%,$(UNIT)))
 $B/libparts.a: $(CORE_SRC:%.c=$B/lto/%.o) $(REST)
 $(FAKING): %: %.o $B/libsim.a $B/libparts.a
-	$(LINK) -flto=auto -g0 $(TEST_LDLIBS) $(LDLIBS)
-$(filter-out $(FAKING),$(UNIT)): %: %.o $B/libsim.a $B/libapi.a $(SHARED)
-	$(LINK) $(TEST_LDLIBS) $(LDLIBS)
+	$(link) -flto=auto -g0 $(TEST_LDLIBS) $(LDLIBS)
+$(filter-out $(FAKING),$(UNIT)): %: %.o $B/libsim.a $B/libapi.a $(STATIC)
+	$(link) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)
-	$(LINK) $(LDLIBS)
+	$(link) $(LDLIBS)
 $(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/tests/sim/sim_files.o $B/libapi.a $(COMMON) $(LIB)
-	$(LINK) $(LDLIBS)
+	$(link) $(LDLIBS)
 $B/tests/sim/linearizable: $B/tests/sim/work/linear.o $B/tests/sim/work/linear_history.o
-$(TOOLS): %: %.o $(SHARED)
+$(TOOLS): %: %.o $(STATIC)
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(LDLIBS)
 $B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $B/tests/sim/sim_files.o $B/libapi.a $(COMMON) $(LIB)
-	$(LINK) -fsanitize=fuzzer $(LDLIBS)
+	$(link) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests
 	@CC='$(CC)' SAN='$(SAN)' tests/run --suite $(SUITE) $B $(T)
@@ -350,9 +379,9 @@ bench: all tests
 	@tests/bench/run $B $(T)
 
 install: all
-	$Q$(foreach f,$(INSTALLED),install -D -m $(if $(filter $B/bin/%,$f),755 -s --strip-program=$(STRIP),644) \
+	$Q$(foreach f,$(INSTALLED),install -D -m $(if $(filter $B/bin/% %.so,$f),755 -s --strip-program=$(STRIP),644) \
 		$(firstword $(subst =, ,$f)) $(call target,$f) &&) :
-	$Q$(foreach f,$(LINKS),ln -f $(call target,bin/mosaik-map) $(call target,$f) &&) :
+	$Q$(foreach p,$(ALIASES),ln -f $(DESTDIR)$(BINDIR)/mosaik-map $(DESTDIR)$(BINDIR)/$p &&) :
 
 -include $(shell find $B -name '*.d' 2>/dev/null)
 endif

@@ -4,8 +4,11 @@ load helper
 
 plan() { env -u MAKEFLAGS make -n -C "$BATS_TEST_DIRNAME/../.." B="$PWD/build" SAN= "$@" "$PWD/build/bin/mosaik-key"; }
 
-# staged GOAL: runs install or uninstall with the build under test, and ./usr as the prefix.
-staged() { env -u MAKEFLAGS make -s -C "$BATS_TEST_DIRNAME/../.." -o all B="${MOSAIK_BIN%/bin}" DESTDIR="$PWD" PREFIX=/usr "$1"; }
+linkage() { if readelf -d "$MOSAIK_BIN/mosaik" | grep -q libmosaik; then echo shared; else echo static; fi; }
+
+# staged GOAL [VARIABLE...]: runs install or uninstall with the build under test, and ./usr as the prefix.
+staged() { env -u MAKEFLAGS make -s -C "$BATS_TEST_DIRNAME/../.." -o all B="${MOSAIK_BIN%/bin}" LINK="$(linkage)" \
+	DESTDIR="$PWD" PREFIX=/usr "$@"; }
 
 # module NAME VERSION: describes a library in a private prefix.
 module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/include\nLibs: -L%s/lib -l%s\n' \
@@ -15,6 +18,14 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	module libuv 1.9.0
 	run -2 plan PKG_CONFIG_PATH="$PWD"
 	[[ $output == *"too old: libuv 1.9.0 (need 1.44.2)"* ]]
+}
+
+@test "the build refuses LMDB 1.0 and its pre-release" {
+	for version in 1.0.0 0.9.90; do
+		module lmdb $version
+		run -2 plan PKG_CONFIG_PATH="$PWD"
+		[[ $output == *"install LMDB 0.9"* ]]
+	done
 }
 
 @test "a library from PKG_CONFIG_PATH is used for compiling and for linking" {
@@ -60,30 +71,60 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 		[ "usr/bin/mosaik-$kind" -ef usr/bin/mosaik-map ]
 		[[ $(usr/bin/mosaik "$kind" -h) == "usage: mosaik-$kind "* ]]
 	done
-	readelf -SW usr/bin/* >sections
+	find usr/bin usr/lib -type f 2>/dev/null | xargs readelf -SW >sections
 	run -1 grep -E '\.(symtab|debug_info)' sections
 	staged uninstall
 	[ -z "$(find usr ! -type d)" ]
 }
 
-@test "the installed programs take at most 20 MB" {
-	[[ $MOSAIK_BIN == */release/bin && $(uname -m) == x86_64 ]] || skip "needs the release build for x86-64"
+@test "the installed programs and their library take under 7 MB" {
+	[[ $MOSAIK_BIN == */release/bin && $(uname -m) == x86_64 && $(linkage) == shared ]] || skip "needs the default build for x86-64"
 	staged install
-	du -ab usr/bin
-	[ "$(du -sb usr/bin | cut -f 1)" -le 20000000 ]
+	du -ab usr/bin usr/lib
+	[ "$(du -scb usr/bin usr/lib | tail -n 1 | cut -f 1)" -lt 7000000 ]
+}
+
+@test "an installation that was moved uses its own library, and a client loads no library of a server" {
+	[ "$(linkage)" = shared ] || skip "needs the shared library"
+	staged install
+	mv usr moved
+	ldd moved/bin/mosaik-catalog >libraries
+	grep -F "moved/bin/../lib/mosaik/lib$(mosaik -V | tr ' ' -).so" libraries
+	run -1 grep -E 'lmdb|microhttpd|libz\.|avahi' libraries
+	ready moved/bin/mosaik bootstrap --serve 'map m --expect 1' >address
+	moved/bin/mosaik map put m k v --no-local -p "$(cat address)" -w "$(scaled 30)"
+}
+
+@test "BINDIR, LIBDIR and MANDIR choose the directories, and the path to the library" {
+	local directories=(BINDIR=/opt/b LIBDIR=/usr/lib64 MANDIR=/opt/m)
+	plan "${directories[@]}" | grep -- "-o $PWD/build/bin/mosaik-key " | grep -F '$ORIGIN/../../usr/lib64/mosaik'
+	staged install "${directories[@]}"
+	ls opt/b/mosaik-set opt/m/man1/mosaik.1
+	[ "$(linkage)" = static ] || ls usr/lib64/mosaik/libmosaik-*.so
+	staged uninstall "${directories[@]}"
+	[ -z "$(find opt usr ! -type d)" ]
+}
+
+@test "a packager's compiler and level of _FORTIFY_SOURCE apply, and LINK=static uses no shared library" {
+	CC='gcc -DOWN' CFLAGS='-O2 -Wp,-D_FORTIFY_SOURCE=3' plan LINK=static >commands
+	grep -q '^gcc -DOWN .*_FORTIFY_SOURCE=3.* lib/io/quic/tls.c' commands
+	run -1 grep -E '_FORTIFY_SOURCE=2|libmosaik-|-rpath' commands
 }
 
 @test "a copy of a program other than a collection's works under any name" {
 	for program in backup node stream; do
-		cp "$MOSAIK_BIN/mosaik-$program" copy
-		[[ $(./copy -h) == "usage: mosaik-$program "* ]]
+		copy_programs "mosaik-$program"
+		mv "bin/mosaik-$program" bin/copy
+		[[ $(bin/copy -h) == "usage: mosaik-$program "* ]]
 	done
 }
 
 @test "a collection program runs through any symbolic link, and as a copy whose name contains its own" {
 	ln -s "$MOSAIK_BIN/mosaik-pqueue" queue
 	[[ $(./queue -h) == "usage: mosaik-pqueue "* ]]
-	cp "$MOSAIK_BIN/mosaik-set" mosaik-set.old
+	copy_programs mosaik-set
+	cd bin
+	mv mosaik-set mosaik-set.old
 	[[ $(./mosaik-set.old -h) == "usage: mosaik-set "* ]]
 	mv mosaik-set.old members
 	run -64 ./members -h

@@ -242,8 +242,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 	END
 	cc -o other other.c
 	chmod 4755 other
-	mkdir -m 755 bin
-	cp "$(command -v mosaik-group)" bin/
+	copy_programs mosaik-group
 	chmod 777 .
 	up=$PWD
 	while [ "$up" != / ] && [ "$up" != /tmp ]; do chmod a+x "$up" && up=$(dirname "$up"); done

@@ -27,6 +27,7 @@ install_host() {
 		hostname "$1"
 		for directory in /etc /run /var/lib; do mount -nc --bind "$1/${directory##*/}" $directory; done
 		mount -n --bind "$MOSAIK_BIN" /run/bin
+		mount -n --bind -o X-mount.mkdir "$MOSAIK_BIN/../lib" /run/lib
 		mount -nc --bind "$1/tmp" /tmp
 		touch "$1/ready"
 		exec tail -f /dev/null' sh "$name"

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
@@ -82,12 +83,12 @@ void allocator_trim_begin(struct allocator_trim *trim)
  */
 static size_t release_block(struct allocator_trim *trim)
 {
-	extern char end; /* of the program's data, which the heap follows; see end(3) */
+	const uintptr_t program = getauxval(AT_ENTRY); /* the heap follows the program, but not its libraries */
 	const size_t page = (size_t)sysconf(_SC_PAGESIZE), size = trim->block_size;
 	char *block = malloc(size);
 	const uintptr_t at = (uintptr_t)block;
 
-	if (!block || at < (uintptr_t)&end || at + size > (uintptr_t)trim->heap_end) {
+	if (!block || at < program || at + size > (uintptr_t)trim->heap_end) {
 		free(block);
 		trim->block_size -= page;
 		return 0;

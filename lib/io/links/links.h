@@ -11,6 +11,7 @@
  *
  * When a connection falls silent, its peer is dialled again (redial.h), and new links avoid it. It is closed once the peer is
  * proven on another path. Its links then end with ERROR_STALE if the same process answered there, and otherwise with ERROR_IDLE.
+ * They also end with ERROR_STALE if a burst of packet loss closes the connection.
  *
  * Flow control is the only back-pressure. A link's receive window is extended when the reader has consumed data
  * (links_consumed). Sent messages are held, by reference, until the peer acknowledges them (ops->sent).

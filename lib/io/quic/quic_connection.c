@@ -122,6 +122,18 @@ void quic_connection_lost(struct quic_connection *connection, enum error reason)
 	quic_connection_free(connection);
 }
 
+/*
+ * ngtcp2 reports too many gaps in a stream as an internal error; see quic_window.c. Both processes are alive and correct, so
+ * the owners of the links connect again and resume, as after the replacement of a connection.
+ */
+static void blame_path(struct quic_connection *connection, struct quic_end *why)
+{
+	if (connection->trust != QUIC_PROVEN)
+		return;
+	quic_window_pause_growth(connection);
+	why->reason = ERROR_STALE;
+}
+
 void quic_connection_fail(struct quic_connection *connection, int failure)
 {
 	ngtcp2_ccerr *error = &connection->close_error;
@@ -134,6 +146,8 @@ void quic_connection_fail(struct quic_connection *connection, int failure)
 		ngtcp2_ccerr_set_liberr(error, failure, NULL, 0);
 	}
 	why.code = error->error_code;
+	if (failure == NGTCP2_ERR_INTERNAL)
+		blame_path(connection, &why);
 	end(connection, &why);
 	connection->state = QUIC_CLOSE_WANTED;
 	quic_mark_dirty(connection);
@@ -367,6 +381,8 @@ static void drain(struct quic_connection *connection)
 		why.reason = error_from_close_code(why.code);
 	else
 		why.reason = transport_reason(why.code, connection->trust != QUIC_ANONYMOUS);
+	if (!why.application && why.code == NGTCP2_INTERNAL_ERROR)
+		blame_path(connection, &why);
 	/* OK as a reason would claim that every link was finished. The peer has only left, in good order. */
 	if (why.reason == OK)
 		why.reason = ERROR_GRACEFUL;

@@ -38,11 +38,19 @@
 #define QUIC_IDS_MAX 3                  /* that a peer holds ready for us: one in use, others for where we may move */
 #define QUIC_RESET_TOKENS_MAX 8         /* for the peer's ids in use, on all paths */
 #define QUIC_WAYS_MAX 3
+#define QUIC_PAUSES_MAX 64
+#define QUIC_GROWTH_PAUSE (600000 * NSEC_PER_MSEC)
 #define QUIC_WINDOW_FIRST (256u * 1024) /* bytes of a new stream's window; see quic_stream_received */
 
 struct quic_detour {
 	const struct detour_ops *ops;
 	void *self;
+};
+
+/* A peer towards which no window grows for a while; see quic_window.c. */
+struct quic_growth_pause {
+	struct id peer;
+	nsec until;
 };
 
 struct quic {
@@ -71,6 +79,7 @@ struct quic {
 	struct allowances refusals;     /* by address and port: refused certificates */
 	uint64_t memory_limit;          /* bytes; 0: not known yet */
 	uint64_t growth;                /* bytes: the receive_growth and send_growth of all streams, and every surplus */
+	struct quic_growth_pause pause[QUIC_PAUSES_MAX];
 	bool jumbo;                     /* the loopback device takes large packets */
 	struct quic_detour detour[DETOURS_MAX];   /* number n is at n - 1 */
 	size_t detour_count;
@@ -171,7 +180,7 @@ struct quic_stream {
 	uint64_t receive_growth;        /* bytes of its window beyond WINDOW_LINK */
 	uint64_t send_growth;           /* the last result of quic_stream_update_send_growth */
 	struct window_meter meter;
-	bool may_grow;
+	nsec grows_from;                /* when its windows may begin to grow; 0: never */
 	struct list node;
 	struct list sending_node;
 	struct send_queue queue;
@@ -251,6 +260,7 @@ void quic_stream_unpark(struct quic_stream *stream);
 bool quic_stream_wants(const struct quic_stream *stream);       /* it has something to put into a packet */
 
 /* quic_window.c. All sizes are in bytes. */
+void quic_window_pause_growth(struct quic_connection *connection);   /* for later streams to the same peer */
 uint64_t quic_window_measure(struct quic_stream *stream, uint64_t consumed);   /* returns the growth that the stream needs */
 void quic_window_grant(struct quic_stream *stream, uint64_t wanted);   /* grants stream->credit, and moves towards that growth */
 uint64_t quic_window_withhold(struct quic_connection *connection, uint64_t credit);   /* returns the credit after the surplus */

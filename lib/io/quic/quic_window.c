@@ -6,6 +6,9 @@
  * connection has withheld it, even if the stream has ended.
  *
  * Sending. The owner may queue as much as the peer's window takes, and never less than WINDOW_LINK.
+ *
+ * Loss. ngtcp2 closes a connection when a stream has too many gaps: 1,000 in some versions. A burst of loss causes that many in a
+ * grown window, so both ends then use WINDOW_LINK towards each other for QUIC_GROWTH_PAUSE.
  */
 #include "io/quic/quic.h"
 
@@ -40,14 +43,35 @@ void quic_set_memory_limit(struct quic *quic, uint64_t bytes)
 
 void quic_stream_allow_growth(struct quic_stream *stream)
 {
-	stream->may_grow = true;
+	const struct quic *quic = stream->connection->quic;
+
+	stream->grows_from = quic->now;
+	for (size_t i = 0; i < QUIC_PAUSES_MAX; i++)
+		if (quic->pause[i].until > stream->grows_from && id_equal(&quic->pause[i].peer, &stream->connection->peer))
+			stream->grows_from = quic->pause[i].until;
+}
+
+void quic_window_pause_growth(struct quic_connection *connection)
+{
+	struct quic *quic = connection->quic;
+	struct quic_growth_pause *oldest = &quic->pause[0];
+
+	for (size_t i = 1; i < QUIC_PAUSES_MAX; i++)
+		if (quic->pause[i].until < oldest->until)
+			oldest = &quic->pause[i];
+	*oldest = (struct quic_growth_pause){connection->peer, quic->now + QUIC_GROWTH_PAUSE};
+}
+
+static bool may_grow(const struct quic_stream *stream)
+{
+	return stream->grows_from != 0 && stream->connection->quic->now >= stream->grows_from;
 }
 
 uint64_t quic_window_measure(struct quic_stream *stream, uint64_t consumed)
 {
 	struct quic_connection *connection = stream->connection;
 
-	if (!stream->may_grow || connection->is_local)
+	if (!may_grow(stream) || connection->is_local)
 		return 0;
 	return window_meter_add(&stream->meter, connection->quic->now, compat_min_rtt(connection->conn), consumed);
 }
@@ -90,7 +114,7 @@ uint64_t quic_stream_update_send_growth(struct quic_stream *stream)
 	struct quic *quic = stream->connection->quic;
 	uint64_t window = 0, old = stream->send_growth;
 
-	if (stream->may_grow && quic_stream_is_busy(stream))
+	if (may_grow(stream) && quic_stream_is_busy(stream))
 		window = stream->queue.flying + ngtcp2_conn_get_max_stream_data_left(stream->connection->conn, stream->id);
 	stream->send_growth = afford(quic, old, u64_min(excess(window, WINDOW_LINK), WINDOW_GROWTH_MAX));
 	quic->growth = quic->growth - old + stream->send_growth;

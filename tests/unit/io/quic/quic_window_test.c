@@ -166,6 +166,30 @@ static void the_sender_follows_the_window_within_its_own_budget(void **state)
 	assert_int_equal(quic->growth, 0);
 }
 
+static void too_many_gaps_replace_the_connection_and_pause_the_growth(void **state)
+{
+	struct scene *scene = *state;
+	const struct note *lost = open_grown(scene), *sent = &scene->sender->note[0];
+
+	UNTIL(&scene->pair, sent->linked);
+	quic_connection_fail(stream_of(scene->receiver, lost->id)->connection, NGTCP2_ERR_INTERNAL);
+	UNTIL(&scene->pair, lost->unlinked && sent->unlinked);
+	assert_int_equal(lost->reason, ERROR_STALE);
+	assert_int_equal(sent->reason, ERROR_STALE);
+
+	struct quic_stream *in = stream_of(scene->receiver, open_grown(scene)->id),
+			   *out = stream_of(scene->sender, scene->id[1]);
+
+	quic_stream_allow_growth(in);
+	assert_true(in->grows_from > in->connection->quic->now);
+	UNTIL(&scene->pair, ngtcp2_conn_get_max_stream_data_left(out->connection->conn, out->id) > WINDOW_LINK);
+	send_bytes(scene, 1, WINDOW_MAX);
+	assert_int_equal(quic_stream_update_send_growth(out), 0);
+	out->connection->quic->now += QUIC_GROWTH_PAUSE;
+	assert_true(quic_stream_update_send_growth(out) > 0);
+	out->connection->quic->now -= QUIC_GROWTH_PAUSE;
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -176,6 +200,7 @@ int main(void)
 		TEST(all_links_share_one_budget),
 		TEST(the_growth_of_an_ended_link_counts_until_its_connection_has_withheld_it),
 		TEST(the_sender_follows_the_window_within_its_own_budget),
+		TEST(too_many_gaps_replace_the_connection_and_pause_the_growth),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -167,7 +167,7 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 {
 	struct gateway *gateway = self;
 	const struct api_caller caller = {.posts = is_post(request),
-		.host = http_request_header(exchange, "Host"),
+		.host = request->head.host,
 		.origin = http_request_header(exchange, "Origin"),
 		.authorization = http_request_header(exchange, "Authorization")};
 	bool is_immediate = !caller.posts && is_document(request->path);
@@ -176,7 +176,10 @@ void routes_on_head(void *self, struct http_exchange *exchange, const struct htt
 
 	if (is_get(request))
 		http_add_header(exchange, "X-Content-Type-Options", "nosniff");
-	if (is_get(request) && page_find(request->path, &file)) {
+	if (request->head.fault) {
+		(void)api_fail(&error, request->head.status, "http", "%s", request->head.fault);
+		refuse(exchange, request, &error);
+	} else if (is_get(request) && page_find(request->path, &file)) {
 		http_add_header(exchange, "Content-Security-Policy", PAGE_SECURITY_POLICY);
 		http_add_header(exchange, "Cache-Control", "no-cache");
 		http_respond(exchange, 200, file.content_type, file.content);

@@ -165,6 +165,44 @@ load gateway
 	END
 }
 
+@test "a request with an ambiguous length or host is refused, and nothing after it runs" {
+	daemon 'map m'
+	gateway g
+	python3 - <<-'END'
+		import re, socket
+		plain = '{"key":"n"}'
+		chunks = f"b\r\n{plain}\r\n0\r\n\r\n"
+		host, length, chunked = "Host: localhost", "Content-Length: 11", "Transfer-Encoding: chunked"
+		def request(body, *fields, origin="", version="1.1"):
+		    return "\r\n".join([f"POST {origin}/v1/map/m/incr HTTP/{version}", *fields, "", body])
+		for expected, text in [
+		    ("400", request(plain, host, length, "content-length: 5")),
+		    ("400", request("", host, "Content-Length: 0", "Content-Length: 99")),
+		    ("400( 400)?", request(plain, host, "Content-Length: 11, 5")),  # libmicrohttpd 0.9.75 repeats its own refusal
+		    ("400", request(plain, host, length, "Transfer-Encoding : chunked")),
+		    ("400", request(chunks, host, length, chunked)),
+		    ("400", request(chunks, host, chunked, "Transfer-Encoding: identity")),
+		    ("400", request(chunks, host, chunked + ", gzip")),
+		    ("400|501", request(chunks, host, "Transfer-Encoding: gzip, chunked")),  # libmicrohttpd 1.0 answers first
+		    ("400", request(chunks, host, chunked, version="1.0")),
+		    ("400", request(plain, length)),
+		    ("400", request(plain, host, "Host: example.org", length)),
+		    ("400", request(plain, host + " example.org", length)),
+		    ("400", request(plain, host, length, origin="http://user@localhost")),
+		    ("403", request(plain, host, length, origin="http://example.org")),
+		    ("200 200", request(plain, "Host: example.org", length, origin="http://localhost")),
+		    ("200 200", request(chunks, "HOST: [::1]:80 ", "transfer-encoding: Chunked")),
+		]:
+		    with socket.socket(socket.AF_UNIX) as client:
+		        client.settimeout(120)
+		        client.connect("g")
+		        client.sendall((text + request(plain, host, length, "Connection: close")).encode())
+		        statuses = re.findall(r"HTTP/1.[01] (\d+)", client.makefile().read())
+		    assert re.fullmatch(expected, " ".join(statuses)), (text, statuses)
+	END
+	[ "$(mosaik-map get m n)" = 4 ]
+}
+
 @test "a watch that was cut inside a transaction resumes at another gateway" {
 	daemon 'map m'
 	gateway a

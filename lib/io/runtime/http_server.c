@@ -281,26 +281,37 @@ static enum MHD_Result queue_response(struct http_exchange *exchange)
 
 /* ---- requests ---- */
 
+static enum MHD_Result add_field(void *head, enum MHD_ValueKind kind, const char *name, const char *value)
+{
+	(void)kind;
+	http_head_add_field(head, name, value ? value : "");
+	return MHD_YES;
+}
+
 static enum MHD_Result receive_head(struct http_exchange *exchange)
 {
 	struct http_server *server = exchange->server;
 	struct MHD_Connection *handle = exchange->connection->handle;
-	const char *length = http_request_header(exchange, MHD_HTTP_HEADER_CONTENT_LENGTH);
-	uint64_t size = length ? strtoull(length, NULL, 10) : 0;
+	struct http_head *head = &exchange->request.head;
 
+	(void)MHD_get_connection_values(handle, MHD_HEADER_KIND, add_field, head);
+	http_head_finish(head, exchange->request.path, !exchange->has_chunks);
+	uint64_t size = head->length ? strtoull(head->length, NULL, 10) : 0;
+
+	exchange->request.path = head->path;
 	exchange->request.has_query = MHD_get_connection_values(handle, MHD_GET_ARGUMENT_KIND, NULL, NULL) > 0;
 	exchange->request.head_size = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 	exchange->request.excess = size > server->options.body_max ? HTTP_BODY_TOO_LARGE : HTTP_WITHIN_LIMITS;
 	server->options.on_head(server->options.self, exchange, &exchange->request);
 	if (!has_ended(exchange)) {
+		ASSERT(!head->fault);
 		exchange->is_accepted = true;
 		server->accepted++;
 		list_remove(&exchange->connection->place);
 		return MHD_YES;
 	}
-	/* A response at this stage closes the connection, which is only necessary to skip a body. */
-	return size > 0 || http_request_header(exchange, MHD_HTTP_HEADER_TRANSFER_ENCODING) ? queue_response(exchange)
-											    : MHD_YES;
+	/* A response at this stage closes the connection, which is only necessary to skip a body, or if its end is unknown. */
+	return size > 0 || head->coding || head->fault ? queue_response(exchange) : MHD_YES;
 }
 
 /* libmicrohttpd cannot respond in the middle of a body. */

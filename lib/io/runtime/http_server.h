@@ -10,6 +10,7 @@
 #include "core/base/address.h"
 #include "core/base/bytes.h"
 #include "core/base/error.h"
+#include "core/wire/http_head.h"
 
 #define HTTP_BUFFERED_MAX ((size_t)256 << 20) /* bytes in the request bodies of all exchanges; the same for unsent output */
 #define HTTP_HELD_MAX ((size_t)64 << 20) /* bytes of one response, for http_hold */
@@ -23,6 +24,7 @@ enum http_excess { HTTP_WITHIN_LIMITS, HTTP_BODY_TOO_LARGE, HTTP_BUFFERS_FULL };
 struct http_request { /* borrowed during a callback */
 	const char *method;
 	const char *path; /* not percent-decoded, and without the query */
+	struct http_head head; /* with a fault, on_head must end the exchange, and the connection then closes */
 	bool has_query;
 	size_t head_size; /* bytes of the request line and the header fields */
 	enum http_excess excess; /* the body is discarded unless it is within the limits */

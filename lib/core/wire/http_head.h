@@ -1,0 +1,25 @@
+/*
+ * http_head.h - checks the host and the framing of an HTTP request (RFC 9112, sections 3.2, 5.1 and 6).
+ *
+ * libmicrohttpd uses the first of several fields. A proxy may use another, and then disagrees about where a request ends.
+ */
+#ifndef WIRE_HTTP_HEAD_H
+#define WIRE_HTTP_HEAD_H
+
+#include <stdbool.h>
+
+#define HTTP_HOST_SIZE 512
+
+/* Zero-initialise it. All strings that its functions receive are untrusted, and are borrowed for as long as it is used. */
+struct http_head {
+	const char *fault; /* why the request must be refused, and its connection closed; NULL: it is valid */
+	unsigned status; /* for that response */
+	const char *path; /* the target without its scheme and host */
+	char host[HTTP_HOST_SIZE]; /* from the target, or else from the Host field; may be empty */
+	const char *host_field, *length, *coding; /* the last values of Host, Content-Length and Transfer-Encoding, or NULL */
+};
+
+void http_head_add_field(struct http_head *head, const char *name, const char *value);
+void http_head_finish(struct http_head *head, const char *target, bool is_version_1_0); /* after the last field */
+
+#endif

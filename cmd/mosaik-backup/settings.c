@@ -25,13 +25,13 @@ static const struct backup_row subcommands[] = {
 		 .options = "key ticket raw-ticket require-ticket force",
 		 .page = "Save all collections and replicated streams, or each STORE (NAME or\n"
 			 "KIND:NAME). FILE - is stdout.\n"
-			 "Example: mosaik-backup -n demo save all.mosaik map:conf jobs"},
+			 "Example: mosaik-backup save all.mosaik map:conf jobs"},
 		save_run},
 	{{"list", "FILE", "verify a backup and list its stores; - is stdin", .options = "json columns"}, list_run},
 	{{"restore", "FILE STORE...|--all", "replace the content of these stores",
 		 .options = "key ticket raw-ticket require-ticket all into id saved-id",
 		 .page = "Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
-			 "Example: mosaik-backup -n demo restore all.mosaik conf"},
+			 "Example: mosaik-backup restore all.mosaik conf"},
 		restore_run},
 	{.row.name = NULL},
 };
@@ -50,15 +50,15 @@ static const struct help_note notes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-backup -n demo save all.mosaik",
+	"mosaik-backup save all.mosaik",
 	"mosaik-backup list all.mosaik",
-	"mosaik-backup -n demo restore all.mosaik conf",
+	"mosaik-backup restore all.mosaik conf",
 	NULL,
 };
 
 const struct command command = {
 	.name = "mosaik-backup",
-	.usage = "-n NETWORK [options] SUBCOMMAND FILE [STORE...]",
+	.usage = "[options] SUBCOMMAND FILE [STORE...]",
 	.examples = examples,
 	.options = rows,
 	.subcommands = &subcommands[0].row,

@@ -31,6 +31,7 @@
 #include "cmd/shared/options/discover.h"
 #include "cmd/shared/options/key_file.h"
 #include "cmd/shared/options/options.h"
+#include "cmd/shared/options/network_file.h"
 #include "cmd/shared/options/state_directory.h"
 #include "cmd/shared/session/refusal.h"
 #include "io/keys/key.h"
@@ -302,7 +303,7 @@ static void check_names(struct config_checker *checker, const struct common *com
 static void check_readable(struct config_checker *checker, const char *name, const char *path, const char *slug)
 {
 	if (at_option(checker, name, path) && access(path, R_OK) != 0)
-		fail(EXIT_CONFIG, slug, NULL, "%s '%s': %s", name, path, strerror(errno));
+		fail(EXIT_CONFIG, slug, NULL, "%s '%s': %s", name, network_file_shown(path), strerror(errno));
 }
 
 static void check_key(const char *path)

@@ -272,8 +272,7 @@ int print_self(const struct catalog_settings *settings, struct dial token)
 {
 	const struct common *common = &settings->common;
 	struct listing *listing = listing_open(common, self_columns);
-	bool is_table = listing_form_for(stdout, common->json) == LISTING_TABLE;   /* people may look over a shoulder, or copy it */
-	const char *name = common->network_name && !is_table ? common->network_name : common->network_text;
+	const char *name = common->network_name && common->columns ? common->network_name : common->network_text;
 
 	if (name == common->network_name && listing_shows(listing, SELF_NETWORK))
 		secret_output_protect(SECRET_AMONG_TEXT);

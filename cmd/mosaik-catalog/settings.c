@@ -120,15 +120,15 @@ static const struct help_note notes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-catalog -n demo peers --stream logs   list the producers of a stream",
-	"mosaik-catalog -n demo -j peers | jq -r .id",
-	"mosaik-catalog -n demo wait --peers 3 -W 1m",
+	"mosaik-catalog peers --stream logs   list the producers of a stream",
+	"mosaik-catalog -j peers | jq -r .id",
+	"mosaik-catalog wait --peers 3 -W 1m",
 	NULL
 };
 
 const struct command command = {
 	.name = "mosaik-catalog",
-	.usage = "-n NETWORK [options] SUBCOMMAND [OPERAND...]",
+	.usage = "[options] SUBCOMMAND [OPERAND...]",
 	.examples = examples,
 	.options = rows,
 	.subcommands = &subcommands[0].row,

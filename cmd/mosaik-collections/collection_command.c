@@ -213,7 +213,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 	struct collection_settings settings = collection_settings_defaults;
 	struct command command = {
 		.name = program->name,
-		.usage = "-n NETWORK [options] VERB STORE [OPERAND...]",
+		.usage = "[options] VERB STORE [OPERAND...]",
 		.examples = program->examples,
 		.options = rows,
 		.subcommands = &verb_table(program->kind)->row,

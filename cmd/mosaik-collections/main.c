@@ -11,44 +11,44 @@
 #include "cmd/mosaik-collections/collection_command.h"
 
 static const char *const map_examples[] = {
-	"mosaik-map -n demo serve users -T str:u64 --data ./users &",
-	"mosaik-map -n demo put users alice 17 -w 10s",
-	"mosaik-map -n demo get users alice",
+	"mosaik-map serve users -T str:u64 --data ./users &",
+	"mosaik-map put users alice 17 -w 10s",
+	"mosaik-map get users alice",
 	NULL,
 };
 
 static const char *const set_examples[] = {
-	"mosaik-set -n demo serve online -T str &",
-	"mosaik-set -n demo add online alice bob -w 10s",
-	"mosaik-set -n demo has online alice && echo yes",
+	"mosaik-set serve online -T str &",
+	"mosaik-set add online alice bob -w 10s",
+	"mosaik-set has online alice && echo yes",
 	NULL,
 };
 
 static const char *const vec_examples[] = {
-	"mosaik-vec -n demo serve log -T json --data ./log &",
-	"mosaik-vec -n demo push log '{\"event\":\"start\"}' -w 10s",
-	"mosaik-vec -n demo ls log",
+	"mosaik-vec serve log -T json --data ./log &",
+	"mosaik-vec push log '{\"event\":\"start\"}' -w 10s",
+	"mosaik-vec ls log",
 	NULL,
 };
 
 static const char *const cell_examples[] = {
-	"mosaik-cell -n demo serve config -T json --data ./config &",
-	"mosaik-cell -n demo set config - -w 10s <config.json",
-	"mosaik-cell -n demo get config",
+	"mosaik-cell serve config -T json --data ./config &",
+	"mosaik-cell set config - -w 10s <config.json",
+	"mosaik-cell get config",
 	NULL,
 };
 
 static const char *const once_examples[] = {
-	"mosaik-once -n demo serve chief -T str &",
-	"mosaik-once -n demo set chief \"$HOSTNAME\" -w 10s && echo elected",
-	"mosaik-once -n demo get chief",
+	"mosaik-once serve chief -T str &",
+	"mosaik-once set chief \"$HOSTNAME\" -w 10s && echo elected",
+	"mosaik-once get chief",
 	NULL,
 };
 
 static const char *const pqueue_examples[] = {
-	"mosaik-pqueue -n demo serve jobs -T u64:str:json --data ./jobs &",
-	"mosaik-pqueue -n demo push jobs 5 backup '{\"host\":\"a\"}' -w 10s",
-	"mosaik-pqueue -n demo take jobs --max",
+	"mosaik-pqueue serve jobs -T u64:str:json --data ./jobs &",
+	"mosaik-pqueue push jobs 5 backup '{\"host\":\"a\"}' -w 10s",
+	"mosaik-pqueue take jobs --max",
 	NULL,
 };
 

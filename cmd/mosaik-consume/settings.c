@@ -284,8 +284,8 @@ const struct consume_settings settings_defaults = {
 };
 
 static const char *const examples[] = {
-	"mosaik-consume -n demo logs                     print every record",
-	"mosaik-consume -n demo -e -F raw backup >copy   receive and verify a file",
+	"mosaik-consume logs                             print every record",
+	"mosaik-consume -e -F raw backup >copy           receive and verify a file",
 	"mosaik-consume --peek --from begin --to end logs | wc -l    count records",
 	"mosaik-consume --as pool --arg jobs -- ./work   run './work RECORD' as jobs",
 	NULL
@@ -293,7 +293,7 @@ static const char *const examples[] = {
 
 const struct command command = {
 	.name = "mosaik-consume",
-	.usage = "-n NETWORK [options] STREAM... [-- COMMAND...]",
+	.usage = "[options] STREAM... [-- COMMAND...]",
 	.examples = examples,
 	.options = rows,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",

@@ -33,14 +33,14 @@ static void check(const void *self)
 }
 
 static const char *const examples[] = {
-	"mosaik-gateway -n demo --listen ./sock &",
+	"mosaik-gateway --listen ./sock &",
 	"curl --unix-socket sock -d '{\"key\":\"motd\"}' localhost/v1/map/conf/get",
 	NULL,
 };
 
 const struct command command = {
 	.name = "mosaik-gateway",
-	.usage = "-n NETWORK [options]",
+	.usage = "[options]",
 	.examples = examples,
 	.options = rows,
 	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover name timeout "

@@ -133,7 +133,7 @@ void lock_check_usage(const struct common *common, int count, char **operand)
 		usage_error("lock needs a name, and a command after '--': %s%s", usage, note);
 	if (operand[0][0] == '/' && common->behind < count)
 		usage_error("a lock has a name such as 'backup', not a path: %s", usage);
-	if (has_secret && fnmatch(FLOCK_ARGUMENT, common->network_text, FNM_EXTMATCH) == 0)
+	if (has_secret && fnmatch(FLOCK_ARGUMENT, common->network_name, FNM_EXTMATCH) == 0)
 		warn("the network secret looks like a lock file or an option%s; to confirm, set MOSAIK_NETWORK", note);
 	if (common->behind != count ||
 		!(strchr(operand[0], '/') ? program_path_is_executable(operand[0]) : program_path_search(operand[0], path)))

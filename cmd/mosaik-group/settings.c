@@ -155,9 +155,9 @@ static const struct help_note notes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-group -n demo join jobs --data ./jobs",
-	"echo 'build 17' | mosaik-group -n demo propose jobs -",
-	"mosaik-group -n demo lock backup -- ./backup.sh",
+	"mosaik-group join jobs --data ./jobs",
+	"echo 'build 17' | mosaik-group propose jobs -",
+	"mosaik-group lock backup -- ./backup.sh",
 	NULL
 };
 
@@ -168,7 +168,7 @@ enum framing settings_output(const struct group_settings *settings)
 
 const struct command command = {
 	.name = "mosaik-group",
-	.usage = "-n NETWORK [options] SUBCOMMAND GROUP [OPERAND...]",
+	.usage = "[options] SUBCOMMAND GROUP [OPERAND...]",
 	.examples = examples,
 	.options = rows,
 	.subcommands = &subcommands[0].row,

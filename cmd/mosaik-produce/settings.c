@@ -371,16 +371,16 @@ const struct produce_settings settings_defaults = {
 };
 
 static const char *const examples[] = {
-	"mosaik-produce -n demo --data d --file log logs   follow a log file",
+	"mosaik-produce --data d --file log logs   follow a log file",
 	"mosaik-produce ... --join '^ ' --exclude 'a*' --from-end --with-filename logs",
-	"mosaik-produce -n demo -m 'hi there' hello        send one record",
-	"mosaik-produce -n demo -F raw backup < disk.img   send a byte stream",
+	"mosaik-produce -m 'hi there' hello        send one record",
+	"mosaik-produce -F raw backup < disk.img   send a byte stream",
 	NULL
 };
 
 const struct command command = {
 	.name = "mosaik-produce",
-	.usage = "-n NETWORK [options] STREAM",
+	.usage = "[options] STREAM",
 	.examples = examples,
 	.options = rows,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",

@@ -72,11 +72,10 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	struct screen screen = {.overview = &view.overview,
 		.access = runtime_access(client->session.runtime),
 		.is_json = client->common.json};
-	struct id fingerprint = id_derive(&client->common.network, bytes_of_text("status"));
 	char isolation[ISOLATION_TEXT_SIZE];
 	int status;
 
-	id_format_short(&fingerprint, screen.network);
+	options_network_hash(&client->common.network, screen.network);
 	catalog_client_merge_all(client);
 	isolation_await_peers(client, CATALOG_TIMEOUT - CATALOG_MERGE_WAIT);
 	bool is_isolated = isolation_examine(client, isolation);

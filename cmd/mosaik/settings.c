@@ -31,9 +31,9 @@ static const struct launcher_row subcommands[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik consume -n demo hello &",
-	"echo 'hi there' | mosaik produce -n demo hello",
-	"mosaik catalog -n demo peers",
+	"mosaik consume hello &",
+	"echo 'hi there' | mosaik produce hello",
+	"mosaik catalog peers",
 	NULL
 };
 

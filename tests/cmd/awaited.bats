@@ -9,7 +9,7 @@ tells() {
 }
 
 @test "who waits on one host: nobody is known, one is missing, a peer of -p says nothing" {
-	local net=$MOSAIK_NETWORK alone="no other node of network '$MOSAIK_NETWORK"
+	local net=$MOSAIK_NETWORK alone="no other node of network"
 	mkfifo silence
 	background mosaik-consume -n "$net-1" logs 2>consumer.err
 	background mosaik-consume -n "$net-7" --last 10 logs 2>last.err
@@ -24,12 +24,12 @@ tells() {
 	kill -STOP "$pid"
 	address=$(cut -d @ -f 2 token)
 	background mosaik-consume --no-local -p "$address" logs 2>dialler.err
-	tells consumer "still waiting for a producer of stream 'logs': $alone-1' is known; this node is reachable only from this host (-b)"
+	tells consumer "still waiting for a producer of stream 'logs': $alone '$(network_hash "$net-1")' is known; this node is reachable only from this host (-b)"
 	tells last "--keep 1G --follow STREAM' retains records"
-	tells producer "still waiting for a consumer of stream 'logs': $alone-2' is known"
-	tells map "still waiting for members of map 'conf': $alone-3' is known"
-	tells group "still waiting for members of group 'book': $alone-4' is known"
-	tells asker "still waiting: no node of network '$net-6' was found"
+	tells producer "still waiting for a consumer of stream 'logs': $alone '$(network_hash "$net-2")' is known"
+	tells map "still waiting for members of map 'conf': $alone '$(network_hash "$net-3")' is known"
+	tells group "still waiting for members of group 'book': $alone '$(network_hash "$net-4")' is known"
+	tells asker "still waiting: no node of network '$(network_hash "$net-6")' was found"
 	tells one "still waiting for members of set 'online': found 2 of 3 (--expect)"
 	tells two "still waiting for members of set 'online': found 2 of 3 (--expect)"
 	tells dialler "the peer at $address does not answer: start mosaik-bootstrap there, or allow UDP in its firewall"

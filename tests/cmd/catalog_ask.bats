@@ -71,7 +71,7 @@ load helper
 	[[ $output == *"$(mosaik-catalog id stream weather)"* ]]
 	[[ $output == *"1 of 2 peers"* ]]
 	[[ $output == *$'producer\t'"$(mosaik-catalog -o id peers --stream weather)"* ]]
-	[[ $output == *"mosaik-consume -n $MOSAIK_NETWORK weather"* ]]
+	[[ $output == *'mosaik-consume -n "$MOSAIK_NETWORK" weather'* ]]
 	run -1 mosaik-catalog explain stream wether
 	[[ $output == *$'near\tweather'* ]]
 	[[ $output == *"explain stream weather"* ]]

@@ -23,7 +23,7 @@ says() {
 @test "doctor 1: wrong network" {
 	ready mosaik-bootstrap -b 127.0.0.1:0 >token
 	MOSAIK_NETWORK=other run -1 mosaik-catalog doctor -p "$(cat token)"
-	says FAIL network "does not belong to network 'other'"
+	says FAIL network "does not belong to network '$(network_hash other)'"
 	says FAIL members
 }
 
@@ -37,7 +37,7 @@ says() {
 
 @test "doctor 3: nobody there" {
 	run -1 mosaik-catalog doctor
-	says FAIL members "no node of network '$MOSAIK_NETWORK'"
+	says FAIL members "no node of network '$(network_hash)'"
 	run -1 mosaik-catalog doctor -p 127.0.0.1:9
 	says FAIL reach "no process listens.*firewall"
 }

@@ -103,9 +103,9 @@ without_reader() {
 	done
 	run -64 mosaik-produce --max-stall 0 s
 	run -69 mosaik-consume -w 100ms first second
-	[ "$output" = "mosaik-consume: error[no-producer]: no producer of stream 'first' and others on network '$MOSAIK_NETWORK' was found within the wait (-w)" ]
+	[ "$output" = "mosaik-consume: error[no-producer]: no producer of stream 'first' and others on network '$(network_hash)' was found within the wait (-w)" ]
 	run -69 mosaik-produce -w 100ms -m x s
-	[ "$output" = "mosaik-produce: error[no-consumer]: 0 of 1 consumers of stream 's' on network '$MOSAIK_NETWORK' connected within the wait (-w)" ]
+	[ "$output" = "mosaik-produce: error[no-consumer]: 0 of 1 consumers of stream 's' on network '$(network_hash)' connected within the wait (-w)" ]
 	# A producer that dies.
 	ready mosaik-consume -q -e s >out 2>err
 	local consumer=$pid
@@ -242,7 +242,7 @@ without_reader() {
 
 @test "a host that nobody knows is no reason to wait for the deadline" {
 	run -69 mosaik-catalog -q -p nobody.invalid:5 peers
-	[ "$output" = "mosaik-catalog: error[no-answer]: no node of network '$MOSAIK_NETWORK' answered: the contacted node cannot be reached at any known address" ]
+	[ "$output" = "mosaik-catalog: error[no-answer]: no node of network '$(network_hash)' answered: the contacted node cannot be reached at any known address" ]
 	run -69 mosaik-map -q -p nobody.invalid:5 get s k -w 200ms
 	ready mosaik-bootstrap -b 127.0.0.1:0 >token
 	known=127.0.0.1
@@ -278,7 +278,7 @@ without_reader() {
 	# lost PEER REASON PROGRAM...: runs it for three seconds, in the background.
 	lost() {
 		background "mosaik-$3" --no-local -p "$1" -W 3 "${@:4}" <>silence >/dev/null 2>"err.${#said[@]}"
-		said+=("mosaik-$3: warning: found no node of network '$MOSAIK_NETWORK': the peer at $2; retrying")
+		said+=("mosaik-$3: warning: found no node of network '$(network_hash)': the peer at $2; retrying")
 		who+=("$pid")
 	}
 	said=() who=()
@@ -298,7 +298,7 @@ without_reader() {
 		read -r -a arguments <<<"$words"
 		run --separate-stderr "mosaik-${arguments[0]}" --no-local -p 127.0.0.1:1 -w inf -W 2 "${arguments[@]:1}"
 		[ "$status" = 124 ]
-		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: no node of network '$MOSAIK_NETWORK' answers yet: the contacted node is not listening on that port" ]]
+		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: no node of network '$(network_hash)' answers yet: the contacted node is not listening on that port" ]]
 	done
 	run --separate-stderr -124 mosaik-consume -q --no-local -p 127.0.0.1:1 -W 2 s
 	[[ $stderr != *warning* ]]

@@ -58,7 +58,7 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 
 @test "a name that can be guessed does not get into the DHT" {
 	run -64 mosaik-consume -n demo --discover dht logs
-	[[ ${lines[0]} == *"--discover dht: the secret of network 'demo' can be guessed"* ]]
+	[[ ${lines[0]} == *"--discover dht: the secret of network '$(network_hash demo)' can be guessed"* ]]
 	run -64 mosaik-consume --discover mdns,dhd logs
 	[[ ${lines[0]} == *"--discover: 'dhd' is not mdns, dht or none"* ]]
 	# shellcheck disable=SC2034  # the helper has exported it

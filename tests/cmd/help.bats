@@ -83,7 +83,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 @test "the path of a file as the network secret causes a hint" {
 	mosaik-key network net
 	run -0 --separate-stderr mosaik-catalog -n net id tag x
-	[[ $stderr == *"'net' is a file"*--network-file* ]]
+	[[ $stderr == *"-n names a file"*--network-file* ]]
 	MOSAIK_NETWORK=$PWD/net run -0 --separate-stderr mosaik-catalog id tag x
 	[[ $stderr == *MOSAIK_NETWORK_FILE* ]]
 	mkdir demo

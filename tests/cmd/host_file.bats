@@ -50,7 +50,7 @@ revoke_offline() { run -69 on offline mosaik-access revoke "${2:-ca}" "$1"; }
 	MOSAIK_HOST_FILE=missing run -78 mosaik-catalog peers
 	[[ $output == *"'missing': No such file"* ]]
 	MOSAIK_HOST_FILE=good run -78 mosaik-catalog peers -n other
-	[[ $output == *"is not for network 'other'"* ]]
+	[[ $output == *"is not for network '$(network_hash other)'"* ]]
 	cat ca/policy >net.host
 	run -78 mosaik-catalog peers
 	[[ $output == *"has no certificate"* ]]

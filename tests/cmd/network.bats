@@ -98,13 +98,13 @@ load helper
 	run -69 mosaik-catalog --no-local --network-file net -v peers
 	[[ "$output" == *"'net'"* && "$output" != *"$short"* ]]
 	run -69 mosaik-catalog --no-local -n "$secret" -v peers
-	[[ "$output" == *"'$short...'"* && "$output" != *"$secret"* ]]
+	[[ "$output" == *"'$(network_hash "$secret")'"* && "$output" != *"$short"* ]]
 	[[ $(ls run) != *"$secret"* ]]
 	[ "$(ls run | wc -l)" = 1 ]
 	# who asks what it is called is told what was said
 	[ "$(mosaik-catalog -n "$secret" -o network me)" = "$secret" ]
-	run -0 script -qec "mosaik-catalog -n $secret -o network me" /dev/null
-	[[ "${lines[1]}" == "$short..."* ]]
+	run -0 script -qec "mosaik-catalog -n $secret me" /dev/null
+	[[ "${lines[1]}" == *"$(network_hash "$secret")"* && $output != *"$short"* ]]
 	[ "$(mosaik-catalog --network-file net -o network me)" = net ]
 	# what CMD calls joins the same network, from wherever it runs, and whatever else the environment says
 	MOSAIK_NETWORK=other run -0 mosaik-catalog announce --network-file net -t hook -- \
@@ -140,7 +140,7 @@ $secret" ]
 	ready mosaik-bootstrap -b 127.0.0.1:0 -n quiet -q >/dev/null 2>quiet.err
 	ready mosaik-produce -n here s <>silence 2>loopback.err
 	ready mosaik-bootstrap -b 127.0.0.1:0 -n word -i "$(mosaik-key gen key >id; echo key)" >/dev/null 2>word.err
-	eventually grep -q "the secret of network 'word' can be guessed.*mosaik-key network FILE" word.err
+	eventually grep -q "the secret of network '$(network_hash word)' can be guessed.*mosaik-key network FILE" word.err
 	[ "$(grep -cv " notice: started " word.err)" = 1 ]
 	# these have run for longer
 	[ "$(grep -cv " notice: started " digits.err)" = 0 ]

@@ -112,7 +112,7 @@ static enum host_config_state read_network(struct host_config *config, const str
 		if (!why)
 			return HOST_CONFIG_READ;
 		snprintf(config->problem, sizeof config->problem, "cannot use the network file '%s' of '%s': %s",
-			config->network_file, config->path, why);
+			network_file_shown(config->network_file), config->path, why);
 	} else if (secret) {
 		config->network_is_word = id_from_hex(secret, &config->network) != OK;
 		if (id_from_text(secret, &config->network) == OK)

@@ -24,11 +24,18 @@
 #define PEERS_FILE_MAX 65536
 #define FILE_SIZE_MAX 4096           /* a name is a word or 64 digits; a larger file was meant for something else */
 
+const char *network_file_shown(const char *path)
+{
+	struct id secret;
+
+	return id_from_hex(basename(path), &secret) == OK ? "(64 hex digits, like a secret)" : path;
+}
+
 _Noreturn static void refuse(const char *path, const char *why)
 {
 	static const char *const hints[] = {"create a network secret with: mosaik-key network FILE", NULL};
 
-	fail(EXIT_CONFIG, "network-file", hints, "network file '%s': %s", path, why);
+	fail(EXIT_CONFIG, "network-file", hints, "network file '%s': %s", network_file_shown(path), why);
 }
 
 /* Fills FILE_SIZE_MAX bytes with the file, at most. Returns its size. */

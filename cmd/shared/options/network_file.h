@@ -16,6 +16,8 @@
 struct id network_file_read(const char *path, bool *is_word);
 /* The same for a regular file only, without a warning or an exit. Returns NULL, or why the file is unusable. */
 const char *network_file_try(const char *path, struct id *out, bool *is_word);
+/* Returns the path of an unusable file for an error message, or a placeholder if it may be the secret itself. */
+const char *network_file_shown(const char *path);
 
 #define PEERS_FILE_SUFFIX ".peers"
 #define PEERS_FILE_HEADER "# mosaik peers"

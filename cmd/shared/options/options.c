@@ -120,9 +120,8 @@ void options_rows(const struct command *command, struct option_rows *rows)
 /* ---- the network secret ---- */
 
 /*
- * Whoever has the name is a member. So messages show only the beginning of a long name, or the path of the file that
- * holds it. The name of -n is overwritten in argv, which everybody on the host can read; and what the commands that we
- * run inherit is the path of a file, not what it holds.
+ * Messages name a network by the path of its file, or by a hash of the secret. A long secret is overwritten in argv, which all
+ * users of the host can read. Child commands inherit the path of a network file, not its content.
  */
 
 void options_shorten(const char *name, char out[OPTIONS_SHORT_SIZE])
@@ -168,8 +167,15 @@ static void warn_of_path(const char *name, bool is_said)
 	struct stat about;
 
 	if (stat(name, &about) == 0 && (S_ISREG(about.st_mode) || S_ISFIFO(about.st_mode)))
-		warn("'%s' is a file, but %s takes the network secret itself; to read the file, use %s", name,
+		warn("%s names a file, but takes the network secret itself; to read the file, use %s",
 			is_said ? "-n" : "MOSAIK_NETWORK", is_said ? "--network-file" : "MOSAIK_NETWORK_FILE");
+}
+
+void options_network_hash(const struct id *network, char out[ID_SHORT_SIZE])
+{
+	struct id hash = id_derive(network, bytes_of_text("status"));
+
+	id_format_short(&hash, out);
 }
 
 static void take_name(struct common *common, bool is_said)
@@ -184,14 +190,12 @@ static void take_name(struct common *common, bool is_said)
 	if (common->network_is_word)
 		warn_of_path(name, is_said);
 	if (is_said && size <= sizeof "1000" && name[strspn(name, "0123456789")] == '\0')
-		warn("-n %s is the network secret, not a count; 'mosaik consume --last N' prints the last N records", name);
-	if (size <= LONG_NAME)
-		return;
-	common->network_name = memory_new(size + OPTIONS_SHORT_SIZE);
+		warn("-n gives the network secret, not a count; 'mosaik consume --last N' prints the last N records");
+	common->network_name = memory_new(size + ID_SHORT_SIZE);
 	memcpy(common->network_name, name, size);
-	options_shorten(name, common->network_name + size);
+	options_network_hash(&common->network, common->network_name + size);
 	common->network_text = common->network_name + size;
-	if (is_said)
+	if (is_said && size > LONG_NAME)
 		options_hide(said);
 	memory_wipe(digits, sizeof digits);
 }
@@ -231,16 +235,17 @@ static bool is_plain_word(const char *text)
 
 void options_network_words(const struct common *common, char out[OPTIONS_NETWORK_SIZE])
 {
-	const char *text = common->network_text;
+	const char *text = common->network_text, *variable = getenv("MOSAIK_NETWORK");
 	bool is_file = text == common->network_file;
-	bool is_whole = !common->network_name && is_plain_word(text) && strlen(text) < OPTIONS_NETWORK_SIZE - sizeof "--network-file ";
+	bool is_whole = is_plain_word(text) && strlen(text) < OPTIONS_NETWORK_SIZE - sizeof "--network-file ";
 
 	if (common->host_config && text == common->host_config->path)
 		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file FILE");
 	else if (is_file)
 		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file %s", is_whole ? text : "FILE");
 	else
-		snprintf(out, OPTIONS_NETWORK_SIZE, "-n %s", is_whole ? text : getenv("MOSAIK_NETWORK") ? "\"$MOSAIK_NETWORK\"" : "SECRET");
+		snprintf(out, OPTIONS_NETWORK_SIZE, "-n %s",
+			variable && strcmp(variable, common->network_name) == 0 ? "\"$MOSAIK_NETWORK\"" : "SECRET");
 }
 
 void options_drop_network(struct common *common)
@@ -539,6 +544,9 @@ struct id options_id(const char *kind, const char *name)
 		usage_error("the name of a %s has at most %d bytes, not %zu; use its id, which 'mosaik-catalog id %s NAME' prints",
 			kind, ENTRY_NAME_MAX, strlen(name), kind);
 	if (id_from_text(name, &id) != OK) {
+		if (strcmp(kind, "network") == 0)
+			usage_error("the network secret has %zu hex digits: probably a mistyped id (an id has 64, a hex name fewer than 32)",
+				strlen(name));
 		options_shorten(name, shown);
 		usage_error("%s '%s' has %zu hex digits: probably a mistyped id (an id has 64, a hex name fewer than 32)",
 			kind, shown, strlen(name));

@@ -68,9 +68,9 @@ struct host_config;
 
 /* Settings shared by every program; the first member of its own settings struct. */
 struct common {
-	const char *network_text;    /* how messages call it: the name, its beginning if it is long, or the path of its file */
+	const char *network_text;    /* for messages: the path of its file, or options_network_hash; never the secret */
 	const char *network_file;    /* --network-file */
-	char *network_name;          /* a long name of -n; released by options_free; NULL: it is short, or in a file */
+	char *network_name;          /* the secret of -n or its variable; released by options_free; NULL: it is in a file */
 	struct id network;           /* of -n or --network-file */
 	bool network_is_word;        /* a name that people choose, and others guess */
 	const struct host_config *host_config;   /* NULL unless it names this network; see host_config.h */
@@ -189,11 +189,12 @@ void options_check_tags(const struct texts *tags);
 #define OPTIONS_SHORT_SIZE 32
 void options_shorten(const char *name, char out[OPTIONS_SHORT_SIZE]);
 /*
- * Writes what to type to name the same network, for hints: "-n demo", "--network-file net", or a placeholder for what is
- * secret, or too long for a line.
+ * Writes what to type to name the same network, for hints: "--network-file net", or a placeholder for a secret or a long path.
  */
 #define OPTIONS_NETWORK_SIZE 96
 void options_network_words(const struct common *common, char out[OPTIONS_NETWORK_SIZE]);
+/* Writes the hash that names a network in messages and in mosaik-status. */
+void options_network_hash(const struct id *network, char out[ID_SHORT_SIZE]);
 /* Overwrites the value of an option where it stands, since others can read our command line. It cannot be used any more. */
 void options_hide(const char *secret);
 /* Returns a peer's id, given alone or at the front of a token PEERID@HOST:PORT. Exits with 64 for anything else. */

@@ -293,11 +293,11 @@ says() {
 	mosaik-map put users a 1
 	run timeout "$(scaled 60)" mosaik-map get users a -T str:str -W 1h
 	[ "$status" -eq 69 ]
-	[ "$output" = "mosaik-map: error[types]: map 'users' on network '$MOSAIK_NETWORK' has types str:u64, not str:str" ]
+	[ "$output" = "mosaik-map: error[types]: map 'users' on network '$(network_hash)' has types str:u64, not str:str" ]
 	mosaik-key gen other.key
 	says 77 "mosaik-map: error[wrong-key]: the members of map 'users' use a different key" mosaik-map get users a -k other.key
 	run -69 mosaik-map -v get user a
-	[ "${lines[0]}" = "mosaik-map: error[no-replica]: no live replica of map 'user' on network '$MOSAIK_NETWORK'; did you mean map 'users'?" ]
+	[ "${lines[0]}" = "mosaik-map: error[no-replica]: no live replica of map 'user' on network '$(network_hash)'; did you mean map 'users'?" ]
 	run -69 mosaik-vec -v ls users
 	[[ $output == *"did you mean map 'users'?"* ]]
 	# Two stores of one name are two stores.
@@ -313,7 +313,7 @@ says() {
 	ready mosaik-map -q serve conf -T str:str <silence
 	eventually mosaik-catalog wait --group "conf=2"
 	run -69 mosaik-map put conf a b
-	[[ $output == *"map 'conf' on network '$MOSAIK_NETWORK' is ambiguous: it matches "*" of types str:str and "*"; choose one with --id" ]]
+	[[ $output == *"map 'conf' on network '$(network_hash)' is ambiguous: it matches "*" of types str:str and "*"; choose one with --id" ]]
 	run -69 mosaik-map put conf a b -w 5 -T str:str
 	[[ $output == *"; choose one with --id" ]]
 	read -r one other < <(mosaik-catalog -o id groups | xargs)
@@ -382,7 +382,7 @@ says() {
 	run -0 mosaik-catalog explain group users
 	[[ $output == *"explain map users" ]]
 	run -1 mosaik-catalog explain vec users
-	[[ $output == *"mosaik-vec -n $MOSAIK_NETWORK serve users" ]]
+	[[ $output == *'mosaik-vec -n "$MOSAIK_NETWORK" serve users' ]]
 	run -0 mosaik-catalog id map users
 	[ "$output" = "$id" ]
 	run -1 mosaik-catalog id group users

@@ -267,7 +267,7 @@ static void test_every_kind(void **state)
 		"-nnet -p a@h:1,h:2 --peer=b:1 -t x -ty -W 1m --wait=inf -F u32 -vvq --stats=5s --size 2K -o id,addr "
 		"--ready-fd 2 --no-local",
 		&settings);
-	assert_string_equal(settings.common.network_text, "net");
+	assert_string_equal(settings.common.network_name, "net");
 	assert_int_equal(settings.common.peers.count, 2);
 	assert_string_equal(settings.common.peers.text[0], "a@h:1,h:2");   /* the command line splits nothing */
 	assert_int_equal(settings.common.tags.count, 2);
@@ -331,14 +331,17 @@ static void test_network(void **state)
 	parse(&plain, line, &settings);
 	assert_int_equal(settings.common.network.byte[1], 0x11);
 	assert_false(settings.common.network_is_word);
-	/* Others read messages and our command line; a short name is no secret. */
-	assert_string_equal(settings.common.network_text, "0011223344...");
+	/* Other users can read messages and our command line. */
+	char hash[ID_SHORT_SIZE];
+
+	options_network_hash(&settings.common.network, hash);
+	assert_string_equal(settings.common.network_text, hash);
 	assert_string_equal(settings.common.network_name, hex);
 	assert_null(strstr(argv_copy[2], "11"));
 	assert_int_equal(strlen(argv_copy[2]), 64);
 	options_free(&plain, &settings);
 	parse(&plain, "--network=\xc3\xa4\xc3\xa4\xc3\xa4\xc3\xa4-\xc3\xa4-and-what-nobody-shall-read", &settings);
-	assert_string_equal(settings.common.network_text, "\xc3\xa4\xc3\xa4\xc3\xa4\xc3\xa4-...");
+	assert_null(strstr(settings.common.network_text, "\xc3\xa4"));
 	assert_true(settings.common.network_is_word);
 	assert_int_equal(strspn(argv_copy[1] + strlen("--network="), "x"), strlen(argv_copy[1]) - strlen("--network="));
 	options_free(&plain, &settings);
@@ -346,7 +349,7 @@ static void test_network(void **state)
 	assert_string_equal(argv_copy[2], "demo");
 	snprintf(line, sizeof line, "-n %.63s", hex);
 	expect_usage(&plain, line,
-		"network '0011223344...' has 63 hex digits: "
+		"the network secret has 63 hex digits: "
 		"probably a mistyped id (an id has 64, a hex name fewer than 32)");
 	expect_usage(&plain, "-n _", "the name of a network is empty");
 	expect_usage(&plain, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK; "
@@ -448,7 +451,7 @@ static void test_environment(void **state)
 	setenv("MOSAIK_COUNT", "9", 1);
 	setenv("MOSAIK_LOG", "debug", 1);
 	parse(&plain, "", &settings);
-	assert_string_equal(settings.common.network_text, "env");
+	assert_string_equal(settings.common.network_name, "env");
 	assert_int_equal(settings.common.peers.count, 10);
 	assert_string_equal(settings.common.peers.text[1], "b:2");
 	assert_string_equal(settings.common.peers.text[2], "id@c:3,d:4");
@@ -481,23 +484,23 @@ static void test_precedence(void **state)
 	setenv("MOSAIK_TEST_COUNT", "2", 1);
 	setenv("MOSAIK_LOG", "trace", 1);
 	parse(&prefixed, "", &settings);
-	assert_string_equal(settings.common.network_text, "own");
+	assert_string_equal(settings.common.network_name, "own");
 	assert_string_equal(settings.common.tags.text[0], "own");
 	assert_int_equal(settings.count, 2);
 	options_free(&prefixed, &settings);
 	parse(&prefixed, "-n line -t line -c 3 -v", &settings);
-	assert_string_equal(settings.common.network_text, "line");
+	assert_string_equal(settings.common.network_name, "line");
 	assert_int_equal(settings.common.tags.count, 1);   /* replaced, not added to */
 	assert_string_equal(settings.common.tags.text[0], "line");
 	assert_int_equal(settings.count, 3);
 	assert_int_equal(options_log_level(&settings.common), LOG_INFO);
 	options_free(&prefixed, &settings);
 	parse(&plain, "", &settings);
-	assert_string_equal(settings.common.network_text, "shared");
+	assert_string_equal(settings.common.network_name, "shared");
 	options_free(&plain, &settings);
 	setenv("MOSAIK_TEST_NETWORK", "", 1);   /* empty is not set */
 	parse(&prefixed, "", &settings);
-	assert_string_equal(settings.common.network_text, "shared");
+	assert_string_equal(settings.common.network_name, "shared");
 	options_free(&prefixed, &settings);
 }
 
@@ -514,7 +517,7 @@ static void test_prefixed_names(void **state)
 	setenv("MOSAIK_TEST_SIZE", "1K", 1);
 	setenv("MOSAIK_TEST_FAST", "0", 1);
 	parse(&prefixed, "", &settings);
-	assert_string_equal(settings.common.network_text, "net");
+	assert_string_equal(settings.common.network_name, "net");
 	assert_string_equal(settings.secret, "s");
 	assert_int_equal(settings.common.ready_fd, 2);
 	assert_int_equal(options_log_level(&settings.common), LOG_DEBUG);

@@ -207,6 +207,45 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 	[ "$(awk '{ print $14 + $15 }' "/proc/$vain/stat")" -lt 20 ] # hundredths of a second: whoever waits in vain sleeps
 }
 
+# memory_has PID HEX: the writable memory of the process contains these digits, or the bytes that they stand for.
+memory_has() {
+	python3 - "$@" <<-'END'
+		import sys
+		pid, digits = sys.argv[1:]
+		memory = open(f"/proc/{pid}/mem", "rb", 0)
+		for span, mode, *_ in map(str.split, open(f"/proc/{pid}/maps")):
+		    start, end = (int(number, 16) for number in span.split("-"))
+		    if mode.startswith("rw") and end - start < 1 << 26:
+		        memory.seek(start)
+		        data = memory.read(end - start)
+		        if digits.encode() in data or bytes.fromhex(digits) in data:
+		            sys.exit(0)
+		sys.exit(3)
+	END
+}
+
+@test "the mDNS child has no secret, is restarted after a crash, and ends with its parent" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	new_child() { pgrep -P "$daemon" -x mosaik-mdns | grep -vx "$child"; }
+	local child=0 daemon
+	host 2
+	MOSAIK_NETWORK=$(mosaik-key network)
+	ready on 1 6677 mosaik-bootstrap --discover mdns >token 2>log
+	daemon=$pid
+	memory_has "$daemon" "$MOSAIK_NETWORK"
+	for _ in 1 2; do
+		eventually new_child
+		child=$(new_child)
+		run -3 memory_has "$child" "$MOSAIK_NETWORK"
+		run -1 grep -z ^MOSAIK_ "/proc/$child/environ"
+		builtin kill -KILL "$child"
+	done
+	[ "$( (on 2 0 mosaik-catalog --discover mdns -w "$(scaled 30)" -o id peers))" = "$(cut -d @ -f 1 token)" ]
+	[ "$(grep -c 'mDNS: its child process exited with status 137' log)" = 1 ]
+	kill -KILL "$daemon"
+	eventually eval '! speaks_mdns 1'
+}
+
 @test "mDNS finds a host at the last of its many addresses" {
 	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
 	host 2

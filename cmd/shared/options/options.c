@@ -30,6 +30,7 @@
 #include "cmd/shared/options/rule_part.h"
 #include "cmd/shared/options/suggest.h"
 #include "node/node.h"
+#include "io/locate/mdns_child.h"
 #include "io/locate/tunnel.h"
 #include "node/version.h"
 #include "io/os/core_dump.h"
@@ -864,6 +865,8 @@ int options_parse(const struct command *command, int argc, char **argv, void *se
 
 	ASSERT(command->name && command->usage);
 	core_dump_disable();
+	if (argc == 2 && strcmp(argv[1], MDNS_CHILD_ARGUMENT) == 0)
+		exit(mdns_child_main());
 	hold_standard_descriptors();
 	signal(SIGXFSZ, SIG_IGN);   /* a write beyond the limit on the size of files fails with EFBIG instead */
 	hear_signals();

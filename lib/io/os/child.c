@@ -16,6 +16,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -286,6 +287,18 @@ enum error child_start(struct uv_loop_s *loop, const struct child_options *optio
 	running = child;
 	*out = child;
 	return OK;
+}
+
+void child_inherit(const char *const *names, size_t count, char **out)
+{
+	for (size_t i = 0; i < count; i++) {
+		for (char **entry = environ; entry && *entry; entry++) {
+			if (strncmp(*entry, names[i], strlen(names[i])) == 0) {
+				*out++ = *entry;
+				break;
+			}
+		}
+	}
 }
 
 bool child_has_ended(const struct child *child, int *status)

@@ -44,6 +44,8 @@ void child_stop(struct child *child, int within);
 /* Only after the command has ended. The loop must run once more. NULL is fine. */
 void child_free(struct child *child);
 
+/* Writes our variables with these names, such as "PATH=", to `out`, which has room for `count`. They are borrowed from environ. */
+void child_inherit(const char *const *names, size_t count, char **out);
 int child_input_open(const struct bytes *input);   /* a file for a command's stdin; the caller closes it. -1: see errno */
 bool child_input_is_unread(int fd);                /* it is not empty, and no process has read from it */
 /* Takes note of the end of the command with this id. False: no command of ours has it. */

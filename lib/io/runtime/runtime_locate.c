@@ -371,6 +371,14 @@ static bool is_alone(void *self)
 				      : node_neighbours(runtime->node) == 0;
 }
 
+static void on_mdns_failed(void *self, const char *why)
+{
+	const struct runtime *runtime = self;
+
+	if (runtime->options.warn)
+		runtime->options.warn("cannot use mDNS: %s", why);
+}
+
 void runtime_open_mdns(struct runtime *runtime)
 {
 	const struct mdns_options options = {.loop = &runtime->loop,
@@ -380,16 +388,16 @@ void runtime_open_mdns(struct runtime *runtime)
 		.browse_only = runtime->options.guest,
 		.found = on_mdns_found,
 		.is_alone = is_alone,
+		.failed = on_mdns_failed,
 		.self = runtime};
-	const char *why = "this node listens only on loopback (-b)";
 
 	if (!runtime->options.lan)
 		return;
-	if (!address_is_loopback(&options.bound))
-		runtime->mdns = mdns_open(&options, &why);
+	if (address_is_loopback(&options.bound))
+		on_mdns_failed(runtime, "this node listens only on loopback (-b)");
+	else
+		runtime->mdns = mdns_open(&options);
 	runtime->mdns_deadline = runtime_now(runtime) + MDNS_TIMEOUT;
-	if (!runtime->mdns && runtime->options.warn)
-		runtime->options.warn("cannot use mDNS: %s", why);
 }
 
 /* Uses the advertised addresses. Without any, uses the address that the DHT observes, if it is one of ours and no NAT or

@@ -192,18 +192,6 @@ static char *variable(char out[VARIABLE_SIZE], const char *name, const struct id
 	return out;
 }
 
-static void inherit(char **out)
-{
-	for (size_t i = 0; i < INHERITED_COUNT; i++) {
-		for (char **entry = environ; entry && *entry; entry++) {
-			if (strncmp(*entry, inherited[i], strlen(inherited[i])) == 0) {
-				*out++ = *entry;
-				break;
-			}
-		}
-	}
-}
-
 /* Returns false with errno set. */
 static bool start(const struct validators_turn *turn, const struct validator_program *program, struct validator_run *run)
 {
@@ -214,7 +202,7 @@ static bool start(const struct validators_turn *turn, const struct validator_pro
 	int pipes[2];
 	struct child_options options = {.argv = program->argv, .input = &ticket, .pipes = pipes, .environment = environment};
 
-	inherit(environment + 2);
+	child_inherit(inherited, INHERITED_COUNT, environment + 2);
 	if (child_start(turn->loop, &options, &run->child) != OK)
 		return false;
 	run->output = pipes[1];

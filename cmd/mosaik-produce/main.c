@@ -484,8 +484,8 @@ static void open_producer(struct produce *produce)
 	const struct produce_settings *settings = &produce->settings;
 	struct producer_options options = {.subscribers_max = settings->max_consumers, .waiting_max = settings->max_waiting,
 		.on_slow = settings->on_slow, .buffer = settings->buffer, .tell_undelivered = settings->undelivered != NULL,
-		.max_stall = settings->max_stall, .linger = settings_linger(settings), .tries_max = settings->retry,
-		.is_linger_default = settings->linger == LINGER_UNSET,
+		.max_stall = settings_max_stall(settings), .linger = settings_linger(settings), .tries_max = settings->retry,
+		.is_linger_default = settings->linger == LINGER_UNSET, .allows_pauses = settings_allow_pauses(settings),
 		.wants_answers = settings->replies, .needs_consumer = settings->min_consumers > 0, .rate = settings->rate};
 
 	rule_add_tags(&produce->accept, &settings->accept_tags);

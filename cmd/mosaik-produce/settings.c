@@ -22,7 +22,6 @@
 #define MIN_CONSUMERS_UNSAID UINT64_MAX
 #define MAX_WAITING_DEFAULT 256
 #define BUFFER_DEFAULT 1024
-#define MAX_STALL_DEFAULT (30 * 1000)
 #define RETRY_DEFAULT 5
 #define RATE_MAX 1000000000        /* records per span: far more than can be sent, and small enough that no product overflows */
 
@@ -74,7 +73,7 @@ static const struct option_row rows[] = {
 		"refuse consumers with a round trip above DUR"},
 	{0, "buffer", OPTION_POSITIVE, FIELD(buffer, uint64_t), "N", "MOSAIK_BUFFER", "queue N records for a slow consumer"},
 	{0, "max-stall", OPTION_DURATION, FIELD(max_stall, msec), "DUR", "MOSAIK_MAX_STALL",
-		"disconnect a consumer that stalls for DUR (30s)"},
+		"disconnect any consumer that stalls for DUR"},
 	{0, "max-record", OPTION_SIZE, FIELD(max_record, uint64_t), "SIZE", "MOSAIK_MAX_RECORD",
 		"limit the size of a record (default 16M)"},
 	{0, "on-long", OPTION_TEXT, FIELD(on_long_text, const char *), "ACTION", "MOSAIK_ON_LONG",
@@ -307,7 +306,7 @@ static void check_replicated(const struct produce_settings *settings)
 		{"max-consumers", settings->max_consumers > 0}, {"max-waiting", settings->max_waiting != MAX_WAITING_DEFAULT},
 		{"accept-tag", settings->accept_tags.count > 0}, {"consumer-tag", settings->consumer_tags.count > 0},
 		{"max-rtt", settings->max_rtt != MSEC_NEVER}, {"on-slow", strcmp(settings->on_slow_text, "block") != 0},
-		{"buffer", settings->buffer != BUFFER_DEFAULT}, {"max-stall", settings->max_stall != MAX_STALL_DEFAULT},
+		{"buffer", settings->buffer != BUFFER_DEFAULT}, {"max-stall", settings_max_stall(settings) != MAX_STALL_DEFAULT},
 		{"retry", settings->retry != RETRY_DEFAULT}, {"linger", settings->linger != LINGER_UNSET},
 	};
 
@@ -363,7 +362,7 @@ const struct produce_settings settings_defaults = {
 	.max_rtt = MSEC_NEVER,
 	.on_slow_text = "block",
 	.buffer = BUFFER_DEFAULT,
-	.max_stall = MAX_STALL_DEFAULT,
+	.max_stall = MAX_STALL_UNSET,
 	.retry = RETRY_DEFAULT,
 	.linger = LINGER_UNSET,
 	.max_record = RECORD_SIZE_MAX,

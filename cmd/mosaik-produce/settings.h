@@ -12,6 +12,8 @@
 
 #define LINGER_DEFAULT (5 * 1000)
 #define LINGER_UNSET (-1)
+#define MAX_STALL_DEFAULT (30 * 1000)
+#define MAX_STALL_UNSET (-1)
 
 struct produce_settings {
 	struct common common;
@@ -40,7 +42,7 @@ struct produce_settings {
 	const char *on_slow_text;
 	enum slow_policy on_slow;      /* from it */
 	uint64_t buffer;               /* records */
-	msec max_stall;
+	msec max_stall;                /* MAX_STALL_UNSET: the option was not given */
 	const char *undelivered;       /* file name; NULL: none */
 	const char *rate_text;         /* NULL: none */
 	struct rate rate;              /* from it */
@@ -71,6 +73,16 @@ static inline bool settings_keep(const struct produce_settings *settings)
 static inline msec settings_linger(const struct produce_settings *settings)
 {
 	return settings->linger != LINGER_UNSET ? settings->linger : LINGER_DEFAULT;
+}
+
+static inline msec settings_max_stall(const struct produce_settings *settings)
+{
+	return settings->max_stall != MAX_STALL_UNSET ? settings->max_stall : MAX_STALL_DEFAULT;
+}
+
+static inline bool settings_allow_pauses(const struct produce_settings *settings)
+{
+	return settings->on_slow == SLOW_BLOCK && settings->keep == 0 && settings->max_stall == MAX_STALL_UNSET;
 }
 
 /* To be called after the options are parsed: interprets their texts. Exits with 64 if one is invalid. */

@@ -73,6 +73,7 @@ struct world {
 	struct consumer_options options;
 	uint64_t tries_max, poison, missed;
 	msec paused_until, deadline;
+	bool allows_pauses;
 	bool is_done[READER * RECORDS], is_dead[READER * RECORDS];
 };
 
@@ -221,6 +222,7 @@ static void start_source(struct world *world, enum place place, size_t consumers
 		&(struct producer_options){.max_stall = MAX_STALL,
 			.linger = LINGER,
 			.is_linger_default = true,
+			.allows_pauses = world->allows_pauses,
 			.tries_max = world->tries_max,
 			.keep = 1 << 20,
 			.past = &past,
@@ -430,6 +432,30 @@ static const char *paused_consumer(struct world *world)
 	return site->outcome.verdict == VERDICT_COMPLETE ? NULL : "the default linger cuts off a connected consumer";
 }
 
+static const char *long_pause(struct world *world)
+{
+	struct site *site = world->site;
+	bool freezes = below(world, 3) == 0;
+
+	world->allows_pauses = true;
+	site->is_input_invalid = below(world, 2) == 0;
+	world->paused_until = MSEC_NEVER;
+	world->count[freezes ? STALLS : PAUSES]++;
+	start_source(world, FIRST_SOURCE, 1);
+	start_reader(world);
+	run(world, world->sim->now + (msec)2 * MAX_STALL + (msec)below(world, MAX_STALL));
+	if (!site->is_running)
+		return "the producer does not wait for its only consumer";
+	if (freezes)
+		sim_pause(world->sim, READER, TIME_LIMIT);
+	else
+		world->paused_until = 0;
+	run(world, world->sim->now + (msec)2 * MAX_STALL);
+	if (site->is_running)
+		return "the producer waits for a consumer that has finished or is frozen";
+	return (site->outcome.verdict == VERDICT_COMPLETE) != freezes ? NULL : "the verdict after a pause is wrong";
+}
+
 static const char *timeout_inside_record(struct world *world)
 {
 	struct site *site = world->site;
@@ -528,7 +554,7 @@ static const char *empty_input(struct world *world)
 static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	static const char *(*const scenario[])(struct world *) = {poison_job, paused_consumer, timeout_inside_record,
-		poison_job, rewound_group, damaged_records, deleted_segment, empty_input};
+		poison_job, rewound_group, damaged_records, deleted_segment, empty_input, long_pause};
 	struct world world = {.poison = UINT64_MAX, .deadline = MSEC_NEVER, .options.record_max = RECORD_MAX};
 	struct sim_options options = sim_defaults;
 
@@ -563,7 +589,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	return failure;
 }
 
-static const struct seed_runner runner = {run_seed, 160, counter_name, COUNTERS};
+static const struct seed_runner runner = {run_seed, 180, counter_name, COUNTERS};
 
 static void the_default_seeds_pass(void **state)
 {

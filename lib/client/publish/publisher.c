@@ -230,7 +230,8 @@ static bool linger(struct publisher *publisher, msec now)
 		(publisher->is_paused || (spool_is_done(spool) && producer_is_drained(spool->producer)))) {
 		uint64_t unacknowledged = producer_backlog(spool->producer, now).records;
 
-		if (publisher->drained_at == MSEC_NEVER || unacknowledged < publisher->unacknowledged)
+		if (publisher->drained_at == MSEC_NEVER || unacknowledged < publisher->unacknowledged ||
+			producer_awaits_paused(spool->producer))
 			publisher->drained_at = now;
 		publisher->unacknowledged = unacknowledged;
 	}
@@ -258,6 +259,13 @@ static bool finish(struct publisher *publisher, msec now)
 	return now < publisher->finish_by && input_is(publisher, PUBLISHER_INPUT_INCOMPLETE);
 }
 
+static enum producer_input input_state(const struct publisher *publisher)
+{
+	if (publisher->phase == PUBLISHER_BROKEN)
+		return PRODUCER_INPUT_FAILED;
+	return spool_is_full(&publisher->spool) ? PRODUCER_INPUT_LACKS_SPACE : PRODUCER_INPUT_OPEN;
+}
+
 bool publisher_turn(struct publisher *publisher, msec now)
 {
 	ASSERT(publisher->phase != PUBLISHER_CLOSED);
@@ -266,6 +274,7 @@ bool publisher_turn(struct publisher *publisher, msec now)
 	spool_turn(&publisher->spool, now);
 	if (publisher->spool.phase == SPOOL_FAILED)
 		publisher_fail_storage(publisher, now);
+	producer_set_input(publisher->spool.producer, input_state(publisher));
 	publisher->input.is_rate_limited = false;
 	if (now >= publisher->pause_at) {
 		publisher->is_paused = true;

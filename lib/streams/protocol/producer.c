@@ -361,10 +361,7 @@ bool producer_is_acknowledged(const struct producer *producer)
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
 		const struct subscription *subscription = subscription_at(producer, i);
 
-		if (subscription->outstanding > 0 || subscription->held_count > 0)
-			return false;
-		if (subscription->reader != NULL &&
-			subscription->account->cursor + subscription->skipped < subscription_reach(subscription))
+		if (subscription->outstanding > 0 || subscription_has_unacknowledged(subscription))
 			return false;
 	}
 	return true;

@@ -66,6 +66,8 @@ struct producer_options {
 	 */
 	msec linger;
 	bool is_linger_default;            /* a connected plain consumer has max_stall instead, if that is longer */
+	/* max_stall and the default linger count only while a consumer is suspected, or delays another one. */
+	bool allows_pauses;
 };
 
 /* A node has one producer for a stream id: ASSERTs that there is none yet. */
@@ -90,6 +92,12 @@ bool producer_is_acknowledged(const struct producer *producer);
 
 /* How long a connected consumer with unacknowledged records may make no progress after the end of the input. */
 msec producer_final_patience(const struct producer *producer);
+/* Whether that limit is suspended for some consumer; see options.allows_pauses. */
+bool producer_awaits_paused(const struct producer *producer);
+
+/* Unless the input is open, the owner waits for the slowest consumer even if the producer has room. */
+enum producer_input { PRODUCER_INPUT_OPEN, PRODUCER_INPUT_LACKS_SPACE, PRODUCER_INPUT_FAILED };
+void producer_set_input(struct producer *producer, enum producer_input input);
 
 /* producer_write ASSERTs this. PRODUCER_ROOM tells when it becomes true again. */
 bool producer_has_room(const struct producer *producer);

@@ -186,6 +186,7 @@ struct producer {
 	uint64_t start_offset;                 /* the first unfinished record at that time */
 	struct succession start_succession;    /* and what plain consumers had acknowledged */
 	msec ended_at;
+	enum producer_input input;
 	struct backlog_size unfinished_size;   /* with `past`: see producer_set_backlog_size */
 	struct list readers;                   /* struct known_reader, as they came; see plain_consumers.c */
 	size_t away;                           /* of them */
@@ -294,6 +295,7 @@ struct subscription {
 	struct stream_timer pace_timer;
 	msec since;
 	msec quiet_since;                      /* when a timer last saw progress */
+	msec may_pause_until;                  /* each tick extends it while a pause is permitted */
 	bool progressed;                       /* acknowledgements came since then: sent() is not told the time */
 	bool ended;
 	struct stream_timer timer;
@@ -648,6 +650,7 @@ void outcome_count_return(struct producer *producer, uint64_t key);
 struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish);
 void subscription_drop(struct subscription *subscription);
 void subscription_set_lags(struct subscription *subscription, bool lags);
+bool subscription_has_unacknowledged(const struct subscription *subscription);
 bool subscription_is_full(const struct subscription *subscription);
 bool subscription_holds_up(const struct subscription *subscription);   /* it is full, and what is written would have to wait */
 /* message: taken. */

@@ -8,7 +8,7 @@
  * When everything is acknowledged and END was sent, it has producer_final_patience between TAKENs, and until END_ACK.
  * Acknowledgements come without a time
  * (machine.h: sent), so they only leave a mark, and a timer that fires every quarter of the patience gives the mark its time. A
- * stall is therefore never noticed early, and at most a quarter late.
+ * stall is therefore never noticed early, and at most a quarter late. Neither limit runs while may_pause is true.
  *
  * Queue. Where a slow subscriber must not hold up the others (policies disconnect and drop), messages for a full link wait
  * here, and follow as the link is acknowledged; and so does what a subscriber gets from the backlog, whatever the policy. But for
@@ -26,6 +26,97 @@
 #define WINDOW_MIN (64u * KIB)
 #define PATIENCE_SLICES 4
 #define REFILL_LATER_FROM 256 /* records that a group member holds */
+
+/* ---- permitted pauses ---- */
+
+static bool is_alive(const struct subscription *subscription)
+{
+	const struct catalog *catalog = subscription->producer->streams->catalog;
+
+	return catalog == NULL || !catalog_is_suspected(catalog, &subscription->link->peer);
+}
+
+bool subscription_has_unacknowledged(const struct subscription *subscription)
+{
+	if (subscription->crew != NULL)
+		return subscription->held_count > 0;
+	if (subscription->reader == NULL)
+		return subscription->outstanding > 0;
+	return subscription->account->cursor + subscription->skipped < subscription_reach(subscription);
+}
+
+static bool is_ready_for_more(const struct subscription *subscription)
+{
+	return !subscription->ended && !subscription_has_unacknowledged(subscription) && is_alive(subscription);
+}
+
+static bool blocks_input(const struct subscription *paused)
+{
+	const struct producer *producer = paused->producer;
+
+	if (producer->ended)
+		return false;
+	if (producer->input != PRODUCER_INPUT_OPEN || subscription_holds_up(paused))
+		return true;
+	if (crews_are_full(producer))
+		return paused->crew != NULL && paused->account->cursor <= crews_behind(producer);
+	return producer->is_crowded && paused->account->cursor <= producer->slowest;
+}
+
+/* The producers of one node share their input, and a process that consumes several of them is one consumer. */
+static bool is_input_awaited(const struct subscription *paused)
+{
+	TABLE_EACH (const struct producer, producer, &paused->producer->streams->producers) {
+		for (size_t i = 0; !producer->ended && i < producer->subscriptions.count; i++) {
+			const struct subscription *other = subscription_at(producer, i);
+			bool is_same = producer == paused->producer ? other == paused
+								    : id_equal(&other->link->peer, &paused->link->peer);
+
+			if (!is_same && is_ready_for_more(other))
+				return true;
+		}
+	}
+	return false;
+}
+
+/* Whether another member of its group could process the records that it holds. */
+static bool has_idle_member(const struct subscription *paused)
+{
+	if (paused->crew == NULL || paused->held_count == 0)
+		return false;
+	LIST_EACH (node, &paused->crew->members)
+		if (is_ready_for_more(crew_member_of(node)))
+			return true;
+	return false;
+}
+
+static bool may_pause(const struct subscription *subscription)
+{
+	const struct producer *producer = subscription->producer;
+
+	if (!producer->options.allows_pauses || !is_alive(subscription))
+		return false;
+	if (producer->waiting_count > 0 || has_idle_member(subscription))
+		return false;
+	return !blocks_input(subscription) || !is_input_awaited(subscription);
+}
+
+void producer_set_input(struct producer *producer, enum producer_input input)
+{
+	producer->input = input;
+}
+
+bool producer_awaits_paused(const struct producer *producer)
+{
+	if (!producer->options.is_linger_default || producer->is_paused)
+		return false;
+	TABLE_EACH (const struct subscription, subscription, &producer->subscriptions)
+		if (subscription_has_unacknowledged(subscription) && may_pause(subscription))
+			return true;
+	return false;
+}
+
+/* ---- time limits and sending ---- */
 
 msec producer_final_patience(const struct producer *producer)
 {
@@ -47,6 +138,18 @@ static msec patience(const struct subscription *subscription)
 	return subscription->crew != NULL ? options->linger : producer_final_patience(subscription->producer);
 }
 
+/* When the subscriber is disconnected unless it makes progress. A linger that the user gave also ends a permitted pause. */
+static msec stalls_at(const struct subscription *subscription)
+{
+	const struct producer *producer = subscription->producer;
+	msec pause_end = subscription->may_pause_until;
+
+	if (!producer->options.is_linger_default && (producer->ended || producer->input == PRODUCER_INPUT_FAILED))
+		pause_end = msec_min(pause_end,
+			msec_after(msec_max(subscription->quiet_since, producer->ended_at), producer->options.linger));
+	return msec_max(pause_end, msec_after(subscription->quiet_since, patience(subscription)));
+}
+
 static void arm(struct subscription *subscription, msec now)
 {
 	msec limit = patience(subscription);
@@ -55,7 +158,7 @@ static void arm(struct subscription *subscription, msec now)
 	if (limit != MSEC_NEVER && !subscription_peeks(subscription)) {
 		msec slice = limit / PATIENCE_SLICES > 0 ? limit / PATIENCE_SLICES : 1;
 
-		due = msec_min(msec_after(now, slice), msec_after(subscription->quiet_since, limit));
+		due = msec_min(msec_after(now, slice), stalls_at(subscription));
 	}
 	stream_timer_set(subscription->producer->streams, &subscription->timer, due);
 }
@@ -326,7 +429,10 @@ void subscription_tick(struct subscription *subscription, msec now, struct outbo
 		subscription->quiet_since = now;
 	}
 	ASSERT(now >= subscription->quiet_since);
-	if (!is_left_behind && (limit == MSEC_NEVER || now - subscription->quiet_since < limit)) {
+	/* The permission may end just before the next tick, and the whole limit applies from then on. */
+	if (limit != MSEC_NEVER && may_pause(subscription))
+		subscription->may_pause_until = msec_after(msec_after(now, limit / PATIENCE_SLICES), limit);
+	if (!is_left_behind && now < stalls_at(subscription)) {
 		arm(subscription, now);
 		return;
 	}

@@ -466,7 +466,8 @@ static void on_turn(uv_prepare_t *prepare)
 	bool moved = true;
 
 	wake(runtime);
-	runtime->again = false;
+	if (!runtime->is_in_wait)
+		runtime->again = false;
 	node_set_wall(runtime->node, now, runtime_wall(runtime));
 	review_relays(runtime, now);
 	refresh_tickets(runtime, now);
@@ -658,7 +659,10 @@ void runtime_run(struct runtime *runtime)
 
 void runtime_wait(struct runtime *runtime)
 {
+	runtime->is_in_wait = true;
 	uv_run(&runtime->loop, UV_RUN_ONCE);
+	runtime->is_in_wait = false;
+	runtime->again = false;
 }
 
 void runtime_close(struct runtime *runtime)

@@ -88,7 +88,7 @@ MUST_CHECK enum error runtime_open(const struct runtime_options *options, struct
 void runtime_run(struct runtime *runtime);
 /*
  * For programs that wait in the middle of their work: takes one turn, sleeps until something may have happened, and returns. It
- * does not sleep if turn() has called runtime_again().
+ * does not sleep if runtime_again() was called since it last returned.
  */
 void runtime_wait(struct runtime *runtime);
 /* Closes everything; asserts that libuv has nothing left. Not to be called inside a turn. NULL is fine. */

@@ -100,6 +100,7 @@ struct runtime {
 	msec ask_rest_at; /* when to query further addresses of large names; MSEC_NEVER: after a failure; 0: not at all */
 	bool serves_locks;
 	bool again;
+	bool is_in_wait;    /* the program has its turn only when runtime_wait returns */
 	bool leaving;
 	bool shut;
 };

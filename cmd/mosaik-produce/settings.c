@@ -377,11 +377,17 @@ static const char *const examples[] = {
 	NULL
 };
 
+static const struct help_note notes[] = {
+	{NULL, "", "--json", "send only the member \"data\" of each JSON object"},
+	{.subcommands = NULL}
+};
+
 const struct command command = {
 	.name = "mosaik-produce",
 	.usage = "-n NETWORK [options] STREAM",
 	.examples = examples,
 	.options = rows,
+	.notes = notes,
 	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
 	.check = check,
 	.data_option = 'm',

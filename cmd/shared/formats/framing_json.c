@@ -113,6 +113,40 @@ static size_t utf8_prefix(struct bytes text)
 	return valid;
 }
 
+/* Whether the writer below can produce this member. It writes "status" only in a reply, beside "seq". */
+static bool is_known_member(struct bytes object, struct bytes name)
+{
+	static const char *const known[] = {"data", "data_b64", "stream", "from", "host", "seq", "ts", "again", "produced",
+		"origin", "origin_host", "certified_host", "certified_source", "run", "cursor"};
+
+	for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+		if (bytes_equal(name, bytes_of_text(known[i])))
+			return true;
+	return bytes_equal(name, bytes_of_text("status")) && document_member(object, "seq", &(struct bytes){0});
+}
+
+static void find_unknown_member(struct record_reader *reader, struct bytes object)
+{
+	struct bytes rest = object, name, value;
+
+	while (reader->unknown_member == UNKNOWN_MEMBER_NONE && document_next_member(&rest, &name, &value)) {
+		if (is_known_member(object, name))
+			continue;
+		if (name.size >= sizeof reader->unknown_name)
+			name.size = utf8_prefix(bytes_of(name.data, sizeof reader->unknown_name - 1));
+		memcpy(reader->unknown_name, name.data, name.size);
+		reader->unknown_member = UNKNOWN_MEMBER_FOUND;
+	}
+}
+
+const char *record_reader_take_unknown_member(struct record_reader *reader)
+{
+	if (reader->unknown_member != UNKNOWN_MEMBER_FOUND)
+		return NULL;
+	reader->unknown_member = UNKNOWN_MEMBER_REPORTED;
+	return reader->unknown_name;
+}
+
 static enum error decode(struct record_reader *reader, struct bytes text)
 {
 	struct document_fault fault;
@@ -131,6 +165,8 @@ static enum error decode(struct record_reader *reader, struct bytes text)
 		error = decode_member(reader, buffer_bytes(&stored));
 	if (error == OK && reader->streams)
 		error = decode_stream(reader, buffer_bytes(&stored));
+	if (error == OK)
+		find_unknown_member(reader, buffer_bytes(&stored));
 	buffer_fini(&stored);
 	return error;
 }

@@ -119,7 +119,7 @@ static inline bool common_waits_bounded(const struct common *common)
 /* Replaces the text of an option in the help for some subcommands. The first note that matches applies. */
 struct help_note {
 	const char *programs;                  /* names without "mosaik-", separated by blanks; NULL: any */
-	const char *subcommands;               /* separated by blanks; NULL ends a table */
+	const char *subcommands;               /* separated by blanks; "": the program itself; NULL ends a table */
 	const char *subject;                   /* "--from", or "--from VERSION" to rename its value too */
 	const char *text;                      /* one line of up to 50 columns; NULL: the option is left out */
 };

@@ -23,9 +23,9 @@ static bool is_about(const struct help_note *note, const char *option)
 /* Returns the note on an option of the subcommand; NULL if there is none. */
 static const struct help_note *find_note(const struct command *command, const struct subcommand *verb, const char *option)
 {
-	for (const struct help_note *note = command->notes; verb && note && note->subcommands; note++)
+	for (const struct help_note *note = command->notes; note && note->subcommands; note++)
 		if ((!note->programs || options_has_word(note->programs, command->name + strlen(PROGRAM_PREFIX))) &&
-			options_has_word(note->subcommands, verb->name) && is_about(note, option))
+			(verb ? options_has_word(note->subcommands, verb->name) : !*note->subcommands) && is_about(note, option))
 			return note;
 	return NULL;
 }

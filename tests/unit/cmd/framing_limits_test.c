@@ -78,6 +78,26 @@ static void test_mistakes(void **state)
 	}
 }
 
+static void test_only_members_that_are_never_written_are_unknown(void **state)
+{
+	const struct record_origin origin = {.stream = "s", .host = "h", .again = 1, .status = &(unsigned){0},
+		.origin = &(struct id){{1}}, .origin_host = "o", .certified_host = "c", .certified_source = "d", .run = 1,
+		.has_cursor = true, .produced = 1};
+	struct record_reader *reader = record_reader_new(FRAMING_JSON, LARGE);
+	struct list_of list = {.count = 0};
+	struct buffer text = {0};
+
+	(void)state;
+	assert_int_equal(record_frame(FRAMING_JSON, TEXT("\xff"), &origin, &text), OK);
+	buffer_append(&text, TEXT("{\"data\":\"a\",\"id\":7}\n{\"data\":\"a\",\"type\":1}\n"));
+	assert_int_equal(read_all(reader, buffer_bytes(&text), 0, &list), OK);
+	assert_string_equal(record_reader_take_unknown_member(reader), "id");
+	assert_null(record_reader_take_unknown_member(reader));
+	list_fini(&list);
+	buffer_fini(&text);
+	record_reader_free(reader);
+}
+
 /* A mistake, and not a crash: the limit is 2,048 levels. */
 static void test_deep_nesting(void **state)
 {
@@ -254,6 +274,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_mistakes),
 		cmocka_unit_test(test_deep_nesting),
+		cmocka_unit_test(test_only_members_that_are_never_written_are_unknown),
 		cmocka_unit_test(test_record_max),
 		cmocka_unit_test(test_record_max_sized),
 		cmocka_unit_test(test_record_max_json),

@@ -123,7 +123,7 @@ static int store_batches(struct enqueue *enqueue)
 		struct blob *batch = NULL;
 		uint64_t count = 0;
 
-		if (!too_long_next_batch(enqueue->reader, &enqueue->long_warned, "; " NOTHING, &batch, &count))
+		if (!too_long_next_batch(enqueue->reader, &enqueue->long_warned, enqueue->settings, &batch, &count))
 			return EXIT_DATA;
 		if (!batch)
 			break;

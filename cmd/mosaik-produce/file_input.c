@@ -30,7 +30,7 @@ static void on_long_line(struct file_input *input, const struct follower_notice 
 	snprintf(where, sizeof where, "'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64 " bytes", notice->path,
 		notice->offset, input->settings->max_record);
 	if (input->settings->on_long == LONG_FAIL) {
-		report("framing", too_long_hints, "%s; see --max-record and --on-long", where);
+		too_long_report(input->settings, where);
 		return;
 	}
 	found->last_is_cut = input->settings->on_long == LONG_CUT;

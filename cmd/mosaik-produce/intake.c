@@ -153,7 +153,7 @@ void intake_free(struct record_intake *intake)
 bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count)
 {
 	record_reader_limit(intake->reader, most);
-	return too_long_next_batch(intake->reader, &intake->long_warned, "", batch, count);
+	return too_long_next_batch(intake->reader, &intake->long_warned, intake->settings, batch, count);
 }
 
 enum stdio_status intake_read(struct record_intake *intake, msec now, size_t most, size_t *work)

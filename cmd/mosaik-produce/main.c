@@ -557,6 +557,8 @@ static int write_to_inbox(struct produce_settings *settings, const char *stream)
 	if (settings->keep_text)
 		warn("--keep has no effect here; give it to the producer that serves '%s'", settings->data);
 	spool_become_owner(settings, &journal);
+	if (settings->enqueue)
+		spool_adopt_destination(settings, &journal);
 	return settings->enqueue ? enqueue_run(settings, stream) : group_command_run(settings, stream);
 }
 

@@ -171,7 +171,7 @@ static bool route_all(struct router *router)
 	struct blob *batch;
 	uint64_t count;
 
-	while (too_long_next_batch(router->reader, &router->long_warned, "", &batch, &count)) {
+	while (too_long_next_batch(router->reader, &router->long_warned, router->settings, &batch, &count)) {
 		struct bytes rest, record;
 		bool is_valid = true;
 		size_t used = 0;

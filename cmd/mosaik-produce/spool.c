@@ -123,6 +123,20 @@ static void check_kind(const struct produce_settings *settings, const struct id 
 	buffer_fini(&offsets);
 }
 
+void spool_adopt_destination(struct produce_settings *settings, const struct id *stream)
+{
+	struct forwarder_state state;
+	struct buffer offsets = {0};
+
+	if (journal_peek_offsets(settings->data, stream, &offsets) == 0 &&
+		forwarder_state_decode(buffer_bytes(&offsets), &state)) {
+		settings->replicated = true;
+		if (settings->max_record > STREAM_RECORD_MAX)
+			settings->max_record = STREAM_RECORD_MAX;
+	}
+	buffer_fini(&offsets);
+}
+
 static void report_other_secret(struct runtime *runtime, const struct journal_label *label, const char *stream,
 	enum network_match match)
 {

@@ -34,6 +34,8 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
  * of --data if the stream is new. Exits with status 74 if that fails. stream: the id of the journal.
  */
 void spool_become_owner(struct produce_settings *settings, const struct id *stream);
+/* If a publisher has used the journal, applies --replicated and its record limit. stream: the id of the journal. */
+void spool_adopt_destination(struct produce_settings *settings, const struct id *stream);
 const char *spool_inbox_reason(int error); /* the text for the errno of a writer of the inbox */
 
 #endif

@@ -2,9 +2,26 @@
 #include "cmd/mosaik-produce/too_long.h"
 
 #include "cmd/shared/options/options.h"
+#include "streams/replica/stream_batch.h"
 
-const char *const too_long_hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
-	"--max-record raises the limit, with --replicated to at most 1023K", NULL};
+static const char *effect_of_error(const struct produce_settings *settings)
+{
+	return settings->enqueue ? "; nothing was enqueued" : "";
+}
+
+static const char *limit_advice(const struct produce_settings *settings)
+{
+	if (!settings->replicated)
+		return settings->max_record < RECORD_SIZE_LIMIT ? ", or raise --max-record" : "";
+	return settings->max_record < STREAM_RECORD_MAX ? ", or raise --max-record to at most 1023K"
+							: ", because a replicated stream accepts no larger record";
+}
+
+void too_long_report(const struct produce_settings *settings, const char *where)
+{
+	report("framing", NULL, "%s; use --on-long skip%s%s%s", where, settings->as ? "" : " or cut", limit_advice(settings),
+		effect_of_error(settings));
+}
 
 void too_long_warn(struct long_records found, const char *where, uint64_t *warned)
 {
@@ -17,8 +34,8 @@ void too_long_warn(struct long_records found, const char *where, uint64_t *warne
 		(unsigned long long)count);
 }
 
-bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const char *suffix, struct blob **batch,
-	uint64_t *count)
+bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const struct produce_settings *settings,
+	struct blob **batch, uint64_t *count)
 {
 	enum error error = record_reader_batch(reader, batch, count);
 	const char *member = record_reader_take_unknown_member(reader);
@@ -28,9 +45,10 @@ bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const c
 		     "omit -j to send whole lines",
 			member);
 	too_long_warn(record_reader_long(reader), record_reader_where(reader), warned);
-	if (error != OK)
-		report("framing", error == ERROR_FRAME_TOO_LARGE ? too_long_hints : NULL, "%s%s", record_reader_where(reader),
-			suffix);
+	if (error == ERROR_FRAME_TOO_LARGE)
+		too_long_report(settings, record_reader_where(reader));
+	else if (error != OK)
+		report("framing", NULL, "%s%s", record_reader_where(reader), effect_of_error(settings));
 	return error == OK;
 }
 

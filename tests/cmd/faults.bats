@@ -599,7 +599,7 @@ reports() { mosaik-status | tee status.err | grep "$1"; }
 	for how in spool '--replicated shipped'; do
 		# shellcheck disable=SC2086  # the words are arguments
 		run -65 mosaik-produce --data "${how#* }.d" --max-record 1K --file app.log $how
-		eventually reports "^stalled: the follower .* '${how#* }' has stopped at an over-long line"
+		eventually reports "^stalled: the follower .* '${how#* }' has stopped at an over-long line.*--on-long skip or cut"
 	done
 }
 

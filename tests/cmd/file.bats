@@ -381,7 +381,7 @@ has() { printf '%s\n' "$@" | cmp - out; }
 @test "a long line names its file, and --on-long continues there" {
 	printf '%s\n' one 'much too long' two >app.log
 	run -65 mosaik-produce --data data --file app.log --max-record 4 --linger 0 logs
-	[[ $output == *"app.log', byte 4: a line is over the maximum of 4 bytes; see --max-record and --on-long"* ]]
+	[[ $output == *"app.log', byte 4: a line is over the maximum of 4 bytes; use --on-long skip or cut, or raise --max-record"* ]]
 	archive
 	start --file app.log --max-record 4 --on-long cut --rate 100/s
 	eventually has one much two

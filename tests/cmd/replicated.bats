@@ -156,6 +156,22 @@ open_publisher() { # [OPTION...]
 	read_all | cmp - <(cat fits fits && echo b)
 }
 
+@test "a record that the stream cannot take is refused on entry to its spool, with remedies that work" {
+	replica 1
+	printf 'a\n%01047553d\nb\n' 0 >input
+	run -65 mosaik-produce --replicated --data spool --enqueue orders <input
+	publish --data spool -m first
+	run -65 mosaik-produce --data spool --enqueue --max-record 2M orders <input
+	[[ $output == *"--on-long skip or cut"*"nothing was enqueued" && $output != *--max-record* ]]
+	for action in skip cut; do mosaik-produce --data spool --enqueue --on-long $action orders <input; done
+	publish --data spool </dev/null
+	read_all | cmp - <(printf 'first\na\nb\na\n%01047552d\nb\n' 0)
+	run -65 publish --data spool --file input --with-filename
+	[[ $output == *"--on-long skip or cut"* && $output != *--max-record* ]]
+	background mosaik-produce --replicated --data spool --file input --with-filename --on-long cut orders
+	eventually prints 9 stream info -o next
+}
+
 @test "reading deletes nothing, and consumers report what trim has deleted" {
 	replica 1
 	seq 0 9 | publish

@@ -78,7 +78,7 @@ static const struct {
 	[STALL_UNREADABLE] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"}, "cannot read "},
 	[STALL_ENDED] = {{"stalled", OVERVIEW_DEGRADED, "read the log of that producer"},
 		"has no publisher, because that has ended with an error"},
-	[STALL_LONG_LINE] = {{"stalled", OVERVIEW_DEGRADED, "start it with a larger --max-record, or with --on-long"},
+	[STALL_LONG_LINE] = {{"stalled", OVERVIEW_DEGRADED, "start it with --on-long skip or cut, or as its log advises"},
 		"has stopped at an over-long line in "},
 	[STALL_DELETED] = {{"lost", OVERVIEW_DEGRADED, "put them back, or restart its producer and " ROW_DISMISS},
 		"has lost files: they were deleted or moved"},

@@ -4,13 +4,15 @@
 #include <errno.h>
 #include <time.h>
 
+#include "client/backup/backup_stream.h"
+#include "cmd/shared/host/retention_text.h"
 #include "cmd/shared/stdio/listing.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/shared/options/exit.h"
 #include "cmd/shared/options/printed.h"
 
-enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID };
+enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID, KEEP };
 
 static const struct column columns[] = {
 	{"name", COLUMN_TEXT},
@@ -22,6 +24,7 @@ static const struct column columns[] = {
 	{"bytes", COLUMN_NUMBER},
 	{"saved", COLUMN_TEXT},
 	{"id", COLUMN_TEXT},
+	{"keep", COLUMN_EXTRA_TEXT},
 	{.name = NULL},
 };
 
@@ -30,7 +33,7 @@ static void print_store(struct listing *listing, const struct backup_store *stor
 	time_t seconds = (time_t)(store->saved_at / 1000);
 	struct buffer types = {0};
 	struct tm utc;
-	char saved[40], id[ID_SHORT_SIZE];
+	char saved[40], id[ID_SHORT_SIZE], keep[RETENTION_TEXT_SIZE];
 
 	backup_types_print(&store->shape, &types);
 	listing_text(listing, NAME, bytes_of_text(store->name));
@@ -44,6 +47,10 @@ static void print_store(struct listing *listing, const struct backup_store *stor
 		listing_text(listing, SAVED, bytes_of(saved, strftime(saved, sizeof saved, "%Y-%m-%dT%H:%M:%SZ", &utc)));
 	id_format_short(&store->id, id);
 	listing_text(listing, STORE_ID, bytes_of_text(id));
+	if (store->shape.kind == BACKUP_STREAM) {
+		retention_text_format(backup_stream_retention(store->content), keep);
+		listing_text(listing, KEEP, bytes_of_text(keep));
+	}
 	listing_end_row(listing);
 	buffer_fini(&types);
 }

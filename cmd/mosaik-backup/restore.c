@@ -305,12 +305,18 @@ static int replace_collection(struct job *job, const struct backup_store *saved,
 static int replace_content(struct job *job, const struct backup_store *saved, const struct backup_target *target)
 {
 	uint64_t version = 0;
+	struct restore_plan plan = {0};
+	bool is_stream = saved->shape.kind == BACKUP_STREAM;
+	int status = is_stream ? streams_plan(job->settings, saved, target, &plan) : EXIT_YES;
 
-	if (!disks_have_room(job->settings, target, saved->content.size, &job->unmeasured))
-		return EXIT_TEMPORARY;
-	int status = saved->shape.kind == BACKUP_STREAM ? streams_restore(job->settings, saved, target, &version)
-							: replace_collection(job, saved, target, &version);
+	if (status == EXIT_YES) {
+		uint64_t size = is_stream ? plan.stream.items.size + plan.forecast.bytes : saved->content.size;
 
+		if (!disks_have_room(job->settings, target, size, &job->unmeasured))
+			return EXIT_TEMPORARY;
+		status = is_stream ? streams_restore(job->settings, saved, target, &plan, &version)
+				   : replace_collection(job, saved, target, &version);
+	}
 	if (status == EXIT_YES || status == EXIT_TEMPORARY || status == EXIT_DEADLINE || status == EXIT_UNAVAILABLE)
 		job->has_full_disk |= disks_report_full(job->settings, target, version);
 	return status;

@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "client/backup/backup_stream.h"
 #include "cmd/shared/host/retention_text.h"
 #include "cmd/shared/options/exit.h"
 
@@ -105,14 +104,14 @@ int streams_save(const struct common *common, struct remote *remote, struct back
 
 /* ---- restoring ---- */
 
-static void report_restored(const char *name, bool is_copy, struct range records, uint64_t retained)
+static void report_restored(const char *name, bool is_copy, struct range records, uint64_t deleted)
 {
 	warn("stream '%s' is restored, and starts a new run at offset %" PRIu64 "%s", name, records.end,
 		is_copy ? "" : "; drop it on its former hosts before they start, to avoid a split brain");
-	if (retained > records.first)
+	if (deleted > 0)
 		warn("the retention of stream '%s' now deletes about %" PRIu64 " of the %" PRIu64
 		     " restored records; to read those, restore into a stream with --keep all",
-			name, retained - records.first, records.end - records.first);
+			name, deleted, records.end - records.first);
 }
 
 static int report_failure(struct remote *remote, const char *name, enum stream_restore_step step, enum error reason)
@@ -157,22 +156,26 @@ static enum error probe_gate(const struct common *common, struct remote *remote)
 	return reason;
 }
 
-/*
- * A closed gate would leave a stream with marks half restored, because they follow the records. It also makes the replicas
- * decompress the records, which the retention could then delete. Returns the exit status.
- */
-static int check_gate(const struct common *common, struct remote *remote, const char *name, const struct saved_stream *stream,
-	struct stream_retention retention)
+/* A closed gate would leave a stream with marks half restored, because they follow the records. */
+static int inspect_target(const struct common *common, struct remote *remote, struct restore_plan *plan,
+	struct stream_info *info)
 {
-	bool has_marks = stream_state_items_have_mark(stream->items);
-	uint64_t plain_size = backup_stream_outgrows(stream, retention);
+	struct restore_reply reply = send_query(common, remote, (struct stream_query){.kind = STREAM_QUERY_INFO}, 0);
 
-	if (!has_marks && plain_size == 0)
-		return EXIT_YES;
+	if (reply.reason != OK)
+		return status_before_upload(remote, reply.reason);
+	if (stream_info_decode(reply.result, info) != OK)
+		return remote_malformed();
 	enum error reason = probe_gate(common, remote);
 
-	if (has_marks || reason != ERROR_OLDER_MEMBER)
-		return status_before_upload(remote, reason);
+	plan->compresses = reason == OK;
+	if (reason == ERROR_OLDER_MEMBER && !stream_state_items_have_mark(plan->stream.items))
+		return EXIT_YES;
+	return status_before_upload(remote, reason);
+}
+
+static int report_outgrown(const char *name, struct stream_retention retention, uint64_t plain_size)
+{
 	char keep[RETENTION_TEXT_SIZE];
 
 	retention.bytes = (plain_size / MIB + 1) * (uint64_t)MIB;
@@ -185,8 +188,9 @@ static int check_gate(const struct common *common, struct remote *remote, const 
 }
 
 static int upload(const struct common *common, struct remote *remote, const struct backup_store *saved,
-	const struct saved_stream *stream, uint64_t *version)
+	const struct restore_plan *plan, uint64_t *version)
 {
+	const struct saved_stream *stream = &plan->stream;
 	enum stream_restore_step step = STREAM_RESTORE_CONTINUES;
 	struct restore_reply reply = {.reason = OK};
 	struct stream_restore restore;
@@ -201,6 +205,7 @@ static int upload(const struct common *common, struct remote *remote, const stru
 		sent.items = buffer_bytes(&items);
 	}
 	backup_stream_restore_init(&restore, &sent, &saved->hash);
+	restore.compresses = plan->compresses;
 	remote_set_idempotent(remote, true);
 	while (step == STREAM_RESTORE_CONTINUES && reply.reason == OK) {
 		reply = ask(common, remote,
@@ -215,35 +220,45 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	return step == STREAM_RESTORE_DONE ? EXIT_YES : report_failure(remote, saved->name, step, reply.reason);
 }
 
-int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
-	const struct backup_target *target, uint64_t *version)
+static const struct remote_wanted restoring = {.permission = ACCESS_SERVE, .waiting = WAITS_FOR_FAILOVER, .knows_outcome = true};
+
+int streams_plan(const struct backup_settings *settings, const struct backup_store *saved, const struct backup_target *target,
+	struct restore_plan *plan)
 {
-	struct store_link link = {.wanted = {.permission = ACCESS_SERVE, .waiting = WAITS_FOR_FAILOVER, .knows_outcome = true}};
-	struct saved_stream stream;
+	struct store_link link = {.wanted = restoring};
 	struct stream_info info = {0};
 	struct state state;
-	enum error error = backup_stream_read(saved->content, &stream, &state);
+	enum error error = backup_stream_read(saved->content, &plan->stream, &state);
 	int status = EXIT_YES;
 
 	ASSERT(error == OK);
+	state.ops->free(state.self);
 	struct remote *remote = store_open(settings, target, &link, &status);
 
-	if (remote) {
-		struct restore_reply reply = send_query(&settings->common, remote,
-			(struct stream_query){.kind = STREAM_QUERY_INFO}, 0);
+	if (!remote)
+		return status;
+	msec wall = wall_of(remote);
 
-		if (reply.reason != OK)
-			status = status_before_upload(remote, reply.reason);
-		else if (stream_info_decode(reply.result, &info) != OK)
-			status = remote_malformed();
-		else
-			status = check_gate(&settings->common, remote, saved->name, &stream, info.retention);
-		if (status == EXIT_YES && (status = upload(&settings->common, remote, saved, &stream, version)) == EXIT_YES)
-			report_restored(saved->name, settings->into != NULL, stream.records,
-				stream_extents_retained(&stream_state_summary(&state)->extents, info.retention,
-					wall_of(remote)));
-		status = remote_free(remote, status);
-	}
-	state.ops->free(state.self);
-	return status;
+	status = remote_free(remote, inspect_target(&settings->common, remote, plan, &info));
+	if (status != EXIT_YES)
+		return status;
+	plan->forecast = backup_stream_forecast(&plan->stream, plan->compresses, info.retention, wall);
+	return plan->forecast.outgrows ? report_outgrown(saved->name, info.retention, plan->forecast.bytes) : EXIT_YES;
+}
+
+int streams_restore(const struct backup_settings *settings, const struct backup_store *saved,
+	const struct backup_target *target, const struct restore_plan *plan, uint64_t *version)
+{
+	struct store_link link = {.wanted = restoring};
+	int status = EXIT_YES;
+	struct remote *remote = store_open(settings, target, &link, &status);
+
+	if (!remote)
+		return status;
+	if (plan->compresses)
+		remote_require(remote, SKILL_V0_6);
+	status = upload(&settings->common, remote, saved, plan, version);
+	if (status == EXIT_YES)
+		report_restored(saved->name, settings->into != NULL, plan->stream.records, plan->forecast.deleted);
+	return remote_free(remote, status);
 }

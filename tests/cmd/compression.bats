@@ -87,6 +87,27 @@ growth() {
 	has_lines 6 100000
 }
 
+@test "a restore compresses plain records, and warns only if the stored size exceeds the retention" {
+	replica 1 --expect 1
+	stream keep 7d 1G
+	lines 50000 | publish --no-compress
+	backup save all.mosaik
+	[ "$(mosaik-backup list all.mosaik -o keep)" = '7d 1G' ]
+	[ "$(mosaik-backup list all.mosaik | awk -F '\t' '{ print NF }')" = 9 ]
+	stop 1
+	MOSAIK_NETWORK=$MOSAIK_NETWORK-new
+	background mosaik-stream serve orders --keep 1M --lan --expect 1 --data d2
+	background mosaik-stream serve small --keep 10K --lan --expect 1 --data d3
+	run -0 backup restore all.mosaik --all
+	[[ $output != *retention* ]]
+	has_lines 50000
+	[ "$(stream info -o bytes)" -lt 500000 ]
+	run -0 backup restore all.mosaik orders --into small
+	[[ $output =~ now\ deletes\ about\ ([0-9]+) ]]
+	starts_at() { [ "$(mosaik-stream info small -o first)" = "$1" ]; }
+	eventually starts_at "${BASH_REMATCH[1]}"
+}
+
 @test "a followed file is compressed, and a crash of its publisher repeats no line" {
 	replica 1 --expect 1
 	lines 5000 >log

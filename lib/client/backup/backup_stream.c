@@ -6,6 +6,7 @@
 #include "stores/collections/sequence.h"
 
 #define LOG_MAX (16u * MIB) /* bytes in the Raft log between two snapshots */
+#define SIZE_TOLERANCE 16 /* a stream only estimates its size after a trim, so 1/16 more is no sign of compression */
 
 static bool next_page(struct bytes *rest, struct bytes *page)
 {
@@ -25,6 +26,7 @@ static bool read_pages(struct bytes rest, const struct stream_extents *extents, 
 	struct bytes page;
 
 	saved->pages = rest;
+	saved->source_bytes = extents->bytes;
 	saved->records = (struct range){extents->first, extents->first};
 	for (struct bytes from = rest; next_page(&rest, &page); from = rest) {
 		if (!stream_page_is_valid(page) || !stream_page_decompress(page, NULL))
@@ -61,6 +63,16 @@ enum error backup_stream_read(struct bytes content, struct saved_stream *out, st
 	*state = loaded;
 	*out = saved;
 	return OK;
+}
+
+struct stream_retention backup_stream_retention(struct bytes content)
+{
+	struct bytes item;
+	struct stream_summary *summary = sequence_next(&content, &item) ? stream_state_decode_summary(item) : NULL;
+	struct stream_retention retention = summary ? summary->retention : STREAM_KEEP_ALL;
+
+	memory_free(summary);
+	return retention;
 }
 
 /* ---- saving ---- */
@@ -225,19 +237,53 @@ uint64_t backup_stream_restore_space(uint64_t size, uint64_t reserve, uint64_t u
 	return total - u64_min(total, used);
 }
 
-uint64_t backup_stream_outgrows(const struct saved_stream *saved, struct stream_retention retention)
+static void compress_if_plain(struct stream_batch *batch, struct buffer *room)
 {
+	if (!compression_is_used(batch->records))
+		(void)stream_batch_compress(batch, room);
+}
+
+static void set_page_command(struct stream_restore *restore, struct bytes batches)
+{
+	struct buffer page = {0}, room = {0};
+	struct stream_batch batch;
+
+	while (stream_batch_next(&batches, &batch)) {
+		if (restore->compresses)
+			compress_if_plain(&batch, &room);
+		stream_batch_encode(&batch, &page);
+	}
+	set_command(restore, (struct stream_command){STREAM_RESTORE_PAGE, .bytes = buffer_bytes(&page)});
+	buffer_fini(&page);
+	buffer_fini(&room);
+}
+
+struct restore_forecast backup_stream_forecast(const struct saved_stream *saved, bool compresses,
+	struct stream_retention retention, msec wall)
+{
+	struct stream_extents *extents = memory_new(sizeof *extents);
 	struct bytes rest = saved->pages, page;
 	struct stream_batch batch;
-	uint64_t stored = 0, plain = 0;
+	struct buffer room = {0};
+	bool has_grown = false;
 
 	while (next_page(&rest, &page)) {
 		while (stream_batch_next(&page, &batch)) {
-			stored += STREAM_BATCH_OVERHEAD + batch.origin.size + batch.records.size;
-			plain += STREAM_BATCH_OVERHEAD + batch.origin.size + compression_plain_size(batch.records);
+			if (compresses)
+				compress_if_plain(&batch, &room);
+			else if (compression_is_used(batch.records))
+				has_grown |= stream_batch_decompress(&batch, &room);
+			stream_extents_append(extents, &batch, retention);
 		}
 	}
-	return plain > stored && plain > retention.bytes ? plain : 0;
+	has_grown |= extents->bytes - extents->bytes / SIZE_TOLERANCE > saved->source_bytes;
+	struct restore_forecast forecast = {.bytes = extents->bytes,
+		.deleted = stream_extents_retained(extents, retention, wall),
+		.outgrows = !compresses && has_grown && extents->bytes > retention.bytes};
+
+	buffer_fini(&room);
+	memory_free(extents);
+	return forecast;
 }
 
 void backup_stream_restore_init(struct stream_restore *restore, const struct saved_stream *saved, const struct id *backup)
@@ -269,7 +315,7 @@ enum stream_restore_step backup_stream_restore_result(struct stream_restore *res
 		if (stream_page_range(restore->page).end <= result.next)
 			restore->page.size = 0; /* an earlier attempt has restored it */
 	if (restore->page.size > 0)
-		set_command(restore, (struct stream_command){STREAM_RESTORE_PAGE, .bytes = take_batches(&restore->page)});
+		set_page_command(restore, take_batches(&restore->page));
 	else if (unsent->items.size > 0)
 		set_command(restore, (struct stream_command){STREAM_RESTORE_ITEMS, .bytes = take_items(&unsent->items)});
 	else

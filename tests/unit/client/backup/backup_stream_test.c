@@ -2,6 +2,7 @@
 #include "tests/unit/streams/replica/stream_bench.h"
 
 #include "client/backup/backup_stream.h"
+#include "stores/collections/sequence.h"
 
 struct stream_backup {
 	struct state source;
@@ -127,9 +128,35 @@ static void an_interrupted_restore_keeps_the_stream_closed_and_resumes(void **un
 	finish(&bench);
 }
 
+static void the_forecast_counts_the_bytes_that_the_target_stores(void **unused)
+{
+	const uint8_t record[1003] = {0x59, 0x03, 0xe8};
+	const struct stream_retention retention = {.bytes = 2000, .age = STREAM_KEEP_ALL.age};
+	struct buffer page = {0}, pages = {0};
+
+	(void)unused;
+	*buffer_extend(&page, 1) = BACKUP_STREAM_PAGE;
+	for (uint64_t offset = 5; offset < 15; offset++)
+		stream_batch_encode(&(struct stream_batch){offset, 1, .records = bytes_of(record, sizeof record)}, &page);
+	sequence_put(&pages, buffer_bytes(&page));
+	struct saved_stream saved = {.pages = buffer_bytes(&pages), .records = {5, 15}, .source_bytes = 900};
+	struct restore_forecast forecast = backup_stream_forecast(&saved, true, retention, 0);
+
+	assert_true(forecast.bytes < retention.bytes && forecast.deleted == 0 && !forecast.outgrows);
+	forecast = backup_stream_forecast(&saved, false, retention, 0);
+	assert_int_equal(forecast.bytes, 10 * (STREAM_BATCH_OVERHEAD + sizeof record));
+	assert_true(forecast.deleted == 8 && forecast.outgrows);
+	saved.source_bytes = forecast.bytes; /* the source was not compressed either */
+	forecast = backup_stream_forecast(&saved, false, retention, 0);
+	assert_true(forecast.deleted == 8 && !forecast.outgrows);
+	buffer_fini(&page);
+	buffer_fini(&pages);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_backup_has_consecutive_records_of_one_run),
+		cmocka_unit_test(the_forecast_counts_the_bytes_that_the_target_stores),
 		cmocka_unit_test(an_interrupted_restore_keeps_the_stream_closed_and_resumes)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

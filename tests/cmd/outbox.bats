@@ -90,9 +90,36 @@ resumes_exactly() { # ROWS TO ADD
 	cmp <(read_all) <(odd_rows $((mark + 2 * $1)))
 }
 
+# Creates the database and the scripts of the manual.
+type_recipe() {
+	sed -En '/^\$ (sqlite3 shop.db|cat >relay|cat >renumber) /,/^END/p' "$BATS_TEST_DIRNAME/../../man/mosaik-stream.1" |
+		sed 's/^\$ //; s/\\e$/\\/; s/ events / orders /' | sh -e
+}
+
+@test "mosaik-stream(1), Relay an outbox: a restored database fails until its new rows are renumbered" {
+	add() { for event; do sqlite3 shop.db "INSERT INTO outbox (event) VALUES ('$event')"; done; }
+	type_recipe
+	replica 1 --expect 1
+	sh ./relay
+	cp shop.db saved.db
+	add a b
+	sh ./relay
+	cp saved.db shop.db
+	for event in c d e; do    # their ids are below, at and above the mark
+		add $event
+		run -65 sh ./relay
+	done
+	sh ./renumber
+	sh ./relay
+	sqlite3 shop.db 'DELETE FROM outbox'
+	sh ./relay
+	add f
+	sh ./relay
+	[ "$(read_all | jq -r .event | xargs)" = 'ordered paid a b c d e f' ]
+}
+
 @test "mosaik-stream(1), Relay an outbox: a pruned outbox leaves a new stream empty for the restore" {
-	sed -n '/^\$ sqlite3 shop.db/,/^\$ while/p' "$BATS_TEST_DIRNAME/../../man/mosaik-stream.1" |
-		sed '$d; s/^\$ //; s/\\e$/\\/; s/ events / orders /' | sh -e
+	type_recipe
 	replica 1 --expect 1
 	sh ./relay
 	backup save all.mosaik

@@ -220,7 +220,8 @@ static int upload(const struct common *common, struct remote *remote, const stru
 	return step == STREAM_RESTORE_DONE ? EXIT_YES : report_failure(remote, saved->name, step, reply.reason);
 }
 
-static const struct remote_wanted restoring = {.permission = ACCESS_SERVE, .waiting = WAITS_FOR_FAILOVER, .knows_outcome = true};
+static const struct remote_wanted restoring = {
+	.permission = ACCESS_SERVE, .waiting = WAITS_FOR_FAILOVER, .knows_outcome = true};
 
 int streams_plan(const struct backup_settings *settings, const struct backup_store *saved, const struct backup_target *target,
 	struct restore_plan *plan)

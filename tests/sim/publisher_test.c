@@ -350,6 +350,7 @@ static void start_run(struct world *world)
 	msec now = world->sim->now;
 	struct past past = sim_journal_open(&world->journal);
 	struct producer_options producer = {.max_stall = 20000,
+		.allows_pauses = true,
 		.linger = 2000,
 		.tries_max = world->keeps_letters ? 2 : 0,
 		.tell_undelivered = world->keeps_letters};

@@ -409,7 +409,7 @@ static void restore_backup(struct stream_world *world)
 	state.ops->thaw(frozen);
 	state.ops->free(state.self);
 	backup_stream_restore_init(&restore,
-		&(struct saved_stream){buffer_bytes(&items), buffer_bytes(&pages), {0, world->publisher[0].end}},
+		&(struct saved_stream){buffer_bytes(&items), buffer_bytes(&pages), .records = {0, world->publisher[0].end}},
 		&(struct id){{1}});
 	for (msec until = world->now + SETTLE_WITHIN;
 		step == STREAM_RESTORE_CONTINUES && !world->failure && world->now < until;)

@@ -5,10 +5,8 @@
 #define LONG_PAUSE (20 * STALL)
 #define LARGE 100000 /* bytes of a record */
 
-static const struct producer_options patient = {.max_stall = STALL,
-	.linger = 5000,
-	.is_linger_default = true,
-	.allows_pauses = true};
+static const struct producer_options patient = {
+	.max_stall = STALL, .linger = 5000, .is_linger_default = true, .allows_pauses = true};
 
 static struct scene scene_with(size_t consumers, struct producer_options options)
 {

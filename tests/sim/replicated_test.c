@@ -23,6 +23,7 @@
 #define FAULTS_FOR 15000 /* msec */
 #define SETTLE_WITHIN 240000 /* msec; includes the pause between two scans */
 #define SAVED_RECORDS 60
+#define CUT_TIME_MAX 600 /* msec */
 #define HOUR 3600000
 
 enum { BAD_DISK, MISCONFIGURED, SURVIVOR };
@@ -30,7 +31,8 @@ enum { BAD_DISK, MISCONFIGURED, SURVIVOR };
 static const char *const counter_name[STREAM_SIM_COUNTERS] = {"confirmations", "duplicates dropped", "records out of order",
 	"leaders", "snapshots installed", "steps with a full backlog", "torn writes", "patches", "losses reported",
 	"records expired", "refusals for disk space", "recoveries", "journals archived", "turns with slowed publishers",
-	"compressed batches stored", "compressed batches that the stream had in part", "backups restored"};
+	"compressed batches stored", "compressed batches that the stream had in part", "backups restored",
+	"cuts undone by a crash"};
 
 static uint64_t below(struct stream_world *world, uint64_t bound)
 {
@@ -150,6 +152,17 @@ static void restore_spool(struct stream_world *world, struct stream_host *host)
 	publisher->host = (size_t)(host - world->host);
 }
 
+/* As run_for, but about half of the cuts of a journal end in a crash. */
+static void interrupt_cuts(struct stream_world *world, msec span)
+{
+	for (msec until = world->now + span; !world->failure && world->now < until;) {
+		stream_sim_step(world);
+		for (struct stream_host *host = world->host; host < world->host + world->hosts; host++)
+			if (host->uncut && below(world, CUT_TIME_MAX / STREAM_SIM_STEP / 2) == 0)
+				crash(world, host);
+	}
+}
+
 static void inject_faults(struct stream_world *world)
 {
 	static const struct {
@@ -172,7 +185,7 @@ static void inject_faults(struct stream_world *world)
 			stream_sim_log(host, faults[kind].name, stream_sim_model(world)->next);
 			faults[kind].inject(world, host);
 		}
-		run_for(world, (msec)below(world, 700));
+		interrupt_cuts(world, (msec)below(world, 700));
 	}
 	for (size_t i = 0; i < world->hosts; i++)
 		set_full(&world->host[i], false);
@@ -468,6 +481,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	rng_init(&world->rng, seed);
 	if (seed % 5 < 2)
 		stream_sim_mix_forms(world);
+	world->cut_time_max = seed % 3 == 1 ? CUT_TIME_MAX : 0;
 	draw_world(world);
 	settle(world, NULL);
 	if (!world->failure && world->mixes_forms && seed % 4 == 3)

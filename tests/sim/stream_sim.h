@@ -42,6 +42,7 @@ enum stream_sim_counter {
 	SEEN_COMPRESSED,
 	SEEN_DIVIDED,
 	SEEN_RESTORES,
+	SEEN_UNDONE_CUTS,
 	STREAM_SIM_COUNTERS
 };
 
@@ -64,6 +65,14 @@ struct sim_record_journal {
 	msec stalled_until;
 };
 
+/* What a crash can leave while a cut of the journal is not stored. */
+struct sim_uncut_journal {
+	struct stream_disk_status status;
+	uint64_t value[STREAM_SIM_RECORDS];
+	uint64_t last_token; /* of the Raft writes that were issued before the cut */
+	msec until;
+};
+
 struct stream_host {
 	struct stream_world *world;
 	struct id id;
@@ -72,6 +81,7 @@ struct stream_host {
 	struct stream_retention retention;
 	struct sim_raft_store store;
 	struct sim_record_journal journal;
+	struct sim_uncut_journal *uncut; /* NULL: every cut is stored */
 	struct queue inbox[STREAM_SIM_HOSTS][LANES]; /* by sender */
 	bool is_bonded[STREAM_SIM_HOSTS];
 	bool has_input;
@@ -108,6 +118,7 @@ struct stream_world {
 	size_t hosts;
 	uint32_t compact_entries;
 	size_t record_size; /* bytes that a journal returns: the value, followed by zeros; 0: only the value */
+	msec cut_time_max; /* until a cut of a journal is stored; 0: at once */
 	bool mixes_forms; /* the gate is open, and publishers and journals compress at random */
 	struct stream_retention retention;
 	struct stream_host host[STREAM_SIM_HOSTS];

@@ -89,7 +89,51 @@ static struct stream_disk_status status(void *self)
 
 	status.first = journal_of(self)->first;
 	status.is_busy = status.written - status.synced >= UNSYNCED_MAX;
+	status.is_cutting = ((struct stream_host *)self)->uncut != NULL;
 	return status;
+}
+
+static void begin_cut(struct stream_host *host)
+{
+	struct stream_world *world = host->world;
+	const struct queue *waiting = &host->store.waiting;
+
+	if (world->cut_time_max == 0 || host->uncut)
+		return;
+	host->uncut = memory_new(sizeof *host->uncut);
+	host->uncut->status = host->journal.status;
+	host->uncut->status.first = host->journal.first;
+	memcpy(host->uncut->value, host->journal.value, sizeof host->uncut->value);
+	if (!queue_is_empty(waiting))
+		host->uncut->last_token = ((struct persist **)waiting->item)[waiting->count - 1]->token;
+	host->uncut->until = world->now + (msec)rng_below(&world->rng, (uint64_t)world->cut_time_max);
+}
+
+static void end_cut(struct stream_host *host)
+{
+	memory_free(host->uncut);
+	host->uncut = NULL;
+	host->has_input = true;
+}
+
+/* Records that were damaged meanwhile stay damaged. */
+static void undo_cut(struct stream_host *host)
+{
+	struct sim_record_journal *journal = &host->journal;
+	const struct sim_uncut_journal *uncut = host->uncut;
+	uint64_t kept = u64_min(journal->status.synced, uncut->status.synced);
+
+	stream_sim_log(host, "loses a cut; its journal ends at", uncut->status.synced);
+	host->world->count[SEEN_UNDONE_CUTS]++;
+	erase(journal, kept, STREAM_SIM_RECORDS);
+	for (uint64_t offset = kept; offset < uncut->status.synced; offset++) {
+		journal->value[offset] = uncut->value[offset];
+		if (uncut->value[offset] == 0 && offset >= uncut->status.first)
+			ranges_add(&journal->torn, offset, offset + 1);
+	}
+	journal->first = uncut->status.first;
+	journal->status.owner = uncut->status.owner;
+	journal->status.written = journal->status.synced = uncut->status.synced;
 }
 
 static void set_owner(void *self, uint64_t incarnation)
@@ -102,6 +146,8 @@ static void archive(void *self)
 	struct stream_host *host = self;
 
 	host->world->oracle->on_journal(host, JOURNAL_IS_ARCHIVED, 0);
+	if (host->journal.status.written > 0)
+		begin_cut(host);
 	stream_sim_wipe_journal(host);
 }
 
@@ -111,7 +157,7 @@ static enum stream_archive archive_from(void *self, uint64_t first)
 
 	if (host->journal.status.is_full)
 		return STREAM_ARCHIVE_NO_ROOM;
-	if (rng_below(&host->world->rng, 2) == 0)
+	if (host->uncut || rng_below(&host->world->rng, 2) == 0)
 		return STREAM_ARCHIVE_PENDING;
 	stream_sim_log(host, "archives its journal from", first);
 	host->journal.status.synced = host->journal.status.written;
@@ -151,6 +197,7 @@ static void set_end(void *self, uint64_t end)
 		end <= journal->status.written || journal->status.synced == journal->status.written || journal->status.is_full,
 		"skipping records blocks on an unfinished write");
 	host->world->oracle->on_journal(host, JOURNAL_IS_CUT, end);
+	begin_cut(host);
 	erase(journal, u64_min(end, journal->status.synced), journal->status.written);
 	journal->status.written = journal->status.synced = end;
 	journal->first = u64_min(journal->first, end);
@@ -161,6 +208,8 @@ static void trim(void *self, uint64_t first, struct stream_retention retention)
 	struct sim_record_journal *journal = journal_of(self);
 
 	(void)retention;
+	if (status(self).is_cutting)
+		return;
 	first = u64_min(first, journal->status.synced);
 	erase(journal, journal->first, first);
 	journal->first = u64_max(journal->first, first);
@@ -240,6 +289,10 @@ void stream_sim_disk_step(struct stream_host *host)
 		group_persisted(host->group, now, token, OK);
 		host->has_input = true;
 	}
+	if (host->uncut && now < host->uncut->until)
+		return;
+	if (host->uncut)
+		end_cut(host);
 	if (journal->status.synced < journal->status.written && now >= journal->stalled_until && !journal->status.is_full) {
 		journal->status.synced = journal->status.written;
 		host->has_input = true;
@@ -264,6 +317,12 @@ void stream_sim_disk_crash(struct stream_host *host)
 	while (queue_take(&host->store.waiting, &persist, sizeof(struct persist *)))
 		persist_free(persist);
 	cancel_reads(journal);
+	if (host->uncut && rng_below(rng, 4) > 0) {
+		undo_cut(host);
+		synced = end = journal->status.synced;
+	}
+	if (host->uncut)
+		end_cut(host);
 	erase(journal, end, journal->status.written);
 	journal->status.written = journal->status.synced = end;
 	if (end > synced + 1 && rng_below(rng, 4) > 0) {

@@ -122,12 +122,14 @@ static void check_batch(struct stream_host *host, struct stream_batch batch)
 	buffer_fini(&room);
 }
 
-static void check_snapshot(struct stream_host *host, const struct persist *persist)
+static void check_write(struct stream_host *host, const struct persist *persist)
 {
 	const struct snapshot_meta *meta = &persist->meta;
 	struct stream_world *world = host->world;
 	const struct log_model *model = world->models.item;
 
+	stream_sim_require(world, !host->uncut || persist->token <= host->uncut->last_token,
+		"a Raft write overtakes a cut of the journal");
 	if (persist->has_meta && id_equal(&host->store.hard.lineage, &world->history) && meta->position < world->models.count)
 		stream_sim_require(world, host->journal.status.synced >= model[meta->position].next,
 			"a snapshot is stored before its records");
@@ -297,5 +299,5 @@ static void run_clients(struct stream_world *world)
 	}
 }
 
-const struct stream_sim_oracle stream_sim_model_oracle = {run_clients, on_fact, on_event, on_refusal, check_snapshot,
-	check_batch, on_journal};
+const struct stream_sim_oracle stream_sim_model_oracle = {run_clients, on_fact, on_event, on_refusal, check_write, check_batch,
+	on_journal};

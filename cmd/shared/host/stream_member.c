@@ -16,7 +16,6 @@ _Static_assert(READY_TICKET < STREAM_READERS_TICKETS, "each part has its own tic
 struct stream_member {
 	struct participant *participant;
 	struct replica_journal *files;
-	struct queue held; /* struct persist *: writes of the Raft store; see replica_journal_holds_log */
 	struct stream_replica *replica;
 	struct stream_readers readers;
 	struct stream_faults faults;
@@ -78,8 +77,6 @@ int stream_member_open(struct participant *participant, struct group *group, voi
 
 void stream_member_close(struct stream_member *member)
 {
-	struct persist *persist;
-
 	if (!member)
 		return;
 	if (member->readers.delivery) /* otherwise the runtime may be closed */
@@ -89,9 +86,6 @@ void stream_member_close(struct stream_member *member)
 		stream_replica_flush(member->replica);
 	stream_replica_free(member->replica);
 	replica_journal_close(member->files, &member->participant->session->closing_stores);
-	while (queue_take(&member->held, &persist, sizeof(struct persist *)))
-		persist_free(persist);
-	queue_fini(&member->held);
 	memory_free(member);
 }
 
@@ -117,27 +111,8 @@ static void on_answer(struct stream_member *member, msec now, const struct group
 	}
 }
 
-static bool hold_write(struct stream_member *member, const struct node_fact *fact)
-{
-	if (!id_equal(&fact->group, &member->participant->id) ||
-		(queue_is_empty(&member->held) && !replica_journal_holds_log(member->files)))
-		return false;
-	*(struct persist **)queue_put(&member->held, sizeof(struct persist *)) = fact->persist;
-	return true;
-}
-
-static void release_writes(struct stream_member *member)
-{
-	struct persist *persist;
-
-	while (!replica_journal_holds_log(member->files) && queue_take(&member->held, &persist, sizeof(struct persist *)))
-		store_put(member->participant->store, persist);
-}
-
 bool stream_member_fact(struct stream_member *member, msec now, const struct node_fact *fact)
 {
-	if (member && fact->kind == NODE_GROUP_PERSIST)
-		return hold_write(member, fact);
 	if (!is_running(member))
 		return false;
 	if (fact->kind == NODE_STREAM)
@@ -161,7 +136,6 @@ void stream_member_turn(struct stream_member *member, msec now)
 {
 	if (!member)
 		return;
-	release_writes(member);
 	if (!is_running(member)) {
 		stream_readers_close(&member->readers, now);
 		return;

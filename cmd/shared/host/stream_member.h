@@ -26,7 +26,7 @@ void stream_member_close(struct stream_member *member); /* for participant_optio
 
 /* The rest accepts NULL. Call each function directly before the participant's function of the same name. */
 
-/* Returns whether it has consumed the fact. Of those of the group, it consumes only writes that must wait. */
+/* Returns whether it has consumed the fact. It consumes no fact of the group. */
 bool stream_member_fact(struct stream_member *member, msec now, const struct node_fact *fact);
 void stream_member_turn(struct stream_member *member, msec now);
 msec stream_member_deadline(const struct stream_member *member);

@@ -293,7 +293,14 @@ bool group_next_effect(struct group *group, struct group_effect *out)
 {
 	if (group->dirty)
 		group_turn(group);
-	return queue_take(&group->effects, out, sizeof *out);
+	if (!queue_is_empty(&group->annex.held) && !group_annex_is_cutting(group))
+		return queue_take(&group->annex.held, out, sizeof *out);
+	while (queue_take(&group->effects, out, sizeof *out)) {
+		if (out->kind != GROUP_PERSIST || !group_annex_is_cutting(group))
+			return true;
+		*(struct group_effect *)queue_put(&group->annex.held, sizeof *out) = *out;
+	}
+	return false;
 }
 
 void group_send(struct group *group, const struct id *peer, enum raft_lane lane, struct blob *payload)
@@ -381,6 +388,7 @@ void group_out_fini(struct group *group)
 	struct group_fact fact;
 
 	group->dirty = false;
+	group->annex.ops = NULL;   /* its owner may be freed already */
 	while (group_next_effect(group, &effect)) {
 		blob_drop(effect.payload);
 		persist_free(effect.persist);
@@ -391,6 +399,7 @@ void group_out_fini(struct group *group)
 			group->replica.state.ops->read_end(fact.view);
 	}
 	queue_fini(&group->effects);
+	queue_fini(&group->annex.held);
 	queue_fini(&group->facts);
 	queue_fini(&group->storing);
 }

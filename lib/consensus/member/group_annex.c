@@ -129,6 +129,11 @@ void group_annex_reset(struct group *group)
 	group->annex.ops->on_reset(group->annex.self);
 }
 
+bool group_annex_is_cutting(const struct group *group)
+{
+	return group->annex.ops && group->annex.ops->is_cutting(group->annex.self);
+}
+
 enum error group_annex_receive(struct group *group, const struct group_peer *peer, const struct group_message *message)
 {
 	if (!group->annex.ops)

@@ -25,6 +25,11 @@ struct annex_ops {
 	 * all that it has received, delete nothing, and then report is_archivable.
 	 */
 	void (*on_end)(void *self);
+	/*
+	 * Whether the status includes a cut of the annex that a crash could still undo. The group holds its writes back
+	 * meanwhile, because they may depend on the cut. The owner must take the group's effects when that ends.
+	 */
+	bool (*is_cutting)(const void *self);
 };
 
 struct annex_status {

@@ -247,6 +247,7 @@ struct group_annex {
 	void *self;
 	struct annex_status status;
 	uint64_t awaited;                /* its end at the latest snapshot */
+	struct queue held;               /* struct group_effect: writes that wait for a cut */
 };
 
 /* The content of a MEMORY message. */
@@ -432,6 +433,7 @@ bool group_apply(struct group *group);                   /* true: something was 
 void group_annex_commit(struct group *group, const struct applied *applied);
 uint64_t group_annex_await(struct group *group);         /* see on_snapshot; 0 without an annex */
 void group_annex_reset(struct group *group);
+bool group_annex_is_cutting(const struct group *group);
 MUST_CHECK enum error group_annex_receive(struct group *group, const struct group_peer *peer, const struct group_message *message);
 
 /* ---- group_audit.c ---- */

@@ -147,6 +147,7 @@ static struct stream_disk_status status(void *context)
 	struct stream_disk_status status = self->place == FILES_IN_STEP ? self->forecast.status : status_of(&self->files);
 
 	status.is_stalled = write_watch_is_stalled(&self->watch);
+	status.is_cutting = replica_journal_holds_log(self);
 	return status;
 }
 

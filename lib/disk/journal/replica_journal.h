@@ -32,10 +32,7 @@ void replica_journal_close(struct replica_journal *self, size_t *closing);
 /* Call it before each turn of the replica. is_store_full: the Raft store waits for space. */
 void replica_journal_turn(struct replica_journal *self, msec now, bool is_store_full);
 msec replica_journal_deadline(const struct replica_journal *self);
-/*
- * The status shows the result of `set_end` and `archive` before it is stored. While this is true, the owner must keep further
- * writes from the Raft store, so that a crash leaves no Raft state that depends on that result.
- */
+/* As `is_cutting` in the status. It stays true after a fatal error. */
 bool replica_journal_holds_log(const struct replica_journal *self);
 int replica_journal_error(const struct replica_journal *self); /* errno of a fatal error; 0: none */
 uint64_t replica_journal_bytes(const struct replica_journal *self); /* in its segments */

@@ -15,6 +15,7 @@ struct stream_disk_status {
 	bool is_busy; /* too much waits for a sync */
 	bool is_full; /* the disk has no space, apart from a reserve for the Raft log */
 	bool is_stalled; /* a write has not finished in HEALTH_PATIENCE */
+	bool is_cutting; /* this status shows the result of a `set_end` or `archive` that may not be stored */
 };
 
 enum stream_archive { STREAM_ARCHIVE_DONE, STREAM_ARCHIVE_PENDING, STREAM_ARCHIVE_NO_ROOM };

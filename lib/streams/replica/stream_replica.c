@@ -338,6 +338,11 @@ static bool is_verified(const void *self, const struct id *peer)
 	return stream_voters_is_verified(self, peer);
 }
 
+static bool is_cutting(const void *self)
+{
+	return stream_replica_disk(self).is_cutting;
+}
+
 bool stream_replica_has_current_run(const struct stream_replica *replica)
 {
 	const struct stream_summary *summary = stream_replica_summary(replica);
@@ -482,8 +487,8 @@ static void answer_query(struct stream_replica *replica, msec now, uint64_t tick
 
 struct stream_replica *stream_replica_new(const struct stream_replica_options *options, msec now)
 {
-	static const struct annex_ops ops = {on_commit, on_snapshot, on_reset, on_message, answers, verify, is_verified,
-		on_end};
+	static const struct annex_ops ops = {on_commit, on_snapshot, on_reset, on_message, answers, verify, is_verified, on_end,
+		is_cutting};
 	struct stream_replica *replica = memory_new(sizeof *replica);
 
 	*replica = (struct stream_replica){.options = *options,

@@ -15,6 +15,12 @@ static uint64_t unsynced_offset(void *self)
 	return 1;
 }
 
+static bool never_cuts(const void *self)
+{
+	(void)self;
+	return false;
+}
+
 static void ignore_commit(void *self, struct bytes command, struct bytes result)
 {
 	(void)self, (void)command, (void)result;
@@ -23,7 +29,9 @@ static void ignore_commit(void *self, struct bytes command, struct bytes result)
 /* Returns the leader, whose snapshots for the disk make no progress. */
 static size_t start_stalled(struct cluster *c, size_t members)
 {
-	static const struct annex_ops ops = {.on_snapshot = unsynced_offset, .on_commit = ignore_commit};
+	static const struct annex_ops ops = {.on_snapshot = unsynced_offset,
+		.on_commit = ignore_commit,
+		.is_cutting = never_cuts};
 
 	cluster_init_empty(c, members);
 	for (size_t n = 0; n < members; n++) {

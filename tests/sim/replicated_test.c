@@ -2,6 +2,7 @@
  * replicated_test.c - a replicated stream under faults (stream_sim.h).
  *
  * Any host can crash, pause, stall or run out of space. Only one has a bad disk, and only one a wrong clock and configuration.
+ * A second run of each seed steps the clocks of one or all hosts.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -32,7 +33,7 @@ static const char *const counter_name[STREAM_SIM_COUNTERS] = {"confirmations", "
 	"leaders", "snapshots installed", "steps with a full backlog", "torn writes", "patches", "losses reported",
 	"records expired", "refusals for disk space", "recoveries", "journals archived", "turns with slowed publishers",
 	"compressed batches stored", "compressed batches that the stream had in part", "backups restored",
-	"cuts undone by a crash"};
+	"cuts undone by a crash", "turns with an ignored step of the clock", "records with a future date deleted"};
 
 static uint64_t below(struct stream_world *world, uint64_t bound)
 {
@@ -347,6 +348,90 @@ static void recover(struct stream_world *world)
 		"no new run starts at the end of the survivor's log");
 }
 
+/* ---- wrong dates ---- */
+
+static void step_clocks(struct stream_world *world, uint64_t hosts, msec skew)
+{
+	bool restarts = below(world, 2);
+	msec step = skew - world->host[0].skew;
+
+	if (hosts == UINT64_MAX && skew != 0 && step > 0 && step <= world->retention.age)
+		world->counted_steps += step;
+	world->has_overshot |= hosts == UINT64_MAX && world->host[0].skew > 0 && skew < 0;
+	for (size_t i = 0; i < world->hosts; i++) {
+		struct stream_host *host = &world->host[i];
+
+		if (!(hosts >> i & 1))
+			continue;
+		stream_sim_log(host, skew < 0 ? "has a clock that is behind by" : "has a clock that is ahead by",
+			(uint64_t)(skew < 0 ? -skew : skew));
+		host->skew = skew;
+		if (restarts)
+			crash(world, host);
+		if (restarts && below(world, 2))
+			host->journal.clock_put_at = MSEC_NEVER;
+	}
+}
+
+/* A backward step has any size. A forward step is longer than the retention, because a shorter one counts. */
+static msec draw_skew(struct stream_world *world)
+{
+	msec far = (1 + (msec)below(world, 365)) * 24 * HOUR;
+
+	if (below(world, 2))
+		return far;
+	return below(world, 2) ? -far : -(msec)below(world, 2 * (uint64_t)world->retention.age);
+}
+
+static void run_with_some_input(struct stream_world *world, msec span)
+{
+	world->has_input = below(world, 4) > 0;
+	run_for(world, span / 2);
+	world->has_input = false;
+	run_for(world, span / 2);
+}
+
+static void use_wrong_date(struct stream_world *world)
+{
+	uint64_t hosts = below(world, 4) == 0 ? 1u << below(world, world->hosts) : UINT64_MAX;
+
+	if (hosts == UINT64_MAX && world->misdated.end == 0)
+		world->misdated = (struct range){stream_sim_model(world)->next, UINT64_MAX};
+	for (uint64_t steps = 1 + below(world, 2); steps > 0; steps--) {
+		step_clocks(world, hosts, draw_skew(world));
+		run_with_some_input(world, (msec)below(world, 6000));
+		if (below(world, 8) == 0)
+			lose_files(world, NULL);
+		else if (leader_of(world) && below(world, 2))
+			crash(world, leader_of(world));
+		run_with_some_input(world, (msec)below(world, 4000));
+	}
+	step_clocks(world, hosts, 0);
+	end_faults(world);
+	run_for(world, 2 * (msec)HEALTH_PERIOD + 100);
+}
+
+static void start_with_age(struct stream_world *world, msec age)
+{
+	world->retention = (struct stream_retention){UINT64_MAX, age};
+	for (size_t i = 0; i < world->hosts; i++)
+		world->host[i].retention = world->retention;
+	settle(world, NULL);
+}
+
+static void run_wrong_dates(struct stream_world *world, uint64_t seed)
+{
+	start_with_age(world, 15000 + (msec)below(world, 30000));
+	run_with_some_input(world, 3000);
+	for (uint64_t dates = 1 + seed % 3; dates > 0; dates--) {
+		use_wrong_date(world);
+		run_with_some_input(world, 3000);
+		if (leader_of(world))
+			stream_sim_check_search(leader_of(world), (msec)below(world, (uint64_t)world->retention.age));
+	}
+	settle(world, NULL);
+}
+
 /* ---- a backup ---- */
 
 static void apply(const struct state *state, const struct stream_command *command)
@@ -471,18 +556,8 @@ static void describe(const struct stream_host *host)
 	stream_sim_log(host, "backlog", replica.backlog);
 }
 
-static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
+static void run_faults(struct stream_world *world, uint64_t seed)
 {
-	struct stream_world *world = memory_new(sizeof *world);
-
-	world->oracle = &stream_sim_model_oracle;
-	world->count = count;
-	world->is_verbose = is_verbose;
-	rng_init(&world->rng, seed);
-	if (seed % 5 < 2)
-		stream_sim_mix_forms(world);
-	world->cut_time_max = seed % 3 == 1 ? CUT_TIME_MAX : 0;
-	draw_world(world);
 	settle(world, NULL);
 	if (!world->failure && world->mixes_forms && seed % 4 == 3)
 		restore_backup(world);
@@ -495,6 +570,22 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 		recover(world);
 	if (!world->failure && seed % 4 == 2 && world->hosts == 3)
 		fill_disk_during_copy(world);
+}
+
+static const char *run_world(void (*run)(struct stream_world *world, uint64_t seed), uint64_t seed, bool is_verbose,
+	uint64_t *count)
+{
+	struct stream_world *world = memory_new(sizeof *world);
+
+	world->oracle = &stream_sim_model_oracle;
+	world->count = count;
+	world->is_verbose = is_verbose;
+	rng_init(&world->rng, seed);
+	if (seed % 5 < 2)
+		stream_sim_mix_forms(world);
+	world->cut_time_max = seed % 3 == 1 ? CUT_TIME_MAX : 0;
+	draw_world(world);
+	run(world, seed);
 	const char *failure = world->failure;
 
 	for (size_t i = 0; i < world->hosts; i++)
@@ -507,6 +598,13 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	queue_fini(&world->models);
 	memory_free(world);
 	return failure;
+}
+
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
+{
+	const char *failure = run_world(run_faults, seed, is_verbose, count);
+
+	return failure ? failure : run_world(run_wrong_dates, seed, is_verbose, count);
 }
 
 static const struct seed_runner runner = {run_seed, SEEDS, counter_name, STREAM_SIM_COUNTERS};
@@ -540,11 +638,44 @@ static void a_leader_that_has_applied_nothing_offers_no_snapshot(void **state)
 	assert_seed_passes(3348);
 }
 
+static void run_month_off(struct stream_world *world, uint64_t seed)
+{
+	(void)seed;
+	start_with_age(world, 24 * (msec)HOUR);
+	world->has_input = true;
+	run_for(world, 2000);
+	world->has_input = false;
+	run_for(world, 2000);
+	for (size_t i = 0; i < world->hosts; i++) {
+		stream_sim_crash(&world->host[i], 0);
+		world->host[i].journal.clock_put_at = MSEC_NEVER;
+	}
+	world->now += (msec)HOUR * 24 * 30;
+	run_for(world, 5000);
+	const struct stream_host *leader = leader_of(world);
+	uint64_t next = stream_sim_model(world)->next;
+
+	assert_true(next > 0 && leader && stream_replica_offset_at(leader->replica, world->now, HOUR) == next);
+	run_for(world, HOUR - 10000);
+	assert_int_equal(world->first, 0);
+	run_for(world, 15000);
+	assert_int_equal(world->first, next);
+}
+
+static void after_a_month_off_searches_are_right_at_once_and_records_expire_in_an_hour(void **state)
+{
+	uint64_t count[STREAM_SIM_COUNTERS] = {0};
+
+	(void)state;
+	assert_null(run_world(run_month_off, 2, false, count));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
 		cmocka_unit_test(a_voter_abandons_a_snapshot_that_is_ahead_of_the_restarted_leader),
-		cmocka_unit_test(a_leader_that_has_applied_nothing_offers_no_snapshot)};
+		cmocka_unit_test(a_leader_that_has_applied_nothing_offers_no_snapshot),
+		cmocka_unit_test(after_a_month_off_searches_are_right_at_once_and_records_expire_in_an_hour)};
 
 	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

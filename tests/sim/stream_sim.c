@@ -211,6 +211,7 @@ static void turn_replica(struct stream_host *host)
 
 	stream_replica_turn(host->replica, world->now, STREAM_SIM_WALL + world->now + host->skew);
 	world->count[SEEN_PACING] += stream_replica_status(host->replica).slows_publishers;
+	world->count[SEEN_IGNORED_STEPS] += stream_replica_status(host->replica).ignored_step > 0;
 	while (stream_replica_next_event(host->replica, &event)) {
 		world->oracle->on_event(host, &event);
 		blob_drop(event.bytes);

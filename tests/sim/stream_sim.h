@@ -43,6 +43,8 @@ enum stream_sim_counter {
 	SEEN_DIVIDED,
 	SEEN_RESTORES,
 	SEEN_UNDONE_CUTS,
+	SEEN_IGNORED_STEPS,
+	SEEN_FUTURE_EXPIRIES,
 	STREAM_SIM_COUNTERS
 };
 
@@ -62,6 +64,8 @@ struct sim_record_journal {
 	uint64_t value[STREAM_SIM_RECORDS]; /* 0: unreadable */
 	struct ranges torn;
 	struct queue requests, answers; /* uint64_t; struct stream_disk_read */
+	struct retention_clock clock;
+	msec clock_put_at; /* MSEC_NEVER: before a reboot */
 	msec stalled_until;
 };
 
@@ -129,6 +133,10 @@ struct stream_world {
 	struct id history; /* that the oracle follows; zero: the first that commits */
 	struct queue models; /* struct log_model, one for each position from 0 on */
 	uint64_t value[STREAM_SIM_RECORDS]; /* of the record at each offset */
+	msec date[STREAM_SIM_RECORDS]; /* with which it was stored */
+	struct range misdated; /* the records that were stored while a quorum may have had a wrong date */
+	msec counted_steps; /* the sum of the short forward steps that have left the clocks wrong, which pass for downtime */
+	bool has_overshot; /* the clocks went from ahead to behind; for a future date, their correction passes for downtime */
 	bool is_destroyed[STREAM_SIM_RECORDS]; /* it may be lost */
 	uint64_t first; /* the highest that was committed */
 	uint64_t trimmed; /* the highest offset that the operator has given to TRIM */
@@ -172,6 +180,7 @@ void stream_sim_draw_form(struct stream_world *world, struct stream_batch *batch
 uint64_t stream_sim_next_value(struct bytes *records);
 const struct log_model *stream_sim_model(const struct stream_world *world); /* after the last committed command */
 bool stream_sim_is_current(const struct stream_host *host); /* it is up, and in the oracle's history */
+void stream_sim_check_search(struct stream_host *host, msec age); /* while the clocks are right */
 void stream_sim_trim(struct stream_host *host, uint64_t first);
 uint64_t stream_sim_value(size_t publisher, uint64_t number);
 

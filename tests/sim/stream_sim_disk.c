@@ -270,8 +270,35 @@ static bool next_damage(void *self, struct range *out)
 	return out->first < out->end;
 }
 
+/* The journal has no dates, so a search is as precise as the extents. */
+static uint64_t offset_at(void *self, uint64_t first, struct age_limit limit)
+{
+	(void)self;
+	(void)limit;
+	return first;
+}
+
+static struct retention_clock get_clock(void *self, msec *pause)
+{
+	const struct stream_host *host = self;
+
+	*pause = msec_max(0, host->world->now - host->journal.clock_put_at);
+	return host->journal.clock;
+}
+
+static void put_clock(void *self, msec now, struct retention_clock *clock)
+{
+	struct sim_record_journal *journal = journal_of(self);
+
+	if (status(self).is_cutting || !retention_clock_take_change(clock))
+		return;
+	journal->clock = *clock;
+	journal->clock.save_in = 0; /* it is not stored */
+	journal->clock_put_at = now;
+}
+
 const struct stream_disk_ops stream_sim_journal_ops = {status, set_owner, archive, archive_from, append, set_end, trim, patch,
-	start_read, next_read, next_damage, .offset_at = NULL};
+	start_read, next_read, next_damage, offset_at, get_clock, put_clock};
 
 /* ---- both ---- */
 

@@ -88,6 +88,7 @@ static void add_to_model(struct stream_world *world, struct log_model *model, st
 		world->count[SEEN_DUPLICATES] += number < expected;
 		world->count[SEEN_GAPS] += number > expected;
 		if (number == expected) {
+			world->date[model->next] = batch.written;
 			world->value[model->next++] = value;
 			model->number[publisher_of(value)] = number + 1;
 		}
@@ -135,17 +136,40 @@ static void check_write(struct stream_host *host, const struct persist *persist)
 			"a snapshot is stored before its records");
 }
 
+/* Whether the record is younger than `age`, as far as the replicas can know that. */
+static bool is_known_younger(const struct stream_world *world, uint64_t offset, msec age)
+{
+	uint64_t value = world->value[offset];
+	msec produced = world->publisher[publisher_of(value)].produced[(uint32_t)value];
+
+	if (world->has_overshot && world->date[offset] > STREAM_SIM_WALL + world->now)
+		return false;
+	age -= world->counted_steps;
+	if (offset >= world->misdated.first && offset < world->misdated.end)
+		produced = msec_min(produced, world->date[offset] - STREAM_SIM_WALL);
+	return world->now - produced + CLOCK_ERROR_MAX <= age;
+}
+
+void stream_sim_check_search(struct stream_host *host, msec age)
+{
+	struct stream_world *world = host->world;
+	uint64_t found = stream_replica_offset_at(host->replica, world->now, age);
+
+	for (uint64_t offset = world->first; offset < found; offset++)
+		stream_sim_require(world, !is_known_younger(world, offset, age), "a search by time skips a younger record");
+}
+
 static void check_deletions(struct stream_world *world, const struct stream_extents *extents)
 {
 	for (; world->first < extents->first; world->first++) {
-		uint64_t value = world->value[world->first];
-		msec age = world->now - world->publisher[publisher_of(value)].produced[(uint32_t)value];
 		bool is_surplus = (extents->next - world->first - 1) * (RECORD_COST_MAX + world->record_size) >=
 			world->retention.bytes;
 
+		world->count[SEEN_FUTURE_EXPIRIES] += world->date[world->first] > STREAM_SIM_WALL + world->now;
 		world->count[SEEN_EXPIRIES] += world->first >= world->trimmed;
 		stream_sim_require(world,
-			world->first < world->trimmed || is_surplus || age + CLOCK_ERROR_MAX > world->retention.age,
+			world->first < world->trimmed || is_surplus ||
+				!is_known_younger(world, world->first, world->retention.age),
 			"a record was deleted within the retention");
 	}
 }

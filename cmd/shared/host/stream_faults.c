@@ -204,6 +204,10 @@ void stream_faults_turn(struct stream_faults *faults, msec now, const struct str
 		notice("stream '%s' copies %" PRIu64 " records from other replicas", name, status.to_copy);
 	if (!is_copying && faults->is_copying)
 		notice("stream '%s' has finished copying", name);
+	if (status.ignored_step > 0 && faults->status.ignored_step == 0)
+		warn("stream '%s': the clock jumped forward by %" PRId64
+		     " s, more than the retention time; expiry ignores that for one hour",
+			name, status.ignored_step / 1000);
 	if (status.slows_publishers && now >= faults->log_pacing_at) {
 		notice("stream '%s' slows its publishers until a replica has caught up", name);
 		faults->log_pacing_at = now + LOG_PACING_EVERY;

@@ -253,6 +253,17 @@ static int load_positions(struct journal *journal)
 	return error;
 }
 
+/* A journal that was restored from an older copy uses offsets again, which a newer file `clock` must not cover. */
+static void load_clock(struct journal *journal)
+{
+	struct retention_clock *time = &journal->state.clock.time;
+
+	journal_clock_read(journal->directory, &journal->state.clock);
+	journal->clock_file = journal->state.clock;
+	while (time->sightings > 0 && time->sighting[time->sightings - 1].end > journal->state.next)
+		time->sightings--;
+}
+
 /* Reads the offsets file and the segments, and removes the clean-shutdown file. */
 static int load(struct journal *journal, struct journal_found *found)
 {
@@ -269,6 +280,7 @@ static int load(struct journal *journal, struct journal_found *found)
 		error = load_positions(journal);
 	if (error != 0)
 		return error;
+	load_clock(journal);
 	is_new = offsets_error == ENOENT && state->next == 0;
 	if (offsets_error != 0)
 		state->retention = (struct journal_retention){is_new ? 0 : UINT64_MAX, MSEC_NEVER};
@@ -315,7 +327,7 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 	journal->options.loop = NULL;
 	journal->directory = journal->lock = journal->job.tail.fd = -1;
 	journal->boot_id = journal_clock_boot_id();
-	journal->trimmed_at = MSEC_NEVER;
+	journal->observed_at = MSEC_NEVER;
 	error = uv_sem_init(&journal->writer.done, 0) | uv_sem_init(&journal->reader.done, 0) |
 		uv_sem_init(&journal->aux_writer.done, 0);
 	ASSERT(error == 0);
@@ -403,6 +415,8 @@ struct journal_closed journal_close(struct journal *journal)
 	if (!journal)
 		return closed;
 	ASSERT(!journal->is_closed);
+	if (journal->state.clock.time.sightings > 0 || journal->state.clock.time.grace > 0)
+		journal_trim_save_clock(journal);
 	journal->is_closed = true;
 	journal_task_wait(&journal->reader);
 	journal_aux_flush(journal);

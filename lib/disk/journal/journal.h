@@ -5,6 +5,7 @@
  *      places                     the offsets file: runs, retention, segments, synced end, consumer offsets (journal_offsets.h)
  *      places.spare               preallocated space for the next version of `places`
  *      positions                  how far the input was read (journal_positions.h); exists only if it is used
+ *      clock                      see journal_clock.h; exists only after a step of the clock
  *      clean                      empty; exists only after a clean shutdown
  *      00000000000000000000       segments (journal_segment.h), each named by the offset of its first record
  *      00000000000000093812
@@ -26,6 +27,7 @@
 #include "core/base/queue.h"
 #include "disk/journal/journal_segment.h"
 #include "disk/raftlog/store.h"
+#include "streams/records/retention_clock.h"
 
 struct journal;
 
@@ -68,7 +70,7 @@ MUST_CHECK enum store_trouble journal_open(const struct journal_options *options
 /*
  * A journal without a loop starts no background work, so any one thread may use it, and call its blocking functions.
  * journal_detach calls `done` on the loop when the running work has ended; the journal must not be used until then.
- * It does not support the requests of journal_aux.h.
+ * It does not support the unordered requests of journal_aux.h.
  */
 void journal_attach(struct journal *journal, struct uv_loop_s *loop);
 void journal_detach(struct journal *journal, void (*done)(void *self), void *self);
@@ -127,11 +129,14 @@ struct journal_needs {
 /*
  * Deletes segments beyond the retention, as far as `needs` allows. Returns the first remaining offset. *is_over: more than
  * needed_max remains because it is needed. Call it every second, more often while the disk is full, and before closing.
- *
- * If `wall` jumps forward by more than the retention time, expiry ignores the jump for an hour. After a reboot, a pause of that
- * length counts as a jump.
+ * records/retention_clock.h has the rules for steps of `wall`.
  */
 uint64_t journal_trim(struct journal *journal, struct journal_needs needs, msec now, msec wall, bool *is_over);
+
+/* For an owner that observes the retention clock itself. *pause: the time that has certainly passed since it was put. */
+struct retention_clock journal_get_clock(const struct journal *journal, msec *pause);
+/* Call it after each observation. It stores the clock as retention_clock_take_change requires. */
+void journal_put_clock(struct journal *journal, msec now, struct retention_clock *clock);
 
 /* ---- reading ---- */
 
@@ -158,12 +163,12 @@ void journal_read(struct journal *journal, uint64_t sequence);
 bool journal_next_part(struct journal *journal, struct journal_part *out);
 void journal_part_fini(struct journal_part *part); /* the caller may have taken `records` and set it to NULL */
 
-/* Returns the first offset written at `wall` or later, or a slightly earlier one; else the synced end. Blocks briefly. */
-uint64_t journal_offset_at(const struct journal *journal, msec wall);
+/* Returns the first offset from `first` on that is within the limit, or a slightly earlier one; else the synced end. Blocks. */
+uint64_t journal_offset_at(const struct journal *journal, uint64_t first, struct age_limit limit);
 
 struct journal_extent {
-	uint64_t bytes;   /* stored from the record on, approximately */
-	msec wall;        /* when the record was written, approximately; 0: there is no such record */
+	uint64_t bytes; /* stored from the record on, approximately */
+	msec wall; /* when the record was written, approximately; 0: there is no such record */
 };
 
 /* Does no I/O. An offset that was deleted counts as the first one that remains. */

@@ -127,7 +127,8 @@ struct journal {
 	struct queue events;            /* struct journal_event */
 	struct queue damaged;           /* struct journal_range: reported in this run */
 	struct id boot_id;
-	msec trimmed_at;                /* time of the last journal_trim; MSEC_NEVER: none in this run */
+	struct journal_clock clock_file; /* its last or next content; the writer thread reads it */
+	msec observed_at;               /* of the last journal_put_clock; MSEC_NEVER: none in this run */
 
 	uint64_t next;                    /* offset of the next record to be appended */
 	struct queue waiting;             /* struct journal_batch: not synced yet */
@@ -191,6 +192,7 @@ uint64_t journal_table_end(const struct journal *journal, size_t n);           /
 size_t journal_table_find(const struct journal *journal, uint64_t sequence);   /* the segment that holds it, or the nearest */
 uint64_t journal_table_bytes(const struct journal *journal, size_t n);         /* of segment n and all later ones */
 uint64_t journal_table_segment_max(const struct journal *journal);             /* bytes after which a segment is complete */
+struct dated_records journal_table_records(const struct journal *journal, size_t n);
 void journal_table_add(struct journal *journal, struct journal_segment entry);
 void journal_table_add_time(struct journal *journal, uint64_t sequence, msec wall); /* indexes a batch of the last segment */
 
@@ -209,6 +211,7 @@ void journal_aux_run(const struct aux_queue *aux);
 void journal_aux_finish(struct aux_queue *aux);
 
 /* journal_trim.c */
+void journal_trim_save_clock(struct journal *journal); /* in the background */
 void journal_trim_oldest(struct journal *journal);
 
 /* journal_read.c */

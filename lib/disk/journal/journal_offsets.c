@@ -55,9 +55,9 @@ static void put_clock(const struct journal_clock *clock, struct buffer *out)
 	cbor_put_array(out, 5);
 	cbor_put_id(out, &clock->boot.id);
 	cbor_put_uint(out, (uint64_t)clock->boot.uptime);
-	cbor_put_uint(out, (uint64_t)msec_max(0, clock->wall));
-	cbor_put_uint(out, (uint64_t)clock->skew);
-	cbor_put_uint(out, (uint64_t)clock->grace);
+	cbor_put_uint(out, (uint64_t)msec_max(0, clock->time.wall));
+	cbor_put_uint(out, (uint64_t)clock->time.skew);
+	cbor_put_uint(out, (uint64_t)clock->time.grace);
 }
 
 void journal_offsets_encode(const struct journal_offsets *offsets, const struct id *stream, struct buffer *out)
@@ -114,9 +114,9 @@ static void get_format_2_fields(struct cbor *in, struct journal_offsets *out)
 	cbor_array_of(in, 5);
 	out->clock.boot.id = cbor_id(in);
 	out->clock.boot.uptime = (msec)cbor_uint_up_to(in, NUMBER_MAX);
-	out->clock.wall = (msec)cbor_uint_up_to(in, NUMBER_MAX);
-	out->clock.skew = (msec)cbor_uint_up_to(in, NUMBER_MAX);
-	out->clock.grace = (msec)cbor_uint_up_to(in, JOURNAL_CLOCK_GRACE);
+	out->clock.time.wall = (msec)cbor_uint_up_to(in, NUMBER_MAX);
+	out->clock.time.skew = (msec)cbor_uint_up_to(in, NUMBER_MAX);
+	out->clock.time.grace = (msec)cbor_uint_up_to(in, RETENTION_CLOCK_GRACE);
 	out->next = cbor_uint_up_to(in, NUMBER_MAX);
 	get_segments(in, out);
 }

@@ -256,22 +256,24 @@ bool journal_next_part(struct journal *journal, struct journal_part *out)
 	return queue_take(&journal->parts, out, sizeof *out);
 }
 
-uint64_t journal_offset_at(const struct journal *journal, msec wall)
+uint64_t journal_offset_at(const struct journal *journal, uint64_t first, struct age_limit limit)
 {
-	struct journal_reading reading;
+	struct retention_clock clock = journal->state.clock.time;
 	struct journal_scan scan;
-	struct journal_head head;
-	size_t n = 0;
 
-	while (n < journal_table_count(journal) && journal_table_at(journal, n)->until < wall)
-		n++;
-	if (n == journal_table_count(journal))
-		return journal->state.next;
-	reading = plan(journal, n, 0);
-	if (open_segment(&scan, &reading) != 0)
-		return reading.segment.first;
-	while (journal_scan_find(&scan, &head) && head.wall < wall)
-		journal_scan_skip(&scan, &head);
-	journal_scan_close(&scan);
-	return scan.at.sequence;
+	if (journal->observed_at == MSEC_NEVER)
+		clock = journal_clock_resumed(&journal->state.clock, limit.wall);
+	for (size_t n = journal_table_find(journal, first); n < journal_table_count(journal); n++) {
+		if (retention_clock_is_older(&clock, journal_table_records(journal, n), limit))
+			continue;
+		struct journal_reading reading = plan(journal, n, 0);
+
+		if (open_segment(&scan, &reading) != 0)
+			return reading.segment.first;
+		journal_scan_skip_older(&scan, first, &clock, limit);
+		journal_scan_close(&scan);
+		if (scan.at.sequence < reading.end)
+			return scan.at.sequence;
+	}
+	return journal->state.next;
 }

@@ -207,3 +207,17 @@ void journal_scan_close(struct journal_scan *scan)
 	scan->file.fd = -1;
 	buffer_fini(&scan->scratch);
 }
+
+void journal_scan_skip_older(struct journal_scan *scan, uint64_t first, const struct retention_clock *clock,
+	struct age_limit limit)
+{
+	struct journal_head head;
+
+	while (journal_scan_find(scan, &head)) {
+		struct dated_records batch = {head.sequence, head.sequence + head.count, head.wall};
+
+		if (batch.end > first && !retention_clock_is_older(clock, batch, limit))
+			return;
+		journal_scan_skip(scan, &head);
+	}
+}

@@ -8,6 +8,7 @@
 #define JOURNAL_JOURNAL_SCAN_H
 
 #include "disk/journal/journal_segment.h"
+#include "streams/records/retention_clock.h"
 
 #define JOURNAL_SCAN_WINDOW 16384 /* bytes that are read ahead */
 
@@ -39,5 +40,9 @@ bool journal_scan_find(struct journal_scan *scan, struct journal_head *out);
 /* Reads head->size bytes of records into `out`; NULL: only checks them. false: they are damaged. */
 bool journal_scan_load(struct journal_scan *scan, const struct journal_head *head, uint8_t *out);
 void journal_scan_skip(struct journal_scan *scan, const struct journal_head *head); /* moves the cursor past the batch */
+
+/* Skips the batches that end by the offset `first` or are older than the limit. */
+void journal_scan_skip_older(struct journal_scan *scan, uint64_t first, const struct retention_clock *clock,
+	struct age_limit limit);
 
 #endif

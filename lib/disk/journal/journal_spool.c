@@ -116,7 +116,14 @@ static bool next_damage(void *self, uint64_t *first, uint64_t *count)
 
 static uint64_t offset_at(void *self, msec age)
 {
-	return journal_offset_at(journal_of(self), host_wall() - age);
+	return journal_offset_at(journal_of(self), 0, (struct age_limit){host_wall(), age});
+}
+
+static uint64_t offset_at_date(void *self, msec date)
+{
+	msec wall = host_wall();
+
+	return journal_offset_at(journal_of(self), 0, (struct age_limit){wall, wall - date});
 }
 
 static struct backlog_size measure(void *self, msec now, uint64_t offset)
@@ -172,7 +179,7 @@ static bool next_command(void *self, struct group_change *out)
 	else if (order.kind == INBOX_REWIND_OFFSET)
 		out->offset = order.value;
 	else if (order.kind == INBOX_REWIND_TIME)
-		out->offset = journal_offset_at(journal_of(self), (msec)order.value);
+		out->offset = offset_at_date(self, (msec)order.value);
 	return true;
 }
 

@@ -12,6 +12,7 @@
 #include "disk/journal/journal_offsets.h"
 #include "disk/journal/journal_scan.h"
 #include "io/os/directory.h"
+#include "io/os/host.h"
 
 static int is_segment(const struct dirent *entry)
 {
@@ -23,46 +24,73 @@ static uint64_t first_of(const struct dirent *segment)
 	return strtoull(segment->d_name, NULL, 10);
 }
 
-/* Returns the offset after the leading batches that are older than `wall`. A segment that was just deleted counts as empty. */
-static uint64_t skip_older(int directory, const struct id *stream, const struct dirent *segment, msec wall)
+struct survey_source {
+	int directory;
+	const struct id *stream;
+	struct journal_offsets stored; /* empty if the file is unreadable */
+};
+
+/* Returns the offset after the leading batches that are older than the limit. A segment that was just deleted is empty. */
+static uint64_t skip_older(const struct survey_source *source, const struct dirent *segment, struct age_limit limit)
 {
 	struct journal_scan scan;
-	struct journal_head head;
 
-	if (journal_scan_open(&scan, directory, segment->d_name, stream, first_of(segment)) != 0)
+	if (journal_scan_open(&scan, source->directory, segment->d_name, source->stream, first_of(segment)) != 0)
 		return first_of(segment);
-	while (journal_scan_find(&scan, &head) && head.wall < wall)
-		journal_scan_skip(&scan, &head);
+	journal_scan_skip_older(&scan, 0, &source->stored.clock.time, limit);
 	journal_scan_close(&scan);
 	return scan.at.sequence;
 }
 
-/* Damaged records at the end keep their offsets. */
-static uint64_t recorded_end(int directory, const struct id *stream)
+/* As skip_older, for the complete segments that the offsets file lists. It does no I/O. */
+static uint64_t skip_listed(const struct journal_offsets *stored, struct age_limit limit)
 {
-	struct journal_offsets stored = {.runs = 0};
-	uint64_t next = journal_offsets_read(directory, stream, &stored) == 0 ? stored.next : 0;
+	const struct journal_segment *listed = stored->segments.item;
+	uint64_t end = 0;
 
-	journal_offsets_fini(&stored);
-	return next;
+	for (size_t i = 0; i + 1 < stored->segments.count; i++) {
+		struct dated_records records = {listed[i].first, listed[i + 1].first, listed[i].until};
+
+		if (!retention_clock_is_older(&stored->clock.time, records, limit))
+			break;
+		end = records.end;
+	}
+	return end;
+}
+
+/* Dates need not ascend, so the search starts at the oldest segment, as in journal_offset_at. */
+static uint64_t search(struct survey_source *source, struct dirent *const *segment, int count, msec date)
+{
+	msec wall = host_wall();
+	const struct age_limit limit = {wall, wall - date};
+
+	journal_clock_read(source->directory, &source->stored.clock);
+	source->stored.clock.time = journal_clock_resumed(&source->stored.clock, wall);
+	uint64_t offset = u64_max(first_of(segment[0]), skip_listed(&source->stored, limit));
+
+	for (int i = 0; i < count; i++)
+		if (first_of(segment[i]) == offset)
+			offset = skip_older(source, segment[i], limit);
+	return offset;
 }
 
 static int survey_directory(int directory, const struct id *stream, msec wall, struct journal_survey *out)
 {
-	uint64_t next = recorded_end(directory, stream);
+	struct survey_source source = {.directory = directory, .stream = stream};
 	struct dirent **segment;
 	int count = scandirat(directory, ".", &segment, is_segment, alphasort);
 
 	if (count < 0)
 		return errno;
+	/* Damaged records at the end keep their offsets. */
+	uint64_t next = journal_offsets_read(directory, stream, &source.stored) == 0 ? source.stored.next : 0;
+
 	if (count > 0)
-		next = u64_max(next, skip_older(directory, stream, segment[count - 1], MSEC_NEVER));
+		next = u64_max(next, skip_older(&source, segment[count - 1], (struct age_limit){MSEC_NEVER, 0}));
 	*out = (struct journal_survey){.first = count > 0 ? first_of(segment[0]) : next, .next = next, .since = next};
-	for (int i = count - 1; i >= 0 && wall != MSEC_NEVER; i--) {
-		out->since = u64_min(next, skip_older(directory, stream, segment[i], wall));
-		if (out->since > first_of(segment[i]))
-			break;
-	}
+	if (count > 0 && wall != MSEC_NEVER)
+		out->since = u64_min(next, search(&source, segment, count, wall));
+	journal_offsets_fini(&source.stored);
 	for (int i = 0; i < count; i++)
 		free(segment[i]);
 	free((void *)segment);

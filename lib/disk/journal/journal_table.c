@@ -30,6 +30,13 @@ uint64_t journal_table_end(const struct journal *journal, size_t n)
 	return n + 1 < journal_table_count(journal) ? journal_table_at(journal, n + 1)->first : journal->state.next;
 }
 
+struct dated_records journal_table_records(const struct journal *journal, size_t n)
+{
+	const struct journal_segment *segment = journal_table_at(journal, n);
+
+	return (struct dated_records){segment->first, journal_table_end(journal, n), segment->until};
+}
+
 size_t journal_table_find(const struct journal *journal, uint64_t sequence)
 {
 	size_t low = 1, high = journal_table_count(journal);

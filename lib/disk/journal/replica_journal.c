@@ -279,15 +279,31 @@ static bool next_damage(void *context, struct range *out)
 	return false;
 }
 
-static uint64_t offset_at(void *context, msec wall)
+static uint64_t offset_at(void *context, uint64_t first, struct age_limit limit)
 {
 	const struct replica_journal *self = context;
 
-	return self->place == FILES_IN_STEP ? 0 : journal_offset_at(self->files.journal, wall);
+	return self->place == FILES_IN_STEP ? 0 : journal_offset_at(self->files.journal, first, limit);
+}
+
+static struct retention_clock get_clock(void *context, msec *pause)
+{
+	const struct replica_journal *self = context;
+
+	ASSERT(self->place == FILES_ON_LOOP);
+	return journal_get_clock(self->files.journal, pause);
+}
+
+static void put_clock(void *context, msec now, struct retention_clock *clock)
+{
+	struct replica_journal *self = context;
+
+	if (self->place == FILES_ON_LOOP && self->files.error == 0)
+		journal_put_clock(self->files.journal, now, clock);
 }
 
 const struct stream_disk_ops replica_journal_ops = {status, set_owner, archive, archive_from, append, set_end, trim, patch,
-	start_read, next_read, next_damage, offset_at};
+	start_read, next_read, next_damage, offset_at, get_clock, put_clock};
 
 /* ---- the owner's interface ---- */
 

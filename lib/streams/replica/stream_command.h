@@ -51,7 +51,8 @@ enum stream_command_kind {
 	STREAM_KEEP, /* retention */
 	STREAM_TRIM, /* offset: the records before it are deleted. Rejected if it is beyond the next offset */
 	STREAM_START_RUN, /* id: the history. term. retention: applies only in the first run */
-	STREAM_EXPIRE, /* term. offset: the next offset at that time. time */
+	/* term. offset, time: lowers the dates before the offset to `latest`, and applies the retention at `earliest`. */
+	STREAM_EXPIRE,
 	STREAM_RESTORE_BEGIN, /* id: identifies the backup. offset: its first. Repeating it resumes the restore */
 	STREAM_RESTORE_PAGE, /* id. bytes: a page. Records that the stream has are dropped */
 	STREAM_RESTORE_ITEMS, /* id. bytes: items of the saved state, each as a CBOR byte string */

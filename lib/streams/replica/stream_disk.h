@@ -6,6 +6,7 @@
 #ifndef REPLICATED_STREAM_DISK_H
 #define REPLICATED_STREAM_DISK_H
 
+#include "streams/records/retention_clock.h"
 #include "streams/replica/stream_command.h"
 
 struct stream_disk_status {
@@ -43,7 +44,12 @@ struct stream_disk_ops {
 	void (*read)(void *self, uint64_t offset, size_t size); /* offset: below `synced`. size: about the most bytes to read */
 	bool (*next_read)(void *self, struct stream_disk_read *out); /* in the order of the requests */
 	bool (*next_damage)(void *self, struct range *out); /* found when the journal was opened; includes all torn writes */
-	uint64_t (*offset_at)(void *self, msec wall); /* the first record written then or later, or an earlier one */
+	/* Returns the first record from `first` on that is within the limit, or an earlier one. */
+	uint64_t (*offset_at)(void *self, uint64_t first, struct age_limit limit);
+
+	/* Call it first. *pause: the time that has certainly passed since the clock was put. */
+	struct retention_clock (*get_clock)(void *self, msec *pause);
+	void (*put_clock)(void *self, msec now, struct retention_clock *clock); /* after each observation; takes its change */
 };
 
 #endif

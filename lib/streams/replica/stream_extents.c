@@ -15,6 +15,23 @@ static bool is_last_complete(const struct stream_extents *extents, struct stream
 		wall - last->since > msec_min(age, retention.age) / PARTS;
 }
 
+/*
+ * While the oldest extent has a future date, each new date starts an extent. Repeated merges would then move all records into
+ * the oldest one, which could never be deleted. So a crowded index gets dates that are rounded up to the usual span of an extent.
+ */
+msec stream_extents_date(const struct stream_extents *extents, struct stream_retention retention, msec wall)
+{
+	msec oldest = wall, unit = 1;
+
+	if (extents->count < STREAM_EXTENTS_MAX / 2 || extents->extent[0].since <= wall)
+		return wall;
+	for (size_t i = 1; i < extents->count && oldest == wall; i++)
+		oldest = msec_min(wall, extents->extent[i].since);
+	while (2 * unit <= msec_min(wall - oldest, retention.age) / PARTS)
+		unit *= 2;
+	return (wall + unit - 1) / unit * unit;
+}
+
 static void merge_pairs(struct stream_extents *extents)
 {
 	extents->count /= 2;

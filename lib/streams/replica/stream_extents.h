@@ -25,6 +25,8 @@ struct stream_extents {
 	struct stream_extent extent[STREAM_EXTENTS_MAX];
 };
 
+/* Returns the date for a batch that is admitted at `wall`. That is `wall`, unless the oldest extent has a future date. */
+msec stream_extents_date(const struct stream_extents *extents, struct stream_retention retention, msec wall);
 void stream_extents_append(struct stream_extents *extents, const struct stream_batch *batch, struct stream_retention retention);
 void stream_extents_trim(struct stream_extents *extents, uint64_t first); /* first: at most `next` */
 /* Returns the first offset that the retention keeps at this time. */

@@ -261,6 +261,7 @@ static void forget_records(struct stream_replica *replica)
 	id_table_free_all(&replica->peers);
 	replica->retained = (struct range){0, 0};
 	replica->snapshot_end = 0;
+	retention_clock_forget(&replica->clock, UINT64_MAX);
 }
 
 static void on_reset(void *self)
@@ -503,6 +504,7 @@ struct stream_replica *stream_replica_new(const struct stream_replica_options *o
 	list_init(&replica->fetches);
 	stream_repair_restart(replica);
 	group_annex_attach(options->group, &ops, replica);
+	stream_clock_load(replica);
 	open_journal(replica);
 	report_to_group(replica);
 	return replica;
@@ -580,24 +582,6 @@ void stream_replica_read(struct stream_replica *replica, uint64_t offset)
 	stream_fetch_start(replica, &(struct record_fetch){.done = finish_read, .offset = offset});
 }
 
-uint64_t stream_replica_offset_at(const struct stream_replica *replica, msec now, msec age)
-{
-	const struct stream_extents *extents = &stream_replica_summary(replica)->extents;
-	msec wall = msec_max(0, now + replica->gate.clock_ahead) - age;
-	struct range range = {extents->first, extents->first};
-
-	/* The extents bound the answer, because the journal may lack records. */
-	for (size_t i = 0; i < extents->count && range.first == range.end; i++) {
-		range.end = extents->extent[i].end;
-		if (extents->extent[i].until < wall)
-			range.first = range.end;
-	}
-	uint64_t offset = replica->options.disk->offset_at(replica->options.disk_self, wall);
-
-	offset = u64_min(offset, ranges_next(&replica->damaged, range.first).first);
-	return offset > range.first && offset < range.end ? offset : range.first;
-}
-
 struct backlog_size stream_replica_measure(const struct stream_replica *replica, msec now, uint64_t offset)
 {
 	const struct stream_extents *extents = &stream_replica_summary(replica)->extents;
@@ -631,6 +615,7 @@ struct stream_replica_status stream_replica_status(const struct stream_replica *
 		.archived = replica->archived,
 		.rewritten = replica->rewritten,
 		.backlog = replica->backlog_bytes,
+		.ignored_step = replica->ignored_step,
 		.is_stranded = !group_role(replica->options.group).has_entries && stream_replica_disk(replica).written > 0 &&
 			!stream_voters_have_source(replica),
 		.slows_publishers = replica->pace_at != MSEC_NEVER};

@@ -78,6 +78,7 @@ struct stream_replica_status {
 	struct range archived; /* the last records that it has archived because the stream no longer has them; empty: none */
 	struct range rewritten; /* the last records that it has cut without a comparison, because the first is damaged */
 	size_t backlog; /* bytes */
+	msec ignored_step; /* of the clock, which would have made this replica delete records as the leader; 0: none */
 	bool is_stranded; /* its first copy is incomplete, and no replica with a complete one answers */
 	bool slows_publishers; /* so that another replica can catch up */
 };

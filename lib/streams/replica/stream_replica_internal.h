@@ -4,6 +4,7 @@
  *      stream_replica.c          committed commands, the backlog and the journal's end
  *      stream_replica_tail.c     appends to the journal, and cuts it without losing records
  *      stream_replica_voters.c   what a quorum decides: the time, the admission of batches, and the leader's commands
+ *      stream_replica_clock.c    the ages of records: expiry, and searches by time
  *      stream_replica_fetch.c    finds a record in the backlog, in the journal or at another replica
  *      stream_replica_compare.c  compares the journal with the leader's before a snapshot is fetched
  *      stream_replica_repair.c   catching up, the scan for damage, and repairs
@@ -117,6 +118,10 @@ struct stream_replica {
 	msec pace_at; /* when that changes next; MSEC_NEVER: no replica needs it */
 	msec propose_at, transfer_at; /* not before */
 
+	struct retention_clock clock; /* observes the voters' time */
+	msec observed_at, observe_at; /* the last observation, and the earliest next one */
+	msec ignored_step; /* see stream_replica_status */
+
 	struct list fetches;
 	size_t fetch_count;
 	struct queue reading; /* struct record_fetch *, in the order of the journal's answers */
@@ -180,6 +185,12 @@ bool stream_voters_have_source(const struct stream_replica *replica); /* a live 
 void stream_voters_on_verify(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message);
 bool stream_voters_is_verified(const struct stream_replica *replica, const struct id *id);
 void stream_voters_turn(struct stream_replica *replica);
+
+/* stream_replica_clock.c */
+void stream_clock_load(struct stream_replica *replica);
+void stream_clock_observe(struct stream_replica *replica, const struct annex_view *view, msec wall);
+/* Returns whether the retention deletes records now, and then sets the command for that. */
+bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t term, struct stream_command *out);
 
 /* stream_replica_fetch.c */
 void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request); /* ignores a duplicate */

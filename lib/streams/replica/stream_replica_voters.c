@@ -15,7 +15,6 @@
 #define TRANSFER_EVERY 3000 /* msec */
 #define PACE_SLICE 250 /* msec */
 #define PACE_SAMPLE 1000 /* msec over which the speeds are compared, at least */
-#define FUTURE_MARGIN 2000 /* msec by which a record's time may be ahead without a correction */
 
 struct replica_peer {
 	struct stream_peer_status status;
@@ -248,15 +247,6 @@ static void propose(struct stream_replica *replica, const struct stream_command 
 	buffer_fini(&encoded);
 }
 
-static bool is_expiry_due(const struct stream_summary *summary, struct stream_time time)
-{
-	const struct stream_extents *extents = &summary->extents;
-
-	return id_is_zero(&summary->backup) && extents->count > 0 &&
-		(stream_extents_retained(extents, summary->retention, time.earliest) > extents->first ||
-			extents->extent[0].until > time.latest + FUTURE_MARGIN);
-}
-
 /* A leader whose journal cannot continue would stop the stream when its backlog is full. */
 static bool is_unfit_to_lead(const struct stream_replica *replica)
 {
@@ -268,13 +258,12 @@ static void lead(struct stream_replica *replica, uint64_t term, const struct vot
 {
 	const struct stream_summary *summary = stream_replica_summary(replica);
 	const struct id *history = raft_lineage(group_raft(replica->options.group));
-	struct stream_time time = time_of(poll);
+	struct stream_command expiry;
 
 	if (!id_equal(&summary->history, history))
 		propose(replica, &(struct stream_command){STREAM_START_RUN, *history, term, .retention = poll->longest});
-	else if (is_expiry_due(summary, time))
-		propose(replica,
-			&(struct stream_command){STREAM_EXPIRE, .term = term, .offset = summary->extents.next, .time = time});
+	else if (stream_clock_next_expiry(replica, term, &expiry))
+		propose(replica, &expiry);
 	if (poll->successor && is_unfit_to_lead(replica) && replica->now >= replica->transfer_at) {
 		replica->transfer_at = replica->now + TRANSFER_EVERY;
 		group_annex_transfer(replica->options.group, replica->now, poll->successor);
@@ -297,6 +286,7 @@ void stream_voters_turn(struct stream_replica *replica)
 		/* A full voter that the quorum depends on must save its reserve for deletions. */
 		replica->gate.intake = poll.full > 0 && poll.fit < poll.quorum ? STREAM_IS_FULL : STREAM_IS_OPEN;
 		replica->gate.clock_ahead = time_of(&poll).latest - replica->now;
+		stream_clock_observe(replica, &view, time_of(&poll).earliest);
 	}
 	replica->gate.is_cut_off = id_is_zero(&view.leader) || view.needs_snapshot;
 	stream_state_set_gate(group_state(replica->options.group), replica->gate);

@@ -60,7 +60,8 @@ static enum error prepare(const void *self, const struct state_proposer *propose
 
 	if (is_append && intake_of(state) == STREAM_IS_RESTORING)
 		return ERROR_BUSY;
-	command.batch.written = msec_max(0, proposer->now + state->gate.clock_ahead);
+	command.batch.written = stream_extents_date(&state->summary.extents, state->summary.retention,
+		msec_max(0, proposer->now + state->gate.clock_ahead));
 	if (stream_command_has_compressed(&command))
 		return verify(&command, proposer->skills, out);
 	if (is_append)

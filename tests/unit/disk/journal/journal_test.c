@@ -35,10 +35,11 @@ static void records_and_offsets_survive_a_restart(void **state)
 	assert_int_equal(size_of(path_of(scene, "clean")), -1);
 	put_synced(scene, 1, 5, 300000);
 	assert_int_equal(read_all(scene, 1), 0);
-	assert_int_equal(journal_offset_at(scene->journal, 0), 0);
-	assert_int_equal(journal_offset_at(scene->journal, 6500), 28); /* after the batches of 1 to 7 records */
-	assert_int_equal(journal_offset_at(scene->journal, 300000), 1197);
-	assert_int_equal(journal_offset_at(scene->journal, 300001), 1202);
+	assert_int_equal(journal_offset_at(scene->journal, 0, (struct age_limit){0, 0}), 0);
+	assert_int_equal(journal_offset_at(scene->journal, 0, (struct age_limit){6500, 0}),
+		28); /* after the batches of 1 to 7 records */
+	assert_int_equal(journal_offset_at(scene->journal, 0, (struct age_limit){300000, 0}), 1197);
+	assert_int_equal(journal_offset_at(scene->journal, 0, (struct age_limit){300001, 0}), 1202);
 	expect_no_notice(scene);
 }
 
@@ -203,11 +204,11 @@ static void expiry_ignores_a_clock_jump_for_an_hour(void **state)
 	assert_int_equal(trim_at(scene, 1000, 2 * DAY), 0);
 	expect_notice(scene, JOURNAL_CLOCK_JUMPED, "places", 0, 2 * DAY);
 	assert_int_equal(trim_at(scene, 2000, 0), 0); /* the clock is corrected */
-	assert_int_equal(trim_at(scene, 2 * JOURNAL_CLOCK_GRACE, 0), 0);
-	assert_int_equal(trim_at(scene, 3 * JOURNAL_CLOCK_GRACE, 3 * DAY), 0);
+	assert_int_equal(trim_at(scene, 2 * RETENTION_CLOCK_GRACE, 0), 0);
+	assert_int_equal(trim_at(scene, 3 * RETENTION_CLOCK_GRACE, 3 * DAY), 0);
 	expect_notice(scene, JOURNAL_CLOCK_JUMPED, "places", 0, 3 * DAY);
-	assert_int_equal(trim_at(scene, 4 * JOURNAL_CLOCK_GRACE - 1, 3 * DAY), 0);
-	assert_int_equal(trim_at(scene, 4 * JOURNAL_CLOCK_GRACE, 3 * DAY), 10);
+	assert_int_equal(trim_at(scene, 4 * RETENTION_CLOCK_GRACE - 1, 3 * DAY), 0);
+	assert_int_equal(trim_at(scene, 4 * RETENTION_CLOCK_GRACE, 3 * DAY), 10);
 	expect_no_notice(scene);
 }
 
@@ -225,21 +226,43 @@ static void a_clock_jump_between_runs_delays_expiry_also_after_another_restart(v
 		assert_int_equal(trim_at(scene, 0, 2 * DAY), 0);
 		assert_true(journal_next_notice(scene->journal, &notice) && notice.kind == JOURNAL_CLOCK_JUMPED);
 	}
-	assert_int_equal(trim_at(scene, JOURNAL_CLOCK_GRACE, 2 * DAY), 10);
+	assert_int_equal(trim_at(scene, RETENTION_CLOCK_GRACE, 2 * DAY), 10);
+}
+
+static void a_future_date_blocks_neither_searches_nor_expiry_across_restarts(void **state)
+{
+	struct journal_scene *scene = *state;
+
+	scene_open_with(scene, KEEP_FOR(7 * DAY));
+	put_synced(scene, 1, 1, TODAY + 30 * DAY);
+	put_synced(scene, 1, 10, TODAY);
+	assert_int_equal(trim_at(scene, 0, 0), 0);
+	put_synced(scene, 1, 10, TODAY + 4 * DAY);
+	assert_int_equal(trim_at(scene, 4 * DAY, 0), 0);
+	scene_close(scene);
+	scene_open(scene);
+	assert_int_equal(journal_offset_at(scene->journal, 0, (struct age_limit){TODAY + 4 * DAY, DAY}), 11);
+	assert_int_equal(trim_at(scene, 4 * DAY, 0), 0);
+	assert_int_equal(trim_at(scene, 8 * DAY, 0), 11);
+	assert_int_equal(trim_at(scene, 9 * DAY, 0), 11);
+	expect_no_notice(scene);
+	scene_close(scene);
+	assert_int_equal(size_of(path_of(scene, "clock")), -1);
 }
 
 static void a_long_pause_is_a_jump_only_after_a_reboot(void **state)
 {
-	const struct journal_clock stored = {.boot = {id_hash(bytes_of_text("boot")), 5000}, .wall = TODAY};
+	const struct journal_clock stored = {.boot = {id_hash(bytes_of_text("boot")), 5000}, .time.wall = TODAY};
 	const struct journal_boot same = {stored.boot.id, 5000 + 2 * DAY}, other = {id_hash(bytes_of_text("next")), 3 * DAY};
 	struct journal_clock clock = stored;
 
 	(void)state;
-	assert_int_equal(journal_clock_observe(&clock, journal_clock_pause(&clock, &same), TODAY + 2 * DAY, DAY), 0);
-	assert_int_equal(clock.skew, 0);
+	assert_int_equal(retention_clock_observe(&clock.time, journal_clock_pause(&clock, &same), TODAY + 2 * DAY, DAY), 0);
+	assert_int_equal(clock.time.skew, 0);
 	clock = stored;
-	assert_int_equal(journal_clock_observe(&clock, journal_clock_pause(&clock, &other), TODAY + 2 * DAY, DAY), 2 * DAY);
-	assert_int_equal(clock.skew, 2 * DAY);
+	assert_int_equal(retention_clock_observe(&clock.time, journal_clock_pause(&clock, &other), TODAY + 2 * DAY, DAY),
+		2 * DAY);
+	assert_int_equal(clock.time.skew, 2 * DAY);
 }
 
 static void measuring_gives_the_size_and_age_of_a_backlog(void **state)
@@ -297,6 +320,7 @@ int main(void)
 		SCENE_TEST(an_idle_stream_expires_and_keeps_its_next_offset),
 		SCENE_TEST(expiry_ignores_a_clock_jump_for_an_hour),
 		SCENE_TEST(a_clock_jump_between_runs_delays_expiry_also_after_another_restart),
+		SCENE_TEST(a_future_date_blocks_neither_searches_nor_expiry_across_restarts),
 		cmocka_unit_test(a_long_pause_is_a_jump_only_after_a_reboot),
 		SCENE_TEST(measuring_gives_the_size_and_age_of_a_backlog),
 		SCENE_TEST(a_journal_that_is_in_use_newer_or_foreign_is_refused),

@@ -228,9 +228,27 @@ static void a_restore_replaces_the_marks_and_hides_them_until_its_end(void **unu
 	state.ops->free(state.self);
 }
 
+static void a_future_date_does_not_draw_later_records_into_the_oldest_extent(void **unused)
+{
+	const struct stream_retention retention = {UINT64_MAX, 86400000};
+	struct stream_extents *extents = memory_new(sizeof *extents);
+
+	(void)unused;
+	stream_extents_append(extents, &(struct stream_batch){.count = 1, .written = 30 * retention.age}, retention);
+	for (msec wall = 0; wall < retention.age; wall += 1000) {
+		msec date = stream_extents_date(extents, retention, wall);
+
+		assert_in_range(date, wall, wall + wall / 64);
+		stream_extents_append(extents, &(struct stream_batch){.count = 1, .written = date}, retention);
+	}
+	assert_in_range(extents->extent[0].end, 1, 4);
+	memory_free(extents);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(only_the_next_numbers_of_a_publisher_are_stored),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_future_date_does_not_draw_later_records_into_the_oldest_extent),
+		cmocka_unit_test(only_the_next_numbers_of_a_publisher_are_stored),
 		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
 		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
 		cmocka_unit_test(a_numbered_batch_needs_its_mark_and_room_for_its_name),

@@ -42,6 +42,9 @@ enum stream_sim_counter {
 	SEEN_COMPRESSED,
 	SEEN_DIVIDED,
 	SEEN_RESTORES,
+	SEEN_UNDONE_CUTS,
+	SEEN_IGNORED_STEPS,
+	SEEN_FUTURE_EXPIRIES,
 	STREAM_SIM_COUNTERS
 };
 
@@ -61,7 +64,17 @@ struct sim_record_journal {
 	uint64_t value[STREAM_SIM_RECORDS]; /* 0: unreadable */
 	struct ranges torn;
 	struct queue requests, answers; /* uint64_t; struct stream_disk_read */
+	struct retention_clock clock;
+	msec clock_put_at; /* MSEC_NEVER: before a reboot */
 	msec stalled_until;
+};
+
+/* What a crash can leave while a cut of the journal is not stored. */
+struct sim_uncut_journal {
+	struct stream_disk_status status;
+	uint64_t value[STREAM_SIM_RECORDS];
+	uint64_t last_token; /* of the Raft writes that were issued before the cut */
+	msec until;
 };
 
 struct stream_host {
@@ -72,6 +85,7 @@ struct stream_host {
 	struct stream_retention retention;
 	struct sim_raft_store store;
 	struct sim_record_journal journal;
+	struct sim_uncut_journal *uncut; /* NULL: every cut is stored */
 	struct queue inbox[STREAM_SIM_HOSTS][LANES]; /* by sender */
 	bool is_bonded[STREAM_SIM_HOSTS];
 	bool has_input;
@@ -108,6 +122,7 @@ struct stream_world {
 	size_t hosts;
 	uint32_t compact_entries;
 	size_t record_size; /* bytes that a journal returns: the value, followed by zeros; 0: only the value */
+	msec cut_time_max; /* until a cut of a journal is stored; 0: at once */
 	bool mixes_forms; /* the gate is open, and publishers and journals compress at random */
 	struct stream_retention retention;
 	struct stream_host host[STREAM_SIM_HOSTS];
@@ -118,6 +133,10 @@ struct stream_world {
 	struct id history; /* that the oracle follows; zero: the first that commits */
 	struct queue models; /* struct log_model, one for each position from 0 on */
 	uint64_t value[STREAM_SIM_RECORDS]; /* of the record at each offset */
+	msec date[STREAM_SIM_RECORDS]; /* with which it was stored */
+	struct range misdated; /* the records that were stored while a quorum may have had a wrong date */
+	msec counted_steps; /* the sum of the short forward steps that have left the clocks wrong, which pass for downtime */
+	bool has_overshot; /* the clocks went from ahead to behind; for a future date, their correction passes for downtime */
 	bool is_destroyed[STREAM_SIM_RECORDS]; /* it may be lost */
 	uint64_t first; /* the highest that was committed */
 	uint64_t trimmed; /* the highest offset that the operator has given to TRIM */
@@ -161,6 +180,7 @@ void stream_sim_draw_form(struct stream_world *world, struct stream_batch *batch
 uint64_t stream_sim_next_value(struct bytes *records);
 const struct log_model *stream_sim_model(const struct stream_world *world); /* after the last committed command */
 bool stream_sim_is_current(const struct stream_host *host); /* it is up, and in the oracle's history */
+void stream_sim_check_search(struct stream_host *host, msec age); /* while the clocks are right */
 void stream_sim_trim(struct stream_host *host, uint64_t first);
 uint64_t stream_sim_value(size_t publisher, uint64_t number);
 

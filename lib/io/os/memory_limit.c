@@ -28,17 +28,25 @@ static char *read_text(const char *directory, const char *name)
 	return (char *)text.data;
 }
 
-static uint64_t read_limit(const char *directory, const char *name)
+/* Returns the number after the first `label` in the text, or 0. */
+static uint64_t number_after(const char *text, const char *label)
+{
+	const char *field = strstr(text, label);
+
+	return field ? strtoull(field + strlen(label), NULL, 10) : 0;
+}
+
+static uint64_t read_limit(const char *directory, const char *name, const char *label)
 {
 	char *text = read_text(directory, name);
-	uint64_t limit = strtoull(text, NULL, 10);
+	uint64_t limit = number_after(text, label);
 
 	memory_free(text);
 	return limit > 0 ? limit : UINT64_MAX;
 }
 
 /* In a container, the mount may begin at our own cgroup. The deeper paths are then missing, and the last one has the limit. */
-static uint64_t least_on_path(const char *root, const char *mount, const char *cgroup, const char *name)
+static uint64_t least_on_path(const char *root, const char *mount, const char *cgroup, const char *name, const char *label)
 {
 	uint64_t least = UINT64_MAX;
 	char directory[PATH_MAX];
@@ -47,7 +55,7 @@ static uint64_t least_on_path(const char *root, const char *mount, const char *c
 		return least;
 	for (char *slash; (slash = strrchr(directory + strlen(root) + strlen(mount), '/')) != NULL;) {
 		*slash = '\0';
-		least = u64_min(least, read_limit(directory, name));
+		least = u64_min(least, read_limit(directory, name, label));
 	}
 	return least;
 }
@@ -67,10 +75,14 @@ uint64_t memory_limit_of_list(const char *root, struct bytes list)
 		const char *controllers = strsep(&path, ":");
 
 		if (path && controllers[0] == '\0') {
-			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup", path, "memory.max"));
-			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup", path, "memory.high"));
+			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup", path, "memory.max", ""));
+			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup", path, "memory.high", ""));
 		} else if (path && strstr(controllers, "memory")) {
-			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes"));
+			least = u64_min(least, least_on_path(root, "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes", ""));
+			/* This includes the ancestors that a container cannot see. */
+			least = u64_min(least,
+				least_on_path(root, "/sys/fs/cgroup/memory", path, "memory.stat",
+					"hierarchical_memory_limit "));
 		}
 	}
 	buffer_fini(&text);
@@ -86,18 +98,23 @@ uint64_t memory_limit_of_cgroup(const char *root)
 	return least;
 }
 
-static uint64_t status_bytes(const char *status, const char *name)
+uint64_t memory_limit_of_host(const char *root)
 {
-	const char *field = strstr(status, name);
+	char *text = read_text(root, "proc/meminfo");
+	uint64_t total = number_after(text, "MemTotal:") * 1024;
+	long pages = sysconf(_SC_PHYS_PAGES);
 
-	return field ? strtoull(field + strlen(name), NULL, 10) * 1024 : 0;
+	memory_free(text);
+	if (total > 0)
+		return total;
+	return pages > 0 ? (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE) : UINT64_MAX;
 }
 
 /* Libraries and the files of stores take address space too. */
 static uint64_t address_space_for_data(uint64_t limit)
 {
 	char *status = read_text("/proc/self", "status");
-	uint64_t mapped = status_bytes(status, "VmSize:") - status_bytes(status, "VmData:");
+	uint64_t mapped = (number_after(status, "VmSize:") - number_after(status, "VmData:")) * 1024;
 
 	memory_free(status);
 	return limit - u64_min(limit, mapped);
@@ -118,9 +135,6 @@ uint64_t memory_limit_of_resources(void)
 uint64_t memory_limit_find(void)
 {
 	uint64_t least = u64_min(memory_limit_of_cgroup(""), memory_limit_of_resources());
-	long pages = sysconf(_SC_PHYS_PAGES);
 
-	if (pages > 0)
-		least = u64_min(least, (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE));
-	return u64_max(least, 1);
+	return u64_max(u64_min(least, memory_limit_of_host("")), 1);
 }

@@ -16,5 +16,7 @@ uint64_t memory_limit_of_resources(void);
 uint64_t memory_limit_of_cgroup(const char *root);
 /* The same for a list in the format of /proc/self/cgroup, which is borrowed. */
 uint64_t memory_limit_of_list(const char *root, struct bytes list);
+/* The total in /proc/meminfo, where LXC shows the limit of a container; without that file, the machine's memory. */
+uint64_t memory_limit_of_host(const char *root);
 
 #endif

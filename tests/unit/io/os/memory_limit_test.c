@@ -80,6 +80,18 @@ static void a_container_has_its_limit_at_the_top_of_the_mount(void **unused)
 	assert_int_equal(memory_limit_of_cgroup(root), 1024 << 20);
 }
 
+static void a_container_finds_the_limit_of_a_hidden_ancestor(void **unused)
+{
+	(void)unused;
+	put("proc/self/cgroup", "4:memory:/task/1f\n");
+	put("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+	put("sys/fs/cgroup/memory/memory.stat", "cache 4096\nhierarchical_memory_limit 268435456\ntotal_cache 4096\n");
+	assert_int_equal(memory_limit_of_cgroup(root), 256 << 20);
+	assert_in_range(memory_limit_of_host(root), 1, UINT64_MAX - 1);
+	put("proc/meminfo", "MemTotal:         524288 kB\nMemFree:            1024 kB\n");
+	assert_int_equal(memory_limit_of_host(root), 512 << 20);
+}
+
 static void missing_and_invalid_files_mean_no_limit(void **unused)
 {
 	(void)unused;
@@ -94,6 +106,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_service_has_the_least_limit_of_its_ancestors, make_root, remove_root),
 		cmocka_unit_test_setup_teardown(a_container_has_its_limit_at_the_top_of_the_mount, make_root, remove_root),
+		cmocka_unit_test_setup_teardown(a_container_finds_the_limit_of_a_hidden_ancestor, make_root, remove_root),
 		cmocka_unit_test_setup_teardown(missing_and_invalid_files_mean_no_limit, make_root, remove_root),
 	};
 

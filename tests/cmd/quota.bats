@@ -106,6 +106,25 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	eventually sh -c 'mosaik-map load conf <input'
 }
 
+@test "the budget of a voter that is down bounds the sum of its stores, and no other store" {
+	host() { ready mosaik-bootstrap -q --data "$1" --memory-limit "$2" --serve 'map a b --expect 3' "${@:3}" >/dev/null; }
+	has_three_voters() { [ "$(mosaik-map status "$1" -o voters_up)" = 3 ]; }
+	host first 1G --serve 'map own --expect 1'
+	host second 1G
+	host small 16M
+	entries key 3300 >input
+	for store in a b; do eventually has_three_voters $store; done
+	mosaik-map load a -w "$(scaled 30)" <input
+	refused mosaik-map load b -w "$(scaled 30)" <input
+	kill "$pid"
+	status_of "$pid"
+	mosaik-map clear b -w "$(scaled 30)"
+	refused mosaik-map load b -w "$(scaled 30)" <input
+	mosaik-map load own -w "$(scaled 30)" <input
+	host small 1G
+	eventually sh -c 'mosaik-map load b <input'
+}
+
 @test "a full log has no gap, with any way to propose" {
 	ready mosaik-bootstrap -q --data data --serve 'group plain feed atomic --quota 64K' >/dev/null
 	printf '%s\n' first "$(text 70000)" last >input

@@ -266,6 +266,8 @@ struct memory_watch {
 	msec repeat_at;                  /* when it is sent again */
 	struct id_table peers;           /* struct memory_news *, also of voters that are down */
 	uint64_t peers_ceiling, peers_log_max, peers_pending;   /* the least, the least and the sum */
+	struct voter_budgets voters;
+	uint64_t voters_version;
 };
 
 struct group {

@@ -198,6 +198,23 @@ static void count_peer(struct group *group, const struct id *id, const struct me
 	}
 }
 
+static void list_voters(struct group *group)
+{
+	struct memory_watch *memory = &group->memory;
+	struct voter_budgets voters = {0};
+
+	for (size_t i = 0; i < memory->peers.count && voters.count < BUDGET_VOTERS_MAX; i++) {
+		const struct memory_news *news = memory->peers.slot[i].value;
+
+		if (!group_is_voter(group, &memory->peers.slot[i].key))
+			continue;
+		voters.peer[voters.count] = memory->peers.slot[i].key;
+		voters.budget[voters.count++] = news->share.budget;
+	}
+	memory->voters_version += memcmp(&voters, &memory->voters, sizeof voters) != 0;
+	memory->voters = voters;
+}
+
 void group_memory_review(struct group *group)
 {
 	struct memory_watch *memory = &group->memory;
@@ -214,6 +231,7 @@ void group_memory_review(struct group *group)
 		else
 			memory_free(id_table_remove(&memory->peers, &id));
 	}
+	list_voters(group);
 	if (group->now >= memory->repeat_at) {
 		memory->repeat_at = group->now + REPEAT_EVERY;
 		memory->version++;
@@ -286,6 +304,11 @@ bool group_memory_set_share(struct group *group, const struct memory_share *shar
 	return group->dirty;
 }
 
+const struct voter_budgets *group_memory_voters(const struct group *group)
+{
+	return &group->memory.voters;
+}
+
 uint64_t group_memory_log_max(const struct group *group)
 {
 	return group->memory.share.log_max;
@@ -293,5 +316,6 @@ uint64_t group_memory_log_max(const struct group *group)
 
 struct memory_use group_memory_use(const struct group *group)
 {
-	return (struct memory_use){state_size(group), pending(group), group_log_held(group) + group->spares.results_size};
+	return (struct memory_use){state_size(group), pending(group), group_log_held(group) + group->spares.results_size,
+		group->memory.voters_version};
 }

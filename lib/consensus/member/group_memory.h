@@ -15,7 +15,7 @@
 /* What this process can give to the group; see service/memory_budget.h. */
 struct memory_share {
 	uint64_t budget; /* for the states of all its groups */
-	uint64_t ceiling; /* for this state: what the others leave, within its quota */
+	uint64_t ceiling; /* for this state: what the others leave here and at its voters, within its quota */
 	uint64_t log_max; /* for the log since the stored snapshot */
 };
 
@@ -23,11 +23,22 @@ struct memory_use {
 	uint64_t state;
 	uint64_t pending; /* growth that this member has admitted, and not yet applied */
 	uint64_t log; /* with the results that sessions retain */
+	uint64_t voters_version; /* changes with the result of group_memory_voters */
+};
+
+#define BUDGET_VOTERS_MAX ((size_t)2 * VOTERS_MAX) /* in a joint configuration */
+
+/* The budgets that the other voters have announced, whether they are up or down. */
+struct voter_budgets {
+	size_t count;
+	struct id peer[BUDGET_VOTERS_MAX];
+	uint64_t budget[BUDGET_VOTERS_MAX];
 };
 
 /* Before the first call, this member has no limit and announces none. Returns whether a tick is due now. */
 bool group_memory_set_share(struct group *group, const struct memory_share *share);
 struct memory_use group_memory_use(const struct group *group); /* O(1) */
+const struct voter_budgets *group_memory_voters(const struct group *group); /* borrowed until the next turn */
 uint64_t group_memory_log_max(const struct group *group); /* of the share; a stream scales its buffers by it */
 uint64_t group_memory_room(const struct group *group); /* the growth that would be admitted now */
 uint64_t group_memory_growth(const struct group *group, struct bytes command); /* what admission would charge now */

@@ -68,22 +68,66 @@ static uint64_t choose_log_max(const struct groups *groups)
 	return u64_max(log_max, LOG_MIN);
 }
 
+static uint64_t size_of(const struct hosted *hosted)
+{
+	return hosted->memory.state + hosted->memory.pending;
+}
+
+/* A voter that lags or is down will have to hold what our replicas hold. sums: a uint64_t for each voter. */
+static void charge_voters(const struct hosted *hosted, struct id_table *sums)
+{
+	const struct voter_budgets *voters = group_memory_voters(hosted->group);
+
+	for (size_t i = 0; i < voters->count; i++) {
+		uint64_t *sum = id_table_get(sums, &voters->peer[i]);
+
+		if (sum == NULL) {
+			sum = memory_new(sizeof *sum);
+			id_table_put(sums, &voters->peer[i], sum);
+		}
+		*sum += size_of(hosted);
+	}
+}
+
+/* Returns what the other groups leave of a budget. used: includes this group. */
+static uint64_t left_for(const struct hosted *hosted, uint64_t budget, uint64_t used)
+{
+	return budget - u64_min(budget, used - size_of(hosted));
+}
+
+static uint64_t left_at_voters(const struct hosted *hosted, const struct id_table *sums)
+{
+	const struct voter_budgets *voters = group_memory_voters(hosted->group);
+	uint64_t least = UINT64_MAX;
+
+	for (size_t i = 0; i < voters->count; i++) {
+		const uint64_t *sum = id_table_get(sums, &voters->peer[i]);
+
+		ASSERT(sum != NULL);
+		least = u64_min(least, left_for(hosted, voters->budget[i], *sum));
+	}
+	return least;
+}
+
 void memory_budget_divide(struct groups *groups)
 {
 	struct memory_share share = {.budget = memory_budget_of(limit_after_streams(groups))};
+	struct id_table used_at_voters = {0};
 	uint64_t used = 0;
 
 	if (groups->memory_limit == 0)
 		return;
 	groups->memory_drift = 0;
-	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
-		used += hosted->memory.state + hosted->memory.pending;
+	TABLE_EACH (const struct hosted, hosted, &groups->hosted) {
+		used += size_of(hosted);
+		charge_voters(hosted, &used_at_voters);
+	}
 	groups->memory_margin = margin_of(groups, used);
 	share.log_max = choose_log_max(groups);
 	served_memory_limit_views(groups,
 		u64_max(share.budget - u64_min(share.budget, used), groups->memory_margin / VIEWS_SHARE));
 	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
-		share.ceiling = share.budget - u64_min(share.budget, used - hosted->memory.state - hosted->memory.pending);
+		share.ceiling = u64_min(left_for(hosted, share.budget, used), left_at_voters(hosted, &used_at_voters));
 		if (hosted->quota > 0)
 			share.ceiling = u64_min(share.ceiling, hosted->quota);
 		bool has_work = group_memory_set_share(hosted->group, &share);
@@ -91,6 +135,7 @@ void memory_budget_divide(struct groups *groups)
 		if (history_set_limit(&hosted->history, share.log_max / 4) || has_work)
 			groups_timer_set(groups, &hosted->timer, 0);
 	}
+	id_table_free_all(&used_at_voters);
 }
 
 static uint64_t distance(uint64_t a, uint64_t b)
@@ -102,6 +147,7 @@ void memory_budget_update(struct hosted *hosted)
 {
 	struct groups *groups = hosted->groups;
 	struct memory_use use = group_memory_use(hosted->group), *old = &hosted->memory;
+	bool have_voters_changed = use.voters_version != old->voters_version;
 
 	use.log += hosted->history.bytes;
 	groups->memory_drift += distance(use.state + use.pending, old->state + old->pending);
@@ -109,7 +155,7 @@ void memory_budget_update(struct hosted *hosted)
 	hosted->replaced += u64_max(old->state + hosted->written, use.state) - use.state;
 	hosted->written = 0;
 	*old = use;
-	if (groups->memory_drift > DRIFT_MAX)
+	if (groups->memory_drift > DRIFT_MAX || have_voters_changed)
 		memory_budget_divide(groups);
 }
 

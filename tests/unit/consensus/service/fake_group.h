@@ -251,6 +251,14 @@ struct memory_use group_memory_use(const struct group *group)
 	return (struct memory_use){0};
 }
 
+const struct voter_budgets *group_memory_voters(const struct group *group)
+{
+	static const struct voter_budgets none;
+
+	(void)group;
+	return &none;
+}
+
 uint64_t group_memory_room(const struct group *group)
 {
 	(void)group;

@@ -90,6 +90,19 @@ fill_large() { fill "$@" && mosaik-map put conf large "$(seq 20000)"; }
 	[ "$(mosaik-map dump --archive "$small"/b/archive-*.snapshot | grep -c new)" = 3 ]
 }
 
+@test "a replica archives a history that it has no memory to copy" {
+	[ -z "$SANITIZED" ] || skip "a sanitizer maps more memory than that"
+	printf "%s\t$(printf %0100000d 0)\n" {100..449} >input
+	alone map a '' fill old 1
+	alone map b '' eval 'mosaik-map load conf <input && mosaik-map dump conf >before'
+	replica map conf a --data a
+	background prlimit --data=$((112 << 20)) mosaik-map serve conf -q --lan --data b <>silence 2>b.err
+	eventually has_conflict map
+	mosaik-map resolve conf --discard "$(cat b.history)" -W "$(scaled 60)"
+	eventually has_members 2
+	mosaik-map dump --archive b/archive-*.snapshot | cmp - before
+}
+
 # A daemon's history loses, and the write of its archive hangs until $hold is unlocked. Sets daemon and resolve to process ids.
 hang_in_archive() {
 	build_hang_library

@@ -37,7 +37,7 @@ static void read_archive(struct bytes file)
 
 	replica_init(&replica, &state);
 	if (archive_open(file, &archive) == OK && archive_restore(&archive, &replica) == OK) {
-		bool is_equal = archive_write(&replica, append, &again) &&
+		bool is_equal = archive_write(archive_writer_new(&replica), append, &again) &&
 			archive_open(buffer_bytes(&again), &reopened) == OK && bytes_equal(reopened.snapshot, archive.snapshot);
 
 		ASSERT(is_equal);

@@ -120,7 +120,8 @@ void oracle_archive(struct oracle *oracle, size_t place)
 	struct archive archive;
 	struct history *history;
 
-	if (!group_archive(member->group, append_part, &file) || archive_open(buffer_bytes(&file), &archive) != OK) {
+	if (!archive_write(group_archive(member->group), append_part, &file) ||
+		archive_open(buffer_bytes(&file), &archive) != OK) {
 		world_fail(oracle->world, "I27: member %zu writes an archive that cannot be read", place);
 	} else if ((history = find(oracle, &archive.lineage)) != NULL) {
 		member->archived = archive.lineage;

@@ -317,8 +317,8 @@ static void read_archive(struct stream_host *host)
 
 	replica_init(&replica, &state);
 	stream_sim_require(host->world,
-		group_archive(host->group, append_part, &file) && archive_open(buffer_bytes(&file), &archive) == OK &&
-			archive_restore(&archive, &replica) == OK,
+		archive_write(group_archive(host->group), append_part, &file) &&
+			archive_open(buffer_bytes(&file), &archive) == OK && archive_restore(&archive, &replica) == OK,
 		"an archive cannot be read");
 	stream_sim_log(host, "archives position", replica.position);
 	add_state(&world->archive[number_of(host)], &replica.state);

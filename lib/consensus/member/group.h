@@ -198,8 +198,7 @@ size_t group_histories(const struct group *group, struct profile out[GROUP_HISTO
  */
 MUST_CHECK enum error group_discard(struct group *group, msec now, const struct id *lineage);
 bool group_is_archiving(const struct group *group);      /* since GROUP_ARCHIVE; the next four need that */
-/* Writes the archive (archive.h). Returns false if the sink did. */
-bool group_archive(const struct group *group, archive_sink *sink, void *self);
+struct archive_writer *group_archive(const struct group *group);   /* see archive.h; the caller frees it */
 /* Optional, for a write that takes time: until it has failed, the fact is not repeated, and no delay is reported to peers. */
 void group_archive_begun(struct group *group);
 void group_archive_failed(struct group *group, msec now);

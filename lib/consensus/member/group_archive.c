@@ -44,7 +44,7 @@ struct id group_hash_at_log_end(struct group *group)
 
 	ASSERT(!group->restoring);
 	/* A state cannot be copied, so it is saved, advanced and restored. */
-	(void)archive_write(replica, append_to_buffer, &saved);
+	(void)archive_write(archive_writer_new(replica), append_to_buffer, &saved);
 	apply_remaining(group);
 	hash = replica->state.ops->hash(replica->state.self);
 	restored = archive_open(buffer_bytes(&saved), &archive) == OK && archive_restore(&archive, replica) == OK;
@@ -142,10 +142,10 @@ bool group_is_archiving(const struct group *group)
 	return group->ending.is_archiving && !group->halted && !group->left;
 }
 
-bool group_archive(const struct group *group, archive_sink *sink, void *self)
+struct archive_writer *group_archive(const struct group *group)
 {
 	ASSERT(group_is_archiving(group));
-	return archive_write(&group->replica, sink, self);
+	return archive_writer_new(&group->replica);
 }
 
 void group_archive_begun(struct group *group)

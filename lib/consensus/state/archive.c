@@ -4,51 +4,75 @@
 #include "consensus/state/archive.h"
 
 #include "consensus/state/snapshot.h"
+#include "core/base/check.h"
+#include "core/base/memory.h"
 
 #define MAGIC "mosaik archive 1\n"
 #define MAGIC_SIZE (sizeof MAGIC - 1)
 #define ORIGIN_SIZE (ID_SIZE + sizeof(uint64_t)) /* history id and position */
 
 struct archive_writer {
-	archive_sink *sink;
-	void *self;
+	struct snapshot *snapshot;
+	uint8_t origin[ORIGIN_SIZE];
 	struct hash hash;
 };
 
-static bool emit(struct archive_writer *writer, struct bytes part)
+struct archive_writer *archive_writer_new(const struct replica *replica)
+{
+	struct archive_writer *writer = memory_new(sizeof *writer);
+
+	writer->snapshot = snapshot_freeze(replica, &(struct snapshot_meta){.index = replica->index});
+	memcpy(writer->origin, replica->lineage.byte, ID_SIZE);
+	bytes_put_be64(writer->origin + ID_SIZE, replica->position);
+	hash_init(&writer->hash);
+	return writer;
+}
+
+void archive_writer_free(struct archive_writer *writer)
+{
+	if (writer)
+		snapshot_free(writer->snapshot);
+	memory_free(writer);
+}
+
+static void emit(struct archive_writer *writer, struct bytes part, struct buffer *out)
 {
 	hash_update(&writer->hash, part);
-	return writer->sink(writer->self, part);
+	buffer_append(out, part);
 }
 
-static bool emit_snapshot(struct archive_writer *writer, const struct replica *replica)
+bool archive_writer_next(struct archive_writer *writer, struct buffer *out)
 {
-	struct snapshot *snapshot = snapshot_freeze(replica, &(struct snapshot_meta){.index = replica->index});
-	struct blob *chunk;
-	bool written = true;
+	ASSERT(!snapshot_is_whole(writer->snapshot));
+	if (snapshot_meta(writer->snapshot)->chunks == 0)
+		emit(writer, bytes_of_text(MAGIC), out);
+	struct blob *chunk = snapshot_next(writer->snapshot);
 
-	while (written && (chunk = snapshot_next(snapshot)) != NULL) {
-		written = emit(writer, blob_bytes(chunk));
+	if (chunk) {
+		emit(writer, blob_bytes(chunk), out);
 		blob_drop(chunk);
+		return true;
 	}
-	snapshot_free(snapshot);
-	return written;
+	emit(writer, bytes_of(writer->origin, sizeof writer->origin), out);
+	struct id checksum = hash_final(&writer->hash);
+
+	buffer_append(out, bytes_of(checksum.byte, ID_SIZE));
+	return false;
 }
 
-bool archive_write(const struct replica *replica, archive_sink *sink, void *self)
+bool archive_write(struct archive_writer *writer, archive_sink *sink, void *self)
 {
-	struct archive_writer writer = {.sink = sink, .self = self};
-	uint8_t origin[ORIGIN_SIZE];
-	struct id checksum;
+	struct buffer part = {0};
+	bool has_more = true, is_written = true;
 
-	memcpy(origin, replica->lineage.byte, ID_SIZE);
-	bytes_put_be64(origin + ID_SIZE, replica->position);
-	hash_init(&writer.hash);
-	if (!emit(&writer, bytes_of_text(MAGIC)) || !emit_snapshot(&writer, replica) ||
-		!emit(&writer, bytes_of(origin, sizeof origin)))
-		return false;
-	checksum = hash_final(&writer.hash);
-	return sink(self, bytes_of(checksum.byte, ID_SIZE));
+	while (has_more && is_written) {
+		buffer_clear(&part);
+		has_more = archive_writer_next(writer, &part);
+		is_written = sink(self, buffer_bytes(&part));
+	}
+	buffer_fini(&part);
+	archive_writer_free(writer);
+	return is_written;
 }
 
 static enum error verify(struct bytes file, struct archive *archive)

@@ -10,13 +10,20 @@
 
 #include "core/base/id.h"
 
+struct archive_writer;
 struct replica;
+
+/* Freezes the replica as it is now, without copying it. The writer may outlive the replica, but only on the same thread. */
+struct archive_writer *archive_writer_new(const struct replica *replica);
+void archive_writer_free(struct archive_writer *writer);
+/* Appends the next part, of about SNAPSHOT_CHUNK_SIZE bytes at most. Returns false if it was the last one. */
+bool archive_writer_next(struct archive_writer *writer, struct buffer *out);
 
 /* Receives the next part of an archive. Returns false if it cannot be written. */
 typedef bool archive_sink(void *self, struct bytes part);
 
-/* Writes the replica as it is now. Returns false as soon as the sink does. */
-bool archive_write(const struct replica *replica, archive_sink *sink, void *self);
+/* Takes the writer, and passes all its parts to the sink. Returns false as soon as the sink does. */
+bool archive_write(struct archive_writer *writer, archive_sink *sink, void *self);
 
 struct archive {
 	bool is_verified;         /* false: an older version wrote it, and the next two are zero */

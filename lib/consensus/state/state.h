@@ -123,7 +123,7 @@ struct state_ops {
 	/* Shortens the pages of later queries and snapshots to about this many bytes, but at least one entry. May be NULL. */
 	void (*limit_pages)(void *self, size_t size);
 
-	/* The content at this moment, unaffected by later commands; O(1) or nearly. Released by `thaw`. */
+	/* The content at this moment, unaffected by later commands; O(1) or nearly. Released by `thaw`, even after `free`. */
 	void *(*freeze)(const void *self);
 	/*
 	 * Appends items of a frozen content to *out in canonical order, each encoded as a CBOR byte string, until at

@@ -1,5 +1,7 @@
 /*
  * archive_file.c - see archive_file.h.
+ *
+ * The loop encodes one part of the archive, and a thread writes it. They take turns, so only that part is in memory.
  */
 #include "disk/raftlog/archive_file.h"
 
@@ -18,15 +20,20 @@
 
 #define SUFFIX ".snapshot"
 #define COPIES_MAX 10000 /* archives of one history */
+#define PART_SIZE ((size_t)1 << 20) /* bytes */
 
 struct archive_job {
 	struct archive_job_options options; /* done is NULL once the job is abandoned */
 	struct thread_pool_task task;
+	struct archive_writer *writer; /* NULL: `part` is the last one */
 
-	/* The thread owns these. */
+	/* The thread owns these while the task runs. */
 	char *directory;
 	char group[ID_SHORT_SIZE], history[ID_SHORT_SIZE];
-	struct buffer content;
+	char partial[ARCHIVE_NAME_SIZE]; /* the name of the file until it is complete */
+	int directory_fd, fd; /* -1: not open */
+	struct buffer part;
+	struct hash written;
 	struct archive_name name;
 	int error;
 };
@@ -46,81 +53,121 @@ static int choose_name(int directory, struct archive_job *job)
 	return EEXIST;
 }
 
-/* The cached pages are dropped first, so that the check reads the disk. */
-static int read_back(int directory, const char *name)
+static int create_partial(struct archive_job *job)
 {
-	int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
-	struct archive archive;
-
-	if (fd < 0)
-		return errno;
-	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-	struct buffer content = {0};
-	int error = file_read(fd, SIZE_MAX, &content);
-
-	if (error == 0 && (archive_open(buffer_bytes(&content), &archive) != OK || !archive.is_verified))
-		error = EIO;
-	buffer_fini(&content);
-	close(fd);
-	return error;
+	job->directory_fd = open(job->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (job->directory_fd >= 0)
+		job->fd = openat(job->directory_fd, job->partial, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	return job->fd < 0 ? errno : 0;
 }
 
-static int write_and_verify(int directory, struct archive_job *job)
+/* The cached pages are dropped first, so that the check reads the disk. */
+static int sync_and_verify(struct archive_job *job)
 {
-	char partial[ARCHIVE_NAME_SIZE];
-	const struct file_replacement file = {job->name.text, partial, 0600, true, .content = buffer_bytes(&job->content)};
-	int error = choose_name(directory, job);
+	struct hash hash;
 
+	if (fsync(job->fd) != 0 || lseek(job->fd, 0, SEEK_SET) != 0)
+		return errno;
+	(void)posix_fadvise(job->fd, 0, 0, POSIX_FADV_DONTNEED);
+	hash_init(&hash);
+	do {
+		buffer_clear(&job->part);
+		int error = file_read(job->fd, PART_SIZE, &job->part);
+
+		if (error != 0)
+			return error;
+		hash_update(&hash, buffer_bytes(&job->part));
+	} while (job->part.size > 0);
+	struct id found = hash_final(&hash), expected = hash_final(&job->written);
+
+	return id_equal(&found, &expected) ? 0 : EIO;
+}
+
+static int complete_file(struct archive_job *job)
+{
+	int directory = job->directory_fd, error = sync_and_verify(job);
+
+	if (error == 0)
+		error = choose_name(directory, job);
 	if (error != 0)
 		return error;
-	snprintf(partial, sizeof partial, "partial-archive-%s", job->group);
-	error = file_replace_at(directory, &file);
-	buffer_fini(&job->content); /* the check needs as much memory */
-	if (error == 0)
-		error = read_back(directory, job->name.text);
-	if (error != 0)
-		(void)unlinkat(directory, job->name.text, 0); /* its name may not be durable, or its content may be wrong */
+	if (renameat(directory, job->partial, directory, job->name.text) == 0 && fsync(directory) == 0)
+		return 0;
+	error = errno;
+	(void)unlinkat(directory, job->name.text, 0); /* its name may not be durable */
 	return error;
 }
 
-static void run_job(void *self)
+static bool has_ended(const struct archive_job *job)
 {
-	struct archive_job *job = self;
-	int directory = open(job->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-	job->error = directory < 0 ? errno : write_and_verify(directory, job);
-	if (directory >= 0)
-		close(directory);
+	return job->error != 0 || !job->writer;
 }
 
-static void end_job(void *self)
+static void write_part(void *self)
 {
 	struct archive_job *job = self;
 
+	hash_update(&job->written, buffer_bytes(&job->part));
+	if (job->fd < 0)
+		job->error = create_partial(job);
+	if (job->error == 0)
+		job->error = file_write(job->fd, buffer_bytes(&job->part));
+	if (job->error == 0 && !job->writer)
+		job->error = complete_file(job);
+	if (!has_ended(job) || job->directory_fd < 0)
+		return;
+	if (job->error != 0)
+		(void)unlinkat(job->directory_fd, job->partial, 0);
+	if (job->fd >= 0)
+		close(job->fd);
+	close(job->directory_fd);
+}
+
+static void end_job(struct archive_job *job)
+{
+	archive_writer_free(job->writer);
 	store_drop(job->options.store);
 	if (job->options.done)
 		job->options.done(job->options.self, job->error, &job->name);
-	buffer_fini(&job->content);
+	buffer_fini(&job->part);
 	memory_free(job->directory);
 	memory_free(job);
 }
 
-static bool append_part(void *content, struct bytes part)
+static void continue_job(void *self);
+
+static void submit_part(struct archive_job *job)
 {
-	buffer_append(content, part);
-	return true;
+	buffer_clear(&job->part);
+	while (job->writer && job->part.size < PART_SIZE) {
+		if (!archive_writer_next(job->writer, &job->part)) {
+			archive_writer_free(job->writer);
+			job->writer = NULL;
+		}
+	}
+	thread_pool_submit(job->options.loop, &job->task, write_part, continue_job, job);
+}
+
+static void continue_job(void *self)
+{
+	if (has_ended(self))
+		end_job(self);
+	else
+		submit_part(self);
 }
 
 struct archive_job *archive_file_start(const struct archive_job_options *options, const struct group *group)
 {
 	struct archive_job *job = memory_new(sizeof *job);
 
-	*job = (struct archive_job){*options, .directory = memory_copy_text(options->directory)};
+	*job = (struct archive_job){*options, .writer = group_archive(group), .directory = memory_copy_text(options->directory),
+		.directory_fd = -1, .fd = -1};
 	id_format_short(group_id(group), job->group);
 	id_format_short(raft_lineage(group_raft(group)), job->history);
-	(void)group_archive(group, append_part, &job->content);
+	snprintf(job->partial, sizeof job->partial, "partial-archive-%s", job->group);
+	hash_init(&job->written);
 	store_keep_locked(options->store);
-	thread_pool_submit(options->loop, &job->task, run_job, end_job, job);
+	submit_part(job);
 	return job;
 }
 

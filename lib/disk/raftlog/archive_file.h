@@ -27,7 +27,7 @@ struct archive_job_options {
 	void *self;
 };
 
-/* Copies the archive that GROUP_ARCHIVE requested, and writes it in a thread. A failure leaves no file behind. */
+/* Writes the archive that GROUP_ARCHIVE requested, in a thread. A failure leaves no file behind. */
 struct archive_job *archive_file_start(const struct archive_job_options *options, const struct group *group);
 void archive_file_abandon(struct archive_job *job); /* the write continues, but `done` is not called; accepts NULL */
 

@@ -402,7 +402,7 @@ static inline void cluster_fact(struct cluster *c, struct node *node, struct gro
 		result->bytes = fact->bytes != NULL ? blob_keep(fact->bytes) : NULL;
 	} else if (fact->kind == GROUP_ARCHIVE) {
 		buffer_clear(&node->archive);
-		if (group_archive(node->group, cluster_archive_part, node))
+		if (archive_write(group_archive(node->group), cluster_archive_part, node))
 			group_archived(node->group, c->now);
 	} else if (fact->kind == GROUP_APPLIED) {
 		assert_true(fact->position > node->applied || node->facts[GROUP_DIVERGED] + node->facts[GROUP_DISSOLVED] > 0);

@@ -159,6 +159,18 @@ timer_has_expired() {
 	eventually uptime_exceeds "$1" "$2" $((started + $3))
 }
 
+@test "by default, the only consumer may pause for longer than the stall limit" {
+	seq 100000 >input
+	mkfifo pager
+	background mosaik-consume -e s 1<>pager
+	ready mosaik-produce s <input 2>err
+	eventually says "$pid" err 'state=ended.* lag=0'
+	for _ in 1 2 3 4 5; do timer_has_expired "$pid" err 7600; done    # 30 s, which can be noticed a quarter late
+	head -n 100000 pager | cmp - input
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+}
+
 # says PID FILE WORD: its statistics say so.
 says() { request_stats "$1" && grep -q "$3" "$2"; }
 

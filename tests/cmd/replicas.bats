@@ -237,7 +237,7 @@ has_all_alone() { # N FILE
 
 @test "a backup that a trim overtakes starts later, and its restore checks the disk space" {
 	replica 1
-	megabytes 10 | publish
+	head -c 10000000 /dev/urandom | tr '\n\0' xx | fold -b -w 10000 | publish -F lines    # a restore cannot compress these
 	backup save - | { dd bs=100K count=1 iflag=fullblock status=none && stream trim 300 </dev/null && cat; } >all.mosaik
 	prints 700 mosaik-backup list all.mosaik -o entries
 	end TERM 1

@@ -373,13 +373,13 @@ static void step_clocks(struct stream_world *world, uint64_t hosts, msec skew)
 	}
 }
 
-/* A backward step has any size. A forward step is longer than the retention, because a shorter one counts. */
-static msec draw_skew(struct stream_world *world)
+/* A backward step has any size. A forward step of all hosts is longer than the retention, because a shorter one counts. */
+static msec draw_skew(struct stream_world *world, uint64_t hosts)
 {
 	msec far = (1 + (msec)below(world, 365)) * 24 * HOUR;
 
 	if (below(world, 2))
-		return far;
+		return hosts == UINT64_MAX || below(world, 2) ? far : (msec)below(world, (uint64_t)world->retention.age);
 	return below(world, 2) ? -far : -(msec)below(world, 2 * (uint64_t)world->retention.age);
 }
 
@@ -398,7 +398,7 @@ static void use_wrong_date(struct stream_world *world)
 	if (hosts == UINT64_MAX && world->misdated.end == 0)
 		world->misdated = (struct range){stream_sim_model(world)->next, UINT64_MAX};
 	for (uint64_t steps = 1 + below(world, 2); steps > 0; steps--) {
-		step_clocks(world, hosts, draw_skew(world));
+		step_clocks(world, hosts, draw_skew(world, hosts));
 		run_with_some_input(world, (msec)below(world, 6000));
 		if (below(world, 8) == 0)
 			lose_files(world, NULL);

@@ -1,8 +1,8 @@
 /*
  * journal_clock.h - carries the retention clock (records/retention_clock.h) from one run to the next.
  *
- * The pause between two runs is measured by the system's uptime. A reboot resets that, so the whole pause then counts as a step.
- * The offsets file has the clock without its sightings. While there are any, the file `clock` has all of it, and takes priority:
+ * The pause between two runs is measured by the uptime. A reboot resets that, so the whole pause then counts as a step.
+ * The offsets file has the clock without its sightings. While there are any, the file `clock` takes priority:
  *
  *      [1, boot id, uptime, wall, skew, grace, history, [[end, elapsed, date, seen], ...]] in CBOR, checksum [16]
  */

@@ -17,7 +17,7 @@ static bool is_last_complete(const struct stream_extents *extents, struct stream
 
 /*
  * While the oldest extent has a future date, each new date starts an extent. Repeated merges would then move all records into
- * the oldest one, which could never be deleted. So a crowded index gets dates that are rounded up to the usual span of an extent.
+ * the oldest one, which could never be deleted. So a crowded index gets dates rounded up to the usual span of an extent.
  */
 msec stream_extents_date(const struct stream_extents *extents, struct stream_retention retention, msec wall)
 {

@@ -66,10 +66,21 @@ passes_future_date() { # KIND
 	run -1 grep 'clock jumped' log
 }
 
-@test "a producer's records keep their time through wrong dates" { survives_wrong_dates producer; }
-@test "a replica's records keep their time through wrong dates" { survives_wrong_dates replica; }
-@test "a future date blocks neither searches nor expiry in a producer" { passes_future_date producer; }
-@test "a future date blocks neither searches nor expiry in a replica" { passes_future_date replica; }
+@test "a producer's records keep their time through wrong dates" {
+	survives_wrong_dates producer
+}
+
+@test "a replica's records keep their time through wrong dates" {
+	survives_wrong_dates replica
+}
+
+@test "a future date blocks neither searches nor expiry in a producer" {
+	passes_future_date producer
+}
+
+@test "a future date blocks neither searches nor expiry in a replica" {
+	passes_future_date replica
+}
 
 @test "a rewind by time passes a stored sighting of a future date" {
 	use_sample_network dated

@@ -71,7 +71,7 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 		[ "usr/bin/mosaik-$kind" -ef usr/bin/mosaik-map ]
 		[[ $(usr/bin/mosaik "$kind" -h) == "usage: mosaik-$kind "* ]]
 	done
-	find usr/bin usr/lib -type f 2>/dev/null | xargs readelf -SW >sections
+	find usr -type f -executable -exec readelf -SW {} + >sections
 	run -1 grep -E '\.(symtab|debug_info)' sections
 	staged uninstall
 	[ -z "$(find usr ! -type d)" ]

@@ -72,7 +72,7 @@ has_peers() { [ "$(mosaik-catalog peers | grep -c '^[0-9a-f]\{64\}')" = "$1" ]; 
 @test "nobody there: 69, saying where it looked" {
 	run -69 mosaik-catalog peers
 	[[ $output == "mosaik-catalog: error["* ]]
-	[[ $output == *"$MOSAIK_NETWORK"* ]]
+	[[ $output == *"$(network_hash)"* ]]
 }
 
 @test "a stale rendezvous file is ignored and removed" {

@@ -34,7 +34,7 @@ struct mdns_event {
 	char text[MDNS_TEXT_SIZE];
 };
 
-/* A program calls this first if its only argument is MDNS_CHILD_ARGUMENT. Returns the exit status at SIGTERM or the end of stdin. */
+/* Call it first if the only argument is MDNS_CHILD_ARGUMENT. Returns the exit status at SIGTERM or the end of stdin. */
 int mdns_child_main(void);
 
 #endif

@@ -7,8 +7,8 @@
  *
  * Sending. The owner may queue as much as the peer's window takes, and never less than WINDOW_LINK.
  *
- * Loss. ngtcp2 closes a connection when a stream has too many gaps: 1,000 in some versions. A burst of loss causes that many in a
- * grown window, so both ends then use WINDOW_LINK towards each other for QUIC_GROWTH_PAUSE.
+ * Loss. ngtcp2 closes a connection when a stream has too many gaps: 1,000 in some versions. A burst of loss causes that many
+ * in a grown window, so both ends then use WINDOW_LINK towards each other for QUIC_GROWTH_PAUSE.
  */
 #include "io/quic/quic.h"
 

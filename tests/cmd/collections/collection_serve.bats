@@ -376,7 +376,7 @@ says() {
 	id=$(mosaik-catalog groups -o id)
 	run -0 mosaik-catalog wait --group "$id=2"
 	run -0 mosaik-catalog -j explain map users
-	[ "$(jq -r '[.id, .listed[0], (.peers|length), .next] | @tsv' <<<"$output")" = "$id"$'\tmap users str:u64\t2\tmosaik-map -n '"$MOSAIK_NETWORK ls users" ]
+	[ "$(jq -r '[.id, .listed[0], (.peers|length), .next] | @tsv' <<<"$output")" = "$id"$'\tmap users str:u64\t2\tmosaik-map -n "$MOSAIK_NETWORK" ls users' ]
 	run -1 mosaik-catalog explain map usres
 	[[ $output == *$'near\tmap users str:u64'*"explain map users" ]]
 	run -0 mosaik-catalog explain group users

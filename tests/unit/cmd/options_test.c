@@ -245,6 +245,7 @@ static void test_operands_mix(void **state)
 	assert_int_equal(settings.count, 7);
 	assert_true(settings.fast);
 	assert_int_equal(settings.common.verbose, 0);
+	options_free(&plain, &settings);
 }
 
 static void test_stop_at_operand(void **state)
@@ -290,6 +291,7 @@ static void test_stats_without_value(void **state)
 {
 	struct settings settings;
 	int first = parse(&plain, "-n net --stats 5s", &settings);
+	options_free(&plain, &settings);
 
 	(void)state;
 	assert_int_equal(settings.common.stats, 1000);
@@ -304,17 +306,22 @@ static void test_framing_shorthands(void **state)
 	parse(&plain, "-n net -j", &settings);
 	assert_int_equal(settings.common.framing, FRAMING_JSON);
 	assert_true(settings.common.json);
+	options_free(&plain, &settings);
 	parse(&plain, "-n net -0", &settings);
 	assert_int_equal(settings.common.framing, FRAMING_NULL);
+	options_free(&plain, &settings);
 	parse(&plain, "-n net -F json -j", &settings);
 	assert_int_equal(settings.common.framing, FRAMING_JSON);
+	options_free(&plain, &settings);
 	expect_usage(&plain, "-n net -F raw -j", "-F raw and -j cannot be used together");
 	expect_usage(&plain, "-n net -0j", "-0 and -j cannot be used together");
 	setenv("MOSAIK_FRAMING", "raw", 1);
 	parse(&plain, "-n net -j", &settings);
 	assert_int_equal(settings.common.framing, FRAMING_JSON);
+	options_free(&plain, &settings);
 	parse(&plain, "-n net", &settings);
 	assert_int_equal(settings.common.framing, FRAMING_RAW);
+	options_free(&plain, &settings);
 }
 
 static void test_network(void **state)
@@ -327,6 +334,7 @@ static void test_network(void **state)
 	(void)state;
 	parse(&plain, "-n demo", &settings);
 	assert_true(id_equal(&settings.common.network, &hashed));
+	options_free(&plain, &settings);
 	snprintf(line, sizeof line, "-n %s", hex);
 	parse(&plain, line, &settings);
 	assert_int_equal(settings.common.network.byte[1], 0x11);
@@ -347,6 +355,7 @@ static void test_network(void **state)
 	options_free(&plain, &settings);
 	parse(&plain, "-n demo", &settings);
 	assert_string_equal(argv_copy[2], "demo");
+	options_free(&plain, &settings);
 	snprintf(line, sizeof line, "-n %.63s", hex);
 	expect_usage(&plain, line,
 		"the network secret has 63 hex digits: "
@@ -416,10 +425,13 @@ static void test_waits(void **state)
 	(void)state;
 	(void)parse(&plain, "-n net peers -w 10", &settings);
 	assert_int_equal(settings.common.timeout, 15000);
+	options_free(&plain, &settings);
 	(void)parse(&plain, "-n net peers -w inf", &settings);
 	assert_true(settings.common.timeout == MSEC_NEVER);
+	options_free(&plain, &settings);
 	(void)parse(&plain, "-n net peers -w 10 -W 3", &settings);
 	assert_int_equal(settings.common.timeout, 3000);
+	options_free(&plain, &settings);
 }
 
 static void test_subcommands(void **state)
@@ -523,6 +535,7 @@ static void test_prefixed_names(void **state)
 	assert_int_equal(options_log_level(&settings.common), LOG_DEBUG);
 	assert_int_equal(settings.size, 1024);
 	assert_false(settings.fast);
+	options_free(&prefixed, &settings);
 }
 
 static void test_environment_mistakes(void **state)

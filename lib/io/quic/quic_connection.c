@@ -145,9 +145,11 @@ void quic_connection_fail(struct quic_connection *connection, int failure)
 	} else {
 		ngtcp2_ccerr_set_liberr(error, failure, NULL, 0);
 	}
-	why.code = error->error_code;
-	if (failure == NGTCP2_ERR_INTERNAL)
+	if (failure == NGTCP2_ERR_INTERNAL) {
+		error->error_code = NGTCP2_INTERNAL_ERROR;   /* some versions would send PROTOCOL_VIOLATION */
 		blame_path(connection, &why);
+	}
+	why.code = error->error_code;
 	end(connection, &why);
 	connection->state = QUIC_CLOSE_WANTED;
 	quic_mark_dirty(connection);

@@ -246,7 +246,7 @@ $B/man/%: man/%.md cmd/package/guide
 	$(if $(V),,@echo "  man   $<")
 	$Qcmd/package/guide $< $(SOURCE_DATE) >$@.new && mv $@.new $@
 
-$B/%.o: %.c
+$B/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
@@ -264,9 +264,9 @@ BLAKE3_PARTS := blake3 blake3_dispatch blake3_portable $(if $(filter aarch64,$(M
 	$(if $(filter x86_64,$(MACHINE)),$(patsubst %,blake3_%_x86-64_unix,sse2 sse41 avx2 avx512))
 BLAKE3_OBJ := $(BLAKE3_PARTS:%=$B/blake3/%.o)
 BLAKE3_CC = $Qmkdir -p $(@D) && $(CC) -O3 -fPIC -Wa,--noexecstack -c -o $@ $<
-$B/blake3/%.o: $(BLAKE3_SOURCES)/%.c
+$B/blake3/%.o: $(BLAKE3_SOURCES)/%.c Makefile
 	$(BLAKE3_CC)
-$B/blake3/%.o: $(BLAKE3_SOURCES)/%.S
+$B/blake3/%.o: $(BLAKE3_SOURCES)/%.S Makefile
 	$(BLAKE3_CC)
 endif
 
@@ -283,7 +283,7 @@ CORE_SRC := $(filter-out $(UNSHARED) lib/client/backup/% %/lazy_load.c %_avx2.c,
 	$(wildcard cmd/shared/formats/*.c cmd/shared/stdio/*.c cmd/shared/session/*.c)
 # What static programs and unit tests link. The ordinary objects of CORE_SRC serve the lints, and get the warnings of the optimiser.
 STATIC := $(if $(CORE),$(CORE) $B/librest.a,$(COMMON) $(LIB))
-$B/lto/%.o: %.c
+$B/lto/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  cc    $<")
 	$Q$(CC) $(ALL_CFLAGS) -flto -MMD -MP -c -o $@ $<

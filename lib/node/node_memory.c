@@ -19,3 +19,8 @@ struct memory_totals node_memory_totals(const struct node *node)
 {
 	return memory_budget_totals(node->groups);
 }
+
+struct memory_account *node_memory_account(const struct node *node)
+{
+	return memory_budget_account(node->groups);
+}

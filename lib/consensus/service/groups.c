@@ -430,6 +430,7 @@ struct groups *groups_new(const struct groups_options *options)
 	for (size_t i = 0; i < ID_SIZE; i++)
 		groups->decoy.byte[i] = (uint8_t)rng_next(&groups->rng);
 	groups->next_ticket = GROUPS_TICKET;
+	groups->account = memory_account_new();
 	groups->memory_margin = UINT64_MAX;
 	list_init(&groups->oversized);
 	groups->tickets_version = 1;
@@ -454,7 +455,7 @@ static void hosted_free(struct hosted *hosted)
 	prefix_index_fini(&hosted->parked);
 	groups_timer_set(hosted->groups, &hosted->timer, MSEC_NEVER);
 	id_table_remove(&hosted->groups->hosted, &hosted->id);
-	hosted->groups->memory_drift += hosted->memory.state + 1;   /* a stream frees memory without a state */
+	memory_budget_remove(hosted);
 	group_free(hosted->group);
 	memory_free(hosted->target_kind);
 	memory_free(hosted->target_name);
@@ -482,6 +483,7 @@ void groups_free(struct groups *groups)
 	number_table_free_all(&groups->links);
 	blob_drop(groups->last_event);
 	ticket_set_fini(&groups->tickets);
+	memory_account_drop(groups->account);
 	memory_free(groups);
 }
 
@@ -509,7 +511,7 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 	id_table_put(&groups->hosted, id, hosted);
 	/* What the group wants to say from the start goes out at the next tick, which is due at once. */
 	groups_timer_set(groups, &hosted->timer, now);
-	memory_budget_divide(groups);
+	memory_budget_add(hosted);
 	look_for_voters(hosted, now);
 	if (groups->is_excluded)
 		permit_review_bootstrap(hosted, now);

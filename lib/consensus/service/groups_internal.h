@@ -26,6 +26,7 @@
 #include "core/base/heap.h"
 #include "core/base/list.h"
 #include "core/base/log.h"
+#include "core/base/memory_account.h"
 #include "core/base/queue.h"
 #include "core/base/rng.h"
 #include "core/base/table.h"
@@ -97,6 +98,7 @@ struct groups {
 	struct heap timers;                  /* struct groups_timer */
 	struct queue facts;                  /* struct groups_fact */
 	struct groups_counters counters;
+	struct memory_account *account;
 	uint64_t memory_limit;               /* bytes; 0: not set */
 	uint64_t memory_drift;               /* bytes by which the use has changed since memory_budget_divide */
 	uint64_t memory_margin;              /* bytes that the states and the program leave of the limit */
@@ -143,6 +145,7 @@ struct hosted {
 	struct list clients;                 /* struct served */
 	size_t client_count;
 	struct memory_use memory;            /* at the last settle; its log includes `history` */
+	struct memory_claim state_claim, fixed_claim;
 	uint64_t written;                    /* bytes that may have entered the state since the last settle */
 	uint64_t replaced;                   /* bytes that have ever left the state; an estimate */
 	struct list readers;                 /* struct served: those that have taken a view, the oldest first */
@@ -394,6 +397,8 @@ void groups_check(const void *self);
 
 /* ---- memory_budget.c ---- */
 
+void memory_budget_add(struct hosted *hosted);           /* it has just entered groups->hosted */
+void memory_budget_remove(struct hosted *hosted);
 void memory_budget_update(struct hosted *hosted);        /* its use may have changed */
 void memory_budget_divide(struct groups *groups);        /* gives every group its share */
 

@@ -11,6 +11,7 @@
 #define PROGRAM_SIZE (UINT64_C(64) << 20) /* code, stacks and buffers */
 #define DRIFT_MAX (512u << 10) /* the shares are computed again after this much change */
 #define LOG_MIN (256u << 10)
+#define STORE_SIZE (192u << 10) /* an open store with its links and files */
 #define STREAM_SIZE (UINT64_C(16) << 20) /* the copies of a bulk publisher's records on their way to peers and disks */
 #define STREAMS_SIZE_MAX (8 * STREAM_SIZE) /* most of many streams are idle */
 
@@ -22,6 +23,11 @@
 #define WARNING_FROM 80 /* percent */
 #define WARNING_STEP 5
 #define WARNING_FULL 99 /* writes are refused just below 100, so this is always shown as 100 */
+
+struct memory_account *memory_budget_account(const struct groups *groups)
+{
+	return groups->account;
+}
 
 uint64_t memory_budget_of(uint64_t limit)
 {
@@ -143,6 +149,24 @@ static uint64_t distance(uint64_t a, uint64_t b)
 	return u64_max(a, b) - u64_min(a, b);
 }
 
+void memory_budget_add(struct hosted *hosted)
+{
+	struct groups *groups = hosted->groups;
+
+	memory_claim_init(&hosted->state_claim, groups->account, CLAIM_STATES, NULL);
+	memory_claim_init(&hosted->fixed_claim, groups->account, CLAIM_FIXED, NULL);
+	memory_claim_set(&hosted->state_claim, group_memory_use(hosted->group).state);
+	memory_claim_set(&hosted->fixed_claim, STORE_SIZE);
+	memory_budget_divide(groups);
+}
+
+void memory_budget_remove(struct hosted *hosted)
+{
+	memory_claim_fini(&hosted->state_claim);
+	memory_claim_fini(&hosted->fixed_claim);
+	hosted->groups->memory_drift += hosted->memory.state + 1; /* a stream frees memory without a state */
+}
+
 void memory_budget_update(struct hosted *hosted)
 {
 	struct groups *groups = hosted->groups;
@@ -155,6 +179,7 @@ void memory_budget_update(struct hosted *hosted)
 	hosted->replaced += u64_max(old->state + hosted->written, use.state) - use.state;
 	hosted->written = 0;
 	*old = use;
+	memory_claim_set(&hosted->state_claim, use.state);
 	if (groups->memory_drift > DRIFT_MAX || have_voters_changed)
 		memory_budget_divide(groups);
 }
@@ -165,6 +190,7 @@ void memory_budget_set_limit(struct groups *groups, uint64_t limit)
 	if (limit == groups->memory_limit && groups->memory_drift == 0)
 		return;
 	groups->memory_limit = limit;
+	memory_account_set_limit(groups->account, limit);
 	memory_budget_divide(groups);
 }
 

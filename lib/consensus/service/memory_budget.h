@@ -10,6 +10,7 @@
 #define SERVICE_MEMORY_BUDGET_H
 
 #include "consensus/service/groups.h"
+#include "core/base/memory_account.h"
 
 struct memory_totals {
 	uint64_t limit, budget;
@@ -17,6 +18,7 @@ struct memory_totals {
 	struct id largest; /* the group with the largest state; zero: all are empty */
 };
 
+struct memory_account *memory_budget_account(const struct groups *groups); /* of the whole process; borrowed */
 uint64_t memory_budget_of(uint64_t limit);
 void memory_budget_set_limit(struct groups *groups, uint64_t limit); /* above 0 */
 /* These two need a hosted group. A quota of 0 means none. It takes effect once a limit has been set. */

@@ -9,11 +9,15 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 
+#include <stdatomic.h>
 #include <string.h>
+
+static atomic_uint_least64_t live_bytes; /* threads that read files create blobs too */
 
 static struct blob *resize(struct blob *blob, size_t capacity)
 {
 	ASSERT(capacity <= SIZE_MAX - sizeof(struct blob));
+	atomic_fetch_add_explicit(&live_bytes, blob ? capacity - blob->capacity : sizeof *blob + capacity, memory_order_relaxed);
 	blob = memory_resize(blob, sizeof(struct blob) + capacity);
 	blob->capacity = capacity;
 	return blob;
@@ -73,6 +77,13 @@ void blob_drop(struct blob *blob)
 		return;
 	ASSERT(blob->references > 0);
 	ASSERT(blob->start <= blob->end && blob->end <= blob->capacity);
-	if (--blob->references == 0)
-		memory_free(blob);
+	if (--blob->references > 0)
+		return;
+	atomic_fetch_sub_explicit(&live_bytes, sizeof *blob + blob->capacity, memory_order_relaxed);
+	memory_free(blob);
+}
+
+uint64_t blob_live_bytes(void)
+{
+	return atomic_load_explicit(&live_bytes, memory_order_relaxed);
 }

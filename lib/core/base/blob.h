@@ -24,6 +24,7 @@ struct blob *blob_from_buffer(struct buffer *buffer);      /* copies the content
 struct blob *blob_grow(struct blob *blob, size_t capacity);   /* makes room for capacity bytes after start; may move the blob */
 struct blob *blob_keep(struct blob *blob);                 /* adds a reference; returns blob */
 void blob_drop(struct blob *blob);                         /* drops a reference and frees with the last; NULL is fine */
+uint64_t blob_live_bytes(void);                            /* allocated by all blobs of the process */
 
 static inline struct bytes blob_bytes(const struct blob *blob)
 {

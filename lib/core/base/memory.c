@@ -9,13 +9,37 @@
 #include "core/base/check.h"
 
 #include <errno.h>
-#include <stdint.h>
+#include <malloc.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* Small enough for a pair of links, large enough that a byte buffer does not crawl through 1, 2, 4, 8. */
 #define FIRST_CAPACITY 16
 #define CACHED_MAX 1024 /* bytes of the largest block in glibc's per-thread cache */
+
+static atomic_bool is_counting;
+static atomic_int_least64_t live_bytes; /* negative if older allocations were freed */
+
+/* sign: 1 for a new allocation, and -1 for one that ends. */
+static void count(void *data, int sign)
+{
+	if (atomic_load_explicit(&is_counting, memory_order_relaxed))
+		atomic_fetch_add_explicit(&live_bytes, sign * (int64_t)malloc_usable_size(data), memory_order_relaxed);
+}
+
+void memory_count_live(void)
+{
+	is_counting = true;
+}
+
+uint64_t memory_live_bytes(void)
+{
+	int64_t bytes = live_bytes;
+
+	return bytes > 0 ? (uint64_t)bytes : 0;
+}
 
 /* malloc(0) may give NULL, which callers must never see. */
 static size_t at_least_one(size_t size)
@@ -32,15 +56,18 @@ void *memory_new(size_t size)
 		check_refused("allocate memory", ENOMEM);
 	if (size <= CACHED_MAX)
 		memory_wipe(data, size); /* the compiler would merge malloc and memset into calloc */
+	count(data, 1);
 	return data;
 }
 
 void *memory_resize(void *old, size_t size)
 {
+	count(old, -1);
 	void *data = realloc(old, at_least_one(size));
 
 	if (!data)
 		check_refused("allocate memory", ENOMEM);
+	count(data, 1);
 	return data;
 }
 
@@ -62,6 +89,7 @@ char *memory_copy_text(const char *text)
 
 void memory_free(void *data)
 {
+	count(data, -1);
 	free(data);
 }
 

@@ -8,6 +8,7 @@
 #define BASE_MEMORY_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 void *memory_new(size_t size);                    /* zeroed; released by memory_free */
 void *memory_resize(void *old, size_t size);      /* new bytes are not zeroed; old may be NULL */
@@ -21,5 +22,9 @@ void memory_wipe(void *data, size_t size);        /* zeroes; the compiler cannot
  * Returns the array, moved or not.
  */
 void *memory_grow(void *array, size_t *capacity, size_t wanted, size_t element_size);
+
+/* For the audit of memory_account.h: counts the allocations of all threads from now on, which makes them slower. */
+void memory_count_live(void);
+uint64_t memory_live_bytes(void);                 /* allocated less freed since then */
 
 #endif

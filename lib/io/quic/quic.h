@@ -81,6 +81,14 @@ void quic_random(void *out, size_t size);        /* unpredictable bytes */
 
 /* Sets the memory limit of the process, which bounds the growth of windows. Without a call, memory_limit_find is used once. */
 void quic_set_memory_limit(struct quic *quic, uint64_t bytes);
+void quic_set_memory_room(struct quic *quic, uint64_t bytes);   /* a window grows by at most this much until the next call */
+
+struct quic_memory {            /* in bytes, without the messages of streams */
+	uint64_t allocated;     /* for connections; an estimate */
+	uint64_t window_growth; /* what peers may send, or owners may queue, beyond the usual windows */
+};
+
+struct quic_memory quic_memory_held(const struct quic *quic);
 
 /* Our addresses or routes have changed: connections go on from others where they can, and end where our address is gone. */
 void quic_review_paths(struct quic *quic);

@@ -15,6 +15,14 @@
 #include <string.h>
 
 #define OWNER_ROOM alignof(max_align_t)
+
+/* Precedes each block that ngtcp2 allocates. */
+struct block_head {
+	struct quic_connection *owner;
+	size_t size;
+};
+
+_Static_assert(sizeof(struct block_head) <= OWNER_ROOM, "the head must fit");
 #define NEEDS_SCREEN (NGTCP2_VERSION_NUM < 0x010400)   /* later versions have mended what it keeps away */
 
 void quic_random(void *out, size_t size)
@@ -233,36 +241,42 @@ static int on_more_streams(ngtcp2_conn *conn, uint64_t limit, void *self)
  * ngtcp2 tells the callback that decrypts neither the connection nor anything that we gave it. But the packet is decrypted into a
  * block that came from the connection's allocator, and in front of every block stands whose it is.
  */
-static void *sign(void *block, void *owner)
+static void *sign(void *block, struct quic_connection *owner, size_t size)
 {
-	memcpy(block, &owner, sizeof owner);
+	*(struct block_head *)block = (struct block_head){owner, size};
+	owner->quic->allocated += size;
 	return (char *)block + OWNER_ROOM;
 }
 
-static void *block_of(void *data)
+/* Returns the block, which no longer counts as allocated. */
+static void *unsign(void *data)
 {
-	return data ? (char *)data - OWNER_ROOM : NULL;
+	struct block_head *head = data ? (void *)((char *)data - OWNER_ROOM) : NULL;
+
+	if (head)
+		head->owner->quic->allocated -= head->size;
+	return head;
 }
 
 static void *allocate(size_t size, void *owner)
 {
-	return sign(memory_resize(NULL, OWNER_ROOM + size), owner);
+	return sign(memory_resize(NULL, OWNER_ROOM + size), owner, size);
 }
 
 static void *allocate_zeroed(size_t count, size_t size, void *owner)
 {
-	return sign(memory_new(OWNER_ROOM + count * size), owner);
+	return sign(memory_new(OWNER_ROOM + count * size), owner, count * size);
 }
 
 static void *resize(void *data, size_t size, void *owner)
 {
-	return sign(memory_resize(block_of(data), OWNER_ROOM + size), owner);
+	return sign(memory_resize(unsign(data), OWNER_ROOM + size), owner, size);
 }
 
 static void release(void *data, void *owner)
 {
 	(void)owner;
-	memory_free(block_of(data));
+	memory_free(unsign(data));
 }
 
 ngtcp2_mem quic_memory_of(struct quic_connection *connection)

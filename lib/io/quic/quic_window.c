@@ -18,6 +18,7 @@
 #include "io/quic/quic_internal.h"
 
 #define BUDGET_SHARE 32 /* of the memory limit */
+#define CONNECTION_COST (32u << 10) /* bytes for its TLS session, its link state and our own structure */
 
 static uint64_t excess(uint64_t value, uint64_t limit)
 {
@@ -33,12 +34,23 @@ static uint64_t afford(struct quic *quic, uint64_t held, uint64_t wanted)
 		quic->memory_limit = memory_limit_find();
 	uint64_t budget = u64_min(quic->memory_limit / BUDGET_SHARE, WINDOW_GROWTH_NODE_MAX);
 
+	wanted = u64_min(wanted, held + u64_min(quic->memory_room, budget));
 	return u64_min(wanted, excess(budget, quic->growth - held));
 }
 
 void quic_set_memory_limit(struct quic *quic, uint64_t bytes)
 {
 	quic->memory_limit = bytes;
+}
+
+void quic_set_memory_room(struct quic *quic, uint64_t bytes)
+{
+	quic->memory_room = bytes;
+}
+
+struct quic_memory quic_memory_held(const struct quic *quic)
+{
+	return (struct quic_memory){quic->allocated + quic->connection_count * CONNECTION_COST, quic->growth};
 }
 
 void quic_stream_allow_growth(struct quic_stream *stream)

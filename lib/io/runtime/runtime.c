@@ -18,7 +18,6 @@
 #include <uv.h>
 
 #include "node/holders.h"
-#include "node/node_memory.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
@@ -478,6 +477,7 @@ static void on_turn(uv_prepare_t *prepare)
 			break;
 		moved = take_round(runtime, now);
 	}
+	runtime_memory_turn(runtime);
 	runtime->again = allocator_trim_step(&runtime->trim, &runtime->load) || runtime->again || moved;
 	if (runtime->leaving)
 		leave_step(runtime, now);
@@ -626,6 +626,7 @@ enum error runtime_open(const struct runtime_options *options, struct runtime **
 	id_format_short(&options->identity->public_key, runtime->log.node);
 	open_loop(runtime);
 	open_node(runtime);
+	runtime_memory_open(runtime);
 	runtime_open_access(runtime);
 	error = open_links(runtime, what);
 	if (error == OK) {
@@ -679,6 +680,7 @@ void runtime_close(struct runtime *runtime)
 		links_shut(runtime->links);
 	uv_prepare_stop(&runtime->prepare);
 	allocator_trim_fini(&runtime->trim);
+	runtime_memory_close(runtime);
 	while (runtime->links && !links_closed(runtime->links))
 		uv_run(&runtime->loop, UV_RUN_ONCE);
 	links_free(runtime->links);
@@ -708,12 +710,6 @@ void runtime_close(struct runtime *runtime)
 struct node *runtime_node(struct runtime *runtime)
 {
 	return runtime->node;
-}
-
-void runtime_set_memory_limit(struct runtime *runtime, uint64_t bytes)
-{
-	node_memory_set_limit(runtime->node, bytes);
-	quic_set_memory_limit(links_endpoint(runtime->links), bytes);
 }
 
 const struct arbiter *runtime_arbiter(const struct runtime *runtime)

@@ -5,12 +5,14 @@
  *     runtime_locate.c   peer discovery and our own addresses
  *     runtime_access.c   access policies and refusals
  *     runtime_hold.c     links that wait for the policy at the start
+ *     runtime_memory.c   the memory account and its audit
  */
 #ifndef RUNTIME_RUNTIME_INTERNAL_H
 #define RUNTIME_RUNTIME_INTERNAL_H
 
 #include <uv.h>
 
+#include "core/base/memory_account.h"
 #include "mesh/access/access.h"
 #include "mesh/access/policy_wait.h"
 #include "mesh/access/trail.h"
@@ -44,6 +46,11 @@ struct runtime_access {
 	struct number_table held;  /* link_id -> struct held_link */
 };
 
+struct runtime_memory {
+	enum { RUNTIME_MEMORY_UNLIMITED, RUNTIME_MEMORY_COUNTED, RUNTIME_MEMORY_AUDITED } phase;
+	struct memory_claim connections, windows;
+};
+
 struct runtime {
 	struct runtime_options options;
 	struct log log;
@@ -72,6 +79,7 @@ struct runtime {
 	size_t dht_count;
 	struct relays relays;
 	struct runtime_access access;
+	struct runtime_memory memory;
 	struct address other_host; /* the first one that we met; port 0: none. See runtime_has_met_other_host */
 	bool has_met_relay;        /* since the last relays_review */
 	struct netmon *netmon;                          /* NULL: address changes are not monitored */
@@ -119,6 +127,11 @@ void runtime_resolve_if_silent(struct runtime *runtime);
 bool runtime_is_listed(const struct runtime *runtime, const struct address *at); /* as a member's address */
 msec runtime_ask_deadline(const struct runtime *runtime); /* clients: next query round, or end of discovery */
 void runtime_ask_more(struct runtime *runtime, msec now);
+
+/* runtime_memory.c */
+void runtime_memory_open(struct runtime *runtime);
+void runtime_memory_close(struct runtime *runtime);
+void runtime_memory_turn(struct runtime *runtime);          /* at the end of each turn */
 
 /* runtime_hold.c */
 bool runtime_hold_link(struct runtime *runtime, enum protocol protocol, const struct link *link); /* false: it need not wait */

@@ -1,0 +1,69 @@
+/*
+ * runtime_memory.c - charges the connections and the catalog to the memory account, and audits that account.
+ */
+#include "io/runtime/runtime_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/base/memory.h"
+#include "io/links/links.h"
+#include "io/quic/quic.h"
+#include "node/node_memory.h"
+
+#define AUDIT_VARIABLE "MOSAIK_TEST_AUDIT"
+#define CATALOG_COPIES 3 /* a decoded entry takes this multiple of its signed size */
+
+void runtime_memory_open(struct runtime *runtime)
+{
+	struct memory_account *account = node_memory_account(runtime->node);
+
+	memory_account_set_gauge(account, blob_live_bytes);
+	memory_claim_init(&runtime->memory.connections, account, CLAIM_CONNECTIONS, NULL);
+	memory_claim_init(&runtime->memory.windows, account, CLAIM_WINDOWS, NULL);
+}
+
+void runtime_memory_close(struct runtime *runtime)
+{
+	memory_claim_fini(&runtime->memory.connections);
+	memory_claim_fini(&runtime->memory.windows);
+}
+
+void runtime_set_memory_limit(struct runtime *runtime, uint64_t bytes)
+{
+	if (runtime->memory.phase == RUNTIME_MEMORY_UNLIMITED)
+		runtime->memory.phase = getenv(AUDIT_VARIABLE) ? RUNTIME_MEMORY_AUDITED : RUNTIME_MEMORY_COUNTED;
+	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
+		memory_count_live();
+	node_memory_set_limit(runtime->node, bytes);
+	quic_set_memory_limit(links_endpoint(runtime->links), bytes);
+}
+
+static void audit(const struct memory_account *account)
+{
+	uint64_t live = memory_live_bytes();
+
+	if (memory_account_covers(account, live))
+		return;
+	(void)fprintf(stderr, "memory audit failed: live=%" PRIu64 " account=%" PRIu64, live, memory_account_total(account));
+	for (enum memory_part part = 0; part < MEMORY_PARTS; part++)
+		(void)fprintf(stderr, " %s=%" PRIu64, memory_part_name(part), memory_account_part(account, part));
+	(void)fputc('\n', stderr);
+	abort();
+}
+
+void runtime_memory_turn(struct runtime *runtime)
+{
+	if (runtime->memory.phase == RUNTIME_MEMORY_UNLIMITED || runtime->leaving)
+		return;
+	struct memory_account *account = node_memory_account(runtime->node);
+	struct quic *quic = links_endpoint(runtime->links);
+	struct quic_memory held = quic_memory_held(quic);
+
+	memory_claim_set(&runtime->memory.connections, held.allocated + CATALOG_COPIES * node_catalog(runtime->node)->bytes);
+	memory_claim_set(&runtime->memory.windows, held.window_growth);
+	quic_set_memory_room(quic, memory_account_room(account));
+	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
+		audit(account);
+}

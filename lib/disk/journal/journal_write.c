@@ -10,6 +10,7 @@
 
 #define METADATA_GROWTH 1024 /* bytes of the offsets file that are left for new segments and runs */
 #define PENDING_MAX (8u * 1024 * 1024)   /* bytes of memory in batches that wait for the disk */
+#define BATCHES_KEPT 128                 /* slots of an empty queue; a burst of small batches needs thousands */
 #define NSEC_PER_MSEC 1000000
 #define FULL_RETRY 500                   /* msec */
 #define CHECKPOINT_DELAY 900             /* msec from a sync until `places` records it */
@@ -17,6 +18,12 @@
 static size_t memory_of(const struct blob *records)
 {
 	return records->capacity + sizeof(struct journal_batch);
+}
+
+static void release_if_empty(struct queue *batches)
+{
+	if (queue_is_empty(batches) && batches->capacity > BATCHES_KEPT)
+		queue_fini(batches);
 }
 
 /* Whether a batch written at `wall` would make a segment that began at `since` span too much of the retention time. */
@@ -140,6 +147,8 @@ void journal_write_collect(struct journal *journal)
 		*(struct journal_batch *)queue_put(&journal->stored, sizeof batch) = batch;
 	}
 	job->batches.count = 0;
+	release_if_empty(&job->batches);
+	release_if_empty(&journal->waiting);
 	buffer_fini(&job->offsets);
 	journal->is_deleting = false;
 	journal_aux_finish(&journal->aux[AUX_BEFORE_LATER_WRITES]);
@@ -246,7 +255,10 @@ void journal_append(struct journal *journal, struct blob *records, uint64_t coun
 
 bool journal_next_stored(struct journal *journal, struct journal_batch *out)
 {
-	return queue_take(&journal->stored, out, sizeof *out);
+	bool has_batch = queue_take(&journal->stored, out, sizeof *out);
+
+	release_if_empty(&journal->stored);
+	return has_batch;
 }
 
 uint64_t journal_written(const struct journal *journal)

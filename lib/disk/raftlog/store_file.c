@@ -13,6 +13,7 @@
 #include <sys/statvfs.h>
 
 #include "core/base/memory.h"
+#include "io/os/allocator.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
 #include "disk/raftlog/store_mapping.h"
@@ -21,6 +22,9 @@
 #define ROOM_MIN (256 * 1024)   /* bytes; a disk with less than this is full */
 #define MAP_FIRST ((size_t)1 << 30)
 #define ROOM_LEFT ((uint64_t)16 << 20)   /* bytes that stay free on the disk for others */
+#define SMALL_VALUE_MAX 4096    /* bytes; LMDB frees the copy of a value that needs several pages */
+#define NODE_SIZE 32            /* bytes that a value takes in a page beside its content */
+#define CACHED_MAX (32 * 1024)  /* bytes of small values in one transaction; see renew_environment */
 
 /* ---- records and their checksums ---- */
 
@@ -81,6 +85,11 @@ void store_chunk_key(uint64_t snapshot, uint32_t number, uint8_t out[STORE_CHUNK
 }
 
 /* ---- writing ---- */
+
+size_t store_cached_size(size_t value_size)
+{
+	return NODE_SIZE + (value_size <= SMALL_VALUE_MAX ? value_size : 0);
+}
 
 /* Encodes everything before the bytes of the payload. */
 static void put_entry_head(const struct log_entry *entry, struct buffer *out)
@@ -307,6 +316,16 @@ static bool replaces_snapshot(struct persist *const *request, size_t count)
 	return false;
 }
 
+static size_t cached_size_of(struct persist *const *request, size_t count)
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < count; i++)
+		for (size_t n = 0; n < request[i]->count; n++)
+			size += store_cached_size(blob_size(request[i]->entry[n].payload)) + sizeof(struct entry_head);
+	return size;
+}
+
 static int find_mapping(MDB_txn *txn, const struct store_file *file, struct store_mapping *mapping)
 {
 	int error = store_mapping_add(mapping, txn, file->chunk);
@@ -328,6 +347,7 @@ static int write_all(struct store_file *file, struct persist *const *request, si
 	transaction = mdb_txn_id(txn);
 	if (replaces_snapshot(request, count))
 		error = find_mapping(txn, file, &mapping);   /* before the first write */
+	file->cached = cached_size_of(request, count);
 	if (error == 0)
 		error = store_take_recent(txn, file);
 	if (error == 0 && (salt != file->salt || needs != file->needs))
@@ -452,11 +472,49 @@ static void close_environment(struct store_file *file)
 	file->env = NULL;
 }
 
+static int store_file_open_at(const char *path, struct store_file *out);
+
+static bool is_at_same_transaction(MDB_env *a, MDB_env *b)
+{
+	MDB_envinfo first, second;
+
+	return mdb_env_info(a, &first) == 0 && mdb_env_info(b, &second) == 0 && first.me_last_txnid == second.me_last_txnid;
+}
+
+/*
+ * Until an environment is closed, LMDB caches the single pages of its largest transaction, and its list of freed pages stays
+ * resident. The file is opened through its descriptor, because LMDB would create a file that was removed meanwhile.
+ * Returns false if the old environment stays.
+ */
+static bool renew_environment(struct store_file *file)
+{
+	struct store_file fresh;
+	char path[32];
+	int fd;
+
+	if (!allocator_can_double() || mdb_env_get_fd(file->env, &fd) != 0)
+		return false;
+	snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+	if (store_file_open_at(path, &fresh) != 0)
+		return false;
+	if (!is_at_same_transaction(file->env, fresh.env)) {
+		mdb_env_close(fresh.env);
+		return false;
+	}
+	mdb_env_close(file->env);
+	file->env = fresh.env;
+	file->map_size = fresh.map_size;
+	file->map_uses = 0;
+	return true;
+}
+
 /* Deleting a snapshot and the log before it reads pages all over the file. Other transactions read only a few. */
 static void release_pages_if_due(struct store_file *file, struct persist *const *request, size_t count)
 {
 	bool is_due = ++file->map_uses >= STORE_MAP_USES_MAX || replaces_snapshot(request, count);
 
+	if ((file->cached > CACHED_MAX || replaces_snapshot(request, count)) && renew_environment(file))
+		return;
 	if (is_due && store_release_pages(file) != 0)
 		close_environment(file);   /* the transaction is committed all the same */
 }
@@ -608,6 +666,19 @@ static bool is_library_compatible(void)
 	return MDB_VERINT(major, minor, patch) < MDB_VERINT(0, 9, 90);
 }
 
+/*
+ * The lock of the directory keeps others out, and transactions follow each other. LMDB's own locks are in a mapped
+ * file, and a page of it for which a full disk has no room would end the process.
+ */
+static int open_environment(MDB_env *env, const char *path)
+{
+	void *held = allocator_sparse_begin();   /* LMDB allocates lists of 3 MiB, and uses a few pages of them */
+	int error = mdb_env_open(env, path, MDB_NOSUBDIR | MDB_NOLOCK, 0600);
+
+	allocator_sparse_end(held);
+	return error;
+}
+
 /* Opens the environment in `path`, which is a file. Returns 0, errno or an error of LMDB. */
 static int store_file_open_at(const char *path, struct store_file *out)
 {
@@ -622,12 +693,8 @@ static int store_file_open_at(const char *path, struct store_file *out)
 	error = mdb_env_set_maxdbs(file.env, 3);
 	if (error == 0)
 		error = mdb_env_set_mapsize(file.env, file.map_size);
-	/*
-	 * The lock of the directory keeps others out, and transactions follow each other. LMDB's own locks are in a mapped
-	 * file, and a page of it for which a full disk has no room would end the process.
-	 */
 	if (error == 0)
-		error = mdb_env_open(file.env, path, MDB_NOSUBDIR | MDB_NOLOCK, 0600);
+		error = open_environment(file.env, path);
 	if (error == 0)
 		error = mdb_env_info(file.env, &info);
 	if (error == 0) {

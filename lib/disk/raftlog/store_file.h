@@ -36,7 +36,7 @@ struct store_file {
 	uint64_t salt;                   /* of the owner's record; 0: it has none */
 	uint64_t needs;                  /* of the owner's record */
 	struct store_wal wal;
-	struct buffer record, entry;     /* reused by every append to `wal` */
+	size_t cached;                   /* bytes that the last transaction left in LMDB's cache of pages; an estimate */
 	struct store_wal_legacy recent;      /* owner format 2, until the first transaction */
 	bool is_wal_lost;                /* the write-ahead log is missing or damaged. The next write accepts the loss */
 	unsigned wal_pause;              /* writes until the next attempt to create the write-ahead log */

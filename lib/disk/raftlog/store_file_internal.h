@@ -35,6 +35,7 @@ void store_chunk_key(uint64_t snapshot, uint32_t number, uint8_t out[STORE_CHUNK
 bool store_checked(MDB_dbi table, const MDB_val *key, const MDB_val *stored, struct bytes *value);
 int store_put_checked(MDB_txn *txn, MDB_dbi table, MDB_val *key, struct bytes value, unsigned flags);
 void store_entry_put(const struct log_entry *entry, struct buffer *out);   /* replaces what is in `out` */
+size_t store_cached_size(size_t value_size);   /* what writing a value adds to store_file.cached */
 int store_last_index(MDB_txn *txn, MDB_dbi table, size_t *out);      /* *out: 0 if the log is empty */
 
 /* ---- store_file_wal.c ---- */
@@ -61,7 +62,7 @@ bool store_is_recent(const struct store_file *file, struct persist *const *reque
 bool store_append_recent(struct store_file *file, struct persist *const *request, size_t count);     /* false: to be written elsewhere */
 /* Takes the first entry off what store_read_recent gave. false: there is none that is whole. */
 bool store_next_recent(struct bytes *in, size_t *index, struct bytes *value);
-int store_take_recent(MDB_txn *txn, const struct store_file *file);   /* into the log */
+int store_take_recent(MDB_txn *txn, struct store_file *file);   /* into the log */
 /* After that transaction was committed. */
 void store_begin_recent(struct store_file *file, uint64_t salt, uint64_t transaction);
 

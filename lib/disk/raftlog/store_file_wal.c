@@ -154,8 +154,6 @@ int store_find_recent(struct store_file *file)
 void store_close_recent(struct store_file *file)
 {
 	store_wal_close(&file->wal);
-	buffer_fini(&file->record);
-	buffer_fini(&file->entry);
 	buffer_fini(&file->recent.records);
 	file->recent = (struct store_wal_legacy){0};
 }
@@ -221,19 +219,23 @@ bool store_next_recent(struct bytes *in, size_t *index, struct bytes *value)
 
 bool store_append_recent(struct store_file *file, struct persist *const *request, size_t count)
 {
+	struct buffer record = {0}, entry = {0};
+
 	if (!file->wal.is_open)
 		return false;
-	buffer_clear(&file->record);
 	for (size_t i = 0; i < count; i++)
 		for (size_t n = 0; n < request[i]->count; n++) {
-			store_entry_put(&request[i]->entry[n], &file->entry);
-			put_entry(&file->record, request[i]->entry[n].head.index, buffer_bytes(&file->entry));
+			store_entry_put(&request[i]->entry[n], &entry);
+			put_entry(&record, request[i]->entry[n].head.index, buffer_bytes(&entry));
 		}
-	return store_wal_has_room(&file->wal, file->record.size) &&
-		store_wal_append(&file->wal, buffer_bytes(&file->record)) == 0;
+	buffer_fini(&entry);
+	bool is_written = store_wal_has_room(&file->wal, record.size) && store_wal_append(&file->wal, buffer_bytes(&record)) == 0;
+
+	buffer_fini(&record);
+	return is_written;
 }
 
-int store_take_recent(MDB_txn *txn, const struct store_file *file)
+int store_take_recent(MDB_txn *txn, struct store_file *file)
 {
 	struct buffer all = {0};
 	int error = store_read_recent(file, &all);
@@ -242,10 +244,11 @@ int store_take_recent(MDB_txn *txn, const struct store_file *file)
 	while (error == 0 && left.size > 0) {
 		size_t index;
 		MDB_val key = {.mv_size = sizeof index, .mv_data = &index};
-		struct bytes value;
+		struct bytes value = {0};
 
 		error = store_next_recent(&left, &index, &value) ? store_put_checked(txn, file->log, &key, value, MDB_APPEND)
 								 : MDB_CORRUPTED;
+		file->cached += store_cached_size(value.size);
 	}
 	buffer_fini(&all);
 	return error;

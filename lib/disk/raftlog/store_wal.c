@@ -11,7 +11,6 @@
 
 #include "core/base/check.h"
 #include "core/base/checksum.h"
-#include "core/base/minmax.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
 
@@ -165,30 +164,29 @@ static int read_start(int fd, size_t size, struct buffer *out)
 	return lseek(fd, 0, SEEK_SET) == 0 ? file_read(fd, size, out) : errno;
 }
 
-/* Writes the sectors with at most `step` bytes for each system call, and syncs them. */
-static int write_sectors(int fd, size_t first, struct bytes sectors, size_t step)
+/* Frees the buffer, so that it takes no memory during the sync that follows. */
+static int write_sectors(int fd, size_t first, struct buffer *sectors)
 {
-	for (size_t at = 0; at < sectors.size; at += step) {
-		size_t size = u64_min(step, sectors.size - at);
-		ssize_t written = pwrite(fd, sectors.data + at, size, (off_t)(first * STORE_WAL_SECTOR + at));
+	ssize_t written = pwrite(fd, sectors->data, sectors->size, (off_t)(first * STORE_WAL_SECTOR));
+	int error = written == (ssize_t)sectors->size ? 0 : written < 0 ? errno : ENOSPC;
 
-		if (written != (ssize_t)size)
-			return written < 0 ? errno : ENOSPC;
-	}
-	return fdatasync(fd) == 0 ? 0 : errno;
+	buffer_fini(sectors);
+	return error;
 }
 
 static int format(int fd, uint64_t salt)
 {
-	struct buffer sectors = {0};
+	const size_t step = FORMAT_STEP / STORE_WAL_SECTOR;
 	int error = ftruncate(fd, (off_t)STORE_WAL_SIZE) == 0 ? 0 : errno;
 
-	for (size_t number = 0; number < SECTORS; number++)
-		append_sector(&sectors, &(struct wal_record){.salt = salt}, number, (struct bytes){0});
-	if (error == 0)
-		error = write_sectors(fd, 0, buffer_bytes(&sectors), FORMAT_STEP);
-	buffer_fini(&sectors);
-	return error;
+	for (size_t first = 0; first < SECTORS && error == 0; first += step) {
+		struct buffer sectors = {0};
+
+		for (size_t number = first; number < first + step; number++)
+			append_sector(&sectors, &(struct wal_record){.salt = salt}, number, (struct bytes){0});
+		error = write_sectors(fd, first, &sectors);
+	}
+	return error == 0 && fdatasync(fd) != 0 ? errno : error;
 }
 
 int store_wal_create(const char *directory, uint64_t salt, struct store_wal *out)
@@ -249,7 +247,6 @@ void store_wal_close(struct store_wal *wal)
 {
 	if (wal->is_open)
 		close(wal->fd);
-	buffer_fini(&wal->sectors);
 	*wal = (struct store_wal){0};
 }
 
@@ -287,17 +284,19 @@ int store_wal_append(struct store_wal *wal, struct bytes record)
 		.checksum = checksum64(record),
 		.size = (uint32_t)record.size,
 		.first = (uint16_t)wal->used};
+	struct buffer sectors = {0};
 	int error;
 
 	ASSERT(record.size > 0 && wal->transaction > 0 && store_wal_has_room(wal, record.size));
-	buffer_clear(&wal->sectors);
 	for (size_t at = 0; at < record.size; at += PAYLOAD) {
 		size_t left = record.size - at;
 
-		append_sector(&wal->sectors, &header, wal->used + at / PAYLOAD,
+		append_sector(&sectors, &header, wal->used + at / PAYLOAD,
 			bytes_of(record.data + at, left < PAYLOAD ? left : PAYLOAD));
 	}
-	error = write_sectors(wal->fd, wal->used, buffer_bytes(&wal->sectors), wal->sectors.size);
+	error = write_sectors(wal->fd, wal->used, &sectors);
+	if (error == 0 && fdatasync(wal->fd) != 0)
+		error = errno;
 	if (error == 0)
 		wal->used += sectors_for(record.size);
 	return error;

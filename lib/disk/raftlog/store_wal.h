@@ -34,7 +34,6 @@ struct store_wal {
 	uint64_t salt;          /* random, never 0; also stored in LMDB's owner record */
 	uint64_t transaction;   /* id of the LMDB transaction that the current records follow */
 	size_t used;            /* sectors that hold current records */
-	struct buffer sectors;  /* reused by every append: the writing thread shares the allocator's lock with the loop */
 };
 
 /*

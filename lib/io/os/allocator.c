@@ -4,14 +4,16 @@
 #include "io/os/allocator.h"
 
 #include <malloc.h>
-#include <stdint.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "core/base/minmax.h"
 #include "io/os/file.h"
 #include "io/os/memory_limit.h"
 
@@ -24,12 +26,28 @@
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
 #define HEADER_SIZE 16 /* between two blocks */
 #define STEP_SIZE ((size_t)32 << 20)
+#define MAPPED_MIN (4 << 20) /* M_MMAP_THRESHOLD */
+#define SPARSE_MIN (1 << 20) /* the same after allocator_sparse_begin */
+#define SMALL_HEAP (UINT64_C(256) << 20) /* malloc_trim needs a few tens of msec for it */
+#define SMALL_LIMIT (UINT64_C(1) << 30)
+#define GROWTH_MAX (UINT64_C(2) << 20) /* of the resident size in one msec */
+
+static atomic_uint sparse_users;
+
+static void set_mapping_threshold(int size)
+{
+#ifdef __GLIBC__
+	mallopt(M_MMAP_THRESHOLD, size);
+#else
+	(void)size;
+#endif
+}
 
 /* 64 KiB blobs come and go at a high rate. By default, glibc would return their pages and fault them in again. */
 void allocator_tune(void)
 {
+	set_mapping_threshold(MAPPED_MIN);
 #ifdef __GLIBC__
-	mallopt(M_MMAP_THRESHOLD, 4 * 1024 * 1024);
 	mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
 	/* A thread loads a store. With an arena of its own, the loop could not reuse the memory of replaced entries. */
 	mallopt(M_ARENA_MAX, 1);
@@ -44,7 +62,6 @@ static void disable_automatic_trims(void)
 #endif
 }
 
-#ifdef __GLIBC__
 /* Returns a size from the status of the process in bytes, or 0 if it is unknown. */
 static size_t status_size(const char *name)
 {
@@ -60,7 +77,24 @@ static size_t status_size(const char *name)
 	buffer_fini(&status);
 	return size;
 }
-#endif
+
+uint64_t allocator_resident(void)
+{
+	return status_size("RssAnon:");
+}
+
+bool allocator_can_double(void)
+{
+	uint64_t limit = memory_limit_of_resources();
+
+	return limit == UINT64_MAX || status_size("VmData:") < limit / 2;
+}
+
+/* The heap follows the program, but not its libraries. */
+static bool is_in_heap(const void *block, size_t size, const void *heap_end)
+{
+	return (uintptr_t)block >= getauxval(AT_ENTRY) && (uintptr_t)block + size <= (uintptr_t)heap_end;
+}
 
 /* mallinfo2 could tell how much is free, but it visits every free chunk, which takes 0.1 s in a large heap. */
 void allocator_trim_begin(struct allocator_trim *trim)
@@ -70,7 +104,7 @@ void allocator_trim_begin(struct allocator_trim *trim)
 #ifdef __GLIBC__
 	*trim = (struct allocator_trim){.is_running = true};
 	/* The steps hold all free areas, so other allocations extend the heap meanwhile. A resource limit must allow that. */
-	if (status_size("RssAnon:") > STEP_SIZE && status_size("VmData:") < memory_limit_of_resources() / 2) {
+	if (allocator_resident() > STEP_SIZE && allocator_can_double()) {
 		trim->block_size = BLOCK_MAX;
 		trim->heap_end = sbrk(0);
 	}
@@ -83,12 +117,11 @@ void allocator_trim_begin(struct allocator_trim *trim)
  */
 static size_t release_block(struct allocator_trim *trim)
 {
-	const uintptr_t program = getauxval(AT_ENTRY); /* the heap follows the program, but not its libraries */
 	const size_t page = (size_t)sysconf(_SC_PAGESIZE), size = trim->block_size;
 	char *block = malloc(size);
 	const uintptr_t at = (uintptr_t)block;
 
-	if (!block || at < program || at + size > (uintptr_t)trim->heap_end) {
+	if (!block || !is_in_heap(block, size, trim->heap_end)) {
 		free(block);
 		trim->block_size -= page;
 		return 0;
@@ -192,4 +225,81 @@ bool allocator_should_trim(struct allocator_load *load, msec cpu_time)
 	if (is_due)
 		load->trimmed = cpu_time;
 	return is_due;
+}
+
+/* ---- trims under load ---- */
+
+/* A huge page is resident as a whole, and the kernel fills trimmed areas again to form one. */
+static void disable_huge_pages(void)
+{
+	(void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+}
+
+void allocator_watch_set_limit(struct allocator_watch *watch, uint64_t limit)
+{
+	if (limit == watch->limit)
+		return;
+	*watch = (struct allocator_watch){.limit = limit};
+	if (limit <= SMALL_LIMIT)
+		disable_huge_pages();
+}
+
+/* The memory that a trim leaves is in use, so the next trim waits until the process has grown again. */
+static uint64_t trim_threshold(const struct allocator_watch *watch)
+{
+	uint64_t growth = u64_max(u64_less(watch->limit, watch->lowest) / 4, watch->lowest / 32);
+
+	return u64_max(watch->limit / 3 * 2, watch->lowest + growth);
+}
+
+bool allocator_watch_update(struct allocator_watch *watch, msec now, uint64_t resident)
+{
+	bool is_due = resident >= trim_threshold(watch);
+
+	watch->lowest = is_due ? resident : u64_min(watch->lowest, resident);
+	watch->due = now + 1 + (is_due ? 0 : (msec)(u64_less(trim_threshold(watch), resident) / GROWTH_MAX));
+	return is_due;
+}
+
+/* The steps of a trim make other allocations extend the heap, so they are used only where one pause would be too long. */
+void allocator_watch_turn(struct allocator_watch *watch, msec now, struct allocator_trim *trim)
+{
+	if (watch->limit == 0 || now < watch->due || !allocator_watch_update(watch, now, allocator_resident()))
+		return;
+	disable_huge_pages();
+	if (watch->lowest > SMALL_HEAP) {
+		allocator_trim_begin(trim);
+		return;
+	}
+	allocator_trim_fini(trim);
+	shrink_heap(&(struct allocator_trim){0});
+	watch->lowest = allocator_resident();
+}
+
+/* ---- sparse blocks ---- */
+
+/* glibc maps a block only if no free area fits it, so all such areas are held meanwhile, in a list. */
+void *allocator_sparse_begin(void)
+{
+	const void *heap_end = sbrk(0);
+	void **held = NULL, **block;
+
+	sparse_users++;
+	if (!allocator_can_double())
+		return NULL;
+	set_mapping_threshold(SPARSE_MIN);
+	while ((block = malloc(SPARSE_MIN)) != NULL && is_in_heap(block, SPARSE_MIN, heap_end)) {
+		*block = (void *)held;
+		held = block;
+	}
+	free((void *)block);
+	return (void *)held;
+}
+
+/* There is no lock, because a forked child also opens stores. */
+void allocator_sparse_end(void *held)
+{
+	free_blocks(&(struct allocator_trim){.blocks = held}, SIZE_MAX);
+	if (--sparse_users == 0)
+		set_mapping_threshold(MAPPED_MIN);
 }

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "core/base/time.h"
 
@@ -36,5 +37,31 @@ void allocator_trim_begin(struct allocator_trim *trim); /* does nothing during a
 /* Returns whether another step is needed. The last step updates `load`, so that a trim does not cause the next one. */
 bool allocator_trim_step(struct allocator_trim *trim, struct allocator_load *load);
 void allocator_trim_fini(struct allocator_trim *trim);
+
+/* Starts trims under load, when the resident size approaches a limit. Zero-initialise it. Sizes are in bytes. */
+struct allocator_watch {
+	uint64_t limit;  /* 0: none */
+	uint64_t lowest; /* resident size since the last trim */
+	msec due;        /* of the next measurement */
+};
+
+/* A small limit also disables transparent huge pages, for this process and its children. */
+void allocator_watch_set_limit(struct allocator_watch *watch, uint64_t limit);
+/* Records a measurement, and sets `due`. Returns whether the free pages must be returned now. */
+bool allocator_watch_update(struct allocator_watch *watch, msec now, uint64_t resident);
+/* Call it in every turn of the loop. It trims a small heap at once, and begins `trim` for a large one. */
+void allocator_watch_turn(struct allocator_watch *watch, msec now, struct allocator_trim *trim);
+uint64_t allocator_resident(void); /* anonymous bytes of this process; 0: unknown */
+
+/* Whether the data of the process could double within RLIMIT_DATA and RLIMIT_AS, which also count untouched pages. */
+bool allocator_can_double(void);
+
+/*
+ * Between these two calls, blocks of 1 MiB or more get their own mappings, so they are resident only where they are used.
+ * That is for libraries that allocate far more than they touch. It can fail if another thread frees a large area meanwhile.
+ * Any thread may call them, and none waits for another. The first returns the argument of the second.
+ */
+void *allocator_sparse_begin(void);
+void allocator_sparse_end(void *held);
 
 #endif

@@ -36,6 +36,7 @@ void runtime_set_memory_limit(struct runtime *runtime, uint64_t bytes)
 		runtime->memory.phase = getenv(AUDIT_VARIABLE) ? RUNTIME_MEMORY_AUDITED : RUNTIME_MEMORY_COUNTED;
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
 		memory_count_live();
+	allocator_watch_set_limit(&runtime->memory.watch, bytes);
 	node_memory_set_limit(runtime->node, bytes);
 	quic_set_memory_limit(links_endpoint(runtime->links), bytes);
 }
@@ -64,6 +65,7 @@ void runtime_memory_turn(struct runtime *runtime)
 	memory_claim_set(&runtime->memory.connections, held.allocated + CATALOG_COPIES * node_catalog(runtime->node)->bytes);
 	memory_claim_set(&runtime->memory.windows, held.window_growth);
 	quic_set_memory_room(quic, memory_account_room(account));
+	allocator_watch_turn(&runtime->memory.watch, (msec)(uv_hrtime() / NSEC_PER_MSEC), &runtime->trim);
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
 		audit(account);
 }

@@ -4,14 +4,18 @@
 #include "store_bench.h"
 
 #include <libgen.h>
+#include <malloc.h>
 
 #include "core/base/memory.h"
 #include "disk/raftlog/store_file.h"
 #include "disk/raftlog/store_mapping.h"
+#include "io/os/allocator.h"
 
 #define CHUNKS 70 /* enough for the pages to be released twice while they are read */
 #define CHUNK_SIZE (64 * 1024)
 #define RESIDENT_MAX 1024 /* KiB */
+#define STORES 20
+#define STORE_HEAP_MAX (96 * 1024) /* bytes */
 
 static struct blob *chunk_of(uint32_t number)
 {
@@ -236,9 +240,68 @@ static void pages_are_released_within_a_transaction(void **state)
 	bench_fini(&bench);
 }
 
+static void an_open_store_is_small_in_a_recycled_heap(void **state)
+{
+	static struct bench bench[STORES];
+	void *block[3 * STORES + 4];
+	uint64_t before;
+
+	(void)state;
+	if (getenv("SANITIZED") && *getenv("SANITIZED"))
+		skip();
+	allocator_tune();
+	before = allocator_resident();
+	for (size_t i = 0; i < sizeof block / sizeof block[0]; i++)
+		block[i] = memset(memory_resize(NULL, 1 << 20), 1, 1 << 20);
+	for (size_t i = 1; i < sizeof block / sizeof block[0]; i++)
+		memory_free(block[i - 1]);
+	for (size_t i = 0; i < STORES; i++)
+		bench_init(&bench[i]);
+	memory_free(block[sizeof block / sizeof block[0] - 1]);
+	malloc_trim(0);
+	assert_in_range(allocator_resident(), 0, before + (uint64_t)STORES * STORE_HEAP_MAX);
+	for (size_t i = 0; i < STORES; i++)
+		bench_fini(&bench[i]);
+}
+
+static void put_texts(struct bench *bench, uint64_t *last, size_t count, size_t size)
+{
+	struct persist *persist = request(bench);
+	char *text = memset(memory_new(size + 1), 'x', size);
+
+	for (size_t i = 0; i < count; i++)
+		append(persist, ++*last, 1, text);
+	memory_free(text);
+	put(bench, persist);
+}
+
+static void a_store_retains_no_buffers_of_its_writes(void **state)
+{
+	struct bench bench;
+	uint64_t last = 1;
+	size_t before;
+
+	(void)state;
+	allocator_tune();
+	bench_init(&bench);
+	put_entries(&bench, 1, 1, 1);
+	before = mallinfo2().uordblks;
+	put_texts(&bench, &last, 2000, 1000); /* one transaction */
+	assert_in_range(mallinfo2().uordblks, 0, before + STORE_HEAP_MAX);
+	for (size_t i = 0; i < 12; i++) /* the write-ahead log rolls over */
+		put_texts(&bench, &last, 60, 1000);
+	assert_in_range(mallinfo2().uordblks, 0, before + STORE_HEAP_MAX);
+	bench_kill(&bench);
+	assert_int_equal(open_as(&bench, "me"), STORE_NO_TROUBLE);
+	assert_int_equal(bench.image.count, last);
+	bench_fini(&bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_open_store_is_small_in_a_recycled_heap),
+		cmocka_unit_test(a_store_retains_no_buffers_of_its_writes),
 		cmocka_unit_test(pages_are_released_within_a_transaction),
 		cmocka_unit_test(pages_are_released_after_the_start),
 		cmocka_unit_test(pages_are_released_after_a_snapshot_is_replaced),

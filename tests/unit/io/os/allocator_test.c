@@ -11,14 +11,17 @@
 #include <cmocka.h>
 
 #include <malloc.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "core/base/memory.h"
 
+#define MIB (UINT64_C(1) << 20)
 #define BLOCKS 20000
 #define BLOCK_SIZE 200
 #define AREAS 4000
@@ -173,6 +176,54 @@ static void a_trim_holds_no_memory_near_a_resource_limit(void **state)
 	memory_free(used);
 }
 
+static void a_trim_is_due_before_the_limit_and_again_only_after_growth(void **state)
+{
+	struct allocator_watch watch = {.limit = 120 * MIB};
+
+	(void)state;
+	assert_false(allocator_watch_update(&watch, 0, 79 * MIB));
+	assert_true(allocator_watch_update(&watch, 1, 80 * MIB));
+	assert_false(allocator_watch_update(&watch, 2, 89 * MIB)); /* the trim has released nothing */
+	assert_true(allocator_watch_update(&watch, 3, 90 * MIB));
+	assert_false(allocator_watch_update(&watch, 4, 30 * MIB));
+	assert_true(allocator_watch_update(&watch, 5, 80 * MIB));
+	assert_true(allocator_watch_update(&watch, 6, 320 * MIB));
+	assert_false(allocator_watch_update(&watch, 7, 329 * MIB));
+}
+
+static void a_distant_limit_is_rarely_measured(void **state)
+{
+	struct allocator_watch watch = {.limit = 16384 * MIB};
+
+	(void)state;
+	assert_false(allocator_watch_update(&watch, 0, 100 * MIB));
+	assert_true(watch.due > 5000);
+}
+
+/* No block fits the areas that the previous ones have left. */
+static void free_areas_do_not_add_up_to_the_limit(void **state)
+{
+	static void *separator[LARGE_BLOCKS];
+	struct allocator_watch watch = {0};
+	struct allocator_trim trim = {0};
+
+	(void)state;
+	if (getenv("SANITIZED") && *getenv("SANITIZED"))
+		skip();
+	malloc_trim(0);
+	allocator_watch_set_limit(&watch, 64 * MIB);
+	assert_int_equal(prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0), 1);
+	for (size_t i = 0; i < LARGE_BLOCKS; i++) {
+		size_t size = LARGE_SIZE + i * 4096;
+
+		separator[i] = memory_resize(memset(memory_resize(NULL, size), 1, size), 16);
+		allocator_watch_turn(&watch, (msec)i, &trim);
+		assert_in_range(allocator_resident(), 1, watch.limit);
+	}
+	for (size_t i = 0; i < LARGE_BLOCKS; i++)
+		memory_free(separator[i]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -181,6 +232,9 @@ int main(void)
 		cmocka_unit_test(many_small_areas_are_released_in_steps_too),
 		cmocka_unit_test(a_trim_follows_work_once_the_process_is_idle),
 		cmocka_unit_test(a_trim_holds_no_memory_near_a_resource_limit),
+		cmocka_unit_test(a_trim_is_due_before_the_limit_and_again_only_after_growth),
+		cmocka_unit_test(a_distant_limit_is_rarely_measured),
+		cmocka_unit_test(free_areas_do_not_add_up_to_the_limit),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

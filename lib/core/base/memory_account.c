@@ -41,6 +41,7 @@ static const enum memory_part part_of[CLAIM_PURPOSES] = {
 	[CLAIM_FETCHES] = MEMORY_TRANSFERS,
 	[CLAIM_READS] = MEMORY_TRANSFERS,
 	[CLAIM_DELIVERIES] = MEMORY_TRANSFERS,
+	[CLAIM_REQUESTS] = MEMORY_TRANSFERS,
 };
 
 /* ---- the account ---- */

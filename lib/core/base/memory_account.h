@@ -44,6 +44,7 @@ enum memory_purpose {
 	CLAIM_FETCHES, /* pages and chunks from other members, until they are stored */
 	CLAIM_READS, /* pages from the disk */
 	CLAIM_DELIVERIES, /* records for consumers */
+	CLAIM_REQUESTS, /* large messages from clients, until they are answered */
 	CLAIM_PURPOSES
 };
 

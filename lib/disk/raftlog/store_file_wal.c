@@ -229,7 +229,8 @@ bool store_append_recent(struct store_file *file, struct persist *const *request
 			put_entry(&record, request[i]->entry[n].head.index, buffer_bytes(&entry));
 		}
 	buffer_fini(&entry);
-	bool is_written = store_wal_has_room(&file->wal, record.size) && store_wal_append(&file->wal, buffer_bytes(&record)) == 0;
+	bool is_written = store_wal_has_room(&file->wal, record.size) &&
+		store_wal_append(&file->wal, buffer_bytes(&record)) == 0;
 
 	buffer_fini(&record);
 	return is_written;

@@ -164,6 +164,8 @@ void links_send(struct links *links, link_id id, struct blob *message)
 	struct net_link *link = number_table_get(&links->table, id);
 
 	ASSERT(blob_size(message) > 0);
+	if (link)
+		intake_answered(&link->turn);
 	if (!link || link->closed || (link->stream && quic_stream_is_finishing(link->stream)))
 		blob_drop(message);
 	else if (link->stream)

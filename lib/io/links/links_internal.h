@@ -21,6 +21,7 @@
 #include "io/udp/allowance.h"
 #include "io/links/peer_access.h"
 #include "io/links/hello.h"
+#include "io/links/intake.h"
 #include "io/links/links.h"
 #include "io/links/redial.h"
 #include "io/quic/quic.h"
@@ -115,6 +116,7 @@ struct net_link {
 
 	/* credit: see links_link.c */
 	struct frame_reader reader;
+	struct intake_turn turn;         /* of a client's link with a gate; otherwise all zero */
 	size_t frame_bytes;              /* of the frame being received, prefix included */
 	size_t frame_prepaid;            /* how many of these are credited already */
 	uint64_t held;                   /* bytes of complete bodies that the reader has not consumed */

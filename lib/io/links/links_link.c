@@ -12,6 +12,9 @@
  *     a window of earlier messages; otherwise large messages would keep arriving however slow the reader is. Memory is
  *     then bounded by one frame of the largest size and a window.
  *
+ * A node with many connections also puts a gate on the streams of its clients (quic_stream_has_gate). The gate moves with the
+ * received bytes, and stops while a large message waits for its turn (intake.h).
+ *
  * Between releases that speak HELLO_NAMES_STREAMS, one byte goes ahead of the first message: the protocol of the link. So a program
  * with one question for each of two protocols needs one connection.
  */
@@ -138,6 +141,15 @@ static void fault(struct connection *connection, enum error reason)
 		&(struct links_event){.kind = EVENT_FAULT, .connection = connection, .reason = reason});
 }
 
+static void move_gate(void *self)
+{
+	struct net_link *link = self;
+	struct frame_reader *reader = &link->reader;
+
+	if (link->turn.intake && intake_may_read(&link->turn, links_now(link->links), reader) && link->stream)
+		quic_stream_move_gate(link->stream, reader->body ? reader->body_size - blob_size(reader->body) : 0);
+}
+
 void links_link_accept(struct connection *connection, struct quic_stream *stream)
 {
 	struct links *links = connection->links;
@@ -150,12 +162,17 @@ void links_link_accept(struct connection *connection, struct quic_stream *stream
 		}
 		connection->hello.stream = stream;
 		quic_stream_set_owner(stream, &connection->hello);
+		quic_stream_remove_gate(stream);
 		return;
 	}
 	struct net_link *link = links_link_new(links, connection->protocol, links->next_odd);
 	links->next_odd += 2;
 	link->connection = connection;
 	link->is_unnamed = names_streams(connection);
+	if (connection->is_guest && links->options.intake && quic_stream_has_gate(stream))
+		intake_turn_init(&link->turn, links->options.intake, move_gate, link);
+	else
+		quic_stream_remove_gate(stream);
 	adopt(link, stream);
 }
 
@@ -184,6 +201,7 @@ static void complete(struct net_link *link, struct blob *body)
 		links_push(link->links, &(struct links_event){.kind = EVENT_POLICY, .connection = connection, .message = body});
 		return;
 	}
+	intake_received(&link->turn);
 	link->held += blob_size(body);
 	link->owed += link->frame_bytes - link->frame_prepaid;
 	link->frame_bytes = link->frame_prepaid = 0;
@@ -248,6 +266,7 @@ void links_link_take(struct net_link *link, struct bytes data, bool last)
 		else
 			prepay(link);
 	}
+	move_gate(link);
 	if (!last || connection->faulted)
 		return;
 	if (link->is_unnamed || !frame_reader_is_idle(&link->reader) || (link->is_hello && link->held == 0))
@@ -297,6 +316,7 @@ void links_link_end(struct net_link *link, enum error reason)
 	if (link->ended)
 		return;
 	link->ended = true;
+	intake_turn_fini(&link->turn);
 	link->stream = NULL;
 	list_remove(&link->node);
 	number_table_remove(&link->links->table, link->id);
@@ -312,6 +332,7 @@ void links_link_free(struct net_link *link)
 {
 	list_remove(&link->node);
 	list_remove(&link->acked_node);
+	intake_turn_fini(&link->turn);
 	frame_reader_fini(&link->reader);
 	for (size_t i = 0; i < link->early_count; i++)
 		blob_drop(link->early[i]);

@@ -2,7 +2,7 @@
  * unix_links.c - see unix_links.h. The handshake is in unix_handshake.h.
  *
  * Flow control relies on the socket: a side with more than a window of unconsumed messages stops reading, which blocks the
- * sender.
+ * sender. A node also stops reading while a large message waits for its turn (intake.h).
  */
 #include "io/links/unix_links.h"
 
@@ -13,6 +13,7 @@
 #include "core/base/list.h"
 #include "core/base/memory.h"
 #include "core/base/table.h"
+#include "io/links/intake.h"
 #include "io/links/unix_handshake.h"
 #include "io/keys/key.h"
 #include "core/wire/frame.h"
@@ -34,6 +35,7 @@ struct unix_link {
 	struct id nonce;           /* the one that we sent as the node */
 	struct unix_session session;
 	struct frame_reader reader;
+	struct intake_turn turn;
 	size_t unconsumed;         /* message bytes */
 	uint64_t rtt_us;           /* 0: an inbound link */
 	struct address at;         /* address of the dialled node */
@@ -104,6 +106,7 @@ static void close_link(struct unix_link *link, enum error reason)
 	if (link->is_closed)
 		return;
 	link->is_closed = true;
+	intake_turn_fini(&link->turn);
 	list_remove(&link->node);
 	*(link->is_open ? &links->open_count : &links->pending_count) -= 1;
 	number_table_remove(&links->table, link->id);
@@ -273,6 +276,8 @@ static enum error verify_request(struct unix_link *link, const struct unix_reque
 	return unix_handshake_accept(&links->self, &link->nonce, request, &link->session);
 }
 
+static void resume_reading(void *self);
+
 /* A client that is rejected here falls back to QUIC, which reports the reason. */
 static enum error on_request(struct unix_link *link, struct bytes frame)
 {
@@ -299,6 +304,7 @@ static enum error on_request(struct unix_link *link, struct bytes frame)
 	link->peer = request.peer;
 	link->id = links->next;
 	links->next += 2;
+	intake_turn_init(&link->turn, options->intake, resume_reading, link);
 	add(link);
 	send_frame(link, UNIX_FRAME_HELLO, unix_handshake_hello(&links->self, session, HELLO_ACCEPTOR));
 	unix_handshake_remember(&links->recent, now_of(links), &link->peer, session);
@@ -349,6 +355,7 @@ static enum error on_frame(struct unix_link *link, struct blob *body)
 
 	if (!link->is_open)
 		return on_request(link, blob_bytes(body));
+	intake_received(&link->turn);
 	body->start++;
 	if (what == UNIX_FRAME_MESSAGE)
 		return confirm_access(link) ? on_message(link, body) : OK;
@@ -370,10 +377,10 @@ static void on_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
 
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *room);
 
-/* Pauses reading while the owner has more than a window of unconsumed bytes. */
+/* Pauses reading while the owner has more than a window of unconsumed bytes, or while the link waits for its turn. */
 static void apply_backpressure(struct unix_link *link)
 {
-	bool should_pause = link->unconsumed > WINDOW_LINK;
+	bool should_pause = !intake_may_read(&link->turn, now_of(link->links), &link->reader) || link->unconsumed > WINDOW_LINK;
 
 	if (link->is_closed || should_pause == link->is_paused)
 		return;
@@ -382,6 +389,11 @@ static void apply_backpressure(struct unix_link *link)
 		uv_read_stop((uv_stream_t *)&link->pipe);
 	else
 		uv_read_start((uv_stream_t *)&link->pipe, on_alloc, on_read);
+}
+
+static void resume_reading(void *self)
+{
+	apply_backpressure(self);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *room)
@@ -573,6 +585,7 @@ bool unix_links_send(struct unix_links *links, link_id id, struct blob *message)
 
 	if (!link)
 		return false;
+	intake_answered(&link->turn);
 	if (link->end_sent || link->is_aborted)
 		blob_drop(message);
 	else

@@ -181,6 +181,15 @@ bool quic_stream_is_finishing(const struct quic_stream *stream);           /* th
 bool quic_stream_is_busy(const struct quic_stream *stream);                /* something is unsent or unacknowledged */
 /* The reader has consumed `bytes`, prefixes included (inside too). Extends the windows of stream and connection. */
 void quic_stream_credit(struct quic_stream *stream, uint64_t bytes);
+/*
+ * With many connections for its memory limit, an endpoint accepts further ones with a gate on each stream that the peer opens.
+ * Whatever the credit, the peer may send only up to the gate, so the owner must move or remove it (inside too).
+ */
+#define QUIC_GATE_AHEAD (32u * 1024) /* bytes */
+bool quic_stream_has_gate(const struct quic_stream *stream);
+/* Moves the gate to QUIC_GATE_AHEAD after the received bytes and `expected` more. It never moves back. */
+void quic_stream_move_gate(struct quic_stream *stream, uint64_t expected);
+void quic_stream_remove_gate(struct quic_stream *stream);   /* accepts a stream without one */
 /* Lets the stream's windows in both directions exceed WINDOW_LINK by up to WINDOW_GROWTH_MAX; see quic_window.c. */
 void quic_stream_allow_growth(struct quic_stream *stream);
 /*

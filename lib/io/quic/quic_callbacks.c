@@ -128,6 +128,7 @@ static int on_stream_open(ngtcp2_conn *conn, int64_t id, void *self)
 	struct quic_stream *stream = quic_stream_new(connection, id, true);
 
 	ngtcp2_conn_set_stream_user_data(conn, id, stream);
+	quic_window_init_gate(stream);
 	quic->options.ops->opened(quic->options.self, connection, stream);
 	return 0;
 }

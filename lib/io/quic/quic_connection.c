@@ -290,6 +290,9 @@ static int quic_birth_conn(struct quic_connection *connection, const struct quic
 
 	fill_settings(connection->quic, birth, &settings);
 	fill_params(connection->quic, birth, source, &params);
+	connection->first_gate = initial ? quic_window_first_gate(connection->quic) : 0;
+	if (connection->first_gate > 0)
+		params.initial_max_stream_data_bidi_remote = connection->first_gate;
 	connection->memory = quic_memory_of(connection);
 	connection->narrow = settings.max_tx_udp_payload_size == PAYLOAD_SMALL;
 	connection->unpaced = settings.max_tx_udp_payload_size == PAYLOAD_JUMBO;

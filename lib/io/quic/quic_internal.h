@@ -159,6 +159,7 @@ struct quic_connection {
 	uint64_t unfinished;           /* bytes sent of incomplete messages: the sum of queue.next_part of its streams */
 	struct quic_stream *urgent;     /* see quic_stream_make_urgent; NULL: none */
 	uint64_t credit;                /* connection credit that is not granted yet */
+	uint64_t first_gate;            /* of the streams that the peer opens, in bytes; 0: they have no gate */
 	uint64_t surplus;               /* bytes of its window beyond WINDOW_CONNECTION and the growth of its streams */
 	size_t unanswered;              /* bytes received since we last wrote */
 	nsec answer_by;                 /* when they must be acknowledged at the latest */
@@ -179,6 +180,10 @@ struct quic_stream {
 	void *owner;
 	int64_t id;
 	uint64_t credit;                /* not granted yet, like that of the connection */
+	uint64_t received;              /* bytes */
+	uint64_t gate;                  /* the offset at which its window ends at the latest; 0: none */
+	uint64_t window_end;            /* with a gate: the offset up to which the peer may send */
+	uint64_t behind_gate;           /* credit that the gate withholds */
 	uint64_t receive_growth;        /* bytes of its window beyond WINDOW_LINK */
 	uint64_t send_growth;           /* the last result of quic_stream_update_send_growth */
 	struct window_meter meter;
@@ -262,6 +267,8 @@ void quic_stream_unpark(struct quic_stream *stream);
 bool quic_stream_wants(const struct quic_stream *stream);       /* it has something to put into a packet */
 
 /* quic_window.c. All sizes are in bytes. */
+uint64_t quic_window_first_gate(const struct quic *quic);   /* for a connection that it accepts now; 0: none */
+void quic_window_init_gate(struct quic_stream *stream);     /* the peer has opened it */
 void quic_window_pause_growth(struct quic_connection *connection);   /* for later streams to the same peer */
 uint64_t quic_window_measure(struct quic_stream *stream, uint64_t consumed);   /* returns the growth that the stream needs */
 void quic_window_grant(struct quic_stream *stream, uint64_t wanted);   /* grants stream->credit, and moves towards that growth */

@@ -57,7 +57,11 @@ void quic_stream_free(struct quic_stream *stream)
  */
 void quic_stream_received(struct quic_stream *stream, uint64_t offset, size_t size)
 {
-	if (stream->connection->is_local || offset >= WIDEN_AT || offset + size < WIDEN_AT)
+	const struct quic_connection *connection = stream->connection;
+	bool began_with_gate = connection->first_gate > 0 && !ngtcp2_conn_is_local_stream(connection->conn, stream->id);
+
+	stream->received = offset + size;
+	if (began_with_gate || connection->is_local || offset >= WIDEN_AT || offset + size < WIDEN_AT)
 		return;
 	ngtcp2_conn_extend_max_stream_offset(stream->connection->conn, stream->id, WINDOW_LINK - QUIC_WINDOW_FIRST);
 	quic_mark_dirty(stream->connection);

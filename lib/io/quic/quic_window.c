@@ -5,6 +5,8 @@
  * credit, so a window shrinks only by withholding the credit for consumed bytes. Growth counts against the budget until the
  * connection has withheld it, even if the stream has ended.
  *
+ * Gates. Hundreds of clients could each fill a whole window at once, so later connections start with a small one.
+ *
  * Sending. The owner may queue as much as the peer's window takes, and never less than WINDOW_LINK.
  *
  * Loss. ngtcp2 closes a connection when a stream has too many gaps: 1,000 in some versions. A burst of loss causes that many
@@ -12,12 +14,14 @@
  */
 #include "io/quic/quic.h"
 
+#include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "core/wire/limits.h"
 #include "io/os/memory_limit.h"
 #include "io/quic/quic_internal.h"
 
 #define BUDGET_SHARE 32 /* of the memory limit */
+#define UNGATED_COST (UINT64_C(8) << 20) /* bytes of the memory limit for each connection without gates */
 #define CONNECTION_COST (32u << 10) /* bytes for its TLS session, its link state and our own structure */
 
 static uint64_t excess(uint64_t value, uint64_t limit)
@@ -51,6 +55,50 @@ void quic_set_memory_room(struct quic *quic, uint64_t bytes)
 struct quic_memory quic_memory_held(const struct quic *quic)
 {
 	return (struct quic_memory){quic->allocated + quic->connection_count * CONNECTION_COST, quic->growth};
+}
+
+uint64_t quic_window_first_gate(const struct quic *quic)
+{
+	return quic->memory_limit > 0 && quic->connection_count >= quic->memory_limit / UNGATED_COST ? QUIC_GATE_AHEAD : 0;
+}
+
+void quic_window_init_gate(struct quic_stream *stream)
+{
+	stream->gate = stream->window_end = stream->connection->first_gate;
+	if (stream->gate > 0)
+		stream->behind_gate = WINDOW_LINK - stream->gate;
+}
+
+static void extend_window(struct quic_stream *stream, uint64_t credit)
+{
+	uint64_t bytes = stream->behind_gate + credit;
+
+	if (stream->gate > 0)
+		bytes = u64_min(bytes, stream->gate - stream->window_end);
+	stream->behind_gate = stream->behind_gate + credit - bytes;
+	stream->window_end += bytes;
+	if (bytes == 0)
+		return;
+	ngtcp2_conn_extend_max_stream_offset(stream->connection->conn, stream->id, bytes);
+	quic_mark_dirty(stream->connection);
+}
+
+bool quic_stream_has_gate(const struct quic_stream *stream)
+{
+	return stream->gate > 0;
+}
+
+void quic_stream_move_gate(struct quic_stream *stream, uint64_t expected)
+{
+	ASSERT(quic_stream_has_gate(stream));
+	stream->gate = u64_max(stream->gate, stream->received + expected + QUIC_GATE_AHEAD);
+	extend_window(stream, 0);
+}
+
+void quic_stream_remove_gate(struct quic_stream *stream)
+{
+	stream->gate = 0;
+	extend_window(stream, 0);
 }
 
 void quic_stream_allow_growth(struct quic_stream *stream)
@@ -100,7 +148,7 @@ void quic_window_grant(struct quic_stream *stream, uint64_t wanted)
 	} else {
 		connection->surplus += old - growth;
 	}
-	ngtcp2_conn_extend_max_stream_offset(connection->conn, stream->id, stream->credit + growth - old);
+	extend_window(stream, stream->credit + growth - old);
 	stream->credit = 0;
 	stream->receive_growth = growth;
 	quic_mark_dirty(connection);

@@ -552,7 +552,8 @@ static enum error open_links(struct runtime *runtime, const char **what)
 		.identity = runtime->options.identity, .network = runtime->options.network, .log = &runtime->log,
 		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once, .locate = locate, .process_of = process_of,
 		.find_relays = relays_find, .access = runtime->options.access, .on_peer_check = runtime_on_peer_check,
-		.shares = runtime->options.shares, .is_idle = runtime->options.brief, .on_growth = on_growth};
+		.shares = runtime->options.shares, .is_idle = runtime->options.brief, .on_growth = on_growth,
+		.intake = &runtime->memory.intake};
 	const char *bind = runtime->options.bind;
 
 	*what = bind ? bind : "[::]:0";
@@ -578,7 +579,7 @@ static void open_guest_links(struct runtime *runtime)
 	const struct unix_links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.id = runtime->options.identity->public_key, .network = runtime->options.network, .entry = &runtime->hello,
 		.credit_at_once = credit_at_once, .is_listed = runtime_is_member, .log = &runtime->log,
-		.access = runtime->options.access, .on_peer_check = runtime_on_peer_check};
+		.access = runtime->options.access, .on_peer_check = runtime_on_peer_check, .intake = &runtime->memory.intake};
 
 	if (!runtime->options.local || (runtime->options.guest && !runtime->options.brief))
 		return;

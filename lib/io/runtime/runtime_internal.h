@@ -16,6 +16,7 @@
 #include "mesh/access/access.h"
 #include "mesh/access/policy_wait.h"
 #include "mesh/access/trail.h"
+#include "io/links/intake.h"
 #include "io/os/allocator.h"
 #include "io/runtime/relays.h"
 #include "io/runtime/runtime.h"
@@ -50,6 +51,7 @@ struct runtime_memory {
 	enum { RUNTIME_MEMORY_UNLIMITED, RUNTIME_MEMORY_COUNTED, RUNTIME_MEMORY_AUDITED } phase;
 	struct memory_claim connections, windows;
 	struct allocator_watch watch;
+	struct intake intake;
 };
 
 struct runtime {
@@ -132,7 +134,7 @@ void runtime_ask_more(struct runtime *runtime, msec now);
 /* runtime_memory.c */
 void runtime_memory_open(struct runtime *runtime);
 void runtime_memory_close(struct runtime *runtime);
-void runtime_memory_turn(struct runtime *runtime);          /* at the end of each turn */
+void runtime_memory_turn(struct runtime *runtime); /* at the end of each turn */
 
 /* runtime_hold.c */
 bool runtime_hold_link(struct runtime *runtime, enum protocol protocol, const struct link *link); /* false: it need not wait */

@@ -1,5 +1,5 @@
 /*
- * runtime_memory.c - charges the connections and the catalog to the memory account, and audits that account.
+ * runtime_memory.c - charges the connections and the catalog to the memory account, audits it, and watches the heap.
  */
 #include "io/runtime/runtime_internal.h"
 
@@ -22,6 +22,7 @@ void runtime_memory_open(struct runtime *runtime)
 	memory_account_set_gauge(account, blob_live_bytes);
 	memory_claim_init(&runtime->memory.connections, account, CLAIM_CONNECTIONS, NULL);
 	memory_claim_init(&runtime->memory.windows, account, CLAIM_WINDOWS, NULL);
+	intake_init(&runtime->memory.intake, account);
 }
 
 void runtime_memory_close(struct runtime *runtime)
@@ -56,6 +57,8 @@ static void audit(const struct memory_account *account)
 
 void runtime_memory_turn(struct runtime *runtime)
 {
+	if (intake_run(&runtime->memory.intake, runtime_now(runtime)))
+		runtime_again(runtime);
 	if (runtime->memory.phase == RUNTIME_MEMORY_UNLIMITED || runtime->leaving)
 		return;
 	struct memory_account *account = node_memory_account(runtime->node);

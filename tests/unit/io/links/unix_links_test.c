@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "io/links/intake.h"
 #include "io/links/unix_handshake.h"
 #include "io/keys/key.h"
 #include "core/wire/limits.h"
@@ -29,13 +30,14 @@
 #define FLOOD (3 * WINDOW_LINK)
 
 /* The first byte of a client's message selects the node's reaction. */
-enum { ASK_ECHO = 1, ASK_BINDING, ASK_REFUSAL, ASK_FLOOD, ASK_BAD_FRAME };
+enum { ASK_ECHO = 1, ASK_BINDING, ASK_REFUSAL, ASK_FLOOD, ASK_BAD_FRAME, ASK_MEMORY };
 
 struct party {
 	uv_loop_t loop;
 	uv_prepare_t prepare;
 	uv_timer_t limit;
 	struct unix_links *links;
+	struct intake *intake;
 	struct buffer entry;
 	struct id binding;
 	bool is_node, is_stalled, has_default_timeout;
@@ -89,6 +91,8 @@ static void answer(struct party *party, link_id link, struct blob *request)
 		unix_links_send(party->links, link, blob_keep(request));
 	if (what == ASK_BINDING)
 		unix_links_send(party->links, link, blob_copy(bytes_of(party->binding.byte, ID_SIZE)));
+	if (what == ASK_MEMORY)
+		unix_links_send(party->links, link, blob_copy(bytes_of(&(bool){blob_live_bytes() < (uint64_t)2 * MIB}, 1)));
 	if (what == ASK_REFUSAL)
 		unix_links_end(party->links, link, ERROR_BOND_PROOF);
 	for (size_t sent = 0; what == ASK_FLOOD && sent < FLOOD; sent += 65536) {
@@ -143,6 +147,8 @@ static void on_prepare(uv_prepare_t *prepare)
 	const struct party *party = prepare->data;
 
 	unix_links_flush(party->links);
+	if (party->intake)
+		intake_run(party->intake, (msec)uv_now(&party->loop));
 }
 
 static void on_timeout(uv_timer_t *timer)
@@ -169,6 +175,7 @@ static void open_party(struct party *party, const struct id *id)
 		.entry = &party->entry,
 		.credit_at_once = never_at_once,
 		.is_listed = is_listed,
+		.intake = party->intake,
 		.handshake_timeout = party->has_default_timeout ? 0 : TIMEOUT_MS});
 }
 
@@ -189,7 +196,11 @@ static pid_t node_process;
 
 static void run_node(int ready)
 {
-	struct party node = {.is_node = true};
+	struct intake intake;
+	struct party node = {.is_node = true, .intake = &intake};
+
+	intake_init(&intake, memory_account_new());
+	memory_account_set_limit(intake.account, MEMORY_PROGRAM); /* no pool, so one large message at a time */
 	buffer_append(&node.entry, bytes_of_text("who I am"));
 	open_party(&node, &node_id);
 	uv_timer_stop(&node.limit);
@@ -270,6 +281,25 @@ static void messages_arrive_intact(void **state)
 		uv_run(&client.loop, UV_RUN_ONCE);
 	assert_int_equal(client.reason, OK);
 	assert_false(unix_links_send(client.links, 2, NULL));
+	close_party(&client);
+}
+
+static void large_messages_take_turns(void **state)
+{
+	struct party client = {0};
+
+	(void)state;
+	open_party(&client, &client_id);
+	for (link_id link = 2; link <= 40; link += 2)
+		assert_true(dial_node(&client, link));
+	for (link_id link = 2; link <= 40; link += 2) {
+		ask(&client, link, ASK_MEMORY, 1); /* the first message must be small */
+		ask(&client, link, ASK_MEMORY, MIB);
+	}
+	while (client.received_bytes < 40) {
+		uv_run(&client.loop, UV_RUN_ONCE);
+		assert_true(client.received_bytes == 0 || client.last.data[0]);
+	}
 	close_party(&client);
 }
 
@@ -469,6 +499,7 @@ int main(void)
 #define WITH_NODE(test) cmocka_unit_test_setup_teardown(test, start_node, stop_node)
 	const struct CMUnitTest tests[] = {
 		WITH_NODE(messages_arrive_intact),
+		WITH_NODE(large_messages_take_turns),
 		WITH_NODE(binding_is_shared_and_unique_per_link),
 		WITH_NODE(close_reason_is_delivered),
 		WITH_NODE(node_crash_closes_the_link),

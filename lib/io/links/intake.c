@@ -1,0 +1,118 @@
+/*
+ * intake.c - see intake.h.
+ */
+#include "io/links/intake.h"
+
+#define POOL_SHARE 4 /* the claims of all links take at most this fraction of the pool */
+
+static void hold(struct intake_turn *turn, size_t bytes)
+{
+	memory_claim_set(&turn->claim, bytes);
+	if (bytes == 0)
+		list_remove(&turn->in_holding);
+}
+
+static void stop_waiting(struct intake_turn *turn)
+{
+	memory_claim_cancel(&turn->claim);
+	list_remove(&turn->in_waiting);
+}
+
+static void renew(struct intake_turn *turn, msec now, size_t progress)
+{
+	turn->progress = progress;
+	turn->expires = now + INTAKE_STALL_MAX;
+	list_remove(&turn->in_holding);
+	list_append(&turn->intake->holding, &turn->in_holding);
+}
+
+void intake_init(struct intake *intake, struct memory_account *account)
+{
+	intake->account = account;
+	list_init(&intake->waiting);
+	list_init(&intake->holding);
+}
+
+bool intake_run(struct intake *intake, msec now)
+{
+	bool has_resumed = false;
+
+	LIST_EACH_OF_SAFE (struct intake_turn, turn, in_holding, &intake->holding) {
+		if (now < turn->expires)
+			break;
+		turn->granted = 0;
+		hold(turn, 0);
+	}
+	LIST_EACH_OF_SAFE (struct intake_turn, turn, in_waiting, &intake->waiting) {
+		if (!memory_claim_is_due(&turn->claim))
+			break;
+		turn->resume(turn->link);
+		has_resumed = true;
+	}
+	return has_resumed;
+}
+
+void intake_turn_init(struct intake_turn *turn, struct intake *intake, void (*resume)(void *link), void *link)
+{
+	*turn = (struct intake_turn){.intake = intake, .resume = resume, .link = link};
+	list_init(&turn->in_waiting);
+	list_init(&turn->in_holding);
+	memory_claim_init(&turn->claim, intake != NULL ? intake->account : NULL, CLAIM_REQUESTS, NULL);
+}
+
+void intake_turn_fini(struct intake_turn *turn)
+{
+	if (turn->intake == NULL)
+		return;
+	stop_waiting(turn);
+	hold(turn, 0);
+	memory_claim_fini(&turn->claim);
+	turn->intake = NULL;
+}
+
+static void start_waiting(struct intake_turn *turn, struct frame_reader *reader)
+{
+	struct blob *body = reader->body;
+
+	if (!list_is_linked(&turn->in_waiting))
+		list_append(&turn->intake->waiting, &turn->in_waiting);
+	if (body->capacity > blob_size(body)) {
+		reader->body = blob_copy(blob_bytes(body));
+		blob_drop(body);
+	}
+}
+
+bool intake_may_read(struct intake_turn *turn, msec now, struct frame_reader *reader)
+{
+	if (turn->intake == NULL || reader->body == NULL || reader->body_size <= MEMORY_SMALL)
+		return true;
+	size_t progress = blob_size(reader->body);
+
+	if (turn->granted > 0) {
+		if (progress >= turn->progress + MEMORY_SMALL)
+			renew(turn, now, progress);
+		return true;
+	}
+	if (!memory_claim_request(&turn->claim, reader->body_size, memory_account_pool(turn->intake->account) / POOL_SHARE)) {
+		start_waiting(turn, reader);
+		return false;
+	}
+	stop_waiting(turn);
+	turn->granted = reader->body_size;
+	renew(turn, now, progress);
+	return true;
+}
+
+void intake_received(struct intake_turn *turn)
+{
+	if (turn->intake == NULL)
+		return;
+	stop_waiting(turn); /* the rest of the message was already in transit */
+	turn->granted = 0;
+}
+
+void intake_answered(struct intake_turn *turn)
+{
+	if (turn->intake != NULL)
+		hold(turn, turn->granted);
+}

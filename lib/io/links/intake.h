@@ -1,0 +1,49 @@
+/*
+ * intake.h - lets clients send their large messages in turns, so that those messages fit the pool of the memory account.
+ *
+ * A link claims the size of a message as soon as it knows it, and reads no more until the claim is granted. The claim lasts
+ * until the link sends its next message, which is usually the answer. A link that stalls for a second loses its claim, so a
+ * frozen client delays others only that long. Messages up to MEMORY_SMALL never wait.
+ *
+ * Links of members must not use it, because their messages may be needed for an answer.
+ */
+#ifndef LINKS_INTAKE_H
+#define LINKS_INTAKE_H
+
+#include "core/base/memory_account.h"
+#include "core/base/time.h"
+#include "core/wire/frame.h"
+
+#define INTAKE_STALL_MAX 1000 /* msec in which a link must receive MEMORY_SMALL bytes, or send its answer */
+
+struct intake {
+	struct memory_account *account;
+	struct list waiting; /* struct intake_turn, in the order of their claims */
+	struct list holding; /* struct intake_turn, by `expires` */
+};
+
+/* The state of one link. If it is all zero, the link never waits. */
+struct intake_turn {
+	struct intake *intake;
+	void (*resume)(void *link);
+	void *link;
+	struct memory_claim claim;
+	size_t granted; /* the part of the claim for the unfinished message, in bytes; 0: none */
+	size_t progress; /* bytes of that message when `expires` was set */
+	msec expires;
+	struct list in_waiting, in_holding;
+};
+
+void intake_init(struct intake *intake, struct memory_account *account); /* borrows the account */
+/* Ends stalled turns, and resumes the links whose turn has come. Returns whether there was one. Call it at least once a second. */
+bool intake_run(struct intake *intake, msec now);
+
+/* intake: may be NULL. resume: must call intake_may_read, and read on if that allows it. The turn must not be moved. */
+void intake_turn_init(struct intake_turn *turn, struct intake *intake, void (*resume)(void *link), void *link);
+void intake_turn_fini(struct intake_turn *turn); /* may be repeated */
+/* Call it after the reader has taken bytes. If the link must wait, the reader's buffer shrinks to its content. */
+bool intake_may_read(struct intake_turn *turn, msec now, struct frame_reader *reader);
+void intake_received(struct intake_turn *turn); /* a message is complete; call it before that message is handled */
+void intake_answered(struct intake_turn *turn); /* the link sends a message */
+
+#endif

@@ -303,14 +303,25 @@ static void add_size(struct builder *builder, const struct id *id)
 				.size = {*id, group_memory_use(group).state, quota > 0 ? quota : UINT64_MAX}});
 }
 
-static void add_groups(struct builder *builder, bool with_members)
+static void add_memory(struct builder *builder)
 {
 	const struct memory_totals memory = memory_budget_totals(builder->node->groups);
+	const struct memory_account *account = memory_budget_account(builder->node->groups);
+	struct report_item parts = {.kind = REPORT_ACCOUNT, .account.pool = memory_account_pool(account)};
+
+	if (memory.limit == UINT64_MAX)
+		return;
+	add_item(builder, &(struct report_item){.kind = REPORT_MEMORY, .memory = {memory.limit, memory.budget, memory.used}});
+	for (enum memory_part part = 0; part < MEMORY_PARTS; part++)
+		parts.account.part[part] = memory_account_part(account, part);
+	add_item(builder, &parts);
+}
+
+static void add_groups(struct builder *builder, bool with_members)
+{
 	const struct id *id;
 
-	if (memory.limit != UINT64_MAX)
-		add_item(builder,
-			&(struct report_item){.kind = REPORT_MEMORY, .memory = {memory.limit, memory.budget, memory.used}});
+	add_memory(builder);
 	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++) {
 		add_group(builder, groups_find(builder->node->groups, id));
 		add_size(builder, id);

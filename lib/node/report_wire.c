@@ -91,6 +91,9 @@ static const struct report_field {
 	[REPORT_GATE] = {FIELD(gate.group), FIELD(gate.state), FIELD(gate.level), FIELD(gate.open_level)},
 	[REPORT_MEMORY] = {FIELD(memory.limit), FIELD(memory.budget), FIELD(memory.used)},
 	[REPORT_SIZE] = {FIELD(size.group), FIELD(size.bytes), FIELD(size.quota)},
+	[REPORT_ACCOUNT] = {FIELD(account.pool), FIELD(account.part[0]), FIELD(account.part[1]), FIELD(account.part[2]),
+		FIELD(account.part[3]), FIELD(account.part[4]), FIELD(account.part[5]), FIELD(account.part[6]),
+		FIELD(account.part[7])},
 	[REPORT_STORING] = {FIELD(storing_group)},
 	[REPORT_KEYS] = {FIELD(keys.group), FIELD(keys.count), FIELD(keys.digest)},
 	[REPORT_ACCESS] = {FIELD(access.certificate.ca), FIELD(access.certificate.key), FIELD(access.certificate.serial),
@@ -117,6 +120,7 @@ static const struct report_field {
 		FIELD(replica.sole.since), FIELD(replica.sole.first), FIELD(replica.sole.reached)},
 };
 _Static_assert(COUNTS == 14, "the layout of REPORT_COUNTS lists every counter");
+_Static_assert(MEMORY_PARTS == 8, "the layout of REPORT_ACCOUNT lists every part");
 
 /* Older versions omit this many fields at the end of a layout. */
 static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1,

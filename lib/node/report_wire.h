@@ -37,6 +37,7 @@
  *      REPLICA     [25, group, run, phase, history, sole since, first, reached]   only in a POST; see own_replicas.h
  *      MEMORY      [26, limit, budget, used]                                 bytes; see service/memory_budget.h
  *      SIZE        [27, group, bytes, quota]                                 the memory of the preceding GROUP
+ *      ACCOUNT     [28, pool, each enum memory_part]                         bytes; see base/memory_account.h
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
@@ -46,6 +47,7 @@
 #define NODE_REPORT_WIRE_H
 
 #include "consensus/member/group.h"
+#include "core/base/memory_account.h"
 #include "streams/protocol/consumer.h"
 #include "streams/protocol/producer.h"
 #include "core/wire/cbor.h"
@@ -141,6 +143,7 @@ enum report_kind {
 	REPORT_REPLICA,
 	REPORT_MEMORY,
 	REPORT_SIZE,
+	REPORT_ACCOUNT,
 	REPORT_KINDS
 };
 
@@ -274,6 +277,10 @@ struct report_size {
 	uint64_t bytes, quota;
 };
 
+struct report_account {
+	uint64_t pool, part[MEMORY_PARTS];
+};
+
 struct report_gate {
 	struct id group;
 	uint64_t state; /* enum gate_state, of level 1 */
@@ -376,6 +383,7 @@ struct report_item {
 		struct report_expect expect;
 		struct report_gate gate;
 		struct report_memory memory;
+		struct report_account account;
 		struct report_size size;
 		struct id storing_group;
 		struct report_access access;

@@ -22,6 +22,13 @@ struct exposed {
 
 /* ---- metrics ---- */
 
+/* The other kinds describe the whole node. */
+static bool has_labels(enum report_kind kind)
+{
+	return kind != REPORT_NODE && kind != REPORT_COUNTS && kind != REPORT_REFUSALS && kind != REPORT_MEMORY &&
+		kind != REPORT_ACCOUNT;
+}
+
 struct metric {
 	enum report_kind of;
 	const char *name, *help;
@@ -79,6 +86,23 @@ static const struct metric metrics[] = {
 	{REPORT_MEMORY, "mosaik_memory_limit_bytes", "Memory limit of this process.", FIELD(item.memory.limit)},
 	{REPORT_MEMORY, "mosaik_memory_budget_bytes", "Part of the limit that stores may fill.", FIELD(item.memory.budget)},
 	{REPORT_MEMORY, "mosaik_memory_used_bytes", "Part of the budget that stores fill.", FIELD(item.memory.used)},
+	{REPORT_ACCOUNT, "mosaik_memory_pool_bytes", "Size of the pool that all buffers share.", FIELD(item.account.pool)},
+	{REPORT_ACCOUNT, "mosaik_memory_states_bytes", "Memory for the content of stores.",
+		FIELD(item.account.part[MEMORY_STATES])},
+	{REPORT_ACCOUNT, "mosaik_memory_fixed_bytes", "Memory for open stores and consumer groups.",
+		FIELD(item.account.part[MEMORY_FIXED])},
+	{REPORT_ACCOUNT, "mosaik_memory_connections_bytes", "Memory for connections and the catalog.",
+		FIELD(item.account.part[MEMORY_CONNECTIONS])},
+	{REPORT_ACCOUNT, "mosaik_memory_views_bytes", "Replaced entries that snapshots retain.",
+		FIELD(item.account.part[MEMORY_VIEWS])},
+	{REPORT_ACCOUNT, "mosaik_memory_payloads_bytes", "Log entries, messages and pages in the pool.",
+		FIELD(item.account.part[MEMORY_PAYLOADS])},
+	{REPORT_ACCOUNT, "mosaik_memory_records_bytes", "Records of consumer groups in the pool.",
+		FIELD(item.account.part[MEMORY_RECORDS])},
+	{REPORT_ACCOUNT, "mosaik_memory_transfers_bytes", "Part of the pool that transfers have reserved.",
+		FIELD(item.account.part[MEMORY_TRANSFERS])},
+	{REPORT_ACCOUNT, "mosaik_memory_tables_bytes", "Indexes, sessions and requests in the pool.",
+		FIELD(item.account.part[MEMORY_TABLES])},
 	{REPORT_GROUP, "mosaik_store_memory_bytes", "Estimated memory of the store's content.", FIELD(memory)},
 	{REPORT_GROUP, "mosaik_store_quota_bytes", "The --quota of this replica.", FIELD(quota)},
 	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", FIELD(online)},
@@ -204,7 +228,7 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 		added = (struct exposed){.subject = policy.ca,
 			.policy_version = policy.version,
 			.is_enforcing = policy.is_enforcing};
-	else if (item->kind != REPORT_COUNTS && item->kind != REPORT_MEMORY && item->kind != REPORT_REFUSALS)
+	else if (has_labels(item->kind))
 		return;
 	added.item = *item;
 	exposition->item = memory_grow(exposition->item, &exposition->capacity, exposition->count + 1,
@@ -301,8 +325,7 @@ static void print_metric(const struct exposition *exposition, const struct metri
 				is_counter ? "counter" : "gauge");
 		is_first = false;
 		fputs(metric->name, out);
-		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS &&
-			item->kind != REPORT_MEMORY)
+		if (has_labels(item->kind))
 			print_labels(card, item->kind, &exposition->item[i].subject, out);
 		if (strstr(metric->name, "_seconds_total"))
 			fprintf(out, " %.3f\n", (double)value / 1000);

@@ -143,6 +143,7 @@ void group_free(struct group *group)
 	group_queries_fini(group);
 	group_fold_fini(group);
 	group_snapshots_drop(group);
+	group_flow_fini(group);
 	group_peers_fini(group);
 	group_capabilities_fini(group);
 	group_health_fini(group);
@@ -240,6 +241,7 @@ void group_tick(struct group *group, msec now)
 		group_clock_update(group);
 		group_due(group);
 		group_health_tick(group);
+		group_release_tick(group);
 	}
 	group_turn(group);
 	group_health_after_tick(group);

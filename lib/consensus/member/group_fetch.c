@@ -43,6 +43,7 @@ void group_fetch_offer(struct group *group, const struct group_peer *peer, const
 		return;
 	if (sync_begin(&group->sync, &message->meta, message->bytes) != OK)
 		return;
+	group->sync.permitted = 0;
 	restore_fini(&group->restore);
 	group->was_known = group_is_known(group);
 	restore_begin(&group->restore, &group->replica);
@@ -113,11 +114,22 @@ static bool take_chunks(struct group *group)
 	return moved;
 }
 
+/* A chunk that is requested again does not wait for memory, because the chunks after it cannot be released without it. */
+static bool next_ask(struct group *group, struct sync_ask *out)
+{
+	if (sync_next_ask(&group->sync, group->now, out))
+		return true;
+	if (!sync_awaits_permission(&group->sync, group->now) || !group_flow_may_fetch(group))
+		return false;
+	group->sync.permitted++;
+	return sync_next_ask(&group->sync, group->now, out);
+}
+
 static void ask_for_chunks(struct group *group)
 {
 	struct sync_ask ask;
 
-	while (sync_next_ask(&group->sync, group->now, &ask)) {
+	while (next_ask(group, &ask)) {
 		struct group_message message = {.kind = MESSAGE_CHUNK_ASK, .lineage = *raft_lineage(group->raft),
 			.index = group->sync.meta.index, .number = ask.number, .root = group->sync.meta.root};
 

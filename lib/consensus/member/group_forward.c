@@ -220,14 +220,25 @@ static void send_one(struct group *group, struct forwarded *one)
 	(void)group_submit(group, &(struct sending){ENTRY_COMMANDS, one->entry.count, blob_keep(one->payload)});
 }
 
-/* The first unsent entry that need not wait for the snapshot. The entries of one session keep their order. */
-static struct forwarded *next_to_send(const struct group *group)
+/*
+ * The first unsent entry that need not wait for the snapshot or for memory. The entries of one session keep their order.
+ * While one entry waits for memory, only small ones pass it.
+ */
+static struct forwarded *next_to_send(struct group *group)
 {
-	LIST_EACH_OF (struct forwarded, one, place, &group->forwarding.unsent)
-		if (!group_memory_delays(group, blob_size(one->payload)) &&
-			(&one->place == group->forwarding.unsent.next ||
-				one == next_of(group, one->entry.seal.grant.session, NULL)))
+	size_t size_max = SIZE_MAX;
+
+	LIST_EACH_OF (struct forwarded, one, place, &group->forwarding.unsent) {
+		size_t size = blob_size(one->payload);
+
+		if (size > size_max || group_memory_delays(group, size) ||
+			(&one->place != group->forwarding.unsent.next &&
+				one != next_of(group, one->entry.seal.grant.session, NULL)))
+			continue;
+		if (size <= GROUP_UNPACED_MAX || group_flow_may_propose(group, size))
 			return one;
+		size_max = GROUP_UNPACED_MAX;
+	}
 	return NULL;
 }
 

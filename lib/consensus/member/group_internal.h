@@ -25,6 +25,8 @@
  *      group_archive.c    the archive that is written before a store is erased
  *      group_health.c     the condition of members, and the health of the group
  *      group_memory.c     commands that would not fit the memory of a member
+ *      group_flow.c       bulk data that waits for memory
+ *      group_release.c    the buffers of an idle group
  *      group_annex.c      data that the owner stores outside the state
  *      group_look.c       status, members, invariants
  */
@@ -62,6 +64,7 @@
 #define GROUP_TRAILING_SIZE (4u << 20)     /* bytes that stay in the log for members that lag; and entries: */
 #define GROUP_TRAILING_ENTRIES 2000
 #define GROUP_FETCH_LOG_MAX (64u << 20)    /* bytes that stay for a member that fetches a snapshot */
+#define GROUP_UNPACED_MAX 4096             /* bytes; such a write, like a renewal, never waits for a snapshot or for memory */
 #define GROUP_QUERIES_MAX 65536            /* waiting for the group or for the owner's answer */
 #define GROUP_SESSION_IDLE 600000          /* msec; then the leader lets a session expire */
 #define GROUP_SESSION_EVERY 60000
@@ -122,8 +125,29 @@ struct health_watch {
 	struct id_table hosts;           /* char[ENTRY_HOST_MAX + 1], of peers and of voters that are down */
 };
 
+struct flow_claim {
+	struct memory_claim claim;
+	uint64_t requested_in;           /* the turn of its latest request */
+};
+
+/* See group_flow.c. */
+struct group_flow {
+	struct memory_account *account;  /* NULL: nothing waits */
+	uint64_t turns;
+	struct id leader;                /* whose queue has `proposals` */
+	struct flow_claim proposals, chunks;
+};
+
+/* See group_release.c. */
+struct release_watch {
+	enum { GROUP_IS_NEW, GROUP_IS_BUSY, GROUP_IS_IDLE } phase;
+	uint64_t position;               /* at the last check */
+	msec check_at;
+};
+
 struct group_peer {
 	struct peer_health health;
+	struct flow_claim appends;
 	struct id id;
 	bool expected;
 	bool up;
@@ -239,6 +263,8 @@ struct spare_sessions {
 	size_t reserve;                  /* additional sessions that are kept ready; grows with the load */
 	msec demand_since;               /* see client_sessions_set_demand */
 	uint64_t seen;                   /* applied SESSION_OPEN entries of any member */
+	msec trim_at;
+	uint64_t trimmed_index;          /* the last applied entry at the previous trim_at */
 };
 
 /* All zero: the group has none. */
@@ -266,6 +292,7 @@ struct memory_watch {
 	msec repeat_at;                  /* when it is sent again */
 	struct id_table peers;           /* struct memory_news *, also of voters that are down */
 	uint64_t peers_ceiling, peers_log_max, peers_pending;   /* the least, the least and the sum */
+	uint64_t peers_budget;           /* the least of the connected members */
 	struct voter_budgets voters;
 	uint64_t voters_version;
 };
@@ -290,6 +317,8 @@ struct group {
 	struct health_watch health;
 	struct drain_watch drain;
 	struct memory_watch memory;
+	struct group_flow flow;
+	struct release_watch release;
 	struct group_annex annex;
 	struct group_audit *audit;       /* NULL: not enabled */
 	struct id_table peers;           /* struct group_peer * */
@@ -472,6 +501,7 @@ msec group_forward_waiting_since(const struct group *group);
 void group_spares_opened(struct group *group, const struct log_entry *entry);   /* a SESSION_OPEN was applied */
 /* Opens sessions if clients wait, or if few are left and an entry was just sent. Returns whether it did. */
 bool group_spares_send(struct group *group, bool follows_entry);
+void group_spares_tick(struct group *group);
 void group_spares_clear(struct group *group);
 
 /* ---- group_capabilities.c ---- */
@@ -527,6 +557,7 @@ void group_health_fini(struct group *group);
 /* ---- group_memory.c ---- */
 
 void group_memory_init(struct group *group);
+uint64_t group_memory_state_size(const struct group *group);   /* bytes; see state_ops.size */
 uint64_t group_memory_growth_of_all(const struct group *group, struct bytes commands);   /* a CBOR sequence */
 void group_memory_propose(struct group *group, uint64_t ticket, struct bytes command, uint64_t growth);   /* to the handle */
 void group_memory_applied(struct group *group, struct bytes commands);   /* a CBOR sequence */
@@ -537,6 +568,21 @@ void group_memory_turn(struct group *group);
 void group_memory_review(struct group *group);           /* the members or their conditions may have changed */
 void group_memory_forget(struct group *group, const struct id *peer);   /* it may have restarted with another limit */
 MUST_CHECK enum error group_memory_receive(struct group *group, const struct group_peer *peer, const struct group_message *message);
+
+/* ---- group_flow.c ---- */
+
+/* After false, the group takes a turn when there is room. It must then ask again. */
+bool group_flow_may_append(void *group, const struct id *to, uint64_t in_flight, uint64_t bytes);   /* a raft_pacer */
+bool group_flow_may_propose(struct group *group, uint64_t bytes);
+bool group_flow_may_fetch(struct group *group);          /* one more chunk */
+void group_flow_end_turn(struct group *group);
+void group_flow_fini(struct group *group);
+
+/* ---- group_release.c ---- */
+
+void group_release_tick(struct group *group);
+uint64_t group_release_log_max(const struct group *group);   /* bytes for its log, and for its history; UINT64_MAX: not idle */
+uint64_t group_release_scratch_size(const struct group *group);   /* bytes */
 
 /* ---- group_drain.c ---- */
 
@@ -567,6 +613,7 @@ void group_snapshots_drop(struct group *group);
 /* The disk has this snapshot, and the replica is as it says. */
 void group_snapshot_kept(struct group *group, const struct snapshot_meta *meta);
 void group_store_chunk(struct group *group, uint64_t index, uint32_t number, struct blob *chunk);
+bool group_may_compact(const struct group *group);       /* outside group_apply */
 void group_compact(struct group *group);
 uint64_t group_log_held(const struct group *group);      /* estimated bytes of the applied log that a restart would read */
 

@@ -30,6 +30,7 @@ void group_raft_start(struct group *group, const struct image *image)
 		.log = options->log,
 		.seed = rng_next(&group->rng),
 	}, image, group->now);
+	raft_progress_set_pacer(group->raft, group_flow_may_append, group);
 	group->health.last_at_start = raft_last(group->raft);
 	group->health.replay_until = 0;
 	raft_autopilot_limit_reluctant(group->raft, group->reluctant_voters);

@@ -4,24 +4,23 @@
 #include "consensus/member/group_memory.h"
 
 #include "consensus/member/group_internal.h"
+#include "consensus/raft/raft_tuning.h"
 #include "core/base/minmax.h"
 #include "core/wire/skill.h"
 
 #define NEWS_MIN (256u << 10) /* bytes; a smaller change of the ceiling is not announced */
 #define PENDING_NEWS_MIN (2 * (uint64_t)GROUP_COMMAND_MAX) /* the same for pending growth; above any single write */
-#define UNPACED_MAX 4096 /* bytes; such a write, like a renewal, never waits for a snapshot */
 #define REPEAT_EVERY 20000 /* msec; a congested bond drops messages */
 #define NEWS_SHARE 8 /* nor is a change below this fraction of the room */
 #define ROUGH_SHARE 8 /* growth is estimated without lookups while all of it stays below this fraction of the room */
 #define UNPARSED_SHARE 256 /* below this fraction, even the shortest entries fit, so commands count with their size */
+#define TRANSFER_SHARE 5 /* the data in transit to or from all peers may take this fraction of a budget, */
+#define TRANSFER_MIN (2u << 20) /* and at least this many bytes for each */
+#define SESSION_COST 384 /* bytes, without its results */
+#define UNPARSED_GROWTH 16 /* a command replaces at most this multiple of its size, unless it deletes */
 #define PENDING_MAX (UINT64_C(1) << 40) /* of a peer, so that sums cannot overflow */
 
-static uint64_t less(uint64_t from, uint64_t amount)
-{
-	return from - u64_min(from, amount);
-}
-
-static uint64_t state_size(const struct group *group)
+uint64_t group_memory_state_size(const struct group *group)
 {
 	const struct state *state = &group->replica.state;
 
@@ -49,8 +48,8 @@ uint64_t group_memory_room(const struct group *group)
 {
 	const struct memory_watch *memory = &group->memory;
 
-	return less(u64_min(memory->share.ceiling, memory->peers_ceiling),
-		state_size(group) + pending(group) + memory->peers_pending);
+	return u64_less(u64_min(memory->share.ceiling, memory->peers_ceiling),
+		group_memory_state_size(group) + pending(group) + memory->peers_pending);
 }
 
 static uint64_t growth_of(const struct group *group, struct bytes command, enum growth_method method)
@@ -129,7 +128,7 @@ void group_memory_applied(struct group *group, struct bytes commands)
 /* A short entry takes several times the memory of the command that replaces it. */
 uint64_t group_memory_held_by(const struct group *group, const struct frozen_image *image)
 {
-	uint64_t replaced = less(image->state_size + image->written, state_size(group));
+	uint64_t replaced = u64_less(image->state_size + image->written, group_memory_state_size(group));
 
 	return u64_max(group->log_size - image->log_size, u64_min(replaced, image->state_size));
 }
@@ -140,7 +139,7 @@ uint64_t group_memory_held_by(const struct group *group, const struct frozen_ima
  */
 bool group_memory_delays(const struct group *group, size_t size)
 {
-	if (size <= UNPACED_MAX || !group->replica.state.ops->growth)
+	if (size <= GROUP_UNPACED_MAX || !group->replica.state.ops->growth)
 		return false;
 	for (size_t i = 0; i < GROUP_IMAGES_MAX; i++) {
 		const struct frozen_image *image = &group->image[i];
@@ -196,6 +195,8 @@ static void count_peer(struct group *group, const struct id *id, const struct me
 	} else if (group_is_voter(group, id)) {
 		memory->peers_ceiling = u64_min(memory->peers_ceiling, news->share.budget);
 	}
+	if (peer && peer->in_raft)
+		memory->peers_budget = u64_min(memory->peers_budget, news->share.budget);
 }
 
 static void list_voters(struct group *group)
@@ -219,7 +220,7 @@ void group_memory_review(struct group *group)
 {
 	struct memory_watch *memory = &group->memory;
 
-	memory->peers_ceiling = memory->peers_log_max = UINT64_MAX;
+	memory->peers_ceiling = memory->peers_log_max = memory->peers_budget = UINT64_MAX;
 	memory->peers_pending = 0;
 	for (size_t i = memory->peers.count; i-- > 0;) {
 		const struct id id = memory->peers.slot[i].key;
@@ -263,7 +264,10 @@ static bool differ(uint64_t a, uint64_t b, uint64_t tolerance)
 static bool has_news(const struct group *group)
 {
 	const struct memory_share *now = &group->memory.share, *told = &group->memory.told.share;
-	uint64_t room = less(told->ceiling, state_size(group)), admitted = pending(group);
+
+	if (!group->replica.state.ops->growth) /* the peers of a stream need only the budget, for their transfers */
+		return group->annex.ops != NULL && now->budget != told->budget;
+	uint64_t room = u64_less(told->ceiling, group_memory_state_size(group)), admitted = pending(group);
 
 	return now->budget != told->budget || differ(now->ceiling, told->ceiling, u64_max(room / NEWS_SHARE, NEWS_MIN)) ||
 		differ(now->log_max, told->log_max, told->log_max / 4) || (admitted == 0 && group->memory.told.pending > 0) ||
@@ -274,7 +278,7 @@ void group_memory_turn(struct group *group)
 {
 	struct memory_watch *memory = &group->memory;
 
-	if (memory->share.budget == 0 || !group->replica.state.ops->growth || !has_news(group))
+	if (memory->share.budget == 0 || !has_news(group))
 		return;
 	memory->told = (struct memory_news){memory->share, pending(group)};
 	memory->version++;
@@ -287,7 +291,8 @@ void group_memory_init(struct group *group)
 {
 	group->memory = (struct memory_watch){.share = {.ceiling = UINT64_MAX, .log_max = UINT64_MAX},
 		.peers_ceiling = UINT64_MAX,
-		.peers_log_max = UINT64_MAX};
+		.peers_log_max = UINT64_MAX,
+		.peers_budget = UINT64_MAX};
 }
 
 bool group_memory_set_share(struct group *group, const struct memory_share *share)
@@ -296,11 +301,11 @@ bool group_memory_set_share(struct group *group, const struct memory_share *shar
 
 	ASSERT(share->budget > 0);
 	group->memory.share = *share;
-	if (must_compact && group->replica.index > 0 && !group->restoring && !group->halted && !group->ending.is_archiving) {
+	if (must_compact && group_may_compact(group)) {
 		group_compact(group);
 		group->dirty = true;
 	}
-	group->dirty |= group->replica.state.ops->growth && has_news(group);
+	group->dirty |= has_news(group);
 	return group->dirty;
 }
 
@@ -314,8 +319,35 @@ uint64_t group_memory_log_max(const struct group *group)
 	return group->memory.share.log_max;
 }
 
+uint64_t group_memory_transfer_max(const struct group *group)
+{
+	const struct memory_watch *memory = &group->memory;
+	uint64_t budget = u64_min(memory->share.budget > 0 ? memory->share.budget : UINT64_MAX, memory->peers_budget);
+
+	return u64_max(budget / TRANSFER_SHARE / u64_max(group->peers.count, 2), TRANSFER_MIN);
+}
+
+/* The commands are not parsed for a small image; see group_memory_applied. */
+static uint64_t retained_by(const struct group *group, const struct frozen_image *image)
+{
+	uint64_t written = image->written > 0 ? image->written : UNPARSED_GROWTH * (group->log_size - image->log_size);
+
+	return u64_min(u64_less(image->state_size + written, group_memory_state_size(group)), image->state_size);
+}
+
 struct memory_use group_memory_use(const struct group *group)
 {
-	return (struct memory_use){state_size(group), pending(group), group_log_held(group) + group->spares.results_size,
-		group->memory.voters_version};
+	struct memory_use use = {.state = group_memory_state_size(group),
+		.pending = pending(group),
+		.log = u64_max(group_log_held(group), raft_log_size(group->raft)) + group->spares.results_size,
+		.idle_max = group_release_log_max(group),
+		.tables = raft_index_size(group->raft) + group_release_scratch_size(group) + group->restore.carry.capacity +
+			group->replica.sessions.by_id.count * SESSION_COST,
+		.voters_version = group->memory.voters_version};
+
+	for (const struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++) {
+		use.images += image->snapshot ? retained_by(group, image) : 0;
+		use.tables += image->snapshot ? snapshot_buffers_size(image->snapshot) : 0;
+	}
+	return use;
 }

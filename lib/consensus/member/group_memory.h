@@ -11,6 +11,7 @@
 #define MEMBER_GROUP_MEMORY_H
 
 #include "consensus/member/group.h"
+#include "core/base/memory_account.h"
 
 /* What this process can give to the group; see service/memory_budget.h. */
 struct memory_share {
@@ -23,6 +24,9 @@ struct memory_use {
 	uint64_t state;
 	uint64_t pending; /* growth that this member has admitted, and not yet applied */
 	uint64_t log; /* with the results that sessions retain */
+	uint64_t idle_max; /* for the history of an idle group; UINT64_MAX: it is not idle */
+	uint64_t images; /* replaced entries that its snapshots retain */
+	uint64_t tables; /* see MEMORY_TABLES */
 	uint64_t voters_version; /* changes with the result of group_memory_voters */
 };
 
@@ -45,6 +49,16 @@ uint64_t group_memory_growth(const struct group *group, struct bytes command); /
 bool group_memory_fits(const struct group *group, struct bytes command); /* group_propose would admit it */
 /* The outcome of a command whose session was refused. If it adds no data, ERROR_GRACEFUL makes its client retry. */
 enum error group_memory_outcome(const struct group *group, enum error refusal, struct bytes command);
+
+/* Makes bulk data wait for the account of the process; see group_flow.c. Call it at most once. */
+void group_memory_attach(struct group *group, struct memory_account *account);
+struct memory_account *group_memory_account(const struct group *group); /* NULL: none is attached */
+/* For the data that all groups have in transit in one queue of the account. It suits the smallest member. */
+uint64_t group_memory_transfer_max(const struct group *group);
+
+enum memory_wait { MEMORY_WAIT_NONE, MEMORY_WAIT_QUEUED, MEMORY_WAIT_OVER };
+/* Any other user of the account can end a wait, without an input to this group. The owner must then call group_tick. */
+enum memory_wait group_memory_wait(const struct group *group);
 
 /*
  * Lets the owner delay answers that it cannot send yet. A delayed query keeps its deadline and the barrier that it has passed.

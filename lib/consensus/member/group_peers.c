@@ -30,6 +30,14 @@ static struct group_peer *peer_get(struct group *group, const struct id *id)
 	return peer;
 }
 
+static void forget_peer(struct group *group, const struct id *id)
+{
+	struct group_peer *peer = id_table_remove(&group->peers, id);
+
+	memory_claim_fini(&peer->appends.claim);
+	memory_free(peer);
+}
+
 void group_peers_fini(struct group *group)
 {
 	for (size_t i = 0; i < group->peers.count; i++)
@@ -132,7 +140,7 @@ void group_peer_expected(struct group *group, msec now, const struct id *id, boo
 	peer->expected = expected;
 	count_missing(group);
 	if (!expected && !peer->up)
-		memory_free(id_table_remove(&group->peers, id));
+		forget_peer(group, id);
 	group_turn(group);
 }
 
@@ -251,7 +259,7 @@ void group_peer_down(struct group *group, msec now, const struct id *id, bool cl
 	genesis_peer_gone(&group->genesis, now, id);
 	peer->in_raft = peer->up = peer->is_excluded = false;
 	if (!peer->expected)
-		memory_free(id_table_remove(&group->peers, id));
+		forget_peer(group, id);
 	count_missing(group);
 	group_turn(group);
 }

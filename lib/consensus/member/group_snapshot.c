@@ -93,7 +93,7 @@ static void freeze(struct group *group, bool to_store)
 		.until = group->now + GROUP_IMAGE_TTL,
 		.log_size = group->log_size,
 		.items = items_of(&group->replica),
-		.state_size = group_memory_use(group).state,
+		.state_size = group_memory_state_size(group),
 	};
 }
 
@@ -134,7 +134,7 @@ static uint64_t compact_entries(const struct group *group)
 
 static uint64_t trailing_max(const struct group *group)
 {
-	return u64_min(GROUP_TRAILING_SIZE, group->memory.share.log_max / 4);
+	return u64_min(u64_min(GROUP_TRAILING_SIZE, group->memory.share.log_max / 4), group_release_log_max(group));
 }
 
 /* The first entry to keep, so that members that lag a little need no snapshot. */
@@ -248,6 +248,12 @@ void group_snapshot_agreed(struct group *group, uint64_t index, const struct id 
 	judge(group, image);
 }
 
+/* Compaction frees memory, so one chunk never waits for the pool. */
+static size_t chunks_storing_max(const struct group *group)
+{
+	return memory_account_room(group->flow.account) / SNAPSHOT_CHUNK_SIZE > GROUP_CHUNKS_STORING ? GROUP_CHUNKS_STORING : 1;
+}
+
 /* Returns whether another round of this turn is worthwhile. */
 static bool make_chunks(struct group *group, struct frozen_image *image)
 {
@@ -255,7 +261,7 @@ static bool make_chunks(struct group *group, struct frozen_image *image)
 		uint32_t number = snapshot_meta(image->snapshot)->chunks;
 		struct blob *chunk;
 
-		if (image->to_store && group->chunks_storing >= GROUP_CHUNKS_STORING)
+		if (image->to_store && group->chunks_storing >= chunks_storing_max(group))
 			return false;
 		chunk = snapshot_next(image->snapshot);
 		if (chunk == NULL) {
@@ -299,7 +305,7 @@ static bool has_log_grown(const struct group *group)
 	uint64_t share = is_scaled ? (uint64_t)group->kept_chunks * SNAPSHOT_CHUNK_SIZE / LOG_SHARE : 0;
 	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
 
-	if (size + entries * RAFT_ENTRY_COST > group->memory.share.log_max / 2)
+	if (size + entries * RAFT_ENTRY_COST > u64_min(group->memory.share.log_max / 2, group_release_log_max(group)))
 		return true;
 	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && size + entries * RAFT_ENTRY_COST >= share;
 }
@@ -316,11 +322,27 @@ static void drop_deleted(struct group *group)
 		struct frozen_image *image = &group->image[i];
 
 		if (image->snapshot != NULL && image->stored_at == 0 && image->state_size > group->memory.share.log_max / 2
-			&& group_memory_use(group).state < image->state_size / 2) {
+			&& group_memory_state_size(group) < image->state_size / 2) {
 			group->compact_now |= image->to_store;
 			image_drop(image);
 		}
 	}
+}
+
+/* With a full pool, a slow follower gets a snapshot instead of the entries. */
+static void evict(struct group *group)
+{
+	uint64_t log_max = group->memory.share.log_max;
+
+	if (memory_account_room(group->flow.account) == 0)
+		raft_evict(group->raft, MEMORY_SMALL, log_max);
+	else
+		raft_evict(group->raft, u64_min(u64_min(log_memory_max(group), log_max), group_release_log_max(group)), UINT64_MAX);
+}
+
+bool group_may_compact(const struct group *group)
+{
+	return group->replica.index > 0 && !group->restoring && !group->halted && !group->ending.is_archiving;
 }
 
 void group_compact(struct group *group)
@@ -330,7 +352,9 @@ void group_compact(struct group *group)
 
 	drop_deleted(group);
 	if (group->options.durable)
-		raft_evict(group->raft, u64_min(log_memory_max(group), group->memory.share.log_max));
+		evict(group);
+	else
+		group->compact_now |= raft_log_size(group->raft) > group_release_log_max(group);
 	if (!group->compact_now && !has_shrunk(group) && !has_log_grown(group))
 		return;
 	if (group->options.durable) {
@@ -353,7 +377,7 @@ uint64_t group_log_held(const struct group *group)
 {
 	uint64_t entries = group->replica.index - u64_min(group->replica.index, group->compacted_index);
 
-	return group->log_size - group->stored_size + entries * RAFT_ENTRY_COST + u64_min(group->stored_size, trailing_max(group));
+	return group->log_size - group->stored_size + entries * RAFT_ENTRY_COST;
 }
 
 /* ---- serving ---- */

@@ -16,6 +16,7 @@
 #define RESULTS_SMALL 1024          /* not counting sessions with at most this many */
 #define RESULTS_SHARE 8             /* near a memory limit, RESULTS_MAX falls to this fraction of the log's share, */
 #define TRIM_IDLE_MIN 64            /* and TRIM_IDLE falls in proportion, but not below this */
+#define TRIM_PERIOD 2000            /* msec; near a memory limit, a session is also idle after a whole period without use */
 
 /* A new incarnation applies the log again, and must not grant the sessions of the previous one. */
 static struct blob *opening(const struct group *group)
@@ -27,20 +28,21 @@ static struct blob *opening(const struct group *group)
 }
 
 /* A client does not close its session, so the large results of many short commands would accumulate. */
-static void trim(struct group *group)
+static void trim(struct group *group, uint64_t idle_until)
 {
 	const struct sessions *sessions = &group->replica.sessions;
 	uint64_t most = u64_min(RESULTS_MAX, u64_min(group->memory.share.log_max, group->memory.peers_log_max) / RESULTS_SHARE);
 	uint64_t idle = u64_max(TRIM_IDLE * most / RESULTS_MAX, TRIM_IDLE_MIN);
 	size_t total = 0;
 
+	idle_until = u64_max(most < RESULTS_MAX ? idle_until : 0, u64_less(group->replica.index, idle));
 	group->spares.results_size = 0;
 	for (size_t i = sessions->by_id.count; i-- > 0;) {
 		uint64_t session = sessions->by_id.slot[i].key;
 		size_t size = sessions_size_at(sessions, i);
 
 		group->spares.results_size += size > RESULTS_SMALL ? size : 0;
-		if (size <= RESULTS_SMALL || sessions_used(sessions, session) + idle > group->replica.index)
+		if (size <= RESULTS_SMALL || sessions_used(sessions, session) > idle_until)
 			continue;
 		total += size;
 		if (total > most && group_is_operational(group))
@@ -60,7 +62,18 @@ void group_spares_opened(struct group *group, const struct log_entry *entry)
 	}
 	blob_drop(ours);
 	if (++spares->seen % TRIM_EVERY == 0)
-		trim(group);
+		trim(group, 0);
+}
+
+void group_spares_tick(struct group *group)
+{
+	struct spare_sessions *spares = &group->spares;
+
+	if (group->now < spares->trim_at || (spares->trimmed_index == group->replica.index && spares->results_size == 0))
+		return;
+	trim(group, spares->trimmed_index);
+	spares->trimmed_index = group->replica.index;
+	spares->trim_at = group->now + TRIM_PERIOD;
 }
 
 bool group_spares_send(struct group *group, bool follows_entry)
@@ -83,7 +96,7 @@ bool group_spares_send(struct group *group, bool follows_entry)
 void group_spares_clear(struct group *group)
 {
 	queue_fini(&group->spares.ready);
-	group->spares.newest = 0;
+	group->spares.newest = group->spares.trimmed_index = 0;
 }
 
 bool client_sessions_take(struct group *group, struct session_grant *out)

@@ -175,7 +175,7 @@ static bool send_proposals(struct group *group)
 	if (group->annex.status.holds_proposals)
 		return false;
 	while (group_may_propose(group) && !group_memory_delays(group, group->handle.size)
-		&& handle_next(&group->handle, group->now, &sending)) {
+		&& group_flow_may_propose(group, handle_next_size(&group->handle)) && handle_next(&group->handle, group->now, &sending)) {
 		moved = true;
 		if (group_withholds(group, &sending))
 			blob_drop(sending.payload);
@@ -288,6 +288,7 @@ static void turn(struct group *group, bool applies)
 		moved = group_life_turn(group) || moved;
 	}
 	group_memory_turn(group);
+	group_flow_end_turn(group);
 	group->more = group->more || (moved && (!group->ending.is_archiving || group->online));
 }
 

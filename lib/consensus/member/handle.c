@@ -275,6 +275,26 @@ static struct command_batch *next_batch(struct handle *handle)
 	return NULL;
 }
 
+size_t handle_sent_size(const struct handle *handle)
+{
+	size_t size = 0;
+
+	LIST_EACH_OF (const struct command_batch, batch, node, &handle->batches) {
+		if (!batch->is_sent)
+			break;
+		size += batch->size;
+	}
+	return size;
+}
+
+size_t handle_next_size(const struct handle *handle)
+{
+	LIST_EACH_OF (const struct command_batch, batch, node, &handle->batches)
+		if (!batch->is_sent)
+			return handle->session != 0 && (batch->sequence != 0 || may_go(handle, batch)) ? batch->size : 0;
+	return 0;
+}
+
 static struct blob *opening(const struct handle *handle)
 {
 	struct buffer buffer = {0};

@@ -73,6 +73,8 @@ struct sending {
 	struct blob *payload;
 };
 bool handle_next(struct handle *handle, msec now, struct sending *out);
+size_t handle_sent_size(const struct handle *handle);   /* bytes of the commands that the present leader was sent */
+size_t handle_next_size(const struct handle *handle);   /* those of the batch that handle_next would send; 0: none */
 /* Sends everything in flight again: at once, or at `at` if that is not due earlier. */
 void handle_again(struct handle *handle);
 void handle_again_at(struct handle *handle, msec at);

@@ -66,7 +66,7 @@ static void check_peer(const struct raft *raft, const struct peer *peer, const s
 	ASSERT(peer->next >= 1 && peer->commit_told <= raft->commit && peer->round <= raft->round);
 	ASSERT(peer->progress != PROGRESS_REPLICATE || peer->next > peer->match);
 	ASSERT(peer->flight_count <= RAFT_WINDOW_MESSAGES);
-	ASSERT(peer->flight_count == 0 || peer->progress == PROGRESS_REPLICATE);
+	ASSERT(peer->flight_count == 0 || peer->progress != PROGRESS_PROBE);
 	for (uint32_t i = 0; i < peer->flight_count; i++)
 		bytes += peer->flight[(peer->flight_first + i) % RAFT_WINDOW_MESSAGES].bytes;
 	ASSERT(bytes == peer->flight_bytes);

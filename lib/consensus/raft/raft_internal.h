@@ -135,6 +135,8 @@ struct raft_reading {
 
 struct raft {
 	struct raft_options options;
+	raft_pacer *pacer;           /* may be NULL */
+	void *pacer_owner;
 	enum raft_reluctant_voters reluctant_voters;
 	unsigned reluctance;         /* see raft_tuning.h; 0: the default */
 	struct rng rng;

@@ -6,10 +6,13 @@
  */
 #include "consensus/raft/raft_internal.h"
 
+#include "consensus/raft/raft_tuning.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 
 #include <string.h>
+
+#define SPARE_KEPT 64 /* unused entries of the array that are not worth a release */
 
 void raft_log_fini(struct raft_log *log)
 {
@@ -136,4 +139,23 @@ uint64_t raft_log_not_after(const struct raft_log *log, uint64_t index, uint64_t
 			high = middle - 1;
 	}
 	return low;
+}
+
+uint64_t raft_index_size(const struct raft *raft)
+{
+	return raft->log.capacity * sizeof *raft->log.entry;
+}
+
+void raft_shrink(struct raft *raft)
+{
+	struct raft_log *log = &raft->log;
+
+	if (log->capacity <= 4 * log->count + SPARE_KEPT)
+		return;
+	struct log_entry *old = log->entry;
+
+	log->entry = memory_copy(old + log->start, log->count * sizeof *old);
+	log->capacity = log->count;
+	log->start = 0;
+	memory_free(old);
 }

@@ -15,6 +15,8 @@
  */
 #include "consensus/raft/raft_internal.h"
 
+#include "consensus/raft/raft_tuning.h"
+
 static void clear_flight(struct peer *peer)
 {
 	peer->flight_first = peer->flight_count = 0;
@@ -53,6 +55,19 @@ void raft_progress_meet(struct raft *raft, struct peer *peer)
 {
 	probe_at(peer, peer->match > 0 ? peer->match + 1 : raft_log_last(&raft->log) + 1);
 	peer->commit_told = 0;
+}
+
+void raft_progress_set_pacer(struct raft *raft, raft_pacer *pacer, void *owner)
+{
+	raft->pacer = pacer;
+	raft->pacer_owner = owner;
+}
+
+uint64_t raft_progress_in_flight(const struct raft *raft, const struct id *id)
+{
+	const struct peer *peer = id_table_get(&raft->peers, id);
+
+	return peer && peer->up && raft->role == RAFT_IS_LEADER && !raft->stopped ? peer->flight_bytes : 0;
 }
 
 /* ---- sending ---- */
@@ -127,6 +142,8 @@ static void replicate(struct raft *raft, struct peer *peer)
 		uint32_t count = fit(raft, peer->next, &bytes);
 		uint32_t place = (peer->flight_first + peer->flight_count) % RAFT_WINDOW_MESSAGES;
 
+		if (raft->pacer && !raft->pacer(raft->pacer_owner, &peer->member.peer, peer->flight_bytes, bytes))
+			return;
 		send_append(raft, peer, count);
 		peer->bundle_at = raft->now + RAFT_BUNDLE_EVERY;
 		peer->next += count;
@@ -166,8 +183,10 @@ static void tell_commit(struct raft *raft, struct peer *peer)
 static void tell_lagging(struct raft *raft, struct peer *peer)
 {
 	if (peer->progress != PROGRESS_SNAPSHOT) {
-		probe_at(peer, peer->next);
+		/* The appends in flight still take memory at both ends, so they remain counted. */
 		peer->progress = PROGRESS_SNAPSHOT;
+		peer->paused = false;
+		peer->stalled_since = MSEC_NEVER;
 	}
 	if (peer->paused)
 		return;
@@ -188,8 +207,10 @@ void raft_progress_feed(struct raft *raft, struct peer *peer)
 		replicate(raft, peer);
 	} else if (!peer->paused) {
 		size_t bytes;
+		uint32_t count = fit(raft, peer->next, &bytes);
 
-		send_append(raft, peer, fit(raft, peer->next, &bytes));
+		/* A probe is repeated without regard to the pacer, so it carries no bulk data. */
+		send_append(raft, peer, raft->pacer && bytes > RAFT_BUNDLE_BYTES ? 0 : count);
 		peer->paused = true;
 	}
 	tell_commit(raft, peer);
@@ -307,6 +328,8 @@ void raft_progress_alive(struct raft *raft, struct peer *peer, const struct raft
 		break;
 	case PROGRESS_SNAPSHOT:
 		peer->paused = false;
+		if (message->match >= message->index)
+			clear_flight(peer);
 		if (message->index >= raft->log.base.index)
 			probe_at(peer, (message->index < last ? message->index : last) + 1);
 		break;

@@ -41,13 +41,20 @@ static uint64_t last_evictable(const struct raft *raft)
 	return last;
 }
 
-void raft_evict(struct raft *raft, uint64_t size_max)
+uint64_t raft_log_size(const struct raft *raft)
+{
+	return raft->log.size + raft->log.count * RAFT_ENTRY_COST;
+}
+
+void raft_evict(struct raft *raft, uint64_t size_max, uint64_t lagging_max)
 {
 	struct raft_log *log = &raft->log;
 
 	if (raft->install)
 		return;   /* the next PERSIST deletes the stored entries up to the base */
-	while (log->size + log->count * RAFT_ENTRY_COST > size_max && log->base.index < last_evictable(raft))
+	while (raft_log_size(raft) > size_max && log->base.index < last_evictable(raft))
+		raft_log_compact(log, log->base.index + 2);
+	while (raft_log_size(raft) > lagging_max && log->base.index < u64_min(raft->applied, raft->durable))
 		raft_log_compact(log, log->base.index + 2);
 }
 

@@ -32,8 +32,20 @@ void raft_autopilot_limit_reluctant(struct raft *raft, enum raft_reluctant_voter
 
 /*
  * Drops the oldest entries from memory, but not from storage, until the log takes at most `size_max` bytes. It keeps every
- * entry that is not yet applied and durable. A leader also keeps the entries that a connected member lacks.
+ * entry that is not yet applied and durable. A leader also keeps the entries that a connected member lacks, while the log takes
+ * at most `lagging_max` bytes. Beyond that, the member needs a snapshot.
  */
-void raft_evict(struct raft *raft, uint64_t size_max);
+void raft_evict(struct raft *raft, uint64_t size_max, uint64_t lagging_max);
+uint64_t raft_log_size(const struct raft *raft); /* bytes of the entries in memory, each with RAFT_ENTRY_COST */
+uint64_t raft_index_size(const struct raft *raft); /* bytes of the array that holds them */
+void raft_shrink(struct raft *raft); /* releases the unused part of that array; invalidates pointers to entries */
+
+/*
+ * Asked before a leader sends entries. in_flight: the bytes that this member has not acknowledged; bytes: those of the next
+ * append. After false, the leader asks again in each raft_next that empties its outputs.
+ */
+typedef bool raft_pacer(void *owner, const struct id *peer, uint64_t in_flight, uint64_t bytes);
+void raft_progress_set_pacer(struct raft *raft, raft_pacer *pacer, void *owner); /* without one, only the window limits */
+uint64_t raft_progress_in_flight(const struct raft *raft, const struct id *peer); /* bytes; 0 unless we lead and it is up */
 
 #endif

@@ -391,6 +391,10 @@ static void tick(void *self, msec now, struct outbox *out)
 	struct heap_node *first;
 
 	admit_review(groups, now, out);
+	struct hosted *due = memory_budget_next_due(groups);
+
+	if (due)
+		groups_timer_set(groups, &due->timer, now);
 	/* A timer that fires is set again only to a later time, and that of a group only when the group settles. */
 	while ((first = heap_first(&groups->timers)) && first->key <= (uint64_t)now)
 		tick_one(groups, now, LIST_OF(first, struct groups_timer, node), out);
@@ -401,6 +405,8 @@ static msec deadline(const void *self)
 {
 	const struct heap_node *first = heap_first(&((const struct groups *)self)->timers);
 
+	if (memory_budget_next_due(self))
+		return 0;
 	return msec_min(first ? (msec)first->key : MSEC_NEVER, admit_deadline(self));
 }
 
@@ -430,8 +436,7 @@ struct groups *groups_new(const struct groups_options *options)
 	for (size_t i = 0; i < ID_SIZE; i++)
 		groups->decoy.byte[i] = (uint8_t)rng_next(&groups->rng);
 	groups->next_ticket = GROUPS_TICKET;
-	groups->account = memory_account_new();
-	groups->memory_margin = UINT64_MAX;
+	memory_budget_init(groups);
 	list_init(&groups->oversized);
 	groups->tickets_version = 1;
 	groups->review_wall = MSEC_NEVER;
@@ -483,7 +488,7 @@ void groups_free(struct groups *groups)
 	number_table_free_all(&groups->links);
 	blob_drop(groups->last_event);
 	ticket_set_fini(&groups->tickets);
-	memory_account_drop(groups->account);
+	memory_budget_fini(groups);
 	memory_free(groups);
 }
 

@@ -99,9 +99,11 @@ struct groups {
 	struct queue facts;                  /* struct groups_fact */
 	struct groups_counters counters;
 	struct memory_account *account;
+	struct memory_claim views_claim, requests_claim;
+	struct list queued;                  /* struct hosted: those that wait for the account */
 	uint64_t memory_limit;               /* bytes; 0: not set */
 	uint64_t memory_drift;               /* bytes by which the use has changed since memory_budget_divide */
-	uint64_t memory_margin;              /* bytes that the states and the program leave of the limit */
+	uint64_t memory_margin;              /* bytes of the account's pool, at that time */
 	size_t client_count;                 /* of all groups */
 	uint64_t command_bytes;              /* of all requests */
 	uint64_t answer_bytes;               /* reserved or in flight, of all clients */
@@ -145,7 +147,8 @@ struct hosted {
 	struct list clients;                 /* struct served */
 	size_t client_count;
 	struct memory_use memory;            /* at the last settle; its log includes `history` */
-	struct memory_claim state_claim, fixed_claim;
+	struct memory_claim state_claim, fixed_claim, images_claim, tables_claim;
+	struct list queued_place;            /* in groups->queued */
 	uint64_t written;                    /* bytes that may have entered the state since the last settle */
 	uint64_t replaced;                   /* bytes that have ever left the state; an estimate */
 	struct list readers;                 /* struct served: those that have taken a view, the oldest first */
@@ -390,6 +393,7 @@ void follow_sent(struct served *served, struct outbox *out);                 /* 
 void follow_flush(struct served *served, struct outbox *out);                /* sends the events that wait for its turn */
 void follow_flush_all(struct hosted *hosted, struct outbox *out);
 void follow_settle(struct hosted *hosted, msec now, struct outbox *out);
+bool follow_needs_history(const struct hosted *hosted);                      /* an event in it was not sent yet */
 msec follow_deadline(const struct hosted *hosted);
 void follow_note(struct hosted *hosted, const struct group_fact *fact, struct outbox *out);
 
@@ -397,6 +401,9 @@ void groups_check(const void *self);
 
 /* ---- memory_budget.c ---- */
 
+void memory_budget_init(struct groups *groups);
+void memory_budget_fini(struct groups *groups);
+struct hosted *memory_budget_next_due(const struct groups *groups);   /* whose wait for the account is over; NULL: none */
 void memory_budget_add(struct hosted *hosted);           /* it has just entered groups->hosted */
 void memory_budget_remove(struct hosted *hosted);
 void memory_budget_update(struct hosted *hosted);        /* its use may have changed */

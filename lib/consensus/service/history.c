@@ -96,9 +96,26 @@ bool history_set_limit(struct history *history, uint64_t limit)
 	uint64_t first = history->first;
 
 	history->withheld = HISTORY_BYTES_MAX - u64_min(limit, HISTORY_BYTES_MAX);
-	while (history->next - history->first > 1 && history->bytes > limit) /* a parked follow needs the last event */
+	while (history->next - history->first > 1 && history->bytes > limit) /* follows may not have the last event yet */
 		drop_first(history);
 	return history->first > first;
+}
+
+void history_shrink(struct history *history, uint64_t size)
+{
+	uint64_t first = history->first;
+
+	while (history->bytes > size)
+		drop_first(history);
+	if (history->first == first && history->capacity <= u64_max(2 * (history->next - first), CAPACITY_FIRST))
+		return;
+	struct history old = *history;
+
+	*history = (struct history){.first = old.first, .next = old.first, .floor = old.floor};
+	for (uint64_t n = old.first; n < old.next; n++)
+		history_add(history, slot(&old, n));
+	history->withheld = old.withheld;
+	history_fini(&old);
 }
 
 void history_clear(struct history *history, uint64_t floor)

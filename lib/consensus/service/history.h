@@ -39,6 +39,8 @@ void history_fini(struct history *history);
 void history_add(struct history *history, const struct history_event *event);
 /* Sets a limit in bytes below HISTORY_BYTES_MAX. Returns whether events were dropped. */
 bool history_set_limit(struct history *history, uint64_t limit);
+/* Drops events, also the last one, until the rest takes at most `size` bytes. Releases the memory that those do not need. */
+void history_shrink(struct history *history, uint64_t size);
 /* Drops everything. No event up to `floor` will ever be here. */
 void history_clear(struct history *history, uint64_t floor);
 /* first <= number < next. Borrowed until the next call that is not const. */

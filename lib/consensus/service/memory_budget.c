@@ -3,7 +3,6 @@
  */
 #include "consensus/service/memory_budget.h"
 
-#include "consensus/member/group_annex.h"
 #include "consensus/service/groups_internal.h"
 #include "core/base/minmax.h"
 
@@ -12,13 +11,15 @@
 #define DRIFT_MAX (512u << 10) /* the shares are computed again after this much change */
 #define LOG_MIN (256u << 10)
 #define STORE_SIZE (192u << 10) /* an open store with its links and files */
-#define STREAM_SIZE (UINT64_C(16) << 20) /* the copies of a bulk publisher's records on their way to peers and disks */
-#define STREAMS_SIZE_MAX (8 * STREAM_SIZE) /* most of many streams are idle */
+#define FIXED_INCLUDED (UINT64_C(16) << 20) /* the part of PROGRAM_SIZE that is for open stores and consumer groups */
+#define FIXED_STEP (UINT64_C(4) << 20) /* each change of the budget is announced to the peers of all stores */
+#define CLIENT_SIZE (sizeof(struct served) + 2048) /* with its link */
+#define REQUEST_SIZE (sizeof(struct request) + 256) /* with its entries in the group */
 
 /* Fractions of the margin. */
-#define LOGS_SHARE 4
-#define BUFFERS_SHARE 16 /* each byte has several copies */
-#define VIEWS_SHARE 8 /* the snapshots of readers get the unused budget, or at least this */
+#define LOGS_SHARE 3
+#define BUFFERS_SHARE 10 /* each byte has several copies */
+#define VIEWS_SHARE 4 /* the snapshots of readers get the unused budget, or at least this */
 
 #define WARNING_FROM 80 /* percent */
 #define WARNING_STEP 5
@@ -36,16 +37,13 @@ uint64_t memory_budget_of(uint64_t limit)
 	return u64_max((limit + 3) / 4, (limit - u64_min(limit, PROGRAM_SIZE)) / 3 * 2);
 }
 
-/* Streams are never refused, so their buffers are set aside first. */
-static uint64_t limit_after_streams(const struct groups *groups)
+static uint64_t budget_of(const struct groups *groups)
 {
-	uint64_t limit = groups->memory_limit, reserved = 0;
+	uint64_t fixed = u64_less(memory_account_part(groups->account, MEMORY_FIXED), FIXED_INCLUDED);
 
-	if (limit == 0 || limit == UINT64_MAX)
+	if (groups->memory_limit == 0 || groups->memory_limit == UINT64_MAX)
 		return UINT64_MAX;
-	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
-		reserved += group_annex_exists(hosted->group) ? STREAM_SIZE : 0;
-	return limit - u64_min(reserved, u64_min(STREAMS_SIZE_MAX, limit / 2));
+	return u64_max(memory_budget_of(u64_less(groups->memory_limit, fixed - fixed % FIXED_STEP)), 1);
 }
 
 static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
@@ -55,13 +53,6 @@ static uint64_t logs_within(const struct groups *groups, uint64_t log_max)
 	TABLE_EACH (const struct hosted, hosted, &groups->hosted)
 		sum += u64_min(hosted->memory.log, log_max);
 	return sum;
-}
-
-static uint64_t margin_of(const struct groups *groups, uint64_t used)
-{
-	uint64_t limit = limit_after_streams(groups), program = u64_min(PROGRAM_SIZE / 2, limit / 4);
-
-	return limit - program - u64_min(used, memory_budget_of(limit));
 }
 
 /* If the logs hold more than their share, the largest shrink first. */
@@ -117,7 +108,7 @@ static uint64_t left_at_voters(const struct hosted *hosted, const struct id_tabl
 
 void memory_budget_divide(struct groups *groups)
 {
-	struct memory_share share = {.budget = memory_budget_of(limit_after_streams(groups))};
+	struct memory_share share = {.budget = budget_of(groups)};
 	struct id_table used_at_voters = {0};
 	uint64_t used = 0;
 
@@ -128,7 +119,7 @@ void memory_budget_divide(struct groups *groups)
 		used += size_of(hosted);
 		charge_voters(hosted, &used_at_voters);
 	}
-	groups->memory_margin = margin_of(groups, used);
+	groups->memory_margin = memory_account_pool(groups->account);
 	share.log_max = choose_log_max(groups);
 	served_memory_limit_views(groups,
 		u64_max(share.budget - u64_min(share.budget, used), groups->memory_margin / VIEWS_SHARE));
@@ -149,22 +140,81 @@ static uint64_t distance(uint64_t a, uint64_t b)
 	return u64_max(a, b) - u64_min(a, b);
 }
 
+void memory_budget_init(struct groups *groups)
+{
+	groups->account = memory_account_new();
+	groups->memory_margin = UINT64_MAX;
+	memory_claim_init(&groups->views_claim, groups->account, CLAIM_VIEWS, NULL);
+	memory_claim_init(&groups->requests_claim, groups->account, CLAIM_TABLES, NULL);
+	list_init(&groups->queued);
+}
+
+void memory_budget_fini(struct groups *groups)
+{
+	memory_claim_fini(&groups->views_claim);
+	memory_claim_fini(&groups->requests_claim);
+	memory_account_drop(groups->account);
+}
+
 void memory_budget_add(struct hosted *hosted)
 {
 	struct groups *groups = hosted->groups;
 
 	memory_claim_init(&hosted->state_claim, groups->account, CLAIM_STATES, NULL);
 	memory_claim_init(&hosted->fixed_claim, groups->account, CLAIM_FIXED, NULL);
-	memory_claim_set(&hosted->state_claim, group_memory_use(hosted->group).state);
+	memory_claim_init(&hosted->images_claim, groups->account, CLAIM_VIEWS, NULL);
+	memory_claim_init(&hosted->tables_claim, groups->account, CLAIM_TABLES, NULL);
 	memory_claim_set(&hosted->fixed_claim, STORE_SIZE);
-	memory_budget_divide(groups);
+	list_init(&hosted->queued_place);
+	group_memory_attach(hosted->group, groups->account);
+	groups->memory_drift = DRIFT_MAX + 1;
+	memory_budget_update(hosted);
 }
 
 void memory_budget_remove(struct hosted *hosted)
 {
 	memory_claim_fini(&hosted->state_claim);
 	memory_claim_fini(&hosted->fixed_claim);
-	hosted->groups->memory_drift += hosted->memory.state + 1; /* a stream frees memory without a state */
+	memory_claim_fini(&hosted->images_claim);
+	memory_claim_fini(&hosted->tables_claim);
+	list_remove(&hosted->queued_place);
+	hosted->groups->memory_drift += hosted->memory.state + STORE_SIZE;
+}
+
+struct hosted *memory_budget_next_due(const struct groups *groups)
+{
+	LIST_EACH_OF (struct hosted, hosted, queued_place, &groups->queued)
+		if (group_memory_wait(hosted->group) == MEMORY_WAIT_OVER)
+			return hosted;
+	return NULL;
+}
+
+/* The last event can exceed every share. A watcher that is connected keeps the events that it still needs. */
+static void release_history(struct hosted *hosted, uint64_t idle_max)
+{
+	struct history *history = &hosted->history;
+	uint64_t size = idle_max;
+
+	if (history->bytes > HISTORY_BYTES_MAX - history->withheld && memory_account_room(hosted->groups->account) == 0)
+		size = 0;
+	if (size != UINT64_MAX && !follow_needs_history(hosted))
+		history_shrink(history, size);
+}
+
+static void charge(struct hosted *hosted, const struct memory_use *use)
+{
+	struct groups *groups = hosted->groups;
+
+	memory_claim_set(&hosted->state_claim, use->state);
+	memory_claim_set(&hosted->images_claim, use->images);
+	memory_claim_set(&hosted->tables_claim, use->tables + hosted->history.capacity * sizeof *hosted->history.event);
+	memory_claim_set(&groups->requests_claim,
+		groups->client_count * CLIENT_SIZE + groups->requests.count * REQUEST_SIZE +
+			groups->facts.capacity * sizeof(struct groups_fact));
+	if (group_memory_wait(hosted->group) == MEMORY_WAIT_NONE)
+		list_remove(&hosted->queued_place);
+	else if (!list_is_linked(&hosted->queued_place))
+		list_append(&groups->queued, &hosted->queued_place);
 }
 
 void memory_budget_update(struct hosted *hosted)
@@ -173,13 +223,14 @@ void memory_budget_update(struct hosted *hosted)
 	struct memory_use use = group_memory_use(hosted->group), *old = &hosted->memory;
 	bool have_voters_changed = use.voters_version != old->voters_version;
 
+	release_history(hosted, use.idle_max);
 	use.log += hosted->history.bytes;
 	groups->memory_drift += distance(use.state + use.pending, old->state + old->pending);
 	groups->memory_drift += use.log - u64_min(use.log, old->log);
 	hosted->replaced += u64_max(old->state + hosted->written, use.state) - use.state;
 	hosted->written = 0;
 	*old = use;
-	memory_claim_set(&hosted->state_claim, use.state);
+	charge(hosted, &use);
 	if (groups->memory_drift > DRIFT_MAX || have_voters_changed)
 		memory_budget_divide(groups);
 }
@@ -210,7 +261,7 @@ uint64_t memory_budget_quota(const struct groups *groups, const struct id *group
 struct memory_totals memory_budget_totals(const struct groups *groups)
 {
 	uint64_t limit = groups->memory_limit > 0 ? groups->memory_limit : UINT64_MAX, most = 0;
-	struct memory_totals totals = {.limit = limit, .budget = memory_budget_of(limit_after_streams(groups))};
+	struct memory_totals totals = {.limit = limit, .budget = budget_of(groups)};
 
 	TABLE_EACH (const struct hosted, hosted, &groups->hosted) {
 		totals.used += hosted->memory.state;

@@ -90,8 +90,10 @@ static void wake(struct hosted *hosted, const struct blob *change)
 	for (struct list *node = last->next; node != &hosted->follows; node = node->next) {
 		struct follow *follow = follow_of(node);
 
-		if (follow->next < history->next)
+		if (follow->next < history->next && history->first < history->next)
 			pass_event(follow, history_at(history, history->next - 1));
+		else if (follow->next < history->next)
+			follow->position = history->floor;
 		follow->next = history->next;
 		follow->pumped = hosted->fanout.settled;
 		follow->is_parked = false;
@@ -548,4 +550,12 @@ void follow_settle(struct hosted *hosted, msec now, struct outbox *out)
 	pump_slice(hosted, now, out);
 	/* The records of a plain log cannot wait, because the next command may drop their origins. */
 	limit_deferred(hosted, log_state_is(group_state(hosted->group)) ? 0 : FOLLOW_DEFERRED_MAX, out);
+}
+
+bool follow_needs_history(const struct hosted *hosted)
+{
+	LIST_EACH_OF (const struct follow, follow, entry.place, &hosted->follows)
+		if (follow->next < hosted->history.next && follow->next >= hosted->history.first)
+			return true;
+	return false;
 }

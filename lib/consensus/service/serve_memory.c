@@ -11,7 +11,7 @@
 #include "consensus/service/memory_budget.h"
 #include "core/base/minmax.h"
 
-#define COMMANDS_SHARE 2 /* unanswered commands may take this fraction of the margin, */
+#define COMMANDS_SHARE 3 /* unanswered commands may take this fraction of the margin, */
 #define COMMANDS_MIN (2 * (uint64_t)SERVED_WAITING_MAX) /* and at least this many bytes */
 #define ANSWERS_SHARE 2 /* queries wait while answers take this fraction of a client's share */
 #define POOL_SHARE 4 /* the pool is full while all answers take this fraction of the margin */
@@ -264,6 +264,7 @@ void served_memory_limit_views(struct groups *groups, uint64_t most)
 			largest = retained > of_largest ? hosted : largest;
 			of_largest = u64_max(of_largest, retained);
 		}
+		memory_claim_set(&groups->views_claim, sum);
 		if (largest == NULL || sum <= most)
 			return;
 		group_view_fini(&LIST_OF(largest->readers.next, struct served, reader.place)->view);

@@ -165,6 +165,12 @@ void snapshot_forget(struct snapshot *snapshot)
 		snapshot->ops->forget(snapshot->frozen, snapshot->next.cursor);
 }
 
+uint64_t snapshot_buffers_size(const struct snapshot *snapshot)
+{
+	return snapshot->prefix.capacity + snapshot->scratch.capacity + snapshot->hashes.capacity +
+		snapshot->capacity * sizeof *snapshot->start;
+}
+
 bool snapshot_is_whole(const struct snapshot *snapshot)
 {
 	return snapshot->is_whole;

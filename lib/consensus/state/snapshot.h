@@ -34,6 +34,7 @@ void snapshot_free(struct snapshot *snapshot);       /* NULL is fine */
 struct blob *snapshot_next(struct snapshot *snapshot);
 /* Releases the content of the chunks made so far, which later commands may have replaced. Rules out snapshot_chunk. */
 void snapshot_forget(struct snapshot *snapshot);
+uint64_t snapshot_buffers_size(const struct snapshot *snapshot);   /* bytes, without the frozen state */
 bool snapshot_is_whole(const struct snapshot *snapshot);
 const struct snapshot_meta *snapshot_meta(const struct snapshot *snapshot);
 struct bytes snapshot_hashes(const struct snapshot *snapshot);                  /* 32 bytes for each chunk */

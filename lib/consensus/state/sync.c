@@ -30,7 +30,7 @@ static struct sync_slot *slot_of(struct sync *sync, uint32_t number)
 /* One past the last chunk of the window. */
 static uint32_t window_end(const struct sync *sync)
 {
-	uint32_t left = sync->meta.chunks - sync->given;
+	uint32_t left = sync->permitted - sync->given;
 
 	return sync->given + (left < SYNC_WINDOW ? left : SYNC_WINDOW);
 }
@@ -113,6 +113,7 @@ enum error sync_begin(struct sync *sync, const struct snapshot_meta *meta, struc
 	sync->active = true;
 	sync->meta = *meta;
 	sync->given = 0;
+	sync->permitted = meta->chunks;
 	buffer_assign(&sync->hashes, hashes);
 	return OK;
 }
@@ -212,6 +213,21 @@ bool sync_next_ask(struct sync *sync, msec now, struct sync_ask *out)
 		return true;
 	}
 	return steal(sync, now, out);
+}
+
+bool sync_awaits_permission(const struct sync *sync, msec now)
+{
+	return sync->active && sync->permitted < sync->meta.chunks && sync->permitted - sync->given < SYNC_WINDOW
+		&& best_source(sync, now, &(struct id){{0}}) != NULL;
+}
+
+uint64_t sync_open_chunks(const struct sync *sync)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < SYNC_WINDOW; i++)
+		count += sync->slot[i].chunk != NULL || !id_is_zero(&sync->slot[i].asked);
+	return count;
 }
 
 enum error sync_chunk(struct sync *sync, msec now, const struct sync_ask *from, struct bytes bytes)

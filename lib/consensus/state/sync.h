@@ -33,6 +33,7 @@ struct sync {
 	struct snapshot_meta meta;
 	struct buffer hashes;
 	uint32_t given;                  /* chunks handed on, in order */
+	uint32_t permitted;              /* chunks that may be requested; sync_begin permits all, and the owner may lower it */
 	struct sync_slot slot[SYNC_WINDOW];    /* of chunk n: [n % SYNC_WINDOW] */
 	struct id_table sources;         /* struct sync_source * */
 };
@@ -66,6 +67,8 @@ struct sync_ask {
 };
 /* The next request to send now. false: none. */
 bool sync_next_ask(struct sync *sync, msec now, struct sync_ask *out);
+bool sync_awaits_permission(const struct sync *sync, msec now);   /* it would request the chunk number `permitted` now */
+uint64_t sync_open_chunks(const struct sync *sync);               /* requested or received, and not handed on */
 /* Takes a chunk that came. ERROR_MALFORMED: it does not fit its hash, and its sender is not asked for a while. */
 MUST_CHECK enum error sync_chunk(struct sync *sync, msec now, const struct sync_ask *from, struct bytes bytes);
 void sync_gone(struct sync *sync, msec now, const struct sync_ask *from);

@@ -35,9 +35,11 @@ static const enum memory_part part_of[CLAIM_PURPOSES] = {
 	[CLAIM_CONNECTIONS] = MEMORY_CONNECTIONS,
 	[CLAIM_VIEWS] = MEMORY_VIEWS,
 	[CLAIM_RECORDS] = MEMORY_RECORDS,
+	[CLAIM_TABLES] = MEMORY_TABLES,
 	[CLAIM_WINDOWS] = MEMORY_TRANSFERS,
 	[CLAIM_APPENDS] = MEMORY_TRANSFERS,
 	[CLAIM_PROPOSALS] = MEMORY_TRANSFERS,
+	[CLAIM_CHUNKS] = MEMORY_TRANSFERS,
 	[CLAIM_FETCHES] = MEMORY_TRANSFERS,
 	[CLAIM_READS] = MEMORY_TRANSFERS,
 	[CLAIM_DELIVERIES] = MEMORY_TRANSFERS,
@@ -76,7 +78,7 @@ void memory_account_set_gauge(struct memory_account *account, uint64_t (*gauge)(
 const char *memory_part_name(enum memory_part part)
 {
 	static const char *const name[MEMORY_PARTS] = {"states", "fixed", "connections", "payloads", "views", "records",
-		"transfers"};
+		"transfers", "tables"};
 
 	return name[part];
 }
@@ -95,7 +97,7 @@ static uint64_t kept(const struct memory_account *account)
 
 static uint64_t buffers(const struct memory_account *account)
 {
-	return memory_account_part(account, MEMORY_PAYLOADS) + account->part[MEMORY_VIEWS] + account->part[MEMORY_RECORDS] +
+	return memory_account_part(account, MEMORY_PAYLOADS) + account->part[MEMORY_TABLES] + account->part[MEMORY_RECORDS] +
 		account->part[MEMORY_TRANSFERS];
 }
 
@@ -106,12 +108,14 @@ static bool is_limited(const struct memory_account *account)
 
 uint64_t memory_account_total(const struct memory_account *account)
 {
-	return account != NULL ? kept(account) + buffers(account) : 0;
+	return account != NULL ? kept(account) + account->part[MEMORY_VIEWS] + buffers(account) : 0;
 }
 
 uint64_t memory_account_pool(const struct memory_account *account)
 {
-	return is_limited(account) ? u64_less(account->limit, MEMORY_PROGRAM + kept(account)) / POOL_SHARE : UINT64_MAX;
+	if (!is_limited(account))
+		return UINT64_MAX;
+	return u64_less(account->limit, MEMORY_PROGRAM + kept(account) + account->part[MEMORY_VIEWS]) / POOL_SHARE;
 }
 
 uint64_t memory_account_room(const struct memory_account *account)

@@ -26,9 +26,10 @@ enum memory_part {
 	MEMORY_FIXED, /* kept: open stores and consumer groups, with their indexes */
 	MEMORY_CONNECTIONS, /* kept: QUIC, clients and the catalog */
 	MEMORY_PAYLOADS, /* every blob: log entries, messages, pages, events and chunks of snapshots */
-	MEMORY_VIEWS, /* replaced entries that snapshots retain */
+	MEMORY_VIEWS, /* replaced entries that snapshots retain; they shrink the pool as kept memory does */
 	MEMORY_RECORDS, /* the records that consumer groups have read ahead */
 	MEMORY_TRANSFERS, /* reserved for reads, and for data in transit */
+	MEMORY_TABLES, /* the indexes of logs and histories, sessions, requests and scratch buffers */
 	MEMORY_PARTS
 };
 
@@ -38,10 +39,12 @@ enum memory_purpose {
 	CLAIM_CONNECTIONS,
 	CLAIM_VIEWS,
 	CLAIM_RECORDS,
+	CLAIM_TABLES,
 	CLAIM_WINDOWS, /* the growth of QUIC windows */
 	CLAIM_APPENDS, /* entries for a follower, until it has stored them */
 	CLAIM_PROPOSALS, /* commands for a leader, until they are applied */
-	CLAIM_FETCHES, /* pages and chunks from other members, until they are stored */
+	CLAIM_CHUNKS, /* parts of a snapshot from other members, until they are stored */
+	CLAIM_FETCHES, /* the same for pages of a stream */
 	CLAIM_READS, /* pages from the disk */
 	CLAIM_DELIVERIES, /* records for consumers */
 	CLAIM_PURPOSES

@@ -199,6 +199,15 @@ void stream_replica_flush(struct stream_replica *replica)
 	replica->flush_at = MSEC_NEVER;
 }
 
+/* Waiting batches only save syncs, so they may take the pool while at least half of it is free. */
+static bool is_worth_flushing(const struct stream_replica *replica)
+{
+	const struct memory_account *account = group_memory_account(replica->options.group);
+
+	return replica->backlog_bytes >= FLUSH_BYTES ||
+		(replica->backlog_bytes > MEMORY_SMALL && memory_account_room(account) <= memory_account_pool(account) / 2);
+}
+
 static void flush_if_due(struct stream_replica *replica)
 {
 	/* A comparison with the tail, a rewrite and an archive do not wait. */
@@ -207,7 +216,7 @@ static void flush_if_due(struct stream_replica *replica)
 
 	if (replica->flush_at == MSEC_NEVER && next_to_flush(replica))
 		replica->flush_at = replica->now + replica->options.flush_delay;
-	if (replica->now >= replica->flush_at || replica->backlog_bytes >= FLUSH_BYTES || !is_routine)
+	if (replica->now >= replica->flush_at || !is_routine || is_worth_flushing(replica))
 		stream_replica_flush(replica);
 }
 
@@ -553,8 +562,7 @@ msec stream_replica_deadline(const struct stream_replica *replica)
 
 	if (replica->needs_turn)
 		return replica->now;
-	if (replica->comparison.term != 0)
-		due = msec_min(due, replica->comparison.due);
+	due = msec_min(due, stream_compare_deadline(replica));
 	if (replica->propose_at > replica->now)
 		due = msec_min(due, replica->propose_at);
 	due = msec_min(due, stream_tail_deadline(replica));

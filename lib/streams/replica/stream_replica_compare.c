@@ -4,14 +4,17 @@
  * They differ only if a restored voter has made the stream lose records. A record that either side has deleted or cannot
  * read counts as equal.
  */
+#include "consensus/member/group_memory.h"
 #include "core/base/minmax.h"
 #include "streams/replica/stream_replica_internal.h"
 
 #define COMPARE_RETRY 500 /* msec */
+#define PAGES_SIZE (2 * (uint64_t)MIB) /* ours and the leader's */
 
 void stream_compare_cancel(struct stream_replica *replica)
 {
 	blob_drop(replica->comparison.page);
+	memory_claim_fini(&replica->comparison.claim);
 	replica->comparison = (struct journal_comparison){0};
 }
 
@@ -88,6 +91,18 @@ void stream_compare_on_message(struct stream_replica *replica, msec now, const s
 	}
 }
 
+/* The claim lasts until the leader answers, so it is in that leader's own queue. */
+static bool claim_pages(struct stream_replica *replica)
+{
+	struct memory_claim *claim = &replica->comparison.claim;
+	const struct group *group = replica->options.group;
+	struct id leader = group_annex_view(group).leader;
+
+	if (claim->queue == NULL)
+		memory_claim_init(claim, group_memory_account(group), CLAIM_FETCHES, &leader);
+	return claim->bytes > 0 || memory_claim_request(claim, PAGES_SIZE, group_memory_transfer_max(group));
+}
+
 void stream_compare_turn(struct stream_replica *replica)
 {
 	struct journal_comparison *comparison = &replica->comparison;
@@ -111,6 +126,16 @@ void stream_compare_turn(struct stream_replica *replica)
 		conclude(replica, replica->now, true);
 		return;
 	}
+	if (!claim_pages(replica))
+		return;
 	comparison->due = replica->now + COMPARE_RETRY;
 	stream_fetch_start(replica, &(struct record_fetch){.done = ask_leader, .offset = end - 1, .is_local = true});
+}
+
+msec stream_compare_deadline(const struct stream_replica *replica)
+{
+	const struct journal_comparison *comparison = &replica->comparison;
+	bool waits = comparison->claim.wanted > 0 && !memory_claim_is_due(&comparison->claim);
+
+	return comparison->term == 0 || waits ? MSEC_NEVER : comparison->due;
 }

@@ -2,7 +2,10 @@
  * stream_replica_fetch.c - finds a record in the backlog, in the journal, or at the other replicas, one after another.
  *
  *      NEW --> READING --(unreadable)--> SEARCHING <--> ASKING;  each may lead to DONE
+ *
+ * A fetch stays NEW or SEARCHING while it waits for the memory of its page.
  */
+#include "consensus/member/group_memory.h"
 #include "core/base/backoff.h"
 #include "core/base/minmax.h"
 #include "core/wire/skill.h"
@@ -10,11 +13,15 @@
 
 #define CONNECT_WITHIN 5000 /* msec after a start, in which running standbys have usually connected */
 #define FETCHES_MAX 64 /* beyond these, requests of peers and clients are refused */
+#define READ_COPIES 2 /* of a page, while it is read */
+#define READS_SHARE 4 /* all reads may take this fraction of the pool */
+#define PAGES_IN_TRANSIT 4 /* bulk pages shrink until this many fit in the queue of the account */
 
 static const struct backoff patience_backoff = {.min = 1000, .max = 64000, .growth_percent = 100};
 
 static void finish(struct record_fetch *fetch, enum fetch_outcome outcome)
 {
+	memory_claim_cancel(&fetch->claim);
 	fetch->outcome = outcome;
 	fetch->phase = FETCH_IS_DONE;
 }
@@ -23,10 +30,31 @@ static void free_fetch(struct stream_replica *replica, struct record_fetch *fetc
 {
 	list_remove(&fetch->link);
 	replica->fetch_count--;
+	memory_claim_fini(&fetch->claim);
 	buffer_fini(&fetch->page);
 	id_table_fini(&fetch->asked);
 	id_table_fini(&fetch->lacking);
 	memory_free(fetch);
+}
+
+/* Returns false while the fetch must wait. */
+static bool claim_page(const struct stream_replica *replica, struct record_fetch *fetch, enum memory_purpose purpose)
+{
+	struct memory_account *account = group_memory_account(replica->options.group);
+
+	if (fetch->claim.bytes > 0)
+		return true;
+	if (fetch->claim.wanted == 0)
+		memory_claim_init(&fetch->claim, account, purpose, NULL);
+	if (purpose == CLAIM_READS)
+		return memory_claim_request(&fetch->claim, READ_COPIES * fetch->size,
+			memory_account_pool(account) / READS_SHARE);
+	return memory_claim_request(&fetch->claim, fetch->size, group_memory_transfer_max(replica->options.group));
+}
+
+size_t stream_fetch_bulk_size(const struct stream_replica *replica)
+{
+	return u64_min(group_memory_transfer_max(replica->options.group) / PAGES_IN_TRANSIT, FETCH_BULK);
 }
 
 /* ---- this replica ---- */
@@ -47,6 +75,7 @@ static bool set_page(struct record_fetch *fetch, struct bytes page, uint64_t end
 static void on_unreadable(struct record_fetch *fetch, uint64_t end)
 {
 	ASSERT(end > fetch->offset && fetch->page.size == 0);
+	memory_claim_fini(&fetch->claim);
 	fetch->end = fetch->unreadable_end = end;
 	fetch->phase = FETCH_IS_SEARCHING;
 	if (fetch->is_local)
@@ -82,6 +111,8 @@ static void look_here(struct stream_replica *replica, struct record_fetch *fetch
 	struct stream_disk_status disk = disk_for(replica, fetch);
 
 	if (fetch->offset < disk.synced) {
+		if (!claim_page(replica, fetch, CLAIM_READS))
+			return;
 		fetch->phase = FETCH_IS_READING;
 		*(struct record_fetch **)queue_put(&replica->reading, sizeof(struct record_fetch *)) = fetch;
 		replica->options.disk->read(replica->options.disk_self, fetch->offset, fetch->size);
@@ -162,6 +193,8 @@ static void ask_next(struct stream_replica *replica, struct record_fetch *fetch)
 		finish(fetch, is_lost ? FETCH_MISSING : FETCH_UNDECIDED);
 		return;
 	}
+	if (!claim_page(replica, fetch, CLAIM_FETCHES))
+		return;
 	replica->patience = msec_max(replica->patience, patience_backoff.min);
 	fetch->phase = FETCH_IS_ASKING;
 	fetch->source = *source;
@@ -306,7 +339,9 @@ msec stream_fetch_deadline(const struct stream_replica *replica)
 	msec due = MSEC_NEVER;
 
 	LIST_EACH_OF (const struct record_fetch, fetch, link, &replica->fetches)
-		if (fetch->phase == FETCH_IS_ASKING)
+		if (memory_claim_is_due(&fetch->claim))
+			due = replica->now;
+		else if (fetch->phase == FETCH_IS_ASKING)
 			due = msec_min(due, fetch->timeout_at);
 	return due;
 }

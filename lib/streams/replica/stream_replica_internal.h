@@ -13,6 +13,7 @@
 #define REPLICATED_STREAM_REPLICA_INTERNAL_H
 
 #include "core/base/list.h"
+#include "core/base/memory_account.h"
 #include "core/base/queue.h"
 #include "core/base/table.h"
 #include "consensus/member/group_annex.h"
@@ -50,6 +51,7 @@ struct record_fetch {
 
 	struct list link;
 	enum { FETCH_IS_NEW, FETCH_IS_READING, FETCH_IS_SEARCHING, FETCH_IS_ASKING, FETCH_IS_DONE } phase;
+	struct memory_claim claim; /* of the read, and then of the request to another replica */
 	uint64_t unreadable_end; /* of the records that this replica lacks */
 	struct id_table asked, lacking; /* sets of peers */
 	bool is_reported_lost; /* a peer has answered with LOST */
@@ -71,6 +73,7 @@ struct journal_comparison {
 	msec due; /* the next attempt */
 	uint64_t end; /* the record before this offset is compared */
 	struct blob *page; /* ours, from that record on; NULL: not read yet */
+	struct memory_claim claim; /* for both pages */
 	uint64_t end_limit; /* the end of the stream in the leader's status; UINT64_MAX: none has arrived */
 };
 
@@ -135,6 +138,8 @@ struct stream_replica {
 	struct ranges damaged, lost;
 	struct repair_job copy, repair, scan;
 	uint64_t copied; /* records */
+	struct memory_claim unsynced_copy; /* the copied pages that wait for the journal's sync, */
+	uint64_t unsynced_copy_end; /* and their end */
 	uint64_t copy_term; /* in which the journal first got copied records that the log has not reached; 0: it has none */
 	uint64_t deletion_term; /* our term when `retained.first` last rose */
 	uint64_t rewrite_from; /* the journal from here on is to become its tail; UINT64_MAX: no */
@@ -194,6 +199,7 @@ bool stream_clock_next_expiry(const struct stream_replica *replica, uint64_t ter
 
 /* stream_replica_fetch.c */
 void stream_fetch_start(struct stream_replica *replica, const struct record_fetch *request); /* ignores a duplicate */
+size_t stream_fetch_bulk_size(const struct stream_replica *replica); /* bytes of a page for a background job */
 bool stream_fetch_has_room(const struct stream_replica *replica); /* for requests of peers and clients */
 void stream_fetch_on_message(struct stream_replica *replica, const struct id *from, const struct stream_peer_message *message);
 void stream_fetch_turn(struct stream_replica *replica);
@@ -204,6 +210,7 @@ void stream_fetch_cancel_all(struct stream_replica *replica);
 void stream_compare_on_message(struct stream_replica *replica, msec now, const struct id *from,
 	const struct stream_peer_message *message);
 void stream_compare_turn(struct stream_replica *replica);
+msec stream_compare_deadline(const struct stream_replica *replica);
 void stream_compare_cancel(struct stream_replica *replica);
 
 /* stream_replica_repair.c */

@@ -5,6 +5,7 @@
  *      scan     reads the whole journal, slowly unless a drain waits; any failed read marks its records as damaged
  *      repair   patches damaged records. Only a later successful read clears the mark
  */
+#include "consensus/member/group_memory.h"
 #include "core/base/minmax.h"
 #include "streams/replica/stream_replica_internal.h"
 
@@ -14,6 +15,26 @@
 #define SCAN_STEP 100 /* msec between two reads of plain records, which gives about 10 MB/s */
 #define SCAN_PAUSE_MIN 10000 /* msec between two passes */
 #define SCAN_PAUSE_FACTOR 20 /* times the duration of the last pass */
+#define UNSYNCED_COPY_MAX (12 * (uint64_t)MIB)
+
+/* Further copies of all streams wait for a slow disk. The journal refuses appends before it holds UNSYNCED_COPY_MAX. */
+static void hold_until_synced(struct stream_replica *replica, size_t size)
+{
+	struct memory_claim *claim = &replica->unsynced_copy;
+
+	if (claim->queue == NULL)
+		memory_claim_init(claim, group_memory_account(replica->options.group), CLAIM_FETCHES, NULL);
+	memory_claim_set(claim, u64_min(claim->bytes + size, UNSYNCED_COPY_MAX));
+	replica->unsynced_copy_end = stream_replica_disk(replica).written;
+}
+
+static void release_if_synced(struct stream_replica *replica)
+{
+	struct stream_disk_status disk = stream_replica_disk(replica);
+
+	if (disk.synced >= u64_min(replica->unsynced_copy_end, disk.written) || disk.is_full)
+		memory_claim_fini(&replica->unsynced_copy);
+}
 
 static void finish_copy(struct stream_replica *replica, const struct record_fetch *fetch)
 {
@@ -25,6 +46,7 @@ static void finish_copy(struct stream_replica *replica, const struct record_fetc
 	if (leaves_hole && stream_tail_leave_hole(replica, fetch->end))
 		ranges_add(&replica->damaged, fetch->offset, fetch->end);
 	if (stream_replica_disk(replica).written > disk.written) {
+		hold_until_synced(replica, fetch->page.size);
 		replica->tail.term = raft_term(group_raft(replica->options.group));
 		if (replica->copy_term == 0)
 			replica->copy_term = replica->tail.term;
@@ -87,7 +109,9 @@ static void continue_repair(struct stream_replica *replica)
 		replica->repair = (struct repair_job){.due = replica->now + REPAIR_PAUSE};
 	else
 		start(replica, &replica->repair,
-			&(struct record_fetch){.done = finish_repair, .offset = offset, .size = FETCH_BULK});
+			&(struct record_fetch){.done = finish_repair,
+				.offset = offset,
+				.size = stream_fetch_bulk_size(replica)});
 }
 
 /* A pass has a fixed end, because publishers may be faster than the scan. */
@@ -114,6 +138,7 @@ static void continue_scan(struct stream_replica *replica)
 
 void stream_repair_restart(struct stream_replica *replica)
 {
+	memory_claim_fini(&replica->unsynced_copy);
 	ranges_fini(&replica->damaged);
 	ranges_fini(&replica->lost);
 	replica->blocked_at = replica->rewrite_from = UINT64_MAX;
@@ -140,11 +165,13 @@ bool stream_repair_is_pending(const struct stream_replica *replica)
 
 void stream_repair_turn(struct stream_replica *replica)
 {
+	if (replica->unsynced_copy.bytes > 0)
+		release_if_synced(replica);
 	if (replica->now >= copy_due(replica))
 		start(replica, &replica->copy,
 			&(struct record_fetch){.done = finish_copy,
 				.offset = stream_replica_gap(replica).first,
-				.size = FETCH_BULK});
+				.size = stream_fetch_bulk_size(replica)});
 	if (replica->now >= repair_due(replica))
 		continue_repair(replica);
 	if (replica->now >= replica->scan.due)

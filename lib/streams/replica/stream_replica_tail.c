@@ -222,7 +222,7 @@ void stream_tail_turn(struct stream_replica *replica)
 		stream_fetch_start(replica,
 			&(struct record_fetch){.done = on_page,
 				.offset = tail->first,
-				.size = FETCH_BULK,
+				.size = stream_fetch_bulk_size(replica),
 				.is_local = true,
 				.is_in_tail = true});
 	}

@@ -476,6 +476,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_item(&(struct report_item){REPORT_MEMORY, .memory = {3, 2, 1}});
 	say_item(&(struct report_item){REPORT_SIZE, .size = {named("group"), 1, UINT64_MAX}});
 	say_item(&(struct report_item){REPORT_BACKLOG, .backlog.delay = {DELAY_KEY_LIMIT, 1, 2}});
+	say_item(&(struct report_item){REPORT_ACCOUNT, .account = {1, {2, 3, 4, 5, 6, 7, 8, 9}}});
 	speech_end(&speech);
 	entry_drop(entry);
 }

@@ -173,6 +173,8 @@ static void sessions_retain_fewer_results_near_a_memory_limit(void **state)
 	for (size_t i = 0; i < 400; i++)
 		assert_int_equal(propose(&c, 0, first_seal(&c, 0)).reason, OK);
 	assert_in_range(group_memory_use(c.node[0].group).log, 1u << 20, 10u << 20);
+	cluster_run(&c, 10000); /* no further entry makes the last sessions idle */
+	assert_in_range(group_memory_use(c.node[0].group).log, 1u << 19, 2u << 20);
 	cluster_fini(&c);
 }
 

@@ -248,7 +248,19 @@ bool group_annex_exists(const struct group *group)
 struct memory_use group_memory_use(const struct group *group)
 {
 	(void)group;
-	return (struct memory_use){0};
+	return (struct memory_use){.idle_max = UINT64_MAX};
+}
+
+void group_memory_attach(struct group *group, struct memory_account *account)
+{
+	(void)group;
+	(void)account;
+}
+
+enum memory_wait group_memory_wait(const struct group *group)
+{
+	(void)group;
+	return MEMORY_WAIT_NONE;
 }
 
 const struct voter_budgets *group_memory_voters(const struct group *group)

@@ -10,9 +10,9 @@ from .world import World
 STREAM_SIZE_MAX = 24 * MIB      # on disk
 
 
-def restore_map(world: World, draw: random.Random) -> None:
+def restore_map(world: World, source: Collection) -> bool:
+    """Return False if the restore was refused."""
     session, target = world.session, world.restored
-    source = draw.choice(sorted(world.maps, key=Collection.content_size)[-2:])
     with source.lock:
         session.insist("mosaik-backup", "save", "--force", "map.backup", source.name, *WAIT)
         saved = dict(source.confirmed)
@@ -22,6 +22,15 @@ def restore_map(world: World, draw: random.Random) -> None:
         target.verify()
         session.count("restored maps")
     target.clear()
+    return command.status == 0
+
+
+def restore_smallest_map(world: World) -> bool:
+    source = min(world.maps, key=Collection.content_size)
+    if restore_map(world, source):
+        return True
+    source.shrink()
+    return False
 
 
 def restore_stream(world: World, source: Stream) -> None:
@@ -44,7 +53,9 @@ def restore_stream(world: World, source: Stream) -> None:
 
 def backup(world: World, draw: random.Random) -> None:
     session = world.session
-    restore_map(world, draw)
+    restore_map(world, draw.choice(sorted(world.maps, key=Collection.content_size)[-2:]))
+    # The budget may lack room for a copy of a large map, but every seed must complete one restore.
+    session.eventually("a map is restored", lambda: session.counts["restored maps"] or restore_smallest_map(world))
     small = [stream for stream in world.streams
              if stream.confirmed and sum(batch.disk_size for batch in stream.offered) < STREAM_SIZE_MAX]
     if small and not world.replayed.confirmed:

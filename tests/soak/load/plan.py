@@ -5,7 +5,7 @@ from collections import Counter
 MIB = 1 << 20
 SMALLEST_LIMIT = 128 * MIB
 STORES_MAX = 60
-STREAMS_MAX = 12
+STREAMS_MAX = 10
 ULIMIT_STORES_MAX = 10      # ulimit -d also counts 3 MiB that each store hardly uses
 KINDS = ["map", "stream", "set", "vec", "cell", "once", "pqueue", "group"]
 SPARES = [("map", "restored"), ("stream", "replayed"), ("map", "split")]    # for the activities backup and resolve

@@ -9,7 +9,7 @@ import re
 import select
 import time
 
-INTERVAL = 0.02     # seconds
+INTERVAL = 0.01     # seconds
 RSS_ANON = re.compile(rb"RssAnon:\s*(\d+)")
 
 

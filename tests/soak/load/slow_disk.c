@@ -1,4 +1,4 @@
-/* For LD_PRELOAD. While the symbolic link $SLOW_DISK exists, each sync takes as many milliseconds longer as its target names. */
+/* For LD_PRELOAD. While the symbolic link $SLOW_DISK exists, its target is the delay of each sync in milliseconds. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

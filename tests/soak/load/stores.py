@@ -84,7 +84,7 @@ class Collection(Store):
         lost = Counter(batch.number for batch, count in self.confirmed.items() for index in range(count)
                        if (batch.number, index) not in found)
         require(not lost, f"{source} has lost confirmed entries; their number by batch: {dict(lost)}")
-        self.session.count("entries", sum(self.confirmed.values()))
+        self.session.count("entries verified", sum(self.confirmed.values()))
 
     def verify(self) -> None:
         def attempt() -> bool:
@@ -146,7 +146,7 @@ class Register(Store):
             value = self.session.insist(self.program, "get", self.name, allowed=(1,)).output
             require(value == self.confirmed or any(value == batch.record(0) for batch in self.uncertain),
                     f"{self.name} has {value[:40]!r} instead of {self.confirmed[:40]!r}")
-            self.session.count("entries", bool(self.confirmed))
+            self.session.count("entries verified", bool(self.confirmed))
 
     def clear(self) -> None:
         if self.kind == "cell":
@@ -177,4 +177,4 @@ class Log(Store):
             self.confirmed = {position: command for position, command in self.confirmed.items() if position >= first}
             lost = [position for position, command in self.confirmed.items() if retained.get(position) != command]
             require(not lost, f"{self.name} has lost {len(lost)} confirmed commands: {lost[:10]}")
-            self.session.count("commands", len(self.confirmed))
+            self.session.count("commands verified", len(self.confirmed))

@@ -51,8 +51,8 @@ class Stream:
         for batch in confirmed:
             require(counts[batch] == batch.count,
                     f"{self.name} has {counts[batch]} of the {batch.count} confirmed records of batch {batch.number}")
-            self.session.count("records", batch.count)
-            self.session.count("record bytes", batch.total)
+            self.session.count("records verified", batch.count)
+            self.session.count("record bytes verified", batch.total)
         return keys
 
 

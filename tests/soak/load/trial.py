@@ -37,7 +37,7 @@ def check(world: World) -> None:
     session, cluster = world.session, world.cluster
     tasks = [partial(finish_stream, stream) for stream in [*world.streams, world.replayed]]
     session.parallel(tasks + [store.verify for store in world.stores], 4)
-    require(session.counts["entries"] and session.counts["records"], "no write was confirmed")
+    require(session.counts["entries verified"] and session.counts["records verified"], "no write was confirmed")
     session.parallel([store.clear for store in world.stores], 4)
     session.eventually("mosaik status is healthy", lambda: cluster.status().get("status") == "healthy", 1)
     session.count("MiB on disk", sum(path.lstat().st_blocks for path in session.directory.rglob("*") if path.exists()) // 2048)

@@ -25,6 +25,7 @@ class Schedule:
         self.finished: Counter[str] = Counter()
         self.partners: dict[str, set[str]] = defaultdict(set)
         self.end = 0.0
+        self.longest = (0.0, "none")    # seconds and name
 
     def run(self) -> None:
         self.end = self.session.elapsed() + self.world.seconds
@@ -47,8 +48,9 @@ class Schedule:
                 if name:
                     self.begin(name)
             if name:
+                begun = self.session.elapsed()
                 ACTIVITIES[name](self.world, random.Random(f"{self.seed} {name} {self.started[name]}"))
-                self.conclude(name)
+                self.conclude(name, self.session.elapsed() - begun)
             self.session.pause(draw.uniform(0.2, 1.5))
 
     def begin(self, name: str) -> None:
@@ -59,8 +61,9 @@ class Schedule:
         self.started[name] += 1
         self.session.note(f"begin {name} {self.started[name]}")
 
-    def conclude(self, name: str) -> None:
+    def conclude(self, name: str, seconds: float) -> None:
         with self.session.lock:
+            self.longest = max(self.longest, (seconds, name))
             self.session.note(f"end {name} {self.started[name]}")
             self.session.running.remove(name)
             self.finished[name] += 1

@@ -65,7 +65,8 @@ def report(seed: int, cluster: Cluster, schedule: Schedule) -> None:
     print(f"  runs (other activities overlapped): {schedule}")
     for daemon in cluster.all_daemons:
         print(f"  {daemon.name}: peak {daemon.peak / MIB:.1f} of {daemon.limit // MIB} MiB {daemon.peak_moment}")
-    print(f"  longest gap between samples: {cluster.longest_gap} ms")
+    print(f"  longest run: {schedule.longest[1]}, {schedule.longest[0]:.0f} s; "
+          f"longest gap between samples: {cluster.longest_gap} ms")
     print("  counts:", ", ".join(f"{what} {count}" for what, count in sorted(session.counts.items())))
     for daemon in cluster.daemons if session.failure else ():
         print(f"  {daemon.name}: last metrics and log")

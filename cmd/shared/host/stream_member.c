@@ -6,10 +6,12 @@
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/host/stream_faults.h"
 #include "disk/journal/replica_journal.h"
+#include "node/node_memory.h"
 #include "node/stream_readers.h"
 
 #define READY_TICKET (STREAM_REPLICA_TICKET + 1)
 #define READY_RETRY 100 /* msec */
+#define FIXED_SIZE (128u << 10) /* bytes beyond those of any store: the tables of the state and of the journal */
 
 _Static_assert(READY_TICKET < STREAM_READERS_TICKETS, "each part has its own tickets");
 
@@ -19,6 +21,7 @@ struct stream_member {
 	struct stream_replica *replica;
 	struct stream_readers readers;
 	struct stream_faults faults;
+	struct memory_claim fixed_claim;
 	msec ready_check_at; /* MSEC_NEVER: its linearizable read is open, or has succeeded */
 	bool is_ready;
 };
@@ -58,6 +61,8 @@ int stream_member_open(struct participant *participant, struct group *group, voi
 	struct stream_member *member = memory_new(sizeof *member);
 
 	replica_journal_attach(files, runtime_loop(runtime));
+	memory_claim_init(&member->fixed_claim, node_memory_account(runtime_node(runtime)), CLAIM_FIXED, NULL);
+	memory_claim_set(&member->fixed_claim, FIXED_SIZE);
 	member->participant = participant;
 	member->files = files;
 	member->replica = stream_replica_new(&replica, runtime_now(runtime));
@@ -86,6 +91,7 @@ void stream_member_close(struct stream_member *member)
 		stream_replica_flush(member->replica);
 	stream_replica_free(member->replica);
 	replica_journal_close(member->files, &member->participant->session->closing_stores);
+	memory_claim_fini(&member->fixed_claim);
 	memory_free(member);
 }
 

@@ -5,11 +5,11 @@
 
 #define POOL_SHARE 4 /* the claims of all links take at most this fraction of the pool */
 
-static void hold(struct intake_turn *turn, size_t bytes)
+static void release(struct intake_turn *turn)
 {
-	memory_claim_set(&turn->claim, bytes);
-	if (bytes == 0)
-		list_remove(&turn->in_holding);
+	memory_claim_set(&turn->claim, 0);
+	list_remove(&turn->in_holding);
+	turn->unanswered = 0;
 }
 
 static void stop_waiting(struct intake_turn *turn)
@@ -40,8 +40,7 @@ bool intake_run(struct intake *intake, msec now)
 	LIST_EACH_OF_SAFE (struct intake_turn, turn, in_holding, &intake->holding) {
 		if (now < turn->expires)
 			break;
-		turn->granted = 0;
-		hold(turn, 0);
+		release(turn);
 	}
 	LIST_EACH_OF_SAFE (struct intake_turn, turn, in_waiting, &intake->waiting) {
 		if (!memory_claim_is_due(&turn->claim))
@@ -65,7 +64,7 @@ void intake_turn_fini(struct intake_turn *turn)
 	if (turn->intake == NULL)
 		return;
 	stop_waiting(turn);
-	hold(turn, 0);
+	release(turn);
 	memory_claim_fini(&turn->claim);
 	turn->intake = NULL;
 }
@@ -88,17 +87,17 @@ bool intake_may_read(struct intake_turn *turn, msec now, struct frame_reader *re
 		return true;
 	size_t progress = blob_size(reader->body);
 
-	if (turn->granted > 0) {
+	if (turn->claim.bytes > 0 && turn->unanswered == 0) {
 		if (progress >= turn->progress + MEMORY_SMALL)
 			renew(turn, now, progress);
 		return true;
 	}
+	release(turn);
 	if (!memory_claim_request(&turn->claim, reader->body_size, memory_account_pool(turn->intake->account) / POOL_SHARE)) {
 		start_waiting(turn, reader);
 		return false;
 	}
 	stop_waiting(turn);
-	turn->granted = reader->body_size;
 	renew(turn, now, progress);
 	return true;
 }
@@ -108,11 +107,12 @@ void intake_received(struct intake_turn *turn)
 	if (turn->intake == NULL)
 		return;
 	stop_waiting(turn); /* the rest of the message was already in transit */
-	turn->granted = 0;
+	if (turn->claim.bytes > 0)
+		turn->unanswered++;
 }
 
 void intake_answered(struct intake_turn *turn)
 {
-	if (turn->intake != NULL)
-		hold(turn, turn->granted);
+	if (turn->unanswered > 0 && --turn->unanswered == 0)
+		release(turn);
 }

@@ -2,8 +2,8 @@
  * intake.h - lets clients send their large messages in turns, so that those messages fit the pool of the memory account.
  *
  * A link claims the size of a message as soon as it knows it, and reads no more until the claim is granted. The claim lasts
- * until the link sends its next message, which is usually the answer. A link that stalls for a second loses its claim, so a
- * frozen client delays others only that long. Messages up to MEMORY_SMALL never wait.
+ * until the link has sent as many messages as it has received since, or begins its next large one. A link that stalls for a
+ * second loses its claim, so a frozen client delays others only that long. Messages up to MEMORY_SMALL never wait.
  *
  * Links of members must not use it, because their messages may be needed for an answer.
  */
@@ -28,8 +28,8 @@ struct intake_turn {
 	void (*resume)(void *link);
 	void *link;
 	struct memory_claim claim;
-	size_t granted; /* the part of the claim for the unfinished message, in bytes; 0: none */
-	size_t progress; /* bytes of that message when `expires` was set */
+	size_t unanswered; /* messages since the claim was granted; 0 while the large one is unfinished */
+	size_t progress; /* bytes of the large message when `expires` was set */
 	msec expires;
 	struct list in_waiting, in_holding;
 };

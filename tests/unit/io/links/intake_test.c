@@ -89,6 +89,8 @@ static void a_turn_lasts_until_the_answer(void **state)
 	assert_in_range(second.reader.body->capacity, 0, KIB);
 	intake_answered(&first.turn); /* to an earlier message */
 	receive(&first, 0, LARGE);
+	intake_received(&first.turn); /* a health check */
+	intake_answered(&first.turn);
 	assert_false(intake_run(&intake, 0));
 	intake_answered(&first.turn);
 	assert_true(intake_run(&intake, 0));

@@ -26,14 +26,14 @@ static void renew(struct intake_turn *turn, msec now, size_t progress)
 	list_append(&turn->intake->holding, &turn->in_holding);
 }
 
-void intake_init(struct intake *intake, struct memory_account *account)
+void intake_init(struct client_intake *intake, struct memory_account *account)
 {
 	intake->account = account;
 	list_init(&intake->waiting);
 	list_init(&intake->holding);
 }
 
-bool intake_run(struct intake *intake, msec now)
+bool intake_run(struct client_intake *intake, msec now)
 {
 	bool has_resumed = false;
 
@@ -51,7 +51,7 @@ bool intake_run(struct intake *intake, msec now)
 	return has_resumed;
 }
 
-void intake_turn_init(struct intake_turn *turn, struct intake *intake, void (*resume)(void *link), void *link)
+void intake_turn_init(struct intake_turn *turn, struct client_intake *intake, void (*resume)(void *link), void *link)
 {
 	*turn = (struct intake_turn){.intake = intake, .resume = resume, .link = link};
 	list_init(&turn->in_waiting);

@@ -16,7 +16,7 @@
 
 #define INTAKE_STALL_MAX 1000 /* msec in which a link must receive MEMORY_SMALL bytes, or send its answer */
 
-struct intake {
+struct client_intake {
 	struct memory_account *account;
 	struct list waiting; /* struct intake_turn, in the order of their claims */
 	struct list holding; /* struct intake_turn, by `expires` */
@@ -24,7 +24,7 @@ struct intake {
 
 /* The state of one link. If it is all zero, the link never waits. */
 struct intake_turn {
-	struct intake *intake;
+	struct client_intake *intake;
 	void (*resume)(void *link);
 	void *link;
 	struct memory_claim claim;
@@ -34,12 +34,12 @@ struct intake_turn {
 	struct list in_waiting, in_holding;
 };
 
-void intake_init(struct intake *intake, struct memory_account *account); /* borrows the account */
-/* Ends stalled turns, and resumes the links whose turn has come. Returns whether there was one. Call it at least once a second. */
-bool intake_run(struct intake *intake, msec now);
+void intake_init(struct client_intake *intake, struct memory_account *account); /* borrows the account */
+/* Ends stalled turns, and resumes the links that are due. Returns whether one was. Call it at least once a second. */
+bool intake_run(struct client_intake *intake, msec now);
 
 /* intake: may be NULL. resume: must call intake_may_read, and read on if that allows it. The turn must not be moved. */
-void intake_turn_init(struct intake_turn *turn, struct intake *intake, void (*resume)(void *link), void *link);
+void intake_turn_init(struct intake_turn *turn, struct client_intake *intake, void (*resume)(void *link), void *link);
 void intake_turn_fini(struct intake_turn *turn); /* may be repeated */
 /* Call it after the reader has taken bytes. If the link must wait, the reader's buffer shrinks to its content. */
 bool intake_may_read(struct intake_turn *turn, msec now, struct frame_reader *reader);

@@ -31,7 +31,7 @@
 
 struct access;
 struct access_peer;
-struct intake;
+struct client_intake;
 struct links;
 struct quic;
 struct udp_counters;
@@ -74,7 +74,7 @@ struct links_options {
 	bool shares;                        /* links of all protocols to a peer that we dial use one connection, if it knows how */
 	struct access *access;              /* borrowed; NULL: no host file, so every peer with the network secret is admitted */
 	peer_check_sink *on_peer_check;   /* may be NULL */
-	struct intake *intake;              /* borrowed; NULL: the messages of clients never wait */
+	struct client_intake *intake;       /* borrowed; NULL: the messages of clients never wait */
 	bool is_idle;                       /* see quic_options */
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* true: extend the window when received() returns */
 	/* Called before ops->sent if the link's send growth has changed; see links_allow_growth. May be NULL. */

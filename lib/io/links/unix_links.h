@@ -28,7 +28,7 @@ struct unix_links_options {
 	bool (*is_listed)(void *self, const struct id *peer);         /* clients may not use the id of a listed node */
 	struct access *access;     /* this and the next: as in links_options */
 	peer_check_sink *on_peer_check;
-	struct intake *intake;     /* as in links_options */
+	struct client_intake *intake;     /* as in links_options */
 	const struct log *log;     /* borrowed */
 	msec handshake_timeout;    /* for each step of a client's handshake; 0: UNIX_HANDSHAKE_TIMEOUT */
 };

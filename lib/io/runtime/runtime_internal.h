@@ -51,7 +51,7 @@ struct runtime_memory {
 	enum { RUNTIME_MEMORY_UNLIMITED, RUNTIME_MEMORY_COUNTED, RUNTIME_MEMORY_AUDITED } phase;
 	struct memory_claim connections, windows;
 	struct allocator_watch watch;
-	struct intake intake;
+	struct client_intake intake;
 };
 
 struct runtime {

@@ -16,7 +16,7 @@ struct sender {
 };
 
 static struct memory_account *account;
-static struct intake intake;
+static struct client_intake intake;
 
 static int open_intake(void **state)
 {

@@ -37,7 +37,7 @@ struct party {
 	uv_prepare_t prepare;
 	uv_timer_t limit;
 	struct unix_links *links;
-	struct intake *intake;
+	struct client_intake *intake;
 	struct buffer entry;
 	struct id binding;
 	bool is_node, is_stalled, has_default_timeout;
@@ -196,7 +196,7 @@ static pid_t node_process;
 
 static void run_node(int ready)
 {
-	struct intake intake;
+	struct client_intake intake;
 	struct party node = {.is_node = true, .intake = &intake};
 
 	intake_init(&intake, memory_account_new());

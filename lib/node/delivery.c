@@ -9,11 +9,11 @@
 
 #include <stdio.h>
 
-#include "consensus/service/memory_budget.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "node/node_card.h"
 #include "node/node_internal.h"
+#include "node/node_memory.h"
 
 #define CACHE_BYTES (4u * MIB) /* of the newest records */
 #define READ_TIMEOUT 2000 /* msec until a read without an answer is repeated */
@@ -27,7 +27,7 @@ struct stream_delivery {
 	struct producer *producer; /* NULL: this replica does not lead */
 	struct number_table reads; /* by offset: the time to repeat the read, as msec */
 	bool has_paused_group; /* as last reported */
-	msec measure_at, warn_at, due;
+	msec measure_at, warn_at, warn_room_at, due;
 };
 
 static struct outbox *outbox_of(const struct stream_delivery *delivery)
@@ -109,6 +109,7 @@ void delivery_lead(struct stream_delivery *delivery, msec now, uint64_t term, co
 	ASSERT(term > 0);
 	unlist(delivery, now); /* D1 */
 	delivery->producer = node_produce(delivery->options.node, now, delivery->options.name, &options);
+	leader_set_account(delivery->producer, node_memory_account(delivery->options.node));
 	delivery->due = now;
 	list(delivery, now, term);
 }
@@ -211,6 +212,17 @@ static void warn_older(struct stream_delivery *delivery, msec now, const struct 
 		delivery->options.name);
 }
 
+static void warn_no_room(struct stream_delivery *delivery, msec now)
+{
+	if (now < delivery->warn_room_at)
+		return;
+	delivery->warn_room_at = now + WARN_EVERY;
+	log_event(delivery->options.node->options.log, LOG_WARN, now, "streams",
+		"a new consumer group of stream '%s' is refused: the stream has %d groups, or this node has no memory for "
+		"another; delete a group, or raise --memory-limit",
+		delivery->options.name, STREAM_NAMES_MAX);
+}
+
 bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact)
 {
 	const struct delivery_options *options = &delivery->options;
@@ -225,6 +237,8 @@ bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct s
 		options->ops->barrier(options->self, fact->link);
 	else if (fact->kind == PRODUCER_REFUSED && fact->reason == ERROR_OLDER_RELEASE)
 		warn_older(delivery, now, &fact->peer);
+	else if (fact->kind == PRODUCER_REFUSED && fact->lacks_space)
+		warn_no_room(delivery, now);
 	blob_drop(fact->message);
 	return true;
 }
@@ -266,9 +280,9 @@ void delivery_turn(struct stream_delivery *delivery, msec now)
 {
 	if (delivery->producer == NULL)
 		return;
-	leader_set_buffers(delivery->producer, u64_max(memory_budget_buffers(delivery->options.node->groups), 1));
 	delivery->due = leader_put_checkpoints(delivery->producer, now, delivery->options.ops->put_group,
 		delivery->options.self, outbox_of(delivery));
+	delivery->due = msec_min(delivery->due, leader_release_memory(delivery->producer, now, outbox_of(delivery)));
 	start_reads(delivery, now);
 	if (now >= delivery->measure_at)
 		measure_backlogs(delivery, now);

@@ -9,6 +9,7 @@
 #include "node/stream_readers.h"
 
 #include "consensus/member/group_memory.h"
+#include "node/node_memory.h"
 #include "streams/records/record_cursor.h"
 
 #define CACHE_SHARE 8 /* the cache may take this fraction of the memory for the log */
@@ -214,6 +215,8 @@ bool stream_readers_open(struct stream_readers *readers, msec now, struct delive
 	options.ops = &ops;
 	options.self = readers;
 	readers->delivery = delivery_new(&options, now);
+	if (readers->delivery != NULL)
+		memory_claim_init(&readers->state_claim, node_memory_account(options.node), CLAIM_FIXED, NULL);
 	return readers->delivery != NULL;
 }
 
@@ -221,6 +224,7 @@ void stream_readers_close(struct stream_readers *readers, msec now)
 {
 	delivery_free(readers->delivery, now);
 	readers->delivery = NULL;
+	memory_claim_fini(&readers->state_claim);
 }
 
 bool stream_readers_on_fact(struct stream_readers *readers, msec now, const struct streams_fact *fact)
@@ -239,6 +243,7 @@ void stream_readers_on_answer(struct stream_readers *readers, msec now, const st
 void stream_readers_turn(struct stream_readers *readers, msec now)
 {
 	take_events(readers, now);
+	memory_claim_set(&readers->state_claim, stream_state_memory(group_state(readers->group)));
 	delivery_turn(readers->delivery, now);
 }
 

@@ -13,6 +13,7 @@ struct stream_readers {
 	struct stream_replica *replica;
 	struct stream_delivery *delivery; /* NULL: closed */
 	struct peer_condition ticket[POLICY_RULES_MAX];
+	struct memory_claim state_claim; /* see stream_state_memory */
 	uint64_t term; /* in which the replica serves; 0: it does not */
 	msec now; /* of the current call */
 };

@@ -16,6 +16,7 @@
 
 /* Limit for `finished`. Beyond it, the newest ranges are forgotten, so their records are redelivered. */
 #define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
+#define ALLOCATION_OVERHEAD 16 /* bytes */
 
 static void raise_to(uint64_t *value, uint64_t least)
 {
@@ -60,26 +61,35 @@ static void add_content(struct account *account, struct open_record *record)
 {
 	struct bytes rest = record->encoded, content;
 
-	account->open_bytes += record->encoded.size;
-	if (account->mode.order != ORDER_NONE && records_next(&rest, &content))
+	record->size = (uint32_t)record->encoded.size;
+	account->open_bytes += record->size;
+	if (!records_next(&rest, &content))
+		return;
+	record->head_size = (uint8_t)(record->size - content.size);
+	if (account->mode.order != ORDER_NONE)
 		key_queues_add(&account->keys, group_mode_key(&account->mode, content), record);
 }
 
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded)
 {
-	struct open_record *record = memory_new(sizeof *record + encoded.size);
+	size_t inline_size = encoded.size <= LEDGER_INLINE_MAX ? encoded.size : 0;
+	struct open_record *record = memory_new(sizeof *record + inline_size);
 
 	ASSERT(account->is_group && account->open_count < LEDGER_OPEN_MAX);
 	ASSERT(account->open_count == 0 || open_record_of(account->open.prev)->offset < offset);
 	record->offset = offset;
 	record->is_marked = offset < account->exposed;
-	if (encoded.size > 0)
-		memcpy(record->own, encoded.data, encoded.size);
-	record->encoded = bytes_of(record->own, encoded.size);
+	if (inline_size > 0)
+		memcpy(record->own, encoded.data, inline_size);
+	record->encoded = bytes_of(record->own, inline_size);
 	list_init(&record->queue);
 	list_append(&account->open, &record->place);
 	account->open_count++;
-	add_content(account, record);
+	account->inline_bytes += inline_size;
+	if (inline_size < encoded.size)
+		account_load(account, record, encoded);
+	else
+		add_content(account, record);
 	return record;
 }
 
@@ -88,7 +98,27 @@ void account_load(struct account *account, struct open_record *record, struct by
 	ASSERT(record->encoded.size == 0 && encoded.size > 0);
 	record->loaded = memory_copy(encoded.data, encoded.size);
 	record->encoded = bytes_of(record->loaded, encoded.size);
-	add_content(account, record);
+	account->loaded_bytes += encoded.size;
+	if (record->size == 0)
+		add_content(account, record);
+}
+
+void account_drop_copy(struct account *account, struct open_record *record)
+{
+	if (record->loaded == NULL)
+		return;
+	account->loaded_bytes -= record->encoded.size;
+	memory_free(record->loaded);
+	record->loaded = NULL;
+	record->encoded = bytes_of(record->own, 0);
+}
+
+size_t account_index_memory(const struct account *account)
+{
+	const struct number_table *keys = &account->keys.queues;
+
+	return account->open_count * (sizeof(struct open_record) + 2 * ALLOCATION_OVERHEAD) + account->inline_bytes +
+		keys->count * (sizeof(struct key_queue) + ALLOCATION_OVERHEAD) + keys->capacity * sizeof *keys->slot;
 }
 
 void account_set_block(struct account *account, struct open_record *record, enum record_block block)
@@ -100,15 +130,16 @@ void account_set_block(struct account *account, struct open_record *record, enum
 
 void account_finish(struct account *account, struct open_record *record)
 {
-	ASSERT(account->open_count > 0 && account->open_bytes >= record->encoded.size);
+	ASSERT(account->open_count > 0 && account->open_bytes >= record->size);
 	list_remove(&record->place);
 	list_remove(&record->queue);
 	key_queues_remove(&account->keys, record);
 	account_set_block(account, record, BLOCK_NONE);
 	account->open_count--;
-	account->open_bytes -= record->encoded.size;
+	account->open_bytes -= record->size;
+	account_drop_copy(account, record);
+	account->inline_bytes -= record->encoded.size;
 	stamp_drop(&record->stamp);
-	memory_free(record->loaded);
 	memory_free(record);
 }
 
@@ -498,16 +529,18 @@ void ledger_fini(struct ledger *ledger)
 static void check_account(const struct account *account, uint64_t next)
 {
 	uint64_t least = account->first;
-	size_t count = 0, bytes = 0;
+	size_t count = 0, bytes = 0, copied = 0;
 
 	LIST_EACH (node, &account->open) {
 		ASSERT(open_record_of(node)->offset >= least);
 		least = open_record_of(node)->offset + 1;
-		bytes += open_record_of(node)->encoded.size;
+		bytes += open_record_of(node)->size;
+		copied += open_record_of(node)->encoded.size;
 		count++;
 	}
 	ASSERT(least <= account->cursor && account->cursor <= next);
 	ASSERT(count == account->open_count && bytes == account->open_bytes && count <= LEDGER_OPEN_MAX);
+	ASSERT(copied == account->inline_bytes + account->loaded_bytes);
 	ASSERT(account->is_group || (count == 0 && account->presence != PRESENCE_ABSENT));
 }
 

@@ -33,6 +33,7 @@
 #include "core/wire/stamp.h"
 
 #define LEDGER_OPEN_MAX 65536 /* open records per group; at this limit, its cursor stops advancing */
+#define LEDGER_INLINE_MAX 128 /* bytes; a copy of at most this size is part of its open record, and cannot be dropped */
 
 /* In an ordered group, a record that has used up its attempts stays open, and blocks its key. */
 enum record_block {
@@ -53,6 +54,8 @@ struct open_record {
 	/* The rest is not stored. */
 	bool is_held;
 	bool is_parked;         /* see key_queues.h */
+	uint8_t head_size;      /* the part of `size` that precedes the content */
+	uint32_t size;          /* of `encoded`, also after account_drop_copy; 0: the record is not loaded */
 	struct key_queue *key_queue; /* NULL: the group has no order, or the record is not loaded */
 	struct list key_place;
 	uint64_t member;        /* held: the key of its member */
@@ -63,7 +66,7 @@ struct open_record {
 	msec written_at;        /* on the monotonic clock, if it was opened from memory */
 	struct stamp stamp;
 	struct bytes encoded;   /* as in a batch; empty: it has to be read from the disk */
-	void *loaded;           /* holds `encoded` after account_load */
+	void *loaded;           /* holds `encoded` if it is large, or after account_load */
 	uint8_t own[];          /* holds `encoded` otherwise */
 };
 
@@ -94,7 +97,8 @@ struct account {
 	size_t blocked; /* open records with BLOCK_ACTIVE */
 	struct list open; /* struct open_record, by offset */
 	size_t open_count;
-	size_t open_bytes;
+	size_t open_bytes; /* the sum of their sizes */
+	size_t inline_bytes, loaded_bytes; /* of these: the copies in `own`, and in `loaded` */
 	uint64_t exposed; /* records before this offset are marked when they are delivered */
 	uint64_t criteria_from; /* records before this offset may have been left out by an earlier filter */
 	uint64_t failed; /* records that reached the retry limit, until an operator dismisses the count */
@@ -171,6 +175,9 @@ uint64_t account_backlog(const struct account *account, uint64_t next); /* its u
 /* Opens a record above all open ones. encoded: copied; it may be empty. */
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
 void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
+/* Frees `loaded`. The record keeps its size, its key and its queue, and needs account_load before it is delivered. */
+void account_drop_copy(struct account *account, struct open_record *record);
+size_t account_index_memory(const struct account *account); /* bytes that the open records take without `loaded` */
 void account_set_block(struct account *account, struct open_record *record, enum record_block block);
 void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
 

@@ -92,6 +92,9 @@ static struct crew *crew_new(struct producer *producer, msec now, struct account
 	crew->pace = pace_new(producer->options.rate, now);
 	crew->size.written_at = now;
 	crew->timer.kind = TIMER_CREW;
+	crew->allowance = UINT64_MAX;
+	memory_claim_init(&crew->fixed_claim, producer->memory, CLAIM_FIXED, NULL);
+	memory_claim_init(&crew->records_claim, producer->memory, CLAIM_RECORDS, NULL);
 	list_init(&crew->members);
 	list_init(&crew->unloaded);
 	list_init(&crew->ready);
@@ -123,6 +126,8 @@ static void crew_free(struct crew *crew)
 	buffer_fini(&crew->commit.encoded);
 	checkpoint_records_fini(&crew->commit.failed);
 	record_cursor_fini(&crew->fresh);
+	memory_claim_fini(&crew->fixed_claim);
+	memory_claim_fini(&crew->records_claim);
 	memory_free(crew);
 }
 
@@ -145,6 +150,7 @@ static void await_members(struct crew *crew, msec now)
 	ASSERT(crew->workers == 0);
 	crew->account->presence = PRESENCE_AWAITED;
 	group_delay_update(&crew->account->delay, now, false);
+	crew_memory_settle(crew);
 	crew_note_cursor(crew);
 	stream_timer_set(producer->streams, &crew->timer, msec_after(now, readers_patience(producer)));
 }

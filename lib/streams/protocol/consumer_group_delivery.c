@@ -19,6 +19,7 @@
 #include "core/base/backoff.h"
 #include "core/base/check.h"
 #include "core/base/checksum.h"
+#include "core/base/minmax.h"
 #include "core/wire/limits.h"
 
 #define MESSAGE_BYTES (64u * KIB)   /* limit for one message, unless a single record is larger */
@@ -26,6 +27,7 @@
 #define HELD_BUDGET (48u * MIB)     /* memory for the records in flight to all members, first come, first served */
 #define HELD_SHARES (32u * MIB)     /* beyond that budget, each subscriber still has an equal share of this */
 #define MEMBER_RESERVE 1024         /* open records for each member that a grown window leaves unused */
+#define REASSIGN_WITHIN 2000        /* msec for which a group waits while a member gets its own records back */
 #define STATUS_OVERSIZED 65         /* reported for a record above a member's maximum size */
 
 static const struct backoff retry_backoff = {.min = 1000, .max = 60000, .growth_percent = 100};
@@ -120,15 +122,12 @@ static uint64_t tries_of(const struct open_record *record)
 
 static size_t size_of(const struct open_record *open)
 {
-	struct bytes rest = open->encoded, record = {0};
-
-	(void)records_next(&rest, &record);
-	return record.size;
+	return open->size - open->head_size;
 }
 
 static bool is_oversized(const struct subscription *worker, const struct open_record *record)
 {
-	return record->encoded.size > worker->record_max && size_of(record) > worker->record_max;
+	return size_of(record) > worker->record_max;
 }
 
 /* Each record is copied twice: into its open record, and into a message. */
@@ -165,7 +164,20 @@ static bool has_room(const struct subscription *worker)
 {
 	if (worker->held_count == 1 && crew_record_of(worker->held.next)->is_suspect)
 		return false;
-	return has_credit(worker) && (worker->runs_commands || has_memory(worker));
+	return has_credit(worker) && (worker->runs_commands || has_memory(worker)) &&
+		(worker->held_count < CREW_RECORDS_MIN || crew_has_spare_memory(worker->crew));
+}
+
+/* A leader queues no records for a link. The transport's next acknowledgement resumes delivery. */
+static bool is_link_busy(const struct subscription *worker)
+{
+	return worker->producer->memory != NULL && (subscription_is_full(worker) || worker->permit.state == PERMIT_USED);
+}
+
+/* Whether the record can begin a message now. Otherwise the group is fed again when it can. */
+static bool prepare(struct subscription *worker, struct open_record *record)
+{
+	return !is_link_busy(worker) && permit_request(worker, record->size) && crew_load_copy(worker->crew, record);
 }
 
 /* A GIVEN message under construction. Its records are consecutive. */
@@ -179,9 +191,9 @@ static bool fits(const struct subscription *worker, const struct assignment *ass
 {
 	const struct open_record *first = assignment->first;
 
-	return record != NULL && record->offset == first->offset + assignment->count &&
+	return record != NULL && record->encoded.size > 0 && record->offset == first->offset + assignment->count &&
 		record->offset < record_form_boundary(worker->producer->options.forms, first->offset) &&
-		assignment->records.size + record->encoded.size <= MESSAGE_BYTES && tries_of(record) == tries_of(first) &&
+		assignment->records.size + record->size <= u64_min(MESSAGE_BYTES, worker->window) && tries_of(record) == tries_of(first) &&
 		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
 }
 
@@ -196,9 +208,10 @@ static void hold(struct subscription *worker, msec now, struct assignment *assig
 	record->holder = 0;
 	record->turn = worker->given++;
 	worker->held_count++;
-	worker->held_bytes += record->encoded.size;
+	worker->held_bytes += record->size;
 	worker->crew->held++;
-	worker->producer->held_memory += memory_of(1, record->encoded.size);
+	worker->producer->held_memory += memory_of(1, record->size);
+	crew_limit_copy(worker->crew, record);
 }
 
 static void send_given(struct subscription *worker, msec now, struct assignment *assignment, struct outbox *out)
@@ -237,21 +250,24 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	fail(worker, now, record);
 }
 
-/* Assigns up to `max` consecutive records, starting with `record`. */
-static void assign(struct subscription *worker, msec now, struct open_record *record, uint64_t max, struct outbox *out)
+/* Assigns up to `max` consecutive records, starting with `record`. Returns false if that record has to wait. */
+static bool assign(struct subscription *worker, msec now, struct open_record *record, uint64_t max, struct outbox *out)
 {
 	struct crew *crew = worker->crew;
 	struct assignment assignment = {.first = NULL};
 
 	if (is_oversized(worker, record)) {
 		refuse_oversized(worker, now, record, out);
-		return;
+		return true;
 	}
+	if (!prepare(worker, record))
+		return false;
 	do
 		hold(worker, now, &assignment, record);
 	while (assignment.count < max && has_room(worker) && fits(worker, &assignment, record = crew_next_record(crew, now)));
 	pace_spend(&crew->pace, assignment.count);
 	send_given(worker, now, &assignment, out);
+	return true;
 }
 
 /* Redelivers the records that a member held on its previous link, ignoring its in-flight limit and the rate limit. */
@@ -259,17 +275,21 @@ static void reassign_held(struct subscription *worker, msec now, struct outbox *
 {
 	struct assignment assignment = {.first = NULL};
 
-	worker->reclaims = false;
 	LIST_EACH (node, &worker->account->open) {
 		struct open_record *record = open_record_of(node);
 
 		if (record->holder != worker->key || worker->key == 0 || record->is_held || is_oversized(worker, record))
 			continue;
+		if (record->encoded.size == 0 && record->offset < producer_first(worker->producer))
+			continue; /* crew_make_ready counts it as lost */
 		record->is_suspect = false; /* the member has survived */
 		if (assignment.count > 0 && !fits(worker, &assignment, record))
 			send_given(worker, now, &assignment, out);
+		if (assignment.count == 0 && !prepare(worker, record))
+			return;
 		hold(worker, now, &assignment, record);
 	}
+	worker->reclaims = false;
 	if (assignment.count > 0)
 		send_given(worker, now, &assignment, out);
 }
@@ -294,7 +314,9 @@ static bool awaits_holders(struct crew *crew, msec now)
 
 static bool is_available(const struct subscription *worker, msec now)
 {
-	return !worker->ended && !worker->is_busy && has_room(worker) && crew_lease_allows(worker, now);
+	if (is_link_busy(worker) && worker->account->mode.order != ORDER_TOTAL) /* a standby must not take over for that */
+		return false;
+	return !worker->ended && !worker->is_busy && !worker->reclaims && has_room(worker) && crew_lease_allows(worker, now);
 }
 
 /* Picks the healthy member with the fewest records in flight; ties are broken round-robin. except: may be NULL. */
@@ -353,10 +375,12 @@ static msec deliver_to_failing(struct crew *crew, msec now, struct outbox *out)
 		while (breaker_is_open(&worker->breaker) && is_available(worker, now)) {
 			if (pace_allows(&crew->pace, now) == 0)
 				return pace_due(&crew->pace);
+			msec failed_at = worker->breaker.failed_at;
 			struct open_record *record = next_for_failing(worker, now, has_healthy);
-			if (record == NULL)
+			if (record == NULL || !assign(worker, now, record, 1, out)) {
+				worker->breaker.failed_at = failed_at;
 				break;
-			assign(worker, now, record, 1, out);
+			}
 		}
 		msec resume_at = breaker_resume_at(&worker->breaker, has_healthy);
 		due = msec_min(due, resume_at > now ? resume_at : MSEC_NEVER);
@@ -375,6 +399,8 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 		worker = crew_member_of(node);
 		if (worker->reclaims && !worker->ended)
 			reassign_held(worker, now, out);
+		if (worker->reclaims && !worker->ended && now < worker->since + REASSIGN_WITHIN)
+			return worker->since + REASSIGN_WITHIN;
 	}
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
@@ -396,7 +422,8 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 		uint64_t max = pace_allows(&crew->pace, now);
 		if (max == 0)
 			return pace_due(&crew->pace);
-		assign(worker, now, record, max, out);
+		if (!assign(worker, now, record, max, out))
+			return MSEC_NEVER;
 	}
 	return deliver_to_failing(crew, now, out);
 }
@@ -426,6 +453,7 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 	msec due;
 
 	ASSERT(crew->workers > 0);
+	crew_memory_begin(crew);
 	while (!list_is_empty(&crew->resting) && crew_record_of(crew->resting.next)->due <= now)
 		crew_make_ready(crew, crew_record_of(crew->resting.next));
 	crew_leases_expire(crew, now);
@@ -433,6 +461,7 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 		crew_make_ready(crew, crew_record_of(crew->account->keys.released.next));
 	due = crew_leases_grant(crew, now, out);
 	due = msec_min(due, deliver(crew, now, out));
+	crew_memory_settle(crew);
 	group_delay_update(&crew->account->delay, now, crew->held > 0 || !list_is_empty(&crew->resting));
 	crew_note_cursor(crew);
 	window_update(crew->producer);
@@ -464,9 +493,9 @@ static void release(struct subscription *worker, struct open_record *record)
 	list_remove(&record->queue);
 	record->is_held = false;
 	worker->held_count--;
-	worker->held_bytes -= record->encoded.size;
+	worker->held_bytes -= record->size;
 	worker->crew->held--;
-	worker->producer->held_memory -= memory_of(1, record->encoded.size);
+	worker->producer->held_memory -= memory_of(1, record->size);
 }
 
 bool crew_answer(const struct subscription *worker, const struct stream_message *answer)

@@ -2,13 +2,14 @@
  * consumer_group_records.c - fetches the records that a group delivers, from the backlog in memory or from disk.
  *
  * A record is opened and copied only just before it is assigned. After a restart, the open records are read from disk before
- * anything else is delivered.
+ * anything else is delivered. A leader may drop a copy (consumer_group_memory.c), and reads it again when it is assigned.
  */
 #include "streams/protocol/streams_internal.h"
 
 #include "core/wire/limits.h"
 
 #define OPEN_BYTES_MAX (256u * MIB) /* per group; at this limit, its cursor stops advancing */
+#define PRELOAD_MIN (32u * KIB) /* of dropped copies are loaded from one page, whatever the pool has left */
 
 static void request_read(struct crew *crew, uint64_t offset)
 {
@@ -32,6 +33,45 @@ bool crew_load(struct crew *crew)
 		return true;
 	request_read(crew, crew_record_of(crew->unloaded.next)->offset);
 	return false;
+}
+
+/* Loads the dropped copy of `first`, which is in the part, and those of the next records that will be assigned. */
+static void load_copies(struct crew *crew, struct open_record *first, const struct record_cursor *part)
+{
+	struct record_cursor record_cursor = record_cursor_share(part, first->offset);
+	size_t loaded = 0;
+
+	for (struct list *node = &first->place; node != &crew->account->open; node = node->next) {
+		struct open_record *open = open_record_of(node);
+		struct bytes encoded;
+
+		if (open->offset >= part->end || (loaded > 0 && loaded + open->size > PRELOAD_MIN && !crew_may_preload(crew)))
+			break;
+		if (open->is_held || open->size == open->encoded.size)
+			continue;
+		record_cursor_advance(&record_cursor, open->offset - record_cursor.offset);
+		(void)record_cursor_peek(&record_cursor, &encoded);
+		account_load(crew->account, open, encoded);
+		loaded += encoded.size;
+	}
+	record_cursor_fini(&record_cursor);
+}
+
+bool crew_load_copy(struct crew *crew, struct open_record *record)
+{
+	const struct producer *producer = crew->producer;
+
+	if (record->encoded.size > 0)
+		return true;
+	if (record->offset < backlog_first(&producer->backlog, producer->next)) {
+		request_read(crew, record->offset);
+		return false;
+	}
+	struct record_cursor cached = backlog_cursor(&producer->backlog, record->offset);
+
+	load_copies(crew, record, &cached);
+	record_cursor_fini(&cached);
+	return true;
 }
 
 /* Makes `fresh` hold the record at the cursor. Returns false if there is none, or if the disk has to be read first. */
@@ -65,7 +105,8 @@ size_t crew_headroom(const struct crew *crew)
 
 bool crew_is_at_limit(const struct crew *crew)
 {
-	return crew_headroom(crew) == 0 || crew->account->open_bytes >= OPEN_BYTES_MAX;
+	return crew_headroom(crew) == 0 || crew->account->open_bytes >= OPEN_BYTES_MAX ||
+		(crew->account->open_count - crew->held >= CREW_RECORDS_MIN && !crew_has_spare_memory(crew));
 }
 
 struct open_record *crew_open_next(struct crew *crew, msec now)
@@ -84,6 +125,8 @@ struct open_record *crew_open_next(struct crew *crew, msec now)
 				open->written_at = backlog_written_at(&crew->producer->backlog, now, account->cursor);
 			list_append(&crew->ready, &open->queue);
 			next = key_queues_park(&account->keys, open) ? NULL : open;
+			if (next == NULL)
+				crew_limit_copy(crew, open);
 		}
 		record_cursor_advance(&crew->fresh, 1);
 		account->cursor++;
@@ -192,9 +235,22 @@ static void load_open(struct crew *crew, const struct record_cursor *part)
 		}
 		account_load(crew->account, open, encoded);
 		copy_stamp(open, &record_cursor);
+		crew_limit_copy(crew, open);
 		crew_make_ready(crew, open);
 	}
 	record_cursor_fini(&record_cursor);
+}
+
+static void load_wanted(struct crew *crew, const struct record_cursor *part)
+{
+	if (!crew->producer->options.is_leader || crew->wanted >= crew->account->cursor)
+		return;
+	LIST_EACH (node, &crew->account->open) {
+		if (open_record_of(node)->offset == crew->wanted) {
+			load_copies(crew, open_record_of(node), part);
+			return;
+		}
+	}
 }
 
 void crew_supply(struct crew *crew, const struct record_cursor *part, struct range range)
@@ -206,7 +262,9 @@ void crew_supply(struct crew *crew, const struct record_cursor *part, struct ran
 		(void)skip(crew, range);
 		return;
 	}
+	crew_memory_begin(crew);
 	load_open(crew, part);
+	load_wanted(crew, part);
 	if (record_cursor_is_empty(&crew->fresh) && cursor >= range.first && cursor < range.end) {
 		record_cursor_fini(&crew->fresh);
 		crew->fresh = record_cursor_share(part, cursor);

@@ -129,6 +129,8 @@ void leader_write(struct producer *producer, msec now, struct supply batch, stru
 	producer_stamp(producer, &span->stamp);
 	note_write_time(producer, now);
 	producer_write_forms(producer, now, (struct batch){batch.blob, batch.count}, batch.compressed, out);
+	producer->written_at = now;
+	leader_memory_trim_cache(producer);
 }
 
 /* A record that a member holds is dropped when it returns; see crew_make_ready. */
@@ -153,12 +155,6 @@ void leader_set_cache(struct producer *producer, size_t size)
 {
 	ASSERT(size > 0);
 	producer->options.keep = size;
-}
-
-void leader_set_buffers(struct producer *producer, uint64_t size)
-{
-	ASSERT(size > 0);
-	producer->buffers = size;
 }
 
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out)

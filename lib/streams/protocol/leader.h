@@ -12,6 +12,7 @@
 #ifndef STREAMS_LEADER_H
 #define STREAMS_LEADER_H
 
+#include "core/base/memory_account.h"
 #include "streams/ledger/checkpoint.h"
 #include "streams/protocol/streams.h"
 
@@ -29,8 +30,11 @@ void leader_write(struct producer *producer, msec now, struct supply batch, stru
 /* Whether checkpoints with a mode can be committed. Until then, a member with a mode gets ERROR_OLDER_RELEASE. */
 void leader_allow_modes(struct producer *producer, bool is_allowed);
 void leader_set_cache(struct producer *producer, size_t size); /* replaces options.keep; bytes, above 0 */
-/* Sets the bytes, above 0, that all consumers of this node may have in flight. Each gets an equal share. */
-void leader_set_buffers(struct producer *producer, uint64_t size);
+/* Charges the memory for consumers to this account, which is borrowed. Call it before there is a consumer or a group. */
+void leader_set_account(struct producer *producer, struct memory_account *account);
+/* Releases memory that is idle or needed elsewhere. Call it in every turn, once a second, and at the time that it returns. */
+msec leader_release_memory(struct producer *producer, msec now, struct outbox *out);
+bool leader_memory_is_short(const struct memory_account *account); /* readers then keep no page, so small pages are cheaper */
 /* Call it before the records that a change concerns are written. */
 void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out);
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);

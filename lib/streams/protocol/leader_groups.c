@@ -104,7 +104,7 @@ static void confirm(struct crew *crew, msec now, struct outbox *out)
 
 static uint64_t reservation(const struct crew *crew)
 {
-	uint64_t progress = crew->commit.members > 0 ? crew->account->cursor - crew->commit.cursor : 0;
+	uint64_t progress = crew->commit.members > 0 ? u64_less(crew->account->cursor, crew->commit.cursor) : 0;
 
 	return crew->workers > 0 ? u64_max(RESERVE_MIN, u64_min(progress, RESERVE_MAX / RESERVE_GROWTH) * RESERVE_GROWTH) : 0;
 }
@@ -130,6 +130,7 @@ static void take_checkpoint(struct crew *crew, msec now, struct outbox *out)
 	else
 		commit->next_version = rng_next(&crew->producer->streams->keys) >> 1 | 1;
 	buffer_fini(&previous);
+	crew_memory_settle(crew);
 }
 
 static bool is_in_flight(const struct crew *crew)
@@ -209,6 +210,7 @@ static struct crew *restore(struct producer *producer, msec now, const struct id
 	account->failed = failed.count;
 	struct crew *crew = crew_restore(producer, now, account);
 	crew->commit.failed = failed;
+	crew_memory_settle(crew);
 	crew->commit.due = checkpoint->members > 0 || checkpoint->exposed > producer->next ? now + REJOIN_WITHIN : MSEC_NEVER;
 	return crew;
 }
@@ -243,5 +245,5 @@ bool leader_has_room_for_group(const struct producer *producer)
 
 	LIST_EACH (node, &producer->crews)
 		count++;
-	return count < STREAM_NAMES_MAX;
+	return count < STREAM_NAMES_MAX && crew_memory_admits_group(producer);
 }

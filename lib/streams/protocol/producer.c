@@ -288,6 +288,7 @@ void producer_drop(struct producer *producer)
 	TABLE_EACH (struct stream_link, link, &producer->streams->links)
 		if (link->seeks == producer)
 			producer_stop_seeking(link);
+	memory_claim_fini(&producer->fixed_claim);
 	memory_free(producer->past);
 	memory_free(producer);
 }

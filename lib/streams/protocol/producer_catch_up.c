@@ -48,6 +48,28 @@ static uint64_t compressed_boundary(struct subscription *subscription)
 	return next.first > subscription->excerpt.offset ? next.first : next.first + next.count;
 }
 
+static bool is_compressed_piece(struct subscription *subscription, uint64_t count, struct compressed_batch *out)
+{
+	return next_compressed(subscription, out) && out->first == subscription->excerpt.offset && out->count == count;
+}
+
+/* Shortens a leader's piece to the window, or to one record. Returns 0 if that record waits for a permit. */
+static uint64_t fit_window(struct subscription *subscription, uint64_t count)
+{
+	struct bytes all = subscription->excerpt.rest, rest = all, record = {0};
+	struct compressed_batch compressed;
+	uint64_t fitting = 0;
+
+	if (subscription->producer->memory == NULL || all.size <= subscription->window ||
+		(is_compressed_piece(subscription, count, &compressed) && compressed.records.size <= subscription->window))
+		return count;
+	while (fitting < count && records_next(&rest, &record) && all.size - rest.size <= subscription->window)
+		fitting++;
+	if (fitting > 0)
+		return fitting;
+	return !criteria_match(subscription->criteria, record) || permit_request(subscription, record.size);
+}
+
 static struct blob *batch_of(const struct record_run *piece)
 {
 	struct blob *message = blob_new(BATCH_HEADROOM, piece->records.size);
@@ -65,8 +87,7 @@ static void send_piece(struct subscription *subscription, uint64_t count, const 
 	struct offer offer = {.records = count, .is_late = true, .is_queued = true, .stamp = stamp};
 	struct record_run piece = {.sequence = record_cursor->offset, .count = count};
 	struct compressed_batch compressed;
-	bool is_compressed = next_compressed(subscription, &compressed) && compressed.first == piece.sequence &&
-		compressed.count == count;
+	bool is_compressed = is_compressed_piece(subscription, count, &compressed);
 	bool accepted;
 
 	piece.records = record_cursor_advance(record_cursor, count);
@@ -144,6 +165,8 @@ static bool send_next(struct subscription *subscription, struct outbox *out)
 	if (end > next_skip(subscription).first)
 		end = next_skip(subscription).first;
 	count = piece_length(subscription, end - record_cursor->offset, &left);
+	if (count > 0 && (count = fit_window(subscription, count)) == 0)
+		return true; /* can_continue is now false */
 	pace_spend(&subscription->pace, allowed - left);
 	if (count > 0)
 		send_piece(subscription, count, stamp, out);
@@ -208,13 +231,17 @@ static bool step(struct subscription *subscription, struct outbox *out)
 
 static bool can_continue(const struct subscription *subscription)
 {
-	return subscription->lags && !subscription->asks && !subscription->ended && !subscription_is_full(subscription);
+	return subscription->lags && !subscription->asks && !subscription->ended && !subscription_is_full(subscription) &&
+		!permit_is_pending(subscription);
 }
 
 void producer_follow_up(struct subscription *subscription, struct outbox *out)
 {
+	subscription->window = u64_min(subscription->window, leader_memory_window(subscription));
 	while (can_continue(subscription) && step(subscription, out))
 		subscription_push(subscription, out);
+	permit_release_unused(subscription);
+	leader_memory_drop_page(subscription->producer, &subscription->excerpt);
 }
 
 void producer_catch_up(struct subscription *subscription, msec now, uint64_t next, struct outbox *out)

@@ -386,6 +386,7 @@ static void tick_one(struct streams *streams, msec now, struct stream_timer *tim
 	case TIMER_PACE:
 		subscription = LIST_OF(timer, struct subscription, pace_timer);
 		stream_timer_set(streams, timer, MSEC_NEVER);
+		permit_resume(subscription, now, out);
 		if (subscription->lags)
 			producer_catch_up(subscription, now, subscription->unsent, out);
 		break;
@@ -439,6 +440,7 @@ struct streams *streams_new(const struct streams_options *options, msec now)
 	rng_init(&streams->rng, options->seed ^ own);
 	rng_init(&streams->keys, ~(options->seed ^ own));
 	list_init(&streams->consumers);
+	list_init(&streams->permit_queue);
 	return streams;
 }
 

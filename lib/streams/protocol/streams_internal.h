@@ -17,6 +17,7 @@
 #include "core/base/breaker.h"
 #include "core/base/heap.h"
 #include "core/base/list.h"
+#include "core/base/memory_account.h"
 #include "core/base/queue.h"
 #include "core/base/rng.h"
 #include "core/base/table.h"
@@ -120,6 +121,8 @@ struct streams {
 	struct list consumers;
 	struct heap timers;                    /* struct stream_timer */
 	struct queue facts;
+	size_t in_flight;                      /* bytes: `outstanding` of the subscriptions of all leaders */
+	struct list permit_queue;              /* struct subscription with PERMIT_WANTED, the oldest first */
 	struct stamp lent;                     /* of the fact that streams_next_fact returned last */
 };
 
@@ -206,7 +209,9 @@ struct producer {
 	bool choked;                           /* room was lost, and PRODUCER_ROOM not yet given */
 	bool is_gathering;                     /* see producer_gather */
 	bool is_paused;                        /* see producer_pause */
-	uint64_t buffers;                      /* see leader_set_buffers; 0: no limit */
+	struct memory_account *memory;         /* see leader_set_account; NULL: nothing is charged */
+	struct memory_claim fixed_claim;
+	msec written_at, swept_at;             /* see leader_memory.c */
 	bool allows_modes;                     /* see leader_allow_modes */
 	bool ended;
 };
@@ -240,7 +245,16 @@ struct queued {
 	bool is_late;                          /* counted in late_bytes */
 };
 
+/* The permission to send one record that is larger than the window; see leader_memory.c. */
+struct send_permit {
+	enum { PERMIT_NONE, PERMIT_WANTED, PERMIT_GRANTED, PERMIT_USED } state;
+	struct memory_claim claim;
+	struct list place;                     /* in streams.permit_queue */
+	msec stalled_since;                    /* 0: it was granted, or bytes were acknowledged, since the last sweep */
+};
+
 struct subscription {
+	struct send_permit permit;
 	struct producer *producer;
 	struct stream_link *link;
 	struct known_reader *reader;           /* NULL: it does not remember, or has a crew */
@@ -502,6 +516,8 @@ struct crew_commit {
 
 struct crew {
 	struct crew_commit commit;             /* only with options.is_leader */
+	struct memory_claim fixed_claim, records_claim;
+	uint64_t allowance;                    /* bytes for its open records; see consumer_group_memory.c */
 	struct list place;                     /* in producer.crews or .absent */
 	struct producer *producer;
 	struct account *account;
@@ -587,6 +603,7 @@ void crews_check(const struct producer *producer);
 
 /* Returns false while open records wait for the disk. */
 bool crew_load(struct crew *crew);
+bool crew_load_copy(struct crew *crew, struct open_record *record); /* false: its dropped copy waits for the disk */
 /* The next record to give, opened if necessary. NULL: there is none now. */
 struct open_record *crew_next_record(struct crew *crew, msec now);
 struct open_record *crew_open_next(struct crew *crew, msec now); /* the same, but always one that is new in `ready` */
@@ -606,6 +623,20 @@ bool crew_answer(const struct subscription *worker, const struct stream_message 
 void crew_note_status(struct subscription *worker, const struct stream_message *status);
 void crew_take(struct subscription *worker, msec now, struct given_count given); /* the first so many that it was given are done */
 void crew_take_back(struct subscription *worker, msec now, const struct departure *how); /* everything that it holds */
+
+/* consumer_group_memory.c; only the groups of a leader are limited. */
+#define CREW_RECORDS_MIN 64 /* may wait in a group, and may be held by each member, whatever the pool has left */
+void crew_memory_begin(struct crew *crew);                     /* sets the allowance, before records are opened or loaded */
+void crew_memory_settle(struct crew *crew);                    /* drops what it may not keep, and charges the rest */
+void crew_limit_copy(struct crew *crew, struct open_record *record); /* it is not needed soon, so it may be dropped */
+bool crew_may_preload(const struct crew *crew);                /* another dropped copy */
+bool crew_memory_admits_group(const struct producer *producer);
+
+/* May it open more than CREW_RECORDS_MIN records? */
+static inline bool crew_has_spare_memory(const struct crew *crew)
+{
+	return crew->allowance == UINT64_MAX || account_index_memory(crew->account) < crew->allowance / 2;
+}
 
 /* consumer_group_failures.c */
 void crew_block(struct crew *crew, struct open_record *record); /* it is in no list */
@@ -638,6 +669,19 @@ void crew_note_failed(struct crew *crew, struct open_record *record); /* frees i
 /* These two are always true without options.is_leader. */
 bool crew_is_committed(const struct crew *crew, msec now);     /* recently enough to get records */
 bool crew_may_advance(const struct crew *crew);                /* its cursor */
+
+/* ---- a leader's part of the memory pool: leader_memory.c. Without producer.memory, nothing is limited ---- */
+
+uint64_t leader_memory_share(const struct producer *producer); /* bytes for each consumer; UINT64_MAX: no limit */
+size_t leader_memory_window(const struct subscription *subscription);
+void leader_memory_trim_cache(struct producer *producer);
+void leader_memory_drop_page(const struct producer *producer, struct record_cursor *page); /* if the pool is short */
+/* Whether a message with so many bytes of records may be sent now. Otherwise the subscription is resumed when it may. */
+bool permit_request(struct subscription *subscription, size_t size);
+bool permit_is_pending(const struct subscription *subscription); /* no record may be sent before it is granted or returned */
+void permit_release(struct subscription *subscription);        /* in any state */
+void permit_release_unused(struct subscription *subscription); /* unless its record is being read */
+void permit_resume(struct subscription *subscription, msec now, struct outbox *out); /* for TIMER_PACE */
 
 /* ---- outcome.c ---- */
 

@@ -23,7 +23,6 @@
 #include "core/wire/limits.h"
 
 
-#define WINDOW_MIN (64u * KIB)
 #define PATIENCE_SLICES 4
 #define REFILL_LATER_FROM 256 /* records that a group member holds */
 
@@ -163,16 +162,6 @@ static void arm(struct subscription *subscription, msec now)
 	stream_timer_set(subscription->producer->streams, &subscription->timer, due);
 }
 
-static size_t choose_window(const struct subscription *subscription)
-{
-	const struct producer *producer = subscription->producer;
-	size_t most = LINK_OUTSTANDING_MAX + subscription->link->growth;
-
-	if (producer->buffers == 0)
-		return most;
-	return u64_min(u64_max(producer->buffers / producer->streams->links.count, WINDOW_MIN), most);
-}
-
 struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
 	struct subscription *subscription = memory_new(sizeof(*subscription));
@@ -182,7 +171,8 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 	subscription->criteria = wish->criteria;
 	subscription->producer = producer;
 	subscription->link = link;
-	subscription->window = choose_window(subscription);
+	subscription->window = leader_memory_window(subscription);
+	memory_claim_init(&subscription->permit.claim, producer->memory, CLAIM_DELIVERIES, NULL);
 	subscription->has_intro = wish->has_intro;
 	subscription->wants_stamps = wish->has_intro && wish->intro.wants_stamps;
 	subscription->runs_commands = !wish->has_intro || wish->intro.runs_commands;
@@ -218,6 +208,10 @@ void subscription_drop(struct subscription *subscription)
 	list_remove(&subscription->member_place);
 	list_remove(&subscription->lagging_place);
 	record_cursor_fini(&subscription->excerpt);
+	permit_release(subscription);
+	memory_claim_fini(&subscription->permit.claim);
+	if (subscription->producer->memory != NULL)
+		subscription->producer->streams->in_flight -= subscription->outstanding;
 	stamp_drop(&subscription->stamp);
 	stream_timer_set(subscription->producer->streams, &subscription->pace_timer, MSEC_NEVER);
 	subscription->link->subscription = NULL;
@@ -255,6 +249,8 @@ static void put_on_link(struct subscription *subscription, struct blob *message,
 
 	inflight_send(&subscription->transit, subscription->outstanding, size, records);
 	subscription->outstanding += size;
+	if (subscription->producer->memory != NULL)
+		subscription->producer->streams->in_flight += size;
 	outbox_send(out, subscription->link->id, message);
 }
 
@@ -334,6 +330,8 @@ bool subscription_offer(struct subscription *subscription, msec now, const struc
 		subscription->dropped += offer->records;
 		return false;
 	}
+	if (subscription->permit.state == PERMIT_GRANTED)
+		subscription->permit.state = PERMIT_USED;
 	stream_tally_add(&subscription->tally, &offer->digest, offer->bytes, offer->records);
 	subscription->catches_up = subscription->catches_up || (waits && offer->is_late);
 	if (subscription->wants_stamps && offer->stamp != NULL && !stamp_equal(offer->stamp, &subscription->stamp)) {
@@ -388,13 +386,29 @@ void subscription_end(struct subscription *subscription, msec now, struct outbox
 		subscription_wake(subscription, now);
 }
 
+/* A leader assigns no record to a member that cannot send, so the group continues when it can. */
+static void note_sent_by_leader(struct subscription *subscription, size_t bytes)
+{
+	struct streams *streams = subscription->producer->streams;
+	bool was_blocked = subscription->outstanding + bytes >= subscription->window || subscription->permit.state == PERMIT_USED;
+
+	streams->in_flight -= bytes;
+	subscription->permit.stalled_since = 0;
+	if (subscription->permit.state == PERMIT_USED && subscription->outstanding == 0 && queue_is_empty(&subscription->queue))
+		permit_release(subscription);
+	if (subscription->crew != NULL && was_blocked)
+		stream_timer_set(streams, &subscription->crew->timer, 0);
+}
+
 void subscription_sent(struct subscription *subscription, size_t bytes, struct outbox *out)
 {
 	bool was_full = subscription_holds_up(subscription);
 
 	ASSERT(bytes <= subscription->outstanding);
 	subscription->outstanding -= bytes;
-	subscription->window = choose_window(subscription);
+	if (subscription->producer->memory != NULL)
+		note_sent_by_leader(subscription, bytes);
+	subscription->window = leader_memory_window(subscription);
 	subscription->answered_probe = subscription->producer->probes;
 	if (subscription->crew != NULL && crew_member_of(subscription->crew->members.prev)->progress == PROGRESS_PENDING)
 		stream_timer_set(subscription->producer->streams, &subscription->crew->timer, 0);   /* it may await this answer */

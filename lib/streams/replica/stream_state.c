@@ -226,6 +226,14 @@ const struct stream_summary *stream_state_summary(const struct state *state)
 	return &self_of(state)->summary;
 }
 
+uint64_t stream_state_memory(const struct state *state)
+{
+	const struct stream_state *self = self_of(state);
+	size_t slots = self->publishers.capacity + self->groups.capacity + self->marks.capacity;
+
+	return sizeof *self + self->publishers.count * sizeof(struct known_publisher) + slots * sizeof *self->groups.slot;
+}
+
 struct form_span stream_state_forms(const struct state *state)
 {
 	return self_of(state)->forms;

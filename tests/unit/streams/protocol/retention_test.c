@@ -1,7 +1,6 @@
 /* Retention in memory: late consumers replay records, and each consumer reads at its own pace (scene.h). */
 #include "scene.h"
 
-#include "streams/protocol/leader.h"
 #include "streams/protocol/streams_internal.h"
 
 static const struct producer_options retaining = {.max_stall = 20000, .linger = 5000, .keep = 1024 * 1024};
@@ -265,29 +264,9 @@ static void an_absent_group_keeps_its_offset(void **state)
 	}
 }
 
-static void consumers_share_limited_buffers_and_miss_nothing(void **state)
-{
-	struct scene scene = scene_new(3, retaining);
-
-	(void)state;
-	leader_set_buffers(scene.producer, 200000);
-	for (int i = 0; i < 80; i++)
-		produce(&scene, 100, 100);
-	for (size_t n = 1; n <= 2; n++) {
-		subscribe_with(&scene, n, from(ORIGIN_OLDEST, 0));
-		assert_true(scene.next[n] == 8000 && scene.missed[n] == 0);
-	}
-	produce(&scene, 1, 100);
-	run(&scene);
-	TABLE_EACH (const struct stream_link, link, &scene.producer->streams->links)
-		assert_int_equal(link->subscription->window, 100000);
-	scene_free(&scene);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(consumers_share_limited_buffers_and_miss_nothing),
 		cmocka_unit_test(a_late_consumer_starts_at_the_requested_offset),
 		cmocka_unit_test(unread_records_stay_in_the_backlog),
 		cmocka_unit_test(a_slow_consumer_blocks_only_when_the_window_is_full),

@@ -1,6 +1,23 @@
 /* stream_cluster.c - see stream_cluster.h. */
 #include "tests/sim/stream_cluster.h"
 
+#include "node/node_memory.h"
+
+#define MEMORY_LIMIT (UINT64_C(128) << 20)
+#define FULL_PERIOD 1700 /* msec */
+
+static const struct sim *gauged_sim; /* a gauge has no argument */
+
+static uint64_t fill_always(void)
+{
+	return MEMORY_LIMIT;
+}
+
+static uint64_t fill_at_times(void)
+{
+	return gauged_sim->now / FULL_PERIOD % 2 == 0 ? 0 : MEMORY_LIMIT;
+}
+
 static void on_journal_change(struct stream_host *host, enum journal_change change, uint64_t first)
 {
 	(void)first;
@@ -34,6 +51,11 @@ static void start_member(struct log_cluster *cluster, size_t place)
 		.compact_entries = stream->disks.compact_entries,
 		.seed = log_cluster_draw(cluster, UINT32_MAX)};
 
+	if (stream->gauge != NULL) {
+		gauged_sim = sim;
+		memory_account_set_limit(node_memory_account(sim->node[place].node), MEMORY_LIMIT);
+		memory_account_set_gauge(node_memory_account(sim->node[place].node), stream->gauge);
+	}
 	options = node_group_options(sim->node[place].node, &options);
 	ASSERT(group_new(&options, &image, sim->now, &host->group) == OK);
 	host->world = &stream->disks;
@@ -65,6 +87,7 @@ void stream_cluster_open(struct stream_cluster *stream, uint64_t seed, size_t cl
 	stream->oracle = (struct stream_sim_oracle){.on_persist = on_persist,
 		.on_batch = on_batch,
 		.on_journal = on_journal_change};
+	stream->gauge = seed % 5 == 3 ? fill_always : seed % 5 == 4 ? fill_at_times : NULL;
 	stream->timing = raft_timing_lan;
 	stream->disks.oracle = &stream->oracle;
 	stream->disks.count = stream->disk_count;

@@ -19,6 +19,7 @@ struct stream_cluster {
 	struct stream_readers readers[LOG_CLUSTER_MEMBERS_MAX];
 	struct stream_sim_oracle oracle; /* the caller may replace on_batch */
 	struct raft_timing timing; /* that of a LAN; the caller may change it before the members start */
+	uint64_t (*gauge)(void); /* fills the memory pool of the members; NULL: they have no limit */
 	uint64_t disk_count[STREAM_SIM_COUNTERS];
 };
 

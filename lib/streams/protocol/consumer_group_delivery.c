@@ -168,16 +168,22 @@ static bool has_room(const struct subscription *worker)
 		(worker->held_count < CREW_RECORDS_MIN || crew_has_spare_memory(worker->crew));
 }
 
-/* A leader queues no records for a link. The transport's next acknowledgement resumes delivery. */
+/* A leader queues no records for a link. The next acknowledgement resumes delivery. */
 static bool is_link_busy(const struct subscription *worker)
 {
-	return worker->producer->memory != NULL && (subscription_is_full(worker) || worker->permit.state == PERMIT_USED);
+	return worker->producer->memory != NULL &&
+		(subscription_is_full(worker) || worker->permit.state == PERMIT_USED || worker->permit.state == PERMIT_DEFERRED);
 }
 
 /* Whether the record can begin a message now. Otherwise the group is fed again when it can. */
 static bool prepare(struct subscription *worker, struct open_record *record)
 {
-	return !is_link_busy(worker) && permit_request(worker, record->size) && crew_load_copy(worker->crew, record);
+	if (is_link_busy(worker))
+		return false;
+	/* A member discards a record that it already has, so that needs no room in its window. */
+	bool may_send = worker->reclaims ? permit_request(worker, record->size) : permit_request_when_ready(worker, record->size);
+
+	return may_send && crew_load_copy(worker->crew, record);
 }
 
 /* A GIVEN message under construction. Its records are consecutive. */
@@ -422,7 +428,7 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 		uint64_t max = pace_allows(&crew->pace, now);
 		if (max == 0)
 			return pace_due(&crew->pace);
-		if (!assign(worker, now, record, max, out))
+		if (!assign(worker, now, record, max, out) && worker->permit.state != PERMIT_DEFERRED)
 			return MSEC_NEVER;
 	}
 	return deliver_to_failing(crew, now, out);
@@ -492,6 +498,8 @@ static void release(struct subscription *worker, struct open_record *record)
 {
 	list_remove(&record->queue);
 	record->is_held = false;
+	if (worker->permit.state == PERMIT_DEFERRED)
+		permit_release(worker);
 	worker->held_count--;
 	worker->held_bytes -= record->size;
 	worker->crew->held--;

@@ -3,8 +3,9 @@
  *
  * The cache and the pages of readers can be read again, so they are dropped as the pool fills. Data in flight cannot be dropped.
  * Each link therefore has a window, and all windows share a quarter of the pool. A record that is larger than the window needs a
- * permit. Permits are granted in order, and returned when the transport has acknowledged the record. A consumer that stalls
- * with a permit while others wait for one is disconnected, and resumes when it connects again.
+ * permit. Permits are granted in order, and returned when the transport has acknowledged the record. A consumer with a blocked
+ * output gets none, because its transport could not accept the record. A consumer that still stalls with a permit while others
+ * wait is disconnected, and resumes when it connects again.
  */
 #include "streams/protocol/leader.h"
 
@@ -19,6 +20,7 @@
 #define PAGES_ROOM 4 /* with less room, pages and copies of records are dropped */
 
 #define WINDOW_MIN (16u * KIB)
+#define RECEIVE_WINDOW_MIN (WINDOW_LINK / 2) /* a receiver extends its window only when half of it is used */
 #define PICKING_MAX (64u * KIB) /* of the filter's buffer are kept between turns */
 
 /* In msec. */
@@ -127,9 +129,21 @@ bool permit_request(struct subscription *subscription, size_t size)
 	return true;
 }
 
+bool permit_request_when_ready(struct subscription *subscription, size_t size)
+{
+	uint64_t unacknowledged = subscription->crew != NULL ? subscription->held_bytes
+							     : subscription->tally.bytes - subscription->permit.acknowledged_bytes;
+
+	if (subscription->producer->memory == NULL || size <= subscription->window || unacknowledged + size <= RECEIVE_WINDOW_MIN)
+		return permit_request(subscription, size);
+	permit_release(subscription);
+	subscription->permit.state = PERMIT_DEFERRED;
+	return false;
+}
+
 bool permit_is_pending(const struct subscription *subscription)
 {
-	return subscription->permit.state == PERMIT_WANTED || subscription->permit.state == PERMIT_USED;
+	return subscription->permit.state != PERMIT_NONE && subscription->permit.state != PERMIT_GRANTED;
 }
 
 void permit_release(struct subscription *subscription)

@@ -49,13 +49,26 @@ struct beginning peek_begin(struct subscription *peeker, msec now, const struct 
 	return (struct beginning){.next = u64_max(next, producer_first(producer))};
 }
 
+static void note_acknowledged(struct subscription *peeker, msec now, uint64_t next, struct outbox *out)
+{
+	if (next <= peeker->permit.last_piece)
+		return;
+	peeker->permit.acknowledged_bytes = peeker->tally.bytes;
+	if (peeker->permit.state != PERMIT_DEFERRED)
+		return;
+	permit_release(peeker);
+	producer_catch_up(peeker, now, subscription_reach(peeker), out);
+}
+
 enum error peek_receive(struct subscription *peeker, msec now, const struct stream_message *message, struct outbox *out)
 {
 	if (message->kind == STREAM_PARTED)
 		subscription_close(peeker, now, (struct departure){.reason = ERROR_CANCELLED}, out);
 	else if (message->kind == STREAM_END_ACK && peeker->ended)
 		subscription_close(peeker, now, (struct departure){.reason = OK}, out);
-	else if (message->kind != STREAM_TAKEN && message->kind != STREAM_EXPOSED)
+	else if (message->kind == STREAM_TAKEN)
+		note_acknowledged(peeker, now, message->sequence, out);
+	else if (message->kind != STREAM_EXPOSED)
 		return ERROR_MALFORMED;
 	return OK;
 }

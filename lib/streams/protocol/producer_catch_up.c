@@ -67,7 +67,7 @@ static uint64_t fit_window(struct subscription *subscription, uint64_t count)
 		fitting++;
 	if (fitting > 0)
 		return fitting;
-	return !criteria_match(subscription->criteria, record) || permit_request(subscription, record.size);
+	return !criteria_match(subscription->criteria, record) || permit_request_when_ready(subscription, record.size);
 }
 
 static struct blob *batch_of(const struct record_run *piece)
@@ -88,6 +88,7 @@ static void send_piece(struct subscription *subscription, uint64_t count, const 
 	struct record_run piece = {.sequence = record_cursor->offset, .count = count};
 	struct compressed_batch compressed;
 	bool is_compressed = is_compressed_piece(subscription, count, &compressed);
+	uint64_t sent = subscription->tally.count;
 	bool accepted;
 
 	piece.records = record_cursor_advance(record_cursor, count);
@@ -107,6 +108,8 @@ static void send_piece(struct subscription *subscription, uint64_t count, const 
 		blob_drop(offer.message);
 	}
 	ASSERT(accepted);
+	if (subscription->tally.count > sent)
+		subscription->permit.last_piece = piece.sequence;
 }
 
 /* The first NEXT keeps records that the criteria left out from counting as part of the gap. */

@@ -247,10 +247,18 @@ struct queued {
 
 /* The permission to send one record that is larger than the window; see leader_memory.c. */
 struct send_permit {
-	enum { PERMIT_NONE, PERMIT_WANTED, PERMIT_GRANTED, PERMIT_USED } state;
+	enum {
+		PERMIT_NONE,
+		PERMIT_DEFERRED,               /* the consumer has to acknowledge earlier records first */
+		PERMIT_WANTED,
+		PERMIT_GRANTED,
+		PERMIT_USED                    /* the record is in flight */
+	} state;
 	struct memory_claim claim;
 	struct list place;                     /* in streams.permit_queue */
 	msec stalled_since;                    /* 0: it was granted, or bytes were acknowledged, since the last sweep */
+	uint64_t last_piece;                   /* a plain consumer: the offset at which its last message begins */
+	uint64_t acknowledged_bytes;           /* and tally.bytes when it last acknowledged a record of its last message */
 };
 
 struct subscription {
@@ -678,6 +686,8 @@ void leader_memory_trim_cache(struct producer *producer);
 void leader_memory_drop_page(const struct producer *producer, struct record_cursor *page); /* if the pool is short */
 /* Whether a message with so many bytes of records may be sent now. Otherwise the subscription is resumed when it may. */
 bool permit_request(struct subscription *subscription, size_t size);
+/* The same, but first waits until the consumer's flow control has room for the message. */
+bool permit_request_when_ready(struct subscription *subscription, size_t size);
 bool permit_is_pending(const struct subscription *subscription); /* no record may be sent before it is granted or returned */
 void permit_release(struct subscription *subscription);        /* in any state */
 void permit_release_unused(struct subscription *subscription); /* unless its record is being read */

@@ -4,10 +4,13 @@
 #include "streams/ledger/checkpoint.h"
 #include "node/delivery.h"
 #include "node/node_internal.h"
+#include "node/node_memory.h"
+#include "core/wire/cbor.h"
 
 enum { FIRST, SECOND, READER, OTHER, NODES };
 
 #define RUN(count) ((uint64_t)(count) << 32 | 7)
+#define MEMORY_LIMIT (UINT64_C(128) << 20)
 
 struct test_replica {
 	struct stream_delivery *delivery;
@@ -29,7 +32,21 @@ static struct {
 	enum task_outcome outcome; /* of each record that a group member gets */
 	size_t facts;
 	uint64_t marked;
+	size_t record_size; /* of the records on disk */
+	bool holds_records; /* the reader acknowledges nothing */
+	uint64_t payloads; /* what the gauge of the leader reports */
 } rig;
+
+/* Every byte of a record is its offset. */
+static struct blob *read_record(uint64_t offset)
+{
+	struct blob *blob = blob_new(BATCH_HEADROOM, CBOR_HEAD_MAX + rig.record_size);
+
+	blob->end += cbor_bytes_head(blob->data + blob->end, rig.record_size);
+	memset(blob->data + blob->end, (uint8_t)offset, rig.record_size);
+	blob->end += rig.record_size;
+	return blob;
+}
 
 static void on_read(void *self, uint64_t offset)
 {
@@ -78,7 +95,7 @@ static void turn_replica(size_t n)
 		bool is_readable = number < rig.unreadable.first || number >= rig.unreadable.end;
 
 		delivery_supply(replica->delivery, now,
-			(struct supply){is_readable ? world_batch((uint8_t)number, 1) : NULL, 1, number, .stamps = NULL});
+			(struct supply){is_readable ? read_record(number) : NULL, 1, number, .stamps = NULL});
 	}
 }
 
@@ -86,9 +103,13 @@ static void turn_reader(void)
 {
 	const struct world_node *own = &rig.world->node[READER];
 
-	for (; rig.facts < own->fact_count; rig.facts++) {
+	for (; !rig.holds_records && rig.facts < own->fact_count; rig.facts++) {
 		const struct streams_fact *fact = &own->fact[rig.facts].stream;
 
+		if (own->fact[rig.facts].kind == NODE_STREAM && fact->kind == CONSUMER_BATCH && rig.group.version == 0) {
+			node_taken(own->node, fact->link, fact->sequence + fact->count);
+			continue;
+		}
 		for (uint64_t i = 0;
 			own->fact[rig.facts].kind == NODE_STREAM && fact->kind == CONSUMER_BATCH && i < fact->count; i++) {
 			rig.marked += fact->sequence + i < fact->again;
@@ -133,7 +154,7 @@ static void trim(uint64_t first)
 
 static struct consumer *consume(struct consumer_options options)
 {
-	options.record_max = 100;
+	options.record_max = MIB;
 	options.crew.byte[0] = options.room > 0;
 	return node_consume(rig.world->node[READER].node, rig.world->now, "orders", &options);
 }
@@ -143,9 +164,10 @@ static void expect(uint64_t first, uint64_t end)
 {
 	struct buffer *records = &rig.world->node[READER].records;
 
-	assert_int_equal(records->size, end - first);
+	assert_int_equal(records->size, (end - first) * rig.record_size);
 	for (size_t i = 0; i < records->size; i++)
-		assert_int_equal(records->data[i], (uint8_t)(first + i));
+		if (records->data[i] != (uint8_t)(first + i / rig.record_size))
+			fail_msg("byte %zu belongs to record %d", i, records->data[i]);
 	buffer_clear(records);
 }
 
@@ -175,6 +197,7 @@ static int set_up(void **state)
 {
 	(void)state;
 	memset(&rig, 0, sizeof rig);
+	rig.record_size = 1;
 	rig.world = world_new(NODES);
 	rig.run[0].number = RUN(1);
 	rig.log = (struct past){.next = 10, .run = rig.run, .runs = 1};
@@ -455,6 +478,196 @@ static void a_consumer_keeps_its_offset_while_a_new_stream_awaits_its_restore(vo
 	expect(8, 12);
 }
 
+/* ---- memory ---- */
+
+static uint64_t gauge(void)
+{
+	return rig.payloads;
+}
+
+static struct memory_account *limit_memory(uint64_t payloads)
+{
+	struct memory_account *account = node_memory_account(rig.world->node[FIRST].node);
+
+	rig.payloads = payloads;
+	memory_account_set_limit(account, MEMORY_LIMIT);
+	memory_account_set_gauge(account, gauge);
+	return account;
+}
+
+static size_t received(void)
+{
+	return rig.world->node[READER].records.size / rig.record_size;
+}
+
+static void store_records(uint64_t count, size_t size)
+{
+	rig.log.next = count;
+	rig.record_size = size;
+	elect(FIRST);
+}
+
+static void a_busy_key_stays_within_the_pool_and_in_order(void **state)
+{
+	struct memory_account *account = limit_memory(0);
+
+	(void)state;
+	store_records(200, 300000);
+	delivery_allow_modes(rig.replica[FIRST].delivery, true);
+	rig.holds_records = true;
+	consume((struct consumer_options){.room = 4, .runs_commands = true, .mode = {ORDER_BY_KEY, .field = "k"}});
+	run(3000);
+	assert_int_equal(received(), 1);
+	assert_in_range(memory_account_part(account, MEMORY_RECORDS), MIB, memory_account_pool(account) / 4);
+	rig.payloads = MEMORY_LIMIT;
+	run(200);
+	assert_in_range(memory_account_part(account, MEMORY_RECORDS), 1, MEMORY_SMALL);
+	rig.holds_records = false;
+	run(6000);
+	expect(0, 200);
+	assert_int_equal(rig.marked, 0);
+}
+
+static void a_group_without_members_holds_no_records(void **state)
+{
+	struct memory_account *account = limit_memory(0);
+
+	(void)state;
+	store_records(50, 10000);
+	delivery_allow_modes(rig.replica[FIRST].delivery, true);
+	rig.holds_records = true;
+	struct consumer *member = consume(
+		(struct consumer_options){.room = 4, .runs_commands = true, .mode = {ORDER_BY_KEY, .field = "k"}});
+	run(1000);
+	assert_true(memory_account_part(account, MEMORY_RECORDS) > 50 * rig.record_size);
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
+	run(1000);
+	assert_in_range(memory_account_part(account, MEMORY_RECORDS), 1, KIB);
+	assert_int_equal(summary().backlog, 50);
+}
+
+static void a_full_pool_keeps_the_attempts_of_dropped_records(void **state)
+{
+	(void)state;
+	(void)limit_memory(MEMORY_LIMIT);
+	store_records(10, 100000);
+	rig.outcome = TASK_FAILED;
+	consume((struct consumer_options){.room = 4});
+	run(3000);
+	assert_int_equal(received(), 20);
+	assert_int_equal(summary().failed, 10);
+}
+
+static void a_member_gets_its_dropped_records_back_after_an_election(void **state)
+{
+	(void)state;
+	(void)limit_memory(MEMORY_LIMIT);
+	store_records(10, 100000);
+	rig.holds_records = true;
+	consume((struct consumer_options){.room = 4});
+	run(1000);
+	expect(0, 4);
+	elect(FIRST);
+	run(1000);
+	rig.holds_records = false;
+	run(1000);
+	expect(4, 10);
+	assert_int_equal(summary().backlog, 0);
+}
+
+static void check_blocked_output(struct consumer_options options)
+{
+	struct memory_account *account = limit_memory(MEMORY_LIMIT);
+
+	store_records(10, 1000000);
+	rig.holds_records = true;
+	consume(options);
+	run(1000);
+	assert_int_equal(received(), 2);
+	assert_int_equal(memory_account_part(account, MEMORY_TRANSFERS), 0);
+	rig.holds_records = false;
+	run(1000);
+	expect(0, 10);
+}
+
+static void a_blocked_plain_consumer_holds_no_permit(void **state)
+{
+	(void)state;
+	check_blocked_output((struct consumer_options){.from.kind = ORIGIN_OLDEST});
+}
+
+static void a_blocked_member_holds_no_permit(void **state)
+{
+	(void)state;
+	check_blocked_output((struct consumer_options){.room = 8});
+}
+
+/* Its transport stops just after it has subscribed. */
+static void a_frozen_consumer_does_not_stop_another(void **state)
+{
+	struct memory_account *account = limit_memory(MEMORY_LIMIT);
+	struct world *world = rig.world;
+
+	(void)state;
+	store_records(10, 100000);
+	rig.unreadable = (struct range){0, 10};
+	node_consume(world->node[OTHER].node, world->now, "orders",
+		&(struct consumer_options){.from.kind = ORIGIN_OLDEST, .record_max = MIB});
+	run(500);
+	for (size_t i = 0; i < world->wire_count; i++)
+		if (world->wire[i]->protocol == PROTOCOL_STREAMS)
+			world->wire[i]->end[0].uncredited = WINDOW_LINK;
+	rig.unreadable.end = 0;
+	run(500);
+	assert_int_equal(memory_account_part(account, MEMORY_TRANSFERS), rig.record_size);
+	consume((struct consumer_options){.from.kind = ORIGIN_OLDEST});
+	run(3000);
+	expect(0, 10);
+	run(3000);
+	assert_int_equal(world->node[OTHER].records.size, 10 * rig.record_size);
+}
+
+static void check_cache_release(uint64_t payloads, msec after)
+{
+	commit(50000);
+	run(1000);
+	uint64_t cached = blob_live_bytes();
+
+	(void)limit_memory(payloads);
+	run(after);
+	assert_true(blob_live_bytes() + 90000 < cached);
+}
+
+static void an_idle_stream_releases_its_cache(void **state)
+{
+	(void)state;
+	check_cache_release(0, 30000);
+}
+
+static void a_full_pool_releases_the_cache(void **state)
+{
+	(void)state;
+	check_cache_release(MEMORY_LIMIT, 200);
+}
+
+static void only_a_new_group_is_refused_without_memory(void **state)
+{
+	struct memory_account *account = limit_memory(0);
+
+	(void)state;
+	memory_account_set_limit(account, MEMORY_PROGRAM);
+	struct consumer *member = consume((struct consumer_options){.room = 4});
+	run(1000);
+	expect(0, 0);
+	assert_int_equal(world_last_stream(rig.world, READER, CONSUMER_LOST).reason, ERROR_NO_CAPACITY);
+	node_stop_consuming(rig.world->node[READER].node, rig.world->now, member);
+	rig.group.name.byte[0] = 1;
+	replace_group(&(struct group_checkpoint){.cursor = 3});
+	consume((struct consumer_options){.room = 4});
+	run(1000);
+	expect(3, 10);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -472,6 +685,16 @@ int main(void)
 		TEST(a_group_at_its_limit_of_failed_records_pauses_with_a_fault),
 		TEST(a_deleted_record_is_not_retried),
 		TEST(a_consumer_keeps_its_offset_while_a_new_stream_awaits_its_restore),
+		TEST(a_busy_key_stays_within_the_pool_and_in_order),
+		TEST(a_group_without_members_holds_no_records),
+		TEST(a_full_pool_keeps_the_attempts_of_dropped_records),
+		TEST(a_member_gets_its_dropped_records_back_after_an_election),
+		TEST(a_blocked_plain_consumer_holds_no_permit),
+		TEST(a_blocked_member_holds_no_permit),
+		TEST(a_frozen_consumer_does_not_stop_another),
+		TEST(an_idle_stream_releases_its_cache),
+		TEST(a_full_pool_releases_the_cache),
+		TEST(only_a_new_group_is_refused_without_memory),
 		TEST(another_producer_of_the_name_is_ignored),
 		TEST(a_consumer_does_not_move_to_another_raft_group),
 	};

@@ -410,3 +410,13 @@ open_publisher() { # [OPTION...]
 	run -69 mosaik-produce --replicated --data spool -w 0 -p "$(free_address)" -m one orders
 	[[ $output == *'the contacted node'* && $output != *'is fine'* ]]
 }
+
+@test "a replica with a memory limit serves a busy key and large records in order" {
+	MOSAIK_TEST_AUDIT=1 replica 1 --expect 1 --memory-limit 64M
+	for n in {10..69}; do printf '{"key":"a","n":%d,"text":"%0900000d"}\n' "$n" 0; done >records
+	publish <records
+	mosaik-consume orders --as ordered --order-by key -P 4 --count 60 -- cut -c 16-17 >order
+	prints "$(seq 10 69 | xargs)" cat order
+	mosaik-consume orders --as prefetching --count 60 | cmp - records
+	read_all | cmp - records
+}

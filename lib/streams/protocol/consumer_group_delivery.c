@@ -180,8 +180,9 @@ static bool prepare(struct subscription *worker, struct open_record *record)
 {
 	if (is_link_busy(worker))
 		return false;
-	/* A member discards a record that it already has, so that needs no room in its window. */
-	bool may_send = worker->reclaims ? permit_request(worker, record->size) : permit_request_when_ready(worker, record->size);
+	/* A member reads a record at once if it has a slot for it, or already has the record. */
+	bool may_send = worker->runs_commands || worker->reclaims ? permit_request(worker, record->size)
+								  : permit_request_when_ready(worker, record->size);
 
 	return may_send && crew_load_copy(worker->crew, record);
 }

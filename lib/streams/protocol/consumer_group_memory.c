@@ -5,8 +5,6 @@
  * open records, and limits how far the group reads ahead. The other half is for their copies, which can be read again. Without
  * any allowance, a group still opens CREW_RECORDS_MIN records, so it never waits for another group.
  */
-#include "streams/protocol/leader.h"
-
 #include "core/base/minmax.h"
 #include "streams/protocol/streams_internal.h"
 

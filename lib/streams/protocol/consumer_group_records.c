@@ -64,6 +64,7 @@ bool crew_load_copy(struct crew *crew, struct open_record *record)
 	if (record->encoded.size > 0)
 		return true;
 	if (record->offset < backlog_first(&producer->backlog, producer->next)) {
+		crew->asks &= crew->wanted < crew->account->cursor; /* a retry does not wait for an unreadable new record */
 		request_read(crew, record->offset);
 		return false;
 	}

@@ -34,7 +34,6 @@ void leader_set_cache(struct producer *producer, size_t size); /* replaces optio
 void leader_set_account(struct producer *producer, struct memory_account *account);
 /* Releases memory that is idle or needed elsewhere. Call it in every turn, once a second, and at the time that it returns. */
 msec leader_release_memory(struct producer *producer, msec now, struct outbox *out);
-bool leader_memory_is_short(const struct memory_account *account); /* readers then keep no page, so small pages are cheaper */
 /* Call it before the records that a change concerns are written. */
 void leader_set_forms(struct producer *producer, msec now, struct form_span forms, struct outbox *out);
 void leader_trim(struct producer *producer, msec now, uint64_t first, struct outbox *out);

@@ -16,7 +16,7 @@
 /* Fractions of the pool. */
 #define WINDOWS_SHARE 4
 #define PERMITS_SHARE 4
-#define CACHE_ROOM 2 /* with less room, caches shrink */
+#define CACHE_ROOM 2 /* with less room, caches shrink, and readers that do not advance lose their pages */
 #define PAGES_ROOM 4 /* with less room, pages and copies of records are dropped */
 
 #define WINDOW_MIN (16u * KIB)
@@ -180,8 +180,6 @@ static bool revoke_stalled(struct subscription *subscription, msec now, struct o
 
 	if (permit->state != PERMIT_GRANTED && permit->state != PERMIT_USED)
 		return false;
-	if (permit->stalled_since == 0)
-		permit->stalled_since = now;
 	if (now - permit->stalled_since < STALL_MAX || list_is_empty(&subscription->producer->streams->permit_queue))
 		return false;
 	if (permit->state == PERMIT_GRANTED) { /* its record may be unreadable */
@@ -201,6 +199,12 @@ static uint64_t fixed_size(const struct producer *producer)
 		receiver_count(producer) * (sizeof(struct subscription) + sizeof(struct stream_link));
 }
 
+static void sweep_page(const struct producer *producer, struct record_cursor *page, bool has_advanced)
+{
+	if (!has_room(producer->memory, has_advanced ? PAGES_ROOM : CACHE_ROOM))
+		record_cursor_fini(page);
+}
+
 static void sweep(struct producer *producer, msec now, struct outbox *out)
 {
 	bool has_closed = false;
@@ -209,13 +213,20 @@ static void sweep(struct producer *producer, msec now, struct outbox *out)
 		backlog_fini(&producer->backlog);
 	leader_memory_trim_cache(producer);
 	for (size_t i = receiver_count(producer); i-- > 0;) {
-		leader_memory_drop_page(producer, &receiver_at(producer, i)->excerpt);
-		has_closed |= revoke_stalled(receiver_at(producer, i), now, out);
+		struct subscription *subscription = receiver_at(producer, i);
+
+		sweep_page(producer, &subscription->excerpt, subscription->permit.stalled_since == 0);
+		if (subscription->permit.stalled_since == 0)
+			subscription->permit.stalled_since = now;
+		has_closed |= revoke_stalled(subscription, now, out);
 	}
 	if (has_closed)
 		producer_admit(producer, now, out);
-	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		sweep_page(producer, &crew->fresh, crew->turns != crew->swept_turns);
+		crew->swept_turns = crew->turns;
 		crew_memory_settle(crew);
+	}
 	memory_claim_set(&producer->fixed_claim, fixed_size(producer));
 	producer->swept_at = now;
 }

@@ -525,6 +525,7 @@ struct crew_commit {
 struct crew {
 	struct crew_commit commit;             /* only with options.is_leader */
 	struct memory_claim fixed_claim, records_claim;
+	uint64_t swept_turns;                  /* `turns` at the last sweep of leader_memory.c */
 	uint64_t allowance;                    /* bytes for its open records; see consumer_group_memory.c */
 	struct list place;                     /* in producer.crews or .absent */
 	struct producer *producer;
@@ -682,6 +683,7 @@ bool crew_may_advance(const struct crew *crew);                /* its cursor */
 
 uint64_t leader_memory_share(const struct producer *producer); /* bytes for each consumer; UINT64_MAX: no limit */
 size_t leader_memory_window(const struct subscription *subscription);
+bool leader_memory_is_short(const struct memory_account *account); /* pages and copies of records are dropped then */
 void leader_memory_trim_cache(struct producer *producer);
 void leader_memory_drop_page(const struct producer *producer, struct record_cursor *page); /* if the pool is short */
 /* Whether a message with so many bytes of records may be sent now. Otherwise the subscription is resumed when it may. */

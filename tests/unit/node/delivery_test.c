@@ -575,6 +575,18 @@ static void a_member_gets_its_dropped_records_back_after_an_election(void **stat
 	assert_int_equal(summary().backlog, 0);
 }
 
+static void a_dropped_record_is_retried_while_the_group_waits_at_damage(void **state)
+{
+	(void)state;
+	(void)limit_memory(MEMORY_LIMIT);
+	store_records(10, 1000);
+	rig.unreadable = (struct range){1, 10};
+	rig.outcome = TASK_FAILED;
+	consume((struct consumer_options){.room = 4});
+	run(3000);
+	assert_int_equal(received(), 2);
+}
+
 static void check_blocked_output(struct consumer_options options)
 {
 	struct memory_account *account = limit_memory(MEMORY_LIMIT);
@@ -689,6 +701,7 @@ int main(void)
 		TEST(a_group_without_members_holds_no_records),
 		TEST(a_full_pool_keeps_the_attempts_of_dropped_records),
 		TEST(a_member_gets_its_dropped_records_back_after_an_election),
+		TEST(a_dropped_record_is_retried_while_the_group_waits_at_damage),
 		TEST(a_blocked_plain_consumer_holds_no_permit),
 		TEST(a_blocked_member_holds_no_permit),
 		TEST(a_frozen_consumer_does_not_stop_another),

@@ -172,7 +172,8 @@ static bool has_room(const struct subscription *worker)
 static bool is_link_busy(const struct subscription *worker)
 {
 	return worker->producer->memory != NULL &&
-		(subscription_is_full(worker) || worker->permit.state == PERMIT_USED || worker->permit.state == PERMIT_DEFERRED);
+		(subscription_is_full(worker) || worker->permit.state == PERMIT_USED ||
+			worker->permit.state == PERMIT_DEFERRED);
 }
 
 /* Whether the record can begin a message now. Otherwise the group is fed again when it can. */
@@ -200,7 +201,8 @@ static bool fits(const struct subscription *worker, const struct assignment *ass
 
 	return record != NULL && record->encoded.size > 0 && record->offset == first->offset + assignment->count &&
 		record->offset < record_form_boundary(worker->producer->options.forms, first->offset) &&
-		assignment->records.size + record->size <= u64_min(MESSAGE_BYTES, worker->window) && tries_of(record) == tries_of(first) &&
+		assignment->records.size + record->size <= u64_min(MESSAGE_BYTES, worker->window) &&
+		tries_of(record) == tries_of(first) &&
 		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
 }
 

@@ -1,9 +1,9 @@
 /*
  * consumer_group_memory.c - keeps the open records of a leader's consumer groups within the memory pool.
  *
- * A group's allowance is the share of its members, or more while half of the pool stays free. Half of it is for the index of the
- * open records, and limits how far the group reads ahead. The other half is for their copies, which can be read again. Without
- * any allowance, a group still opens CREW_RECORDS_MIN records, so it never waits for another group.
+ * A group's allowance is the share of its members, or more while half of the pool stays free. Half of it is for the index of
+ * the open records, and limits how far the group reads ahead. The other half is for their copies, which can be read again.
+ * Without any allowance, a group still opens CREW_RECORDS_MIN records, so it never waits for another group.
  */
 #include "core/base/minmax.h"
 #include "streams/protocol/streams_internal.h"

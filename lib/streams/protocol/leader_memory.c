@@ -1,11 +1,11 @@
 /*
  * leader_memory.c - keeps the data that the leaders of a process hold for their consumers within its memory pool.
  *
- * The cache and the pages of readers can be read again, so they are dropped as the pool fills. Data in flight cannot be dropped.
- * Each link therefore has a window, and all windows share a quarter of the pool. A record that is larger than the window needs a
- * permit. Permits are granted in order, and returned when the transport has acknowledged the record. A consumer with a blocked
- * output gets none, because its transport could not accept the record. A consumer that still stalls with a permit while others
- * wait is disconnected, and resumes when it connects again.
+ * The cache and the pages of readers can be read again, so they are dropped as the pool fills. Data in flight cannot be
+ * dropped. Each link therefore has a window, and all windows share a quarter of the pool. A record that is larger than the
+ * window needs a permit. Permits are granted in order, and returned when the transport has acknowledged the record. A consumer
+ * with a blocked output gets none, because its transport could not accept the record. A consumer that still stalls with a
+ * permit while others wait is disconnected, and resumes when it connects again.
  */
 #include "streams/protocol/leader.h"
 
@@ -131,10 +131,12 @@ bool permit_request(struct subscription *subscription, size_t size)
 
 bool permit_request_when_ready(struct subscription *subscription, size_t size)
 {
-	uint64_t unacknowledged = subscription->crew != NULL ? subscription->held_bytes
-							     : subscription->tally.bytes - subscription->permit.acknowledged_bytes;
+	uint64_t unacknowledged = subscription->tally.bytes - subscription->permit.acknowledged_bytes;
 
-	if (subscription->producer->memory == NULL || size <= subscription->window || unacknowledged + size <= RECEIVE_WINDOW_MIN)
+	if (subscription->crew != NULL)
+		unacknowledged = subscription->held_bytes;
+	if (subscription->producer->memory == NULL || size <= subscription->window ||
+		unacknowledged + size <= RECEIVE_WINDOW_MIN)
 		return permit_request(subscription, size);
 	permit_release(subscription);
 	subscription->permit.state = PERMIT_DEFERRED;

@@ -63,10 +63,7 @@ static void add_content(struct account *account, struct open_record *record)
 
 	record->size = (uint32_t)record->encoded.size;
 	account->open_bytes += record->size;
-	if (!records_next(&rest, &content))
-		return;
-	record->head_size = (uint8_t)(record->size - content.size);
-	if (account->mode.order != ORDER_NONE)
+	if (account->mode.order != ORDER_NONE && records_next(&rest, &content))
 		key_queues_add(&account->keys, group_mode_key(&account->mode, content), record);
 }
 
@@ -80,7 +77,7 @@ struct open_record *account_open(struct account *account, uint64_t offset, struc
 	record->offset = offset;
 	record->is_marked = offset < account->exposed;
 	if (inline_size > 0)
-		memcpy(record->own, encoded.data, inline_size);
+		memmove(record->own, encoded.data, inline_size); /* GCC turns a bounded memcpy into a slow `rep movs` */
 	record->encoded = bytes_of(record->own, inline_size);
 	list_init(&record->queue);
 	list_append(&account->open, &record->place);
@@ -103,10 +100,18 @@ void account_load(struct account *account, struct open_record *record, struct by
 		add_content(account, record);
 }
 
+size_t open_record_content_size(const struct open_record *record)
+{
+	struct bytes rest = record->encoded, content;
+
+	return records_next(&rest, &content) ? content.size : record->size - record->head_size;
+}
+
 void account_drop_copy(struct account *account, struct open_record *record)
 {
 	if (record->loaded == NULL)
 		return;
+	record->head_size = (uint8_t)(record->size - open_record_content_size(record));
 	account->loaded_bytes -= record->encoded.size;
 	memory_free(record->loaded);
 	record->loaded = NULL;
@@ -137,9 +142,9 @@ void account_finish(struct account *account, struct open_record *record)
 	account_set_block(account, record, BLOCK_NONE);
 	account->open_count--;
 	account->open_bytes -= record->size;
-	account_drop_copy(account, record);
-	account->inline_bytes -= record->encoded.size;
+	*(record->loaded != NULL ? &account->loaded_bytes : &account->inline_bytes) -= record->encoded.size;
 	stamp_drop(&record->stamp);
+	memory_free(record->loaded);
 	memory_free(record);
 }
 

@@ -54,7 +54,7 @@ struct open_record {
 	/* The rest is not stored. */
 	bool is_held;
 	bool is_parked;         /* see key_queues.h */
-	uint8_t head_size;      /* the part of `size` that precedes the content */
+	uint8_t head_size;      /* after account_drop_copy: the part of `size` that precedes the content */
 	uint32_t size;          /* of `encoded`, also after account_drop_copy; 0: the record is not loaded */
 	struct key_queue *key_queue; /* NULL: the group has no order, or the record is not loaded */
 	struct list key_place;
@@ -177,6 +177,7 @@ struct open_record *account_open(struct account *account, uint64_t offset, struc
 void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
 /* Frees `loaded`. The record keeps its size, its key and its queue, and needs account_load before it is delivered. */
 void account_drop_copy(struct account *account, struct open_record *record);
+size_t open_record_content_size(const struct open_record *record); /* also after that */
 size_t account_index_memory(const struct account *account); /* bytes that the open records take without `loaded` */
 void account_set_block(struct account *account, struct open_record *record, enum record_block block);
 void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */

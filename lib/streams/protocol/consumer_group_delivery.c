@@ -120,14 +120,9 @@ static uint64_t tries_of(const struct open_record *record)
 	return record->attempts > 0 ? record->attempts : record->is_marked || record->stamp.again;
 }
 
-static size_t size_of(const struct open_record *open)
-{
-	return open->size - open->head_size;
-}
-
 static bool is_oversized(const struct subscription *worker, const struct open_record *record)
 {
-	return size_of(record) > worker->record_max;
+	return record->size > worker->record_max && open_record_content_size(record) > worker->record_max;
 }
 
 /* Each record is copied twice: into its open record, and into a message. */
@@ -220,7 +215,8 @@ static void hold(struct subscription *worker, msec now, struct assignment *assig
 	worker->held_bytes += record->size;
 	worker->crew->held++;
 	worker->producer->held_memory += memory_of(1, record->size);
-	crew_limit_copy(worker->crew, record);
+	if (record->loaded != NULL)
+		crew_limit_copy(worker->crew, record);
 }
 
 static void send_given(struct subscription *worker, msec now, struct assignment *assignment, struct outbox *out)
@@ -254,7 +250,7 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 			return;
 		}
 	}
-	subscription_send(worker, now, stream_wire_oversized(record->offset, size_of(record)), out);
+	subscription_send(worker, now, stream_wire_oversized(record->offset, open_record_content_size(record)), out);
 	record->status = STATUS_OVERSIZED;
 	fail(worker, now, record);
 }

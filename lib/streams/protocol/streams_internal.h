@@ -635,6 +635,7 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 
 /* consumer_group_memory.c; only the groups of a leader are limited. */
 #define CREW_RECORDS_MIN 64 /* may wait in a group, and may be held by each member, whatever the pool has left */
+#define CREW_ALLOWANCE_AMPLE (UINT64_C(48) << 20) /* bytes; half of it holds the index of CHECKPOINT_RECORDS_MAX records */
 void crew_memory_begin(struct crew *crew);                     /* sets the allowance, before records are opened or loaded */
 void crew_memory_settle(struct crew *crew);                    /* drops what it may not keep, and charges the rest */
 void crew_limit_copy(struct crew *crew, struct open_record *record); /* it is not needed soon, so it may be dropped */
@@ -644,7 +645,7 @@ bool crew_memory_admits_group(const struct producer *producer);
 /* May it open more than CREW_RECORDS_MIN records? */
 static inline bool crew_has_spare_memory(const struct crew *crew)
 {
-	return crew->allowance == UINT64_MAX || account_index_memory(crew->account) < crew->allowance / 2;
+	return crew->allowance >= CREW_ALLOWANCE_AMPLE || account_index_memory(crew->account) < crew->allowance / 2;
 }
 
 /* consumer_group_failures.c */

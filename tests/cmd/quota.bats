@@ -199,9 +199,9 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	mosaik-catalog metrics host | grep -x 'mosaik_memory_limit_bytes 268435456'
 }
 
-@test "the buffers of streams are charged to the memory limit" {
+@test "streams take their buffers from the pool, and leave the budget to the other stores" {
 	ready mosaik-bootstrap -q --name host --data data --memory-limit 256M --serve 'stream a b c --keep 1d' >/dev/null
-	eventually sh -c "mosaik-catalog metrics host | grep -x 'mosaik_memory_budget_bytes $((96 << 20))'"
+	eventually sh -c "mosaik-catalog metrics host | grep -x 'mosaik_memory_budget_bytes $((128 << 20))'"
 }
 
 @test "a stream with the smallest buffers delivers every record" {

@@ -391,6 +391,7 @@ static void tick(void *self, msec now, struct outbox *out)
 	struct heap_node *first;
 
 	admit_review(groups, now, out);
+	served_memory_drop_stalled(groups, now);
 	struct hosted *due = memory_budget_next_due(groups);
 
 	if (due)

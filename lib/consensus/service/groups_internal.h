@@ -108,6 +108,7 @@ struct groups {
 	uint64_t command_bytes;              /* of all requests */
 	uint64_t answer_bytes;               /* reserved or in flight, of all clients */
 	struct list oversized;               /* struct request: those that wait for room beyond their client's share */
+	msec stall_check_at;                 /* see served_memory_drop_stalled */
 	struct blob *last_event;             /* see served_memory_deduplicate; may be NULL */
 	struct ticket_set tickets;           /* our own */
 	uint64_t tickets_version;            /* from 1 on */
@@ -299,6 +300,7 @@ struct served {
 		uint64_t first_delayed;      /* our ticket of the query behind which later ones wait; 0: none */
 	} answers;
 	size_t window;                       /* bytes, as last announced; 0: it has requested none */
+	msec stalled_since;                  /* it has exceeded its share, and acknowledged nothing; or MSEC_NEVER */
 	bool is_stalled;                     /* a follow waits for room on the link */
 	enum error chain_refusal;            /* why the first chained command was refused; OK: none was */
 	bool may_write, may_serve;           /* by its certificate; every client may read */
@@ -349,6 +351,7 @@ void served_memory_unreserve(struct request *request);      /* before it is deta
 void served_memory_release(struct served *served, size_t size);   /* the link no longer holds this much */
 /* Takes an event and returns an equal one, so that the watchers of a large value share one copy. */
 struct blob *served_memory_deduplicate(struct groups *groups, struct blob *message);
+void served_memory_drop_stalled(struct groups *groups, msec now);   /* in every tick */
 void served_memory_note_view(struct served *served);        /* it has just taken one */
 /* Releases the oldest views until the others retain at most this much replaced content. */
 void served_memory_limit_views(struct groups *groups, uint64_t most);

@@ -482,7 +482,7 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 		return;
 	}
 	served = memory_new(sizeof *served);
-	*served = (struct served){.hosted = hosted, .link = link, .access = handshake->number};
+	*served = (struct served){.hosted = hosted, .link = link, .access = handshake->number, .stalled_since = MSEC_NEVER};
 	served->may_write = permit_allows(hosted, link, ACCESS_WRITE);
 	served->may_serve = permit_allows(hosted, link, ACCESS_SERVE);
 	if (served->access < CLIENT_ANY_HISTORY && (served->access & CLIENT_WANTS_WINDOW) != 0)

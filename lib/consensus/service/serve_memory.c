@@ -4,6 +4,7 @@
  * Every client has an equal share of the buffers. It bounds the client's unanswered commands (its window), the pages that it
  * reads, and the answers and events on their way to it. One command or event always passes, whatever its size.
  * Answers that exceed a share take turns in a pool that all clients have in common. Smaller ones never wait for the pool.
+ * If memory is short, a client that holds more than its share and has stopped reading is disconnected.
  */
 #include "consensus/service/groups_internal.h"
 
@@ -15,6 +16,9 @@
 #define COMMANDS_MIN (2 * (uint64_t)SERVED_WAITING_MAX) /* and at least this many bytes */
 #define ANSWERS_SHARE 2 /* queries wait while answers take this fraction of a client's share */
 #define POOL_SHARE 4 /* the pool is full while all answers take this fraction of the margin */
+#define OVERDRAFT 2 /* clients without an answer in transit may fill this multiple of the pool */
+#define STALL_MAX 3000 /* msec without an acknowledgement */
+#define STALL_CHECK 500 /* msec */
 #define REQUEST_OVERHEAD 16 /* bytes; a window counts whole messages */
 #define SHARED_MIN (16u << 10) /* bytes of a message that is worth a comparison */
 
@@ -71,9 +75,14 @@ static bool share_has_room(const struct served *served)
 		served_memory_share(served->hosted->groups) / ANSWERS_SHARE;
 }
 
+static uint64_t pool_size(const struct groups *groups)
+{
+	return u64_max(groups->memory_margin / POOL_SHARE, CLIENT_SHARE_MAX);
+}
+
 static bool pool_has_room(const struct groups *groups)
 {
-	return groups->answer_bytes < u64_max(groups->memory_margin / POOL_SHARE, CLIENT_SHARE_MAX);
+	return groups->answer_bytes < pool_size(groups);
 }
 
 static void set_reserved(struct request *request, size_t size)
@@ -97,8 +106,10 @@ static bool has_same_peer(const struct served *a, const struct served *b)
 }
 
 /* A stalled client can fill the pool. So each peer may have one answer of a group in transit, on any of its links. */
-static bool peer_is_idle(const struct served *served)
+static bool may_overdraw(const struct served *served)
 {
+	if (served->hosted->groups->answer_bytes / OVERDRAFT >= pool_size(served->hosted->groups))
+		return false;
 	LIST_EACH_OF (const struct served, other, place, &served->hosted->clients)
 		if (other->answers.reserved + other->answers.in_flight > 0 && has_same_peer(served, other))
 			return false;
@@ -131,7 +142,7 @@ static void offer_room(struct served *served)
 		grant(LIST_OF(groups->oversized.next, struct request, room_place));
 	struct request *own = oldest_of_peer(served);
 
-	if (own != NULL && peer_is_idle(served))
+	if (own != NULL && may_overdraw(served))
 		grant(own);
 	if (served->answers.first_delayed != 0 && share_has_room(served))
 		resume(served->hosted);
@@ -142,7 +153,7 @@ bool served_memory_reserve(struct request *request, size_t size)
 	struct groups *groups = request->hosted->groups;
 
 	if (request->answer_bytes > 0 || pool_has_room(groups) || size <= served_memory_share(groups) ||
-		peer_is_idle(request->served)) {
+		may_overdraw(request->served)) {
 		set_reserved(request, size);
 		return true;
 	}
@@ -169,6 +180,7 @@ void served_memory_unreserve(struct request *request)
 /* Acknowledged events make room too, so a busy follow cannot starve the queries on its link. Events have their own bound. */
 void served_memory_release(struct served *served, size_t size)
 {
+	served->stalled_since = MSEC_NEVER;
 	size = u64_min(size, served->answers.in_flight);
 	served->answers.in_flight -= size;
 	served->hosted->groups->answer_bytes -= size;
@@ -221,6 +233,44 @@ void served_memory_pace(struct hosted *hosted)
 	static const struct group_pacing pacing = {.admit = admit_answer, .charge = charge_answer};
 
 	group_pacing_set(hosted->group, &pacing, hosted->groups);
+}
+
+/* ---- clients that have stopped reading ---- */
+
+/* Returns the bytes that wait for such clients. */
+static uint64_t note_stalls(struct groups *groups, msec now)
+{
+	size_t share = served_memory_share(groups);
+	uint64_t held = 0;
+
+	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
+		LIST_EACH_OF (struct served, served, place, &hosted->clients) {
+			served->stalled_since = served->link->outstanding > share ? msec_min(served->stalled_since, now)
+										  : MSEC_NEVER;
+			held += served->stalled_since <= now - STALL_MAX ? served->link->outstanding : 0;
+		}
+	}
+	return held;
+}
+
+void served_memory_drop_stalled(struct groups *groups, msec now)
+{
+	bool is_short = !list_is_empty(&groups->oversized) || memory_account_room(groups->account) == 0;
+
+	if (!is_short || now < groups->stall_check_at)
+		return;
+	groups->stall_check_at = now + STALL_CHECK;
+	uint64_t held = note_stalls(groups, now);
+
+	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
+		LIST_EACH_OF (struct served, served, place, &hosted->clients) {
+			if (held <= pool_size(groups) / 2 || served->stalled_since > now - STALL_MAX)
+				continue;
+			held -= served->link->outstanding;
+			served->drowned = hosted->has_drowned = true;
+			groups_touch(hosted);
+		}
+	}
 }
 
 /* ---- snapshots of readers ---- */

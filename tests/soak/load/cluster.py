@@ -141,7 +141,7 @@ class Cluster:
     def budget(self) -> float:
         """Return the smallest memory budget of a daemon."""
         lines = [line for daemon in self.daemons for line in daemon.metrics if line.startswith("mosaik_memory_budget_bytes ")]
-        return min((float(line.split()[1]) for line in lines), default=16 * MIB)
+        return min((float(line.split()[1]) for line in lines), default=42 * MIB)
 
     def await_voters(self) -> None:
         """Wait until every store and the lock group survive the loss of a daemon."""

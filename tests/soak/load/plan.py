@@ -5,7 +5,7 @@ from collections import Counter
 MIB = 1 << 20
 SMALLEST_LIMIT = 128 * MIB
 STORES_MAX = 60
-STREAMS_MAX = 10
+STREAMS_MAX = 40
 ULIMIT_STORES_MAX = 10      # ulimit -d also counts 3 MiB that each store hardly uses
 KINDS = ["map", "stream", "set", "vec", "cell", "once", "pqueue", "group"]
 SPARES = [("map", "restored"), ("stream", "replayed"), ("map", "split")]    # for the activities backup and resolve
@@ -34,7 +34,7 @@ class Plan:
 
 
 def choose_stores(draw: random.Random, count: int, streams_max: int) -> list[tuple[str, str]]:
-    # These kinds are not shrunk during a run, so together they must stay well below the smallest budget, 16 MiB.
+    # These kinds are not shrunk during a run, so together they must stay well below the smallest budget, 42 MiB.
     maxima = {"stream": streams_max, "once": 2, "group": 3, "cell": 3}
     weights = {"map": 3, "stream": draw.choice([3, 30])}
     kinds = (KINDS[:2] + draw.sample(KINDS[2:], len(KINDS) - 2))[:count]

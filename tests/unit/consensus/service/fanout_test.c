@@ -250,12 +250,40 @@ static void writers_without_a_window_are_refused_before_they_fill_the_margin(voi
 	shop_free(&audience.shop);
 }
 
+static size_t clients_after(msec span)
+{
+	for (msec until = audience.shop.mesh->now + span; audience.shop.mesh->now < until; audience.shop.mesh->now += 100)
+		groups_ops.tick(audience.groups, audience.shop.mesh->now, &audience.out);
+	return audience.groups->client_count;
+}
+
+static void clients_that_stop_reading_are_disconnected_only_if_the_pool_is_full(void **unused)
+{
+	static char key[1000000];
+
+	(void)unused;
+	open_audience(30, "");
+	memory_budget_set_limit(audience.groups, UINT64_C(128) << 20);
+	memset(key, 'k', sizeof key - 1);
+	change(&audience.shop, 1, key);
+	groups_turn(audience.groups, audience.shop.mesh->now, &audience.shop.group->id, &audience.out);
+	assert_int_equal(clients_after(10000), 30);
+	memory_budget_set_limit(audience.groups, UINT64_C(8) << 20);
+	assert_int_equal(clients_after(2000), 30);
+	groups_ops.sent(audience.groups, 1, 0, &audience.out);
+	assert_int_equal(clients_after(2000), 5);
+	assert_non_null(((struct groups_link *)number_table_get(&audience.groups->links, 1))->served);
+	outbox_fini(&audience.out);
+	shop_free(&audience.shop);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(stalled_watchers_share_the_buffers_and_miss_nothing),
 		cmocka_unit_test(watchers_share_one_copy_of_a_large_change),
 		cmocka_unit_test(writers_without_a_window_are_refused_before_they_fill_the_margin),
+		cmocka_unit_test(clients_that_stop_reading_are_disconnected_only_if_the_pool_is_full),
 		cmocka_unit_test(a_write_waits_for_one_slice_of_1000_watchers),
 		cmocka_unit_test(constant_writes_starve_no_watcher),
 		cmocka_unit_test(a_burst_that_fills_the_history_evicts_no_deferred_change),

@@ -24,3 +24,8 @@ struct memory_account *node_memory_account(const struct node *node)
 {
 	return memory_budget_account(node->groups);
 }
+
+void node_memory_remind(struct node *node, link_id link)
+{
+	memory_budget_remind(node->groups, link, node_outbox(node, PROTOCOL_GROUPS));
+}

@@ -1,9 +1,9 @@
 /*
  * group_flow.c - flow control between members, which makes them wait for memory before they send or request bulk data.
  *
- * All groups of a process share the queues of its account (memory_account.h). Data counts from its request until the receiver has
- * stored or applied it, so one claim bounds the buffers of both ends. A queue holds at most group_memory_transfer_max, and a
- * single group at most half of that, so that one group with a hung disk does not stop the others.
+ * All groups of a process share the queues of its account (memory_account.h). Data counts from its request until the receiver
+ * has stored or applied it, so one claim bounds the buffers of both ends. A queue holds at most group_memory_transfer_max, and
+ * a single group at most half of that, so that one group with a hung disk does not stop the others.
  */
 #include "consensus/member/group_internal.h"
 

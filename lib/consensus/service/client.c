@@ -475,6 +475,8 @@ static void hear(struct client *client, const struct client_reply *reply, struct
 			put_fact(client, CLIENT_ROOM);
 	}
 	if (reply->ticket == 0 && client->state == CLIENT_IS_UP && reply->kind == REPLY_EVENT && reply->event == EVENT_STATUS) {
+		if (client->window == reply->position)
+			put_fact(client, CLIENT_ROOM);   /* the member is alive, but our request waits for its memory */
 		client->window = reply->position;
 		tell_room(client);
 	}

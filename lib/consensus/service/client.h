@@ -194,7 +194,7 @@ struct client_fact {
 		 */
 		CLIENT_RESULT,
 		CLIENT_EVENT,                /* ticket, event, position, term, bytes */
-		CLIENT_ROOM                  /* there is room again after ERROR_FULL, or a session */
+		CLIENT_ROOM                  /* there may be room again after ERROR_FULL, or a session */
 	} kind;
 	enum client_event event;
 	unsigned ends;                       /* EVENT_CHANGE: a set of enum change_end; 0 from a member without SKILL_GATE */

@@ -2,7 +2,8 @@
  * memory_budget.h - divides the memory limit of a process among its groups, which member/group_memory.h then enforces.
  *
  * The budget is the part of the limit that states may fill. The margin is the pool of the account (memory_account.h), of which
- * logs and clients get shares. Use is computed from the content, because the resident size of a process does not fall promptly after deletes.
+ * logs and clients get shares. Use is computed from the content, because the resident size of a process does not fall promptly
+ * after deletes.
  *
  * All sizes are in bytes. UINT64_MAX means no limit, which is the default.
  */
@@ -25,7 +26,9 @@ void memory_budget_set_limit(struct groups *groups, uint64_t limit); /* above 0 
 void memory_budget_set_quota(struct groups *groups, const struct id *group, uint64_t quota);
 uint64_t memory_budget_quota(const struct groups *groups, const struct id *group);
 struct memory_totals memory_budget_totals(const struct groups *groups); /* O(groups) */
-/* What all clients together may have in flight. The consumers of streams get as much again. */
+/* Shows a client whose request waits for memory that this member is alive. It ignores the links of others. */
+void memory_budget_remind(struct groups *groups, link_id link, struct outbox *out);
+/* What all clients together may have in flight. */
 uint64_t memory_budget_buffers(const struct groups *groups);
 
 /*

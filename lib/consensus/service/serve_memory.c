@@ -42,6 +42,20 @@ bool served_memory_admits(const struct served *served, size_t size)
 		groups->command_bytes + size <= u64_max(groups->memory_margin / COMMANDS_SHARE, COMMANDS_MIN);
 }
 
+static void send_window(struct served *served, struct outbox *out)
+{
+	served_reply(served, &(struct client_reply){.kind = REPLY_EVENT, .event = EVENT_STATUS, .position = served->window},
+		out);
+}
+
+void memory_budget_remind(struct groups *groups, link_id link, struct outbox *out)
+{
+	const struct groups_link *found = number_table_get(&groups->links, link);
+
+	if (found != NULL && found->served != NULL && found->served->window > 0)
+		send_window(found->served, out);
+}
+
 void served_memory_update_window(struct served *served, struct outbox *out)
 {
 	if (served->window == 0 || served->command_bytes + served->request_count * REQUEST_OVERHEAD < CLIENT_SHARE_MIN / 2)
@@ -51,7 +65,7 @@ void served_memory_update_window(struct served *served, struct outbox *out)
 	if (share == served->window)
 		return;
 	served->window = share;
-	served_reply(served, &(struct client_reply){.kind = REPLY_EVENT, .event = EVENT_STATUS, .position = share}, out);
+	send_window(served, out);
 }
 
 struct blob *served_memory_deduplicate(struct groups *groups, struct blob *message)

@@ -28,9 +28,25 @@ static void renew(struct intake_turn *turn, msec now, size_t progress)
 
 void intake_init(struct client_intake *intake, struct memory_account *account)
 {
-	intake->account = account;
+	*intake = (struct client_intake){.account = account};
 	list_init(&intake->waiting);
 	list_init(&intake->holding);
+}
+
+static bool remind_waiting(struct client_intake *intake, msec now)
+{
+	if (now < intake_deadline(intake))
+		return false;
+	intake->remind_at = now + INTAKE_REMIND_EVERY;
+	LIST_EACH_OF (const struct intake_turn, turn, in_waiting, &intake->waiting)
+		if (intake->remind != NULL)
+			intake->remind(intake->self, turn->id);
+	return intake->remind != NULL;
+}
+
+msec intake_deadline(const struct client_intake *intake)
+{
+	return list_is_empty(&intake->waiting) ? MSEC_NEVER : intake->remind_at;
 }
 
 bool intake_run(struct client_intake *intake, msec now)
@@ -48,7 +64,7 @@ bool intake_run(struct client_intake *intake, msec now)
 		turn->resume(turn->link);
 		has_resumed = true;
 	}
-	return has_resumed;
+	return remind_waiting(intake, now) || has_resumed;
 }
 
 void intake_turn_init(struct intake_turn *turn, struct client_intake *intake, void (*resume)(void *link), void *link)

@@ -4,20 +4,25 @@
  * A link claims the size of a message as soon as it knows it, and reads no more until the claim is granted. The claim lasts
  * until the link has sent as many messages as it has received since, or begins its next large one. A link that stalls for a
  * second loses its claim, so a frozen client delays others only that long. Messages up to MEMORY_SMALL never wait.
+ * The requests behind a waiting message get no answer, so the owner reminds its client that the node is alive.
  *
  * Links of members must not use it, because their messages may be needed for an answer.
  */
 #ifndef LINKS_INTAKE_H
 #define LINKS_INTAKE_H
 
+#include "core/base/machine.h"
 #include "core/base/memory_account.h"
-#include "core/base/time.h"
 #include "core/wire/frame.h"
 
 #define INTAKE_STALL_MAX 1000 /* msec in which a link must receive MEMORY_SMALL bytes, or send its answer */
+#define INTAKE_REMIND_EVERY 250 /* msec; a client suspects its member after twice that */
 
 struct client_intake {
 	struct memory_account *account;
+	void (*remind)(void *self, link_id link); /* may be NULL; it must not end the link */
+	void *self;
+	msec remind_at;
 	struct list waiting; /* struct intake_turn, in the order of their claims */
 	struct list holding; /* struct intake_turn, by `expires` */
 };
@@ -27,6 +32,7 @@ struct intake_turn {
 	struct client_intake *intake;
 	void (*resume)(void *link);
 	void *link;
+	link_id id; /* for `remind`; the owner of the link sets it */
 	struct memory_claim claim;
 	size_t unanswered; /* messages since the claim was granted; 0 while the large one is unfinished */
 	size_t progress; /* bytes of the large message when `expires` was set */
@@ -35,8 +41,9 @@ struct intake_turn {
 };
 
 void intake_init(struct client_intake *intake, struct memory_account *account); /* borrows the account */
-/* Ends stalled turns, and resumes the links that are due. Returns whether one was. Call it at least once a second. */
+/* Ends stalled turns, resumes the links that are due, and reminds the others. Returns whether it has called back. */
 bool intake_run(struct client_intake *intake, msec now);
+msec intake_deadline(const struct client_intake *intake); /* of the next intake_run; also call that in every turn */
 
 /* intake: may be NULL. resume: must call intake_may_read, and read on if that allows it. The turn must not be moved. */
 void intake_turn_init(struct intake_turn *turn, struct client_intake *intake, void (*resume)(void *link), void *link);

@@ -173,6 +173,7 @@ void links_link_accept(struct connection *connection, struct quic_stream *stream
 		intake_turn_init(&link->turn, links->options.intake, move_gate, link);
 	else
 		quic_stream_remove_gate(stream);
+	link->turn.id = link->id;
 	adopt(link, stream);
 }
 

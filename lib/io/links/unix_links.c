@@ -305,6 +305,7 @@ static enum error on_request(struct unix_link *link, struct bytes frame)
 	link->id = links->next;
 	links->next += 2;
 	intake_turn_init(&link->turn, options->intake, resume_reading, link);
+	link->turn.id = link->id;
 	add(link);
 	send_frame(link, UNIX_FRAME_HELLO, unix_handshake_hello(&links->self, session, HELLO_ACCEPTOR));
 	unix_handshake_remember(&links->recent, now_of(links), &link->peer, session);

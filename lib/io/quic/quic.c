@@ -237,6 +237,7 @@ enum error quic_open(const struct quic_options *options, struct quic **out)
 	ASSERT(options->half_open_max > 0);
 	quic->options = *options;
 	quic->memory_room = UINT64_MAX;
+	quic->accepted_max = SIZE_MAX;
 	enum error error = options->is_idle ? OK : quic_open_tls(quic);
 	if (error == OK)
 		error = udp_open(&udp, &udp_ops, quic, &quic->udp);

@@ -82,6 +82,7 @@ void quic_random(void *out, size_t size);        /* unpredictable bytes */
 /* Sets the memory limit of the process, which bounds the growth of windows. Without a call, memory_limit_find is used once. */
 void quic_set_memory_limit(struct quic *quic, uint64_t bytes);
 void quic_set_memory_room(struct quic *quic, uint64_t bytes);   /* a window grows by at most this much until the next call */
+void quic_limit_accepted(struct quic *quic, size_t count);      /* with this many connections, it refuses inbound ones */
 
 struct quic_memory {            /* in bytes, without the messages of streams */
 	uint64_t allocated;     /* for connections; an estimate */

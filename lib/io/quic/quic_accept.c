@@ -276,7 +276,7 @@ struct quic_connection *quic_accept(struct quic *quic, const struct udp_packet *
 	}
 	if (quic->half_open_count > 0)
 		measure_queue_delay(quic);
-	if (quic->connection_count >= quic->options.connections_max) {
+	if (quic->connection_count >= quic->options.connections_max || quic->connection_count >= quic->accepted_max) {
 		refuse(quic, packet, &header, NGTCP2_CONNECTION_REFUSED);
 		return NULL;
 	}

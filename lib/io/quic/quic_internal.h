@@ -79,6 +79,7 @@ struct quic {
 	struct allowances refusals;     /* by address and port: refused certificates */
 	uint64_t memory_limit;          /* bytes; 0: not known yet */
 	uint64_t memory_room;           /* bytes; see quic_set_memory_room */
+	size_t accepted_max;            /* see quic_limit_accepted */
 	uint64_t allocated;             /* bytes, by ngtcp2 */
 	uint64_t growth;                /* bytes: the receive_growth and send_growth of all streams, and every surplus */
 	struct quic_growth_pause pause[QUIC_PAUSES_MAX];

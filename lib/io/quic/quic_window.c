@@ -52,6 +52,11 @@ void quic_set_memory_room(struct quic *quic, uint64_t bytes)
 	quic->memory_room = bytes;
 }
 
+void quic_limit_accepted(struct quic *quic, size_t count)
+{
+	quic->accepted_max = count;
+}
+
 struct quic_memory quic_memory_held(const struct quic *quic)
 {
 	return (struct quic_memory){quic->allocated + quic->connection_count * CONNECTION_COST, quic->growth};

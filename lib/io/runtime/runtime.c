@@ -382,7 +382,7 @@ static void arm(struct runtime *runtime, msec now)
 		due = msec_min(due, runtime->tickets_due);
 	if (runtime->access.held.count > 0)
 		due = msec_min(due, runtime->access.wait.until);
-	due = msec_min(due, validators_deadline(now));
+	due = msec_min(due, msec_min(validators_deadline(now), intake_deadline(&runtime->memory.intake)));
 	due = msec_min(due, msec_min(runtime_ask_deadline(runtime), runtime_policies_deadline(runtime)));
 	if (runtime->leaving)
 		due = msec_min(due, runtime->leave_by);

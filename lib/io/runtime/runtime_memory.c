@@ -13,7 +13,16 @@
 #include "node/node_memory.h"
 
 #define AUDIT_VARIABLE "MOSAIK_TEST_AUDIT"
+#define CONNECTIONS_MIN 128 /* are accepted under any limit */
 #define CATALOG_COPIES 3 /* a decoded entry takes this multiple of its signed size */
+
+static void remind(void *self, link_id link)
+{
+	const struct runtime *runtime = self;
+
+	if (!runtime->leaving)
+		node_memory_remind(runtime->node, link);
+}
 
 void runtime_memory_open(struct runtime *runtime)
 {
@@ -23,6 +32,8 @@ void runtime_memory_open(struct runtime *runtime)
 	memory_claim_init(&runtime->memory.connections, account, CLAIM_CONNECTIONS, NULL);
 	memory_claim_init(&runtime->memory.windows, account, CLAIM_WINDOWS, NULL);
 	intake_init(&runtime->memory.intake, account);
+	runtime->memory.intake.remind = remind;
+	runtime->memory.intake.self = runtime;
 }
 
 void runtime_memory_close(struct runtime *runtime)
@@ -68,6 +79,7 @@ void runtime_memory_turn(struct runtime *runtime)
 	memory_claim_set(&runtime->memory.connections, held.allocated + CATALOG_COPIES * node_catalog(runtime->node)->bytes);
 	memory_claim_set(&runtime->memory.windows, held.window_growth);
 	quic_set_memory_room(quic, memory_account_room(account));
+	quic_limit_accepted(quic, memory_account_pool(account) < MEMORY_HEADROOM ? CONNECTIONS_MIN : SIZE_MAX);
 	allocator_watch_turn(&runtime->memory.watch, (msec)(uv_hrtime() / NSEC_PER_MSEC), &runtime->trim);
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
 		audit(account);

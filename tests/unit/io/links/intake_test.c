@@ -124,6 +124,31 @@ static void a_stalled_client_loses_its_turn_and_waits_for_another(void **state)
 	end(&slow);
 }
 
+static void note_reminder(void *sum, link_id link)
+{
+	*(link_id *)sum += link;
+}
+
+static void only_waiting_clients_are_reminded(void **state)
+{
+	struct sender first, second;
+	link_id sum = 0;
+
+	(void)state;
+	intake.remind = note_reminder;
+	intake.self = &sum;
+	begin(&first, LARGE);
+	assert_int_equal(intake_deadline(&intake), MSEC_NEVER);
+	begin(&second, LARGE);
+	first.turn.id = 100;
+	second.turn.id = 1;
+	for (msec now = 0; now < INTAKE_STALL_MAX; now++)
+		assert_int_equal(intake_run(&intake, now), now % INTAKE_REMIND_EVERY == 0);
+	assert_int_equal(sum, INTAKE_STALL_MAX / INTAKE_REMIND_EVERY);
+	end(&first);
+	end(&second);
+}
+
 /* Opens a link to a node that has a gate for every connection. */
 static link_id connect_to_crowded_node(struct pair *pair, struct side *from, struct side *node)
 {
@@ -192,6 +217,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		WITH_INTAKE(a_turn_lasts_until_the_answer),
 		WITH_INTAKE(a_stalled_client_loses_its_turn_and_waits_for_another),
+		WITH_INTAKE(only_waiting_clients_are_reminded),
 		WITH_INTAKE(a_quic_client_sends_little_until_its_turn),
 		WITH_INTAKE(a_member_never_waits_and_has_a_whole_window),
 	};

@@ -10,6 +10,7 @@
 
 #include "core/base/backoff.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "cmd/shared/host/configured_stores.h"
 #include "cmd/shared/host/data_key.h"
 #include "cmd/shared/host/data_label.h"
@@ -24,11 +25,14 @@
 #include "consensus/member/group_removal.h"
 #include "consensus/member/group_role.h"
 #include "io/os/needs.h"
+#include "node/node_memory.h"
 #include "disk/raftlog/store_census.h"
 #include "disk/raftlog/store_judge_pool.h"
 
 #define OPENING_MAX STORE_JUDGE_POOL_MAX /* stores that are opened concurrently */
 #define REPLAY_STALL_MAX 10000           /* msec; see stores_are_replaying */
+#define OPEN_SIZE (UINT64_C(8) << 20)    /* bytes of buffers for each */
+#define ROOM_CHECK_EVERY 10000           /* msec; for a store that did not fit */
 
 #define SLOW_OPEN ", and is large or waits for its disk"
 
@@ -38,6 +42,7 @@ enum store_phase {
 	STORE_CLOSED,       /* to be opened at retry_at */
 	STORE_OPENING,
 	STORE_TAKEN_OVER,   /* another key owns its data: see takeover.h */
+	STORE_TOO_LARGE,    /* closed until there is more memory, or until a reload */
 	STORE_SERVED,
 	STORE_LEAVING,
 	STORE_OVER,         /* to be closed, and then reopened or removed */
@@ -62,6 +67,8 @@ struct served_store {
 	msec slow_at;                /* STORE_OPENING: when it counts as slow; MSEC_NEVER: that was reported */
 	uint64_t replayed;           /* the position at replayed_at */
 	msec replayed_at;
+	struct memory_shortage shortage; /* of the last attempt */
+	bool opens_alone;            /* concurrent loads may have taken the memory that it lacked */
 	struct group_removal removal; /* STORE_SERVED, but not configured */
 };
 
@@ -75,6 +82,7 @@ struct stores {
 	struct key_watch *key;
 	struct stores_setup *setup;
 	size_t opening;              /* stores in STORE_OPENING */
+	struct memory_claim buffers; /* of those that are not slow */
 	struct store_census *census; /* NULL: no batch is being opened; see begin_batch */
 	bool has_other_key;          /* `data` had a key of `serve` at the time of the census */
 };
@@ -84,6 +92,7 @@ struct stores *stores_new(struct session *session, const char *data, struct key_
 	struct stores *stores = memory_new(sizeof *stores);
 
 	*stores = (struct stores){.session = session, .data = data, .key = key, .setup = setup, .stop_at = MSEC_NEVER};
+	memory_claim_init(&stores->buffers, node_memory_account(runtime_node(session->runtime)), CLAIM_READS, &session->identity.public_key);
 	return stores;
 }
 
@@ -91,7 +100,8 @@ struct stores *stores_new(struct session *session, const char *data, struct key_
 
 static bool is_open(const struct served_store *store)
 {
-	return store->phase != STORE_CLOSED && store->phase != STORE_OPENING && store->phase != STORE_TAKEN_OVER;
+	return store->phase != STORE_CLOSED && store->phase != STORE_OPENING && store->phase != STORE_TAKEN_OVER &&
+		store->phase != STORE_TOO_LARGE;
 }
 
 /* Whether a drain keeps the store from being opened. */
@@ -136,9 +146,12 @@ static const char *why_unusable(const struct stores *stores, int status)
 /* Sets or clears the store's fault in the node's health report. */
 static void set_trouble(const struct served_store *store)
 {
-	char text[ENTRY_NAME_MAX + 1] = "";
+	char text[ENTRY_NAME_MAX + 1] = "", shortage[ENTRY_NAME_MAX / 2];
 
-	if (store->phase == STORE_CLOSED && store->backoff > 0)
+	participant_memory_describe(&store->shortage, shortage, sizeof shortage);
+	if (store->shortage.phase != SHORTAGE_NONE)
+		snprintf(text, sizeof text, "%s '%.80s' is not served: %s", store->host.line.kind, store->host.line.name, shortage);
+	else if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->host.line.kind, store->host.line.name,
 			why_unusable(store->stores, store->open_status));
 	else if (is_queued(store) || store->phase == STORE_OPENING)
@@ -154,7 +167,7 @@ static void set_trouble(const struct served_store *store)
 		snprintf(text, sizeof text, "%s '%s' has no serve line, and is served only until the daemon restarts",
 			store->host.line.kind, store->host.line.name);
 	bool is_unserved = (store->phase == STORE_CLOSED && store->backoff > 0) || is_queued(store) ||
-		store->phase == STORE_OPENING || store->phase == STORE_TAKEN_OVER;
+		store->phase == STORE_OPENING || store->phase == STORE_TAKEN_OVER || store->phase == STORE_TOO_LARGE;
 
 	node_set_fault(runtime_node(store->stores->session->runtime), store->host.line.listed,
 		(struct node_fault){is_unserved ? FAULT_NOT_SERVED : FAULT_OTHER, store->host.line.kind, store->host.line.name,
@@ -200,7 +213,7 @@ static void remove_store(struct served_store *store, msec now)
 
 	if (is_queued(store))
 		return;
-	if (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER) {
+	if (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER || store->phase == STORE_TOO_LARGE) {
 		log_removal(store);
 		store->phase = STORE_OVER;
 	}
@@ -274,13 +287,51 @@ static struct participant_options options_of(struct served_store *store)
 	if (options.expect == 0)
 		options.expect = store->stores->setup->expect;
 	options.on_other_secret = store->stores->setup->requires_expect ? OTHER_SECRET_REFUSES : OTHER_SECRET_WARNS;
+	options.shortage = &store->shortage;
 	options.over = over;
 	options.opened = opened;
 	return options;
 }
 
+static void wait_for_memory(struct served_store *store, msec now)
+{
+	bool retries = store->shortage.phase == SHORTAGE_LOAD && !store->opens_alone && store->stores->first->next;
+
+	store->opens_alone = retries;
+	store->must_join |= store->shortage.phase != SHORTAGE_NEW;
+	store->phase = retries ? STORE_CLOSED : STORE_TOO_LARGE;
+	store->backoff = open_backoff.min;
+	store->retry_at = retries ? now : now + ROOM_CHECK_EVERY;
+	set_trouble(store);
+}
+
+/* Each retry needs more room than the last attempt had, so there is no loop. */
+static void check_room(struct served_store *store, msec now)
+{
+	uint64_t lacked = u64_max(store->shortage.needed, store->shortage.room);
+
+	if (participant_memory_room(store->stores->session) > lacked + lacked / 8)
+		store->phase = STORE_CLOSED;
+	else
+		store->retry_at = now + ROOM_CHECK_EVERY;
+}
+
+/* Data on disk always opens. So each retry of a store that grew could add to it, until it takes the whole limit. */
+static void retry_at_reload(struct served_store *store, msec now)
+{
+	if (store->shortage.phase == SHORTAGE_GROWTH &&
+		store->shortage.needed > participant_memory_room(store->stores->session) + MEMORY_HEADROOM / 4)
+		return;
+	store->phase = STORE_CLOSED;
+	store->retry_at = now;
+}
+
 static void retry_later(struct served_store *store, msec now)
 {
+	if (store->shortage.phase != SHORTAGE_NONE) {
+		wait_for_memory(store, now);
+		return;
+	}
 	store->phase = STORE_CLOSED;
 	store->backoff = backoff_next(&open_backoff, store->backoff);
 	store->retry_at = now + store->backoff;
@@ -394,12 +445,21 @@ static void list_configured(const struct stores *stores)
 	id_set_fini(&groups);
 }
 
+/* An open that hangs must not keep the other stores closed. */
+static void release_buffers(struct served_store *store)
+{
+	if (store->slow_at != MSEC_NEVER)
+		memory_claim_set(&store->stores->buffers, store->stores->buffers.bytes - OPEN_SIZE);
+	store->slow_at = MSEC_NEVER;
+}
+
 static void opened(void *self, int status)
 {
 	struct served_store *store = self;
 	msec now = runtime_now(store->stores->session->runtime);
 
 	store->stores->opening--;
+	release_buffers(store);
 	store->open_status = status;
 	if (status != EXIT_YES) {
 		retry_later(store, now);
@@ -409,6 +469,7 @@ static void opened(void *self, int status)
 		warn_of_new_options(store);
 	store_line_fini(&store->corrected);
 	store->phase = STORE_SERVED;
+	store->opens_alone = false;
 	store->replayed_at = now;
 	if (store->stores->setup->list_fd < 0 || store->backoff > 0)
 		list_configured(store->stores);
@@ -430,6 +491,7 @@ static void open_store(struct served_store *store)
 	const struct store_census *census;
 	int status;
 
+	store->shortage = (struct memory_shortage){0};
 	if (is_untried(store) && !stores->census)
 		begin_batch(stores);
 	census = is_untried(store) ? stores->census : NULL;
@@ -441,15 +503,21 @@ static void open_store(struct served_store *store)
 	if (store->backoff == 0)
 		set_trouble(store);
 	stores->opening++;
+	memory_claim_set(&stores->buffers, stores->buffers.bytes + OPEN_SIZE);
 	status = participant_try(&store->host.participant, stores->session, &options, census);
 	if (status != EXIT_YES)
 		opened(store, status);
 }
 
-/* Each open needs a thread, and a child process while the data is verified. */
-static bool may_open(const struct stores *stores)
+/* Each open needs a thread, buffers, and a child process while the data is verified. */
+static bool may_open(const struct served_store *store)
 {
-	return stores->opening < OPENING_MAX;
+	const struct stores *stores = store->stores;
+
+	if (stores->opening >= OPENING_MAX)
+		return false;
+	return stores->buffers.bytes == 0 ||
+		(!store->opens_alone && memory_account_room(node_memory_account(runtime_node(stores->session->runtime))) >= OPEN_SIZE);
 }
 
 /* ---- configuration ---- */
@@ -533,6 +601,8 @@ void stores_apply(struct stores *stores)
 		if (store->is_configured && store->differs && !store->corrected.kind)
 			warn_of_new_options(store);
 		store->differs = false;
+		if (store->phase == STORE_TOO_LARGE && store->is_configured)
+			retry_at_reload(store, now);
 	}
 	needs_stores(count);
 	if (count > 0)
@@ -579,12 +649,16 @@ static void correct_line(struct served_store *store, msec now)
 
 static void store_turn(struct served_store *store, msec now)
 {
+	if (store->phase == STORE_TOO_LARGE && store->corrected.kind)
+		store->phase = STORE_CLOSED;
+	if (store->phase == STORE_TOO_LARGE && now >= store->retry_at)
+		check_room(store, now);
 	if (store->corrected.kind && !is_queued(store) && (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER))
 		correct_line(store, now);
-	if (store->phase == STORE_CLOSED && !stays_closed(store) && now >= store->retry_at && may_open(store->stores))
+	if (store->phase == STORE_CLOSED && !stays_closed(store) && now >= store->retry_at && may_open(store))
 		open_store(store);
 	if (store->phase == STORE_OPENING && now >= store->slow_at) {
-		store->slow_at = MSEC_NEVER;
+		release_buffers(store);
 		set_trouble(store);
 		notice("%s '%s' is still being opened" SLOW_OPEN, store->host.line.kind, store->host.line.name);
 	}
@@ -719,7 +793,8 @@ msec stores_deadline(const struct stores *stores)
 	msec due = stores ? stores->stop_at : MSEC_NEVER;
 
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		if (store->phase == STORE_CLOSED && !stays_closed(store) && may_open(stores))
+		if ((store->phase == STORE_CLOSED && !stays_closed(store) && may_open(store)) ||
+			store->phase == STORE_TOO_LARGE)
 			due = msec_min(due, store->retry_at);
 		else if (store->phase == STORE_OPENING)
 			due = msec_min(due, store->slow_at);
@@ -826,6 +901,7 @@ void stores_close(struct stores *stores)
 		memory_free(store);
 	}
 	end_batch(stores);
+	memory_claim_fini(&stores->buffers);
 	memory_free(stores);
 }
 

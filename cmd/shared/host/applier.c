@@ -12,12 +12,18 @@
 #include "cmd/shared/stdio/command.h"
 #include "cmd/shared/host/coprocess.h"
 #include "consensus/member/group_memory.h"
+#include "consensus/member/group_shrink.h"
+#include "consensus/service/memory_overflow.h"
+#include "core/base/minmax.h"
+#include "node/node_memory.h"
 #include "consensus/state/log_state.h"
 #include "consensus/state/reply_cache.h"
 #include "consensus/state/reply_timer.h"
 
 #define PENDING_MAX (1024 * 1024)      /* bytes waiting for stdout or CMD above which it gets no more */
 #define SNAPSHOT_SIZE (16u << 20)      /* bytes of commands that call for a snapshot, however few the commands are */
+#define SNAPSHOT_RETRY 10000           /* msec after a snapshot that did not fit, if no command follows */
+#define REPLIES_KEPT (256u << 10)      /* bytes of cached replies while the pool of buffers is full */
 
 /* A reply that CMD still has to give. */
 struct expected {
@@ -48,6 +54,11 @@ struct applier {
 	struct questions questions;
 	bool awaits_snapshot;      /* a snapshot was requested, and CMD has not answered */
 	bool no_snapshots;         /* CMD refused a snapshot */
+	uint64_t skipped;          /* position of the last snapshot that did not fit, */
+	msec skipped_at;           /* and when it came */
+	struct log_base restored;  /* the base that CMD is reading; position 0: none */
+	uint32_t next_part;        /* of that base */
+	struct memory_claim claim;
 	bool behind;               /* the state has commands, or a base, that were not passed on yet */
 	uint64_t applied;          /* position of the newest command that was passed on */
 	bool told_broken;
@@ -112,9 +123,15 @@ static void take_snapshot(struct applier *applier, msec now, const struct coproc
 {
 	applier->awaits_snapshot = false;
 	applier->no_snapshots = !reply->ok;
-	if (reply->ok && applier->options.participant->group)
-		(void)group_fold(applier->options.participant->group, now, reply->id,
-			reply->text);   /* else the next leader asks its own CMD */
+	if (!reply->snapshot) {
+		applier->skipped = reply->id;
+		applier->skipped_at = now;
+	} else if (applier->options.participant->group) {
+		/* If this fails, the next leader asks its own CMD. */
+		(void)group_fold_parts(applier->options.participant->group, now, reply->id, reply->snapshot);
+	} else {
+		log_parts_free(reply->snapshot);
+	}
 }
 
 static void replied(struct applier *applier, msec now, const struct coprocess_reply *reply)
@@ -156,12 +173,14 @@ static bool snapshot_is_due(const struct applier *applier, const struct group *g
 		size >= log_base_size(log_state_base(state));
 }
 
-static void ask_for_snapshot(struct applier *applier)
+static void ask_for_snapshot(struct applier *applier, msec now)
 {
 	const struct group *group = applier->options.participant->group;
 	struct group_status status;
 
 	if (!group || applier->behind || applier->awaits_snapshot || applier->no_snapshots || group_is_folding(group))
+		return;
+	if (applier->skipped > 0 && now < applier->skipped_at + (applier->applied > applier->skipped ? SHRINK_EVERY : SNAPSHOT_RETRY))
 		return;
 	if (!snapshot_is_due(applier, group))
 		return;
@@ -231,11 +250,19 @@ static void put_base(struct applier *applier, const struct log_base *base)
 						: "the members retain only later commands");
 	} else {
 		coprocess_restore(applier->machine, log_base_size(base));
-		for (uint32_t i = 0; i < base->count; i++)
-			coprocess_restore_part(applier->machine, log_base_part(base, i).bytes);
+		log_base_copy(base, &applier->restored);
+		applier->next_part = 0;
 	}
 	applier->applied = base->position;
 	reply_cache_reset(&applier->replies, base->position);
+}
+
+static void put_part(struct applier *applier)
+{
+	coprocess_restore_part(applier->machine, log_base_part(&applier->restored, applier->next_part++).bytes);
+	log_base_forget(&applier->restored, applier->next_part);
+	if (applier->next_part == applier->restored.count)
+		log_base_fini(&applier->restored);
 }
 
 /* Passes on the next commands from the state, as many as fit into one answer. */
@@ -264,7 +291,9 @@ static void catch_up(struct applier *applier)
 	while (applier->behind && applier->options.participant->group && !is_backed_up(applier)) {
 		const struct state *state = group_state(applier->options.participant->group);
 
-		if (applier->applied < log_state_base(state)->position)
+		if (applier->restored.position > 0)
+			put_part(applier);
+		else if (applier->applied < log_state_base(state)->position)
 			put_base(applier, log_state_base(state));
 		else if (applier->applied < log_state_last(state))
 			put_kept(applier, state);
@@ -286,6 +315,7 @@ static void drop_expectations(struct applier *applier)
 		blob_drop(questions->one[questions->count - 1].bytes);
 	}
 	questions->waiting = 0;
+	log_base_fini(&applier->restored);
 	applier->awaits_snapshot = applier->no_snapshots = false;
 	applier->timer = (struct reply_timer){.pattern = REPLIES_ALWAYS};
 }
@@ -429,6 +459,8 @@ void applier_free(struct applier *applier)
 	if (!applier)
 		return;
 	coprocess_free(applier->machine);
+	log_base_fini(&applier->restored);
+	memory_claim_fini(&applier->claim);
 	queue_fini(&applier->expected);
 	reply_cache_reset(&applier->replies, 0);
 	forget_late(&applier->questions, MSEC_NEVER);
@@ -436,16 +468,64 @@ void applier_free(struct applier *applier)
 	memory_free(applier);
 }
 
+/* ---- memory ---- */
+
+static struct memory_account *account_of(const struct applier *applier)
+{
+	return node_memory_account(runtime_node(runtime_of(applier)));
+}
+
+static uint64_t kept_room(const struct applier *applier)
+{
+	const struct session *session = applier->options.participant->session;
+
+	return memory_overflow_room(account_of(applier), session->memory.limit > 0 ? session->memory.limit : UINT64_MAX, 0);
+}
+
+static void limit_snapshot(struct applier *applier)
+{
+	const struct group *group = applier->options.participant->group;
+
+	if (group)
+		coprocess_limit_snapshot(applier->machine, group_shrink_snapshot_max(group),
+			u64_max(u64_less(kept_room(applier), memory_account_part(account_of(applier), MEMORY_PAYLOADS)), LOG_PART_MAX));
+}
+
+static void review_memory(struct applier *applier)
+{
+	struct group *group = applier->options.participant->group;
+	const struct log_base *restored = &applier->restored;
+
+	if (!group || !applier->options.argv)
+		return;
+	bool is_replaced = restored->position != log_state_base(group_state(group))->position;
+
+	if (memory_account_room(account_of(applier)) == 0)
+		reply_cache_shrink(&applier->replies, REPLIES_KEPT);
+	if (!applier->claim.queue)
+		memory_claim_init(&applier->claim, account_of(applier), CLAIM_VIEWS, &applier->options.participant->id);
+	memory_claim_set(&applier->claim,
+		(applier->machine ? coprocess_memory(applier->machine) : 0) + reply_cache_overhead(&applier->replies) +
+			applier->expected.capacity * sizeof(struct expected) + applier->questions.capacity * sizeof(struct question) +
+			(is_replaced ? u64_less(restored->size, (uint64_t)applier->next_part * LOG_PART_MAX) : 0));
+	group_shrink_allow(group,
+		applier->machine && applier->options.snapshot_every > 0 && !applier->no_snapshots && !applier->awaits_snapshot &&
+			kept_room(applier) > 0);
+}
+
+/* ---- turns ---- */
+
 static void talk(struct applier *applier, msec now)
 {
 	struct coprocess_reply reply;
 
+	limit_snapshot(applier);
 	while (coprocess_next(applier->machine, &reply))
 		replied(applier, now, &reply);
 	if (coprocess_goes_on(applier->machine))
 		runtime_again(runtime_of(applier));
 	expire_replies(applier, now);
-	ask_for_snapshot(applier);
+	ask_for_snapshot(applier, now);
 	if (coprocess_is_broken(applier->machine) && !applier->told_broken) {
 		warn("'%s' printed a line of more than 4 MiB, or a snapshot of more than %zu bytes: stopping it",
 			applier->options.argv[0], LOG_BASE_MAX);
@@ -459,11 +539,13 @@ bool applier_turn(struct applier *applier, msec now, int *status)
 	catch_up(applier);
 	ask_waiting(applier, now);
 	if (!applier->machine) {
+		review_memory(applier);
 		*status = applier->start_status;
 		applier->start_status = EXIT_YES;
 		return *status != EXIT_YES;
 	}
 	talk(applier, now);
+	review_memory(applier);
 	if (!coprocess_has_ended(applier->machine, status))
 		return false;
 	drop_expectations(applier);

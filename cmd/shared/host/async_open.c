@@ -50,7 +50,9 @@ void async_open_run(struct async_open *async_open)
 	if (async_open->stored.directory &&
 		store_rekey_find_other(&async_open->stored, async_open->scope, async_open->other_secret))
 		async_open->options.join_only |= async_open->on_other_secret == OTHER_SECRET_REFUSES;
-	async_open->error = group_new(&async_open->options, &image, async_open->now, &async_open->group);
+	struct image guarded = guarded_load_begin(&async_open->load, &image, state);
+
+	async_open->error = group_new(&async_open->options, &guarded, async_open->now, &async_open->group);
 	image_fini(&image);
 	if (async_open->error == OK && async_open->found.aside[0] && !async_open->options.always_merges)
 		group_role_veto_bootstrap(async_open->group, async_open->now, true); /* see participant_quarantine.h */
@@ -92,4 +94,5 @@ void async_open_drop(struct async_open *async_open)
 		async_open->annex->drop(async_open->annex_files);
 	group_free(async_open->group);
 	store_close(async_open->store);
+	guarded_load_end(&async_open->load);
 }

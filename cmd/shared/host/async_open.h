@@ -15,6 +15,7 @@ struct async_open {
 	const struct annex_files_ops *annex; /* may be NULL */
 	enum store_rekey_scope scope;    /* of the search for the store under another secret */
 	enum other_secret_rule on_other_secret;
+	struct guarded_load load;        /* the owner sets its guard, and ends it when it takes the results */
 
 	/* Results. */
 	enum store_trouble trouble;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "core/base/text.h"
 #include "cmd/shared/options/options.h"
 #include "consensus/state/log_base.h"
@@ -29,7 +30,9 @@ struct coprocess {
 	struct buffer text;              /* of the last reply returned */
 	bool in_snapshot;                /* the next bytes are a snapshot: */
 	uint64_t snapshot_id;
-	size_t snapshot_size;
+	size_t snapshot_left;            /* bytes */
+	struct log_parts *snapshot;      /* NULL: it is skipped */
+	uint64_t snapshot_max, snapshot_room;
 	bool broken;
 	bool readable;
 	unsigned reads;                  /* since the last coprocess_goes_on */
@@ -64,6 +67,7 @@ enum error coprocess_start(struct uv_loop_s *loop, char *const *argv, struct cop
 	coprocess->output = output_open(loop, coprocess->to, on_writable, coprocess);
 	coprocess->input = input_open(loop, coprocess->from, on_readable, coprocess);
 	coprocess->readable = true;
+	coprocess->snapshot_max = coprocess->snapshot_room = UINT64_MAX;
 	*out = coprocess;
 	return OK;
 }
@@ -80,6 +84,7 @@ void coprocess_free(struct coprocess *coprocess)
 	child_free(coprocess->child);
 	buffer_fini(&coprocess->in);
 	buffer_fini(&coprocess->text);
+	log_parts_free(coprocess->snapshot);
 	memory_free(coprocess);
 }
 
@@ -152,6 +157,17 @@ size_t coprocess_pending(const struct coprocess *coprocess)
 	return output_pending(coprocess->output);
 }
 
+size_t coprocess_memory(const struct coprocess *coprocess)
+{
+	return coprocess->in.capacity + coprocess->text.capacity;
+}
+
+void coprocess_limit_snapshot(struct coprocess *coprocess, uint64_t size_max, uint64_t room)
+{
+	coprocess->snapshot_max = size_max;
+	coprocess->snapshot_room = room;
+}
+
 /* Reads an ID; its first letter says what the reply answers. Returns false if it is not a valid ID. */
 static bool parse_id(struct bytes id, struct coprocess_reply *out)
 {
@@ -175,7 +191,9 @@ static bool begin_snapshot(struct coprocess *coprocess, struct bytes line, const
 	coprocess->broken = size > LOG_BASE_MAX;
 	coprocess->in_snapshot = !coprocess->broken;
 	coprocess->snapshot_id = reply->id;
-	coprocess->snapshot_size = (size_t)size;
+	coprocess->snapshot_left = (size_t)size;
+	if (coprocess->in_snapshot && size <= coprocess->snapshot_max)
+		coprocess->snapshot = log_parts_new((size_t)size);
 	return true;
 }
 
@@ -185,6 +203,7 @@ static enum reply_line parse(struct coprocess *coprocess, struct bytes line, str
 {
 	struct bytes verb = text_take(&line, "\t"), id = text_take(&line, "\t");
 
+	out->snapshot = NULL;
 	if (!parse_id(id, out))
 		return LINE_STRANGE;
 	if (bytes_equal(verb, bytes_of_text("snap")))
@@ -230,13 +249,37 @@ static struct bytes unread(const struct coprocess *coprocess)
 	return bytes_of(coprocess->in.data + coprocess->at, coprocess->in.size - coprocess->at);
 }
 
-/* The whole snapshot has arrived. */
-static void take_snapshot(struct coprocess *coprocess, struct coprocess_reply *out)
+/* Takes what has arrived of the snapshot. Returns true if that was all of it. */
+static bool take_snapshot(struct coprocess *coprocess, struct coprocess_reply *out)
 {
+	size_t size = u64_min(unread(coprocess).size, coprocess->snapshot_left);
+
+	if (coprocess->snapshot_left > coprocess->snapshot_room) {
+		log_parts_free(coprocess->snapshot);
+		coprocess->snapshot = NULL;
+	}
+	if (coprocess->snapshot)
+		log_parts_append(coprocess->snapshot, bytes_of(unread(coprocess).data, size));
+	coprocess->at += size;
+	coprocess->snapshot_left -= size;
+	if (coprocess->snapshot_left > 0)
+		return false;
 	*out = (struct coprocess_reply){.to = REPLY_SNAPSHOT, .ok = true, .id = coprocess->snapshot_id,
-		.text = bytes_of(unread(coprocess).data, coprocess->snapshot_size)};
-	coprocess->at += coprocess->snapshot_size;
+		.snapshot = coprocess->snapshot};
+	coprocess->snapshot = NULL;
 	coprocess->in_snapshot = false;
+	return true;
+}
+
+/* A long reply has enlarged the buffers. */
+static void release_buffers(struct coprocess *coprocess)
+{
+	if (coprocess->text.capacity > READ_SIZE)
+		buffer_fini(&coprocess->text);
+	if (coprocess->in.capacity > 2 * READ_SIZE && coprocess->at == coprocess->in.size) {
+		buffer_fini(&coprocess->in);
+		coprocess->at = 0;
+	}
 }
 
 /* Handles one line. Returns true if it is a reply. */
@@ -257,14 +300,13 @@ static bool take_line(struct coprocess *coprocess, size_t size, struct coprocess
 bool coprocess_next(struct coprocess *coprocess, struct coprocess_reply *out)
 {
 	(void)output_flush(coprocess->output);
+	release_buffers(coprocess);
 	while (!coprocess->broken) {
 		struct bytes rest = unread(coprocess);
 		const uint8_t *end = rest.size > 0 && !coprocess->in_snapshot ? memchr(rest.data, '\n', rest.size) : NULL;
 
-		if (coprocess->in_snapshot && rest.size >= coprocess->snapshot_size) {
-			take_snapshot(coprocess, out);
+		if (coprocess->in_snapshot && take_snapshot(coprocess, out))
 			return true;
-		}
 		if (end) {
 			if (take_line(coprocess, (size_t)(end - rest.data), out))
 				return true;

@@ -18,6 +18,7 @@
 
 struct uv_loop_s;
 struct coprocess;
+struct log_parts;
 
 /* ERROR_SYSTEM: nothing runs, errno says why. */
 MUST_CHECK enum error coprocess_start(struct uv_loop_s *loop, char *const *argv, struct coprocess **out);
@@ -34,12 +35,16 @@ void coprocess_snapshot(struct coprocess *coprocess, uint64_t index);
 void coprocess_restore(struct coprocess *coprocess, size_t size);
 void coprocess_restore_part(struct coprocess *coprocess, struct bytes part);
 size_t coprocess_pending(const struct coprocess *coprocess);    /* bytes that the command has not read yet */
+size_t coprocess_memory(const struct coprocess *coprocess);     /* bytes of its buffers that are not blobs */
+/* A snapshot is skipped if it has more than size_max bytes, or if more than `room` bytes of it are still to come. */
+void coprocess_limit_snapshot(struct coprocess *coprocess, uint64_t size_max, uint64_t room);
 
 struct coprocess_reply {
 	enum { REPLY_APPLY, REPLY_QUERY, REPLY_SNAPSHOT } to;
 	bool ok;
 	uint64_t id;
-	struct bytes text;               /* unescaped text, or the snapshot; borrowed until the next call */
+	struct bytes text;               /* unescaped; borrowed until the next call */
+	struct log_parts *snapshot;      /* REPLY_SNAPSHOT, if ok: taken by the caller; NULL: it was too large */
 };
 /* Moves data both ways, then returns the next reply. false: there is none for now, or never again: see has_ended. */
 bool coprocess_next(struct coprocess *coprocess, struct coprocess_reply *out);

@@ -142,6 +142,8 @@ static void prepare(struct participant *participant, msec now, struct async_open
 	*out = (struct async_open){.options = node_group_options(node_of(participant), &options), .now = now, .annex = wanted->annex,
 		.stored = {.directory = wanted->data, .group = participant->id, .peer = participant->session->identity.public_key,
 			.done = on_stored, .self = participant}};
+	if (!wanted->is_lock_group)
+		load_guard_init(&out->load.guard);
 	data_label_of(wanted, &out->stored.label);
 	other_secret_prepare(participant, out);
 }
@@ -159,12 +161,14 @@ static struct group_permit permit_of(const struct participant_options *options)
 }
 
 /* Takes part with what was opened. Returns EXIT_YES, or another exit status, and the user was told why. */
-static int take_part(struct participant *participant, msec now, const struct async_open *opening)
+static int take_part(struct participant *participant, msec now, struct async_open *opening)
 {
 	const struct participant_options *wanted = &participant->options;
 	enum error error = opening->error;
 	int status = async_open_report(opening, wanted);
 
+	guarded_load_end(&opening->load);
+	participant->memory.guard = opening->load.guard;
 	if (opening->trouble == STORE_FAILED)
 		participant_faults_set_io_error(participant, opening->reason);
 	if (status != EXIT_YES)
@@ -172,6 +176,8 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	participant->store = opening->store;
 	if (participant->store)
 		store_attach(participant->store, runtime_loop(participant->session->runtime));
+	if (opening->load.stopped_at > 0)
+		return participant_memory_refuse(participant, SHORTAGE_LOAD, opening->load.stopped_at);
 	if (error == OK && wanted->annex && (status = wanted->attach(wanted->self, opening->group, opening->annex_files)) != EXIT_YES) {
 		group_free(opening->group);
 		return status;
@@ -276,6 +282,10 @@ int participant_try(struct participant *participant, struct session *session, co
 		status = may_serve(session, NULL, options) ? data_label_check_rules(options, session->common) : EXIT_REFUSED;
 	if (status != EXIT_YES)
 		return status;
+	participant_memory_refresh(session, runtime_now(session->runtime));
+	status = participant_memory_admit(&(struct participant){.session = session, .options = *options});
+	if (status != EXIT_YES)
+		return status;
 	begin(participant, session, options);
 	errand = memory_new(sizeof *errand);
 	errand->participant = participant;
@@ -363,6 +373,10 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 		participant->snapshot_version = fact->position;
 		break;
 	case GROUP_HALTED:
+		if (fact->reason == ERROR_NO_CAPACITY && participant->group) {
+			participant_halt(participant, participant_memory_halted(participant));
+			break;
+		}
 		if (fact->reason == ERROR_STALE)
 			report("conflict", NULL,
 				"the leader of %s '%s' lacks writes of this member, which was fetching a snapshot; "

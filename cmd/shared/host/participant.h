@@ -62,6 +62,7 @@ struct participant_options {
 	enum other_secret_rule on_other_secret;
 	enum preference preference;
 	uint64_t quota;                  /* bytes; 0 or UINT64_MAX: none */
+	struct memory_shortage *shortage;   /* is set if the store ends, or is not opened, for lack of memory; may be NULL */
 	uint8_t expect;
 	uint8_t copies_min;
 };

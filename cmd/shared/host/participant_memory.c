@@ -3,17 +3,23 @@
  */
 #include "cmd/shared/host/participant_memory.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "cmd/shared/host/participant.h"
+#include "cmd/shared/host/participant_data.h"
 #include "consensus/member/group_memory.h"
+#include "consensus/member/group_overflow.h"
+#include "consensus/service/memory_overflow.h"
+#include "core/base/minmax.h"
 #include "io/os/memory_limit.h"
 #include "node/node_memory.h"
 
 #define FIND_EVERY 10000 /* msec; a container can be resized while it runs */
 #define TOTALS_EVERY 20 /* msec */
+#define NEW_STORE_ROOM (UINT64_C(4) << 20) /* bytes; the fixed cost of all stores that may be opened at once */
 
-static void refresh(struct session *session, msec now)
+void participant_memory_refresh(struct session *session, msec now)
 {
 	struct session_memory *memory = &session->memory;
 	struct node *node = runtime_node(session->runtime);
@@ -21,7 +27,8 @@ static void refresh(struct session *session, msec now)
 	if (now >= memory->find_at) {
 		uint64_t given = session->common->memory_limit;
 
-		runtime_set_memory_limit(session->runtime, given > 0 ? given : memory_limit_find());
+		memory->limit = given > 0 ? given : memory_limit_find();
+		runtime_set_memory_limit(session->runtime, memory->limit);
 		memory->find_at = now + FIND_EVERY;
 	}
 	if (now >= memory->totals_at) {
@@ -32,6 +39,69 @@ static void refresh(struct session *session, msec now)
 		memory->totals_at = now + TOTALS_EVERY;
 	}
 }
+
+/* ---- stores that do not fit ---- */
+
+static uint64_t least_limit(const struct session *session)
+{
+	return u64_min(session->common->memory_limit > 0 ? session->common->memory_limit : UINT64_MAX, memory_limit_find());
+}
+
+static const struct memory_account *account_of(const struct session *session)
+{
+	return node_memory_account(runtime_node(session->runtime));
+}
+
+uint64_t participant_memory_room(const struct session *session)
+{
+	return memory_overflow_room(account_of(session), least_limit(session), 0);
+}
+
+void participant_memory_describe(const struct memory_shortage *shortage, char *out, size_t size)
+{
+	snprintf(out, size,
+		"it needs at least %" PRIu64 " MiB of memory, and the limit of %" PRIu64 " MiB leaves %" PRIu64
+		" MiB. Raise the memory limit",
+		(shortage->needed >> 20) + 1, shortage->limit >> 20, u64_min(shortage->room, shortage->needed) >> 20);
+}
+
+int participant_memory_refuse(const struct participant *participant, enum shortage_phase phase, uint64_t needed)
+{
+	const struct participant_options *options = &participant->options;
+	struct memory_shortage shortage = {phase, needed, least_limit(participant->session), 0};
+	char text[ENTRY_NAME_MAX];
+
+	shortage.room = memory_overflow_room(account_of(participant->session), shortage.limit, phase == SHORTAGE_NEW ? 0 : needed);
+	participant_memory_describe(&shortage, text, sizeof text);
+	report("no-capacity", NULL, "%s '%s' is not served: %s; its data is unchanged", options->kind, options->name, text);
+	if (options->shortage)
+		*options->shortage = shortage;
+	return EXIT_SYSTEM;
+}
+
+int participant_memory_admit(const struct participant *participant)
+{
+	const struct participant_options *options = &participant->options;
+	const struct session *session = participant->session;
+
+	if (options->is_lock_group || memory_overflow_room(account_of(session), session->memory.limit, 0) >= NEW_STORE_ROOM)
+		return EXIT_YES;
+	struct id group = participant_group(session->common, options);
+
+	if (options->data && participant_has_data(options, &group))
+		return EXIT_YES;
+	return participant_memory_refuse(participant, SHORTAGE_NEW, NEW_STORE_ROOM - 1);
+}
+
+int participant_memory_halted(const struct participant *participant)
+{
+	const struct group *group = participant->group;
+
+	return participant_memory_refuse(participant, group_overflow_is_fetching(group) ? SHORTAGE_FETCH : SHORTAGE_GROWTH,
+		group_overflow_held(group));
+}
+
+/* ---- warnings ---- */
 
 /* The fault is "KIND 'NAME' BEFORE N% AFTER". Only its start is logged. */
 struct warning {
@@ -60,7 +130,7 @@ void participant_memory_open(struct participant *participant, msec now)
 {
 	if (memory_limit_of_resources() != UINT64_MAX)
 		participant->session->memory.find_at = now; /* the store has just mapped its file */
-	refresh(participant->session, now);
+	participant_memory_refresh(participant->session, now);
 	node_memory_set_quota(runtime_node(participant->session->runtime), &participant->id, participant->options.quota);
 }
 
@@ -72,7 +142,10 @@ void participant_memory_turn(struct participant *participant, msec now)
 
 	if (participant->session->leaving)
 		return;
-	refresh(participant->session, now);
+	participant_memory_refresh(participant->session, now);
+	if (group_overflow_is_loading(participant->group) &&
+		!load_guard_allows(&own->guard, group_overflow_held(participant->group)))
+		(void)group_overflow_halt(participant->group);
 	set_warning(participant, &budget_warning,
 		all->warning > 0 && id_equal(&all->largest, &participant->id) ? all->warning : 0, &own->of_budget);
 	if (quota > 0)

@@ -28,6 +28,7 @@ struct session_memory {
 	msec find_at, totals_at;     /* when the limit and the next two are determined again */
 	unsigned warning;
 	struct id largest;
+	uint64_t limit;              /* bytes; 0: not determined yet */
 };
 
 struct session {

@@ -6,11 +6,15 @@
 #include "core/base/check.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "consensus/state/log_origins.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 
 #include <string.h>
+
+#define FACTS_SHARE 1024         /* an empty queue of facts keeps at most this fraction of the memory budget, */
+#define FACTS_KEPT (16u << 10)   /* or this many bytes */
 
 struct id group_id_of(const struct group_terms *terms, const struct state *state)
 {
@@ -174,7 +178,8 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 		struct buffer prepared = {0};
 		uint64_t growth = group_memory_growth(group, command);
 
-		objection = growth > group_memory_room(group) ? ERROR_NO_CAPACITY : group_prepare(group, &command, &prepared);
+		objection = growth <= group_memory_room(group) || group_shrink_admit(group, 1, command.size)
+			? group_prepare(group, &command, &prepared) : ERROR_NO_CAPACITY;
 		if (objection == OK) {
 			group_memory_propose(group, ticket, command, growth);
 			buffer_fini(&prepared);
@@ -281,6 +286,9 @@ bool group_next_fact(struct group *group, struct group_fact *out)
 	if (!queue_take(&group->facts, out, sizeof *out))
 		return false;
 	queue_trim(&group->facts, sizeof *out); /* a bulk write has one fact for each change */
+	if (queue_is_empty(&group->facts) && group->memory.share.budget > 0
+		&& group->facts.capacity * sizeof *out > u64_max(group->memory.share.budget / FACTS_SHARE, FACTS_KEPT))
+		queue_fini(&group->facts);
 	return true;
 }
 

@@ -260,7 +260,7 @@ enum group_fact_kind {
 	GROUP_REPEATED,          /* external groups: ticket, position: a client has resent this applied command; call group_answer */
 	GROUP_GATE_OPENED,       /* see group_gate.h */
 	GROUP_LEFT,
-	GROUP_HALTED             /* reason: storage failed, or ERROR_STALE: reopen the store; the group cannot be used any more */
+	GROUP_HALTED             /* reason: of the storage, ERROR_STALE (reopen the store) or ERROR_NO_CAPACITY; it is final */
 };
 
 struct group_fact {

@@ -27,31 +27,41 @@ static void apply_remaining(struct group *group)
 	}
 }
 
-static bool append_to_buffer(void *self, struct bytes part)
+/* Takes the snapshot. Its content is released chunk by chunk, so that the state is never in memory twice. */
+static void roll_back(struct replica *replica, struct snapshot *saved, const struct id *lineage)
 {
-	buffer_append(self, part);
-	return true;
+	const struct state *state = &replica->state;
+	struct restore restore;
+	enum error error = OK;
+
+	restore_begin(&restore, replica);
+	for (struct blob *chunk; error == OK && (chunk = snapshot_next(saved)) != NULL; blob_drop(chunk)) {
+		snapshot_forget(saved);
+		while (state->ops->defragment != NULL && state->ops->defragment(state->self))
+			continue;
+		error = restore_chunk(&restore, blob_bytes(chunk));
+	}
+	if (error == OK)
+		error = restore_end(&restore, snapshot_meta(saved), lineage);
+	ASSERT(error == OK);
+	restore_fini(&restore);
+	snapshot_free(saved);
 }
 
 struct id group_hash_at_log_end(struct group *group)
 {
 	struct replica *replica = &group->replica;
 	struct replica before = *replica;
-	struct buffer saved = {0};
-	struct archive archive;
-	struct id hash;
-	bool restored;
+	const struct snapshot_meta meta = {.index = replica->index, .term = replica->term, .position = replica->position};
 
 	ASSERT(!group->restoring);
-	/* A state cannot be copied, so it is saved, advanced and restored. */
-	(void)archive_write(archive_writer_new(replica), append_to_buffer, &saved);
+	/* A state cannot be copied, so it is frozen, advanced and restored. */
+	struct snapshot *saved = snapshot_freeze(replica, &meta);
+
 	apply_remaining(group);
-	hash = replica->state.ops->hash(replica->state.self);
-	restored = archive_open(buffer_bytes(&saved), &archive) == OK && archive_restore(&archive, replica) == OK;
-	ASSERT(restored);
-	buffer_fini(&saved);
-	replica->index = before.index;
-	replica->term = before.term;
+	struct id hash = replica->state.ops->hash(replica->state.self);
+
+	roll_back(replica, saved, &before.lineage);
 	replica->frozen_index = before.frozen_index;
 	replica->live_position = before.live_position;
 	memcpy(replica->checkpoint, before.checkpoint, sizeof replica->checkpoint);

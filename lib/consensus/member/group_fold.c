@@ -5,23 +5,32 @@
 #include "consensus/member/group_internal.h"
 
 #include "core/base/check.h"
-#include "consensus/state/log_base.h"
+#include "consensus/member/group_shrink.h"
 
 void group_fold_fini(struct group *group)
 {
-	blob_drop(group->fold.content);
+	log_parts_free(group->fold.content);
 	group->fold = (struct fold){0};
+}
+
+bool group_fold_parts(struct group *group, msec now, uint64_t position, struct log_parts *parts)
+{
+	group->now = now;
+	if (!group_is_operational(group) || group->fold.content != NULL || position == 0 || position > group->replica.position) {
+		log_parts_free(parts);
+		return false;
+	}
+	group->fold = (struct fold){.content = parts, .position = position, .term = group->leader_term};
+	group->dirty = true;
+	return true;
 }
 
 bool group_fold(struct group *group, msec now, uint64_t position, struct bytes content)
 {
-	ASSERT(content.size <= LOG_BASE_MAX);
-	group->now = now;
-	if (!group_is_operational(group) || group->fold.content != NULL || position == 0 || position > group->replica.position)
-		return false;
-	group->fold = (struct fold){.content = blob_copy(content), .position = position, .term = group->leader_term};
-	group->dirty = true;
-	return true;
+	struct log_parts *parts = log_parts_new(content.size);
+
+	log_parts_append(parts, content);
+	return group_fold_parts(group, now, position, parts);
 }
 
 bool group_is_folding(const struct group *group)
@@ -42,11 +51,11 @@ static bool propose_part(struct group *group, uint32_t count)
 	struct buffer payload = {0};
 
 	log_part_encode(&(struct log_part){fold->position, fold->term, fold->next, count,
-		log_part_cut(blob_bytes(fold->content), fold->next)}, &payload);
+		log_parts_at(fold->content, fold->next)}, &payload);
 	proposal.payload = blob_from_buffer(&payload);
 	if (raft_propose(group->raft, group->now, &proposal, &fold->index) != OK)
 		return false;
-	fold->next++;
+	log_parts_release(fold->content, fold->next++);
 	return true;
 }
 
@@ -57,7 +66,7 @@ bool group_fold_turn(struct group *group)
 
 	if (fold->content == NULL)
 		return false;
-	count = log_part_count(blob_size(fold->content));
+	count = log_part_count(fold->content->size);
 	if (is_over(group) || (fold->next == count && group->replica.index >= fold->index)) {
 		group_fold_fini(group);
 		return false;

@@ -361,7 +361,8 @@ void client_sessions_propose(struct group *group, msec now, const struct client_
 	group->now = now;
 	group->dirty = true;
 	objection = group_prepare_all(group, &prepared.commands, &room);
-	if (objection == OK && !entry->seal.is_repeat && growth > group_memory_room(group))
+	if (objection == OK && !entry->seal.is_repeat && growth > group_memory_room(group) &&
+		!group_shrink_admit(group, entry->count, entry->commands.size))
 		objection = ERROR_NO_CAPACITY;
 	one = add(group, &prepared);
 	one->growth = growth;

@@ -25,6 +25,8 @@
  *      group_archive.c    the archive that is written before a store is erased
  *      group_health.c     the condition of members, and the health of the group
  *      group_memory.c     commands that would not fit the memory of a member
+ *      group_overflow.c   growth that no member has admitted
+ *      group_shrink.c     commands that a full state machine still admits
  *      group_annex.c      data that the owner stores outside the state
  *      group_look.c       status, members, invariants
  */
@@ -196,7 +198,7 @@ enum tally_kind { TALLY_CHECKPOINT, TALLY_ROOT, TALLIES };
 
 /* What the commands of an external group came to, on its way into the log. */
 struct fold {
-	struct blob *content;            /* NULL: nothing */
+	struct log_parts *content;       /* NULL: nothing; a part is released when it is proposed */
 	uint64_t position, term;
 	uint64_t index;                  /* of the entry with the latest part proposed */
 	uint32_t next;                   /* the next part */
@@ -268,6 +270,9 @@ struct memory_watch {
 	uint64_t peers_ceiling, peers_log_max, peers_pending;   /* the least, the least and the sum */
 	struct voter_budgets voters;
 	uint64_t voters_version;
+	uint64_t accepted;               /* see group_overflow.h */
+	msec shrink_at;                  /* see group_shrink.h */
+	bool can_shrink;
 };
 
 struct group {
@@ -537,6 +542,12 @@ void group_memory_turn(struct group *group);
 void group_memory_review(struct group *group);           /* the members or their conditions may have changed */
 void group_memory_forget(struct group *group, const struct id *peer);   /* it may have restarted with another limit */
 MUST_CHECK enum error group_memory_receive(struct group *group, const struct group_peer *peer, const struct group_message *message);
+
+/* ---- group_overflow.c, group_shrink.c ---- */
+
+void group_overflow_review(struct group *group);         /* the state may have changed, or the share is about to */
+/* Whether commands of this total size are admitted although they do not fit. If so, the next ones must wait. */
+bool group_shrink_admit(struct group *group, uint32_t count, size_t size);
 
 /* ---- group_drain.c ---- */
 

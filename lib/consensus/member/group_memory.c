@@ -274,6 +274,7 @@ void group_memory_turn(struct group *group)
 {
 	struct memory_watch *memory = &group->memory;
 
+	group_overflow_review(group);
 	if (memory->share.budget == 0 || !group->replica.state.ops->growth || !has_news(group))
 		return;
 	memory->told = (struct memory_news){memory->share, pending(group)};
@@ -295,6 +296,7 @@ bool group_memory_set_share(struct group *group, const struct memory_share *shar
 	bool must_compact = share->log_max < group->memory.share.log_max && group_memory_use(group).log > share->log_max / 2;
 
 	ASSERT(share->budget > 0);
+	group_overflow_review(group);
 	group->memory.share = *share;
 	if (must_compact && group->replica.index > 0 && !group->restoring && !group->halted && !group->ending.is_archiving) {
 		group_compact(group);

@@ -4,7 +4,9 @@
 #include "consensus/service/memory_budget.h"
 
 #include "consensus/member/group_annex.h"
+#include "consensus/member/group_overflow.h"
 #include "consensus/service/groups_internal.h"
+#include "consensus/service/memory_overflow.h"
 #include "core/base/minmax.h"
 
 /* In bytes. */
@@ -155,7 +157,7 @@ void memory_budget_add(struct hosted *hosted)
 
 	memory_claim_init(&hosted->state_claim, groups->account, CLAIM_STATES, NULL);
 	memory_claim_init(&hosted->fixed_claim, groups->account, CLAIM_FIXED, NULL);
-	memory_claim_set(&hosted->state_claim, group_memory_use(hosted->group).state);
+	memory_claim_set(&hosted->state_claim, group_overflow_held(hosted->group));
 	memory_claim_set(&hosted->fixed_claim, STORE_SIZE);
 	memory_budget_divide(groups);
 }
@@ -179,7 +181,8 @@ void memory_budget_update(struct hosted *hosted)
 	hosted->replaced += u64_max(old->state + hosted->written, use.state) - use.state;
 	hosted->written = 0;
 	*old = use;
-	memory_claim_set(&hosted->state_claim, use.state);
+	memory_claim_set(&hosted->state_claim, group_overflow_held(hosted->group));
+	memory_overflow_review(hosted);
 	if (groups->memory_drift > DRIFT_MAX || have_voters_changed)
 		memory_budget_divide(groups);
 }

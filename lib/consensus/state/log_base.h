@@ -27,9 +27,20 @@ struct log_part {
 void log_part_encode(const struct log_part *part, struct buffer *out);
 /* ERROR_MALFORMED: not a part, or one that breaks the limits. */
 MUST_CHECK enum error log_part_decode(struct bytes item, struct log_part *out);
-/* How many parts a content of `size` bytes has, at most LOG_BASE_MAX; and the part of that number, borrowed from content. */
+/* How many parts a content of `size` bytes has, at most LOG_BASE_MAX. */
 uint32_t log_part_count(size_t size);
-struct bytes log_part_cut(struct bytes content, uint32_t number);
+
+/* A content on its way into the log. Each part is a blob of its own, so the content is never in memory twice. */
+struct log_parts {
+	size_t size, filled;             /* bytes */
+	struct blob *part[LOG_PARTS_MAX];
+};
+
+struct log_parts *log_parts_new(size_t size);            /* at most LOG_BASE_MAX */
+void log_parts_free(struct log_parts *parts);            /* accepts NULL */
+void log_parts_append(struct log_parts *parts, struct bytes bytes);   /* copies them; at most `size` in all */
+struct bytes log_parts_at(const struct log_parts *parts, uint32_t number);   /* borrowed until it is released */
+void log_parts_release(struct log_parts *parts, uint32_t number);
 
 /* A base that is whole, or still arriving. */
 struct log_base {
@@ -37,14 +48,16 @@ struct log_base {
 	uint64_t term;
 	uint32_t count;                  /* of parts when it is whole */
 	uint32_t have;
-	struct blob **part;              /* [have] */
+	struct base_part **part;         /* [have]; not blobs, because they count as state */
 	size_t capacity;
+	size_t size;                     /* bytes */
 };
 
 void log_base_fini(struct log_base *base);
 void log_base_copy(const struct log_base *from, struct log_base *out);   /* shares the parts */
 /* Adds the next part. false: it is not the next one, and nothing was changed. A first part replaces what was there. */
 bool log_base_add(struct log_base *base, const struct log_part *part);
+void log_base_forget(struct log_base *base, uint64_t count);   /* releases the first parts, which must not be read again */
 bool log_base_is_whole(const struct log_base *base);
 size_t log_base_size(const struct log_base *base);
 /* The part of that number, borrowed; number < have. */

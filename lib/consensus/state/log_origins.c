@@ -110,6 +110,11 @@ void log_origins_drop(struct log_origins *origins, uint64_t position)
 		drop_first(&origins->runs, count - 1);
 }
 
+size_t log_origins_size(const struct log_origins *origins)
+{
+	return (origins->sessions.capacity + origins->runs.capacity) * sizeof(struct log_origin_note);
+}
+
 struct log_origin log_origins_find(const struct log_origins *origins, uint64_t position)
 {
 	return find(&origins->runs, position);

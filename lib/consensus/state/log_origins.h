@@ -41,6 +41,7 @@ void log_origins_fini(struct log_origins *origins); /* leaves it empty */
 void log_origins_note_session(struct log_origins *origins, uint64_t session, struct bytes payload);
 void log_origins_note_commands(struct log_origins *origins, uint64_t position, uint64_t session);
 void log_origins_drop(struct log_origins *origins, uint64_t position); /* commands up to here are no longer listed */
+size_t log_origins_size(const struct log_origins *origins); /* bytes of memory */
 struct log_origin log_origins_find(const struct log_origins *origins, uint64_t position);
 
 /* The notes of a state for which log_state_is holds; borrowed. */

@@ -14,6 +14,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "core/base/search.h"
 #include "consensus/state/log_base.h"
 #include "consensus/state/log_origins.h"
@@ -273,6 +274,12 @@ static void take_in(struct log_state *log, const struct log_record *record)
 	hash_update(&log->hash, buffer_bytes(&log->scratch));
 }
 
+static void release_scratch(struct log_state *log)
+{
+	if (log->scratch.capacity > BLOCK_SIZE)
+		buffer_fini(&log->scratch);
+}
+
 static void apply(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
 	struct buffer *changes)
 {
@@ -282,6 +289,7 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	take_in(log, &(struct log_record){moment->position, moment->term, command});
 	if (changes != NULL)
 		buffer_append(changes, buffer_bytes(&log->scratch));
+	release_scratch(log);
 }
 
 static enum error query(const void *self, struct bytes query_bytes, struct buffer *answer)
@@ -371,6 +379,24 @@ static bool items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *
 	return true;
 }
 
+static void forget(void *frozen, uint64_t cursor)
+{
+	struct content *content = frozen;
+	struct blocks *blocks = &content->blocks;
+	uint64_t records = u64_less(cursor, content->base.have + content->coming.have);
+	size_t gone = 0;
+
+	log_base_forget(&content->base, cursor);
+	log_base_forget(&content->coming, u64_less(cursor, content->base.have));
+	for (; gone + 1 < blocks->count && blocks->block[gone + 1]->before <= records; gone++) {
+		if (--blocks->block[gone]->references == 0)
+			memory_free(blocks->block[gone]);
+	}
+	blocks->count -= gone;
+	if (gone > 0)
+		memmove(blocks->block, blocks->block + gone, blocks->count * sizeof(struct block *));
+}
+
 static void thaw(void *frozen)
 {
 	content_fini(frozen);
@@ -410,6 +436,7 @@ static enum error restore(void *self, struct bytes item)
 	if (record.position <= last_position(&log->content))
 		return ERROR_MALFORMED;
 	take_in(log, &record);
+	release_scratch(log);
 	return OK;
 }
 
@@ -440,7 +467,16 @@ static uint64_t memory_size(const void *self)
 {
 	const struct content *content = &((const struct log_state *)self)->content;
 
-	return content->blocks.allocated + log_base_size(&content->base) + log_base_size(&content->coming);
+	return content->blocks.allocated + log_base_size(&content->base);
+}
+
+/* A coming base will replace content, so it must not take the budget of other stores meanwhile. */
+static uint64_t overhead(const void *self)
+{
+	const struct log_state *log = self;
+
+	return log_base_size(&log->content.coming) + (log->content.blocks.count > 0 ? sizeof(struct block) + BLOCK_SIZE : 0) +
+		log_origins_size(&log->origins) + log->scratch.capacity;
 }
 
 static uint64_t growth(const void *self, struct bytes command, enum growth_method method)
@@ -457,12 +493,14 @@ static const struct state_ops log_state_ops = {
 	.fold = fold,
 	.freeze = freeze,
 	.items = items,
+	.forget = forget,
 	.thaw = thaw,
 	.clear = clear,
 	.restore = restore,
 	.hash = content_hash,
 	.size = memory_size,
 	.growth = growth,
+	.overhead = overhead,
 	.free = log_state_free,
 };
 

@@ -13,6 +13,8 @@
 #include "core/wire/cbor.h"
 #include "core/wire/level.h"
 
+#define SCRATCH_MAX (16u << 10)   /* bytes that a scratch buffer keeps between entries */
+
 void replica_init(struct replica *replica, const struct state *state)
 {
 	ASSERT(state->ops != NULL);
@@ -123,6 +125,10 @@ static struct blob *carry_out(struct replica *replica, const struct log_entry *e
 		if (changes != NULL)
 			cbor_put_bytes(changes, buffer_bytes(&replica->change));
 	}
+	if (replica->change.capacity > SCRATCH_MAX)
+		buffer_fini(&replica->change);
+	if (replica->result.capacity > SCRATCH_MAX)
+		buffer_fini(&replica->result);
 	return blob_from_buffer(&results);
 }
 

@@ -13,7 +13,7 @@ struct cached_reply {
 	struct blob *text;
 };
 
-static void shrink(struct reply_cache *cache, size_t size)
+void reply_cache_shrink(struct reply_cache *cache, size_t size)
 {
 	struct cached_reply oldest;
 
@@ -22,11 +22,17 @@ static void shrink(struct reply_cache *cache, size_t size)
 		cache->size -= OVERHEAD + blob_size(oldest.text);
 		blob_drop(oldest.text);
 	}
+	queue_trim(&cache->replies, sizeof oldest);
+}
+
+size_t reply_cache_overhead(const struct reply_cache *cache)
+{
+	return cache->replies.capacity * sizeof(struct cached_reply);
 }
 
 void reply_cache_reset(struct reply_cache *cache, uint64_t position)
 {
-	shrink(cache, 0);
+	reply_cache_shrink(cache, 0);
 	queue_fini(&cache->replies);
 	cache->floor = cache->newest = position;
 }
@@ -43,7 +49,7 @@ void reply_cache_put(struct reply_cache *cache, uint64_t position, enum error ou
 	reply = queue_put(&cache->replies, sizeof *reply);
 	*reply = (struct cached_reply){position, outcome, blob_copy(text)};
 	cache->size += OVERHEAD + text.size;
-	shrink(cache, REPLY_CACHE_SIZE);
+	reply_cache_shrink(cache, REPLY_CACHE_SIZE);
 }
 
 enum error reply_cache_get(const struct reply_cache *cache, uint64_t position, struct bytes *text)

@@ -20,6 +20,8 @@ struct reply_cache {
 
 /* Frees all replies. The machine continues after `position`. */
 void reply_cache_reset(struct reply_cache *cache, uint64_t position);
+void reply_cache_shrink(struct reply_cache *cache, size_t size); /* drops the oldest replies, down to `size` bytes */
+size_t reply_cache_overhead(const struct reply_cache *cache); /* bytes beside the texts, which are blobs */
 /* Copies the text. A reply that is out of order is ignored. */
 void reply_cache_put(struct reply_cache *cache, uint64_t position, enum error outcome, struct bytes text);
 /*

@@ -154,6 +154,8 @@ struct state_ops {
 	 */
 	uint64_t (*size)(const void *self);
 	uint64_t (*growth)(const void *self, struct bytes command, enum growth_method method);
+	/* Bytes that it holds beside `size`, quickly estimated, such as deleted entries. They count against no budget. May be NULL. */
+	uint64_t (*overhead)(const void *self);
 	/* Sets the figures that apply to this state, and leaves the others. NULL: none apply. */
 	void (*figures)(const void *self, struct state_figures *out);
 
@@ -165,5 +167,13 @@ struct state {
 	const struct state_ops *ops;
 	void *self;
 };
+
+/* The sum of `size` and `overhead`. */
+static inline uint64_t state_memory(const struct state *state)
+{
+	const struct state_ops *ops = state->ops;
+
+	return (ops->size ? ops->size(state->self) : 0) + (ops->overhead ? ops->overhead(state->self) : 0);
+}
 
 #endif

@@ -48,7 +48,7 @@ struct runtime_access {
 
 struct runtime_memory {
 	enum { RUNTIME_MEMORY_UNLIMITED, RUNTIME_MEMORY_COUNTED, RUNTIME_MEMORY_AUDITED } phase;
-	struct memory_claim connections, windows;
+	struct memory_claim connections, windows, loads;
 };
 
 struct runtime {

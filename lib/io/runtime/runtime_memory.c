@@ -4,16 +4,26 @@
 #include "io/runtime/runtime_internal.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/memory.h"
 #include "io/links/links.h"
 #include "io/quic/quic.h"
+#include "io/runtime/runtime_loads.h"
 #include "node/node_memory.h"
 
 #define AUDIT_VARIABLE "MOSAIK_TEST_AUDIT"
 #define CATALOG_COPIES 3 /* a decoded entry takes this multiple of its signed size */
+
+static _Atomic uint64_t loading_bytes;
+
+void runtime_loads_charge(uint64_t *charged, uint64_t bytes)
+{
+	atomic_fetch_add(&loading_bytes, bytes - *charged);
+	*charged = bytes;
+}
 
 void runtime_memory_open(struct runtime *runtime)
 {
@@ -22,12 +32,14 @@ void runtime_memory_open(struct runtime *runtime)
 	memory_account_set_gauge(account, blob_live_bytes);
 	memory_claim_init(&runtime->memory.connections, account, CLAIM_CONNECTIONS, NULL);
 	memory_claim_init(&runtime->memory.windows, account, CLAIM_WINDOWS, NULL);
+	memory_claim_init(&runtime->memory.loads, account, CLAIM_STATES, NULL);
 }
 
 void runtime_memory_close(struct runtime *runtime)
 {
 	memory_claim_fini(&runtime->memory.connections);
 	memory_claim_fini(&runtime->memory.windows);
+	memory_claim_fini(&runtime->memory.loads);
 }
 
 void runtime_set_memory_limit(struct runtime *runtime, uint64_t bytes)
@@ -62,6 +74,7 @@ void runtime_memory_turn(struct runtime *runtime)
 	struct quic_memory held = quic_memory_held(quic);
 
 	memory_claim_set(&runtime->memory.connections, held.allocated + CATALOG_COPIES * node_catalog(runtime->node)->bytes);
+	memory_claim_set(&runtime->memory.loads, atomic_load(&loading_bytes));
 	memory_claim_set(&runtime->memory.windows, held.window_growth);
 	quic_set_memory_room(quic, memory_account_room(account));
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)

@@ -708,7 +708,7 @@ static uint64_t count(const void *self)
 	.signature = signature, .needs = needs, .due = staging_due, .due_at = staging_due_at, .set_time = expiry_set_time, \
 	.idle = staging_idle, .apply = apply, .query = query, .read = export_read, .read_end = export_read_end, .freeze = freeze, \
 	.forget = forget, .thaw = free_collection, .defragment = staging_defragment, .clear = clear, .count = count, \
-	.size = collection_size, .growth = collection_growth, .limit_pages = limit_pages, \
+	.size = collection_size, .growth = collection_growth, .overhead = collection_overhead, .limit_pages = limit_pages, \
 	.figures = collection_figures, .acquires_lease = acquires_lease, .free = free_collection
 
 static const struct state_ops ops = {

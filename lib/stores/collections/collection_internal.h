@@ -189,6 +189,7 @@ struct id collection_hash(const void *self);
 
 /* In collection_size.c: operations of state.h. */
 uint64_t collection_size(const void *self);
+uint64_t collection_overhead(const void *self);
 uint64_t collection_growth(const void *self, struct bytes command, enum growth_method method);
 
 /* In staging.c. */

@@ -35,6 +35,15 @@ uint64_t collection_size(const void *self)
 		size_of(&collection->due) + size_of(&collection->by_due) + staging_size(collection->staging);
 }
 
+uint64_t collection_overhead(const void *self)
+{
+	const struct collection *collection = self;
+
+	return tree_waste(&collection->tree) + tree_waste(&collection->order) + tree_waste(&collection->holds) +
+		tree_waste(&collection->due) + tree_waste(&collection->by_due) + size_of(&collection->suspects) +
+		collection->waits.capacity;
+}
+
 static const struct tree_entry *replaced_by(const struct estimate *estimate, struct bytes key)
 {
 	const struct collection *self = estimate->self;

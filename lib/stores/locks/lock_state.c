@@ -68,6 +68,17 @@ static void locks_fini(struct locks *locks)
 	*locks = (struct locks){0};
 }
 
+/* Lock commands are never refused for memory, so all of it is overhead. There are at most LOCK_QUEUE_MAX locks. */
+static uint64_t overhead(const void *self)
+{
+	const struct locks *locks = self;
+	uint64_t size = locks->capacity * sizeof *locks->lock + (locks->finished ? FINISHED_MAX * sizeof *locks->finished : 0);
+
+	for (const struct lock *lock = locks->lock; lock != NULL && lock < locks->lock + locks->count; lock++)
+		size += lock->name.capacity + lock->label.capacity + lock->capacity * sizeof *lock->queue;
+	return size;
+}
+
 static size_t place_of(const struct locks *locks, struct bytes name)
 {
 	size_t low = 0, high = locks->count;
@@ -769,6 +780,7 @@ static void figures(const void *self, struct state_figures *out)
 }
 
 static const struct state_ops ops = {.signature = signature, .apply = apply, .query = query, .freeze = freeze, .items = items,
+	.overhead = overhead,
 	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free, .needs = needs, .acquires_lease = acquires_lease,
 	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle, .figures = figures, .set_time = set_time};
 

@@ -111,6 +111,8 @@ void tree_sweep(struct tree_pool *pool, size_t most)
 			retire(pool, tree_branch_of(node)->child[--node->used]);
 		node_drop(node);
 	}
+	if (pool->retired_count == 0)
+		pool->retired_weight = 0;
 }
 
 /* Moves slots between nodes of one height, or inside one. The caller updates counts and references. */
@@ -587,6 +589,8 @@ void tree_clear(struct tree *tree)
 	struct tree_pool *pool = tree->pool;
 
 	retire(pool, tree->root);
+	if (pool != NULL)
+		pool->retired_weight += tree->weight;
 	*tree = (struct tree){.pool = pool};
 	if (pool == NULL)
 		return;
@@ -604,6 +608,7 @@ void tree_discard(struct tree *tree, struct tree *sweeper)
 		if (sweeper->pool == NULL)
 			sweeper->pool = tree_pool_new();
 		retire(sweeper->pool, tree->root);
+		sweeper->pool->retired_weight += tree->weight + pool->retired_weight;
 		tree->root = NULL;
 		while (pool->retired_count > 0)
 			retire(sweeper->pool, pool->retired[--pool->retired_count]);

@@ -76,6 +76,7 @@ void tree_forget_before(struct tree *tree, uint64_t rank);
  * Invalidates borrowed entries and cursors, like a change.
  */
 bool tree_defragment(struct tree *tree);
+uint64_t tree_waste(const struct tree *tree);                      /* estimated bytes that tree_defragment may free; O(1) */
 
 /* By key. The entry is borrowed until the tree changes; NULL: absent. */
 const struct tree_entry *tree_get(const struct tree *tree, struct bytes key);

@@ -5,8 +5,10 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "stores/tree/tree_pool.h"
 
+#define SPARE_SIZE (UINT64_C(64) << 10) /* bytes of an empty slab */
 #define LARGE_BLOCK 100000 /* bytes; more than any node or slab */
 
 static void move_entries(struct tree_pool *pool, struct tree_leaf *leaf)
@@ -52,6 +54,17 @@ static void sort_freed_blocks(void)
 	void *volatile block = memory_resize(NULL, LARGE_BLOCK);
 
 	memory_free(block);
+}
+
+/* A sweep turns retired entries into unused slots, so the two overlap. */
+uint64_t tree_waste(const struct tree *tree)
+{
+	const struct tree_pool *pool = tree->pool;
+
+	if (pool == NULL)
+		return 0;
+	return u64_max(pool->retired_count > 0 ? pool->retired_weight : 0, pool->size - pool->used) +
+		pool->spare.count * SPARE_SIZE;
 }
 
 bool tree_defragment(struct tree *tree)

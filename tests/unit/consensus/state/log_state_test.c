@@ -308,6 +308,40 @@ static void what_is_beyond_may_go(void **unused)
 	state.ops->free(state.self);
 }
 
+static void a_snapshot_that_is_read_once_releases_its_blocks_and_parts(void **unused)
+{
+	static const uint8_t data[40000];
+	struct state state = log_state_new(), copy = log_state_new();
+	struct buffer buffer = {0};
+	uint64_t cursor = 0, blobs = blob_live_bytes(), size;
+	struct id hash;
+	void *frozen;
+
+	(void)unused;
+	for (uint64_t position = 1; position <= 20; position++)
+		add(&state, position, bytes_of(data, sizeof data));
+	size = state.ops->size(state.self);
+	log_part_encode(&(struct log_part){5, 3, 0, 2, bytes_of(data, sizeof data)}, &buffer);
+	state.ops->fold(state.self, buffer_bytes(&buffer));
+	assert_int_equal(state.ops->size(state.self), size);
+	assert_true(state_memory(&state) >= size + sizeof data);
+	assert_int_equal(blob_live_bytes(), blobs);
+	hash = state.ops->hash(state.self);
+	frozen = state.ops->freeze(state.self);
+	state.ops->free(state.self);
+	for (buffer_clear(&buffer); state.ops->items(frozen, &cursor, 1, &buffer); buffer_clear(&buffer)) {
+		struct bytes rest = buffer_bytes(&buffer), item;
+
+		state.ops->forget(frozen, cursor);
+		assert_true(cbor_bytes_next(&rest, &item));
+		assert_int_equal(copy.ops->restore(copy.self, item), OK);
+	}
+	assert_memory_equal(copy.ops->hash(copy.self).byte, hash.byte, ID_SIZE);
+	state.ops->thaw(frozen);
+	copy.ops->free(copy.self);
+	buffer_fini(&buffer);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -320,6 +354,7 @@ int main(void)
 		cmocka_unit_test(what_is_frozen_stays_beside_a_base),
 		cmocka_unit_test(parts_are_restored_in_their_order_only),
 		cmocka_unit_test(what_is_beyond_may_go),
+		cmocka_unit_test(a_snapshot_that_is_read_once_releases_its_blocks_and_parts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,59 @@
+/*
+ * group_overflow.c - see group_overflow.h.
+ */
+#include "consensus/member/group_overflow.h"
+
+#include "consensus/member/group_internal.h"
+#include "consensus/state/log_state.h"
+#include "core/base/minmax.h"
+
+#define SESSION_SIZE 192 /* bytes, without its results, which are blobs */
+
+/* The overhead of a log is mostly a base that is still arriving. That of other states is about to be freed. */
+static uint64_t content_size(const struct group *group)
+{
+	const struct state *state = &group->replica.state;
+
+	if (log_state_is(state))
+		return state_memory(state);
+	return state->ops->size ? state->ops->size(state->self) : 0;
+}
+
+void group_overflow_review(struct group *group)
+{
+	struct memory_watch *memory = &group->memory;
+	uint64_t size = content_size(group);
+
+	if (size <= u64_max(memory->accepted, memory->share.ceiling) || group_overflow_is_loading(group) ||
+		group->options.always_merges || (group->leads && !group->restoring) || group->ending.is_archiving)
+		memory->accepted = size;
+}
+
+uint64_t group_overflow(const struct group *group)
+{
+	return u64_less(content_size(group), group->memory.accepted);
+}
+
+uint64_t group_overflow_held(const struct group *group)
+{
+	return state_memory(&group->replica.state) + group->replica.sessions.by_id.count * SESSION_SIZE +
+		group->facts.capacity * sizeof(struct group_fact);
+}
+
+bool group_overflow_is_loading(const struct group *group)
+{
+	return !group->restoring && group->replica.index < group->health.last_at_start;
+}
+
+bool group_overflow_is_fetching(const struct group *group)
+{
+	return group->restoring;
+}
+
+bool group_overflow_halt(struct group *group)
+{
+	bool was_running = !group->halted;
+
+	group_halt(group, ERROR_NO_CAPACITY);
+	return was_running;
+}

@@ -1,0 +1,12 @@
+/*
+ * runtime_loads.h - charges the states that threads are loading to the memory account, which belongs to the loop.
+ */
+#ifndef RUNTIME_RUNTIME_LOADS_H
+#define RUNTIME_RUNTIME_LOADS_H
+
+#include <stdint.h>
+
+/* Changes one load's charge from *charged to `bytes`, and updates *charged. It must end at 0. Any thread may call it. */
+void runtime_loads_charge(uint64_t *charged, uint64_t bytes);
+
+#endif

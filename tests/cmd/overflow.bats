@@ -1,0 +1,128 @@
+#!/usr/bin/env bats
+# Stores that do not fit into the memory limit, and state machines that are full.
+# tests/run: sanitized
+load helper
+
+entries() { seq -f "$1%.0f"$'\t'"$(printf '%020000d' 0)" "$2"; } # PREFIX COUNT; 50 are about 1 MiB
+status_shows() { [[ $(mosaik status) = *$1* ]]; }
+is_too_large() { status_shows "map '$1' is not served: it needs at least * MiB of memory, and the limit of $2 MiB leaves * MiB"; }
+has_length() { [ "$(mosaik-map len "$1")" = "$2" ]; }
+stop() { kill "$1" && status_of "$1"; }
+
+large_host() { ready mosaik-bootstrap -q --name large --data large --memory-limit 1G --serve 'map images --expect 1' >/dev/null; }
+small_host() { # SERVE_LINE...
+	printf '%s\n' "data $PWD/small" 'memory-limit 16M' 'serve map own --expect 1' "${@/#/serve }" >conf
+	ready mosaik-bootstrap --name small --config conf >/dev/null 2>>small.err
+}
+
+@test "a store that does not fit is not fetched, and a reload tries it again" {
+	large_host
+	entries key 1500 | mosaik-map load images -w "$(scaled 30)"
+	small_host
+	echo 'serve map images --expect 1' >>conf
+	kill -HUP "$pid"
+	eventually is_too_large images 16
+	mosaik-map put own key value -w "$(scaled 30)"
+	mosaik-map clear images -w "$(scaled 30)"
+	mosaik-map put images key value
+	[ "$(grep -c 'error\[no-capacity\]' small.err)" = 1 ]
+	kill -HUP "$pid"
+	eventually mosaik status
+}
+
+@test "a reader that outgrows its limit gives up, and its data on disk still opens" {
+	large_host
+	small_host 'map images --reader'
+	mosaik-map put images key value -w "$(scaled 30)"
+	eventually sh -c 'mosaik-catalog metrics small | grep "^mosaik_store_memory_bytes.*images.* [1-9]"'
+	entries key 1000 | mosaik-map load images
+	eventually is_too_large images 16
+	mosaik-map put own key value
+	mosaik-map put images key other
+}
+
+@test "stored data opens above --memory-limit, but a new store does not" {
+	ready mosaik-bootstrap -q --data small --serve 'map images --expect 1' >/dev/null
+	entries key 1000 | mosaik-map load images -w "$(scaled 30)"
+	stop "$pid"
+	ready mosaik-bootstrap -q --data small --memory-limit 16M --serve 'map images --expect 1' >/dev/null
+	stop "$pid"
+	printf '%s\n' "data $PWD/small" 'memory-limit 16M' 'serve map images --expect 1' >conf
+	ready mosaik-bootstrap -q --config conf >/dev/null
+	eventually has_length images 1000
+	echo 'serve map new --expect 1' >>conf
+	kill -HUP "$pid"
+	eventually is_too_large new 16
+	mosaik-map clear images
+	reload_opens() { kill -HUP "$pid" && has_length new 0; }
+	eventually reload_opens
+}
+
+@test "a load that would pass a limit of the system gives up, and changes no data" {
+	[ -z "$SANITIZED" ] || skip "a sanitizer maps more memory than that"
+	host() { ready "$@" mosaik-bootstrap -q --data data --serve 'map images own --expect 1' >/dev/null; }
+	host env
+	entries key 6000 | mosaik-map load images -w "$(scaled 30)"
+	stop "$pid"
+	host prlimit --data=$((100 << 20))
+	eventually is_too_large images 100
+	mosaik-map put own key value -w "$(scaled 30)"
+	stop "$pid"
+	host env
+	eventually has_length images 6000
+}
+
+@test "the account covers large commands in many stores, and a store while it is loaded" {
+	[ -z "$SANITIZED" ] || skip "a sanitizer has its own heap"
+	host() { ready env MOSAIK_TEST_AUDIT=1 mosaik-bootstrap -q --data data --serve "map $(echo s{1..16}) --expect 1" >/dev/null; }
+	host
+	for store in s{1..16}; do
+		printf 'key\t%0900000d\n' 0 | mosaik-map load "$store" -w "$(scaled 30)"
+		mosaik-map clear "$store"
+	done
+	seq -f $'%.0f\tvalue' 400000 | mosaik-map load s1
+	stop "$pid"
+	host
+	eventually has_length s1 400000
+	mosaik-map clear s1
+	stop "$pid"
+}
+
+# Its snapshot has 100 bytes for each command since the last `clear`.
+write_machine() {
+	cat >machine <<-'END'
+		n=0
+		while IFS=$'\t' read -r verb id term data; do
+			case $verb in
+			apply) [ "$data" = clear ] && n=0 || n=$((n + 1)); printf 'ok\t%s\t%s\n' "$id" $n ;;
+			query) printf 'ok\t%s\t%s\n' "$id" $n ;;
+			snapshot) printf "snap\t%s\t%s\n%$((n * 100))s" "$id" $((n * 100)) '' ;;
+			restore) head -c "$id" >/dev/null; n=$((id / 100)) ;;
+			esac
+		done
+	END
+}
+
+@test "a full state machine accepts the command that shrinks it, and its snapshot stays within the quota" {
+	write_machine
+	ready mosaik-bootstrap -q --name host --data data --serve "group desk --expect 1 --quota 64K -- bash $PWD/machine" >/dev/null
+	is_full() { ! seq 500 | mosaik-group propose desk - --feed -w "$(scaled 30)"; }
+	eventually is_full
+	size=$(mosaik-catalog metrics host | sed -n 's/^mosaik_store_memory_bytes.*desk.* //p')
+	((size < 100000))
+	eventually mosaik-group propose desk clear
+	eventually sh -c 'seq 500 | mosaik-group propose desk - --feed'
+}
+
+@test "a state machine restarts from a snapshot of many parts" {
+	write_machine
+	sed -i 's/n + 1/n + 10000/' machine
+	host() { ready mosaik-bootstrap -q --name host --data data --serve "group desk --expect 1 --snapshot-every 4 -- bash $PWD/machine" >/dev/null; }
+	host
+	printf '%s\n' a b c d | mosaik-group propose desk - -w "$(scaled 30)"
+	eventually sh -c 'mosaik-catalog metrics host | grep "^mosaik_store_memory_bytes.*desk.* 4000000$"'
+	stop "$pid"
+	host
+	has_count() { [ "$(mosaik-group query desk count)" = 40000 ]; }
+	eventually has_count
+}

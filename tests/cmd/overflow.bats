@@ -30,7 +30,7 @@ small_host() { # SERVE_LINE...
 	eventually mosaik status
 }
 
-@test "a reader that outgrows its limit gives up, and its data on disk still opens" {
+@test "a reader that outgrows its limit gives up, and the other stores carry on" {
 	large_host
 	small_host 'map images --reader'
 	mosaik-map put images key value -w "$(scaled 30)"
@@ -45,8 +45,6 @@ small_host() { # SERVE_LINE...
 	ready mosaik-bootstrap -q --data small --serve 'map images --expect 1' >/dev/null
 	entries key 1000 | mosaik-map load images -w "$(scaled 30)"
 	stop "$pid"
-	ready mosaik-bootstrap -q --data small --memory-limit 16M --serve 'map images --expect 1' >/dev/null
-	stop "$pid"
 	printf '%s\n' "data $PWD/small" 'memory-limit 16M' 'serve map images --expect 1' >conf
 	ready mosaik-bootstrap -q --config conf >/dev/null
 	eventually has_length images 1000
@@ -60,16 +58,19 @@ small_host() { # SERVE_LINE...
 
 @test "a load that would pass a limit of the system gives up, and changes no data" {
 	[ -z "$SANITIZED" ] || skip "a sanitizer maps more memory than that"
-	host() { ready "$@" mosaik-bootstrap -q --data data --serve 'map images own --expect 1' >/dev/null; }
+	host() { ready "$@" mosaik-bootstrap -q --data data --serve 'map images short own --expect 1' >/dev/null; }
 	host env
-	entries key 6000 | mosaik-map load images -w "$(scaled 30)"
+	entries key 4500 | mosaik-map load images -w "$(scaled 30)"
+	seq -f $'%.0f\t1' 1800000 | mosaik-map load short # takes several times its size on disk
 	stop "$pid"
-	host prlimit --data=$((100 << 20))
-	eventually is_too_large images 100
+	host prlimit --data=$((72 << 20))
+	eventually is_too_large images 72
+	eventually is_too_large short 72
 	mosaik-map put own key value -w "$(scaled 30)"
 	stop "$pid"
 	host env
-	eventually has_length images 6000
+	eventually has_length images 4500
+	eventually has_length short 1800000
 }
 
 @test "the account covers large commands in many stores, and a store while it is loaded" {

@@ -169,6 +169,8 @@ static int take_part(struct participant *participant, msec now, struct async_ope
 
 	guarded_load_end(&opening->load);
 	participant->memory.guard = opening->load.guard;
+	if (opening->trouble == STORE_FAILED && opening->reason == ENOMEM)
+		participant_memory_note_enomem(participant);
 	if (opening->trouble == STORE_FAILED)
 		participant_faults_set_io_error(participant, opening->reason);
 	if (status != EXIT_YES)

@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/resource.h>
 
 #include "cmd/shared/host/participant.h"
 #include "cmd/shared/host/participant_data.h"
@@ -12,6 +13,7 @@
 #include "consensus/member/group_overflow.h"
 #include "consensus/service/memory_overflow.h"
 #include "core/base/minmax.h"
+#include "io/os/memory_left.h"
 #include "io/os/memory_limit.h"
 #include "node/node_memory.h"
 
@@ -79,6 +81,16 @@ int participant_memory_refuse(const struct participant *participant, enum shorta
 	return EXIT_SYSTEM;
 }
 
+void participant_memory_note_enomem(const struct participant *participant)
+{
+	struct rlimit limit;
+
+	if (!participant->options.shortage || getrlimit(RLIMIT_DATA, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
+		return;
+	*participant->options.shortage = (struct memory_shortage){SHORTAGE_LOAD, memory_left(UINT64_MAX), limit.rlim_cur,
+		participant_memory_room(participant->session)};
+}
+
 int participant_memory_admit(const struct participant *participant)
 {
 	const struct participant_options *options = &participant->options;
@@ -98,7 +110,7 @@ int participant_memory_halted(const struct participant *participant)
 	const struct group *group = participant->group;
 
 	return participant_memory_refuse(participant, group_overflow_is_fetching(group) ? SHORTAGE_FETCH : SHORTAGE_GROWTH,
-		group_overflow_held(group));
+		state_memory(group_state(group)));
 }
 
 /* ---- warnings ---- */
@@ -144,7 +156,7 @@ void participant_memory_turn(struct participant *participant, msec now)
 		return;
 	participant_memory_refresh(participant->session, now);
 	if (group_overflow_is_loading(participant->group) &&
-		!load_guard_allows(&own->guard, group_overflow_held(participant->group)))
+		!load_guard_allows(&own->guard, state_memory(group_state(participant->group))))
 		(void)group_overflow_halt(participant->group);
 	set_warning(participant, &budget_warning,
 		all->warning > 0 && id_equal(&all->largest, &participant->id) ? all->warning : 0, &own->of_budget);

@@ -31,6 +31,8 @@ void participant_memory_refresh(struct session *session, msec now); /* passes th
 void participant_memory_describe(const struct memory_shortage *shortage, char *out, size_t size); /* "it needs ..." */
 /* Prints the error, sets options.shortage, and returns the exit status. needed: bytes. */
 int participant_memory_refuse(const struct participant *participant, enum shortage_phase phase, uint64_t needed);
+/* Sets options.shortage if `ulimit -d` explains why the store could not be opened. */
+void participant_memory_note_enomem(const struct participant *participant);
 /* Returns EXIT_YES, or refuses a store that has no data yet and whose fixed cost does not fit. */
 int participant_memory_admit(const struct participant *participant);
 int participant_memory_halted(const struct participant *participant); /* as above, for a group that has outgrown the limit */

@@ -6,15 +6,11 @@
 #include "core/base/check.h"
 #include "consensus/raft/raft_tuning.h"
 #include "core/base/memory.h"
-#include "core/base/minmax.h"
 #include "consensus/state/log_origins.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 
 #include <string.h>
-
-#define FACTS_SHARE 1024         /* an empty queue of facts keeps at most this fraction of the memory budget, */
-#define FACTS_KEPT (16u << 10)   /* or this many bytes */
 
 struct id group_id_of(const struct group_terms *terms, const struct state *state)
 {
@@ -147,6 +143,7 @@ void group_free(struct group *group)
 	group_queries_fini(group);
 	group_fold_fini(group);
 	group_snapshots_drop(group);
+	group_flow_fini(group);
 	group_peers_fini(group);
 	group_capabilities_fini(group);
 	group_health_fini(group);
@@ -245,6 +242,7 @@ void group_tick(struct group *group, msec now)
 		group_clock_update(group);
 		group_due(group);
 		group_health_tick(group);
+		group_release_tick(group);
 	}
 	group_turn(group);
 	group_health_after_tick(group);
@@ -286,9 +284,6 @@ bool group_next_fact(struct group *group, struct group_fact *out)
 	if (!queue_take(&group->facts, out, sizeof *out))
 		return false;
 	queue_trim(&group->facts, sizeof *out); /* a bulk write has one fact for each change */
-	if (queue_is_empty(&group->facts) && group->memory.share.budget > 0
-		&& group->facts.capacity * sizeof *out > u64_max(group->memory.share.budget / FACTS_SHARE, FACTS_KEPT))
-		queue_fini(&group->facts);
 	return true;
 }
 

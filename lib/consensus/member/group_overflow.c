@@ -7,8 +7,6 @@
 #include "consensus/state/log_state.h"
 #include "core/base/minmax.h"
 
-#define SESSION_SIZE 192 /* bytes, without its results, which are blobs */
-
 /* The overhead of a log is mostly a base that is still arriving. That of other states is about to be freed. */
 static uint64_t content_size(const struct group *group)
 {
@@ -32,12 +30,6 @@ void group_overflow_review(struct group *group)
 uint64_t group_overflow(const struct group *group)
 {
 	return u64_less(content_size(group), group->memory.accepted);
-}
-
-uint64_t group_overflow_held(const struct group *group)
-{
-	return state_memory(&group->replica.state) + group->replica.sessions.by_id.count * SESSION_SIZE +
-		group->facts.capacity * sizeof(struct group_fact);
 }
 
 bool group_overflow_is_loading(const struct group *group)

@@ -13,7 +13,6 @@
 #include "consensus/member/group.h"
 
 uint64_t group_overflow(const struct group *group);
-uint64_t group_overflow_held(const struct group *group); /* the state with its overhead, sessions and facts */
 bool group_overflow_is_loading(const struct group *group); /* it applies the log that was on disk at the start */
 bool group_overflow_is_fetching(const struct group *group); /* its state is a part of a snapshot, and not on disk */
 /* Halts the group with ERROR_NO_CAPACITY, or returns false if it has halted. Its stored data remains valid. */

@@ -92,7 +92,8 @@ struct stores *stores_new(struct session *session, const char *data, struct key_
 	struct stores *stores = memory_new(sizeof *stores);
 
 	*stores = (struct stores){.session = session, .data = data, .key = key, .setup = setup, .stop_at = MSEC_NEVER};
-	memory_claim_init(&stores->buffers, node_memory_account(runtime_node(session->runtime)), CLAIM_READS, &session->identity.public_key);
+	memory_claim_init(&stores->buffers, node_memory_account(runtime_node(session->runtime)), CLAIM_READS,
+		&session->identity.public_key);
 	return stores;
 }
 
@@ -150,7 +151,8 @@ static void set_trouble(const struct served_store *store)
 
 	participant_memory_describe(&store->shortage, shortage, sizeof shortage);
 	if (store->shortage.phase != SHORTAGE_NONE)
-		snprintf(text, sizeof text, "%s '%.80s' is not served: %s", store->host.line.kind, store->host.line.name, shortage);
+		snprintf(text, sizeof text, "%s '%.80s' is not served: %s", store->host.line.kind, store->host.line.name,
+			shortage);
 	else if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->host.line.kind, store->host.line.name,
 			why_unusable(store->stores, store->open_status));
@@ -517,7 +519,8 @@ static bool may_open(const struct served_store *store)
 	if (stores->opening >= OPENING_MAX)
 		return false;
 	return stores->buffers.bytes == 0 ||
-		(!store->opens_alone && memory_account_room(node_memory_account(runtime_node(stores->session->runtime))) >= OPEN_SIZE);
+		(!store->opens_alone &&
+			memory_account_room(node_memory_account(runtime_node(stores->session->runtime))) >= OPEN_SIZE);
 }
 
 /* ---- configuration ---- */

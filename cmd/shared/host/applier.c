@@ -180,7 +180,8 @@ static void ask_for_snapshot(struct applier *applier, msec now)
 
 	if (!group || applier->behind || applier->awaits_snapshot || applier->no_snapshots || group_is_folding(group))
 		return;
-	if (applier->skipped > 0 && now < applier->skipped_at + (applier->applied > applier->skipped ? SHRINK_EVERY : SNAPSHOT_RETRY))
+	if (applier->skipped > 0 &&
+		now < applier->skipped_at + (applier->applied > applier->skipped ? SHRINK_EVERY : SNAPSHOT_RETRY))
 		return;
 	if (!snapshot_is_due(applier, group))
 		return;
@@ -488,7 +489,8 @@ static void limit_snapshot(struct applier *applier)
 
 	if (group)
 		coprocess_limit_snapshot(applier->machine, group_shrink_snapshot_max(group),
-			u64_max(u64_less(kept_room(applier), memory_account_part(account_of(applier), MEMORY_PAYLOADS)), LOG_PART_MAX));
+			u64_max(u64_less(kept_room(applier), memory_account_part(account_of(applier), MEMORY_PAYLOADS)),
+				LOG_PART_MAX));
 }
 
 static void review_memory(struct applier *applier)
@@ -506,11 +508,12 @@ static void review_memory(struct applier *applier)
 		memory_claim_init(&applier->claim, account_of(applier), CLAIM_VIEWS, &applier->options.participant->id);
 	memory_claim_set(&applier->claim,
 		(applier->machine ? coprocess_memory(applier->machine) : 0) + reply_cache_overhead(&applier->replies) +
-			applier->expected.capacity * sizeof(struct expected) + applier->questions.capacity * sizeof(struct question) +
+			applier->expected.capacity * sizeof(struct expected) +
+			applier->questions.capacity * sizeof(struct question) +
 			(is_replaced ? u64_less(restored->size, (uint64_t)applier->next_part * LOG_PART_MAX) : 0));
 	group_shrink_allow(group,
-		applier->machine && applier->options.snapshot_every > 0 && !applier->no_snapshots && !applier->awaits_snapshot &&
-			kept_room(applier) > 0);
+		applier->machine && applier->options.snapshot_every > 0 && !applier->no_snapshots &&
+			!applier->awaits_snapshot && kept_room(applier) > 0);
 }
 
 /* ---- turns ---- */

@@ -73,7 +73,8 @@ int participant_memory_refuse(const struct participant *participant, enum shorta
 	struct memory_shortage shortage = {phase, needed, least_limit(participant->session), 0};
 	char text[ENTRY_NAME_MAX];
 
-	shortage.room = memory_overflow_room(account_of(participant->session), shortage.limit, phase == SHORTAGE_NEW ? 0 : needed);
+	shortage.room = memory_overflow_room(account_of(participant->session), shortage.limit,
+		phase == SHORTAGE_NEW ? 0 : needed);
 	participant_memory_describe(&shortage, text, sizeof text);
 	report("no-capacity", NULL, "%s '%s' is not served: %s; its data is unchanged", options->kind, options->name, text);
 	if (options->shortage)

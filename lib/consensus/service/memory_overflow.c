@@ -15,7 +15,8 @@ uint64_t memory_overflow_room(const struct memory_account *account, uint64_t lim
 
 	if (limit == UINT64_MAX)
 		return limit;
-	uint64_t most = u64_max(u64_less(limit, MEMORY_PROGRAM + MEMORY_HEADROOM), memory_budget_of(limit) + 2 * OVERFLOW_TOLERATED);
+	uint64_t most = u64_max(u64_less(limit, MEMORY_PROGRAM + MEMORY_HEADROOM),
+		memory_budget_of(limit) + 2 * OVERFLOW_TOLERATED);
 
 	return u64_less(most, u64_less(kept, freed));
 }

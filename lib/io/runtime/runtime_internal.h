@@ -131,7 +131,7 @@ void runtime_ask_more(struct runtime *runtime, msec now);
 /* runtime_memory.c */
 void runtime_memory_open(struct runtime *runtime);
 void runtime_memory_close(struct runtime *runtime);
-void runtime_memory_turn(struct runtime *runtime);          /* at the end of each turn */
+void runtime_memory_turn(struct runtime *runtime); /* at the end of each turn */
 
 /* runtime_hold.c */
 bool runtime_hold_link(struct runtime *runtime, enum protocol protocol, const struct link *link); /* false: it need not wait */

@@ -5,6 +5,8 @@
 
 #include "consensus/member/client_sessions.h"
 #include "consensus/member/group_memory.h"
+#include "consensus/member/group_overflow.h"
+#include "consensus/member/group_shrink.h"
 #include "consensus/service/memory_budget.h"
 #include "core/wire/cbor.h"
 #include "stores/collections/collection.h"
@@ -281,6 +283,67 @@ static void a_warning_does_not_flap_at_its_threshold(void **unused)
 	assert_int_equal(memory_budget_warning(UINT32_MAX, memory_budget_of(UINT64_MAX), 0), 0);
 }
 
+static void only_growth_beyond_the_ceiling_and_the_stored_data_is_overflow(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	(void)start(&c, 4, 0);
+	limit(&c, 3, TEN_VALUES, UINT64_MAX);
+	assert_int_equal(offer(&c, 0, 10), 10);
+	cluster_run(&c, 1000);
+	assert_int_equal(group_overflow(c.node[3].group), 0);
+	assert_int_equal(offer(&c, 0, 20), 20);
+	cluster_run(&c, 1000);
+	assert_in_range(group_overflow(c.node[3].group), 10 * VALUE_SIZE, TEN_VALUES);
+	cluster_stop(&c, 3);
+	cluster_start(&c, 3);
+	limit(&c, 3, TEN_VALUES, UINT64_MAX);
+	CLUSTER_UNTIL(&c, group_memory_use(c.node[3].group).state > 20 * (uint64_t)VALUE_SIZE, 20000);
+	assert_int_equal(group_overflow(c.node[3].group), 0);
+	cluster_fini(&c);
+}
+
+static void a_full_group_that_can_shrink_admits_one_small_command_a_second(void **unused)
+{
+	struct cluster c;
+	size_t n = start(&c, 3, 0);
+
+	(void)unused;
+	limit(&c, n, 1, UINT64_MAX);
+	assert_int_equal(offer_of_size(&c, n, 3, 10), 0);
+	group_shrink_allow(c.node[n].group, true);
+	assert_int_equal(offer(&c, n, 1), 0);
+	assert_int_equal(offer_of_size(&c, n, 3, 20), 1);
+	assert_int_equal(offer_of_size(&c, n, 3, 30), 0);
+	cluster_run(&c, SHRINK_EVERY);
+	assert_int_equal(offer_of_size(&c, n, 3, 40), 1);
+	cluster_fini(&c);
+}
+
+static void cleared_entries_count_until_they_are_freed(void **unused)
+{
+	struct state state = new_map();
+	struct buffer command = {0}, result = {0};
+
+	(void)unused;
+	for (uint32_t key = 0; key < 20000; key++) {
+		buffer_clear(&command);
+		map_put(&command, bytes_of(&key, sizeof key), bytes_of(value, 500));
+		state.ops->apply(state.self, &(struct state_moment){key + 1, 1}, buffer_bytes(&command), &result, NULL);
+		buffer_clear(&result);
+	}
+	state.ops->clear(state.self);
+	assert_int_equal(state.ops->size(state.self), 0);
+	assert_true(state_memory(&state) > UINT64_C(20000) * 500);
+	while (state.ops->defragment(state.self))
+		continue;
+	assert_in_range(state_memory(&state), 0, 1 << 20);
+	state.ops->free(state.self);
+	buffer_fini(&command);
+	buffer_fini(&result);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -295,6 +358,9 @@ int main(void)
 		cmocka_unit_test(a_snapshot_of_cleared_content_is_abandoned),
 		cmocka_unit_test(a_lost_announcement_is_repeated),
 		cmocka_unit_test(a_limited_page_has_at_least_one_entry),
+		cmocka_unit_test(only_growth_beyond_the_ceiling_and_the_stored_data_is_overflow),
+		cmocka_unit_test(a_full_group_that_can_shrink_admits_one_small_command_a_second),
+		cmocka_unit_test(cleared_entries_count_until_they_are_freed),
 		cmocka_unit_test(a_warning_does_not_flap_at_its_threshold),
 	};
 

@@ -26,6 +26,7 @@ small_host() { # SERVE_LINE...
 	mosaik-map clear images -w "$(scaled 30)"
 	mosaik-map put images key value
 	[ "$(grep -c 'error\[no-capacity\]' small.err)" = 1 ]
+	run -1 grep 'check the disk' small.err
 	kill -HUP "$pid"
 	eventually mosaik status
 }

@@ -116,6 +116,8 @@ enum member_condition group_own_condition(const struct group *group)
 
 	if (group->health.disk.is_full || group->annex.status.condition == CONDITION_DISK_FULL)
 		return CONDITION_DISK_FULL;
+	if (group->memory.overflow == OVERFLOW_HALTED)
+		return CONDITION_LAGGING;
 	if (group->halted || group->health.disk.is_missing || stored < group->health.sample[0].token ||
 		group->annex.status.condition == CONDITION_DISK_STALLED)
 		return CONDITION_DISK_STALLED;

@@ -298,6 +298,7 @@ struct memory_watch {
 	struct voter_budgets voters;
 	uint64_t voters_version;
 	uint64_t accepted;               /* see group_overflow.h */
+	enum { OVERFLOW_LOADING, OVERFLOW_WATCHED, OVERFLOW_HALTED } overflow;   /* as of the last review */
 	msec shrink_at;                  /* see group_shrink.h */
 	bool can_shrink;
 };

@@ -22,9 +22,12 @@ void group_overflow_review(struct group *group)
 	struct memory_watch *memory = &group->memory;
 	uint64_t size = content_size(group);
 
-	if (size <= u64_max(memory->accepted, memory->share.ceiling) || group_overflow_is_loading(group) ||
+	if (memory->overflow == OVERFLOW_HALTED)
+		return;
+	if (size <= u64_max(memory->accepted, memory->share.ceiling) || memory->overflow == OVERFLOW_LOADING ||
 		group->options.always_merges || (group->leads && !group->restoring) || group->ending.is_archiving)
 		memory->accepted = size;
+	memory->overflow = group_overflow_is_loading(group) ? OVERFLOW_LOADING : OVERFLOW_WATCHED;
 }
 
 uint64_t group_overflow(const struct group *group)
@@ -44,8 +47,9 @@ bool group_overflow_is_fetching(const struct group *group)
 
 bool group_overflow_halt(struct group *group)
 {
-	bool was_running = !group->halted;
-
+	if (group->halted)
+		return false;
+	group->memory.overflow = OVERFLOW_HALTED;
 	group_halt(group, ERROR_NO_CAPACITY);
-	return was_running;
+	return true;
 }

@@ -391,9 +391,11 @@ static void offer(struct group *group, const struct id *peer, struct frozen_imag
 	group_say(group, peer, LANE_BULK, &message);
 }
 
+/* An image of content that was mostly deleted since may not fit into the memory of the member. */
 static bool is_of_use(const struct group *group, const struct frozen_image *image, uint64_t have)
 {
 	return image->snapshot != NULL && !image->to_store && index_of(image) > have
+		&& image->state_size / 2 <= group_memory_state_size(group) + GROUP_TRAILING_SIZE
 		&& index_of(image) + 1 >= raft_first(group->raft);
 }
 

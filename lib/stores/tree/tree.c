@@ -111,8 +111,6 @@ void tree_sweep(struct tree_pool *pool, size_t most)
 			retire(pool, tree_branch_of(node)->child[--node->used]);
 		node_drop(node);
 	}
-	if (pool->retired_count == 0)
-		pool->retired_weight = 0;
 }
 
 /* Moves slots between nodes of one height, or inside one. The caller updates counts and references. */
@@ -583,14 +581,20 @@ void tree_fini(struct tree *tree)
 	*tree = (struct tree){0};
 }
 
+/* In bytes. Half-full leaves with their hashes take more than the weight. */
+static uint64_t memory_of(const struct tree *tree)
+{
+	return tree->weight + tree_count(tree) * (TREE_ENTRY_WEIGHT / 2);
+}
+
 /* The tree keeps its pool if there are nodes to sweep, or if a snapshot will leave some. */
 void tree_clear(struct tree *tree)
 {
 	struct tree_pool *pool = tree->pool;
 
-	retire(pool, tree->root);
 	if (pool != NULL)
-		pool->retired_weight += tree->weight;
+		pool->retired_weight += memory_of(tree);
+	retire(pool, tree->root);
 	*tree = (struct tree){.pool = pool};
 	if (pool == NULL)
 		return;
@@ -607,8 +611,8 @@ void tree_discard(struct tree *tree, struct tree *sweeper)
 		ASSERT(pool != sweeper->pool);
 		if (sweeper->pool == NULL)
 			sweeper->pool = tree_pool_new();
+		sweeper->pool->retired_weight += memory_of(tree) + pool->retired_weight;
 		retire(sweeper->pool, tree->root);
-		sweeper->pool->retired_weight += tree->weight + pool->retired_weight;
 		tree->root = NULL;
 		while (pool->retired_count > 0)
 			retire(sweeper->pool, pool->retired[--pool->retired_count]);

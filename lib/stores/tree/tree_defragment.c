@@ -76,6 +76,8 @@ bool tree_defragment(struct tree *tree)
 		sort_freed_blocks();
 		return true;
 	}
+	if (pool != NULL && pool->trees == 1)
+		pool->retired_weight = 0;
 	if (pool != NULL && tree_pool_free_spare(pool))
 		return true;
 	if (pool == NULL || pool->trees > 1 || (!pool->is_in_pass && !tree_pool_begin_pass(pool)))

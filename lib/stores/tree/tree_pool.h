@@ -33,7 +33,7 @@ struct tree_pool {
 	/* A stack of references that no tree needs any more. Dropping all at once would block for O(n); see tree_sweep. */
 	struct tree_node **retired;
 	size_t retired_count, retired_capacity;
-	uint64_t retired_weight; /* of the trees that were cleared since the stack was last empty */
+	uint64_t retired_weight; /* bytes of cleared trees; 0 once they and their snapshots are freed */
 	struct heap spare; /* the slabs that became empty while nodes were retired, by address */
 };
 

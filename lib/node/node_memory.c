@@ -3,6 +3,7 @@
  */
 #include "node/node_memory.h"
 
+#include "consensus/service/memory_overflow.h"
 #include "node/node_internal.h"
 
 void node_memory_set_limit(struct node *node, uint64_t limit)
@@ -23,4 +24,9 @@ struct memory_totals node_memory_totals(const struct node *node)
 struct memory_account *node_memory_account(const struct node *node)
 {
 	return memory_budget_account(node->groups);
+}
+
+uint64_t node_memory_kept_room(const struct node *node, uint64_t limit, uint64_t freed)
+{
+	return memory_overflow_room(memory_budget_account(node->groups), limit, freed);
 }

@@ -11,5 +11,6 @@ void node_memory_set_limit(struct node *node, uint64_t limit);
 void node_memory_set_quota(struct node *node, const struct id *group, uint64_t quota);
 struct memory_totals node_memory_totals(const struct node *node);
 struct memory_account *node_memory_account(const struct node *node); /* borrowed */
+uint64_t node_memory_kept_room(const struct node *node, uint64_t limit, uint64_t freed); /* see memory_overflow_room */
 
 #endif

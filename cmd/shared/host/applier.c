@@ -13,7 +13,6 @@
 #include "cmd/shared/host/coprocess.h"
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_shrink.h"
-#include "consensus/service/memory_overflow.h"
 #include "core/base/minmax.h"
 #include "node/node_memory.h"
 #include "consensus/state/log_state.h"
@@ -480,7 +479,8 @@ static uint64_t kept_room(const struct applier *applier)
 {
 	const struct session *session = applier->options.participant->session;
 
-	return memory_overflow_room(account_of(applier), session->memory.limit > 0 ? session->memory.limit : UINT64_MAX, 0);
+	return node_memory_kept_room(runtime_node(session->runtime),
+		session->memory.limit > 0 ? session->memory.limit : UINT64_MAX, 0);
 }
 
 static void limit_snapshot(struct applier *applier)

@@ -11,7 +11,6 @@
 #include "cmd/shared/host/participant_data.h"
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_overflow.h"
-#include "consensus/service/memory_overflow.h"
 #include "core/base/minmax.h"
 #include "io/os/memory_left.h"
 #include "io/os/memory_limit.h"
@@ -49,14 +48,9 @@ static uint64_t least_limit(const struct session *session)
 	return u64_min(session->common->memory_limit > 0 ? session->common->memory_limit : UINT64_MAX, memory_limit_find());
 }
 
-static const struct memory_account *account_of(const struct session *session)
-{
-	return node_memory_account(runtime_node(session->runtime));
-}
-
 uint64_t participant_memory_room(const struct session *session)
 {
-	return memory_overflow_room(account_of(session), least_limit(session), 0);
+	return node_memory_kept_room(runtime_node(session->runtime), least_limit(session), 0);
 }
 
 void participant_memory_describe(const struct memory_shortage *shortage, char *out, size_t size)
@@ -73,7 +67,7 @@ int participant_memory_refuse(const struct participant *participant, enum shorta
 	struct memory_shortage shortage = {phase, needed, least_limit(participant->session), 0};
 	char text[ENTRY_NAME_MAX];
 
-	shortage.room = memory_overflow_room(account_of(participant->session), shortage.limit,
+	shortage.room = node_memory_kept_room(runtime_node(participant->session->runtime), shortage.limit,
 		phase == SHORTAGE_NEW ? 0 : needed);
 	participant_memory_describe(&shortage, text, sizeof text);
 	report("no-capacity", NULL, "%s '%s' is not served: %s; its data is unchanged", options->kind, options->name, text);
@@ -97,7 +91,8 @@ int participant_memory_admit(const struct participant *participant)
 	const struct participant_options *options = &participant->options;
 	const struct session *session = participant->session;
 
-	if (options->is_lock_group || memory_overflow_room(account_of(session), session->memory.limit, 0) >= NEW_STORE_ROOM)
+	if (options->is_lock_group ||
+		node_memory_kept_room(runtime_node(session->runtime), session->memory.limit, 0) >= NEW_STORE_ROOM)
 		return EXIT_YES;
 	struct id group = participant_group(session->common, options);
 

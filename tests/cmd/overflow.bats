@@ -128,3 +128,25 @@ write_machine() {
 	has_count() { [ "$(mosaik-group query desk count)" = 40000 ]; }
 	eventually has_count
 }
+
+@test "the account covers the snapshots of a state machine that replace each other" {
+	[ -z "$SANITIZED" ] || skip "a sanitizer has its own heap"
+	cat >machine <<-'END'
+		while IFS=$'\t' read -r verb id term data; do
+			case $verb in
+			apply) size=${data%% *}; printf 'ok\t%s\t\n' "$id" ;;
+			snapshot) printf 'snap\t%s\t%s\n' "$id" "$size"; head -c "$size" /dev/zero ;;
+			esac
+		done
+	END
+	ready env MOSAIK_TEST_AUDIT=1 mosaik-bootstrap -q --name host --data data --memory-limit 128M \
+		--serve "group desk --expect 1 --quota 22M --snapshot-every 1 -- bash $PWD/machine" >/dev/null
+	has_size() { mosaik-catalog metrics host | grep "^mosaik_store_memory_bytes.*desk.* $1\$"; }
+	mosaik-group propose desk 23000000 -w "$(scaled 30)"
+	eventually has_size 23000000
+	for size in 23000001 23000002; do
+		mosaik-group propose desk "$size $(printf '%060000d' 0)"
+		eventually has_size $size
+	done
+	stop "$pid"
+}

@@ -486,11 +486,12 @@ static uint64_t kept_room(const struct applier *applier)
 static void limit_snapshot(struct applier *applier)
 {
 	const struct group *group = applier->options.participant->group;
+	uint64_t held = memory_account_part(account_of(applier), MEMORY_PAYLOADS) +
+		memory_account_part(account_of(applier), MEMORY_VIEWS);
 
 	if (group)
 		coprocess_limit_snapshot(applier->machine, group_shrink_snapshot_max(group),
-			u64_max(u64_less(kept_room(applier), memory_account_part(account_of(applier), MEMORY_PAYLOADS)),
-				LOG_PART_MAX));
+			u64_max(u64_less(kept_room(applier), held), LOG_PART_MAX));
 }
 
 static void review_memory(struct applier *applier)

@@ -5,6 +5,7 @@
 #include "consensus/member/group_internal.h"
 
 #include "core/base/check.h"
+#include "core/base/minmax.h"
 #include "consensus/member/group_shrink.h"
 
 void group_fold_fini(struct group *group)
@@ -84,11 +85,30 @@ msec group_fold_deadline(const struct group *group)
 	return group->fold.content != NULL && group->fold.again_at > group->now ? group->fold.again_at : MSEC_NEVER;
 }
 
+/* A snapshot that still holds an earlier base would put three bases into memory. */
+static void drop_outdated_images(struct group *group)
+{
+	for (const struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++) {
+		if (image->snapshot == NULL || !image->to_store || image->stored_at != 0
+			|| u64_min(image->written, image->state_size) <= group->memory.share.log_max)
+			continue;
+		group_snapshots_supersede(group, group->replica.index);
+		group->compact_now = true;
+	}
+}
+
 /* The commands that a fold stands for need not stay in the log: a newcomer gets what they came to. */
 void group_folded(struct group *group, const struct log_entry *entry)
 {
 	struct log_part part;
 
-	if (log_part_decode(blob_bytes(entry->payload), &part) == OK && part.number + 1 == part.count)
-		group->compact_now = true;
+	if (log_part_decode(blob_bytes(entry->payload), &part) != OK)
+		return;
+	if (part.number == 0 && part.count > 1)
+		drop_outdated_images(group);
+	if (part.number + 1 < part.count)
+		return;
+	group->compact_now = true;
+	for (struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++)
+		image->written += image->snapshot != NULL ? group_memory_state_size(group) : 0;   /* none of it is shared */
 }

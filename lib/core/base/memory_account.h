@@ -47,6 +47,7 @@ enum memory_purpose {
 	CLAIM_FETCHES, /* the same for pages of a stream */
 	CLAIM_READS, /* pages from the disk */
 	CLAIM_DELIVERIES, /* records for consumers */
+	CLAIM_REQUESTS, /* large messages from clients, until they are answered */
 	CLAIM_PURPOSES
 };
 

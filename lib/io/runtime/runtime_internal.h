@@ -16,6 +16,7 @@
 #include "mesh/access/access.h"
 #include "mesh/access/policy_wait.h"
 #include "mesh/access/trail.h"
+#include "io/links/intake.h"
 #include "io/os/allocator.h"
 #include "io/runtime/relays.h"
 #include "io/runtime/runtime.h"
@@ -49,6 +50,8 @@ struct runtime_access {
 struct runtime_memory {
 	enum { RUNTIME_MEMORY_UNLIMITED, RUNTIME_MEMORY_COUNTED, RUNTIME_MEMORY_AUDITED } phase;
 	struct memory_claim connections, windows, loads;
+	struct allocator_watch watch;
+	struct client_intake intake;
 };
 
 struct runtime {

@@ -1,5 +1,5 @@
 /*
- * runtime_memory.c - charges the connections and the catalog to the memory account, and audits that account.
+ * runtime_memory.c - charges the connections and the catalog to the memory account, audits it, and watches the heap.
  */
 #include "io/runtime/runtime_internal.h"
 
@@ -33,6 +33,7 @@ void runtime_memory_open(struct runtime *runtime)
 	memory_claim_init(&runtime->memory.connections, account, CLAIM_CONNECTIONS, NULL);
 	memory_claim_init(&runtime->memory.windows, account, CLAIM_WINDOWS, NULL);
 	memory_claim_init(&runtime->memory.loads, account, CLAIM_STATES, NULL);
+	intake_init(&runtime->memory.intake, account);
 }
 
 void runtime_memory_close(struct runtime *runtime)
@@ -48,6 +49,7 @@ void runtime_set_memory_limit(struct runtime *runtime, uint64_t bytes)
 		runtime->memory.phase = getenv(AUDIT_VARIABLE) ? RUNTIME_MEMORY_AUDITED : RUNTIME_MEMORY_COUNTED;
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
 		memory_count_live();
+	allocator_watch_set_limit(&runtime->memory.watch, bytes);
 	node_memory_set_limit(runtime->node, bytes);
 	quic_set_memory_limit(links_endpoint(runtime->links), bytes);
 }
@@ -67,6 +69,8 @@ static void audit(const struct memory_account *account)
 
 void runtime_memory_turn(struct runtime *runtime)
 {
+	if (intake_run(&runtime->memory.intake, runtime_now(runtime)))
+		runtime_again(runtime);
 	if (runtime->memory.phase == RUNTIME_MEMORY_UNLIMITED || runtime->leaving)
 		return;
 	struct memory_account *account = node_memory_account(runtime->node);
@@ -77,6 +81,7 @@ void runtime_memory_turn(struct runtime *runtime)
 	memory_claim_set(&runtime->memory.loads, atomic_load(&loading_bytes));
 	memory_claim_set(&runtime->memory.windows, held.window_growth);
 	quic_set_memory_room(quic, memory_account_room(account));
+	allocator_watch_turn(&runtime->memory.watch, (msec)(uv_hrtime() / NSEC_PER_MSEC), &runtime->trim);
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
 		audit(account);
 }

@@ -175,7 +175,8 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 		struct buffer prepared = {0};
 		uint64_t growth = group_memory_growth(group, command);
 
-		objection = growth > group_memory_room(group) ? ERROR_NO_CAPACITY : group_prepare(group, &command, &prepared);
+		objection = growth <= group_memory_room(group) || group_shrink_admit(group, 1, command.size)
+			? group_prepare(group, &command, &prepared) : ERROR_NO_CAPACITY;
 		if (objection == OK) {
 			group_memory_propose(group, ticket, command, growth);
 			buffer_fini(&prepared);

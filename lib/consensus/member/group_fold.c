@@ -5,23 +5,33 @@
 #include "consensus/member/group_internal.h"
 
 #include "core/base/check.h"
-#include "consensus/state/log_base.h"
+#include "core/base/minmax.h"
+#include "consensus/member/group_shrink.h"
 
 void group_fold_fini(struct group *group)
 {
-	blob_drop(group->fold.content);
+	log_parts_free(group->fold.content);
 	group->fold = (struct fold){0};
+}
+
+bool group_fold_parts(struct group *group, msec now, uint64_t position, struct log_parts *parts)
+{
+	group->now = now;
+	if (!group_is_operational(group) || group->fold.content != NULL || position == 0 || position > group->replica.position) {
+		log_parts_free(parts);
+		return false;
+	}
+	group->fold = (struct fold){.content = parts, .position = position, .term = group->leader_term};
+	group->dirty = true;
+	return true;
 }
 
 bool group_fold(struct group *group, msec now, uint64_t position, struct bytes content)
 {
-	ASSERT(content.size <= LOG_BASE_MAX);
-	group->now = now;
-	if (!group_is_operational(group) || group->fold.content != NULL || position == 0 || position > group->replica.position)
-		return false;
-	group->fold = (struct fold){.content = blob_copy(content), .position = position, .term = group->leader_term};
-	group->dirty = true;
-	return true;
+	struct log_parts *parts = log_parts_new(content.size);
+
+	log_parts_append(parts, content);
+	return group_fold_parts(group, now, position, parts);
 }
 
 bool group_is_folding(const struct group *group)
@@ -42,11 +52,11 @@ static bool propose_part(struct group *group, uint32_t count)
 	struct buffer payload = {0};
 
 	log_part_encode(&(struct log_part){fold->position, fold->term, fold->next, count,
-		log_part_cut(blob_bytes(fold->content), fold->next)}, &payload);
+		log_parts_at(fold->content, fold->next)}, &payload);
 	proposal.payload = blob_from_buffer(&payload);
 	if (raft_propose(group->raft, group->now, &proposal, &fold->index) != OK)
 		return false;
-	fold->next++;
+	log_parts_release(fold->content, fold->next++);
 	return true;
 }
 
@@ -57,7 +67,7 @@ bool group_fold_turn(struct group *group)
 
 	if (fold->content == NULL)
 		return false;
-	count = log_part_count(blob_size(fold->content));
+	count = log_part_count(fold->content->size);
 	if (is_over(group) || (fold->next == count && group->replica.index >= fold->index)) {
 		group_fold_fini(group);
 		return false;
@@ -75,11 +85,30 @@ msec group_fold_deadline(const struct group *group)
 	return group->fold.content != NULL && group->fold.again_at > group->now ? group->fold.again_at : MSEC_NEVER;
 }
 
+/* A snapshot that still holds an earlier base would put three bases into memory. */
+static void drop_outdated_images(struct group *group)
+{
+	for (const struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++) {
+		if (image->snapshot == NULL || !image->to_store || image->stored_at != 0
+			|| u64_min(image->written, image->state_size) <= group->memory.share.log_max)
+			continue;
+		group_snapshots_supersede(group, group->replica.index);
+		group->compact_now = true;
+	}
+}
+
 /* The commands that a fold stands for need not stay in the log: a newcomer gets what they came to. */
 void group_folded(struct group *group, const struct log_entry *entry)
 {
 	struct log_part part;
 
-	if (log_part_decode(blob_bytes(entry->payload), &part) == OK && part.number + 1 == part.count)
-		group->compact_now = true;
+	if (log_part_decode(blob_bytes(entry->payload), &part) != OK)
+		return;
+	if (part.number == 0 && part.count > 1)
+		drop_outdated_images(group);
+	if (part.number + 1 < part.count)
+		return;
+	group->compact_now = true;
+	for (struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++)
+		image->written += image->snapshot != NULL ? group_memory_state_size(group) : 0;   /* none of it is shared */
 }

@@ -27,6 +27,8 @@
  *      group_memory.c     commands that would not fit the memory of a member
  *      group_flow.c       bulk data that waits for memory
  *      group_release.c    the buffers of an idle group
+ *      group_overflow.c   growth that no member has admitted
+ *      group_shrink.c     commands that a full state machine still admits
  *      group_annex.c      data that the owner stores outside the state
  *      group_look.c       status, members, invariants
  */
@@ -220,7 +222,7 @@ enum tally_kind { TALLY_CHECKPOINT, TALLY_ROOT, TALLIES };
 
 /* What the commands of an external group came to, on its way into the log. */
 struct fold {
-	struct blob *content;            /* NULL: nothing */
+	struct log_parts *content;       /* NULL: nothing; a part is released when it is proposed */
 	uint64_t position, term;
 	uint64_t index;                  /* of the entry with the latest part proposed */
 	uint32_t next;                   /* the next part */
@@ -295,6 +297,10 @@ struct memory_watch {
 	uint64_t peers_budget;           /* the least of the connected members */
 	struct voter_budgets voters;
 	uint64_t voters_version;
+	uint64_t accepted;               /* see group_overflow.h */
+	enum { OVERFLOW_LOADING, OVERFLOW_WATCHED, OVERFLOW_HALTED } overflow;   /* as of the last review */
+	msec shrink_at;                  /* see group_shrink.h */
+	bool can_shrink;
 };
 
 struct group {
@@ -583,6 +589,12 @@ void group_flow_fini(struct group *group);
 void group_release_tick(struct group *group);
 uint64_t group_release_log_max(const struct group *group);   /* bytes for its log, and for its history; UINT64_MAX: not idle */
 uint64_t group_release_scratch_size(const struct group *group);   /* bytes */
+
+/* ---- group_overflow.c, group_shrink.c ---- */
+
+void group_overflow_review(struct group *group);         /* the state may have changed, or the share is about to */
+/* Whether commands of this total size are admitted although they do not fit. If so, the next ones must wait. */
+bool group_shrink_admit(struct group *group, uint32_t count, size_t size);
 
 /* ---- group_drain.c ---- */
 

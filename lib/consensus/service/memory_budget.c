@@ -4,6 +4,7 @@
 #include "consensus/service/memory_budget.h"
 
 #include "consensus/service/groups_internal.h"
+#include "consensus/service/memory_overflow.h"
 #include "core/base/minmax.h"
 
 /* In bytes. */
@@ -205,7 +206,7 @@ static void charge(struct hosted *hosted, const struct memory_use *use)
 {
 	struct groups *groups = hosted->groups;
 
-	memory_claim_set(&hosted->state_claim, use->state);
+	memory_claim_set(&hosted->state_claim, state_memory(group_state(hosted->group)));
 	memory_claim_set(&hosted->images_claim, use->images);
 	memory_claim_set(&hosted->tables_claim, use->tables + hosted->history.capacity * sizeof *hosted->history.event);
 	memory_claim_set(&groups->requests_claim,
@@ -231,6 +232,7 @@ void memory_budget_update(struct hosted *hosted)
 	hosted->written = 0;
 	*old = use;
 	charge(hosted, &use);
+	memory_overflow_review(hosted);
 	if (groups->memory_drift > DRIFT_MAX || have_voters_changed)
 		memory_budget_divide(groups);
 }

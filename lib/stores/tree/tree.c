@@ -581,11 +581,19 @@ void tree_fini(struct tree *tree)
 	*tree = (struct tree){0};
 }
 
+/* In bytes. Half-full leaves with their hashes take more than the weight. */
+static uint64_t memory_of(const struct tree *tree)
+{
+	return tree->weight + tree_count(tree) * (TREE_ENTRY_WEIGHT / 2);
+}
+
 /* The tree keeps its pool if there are nodes to sweep, or if a snapshot will leave some. */
 void tree_clear(struct tree *tree)
 {
 	struct tree_pool *pool = tree->pool;
 
+	if (pool != NULL)
+		pool->retired_weight += memory_of(tree);
 	retire(pool, tree->root);
 	*tree = (struct tree){.pool = pool};
 	if (pool == NULL)
@@ -603,6 +611,7 @@ void tree_discard(struct tree *tree, struct tree *sweeper)
 		ASSERT(pool != sweeper->pool);
 		if (sweeper->pool == NULL)
 			sweeper->pool = tree_pool_new();
+		sweeper->pool->retired_weight += memory_of(tree) + pool->retired_weight;
 		retire(sweeper->pool, tree->root);
 		tree->root = NULL;
 		while (pool->retired_count > 0)

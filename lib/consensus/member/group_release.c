@@ -1,5 +1,5 @@
 /*
- * group_release.c - releases the buffers of a group that is idle, or whose process has a full pool.
+ * group_release.c - releases the buffers of a group that is idle, or whose process is short of memory.
  *
  * A group is idle if it has applied no command for one whole period, so from 25 to 50 seconds after its last write.
  */
@@ -65,10 +65,13 @@ void group_release_tick(struct group *group)
 			group->now + IDLE_PERIOD};
 	}
 	group_spares_tick(group);
-	if ((!is_due || release->phase != GROUP_IS_IDLE) && memory_account_room(group->flow.account) > 0)
+	uint64_t room = memory_account_room(group->flow.account);
+	bool is_idle = is_due && release->phase == GROUP_IS_IDLE;
+
+	if (!is_idle && room > memory_account_pool(group->flow.account) / 2)
 		return;
 	release_scratch(group);
-	if (group_may_compact(group))
+	if ((is_idle || room == 0) && group_may_compact(group))
 		group_compact(group);
 	raft_shrink(group->raft);
 }

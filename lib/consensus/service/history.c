@@ -107,7 +107,7 @@ void history_shrink(struct history *history, uint64_t size)
 
 	while (history->bytes > size)
 		drop_first(history);
-	if (history->first == first && history->capacity <= u64_max(2 * (history->next - first), CAPACITY_FIRST))
+	if (history->first == first && history->capacity <= u64_max(4 * (history->next - first), CAPACITY_FIRST))
 		return;
 	struct history old = *history;
 

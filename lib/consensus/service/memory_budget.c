@@ -198,8 +198,7 @@ static void release_history(struct hosted *hosted, uint64_t idle_max)
 
 	if (history->bytes > HISTORY_BYTES_MAX - history->withheld && memory_account_room(hosted->groups->account) == 0)
 		size = 0;
-	if (size != UINT64_MAX && !follow_needs_history(hosted))
-		history_shrink(history, size);
+	history_shrink(history, history->bytes > size && !follow_needs_history(hosted) ? size : UINT64_MAX);
 }
 
 static void charge(struct hosted *hosted, const struct memory_use *use)

@@ -13,6 +13,7 @@
 #include "consensus/member/group_admission.h"
 #include "consensus/member/group_gate.h"
 #include "consensus/member/group_memory.h"
+#include "consensus/member/group_overflow.h"
 #include "consensus/member/group_role.h"
 
 #include <setjmp.h>
@@ -255,6 +256,18 @@ void group_memory_attach(struct group *group, struct memory_account *account)
 {
 	(void)group;
 	(void)account;
+}
+
+uint64_t group_overflow(const struct group *group)
+{
+	(void)group;
+	return 0;
+}
+
+bool group_overflow_halt(struct group *group)
+{
+	(void)group;
+	return false;
 }
 
 enum memory_wait group_memory_wait(const struct group *group)

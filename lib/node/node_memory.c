@@ -35,3 +35,13 @@ uint64_t node_memory_kept_room(const struct node *node, uint64_t limit, uint64_t
 {
 	return memory_overflow_room(memory_budget_account(node->groups), limit, freed);
 }
+
+void node_memory_review(struct node *node)
+{
+	memory_budget_divide(node->groups);
+}
+
+void node_memory_repack(struct node *node)
+{
+	memory_budget_repack(node->groups);
+}

@@ -13,5 +13,7 @@ struct memory_totals node_memory_totals(const struct node *node);
 struct memory_account *node_memory_account(const struct node *node); /* borrowed */
 void node_memory_remind(struct node *node, link_id link); /* see memory_budget_remind */
 uint64_t node_memory_kept_room(const struct node *node, uint64_t limit, uint64_t freed); /* see memory_overflow_room */
+void node_memory_review(struct node *node); /* see memory_budget_divide */
+void node_memory_repack(struct node *node); /* see memory_budget_repack */
 
 #endif

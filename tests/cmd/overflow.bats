@@ -150,3 +150,14 @@ write_machine() {
 	done
 	stop "$pid"
 }
+
+@test "a store that fills its budget opens again, although it would not fit twice" {
+	ready mosaik-bootstrap -q --data data --memory-limit 256M --serve 'map s' >/dev/null
+	for _ in 1 2; do # so that most of it is in a snapshot
+		seq -f "%.0f"$'\t'"$(printf '%0100000d' 0)" 1300 | mosaik-map load s -w "$(scaled 30)"
+	done
+	kill "$pid"
+	status_of "$pid"
+	ready mosaik-bootstrap -q --data data --memory-limit 256M --serve 'map s' >/dev/null
+	[ "$(mosaik-map len s -w "$(scaled 30)")" = 1300 ]
+}

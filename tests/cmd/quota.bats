@@ -220,3 +220,16 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	limit=$(mosaik-catalog metrics host | sed -n 's/^mosaik_memory_limit_bytes //p')
 	((limit > 0 && limit < 2 << 30))
 }
+
+@test "the gaps that scattered deletes leave do not take a daemon beyond its limit" {
+	[ -z "$SANITIZED" ] || skip "measures memory"
+	ready mosaik-bootstrap -q --name host --data data --memory-limit 256M --serve 'map a b c' >/dev/null
+	local daemon=$pid
+	fill() { seq -f "%.0f"$'\t'"$(text "$3")" "$2" | mosaik-map load "$1" -w "$(scaled 30)" 2>/dev/null; } # MAP COUNT BYTES
+	eventually fill a 100000 1100
+	seq 100000 | awk '$1 % 5' | mosaik-map del a -
+	eventually fill b 20000 5000
+	seq 20000 | awk '$1 % 3' | mosaik-map del b -
+	eventually fill c 700 100000
+	(($(resident_kib "$daemon") < 256 << 10))
+}

@@ -31,6 +31,7 @@
 #include "node/known_stores.h"
 #include "node/own_replicas.h"
 #include "io/os/async_job.h"
+#include "io/runtime/runtime_loads.h"
 #include "disk/raftlog/store_census.h"
 
 static struct node *node_of(const struct participant *participant)
@@ -168,6 +169,7 @@ static int take_part(struct participant *participant, msec now, struct async_ope
 	int status = async_open_report(opening, wanted);
 
 	guarded_load_end(&opening->load);
+	runtime_loads_review(participant->session->runtime);
 	participant->memory.guard = opening->load.guard;
 	if (opening->trouble == STORE_FAILED && opening->reason == ENOMEM)
 		participant_memory_note_enomem(participant);

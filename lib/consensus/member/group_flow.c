@@ -89,6 +89,7 @@ void group_memory_attach(struct group *group, struct memory_account *account)
 {
 	ASSERT(group->flow.account == NULL);
 	group->flow.account = account;
+	group_overflow_review(group); /* what it has loaded from the disk is no overflow */
 	memory_claim_init(&group->flow.chunks.claim, account, CLAIM_CHUNKS, NULL);
 }
 

@@ -410,6 +410,5 @@ struct hosted *memory_budget_next_due(const struct groups *groups);   /* whose w
 void memory_budget_add(struct hosted *hosted);           /* it has just entered groups->hosted */
 void memory_budget_remove(struct hosted *hosted);
 void memory_budget_update(struct hosted *hosted);        /* its use may have changed */
-void memory_budget_divide(struct groups *groups);        /* gives every group its share */
 
 #endif

@@ -12,7 +12,7 @@
 #define DRIFT_MAX (512u << 10) /* the shares are computed again after this much change */
 #define LOG_MIN (256u << 10)
 #define STORE_SIZE (192u << 10) /* an open store with its links and files */
-#define FIXED_INCLUDED (UINT64_C(16) << 20) /* the part of PROGRAM_SIZE that is for open stores and consumer groups */
+#define FIXED_INCLUDED (UINT64_C(16) << 20) /* the part of PROGRAM_SIZE for open stores, consumer groups and connections */
 #define FIXED_STEP (UINT64_C(4) << 20) /* each change of the budget is announced to the peers of all stores */
 #define CLIENT_SIZE (sizeof(struct served) + 2048) /* with its link */
 #define REQUEST_SIZE (sizeof(struct request) + 256) /* with its entries in the group */
@@ -40,7 +40,9 @@ uint64_t memory_budget_of(uint64_t limit)
 
 static uint64_t budget_of(const struct groups *groups)
 {
-	uint64_t fixed = u64_less(memory_account_part(groups->account, MEMORY_FIXED), FIXED_INCLUDED);
+	uint64_t fixed = u64_less(memory_account_part(groups->account, MEMORY_FIXED) +
+			memory_account_part(groups->account, MEMORY_CONNECTIONS),
+		FIXED_INCLUDED);
 
 	if (groups->memory_limit == 0 || groups->memory_limit == UINT64_MAX)
 		return UINT64_MAX;
@@ -244,6 +246,18 @@ void memory_budget_set_limit(struct groups *groups, uint64_t limit)
 	groups->memory_limit = limit;
 	memory_account_set_limit(groups->account, limit);
 	memory_budget_divide(groups);
+}
+
+void memory_budget_repack(struct groups *groups)
+{
+	TABLE_EACH (struct hosted, hosted, &groups->hosted) {
+		const struct state *state = group_state(hosted->group);
+
+		if (state->ops->repack == NULL)
+			continue;
+		state->ops->repack(state->self);
+		groups_timer_set(groups, &hosted->timer, 0);
+	}
 }
 
 void memory_budget_set_quota(struct groups *groups, const struct id *group, uint64_t quota)

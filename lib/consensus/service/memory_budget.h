@@ -22,6 +22,8 @@ struct memory_totals {
 struct memory_account *memory_budget_account(const struct groups *groups); /* of the whole process; borrowed */
 uint64_t memory_budget_of(uint64_t limit);
 void memory_budget_set_limit(struct groups *groups, uint64_t limit); /* above 0 */
+void memory_budget_divide(struct groups *groups); /* gives every group its share; call it after a change of fixed costs */
+void memory_budget_repack(struct groups *groups); /* see state_ops.repack */
 /* These two need a hosted group. A quota of 0 means none. It takes effect once a limit has been set. */
 void memory_budget_set_quota(struct groups *groups, const struct id *group, uint64_t quota);
 uint64_t memory_budget_quota(const struct groups *groups, const struct id *group);

@@ -135,6 +135,7 @@ struct state_ops {
 	void (*thaw)(void *frozen);
 	/* Does a short step of freeing unused memory, without changing the content. true: more steps follow. May be NULL. */
 	bool (*defragment)(void *self);
+	void (*repack)(void *self);      /* the heap has many gaps, so `defragment` is to move all entries once. May be NULL */
 
 	/*
 	 * `clear` empties the state. Then `restore` gets every item in canonical order. ERROR_MALFORMED:

@@ -109,7 +109,11 @@ void links_connection_check_idle(struct connection *connection)
 	/* The dialer closes first. With equal timeouts one side might open a link just as the other closes the connection. */
 	if (!connection->dialled)
 		wait += wait / 2;
-	timers_set(timers, &connection->idle, uv_hrtime() + (nsec)wait * NSEC_PER_MSEC);
+	nsec due = uv_hrtime() + (nsec)wait * NSEC_PER_MSEC;
+
+	/* Each new connection of the peer causes a check. That must not keep the earlier ones open. */
+	if (connection->idle.node.place == 0 || due < connection->idle.node.key)
+		timers_set(timers, &connection->idle, due);
 }
 
 static struct hello_speaker speaker_of(const struct connection *connection, const struct id *peer, enum hello_role role)

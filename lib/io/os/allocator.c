@@ -261,11 +261,23 @@ bool allocator_watch_update(struct allocator_watch *watch, msec now, uint64_t re
 	return is_due;
 }
 
-/* The steps of a trim make other allocations extend the heap, so they are used only where one pause would be too long. */
-void allocator_watch_turn(struct allocator_watch *watch, msec now, struct allocator_trim *trim)
+bool allocator_watch_is_due(struct allocator_watch *watch, msec now)
 {
-	if (watch->limit == 0 || now < watch->due || !allocator_watch_update(watch, now, allocator_resident()))
-		return;
+	return watch->limit > 0 && now >= watch->due && allocator_watch_update(watch, now, allocator_resident());
+}
+
+bool allocator_has_heap(void)
+{
+	void *block = malloc(1);
+	bool has_heap = is_in_heap(block, 1, sbrk(0));
+
+	free(block);
+	return has_heap;
+}
+
+/* The steps of a trim make other allocations extend the heap, so they are used only where one pause would be too long. */
+void allocator_watch_trim(struct allocator_watch *watch, struct allocator_trim *trim)
+{
 	disable_huge_pages();
 	if (watch->lowest > SMALL_HEAP) {
 		allocator_trim_begin(trim);

@@ -49,8 +49,10 @@ struct allocator_watch {
 void allocator_watch_set_limit(struct allocator_watch *watch, uint64_t limit);
 /* Records a measurement, and sets `due`. Returns whether the free pages must be returned now. */
 bool allocator_watch_update(struct allocator_watch *watch, msec now, uint64_t resident);
-/* Call it in every turn of the loop. It trims a small heap at once, and begins `trim` for a large one. */
-void allocator_watch_turn(struct allocator_watch *watch, msec now, struct allocator_trim *trim);
+bool allocator_watch_is_due(struct allocator_watch *watch, msec now); /* measures if it is time; call it in every turn */
+/* Trims a small heap at once, and begins `trim` for a large one. */
+void allocator_watch_trim(struct allocator_watch *watch, struct allocator_trim *trim);
+bool allocator_has_heap(void); /* false: another malloc is in use, such as that of a sanitizer */
 uint64_t allocator_resident(void); /* anonymous bytes of this process; 0: unknown */
 
 /* Whether the data of the process could double within RLIMIT_DATA and RLIMIT_AS, which also count untouched pages. */

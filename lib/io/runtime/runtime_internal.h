@@ -6,6 +6,7 @@
  *     runtime_access.c   access policies and refusals
  *     runtime_hold.c     links that wait for the policy at the start
  *     runtime_memory.c   the memory account and its audit
+ *     runtime_heap.c     trims near the memory limit, and the gaps that they leave
  */
 #ifndef RUNTIME_RUNTIME_INTERNAL_H
 #define RUNTIME_RUNTIME_INTERNAL_H
@@ -47,10 +48,18 @@ struct runtime_access {
 	struct number_table held;  /* link_id -> struct held_link */
 };
 
+struct runtime_heap {
+	struct allocator_watch watch;
+	struct memory_claim waste;
+	uint64_t repacked_at; /* the least waste since the last repack, in bytes */
+	msec trim_at, trim_span; /* of the next trim while there is waste */
+	bool is_trimming; /* at the last turn */
+};
+
 struct runtime_memory {
 	enum { RUNTIME_MEMORY_UNLIMITED, RUNTIME_MEMORY_COUNTED, RUNTIME_MEMORY_AUDITED } phase;
 	struct memory_claim connections, windows, loads;
-	struct allocator_watch watch;
+	struct runtime_heap heap;
 	struct client_intake intake;
 };
 
@@ -135,6 +144,9 @@ void runtime_ask_more(struct runtime *runtime, msec now);
 void runtime_memory_open(struct runtime *runtime);
 void runtime_memory_close(struct runtime *runtime);
 void runtime_memory_turn(struct runtime *runtime); /* at the end of each turn */
+
+/* runtime_heap.c */
+void runtime_heap_turn(struct runtime *runtime); /* before the step of a trim */
 
 /* runtime_hold.c */
 bool runtime_hold_link(struct runtime *runtime, enum protocol protocol, const struct link *link); /* false: it need not wait */

@@ -1,5 +1,5 @@
 /*
- * runtime_memory.c - charges the connections and the catalog to the memory account, audits it, and watches the heap.
+ * runtime_memory.c - charges the connections and the catalog to the memory account, and audits that account.
  */
 #include "io/runtime/runtime_internal.h"
 
@@ -34,6 +34,11 @@ void runtime_loads_charge(uint64_t *charged, uint64_t bytes)
 	*charged = bytes;
 }
 
+void runtime_loads_review(struct runtime *runtime)
+{
+	memory_claim_set(&runtime->memory.loads, atomic_load(&loading_bytes));
+}
+
 void runtime_memory_open(struct runtime *runtime)
 {
 	struct memory_account *account = node_memory_account(runtime->node);
@@ -42,6 +47,7 @@ void runtime_memory_open(struct runtime *runtime)
 	memory_claim_init(&runtime->memory.connections, account, CLAIM_CONNECTIONS, NULL);
 	memory_claim_init(&runtime->memory.windows, account, CLAIM_WINDOWS, NULL);
 	memory_claim_init(&runtime->memory.loads, account, CLAIM_STATES, NULL);
+	memory_claim_init(&runtime->memory.heap.waste, account, CLAIM_FIXED, NULL);
 	intake_init(&runtime->memory.intake, account);
 	runtime->memory.intake.remind = remind;
 	runtime->memory.intake.self = runtime;
@@ -51,6 +57,7 @@ void runtime_memory_close(struct runtime *runtime)
 {
 	memory_claim_fini(&runtime->memory.connections);
 	memory_claim_fini(&runtime->memory.windows);
+	memory_claim_fini(&runtime->memory.heap.waste);
 	memory_claim_fini(&runtime->memory.loads);
 }
 
@@ -60,14 +67,15 @@ void runtime_set_memory_limit(struct runtime *runtime, uint64_t bytes)
 		runtime->memory.phase = getenv(AUDIT_VARIABLE) ? RUNTIME_MEMORY_AUDITED : RUNTIME_MEMORY_COUNTED;
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
 		memory_count_live();
-	allocator_watch_set_limit(&runtime->memory.watch, bytes);
+	allocator_watch_set_limit(&runtime->memory.heap.watch, bytes);
 	node_memory_set_limit(runtime->node, bytes);
 	quic_set_memory_limit(links_endpoint(runtime->links), bytes);
 }
 
-static void audit(const struct memory_account *account)
+/* The account includes the waste, which is not live. */
+static void audit(const struct memory_account *account, uint64_t waste)
 {
-	uint64_t live = memory_live_bytes();
+	uint64_t live = memory_live_bytes() + waste;
 
 	if (memory_account_covers(account, live))
 		return;
@@ -89,11 +97,11 @@ void runtime_memory_turn(struct runtime *runtime)
 	struct quic_memory held = quic_memory_held(quic);
 
 	memory_claim_set(&runtime->memory.connections, held.allocated + CATALOG_COPIES * node_catalog(runtime->node)->bytes);
-	memory_claim_set(&runtime->memory.loads, atomic_load(&loading_bytes));
+	runtime_loads_review(runtime);
 	memory_claim_set(&runtime->memory.windows, held.window_growth);
 	quic_set_memory_room(quic, memory_account_room(account));
 	quic_limit_accepted(quic, memory_account_pool(account) < MEMORY_HEADROOM ? CONNECTIONS_MIN : SIZE_MAX);
-	allocator_watch_turn(&runtime->memory.watch, (msec)(uv_hrtime() / NSEC_PER_MSEC), &runtime->trim);
+	runtime_heap_turn(runtime);
 	if (runtime->memory.phase == RUNTIME_MEMORY_AUDITED)
-		audit(account);
+		audit(account, runtime->memory.heap.waste.bytes);
 }

@@ -709,7 +709,7 @@ static uint64_t count(const void *self)
 	.idle = staging_idle, .apply = apply, .query = query, .read = export_read, .read_end = export_read_end, .freeze = freeze, \
 	.forget = forget, .thaw = free_collection, .defragment = staging_defragment, .clear = clear, .count = count, \
 	.size = collection_size, .growth = collection_growth, .overhead = collection_overhead, .limit_pages = limit_pages, \
-	.figures = collection_figures, .acquires_lease = acquires_lease, .free = free_collection
+	.figures = collection_figures, .acquires_lease = acquires_lease, .repack = staging_repack, .free = free_collection
 
 static const struct state_ops ops = {
 	COMMON_OPS,

@@ -207,6 +207,7 @@ bool staging_due(void *self, msec now, struct buffer *command);
 msec staging_due_at(const void *self);
 void staging_idle(void *self);
 bool staging_defragment(void *self);
+void staging_repack(void *self);
 
 /* In pqueue_stamp.c: operations of state.h. The last four add a queue's counter to those of staging.c. */
 MUST_CHECK enum error pqueue_prepare(const void *self, const struct state_proposer *proposer, struct bytes command,

@@ -508,6 +508,17 @@ void staging_idle(void *self)
 }
 
 /* The staging area only grows, so it has no gaps. */
+void staging_repack(void *self)
+{
+	struct collection *collection = self;
+
+	tree_repack(&collection->tree);
+	tree_repack(&collection->order);
+	tree_repack(&collection->holds);
+	tree_repack(&collection->due);
+	tree_repack(&collection->by_due);
+}
+
 bool staging_defragment(void *self)
 {
 	struct collection *collection = self;

@@ -28,6 +28,7 @@ struct tree {
 	uint64_t weight;                         /* cost of hashing all entries, in bytes */
 	uint64_t backlog;                        /* estimated cost of hashing the changes; see tree_digest_keep_up */
 	uint64_t changed_rank;                   /* of the last change */
+	uint64_t unpacked;                       /* entries at the end that tree_repack has yet to copy */
 };
 
 /* Reference-counted and immutable; shared by a tree and its snapshots. */
@@ -76,6 +77,7 @@ void tree_forget_before(struct tree *tree, uint64_t rank);
  * Invalidates borrowed entries and cursors, like a change.
  */
 bool tree_defragment(struct tree *tree);
+void tree_repack(struct tree *tree);                               /* makes tree_defragment also copy the entries outside slabs */
 uint64_t tree_waste(const struct tree *tree);                      /* estimated bytes that tree_defragment may free; O(1) */
 
 /* By key. The entry is borrowed until the tree changes; NULL: absent. */

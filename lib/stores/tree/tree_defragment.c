@@ -80,6 +80,8 @@ bool tree_defragment(struct tree *tree)
 		pool->retired_weight = 0;
 	if (pool != NULL && tree_pool_free_spare(pool))
 		return true;
+	if (tree->unpacked > 0 && tree_repack_step(tree))
+		return true;
 	if (pool == NULL || pool->trees > 1 || (!pool->is_in_pass && !tree_pool_begin_pass(pool)))
 		return false;
 	if (pool->pass_rank < tree_count(tree)) {

@@ -58,6 +58,7 @@ struct tree_branch {
 
 /* Frees up to `most` retired nodes of a pool. */
 void tree_sweep(struct tree_pool *pool, size_t most);
+bool tree_repack_step(struct tree *tree);   /* false: it has ended, or waits for a snapshot to be released */
 
 /* Prepares a new leaf to take the last slots of another, before they are moved. */
 void tree_digest_split(struct tree_leaf *to, const struct tree_leaf *from);

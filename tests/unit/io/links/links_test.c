@@ -403,6 +403,33 @@ static void an_idle_connection_is_reused_then_closed(void **state)
 	pair_fini(&pair);
 }
 
+/* A client that waits for a store dials a bare address again and again. */
+static void new_connections_do_not_keep_the_idle_ones_open(void **state)
+{
+	struct links_tuning tuning = links_tuning_default;
+	struct pair pair;
+
+	(void)state;
+	tuning.idle_max = tuning.idle_unwanted_max = 3600000;
+	pair_init(&pair);
+	struct side *a = pair_add(&pair, "a", "net", "127.0.0.1:0", &tuning);
+	struct side *b = pair_add(&pair, "b", "net", "127.0.0.1:0", &tuning);
+	struct dial dial = dial_to(b);
+	uint64_t due[2];
+
+	dial.peer = (struct id){{0}};
+	for (int i = 0; i < 2; i++) {
+		link_id id = connect_to(a, PROTOCOL_CATALOG_SYNC, &dial);
+		links_send(a->links, id, message_of(3));
+		links_close(a->links, id, OK);
+		UNTIL(&pair, note_of(a, id)->unlinked);
+		due[i] = LIST_OF(a->links->connections.next, struct connection, node)->idle.node.key;
+	}
+	assert_int_equal(links_handshakes(b->links), 2);
+	assert_int_equal(due[1], due[0]);
+	pair_fini(&pair);
+}
+
 static void a_message_above_the_limit_closes_with_413(void **state)
 {
 	struct pair pair;
@@ -615,6 +642,7 @@ int main(void)
 		cmocka_unit_test(who_was_given_our_entry_is_waited_for),
 		cmocka_unit_test(it_works_without_segmentation),
 		cmocka_unit_test(an_idle_connection_is_reused_then_closed),
+		cmocka_unit_test(new_connections_do_not_keep_the_idle_ones_open),
 		cmocka_unit_test(a_message_above_the_limit_closes_with_413),
 		cmocka_unit_test(a_first_message_of_groups_is_a_small_one),
 		cmocka_unit_test(tickets_do_not_lift_the_limit_of_the_first_message),

@@ -217,7 +217,8 @@ static void free_areas_do_not_add_up_to_the_limit(void **state)
 		size_t size = LARGE_SIZE + i * 4096;
 
 		separator[i] = memory_resize(memset(memory_resize(NULL, size), 1, size), 16);
-		allocator_watch_turn(&watch, (msec)i, &trim);
+		if (allocator_watch_is_due(&watch, (msec)i))
+			allocator_watch_trim(&watch, &trim);
 		assert_in_range(allocator_resident(), 1, watch.limit);
 	}
 	for (size_t i = 0; i < LARGE_BLOCKS; i++)

@@ -293,6 +293,31 @@ static void another_tree_frees_a_discarded_tree_and_spares_its_snapshot(void **s
 	tree_fini(&sweeper);
 }
 
+static void a_repack_waits_for_a_snapshot_and_then_moves_every_long_entry(void **state)
+{
+	static uint16_t size[COUNT];
+	static uintptr_t before[COUNT];
+	struct tree tree = {0};
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i += 8)
+		put(&tree, i, size[i] = LONGEST);
+	struct tree snapshot = tree_snapshot(&tree);
+
+	for (uint64_t rank = 0; rank < tree_count(&tree); rank++)
+		before[rank] = (uintptr_t)tree_at(&tree, rank);
+	tree_repack(&tree);
+	assert_int_equal(defragment(&tree), 0);
+	assert_content(&snapshot, size);
+	tree_fini(&snapshot);
+	assert_true(defragment(&tree) > 10);
+	for (uint64_t rank = 0; rank < tree_count(&tree); rank++)
+		assert_int_not_equal(before[rank], (uintptr_t)tree_at(&tree, rank));
+	assert_content(&tree, size);
+	assert_int_equal(defragment(&tree), 0);
+	tree_fini(&tree);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -305,6 +330,7 @@ int main(void)
 		cmocka_unit_test(a_removed_entry_outlives_its_tree),
 		cmocka_unit_test(changes_and_snapshots_may_interrupt_a_pass),
 		cmocka_unit_test(a_snapshot_may_be_older_than_the_pool),
+		cmocka_unit_test(a_repack_waits_for_a_snapshot_and_then_moves_every_long_entry),
 #ifdef TREE_POOL_POISONS
 		cmocka_unit_test(the_address_sanitizer_sees_the_bounds_of_entries),
 #endif

@@ -415,18 +415,19 @@ static void new_connections_do_not_keep_the_idle_ones_open(void **state)
 	struct side *a = pair_add(&pair, "a", "net", "127.0.0.1:0", &tuning);
 	struct side *b = pair_add(&pair, "b", "net", "127.0.0.1:0", &tuning);
 	struct dial dial = dial_to(b);
-	uint64_t due[2];
+	uint64_t due[3]; /* of the second connection; the first one carries the links */
 
 	dial.peer = (struct id){{0}};
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < 3; i++) {
 		link_id id = connect_to(a, PROTOCOL_CATALOG_SYNC, &dial);
 		links_send(a->links, id, message_of(3));
 		links_close(a->links, id, OK);
 		UNTIL(&pair, note_of(a, id)->unlinked);
-		due[i] = LIST_OF(a->links->connections.next, struct connection, node)->idle.node.key;
+		due[i] = i > 0 ? LIST_OF(a->links->connections.next->next, struct connection, node)->idle.node.key : 0;
 	}
-	assert_int_equal(links_handshakes(b->links), 2);
-	assert_int_equal(due[1], due[0]);
+	assert_int_equal(links_handshakes(b->links), 3);
+	assert_true(due[1] > 0);
+	assert_int_equal(due[2], due[1]);
 	pair_fini(&pair);
 }
 

@@ -8,7 +8,7 @@ setup_daemon() { # STORE
 }
 rows() { seq -f "$1%.0f"$'\t'"$(printf "%0100000d" "$3")" "$2"; } # PREFIX COUNT VALUE
 metric() { mosaik-catalog metrics host | sed -n "s/^mosaik_memory_$1_bytes //p"; }
-holds() { (($(metric "$1") > $2 << 20)); } # PART MIB
+holds() { [ "$(metric "$1")" -gt $(($2 << 20)) ]; } # PART MIB
 
 @test "the account has the payloads of logs and histories" {
 	setup_daemon 'map a b c'
@@ -21,9 +21,9 @@ holds() { (($(metric "$1") > $2 << 20)); } # PART MIB
 @test "the account has the entries that a stalled dump retains" {
 	setup_daemon 'map s'
 	rows key 400 1 | mosaik-map load s -w "$(scaled 30)"
-	mosaik-map dump s | {
+	mosaik-map dump s -w "$(scaled 60)" | {
 		read -r
-		rows key 400 2 | mosaik-map load s
+		rows key 400 2 | mosaik-map load s -w "$(scaled 30)"
 		holds views 25
 		[ "$(wc -l)" = 399 ]
 	}

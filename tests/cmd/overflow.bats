@@ -161,3 +161,18 @@ write_machine() {
 	ready mosaik-bootstrap -q --data data --memory-limit 256M --serve 'map s' >/dev/null
 	[ "$(mosaik-map len s -w "$(scaled 30)")" = 1300 ]
 }
+
+@test "a reader stays within its limit while all its entries are overwritten" {
+	[ -z "$SANITIZED" ] || skip "measures memory"
+	large_host
+	entries key 4500 | mosaik-map load images -w "$(scaled 30)"
+	ready mosaik-bootstrap -q --name small --data small --memory-limit 128M --serve 'map images --reader' >/dev/null
+	reader_holds() { [ "$(mosaik-catalog metrics small | sed -n 's/^mosaik_store_memory_bytes.*images.* //p')" -gt "$1" ]; }
+	eventually reader_holds 90000000
+	for _ in 1 2 3; do
+		entries key 4500 | mosaik-map load images -w "$(scaled 30)"
+	done
+	entries last 200 | mosaik-map load images -w "$(scaled 30)"
+	eventually reader_holds 94000000
+	(($(resident_kib "$pid") < 140 << 10)) # includes the pages of the programs
+}

@@ -570,6 +570,7 @@ void group_memory_applied(struct group *group, struct bytes commands);   /* a CB
 /* The larger of the log since the image was frozen, and the replaced entries that it retains; in bytes. */
 uint64_t group_memory_held_by(const struct group *group, const struct frozen_image *image);
 bool group_memory_delays(const struct group *group, size_t size);   /* a proposal of this size would outrun our snapshot */
+bool group_memory_refuses_append(const struct group *group, size_t size);   /* a reader has no room for that many bytes */
 void group_memory_turn(struct group *group);
 void group_memory_review(struct group *group);           /* the members or their conditions may have changed */
 void group_memory_forget(struct group *group, const struct id *peer);   /* it may have restarted with another limit */

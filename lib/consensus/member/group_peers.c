@@ -356,7 +356,8 @@ enum error group_receive(struct group *group, msec now, const struct id *id, enu
 	raft_fork_refuse_entries(group->raft, group->annex.status.refuses_entries);
 	if (group_wire_is_ours(message))
 		error = receive_ours(group, peer, message);
-	else if (lane == LANE_APPEND && !group->leads && group->annex.status.refuses_entries
+	else if (lane == LANE_APPEND && !group->leads
+		&& (group->annex.status.refuses_entries || group_memory_refuses_append(group, message.size))
 		&& raft_fork_agrees_with_leader(group->raft))
 		return OK;   /* the leader detects the loss, and sends the entries again */
 	else if (peer->in_raft && !group->ending.is_archiving)

@@ -22,6 +22,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/minmax.h"
 #include "stores/tree/tree_pool.h"
 
 #include <string.h>
@@ -111,6 +112,8 @@ void tree_sweep(struct tree_pool *pool, size_t most)
 			retire(pool, tree_branch_of(node)->child[--node->used]);
 		node_drop(node);
 	}
+	if (pool->retired_count == 0)
+		pool->released_weight = 0;
 }
 
 /* Moves slots between nodes of one height, or inside one. The caller updates counts and references. */
@@ -463,6 +466,12 @@ static struct tree_entry *take(struct tree_node **place, uint64_t rank)
 	return entry;
 }
 
+static void note_replaced(struct tree_pool *pool, const struct tree_entry *entry)
+{
+	if (pool != NULL && pool->trees > 1 && entry->references > 1)
+		pool->replaced_weight += (uint64_t)TREE_ENTRY_WEIGHT + entry->key_size + entry->value_size;
+}
+
 /* Returns the old entry. */
 static struct tree_entry *replace(struct tree *tree, uint64_t rank, struct tree_entry *entry)
 {
@@ -478,6 +487,7 @@ static struct tree_entry *replace(struct tree *tree, uint64_t rank, struct tree_
 	}
 	old = tree_leaf_of(node)->entry[rank];
 	tree_digest_note(tree, rank, old, entry);
+	note_replaced(tree->pool, old);
 	if (tree_count(tree) <= TREE_DIGEST_CACHED_MAX)
 		node->summed = false;
 	tree_digest_replace(tree_leaf_of(node), (size_t)rank, entry);
@@ -574,9 +584,16 @@ static uint64_t find(const struct tree *tree, struct bytes key, bool past, const
 
 void tree_fini(struct tree *tree)
 {
-	retire(tree->pool, tree->root);
-	if (tree->pool != NULL)
-		tree_sweep(tree->pool, tree->pool->trees > 1 ? TREE_SWEEP_STEP : SIZE_MAX);
+	struct tree_pool *pool = tree->pool;
+
+	retire(pool, tree->root);
+	if (pool != NULL) {
+		uint64_t released = u64_min(pool->replaced_weight, tree->weight);
+
+		pool->replaced_weight = pool->trees > 2 ? pool->replaced_weight - released : 0;
+		pool->released_weight += released;
+		tree_sweep(pool, pool->trees > 1 ? TREE_SWEEP_STEP : SIZE_MAX);
+	}
 	tree_pool_drop(tree->pool);
 	*tree = (struct tree){0};
 }
@@ -744,6 +761,7 @@ struct tree_entry *tree_remove_at(struct tree *tree, uint64_t rank)
 	ASSERT(rank < tree_count(tree));
 	entry = take(&tree->root, rank);
 	tree_digest_note(tree, rank, entry, NULL);
+	note_replaced(tree->pool, entry);
 	root = tree->root;
 	if (root->used == 0) {
 		tree_clear(tree);

@@ -63,7 +63,7 @@ uint64_t tree_waste(const struct tree *tree)
 
 	if (pool == NULL)
 		return 0;
-	return u64_max(pool->retired_count > 0 ? pool->retired_weight : 0, pool->size - pool->used) +
+	return u64_max(pool->retired_count > 0 ? pool->retired_weight + pool->released_weight : 0, pool->size - pool->used) +
 		pool->spare.count * SPARE_SIZE;
 }
 

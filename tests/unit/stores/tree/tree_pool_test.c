@@ -318,6 +318,22 @@ static void a_repack_waits_for_a_snapshot_and_then_moves_every_long_entry(void *
 	tree_fini(&tree);
 }
 
+static void the_long_entries_of_an_ended_snapshot_count_until_they_are_swept(void **state)
+{
+	struct tree tree = filled(LONGEST);
+	struct tree snapshot = tree_snapshot(&tree);
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i += 2)
+		tree_entry_drop(take(&tree, i));
+	assert_true(tree_waste(&tree) < (uint64_t)COUNT / 8 * LONGEST);
+	tree_fini(&snapshot);
+	assert_in_range(tree_waste(&tree), (uint64_t)COUNT / 2 * LONGEST, (uint64_t)COUNT * LONGEST);
+	(void)defragment(&tree);
+	assert_true(tree_waste(&tree) < (uint64_t)COUNT / 8 * LONGEST);
+	tree_fini(&tree);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -331,6 +347,7 @@ int main(void)
 		cmocka_unit_test(changes_and_snapshots_may_interrupt_a_pass),
 		cmocka_unit_test(a_snapshot_may_be_older_than_the_pool),
 		cmocka_unit_test(a_repack_waits_for_a_snapshot_and_then_moves_every_long_entry),
+		cmocka_unit_test(the_long_entries_of_an_ended_snapshot_count_until_they_are_swept),
 #ifdef TREE_POOL_POISONS
 		cmocka_unit_test(the_address_sanitizer_sees_the_bounds_of_entries),
 #endif

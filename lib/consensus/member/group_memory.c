@@ -156,15 +156,16 @@ bool group_memory_delays(const struct group *group, size_t size)
 	return false;
 }
 
-/* Writers do not wait for a reader. One without room therefore falls behind until its snapshot or its log is on disk. */
+/* Writers do not wait for a reader. It therefore falls behind if its snapshot or its log is too slow for its memory. */
 bool group_memory_refuses_append(const struct group *group, size_t size)
 {
-	if (group->options.preference != PREFER_OBSERVER || size <= memory_account_room(group->flow.account))
+	if (group->options.preference != PREFER_OBSERVER)
 		return false;
 	for (const struct frozen_image *image = group->image; image < group->image + GROUP_IMAGES_MAX; image++)
 		if (image->snapshot && image->to_store && group_memory_held_by(group, image) > group->memory.share.log_max)
 			return true;
-	return size > MEMORY_SMALL && group->options.durable && raft_durable(group->raft) < raft_last(group->raft);
+	return size > u64_max(MEMORY_SMALL, memory_account_room(group->flow.account)) && group->options.durable &&
+		raft_durable(group->raft) < raft_last(group->raft);
 }
 
 /* ---- the other members ---- */

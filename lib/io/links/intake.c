@@ -129,6 +129,8 @@ void intake_received(struct intake_turn *turn)
 
 void intake_answered(struct intake_turn *turn)
 {
-	if (turn->unanswered > 0 && --turn->unanswered == 0)
+	if (turn->unanswered == 0)
+		return;
+	if (--turn->unanswered == 0)
 		release(turn);
 }

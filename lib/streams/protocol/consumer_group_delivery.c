@@ -197,8 +197,8 @@ static bool fits(const struct subscription *worker, const struct assignment *ass
 	return record != NULL && record->encoded.size > 0 && record->offset == first->offset + assignment->count &&
 		record->offset < record_form_boundary(worker->producer->options.forms, first->offset) &&
 		assignment->records.size + record->size <= u64_min(MESSAGE_BYTES, worker->window) &&
-		tries_of(record) == tries_of(first) &&
-		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
+		tries_of(record) == tries_of(first) && (!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) &&
+		!is_oversized(worker, record);
 }
 
 static void hold(struct subscription *worker, msec now, struct assignment *assignment, struct open_record *record)

@@ -245,9 +245,10 @@ static void an_open_store_is_small_in_a_recycled_heap(void **state)
 	static struct bench bench[STORES];
 	void *block[3 * STORES + 4];
 	uint64_t before;
+	const char *sanitizers = getenv("SANITIZED");
 
 	(void)state;
-	if (getenv("SANITIZED") && *getenv("SANITIZED"))
+	if (sanitizers != NULL && *sanitizers != '\0')
 		skip();
 	allocator_tune();
 	before = allocator_resident();

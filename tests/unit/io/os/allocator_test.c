@@ -206,9 +206,10 @@ static void free_areas_do_not_add_up_to_the_limit(void **state)
 	static void *separator[LARGE_BLOCKS];
 	struct allocator_watch watch = {0};
 	struct allocator_trim trim = {0};
+	const char *sanitizers = getenv("SANITIZED");
 
 	(void)state;
-	if (getenv("SANITIZED") && *getenv("SANITIZED"))
+	if (sanitizers != NULL && *sanitizers != '\0')
 		skip();
 	malloc_trim(0);
 	allocator_watch_set_limit(&watch, 64 * MIB);

@@ -45,7 +45,8 @@ def resolve(world: World, draw: random.Random) -> None:
     session.insist("mosaik-map", "del", store.name, "absent", *WAIT)    # a history without commands would give way by itself
     store.load(world.batches.draw(draw, draw.choice([2, 8, 16]) * MIB, ENTRIES_MAX))
     world.cluster.await_voters()
-    history = session.insist("mosaik-map", "status", store.name, "-o", "lineage", *WAIT).output.decode().strip()
+    answer = session.insist("mosaik-map", "status", store.name, "-o", "lineage", *WAIT, allowed=(1,))    # 1: during an election
+    history = answer.output.decode().strip()
     batch = world.batches.draw(draw, MIB, 2000)
     with serve_outside(world, "") as replica:
         session.run("mosaik-map", "load", store.name, "--format", "ls", *WAIT, stdin=store.rows(batch),

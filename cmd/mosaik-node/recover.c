@@ -29,7 +29,7 @@
 #include "cmd/shared/options/printed.h"
 #include "cmd/shared/host/recover_records.h"
 #include "stores/collections/lease.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "io/os/directory.h"
 #include "disk/raftlog/store_recover.h"
 #include "disk/raftlog/store_survey.h"

@@ -10,7 +10,7 @@
 
 #include "node/node.h"
 #include "streams/protocol/leader.h"
-#include "streams/protocol/replica_note.h"
+#include "mesh/discovery/replica_note.h"
 
 struct stream_delivery;
 

@@ -14,7 +14,7 @@
 #include "node/node_card.h"
 #include "node/node_internal.h"
 #include "core/wire/cbor.h"
-#include "streams/protocol/replica_note.h"
+#include "mesh/discovery/replica_note.h"
 
 #define FORMAT_1_FIELDS 3
 #define FORMAT_2_FIELDS 20

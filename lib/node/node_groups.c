@@ -4,7 +4,7 @@
  * Both speak one protocol. A link that a client opened belongs to the client, every other one to the groups machine. The owner
  * of a client's link is remembered until the last event of the link, which may come after the client is gone.
  */
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "node/node_gate.h"

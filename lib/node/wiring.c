@@ -22,7 +22,7 @@
 #include "core/base/memory.h"
 #include "node/node_internal.h"
 #include "node/node_refusal.h"
-#include "streams/protocol/replica_note.h"
+#include "mesh/discovery/replica_note.h"
 
 void node_fact_put(struct node *node, const struct node_fact *fact)
 {

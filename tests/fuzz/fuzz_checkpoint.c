@@ -1,7 +1,7 @@
 /* fuzz_checkpoint.c - decoders for replicated streams: a group's checkpoint, a spool's state, a replica's note. */
 #include "streams/ledger/checkpoint.h"
 #include "client/publish/forwarder.h"
-#include "streams/protocol/replica_note.h"
+#include "mesh/discovery/replica_note.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

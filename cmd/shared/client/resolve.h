@@ -1,5 +1,5 @@
 /*
- * resolve.h - `resolve STORE --discard HISTORY`, which ends a conflict between two histories (member/lineage.h).
+ * resolve.h - `resolve STORE --discard HISTORY`, which ends a conflict between two histories (lineage/lineage.h).
  */
 #ifndef CMD_CLIENT_RESOLVE_H
 #define CMD_CLIENT_RESOLVE_H

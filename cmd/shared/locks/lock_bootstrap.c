@@ -7,7 +7,7 @@
 
 #include "cmd/shared/locks/lock_notes.h"
 #include "consensus/member/group_role.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "node/node_refusal.h"
 #include "io/os/host.h"
 #include "io/runtime/runtime.h"

@@ -5,7 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "consensus/service/client.h"
 #include "consensus/service/unit.h"
 

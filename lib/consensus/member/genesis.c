@@ -9,7 +9,7 @@
 #include "consensus/member/genesis.h"
 
 #include "core/base/memory.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "core/wire/cbor.h"
 
 #include <stdlib.h>

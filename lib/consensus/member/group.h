@@ -17,7 +17,7 @@
 #include "core/base/address.h"
 #include "consensus/state/archive.h"
 #include "consensus/member/health.h"
-#include "consensus/member/profile.h"
+#include "consensus/lineage/profile.h"
 #include "consensus/state/state.h"
 #include "consensus/raft/raft.h"
 #include "core/wire/limits.h"

@@ -8,7 +8,7 @@
 #include "consensus/member/group_internal.h"
 
 #include "consensus/member/group_fork.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "core/wire/cbor.h"
 #include "core/wire/skill.h"
 

@@ -2,7 +2,7 @@
 #include "consensus/member/group_fork.h"
 
 #include "consensus/member/group_internal.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "consensus/raft/raft_fork.h"
 
 /*

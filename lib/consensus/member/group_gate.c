@@ -4,7 +4,7 @@
 #include "consensus/member/group_gate.h"
 
 #include "consensus/member/group_internal.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "core/base/minmax.h"
 #include "core/wire/level.h"
 

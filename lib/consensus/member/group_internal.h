@@ -44,7 +44,7 @@
 #include "consensus/member/group_memory.h"
 #include "consensus/member/group_wire.h"
 #include "consensus/member/handle.h"
-#include "consensus/member/lineage.h"
+#include "consensus/lineage/lineage.h"
 #include "consensus/raft/raft_tuning.h"
 #include "consensus/state/snapshot.h"
 #include "consensus/state/sync.h"

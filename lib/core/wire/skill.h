@@ -25,7 +25,7 @@
 #define SKILL_HOLDING SKILL_BIT(10) /* collections/lease.h */
 #define SKILL_RELAYING SKILL_BIT(11) /* quic/relay.h: the node relays packets for other nodes */
 #define SKILL_ONE_CONNECTION SKILL_BIT(12) /* links/links.h: one connection carries all protocols */
-#define SKILL_HISTORIES SKILL_BIT(13) /* member/lineage.h: conflicts between histories, and their resolution */
+#define SKILL_HISTORIES SKILL_BIT(13) /* lineage/lineage.h: conflicts between histories, and their resolution */
 #define SKILL_JOBS SKILL_BIT(14) /* collections: commands that keep lifetimes, share leases and change running jobs */
 #define SKILL_LOCK_SERVERS SKILL_BIT(15) /* locks/lock_state.h: lock servers that leave, and histories that pause */
 #define SKILL_RESTORE SKILL_BIT(16) /* collections: commands that restore a backup, delay a job and load a job's state */

@@ -5,7 +5,7 @@
 
 #include "core/base/rng.h"
 #include "consensus/member/group_gate.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "stores/locks/lock_state.h"
 
 /* Returns the feature level of the old history. A snapshot that cannot be read adds nothing, as after a lost disk. */

@@ -8,7 +8,7 @@
 
 #include "core/base/memory.h"
 #include "streams/protocol/leader.h"
-#include "streams/protocol/replica_note.h"
+#include "mesh/discovery/replica_note.h"
 
 #define RESUBSCRIBE_AFTER 20 /* msec after the end of a subscription */
 

@@ -3,7 +3,7 @@
 
 #include "core/base/memory.h"
 #include "core/wire/skill.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "streams/replica/stream_state_internal.h"
 
 #define ITEMS_ENOUGH (16u * KIB) /* with the largest item, an answer stays below 1 MiB */

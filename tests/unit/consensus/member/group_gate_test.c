@@ -5,7 +5,7 @@
 
 #include "consensus/member/group_gate.h"
 #include "consensus/member/recovery.h"
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "core/wire/level.h"
 
 #define OF_LEVEL (level_markers(level) & ~level_markers(level - 1))

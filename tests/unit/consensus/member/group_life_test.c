@@ -2,7 +2,7 @@
  * How groups meet another history of themselves, and lose members.
  */
 #include "groups_cluster.h"
-#include "consensus/member/lineage.h"
+#include "consensus/lineage/lineage.h"
 
 static void empty_histories_become_one_silently(void **unused)
 {

@@ -1,5 +1,5 @@
 /* replica_note.c - see replica_note.h. */
-#include "streams/protocol/replica_note.h"
+#include "mesh/discovery/replica_note.h"
 
 #include <inttypes.h>
 #include <stdio.h>

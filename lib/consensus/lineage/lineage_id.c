@@ -1,7 +1,7 @@
 /*
  * lineage_id.c - see lineage_id.h.
  */
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 
 #include "core/wire/level.h"
 

@@ -26,7 +26,7 @@
 #define GROUPS_LINEAGE_H
 
 #include "core/base/time.h"
-#include "consensus/member/profile.h"
+#include "consensus/lineage/profile.h"
 #include "consensus/state/replica.h"
 
 #define LINEAGE_STATEMENT_TTL 5000         /* msec for which a profile, a statement or an operator's order is valid */

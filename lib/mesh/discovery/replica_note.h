@@ -4,8 +4,8 @@
  * The entry has the stream, and a name for the id derived from the stream's id and "replica". That name is the id of the Raft
  * group and a term, in 64 and 16 hex digits.
  */
-#ifndef STREAMS_REPLICA_NOTE_H
-#define STREAMS_REPLICA_NOTE_H
+#ifndef DISCOVERY_REPLICA_NOTE_H
+#define DISCOVERY_REPLICA_NOTE_H
 
 #include "mesh/discovery/catalog.h"
 

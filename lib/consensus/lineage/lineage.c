@@ -1,7 +1,7 @@
 /*
  * lineage.c - see lineage.h.
  */
-#include "consensus/member/lineage.h"
+#include "consensus/lineage/lineage.h"
 
 #define MERGE_WITHIN (3 * LINEAGE_STATEMENT_TTL)
 #define LONGEST_TTL (3 * LINEAGE_PROFILE_EVERY)   /* msec until an unconfirmed profile yields to a shorter one */

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "consensus/member/lineage_id.h"
-#include "consensus/member/profile.h"
+#include "consensus/lineage/lineage_id.h"
+#include "consensus/lineage/profile.h"
 #include "core/wire/cbor.h"
 
 static struct profile on_disk(const char *name, msec created, uint64_t position, uint8_t voters)

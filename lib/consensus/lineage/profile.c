@@ -1,9 +1,9 @@
 /*
  * profile.c - see profile.h.
  */
-#include "consensus/member/profile.h"
+#include "consensus/lineage/profile.h"
 
-#include "consensus/member/lineage_id.h"
+#include "consensus/lineage/lineage_id.h"
 #include "consensus/state/replica.h"
 #include "core/wire/cbor.h"
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "consensus/member/lineage.h"
+#include "consensus/lineage/lineage.h"
 
 static struct surrender history(uint8_t id, uint64_t position)
 {

@@ -49,13 +49,13 @@ class Connection(http.client.HTTPConnection):
 
 
 def put(world: World, store: Collection, draw: random.Random) -> None:
-    with contextlib.closing(Connection(world)) as connection:
-        for _ in range(3):
-            batch = world.batches.draw(draw, REQUEST_SIZE, 500)
-            steps = [{"op": "put", "key": batch.name(index).decode(), "value": record.decode()}
-                     for index, record in enumerate(batch.records())]
-            with store.lock:
-                store.confirm(batch, batch.count if connection.commit(f"map/{store.name}/txn", steps=steps) else 0)
+    for _ in range(3):
+        batch = world.batches.draw(draw, REQUEST_SIZE, 500)
+        steps = [{"op": "put", "key": batch.name(index).decode(), "value": record.decode()}
+                 for index, record in enumerate(batch.records())]
+        # The wait for the lock can exceed the 60 s after which the gateway closes an idle connection.
+        with store.lock, contextlib.closing(Connection(world)) as connection:
+            store.confirm(batch, batch.count if connection.commit(f"map/{store.name}/txn", steps=steps) else 0)
 
 
 def append(world: World, stream: Stream, draw: random.Random) -> None:

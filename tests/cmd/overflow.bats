@@ -42,6 +42,21 @@ small_host() { # SERVE_LINE...
 	mosaik-map put images key other
 }
 
+@test "a reader does not load a stored copy that exceeds its limit, and keeps it" {
+	reader() { ready mosaik-bootstrap -q --name small --data small --memory-limit "$1" --serve 'map images --reader' >/dev/null; }
+	has_copy() { mosaik-catalog metrics small | grep -E '^mosaik_store_memory_bytes.*images.* 4[0-9]{7}$'; }
+	large_host
+	entries key 2000 | mosaik-map load images -w "$(scaled 30)"
+	reader 8G
+	eventually has_copy
+	stop "$pid"
+	reader 32M
+	eventually is_too_large images 32
+	stop "$pid"
+	reader 8G
+	eventually has_copy
+}
+
 @test "stored data opens above --memory-limit, but a new store does not" {
 	ready mosaik-bootstrap -q --data small --serve 'map images --expect 1' >/dev/null
 	entries key 1000 | mosaik-map load images -w "$(scaled 30)"

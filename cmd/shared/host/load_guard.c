@@ -12,9 +12,11 @@
 #define CHECK_EVERY (512u << 10) /* of growth, so a smaller store always opens */
 #define LEFT_MIN (UINT64_C(6) << 20) /* for the next chunks, and for the rest of the process */
 
-void load_guard_init(struct load_guard *guard)
+void load_guard_init(struct load_guard *guard, uint64_t limit)
 {
-	*guard = (struct load_guard){.resident_max = u64_min(memory_limit_of_cgroup(""), memory_limit_of_host(""))};
+	uint64_t of_system = u64_min(memory_limit_of_cgroup(""), memory_limit_of_host(""));
+
+	*guard = (struct load_guard){.resident_max = limit > 0 ? u64_min(limit, of_system) : of_system};
 }
 
 /* A load that fills free areas of the heap takes nothing from the system, however little is left. */

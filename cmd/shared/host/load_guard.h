@@ -1,7 +1,7 @@
 /*
  * load_guard.h - stops the load of a stored state before the system kills the process for its memory.
  *
- * It uses measured memory and the system's limits. Estimates and --memory-limit refuse no data that is already on disk.
+ * It uses measured memory, because an estimate must refuse no data that is already on disk.
  */
 #ifndef CMD_LOAD_GUARD_H
 #define CMD_LOAD_GUARD_H
@@ -11,12 +11,12 @@
 
 /* In bytes. Zero-initialised, it stops nothing. */
 struct load_guard {
-	uint64_t resident_max; /* the limit of the cgroup or the host */
+	uint64_t resident_max; /* the least of the limits of the cgroup, the host and the caller */
 	uint64_t checked; /* the size of the state at the last measurement */
 	uint64_t left; /* the result of that measurement */
 };
 
-void load_guard_init(struct load_guard *guard);
+void load_guard_init(struct load_guard *guard, uint64_t limit); /* bytes; 0: only the system's limits apply */
 /* Call it as the state grows, in any one thread. Returns false if the load must stop. */
 bool load_guard_allows(struct load_guard *guard, uint64_t state_size);
 

@@ -143,8 +143,10 @@ static void prepare(struct participant *participant, msec now, struct async_open
 	*out = (struct async_open){.options = node_group_options(node_of(participant), &options), .now = now, .annex = wanted->annex,
 		.stored = {.directory = wanted->data, .group = participant->id, .peer = participant->session->identity.public_key,
 			.done = on_stored, .self = participant}};
+	/* A voter must open, so that its store can be shrunk. That does not need the copy of a reader. */
 	if (!wanted->is_lock_group)
-		load_guard_init(&out->load.guard);
+		load_guard_init(&out->load.guard,
+			wanted->preference == PREFER_OBSERVER ? participant->session->common->memory_limit : 0);
 	data_label_of(wanted, &out->stored.label);
 	other_secret_prepare(participant, out);
 }

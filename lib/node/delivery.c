@@ -273,7 +273,7 @@ static void measure_backlogs(struct stream_delivery *delivery, msec now)
 			delivery->options.ops->measure(delivery->options.self, now, group.offset));
 	}
 	report_pause(delivery, now, is_paused);
-	delivery->measure_at = now + MEASURE_EVERY;
+	delivery->measure_at = now + MEASURE_EVERY - now % MEASURE_EVERY; /* all streams wake together */
 }
 
 void delivery_turn(struct stream_delivery *delivery, msec now)
@@ -288,6 +288,11 @@ void delivery_turn(struct stream_delivery *delivery, msec now)
 		measure_backlogs(delivery, now);
 	if (streams_has_fact(delivery->options.node->streams))
 		delivery->due = now;
+}
+
+bool delivery_is_busy(const struct stream_delivery *delivery)
+{
+	return delivery->producer != NULL && leader_is_busy(delivery->producer);
 }
 
 msec delivery_due(const struct stream_delivery *delivery)

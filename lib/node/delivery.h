@@ -61,6 +61,7 @@ void delivery_on_barrier(struct stream_delivery *delivery, msec now, uint64_t to
 /* Returns whether the fact was about this stream; its message is then dropped. */
 bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct streams_fact *fact);
 void delivery_turn(struct stream_delivery *delivery, msec now); /* in every turn, after the facts */
+bool delivery_is_busy(const struct stream_delivery *delivery); /* see leader_is_busy */
 msec delivery_due(const struct stream_delivery *delivery);
 /* Asserts the invariants. committed_end: the next offset of the stream; NULL: this replica does not lead. */
 void delivery_check(const struct stream_delivery *delivery, const uint64_t *committed_end);

@@ -9,6 +9,7 @@
 #include "node/stream_readers.h"
 
 #include "consensus/member/group_memory.h"
+#include "consensus/member/group_role.h"
 #include "node/node_memory.h"
 #include "streams/records/record_cursor.h"
 
@@ -203,6 +204,13 @@ static void take_events(struct stream_readers *readers, msec now)
 
 /* ---- the interface ---- */
 
+static bool is_busy(const void *self)
+{
+	const struct stream_readers *readers = self;
+
+	return readers->delivery == NULL || delivery_is_busy(readers->delivery);
+}
+
 bool stream_readers_open(struct stream_readers *readers, msec now, struct delivery_options options,
 	const struct ticket_policy *policy)
 {
@@ -214,6 +222,7 @@ bool stream_readers_open(struct stream_readers *readers, msec now, struct delive
 	options.accept = (struct peer_rule){readers->ticket, policy ? policy->count : 0};
 	options.ops = &ops;
 	options.self = readers;
+	group_role_set_busy_check(readers->group, is_busy, readers);
 	readers->delivery = delivery_new(&options, now);
 	if (readers->delivery != NULL)
 		memory_claim_init(&readers->state_claim, node_memory_account(options.node), CLAIM_FIXED, NULL);

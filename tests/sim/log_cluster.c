@@ -13,7 +13,7 @@ static uint64_t draw(struct log_cluster *cluster, uint64_t below)
 	return rng_below(&cluster->sim->faults, below);
 }
 
-static void store(struct log_host *host, const struct persist *persist)
+void log_host_store(struct log_host *host, const struct persist *persist)
 {
 	struct image *disk = &host->disk;
 
@@ -160,7 +160,7 @@ void log_cluster_cause_fault(struct log_cluster *cluster, msec until)
 
 void log_cluster_persist(struct log_cluster *cluster, struct sim_node *node, const struct node_fact *fact)
 {
-	store(&cluster->host[node->place], fact->persist);
+	log_host_store(&cluster->host[node->place], fact->persist);
 	node_group_persisted(node->node, cluster->sim->now, &fact->group, fact->persist->token, OK);
 }
 

@@ -16,6 +16,8 @@ struct log_host {
 	size_t capacity;
 };
 
+void log_host_store(struct log_host *host, const struct persist *persist);
+
 /* The caller sets `sim` and `members`. The members use the first places, and the clients all others. */
 struct log_cluster {
 	struct sim *sim;

@@ -45,6 +45,7 @@ struct sim_options {
 	unsigned cpu_percent;             /* of one core, which all nodes share; 0: their work takes no time */
 	msec idle;                        /* silence until a connection is given up */
 	msec handshake;                   /* until a dial without an answer fails */
+	bool merges_dials;                /* a dial that ends after another one to that peer uses its connection */
 	size_t window;                    /* bytes a link may have under way and unread */
 	uint64_t events_max;              /* more events are a storm, and fail an assertion; 0: no limit */
 	uint64_t announced_max;           /* the same for bytes, because a storm may consist of few large messages */

@@ -105,6 +105,10 @@ static void on_proven(struct sim *sim, struct sim_link *link)
 		fail(sim, link, link->tried_at + sim->options.handshake, ERROR_NO_ANSWER);
 		return;
 	}
+	if (sim->options.merges_dials && sim_link_try_attach(sim, link)) {
+		sim_dial_drop(sim, link);
+		return;
+	}
 	side->proven = true;
 	link->proving = NULL;
 	sim_link_attach(sim, link, side);

@@ -306,15 +306,24 @@ bool group_next_effect(struct group *group, struct group_effect *out)
 	return false;
 }
 
+static void put_send(struct group *group, const struct group_effect *effect)
+{
+	const struct group_peer *known = group_peer_find(group, &effect->peer);
+
+	if (known != NULL && known->up)
+		put_effect(group, effect);
+	else
+		blob_drop(effect->payload);
+}
+
 void group_send(struct group *group, const struct id *peer, enum raft_lane lane, struct blob *payload)
 {
-	const struct group_peer *known = group_peer_find(group, peer);
+	put_send(group, &(struct group_effect){.kind = GROUP_SEND, .peer = *peer, .lane = lane, .payload = payload});
+}
 
-	if (known == NULL || !known->up) {
-		blob_drop(payload);
-		return;
-	}
-	put_effect(group, &(struct group_effect){.kind = GROUP_SEND, .peer = *peer, .lane = lane, .payload = payload});
+void group_send_periodic(struct group *group, const struct id *peer, enum group_topic topic, struct blob *payload)
+{
+	put_send(group, &(struct group_effect){GROUP_SEND, *peer, LANE_CONTROL, topic, .payload = payload});
 }
 
 void group_say(struct group *group, const struct id *peer, enum raft_lane lane, const struct group_message *message)

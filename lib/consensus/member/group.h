@@ -207,10 +207,14 @@ void group_archived(struct group *group, msec now);
 
 /* ---- effects: carried out by the owner, in order ---- */
 
+/* A periodic message on the control lane has a topic, and supersedes the earlier ones on it. The numbers are on the wire. */
+enum group_topic { TOPIC_NONE, TOPIC_HEARTBEAT, TOPIC_HEALTH, TOPIC_MEMORY, TOPIC_CLOCK, TOPIC_ANNEX, GROUP_TOPICS };
+
 struct group_effect {
 	enum { GROUP_SEND, GROUP_PERSIST } kind;
 	struct id peer;                  /* SEND: dropped by the owner when the peer is not up */
 	enum raft_lane lane;
+	enum group_topic topic;
 	struct blob *payload;            /* SEND: taken */
 	struct persist *persist;         /* PERSIST: taken; answered by group_persisted */
 };

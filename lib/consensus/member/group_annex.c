@@ -37,13 +37,22 @@ void group_annex_set_status(struct group *group, msec now, const struct annex_st
 	annex->status = *status;
 }
 
+static struct blob *wrap(const struct group *group, struct bytes message)
+{
+	return group_wire_encode(
+		&(struct group_message){.kind = MESSAGE_ANNEX, .lineage = *raft_lineage(group->raft), .bytes = message});
+}
+
 void group_annex_send(struct group *group, const struct id *peer, enum raft_lane lane, struct bytes message)
 {
 	if (group_has_lineage(group))
-		group_say(group, peer, lane,
-			&(struct group_message){.kind = MESSAGE_ANNEX,
-				.lineage = *raft_lineage(group->raft),
-				.bytes = message});
+		group_send(group, peer, lane, wrap(group, message));
+}
+
+void group_annex_send_status(struct group *group, const struct id *peer, struct bytes message)
+{
+	if (group_has_lineage(group))
+		group_send_periodic(group, peer, TOPIC_ANNEX, wrap(group, message));
 }
 
 bool group_annex_peer_has(const struct group *group, const struct id *peer, uint64_t skills)

@@ -63,11 +63,11 @@ void group_clock_send(struct group *group, const struct id *peer)
 {
 	if (group->replica.state.ops->set_group == NULL || !group_peer_has(group, peer, SKILL_GATE))
 		return;
-	group_say(group, peer, LANE_CONTROL,
-		&(struct group_message){.kind = MESSAGE_CLOCK,
+	group_send_periodic(group, peer, TOPIC_CLOCK,
+		group_wire_encode(&(struct group_message){.kind = MESSAGE_CLOCK,
 			.lineage = *raft_lineage(group->raft),
 			.index = wall_of(group, bounds_of(group).latest_ahead),
-			.number = wall_of(group, group->options.wall_ahead)});
+			.number = wall_of(group, group->options.wall_ahead)}));
 }
 
 enum error group_clock_receive(struct group *group, struct group_peer *peer, const struct group_message *message)

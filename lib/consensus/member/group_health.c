@@ -617,7 +617,7 @@ static void send_health(struct group *group, const struct verdicts *verdicts, bo
 			? verdict_on(verdicts, &member) != CONDITION_OK || group->now >= overdue_at(group, peer)
 			: peer->health.is_watched && is_silent(group, peer);
 		if (peer->health.is_watched && (is_due || !peer->health.is_told) && speaks_health(group, &peer->id)) {
-			group_send(group, &peer->id, LANE_CONTROL, blob_copy(blob_bytes(encoded)));
+			group_send_periodic(group, &peer->id, TOPIC_HEALTH, blob_copy(blob_bytes(encoded)));
 			group_clock_send(group, &peer->id);
 			peer->health.is_told = true;
 		}

@@ -306,6 +306,8 @@ struct memory_watch {
 struct group {
 	struct group_options options;
 	enum raft_reluctant_voters reluctant_voters;
+	bool (*is_busy)(const void *owner);   /* see group_role_set_busy_check */
+	const void *busy_owner;
 	unsigned reluctance;             /* see group_role_set_reluctance; 0: the default */
 	struct id id;
 	struct member self;
@@ -419,6 +421,7 @@ struct group {
 
 struct group_fact *group_tell(struct group *group, enum group_fact_kind kind);    /* the caller fills it in */
 void group_send(struct group *group, const struct id *peer, enum raft_lane lane, struct blob *payload);   /* taken */
+void group_send_periodic(struct group *group, const struct id *peer, enum group_topic topic, struct blob *payload);   /* taken */
 void group_say(struct group *group, const struct id *peer, enum raft_lane lane, const struct group_message *message);
 /* Sends a PERSIST. persist is taken. Without storage it counts as done at once. */
 void group_store(struct group *group, struct persist *persist, uint64_t raft_token);

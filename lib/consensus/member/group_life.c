@@ -27,6 +27,7 @@ void group_raft_start(struct group *group, const struct image *image)
 		.voters_min = options->terms.voters_min,
 		.copies_min = options->terms.copies_min,
 		.timing = options->terms.timing,
+		.rank_key = group->id,
 		.log = options->log,
 		.seed = rng_next(&group->rng),
 	}, image, group->now);

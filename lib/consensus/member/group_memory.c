@@ -181,13 +181,13 @@ static void announce(struct group *group)
 			!group_peer_has(group, &peer->id, SKILL_V0_6))
 			continue;
 		peer->health.memory_version = memory->version;
-		group_say(group, &peer->id, LANE_CONTROL,
-			&(struct group_message){.kind = MESSAGE_MEMORY,
+		group_send_periodic(group, &peer->id, TOPIC_MEMORY,
+			group_wire_encode(&(struct group_message){.kind = MESSAGE_MEMORY,
 				.lineage = *raft_lineage(group->raft),
 				.what = memory->told.pending,
 				.index = memory->told.share.ceiling,
 				.number = memory->told.share.budget,
-				.size = memory->told.share.log_max});
+				.size = memory->told.share.log_max}));
 	}
 }
 

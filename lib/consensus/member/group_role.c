@@ -6,6 +6,8 @@
 #include "core/base/minmax.h"
 #include "consensus/member/group_internal.h"
 #include "consensus/raft/raft_tuning.h"
+#include "consensus/state/log_state.h"
+#include "core/wire/skill.h"
 
 #define REPLAY_ELECTIONS 4
 #define BLOCKED_AFTER 2000 /* msec; the renewal of a job has 5 s, which must also cover the failover */
@@ -31,6 +33,43 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 	raft_set_preference(group->raft, now, preference);
 	group->hello_version++;
 	group->dirty = true;
+}
+
+static bool all_voters_rank_alike(const struct group *group)
+{
+	const struct voters *voters = &group_latest_configuration(group)->incoming;
+
+	for (size_t i = 0; i < voters->count; i++)
+		if (!id_equal(&voters->member[i].peer, &group->self.peer) &&
+			!group_peer_has(group, &voters->member[i].peer, SKILL_V0_7))
+			return false;
+	return (group->options.lacks & SKILL_V0_7) == 0;
+}
+
+bool group_role_rebalance(struct group *group, msec now)
+{
+	struct group_status status;
+
+	/* Users of a plain group act on its leadership. A new leader starts the timers of leases and TTLs again. */
+	if (log_state_is(&group->replica.state) || group->options.always_merges || !group_may_propose(group) ||
+		group_due_at(group) != MSEC_NEVER || group->handle.commands > 0)
+		return false;
+	const struct id *first = raft_transfer_preferred(group->raft, now);
+
+	if (!first || !all_voters_rank_alike(group))
+		return false;
+	group_status_unhashed(group, &status);
+	if (status.health.level != HEALTH_GOOD || (group->is_busy && group->is_busy(group->busy_owner)))
+		return false;
+	raft_transfer(group->raft, now, first);
+	group->dirty = true;
+	return true;
+}
+
+void group_role_set_busy_check(struct group *group, bool (*is_busy)(const void *owner), const void *owner)
+{
+	group->is_busy = is_busy;
+	group->busy_owner = owner;
 }
 
 bool group_role_is_vetoed(const struct group *group)

@@ -22,6 +22,14 @@ struct group_role group_role(const struct group *group);   /* O(1), unlike group
 /* Changes the preference and announces it to the other members. The leader adjusts the voters. */
 void group_role_prefer(struct group *group, msec now, enum preference preference);
 
+/*
+ * Transfers the leadership of an idle, healthy store to its first voter (raft_transfer_preferred), and returns whether it did.
+ * A plain group, the lock group, a store with timers, and a group with a voter older than 0.7 keep their leader.
+ */
+bool group_role_rebalance(struct group *group, msec now);
+/* Adds a condition to that: is_busy must return false. The owner is borrowed for as long as the group takes input. */
+void group_role_set_busy_check(struct group *group, bool (*is_busy)(const void *owner), const void *owner);
+
 bool group_role_is_connected(const struct group *group, const struct id *peer);
 
 /* While it vetoes, this member joins a history, but neither it nor a member that is connected to it bootstraps one. */

@@ -77,7 +77,10 @@ static void take_output(struct group *group, struct raft_output *output)
 {
 	switch (output->kind) {
 	case RAFT_SEND:
-		group_send(group, &output->to.peer, output->lane, output->payload);
+		if (output->message == RAFT_HEARTBEAT || output->message == RAFT_HEARTBEAT_REPLY)
+			group_send_periodic(group, &output->to.peer, TOPIC_HEARTBEAT, output->payload);
+		else
+			group_send(group, &output->to.peer, output->lane, output->payload);
 		break;
 	case RAFT_PERSIST:
 		group_store(group, output->persist, output->persist->token);

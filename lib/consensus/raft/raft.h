@@ -45,6 +45,7 @@ struct raft_options {
 	uint8_t voters_min;          /* the floor once the group has had so many; 0: 3 */
 	uint8_t copies_min;          /* 2: a group of two members has two voters; 0: 1 */
 	struct raft_timing timing;
+	struct id rank_key;          /* ranks the voters as leaders; equal on all members */
 	const struct arbiter *arbiter;   /* borrowed; only for members in memory; NULL: none */
 	const struct log *log;       /* borrowed; NULL: silent */
 	uint64_t seed;
@@ -175,6 +176,7 @@ enum raft_output_kind {
 struct raft_output {
 	enum raft_output_kind kind;
 	enum raft_lane lane;
+	unsigned message;        /* SEND: its enum raft_message_kind */
 	enum error reason;
 	struct member to;        /* SEND; LEADER */
 	struct blob *payload;

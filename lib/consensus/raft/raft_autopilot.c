@@ -530,7 +530,7 @@ void raft_autopilot_tick(struct raft *raft)
 {
 	if (raft->now < raft->autopilot_at)
 		return;
-	raft->autopilot_at = raft->now + AUTOPILOT_PERIOD;
+	raft->autopilot_at = raft->now + AUTOPILOT_PERIOD - raft->now % AUTOPILOT_PERIOD;   /* with the heartbeats */
 	/* C1: the leader is operational, the effective configuration is committed and simple, and no transfer is under way. */
 	if (!raft_is_operational(raft) || !member_is_none(&raft->transfer_to) ||
 		raft_config_index(raft) > raft->commit || configuration_is_joint(raft_config_effective(raft)))

@@ -31,7 +31,7 @@ bool raft_is_hard_durable(const struct raft *raft)
 void raft_send(struct raft *raft, const struct member *to, enum raft_lane lane, struct raft_message *message)
 {
 	const struct peer *peer = raft_find(raft, to);
-	struct raft_output output = {.kind = RAFT_SEND, .lane = lane, .to = *to};
+	struct raft_output output = {.kind = RAFT_SEND, .lane = lane, .message = message->kind, .to = *to};
 
 	if (!peer || !peer->up || raft->stopped)
 		return;

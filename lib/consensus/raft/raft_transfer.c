@@ -11,6 +11,26 @@
  */
 #include "consensus/raft/raft_internal.h"
 
+#define SETTLED_AFTER 10000 /* msec */
+
+/* Rendezvous hashing: each peer comes first in an equal share of the groups. */
+static bool ranks_before(const struct raft *raft, const struct id *a, const struct id *b)
+{
+	const struct id of_a = id_keyed(&raft->options.rank_key, bytes_of(a->byte, ID_SIZE));
+	const struct id of_b = id_keyed(&raft->options.rank_key, bytes_of(b->byte, ID_SIZE));
+
+	return id_compare(&of_a, &of_b) < 0;
+}
+
+static bool is_better_successor(const struct raft *raft, const struct peer *a, const struct peer *b)
+{
+	if (a->preference != b->preference)
+		return a->preference < b->preference;
+	if (a->match != b->match)
+		return a->match > b->match;
+	return ranks_before(raft, &a->member.peer, &b->member.peer);
+}
+
 struct peer *raft_transfer_best(const struct raft *raft)
 {
 	const struct configuration *effective = raft_config_effective(raft);
@@ -25,11 +45,24 @@ struct peer *raft_transfer_best(const struct raft *raft)
 			raft->now - peer->heard_at >= raft->options.timing.election_timeout ||
 			peer->match + RAFT_TRAILING_MAX < last || member_equal(&peer->member, &raft->deaf))
 			continue;
-		if (!best || peer->preference < best->preference ||
-			(peer->preference == best->preference && peer->match > best->match))
+		if (!best || is_better_successor(raft, peer, best))
 			best = peer;
 	}
 	return best;
+}
+
+const struct id *raft_transfer_preferred(const struct raft *raft, msec now)
+{
+	uint64_t last = raft_log_last(&raft->log);
+
+	if (!raft_is_operational(raft) || !member_is_none(&raft->transfer_to) || raft->transfer_failed || raft->commit < last ||
+		now - raft->appended_at < SETTLED_AFTER)
+		return NULL;
+	const struct peer *best = raft_transfer_best(raft);
+
+	if (!best || best->preference != PREFER_NORMAL || best->match < last || best->ready_since > now - SETTLED_AFTER)
+		return NULL;
+	return ranks_before(raft, &best->member.peer, &raft->options.self.peer) ? &best->member.peer : NULL;
 }
 
 static void tell_timeout_now(struct raft *raft, const struct member *to)

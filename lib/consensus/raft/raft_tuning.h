@@ -16,6 +16,12 @@ extern const struct raft_timing raft_timing_wan;
 /* Sets the factor by which a reluctant member multiplies its election timeout, from 2 to RAFT_RELUCTANCE_MAX. */
 void raft_election_set_reluctance(struct raft *raft, unsigned factor);
 
+/*
+ * Returns the voter that ranks first by raft_options.rank_key, if this member leads in its place. Returns NULL unless the log
+ * has not grown for 10 s, and that voter has been up to date for as long. The id is borrowed until the next input.
+ */
+const struct id *raft_transfer_preferred(const struct raft *raft, msec now);
+
 enum raft_space { RAFT_SPACE_AMPLE, RAFT_SPACE_LOW };
 /* Reports the free disk space. When the voters shrink, a leader with little space gives up its own vote first. */
 void raft_autopilot_set_space(struct raft *raft, enum raft_space space);

@@ -99,6 +99,7 @@ static void lane_fini(struct bond_lane *lane)
 void bond_free(struct bond *bond)
 {
 	groups_timer_set(bond->hosted->groups, &bond->timer, MSEC_NEVER);
+	beat_leave(bond);
 	for (int i = 0; i < LANES; i++)
 		lane_fini(&bond->lane[i]);
 	id_table_remove(&bond->hosted->bonds, &bond->peer);
@@ -107,6 +108,7 @@ void bond_free(struct bond *bond)
 
 void bond_detach(struct bond *bond, enum error reason, struct outbox *out)
 {
+	beat_leave(bond);
 	for (int i = 0; i < LANES; i++) {
 		struct groups_link *link = bond->lane[i].link;
 
@@ -226,6 +228,8 @@ static void open_lane(struct bond *bond, msec now, struct bond_lane *lane, const
 
 	lane->open = true;
 	flush_early(lane, out);
+	if (lane == &bond->lane[LANE_CONTROL])
+		beat_join(bond);
 	if (bond_is_through(bond))
 		groups_timer_set(hosted->groups, &bond->timer, MSEC_NEVER);
 	if (bond->state == BOND_UP)
@@ -304,16 +308,23 @@ static enum error hear_own(struct bond *bond, msec now, struct groups_link *link
 	unsigned kind = bond_wire_kind(message);
 	struct group_hello hello;
 
-	if (link->lane != LANE_CONTROL || bond_wire_decode(message, &hello) != OK)
+	if (link->lane != LANE_CONTROL)
 		return ERROR_MALFORMED;
-	if (kind == BOND_HELLO)
+	if (kind == BOND_REMEMBER)
+		return beat_receive_remember(bond, now, message);
+	if (kind == BOND_BEAT)
+		return beat_receive(bond, now, message);
+	if (bond_wire_decode(message, &hello) != OK)
+		return ERROR_MALFORMED;
+	if (kind == BOND_HELLO) {
 		bond->lineage = hello.lineage;
-	if (kind == BOND_HELLO)
+		beat_forget_received(bond);
 		group_peer_up(bond->hosted->group, now, &bond->peer, &hello);
-	else if (kind == BOND_PING)
+	} else if (kind == BOND_PING) {
 		groups_send(link, bond_wire_sign(BOND_PONG), out);
-	else
+	} else {
 		hear_pong(bond);
+	}
 	return OK;
 }
 
@@ -334,7 +345,7 @@ enum error bond_receive(struct bond *bond, msec now, struct groups_link *link, s
 	return OK;
 }
 
-void bond_send(struct bond *bond, enum raft_lane at, struct blob *message, struct outbox *out)
+bool bond_send(struct bond *bond, enum raft_lane at, struct blob *message, struct outbox *out)
 {
 	struct groups *groups = bond->hosted->groups;
 	struct bond_lane *lane = &bond->lane[at];
@@ -342,17 +353,18 @@ void bond_send(struct bond *bond, enum raft_lane at, struct blob *message, struc
 
 	if (bond->state != BOND_UP || (under_way > 0 && under_way + blob_size(message) > outstanding_max[at])) {
 		blob_drop(message);
-		return;
+		return false;
 	}
 	groups->counters.messages_sent++;
 	groups->counters.bytes_sent += blob_size(message);
 	if (lane->open) {
 		groups_send(lane->link, message, out);
-		return;
+		return true;
 	}
 	lane->early = memory_grow(lane->early, &lane->early_capacity, lane->early_count + 1, sizeof *lane->early);
 	lane->early[lane->early_count++] = message;
 	lane->early_bytes += blob_size(message);
+	return true;
 }
 
 void bond_tell_hello(struct bond *bond, struct outbox *out)
@@ -364,7 +376,8 @@ void bond_tell_hello(struct bond *bond, struct outbox *out)
 		return;
 	bond->hello_version = version;
 	group_hello(bond->hosted->group, &hello);
-	bond_send(bond, LANE_CONTROL, bond_wire_hello(&hello), out);
+	if (bond_send(bond, LANE_CONTROL, bond_wire_hello(&hello), out))
+		beat_forget_sent(bond);
 }
 
 void bond_ping(struct bond *bond, msec now, struct outbox *out)

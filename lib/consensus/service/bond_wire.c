@@ -139,10 +139,10 @@ struct blob *bond_wire_sign(enum bond_message sign)
 
 unsigned bond_wire_kind(struct bytes message)
 {
-	/* The head of an array of one or two items, then that of an unsigned number of one byte. */
-	if (message.size < 3 || (message.data[0] != 0x81 && message.data[0] != 0x82) || message.data[1] != 0x18)
+	/* The head of an array of one to four items, then that of an unsigned number of one byte. */
+	if (message.size < 3 || message.data[0] < 0x81 || message.data[0] > 0x84 || message.data[1] != 0x18)
 		return 0;
-	return message.data[2] >= BOND_HELLO && message.data[2] <= BOND_PONG ? message.data[2] : 0;
+	return message.data[2] >= BOND_HELLO && message.data[2] <= BOND_BEAT ? message.data[2] : 0;
 }
 
 enum error bond_wire_decode(struct bytes message, struct group_hello *hello)

@@ -31,12 +31,12 @@ struct id bond_wire_proof(const struct id *key, const struct prover *prover, con
 struct blob *bond_wire_handshake(const struct handshake *handshake);
 MUST_CHECK enum error bond_wire_decode_handshake(struct bytes message, struct handshake *out);   /* ERROR_MALFORMED */
 
-enum bond_message { BOND_HELLO = 128, BOND_PING = 129, BOND_PONG = 130 };
+enum bond_message { BOND_HELLO = 128, BOND_PING = 129, BOND_PONG = 130, BOND_REMEMBER = 131, BOND_BEAT = 132 };
 
 struct blob *bond_wire_hello(const struct group_hello *hello);
 struct blob *bond_wire_sign(enum bond_message sign);   /* PING, PONG */
 /* The kind of a message that belongs to the bond itself; 0: it belongs to the group. */
 unsigned bond_wire_kind(struct bytes message);
-MUST_CHECK enum error bond_wire_decode(struct bytes message, struct group_hello *hello);   /* of a message of the bond */
+MUST_CHECK enum error bond_wire_decode(struct bytes message, struct group_hello *hello);   /* HELLO, PING, PONG */
 
 #endif

@@ -108,7 +108,9 @@ static bool carry_out(struct hosted *hosted, msec now, struct outbox *out)
 		return true;
 	}
 	struct bond *bond = id_table_get(&hosted->bonds, &effect.peer);
-	if (bond)
+	if (bond && effect.topic != TOPIC_NONE)
+		beat_send(bond, effect.topic, effect.payload, out);
+	else if (bond)
 		bond_send(bond, effect.lane, effect.payload, out);
 	else
 		blob_drop(effect.payload);
@@ -199,7 +201,8 @@ static void tell_hello(struct hosted *hosted, struct outbox *out)
 
 void groups_touch(struct hosted *hosted)
 {
-	hosted->touched = true;
+	if (!list_is_linked(&hosted->touched_place))
+		list_append(&hosted->groups->touched, &hosted->touched_place);
 }
 
 /* Carries out all effects and facts that the group has after an input. */
@@ -208,14 +211,14 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 	do {
 		while (carry_out(hosted, now, out) || hear(hosted, now, out))
 			;
-		hosted->touched = false;
+		list_remove(&hosted->touched_place);
 		tell_hello(hosted, out);
 		served_feed(hosted, now, out);
 		served_session_grant(hosted, now, out);
-	} while (hosted->touched);   /* feeding may have led to more */
+	} while (list_is_linked(&hosted->touched_place));   /* feeding may have led to more */
 	follow_settle(hosted, now, out);
 	served_sweep(hosted, now, out);
-	hosted->touched = false;
+	list_remove(&hosted->touched_place);
 	groups_timer_set(hosted->groups, &hosted->timer,
 		msec_min(group_deadline(hosted->group), follow_deadline(hosted)));
 	memory_budget_update(hosted);
@@ -223,9 +226,9 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 
 static void settle_touched(struct groups *groups, msec now, struct outbox *out)
 {
-	TABLE_EACH (struct hosted, hosted, &groups->hosted)
-		if (hosted->touched)
-			settle(hosted, now, out);
+	while (!list_is_empty(&groups->touched))
+		settle(LIST_OF(groups->touched.next, struct hosted, touched_place), now, out);
+	beat_flush(groups, out);
 }
 
 /* ---- entry points of the machine ---- */
@@ -313,9 +316,9 @@ static enum error receive_from_client(struct served *served, msec now, struct bl
 	 * The next tick settles it, and is due at once. So whatever clients ask in one go shares an
 	 * entry or a round of reads.
 	 */
-	if (hosted->touched)
+	if (list_is_linked(&hosted->touched_place))
 		groups_timer_set(hosted->groups, &hosted->timer, now);
-	hosted->touched = false;
+	list_remove(&hosted->touched_place);
 	return error;
 }
 
@@ -380,6 +383,7 @@ static void tick_one(struct groups *groups, msec now, struct groups_timer *timer
 	case TIMER_GROUP:
 		hosted = LIST_OF(timer, struct hosted, timer);
 		group_tick(hosted->group, now);
+		balance_tick(hosted, now);
 		groups_touch(hosted);
 		break;
 	}
@@ -404,9 +408,10 @@ static void tick(void *self, msec now, struct outbox *out)
 
 static msec deadline(const void *self)
 {
-	const struct heap_node *first = heap_first(&((const struct groups *)self)->timers);
+	const struct groups *groups = self;
+	const struct heap_node *first = heap_first(&groups->timers);
 
-	if (memory_budget_next_due(self))
+	if (memory_budget_next_due(groups) || !list_is_empty(&groups->due_beats))
 		return 0;
 	return msec_min(first ? (msec)first->key : MSEC_NEVER, admit_deadline(self));
 }
@@ -439,6 +444,8 @@ struct groups *groups_new(const struct groups_options *options)
 	groups->next_ticket = GROUPS_TICKET;
 	memory_budget_init(groups);
 	list_init(&groups->oversized);
+	list_init(&groups->touched);
+	list_init(&groups->due_beats);
 	groups->tickets_version = 1;
 	groups->review_wall = MSEC_NEVER;
 	return groups;
@@ -460,6 +467,7 @@ static void hosted_free(struct hosted *hosted)
 	history_fini(&hosted->history);
 	prefix_index_fini(&hosted->parked);
 	groups_timer_set(hosted->groups, &hosted->timer, MSEC_NEVER);
+	list_remove(&hosted->touched_place);
 	id_table_remove(&hosted->groups->hosted, &hosted->id);
 	memory_budget_remove(hosted);
 	group_free(hosted->group);
@@ -477,6 +485,7 @@ void groups_free(struct groups *groups)
 	while (groups->hosted.count > 0)
 		hosted_free(groups->hosted.slot[0].value);
 	id_table_fini(&groups->hosted);
+	id_table_fini(&groups->channels);
 	request_table_fini(&groups->requests);
 	while (groups_next_fact(groups, &fact)) {
 		blob_drop(fact.fact.bytes);
@@ -507,6 +516,7 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 	hosted = memory_new(sizeof *hosted);
 	*hosted = (struct hosted){.groups = groups, .group = group, .id = *id, .proof_key = bond_wire_key(key),
 		.hello_version = group_hello_version(group), .history.floor = status.position, .timer.kind = TIMER_GROUP};
+	list_init(&hosted->touched_place);
 	list_init(&hosted->clients);
 	list_init(&hosted->feeding);
 	list_init(&hosted->ungranted);
@@ -628,6 +638,10 @@ void groups_peer_found(struct groups *groups, msec now, const struct id *group, 
 	ASSERT(hosted);
 	group_peer_capabilities(hosted->group, now, peer, skills);
 	set_listed(hosted, now, peer, true);
+	struct bond *bond = id_table_get(&hosted->bonds, peer);
+
+	if (bond)
+		bond->skills = skills;
 	groups_timer_set(groups, &hosted->timer, now);
 }
 

@@ -14,8 +14,8 @@
  *
  * where `binding` is that of the link (base/machine.h), and side is 0 for the opener and 1 for the acceptor. So a
  * recorded, relayed or reflected proof is worthless. After that, a lane carries messages of group.h. The control lane
- * also carries [128, hello] again, [129] ping and [130] pong. A client's bond is one link, with another role and
- * never a hello: see client.h.
+ * also carries [128, hello] again, [129] ping, [130] pong and the messages of beat_wire.h. A client's bond is one link, with
+ * another role and never a hello: see client.h.
  *
  * If both sides open a bond at once, that of the smaller id stands. A second bond of a peer is refused. If it came in
  * another session, the peer may have begun a new life, so the first bond is pinged to see whether it still lives.

@@ -41,6 +41,7 @@ static void check_bond(const struct bond *bond, const struct hosted *hosted)
 	ASSERT(bond->hosted == hosted && !id_equal(&bond->peer, &hosted->groups->options.self));
 	ASSERT(bond->state != BOND_IDLE || wanted);   /* otherwise it would be forgotten */
 	ASSERT(is_set(&bond->timer) == has_deadline);
+	ASSERT((bond->beat.channel != NULL) == bond->lane[LANE_CONTROL].open);
 	ASSERT(!bond->pinged || bond->state == BOND_UP);
 	ASSERT(bond->state == BOND_IDLE || admit_allows_bond(hosted, &bond->peer) || hosted->groups->must_review);
 	ASSERT(bond->retry >= BOND_RETRY && bond->retry <= BOND_RETRY_MAX);
@@ -108,7 +109,7 @@ static void check_hosted(const struct hosted *hosted)
 	}
 	ASSERT(clients == hosted->client_count && pinned == hosted->pinned_count);
 	ASSERT(history->first <= history->next && history->next - history->first <= HISTORY_EVENTS_MAX);
-	ASSERT(!hosted->touched);   /* every entry point settles what it touched */
+	ASSERT(!list_is_linked(&hosted->touched_place));   /* every entry point settles what it touched */
 	check_fanout(hosted);
 	group_check(hosted->group);
 }

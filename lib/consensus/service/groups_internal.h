@@ -16,6 +16,8 @@
  *      permit.c       permissions of members and clients
  *      bond.c         handshakes and lanes
  *      bond_accept.c  a bond that a peer opens, and which of two bonds stands
+ *      beat.c         the periodic messages of idle groups, shared between bonds
+ *      balance.c      how many leaders move at once
  *      serve.c        clients and their requests
  *      serve_follow.c clients that follow a group, and the history from which they resume
  *      serve_memory.c the memory that clients take
@@ -85,11 +87,22 @@ void groups_send(struct groups_link *link, struct blob *message, struct outbox *
 
 /* ---- the machine ---- */
 
+#define LEADER_MOVES_MAX 8
+
+struct leader_move {
+	struct id group;
+	msec until;
+};
+
 struct groups {
 	struct groups_options options;
 	struct rng rng;
 	struct number_table links;           /* struct groups_link */
 	struct id_table hosted;              /* struct hosted */
+	struct list touched;                 /* struct hosted: those that an input has touched, so settle is due */
+	struct id_table channels;            /* struct beat_channel */
+	struct list due_beats;               /* those with a beat to send */
+	struct leader_move move[LEADER_MOVES_MAX];
 	struct request_table requests;       /* struct request, by our ticket */
 	uint64_t next_ticket;
 	size_t watchers;                     /* of all groups */
@@ -173,11 +186,12 @@ struct hosted {
 	size_t watchers;                     /* clients that follow anything */
 	uint64_t timed_token;                /* of the write whose latency is being measured */
 	msec timed_since;                    /* 0: there is none */
-	bool touched;                        /* an input touched it: settle is due */
+	struct list touched_place;           /* in groups->touched */
 	struct groups_timer timer;
 };
 
 void groups_touch(struct hosted *hosted);    /* settles it at the end of the present call */
+void balance_tick(struct hosted *hosted, msec now);   /* after each tick of its group */
 
 /* ---- bonds ---- */
 
@@ -195,6 +209,14 @@ struct bond_lane {
 	size_t early_bytes;
 };
 
+/* The last message on one topic that was sent or received in full. */
+struct beat_slot {
+	struct blob *message;                /* NULL: none */
+	uint64_t alias;                      /* 0: the receiver does not remember it */
+	struct bond *bond;                   /* only for a received one, as is the next */
+	uint64_t number;                     /* of the latest beat that has repeated it */
+};
+
 /* A peer of the group: bonded, or to be bonded with. */
 struct bond {
 	struct hosted *hosted;
@@ -209,7 +231,13 @@ struct bond {
 	bool pinged;
 	uint64_t number;
 	uint64_t hello_version;              /* of the hello that it was told */
+	uint64_t skills;                     /* of its entry */
 	struct bond_lane lane[LANES];
+	struct {
+		struct beat_channel *channel;    /* NULL: the control lane is not open */
+		struct list place;
+		struct beat_slot sent[GROUP_TOPICS], received[GROUP_TOPICS];
+	} beat;
 	msec since;                          /* UP: since when */
 	msec retry;
 	struct groups_timer timer;
@@ -224,12 +252,22 @@ MUST_CHECK enum error bond_receive(struct bond *bond, msec now, struct groups_li
 void bond_tick(struct bond *bond, msec now, struct outbox *out);
 /* Ends the bond for this reason, and closes its links. The bond may be freed. */
 void bond_end(struct bond *bond, msec now, enum error reason, struct outbox *out);
-void bond_send(struct bond *bond, enum raft_lane lane, struct blob *message, struct outbox *out);   /* taken; may be dropped */
+bool bond_send(struct bond *bond, enum raft_lane lane, struct blob *message, struct outbox *out);   /* taken; false: dropped */
 void bond_tell_hello(struct bond *bond, struct outbox *out);                            /* unless it knows the present one */
 void bond_ping(struct bond *bond, msec now, struct outbox *out);
 void bond_free(struct bond *bond);                                                       /* leaves its links alone */
 void bond_detach(struct bond *bond, enum error reason, struct outbox *out);             /* closes its links */
 bool bond_is_through(const struct bond *bond);                                           /* all lanes are open */
+
+/* beat.c */
+void beat_join(struct bond *bond);           /* its control lane has opened */
+void beat_leave(struct bond *bond);          /* may be repeated */
+void beat_forget_sent(struct bond *bond);    /* it sends a hello */
+void beat_forget_received(struct bond *bond);   /* it has received one */
+void beat_send(struct bond *bond, enum group_topic topic, struct blob *message, struct outbox *out);   /* as bond_send */
+void beat_flush(struct groups *groups, struct outbox *out);
+MUST_CHECK enum error beat_receive_remember(struct bond *bond, msec now, struct bytes encoded);
+MUST_CHECK enum error beat_receive(struct bond *carrier, msec now, struct bytes encoded);
 
 /* bond_names.c: whether a peer with this hello may open a lane. */
 bool bond_name_admits(const struct bond *bond, const struct group_hello *theirs);

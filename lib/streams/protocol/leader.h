@@ -52,6 +52,8 @@ typedef void checkpoint_sink(void *self, const struct stored_group *group, uint6
 /* Proposes the checkpoints that are due. Call it in every turn, and at the time that it returns. */
 msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink *put, void *self, struct outbox *out);
 
+bool leader_is_busy(const struct producer *producer); /* records are in flight, or acknowledgements are not committed */
+
 /* At a consumer: ends its subscription to the leader, and starts another. Returns false if none was running. */
 bool consumer_resubscribe(struct consumer *consumer, msec now, struct outbox *out);
 

@@ -169,6 +169,39 @@ msec leader_put_checkpoints(struct producer *producer, msec now, checkpoint_sink
 	return due;
 }
 
+static bool has_uncommitted_changes(const struct crew *crew)
+{
+	struct buffer encoded = {0};
+
+	if (is_in_flight(crew) || crew->commit.members != crew->workers)
+		return true;
+	if (crew->workers == 0)
+		return crew->commit.due != MSEC_NEVER;
+	encode(crew, &encoded);
+	bool differs = !bytes_equal(buffer_bytes(&encoded), buffer_bytes(&crew->commit.encoded));
+
+	buffer_fini(&encoded);
+	return differs;
+}
+
+static bool has_records_in_flight(const struct number_table *subscriptions)
+{
+	TABLE_EACH (const struct subscription, subscription, subscriptions)
+		if (subscription->held_count > 0 || subscription->outstanding > 0 || subscription->lags)
+			return true;
+	return false;
+}
+
+bool leader_is_busy(const struct producer *producer)
+{
+	if (has_records_in_flight(&producer->subscriptions) || has_records_in_flight(&producer->peekers))
+		return true;
+	for (const struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		if (has_uncommitted_changes(crew))
+			return true;
+	return false;
+}
+
 /* ---- restoring ---- */
 
 static void restore_record(struct account *account, const struct checkpoint_record *stored)

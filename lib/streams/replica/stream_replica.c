@@ -61,8 +61,11 @@ void stream_replica_send(struct stream_replica *replica, const struct id *peer, 
 	struct buffer encoded = {0};
 
 	stream_peer_encode(message, &encoded);
-	group_annex_send(replica->options.group, peer, message->kind == STREAM_PEER_PAGE ? LANE_BULK : LANE_CONTROL,
-		buffer_bytes(&encoded));
+	if (message->kind == STREAM_PEER_STATUS)
+		group_annex_send_status(replica->options.group, peer, buffer_bytes(&encoded));
+	else
+		group_annex_send(replica->options.group, peer, message->kind == STREAM_PEER_PAGE ? LANE_BULK : LANE_CONTROL,
+			buffer_bytes(&encoded));
 	buffer_fini(&encoded);
 }
 

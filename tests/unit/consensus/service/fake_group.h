@@ -32,6 +32,7 @@ struct fake_peer {
 	unsigned ups, downs, messages;
 	uint64_t skills;
 	enum raft_lane lane;             /* of the last message */
+	uint8_t last[64];                /* its first bytes */
 	struct group_hello hello;
 };
 
@@ -57,6 +58,7 @@ struct group {
 	size_t voters;
 	enum error verdict;              /* of messages */
 	bool redirects;
+	bool leads, is_misplaced;        /* the second: group_role_rebalance starts a transfer */
 	unsigned ticks, left, transferred;
 	unsigned turns;                  /* that it was asked what follows */
 	uint64_t position;
@@ -160,7 +162,7 @@ void group_peer_down(struct group *group, msec now, const struct id *peer, bool 
 enum error group_receive(struct group *group, msec now, const struct id *peer, enum raft_lane lane, struct bytes message)
 {
 	(void)now;
-	(void)message;
+	memcpy(fake_peer(group, peer)->last, message.data, message.size < 64 ? message.size : 64);
 	assert_true(fake_peer(group, peer)->up);   /* nothing before the hello */
 	fake_peer(group, peer)->messages++;
 	fake_peer(group, peer)->lane = lane;
@@ -469,6 +471,26 @@ bool group_member_at(const struct group *group, size_t n, struct group_member *o
 		return false;
 	*out = (struct group_member){.member.peer = group->voter[n], .member.incarnation = 1, .voter = true};
 	return true;
+}
+
+bool group_leads(const struct group *group)
+{
+	return group->leads;
+}
+
+struct group_role group_role(const struct group *group)
+{
+	return (struct group_role){.position = group->position, .is_online = true};
+}
+
+bool group_role_rebalance(struct group *group, msec now)
+{
+	bool moves = group->is_misplaced;
+
+	(void)now;
+	group->is_misplaced = false;
+	group->transferred += moves;
+	return moves;
 }
 
 void group_check(const struct group *group)

@@ -199,6 +199,14 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	mosaik-catalog metrics host | grep -x 'mosaik_memory_limit_bytes 268435456'
 }
 
+@test "the untouched memory of stores on disk is taken off a resource limit" {
+	[ -z "$SANITIZED" ] || skip "a sanitizer maps more memory than that"
+	ready prlimit --data=$((128 << 20)) mosaik-bootstrap -q --name host --data data --memory-limit 128M \
+		--serve "map $(echo m{1..10})" >/dev/null
+	has_limit() { mosaik-catalog metrics host | grep -x "mosaik_memory_limit_bytes $(($1 << 20))"; }
+	eventually has_limit 104 # the lock group is the eleventh store
+}
+
 @test "streams take their buffers from the pool, and leave the budget to the other stores" {
 	ready mosaik-bootstrap -q --name host --data data --memory-limit 256M --serve 'stream a b c --keep 1d' >/dev/null
 	eventually sh -c "mosaik-catalog metrics host | grep -x 'mosaik_memory_budget_bytes $((128 << 20))'"

@@ -19,6 +19,18 @@
 #define FIND_EVERY 10000 /* msec; a container can be resized while it runs */
 #define TOTALS_EVERY 20 /* msec */
 #define NEW_STORE_ROOM (UINT64_C(4) << 20) /* bytes; the fixed cost of all stores that may be opened at once */
+#define STORE_UNTOUCHED (UINT64_C(3) << 20) /* bytes that LMDB allocates for each store, and hardly uses */
+#define STORES_INCLUDED 3 /* whose untouched memory the headroom covers */
+
+/* Unlike the other limits, a resource limit also counts pages that are never touched. */
+static uint64_t find_limit(const struct session *session)
+{
+	uint64_t given = session->common->memory_limit, limit = given > 0 ? given : memory_limit_find();
+	uint64_t untouched = u64_less(session->memory.stores_on_disk, STORES_INCLUDED) * STORE_UNTOUCHED;
+	uint64_t resources = memory_limit_of_resources();
+
+	return resources == UINT64_MAX ? limit : u64_max(u64_min(limit, u64_less(resources, untouched)), 1);
+}
 
 void participant_memory_refresh(struct session *session, msec now)
 {
@@ -26,9 +38,7 @@ void participant_memory_refresh(struct session *session, msec now)
 	struct node *node = runtime_node(session->runtime);
 
 	if (now >= memory->find_at) {
-		uint64_t given = session->common->memory_limit;
-
-		memory->limit = given > 0 ? given : memory_limit_find();
+		memory->limit = find_limit(session);
 		runtime_set_memory_limit(session->runtime, memory->limit);
 		memory->find_at = now + FIND_EVERY;
 	}
@@ -136,6 +146,7 @@ static void set_warning(const struct participant *participant, const struct warn
 
 void participant_memory_open(struct participant *participant, msec now)
 {
+	participant->session->memory.stores_on_disk += participant->store != NULL;
 	if (memory_limit_of_resources() != UINT64_MAX)
 		participant->session->memory.find_at = now; /* the store has just mapped its file */
 	participant_memory_refresh(participant->session, now);
@@ -164,6 +175,7 @@ void participant_memory_turn(struct participant *participant, msec now)
 
 void participant_memory_close(struct participant *participant)
 {
+	participant->session->memory.stores_on_disk -= participant->store != NULL;
 	set_warning(participant, &budget_warning, 0, &participant->memory.of_budget);
 	set_warning(participant, &quota_warning, 0, &participant->memory.of_quota);
 }

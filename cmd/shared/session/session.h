@@ -29,6 +29,7 @@ struct session_memory {
 	unsigned warning;
 	struct id largest;
 	uint64_t limit;              /* bytes; 0: not determined yet */
+	size_t stores_on_disk;       /* that are open */
 };
 
 struct session {

@@ -7,9 +7,10 @@
 
 #include "client/backup/backup_stream.h"
 #include "core/base/minmax.h"
+#include "core/wire/skill.h"
 #include "cmd/shared/client/view.h"
 #include "cmd/shared/options/exit.h"
-#include "disk/journal/replica_journal.h"
+#include "disk/journal/disk_reserve.h"
 
 #define SURVEY_TIMEOUT 2000  /* msec; a suspended node never responds */
 #define MEASURED_WITHIN 3000 /* msec until every replica has measured its disk again */
@@ -39,7 +40,7 @@ static void report_quorum(struct inquiry *inquiry, const struct group_status *st
 static uint64_t space_needed(const struct inquiry *inquiry, uint64_t used)
 {
 	if (inquiry->store->shape.kind == BACKUP_STREAM)
-		return backup_stream_restore_space(inquiry->size, REPLICA_RESERVE, used);
+		return backup_stream_restore_space(inquiry->size, DISK_RESERVE_SIZE, used);
 	return backup_restore_space(inquiry->size, used);
 }
 
@@ -83,7 +84,10 @@ static void examine(struct inquiry *inquiry, const struct overview_replica *repl
 	}
 	if (group->status.health.is_estimate || group->disk_free == UINT64_MAX)
 		return;
-	needed = space_needed(inquiry, group->disk_used);
+	/* From 0.7 on, the reserve belongs to the data directory, so the size of a stream no longer includes it. */
+	bool shares_reserve = inquiry->store->shape.kind == BACKUP_STREAM && (replica->node->skills & SKILL_V0_7) != 0;
+
+	needed = space_needed(inquiry, group->disk_used + (shares_reserve ? DISK_RESERVE_SIZE : 0));
 	if (group->disk_free >= needed && group->disk_free - needed >= inquiry->unmeasured)
 		return;
 	inquiry->short_of_space++;

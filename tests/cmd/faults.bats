@@ -413,8 +413,9 @@ check() {
 	fill
 	MOSAIK_TIMEOUT=1h launch=background write stream <large &>>writers.log
 	eventually eval "mosaik-status | tee status.err | grep \"^disk-full: stream 'stream'\""
-	# The stream releases its reserve in the background, and may report the full disk before that.
-	eventually eval '[ "$(stat -c %b disk/hub/*/reserve)" = 0 ]'
+	# The stream would release further parts of its reserve, and the other stores could write to them.
+	eventually eval '[ "$(stat -c %s disk/hub/reserve)" -lt $((32 << 20)) ]'
+	: >disk/hub/reserve
 	fill
 	for kind in "${stores[@]}"; do MOSAIK_TIMEOUT=1h launch=background write "$kind" <large &>>writers.log; done
 	remedy() {

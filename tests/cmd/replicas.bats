@@ -96,6 +96,7 @@ has_all_alone() { # N FILE
 	rm -r d1/*/journal
 	overwrite d2/*/journal/*/00000000000000000000 80
 	truncate -s 100 d3/*/wal
+	cp d3/reserve d3/*/journal/.. # as in version 0.6
 	three_replicas
 	prints "first second" read_all
 	eventually grep -q 'damaged record at offset 0, and replaces its copy up to offset 1' 2.err
@@ -106,6 +107,7 @@ has_all_alone() { # N FILE
 	end TERM 1
 	mosaik-stream drop orders --data d1
 	run -1 grep -r second d1
+	[ ! -e d1/reserve ]
 }
 
 @test "a journal that is newer than its Raft store does not hide new records" {

@@ -17,8 +17,11 @@
 #include "cmd/shared/options/group_name.h"
 #include "cmd/shared/options/host_config.h"
 #include "cmd/shared/session/refusal.h"
+#include "disk/journal/disk_reserve.h"
 #include "disk/raftlog/store_census.h"
 #include "disk/raftlog/store_survey.h"
+#include "io/os/directory.h"
+#include "streams/replica/stream_state.h"
 
 struct drop_search {
 	const struct data_drop *drop;
@@ -95,6 +98,25 @@ static bool is_drained(const struct data_drop *drop)
 	return is_done;
 }
 
+static void note_stream(void *has_stream, const struct id *group, const struct store_label *label)
+{
+	(void)group;
+	*(bool *)has_stream |= strcmp(label->value[STORE_LABEL_KIND], STREAM_KIND) == 0;
+}
+
+/* The last stream of a directory takes the reserve with it. Returns 0 or errno. */
+static int drop_files(const char *directory, const struct id *group)
+{
+	char reserve[PATH_MAX];
+	bool has_stream = false;
+	int error = store_survey_drop(directory, group);
+
+	if (error == 0 && store_survey_list(directory, note_stream, &has_stream) == 0 && !has_stream &&
+		directory_join(directory, DISK_RESERVE_NAME, reserve) == 0)
+		(void)unlink(reserve);
+	return error;
+}
+
 /* The daemon would serve the store again, and empty if this was the last copy. Returns 0 or errno. */
 static int drop_unless_configured(const struct data_drop *drop, const char *directory, const struct id *group)
 {
@@ -103,9 +125,9 @@ static int drop_unless_configured(const struct data_drop *drop, const char *dire
 
 	id_format(group, id);
 	if (snprintf(path, sizeof path, "%s/%s", directory, id) >= (int)sizeof path || access(path, F_OK) != 0)
-		return store_survey_drop(directory, group); /* removes the remains of an interrupted drop */
+		return drop_files(directory, group); /* removes the remains of an interrupted drop */
 	if (is_drained(drop))
-		return store_survey_drop(directory, group);
+		return drop_files(directory, group);
 	enum configured_by by = configured_stores_find(directory, &store, config);
 	if (by == CONFIGURED_BY_DAEMON)
 		refuse_served(drop);
@@ -123,7 +145,7 @@ static int drop_unless_configured(const struct data_drop *drop, const char *dire
 			"%s '%s' had a serve line in '%s', which cannot be read; restore that file without the line, or create "
 			"an empty one. Nothing was changed",
 			drop->kind, drop->name, config);
-	return store_survey_drop(directory, group);
+	return drop_files(directory, group);
 }
 
 /* Returns 0 or errno. */

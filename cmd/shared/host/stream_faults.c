@@ -100,7 +100,7 @@ static void report_intake(struct stream_faults *faults, enum stream_intake intak
 		return;
 	snprintf(full, sizeof full,
 		"accepts no records: no quorum has %u MiB of free disk space. Free some, or lower the retention",
-		(unsigned)(REPLICA_FREE_MIN / MIB));
+		(unsigned)(DISK_RESERVE_ROOM / MIB));
 	if (intake == STREAM_IS_FULL)
 		raise_fault(faults, "intake", full);
 	else if (intake == STREAM_IS_RESTORING)

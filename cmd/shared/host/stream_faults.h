@@ -3,6 +3,7 @@
 #define CMD_REPLICATED_STREAM_FAULTS_H
 
 #include "cmd/shared/host/participant.h"
+#include "disk/journal/disk_reserve.h"
 #include "disk/journal/replica_journal.h"
 #include "streams/replica/stream_replica.h"
 

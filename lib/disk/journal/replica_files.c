@@ -2,10 +2,7 @@
 #include "disk/journal/replica_files.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "disk/journal/journal_edit.h"
@@ -14,56 +11,15 @@
 #include "disk/raftlog/store_directory.h"
 #include "io/os/directory.h"
 
-/* ---- the reserve ---- */
-
-static void release_reserve(struct replica_files *files)
-{
-	/* Some file systems reuse blocks only after a sync. */
-	if (ftruncate(files->reserve, 0) == 0)
-		(void)fsync(files->reserve);
-	files->has_reserve = false;
-}
-
-bool replica_files_have_room(const struct replica_files *files)
-{
-	struct statvfs system;
-
-	return fstatvfs(files->reserve, &system) != 0 || system.f_blocks == 0 ||
-		(uint64_t)system.f_bavail * system.f_frsize >= REPLICA_FREE_MIN;
-}
-
-static void allocate_reserve(struct replica_files *files)
-{
-	files->has_reserve = posix_fallocate(files->reserve, 0, REPLICA_RESERVE) == 0;
-	if (!files->has_reserve)
-		release_reserve(files);
-}
-
+/* Up to version 0.6, each stream had a reserve. */
 static void delete_quarantined_reserve(const struct replica_files *files)
 {
 	char stem[ID_TEXT_SIZE], quarantined[STORE_PATH_MAX], path[PATH_MAX];
 
 	store_directory_stem("damaged", &files->options.stream, stem);
 	if (store_directory_find_aside(files->directory, stem, quarantined) &&
-		directory_join(quarantined, "reserve", path) == 0)
+		directory_join(quarantined, DISK_RESERVE_NAME, path) == 0)
 		(void)unlink(path);
-}
-
-static int open_reserve(struct replica_files *files, const char *store)
-{
-	char path[PATH_MAX];
-	struct stat info;
-	int error = directory_join(store, "reserve", path);
-
-	if (error != 0)
-		return error;
-	files->reserve = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (files->reserve < 0 || fstat(files->reserve, &info) != 0)
-		return errno;
-	files->has_reserve = (uint64_t)info.st_blocks * 512 >= REPLICA_RESERVE;
-	if (!files->has_reserve && replica_files_have_room(files))
-		allocate_reserve(files);
-	return 0;
 }
 
 /* ---- the journal ---- */
@@ -145,8 +101,7 @@ static bool archive_from(struct replica_files *files, uint64_t first)
 static void close_files(struct replica_files *files)
 {
 	(void)journal_close(files->journal); /* the Raft log has what it could not store */
-	if (files->reserve >= 0)
-		close(files->reserve);
+	disk_reserve_close(files->reserve);
 }
 
 /* ---- the interface ---- */
@@ -155,7 +110,7 @@ enum store_trouble replica_files_open(struct replica_files *files, const char *d
 {
 	char id[ID_TEXT_SIZE], store[PATH_MAX];
 
-	*files = (struct replica_files){.options = {.directory = files->path, .stream = *group}, .reserve = -1};
+	*files = (struct replica_files){.options = {.directory = files->path, .stream = *group}};
 	snprintf(files->directory, sizeof files->directory, "%s", directory);
 	delete_quarantined_reserve(files);
 	id_format(group, id);
@@ -168,7 +123,7 @@ enum store_trouble replica_files_open(struct replica_files *files, const char *d
 	enum store_trouble trouble = error == 0 ? open_journal(files) : store_trouble_of(error);
 
 	if (trouble == STORE_NO_TROUBLE)
-		trouble = store_trouble_of(open_reserve(files, store));
+		trouble = store_trouble_of(disk_reserve_open(directory, store, &files->reserve));
 	if (trouble != STORE_NO_TROUBLE) {
 		error = errno;
 		close_files(files);
@@ -201,11 +156,8 @@ bool replica_files_run(struct replica_files *files, struct replica_step *step)
 	case STEP_PATCH:
 		patch(files, &step->patch);
 		break;
-	case STEP_ALLOCATE_RESERVE:
-		allocate_reserve(files);
-		break;
-	case STEP_RELEASE_RESERVE:
-		release_reserve(files);
+	case STEP_RESIZE_RESERVE:
+		disk_reserve_resize(files->reserve, step->number);
 		break;
 	case STEP_CLOSE:
 		close_files(files);

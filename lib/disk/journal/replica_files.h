@@ -6,6 +6,7 @@
 
 #include <limits.h>
 
+#include "disk/journal/disk_reserve.h"
 #include "disk/journal/journal.h"
 
 struct replica_files {
@@ -16,8 +17,7 @@ struct replica_files {
 	struct journal *journal; /* opened without a loop */
 	uint64_t owner;
 	int error; /* errno of a fatal error outside the journal; 0: none */
-	int reserve; /* descriptor */
-	bool has_reserve;
+	struct disk_reserve *reserve; /* shared; the loop may use it during a step */
 };
 
 /* See stream_disk_ops. */
@@ -30,8 +30,7 @@ enum replica_step_kind {
 	STEP_ARCHIVE,
 	STEP_ARCHIVE_FROM,
 	STEP_PATCH,
-	STEP_ALLOCATE_RESERVE,
-	STEP_RELEASE_RESERVE,
+	STEP_RESIZE_RESERVE,
 	STEP_CLOSE
 };
 
@@ -39,7 +38,7 @@ enum replica_step_kind {
 
 struct replica_step {
 	enum replica_step_kind kind;
-	uint64_t number; /* the owner, or an offset */
+	uint64_t number; /* the owner, an offset, or the size of the reserve */
 	size_t size; /* of a read, in bytes */
 	struct journal_batch batch; /* of an append; owned */
 	struct queue patch; /* struct journal_batch; owned */
@@ -50,6 +49,5 @@ MUST_CHECK enum store_trouble replica_files_open(struct replica_files *files, co
 /* Consumes the step. Returns false only if the disk has no room for STEP_ARCHIVE_FROM, or after a fatal error. */
 bool replica_files_run(struct replica_files *files, struct replica_step *step);
 int replica_files_error(const struct replica_files *files); /* errno of a fatal error; 0: none */
-bool replica_files_have_room(const struct replica_files *files); /* for the reserve */
 
 #endif

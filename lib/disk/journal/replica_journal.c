@@ -12,7 +12,6 @@
 #include "disk/journal/replica_files.h"
 #include "io/os/thread_pool.h"
 
-#define RESERVE_RETRY 500 /* msec */
 #define DEFERRED_MAX (8 * (size_t)MIB) /* bytes of appends that wait for a blocking step */
 
 /* What the loop knows while a blocking step has the files. */
@@ -30,7 +29,6 @@ struct replica_journal {
 	struct replica_files files;
 	struct uv_loop_s *loop;
 	struct write_watch watch;
-	msec reserve_at; /* of the next attempt to allocate the reserve */
 	struct range extracted; /* by the last STEP_ARCHIVE_FROM; empty once its result is returned or outdated */
 	enum stream_archive extraction; /* that result */
 	size_t *closing;
@@ -53,8 +51,7 @@ static struct stream_disk_status status_of(const struct replica_files *files)
 		.first = journal_edit_first(files->journal),
 		.written = journal_written(files->journal),
 		.synced = journal_synced(files->journal),
-		.is_busy = !journal_has_room(files->journal),
-		.is_full = !files->has_reserve};
+		.is_busy = !journal_has_room(files->journal)};
 }
 
 static struct forecast start_forecast(const struct replica_journal *self)
@@ -80,8 +77,6 @@ static void add_to_forecast(struct forecast *forecast, const struct replica_step
 		status->written = status->synced = step->number;
 		status->first = u64_min(status->first, step->number);
 		forecast->cuts++;
-	} else if (step->kind == STEP_RELEASE_RESERVE) {
-		status->is_full = true;
 	}
 }
 
@@ -146,6 +141,7 @@ static struct stream_disk_status status(void *context)
 	const struct replica_journal *self = context;
 	struct stream_disk_status status = self->place == FILES_IN_STEP ? self->forecast.status : status_of(&self->files);
 
+	status.is_full = !disk_reserve_is_whole(self->files.reserve);
 	status.is_stalled = write_watch_is_stalled(&self->watch);
 	status.is_cutting = replica_journal_holds_log(self);
 	return status;
@@ -345,17 +341,13 @@ static struct spool_writes writes_of(const struct replica_journal *self)
 	return self->place == FILES_IN_STEP ? self->forecast.writes : journal_writes(self->files.journal);
 }
 
-static void keep_reserve(struct replica_journal *self, msec now, bool is_full)
+static void keep_reserve(struct replica_journal *self, msec now, bool is_store_full)
 {
-	bool has_reserve = self->files.has_reserve;
+	enum disk_shortage shortage = journal_is_full(self->files.journal) ? DISK_JOURNAL_WAITS : DISK_HAS_ROOM;
+	uint64_t size;
 
-	if (!is_full && (has_reserve || now < self->reserve_at))
-		return;
-	self->reserve_at = now + RESERVE_RETRY;
-	if (has_reserve)
-		request(self, (struct replica_step){.kind = STEP_RELEASE_RESERVE});
-	else if (!is_full && replica_files_have_room(&self->files))
-		request(self, (struct replica_step){.kind = STEP_ALLOCATE_RESERVE});
+	if (disk_reserve_plan(self->files.reserve, now, is_store_full ? DISK_LOG_WAITS : shortage, &size))
+		request(self, (struct replica_step){STEP_RESIZE_RESERVE, .number = size});
 }
 
 void replica_journal_turn(struct replica_journal *self, msec now, bool is_store_full)
@@ -372,14 +364,14 @@ void replica_journal_turn(struct replica_journal *self, msec now, bool is_store_
 	}
 	while (journal_next_notice(self->files.journal, &notice))
 		continue; /* the answers to reads report the same damage */
-	keep_reserve(self, now, is_store_full || journal_is_full(self->files.journal));
+	keep_reserve(self, now, is_store_full);
 }
 
 msec replica_journal_deadline(const struct replica_journal *self)
 {
 	msec due = write_watch_deadline(&self->watch, writes_of(self));
 
-	return self->place == FILES_IN_STEP || self->files.has_reserve ? due : msec_min(due, self->reserve_at);
+	return self->place == FILES_IN_STEP ? due : msec_min(due, disk_reserve_deadline(self->files.reserve));
 }
 
 bool replica_journal_holds_log(const struct replica_journal *self)

@@ -3,9 +3,9 @@
  * store, so they are quarantined and dropped with it.
  *
  *      DIR/ID/journal/ID/      the journal (journal.h); its consumer offsets are the owner's incarnation [8]
- *      DIR/ID/reserve          preallocated space. It is released on a full disk, so that deletions can still be committed
  *      DIR/ID/extract/         an archive that is being written
  *      DIR/records-ID-N/       archived journals, and archived ends of journals
+ *      DIR/reserve             shared by all streams; see disk_reserve.h
  */
 #ifndef JOURNAL_REPLICA_JOURNAL_H
 #define JOURNAL_REPLICA_JOURNAL_H
@@ -13,8 +13,6 @@
 #include "disk/journal/journal.h"
 #include "streams/replica/stream_disk.h"
 
-#define REPLICA_RESERVE (32u * MIB) /* bytes */
-#define REPLICA_FREE_MIN (REPLICA_RESERVE + 4u * MIB) /* bytes that must be free before the reserve is allocated */
 #define REPLICA_ARCHIVE_STEM "records" /* see store_directory_stem */
 
 struct replica_journal;

@@ -193,7 +193,7 @@ static bool warn_of_retention(struct stream_client *client, struct stream_retent
 		return verbs_check(client, ERROR_MALFORMED);
 	uint64_t first = stream_extents_retained(&summary->extents, retention, runtime_wall(remote_runtime(client->remote)));
 
-	memory_free(summary);
+	stream_state_free_summary(summary);
 	return verbs_warn_unfinished(client, u64_min(first, client->info.next));
 }
 

@@ -71,7 +71,7 @@ struct stream_retention backup_stream_retention(struct bytes content)
 	struct stream_summary *summary = sequence_next(&content, &item) ? stream_state_decode_summary(item) : NULL;
 	struct stream_retention retention = summary ? summary->retention : STREAM_KEEP_ALL;
 
-	memory_free(summary);
+	stream_state_free_summary(summary);
 	return retention;
 }
 
@@ -103,7 +103,7 @@ static enum stream_save_phase begin_section(struct stream_save *save, uint64_t w
 	save->section->store.version = reply->position;
 	save->section->store.saved_at = wall;
 	backup_write_header(save->section->writer, &save->section->store);
-	memory_free(summary);
+	stream_state_free_summary(summary);
 	return phase;
 }
 
@@ -261,7 +261,7 @@ static void set_page_command(struct stream_restore *restore, struct bytes batche
 struct restore_forecast backup_stream_forecast(const struct saved_stream *saved, bool compresses,
 	struct stream_retention retention, msec wall)
 {
-	struct stream_extents *extents = memory_new(sizeof *extents);
+	struct stream_extents extents = {0};
 	struct bytes rest = saved->pages, page;
 	struct stream_batch batch;
 	struct buffer room = {0};
@@ -273,16 +273,16 @@ struct restore_forecast backup_stream_forecast(const struct saved_stream *saved,
 				compress_if_plain(&batch, &room);
 			else if (compression_is_used(batch.records))
 				has_grown |= stream_batch_decompress(&batch, &room);
-			stream_extents_append(extents, &batch, retention);
+			stream_extents_append(&extents, &batch, retention);
 		}
 	}
-	has_grown |= extents->bytes - extents->bytes / SIZE_TOLERANCE > saved->source_bytes;
-	struct restore_forecast forecast = {.bytes = extents->bytes,
-		.deleted = stream_extents_retained(extents, retention, wall),
-		.outgrows = !compresses && has_grown && extents->bytes > retention.bytes};
+	has_grown |= extents.bytes - extents.bytes / SIZE_TOLERANCE > saved->source_bytes;
+	struct restore_forecast forecast = {.bytes = extents.bytes,
+		.deleted = stream_extents_retained(&extents, retention, wall),
+		.outgrows = !compresses && has_grown && extents.bytes > retention.bytes};
 
 	buffer_fini(&room);
-	memory_free(extents);
+	stream_extents_fini(&extents);
 	return forecast;
 }
 

@@ -1,10 +1,22 @@
 /* stream_extents.c - see stream_extents.h. */
 #include "streams/replica/stream_extents.h"
 
+#include "core/base/memory.h"
 #include "core/base/minmax.h"
 #include "core/wire/cbor.h"
 
 #define PARTS 64
+
+void stream_extents_fini(struct stream_extents *extents)
+{
+	memory_free(extents->extent);
+	*extents = (struct stream_extents){0};
+}
+
+static void make_room(struct stream_extents *extents, size_t count)
+{
+	extents->extent = memory_grow(extents->extent, &extents->capacity, count, sizeof *extents->extent);
+}
 
 static bool is_last_complete(const struct stream_extents *extents, struct stream_retention retention, msec wall)
 {
@@ -49,6 +61,7 @@ void stream_extents_append(struct stream_extents *extents, const struct stream_b
 	ASSERT(batch->count > 0);
 	if (extents->count == STREAM_EXTENTS_MAX)
 		merge_pairs(extents);
+	make_room(extents, extents->count + 1);
 	if (extents->count == 0 || is_last_complete(extents, retention, batch->written))
 		extents->extent[extents->count++] = (struct stream_extent){.since = batch->written};
 	struct stream_extent *last = &extents->extent[extents->count - 1];
@@ -66,6 +79,8 @@ void stream_extents_trim(struct stream_extents *extents, uint64_t first)
 	size_t deleted = 0;
 
 	ASSERT(first <= extents->next);
+	if (extents->count == 0)
+		return;
 	for (; deleted < extents->count && extent[deleted].end <= first; deleted++) {
 		extents->bytes -= extent[deleted].bytes;
 		extents->first = extent[deleted].end;
@@ -125,6 +140,7 @@ void stream_extents_get(struct cbor *in, struct stream_extents *out)
 	out->first = out->next = cbor_uint_up_to(in, STREAM_NUMBER_MAX);
 	out->bytes = 0;
 	out->count = cbor_array(in, STREAM_EXTENTS_MAX);
+	make_room(out, out->count);
 	for (size_t i = 0; i < out->count; i++) {
 		struct stream_extent *extent = &out->extent[i];
 

@@ -21,9 +21,11 @@ struct stream_extent {
 struct stream_extents {
 	uint64_t first, next;
 	uint64_t bytes;
-	size_t count;
-	struct stream_extent extent[STREAM_EXTENTS_MAX];
+	size_t count, capacity;
+	struct stream_extent *extent;
 };
+
+void stream_extents_fini(struct stream_extents *extents);
 
 /* Returns the date for a batch that is admitted at `wall`. That is `wall`, unless the oldest extent has a future date. */
 msec stream_extents_date(const struct stream_extents *extents, struct stream_retention retention, msec wall);
@@ -35,6 +37,6 @@ uint64_t stream_extents_retained(const struct stream_extents *extents, struct st
 void stream_extents_limit_times(struct stream_extents *extents, uint64_t end, msec wall);
 
 void stream_extents_put(struct buffer *out, const struct stream_extents *extents); /* as one CBOR item */
-void stream_extents_get(struct cbor *in, struct stream_extents *out);
+void stream_extents_get(struct cbor *in, struct stream_extents *out); /* *out needs its fini, even if `in` fails */
 
 #endif

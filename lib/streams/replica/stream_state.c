@@ -230,8 +230,11 @@ uint64_t stream_state_memory(const struct state *state)
 {
 	const struct stream_state *self = self_of(state);
 	size_t slots = self->publishers.capacity + self->groups.capacity + self->marks.capacity;
+	size_t summary = self->summary.runs * sizeof(struct stream_run) +
+		self->summary.extents.capacity * sizeof(struct stream_extent);
 
-	return sizeof *self + self->publishers.count * sizeof(struct known_publisher) + slots * sizeof *self->groups.slot;
+	return sizeof *self + summary + self->publishers.count * sizeof(struct known_publisher) +
+		slots * sizeof *self->groups.slot;
 }
 
 struct form_span stream_state_forms(const struct state *state)

@@ -27,7 +27,7 @@ struct stream_summary {
 	uint64_t evicted; /* see stream_result */
 	struct stream_retention retention;
 	size_t runs;
-	struct stream_run run[STREAM_RUNS_MAX];
+	struct stream_run *run; /* at most STREAM_RUNS_MAX */
 	struct stream_extents extents;
 };
 
@@ -52,8 +52,9 @@ bool stream_state_group_at(const struct state *state, size_t n, struct stream_ch
  */
 void stream_state_client_runs(const struct stream_summary *summary, struct stream_run out[STREAM_RUNS_MAX]);
 
-/* Returns NULL unless the item is a valid summary. The caller frees the result. */
+/* Returns NULL unless the item is a valid summary. */
 struct stream_summary *stream_state_decode_summary(struct bytes item);
+void stream_state_free_summary(struct stream_summary *summary); /* a decoded one; accepts NULL */
 /* Whether checkpoint_has_mode holds for any consumer group among the items of STREAM_RESTORE_ITEMS. */
 bool stream_state_items_have_mode(struct bytes items);
 bool stream_state_items_have_mark(struct bytes items);

@@ -157,6 +157,7 @@ static void add_run(struct stream_summary *summary)
 
 	if (summary->runs == STREAM_RUNS_MAX)
 		memmove(summary->run, summary->run + 1, --summary->runs * sizeof summary->run[0]);
+	summary->run = memory_resize(summary->run, (summary->runs + 1) * sizeof *summary->run);
 	summary->run[summary->runs++] = (struct stream_run){
 		u64_min(count + 1, RUN_COUNT_MAX) << 32 | bytes_get_be32(random.byte), summary->extents.next};
 }
@@ -214,9 +215,10 @@ static enum stream_result_kind restore_item(struct stream_state *state, struct b
 	if (is_in_order && saved->runs > 0) {
 		summary->evicted = saved->evicted;
 		summary->runs = saved->runs;
-		memcpy(summary->run, saved->run, sizeof summary->run);
+		memory_free(summary->run);
+		summary->run = memory_copy(saved->run, saved->runs * sizeof *saved->run);
 	}
-	memory_free(saved);
+	stream_state_free_summary(saved);
 	return is_in_order ? STREAM_APPLIED : STREAM_OUT_OF_ORDER;
 }
 

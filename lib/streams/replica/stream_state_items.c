@@ -283,6 +283,19 @@ static struct blob *encode_summary(const struct stream_summary *summary)
 	return blob_from_buffer(&item);
 }
 
+static void release_summary(struct stream_summary *summary)
+{
+	memory_free(summary->run);
+	stream_extents_fini(&summary->extents);
+}
+
+void stream_state_free_summary(struct stream_summary *summary)
+{
+	if (summary)
+		release_summary(summary);
+	memory_free(summary);
+}
+
 struct stream_summary *stream_state_decode_summary(struct bytes item)
 {
 	struct cbor in;
@@ -290,6 +303,7 @@ struct stream_summary *stream_state_decode_summary(struct bytes item)
 	if (item.size == 0 || item.data[0] != STREAM_ITEM_SUMMARY)
 		return NULL;
 	struct stream_summary *summary = memory_new(sizeof *summary);
+	struct stream_run run[STREAM_RUNS_MAX];
 
 	cbor_init_array(&in, body_of(item), 7);
 	summary->history = cbor_id(&in);
@@ -297,11 +311,12 @@ struct stream_summary *stream_state_decode_summary(struct bytes item)
 	summary->checksum = cbor_id(&in);
 	summary->evicted = cbor_uint_up_to(&in, STREAM_NUMBER_MAX);
 	summary->retention = stream_retention_get(&in);
-	summary->runs = stream_runs_get(&in, summary->run);
+	summary->runs = stream_runs_get(&in, run);
+	summary->run = memory_copy(run, summary->runs * sizeof *run);
 	stream_extents_get(&in, &summary->extents);
 	if (cbor_end(&in) == OK && (summary->runs == 0 || summary->run[summary->runs - 1].first <= summary->extents.next))
 		return summary;
-	memory_free(summary);
+	stream_state_free_summary(summary);
 	return NULL;
 }
 
@@ -395,6 +410,7 @@ void stream_state_clear(void *self)
 	stream_state_clear_marks(state);
 	id_table_fini(&state->marks);
 	id_table_free_all(&state->publishers);
+	release_summary(&state->summary);
 	memset(state, 0, sizeof *state);
 	list_init(&state->by_use);
 	state->summary.retention = STREAM_KEEP_ALL;
@@ -417,6 +433,7 @@ enum error stream_state_restore(void *self, struct bytes item)
 
 	if (!summary)
 		return ERROR_MALFORMED;
+	release_summary(&state->summary);
 	state->summary = *summary;
 	memory_free(summary);
 	return OK;

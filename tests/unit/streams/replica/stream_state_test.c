@@ -242,13 +242,23 @@ static void a_future_date_does_not_draw_later_records_into_the_oldest_extent(voi
 		stream_extents_append(extents, &(struct stream_batch){.count = 1, .written = date}, retention);
 	}
 	assert_in_range(extents->extent[0].end, 1, 4);
+	stream_extents_fini(extents);
 	memory_free(extents);
+}
+
+static void a_new_state_is_small(void **unused)
+{
+	struct state state = stream_state_new();
+
+	(void)unused;
+	assert_in_range(stream_state_memory(&state), 1, 4096);
+	state.ops->free(state.self);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_future_date_does_not_draw_later_records_into_the_oldest_extent),
-		cmocka_unit_test(only_the_next_numbers_of_a_publisher_are_stored),
+		cmocka_unit_test(a_new_state_is_small), cmocka_unit_test(only_the_next_numbers_of_a_publisher_are_stored),
 		cmocka_unit_test(a_publisher_cannot_miscount_records_or_claim_a_certified_name),
 		cmocka_unit_test(a_declared_form_lasts_until_another_publisher_appends),
 		cmocka_unit_test(a_numbered_batch_needs_its_mark_and_room_for_its_name),

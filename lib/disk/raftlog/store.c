@@ -306,6 +306,8 @@ static int mark_if_overwritten(struct store *store, int error)
 static void in_thread(void *self)
 {
 	struct store *store = self;
+	/* These follow the last write of a burst, and are rare within one. */
+	bool releases_memory = store->is_thrifty || store->writes_commit;
 
 	if (store->saves_wal && store->broken == 0 && store_file_settle(&store->file) != 0)
 		store->broken = ENOENT;
@@ -317,6 +319,8 @@ static void in_thread(void *self)
 		store->result = store->broken != 0 ? store->broken : store_file_write(&store->file, store->busy.request, store->busy.count);
 	if (store->writes_commit)
 		store_commit_write(store->path, &store->busy_commit);
+	if (releases_memory && store->result == 0 && store->broken == 0)
+		store_file_release_memory(&store->file);
 }
 
 static void after_thread(void *self);

@@ -16,6 +16,7 @@
 #include "io/os/allocator.h"
 #include "io/os/directory.h"
 #include "io/os/file.h"
+#include "io/os/memory_limit.h"
 #include "disk/raftlog/store_mapping.h"
 #include "core/wire/cbor.h"
 
@@ -347,7 +348,7 @@ static int write_all(struct store_file *file, struct persist *const *request, si
 	transaction = mdb_txn_id(txn);
 	if (replaces_snapshot(request, count))
 		error = find_mapping(txn, file, &mapping);   /* before the first write */
-	file->cached = cached_size_of(request, count);
+	file->cached = NODE_SIZE + cached_size_of(request, count); /* with the tail */
 	if (error == 0)
 		error = store_take_recent(txn, file);
 	if (error == 0 && (salt != file->salt || needs != file->needs))
@@ -413,12 +414,9 @@ static int cause_of(const struct store_file *file, int error)
 /* cp(1) overwrites a file in place, so a restored copy has the same inode. */
 static bool was_rewound(const struct store_file *file)
 {
-	MDB_envinfo info;
-
 	if (!file->env || file->salt == 0 || !file->wal.is_open)
 		return false;
-	return (mdb_env_info(file->env, &info) == 0 && info.me_last_txnid < file->wal.transaction) ||
-		store_wal_was_rewound(&file->wal);
+	return store_lacks_transaction(file, file->wal.transaction) || store_wal_was_rewound(&file->wal);
 }
 
 /* Writes to a removed or overwritten file succeed, but the next start would not find them. */
@@ -505,6 +503,7 @@ static bool renew_environment(struct store_file *file)
 	file->env = fresh.env;
 	file->map_size = fresh.map_size;
 	file->map_uses = 0;
+	file->cached = 0;
 	return true;
 }
 
@@ -517,6 +516,17 @@ static void release_pages_if_due(struct store_file *file, struct persist *const 
 		return;
 	if (is_due && store_release_pages(file) != 0)
 		close_environment(file);   /* the transaction is committed all the same */
+}
+
+/* A second environment would briefly count against a resource limit. */
+void store_file_release_memory(struct store_file *file)
+{
+	if (!file->env || store_file_check_in_place(file) != 0)
+		return;
+	if (file->cached > 0 && memory_limit_of_resources() == UINT64_MAX)
+		(void)renew_environment(file);
+	if (store_release_pages(file) != 0)
+		close_environment(file);
 }
 
 /*
@@ -672,10 +682,11 @@ static bool is_library_compatible(void)
  */
 static int open_environment(MDB_env *env, const char *path)
 {
-	void *held = allocator_sparse_begin();   /* LMDB allocates lists of 3 MiB, and uses a few pages of them */
+	/* LMDB allocates lists of 3 MiB, and uses a few pages of them. */
+	struct allocator_sparse sparse = allocator_sparse_begin();
 	int error = mdb_env_open(env, path, MDB_NOSUBDIR | MDB_NOLOCK, 0600);
 
-	allocator_sparse_end(held);
+	allocator_sparse_end(sparse);
 	return error;
 }
 
@@ -684,6 +695,7 @@ static int store_file_open_at(const char *path, struct store_file *out)
 {
 	struct store_file file = {.map_size = MAP_FIRST};
 	MDB_envinfo info;
+	MDB_stat about;
 	int error = is_library_compatible() ? store_meta_pages_fit(path) : ELIBBAD;
 
 	if (error == 0)
@@ -697,7 +709,10 @@ static int store_file_open_at(const char *path, struct store_file *out)
 		error = open_environment(file.env, path);
 	if (error == 0)
 		error = mdb_env_info(file.env, &info);
+	if (error == 0)
+		error = mdb_env_stat(file.env, &about);
 	if (error == 0) {
+		file.page_size = about.ms_psize;
 		file.map_size = info.me_mapsize;   /* an existing map may be larger */
 		error = open_tables(&file);
 	}

@@ -29,7 +29,7 @@
 struct store_file {
 	MDB_env *env;                    /* NULL after ENOSPC or a failed remap, until the next store_file_write */
 	MDB_dbi log, chunk, state;
-	size_t map_size;
+	size_t map_size, page_size;      /* bytes */
 	char *directory;
 	ino_t inode;                     /* of LMDB's file */
 	off_t size;                      /* of that file after the last transaction; LMDB never shortens it */
@@ -70,6 +70,9 @@ int store_file_write(struct store_file *file, struct persist *const *request, si
  * ENOSPC as above.
  */
 int store_file_settle(struct store_file *file);
+
+/* Frees the pages that LMDB has cached or mapped. Unlike a transaction, it does not sync. */
+void store_file_release_memory(struct store_file *file);
 
 int store_file_put_owner(struct store_file *file, const struct id *group, const struct id *peer);
 /* Replaces the group id in one transaction, and keeps all entries. A lost write-ahead log stays lost. ENOSPC as above. */

@@ -70,6 +70,8 @@ void store_begin_recent(struct store_file *file, uint64_t salt, uint64_t transac
 
 /* Reads the meta pages before LMDB trusts them. Returns 0, errno, MDB_CORRUPTED or MDB_VERSION_MISMATCH. */
 int store_meta_pages_fit(const char *path);
+/* Whether the file is older than this transaction. Unlike mdb_env_info, it makes no page resident. false after an error. */
+bool store_lacks_transaction(const struct store_file *file, uint64_t transaction);
 /*
  * Counts the pages that LMDB considers free. MDB_CORRUPTED if one of them cannot be free: if it were in use, LMDB
  * would overwrite it.

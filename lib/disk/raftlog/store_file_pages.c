@@ -94,6 +94,15 @@ int store_meta_pages_fit(const char *path)
 	return error;
 }
 
+bool store_lacks_transaction(const struct store_file *file, uint64_t transaction)
+{
+	struct meta meta;
+	int fd;
+
+	return mdb_env_get_fd(file->env, &fd) == 0 && read_meta(fd, transaction % 2 * file->page_size, &meta) == 0 &&
+		meta.transaction < transaction;
+}
+
 /* LMDB does not align values. */
 static size_t number_at(const MDB_val *value, size_t index)
 {

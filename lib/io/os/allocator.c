@@ -4,7 +4,6 @@
 #include "io/os/allocator.h"
 
 #include <malloc.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
@@ -12,15 +11,19 @@
 #include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
+#include "core/base/check.h"
 #include "core/base/minmax.h"
 #include "io/os/file.h"
 #include "io/os/memory_limit.h"
 
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
-#define WORK_MIN 50  /* msec of CPU time between two trims */
+#define IDLE_SHARE 4 /* a process with many stores is never quiet, so this fraction of its peak, twice in a row, is idle too */
+#define WORK_MIN 50 /* msec of CPU time between two trims */
 #define STEP_TIME 5 /* msec of CPU time */
 #define STEP_FREES 512 /* blocks */
+#define SPARSE_PATIENCE UINT64_C(500000000) /* nanoseconds */
 
 /* In bytes. */
 #define BLOCK_MAX ((size_t)2 << 20) /* less than M_MMAP_THRESHOLD */
@@ -32,7 +35,11 @@
 #define SMALL_LIMIT (UINT64_C(1) << 30)
 #define GROWTH_MAX (UINT64_C(2) << 20) /* of the resident size in one msec */
 
-static atomic_uint sparse_users;
+static struct sparse_turns {
+	uv_mutex_t mutex;
+	uv_cond_t ended;
+	uint64_t overdue_at; /* of the current turn, as uv_hrtime; 0: there is none */
+} turns;
 
 static void set_mapping_threshold(int size)
 {
@@ -217,11 +224,15 @@ msec allocator_cpu_time(void)
 
 bool allocator_should_trim(struct allocator_load *load, msec cpu_time)
 {
-	bool is_due = cpu_time - load->seen <= IDLE_MAX && cpu_time - load->trimmed >= WORK_MIN;
+	msec used = cpu_time - load->seen;
+	bool is_idle = used <= IDLE_MAX || msec_max(used, load->used) <= load->peak / IDLE_SHARE;
+	bool is_due = is_idle && cpu_time - load->trimmed >= WORK_MIN;
 
 	if (load->seen == 0)
 		disable_automatic_trims();
 	load->seen = cpu_time;
+	load->used = used;
+	load->peak = is_due ? 0 : msec_max(load->peak, used);
 	if (is_due)
 		load->trimmed = cpu_time;
 	return is_due;
@@ -290,28 +301,71 @@ void allocator_watch_trim(struct allocator_watch *watch, struct allocator_trim *
 
 /* ---- sparse blocks ---- */
 
-/* glibc maps a block only if no free area fits it, so all such areas are held meanwhile, in a list. */
-void *allocator_sparse_begin(void)
+/* Also for a forked child, which opens stores too. */
+static void reset_turns(void)
 {
-	const void *heap_end = sbrk(0);
-	void **held = NULL, **block;
-
-	sparse_users++;
-	if (!allocator_can_double())
-		return NULL;
-	set_mapping_threshold(SPARSE_MIN);
-	while ((block = malloc(SPARSE_MIN)) != NULL && is_in_heap(block, SPARSE_MIN, heap_end)) {
-		*block = (void *)held;
-		held = block;
-	}
-	free((void *)block);
-	return (void *)held;
+	turns.overdue_at = 0;
+	ASSERT(uv_mutex_init(&turns.mutex) == 0 && uv_cond_init(&turns.ended) == 0);
 }
 
-/* There is no lock, because a forked child also opens stores. */
-void allocator_sparse_end(void *held)
+static void init_turns(void)
 {
-	free_blocks(&(struct allocator_trim){.blocks = held}, SIZE_MAX);
-	if (--sparse_users == 0)
-		set_mapping_threshold(MAPPED_MIN);
+	reset_turns();
+	ASSERT(pthread_atfork(NULL, NULL, reset_turns) == 0);
+}
+
+/* Returns false while the current turn is overdue, because its thread may wait for a disk that hangs. */
+static bool take_turn(void)
+{
+	static uv_once_t once = UV_ONCE_INIT;
+	uint64_t now;
+
+	uv_once(&once, init_turns);
+	uv_mutex_lock(&turns.mutex);
+	while ((now = uv_hrtime()) < turns.overdue_at)
+		(void)uv_cond_timedwait(&turns.ended, &turns.mutex, turns.overdue_at - now);
+	bool is_free = turns.overdue_at == 0;
+
+	if (is_free)
+		turns.overdue_at = now + SPARSE_PATIENCE;
+	uv_mutex_unlock(&turns.mutex);
+	return is_free;
+}
+
+static void end_turn(void)
+{
+	uv_mutex_lock(&turns.mutex);
+	turns.overdue_at = 0;
+	uv_cond_signal(&turns.ended);
+	uv_mutex_unlock(&turns.mutex);
+}
+
+/*
+ * glibc maps a block only if no free area fits it, so all such areas are held meanwhile, in a list. Threads take turns, because
+ * one would otherwise free those areas just before the other allocates.
+ */
+struct allocator_sparse allocator_sparse_begin(void)
+{
+	struct allocator_sparse sparse = {.is_active = allocator_can_double() && take_turn()};
+	const void *heap_end = sbrk(0);
+	void **block;
+
+	if (!sparse.is_active)
+		return sparse;
+	set_mapping_threshold(SPARSE_MIN);
+	while ((block = malloc(SPARSE_MIN)) != NULL && is_in_heap(block, SPARSE_MIN, heap_end)) {
+		*block = (void *)sparse.held;
+		sparse.held = block;
+	}
+	free((void *)block);
+	return sparse;
+}
+
+void allocator_sparse_end(struct allocator_sparse sparse)
+{
+	if (!sparse.is_active)
+		return;
+	free_blocks(&(struct allocator_trim){.blocks = sparse.held}, SIZE_MAX);
+	set_mapping_threshold(MAPPED_MIN);
+	end_turn();
 }

@@ -16,6 +16,8 @@ void allocator_tune(void); /* keeps freed pages for reuse; call it once, before 
 struct allocator_load {
 	msec seen;    /* CPU time at the last call */
 	msec trimmed; /* CPU time at the last trim */
+	msec used;    /* CPU time between the last two calls */
+	msec peak;    /* the largest such time since the last trim */
 };
 
 msec allocator_cpu_time(void); /* of this process */
@@ -58,12 +60,17 @@ uint64_t allocator_resident(void); /* anonymous bytes of this process; 0: unknow
 /* Whether the data of the process could double within RLIMIT_DATA and RLIMIT_AS, which also count untouched pages. */
 bool allocator_can_double(void);
 
+struct allocator_sparse {
+	bool is_active;
+	void **held; /* as allocator_trim.blocks */
+};
+
 /*
  * Between these two calls, blocks of 1 MiB or more get their own mappings, so they are resident only where they are used.
  * That is for libraries that allocate far more than they touch. It can fail if another thread frees a large area meanwhile.
- * Any thread may call them, and none waits for another. The first returns the argument of the second.
+ * Any thread may call them, and waits up to 0.5 s for each other. The first returns the argument of the second.
  */
-void *allocator_sparse_begin(void);
-void allocator_sparse_end(void *held);
+struct allocator_sparse allocator_sparse_begin(void);
+void allocator_sparse_end(struct allocator_sparse sparse);
 
 #endif

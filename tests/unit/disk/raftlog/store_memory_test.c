@@ -5,6 +5,8 @@
 
 #include <libgen.h>
 #include <malloc.h>
+#include <pthread.h>
+#include <sched.h>
 
 #include "core/base/memory.h"
 #include "disk/raftlog/store_file.h"
@@ -15,6 +17,8 @@
 #define CHUNK_SIZE (64 * 1024)
 #define RESIDENT_MAX 1024 /* KiB */
 #define STORES 20
+#define SPARSE_BLOCKS 10 /* of one thread */
+#define LIST_SIZE (2 << 20) /* bytes, as in LMDB */
 #define STORE_HEAP_MAX (96 * 1024) /* bytes */
 
 static struct blob *chunk_of(uint32_t number)
@@ -298,10 +302,72 @@ static void a_store_retains_no_buffers_of_its_writes(void **state)
 	bench_fini(&bench);
 }
 
+static void a_store_at_rest_holds_no_pages(void **state)
+{
+	struct bench bench;
+	size_t before;
+
+	(void)state;
+	allocator_tune();
+	bench_init(&bench);
+	put_entries(&bench, 1, 1, 1);
+	before = mallinfo2().uordblks;
+	put_entries(&bench, 2, 200, 1);
+	store_note_commit(bench.store, &(struct chain){{1}});
+	uv_run(&bench.loop, UV_RUN_DEFAULT);
+	assert_false(store_is_missing(bench.store));
+	assert_int_equal(resident(&bench), 0);
+	assert_in_range(mallinfo2().uordblks, 0, before);
+	bench_again(&bench);
+	assert_int_equal(bench.image.count, 200);
+	bench_fini(&bench);
+}
+
+static void *allocate_sparse(void *blocks)
+{
+	for (size_t i = 0; i < SPARSE_BLOCKS; i++) {
+		struct allocator_sparse sparse = allocator_sparse_begin();
+
+		sched_yield();
+		((void **)blocks)[i] = memory_new(LIST_SIZE);
+		allocator_sparse_end(sparse);
+	}
+	return NULL;
+}
+
+static void lists_that_threads_allocate_at_once_are_not_resident(void **state)
+{
+	void *block[STORES][SPARSE_BLOCKS], *area[STORES];
+	pthread_t thread[STORES];
+	const char *sanitizers = getenv("SANITIZED");
+
+	(void)state;
+	if (sanitizers != NULL && *sanitizers != '\0')
+		skip();
+	allocator_tune();
+	for (size_t i = 0; i < STORES; i++)
+		area[i] = memory_resize(NULL, LIST_SIZE);
+	for (size_t i = 1; i < STORES; i++)
+		memory_free(area[i - 1]);
+	size_t before = mallinfo2().hblks;
+
+	for (size_t i = 0; i < STORES; i++)
+		assert_int_equal(pthread_create(&thread[i], NULL, allocate_sparse, block[i]), 0);
+	for (size_t i = 0; i < STORES; i++)
+		assert_int_equal(pthread_join(thread[i], NULL), 0);
+	assert_int_equal(mallinfo2().hblks, before + (allocator_has_heap() ? STORES * SPARSE_BLOCKS : 0));
+	for (size_t i = 0; i < STORES; i++)
+		for (size_t n = 0; n < SPARSE_BLOCKS; n++)
+			memory_free(block[i][n]);
+	memory_free(area[STORES - 1]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_open_store_is_small_in_a_recycled_heap),
+		cmocka_unit_test(a_store_at_rest_holds_no_pages),
+		cmocka_unit_test(lists_that_threads_allocate_at_once_are_not_resident),
 		cmocka_unit_test(a_store_retains_no_buffers_of_its_writes),
 		cmocka_unit_test(pages_are_released_within_a_transaction),
 		cmocka_unit_test(pages_are_released_after_the_start),

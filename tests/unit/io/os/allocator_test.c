@@ -75,6 +75,18 @@ static void a_trim_follows_work_once_the_process_is_idle(void **state)
 	assert_true(allocator_should_trim(&load, 1500));
 }
 
+static void a_process_that_is_never_quiet_trims_once_after_a_burst(void **state)
+{
+	struct allocator_load load = {0};
+
+	(void)state;
+	assert_false(allocator_should_trim(&load, 900));
+	assert_false(allocator_should_trim(&load, 1000));
+	assert_true(allocator_should_trim(&load, 1100));
+	for (msec cpu_time = 1200; cpu_time < 3000; cpu_time += 100)
+		assert_false(allocator_should_trim(&load, cpu_time));
+}
+
 /* Counts the blocks whose middle page is mapped and resident. */
 static size_t count_resident(uint8_t *const *block, size_t blocks, size_t size)
 {
@@ -229,6 +241,7 @@ static void free_areas_do_not_add_up_to_the_limit(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_process_that_is_never_quiet_trims_once_after_a_burst),
 		cmocka_unit_test(each_step_of_a_trim_releases_a_part_of_the_free_memory),
 		cmocka_unit_test(memory_from_another_thread_is_reused),
 		cmocka_unit_test(many_small_areas_are_released_in_steps_too),

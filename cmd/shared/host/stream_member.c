@@ -11,7 +11,7 @@
 
 #define READY_TICKET (STREAM_REPLICA_TICKET + 1)
 #define READY_RETRY 100 /* msec */
-#define FIXED_SIZE (128u << 10) /* bytes beyond those of any store: the tables of the state and of the journal */
+#define FIXED_SIZE (64u << 10) /* bytes beyond those of any store: the journal and the replica */
 
 _Static_assert(READY_TICKET < STREAM_READERS_TICKETS, "each part has its own tickets");
 

@@ -1,5 +1,5 @@
 /*
- * refresh_test.c - compact refreshes and relaxed links of one node in a large network.
+ * refresh_test.c - compact refreshes and relaxed links of one node.
  */
 #include "mesh/discovery/refresh.h"
 
@@ -18,7 +18,7 @@ static struct entry *entry_of(unsigned number, uint64_t update)
 	struct keypair pair = fake_pair(number);
 	struct card card = fake_card(number, WALL, update);
 
-	card.skills = number == OLD ? 0 : SKILL_CALM;
+	card.skills = number == OLD ? 0 : number == NEW ? SKILL_CALM | SKILL_V0_7 : SKILL_CALM;
 	return entry_sign(&card, &pair, &fake_crypto);
 }
 
@@ -92,6 +92,25 @@ static void an_older_neighbour_gets_the_whole_entry(void **state)
 	assert_int_equal(counts.of_kind[ANNOUNCE_REFRESH], 1);
 	assert_int_equal(counts.sends, 1);
 	assert_int_equal(counts.sent_to, link_to(OLD));
+	solo_fini(&solo);
+}
+
+static void a_small_network_sends_compact_refreshes_from_0_7_on(void **state)
+{
+	struct solo solo;
+
+	(void)state;
+	start(&solo);
+	for (unsigned number = FAR + 1; number <= PEERS; number++) {
+		const struct id peer = fake_pair(number).public_key;
+
+		catalog_forget(&solo.catalog, solo.now, &peer);
+	}
+	assert_int_equal(hear(&solo, link_to(OLD), entry_of(FAR, WALL + 900)), OK);
+	struct counts counts = drain(&solo);
+	assert_int_equal(counts.of_kind[ANNOUNCE_REFRESH], 1);
+	assert_int_equal(counts.sends, 1);
+	assert_int_equal(counts.sent_to, link_to(THIRD));
 	solo_fini(&solo);
 }
 
@@ -291,6 +310,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(expansion_restores_the_signed_bytes),
 		cmocka_unit_test(an_older_neighbour_gets_the_whole_entry),
+		cmocka_unit_test(a_small_network_sends_compact_refreshes_from_0_7_on),
 		cmocka_unit_test(unusable_refreshes_change_nothing),
 		cmocka_unit_test(a_link_is_relaxed_only_while_both_ends_offer_it),
 		cmocka_unit_test(a_stall_does_not_end_a_probe),

@@ -11,6 +11,7 @@
 
 #include "cmd/shared/locks/lock_identity.h"
 #include "cmd/shared/locks/lock_bootstrap.h"
+#include "cmd/shared/locks/lock_notes.h"
 #include "cmd/shared/locks/lock_service.h"
 #include "cmd/shared/locks/lock_server_list.h"
 #include "cmd/shared/locks/lock_quorum.h"
@@ -478,6 +479,7 @@ static struct remote *find_server(const struct lock_request *lock, bool waits, s
 		.missing = lock->settings->common.peers.count > 0 ? NO_SERVER_TEXT
 			"; if servers were retired, update -p or MOSAIK_PEERS"
 								  : NO_SERVER_TEXT,
+		.subjects = lock_notes_subjects,
 		.named_by = lock->settings->common.peers.count == 0 ? lock->remembered : NULL,
 		.waiting = waits ? WAITS_FOR_GROUP : WAITS_FOR_FAILOVER,
 		.is_brief = true,

@@ -20,7 +20,7 @@ struct node_refusal node_refusal(const struct node *node)
 
 static struct id note_of(const struct id *peer)
 {
-	return id_derive(peer, bytes_of_text("cut off"));
+	return id_derive(peer, bytes_of_text(NODE_CUT_OFF_SUBJECT));
 }
 
 enum error node_cut_off_reason(const struct catalog *catalog, const struct id *peer)

@@ -30,6 +30,7 @@ struct node_refusal node_refusal(const struct node *node);
  * policy is enforcing and it reaches none of its bootstrap peers. OK: it does not say so, or is not in the catalog.
  */
 enum error node_cut_off_reason(const struct catalog *catalog, const struct id *peer);
+#define NODE_CUT_OFF_SUBJECT "cut off" /* of that note; see excerpt.h */
 
 /* Returns whether the keys of `peers` include every producer that node_producers_listed counts. */
 bool node_producers_are_among(const struct node *node, const struct consumer *consumer, const struct id_table *peers);

@@ -7,6 +7,8 @@
 #include "io/links/hello.h"
 #include "core/wire/limits.h"
 
+#include <string.h>
+
 #define SPOKEN_MAX 4
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -34,6 +36,23 @@ static void open(const struct hello *hello)
 	if (hello_open(&keys, &speaker, hello->sealed, &entry) == OK)
 		ASSERT(entry.size < hello->sealed.size);
 	buffer_fini(&entry);
+}
+
+/* A fuzzer cannot seal, so the input is also taken as the plaintext of a client's hello. */
+static void open_query(struct bytes input)
+{
+	const struct hello_keys keys = {0};
+	const struct hello_speaker speaker = {.role = HELLO_DIALER};
+	const uint8_t bound[HELLO_EXPORTER_SIZE + 1 + ID_SIZE] = {0};
+	const struct id key = id_keyed(&keys.seal, bytes_of(bound, sizeof bound));
+	uint8_t plain[8 + HELLO_QUERY_MAX] = {0}, sealed[sizeof plain + SEAL_SIZE];
+	struct hello_query query;
+
+	memcpy(plain, input.data, input.size < sizeof plain ? input.size : sizeof plain);
+	crypto_seal(&key, bytes_of(plain, sizeof plain), sealed);
+	hello_open_query(&keys, &speaker, bytes_of(sealed, sizeof sealed), &query);
+	ASSERT(query.size == (bytes_get_be64(plain) <= HELLO_QUERY_MAX ? bytes_get_be64(plain) : 0));
+	ASSERT(memcmp(query.data, plain + 8, query.size) == 0);
 }
 
 /* A fuzzer cannot seal, so the credentials count as plaintext here. The sealed entry serves as a policy that follows them. */
@@ -71,6 +90,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	ours.highest = (uint16_t)(ours.lowest + data[0] / SPOKEN_MAX % SPOKEN_MAX);
 	data++;
 	size--;
+	open_query(bytes_of(data, size));
 	if (hello_decode(bytes_of(data, size), ours, &hello) != OK)
 		return 0;
 	ASSERT(hello.speaks.lowest <= ours.highest && hello.speaks.highest >= ours.lowest);

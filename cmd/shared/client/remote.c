@@ -78,6 +78,7 @@ static bool take(struct remote *remote, struct client_fact *fact)
 	while ((event = catalog_client_next(&remote->catalog, &input)) != CATALOG_CLIENT_NONE) {
 		if (event == CATALOG_CLIENT_FETCHED) {
 			group_client_on_catalog(&remote->client, remote_now(remote));
+			remote_lookup_on_catalog(remote);
 		} else if (event == CATALOG_CLIENT_FACT && input.kind == NODE_GREETED) {
 			group_client_on_hello(&remote->client, remote_now(remote), &input.peer);
 		} else if (event == CATALOG_CLIENT_FACT && input.kind == NODE_CLIENT) {
@@ -443,6 +444,7 @@ static struct remote *start(struct remote_wanted *wanted, bool has_more_keys, bo
 		*status = EXIT_REFUSED;
 		return NULL;
 	}
+	remote_lookup_start(remote);
 	if (wanted->was_listed)
 		catalog_fetch_widen(&remote->catalog.fetch, catalog_client_now(&remote->catalog));
 	group_client_init(&remote->client, &remote->catalog.fetch, &options);

@@ -41,12 +41,14 @@ struct remote_wanted {          /* borrowed until remote_free */
 	const char *types;      /* use only a group that is listed with these types; NULL: any */
 	const char *id;         /* --id: use only a group whose id has this prefix; NULL: any */
 	const char *history;    /* --history: use only the history whose id has this prefix; NULL: see `access` */
+	const char *const *subjects; /* of the notes that the caller reads (excerpt.h), ending with NULL; NULL: none */
 	enum remote_access access;
 	enum group_client_target target;     /* TARGET_ANY, TARGET_LOCAL, or TARGET_SEED, which applies with --no-local */
 	enum group_client_waiting waiting;   /* beyond -w; -W always applies */
 	enum access_verb permission;         /* that the requests need; with any but ACCESS_READ, the caller will write */
 	bool needs_machine;     /* the member must run the state machine, to answer queries and return command results */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
+	bool needs_catalog;     /* the caller reads what nodes list about other stores */
 	bool was_listed;        /* an earlier catalog listed the group, so every seed is asked before it counts as missing */
 	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */
 	bool is_ticket_refused; /* set by remote_try: it failed because of a ticket or a certificate, and has printed that */
@@ -79,7 +81,8 @@ struct runtime *remote_runtime(struct remote *remote); /* for stdin, stdout and 
 struct session *remote_session(struct remote *remote);
 /* Hands the connection over to the caller, with the id of the group that was found. Only remote_free may follow. */
 struct catalog_client *remote_detach(struct remote *remote, struct id *group);
-const struct catalog *remote_catalog(const struct remote *remote); /* as of the last search for a member */
+/* As of the last search for a member. Without needs_catalog, its entries may be excerpts (excerpt.h). */
+const struct catalog *remote_catalog(const struct remote *remote);
 /*
  * Whether every listed member has these capabilities (skill.h). Prints nothing. After it has returned true, no member
  * without them is dialled.

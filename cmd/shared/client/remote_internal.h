@@ -1,5 +1,6 @@
 /*
- * remote_internal.h - shared by remote.c, which runs the client, and remote_report.c, which reports its outcome.
+ * remote_internal.h - shared by remote.c, which runs the client, remote_lookup.c, which decides how much of the
+ * catalog it fetches, and remote_report.c, which reports its outcome.
  */
 #ifndef CMD_REMOTE_INTERNAL_H
 #define CMD_REMOTE_INTERNAL_H
@@ -20,10 +21,17 @@ struct remote {
 	uint64_t lost_until;    /* stored_until at the last break */
 	char pinned[ID_TEXT_SIZE]; /* see remote_pin_group */
 	enum { OUTAGE_NONE, OUTAGE_WARNED, OUTAGE_REPORTED } outage; /* what was printed about missing members or leaders */
+	enum { LOOKUP_WHOLE, LOOKUP_NAME, LOOKUP_EXPLAINING, LOOKUP_EXPLAINED } lookup; /* see remote_lookup.c */
+	char near[ENTRY_NAME_MAX]; /* find_result.near of the last whole catalog */
 	bool is_idempotent;     /* see remote_set_idempotent */
 	bool has_more_keys;     /* a wrong key is no error yet */
 	bool has_reported;      /* the reason for the cancellation was printed */
 };
+
+void remote_lookup_start(struct remote *remote);      /* before the first request */
+void remote_lookup_on_catalog(struct remote *remote); /* after group_client_on_catalog */
+/* After a final failure to find the group: fetches the whole catalog. Blocks for at most CATALOG_MERGE_WAIT. */
+void remote_lookup_explain(struct remote *remote);
 
 /* Each prints the cause, and returns the exit status. */
 int remote_report_failed(struct remote *remote); /* the client has returned a final action */

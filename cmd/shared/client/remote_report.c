@@ -122,6 +122,7 @@ static void report_not_found(const struct remote_failure *failure)
 	const char *network = remote->catalog.common.network_text;
 	char isolation[ISOLATION_TEXT_SIZE];
 
+	remote_lookup_explain(remote);
 	if (!wanted->missing && report_faults(remote))
 		return;
 	if (isolation_examine(&remote->catalog, isolation))
@@ -443,7 +444,7 @@ int remote_report_cancelled(struct remote *remote)
 
 const char *remote_unlisted(const struct remote *remote, char hint[REMOTE_HINT_SIZE])
 {
-	struct group_name near = group_name_read(remote->client.found.near);
+	struct group_name near = group_name_read(remote->near);
 	struct id stream;
 
 	if (group_outcome_of_client(&remote->client).cause != CAUSE_UNLISTED)

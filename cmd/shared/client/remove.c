@@ -266,7 +266,7 @@ int remove_from_group(struct remote_wanted wanted, const char *peer)
 	struct id group, *key;
 
 	wanted.permission = ACCESS_SERVE;
-	wanted.is_brief = true;
+	wanted.is_brief = wanted.needs_catalog = true;
 	remote = remote_find(&wanted);
 	key = memory_new(sizeof *key);
 	*key = group_key(wanted.common, wanted.kind, wanted.name, wanted.key_path);

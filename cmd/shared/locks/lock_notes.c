@@ -16,6 +16,8 @@
 #define ENDLESS "endless"
 #define PEER "lock server: peer"
 
+const char *const lock_notes_subjects[] = {VISITOR, HISTORY, PAUSE, GRACE, NULL};
+
 static struct id note_of(const struct id *about, const char *subject)
 {
 	return id_derive(about, bytes_of_text(subject));

@@ -9,6 +9,9 @@
 #include "io/runtime/runtime.h"
 #include "stores/locks/lock_state.h"
 
+/* The notes of a server about itself, for remote_wanted.subjects. A client gets no others. */
+extern const char *const lock_notes_subjects[];
+
 /* lineage: the server's history; zero: none yet. */
 void lock_notes_publish_role(struct node *node, msec now, bool is_permanent, const struct id *lineage);
 void lock_notes_publish_peer(struct node *node, msec now, const struct dial *peer);   /* the server names this peer */

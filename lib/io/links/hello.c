@@ -20,6 +20,8 @@
 /* A guest, and a node that says little about itself, look alike; others show how often their entry doubled. */
 #define PADDED_MIN 512
 
+_Static_assert(2 * SIZE_PREFIX + HELLO_QUERY_MAX == PADDED_MIN, "a query fits the padding of an empty entry");
+
 #define FRAMING_MAX 256   /* all but the entry and the credentials, including the head of a request on the Unix socket */
 _Static_assert(ENTRY_SIZE_MAX + ACCESS_CREDENTIALS_MAX + FRAMING_MAX <= FRAME_HELLO_MAX, "the largest hello fits its frame");
 
@@ -60,19 +62,26 @@ static size_t padded_size(size_t size, size_t size_max)
 	return padded < size_max ? padded : size_max;
 }
 
+static struct blob *seal_padded(const struct id *network_key, const struct hello_speaker *speaker, struct bytes plain)
+{
+	struct blob *sealed = blob_new(0, plain.size + SEAL_SIZE);
+	struct id key = bound(network_key, speaker);
+
+	crypto_seal(&key, plain, sealed->data);
+	sealed->end = plain.size + SEAL_SIZE;
+	return sealed;
+}
+
 static struct blob *seal(const struct id *network_key, const struct hello_speaker *speaker, struct bytes content, size_t size_max)
 {
 	size_t size = padded_size(SIZE_PREFIX + content.size, SIZE_PREFIX + size_max);
 	uint8_t *plain = memory_new(size);
-	struct blob *sealed = blob_new(0, size + SEAL_SIZE);
-	struct id key = bound(network_key, speaker);
 
 	ASSERT(content.size <= size_max);
 	bytes_put_be32(plain, (uint32_t)content.size);
 	if (content.size > 0)
 		memcpy(plain + SIZE_PREFIX, content.data, content.size);
-	crypto_seal(&key, bytes_of(plain, size), sealed->data);
-	sealed->end = size + SEAL_SIZE;
+	struct blob *sealed = seal_padded(network_key, speaker, bytes_of(plain, size));
 	memory_free(plain);
 	return sealed;
 }
@@ -102,6 +111,45 @@ struct blob *hello_seal(const struct hello_keys *keys, const struct hello_speake
 enum error hello_open(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed, struct buffer *out)
 {
 	return unseal(&keys->seal, speaker, sealed, out);
+}
+
+static struct blob *seal_query(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes query)
+{
+	uint8_t plain[PADDED_MIN] = {0};
+
+	ASSERT(query.size <= HELLO_QUERY_MAX);
+	bytes_put_be32(plain + SIZE_PREFIX, (uint32_t)query.size);
+	if (query.size > 0)
+		memcpy(plain + PADDED_MIN - HELLO_QUERY_MAX, query.data, query.size);
+	return seal_padded(&keys->seal, speaker, bytes_of(plain, sizeof plain));
+}
+
+struct blob *hello_seal_lookup(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes entry,
+	const struct hello_lookup *lookup, const struct hello_query *asked)
+{
+	struct blob *excerpt = NULL, *sealed;
+
+	if (entry.size == 0 && lookup->query)
+		return seal_query(keys, speaker, lookup->query(lookup->self));
+	if (entry.size > 0 && asked && asked->size > 0 && lookup->excerpt)
+		excerpt = lookup->excerpt(lookup->self, bytes_of(asked->data, asked->size));
+	sealed = hello_seal(keys, speaker, excerpt ? blob_bytes(excerpt) : entry);
+	blob_drop(excerpt);
+	return sealed;
+}
+
+void hello_open_query(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed,
+	struct hello_query *out)
+{
+	struct id key = bound(&keys->seal, speaker);
+	uint8_t plain[PADDED_MIN];
+
+	out->size = 0;
+	if (sealed.size != PADDED_MIN + SEAL_SIZE || !crypto_open(&key, sealed, plain) || bytes_get_be32(plain) != 0 ||
+		bytes_get_be32(plain + SIZE_PREFIX) > HELLO_QUERY_MAX)
+		return;
+	out->size = bytes_get_be32(plain + SIZE_PREFIX);
+	memcpy(out->data, plain + PADDED_MIN - HELLO_QUERY_MAX, out->size);
 }
 
 struct blob *hello_seal_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes credentials)

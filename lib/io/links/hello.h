@@ -12,6 +12,9 @@
  * A sender with a host file adds its credentials (access/access.h). They are sealed like the entry, under the key "credentials".
  * If such a hello has no `seen`, an empty byte string takes its place.
  *
+ * A client of one store seals 0 || size || query || padding, which an older acceptor reads as an empty entry. The acceptor then
+ * presents only the part of its entry that the query selects.
+ *
  * lowest and highest say which versions of the protocols the sender speaks. Both sides go on with the highest that they have in
  * common, so a release can talk to the one before it. What a later release adds stands behind the entry, and is stepped over.
  * The range itself stays where it is in every release. The first release had a hello [1, proof, entry], which counts as a range
@@ -57,6 +60,19 @@ struct hello {
 	struct bytes credentials;    /* sealed, and borrowed from the message; empty: none */
 };
 
+#define HELLO_QUERY_MAX 504          /* bytes; with it, a client's hello still has the smallest size */
+struct hello_query {
+	size_t size;                 /* 0: none */
+	uint8_t data[HELLO_QUERY_MAX];
+};
+
+/* The owner's side of such queries. Zero-initialised, it sends none and ignores those of peers. */
+struct hello_lookup {
+	struct bytes (*query)(void *self);                        /* ours, of at most HELLO_QUERY_MAX bytes; empty: none */
+	struct blob *(*excerpt)(void *self, struct bytes query);  /* taken; replaces our entry; NULL: it does not */
+	void *self;
+};
+
 struct hello_keys hello_keys(const struct id *network);
 struct id hello_proof(const struct hello_keys *keys, const struct hello_speaker *speaker);
 /* entry: at most ENTRY_SIZE_MAX bytes; empty: a guest. To be called once for each speaker, because a key seals only once. */
@@ -64,7 +80,13 @@ struct blob *hello_seal(const struct hello_keys *keys, const struct hello_speake
 /* Appends the entry to `out`. ERROR_MALFORMED. */
 MUST_CHECK enum error hello_open(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed,
 	struct buffer *out);
-/* The same pair for credentials, which have at most ACCESS_CREDENTIALS_MAX bytes. */
+/* Like hello_seal, but a guest adds its query, and a node answers `asked`. asked: may be NULL. */
+struct blob *hello_seal_lookup(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes entry,
+	const struct hello_lookup *lookup, const struct hello_query *asked);
+/* Reads the query of a guest's hello. Any other hello has none. */
+void hello_open_query(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed,
+	struct hello_query *out);
+/* The pair of hello_seal and hello_open for credentials, which have at most ACCESS_CREDENTIALS_MAX bytes. */
 struct blob *hello_seal_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes credentials);
 MUST_CHECK enum error hello_open_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker,
 	struct bytes sealed, struct buffer *out);

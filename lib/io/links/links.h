@@ -28,6 +28,7 @@
 #include "core/base/log.h"
 #include "core/base/machine.h"
 #include "core/wire/protocol.h"
+#include "io/links/hello.h"
 
 struct access;
 struct access_peer;
@@ -75,6 +76,7 @@ struct links_options {
 	struct access *access;              /* borrowed; NULL: no host file, so every peer with the network secret is admitted */
 	peer_check_sink *on_peer_check;   /* may be NULL */
 	struct client_intake *intake;       /* borrowed; NULL: the messages of clients never wait */
+	struct hello_lookup lookup;
 	bool is_idle;                       /* see quic_options */
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* true: extend the window when received() returns */
 	/* Called before ops->sent if the link's send growth has changed; see links_allow_growth. May be NULL. */

@@ -125,12 +125,13 @@ static struct hello_speaker speaker_of(const struct connection *connection, cons
 	return speaker;
 }
 
-static void send_hello(struct connection *connection)
+/* asked: the query of the dialer; NULL if we are the dialer. */
+static void send_hello(struct connection *connection, const struct hello_query *asked)
 {
 	struct links *links = connection->links;
 	struct hello_speaker self = speaker_of(connection, &links->options.identity->public_key,
 		connection->dialled ? HELLO_DIALER : HELLO_ACCEPTOR);
-	struct blob *sealed = hello_seal(&links->keys, &self, buffer_bytes(&links->hello));
+	struct blob *sealed = hello_seal_lookup(&links->keys, &self, buffer_bytes(&links->hello), &links->options.lookup, asked);
 	struct hello hello = {.speaks = links->tuning.speaks, .proof = hello_proof(&links->keys, &self), .sealed = blob_bytes(sealed)};
 	struct blob *credentials = NULL;
 
@@ -148,8 +149,8 @@ static void send_hello(struct connection *connection)
 	blob_drop(sealed);
 }
 
-/* Checks the peer's proof and certificate, and appends the entry that it presents. */
-static enum error judge(struct connection *connection, const struct hello *hello, struct buffer *entry)
+/* Checks the peer's proof and certificate, appends the entry that it presents, and reads its query. */
+static enum error judge(struct connection *connection, const struct hello *hello, struct buffer *entry, struct hello_query *asked)
 {
 	const struct links *links = connection->links;
 	struct hello_speaker peer = speaker_of(connection, &connection->peer, connection->dialled ? HELLO_ACCEPTOR : HELLO_DIALER);
@@ -160,6 +161,7 @@ static enum error judge(struct connection *connection, const struct hello *hello
 	enum error error = hello_open(&links->keys, &peer, hello->sealed, entry);
 	if (error != OK)
 		return error;
+	hello_open_query(&links->keys, &peer, hello->sealed, asked);
 	connection->version = hello_version(links->tuning.speaks, hello->speaks);
 	connection->is_guest = entry->size == 0;
 	return links_access_admit(connection, &peer, hello);
@@ -177,7 +179,7 @@ void links_connection_ready(struct connection *connection)
 	}
 	connection->hello.stream = stream;
 	quic_stream_set_owner(stream, &connection->hello);
-	send_hello(connection);
+	send_hello(connection, NULL);
 }
 
 /* A peer behind a relay is at the address that names the relay. */
@@ -188,7 +190,7 @@ static void format_remote(const struct connection *connection, char out[ADDRESS_
 	address_format(&named, out);
 }
 
-static void prove(struct connection *connection, struct bytes entry)
+static void prove(struct connection *connection, struct bytes entry, const struct hello_query *asked)
 {
 	struct links *links = connection->links;
 	char peer[ID_SHORT_SIZE], from[ADDRESS_TEXT_SIZE];
@@ -202,7 +204,7 @@ static void prove(struct connection *connection, struct bytes entry)
 	if (links->options.process_of)
 		connection->process = links->options.process_of(entry);
 	if (!connection->dialled)
-		send_hello(connection);
+		send_hello(connection, asked);
 	quic_prove(connection->quic, keep_alive);
 	links_access_start(connection);
 	id_format_short(&connection->peer, peer);
@@ -255,12 +257,13 @@ void links_connection_hello(struct connection *connection, struct blob *message)
 {
 	struct links *links = connection->links;
 	struct buffer entry = {0};
+	struct hello_query asked;
 	struct hello hello;
 
 	ASSERT(!connection->proven && connection->ready);
 	enum error error = hello_decode(blob_bytes(message), links->tuning.speaks, &hello);
 	if (error == OK)
-		error = judge(connection, &hello, &entry);
+		error = judge(connection, &hello, &entry, &asked);
 	if (error == ERROR_DIFFERENT_NETWORK)
 		quic_guessed(connection->quic);
 	if (error != OK) {
@@ -271,7 +274,7 @@ void links_connection_hello(struct connection *connection, struct blob *message)
 	quic_credit(connection->quic, connection->hello.owed);
 	connection->seen = hello.seen;
 	connection->seen_from = quic_local(connection->quic);
-	prove(connection, buffer_bytes(&entry));
+	prove(connection, buffer_bytes(&entry), &asked);
 	buffer_fini(&entry);
 	if (connection->ended || links->shut)
 		return;   /* `met` may have expelled the peer */

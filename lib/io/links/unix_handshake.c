@@ -88,7 +88,8 @@ struct hello_speaker unix_handshake_speaker(const struct id *secret, enum hello_
 struct blob *unix_handshake_hello(const struct unix_identity *self, struct unix_session *session, enum hello_role role)
 {
 	struct hello_speaker us = unix_handshake_speaker(&session->secret, role, &self->id);
-	struct blob *sealed = hello_seal(&self->keys, &us, buffer_bytes(self->entry)), *encoded;
+	struct blob *sealed = hello_seal_lookup(&self->keys, &us, buffer_bytes(self->entry), &self->lookup, &session->asked),
+		    *encoded;
 	struct blob *credentials = session->is_resumed ? NULL : peer_access_present(&session->admission, &self->keys, &us);
 
 	encoded = hello_encode(&(struct hello){.speaks = {HELLO_LOWEST, HELLO_HIGHEST},
@@ -114,6 +115,7 @@ enum error unix_handshake_verify(const struct unix_identity *self, const struct 
 	error = hello_open(&self->keys, peer, decoded.sealed, &session->entry);
 	if (error != OK)
 		return error;
+	hello_open_query(&self->keys, peer, decoded.sealed, &session->asked);
 	if (decoded.speaks.highest < HELLO_CREDENTIALS)
 		decoded.credentials.size = 0;
 	session->is_decided = true;

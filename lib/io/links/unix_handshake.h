@@ -42,6 +42,7 @@ struct unix_identity {
 	struct hello_keys keys;      /* derived from the network secret */
 	struct id id;                /* ours */
 	const struct buffer *entry;  /* borrowed; our catalog entry, empty for a client */
+	struct hello_lookup lookup;
 };
 
 /* The state of one handshake. Zero-initialise it, and set admission.access. The owner frees `entry`. */
@@ -49,6 +50,7 @@ struct unix_session {
 	struct id secret;            /* see unix_handshake_secret */
 	struct peer_access admission;
 	struct buffer entry;         /* the peer's catalog entry */
+	struct hello_query asked;    /* the peer's query */
 	bool is_decided;             /* the peer's certificate was checked */
 	enum error decision;         /* of that check */
 	bool is_resumed;             /* `secret` is that of the first handshake until the nonces are known */

@@ -471,7 +471,10 @@ struct unix_links *unix_links_open(const struct unix_links_options *options)
 	links->options = *options;
 	if (options->handshake_timeout == 0)
 		links->options.handshake_timeout = UNIX_HANDSHAKE_TIMEOUT;
-	links->self = (struct unix_identity){.keys = hello_keys(&options->network), .id = options->id, .entry = options->entry};
+	links->self = (struct unix_identity){.keys = hello_keys(&options->network),
+		.id = options->id,
+		.entry = options->entry,
+		.lookup = options->lookup};
 	links->next = FIRST_ID;
 	list_init(&links->open);
 	list_init(&links->pending);

@@ -29,6 +29,7 @@ struct unix_links_options {
 	struct access *access;     /* this and the next: as in links_options */
 	peer_check_sink *on_peer_check;
 	struct client_intake *intake;     /* as in links_options */
+	struct hello_lookup lookup;
 	const struct log *log;     /* borrowed */
 	msec handshake_timeout;    /* for each step of a client's handshake; 0: UNIX_HANDSHAKE_TIMEOUT */
 };

@@ -18,6 +18,7 @@
 #include <uv.h>
 
 #include "node/holders.h"
+#include "node/node_lookup.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/text.h"
@@ -213,6 +214,22 @@ static uint64_t process_of(struct bytes entry)
 	return entry.size > 0 && entry_peek(entry, &label) == OK ? label.version.start : 0;
 }
 
+_Static_assert(EXCERPT_QUERY_MAX <= HELLO_QUERY_MAX, "a hello has room for every query");
+
+static struct bytes own_query(void *self)
+{
+	const struct runtime *runtime = self;
+
+	return node_lookup_query(runtime->node);
+}
+
+static struct blob *own_excerpt(void *self, struct bytes query)
+{
+	const struct runtime *runtime = self;
+
+	return node_lookup_hello(runtime->node, query);
+}
+
 static void connect_link(struct runtime *runtime, const struct effect *effect)
 {
 	struct dial *dial = effect->dial;
@@ -260,12 +277,20 @@ static bool carry_out(struct runtime *runtime)
 	return any;
 }
 
+/* An entry ends with its signature, so this need not read the rest, which grows with the stores. */
+static bool is_same_entry(struct bytes a, struct bytes b)
+{
+	size_t tail = sizeof(struct signature);
+
+	return a.size == b.size && (a.size == 0 || memcmp(a.data + a.size - tail, b.data + b.size - tail, tail) == 0);
+}
+
 /* New connections must present the newest entry. */
 static void refresh_hello(struct runtime *runtime, msec now)
 {
 	struct bytes hello = node_hello(runtime->node, now);
 
-	if (bytes_equal(hello, buffer_bytes(&runtime->hello)))
+	if (is_same_entry(hello, buffer_bytes(&runtime->hello)))
 		return;
 	buffer_assign(&runtime->hello, hello);
 	links_set_hello(runtime->links, hello);
@@ -553,7 +578,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once, .locate = locate, .process_of = process_of,
 		.find_relays = relays_find, .access = runtime->options.access, .on_peer_check = runtime_on_peer_check,
 		.shares = runtime->options.shares, .is_idle = runtime->options.brief, .on_growth = on_growth,
-		.intake = &runtime->memory.intake};
+		.intake = &runtime->memory.intake, .lookup = {own_query, own_excerpt, runtime}};
 	const char *bind = runtime->options.bind;
 
 	*what = bind ? bind : "[::]:0";
@@ -579,7 +604,8 @@ static void open_guest_links(struct runtime *runtime)
 	const struct unix_links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.id = runtime->options.identity->public_key, .network = runtime->options.network, .entry = &runtime->hello,
 		.credit_at_once = credit_at_once, .is_listed = runtime_is_member, .log = &runtime->log,
-		.access = runtime->options.access, .on_peer_check = runtime_on_peer_check, .intake = &runtime->memory.intake};
+		.access = runtime->options.access, .on_peer_check = runtime_on_peer_check, .intake = &runtime->memory.intake,
+		.lookup = {own_query, own_excerpt, runtime}};
 
 	if (!runtime->options.local || (runtime->options.guest && !runtime->options.brief))
 		return;

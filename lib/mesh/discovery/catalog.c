@@ -11,6 +11,7 @@
 #include "mesh/discovery/catalog.h"
 
 #include "core/base/check.h"
+#include "mesh/discovery/excerpt.h"
 
 #include <string.h>
 
@@ -107,6 +108,8 @@ enum catalog_result catalog_judge(const struct catalog *catalog, const struct en
 	}
 	ours = head_of(known->entry);
 	order = head_compare(head, &ours);
+	if (order == 0 && excerpt_is(known->entry))
+		return CATALOG_UPDATED;
 	if (order <= 0)
 		return order == 0 ? CATALOG_KNOWN : CATALOG_OLDER;
 	if (head->is_goodbye)

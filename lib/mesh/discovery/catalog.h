@@ -21,7 +21,7 @@
 
 enum catalog_result {
 	CATALOG_NEW,         /* first entry of the peer, or the first after its goodbye */
-	CATALOG_UPDATED,     /* newer than the one we had */
+	CATALOG_UPDATED,     /* newer than the one we had, or the same version as an excerpt (excerpt.h) */
 	CATALOG_LEFT,        /* a goodbye that ended a live entry, or a first or newer goodbye of a peer without one */
 	CATALOG_KNOWN,       /* the same version as ours */
 	CATALOG_OLDER,       /* older than ours, or than a goodbye */

@@ -64,6 +64,7 @@ static struct exchange_session *session_new(struct exchange *exchange, link_id i
 static void session_free(struct exchange_session *session)
 {
 	exchange_round_give_nothing(session);
+	excerpt_free(session->excerpt);
 	memory_free(session);
 }
 
@@ -257,6 +258,7 @@ static void on_linked(void *self, msec now, const struct link *link, struct outb
 	ASSERT(session->state == SESSION_CONNECTING);
 	ASSERT(id_is_zero(&session->link.peer) || id_equal(&session->link.peer, &link->peer));
 	session->link.peer = link->peer;
+	session->link.skills = link->skills;
 	session->state = SESSION_IDLE;
 	if (!session->is_asked && !session->is_neighbour)
 		exchange_session_close(exchange, session, ERROR_CANCELLED, out);   /* the neighbour went down meanwhile */
@@ -396,6 +398,7 @@ void exchange_free(struct exchange *exchange)
 	for (size_t i = 0; i < exchange->sessions.count; i++)
 		session_free(exchange->sessions.slot[i].value);
 	exchange_backlog_free(exchange);
+	buffer_fini(&exchange->query);
 	number_table_fini(&exchange->sessions);
 	id_table_free_all(&exchange->neighbours);
 	memory_free(exchange);
@@ -470,8 +473,19 @@ link_id exchange_with(struct exchange *exchange, msec now, const struct dial *di
 
 void exchange_keep(struct exchange *exchange)
 {
-	ASSERT(exchange->options.guest);
+	ASSERT(exchange->options.guest && exchange->query.size == 0);
 	exchange->keeps = true;
+}
+
+void exchange_set_query(struct exchange *exchange, struct bytes query)
+{
+	ASSERT(exchange->options.guest && !exchange->keeps && query.size <= EXCERPT_QUERY_MAX);
+	buffer_assign(&exchange->query, query);
+}
+
+struct bytes exchange_query(const struct exchange *exchange)
+{
+	return buffer_bytes(&exchange->query);
 }
 
 void exchange_watch(struct exchange *exchange, struct exchange_watcher watcher)

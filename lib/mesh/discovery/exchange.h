@@ -10,6 +10,7 @@
  *     A -> B  [5, [[signed bytes, age ms]...], more?]   and you lack these
  *     B -> A  [5, ...]                        the wanted ones; then the next [3], if there was more
  *     G -> B  [6]                             a guest asks for everything
+ *         or  [10, query]                     or for excerpts (excerpt.h); needs SKILL_V0_7
  *     B -> G  [7, [[signed bytes, age ms, rtt us]...], more?]
  *     G -> B  [1], [4], [5, [], false]        later, on a link that was kept: only what changed; a guest gives nothing
  *
@@ -93,6 +94,10 @@ link_id exchange_with(struct exchange *exchange, msec now, const struct dial *di
 void exchange_keep(struct exchange *exchange);
 bool exchange_again(struct exchange *exchange, msec now, struct outbox *out);
 link_id exchange_kept(const struct exchange *exchange);   /* the link that exchange_again uses; 0: none */
+
+/* For guests that keep no link: later rounds ask for excerpts, if the peer supports that. query: copied; empty: whole entries. */
+void exchange_set_query(struct exchange *exchange, struct bytes query);
+struct bytes exchange_query(const struct exchange *exchange);   /* borrowed */
 
 /* For guests that must know which member lists whom. It is called for each peer of a full list that the catalog has. */
 struct exchange_watcher {

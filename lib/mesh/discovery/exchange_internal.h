@@ -10,6 +10,7 @@
 #define DISCOVERY_EXCHANGE_INTERNAL_H
 
 #include "core/base/queue.h"
+#include "mesh/discovery/excerpt.h"
 #include "mesh/discovery/exchange.h"
 #include "mesh/discovery/exchange_wire.h"
 
@@ -50,6 +51,7 @@ struct exchange_session {
 	struct exchange_scope scope;   /* the ids that lists are about */
 	bool has_after;
 	struct id after;               /* lists and serving: everything up to this id is settled */
+	struct excerpt *excerpt;       /* serving: what the guest asked for; owned; NULL: whole entries */
 	struct entry **give;           /* entries to go, kept: give[give_at .. give_count) */
 	size_t give_count;
 	size_t give_capacity;
@@ -74,6 +76,7 @@ struct exchange {
 	enum exchange_pace pace;
 	bool keeps;                    /* guests: the next of their links whose round ends is kept */
 	struct exchange_session *kept;   /* that link; NULL: none */
+	struct buffer query;           /* guests: see exchange_set_query */
 	struct number_table sessions;   /* link id -> struct exchange_session */
 	struct id_table neighbours;    /* peer -> struct exchange_neighbour */
 	struct queue facts;            /* struct exchange_fact */

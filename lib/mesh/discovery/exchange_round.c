@@ -96,14 +96,17 @@ void exchange_round_give_nothing(struct exchange_session *session)
 	session->give_count = session->give_capacity = session->give_at = 0;
 }
 
-static bool put_entry(const struct exchange *exchange, struct exchange_frame *frame, const struct catalog_peer *peer)
+/* excerpt: NULL for the whole entry. Returns false if the frame is full. */
+static bool put_entry(const struct exchange *exchange, struct exchange_frame *frame, const struct catalog_peer *peer,
+	const struct excerpt *excerpt)
 {
-	struct bytes signed_bytes = blob_bytes(peer->entry->signed_bytes);
+	struct blob *entry = excerpt ? excerpt_of(excerpt, peer->entry) : blob_keep(peer->entry->signed_bytes);
+	bool has_room = exchange_wire_has_room(frame, blob_size(entry) + EXCHANGE_ENTRY_EXTRA_MAX);
 
-	if (!exchange_wire_has_room(frame, signed_bytes.size + EXCHANGE_ENTRY_EXTRA_MAX))
-		return false;
-	exchange_wire_put_entry(frame, signed_bytes, (uint64_t)age_of(exchange, peer), peer->rtt_us);
-	return true;
+	if (has_room)
+		exchange_wire_put_entry(frame, blob_bytes(entry), (uint64_t)age_of(exchange, peer), peer->rtt_us);
+	blob_drop(entry);
+	return has_room;
 }
 
 static void send_entries(struct exchange *exchange, struct exchange_session *session, struct outbox *out)
@@ -116,7 +119,7 @@ static void send_entries(struct exchange *exchange, struct exchange_session *ses
 		struct entry *entry = session->give[session->give_at];
 		const struct catalog_peer *peer = peer_table_get(&exchange->catalog->peers, &entry->card.peer);
 
-		if (may_be_given(exchange, peer) && !put_entry(exchange, &frame, peer))
+		if (may_be_given(exchange, peer) && !put_entry(exchange, &frame, peer, NULL))
 			break;
 		entry_drop(entry);
 	}
@@ -166,13 +169,18 @@ static void serve_entries(struct exchange *exchange, struct exchange_session *se
 	/* Continues by id, not by place, because the catalog may change while a slow guest is served. */
 	for (; at < peers->count; at++) {
 		const struct catalog_peer *peer = peer_table_at(peers, at);
+		bool is_listed = !peer->entry->is_goodbye && !peer->is_suspected &&
+			(!session->excerpt || excerpt_lists(session->excerpt, &peer->entry->card));
 
-		if (!peer->entry->is_goodbye && !peer->is_suspected && !put_entry(exchange, &frame, peer))
+		if (is_listed && !put_entry(exchange, &frame, peer, session->excerpt))
 			break;
 		done_up_to(session, peer_table_id(peers, at));
 	}
-	if (at == peers->count)
+	if (at == peers->count) {
 		session->state = SESSION_IDLE;
+		excerpt_free(session->excerpt);
+		session->excerpt = NULL;
+	}
 	send(exchange, session, exchange_wire_close(&frame, at < peers->count), out);
 }
 
@@ -243,7 +251,10 @@ void exchange_round_begin(struct exchange *exchange, struct exchange_session *se
 	session->state = SESSION_ASKED;
 	exchange->counters.rounds++;
 	if (exchange->options.guest && !session->is_listed) {
-		send(exchange, session, exchange_wire_plain(EXCHANGE_ASK_ALL), out);
+		bool finds = exchange->query.size > 0 && (session->link.skills & SKILL_V0_7) != 0;
+
+		send(exchange, session, finds ? exchange_wire_find(exchange_query(exchange)) : exchange_wire_plain(EXCHANGE_ASK_ALL),
+			out);
 		return;
 	}
 	session->cut = catalog_cut(exchange->catalog, exchange->now);
@@ -585,10 +596,16 @@ static enum error on_entries(struct exchange *exchange, struct exchange_session 
 	return OK;
 }
 
-static enum error on_ask_all(struct exchange *exchange, struct exchange_session *session, struct outbox *out)
+static enum error on_ask(struct exchange *exchange, struct exchange_session *session, const struct exchange_message *message,
+	struct outbox *out)
 {
 	if (session_is_ours(session) || session->state != SESSION_IDLE)
 		return ERROR_MALFORMED;
+	if (message->kind == EXCHANGE_FIND) {
+		session->excerpt = excerpt_new(exchange->catalog, message->query);
+		if (!session->excerpt)
+			return ERROR_MALFORMED;
+	}
 	start_over(session);
 	session->is_guests = true;
 	session->state = SESSION_SERVING;
@@ -619,7 +636,8 @@ enum error exchange_round_receive(struct exchange *exchange, struct exchange_ses
 	case EXCHANGE_ALL:
 		return on_entries(exchange, session, message, out);
 	case EXCHANGE_ASK_ALL:
-		return on_ask_all(exchange, session, out);
+	case EXCHANGE_FIND:
+		return on_ask(exchange, session, message, out);
 	}
 	return ERROR_MALFORMED;
 }

@@ -120,9 +120,9 @@ static void get_message(struct cbor *in, struct exchange_message *message)
 	/* Number of fields after the kind, by kind. */
 	static const size_t fields_of[] = {[EXCHANGE_DIGEST] = 3, [EXCHANGE_EQUAL] = 0, [EXCHANGE_LIST] = 2,
 		[EXCHANGE_WANT] = 1, [EXCHANGE_GIVE] = 2, [EXCHANGE_ASK_ALL] = 0, [EXCHANGE_ALL] = 2,
-		[EXCHANGE_SUMS] = 2, [EXCHANGE_DIFFER] = 2};
+		[EXCHANGE_SUMS] = 2, [EXCHANGE_DIFFER] = 2, [EXCHANGE_FIND] = 1};
 
-	if (kind < EXCHANGE_DIGEST || kind > EXCHANGE_DIFFER || fields != fields_of[kind] + 1) {
+	if (kind < EXCHANGE_DIGEST || kind > EXCHANGE_FIND || fields != fields_of[kind] + 1) {
 		cbor_fail(in);
 		return;
 	}
@@ -133,6 +133,10 @@ static void get_message(struct cbor *in, struct exchange_message *message)
 	}
 	if (kind == EXCHANGE_SUMS || kind == EXCHANGE_DIFFER) {
 		get_buckets(in, message);
+		return;
+	}
+	if (kind == EXCHANGE_FIND) {
+		message->query = cbor_bytes(in);
 		return;
 	}
 	if (fields > 1)
@@ -215,6 +219,16 @@ struct blob *exchange_wire_sums(unsigned bits, const uint64_t *sum)
 struct blob *exchange_wire_differ(const struct exchange_scope *scope)
 {
 	return put_buckets(EXCHANGE_DIFFER, scope->bits, bytes_of(scope->open, (size_t)1 << scope->bits >> 3));
+}
+
+struct blob *exchange_wire_find(struct bytes query)
+{
+	struct buffer out = {0};
+
+	cbor_put_array(&out, 2);
+	cbor_put_uint(&out, EXCHANGE_FIND);
+	cbor_put_bytes(&out, query);
+	return finish(&out);
 }
 
 struct blob *exchange_wire_plain(enum exchange_kind kind)

@@ -16,7 +16,8 @@ enum exchange_kind {
 	EXCHANGE_ASK_ALL,
 	EXCHANGE_ALL,
 	EXCHANGE_SUMS,
-	EXCHANGE_DIFFER
+	EXCHANGE_DIFFER,
+	EXCHANGE_FIND
 };
 
 /* A subset of all ids: those whose first `bits` bits are the number of an open bucket. bits 0: all ids. */
@@ -45,6 +46,7 @@ struct exchange_message {
 	uint64_t count;                /* DIGEST: entries */
 	struct bytes sums;             /* SUMS: 8 bytes each, big-endian, 1 << scope.bits of them; borrowed */
 	struct exchange_scope scope;   /* SUMS: bits alone; DIFFER */
+	struct bytes query;            /* FIND: see excerpt.h; borrowed */
 	struct exchange_item *item;    /* LIST and WANT: ids ascend */
 	size_t item_count;
 	bool more;                     /* LIST, GIVE, ALL; then there is at least one item */
@@ -57,6 +59,7 @@ void exchange_wire_fini(struct exchange_message *message);
 struct blob *exchange_wire_digest(uint64_t cut, const struct catalog_digest *digest, uint64_t count);
 struct blob *exchange_wire_sums(unsigned bits, const uint64_t *sum);
 struct blob *exchange_wire_differ(const struct exchange_scope *scope);
+struct blob *exchange_wire_find(struct bytes query);
 struct blob *exchange_wire_plain(enum exchange_kind kind);   /* EQUAL, ASK_ALL */
 
 /* A list under construction. With only its kind set, it is empty. exchange_wire_close ends it. */

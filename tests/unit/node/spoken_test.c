@@ -9,6 +9,7 @@
 #include "stores/locks/lock_state.h"
 #include "mesh/discovery/announce_wire.h"
 #include "mesh/discovery/entry.h"
+#include "mesh/discovery/excerpt.h"
 #include "mesh/discovery/exchange_wire.h"
 #include "mesh/discovery/refresh.h"
 #include "consensus/member/group_wire.h"
@@ -445,6 +446,15 @@ static void say_detailed_follow(void)
 		.position = 2, .term = 4, .ends = ENDS_PREFIX | ENDS_KEY}), read_reply);
 }
 
+static void say_find(void)
+{
+	struct buffer query = {0};
+
+	excerpt_encode_query(&(struct excerpt_query){"map", "users", 16, {"cut off"}}, &query);
+	say("catalog-sync", EXCHANGE_FIND, exchange_wire_find(buffer_bytes(&query)), read_exchange);
+	buffer_fini(&query);
+}
+
 static void the_bytes_of_version_2_stay_as_they_are(void **state)
 {
 	struct keypair pair = {.seed = {1, 2, 3}};
@@ -477,6 +487,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_item(&(struct report_item){REPORT_SIZE, .size = {named("group"), 1, UINT64_MAX}});
 	say_item(&(struct report_item){REPORT_BACKLOG, .backlog.delay = {DELAY_KEY_LIMIT, 1, 2}});
 	say_item(&(struct report_item){REPORT_ACCOUNT, .account = {1, {2, 3, 4, 5, 6, 7, 8, 9}}});
+	say_find();
 	speech_end(&speech);
 	entry_drop(entry);
 }

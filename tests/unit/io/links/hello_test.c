@@ -293,11 +293,54 @@ static void a_later_release_is_understood_as_long_as_it_speaks_our_version(void 
 	}
 }
 
+static struct bytes own_query(void *self)
+{
+	return *(const struct bytes *)self;
+}
+
+static struct blob *echo_query(void *self, struct bytes query)
+{
+	(void)self;
+	return blob_copy(query);
+}
+
+static void a_query_looks_like_padding_and_selects_the_answer(void **state)
+{
+	const struct id id = network();
+	const struct hello_keys keys = hello_keys(&id);
+	const struct hello_speaker self = speaker();
+	const struct bytes none = {.size = 0}, whole = bytes_of_text("whole entry");
+	uint8_t longest[HELLO_QUERY_MAX];
+	struct bytes query = bytes_of(memset(longest, 'q', sizeof longest), sizeof longest);
+	const struct hello_lookup lookup = {own_query, echo_query, &query};
+	struct blob *plain = hello_seal(&keys, &self, none), *asking = hello_seal_lookup(&keys, &self, none, &lookup, NULL);
+	struct buffer entry = {0};
+	struct hello_query asked;
+
+	(void)state;
+	assert_int_equal(blob_size(asking), blob_size(plain));
+	assert_int_equal(hello_open(&keys, &self, blob_bytes(asking), &entry), OK);
+	assert_int_equal(entry.size, 0);
+	for (int has_query = 0; has_query < 2; has_query++) {
+		hello_open_query(&keys, &self, blob_bytes(has_query ? asking : plain), &asked);
+		struct blob *answer = hello_seal_lookup(&keys, &self, whole, &lookup, &asked);
+		assert_int_equal(hello_open(&keys, &self, blob_bytes(answer), &entry), OK);
+		assert_true(bytes_equal(buffer_bytes(&entry), has_query ? query : whole));
+		hello_open_query(&keys, &self, blob_bytes(answer), &asked);
+		assert_int_equal(asked.size, 0);
+		buffer_fini(&entry);
+		blob_drop(answer);
+	}
+	blob_drop(plain);
+	blob_drop(asking);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_is_said_is_heard),
 		cmocka_unit_test(who_is_seen_hears_where),
+		cmocka_unit_test(a_query_looks_like_padding_and_selects_the_answer),
 		cmocka_unit_test(anything_else_is_malformed),
 		cmocka_unit_test(a_proof_is_bound_to_all_it_should_be),
 		cmocka_unit_test(a_stranger_sees_no_byte_of_the_network_or_the_entry),

@@ -1,0 +1,19 @@
+/*
+ * node_lookup.h - lets a client of one store ask for excerpts (discovery/excerpt.h) instead of whole entries.
+ */
+#ifndef NODE_NODE_LOOKUP_H
+#define NODE_NODE_LOOKUP_H
+
+#include "mesh/discovery/excerpt.h"
+#include "node/node.h"
+
+/*
+ * For guests that do not call node_stay: later hellos and answers to node_ask are excerpts, unless the peer's version is older.
+ * query: borrowed; NULL: whole entries again. A guest that verifies signatures must not call it.
+ */
+void node_lookup_set(struct node *node, const struct excerpt_query *query);
+struct bytes node_lookup_query(const struct node *node); /* encoded, for our hellos; borrowed; empty: none */
+/* Returns what our hello presents to a client with this query; the caller drops it. NULL: the entry of node_hello. */
+struct blob *node_lookup_hello(const struct node *node, struct bytes query);
+
+#endif

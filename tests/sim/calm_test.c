@@ -1,10 +1,11 @@
 /*
- * calm_test.c - a large network in which nothing changes sends little, and still notices every failure.
+ * calm_test.c - a network in which nothing changes sends little, and still notices every failure.
  */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -37,7 +38,7 @@ static void calm_down(struct sim *sim)
 	sim_run_until(sim, sim->now + 2000 + (msec)rng_below(&sim->faults, ANNOUNCE_QUIET));
 }
 
-static struct sim *calm_world(uint64_t seed, size_t nodes)
+static struct sim *joined_world(uint64_t seed, size_t nodes)
 {
 	struct sim_options options = sim_defaults;
 
@@ -49,6 +50,13 @@ static struct sim *calm_world(uint64_t seed, size_t nodes)
 	struct sim *sim = sim_new(&options);
 	spread_grow(sim, 0);
 	sim_run_until(sim, 10000);
+	return sim;
+}
+
+static struct sim *calm_world(uint64_t seed, size_t nodes)
+{
+	struct sim *sim = joined_world(seed, nodes);
+
 	calm_down(sim);
 	return sim;
 }
@@ -87,6 +95,30 @@ static void idle_nodes_send_little_and_never_expire(void **state)
 			assert_in_range(sim->now - peer->heard_at, 0, ANNOUNCE_INTERVAL_MAX + ANNOUNCE_JITTER_MAX);
 	}
 	sim_free(sim);
+}
+
+static void idle_gossip_of_a_small_network_ignores_the_size_of_entries(void **state)
+{
+	char tag[64];
+
+	(void)state;
+	for (size_t nodes = 3; nodes <= ANNOUNCE_SMALL; nodes += 3) {
+		struct sim *sim = joined_world(nodes, nodes);
+
+		for (size_t i = 0; i < nodes; i++) {
+			for (unsigned number = 0; number < 300; number++) {
+				snprintf(tag, sizeof tag, "as large as a store %u", number);
+				node_add_tag(sim->node[i].node, sim->now, tag);
+			}
+			sim_turn(sim, &sim->node[i]);
+		}
+		sim_run_until(sim, sim->now + CALM_WITHIN);
+		uint64_t size = bytes(sim);
+		sim_run_until(sim, sim->now + CATALOG_PURGE_AFTER);
+		assert_in_range(bytes(sim) - size, 1, 250 * nodes * CATALOG_PURGE_AFTER / 1000);
+		assert_true(sim_agreed(sim));
+		sim_free(sim);
+	}
 }
 
 static void a_crash_is_noticed_within_one_ping_interval(void **state)
@@ -175,6 +207,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(idle_nodes_send_little_and_never_expire),
+		cmocka_unit_test(idle_gossip_of_a_small_network_ignores_the_size_of_entries),
 		cmocka_unit_test(a_crash_is_noticed_within_one_ping_interval),
 		cmocka_unit_test(a_host_with_many_nodes_is_noticed),
 		cmocka_unit_test(a_short_pause_drops_no_node),

@@ -402,7 +402,7 @@ static void nothing_is_delivered_between_adoption_and_review(void **state)
 /* In the child. Returns the socket, or -1. */
 static int dial_session(const struct unix_session *wanted, const struct id *id, struct unix_session *out)
 {
-	const struct unix_identity identity = {hello_keys(&network), *id, &no_entry};
+	const struct unix_identity identity = {.keys = hello_keys(&network), .id = *id, .entry = &no_entry};
 	const struct unix_target target = {network, node_id, PROTOCOL_GROUPS, TIMEOUT_MS};
 
 	*out = *wanted;

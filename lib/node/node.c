@@ -171,9 +171,11 @@ void node_met(struct node *node, msec now, const struct id *peer, const struct a
 		observe(node, peer, from);
 	if (node->asks > 0 && catalog_find(&node->catalog, peer))
 		node_fact_put(node, &(struct node_fact){.kind = NODE_GREETED, .peer = *peer});
-	if (result == CATALOG_NEW || result == CATALOG_UPDATED) {
-		announce_spread(node->announce, entry, node_outbox(node, PROTOCOL_ANNOUNCE));
-	}
+	/* Neighbours need an entry that is too old for gossip, to expand its next refresh. A large network waits for a round. */
+	if ((result == CATALOG_NEW || result == CATALOG_UPDATED) &&
+		!announce_spread_from(node->announce, NULL, entry, node_outbox(node, PROTOCOL_ANNOUNCE)) &&
+		node->catalog.live <= ANNOUNCE_SMALL)
+		exchange_hurry(node->exchange, now);
 	node_settle(node, now);
 }
 

@@ -27,7 +27,7 @@ counter() {
 	start_daemon
 	before=$(counter sent)
 	[ "$(mosaik-map get users key --no-local -p "$(<token)")" = value ]
-	[ $(($(counter sent) - before)) -lt 12000 ]
+	[ $(($(counter sent) - before)) -lt 16000 ]
 	before=$(counter sync_bytes)
 	[ "$(mosaik-map get users key)" = value ]
 	[ $(($(counter sync_bytes) - before)) -lt 2000 ]

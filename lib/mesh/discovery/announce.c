@@ -527,11 +527,6 @@ bool announce_spread_from(struct announce *announce, const struct id *from, stru
 	return true;
 }
 
-void announce_spread(struct announce *announce, struct entry *news, struct outbox *out)
-{
-	(void)announce_spread_from(announce, NULL, news, out);
-}
-
 void announce_heard(struct announce *announce, msec now, const struct id *peer, struct outbox *out)
 {
 	struct announce_link *link = id_table_get(&announce->neighbours, peer);

@@ -105,12 +105,10 @@ void announce_resolved(struct announce *announce, msec now, size_t number, struc
 /* Dials a peer once, without a retry, because it is probably there: one on the same host, for example. */
 void announce_add_hint(struct announce *announce, msec now, const struct dial *dial, struct outbox *out);
 
-/* Passes on news that the catalog took from a hello, unless it is too old for the neighbours. */
-void announce_spread(struct announce *announce, struct entry *news, struct outbox *out);
 /*
  * Passes on news that the catalog took from anti-entropy with `from`. The other neighbours get its name, and ask for it if the
  * tree does not bring it; if a lot of news comes at once, they get it whole. Returns false if the news is too old to be
- * announced: anti-entropy has to carry it on then (exchange_hurry).
+ * announced: anti-entropy has to carry it on then (exchange_hurry). from: NULL for the news of a hello, which all get whole.
  */
 bool announce_spread_from(struct announce *announce, const struct id *from, struct entry *news, struct outbox *out);
 

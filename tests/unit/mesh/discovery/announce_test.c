@@ -398,7 +398,7 @@ static void a_line_that_takes_nothing_is_not_filled(void **state)
 		newer = entry_sign(&entry->card, &(struct keypair){.public_key = entry->card.peer}, &fake_crypto);
 		entry_drop(entry);
 		catalog_put(&solo.catalog, solo.now, newer);
-		announce_spread(solo.announce, newer, &solo.out);
+		(void)announce_spread_from(solo.announce, NULL, newer, &solo.out);
 		entry_drop(newer);
 		while (outbox_next(&solo.out, &effect)) {
 			if (effect.link == 1)
@@ -408,7 +408,7 @@ static void a_line_that_takes_nothing_is_not_filled(void **state)
 	}
 	assert_in_range(sent, LINK_OUTSTANDING_MAX - FRAME_ANNOUNCE_MAX, LINK_OUTSTANDING_MAX);
 	announce_ops.sent(solo.announce, 1, sent, &solo.out);
-	announce_spread(solo.announce, announce_entry(solo.announce, solo.now), &solo.out);
+	(void)announce_spread_from(solo.announce, NULL, announce_entry(solo.announce, solo.now), &solo.out);
 	check(&solo);
 	solo_fini(&solo);
 }
@@ -431,9 +431,9 @@ static void old_news_is_kept_back(void **state)
 	catalog_put(&solo.catalog, solo.now, old);
 	catalog_put(&solo.catalog, solo.now, young);
 	catalog_put(&solo.catalog, solo.now, goodbye);
-	announce_spread(solo.announce, old, &solo.out);
+	(void)announce_spread_from(solo.announce, NULL, old, &solo.out);
 	assert_int_equal(drain(&solo).sends, 0);
-	announce_spread(solo.announce, young, &solo.out);
+	(void)announce_spread_from(solo.announce, NULL, young, &solo.out);
 	assert_int_equal(drain(&solo).sends, 2);
 	/* From anti-entropy: named, a moment later, to all but its source. */
 	announce_spread_from(solo.announce, &from, young, &solo.out);
@@ -444,7 +444,7 @@ static void old_news_is_kept_back(void **state)
 	assert_int_equal(counts.of_kind[ANNOUNCE_IHAVE], 1);
 	assert_true(message_id_equal(&counts.last.have[0].id,
 		&(struct message_id){.peer = young->card.peer, .version = young->card.version}));
-	announce_spread(solo.announce, goodbye, &solo.out);
+	(void)announce_spread_from(solo.announce, NULL, goodbye, &solo.out);
 	assert_int_equal(drain(&solo).sends, 2);
 	entry_drop(old);
 	entry_drop(young);

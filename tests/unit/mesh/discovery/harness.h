@@ -426,7 +426,7 @@ static inline void member_meets(struct world *world, struct member *member, stru
 		catalog_put_signed(&member->catalog, world->now, blob_bytes(hello->signed_bytes), &result, &news), OK);
 	member->out.protocol = PROTOCOL_ANNOUNCE;
 	if (news != NULL)
-		announce_spread(member->announce, news, &member->out);
+		(void)announce_spread_from(member->announce, NULL, news, &member->out);
 }
 
 static inline void deliver_linked(struct world *world, const struct happening *happening)

@@ -78,7 +78,7 @@ static void a_refutation_travels_although_it_is_old(void **state)
 	announce_set_wall(solo.announce, solo.now, WALL + 2 * (msec)ANNOUNCE_DRIFT_MAX);
 	say(&solo, link_of(1), &suspicion);
 	assert_int_equal(catalog_put(&solo.catalog, solo.now, refutation), CATALOG_UPDATED);
-	announce_spread(solo.announce, refutation, &solo.out);
+	(void)announce_spread_from(solo.announce, NULL, refutation, &solo.out);
 	assert_int_equal(drain(&solo).sends, ANNOUNCE_NEIGHBOURS_MAX);
 	say(&solo, link_of(2), &suspicion);
 	assert_int_equal(drain(&solo).sent_to, link_of(2));

@@ -16,6 +16,7 @@
 #include "io/links/hello.h"
 #include "node/report.h"
 #include "consensus/raft/raft_wire.h"
+#include "consensus/service/beat_wire.h"
 #include "consensus/service/bond_wire.h"
 #include "consensus/service/client_wire.h"
 #include "streams/protocol/stream_wire.h"
@@ -73,6 +74,22 @@ static enum error read_bond(struct bytes message)
 {
 	struct group_hello out;
 	return bond_wire_kind(message) != 0 ? bond_wire_decode(message, &out) : ERROR_MALFORMED;
+}
+
+static enum error read_remember(struct bytes message)
+{
+	struct beat_remember out;
+	return beat_wire_decode_remember(message, &out);
+}
+
+static enum error read_beat(struct bytes message)
+{
+	struct beat_reader reader;
+	struct beat_repeat out;
+
+	for (beat_wire_open(&reader, message); beat_wire_next(&reader, &out);)
+		continue;
+	return cbor_end(&reader.in);
 }
 
 static enum error read_group(struct bytes message)
@@ -230,6 +247,11 @@ static void say_bonds(void)
 	say("bond", BOND_HELLO, bond_wire_hello(&hello), read_bond);
 	say("bond", BOND_PING, bond_wire_sign(BOND_PING), read_bond);
 	say("bond", BOND_PONG, bond_wire_sign(BOND_PONG), read_bond);
+	say("bond", BOND_REMEMBER, beat_wire_remember(&(struct beat_remember){TOPIC_CLOCK, 300, bytes_of_text("m")}), read_remember);
+	struct beat_writer beat = {0};
+	beat_wire_add(&beat, &(struct beat_repeat){.alias = 300});
+	beat_wire_add(&beat, &(struct beat_repeat){299, 40, bytes_of_text("t")});
+	say("bond", BOND_BEAT, beat_wire_finish(&beat, 7), read_beat);
 }
 
 static void say_profile(void)

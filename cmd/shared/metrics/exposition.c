@@ -4,9 +4,11 @@
 #include "cmd/shared/metrics/exposition.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "mesh/access/access_policy.h"
+#include "core/base/check.h"
 #include "core/base/memory.h"
 
 struct exposed {
@@ -18,6 +20,7 @@ struct exposed {
 	uint64_t jobs_lost, jobs_retrying, jobs_age; /* the age is in seconds */
 	uint64_t memory, quota; /* from the SIZE item of a group */
 	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
+	size_t labels_at, labels_size; /* in the text of all labels; see print_items */
 };
 
 /* ---- metrics ---- */
@@ -263,7 +266,8 @@ void exposition_fini(struct exposition *exposition)
 
 static void print_label(const char *name, struct bytes value, FILE *out)
 {
-	fprintf(out, "%s=\"", name);
+	fputs(name, out);
+	fputs("=\"", out);
 	for (size_t i = 0; i < value.size; i++) {
 		if (value.data[i] == '\\' || value.data[i] == '"')
 			putc('\\', out);
@@ -293,45 +297,75 @@ static void print_labels(const struct card *card, enum report_kind kind, const s
 }
 
 /* Label sets must be unique, so of stores that differ only in their types or keys, only the first is printed. */
-static bool is_duplicate(const struct exposition *exposition, const struct card *card, size_t at)
+static void drop_namesakes(struct exposition *exposition, const struct card *card)
 {
-	const char *name = card_name(card, &exposition->item[at].subject), *other;
-	struct group_name read = group_name_read(name ? name : ""), earlier;
+	struct id_table seen = {0};
+	size_t kept = 0;
 
-	for (size_t i = 0; name && i < at; i++) {
-		other = exposition->item[i].item.kind == REPORT_GROUP ? card_name(card, &exposition->item[i].subject) : NULL;
-		earlier = group_name_read(other ? other : "");
-		if (other && bytes_equal(read.kind, earlier.kind) && bytes_equal(read.name, earlier.name))
-			return true;
+	for (size_t i = 0; i < exposition->count; i++) {
+		const struct exposed *one = &exposition->item[i];
+		const char *listed = one->item.kind == REPORT_GROUP ? card_name(card, &one->subject) : NULL;
+
+		if (listed) {
+			struct id key = group_name_key(listed);
+
+			if (id_table_get(&seen, &key))
+				continue;
+			id_table_put(&seen, &key, exposition);
+		}
+		exposition->item[kept++] = *one;
 	}
-	return false;
+	exposition->count = kept;
+	id_table_fini(&seen);
 }
 
-static void print_metric(const struct exposition *exposition, const struct metric *metric, const struct card *card, FILE *out)
+static void print_metric(const struct exposition *exposition, const struct metric *metric, const char *labels, FILE *out)
 {
 	size_t size = strlen(metric->name), total = sizeof "_total" - 1;
 	bool is_counter = size > total && strcmp(metric->name + size - total, "_total") == 0, is_first = true;
+	bool is_msec = strstr(metric->name, "_seconds_total") != NULL;
 
 	for (size_t i = 0; i < exposition->count; i++) {
-		const struct report_item *item = &exposition->item[i].item;
+		const struct exposed *one = &exposition->item[i];
 		uint64_t value;
 
-		memcpy(&value, (const char *)&exposition->item[i] + metric->field, sizeof value);
-		if (item->kind != metric->of || value == UINT64_MAX ||
-			(item->kind == REPORT_GROUP && is_duplicate(exposition, card, i)))
+		memcpy(&value, (const char *)one + metric->field, sizeof value);
+		if (one->item.kind != metric->of || value == UINT64_MAX)
 			continue;
 		if (is_first)
 			fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metric->name, metric->help, metric->name,
 				is_counter ? "counter" : "gauge");
 		is_first = false;
 		fputs(metric->name, out);
-		if (has_labels(item->kind))
-			print_labels(card, item->kind, &exposition->item[i].subject, out);
-		if (strstr(metric->name, "_seconds_total"))
+		fwrite(labels + one->labels_at, 1, one->labels_size, out);
+		if (is_msec)
 			fprintf(out, " %.3f\n", (double)value / 1000);
 		else
 			fprintf(out, " %" PRIu64 "\n", value);
 	}
+}
+
+/* An item has many series, so its labels are formatted once. */
+static void print_items(struct exposition *exposition, const struct card *card, FILE *out)
+{
+	char *labels = NULL;
+	size_t size = 0;
+	FILE *file = open_memstream(&labels, &size);
+
+	ASSERT(file != NULL);
+	for (size_t i = 0; i < exposition->count; i++) {
+		struct exposed *one = &exposition->item[i];
+
+		one->labels_at = size;
+		if (has_labels(one->item.kind))
+			print_labels(card, one->item.kind, &one->subject, file);
+		fflush(file);
+		one->labels_size = size - one->labels_at;
+	}
+	fclose(file);
+	for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++)
+		print_metric(exposition, &metrics[i], labels, out);
+	free(labels);
 }
 
 static void print_backlog_labels(const struct backlogs *backlogs, const struct catalog *catalog, const struct backlog_row *row,
@@ -441,8 +475,8 @@ static void drop_repeated_labels(struct backlogs *backlogs)
 
 void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out)
 {
-	for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++)
-		print_metric(exposition, &metrics[i], card, out);
+	drop_namesakes(exposition, card);
+	print_items(exposition, card, out);
 	print_version(exposition->version, out);
 	print_absent(&exposition->absent, out);
 	for (size_t i = 0; i < exposition->backlogs.count; i++)

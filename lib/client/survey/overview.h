@@ -63,6 +63,7 @@ struct overview_store {
 	struct id_table replicas;    /* struct overview_replica, by peer */
 	size_t listed_replicas; /* those whose card lists the store */
 	/* The summary. */
+	const struct overview_store *namesakes, *next_namesake; /* a list of the stores of this kind and name, by id */
 	const struct overview_replica *source;   /* has the most authoritative report; NULL: no replica has answered */
 	struct group_status status;         /* of that report, corrected by the others */
 	bool is_split;

@@ -475,11 +475,20 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 	return running >= quorum ? &no_quorum_unserved : &no_quorum;
 }
 
-static bool are_namesakes(const struct overview_store *a, const struct overview_store *b)
+static void link_namesakes(struct overview *overview)
 {
-	struct group_name one = overview_store_name(a), other = overview_store_name(b);
+	struct id_table last = {0};
 
-	return a != b && a->listed && bytes_equal(one.kind, other.kind) && bytes_equal(one.name, other.name);
+	TABLE_EACH (struct overview_store, store, &overview->stores) {
+		struct id key = store->listed ? group_name_key(store->listed) : store->id;
+		struct overview_store *before = id_table_get(&last, &key);
+
+		store->namesakes = before ? before->namesakes : store;
+		if (before)
+			before->next_namesake = store;
+		id_table_put(&last, &key, store);
+	}
+	id_table_fini(&last);
 }
 
 /* A replica with a mistyped option forms a store of its own, and more replicas of that store would not help. */
@@ -487,9 +496,8 @@ static void judge_unborn(struct overview *overview, const struct overview_store 
 {
 	char who[LABEL_SIZE];
 
-	TABLE_EACH (const struct overview_store, other, &overview->stores) {
-		if (!are_namesakes(store, other) ||
-			(other->status.voters == 0 && other->replicas.count < store->replicas.count))
+	for (const struct overview_store *other = store->namesakes; other; other = other->next_namesake) {
+		if (other == store || (other->status.voters == 0 && other->replicas.count < store->replicas.count))
 			continue;
 		overview_add_problem(overview, &unborn_namesake,
 			"%s on %s has no voters yet, and differs from another store of that name", label,
@@ -576,8 +584,8 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 
 	if (!store->listed || !store->source || overview_is_protected(&store->source->report))
 		return;
-	TABLE_EACH (const struct overview_store, other, &overview->stores) {
-		if (other->source && overview_is_protected(&other->source->report) && are_namesakes(store, other)) {
+	for (const struct overview_store *other = store->namesakes; other; other = other->next_namesake) {
+		if (other->source && overview_is_protected(&other->source->report)) {
 			overview_add_problem(overview, &unprotected,
 				"%s requires tickets, but %s serves an unprotected store of that name",
 				store_label(store, label),
@@ -622,11 +630,8 @@ static void judge_stream_names(struct overview *overview)
 
 		if (!store->source || !is_stream(store))
 			continue;
-		for (size_t n = 0; n < i; n++) {
-			const struct overview_store *other = overview->stores.slot[n].value;
-
-			if (other->source && store->status.voters > 0 && other->status.voters > 0 &&
-				are_namesakes(store, other))
+		for (const struct overview_store *other = store->namesakes; other != store; other = other->next_namesake) {
+			if (other->source && store->status.voters > 0 && other->status.voters > 0)
 				overview_add_problem(overview, &stream_namesake, "%s exists twice, on %s and on %s",
 					store_label(store, label),
 					overview_node_label(&store->source->node->peer, store->source->node->host, who),
@@ -844,6 +849,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	struct id_table explained = {0};
 
 	overview->locks = OVERVIEW_UNKNOWN;
+	link_namesakes(overview);
 	judge_isolation(overview);
 	for (size_t i = 0; i < count; i++)
 		require_store(overview, required[i], &explained);

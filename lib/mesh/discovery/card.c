@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "core/base/search.h"
 #include "core/base/text.h"
 #include "core/wire/limits.h"
 
@@ -123,11 +124,10 @@ void card_set_host(struct card *card, const char *host)
 /* First name whose id is not below `id`. */
 static size_t name_lower(const struct card *card, const struct id *id)
 {
-	size_t at = 0;
+	size_t low = 0, high = card->name_count;
 
-	while (at < card->name_count && id_compare(&card->name[at].id, id) < 0)
-		at++;
-	return at;
+	SEARCH_FIRST(low, high, middle, id_compare(&card->name[middle].id, id) < 0);
+	return low;
 }
 
 static void name_remove(struct card *card, size_t at)

@@ -19,6 +19,14 @@ struct group_name group_name_read(const char *listed)
 	};
 }
 
+struct id group_name_key(const char *listed)
+{
+	struct group_name read = group_name_read(listed);
+	struct id kind = id_hash(read.kind);
+
+	return id_derive(&kind, read.name);
+}
+
 bool group_name_matches(const char *listed, const char *kind, const char *name, const char **types)
 {
 	struct group_name read = group_name_read(listed);

@@ -5,7 +5,7 @@
 #ifndef DISCOVERY_GROUP_NAME_H
 #define DISCOVERY_GROUP_NAME_H
 
-#include "core/base/bytes.h"
+#include "core/base/id.h"
 
 struct group_name {
 	struct bytes kind;               /* "group" for a plain one */
@@ -15,6 +15,8 @@ struct group_name {
 
 /* Borrowed from `listed`, which may be any text: other peers wrote it. */
 struct group_name group_name_read(const char *listed);
+/* A table key that is equal for groups of the same kind and name, whatever their types. */
+struct id group_name_key(const char *listed);
 
 /* Returns whether `listed` is a group of this kind and name; *types: what follows, or "". */
 bool group_name_matches(const char *listed, const char *kind, const char *name, const char **types);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "mesh/discovery/replica_note.h"
 #include "core/base/memory.h"
 #include "core/base/table.h"
 #include "cmd/shared/client/view.h"
@@ -86,7 +87,7 @@ void print_way(struct listing *listing, size_t column, enum way way)
 /* Returns the text that this card gives for an id; empty: not known. */
 static struct bytes name_of(const struct card *card, const struct id *id)
 {
-	const char *name = card_name(card, id);
+	const char *name = replica_note_stream_name(card, id);
 
 	return name ? bytes_of_text(name) : (struct bytes){NULL, 0};
 }
@@ -94,8 +95,8 @@ static struct bytes name_of(const struct card *card, const struct id *id)
 struct bytes print_name_of(const struct catalog *catalog, const struct id *id)
 {
 	CATALOG_EACH (peer, catalog)
-		if (card_name(&peer->entry->card, id))
-			return bytes_of_text(card_name(&peer->entry->card, id));
+		if (name_of(&peer->entry->card, id).size > 0)
+			return name_of(&peer->entry->card, id);
 	return bytes_of_text("");
 }
 

@@ -39,11 +39,15 @@ static void list(struct stream_delivery *delivery, msec now, uint64_t term)
 {
 	struct node *node = delivery->options.node;
 	struct id note = replica_note_id(&delivery->stream);
+	struct card *card = announce_card(node->announce);
 	char text[REPLICA_NOTE_SIZE];
 
-	(void)node_card_insert(node, now, &announce_card(node->announce)->streams, delivery->options.name);
+	(void)node_card_insert(node, now, &card->streams, delivery->options.name);
+	if (!id_set_has(&card->tags, &delivery->stream))
+		card_set_rank(card, &delivery->stream, RANK_OF_COPY);
 	replica_note_text(&delivery->options.group, term, text);
 	node_note_set(node, now, &note, text);
+	card_set_rank(card, &note, RANK_OF_STORE);
 }
 
 static void report_pause(struct stream_delivery *delivery, msec now, bool is_paused)

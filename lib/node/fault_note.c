@@ -27,6 +27,7 @@ void fault_note_publish(struct node *node, const char *kind, const char *name)
 	while (fault && (strcmp(fault->kind, kind) != 0 || strcmp(fault->name, name) != 0))
 		fault = fault->next;
 	node_note_set(node, node->now, &note, fault ? fault->text : NULL);
+	card_set_rank(announce_card(node->announce), &note, RANK_OF_FAULT);
 }
 
 bool fault_note_find(const struct catalog *catalog, const char *kind, const char *name, char out[FAULT_NOTE_SIZE])

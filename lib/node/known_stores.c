@@ -109,6 +109,7 @@ void known_publish_origin(struct node *node, msec now, const struct id *subject,
 
 	snprintf(text, sizeof text, "%c%" PRIx64, origin.is_on_disk ? 'd' : 'm', origin.created);
 	node_note_set(node, now, &note, origin.created != 0 ? text : NULL);
+	card_set_rank(announce_card(node->announce), &note, RANK_OF_ORIGIN);
 }
 
 static struct known_origin origin_of(const struct card *card, const struct id *subject)

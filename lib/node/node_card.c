@@ -7,6 +7,8 @@
 
 #include "node/node_internal.h"
 
+#define ENTRY_IS_FULL(effect) "the catalog entry of this node is full, so " effect ". Serve fewer stores, or use shorter names"
+
 static bool is_among(const struct id *id, const char *const *tag, size_t count)
 {
 	struct id other;
@@ -54,4 +56,24 @@ void node_note_set(struct node *node, msec now, const struct id *id, const char 
 		return;
 	card_set_name(card, id, text);
 	announce_changed(node->announce, now);
+}
+
+void node_card_review(struct node *node, msec now)
+{
+	const struct catalog_peer *own = catalog_find(&node->catalog, &node->catalog.self);
+	unsigned left_out = own ? own->entry->left_out : 0;
+	static const char hides_stores[] = ENTRY_IS_FULL("clients cannot find some of its stores");
+	static const char hides_origins[] = ENTRY_IS_FULL("status may not notice that a store has lost its data");
+	const char *fault = NULL;
+
+	if (left_out & 1u << RANK_OF_STORE)
+		fault = hides_stores;
+	else if (left_out & 1u << RANK_OF_ORIGIN)
+		fault = hides_origins;
+	if (fault == node->entry_fault)
+		return;
+	node->entry_fault = fault;
+	node_set_trouble(node, "catalog entry", fault);
+	if (fault)
+		log_event(node->options.log, LOG_WARN, now, "catalog", "%s", fault);
 }

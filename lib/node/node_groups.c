@@ -158,6 +158,7 @@ void node_show_group(struct node *node, msec now, const struct id *group, const 
 	if (id_set_add(&card->groups, group)) {
 		if (join->name && (join->is_common || !node->options.no_names))
 			card_set_name(card, group, join->name);
+		card_set_rank(card, group, join->is_common ? RANK_OF_NODE : RANK_OF_STORE);
 		if (join->has_machine)
 			id_set_add(&card->machines, group);
 		announce_changed(node->announce, now);

@@ -73,6 +73,7 @@ struct node {
 	struct reports *reports;
 	struct node_traffic traffic;
 	struct node_trouble *troubles;
+	const char *entry_fault;       /* see node_card_review; NULL: none */
 	struct known_stores known_stores;
 	struct holder_table holders;
 	struct own_replicas replicas;
@@ -84,6 +85,8 @@ struct node {
 	size_t seed_capacity;
 	msec started_at;
 	struct id_table name_checks;   /* group -> struct name_check *, of node_names.c */
+	uint64_t names_revision;       /* of the catalog, when they were last reviewed */
+	msec names_due;                /* the earliest of their deadlines */
 	struct id_table probes;        /* peer -> struct probe *, of node_probe.c */
 	struct node_client *clients;
 	struct node_client *woken;     /* the clients that may have facts or deadlines; both lists have the newest first */
@@ -157,6 +160,9 @@ void node_tickets_changed(struct node *node, msec now);     /* after a change of
 void node_judge_groups(struct node *node, msec now);        /* the part of node_judge_all for groups and clients */
 void node_quit_all_groups(struct node *node, msec now);
 void node_show_group(struct node *node, msec now, const struct id *group, const struct node_group *join);   /* in our entry */
+
+/* node_card.c: reports a fault if the entry that was just signed lacks names that other nodes need. */
+void node_card_review(struct node *node, msec now);
 
 /* node_names.c: groups with checks_name. node_names_add takes the place of node_show_group. */
 void node_names_add(struct node *node, msec now, const struct id *group, const struct node_group *join);

@@ -352,6 +352,7 @@ static bool settle_announce(struct node *node, msec now)
 		break;
 	case ANNOUNCE_ENTRY_SIGNED:
 		meet_ourselves(node, now);
+		node_card_review(node, now);
 		return true;   /* the driver asks for node_hello once a turn */
 	}
 	node_fact_put(node, &told);

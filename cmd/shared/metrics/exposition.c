@@ -10,6 +10,7 @@
 #include "mesh/access/access_policy.h"
 #include "core/base/check.h"
 #include "core/base/memory.h"
+#include "mesh/discovery/replica_note.h"
 
 struct exposed {
 	struct report_item item;
@@ -241,7 +242,7 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 
 void exposition_add_remote(struct exposition *exposition, const struct card *from, const struct report_backlog *backlog)
 {
-	const char *name = card_name(from, &backlog->stream);
+	const char *name = replica_note_stream_name(from, &backlog->stream);
 	char stream[ID_SHORT_SIZE], peer[ID_SHORT_SIZE];
 
 	backlogs_add(&exposition->backlogs, &from->peer, backlog);
@@ -279,7 +280,7 @@ static void print_label(const char *name, struct bytes value, FILE *out)
 /* Uses the short id if there is no name, as with --no-names. */
 static void print_labels(const struct card *card, enum report_kind kind, const struct id *id, FILE *out)
 {
-	const char *name = card_name(card, id);
+	const char *name = kind == REPORT_GROUP ? card_name(card, id) : replica_note_stream_name(card, id);
 	char short_id[ID_SHORT_SIZE];
 
 	id_format_short(id, short_id);

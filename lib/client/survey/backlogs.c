@@ -9,6 +9,7 @@
 #include "core/base/check.h"
 #include "core/base/memory.h"
 #include "core/base/minmax.h"
+#include "mesh/discovery/replica_note.h"
 #include "node/holders.h"
 
 static bool is_same_group(const struct backlog_row *a, const struct backlog_row *b)
@@ -255,7 +256,7 @@ const char *backlogs_stream_name(const struct catalog *catalog, const struct bac
 
 	if (row->name[0])
 		return row->name;
-	return peer ? card_name(&peer->entry->card, &row->stream) : NULL;
+	return peer ? replica_note_stream_name(&peer->entry->card, &row->stream) : NULL;
 }
 
 const char *backlogs_group_name(const struct backlog_row *row)

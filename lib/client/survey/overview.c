@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/memory.h"
+#include "mesh/discovery/replica_note.h"
 
 static void keep_text(char *out, size_t size, struct bytes text)
 {
@@ -105,7 +106,7 @@ void overview_add_absent(struct id_table *table, const struct report_absent *ite
 static void add_stream(struct overview *overview, struct overview_node *node, const struct card *card, const struct id *id)
 {
 	struct overview_stream *stream = id_table_get(&overview->streams, id);
-	const char *name = card_name(card, id);
+	const char *name = replica_note_stream_name(card, id);
 
 	if (!stream) {
 		stream = memory_new(sizeof *stream);

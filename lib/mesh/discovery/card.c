@@ -144,12 +144,20 @@ void card_set_name(struct card *card, const struct id *id, const char *text)
 
 	if (at < card->name_count && id_equal(&card->name[at].id, id))
 		name_remove(card, at);
-	if (text == NULL || !card_is_name(bytes_of_text(text)) || card->name_count >= CARD_NAMES_MAX)
+	if (text == NULL || !card_is_name(bytes_of_text(text)))
 		return;
 	card->name = memory_resize(card->name, (card->name_count + 1) * sizeof(*card->name));
 	memmove(card->name + at + 1, card->name + at, (card->name_count - at) * sizeof(*card->name));
 	card->name[at] = (struct card_name){.id = *id, .text = memory_copy_text(text)};
 	card->name_count++;
+}
+
+void card_set_rank(struct card *card, const struct id *id, enum card_rank rank)
+{
+	size_t at = name_lower(card, id);
+
+	if (at < card->name_count && id_equal(&card->name[at].id, id))
+		card->name[at].rank = rank;
 }
 
 const char *card_name(const struct card *card, const struct id *id)
@@ -198,7 +206,6 @@ void card_check(const struct card *card)
 		ASSERT(blob_size(card->ticket[i].data) <= ENTRY_TICKET_MAX);
 		ASSERT(i == 0 || id_compare(&card->ticket[i - 1].id, &card->ticket[i].id) < 0);
 	}
-	ASSERT(card->name_count <= CARD_NAMES_MAX);
 	for (size_t i = 0; i < card->name_count; i++) {
 		ASSERT(card_is_name(bytes_of_text(card->name[i].text)));
 		ASSERT(i == 0 || id_compare(&card->name[i - 1].id, &card->name[i].id) < 0);

@@ -15,7 +15,7 @@
  * room that is left.
  */
 #define CARD_TICKETS_MAX 4
-#define CARD_NAMES_MAX 3072   /* one for every id of the three sets */
+#define CARD_NAMES_MAX 3072   /* in an entry; a card may have more before it is signed */
 
 /* Lexicographic and strictly increasing for one peer. Wall-clock milliseconds, but only the order counts. */
 struct version {
@@ -30,8 +30,19 @@ static inline int version_compare(const struct version *a, const struct version 
 	return a->update < b->update ? -1 : a->update > b->update;
 }
 
+/* A full entry leaves out the names of the highest rank first. The rank is not sent. */
+enum card_rank {
+	RANK_OF_NODE,                  /* tags, locks, and whatever has no other rank */
+	RANK_OF_STORE,                 /* clients need it to find a store */
+	RANK_OF_ORIGIN,                /* other nodes need it to notice that a store was replaced */
+	RANK_OF_FAULT,                 /* the node's report has it too */
+	RANK_OF_COPY,                  /* another name of the entry contains it */
+	CARD_RANKS
+};
+
 struct card_name {
 	struct id id;
+	enum card_rank rank;
 	char *text;                    /* UTF-8, at most ENTRY_NAME_MAX bytes */
 };
 
@@ -66,10 +77,10 @@ bool card_equal(const struct card *a, const struct card *b);   /* all but the ve
 void card_set_addresses(struct card *card, const struct address *address, size_t count);   /* copied */
 
 /*
- * Sets the text behind an id; NULL removes it. Names only help people, so a text that is no name (card_is_name), or one
- * too many, is left out, and the id stands alone.
+ * Sets the text of an id, with RANK_OF_NODE. NULL, or a text that is no name (card_is_name), removes it.
  */
 void card_set_name(struct card *card, const struct id *id, const char *text);
+void card_set_rank(struct card *card, const struct id *id, enum card_rank rank);   /* does nothing if the id has no name */
 const char *card_name(const struct card *card, const struct id *id);            /* NULL: unknown; borrowed */
 /* Copied. NULL, or what is no name of at most ENTRY_HOST_MAX bytes: nothing is said. */
 void card_set_host(struct card *card, const char *host);

@@ -45,28 +45,39 @@ static size_t encoded_size(const struct card_name *name)
 	return cbor_bytes_head(head, ID_SIZE) + ID_SIZE + cbor_bytes_head(head, size) + size;
 }
 
-/* Names are for people; everything else in a card is bounded so that it fits (card.h). */
-static void leave_out_names(struct card *card, size_t excess)
+/* Frees at least `excess` bytes, and keeps at most CARD_NAMES_MAX names. All other fields are bounded, and fit (card.h). */
+static void leave_out_names(struct entry *entry, size_t excess)
 {
-	ASSERT(card->name_count > 0);
-	while (excess > 0) {
-		struct card_name last = card->name[card->name_count - 1];
-		size_t freed = encoded_size(&last);
+	struct card *card = &entry->card;
+	size_t count = card->name_count, freed = 0;
 
-		excess = excess > freed ? excess - freed : 0;
-		card_set_name(card, &last.id, NULL);
-		ASSERT(excess == 0 || card->name_count > 0);
+	for (unsigned rank = CARD_RANKS; rank-- > 0;) {
+		for (size_t i = card->name_count; i-- > 0 && (freed < excess || count > CARD_NAMES_MAX);) {
+			if (card->name[i].rank != rank)
+				continue;
+			freed += encoded_size(&card->name[i]);
+			count--;
+			entry->left_out |= (uint8_t)(1u << rank);
+			memory_free(card->name[i].text);
+			card->name[i].text = NULL;
+		}
 	}
+	count = 0;
+	for (size_t i = 0; i < card->name_count; i++)
+		if (card->name[i].text)
+			card->name[count++] = card->name[i];
+	card->name_count = count;
 }
 
 static void put_fitting_body(struct entry *entry, struct buffer *body)
 {
 	size_t most = ENTRY_SIZE_MAX - ENVELOPE_MAX;
 
+	leave_out_names(entry, 0);
 	entry_wire_put_body(&entry->card, entry->is_goodbye, body);
 	if (body->size <= most)
 		return;
-	leave_out_names(&entry->card, body->size - most);
+	leave_out_names(entry, body->size - most);
 	buffer_clear(body);
 	entry_wire_put_body(&entry->card, entry->is_goodbye, body);
 	ASSERT(body->size <= most);

@@ -26,12 +26,13 @@ struct entry_mark entry_mark(const struct id *peer, const struct version *versio
 struct entry {
 	uint32_t references;
 	bool is_goodbye;               /* card then has network, peer and version only */
+	uint8_t left_out;              /* by entry_sign: bit 1 << rank is set if a name of that rank did not fit */
 	struct card card;
 	struct blob *signed_bytes;     /* as it is passed on */
 	struct entry_mark mark;        /* of its peer and version */
 };
 
-/* Copies the card; card->peer is pair->public_key. If it exceeds ENTRY_SIZE_MAX, names are left out, the last ids first. */
+/* Copies the card; card->peer is pair->public_key. Names beyond ENTRY_SIZE_MAX or CARD_NAMES_MAX are left out by rank. */
 struct entry *entry_sign(const struct card *card, const struct keypair *pair, const struct crypto *crypto);
 struct entry *entry_sign_goodbye(const struct card *card, const struct keypair *pair, const struct crypto *crypto);
 

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "mesh/discovery/group_name.h"
+
 struct id replica_note_id(const struct id *stream)
 {
 	return id_derive(stream, bytes_of_text("replica"));
@@ -41,4 +43,15 @@ bool replica_note_is_listed(const struct catalog *catalog, const struct id *stre
 		if (replica_note_read(&peer->entry->card, stream, &note))
 			return true;
 	return false;
+}
+
+const char *replica_note_stream_name(const struct card *card, const struct id *stream)
+{
+	const char *name = card_name(card, stream);
+	struct replica_note note;
+
+	if (name || !replica_note_read(card, stream, &note))
+		return name;
+	name = card_name(card, &note.group);
+	return name ? (const char *)group_name_read(name).name.data : NULL; /* a stream is listed without types */
 }

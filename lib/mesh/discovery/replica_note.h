@@ -22,5 +22,7 @@ void replica_note_text(const struct id *group, uint64_t term, char out[REPLICA_N
 bool replica_note_read(const struct card *card, const struct id *stream,
 	struct replica_note *out); /* false: it is no replica */
 bool replica_note_is_listed(const struct catalog *catalog, const struct id *stream); /* by any peer */
+/* Use it instead of card_name for streams: a full entry names only a replica's group. The result is borrowed; NULL: unknown. */
+const char *replica_note_stream_name(const struct card *card, const struct id *stream);
 
 #endif

@@ -462,6 +462,43 @@ static void the_largest_card_fits(void **state)
 	card_fini(&card);
 }
 
+/* Signs `count` names of this size, whose ranks alternate, and returns entry.left_out. */
+static unsigned sign_ranked_names(unsigned count, size_t size)
+{
+	struct keypair pair = fake_pair(1);
+	struct card card = fake_card(1, 1, 1);
+	char name[ENTRY_NAME_MAX + 1] = "";
+	struct entry *back = NULL;
+	unsigned missing = 0;
+
+	memset(name, 'x', size);
+	for (unsigned i = 0; i < count; i++) {
+		struct id id = id_hash(bytes_of(&i, sizeof i));
+
+		card_set_name(&card, &id, name);
+		card_set_rank(&card, &id, (enum card_rank)(i % CARD_RANKS));
+	}
+	assert_int_equal(card.name_count, count);
+	struct entry *entry = entry_sign(&card, &pair, &fake_crypto);
+
+	assert_int_equal(entry_decode(blob_bytes(entry->signed_bytes), &fake_crypto, &back), OK);
+	for (size_t i = 0; i < count; i++)
+		missing |= card_name(&back->card, &card.name[i].id) ? 0 : 1u << card.name[i].rank;
+	assert_int_equal(entry->left_out, missing);
+	entry_drop(back);
+	entry_drop(entry);
+	card_fini(&card);
+	return missing;
+}
+
+static void a_full_entry_leaves_out_names_by_rank(void **state)
+{
+	(void)state;
+	assert_int_equal(sign_ranked_names(CARD_NAMES_MAX, 1), 0);
+	assert_int_equal(sign_ranked_names(CARD_NAMES_MAX + 1, 1), 1u << RANK_OF_COPY);
+	assert_int_equal(sign_ranked_names(1200, ENTRY_NAME_MAX), 1u << RANK_OF_COPY | 1u << RANK_OF_FAULT);
+}
+
 static void references_are_counted(void **state)
 {
 	struct entry *entry = fake_entry(1, 1, 1);
@@ -492,6 +529,7 @@ int main(void)
 		cmocka_unit_test(addresses_are_checked),
 		cmocka_unit_test(names_are_checked),
 		cmocka_unit_test(the_largest_card_fits),
+		cmocka_unit_test(a_full_entry_leaves_out_names_by_rank),
 		cmocka_unit_test(references_are_counted),
 	};
 

@@ -222,6 +222,7 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 	groups_timer_set(hosted->groups, &hosted->timer,
 		msec_min(group_deadline(hosted->group), follow_deadline(hosted)));
 	memory_budget_update(hosted);
+	list_move(&hosted->groups->stirred, &hosted->stirred);
 }
 
 static void settle_touched(struct groups *groups, msec now, struct outbox *out)
@@ -446,6 +447,7 @@ struct groups *groups_new(const struct groups_options *options)
 	list_init(&groups->oversized);
 	list_init(&groups->touched);
 	list_init(&groups->due_beats);
+	list_init(&groups->stirred);
 	groups->tickets_version = 1;
 	groups->review_wall = MSEC_NEVER;
 	return groups;
@@ -464,6 +466,7 @@ static void hosted_free(struct hosted *hosted)
 	while (hosted->bonds.count > 0)
 		bond_free(hosted->bonds.slot[0].value);
 	id_table_fini(&hosted->bonds);
+	list_remove(&hosted->stirred);
 	history_fini(&hosted->history);
 	prefix_index_fini(&hosted->parked);
 	groups_timer_set(hosted->groups, &hosted->timer, MSEC_NEVER);
@@ -518,6 +521,7 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 		.hello_version = group_hello_version(group), .history.floor = status.position, .timer.kind = TIMER_GROUP};
 	list_init(&hosted->touched_place);
 	list_init(&hosted->clients);
+	list_init(&hosted->stirred);
 	list_init(&hosted->feeding);
 	list_init(&hosted->ungranted);
 	list_init(&hosted->follows);
@@ -657,8 +661,19 @@ void groups_turn(struct groups *groups, msec now, const struct id *group, struct
 {
 	struct hosted *hosted = id_table_get(&groups->hosted, group);
 
-	if (hosted)
-		settle(hosted, now, out);
+	if (!hosted)
+		return;
+	settle(hosted, now, out);
+	list_remove(&hosted->stirred);
+}
+
+bool groups_next_stirred(struct groups *groups, struct id *out)
+{
+	if (list_is_empty(&groups->stirred))
+		return false;
+	*out = LIST_OF(groups->stirred.next, struct hosted, stirred)->id;
+	list_remove(groups->stirred.next);
+	return true;
 }
 
 void groups_persisted(struct groups *groups, msec now, const struct groups_done *done, struct outbox *out)

@@ -91,6 +91,8 @@ bool groups_take_admissions_changed(struct groups *groups);
 
 /* Sends out what follows from requests of group.h to this group. To be called after any such request from outside. */
 void groups_turn(struct groups *groups, msec now, const struct id *group, struct outbox *out);
+/* Returns, once each, the groups that have had an input or a timeout since their last groups_turn. */
+bool groups_next_stirred(struct groups *groups, struct id *out);
 
 /*
  * For a node that is about to stop: new commands and questions of clients are answered with ERROR_NOT_LEADER, so that they certainly have

@@ -103,6 +103,7 @@ struct groups {
 	struct id_table channels;            /* struct beat_channel */
 	struct list due_beats;               /* those with a beat to send */
 	struct leader_move move[LEADER_MOVES_MAX];
+	struct list stirred;                 /* struct hosted; see groups_next_stirred */
 	struct request_table requests;       /* struct request, by our ticket */
 	uint64_t next_ticket;
 	size_t watchers;                     /* of all groups */
@@ -145,6 +146,7 @@ struct hosted {
 	struct groups *groups;
 	struct group *group;
 	struct id id;
+	struct list stirred;
 	struct id proof_key;
 	struct id name;                      /* hash of the name that members must have; zero: any */
 	const struct ticket_policy *policy;  /* NULL: no tickets are required */

@@ -191,6 +191,12 @@ void journal_task_start(struct journal *journal, struct journal_task *task, thre
 	thread_pool_submit(journal->options.loop, &task->work, work, after, journal);
 }
 
+bool journal_is_at_rest(const struct journal *journal)
+{
+	return !journal->writer.is_queued && !journal->aux_writer.is_queued && !journal->reader.is_queued &&
+		queue_is_empty(&journal->waiting) && queue_is_empty(&journal->parts);
+}
+
 void journal_task_wait(struct journal_task *task)
 {
 	if (task->is_running)

@@ -86,6 +86,7 @@ uint64_t journal_written(const struct journal *journal);   /* offset of the next
 uint64_t journal_synced(const struct journal *journal);    /* offset after the last synced record */
 bool journal_is_idle(const struct journal *journal);       /* every batch was synced and returned */
 bool journal_is_full(const struct journal *journal);       /* batches or offsets are waiting for disk space */
+bool journal_is_at_rest(const struct journal *journal);    /* no read or write is unfinished, and no part waits */
 bool journal_lacks_files(const struct journal *journal); /* checks its directory and its oldest segment */
 struct spool_writes journal_writes(const struct journal *journal);
 void journal_drop_batches(struct queue *batches); /* struct journal_batch; frees the queue too */

@@ -384,6 +384,11 @@ int replica_journal_error(const struct replica_journal *self)
 	return self->place == FILES_IN_STEP ? self->forecast.error : replica_files_error(&self->files);
 }
 
+bool replica_journal_is_idle(const struct replica_journal *self)
+{
+	return self->place == FILES_ON_LOOP && journal_is_at_rest(self->files.journal);
+}
+
 uint64_t replica_journal_bytes(const struct replica_journal *self)
 {
 	return self->place == FILES_IN_STEP ? self->forecast.bytes : journal_measure(self->files.journal, 0).bytes;

@@ -33,6 +33,7 @@ msec replica_journal_deadline(const struct replica_journal *self);
 /* As `is_cutting` in the status. It stays true after a fatal error. */
 bool replica_journal_holds_log(const struct replica_journal *self);
 int replica_journal_error(const struct replica_journal *self); /* errno of a fatal error; 0: none */
+bool replica_journal_is_idle(const struct replica_journal *self); /* no disk operation is unfinished */
 uint64_t replica_journal_bytes(const struct replica_journal *self); /* in its segments */
 
 #endif

@@ -492,6 +492,8 @@ static void look_for_others(struct participant *participant)
 	while (!participant->told_others && (peer = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
 
+		if (id_set_has(&card->groups, &participant->id))
+			continue;   /* a node serves only one store of a kind and name */
 		for (size_t i = 0; i < card->name_count && !participant->told_others; i++) {
 			const struct card_name *listed = &card->name[i];
 

@@ -26,6 +26,7 @@
 #include "consensus/member/group_role.h"
 #include "io/os/needs.h"
 #include "node/node_memory.h"
+#include "node/store_schedule.h"
 #include "disk/raftlog/store_census.h"
 #include "disk/raftlog/store_judge_pool.h"
 
@@ -33,6 +34,7 @@
 #define REPLAY_STALL_MAX 10000           /* msec; see stores_are_replaying */
 #define OPEN_SIZE (UINT64_C(8) << 20)    /* bytes of buffers for each */
 #define ROOM_CHECK_EVERY 10000           /* msec; for a store that did not fit */
+#define ACTIVE_FOR 200                   /* msec after a fact; a write that finds the disk full causes no further fact */
 
 #define SLOW_OPEN ", and is large or waits for its disk"
 
@@ -53,6 +55,8 @@ struct served_store {
 	struct store_host host; /* first: see store_host_options */
 	struct served_store *next;
 	struct stores *stores;
+	struct scheduled_store scheduled;
+	msec active_until;
 	struct takeover *takeover;   /* STORE_TAKEN_OVER */
 	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
 	enum store_phase phase;
@@ -76,6 +80,7 @@ struct stores {
 	struct session *session;
 	const char *data;
 	struct served_store *first;
+	struct store_schedule schedule;
 	msec stop_at;                /* deadline of the shutdown; MSEC_NEVER: not stopping */
 	enum drain_mode drain;
 	bool has_checked_labels;
@@ -92,6 +97,7 @@ struct stores *stores_new(struct session *session, const char *data, struct key_
 	struct stores *stores = memory_new(sizeof *stores);
 
 	*stores = (struct stores){.session = session, .data = data, .key = key, .setup = setup, .stop_at = MSEC_NEVER};
+	store_schedule_init(&stores->schedule);
 	memory_claim_init(&stores->buffers, node_memory_account(runtime_node(session->runtime)), CLAIM_READS,
 		&session->identity.public_key);
 	return stores;
@@ -123,10 +129,16 @@ static bool is_queued(const struct served_store *store)
 	return is_untried(store) && !stays_closed(store);
 }
 
+static void wake(struct served_store *store)
+{
+	store_schedule_wake(&store->stores->schedule, &store->scheduled);
+}
+
 static void over(void *self, int status)
 {
 	struct served_store *store = self;
 
+	wake(store);
 	store->must_join |= status == EXIT_IO;
 	store->phase = status == EXIT_YES ? STORE_OVER : STORE_HALTED;   /* the error was already printed */
 }
@@ -471,6 +483,7 @@ static void opened(void *self, int status)
 		warn_of_new_options(store);
 	store_line_fini(&store->corrected);
 	store->phase = STORE_SERVED;
+	store_schedule_set_group(&store->stores->schedule, &store->scheduled, &store->host.participant.id);
 	store->opens_alone = false;
 	store->replayed_at = now;
 	if (store->stores->setup->list_fd < 0 || store->backoff > 0)
@@ -549,6 +562,7 @@ static void add(void *self, const struct store_line *line)
 	}
 	store = memory_new(sizeof *store);
 	*store = (struct served_store){.host.line = taken, .stores = stores, .is_configured = true};
+	store_schedule_add(&stores->schedule, &store->scheduled);
 	*slot = store;
 }
 
@@ -597,6 +611,7 @@ void stores_apply(struct stores *stores)
 
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		count++;
+		wake(store);
 		set_conflict_fault(store);
 		store->removal = (struct group_removal){0};
 		if (store->phase == STORE_SERVED || is_untried(store))
@@ -617,21 +632,37 @@ void stores_apply(struct stores *stores)
 
 /* ---- the node ---- */
 
-bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fact)
+static bool take_fact(struct served_store *store, msec now, const struct node_fact *fact)
 {
 	struct group_fact event;
 
+	if (store->takeover && takeover_on_fact(store->takeover, fact))
+		return true;
+	if (!is_open(store) || !store_host_fact(&store->host, now, fact, &event))
+		return false;
+	supervisor_on_fact(store->machine, now, &event);
+	blob_drop(event.bytes);
+	store->active_until = now + ACTIVE_FOR;
+	wake(store);
+	return true;
+}
+
+bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fact)
+{
 	if (!stores || stores->session->leaving)
 		return false;
-	for (struct served_store *store = stores->first; store; store = store->next) {
-		if (store->takeover && takeover_on_fact(store->takeover, fact))
-			return true;
-		if (!is_open(store) || !store_host_fact(&store->host, now, fact, &event))
-			continue;
-		supervisor_on_fact(store->machine, now, &event);
-		blob_drop(event.bytes);
-		return true;
+	if (fact->kind == NODE_GROUP || fact->kind == NODE_GROUP_PERSIST || fact->kind == NODE_GROUP_NAME) {
+		struct scheduled_store *found = store_schedule_find(&stores->schedule, &fact->group);
+
+		return found && take_fact(LIST_OF(found, struct served_store, scheduled), now, fact);
 	}
+	/* Most other facts are about consumers, whose streams are awake. */
+	LIST_EACH_OF (struct served_store, store, scheduled.place, &stores->schedule.awake)
+		if (take_fact(store, now, fact))
+			return true;
+	for (struct served_store *store = stores->first; store; store = store->next)
+		if (!list_is_linked(&store->scheduled.place) && take_fact(store, now, fact))
+			return true;
 	return false;
 }
 
@@ -690,42 +721,84 @@ static void close_machine(struct served_store *store)
 		set_trouble(store);
 }
 
+static void free_store(struct served_store *store)
+{
+	store_schedule_remove(&store->stores->schedule, &store->scheduled);
+	store_line_fini(&store->host.line);
+	store_line_fini(&store->corrected);
+	memory_free(store);
+}
+
+/* For STORE_OVER and STORE_HALTED. Returns false if the store is no longer configured, and was freed. */
+static bool close_store(struct served_store *store, msec now)
+{
+	struct stores *stores = store->stores;
+	struct served_store **slot = &stores->first;
+	bool has_failed = store->phase == STORE_HALTED;
+
+	end_takeover(store);
+	close_machine(store);
+	if (store->host.participant.session)
+		participant_close(&store->host.participant);
+	store_schedule_set_group(&stores->schedule, &store->scheduled, NULL);
+	store->host.participant = (struct participant){0};
+	store->phase = STORE_CLOSED;
+	store->retry_at = now + open_backoff.min;
+	if (store->is_configured) {
+		if (has_failed)
+			retry_later(store, now);
+		return true;
+	}
+	participant_faults_clear_io_error(stores->session, store->host.line.listed);
+	node_set_trouble(runtime_node(stores->session->runtime), store->host.line.listed, NULL);
+	while (*slot != store)
+		slot = &(*slot)->next;
+	*slot = store->next;
+	free_store(store);
+	return false;
+}
+
+static msec store_deadline(const struct served_store *store)
+{
+	msec due = msec_min(supervisor_deadline(store->machine), stream_member_deadline(store->host.stream));
+
+	if ((store->phase == STORE_CLOSED && !stays_closed(store) && may_open(store)) || store->phase == STORE_TOO_LARGE)
+		return msec_min(due, store->retry_at);
+	if (store->phase == STORE_OPENING)
+		return msec_min(due, store->slow_at);
+	if (store->phase == STORE_TAKEN_OVER)
+		return msec_min(due, takeover_deadline(store->takeover));
+	if (store->phase == STORE_SERVED && store->host.participant.group && !store->is_configured)
+		return msec_min(due, store->removal.due);
+	return msec_min(due, participant_deadline(&store->host.participant));
+}
+
+/* Whether only its group and its deadlines can give the store work. Threads, pipes and other stores do not wake it. */
+static bool may_sleep(const struct served_store *store, msec now)
+{
+	const struct participant *participant = &store->host.participant;
+
+	return store->phase == STORE_SERVED && store->is_configured && store->stores->drain == DRAIN_OFF && !store->machine &&
+		now >= store->active_until && !participant->history.job && stream_member_is_idle(store->host.stream);
+}
+
 void stores_turn(struct stores *stores, msec now)
 {
-	struct served_store **slot = stores ? &stores->first : NULL;
-
-	while (slot && *slot) {
-		struct served_store *store = *slot;
-		bool has_failed = store->phase == STORE_HALTED;
-
+	if (!stores)
+		return;
+	store_schedule_begin_turn(&stores->schedule, now, runtime_node(stores->session->runtime));
+	LIST_EACH_OF_SAFE (struct served_store, store, scheduled.place, &stores->schedule.awake) {
 		if (!store->is_configured)
 			remove_store(store, now);
-		if (store->phase == STORE_OVER || has_failed) {
-			end_takeover(store);
-			close_machine(store);
-			if (store->host.participant.session)
-				participant_close(&store->host.participant);
-			store->host.participant = (struct participant){0};
-			store->phase = STORE_CLOSED;
-			store->retry_at = now + open_backoff.min;
-			if (!store->is_configured) {
-				participant_faults_clear_io_error(stores->session, store->host.line.listed);
-				node_set_trouble(runtime_node(stores->session->runtime), store->host.line.listed, NULL);
-				*slot = store->next;
-				store_line_fini(&store->host.line);
-				store_line_fini(&store->corrected);
-				memory_free(store);
-				continue;
-			}
-			if (has_failed)
-				retry_later(store, now);
-		}
+		if ((store->phase == STORE_OVER || store->phase == STORE_HALTED) && !close_store(store, now))
+			continue;
 		store_turn(store, now);
-		slot = &store->next;
+		if (may_sleep(store, now))
+			store_schedule_sleep(&stores->schedule, now, &store->scheduled, store_deadline(store));
 	}
-	if (stores && stores->opening == 0)
+	if (stores->opening == 0)
 		end_batch(stores);
-	if (stores && !stores->has_checked_labels && stores->drain == DRAIN_OFF && stores_are_tried(stores)) {
+	if (!stores->has_checked_labels && stores->drain == DRAIN_OFF && stores_are_tried(stores)) {
 		stores->has_checked_labels = true;
 		data_label_warn_missing(stores->data);
 	}
@@ -745,6 +818,7 @@ bool stores_stop(struct stores *stores, msec now)
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		if (store->phase != STORE_SERVED || !store->host.participant.group)
 			continue;
+		wake(store);
 		is_done &= participant_handover_turn(&store->host.participant, now);
 		participant_turn(&store->host.participant, now);
 	}
@@ -757,6 +831,7 @@ void stores_drain(struct stores *stores, enum drain_mode mode)
 		return;
 	stores->drain = mode;
 	for (struct served_store *store = stores->first; store; store = store->next) {
+		wake(store);
 		if (mode == DRAIN_OFF)
 			store->is_drained = false;
 		if (is_untried(store))
@@ -776,9 +851,10 @@ static void survey_served(const struct served_store *store, msec now, struct dra
 
 void stores_survey(const struct stores *stores, msec now, struct drain_survey *survey)
 {
-	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
+	for (struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
 		const struct store_line *line = &store->host.line;
 
+		wake(store);
 		if (store->phase == STORE_SERVED && store->host.participant.group) {
 			if (store->is_configured) /* a removal sends its own probes */
 				group_drain_probe(store->host.participant.group, now, survey->began_at);
@@ -793,22 +869,12 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 
 msec stores_deadline(const struct stores *stores)
 {
-	msec due = stores ? stores->stop_at : MSEC_NEVER;
+	if (!stores)
+		return MSEC_NEVER;
+	msec due = msec_min(stores->stop_at, store_schedule_deadline(&stores->schedule));
 
-	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		if ((store->phase == STORE_CLOSED && !stays_closed(store) && may_open(store)) ||
-			store->phase == STORE_TOO_LARGE)
-			due = msec_min(due, store->retry_at);
-		else if (store->phase == STORE_OPENING)
-			due = msec_min(due, store->slow_at);
-		else if (store->phase == STORE_TAKEN_OVER)
-			due = msec_min(due, takeover_deadline(store->takeover));
-		else if (store->phase == STORE_SERVED && store->host.participant.group && !store->is_configured)
-			due = msec_min(due, store->removal.due);
-		else
-			due = msec_min(due, participant_deadline(&store->host.participant));
-	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		due = msec_min(due, msec_min(supervisor_deadline(store->machine), stream_member_deadline(store->host.stream)));
+	LIST_EACH_OF (const struct served_store, store, scheduled.place, &stores->schedule.awake)
+		due = msec_min(due, store_deadline(store));
 	return due;
 }
 
@@ -899,11 +965,10 @@ void stores_close(struct stores *stores)
 		store->host.participant.group = NULL;         /* the node has already left the network and all its groups */
 		if (store->host.participant.session)
 			participant_close(&store->host.participant);
-		store_line_fini(&store->host.line);
-		store_line_fini(&store->corrected);
-		memory_free(store);
+		free_store(store);
 	}
 	end_batch(stores);
+	store_schedule_fini(&stores->schedule);
 	memory_claim_fini(&stores->buffers);
 	memory_free(stores);
 }

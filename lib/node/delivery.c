@@ -304,6 +304,11 @@ msec delivery_due(const struct stream_delivery *delivery)
 	return delivery->producer != NULL ? msec_min(delivery->due, delivery->measure_at) : MSEC_NEVER;
 }
 
+bool delivery_has_consumers(const struct stream_delivery *delivery)
+{
+	return delivery->producer != NULL && producer_subscribers(delivery->producer) > 0;
+}
+
 void delivery_check(const struct stream_delivery *delivery, const uint64_t *committed_end)
 {
 	ASSERT((delivery->producer != NULL) == (committed_end != NULL));

@@ -63,6 +63,8 @@ bool delivery_on_fact(struct stream_delivery *delivery, msec now, const struct s
 void delivery_turn(struct stream_delivery *delivery, msec now); /* in every turn, after the facts */
 bool delivery_is_busy(const struct stream_delivery *delivery); /* see leader_is_busy */
 msec delivery_due(const struct stream_delivery *delivery);
+/* Their messages may need a turn, although they cause no fact. */
+bool delivery_has_consumers(const struct stream_delivery *delivery);
 /* Asserts the invariants. committed_end: the next offset of the stream; NULL: this replica does not lead. */
 void delivery_check(const struct stream_delivery *delivery, const uint64_t *committed_end);
 

@@ -13,6 +13,7 @@
 #include "consensus/member/group_admission.h"
 #include "consensus/member/group_annex.h"
 #include "disk/raftlog/store.h"
+#include "node/store_schedule.h"
 
 #define ARCHIVES_MAX 16   /* reported for one store */
 #define LIST_EVERY 500    /* msec */
@@ -303,7 +304,7 @@ static void check_disk(struct participant *participant, msec now)
 		disk.is_missing = store_is_missing(participant->store);
 		disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
 		disk.used += disk.is_measured ? participant->annex_bytes : 0;
-		participant->measure_at = now + MEASURE_EVERY;
+		participant->measure_at = store_schedule_next_poll(now + MEASURE_EVERY - STORE_POLL_EVERY);
 		group_set_disk(participant->group, &disk);
 	}
 	fault = group_own_condition(participant->group);

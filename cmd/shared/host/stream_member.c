@@ -178,6 +178,13 @@ msec stream_member_deadline(const struct stream_member *member)
 	return member->faults.hold_ends_at != 0 ? msec_min(due, member->faults.hold_ends_at) : due;
 }
 
+bool stream_member_is_idle(const struct stream_member *member)
+{
+	return !member ||
+		(is_running(member) && replica_journal_is_idle(member->files) &&
+			!delivery_has_consumers(member->readers.delivery));
+}
+
 bool stream_member_is_ready(const struct stream_member *member)
 {
 	return member && member->is_ready;

@@ -30,6 +30,8 @@ void stream_member_close(struct stream_member *member); /* for participant_optio
 bool stream_member_fact(struct stream_member *member, msec now, const struct node_fact *fact);
 void stream_member_turn(struct stream_member *member, msec now);
 msec stream_member_deadline(const struct stream_member *member);
+/* Whether it needs no turn until its deadline, its next fact or an input of its group. True for NULL. */
+bool stream_member_is_idle(const struct stream_member *member);
 
 bool stream_member_is_ready(const struct stream_member *member); /* it has caught up once */
 

@@ -103,6 +103,13 @@ static void review(struct node *node, msec now, struct name_check *check)
 		report(node, check, OK);
 }
 
+static void update_due(struct node *node)
+{
+	node->names_due = MSEC_NEVER;
+	TABLE_EACH (const struct name_check, check, &node->name_checks)
+		node->names_due = msec_min(node->names_due, check->due);
+}
+
 void node_names_add(struct node *node, msec now, const struct id *group, const struct node_group *join)
 {
 	struct name_check *check = memory_new(sizeof *check);
@@ -118,6 +125,7 @@ void node_names_add(struct node *node, msec now, const struct id *group, const s
 	if (has_history(node, group))
 		list(node, now, check);
 	review(node, now, check);
+	update_due(node);
 }
 
 void node_names_remove(struct node *node, const struct id *group)
@@ -128,28 +136,30 @@ void node_names_remove(struct node *node, const struct id *group)
 		return;
 	memory_free(check->name);
 	memory_free(check);
+	update_due(node);
 }
 
 void node_names_review(struct node *node, msec now)
 {
+	if (node->names_revision == node->catalog.revision && now < node->names_due)
+		return;
+	node->names_revision = node->catalog.revision;
 	TABLE_EACH (struct name_check, check, &node->name_checks)
 		if (!check->has_reported && (check->revision != node->catalog.revision || now >= check->due))
 			review(node, now, check);
+	update_due(node);
 }
 
 void node_names_recheck(struct node *node)
 {
+	node->names_revision = node->catalog.revision - 1;
 	for (size_t i = 0; i < node->name_checks.count; i++)
 		((struct name_check *)node->name_checks.slot[i].value)->revision = node->catalog.revision - 1;
 }
 
 msec node_names_deadline(const struct node *node)
 {
-	msec due = MSEC_NEVER;
-
-	for (size_t i = 0; i < node->name_checks.count; i++)
-		due = msec_min(due, ((const struct name_check *)node->name_checks.slot[i].value)->due);
-	return due;
+	return node->name_checks.count > 0 ? node->names_due : MSEC_NEVER;
 }
 
 void node_names_clear(struct node *node)

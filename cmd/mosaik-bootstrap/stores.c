@@ -151,6 +151,8 @@ static const char *why_unusable(const struct stores *stores, int status)
 
 	if (status == EXIT_REFUSED)
 		return "the host certificate does not allow it";
+	if (status == EXIT_SYSTEM)
+		return "the daemon lacks file descriptors, processes or memory";
 	if (status == EXIT_CONFIG)
 		return "its data has other options, another owner or a newer version";
 	return is_full ? "its data cannot be used, and its disk is full" : "its data cannot be used";

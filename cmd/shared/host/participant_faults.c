@@ -265,11 +265,16 @@ void participant_faults_set_io_error(const struct participant *participant, int 
 {
 	char text[ENTRY_NAME_MAX + 1];
 
-	if (error != EIO && error != EROFS && error != EUCLEAN && error != EFBIG)
-		return; /* the disk is not at fault */
-	snprintf(text, sizeof text, "%s '%.100s' cannot use its disk: %s. %s", participant->options.kind,
-		participant->options.name, strerror(error),
-		error == EFBIG ? "Raise the limit on file sizes (ulimit -f)" : "Check the disk");
+	if (error == EMFILE || error == ENFILE)
+		snprintf(text, sizeof text, "%s '%.100s' cannot open its files: %s. Raise %s", participant->options.kind,
+			participant->options.name, strerror(error),
+			error == EMFILE ? "ulimit -n, or LimitNOFILE= of the service" : "fs.file-max");
+	else if (error == EIO || error == EROFS || error == EUCLEAN || error == EFBIG)
+		snprintf(text, sizeof text, "%s '%.100s' cannot use its disk: %s. %s", participant->options.kind,
+			participant->options.name, strerror(error),
+			error == EFBIG ? "Raise the limit on file sizes (ulimit -f)" : "Check the disk");
+	else
+		return;
 	set_io_fault(participant->session, participant->listed, text);
 }
 

@@ -12,7 +12,7 @@
 
 #include "core/base/check.h"
 
-#define STORE_FILES 3
+#define STORE_FILES 10 /* a stream keeps 8 open, and needs more while it reads or changes segments */
 
 /* The first loop takes one descriptor, and then needs a pipe for signals. */
 void needs_loop(uv_loop_t *loop)

@@ -322,7 +322,9 @@ void groups_set_tickets(struct groups *groups, const struct card *own)
 
 void groups_set_wall(struct groups *groups, msec now, msec wall)
 {
-	if (groups->wall_ahead == wall - now)
+	const msec rounding = 2; /* of both clocks; it would make most turns visit every group */
+
+	if (wall - now >= groups->wall_ahead - rounding && wall - now <= groups->wall_ahead + rounding)
 		return;
 	groups->wall_ahead = wall - now;
 	for (size_t i = 0; i < groups->hosted.count; i++)

@@ -86,6 +86,7 @@ struct participant {
 	msec online_changed_at;          /* 0: never */
 	enum member_condition told_disk;        /* the disk fault that was last reported, or CONDITION_OK */
 	msec measure_at;                 /* when the disk is measured next */
+	struct participant_size size;
 	uint64_t annex_bytes;            /* set by the owner: its own files, which count as used by the store */
 	uint64_t snapshots;              /* how often the whole content was fetched, the last time at snapshot_version */
 	uint64_t snapshot_version;

@@ -12,12 +12,15 @@
 #include "cmd/shared/options/history_text.h"
 #include "consensus/member/group_admission.h"
 #include "consensus/member/group_annex.h"
+#include "consensus/member/group_role.h"
 #include "disk/raftlog/store.h"
 #include "node/store_schedule.h"
 
 #define ARCHIVES_MAX 16   /* reported for one store */
 #define LIST_EVERY 500    /* msec */
 #define MEASURE_EVERY 2000 /* msec */
+#define IDLE_AFTER 10000 /* msec without a change of the log */
+#define IDLE_SIZE_EVERY 30000 /* msec */
 
 /* The faults about the histories of one store. The archives follow these. */
 enum { FAULT_CONFLICT, FAULT_ARCHIVING, FAULT_FIRST_ARCHIVE };
@@ -290,6 +293,24 @@ void participant_faults_update_members(struct participant *participant)
 	store_set_replicated(participant->store, group_member_at(participant->group, 1, &second));
 }
 
+static void measure_disk(struct participant *participant, msec now, struct group_disk *disk)
+{
+	struct participant_size *size = &participant->size;
+	struct group_status status;
+
+	group_status_unhashed(participant->group, &status);
+	if (status.log_first != size->log_first || status.log_last != size->log_last || !disk->is_measured)
+		*size = (struct participant_size){.log_first = status.log_first,
+			.log_last = status.log_last,
+			.changed_at = now};
+	bool needs_size = now >= size->measure_at;
+
+	disk->is_measured = store_measure(participant->store, needs_size ? &size->bytes : NULL, &disk->free);
+	disk->used = size->bytes + participant->annex_bytes;
+	if (needs_size && now - size->changed_at >= IDLE_AFTER)
+		size->measure_at = now + IDLE_SIZE_EVERY;
+}
+
 static void check_disk(struct participant *participant, msec now)
 {
 	struct group_disk disk;
@@ -307,8 +328,7 @@ static void check_disk(struct participant *participant, msec now)
 		disk.is_full = is_full;
 		/* The replica keeps running until a write fails, because its memory may hold the last copy. */
 		disk.is_missing = store_is_missing(participant->store);
-		disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
-		disk.used += disk.is_measured ? participant->annex_bytes : 0;
+		measure_disk(participant, now, &disk);
 		participant->measure_at = store_schedule_next_poll(now + MEASURE_EVERY - STORE_POLL_EVERY);
 		group_set_disk(participant->group, &disk);
 	}

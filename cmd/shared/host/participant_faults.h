@@ -21,6 +21,14 @@ struct participant_history {
 	bool has_conflict;
 };
 
+/* The size of the store's own files, which is measured less often while its log does not change. */
+struct participant_size {
+	uint64_t bytes;
+	uint64_t log_first, log_last;
+	msec changed_at; /* when those were found to differ */
+	msec measure_at;
+};
+
 void participant_faults_find_archives(struct participant *participant, msec now);
 /* Handles the facts about histories and versions, and ignores all others. */
 void participant_faults_fact(struct participant *participant, msec now, const struct group_fact *fact);

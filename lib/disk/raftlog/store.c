@@ -491,11 +491,14 @@ bool store_measure(const struct store *store, uint64_t *used, uint64_t *availabl
 {
 	struct statvfs system;
 	struct stat file;
-	DIR *directory = statvfs(store->path, &system) == 0 ? opendir(store->path) : NULL;
 
-	if (!directory)
+	if (statvfs(store->path, &system) != 0)
 		return false;
 	*available = (uint64_t)system.f_bavail * system.f_frsize;
+	DIR *directory = used ? opendir(store->path) : NULL;
+
+	if (!directory)
+		return !used;
 	*used = 0;
 	for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
 		if (fstatat(dirfd(directory), entry->d_name, &file, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(file.st_mode))

@@ -93,7 +93,7 @@ void store_set_replicated(struct store *store, bool is_replicated);
  */
 bool store_is_missing(struct store *store);
 /* Measures the bytes that the store's files occupy, and those available on their file system. false: that failed. */
-bool store_measure(const struct store *store, uint64_t *used, uint64_t *available);
+bool store_measure(const struct store *store, uint64_t *used, uint64_t *available); /* used: may be NULL */
 /*
  * Closes the store in the thread pool, after the transaction under way; waiting requests are dropped. done() is not called
  * again. The loop must run until the store is closed. One without a loop is closed on return. NULL is fine.

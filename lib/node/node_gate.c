@@ -27,6 +27,7 @@ void node_gate_review(struct node *node, msec now)
 	unsigned level = level_latest();
 	const struct group *group;
 
+	node->gate_review = GATE_REVIEWED;
 	for (size_t n = 0; (group = hosted_at(node, n)) != NULL; n++)
 		if (group_gate(group, level) == GATE_CLOSED)
 			level = group_gate_level(group);
@@ -50,8 +51,11 @@ void node_gate_on_card(struct node *node, msec now, const struct card *card, boo
 		node_gate_review(node, now);
 }
 
+/* A review visits every group, so the facts of one turn share it. */
 void node_gate_on_fact(struct node *node, msec now, const struct group_fact *fact)
 {
-	if (fact->kind == GROUP_GATE_OPENED || fact->kind == GROUP_VOTERS || fact->kind == GROUP_ONLINE)
+	if (fact && (fact->kind == GROUP_GATE_OPENED || fact->kind == GROUP_VOTERS || fact->kind == GROUP_ONLINE))
+		node->gate_review = GATE_REVIEW_DUE;
+	if (node->gate_review == GATE_REVIEW_DUE && !groups_has_fact(node->groups))
 		node_gate_review(node, now);
 }

@@ -12,6 +12,7 @@
 void node_gate_review(struct node *node, msec now);
 /* These two call node_gate_review if the event can change its result. */
 void node_gate_on_card(struct node *node, msec now, const struct card *card, bool departed);
+/* Call it for every fact of the groups. fact: NULL for a request to persist. */
 void node_gate_on_fact(struct node *node, msec now, const struct group_fact *fact);
 
 #endif

@@ -269,12 +269,12 @@ bool node_next_group_fact(struct node *node, struct node_fact *fact)
 	} else {
 		fact->kind = NODE_GROUP;
 		fact->group_fact = told.fact;
-		node_gate_on_fact(node, node->now, &told.fact);
 		if (told.fact.kind == GROUP_ONLINE || told.fact.kind == GROUP_VOTERS || told.fact.kind == GROUP_DISSOLVED) {
 			publish_origin(node, node->now, &told.group);
 			own_replicas_review(node, &told.group);
 		}
 	}
+	node_gate_on_fact(node, node->now, told.kind == GROUPS_FACT ? &told.fact : NULL);
 	return true;
 }
 

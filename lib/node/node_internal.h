@@ -87,6 +87,7 @@ struct node {
 	struct id_table name_checks;   /* group -> struct name_check *, of node_names.c */
 	uint64_t names_revision;       /* of the catalog, when they were last reviewed */
 	msec names_due;                /* the earliest of their deadlines */
+	enum { GATE_REVIEWED, GATE_REVIEW_DUE } gate_review;   /* see node_gate_on_fact */
 	struct id_table probes;        /* peer -> struct probe *, of node_probe.c */
 	struct node_client *clients;
 	struct node_client *woken;     /* the clients that may have facts or deadlines; both lists have the newest first */

@@ -84,12 +84,12 @@ static enum error read_remember(struct bytes message)
 
 static enum error read_beat(struct bytes message)
 {
-	struct beat_reader reader;
+	struct beat_reader beat;
 	struct beat_repeat out;
 
-	for (beat_wire_open(&reader, message); beat_wire_next(&reader, &out);)
+	for (beat_wire_open(&beat, message); beat_wire_next(&beat, &out);)
 		continue;
-	return cbor_end(&reader.in);
+	return cbor_end(&beat.in);
 }
 
 static enum error read_group(struct bytes message)

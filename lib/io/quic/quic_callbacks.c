@@ -166,6 +166,8 @@ static int on_acked(ngtcp2_conn *conn, int64_t id, uint64_t offset, uint64_t siz
 		return 0;
 	stream->progress_at = quic->now;
 	size_t released = send_queue_acknowledge(&stream->queue, size);
+	if (stream->queue.flying == 0)
+		list_remove(&stream->in_flight_node);
 	if (stream->owner)
 		quic->options.ops->acked(quic->options.self, stream, released);
 	return 0;

@@ -336,6 +336,7 @@ enum error quic_connection_new(struct quic *quic, const struct quic_birth *birth
 	connection->dialled = birth->dial != NULL;
 	connection->born_at = quic->now;
 	list_init(&connection->streams);
+	list_init(&connection->in_flight);
 	list_init(&connection->sending);
 	list_init(&connection->dirty_node);
 	list_init(&connection->half_open_node);

@@ -156,6 +156,7 @@ struct quic_connection {
 	unsigned copies_left;           /* how many more packets go there, too */
 	nsec keep_alive_unused;         /* to a relay: the interval to restore when it carries nothing for us */
 	struct list streams;
+	struct list in_flight;          /* those with unacknowledged data; each store adds idle ones */
 	struct list sending;            /* streams with something to send, in turn */
 	uint64_t unfinished;           /* bytes sent of incomplete messages: the sum of queue.next_part of its streams */
 	struct quic_stream *urgent;     /* see quic_stream_make_urgent; NULL: none */
@@ -190,7 +191,7 @@ struct quic_stream {
 	struct window_meter meter;
 	nsec grows_from;                /* when its windows may begin to grow; 0: never */
 	struct list node;
-	struct list sending_node;
+	struct list sending_node, in_flight_node;
 	struct send_queue queue;
 	nsec progress_at;               /* while data is in flight: when it left, or was last acknowledged in part */
 	bool announced;                 /* the peer knows of it */

@@ -32,8 +32,8 @@ nsec quic_stalled_since(const struct quic_connection *connection)
 {
 	nsec since = UINT64_MAX;
 
-	LIST_EACH_OF (const struct quic_stream, stream, node, &connection->streams)
-		if (stream->queue.flying > 0 && !stream->reset && stream->progress_at < since)
+	LIST_EACH_OF (const struct quic_stream, stream, in_flight_node, &connection->in_flight)
+		if (!stream->reset && stream->progress_at < since)
 			since = stream->progress_at;
 	return since;
 }
@@ -81,8 +81,8 @@ static void check_blockage(struct quic_connection *connection)
 	nsec since = quic_stalled_since(connection);
 	path.stall.stalled_since = since == UINT64_MAX ? MSEC_NEVER : (msec)(since / NSEC_PER_MSEC);
 	path.stall.probe_timeout = (msec)(quic_probe_timeout(connection) / NSEC_PER_MSEC);
-	LIST_EACH (node, &connection->streams)
-		path.flying += LIST_OF(node, struct quic_stream, node)->queue.flying;
+	LIST_EACH_OF (const struct quic_stream, stream, in_flight_node, &connection->in_flight)
+		path.flying += stream->queue.flying;
 	if (black_hole_heard(&connection->blockage, now, &path))
 		quic_tell_asked(connection);
 }

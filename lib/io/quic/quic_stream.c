@@ -35,6 +35,7 @@ struct quic_stream *quic_stream_new(struct quic_connection *connection, int64_t 
 	*stream = (struct quic_stream){.connection = connection, .id = id, .announced = announced};
 	list_append(&connection->streams, &stream->node);
 	list_init(&stream->sending_node);
+	list_init(&stream->in_flight_node);
 	return stream;
 }
 
@@ -43,6 +44,7 @@ void quic_stream_free(struct quic_stream *stream)
 	if (stream->connection->urgent == stream)
 		stream->connection->urgent = NULL;
 	list_remove(&stream->node);
+	list_remove(&stream->in_flight_node);
 	list_remove(&stream->sending_node);
 	stream->connection->unfinished -= stream->queue.next_part;
 	quic_window_release(stream);

@@ -80,6 +80,8 @@ static void account(struct quic_stream *stream, size_t took, bool fin, bool full
 		connection->asked_at = connection->quic->now;
 	connection->unfinished -= stream->queue.next_part;
 	send_queue_advance(&stream->queue, took);
+	if (stream->queue.flying > 0 && !list_is_linked(&stream->in_flight_node))
+		list_append(&connection->in_flight, &stream->in_flight_node);
 	connection->unfinished += stream->queue.next_part;
 	if (!quic_stream_wants(stream)) {
 		list_remove(&stream->sending_node);

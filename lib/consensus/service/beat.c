@@ -178,7 +178,7 @@ void beat_send(struct bond *bond, enum group_topic topic, struct blob *message, 
 
 static enum error deliver(struct bond *bond, msec now, struct bytes message)
 {
-	groups_touch(bond->hosted);
+	groups_touch_quietly(bond->hosted);
 	return group_receive(bond->hosted->group, now, &bond->peer, LANE_CONTROL, message);
 }
 
@@ -208,6 +208,7 @@ static enum error deliver_repeat(const struct beat_slot *slot, msec now, const s
 		return deliver(slot->bond, now, remembered);
 	if (repeat->offset + repeat->patch.size > remembered.size)
 		return ERROR_MALFORMED;
+	groups_touch(slot->bond->hosted);
 	memcpy(patched, remembered.data, remembered.size);
 	memcpy(patched + repeat->offset, repeat->patch.data, repeat->patch.size);
 	return deliver(slot->bond, now, bytes_of(patched, remembered.size));

@@ -199,10 +199,16 @@ static void tell_hello(struct hosted *hosted, struct outbox *out)
 		bond_tell_hello(hosted->bonds.slot[i].value, out);
 }
 
-void groups_touch(struct hosted *hosted)
+void groups_touch_quietly(struct hosted *hosted)
 {
 	if (!list_is_linked(&hosted->touched_place))
 		list_append(&hosted->groups->touched, &hosted->touched_place);
+}
+
+void groups_touch(struct hosted *hosted)
+{
+	groups_touch_quietly(hosted);
+	list_move(&hosted->groups->stirred, &hosted->stirred);
 }
 
 /* Carries out all effects and facts that the group has after an input. */
@@ -222,7 +228,6 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 	groups_timer_set(hosted->groups, &hosted->timer,
 		msec_min(group_deadline(hosted->group), follow_deadline(hosted)));
 	memory_budget_update(hosted);
-	list_move(&hosted->groups->stirred, &hosted->stirred);
 }
 
 static void settle_touched(struct groups *groups, msec now, struct outbox *out)
@@ -688,5 +693,6 @@ void groups_persisted(struct groups *groups, msec now, const struct groups_done 
 		hosted->timed_since = 0;
 	}
 	group_persisted(hosted->group, now, done->token, done->status);
+	groups_touch(hosted);
 	settle(hosted, now, out);
 }

@@ -91,7 +91,7 @@ bool groups_take_admissions_changed(struct groups *groups);
 
 /* Sends out what follows from requests of group.h to this group. To be called after any such request from outside. */
 void groups_turn(struct groups *groups, msec now, const struct id *group, struct outbox *out);
-/* Returns, once each, the groups that have had an input or a timeout since their last groups_turn. */
+/* Returns, once each, the groups that have had a new input or a timeout since their last groups_turn. */
 bool groups_next_stirred(struct groups *groups, struct id *out);
 
 /*

@@ -193,6 +193,7 @@ struct hosted {
 };
 
 void groups_touch(struct hosted *hosted);    /* settles it at the end of the present call */
+void groups_touch_quietly(struct hosted *hosted);   /* the same for a repeated message, which need not wake the owner */
 void balance_tick(struct hosted *hosted, msec now);   /* after each tick of its group */
 
 /* ---- bonds ---- */

@@ -125,6 +125,29 @@ static void a_silent_group_is_not_vouched_for(void **state)
 	mesh_free(hosts.mesh);
 }
 
+static size_t count_stirred(struct hosts *hosts)
+{
+	size_t count = 0;
+
+	for (struct id group; groups_next_stirred(hosts->mesh->node[1].groups, &group);)
+		count++;
+	return count;
+}
+
+static void only_news_wake_the_owner_of_a_group(void **state)
+{
+	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
+
+	(void)state;
+	settle(&hosts, TOPIC_ANNEX, 1);
+	assert_int_equal(count_stirred(&hosts), GROUPS);
+	assert_int_equal(send_all(&hosts, TOPIC_ANNEX, 1), 1);
+	assert_int_equal(count_stirred(&hosts), 1); /* the carrier */
+	assert_int_equal(send_all(&hosts, TOPIC_ANNEX, 2), 1);
+	assert_int_equal(count_stirred(&hosts), GROUPS);
+	mesh_free(hosts.mesh);
+}
+
 static void the_beat_outlives_its_carrier_and_restarts_with_a_connection(void **state)
 {
 	struct hosts hosts = connect_hosts(1, SKILL_V0_7);
@@ -196,7 +219,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_changed_heartbeat_is_sent_in_full),
 		cmocka_unit_test(a_time_travels_in_the_beat), cmocka_unit_test(an_older_peer_gets_every_message_in_full),
-		cmocka_unit_test(a_silent_group_is_not_vouched_for),
+		cmocka_unit_test(a_silent_group_is_not_vouched_for), cmocka_unit_test(only_news_wake_the_owner_of_a_group),
 		cmocka_unit_test(the_beat_outlives_its_carrier_and_restarts_with_a_connection),
 		cmocka_unit_test(no_message_arrives_after_a_later_one),
 		cmocka_unit_test(a_patch_beyond_its_message_is_malformed)};

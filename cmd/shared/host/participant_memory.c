@@ -19,14 +19,13 @@
 #define FIND_EVERY 10000 /* msec; a container can be resized while it runs */
 #define TOTALS_EVERY 20 /* msec */
 #define NEW_STORE_ROOM (UINT64_C(4) << 20) /* bytes; the fixed cost of all stores that may be opened at once */
-#define STORE_UNTOUCHED (UINT64_C(3) << 20) /* bytes that LMDB allocates for each store, and hardly uses */
-#define STORES_INCLUDED 3 /* whose untouched memory the headroom covers */
+#define STORE_UNTOUCHED (UINT64_C(4) << 20) /* bytes: the lists of LMDB, and the stack of the thread that opened the store */
 
 /* Unlike the other limits, a resource limit also counts pages that are never touched. */
 static uint64_t find_limit(const struct session *session)
 {
 	uint64_t given = session->common->memory_limit, limit = given > 0 ? given : memory_limit_find();
-	uint64_t untouched = u64_less(session->memory.stores_on_disk, STORES_INCLUDED) * STORE_UNTOUCHED;
+	uint64_t untouched = u64_less(session->memory.stores_on_disk, 1) * STORE_UNTOUCHED; /* the headroom covers one */
 	uint64_t resources = memory_limit_of_resources();
 
 	return resources == UINT64_MAX ? limit : u64_max(u64_min(limit, u64_less(resources, untouched)), 1);

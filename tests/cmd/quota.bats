@@ -204,7 +204,7 @@ status_shows() { [[ $(mosaik status) = *"$1"* ]]; }
 	ready prlimit --data=$((128 << 20)) mosaik-bootstrap -q --name host --data data --memory-limit 128M \
 		--serve "map $(echo m{1..10})" >/dev/null
 	has_limit() { mosaik-catalog metrics host | grep -x "mosaik_memory_limit_bytes $(($1 << 20))"; }
-	eventually has_limit 88 # the lock group is the eleventh store
+	eventually has_limit $((128 - 9 * 4))
 }
 
 @test "streams take their buffers from the pool, and leave the budget to the other stores" {

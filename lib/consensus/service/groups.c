@@ -651,7 +651,8 @@ void groups_peer_found(struct groups *groups, msec now, const struct id *group, 
 
 	if (bond)
 		bond->skills = skills;
-	groups_timer_set(groups, &hosted->timer, now);
+	if (group_deadline(hosted->group) <= now)   /* most updates of an entry concern other groups */
+		groups_timer_set(groups, &hosted->timer, now);
 }
 
 void groups_peer_gone(struct groups *groups, msec now, const struct id *group, const struct id *peer)

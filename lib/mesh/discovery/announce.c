@@ -21,6 +21,7 @@
 #define SLEPT 2000                       /* msec without any call: this process was not running */
 #define FLOOD 32                         /* pieces of news: eight neighbours that name as many reach BROADCAST_MISSING_MAX */
 #define FLOOD_SPAN 1000                  /* msec: about what asking by name takes per hop */
+#define NOTES_PACE 512                   /* bytes of entries per msec; see notes_due_at */
 #define WAVE_MAX 22500                   /* msec between two waves of refreshes */
 #define WAVE_NODES 128                   /* a larger network has more waves, so that each takes little time to verify */
 #define OVERLOAD_BUNDLE 75               /* msec, stretched like SUSPICION_REFUTE, which must outlast the bundles of all hops */
@@ -165,9 +166,27 @@ static void sign(struct announce *announce)
 		announce, &(struct announce_fact){.kind = ANNOUNCE_ENTRY_SIGNED, .peer = announce->card.peer});
 }
 
+/*
+ * Every version of an entry is signed and sent whole, and the notes of hundreds of stores change one after the other when a
+ * host fails. So a large entry collects such changes. Returns when to sign them, or 0 if they cannot wait.
+ */
+static msec notes_due_at(const struct announce *announce)
+{
+	if (announce->entry == NULL)
+		return 0;
+	msec due = announce->signed_at + (msec)(blob_size(announce->entry->signed_bytes) / NOTES_PACE);
+	struct card next = announce->card, last = announce->entry->card;
+
+	next.name_count = last.name_count = 0;
+	return due > announce->now + ANNOUNCE_COALESCE && card_equal(&next, &last) ? due : 0;
+}
+
 /* A change that was undone before it was signed needs no new version. */
 static void sign_change(struct announce *announce)
 {
+	announce->sign_at = notes_due_at(announce);
+	if (announce->sign_at != 0)
+		return;
 	announce->sign_at = MSEC_NEVER;
 	if (announce->entry == NULL || !card_equal(&announce->card, &announce->entry->card))
 		sign(announce);
@@ -449,7 +468,7 @@ void announce_changed(struct announce *announce, msec now)
 struct entry *announce_entry(struct announce *announce, msec now)
 {
 	advance(announce, now);
-	if (speaks(announce) && announce->sign_at != MSEC_NEVER)
+	if (speaks(announce) && announce->sign_at <= announce->now + ANNOUNCE_COALESCE)
 		sign_change(announce);
 	return announce->entry;
 }

@@ -79,7 +79,7 @@ void announce_set_joining(struct announce *announce, bool is_joining);
 
 /* Our card, to be changed; call announce_changed afterwards. The machine itself sets network, peer and version. */
 struct card *announce_card(struct announce *announce);
-void announce_changed(struct announce *announce, msec now);
+void announce_changed(struct announce *announce, msec now);   /* in a large entry, a change of names alone waits up to 0.5 s */
 /* Signs a pending change at once, without the coalescing window: a node that starts needs its entry before its first dial. */
 struct entry *announce_entry(struct announce *announce, msec now);   /* newest own entry, borrowed; NULL for a guest */
 

@@ -117,10 +117,40 @@ static void hidden_stores_are_a_fault_until_they_fit(void **state)
 	host_free(host);
 }
 
+static bool shows_note(const struct host *host, msec now, const struct id *note)
+{
+	struct node *node = host->lone->node;
+
+	assert_true(node_hello(node, now).size > 0);
+	return card_name(&catalog_find(&node->catalog, &node->catalog.self)->entry->card, note) != NULL;
+}
+
+static void a_large_entry_collects_notes_but_lists_a_new_store_at_once(void **state)
+{
+	const struct id first = node_id_of("first"), second = node_id_of("second"), group = node_id_of("group");
+	struct host *host = host_new(300, 8), *small = host_new(1, 8);
+	struct node *node = host->lone->node;
+
+	(void)state;
+	(void)sign(small);
+	node_note_set(small->lone->node, LONE_NOW, &first, "text");
+	assert_true(shows_note(small, LONE_NOW, &first));
+	(void)sign(host);
+	node_note_set(node, LONE_NOW, &first, "text");
+	assert_false(shows_note(host, LONE_NOW, &first));
+	assert_true(shows_note(host, LONE_NOW + 500, &first));
+	node_note_set(node, LONE_NOW + 500, &second, "text");
+	node_show_group(node, LONE_NOW + 500, &group, &(struct node_group){.name = "map new"});
+	assert_true(shows_note(host, LONE_NOW + 500, &second));
+	host_free(small);
+	host_free(host);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(faults_and_copies_give_way_without_a_fault),
-		cmocka_unit_test(origins_give_way_before_stores), cmocka_unit_test(hidden_stores_are_a_fault_until_they_fit)};
+		cmocka_unit_test(origins_give_way_before_stores), cmocka_unit_test(hidden_stores_are_a_fault_until_they_fit),
+		cmocka_unit_test(a_large_entry_collects_notes_but_lists_a_new_store_at_once)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-"""Hosts in network namespaces, for `lifecycle` and `health`.
+"""Hosts in network namespaces, for `lifecycle`, `health` and `many`.
 
 Each host has its own address, host name and disk. Its daemon gets the configuration of mosaik-operations(7), and the
 environment of the packaged service.

@@ -1,7 +1,8 @@
 /*
  * overview_internal.h - what the parts of overview_judge share.
  *
- *      overview_judge.c      stores and nodes
+ *      overview_summary.c    the status of each store
+ *      overview_judge.c      the problems of stores and nodes
  *      overview_problem.c    the list of problems
  *      overview_backlogs.c   records that wait, have failed or are lost
  *      overview_absent.c     what the catalog no longer lists
@@ -24,6 +25,14 @@ struct problem_kind {
 __attribute__((format(printf, 3, 4))) void overview_add_problem(struct overview *overview, const struct problem_kind *kind,
 	const char *format, ...);
 const char *overview_node_label(const struct id *peer, const char *host, char out[OVERVIEW_LABEL_SIZE]);
+
+void overview_summarise(struct overview_store *store);
+/* Returns the status that this replica has reported, or NULL if it has not answered. */
+const struct group_status *overview_own_status(const struct overview_store *store, const struct id *peer);
+/* Corrects the source's view of a voter by that voter's own report. */
+enum member_condition overview_voter_condition(const struct overview_store *store, const struct overview_voter *voter);
+bool overview_lacks_ticket(const struct overview_store *store, const struct id *peer);
+bool overview_is_own_voter(const struct overview_replica *replica);
 
 void overview_judge_backlogs(struct overview *overview); /* after the stores are summarised */
 /* explained: its keys are the ids of nodes and stores that another problem already names. */

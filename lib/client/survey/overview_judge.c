@@ -1,5 +1,5 @@
 /*
- * overview_judge.c - see overview.h. It summarises each store and lists the problems.
+ * overview_judge.c - see overview.h. It lists the problems of stores and nodes.
  *
  * One cause gives one problem: a dead host is reported once, and not once for each of its stores.
  */
@@ -157,186 +157,6 @@ const char *overview_node_label(const struct id *peer, const char *host, char ou
 
 /* ---- stores ---- */
 
-/* Returns the replica's own status, or NULL if it has not answered. */
-static const struct group_status *status_of(const struct overview_store *store, const struct id *peer)
-{
-	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
-
-	return replica && replica->has_report ? &replica->report.status : NULL;
-}
-
-/* A standby may go on reporting a leader that has stepped down. The leader's own report decides. */
-static struct group_status corrected_status(const struct overview_store *store, const struct overview_replica *replica)
-{
-	struct group_status status = replica->report.status;
-	const struct group_status *leader = status_of(store, &status.leader);
-
-	if (status.online && leader && !leader->online && leader->role != RAFT_IS_LEADER && leader->term >= status.term &&
-		id_equal(&leader->lineage, &status.lineage)) {
-		status.online = false;
-		status.leader = (struct id){{0}};
-		status.health.level = HEALTH_DOWN;
-		status.health.survives = 0;
-	}
-	return status;
-}
-
-/* Such a replica answers and has no leader, like one that is partitioned. Only its fault tells them apart. */
-static bool lacks_ticket(const struct overview_store *store, const struct id *peer)
-{
-	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
-	struct group_name name = overview_store_name(store);
-
-	for (size_t i = 0; replica && i < replica->node->faults; i++)
-		if (replica->node->fault[i]->code == FAULT_NO_TICKET &&
-			fault_is_about(replica->node->fault[i], name.kind, name.name))
-			return true;
-	return false;
-}
-
-/* Corrects the source's view of a voter by that voter's own report. */
-static enum member_condition condition_of(const struct overview_store *store, const struct overview_voter *voter)
-{
-	const struct group_status *own = status_of(store, &voter->peer);
-
-	if (!own || !id_equal(&own->lineage, &store->status.lineage))
-		return voter->condition;
-	if (condition_is_disk_fault(own->health.own))
-		return own->health.own;
-	return condition_is_alive(voter->condition) ? voter->condition : CONDITION_PARTITIONED;
-}
-
-/* A source that is no voter, or has no leader, does not learn of the voters' disks. */
-static void limit_by_disks(struct overview_store *store)
-{
-	struct group_status *status = &store->status;
-	size_t quorum = status->voters / 2u + 1, faults = 0, up = 0;
-
-	for (size_t i = 0; i < store->source->voters; i++) {
-		faults += condition_is_disk_fault(condition_of(store, &store->source->voter[i]));
-		up += condition_of(store, &store->source->voter[i]) == CONDITION_OK;
-	}
-	if (faults == 0 || up >= status->voters_up)
-		return;
-	status->voters_up = (uint8_t)up;
-	status->health.survives = (uint8_t)u64_min(status->health.survives, up > quorum ? up - quorum : 0);
-	if (store->source->voters - faults < quorum)
-		status->health.level = HEALTH_DOWN;
-	else if (status->health.level == HEALTH_GOOD)
-		status->health.level = HEALTH_WEAK;
-}
-
-/* A follower that can receive but not send learns that late. Without the leader, only the voters that answered count. */
-static void limit_hearsay(struct overview_store *store)
-{
-	struct health *health = &store->status.health;
-	size_t quorum = store->status.voters / 2u + 1, confirmed = 0;
-
-	store->is_hearsay = health->level != HEALTH_DOWN && !health->is_estimate && store->status.role != RAFT_IS_LEADER &&
-		!status_of(store, &store->status.leader);
-	if (!store->is_hearsay)
-		return;
-	for (size_t i = 0; i < store->source->voters; i++)
-		confirmed += store->source->voter[i].condition == CONDITION_OK &&
-			status_of(store, &store->source->voter[i].peer);
-	health->level = HEALTH_WEAK;
-	health->survives = (uint8_t)u64_min(health->survives, confirmed > quorum ? confirmed - quorum : 0);
-}
-
-static size_t replicas_in(const struct overview_store *store, const struct id *lineage)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < store->replicas.count; i++) {
-		const struct group_status *status = status_of(store, &store->replicas.slot[i].key);
-
-		count += status && id_equal(&status->lineage, lineage);
-	}
-	return count;
-}
-
-static bool is_own_voter(const struct overview_replica *replica)
-{
-	for (size_t i = 0; i < replica->voters; i++)
-		if (id_equal(&replica->voter[i].peer, &replica->node->peer))
-			return true;
-	return false;
-}
-
-/* A replica reports this condition of itself only if its history does not serve clients. */
-static bool redirects(const struct group_status *status)
-{
-	return status->health.own == CONDITION_OTHER;
-}
-
-/*
- * Terms of different histories cannot be compared. Of two that have a leader, the one that serves clients is shown, or else the
- * one with more replicas. Without a leader, a standby hears from no voter, so a voter's view is preferred.
- * A replica without a valid ticket hears from no other.
- */
-static bool is_better_source(const struct overview_store *store, const struct overview_replica *replica,
-	const struct group_status *status)
-{
-	bool has_ticket = !lacks_ticket(store, &replica->node->peer);
-
-	if (!status->online && !store->status.online && has_ticket == lacks_ticket(store, &store->source->node->peer))
-		return has_ticket;
-	if (!status->online && !store->status.online && replica->voters > 0 && store->source->voters > 0 &&
-		is_own_voter(replica) != is_own_voter(store->source))
-		return is_own_voter(replica);
-	if (status->online && store->status.online && !id_equal(&status->lineage, &store->status.lineage)) {
-		size_t its = replicas_in(store, &status->lineage), ours = replicas_in(store, &store->status.lineage);
-
-		if (redirects(status) != redirects(&store->status))
-			return !redirects(status);
-		if (its != ours)
-			return its > ours;
-	}
-	return health_is_fresher(status, &store->status);
-}
-
-static void summarise(struct overview_store *store)
-{
-	uint64_t lowest = UINT64_MAX, highest = 0;
-	size_t answers = 0;
-
-	store->lag = store->disk_bytes = OVERVIEW_UNKNOWN;
-	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
-		struct group_status status = corrected_status(store, replica);
-
-		if (replica->has_report && (!store->source || is_better_source(store, replica, &status))) {
-			store->source = replica;
-			store->status = status;
-		}
-	}
-	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
-		const struct report_group *report = &replica->report;
-
-		if (!replica->has_report)
-			continue;
-		answers++;
-		if (report->disk_used != UINT64_MAX &&
-			(store->disk_bytes == OVERVIEW_UNKNOWN || report->disk_used > store->disk_bytes))
-			store->disk_bytes = report->disk_used;
-		if ((report->status.position > 0 || report->status.online) &&
-			!id_equal(&report->status.lineage, &store->status.lineage)) {
-			store->is_split = true;
-			continue;
-		}
-		lowest = u64_min(lowest, report->status.position);
-		highest = u64_max(highest, report->status.position);
-		store->lag = highest - lowest;
-	}
-	store->is_split |= store->status.frozen;
-	/* An older version counts a frozen voter as up for a minute. */
-	health_limit(&store->status, answers);
-	limit_hearsay(store);
-	if (store->source)
-		limit_by_disks(store);
-	if (store->is_split && store->status.health.level == HEALTH_GOOD)
-		store->status.health.level = HEALTH_WEAK;
-}
-
 static struct impaired *impair(struct judgement *judgement, const struct overview_store *store,
 	const struct overview_voter *node)
 {
@@ -363,7 +183,7 @@ static bool is_impaired_voter(const struct overview_store *store, const struct i
 {
 	for (size_t i = 0; i < store->source->voters; i++)
 		if (id_equal(&store->source->voter[i].peer, peer))
-			return condition_of(store, &store->source->voter[i]) != CONDITION_OK;
+			return overview_voter_condition(store, &store->source->voter[i]) != CONDITION_OK;
 	return false;
 }
 
@@ -381,7 +201,7 @@ static bool may_be_excluded(const struct overview_store *store, const struct ove
 /* The problem `split` covers such a replica. */
 static bool is_in_other_history(const struct overview_store *store, const struct id *peer)
 {
-	const struct group_status *status = status_of(store, peer);
+	const struct group_status *status = overview_own_status(store, peer);
 
 	return store->is_split && status && status->position > 0 && !id_equal(&status->lineage, &store->status.lineage);
 }
@@ -394,7 +214,7 @@ static size_t find_impaired(struct judgement *judgement, const struct overview_s
 	for (size_t i = 0; i < store->source->voters; i++) {
 		struct overview_voter voter = store->source->voter[i];
 
-		voter.condition = condition_of(store, &voter);
+		voter.condition = overview_voter_condition(store, &voter);
 		named += voter.condition != CONDITION_OK;
 		if (voter.condition != CONDITION_OK && !is_in_other_history(store, &voter.peer))
 			impair(judgement, store, &voter);
@@ -426,7 +246,7 @@ static bool has_emptied_quorum(const struct overview_store *store)
 	size_t standbys = 0;
 
 	TABLE_EACH (const struct overview_replica, replica, &store->replicas)
-		standbys += replica->has_report && !is_own_voter(replica);
+		standbys += replica->has_report && !overview_is_own_voter(replica);
 	return !store->status.health.is_estimate && store->source->node->answer != SURVEY_TRUNCATED &&
 		store->source->voters <= store->status.voters / 2u && store->source->voters + standbys >= store->status.voters;
 }
@@ -448,7 +268,7 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 
 	for (size_t i = 0; i < store->source->voters; i++) {
 		const struct overview_voter *voter = &store->source->voter[i];
-		enum member_condition condition = condition_of(store, voter);
+		enum member_condition condition = overview_voter_condition(store, voter);
 
 		serving += condition_is_alive(condition);
 		running += condition_is_alive(condition) || is_running(overview, &voter->peer);
@@ -456,7 +276,7 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 		cut_off += condition == CONDITION_PARTITIONED;
 	}
 	for (size_t i = 0; i < store->replicas.count; i++)
-		if (lacks_ticket(store, &store->replicas.slot[i].key))
+		if (overview_lacks_ticket(store, &store->replicas.slot[i].key))
 			return &no_quorum_tickets;
 	if (serving < quorum && awaits_rekey(store))
 		return &no_quorum_secret;
@@ -520,7 +340,7 @@ static void judge_outage(struct overview *overview, const struct overview_store 
 	size_t full = 0;
 
 	for (size_t i = 0; i < store->source->voters; i++)
-		full += condition_of(store, &store->source->voter[i]) == CONDITION_DISK_FULL;
+		full += overview_voter_condition(store, &store->source->voter[i]) == CONDITION_DISK_FULL;
 	if (cause == &no_quorum_disks && full == 0)
 		cause = &no_quorum_stalled;
 	if (cause == &no_quorum_disks && status->online && is_stream(store))
@@ -773,7 +593,7 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 	const struct overview_voter *node = &impaired->node;
 	char who[LABEL_SIZE], store[LABEL_SIZE], id[ID_SHORT_SIZE], more[48] = "";
 	bool is_older = impaired->is_older && node->condition == CONDITION_PARTITIONED;
-	bool is_refused = !condition_is_disk_fault(node->condition) && lacks_ticket(impaired->first, &node->peer);
+	bool is_refused = !condition_is_disk_fault(node->condition) && overview_lacks_ticket(impaired->first, &node->peer);
 	const struct problem_kind *kind = is_older ? &older_member : conditions[node->condition].kind;
 
 	if (impaired->stores > 1)
@@ -854,7 +674,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	for (size_t i = 0; i < count; i++)
 		require_store(overview, required[i], &explained);
 	for (size_t i = 0; i < overview->stores.count; i++)
-		summarise(overview->stores.slot[i].value);
+		overview_summarise(overview->stores.slot[i].value);
 	TABLE_EACH (const struct overview_store, store, &overview->stores) {
 		judge_store(&judgement, store);
 		judge_size(overview, store);

@@ -109,6 +109,20 @@ bool overview_is_own_voter(const struct overview_replica *replica)
 	return false;
 }
 
+/* A replica that was away may count as voters those that have passed their votes on. Such a set cannot elect a leader. */
+static bool has_outdated_voters(const struct overview_store *store, const struct overview_replica *replica)
+{
+	size_t former = 0;
+
+	for (size_t i = 0; i < replica->voters; i++) {
+		const struct overview_replica *voter = id_table_get(&store->replicas, &replica->voter[i].peer);
+
+		former += voter && voter->voters > 0 && !overview_is_own_voter(voter) &&
+			id_equal(&voter->report.status.lineage, &replica->report.status.lineage);
+	}
+	return 2 * former > replica->voters;
+}
+
 /* A replica reports this condition of itself only if its history does not serve clients. */
 static bool redirects(const struct group_status *status)
 {
@@ -127,6 +141,9 @@ static bool is_better_source(const struct overview_store *store, const struct ov
 
 	if (!status->online && !store->status.online && has_ticket == overview_lacks_ticket(store, &store->source->node->peer))
 		return has_ticket;
+	if (!status->online && !store->status.online && replica->voters > 0 && store->source->voters > 0 &&
+		has_outdated_voters(store, replica) != has_outdated_voters(store, store->source))
+		return !has_outdated_voters(store, replica);
 	if (!status->online && !store->status.online && replica->voters > 0 && store->source->voters > 0 &&
 		overview_is_own_voter(replica) != overview_is_own_voter(store->source))
 		return overview_is_own_voter(replica);

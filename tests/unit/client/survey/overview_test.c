@@ -19,6 +19,7 @@ struct network {
 		const char *fault;
 		enum fault_code code; /* FAULT_UNCODED: the host runs an older version */
 		uint64_t expect, skills;
+		unsigned non_voters; /* a bit for each host that has no vote in this host's view */
 		const char *keys; /* one letter for each issuer key; NULL: none */
 		struct report_group report;   /* for both groups */
 	} host[HOSTS];
@@ -108,7 +109,7 @@ static void add_report(struct network *network, unsigned n)
 				&(struct report_item){.kind = REPORT_MEMBER,
 					.member = {.group = report.id,
 						.peer = peer(m),
-						.is_voter = true,
+						.is_voter = (network->host[n].non_voters & 1u << m) == 0,
 						.condition = network->host[m].condition,
 						.host = bytes_of_text(hosts[m])}});
 	}
@@ -537,6 +538,27 @@ static void a_sole_voter_without_a_leader_has_no_network_fault(void **state)
 	expect_advice(&network, "may be starting");
 }
 
+static void a_voter_that_has_passed_on_its_vote_does_not_count_as_up(void **state)
+{
+	(void)state;
+	for (unsigned outdated = 0; outdated < 2; outdated++) {
+		struct network network = healthy();
+		unsigned former = 1 - outdated;
+
+		network.host[2].is_unlisted = network.host[2].is_silent = true;
+		network.host[2].condition = CONDITION_DOWN;
+		for (unsigned n = 0; n < 2; n++) {
+			lose_leader(&network, n, CONDITION_OK);
+			network.host[n].report.status.voters = 1;
+			network.host[n].report.status.voters_up = n == outdated;
+			network.host[n].non_voters = ~(1u << (n == outdated ? former : 2));
+		}
+		judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down ");
+		assert_mentions(&network, "0 of 1 voters up");
+		overview_fini(&network.overview);
+	}
+}
+
 static void the_running_voters_of_a_deleted_store_are_not_down(void **state)
 {
 	struct network network = healthy();
@@ -688,6 +710,7 @@ int main(void)
 		cmocka_unit_test(stalled_disks_need_no_free_space),
 		cmocka_unit_test(a_host_whose_backups_omit_streams_gets_a_note),
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),
+		cmocka_unit_test(a_voter_that_has_passed_on_its_vote_does_not_count_as_up),
 		cmocka_unit_test(the_running_voters_of_a_deleted_store_are_not_down),
 	};
 

@@ -142,14 +142,17 @@ static void forget_request(struct drain *drain)
 
 static void decide(struct drain *drain, msec now, const struct drain_survey *survey)
 {
+	/* A refusal comes at once, before the other groups have had the time to answer, so it must not name them. */
+	const struct buffer *reasons = survey->refusing.size > 0 ? &survey->refusing : &survey->unsettled;
+
 	if (drain->decide_by == 0)
 		drain->decide_by = now + SETTLE_WAIT;
-	if (survey->refusing == 0 && survey->unsettled == 0) {
+	if (reasons->size == 0) {
 		drain->next = survey->is_forced ? MARKER_ACTIVE_FORCED : MARKER_ACTIVE;
 		drain->progress_at = now;
-	} else if (survey->refusing > 0 || now >= drain->decide_by) {
-		publish(drain, &survey->obstacles);
-		log_refusal(&survey->obstacles);
+	} else if (survey->refusing.size > 0 || now >= drain->decide_by) {
+		publish(drain, reasons);
+		log_refusal(reasons);
 		drain->next = MARKER_REFUSED;
 	}
 }

@@ -202,6 +202,16 @@ try_item() {
 	[ -z "$(mosaik-group locks)" ]
 }
 
+@test "a refused drain names only the stores that refuse" {
+	start 4
+	echo 'serve map narrow --lan --expect 3' >>conf
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3 web4" 3
+	eventually has_voter_set 3 mosaik-map status narrow
+	run -75 mosaik node drain
+	[[ $output == *"map 'narrow' would have one voter"* && $output != *"'conf'"* && $output != *"lock group"* ]]
+}
+
 @test "drain is refused if the standby has just stopped answering" {
 	start 1 2 3
 	eventually hosts_are "web1 web2 web3" 3

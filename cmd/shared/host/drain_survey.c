@@ -25,11 +25,8 @@ void drain_survey_add(struct drain_survey *survey, const char *kind, const char 
 	if (state == DRAIN_DONE || state == DRAIN_MOVING || state == DRAIN_CATCHING_UP || state == DRAIN_WEAK_VOTERS ||
 		state == DRAIN_VERIFYING)
 		return;
-	append(&survey->obstacles, kind, name, group_drain_text(state));
-	if (state == DRAIN_NO_LEADER || state == DRAIN_UNANSWERED)
-		survey->unsettled++;
-	else
-		survey->refusing++;
+	append(state == DRAIN_NO_LEADER || state == DRAIN_UNANSWERED ? &survey->unsettled : &survey->refusing, kind, name,
+		group_drain_text(state));
 }
 
 void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, const char *name)
@@ -38,8 +35,7 @@ void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, c
 				   "or stop the daemon and run 'mosaik node remove HOST' on another host";
 
 	append(&survey->pending, kind, name, text);
-	append(&survey->obstacles, kind, name, text);
-	survey->unsettled++; /* a validator may still be running */
+	append(&survey->unsettled, kind, name, text); /* a validator may still be running */
 }
 
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name)
@@ -47,8 +43,7 @@ void drain_survey_add_closed(struct drain_survey *survey, const char *kind, cons
 	static const char text[] = "is not open on this host, so its vote cannot be handed over; see the daemon's log";
 
 	append(&survey->pending, kind, name, text);
-	append(&survey->obstacles, kind, name, text);
-	survey->unsettled++;
+	append(&survey->unsettled, kind, name, text);
 }
 
 void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, const char *name, enum unserved_vote vote)
@@ -60,12 +55,9 @@ void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, co
 				     "serve it again, drop it, or use --force"};
 
 	append(&survey->pending, kind, name, text[vote]);
-	append(&survey->obstacles, kind, name, text[vote]);
 	/* A configured store that is still being opened looks like an unserved one. */
-	if (vote == UNSERVED_ASKED || survey->unsettled > 0)
-		survey->unsettled++;
-	else
-		survey->refusing++;
+	append(vote == UNSERVED_ASKED || survey->unsettled.size > 0 ? &survey->unsettled : &survey->refusing, kind, name,
+		text[vote]);
 }
 
 void drain_survey_set_revoked(struct drain_survey *survey)
@@ -76,14 +68,14 @@ void drain_survey_set_revoked(struct drain_survey *survey)
 	if (survey->pending.size == 0)
 		return;
 	buffer_clear(&survey->pending);
-	buffer_clear(&survey->obstacles);
+	buffer_clear(&survey->refusing);
 	buffer_append(&survey->pending, bytes_of_text(text));
-	buffer_append(&survey->obstacles, bytes_of_text(text));
-	survey->refusing++;
+	buffer_append(&survey->refusing, bytes_of_text(text));
 }
 
 void drain_survey_fini(struct drain_survey *survey)
 {
-	buffer_fini(&survey->obstacles);
+	buffer_fini(&survey->refusing);
+	buffer_fini(&survey->unsettled);
 	buffer_fini(&survey->pending);
 }

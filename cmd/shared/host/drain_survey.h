@@ -16,10 +16,9 @@ enum drain_mode {
 struct drain_survey {
 	bool is_forced;          /* set by the caller, as is the next */
 	msec began_at;           /* see group_drain_probe, which a survey calls */
-	size_t refusing;         /* groups that cannot be left */
-	size_t unsettled;        /* groups for which that is not known yet */
-	struct buffer obstacles; /* one line for each group of these two kinds */
 	struct buffer pending;   /* one line for each group that has not been left */
+	struct buffer refusing;  /* the lines of those that cannot be left */
+	struct buffer unsettled; /* the lines of those for which that is not known yet */
 	size_t verifying;        /* groups in DRAIN_VERIFYING, which can take long without a fault */
 };
 

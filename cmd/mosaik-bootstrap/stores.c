@@ -21,7 +21,6 @@
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/shared/kinds/store_host.h"
 #include "cmd/shared/options/notice.h"
-#include "stores/collections/collection.h"
 #include "consensus/member/group_removal.h"
 #include "consensus/member/group_role.h"
 #include "io/os/needs.h"
@@ -190,24 +189,6 @@ static void set_trouble(const struct served_store *store)
 			text[0] ? text : NULL});
 }
 
-static bool is_empty(const struct served_store *store)
-{
-	const struct state *state = group_state(store->host.participant.group);
-
-	return store->host.line.family == FAMILY_LOG ? group_role(store->host.participant.group).position == 0
-						     : state->ops->count(state->self) == 0;
-}
-
-/* A queue whose workers keep up is usually empty. */
-static bool is_unused(const struct served_store *store)
-{
-	const struct group *group = store->host.participant.group;
-
-	return is_empty(store) &&
-		(strcmp(store->host.line.kind, "pqueue") != 0 || group_role(group).position == 0 ||
-			pqueue_is_cleared(group_state(group)));
-}
-
 static void log_removal(const struct served_store *store)
 {
 	notice("leaving %s '%s', because the configuration no longer has it", store->host.line.kind, store->host.line.name);
@@ -235,7 +216,8 @@ static void remove_store(struct served_store *store, msec now)
 	}
 	if (store->phase != STORE_SERVED || !store->host.participant.group)
 		return;
-	group_removal_turn(&store->removal, now, store->host.participant.group, store->host.line.preference, is_unused(store));
+	group_removal_turn(&store->removal, now, store->host.participant.group, store->host.line.preference,
+		store_host_is_unused(&store->host));
 	if (store->removal.phase == before)
 		return;
 	set_trouble(store);
@@ -255,7 +237,7 @@ static enum drain_state drain_state_of(const struct served_store *store, msec no
 {
 	const struct drain_terms terms = {.is_forced = is_forced,
 		.is_reader = store->host.line.preference == PREFER_OBSERVER,
-		.is_empty = is_empty(store)};
+		.is_empty = store_host_is_empty(&store->host)};
 
 	return group_drain_state(store->host.participant.group, now, &terms);
 }
@@ -273,7 +255,7 @@ static void drain_store(struct served_store *store, msec now)
 
 		if (state == DRAIN_DONE) {
 			store->is_drained = true;
-			store->must_join |= !is_empty(store);
+			store->must_join |= !store_host_is_empty(&store->host);
 			store->phase = STORE_LEAVING;
 			participant_leave(&store->host.participant, now, EXIT_YES);
 			return;

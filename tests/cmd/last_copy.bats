@@ -131,6 +131,19 @@ has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")
 	eventually grep 'leaving pqueue' log
 }
 
+@test "a reload keeps a stream until all its records are deleted" {
+	echo 'serve stream s --keep 7d --expect 1 --lan' >conf
+	ready mosaik-bootstrap --config conf --data d >/dev/null 2>log
+	seq 10 | mosaik-produce --replicated -w "$(scaled 20)" s
+	mosaik-stream trim s 9
+	echo '# nothing' >conf
+	kill -HUP "$pid"
+	eventually grep "stream 's' is still served" log
+	mosaik-stream trim s end
+	eventually grep 'leaving stream' log
+	eventually mosaik-stream drop s --data d
+}
+
 warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning: $1 .* is not in the backup" said; }
 
 @test "a backup warns of a store that a replica has seen, until it is forced" {

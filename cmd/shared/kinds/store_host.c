@@ -2,6 +2,8 @@
 #include "cmd/shared/kinds/store_host.h"
 
 #include "cmd/shared/host/job_ages.h"
+#include "consensus/member/group_role.h"
+#include "streams/replica/stream_state.h"
 
 static int attach_stream(void *self, struct group *group, void *files)
 {
@@ -48,4 +50,29 @@ void store_host_turn(struct store_host *host, msec now)
 msec store_host_deadline(const struct store_host *host)
 {
 	return msec_min(stream_member_deadline(host->stream), participant_deadline(&host->participant));
+}
+
+bool store_host_is_empty(const struct store_host *host)
+{
+	const struct state *state = group_state(host->participant.group);
+
+	return host->line.family == FAMILY_LOG ? group_role(host->participant.group).position == 0
+					       : state->ops->count(state->self) == 0;
+}
+
+bool store_host_is_unused(const struct store_host *host)
+{
+	const struct group *group = host->participant.group;
+
+	if (host->line.family == FAMILY_STREAM) {
+		const struct stream_summary *summary = stream_state_summary(group_state(group));
+
+		return summary->extents.first == summary->extents.next && id_is_zero(&summary->backup);
+	}
+	if (!store_host_is_empty(host))
+		return false;
+	/* A queue whose workers keep up is usually empty. */
+	if (host->line.family == FAMILY_COLLECTION && host->line.shape.kind == COLLECTION_PQUEUE)
+		return group_role(group).position == 0 || pqueue_is_cleared(group_state(group));
+	return true;
 }

@@ -20,4 +20,8 @@ bool store_host_fact(struct store_host *host, msec now, const struct node_fact *
 void store_host_turn(struct store_host *host, msec now);
 msec store_host_deadline(const struct store_host *host);
 
+/* Only while the participant has a group. */
+bool store_host_is_empty(const struct store_host *host); /* it has no state that another replica would need */
+bool store_host_is_unused(const struct store_host *host); /* its last replica may leave: it is cleared, or has no records */
+
 #endif

@@ -144,6 +144,11 @@ static void warn_if_unserved(const struct config_checker *checker, const struct 
 		check_rules(checker, line);
 	if (line->argv)
 		check_command(line->argv[0]);
+	/* A running daemon warns only if it has no data of the store. */
+	if (checker->settings->only_check && checker->settings->requires_expect &&
+		serve_line_lacks_expect(line, checker->settings->expect))
+		warn("%s '%s' only joins existing replicas, because of require-expect; to create it, add --expect N",
+			line->kind, line->name);
 }
 
 /* ---- places ---- */

@@ -209,3 +209,8 @@ bool serve_line_is_option(const char *word)
 			return true;
 	return options_has_word(command.common, word);
 }
+
+bool serve_line_lacks_expect(const struct store_line *line, uint64_t expect)
+{
+	return expect == 0 && line->expect == 0 && !line->join_only && line->preference != PREFER_OBSERVER;
+}

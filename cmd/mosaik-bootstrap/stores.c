@@ -60,6 +60,7 @@ struct served_store {
 	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
+	enum fault_code fault;       /* as last reported */
 	int open_status;             /* the exit status of the last attempt to open it */
 	bool is_configured;          /* a current --serve line lists it */
 	bool is_drained;             /* a drain has made it leave */
@@ -157,8 +158,19 @@ static const char *why_unusable(const struct stores *stores, int status)
 	return is_full ? "its data cannot be used, and its disk is full" : "its data cannot be used";
 }
 
+static bool lacks_expect(const struct served_store *store)
+{
+	return store->stores->setup->requires_expect && serve_line_lacks_expect(&store->host.line, store->stores->setup->expect);
+}
+
+static bool awaits_expect(const struct served_store *store)
+{
+	return store->phase == STORE_SERVED && store->host.participant.group && lacks_expect(store) &&
+		!group_role(store->host.participant.group).has_entries;
+}
+
 /* Sets or clears the store's fault in the node's health report. */
-static void set_trouble(const struct served_store *store)
+static void set_trouble(struct served_store *store)
 {
 	char text[ENTRY_NAME_MAX + 1] = "", shortage[ENTRY_NAME_MAX / 2];
 
@@ -181,12 +193,15 @@ static void set_trouble(const struct served_store *store)
 	else if (store->removal.phase == REMOVAL_BLOCKED)
 		snprintf(text, sizeof text, "%s '%s' has no serve line, and is served only until the daemon restarts",
 			store->host.line.kind, store->host.line.name);
+	else if (awaits_expect(store))
+		snprintf(text, sizeof text, "%s '%s' only joins existing replicas, because of require-expect",
+			store->host.line.kind, store->host.line.name);
 	bool is_unserved = (store->phase == STORE_CLOSED && store->backoff > 0) || is_queued(store) ||
 		store->phase == STORE_OPENING || store->phase == STORE_TAKEN_OVER || store->phase == STORE_TOO_LARGE;
 
+	store->fault = is_unserved ? FAULT_NOT_SERVED : awaits_expect(store) ? FAULT_NO_EXPECT : FAULT_OTHER;
 	node_set_fault(runtime_node(store->stores->session->runtime), store->host.line.listed,
-		(struct node_fault){is_unserved ? FAULT_NOT_SERVED : FAULT_OTHER, store->host.line.kind, store->host.line.name,
-			text[0] ? text : NULL});
+		(struct node_fault){store->fault, store->host.line.kind, store->host.line.name, text[0] ? text : NULL});
 }
 
 static void log_removal(const struct served_store *store)
@@ -267,14 +282,6 @@ static void drain_store(struct served_store *store, msec now)
 }
 
 static void opened(void *self, int status);
-
-static bool lacks_expect(const struct served_store *store)
-{
-	const struct stores_setup *setup = store->stores->setup;
-
-	return setup->requires_expect && setup->expect == 0 && store->host.line.expect == 0 && !store->host.line.join_only &&
-		store->host.line.preference != PREFER_OBSERVER;
-}
 
 static struct participant_options options_of(struct served_store *store)
 {
@@ -472,7 +479,7 @@ static void opened(void *self, int status)
 	store->replayed_at = now;
 	if (store->stores->setup->list_fd < 0 || store->backoff > 0)
 		list_configured(store->stores);
-	if (lacks_expect(store) && !group_role(store->host.participant.group).has_entries)
+	if (awaits_expect(store))
 		warn("%s '%s' only joins existing replicas, because of require-expect; to create it, add --expect N to its "
 		     "serve line and restart the daemon",
 			store->host.line.kind, store->host.line.name);
@@ -691,6 +698,8 @@ static void store_turn(struct served_store *store, msec now)
 		set_trouble(store);
 	if (is_open(store))
 		store_host_turn(&store->host, now);
+	if (store->fault == FAULT_NO_EXPECT && !awaits_expect(store))
+		set_trouble(store);
 	if (is_open(store) && store->host.participant.is_online)
 		store->backoff = 0;
 }

@@ -16,15 +16,23 @@ stop() { # SIGNAL
 @test "with the packaged file, a daemon joins every kind and the locks, but creates them only with --expect" {
 	a=$(free_address) b=$(free_address) metrics=$(free_address)
 	{ cat "$package/mosaik.conf" && serve_lines; } >a.conf
+	run -0 mosaik-bootstrap --config a.conf --check
+	[ "$(grep -c 'warning: .*because of require-expect' <<<"$output")" = ${#kinds[@]} ]
 	daemon a "$a" --config a.conf --metrics "$metrics"
 	[ "$(grep -c 'only joins existing replicas.*--expect' a.err)" = ${#kinds[@]} ]
 	eventually grep 'no lock is granted until.*--expect' a.err # later than a bootstrap would be
 	run -69 mosaik-group lock l --try -p "$a" -- true
 	health_has ${#kinds[@]} 'has no quorum'
 	[ "$(curl -sf "http://$metrics/live")" = ok ]
+	run -2 mosaik-status -p "$a"
+	[ "$(grep -c 'require-expect keeps .* add --expect N' <<<"$output")" = ${#kinds[@]} ]
+	[[ $output != *'start as many replicas'* && $output != *fault:* ]]
 	{ cat "$package/mosaik.conf" && echo 'expect 1' && serve_lines; } >b.conf
+	run -0 mosaik-bootstrap --config b.conf --check
+	[[ $output != *warning* ]]
 	daemon b "$b" --config b.conf -p "$a"
 	eventually health_has 1 '^ok'
+	curl -sf "http://$metrics/metrics" | grep -x 'mosaik_faults 0'
 	run -0 mosaik-group lock l -p "$a" -p "$b" -W "$(scaled 60)" -- true
 	[[ $output != *--expect* ]]
 }

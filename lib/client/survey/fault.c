@@ -46,7 +46,7 @@ struct fault fault_read(const struct report_item *item)
 {
 	if (item->fault_code == FAULT_UNCODED)
 		return read_text(item->trouble);
-	return (struct fault){item->fault_code <= FAULT_DISK_STALLED ? (enum fault_code)item->fault_code : FAULT_OTHER,
+	return (struct fault){item->fault_code <= FAULT_NO_EXPECT ? (enum fault_code)item->fault_code : FAULT_OTHER,
 		item->fault_kind, item->fault_name, item->trouble};
 }
 

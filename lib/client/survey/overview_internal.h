@@ -31,6 +31,8 @@ void overview_summarise(struct overview_store *store);
 const struct group_status *overview_own_status(const struct overview_store *store, const struct id *peer);
 /* Corrects the source's view of a voter by that voter's own report. */
 enum member_condition overview_voter_condition(const struct overview_store *store, const struct overview_voter *voter);
+/* Whether that replica's node reports such a fault about the store. */
+bool overview_has_fault(const struct overview_store *store, const struct id *peer, enum fault_code code);
 bool overview_lacks_ticket(const struct overview_store *store, const struct id *peer);
 bool overview_is_own_voter(const struct overview_replica *replica);
 

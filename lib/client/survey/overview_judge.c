@@ -21,6 +21,8 @@
 static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE, "check the name, and start its replicas"};
 static const struct problem_kind no_answer = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the hosts of its replicas"};
 static const struct problem_kind unborn = {"no-quorum", OVERVIEW_UNAVAILABLE, "start as many replicas as --expect requires"};
+static const struct problem_kind unborn_unexpected = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"start a replica that has its data, or if it is new, add --expect N to its serve lines and restart their daemons"};
 static const struct problem_kind unborn_namesake = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"give that node the same --require-ticket rules, -k, -T and --lan as the others"};
 static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
@@ -322,6 +324,13 @@ static void judge_unborn(struct overview *overview, const struct overview_store 
 		overview_add_problem(overview, &unborn_namesake,
 			"%s on %s has no voters yet, and differs from another store of that name", label,
 			overview_node_label(&store->source->node->peer, store->source->node->host, who));
+		return;
+	}
+	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
+		if (!overview_has_fault(store, &replica->node->peer, FAULT_NO_EXPECT))
+			continue;
+		overview_add_problem(overview, &unborn_unexpected, "%s has no voters, and require-expect keeps %s from creating it",
+			label, overview_node_label(&replica->node->peer, replica->node->host, who));
 		return;
 	}
 	overview_add_problem(overview, &unborn, "%s has no voters yet", label);
@@ -635,7 +644,7 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 	if (node->answer == SURVEY_TRUNCATED)
 		overview_add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
 	for (size_t i = 0; i < node->faults; i++)
-		if (!has_disk_problem || node->fault[i]->code != FAULT_DISK)
+		if ((!has_disk_problem || node->fault[i]->code != FAULT_DISK) && node->fault[i]->code != FAULT_NO_EXPECT)
 			overview_add_problem(judgement->overview, kind_of_fault(node->fault[i]->code), "%s: %.*s", who,
 				(int)node->fault[i]->text.size, (const char *)node->fault[i]->text.data);
 }

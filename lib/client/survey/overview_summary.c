@@ -28,17 +28,21 @@ static struct group_status corrected_status(const struct overview_store *store, 
 	return status;
 }
 
-/* Such a replica answers and has no leader, like one that is partitioned. Only its fault tells them apart. */
-bool overview_lacks_ticket(const struct overview_store *store, const struct id *peer)
+bool overview_has_fault(const struct overview_store *store, const struct id *peer, enum fault_code code)
 {
 	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
 	struct group_name name = overview_store_name(store);
 
 	for (size_t i = 0; replica && i < replica->node->faults; i++)
-		if (replica->node->fault[i]->code == FAULT_NO_TICKET &&
-			fault_is_about(replica->node->fault[i], name.kind, name.name))
+		if (replica->node->fault[i]->code == code && fault_is_about(replica->node->fault[i], name.kind, name.name))
 			return true;
 	return false;
+}
+
+/* Such a replica answers and has no leader, like one that is partitioned. Only its fault tells them apart. */
+bool overview_lacks_ticket(const struct overview_store *store, const struct id *peer)
+{
+	return overview_has_fault(store, peer, FAULT_NO_TICKET);
 }
 
 enum member_condition overview_voter_condition(const struct overview_store *store, const struct overview_voter *voter)

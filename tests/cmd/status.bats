@@ -133,11 +133,13 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	eventually health_is 1 200 'locks: the lock group is paused until earlier leases have ended'
 }
 
-@test "status notes a store that has fewer voters than --expect" {
+@test "status is degraded while a store has fewer replicas than --expect" {
 	for _ in 1 2 3; do background mosaik-map -q serve conf --lan --expect 3; done
 	eventually reports 0 '.stores[0].voters == 3 and .notes == []'
 	kill "$pid"
-	eventually reports 0 '[.notes[].note] == ["below-expect"]'
+	eventually reports 1 '[.problems[].problem, .notes[].note, .stores[0].health] == ["few-replicas", "below-expect", "weak"]'
+	background mosaik-map -q serve conf --lan --expect 3
+	eventually reports 0 '.stores[0].voters == 3 and .notes == []'
 }
 
 @test "an invalid configuration file is a fault without a reload, until it is repaired" {

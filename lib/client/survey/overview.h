@@ -66,6 +66,8 @@ struct overview_store {
 	const struct overview_store *namesakes, *next_namesake; /* a list of the stores of this kind and name, by id */
 	const struct overview_replica *source;   /* has the most authoritative report; NULL: no replica has answered */
 	struct group_status status;         /* of that report, corrected by the others */
+	uint64_t expect;             /* the largest --expect of its replicas; 0: at most 1, or not reported */
+	uint64_t missing;            /* replicas that it lacks to reach `expect`, if all its voters are up; else 0 */
 	bool is_split;
 	bool is_hearsay;             /* the source follows a leader that has not answered */
 	uint64_t lag;                /* commands that the slowest replica has not applied; or OVERVIEW_UNKNOWN */

@@ -55,6 +55,8 @@ static const struct problem_kind stream_namesake = {"fault", OVERVIEW_DEGRADED,
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
 static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
 	"read the log of its leader, and restart the standbys one at a time"};
+static const struct problem_kind few_replicas = {"few-replicas", OVERVIEW_DEGRADED,
+	"start or add replicas, or lower --expect and restart the others; " GUIDE("Add a host")};
 static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
 	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
 static const struct problem_kind needed_voter = {"voter-down", OVERVIEW_DEGRADED,
@@ -369,7 +371,8 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 	const char *label = store_label(store, text);
 	size_t named = store->source ? find_impaired(judgement, store) : 0;
 	bool is_locks = overview_is_lock_group(store);
-	bool is_unexplained = status->health.level == HEALTH_WEAK && named == 0 && !store->is_split && !store->is_hearsay;
+	bool is_unexplained = status->health.level == HEALTH_WEAK && named == 0 && !store->is_split && !store->is_hearsay &&
+		store->missing == 0;
 
 	if (!store->source)
 		overview_add_problem(overview, &no_answer, "no replica of %s answers", label);
@@ -393,18 +396,31 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 		overview_add_problem(overview, &split, "%s has more than one history", label);
 }
 
-/* A replica that stops cleanly gives up its vote, so the store is healthy but survives fewer crashes than was planned. */
+/* The number of voters is odd, so a store can have all its replicas and still survive fewer crashes than was planned. */
 static void judge_size(struct overview *overview, const struct overview_store *store)
 {
 	unsigned voters = store->status.voters;
-	uint64_t expect = 0;
 	char label[LABEL_SIZE];
 
-	for (size_t i = 0; i < store->replicas.count; i++)
-		expect = u64_max(expect, ((const struct overview_replica *)store->replicas.slot[i].value)->expect);
-	if (voters > 0 && voters < u64_min(expect, VOTERS_CAP) && !overview_is_lock_group(store))
+	if (voters > 0 && voters < u64_min(store->expect, VOTERS_CAP) && !overview_is_lock_group(store))
 		overview_add_problem(overview, &below_expect, "%s has %u voter%s, but --expect is %llu",
-			store_label(store, label), voters, voters == 1 ? "" : "s", (unsigned long long)expect);
+			store_label(store, label), voters, voters == 1 ? "" : "s", (unsigned long long)store->expect);
+}
+
+static void judge_missing_replicas(struct overview *overview)
+{
+	const struct overview_store *first = NULL;
+	char label[LABEL_SIZE], more[64] = "";
+	size_t stores = 0;
+
+	TABLE_EACH (const struct overview_store, store, &overview->stores)
+		if (store->missing > 0 && stores++ == 0)
+			first = store;
+	if (stores > 1)
+		snprintf(more, sizeof more, ", and %zu stores lack replicas in total", stores);
+	if (first)
+		overview_add_problem(overview, &few_replicas, "%s has %llu of %llu replicas up%s", store_label(first, label),
+			(unsigned long long)(first->expect - first->missing), (unsigned long long)first->expect, more);
 }
 
 static void judge_namesakes(struct overview *overview, const struct overview_store *store)
@@ -700,6 +716,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	}
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		judge_node(&judgement, overview->nodes.slot[i].value);
+	judge_missing_replicas(overview);
 	overview_judge_absent(overview, &explained);
 	overview_judge_backlogs(overview);
 	judge_stream_names(overview);

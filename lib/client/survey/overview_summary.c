@@ -162,6 +162,19 @@ static bool is_better_source(const struct overview_store *store, const struct ov
 	return health_is_fresher(status, &store->status);
 }
 
+/* A replica that stops cleanly, or is removed, gives up its vote. The voters alone then do not show that it is missing. */
+static void limit_by_expect(struct overview_store *store, size_t answers)
+{
+	struct group_status *status = &store->status;
+	uint64_t up = u64_max(u64_max(store->source->report.members_up, answers), status->voters_up);
+
+	if (up >= store->expect || status->voters == 0 || status->voters_up < status->voters ||
+		status->health.level == HEALTH_DOWN || store->is_split || overview_is_lock_group(store))
+		return;
+	store->missing = store->expect - up;
+	status->health.level = HEALTH_WEAK;
+}
+
 void overview_summarise(struct overview_store *store)
 {
 	uint64_t lowest = UINT64_MAX, highest = 0;
@@ -171,6 +184,7 @@ void overview_summarise(struct overview_store *store)
 	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
 		struct group_status status = corrected_status(store, replica);
 
+		store->expect = u64_max(store->expect, replica->expect);
 		if (replica->has_report && (!store->source || is_better_source(store, replica, &status))) {
 			store->source = replica;
 			store->status = status;
@@ -198,8 +212,10 @@ void overview_summarise(struct overview_store *store)
 	/* An older version counts a frozen voter as up for a minute. */
 	health_limit(&store->status, answers);
 	limit_hearsay(store);
-	if (store->source)
+	if (store->source) {
 		limit_by_disks(store);
+		limit_by_expect(store, answers);
+	}
 	if (store->is_split && store->status.health.level == HEALTH_GOOD)
 		store->status.health.level = HEALTH_WEAK;
 }

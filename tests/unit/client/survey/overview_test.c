@@ -648,11 +648,11 @@ static void without_a_leader_a_voter_outweighs_a_standby(void **state)
 	}
 }
 
-static void fewer_voters_than_any_replica_expects_are_noted(void **state)
+static void too_few_voters_are_noted_and_too_few_replicas_degrade(void **state)
 {
 	static const struct {
-		uint8_t voters, expect, notes;
-	} cases[] = {{3, 0, 0}, {3, 3, 0}, {1, 2, 1}, {3, 5, 1}, {5, 9, 0}};
+		uint8_t voters, up, expect, notes;
+	} cases[] = {{3, 3, 0, 0}, {3, 3, 3, 0}, {1, 3, 2, 1}, {3, 4, 4, 1}, {3, 4, 5, 1}, {5, 9, 9, 0}, {5, 8, 9, 0}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -660,8 +660,12 @@ static void fewer_voters_than_any_replica_expects_are_noted(void **state)
 
 		for (unsigned n = 0; n < HOSTS; n++)
 			network.host[n].report.status.voters = network.host[n].report.status.voters_up = cases[i].voters;
+		network.host[0].report.members_up = cases[i].up;
 		network.host[2].expect = cases[i].expect;
-		judge(&network, OVERVIEW_HEALTHY, "");
+		if (cases[i].up < cases[i].expect)
+			judge(&network, OVERVIEW_DEGRADED, "few-replicas ");
+		else
+			judge(&network, OVERVIEW_HEALTHY, "");
 		assert_int_equal(network.overview.notes, cases[i].notes); /* none for the lock group */
 		overview_fini(&network.overview);
 	}
@@ -703,7 +707,7 @@ int main(void)
 		cmocka_unit_test(rekey_is_advised_for_every_store_of_a_host_with_data_of_another_secret),
 		cmocka_unit_test(without_a_leader_the_replica_with_a_ticket_is_believed),
 		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
-		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),
+		cmocka_unit_test(too_few_voters_are_noted_and_too_few_replicas_degrade),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
 		cmocka_unit_test(a_voter_that_cannot_write_is_not_blamed_for_missing_lock_servers),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),

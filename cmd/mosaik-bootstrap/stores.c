@@ -160,7 +160,8 @@ static const char *why_unusable(const struct stores *stores, int status)
 
 static bool lacks_expect(const struct served_store *store)
 {
-	return store->stores->setup->requires_expect && serve_line_lacks_expect(&store->host.line, store->stores->setup->expect);
+	return store->stores->setup->requires_expect &&
+		serve_line_lacks_expect(&store->host.line, store->stores->setup->expect);
 }
 
 static bool awaits_expect(const struct served_store *store)

@@ -24,15 +24,15 @@ stop() { # SIGNAL
 	run -69 mosaik-group lock l --try -p "$a" -- true
 	health_has ${#kinds[@]} 'has no quorum'
 	[ "$(curl -sf "http://$metrics/live")" = ok ]
-	run -2 mosaik-status -p "$a"
+	run -69 mosaik-status -p "$a"
 	[ "$(grep -c 'require-expect keeps .* add --expect N' <<<"$output")" = ${#kinds[@]} ]
-	[[ $output != *'start as many replicas'* && $output != *fault:* ]]
+	[[ $output != *'start as many replicas'* && $output != *'only joins'* ]]
 	{ cat "$package/mosaik.conf" && echo 'expect 1' && serve_lines; } >b.conf
 	run -0 mosaik-bootstrap --config b.conf --check
 	[[ $output != *warning* ]]
 	daemon b "$b" --config b.conf -p "$a"
 	eventually health_has 1 '^ok'
-	curl -sf "http://$metrics/metrics" | grep -x 'mosaik_faults 0'
+	curl -sf "http://$metrics/metrics" | grep -x 'mosaik_troubles 0'
 	run -0 mosaik-group lock l -p "$a" -p "$b" -W "$(scaled 60)" -- true
 	[[ $output != *--expect* ]]
 }

@@ -331,8 +331,9 @@ static void judge_unborn(struct overview *overview, const struct overview_store 
 	TABLE_EACH (const struct overview_replica, replica, &store->replicas) {
 		if (!overview_has_fault(store, &replica->node->peer, FAULT_NO_EXPECT))
 			continue;
-		overview_add_problem(overview, &unborn_unexpected, "%s has no voters, and require-expect keeps %s from creating it",
-			label, overview_node_label(&replica->node->peer, replica->node->host, who));
+		overview_add_problem(overview, &unborn_unexpected,
+			"%s has no voters, and require-expect keeps %s from creating it", label,
+			overview_node_label(&replica->node->peer, replica->node->host, who));
 		return;
 	}
 	overview_add_problem(overview, &unborn, "%s has no voters yet", label);

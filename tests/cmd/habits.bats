@@ -61,6 +61,14 @@ publish() { mosaik-produce --replicated -w "$(scaled 60)" s "$@"; }
 	[[ $output == *'serve s -n '*' --data DIR --keep'* ]]
 }
 
+@test "beside daemons with data, a missing store names a serve line" {
+	advises_line() { mosaik-produce --replicated -m tea s 2>&1 | grep "'serve stream s --keep 7d --expect $1' to mosaik.conf"; }
+	ready mosaik-bootstrap --data a >/dev/null 2>a.err
+	eventually advises_line 1
+	for name in b c; do ready mosaik-bootstrap --data $name >/dev/null 2>$name.err; done
+	eventually advises_line 3
+}
+
 @test "a trim by an age without a unit can be interrupted, and spares the records that arrive during its pause" {
 	replicated
 	seq 10 | publish

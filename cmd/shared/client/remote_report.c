@@ -9,6 +9,7 @@
 #include "client/survey/upgrade.h"
 #include "cmd/shared/client/isolation.h"
 #include "cmd/shared/session/refusal.h"
+#include "node/known_stores.h"
 
 #define UNLISTED_WARNING 6000 /* msec until a wait for a group gets a warning */
 #define LEADER_WARNING 15000 /* the same for its leader; longer than a bootstrap */
@@ -99,6 +100,23 @@ const char *remote_start_advice(const struct remote *remote, char out[REMOTE_ADV
 	return out;
 }
 
+/* Beside daemons, a replica in the user's shell would be the only copy, and would end with that shell. */
+static const char *creation_advice(const struct remote *remote, char out[REMOTE_ADVICE_SIZE])
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	size_t daemons = 0;
+
+	CATALOG_EACH (peer, catalog_client_catalog(&remote->catalog))
+		daemons += known_is_daemon(&peer->entry->card) && (peer->entry->card.skills & SKILL_DURABLE) != 0;
+	if (daemons == 0)
+		return remote_start_advice(remote, out);
+	snprintf(out, REMOTE_ADVICE_SIZE,
+		"; if the %s is new, add 'serve %s %s%s --expect %d' to mosaik.conf on %s, and reload", wanted->kind,
+		wanted->kind, wanted->name, strcmp(wanted->kind, "stream") == 0 ? " --keep 7d" : "", daemons >= 3 ? 3 : 1,
+		daemons >= 3 ? "three hosts" : "one host");
+	return out;
+}
+
 static void report_unlisted(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
@@ -112,7 +130,7 @@ static void report_unlisted(const struct remote *remote)
 	(void)remote_unlisted(remote, near);
 	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'%s",
 		plain ? "member" : "replica", wanted->kind, wanted->name, common->network_text,
-		*near ? near : remote_start_advice(remote, advice));
+		*near ? near : creation_advice(remote, advice));
 }
 
 static void report_not_found(const struct remote_failure *failure)

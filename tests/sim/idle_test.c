@@ -27,8 +27,9 @@
 #define CALM_TIME 40000 /* msec in which the members meet again, and the leaders return */
 #define FAILOVER_MAX 12000 /* msec, with split votes */
 #define NOBODY SIZE_MAX
+#define GROUPS 8
 
-enum { PLAIN_GROUP, MAP_WITH_TTL, FIRST_PLAIN_MAP, GROUPS = 8 };
+enum { PLAIN_GROUP, MAP_WITH_TTL, FIRST_PLAIN_MAP };
 enum idle_fault { FREEZE, POWER_CUT, PARTITION, HUNG_DISK, FAULT_KINDS };
 enum { RETURNS = FAULT_KINDS, OLDER_SEEDS, COUNTERS };
 

@@ -30,7 +30,7 @@ static struct state_group bounds_of(const struct group *group)
 			sorted[at] = sorted[at - 1];
 		sorted[at] = ahead;
 	}
-	if (count < quorum)
+	if (count == 0 || count < quorum)
 		return (struct state_group){.earliest_ahead = agreed, .latest_ahead = agreed};
 	return (struct state_group){.earliest_ahead = msec_min(sorted[count - quorum], sorted[quorum - 1]),
 		.latest_ahead = sorted[quorum - 1]};
